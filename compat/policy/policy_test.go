@@ -1,6 +1,6 @@
-// Package gregor_test checks rules that hold for the whole tree. Each failure says how to put it right; an exception is one line in the tables
-// below, with its reason.
-package gregor_test
+// Package policy checks rules that hold for the whole tree. Each failure says how to put it right; an exception
+// is one line in the tables below, with its reason.
+package policy
 
 import (
 	"go/ast"
@@ -19,37 +19,6 @@ const (
 	funcLimit, testLimit   = 80, 150
 	depthLimit, paramLimit = 4, 6
 )
-
-// mayImport says which of the module's packages a part may import; a part is a folder and all below it, the longest match counts.
-func mayImport() map[string][]string {
-	return map[string][]string{
-		"wire":   {"wire"},
-		"log":    {"log"},
-		"broker": {"broker", "wire", "log"}, // the one place where both meet
-		"cmd":    {"broker"},
-		"compat": {"compat"},
-		// Plays the controller of a real Kafka with the parts that a controller uses, which have no binary of their own.
-		"compat/zookeeper": {"compat", "broker/peers", "broker/meta"},
-		// Parts of the broker see neither sockets nor files unless they are named here.
-		"broker/":      {"broker/"},
-		"broker/kraft": {"broker/", "log/batch", "log/vfs"}, // reads and writes files of Kafka's metadata
-		"broker/adopt": {"broker/", "log"},                  // looks into data directories
-		// Reads the traces that Kafka leaves in data directories.
-		"broker/internal/handover": {"broker/", "log/logdir", "log/vfs"},
-	}
-}
-
-// mustNotImport names packages that a part keeps away from, beyond the arrows.
-func mustNotImport() map[string][]string {
-	return map[string][]string{
-		"log":     {"net", "net/http", "github.com/twmb/franz-go/pkg/kmsg"},
-		"wire":    {"go.etcd.io/bbolt"},
-		"broker/": {"net", "net/http", "os/exec"},
-		// It is connections that it is about.
-		"broker/peers":   {"net/http", "os/exec"},
-		"broker/meta/zk": {"net/http", "os/exec"},
-	}
-}
 
 // bannedImports are wrong everywhere, with what to use instead.
 func bannedImports() map[string]string {
@@ -87,7 +56,7 @@ func TestPolicy(t *testing.T) {
 		check func(*source) []violation
 		fix   string
 	}{
-		{"imports", checkArrows, "move the code to a part that may import it; only package broker sees both wire and log"},
+		{"imports", checkArrows, "move the code to a package that may import it, or change the package's row"},
 		{"banned imports", checkBanned, "use what is named"},
 		{"file size", checkFileSize, "split the file by what its parts are about, or name it in exceptions (over 700 lines: no exception)"},
 		{"functions", checkFunctions, "take steps out into functions with names of their own, or parameters into a struct"},
@@ -124,45 +93,6 @@ type violation struct {
 	line int
 	text string
 	key  string
-}
-
-// part finds the entry of a table for a file: that of its folder, else of the top one; "broker/" stands for the folders below broker.
-func part[V any](table map[string]V, name string) (V, bool) {
-	if v, ok := table[path.Dir(name)]; ok {
-		return v, true
-	}
-	top, rest, _ := strings.Cut(name, "/")
-	if strings.Contains(rest, "/") {
-		if v, ok := table[top+"/"]; ok {
-			return v, true
-		}
-	}
-	v, ok := table[top]
-	return v, ok
-}
-
-func checkArrows(f *source) []violation {
-	if path.Dir(f.name) == "." {
-		return nil
-	}
-	allowed, known := part(mayImport(), f.name)
-	if !known {
-		return []violation{{1, "this folder is in no arrow", "import " + f.name}}
-	}
-	forbidden, _ := part(mustNotImport(), f.name)
-	var found []violation
-	for _, imp := range f.syntax.Imports {
-		target := importPath(imp)
-		own, ours := strings.CutPrefix(target, "gregor/")
-		ok := f.test || !slices.Contains(forbidden, target) // tests may open sockets
-		if ours {
-			ok = slices.ContainsFunc(allowed, func(a string) bool { return own == a || strings.HasPrefix(own, strings.TrimSuffix(a, "/")+"/") })
-		}
-		if !ok {
-			found = append(found, violation{f.line(imp), "must not import " + target, "import " + f.name + ":" + target})
-		}
-	}
-	return found
 }
 
 func importPath(imp *ast.ImportSpec) string {

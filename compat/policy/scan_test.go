@@ -1,4 +1,4 @@
-package gregor_test
+package policy
 
 import (
 	"bytes"
@@ -7,7 +7,6 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -21,12 +20,15 @@ type source struct {
 	set    *token.FileSet
 }
 
+// repository is the whole tree. The test cache does not see files outside this module, so run with -count=1.
+func repository() fs.FS { return os.DirFS("../..") }
+
 // scan parses every Go file of the tree, nested modules included.
 func scan(t *testing.T) []*source {
 	t.Helper()
 	var files []*source
 	set := token.NewFileSet()
-	err := filepath.WalkDir(".", func(name string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(repository(), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -36,7 +38,7 @@ func scan(t *testing.T) []*source {
 		if d.IsDir() || !strings.HasSuffix(name, ".go") {
 			return nil
 		}
-		text, err := os.ReadFile(name)
+		text, err := fs.ReadFile(repository(), name)
 		if err != nil {
 			return err
 		}
@@ -45,7 +47,7 @@ func scan(t *testing.T) []*source {
 			return err
 		}
 		files = append(files, &source{
-			name: filepath.ToSlash(name), test: strings.HasSuffix(name, "_test.go"), lines: bytes.Count(text, []byte{'\n'}), syntax: syntax, set: set,
+			name: name, test: strings.HasSuffix(name, "_test.go"), lines: bytes.Count(text, []byte{'\n'}), syntax: syntax, set: set,
 		})
 		return nil
 	})

@@ -1,4 +1,4 @@
-package gregor_test
+package policy
 
 import (
 	"bytes"
@@ -32,6 +32,13 @@ func TestRulesFind(t *testing.T) {
 		{"cmd imports wire", "cmd/gregor/a.go", `package main; import _ "gregor/wire"`, checkArrows, 1},
 		{"broker imports compat", "broker/a.go", `package broker; import _ "gregor/compat/harness"`, checkArrows, 1},
 		{"compat imports broker", "compat/x/a_test.go", `package x; import _ "gregor/broker"`, checkArrows, 1},
+		{"internal package without a row", "broker/internal/x/a.go", `package x`, checkArrows, 1},
+		{"command without a row", "cmd/gregor/internal/x/a.go", `package x`, checkArrows, 1},
+		{"a row is not inherited", "broker/internal/handover/x/a.go", `package x`, checkArrows, 1},
+		{"an entry is one package", "broker/internal/handover/a.go", `package x; import (_ "gregor/log/vfs"; _ "gregor/log/vfs/x")`, checkArrows, 1},
+		{"test support outside a test", "broker/internal/textfile/a.go", `package x; import _ "gregor/broker/xtest"`, checkArrows, 1},
+		{"test support in a test", "cmd/gregor/a_test.go", `package x; import _ "gregor/wire/xtest"`, checkArrows, 0},
+		{"test below broker", "broker/internal/textfile/a_test.go", `package x; import (_ "gregor/wire"; _ "gregor/broker")`, checkArrows, 0},
 		{"new folder", "util/a.go", `package util`, checkArrows, 1},
 		{"std log", "broker/a.go", `package broker; import _ "log"`, checkBanned, 1},
 		{"slog", "broker/a.go", `package broker; import _ "log/slog"`, checkBanned, 0},

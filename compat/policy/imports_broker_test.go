@@ -1,0 +1,25 @@
+package policy
+
+// brokerImports has the rows of mayImport for the broker.
+func brokerImports() map[string][]string {
+	return map[string][]string{
+		"broker": {"broker", "wire", "log"},
+		// Parts of the broker see neither sockets nor files unless they are named here.
+		"broker/":      {"broker/"},
+		"broker/kraft": {"broker/", "log/batch", "log/vfs"}, // reads and writes files of Kafka's metadata
+		"broker/adopt": {"broker/", "log"},                  // looks into data directories
+
+		"broker/internal/handover": {"broker/config", "broker/kraft", "log/logdir", "log/vfs"},
+		"broker/internal/textfile": {},
+	}
+}
+
+// brokerForbiddenImports has the rows of mustNotImport for the broker.
+func brokerForbiddenImports() map[string][]string {
+	return map[string][]string{
+		"broker/": {"net", "net/http", "os/exec"},
+		// These open connections.
+		"broker/peers":   {"net/http", "os/exec"},
+		"broker/meta/zk": {"net/http", "os/exec"},
+	}
+}
