@@ -1,24 +1,29 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/usage"
 )
 
 // streams are what a command reads and writes besides files and sockets, so that tests can hand in their own.
 type streams struct {
+	in       io.Reader
 	out, err io.Writer
 	environ  []string
 	signals  func() (signals <-chan os.Signal, stop func()) // begins to deliver them; called by serve alone: they end any other command at once
 }
 
+func (s streams) terminal() terminal.Streams { return terminal.NewStreams(s.in, s.out, s.err) }
+
 func main() {
-	os.Exit(run(os.Args[1:], streams{out: os.Stdout, err: os.Stderr, environ: os.Environ(), signals: notify}))
+	os.Exit(run(os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), signals: notify}))
 }
 
 // run is the whole program. It returns the exit code: 0 for a clean end, 1 for an error, which was printed.
@@ -29,10 +34,11 @@ func run(args []string, s streams) int {
 		Long:          "gregor is a broker that Kafka's clients speak to. `gregor serve` runs it.",
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          noCommand,
+		Args:          usage.UnknownCommand,
 		RunE:          func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	root.CompletionOptions.HiddenDefaultCmd = true
+	root.SetFlagErrorFunc(usage.FlagError)
 	root.SetArgs(args)
 	root.SetOut(s.out)
 	root.SetErr(s.err)
@@ -42,20 +48,9 @@ func run(args []string, s streams) int {
 		return 0
 	}
 	for line := range strings.Lines(err.Error()) {
-		fmt.Fprintln(s.err, "gregor: "+strings.TrimSuffix(line, "\n"))
+		fmt.Fprintln(s.err, "gregor: "+terminal.Escape(strings.TrimSuffix(line, "\n")))
 	}
 	return 1
-}
-
-func noCommand(c *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	text := fmt.Sprintf("%q is not a command", args[0])
-	for _, near := range c.SuggestionsFor(args[0]) {
-		text += "; did you mean " + near + "?"
-	}
-	return errors.New(text + " (gregor help lists them)")
 }
 
 func versionCommand(out io.Writer) *cobra.Command {

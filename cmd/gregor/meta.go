@@ -10,6 +10,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/broker/meta"
+	"gregor/cmd/gregor/internal/usage"
 )
 
 // metaOptions are the flags of the meta commands.
@@ -26,7 +27,7 @@ func metaCommand(s streams) *cobra.Command {
 		Short: "Read a stopped broker's metadata, or move it to ZooKeeper and back",
 		Long: "Topics, settings, users and quotas are in the data directory, or in ZooKeeper when zookeeper.connect is set. These commands read them there, and\n" +
 			"move them from the one to the other while no broker runs. Where they came from is marked as old: a broker does not start on it.",
-		Args: noCommand,
+		Args: usage.UnknownCommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	o.persistentFlags(c)

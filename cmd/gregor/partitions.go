@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/usage"
 )
 
 // Keys of a topic that close partitions.
@@ -53,7 +54,7 @@ func partitionsCommand(s streams) *cobra.Command {
 		Short: "Close partitions for producers or consumers, and open them again",
 		Long: "A closed partition refuses its clients in a way that lets them try again: producers keep what they have and go on when it is opened.\n" +
 			"Consumers can drain a partition that is closed for producers. It stays closed over restarts, until it is opened.",
-		Args: noCommand,
+		Args: usage.UnknownCommand,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	r.flags(c)

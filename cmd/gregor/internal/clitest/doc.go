@@ -1,0 +1,2 @@
+// Package clitest runs commands against an embedded broker. Only tests import it.
+package clitest

@@ -1,0 +1,92 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/cmd/gregor/internal/usage"
+)
+
+// completionTimeout keeps the shell responsive when the cluster is not.
+const completionTimeout = 2 * time.Second
+
+// Topic returns the metadata of a topic, without creating it. The error for a topic that does not exist suggests a
+// similar name and wraps kerr.UnknownTopicOrPartition.
+func Topic(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDetail, error) {
+	topics, err := admin.ListTopicsWithInternal(ctx, name)
+	err = cmp.Or(err, topics.Error())
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return kadm.TopicDetail{}, unknownTopicError{name, usage.Suggest(name, topicNames(ctx, admin))}
+	}
+	if err != nil {
+		return kadm.TopicDetail{}, fmt.Errorf("topic %q: %w", name, err)
+	}
+	return topics[name], nil
+}
+
+type unknownTopicError struct{ name, suggestion string }
+
+func (e unknownTopicError) Error() string {
+	return fmt.Sprintf("topic %q does not exist%s", e.name, cmp.Or(e.suggestion, " (gregor topic list shows the topics)"))
+}
+
+func (unknownTopicError) Unwrap() error { return kerr.UnknownTopicOrPartition }
+
+// CompleteTopics is a cobra.CompletionFunc for topic names.
+func (o *Options) CompleteTopics(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return o.complete(c.Context(), prefix, topicNames), cobra.ShellCompDirectiveNoFileComp
+}
+
+// CompleteGroups is a cobra.CompletionFunc for group names.
+func (o *Options) CompleteGroups(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return o.complete(c.Context(), prefix, groupNames), cobra.ShellCompDirectiveNoFileComp
+}
+
+// FirstArg completes the first argument with complete, and leaves the others to the shell as rest says.
+func FirstArg(complete cobra.CompletionFunc, rest cobra.ShellCompDirective) cobra.CompletionFunc {
+	return func(c *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, rest
+		}
+		return complete(c, args, prefix)
+	}
+}
+
+func (o *Options) complete(ctx context.Context, prefix string, list func(context.Context, *kadm.Client) []string) []string {
+	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
+	defer cancel()
+	client, err := o.Client(ctx)
+	if err != nil {
+		return nil
+	}
+	defer client.Close()
+	return slices.DeleteFunc(list(ctx, kadm.NewClient(client)), func(name string) bool {
+		return !strings.HasPrefix(name, prefix) || strings.ContainsFunc(name, specialInShell)
+	})
+}
+
+// specialInShell keeps names out of completions that a shell might expand: any client can choose a group's name.
+func specialInShell(r rune) bool {
+	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-/@+", r)
+}
+
+// topicNames and groupNames serve suggestions, for which a failure only means fewer names.
+func topicNames(ctx context.Context, admin *kadm.Client) []string {
+	topics, _ := admin.ListTopics(ctx)
+	return topics.Names()
+}
+
+func groupNames(ctx context.Context, admin *kadm.Client) []string {
+	groups, _ := admin.ListGroups(ctx)
+	return groups.Groups()
+}

@@ -1,0 +1,97 @@
+package usage
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/agnivade/levenshtein"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// Parent makes c a command that only holds subcommands, and returns it.
+func Parent(c *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
+	c.Args = UnknownCommand
+	c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
+	c.AddCommand(subcommands...)
+	return c
+}
+
+// UnknownCommand rejects any argument as a mistyped subcommand.
+func UnknownCommand(c *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	var names []string
+	for _, sub := range c.Commands() {
+		if slices.Contains(sub.SuggestFor, args[0]) {
+			return unknownCommand(c, args[0], didYouMean(sub.Name()))
+		}
+		if sub.IsAvailableCommand() {
+			names = append(names, sub.Name())
+		}
+	}
+	return unknownCommand(c, args[0], Suggest(args[0], names))
+}
+
+func unknownCommand(parent *cobra.Command, typed, suggestion string) error {
+	return fmt.Errorf("%q is not a command%s (%s --help lists them)", typed, suggestion, parent.CommandPath())
+}
+
+// Args checks the number of arguments against the command's Use line, in which an argument is NAME, [NAME] if it is
+// optional, and NAME... if it can be repeated.
+func Args(c *cobra.Command, args []string) error {
+	names := strings.Fields(c.Use)[1:]
+	switch {
+	case len(args) < len(names) && !strings.HasPrefix(names[len(args)], "["):
+		return fmt.Errorf("%s is missing; usage: %s", strings.TrimSuffix(names[len(args)], "..."), c.UseLine())
+	case len(args) > len(names) && !strings.Contains(c.Use, "..."):
+		return fmt.Errorf("unexpected argument %q; usage: %s", args[len(names)], c.UseLine())
+	}
+	return nil
+}
+
+// FlagError adds a suggestion to the error for an unknown flag. It is meant for cobra's SetFlagErrorFunc.
+func FlagError(c *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return err
+	}
+	if c.HasSubCommands() && c.Flags().NArg() > 0 {
+		return UnknownCommand(c, c.Flags().Args()) // the flag belongs to the command that was mistyped
+	}
+	var names []string
+	c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+	suggestion := Suggest("--"+unknown.GetSpecifiedName(), names)
+	return fmt.Errorf("%w%s (%s --help lists the flags)", err, suggestion, c.CommandPath())
+}
+
+// maxTypedLength bounds the quadratic cost of comparing names. The name of a topic is shorter.
+const maxTypedLength = 255
+
+// Suggest returns "; did you mean NAME?" with the name that is most like typed, or "" if none is close.
+func Suggest(typed string, names []string) string {
+	if typed == "" || len(typed) > maxTypedLength {
+		return ""
+	}
+	typed = strings.ToLower(typed)
+	limit := min(len(strings.TrimLeft(typed, "-"))/2, 2+len(typed)/12)
+	best, bestDistance := "", limit+2
+	for _, name := range names {
+		distance := levenshtein.ComputeDistance(typed, strings.ToLower(name))
+		if distance > limit && !strings.HasPrefix(name, typed) {
+			continue
+		}
+		if distance = min(distance, limit+1); distance < bestDistance {
+			best, bestDistance = name, distance
+		}
+	}
+	if best == "" {
+		return ""
+	}
+	return didYouMean(best)
+}
+
+func didYouMean(name string) string { return "; did you mean " + name + "?" }
