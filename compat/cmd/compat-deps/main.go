@@ -29,6 +29,11 @@ func install(ctx context.Context) error {
 		return err
 	}
 	fmt.Println("Burrow:", burrow)
+	promtool, err := deps.Promtool(ctx)
+	if err != nil {
+		return err
+	}
+	fmt.Println("promtool:", promtool)
 	python, err := deps.Python(ctx)
 	if err != nil {
 		return err
