@@ -1,30 +1,47 @@
-# make run    build the broker and run it on 127.0.0.1:9092 with its data in ./gregor-data
-# make test   everything that must pass; installs what the tests need
-.PHONY: run build test unit check apidiff apidiff-record fuzz bench clean
+# `make help` lists the targets.
+.PHONY: run help build test check policy unit e2e race cross apidiff apidiff-record fuzz clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The modules that have importable packages. A module's directory is its path without the leading "gregor".
 API_MODULES = gregor gregor/compat gregor/compat/bench
+# The packages of compat that need nothing but Go.
+E2E = crash $(notdir $(wildcard compat/manual))
 FUZZTIME ?= 10s
 
-run: build
+run: build ## Run the broker on 127.0.0.1:9092, with its data in ./gregor-data
 	./bin/gregor serve
 
-build:
+help: ## List the targets
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+build: ## Build bin/gregor
 	go build -o bin/gregor ./cmd/gregor
 
-test: check compat-check apidiff unit bench-test compat
+test: check policy unit e2e ## Run check, policy, unit and e2e; needs only Go and make
 
-# What needs no run: format, vet, another system's build, static analysis.
-check:
+check: ## Run gofmt, go vet and staticcheck
 	@unformatted=$$(gofmt -l . 2>/dev/null); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 	go vet ./...
-	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor
 	go run $(STATICCHECK) ./...
 
+policy: ## Check the rules for imports, file sizes and layout
+	go -C compat test -count=1 ./policy
+
+unit: ## Run the unit tests
+	go test -timeout 10m ./...
+
+e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README
+	go -C compat test -count=1 -timeout 10m $(addprefix ./,$(E2E))
+
+race: ## Run the unit tests with the race detector; needs a C compiler
+	go test -race -timeout 10m ./...
+
+cross: ## Check that gregor builds for macOS
+	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor
+
 # Compares the Go API with the one recorded in testdata/api. apidiff exits with 0 whatever it finds, so its output decides.
-apidiff:
+apidiff: ## Check that the Go API is still compatible
 	@set -e; for module in $(API_MODULES); do \
 		echo "apidiff $$module"; \
 		changes=$$(go -C .$${module#gregor} run $(APIDIFF) -m -incompatible "$(CURDIR)/testdata/api/$${module##*/}.apidiff" $$module); \
@@ -36,18 +53,14 @@ apidiff-record:
 		go -C .$${module#gregor} run $(APIDIFF) -m -w "$(CURDIR)/testdata/api/$${module##*/}.apidiff" $$module; \
 	done
 
-unit:
-	go test -race -timeout 10m ./...
-
-# Every fuzz target for FUZZTIME.
-fuzz:
+fuzz: ## Run every fuzz target for FUZZTIME
 	@set -e; for package in $$(go list ./...); do \
 		for target in $$(go test -list '^Fuzz' $$package | grep '^Fuzz' || true); do \
 			echo "$$package $$target"; go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$package; \
 		done; \
 	done
 
-clean:
+clean: ## Remove what was built
 	rm -rf bin
 
 include compat/compat.mk

@@ -3,9 +3,9 @@
 .PHONY: bench bench-test
 BENCH ?=
 
-bench:
+bench: ## Benchmark gregor beside Apache Kafka
 	cd compat/bench && go build -o ../../bin/bench . && ../../bin/bench $(BENCH)
 
 # The benchmark's own parts: batches, answers, quantiles, table.
-bench-test:
+bench-test: ## Test the benchmark's own code
 	cd compat/bench && go vet ./... && go test -race ./...
