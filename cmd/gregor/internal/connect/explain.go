@@ -1,0 +1,96 @@
+package connect
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// ErrNoBroker marks a failure to connect that waiting may cure, unlike a wrong password or certificate.
+var ErrNoBroker = errors.New("no broker answers")
+
+// explainConnect adds the likely fix to the error of the first request.
+func (o *Options) explainConnect(err error) error {
+	if fix := securityFix(err); fix != "" {
+		return fmt.Errorf("cannot connect to %v: %w; %s", o.servers(), err, fix)
+	}
+	fix := "check that it runs, or name another with -b"
+	network, _ := errors.AsType[*net.OpError](err)
+	switch {
+	case isTimeout(err):
+		err = errors.New("timed out")
+	case network != nil && network.Op == "dial":
+		err = network.Err
+	default:
+		fix = "check that the port is Kafka's and that security.protocol (--command-config) matches the listener"
+	}
+	return fmt.Errorf("%w at %v: %w; %s", ErrNoBroker, o.servers(), err, fix)
+}
+
+// securityFix returns "" for an error that does not come from TLS or SASL.
+func securityFix(err error) string {
+	switch {
+	case errors.As(err, new(x509.HostnameError)):
+		return "connect by a name that the broker's certificate has"
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return "ssl.truststore.location must hold the authority that issued the broker's current certificate"
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		return "check the username and password in sasl.jaas.config"
+	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
+		return "check that security.protocol and sasl.mechanism match the listener"
+	case strings.Contains(err.Error(), "remote error: tls:"): // crypto/tls does not export the type of these alerts
+		return "check that the broker accepts the certificate in ssl.keystore.location and the TLS version"
+	}
+	return ""
+}
+
+func isTimeout(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// Explain adds the likely cause to a timeout or network error of a client that was connected. It returns other errors
+// as they are.
+func (o *Options) Explain(err error) error {
+	if !isTimeout(err) && !errors.As(err, new(*net.OpError)) {
+		return err
+	}
+	if failed := o.dials.lastFailure.Load(); failed != nil {
+		address := net.JoinHostPort(failed.broker.Host, strconv.Itoa(int(failed.broker.Port)))
+		return fmt.Errorf("broker %d does not answer at %s (%v); check that it runs and its advertised.listeners",
+			failed.broker.NodeID, address, failed.err)
+	}
+	if isTimeout(err) {
+		return errors.New("the cluster did not respond in time; try gregor health, or a longer --timeout")
+	}
+	return err
+}
+
+// dialLog remembers which broker could not be reached. The client retries until the deadline and then reports only that.
+type dialLog struct{ lastFailure atomic.Pointer[dialFailure] }
+
+type dialFailure struct {
+	broker kgo.BrokerMetadata
+	err    error
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (l *dialLog) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	switch last := l.lastFailure.Load(); {
+	case broker.NodeID < 0: // a seed
+	case err != nil:
+		l.lastFailure.Store(&dialFailure{broker, err})
+	case last != nil && last.broker.NodeID == broker.NodeID:
+		l.lastFailure.CompareAndSwap(last, nil)
+	}
+}

@@ -1,0 +1,120 @@
+package keystore
+
+import (
+	"bytes"
+	"crypto"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+)
+
+// maxSize is twenty times the size of a system's bundle of certificate authorities.
+const maxSize = 4 << 20
+
+// The first bytes of the binary formats.
+const (
+	jksMagic     = "\xfe\xed\xfe\xed"
+	jceksMagic   = "\xce\xce\xce\xce"
+	asn1Sequence = "\x30"
+)
+
+// Errors for which the caller knows the setting to correct.
+var (
+	ErrStorePassword = errors.New("the password is wrong or the store is damaged")
+	ErrKeyPassword   = errors.New("the private key cannot be decrypted")
+)
+
+// Store holds certificates and, if it is a key store, a private key.
+type Store struct {
+	certificates []*x509.Certificate
+	// keys decrypt on demand, since a key store can serve as a trust store without the key's password.
+	keys []func(password string) (any, error)
+}
+
+// ReadFile reads a store. PEM needs no password, and neither do the certificates in JKS.
+func ReadFile(path, password string) (*Store, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, maxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	return Parse(data, password)
+}
+
+// Parse is like ReadFile for a store in memory.
+func Parse(data []byte, password string) (store *Store, err error) {
+	switch {
+	case len(data) > maxSize:
+		err = fmt.Errorf("a store can have at most %d bytes", maxSize)
+	case bytes.HasPrefix(data, []byte(jksMagic)):
+		store, err = parseJKS(data, password)
+	case bytes.HasPrefix(data, []byte(jceksMagic)):
+		err = errors.New("JCEKS is not supported; convert it with keytool -importkeystore -deststoretype PKCS12")
+	case bytes.HasPrefix(data, []byte(asn1Sequence)) && !bytes.Contains(data, []byte(pemBegin)):
+		store, err = parsePKCS12(data, password)
+	default:
+		store, err = parsePEM(data)
+	}
+	if err == nil && len(store.certificates) == 0 {
+		return nil, errors.New("no certificate found; expected PEM, PKCS12 or JKS with at least one")
+	}
+	return store, err
+}
+
+// Pool returns the certificates as the roots to trust.
+func (s *Store) Pool() *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, certificate := range s.certificates {
+		pool.AddCert(certificate)
+	}
+	return pool
+}
+
+// Identity returns the store's private key with its certificate chain.
+func (s *Store) Identity(keyPassword string) (tls.Certificate, error) {
+	if len(s.keys) != 1 {
+		return tls.Certificate{}, fmt.Errorf("found %d private keys; use a key store with exactly one", len(s.keys))
+	}
+	key, err := s.keys[0](keyPassword)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	leaf := slices.IndexFunc(s.certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
+	if leaf < 0 {
+		return tls.Certificate{}, errors.New("no certificate matches the private key; add the one that was issued for it")
+	}
+	// Java rejects a chain that is out of order or has unrelated certificates, and stores often contain some.
+	issuers := map[string]*x509.Certificate{}
+	for _, c := range slices.Backward(s.certificates) {
+		issuers[string(c.RawSubject)] = c
+	}
+	identity := tls.Certificate{PrivateKey: key, Leaf: s.certificates[leaf]}
+	for c := identity.Leaf; c != nil; c = issuers[string(c.RawIssuer)] {
+		identity.Certificate = append(identity.Certificate, c.Raw)
+		delete(issuers, string(c.RawSubject))
+	}
+	return identity, nil
+}
+
+func certifies(certificate *x509.Certificate, key any) bool {
+	signer, canSign := key.(crypto.Signer)
+	public, canCompare := certificate.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
+	return canSign && canCompare && public.Equal(signer.Public())
+}
+
+func (s *Store) addCertificate(der []byte) error {
+	certificate, err := x509.ParseCertificate(der)
+	if err != nil {
+		return fmt.Errorf("certificate %d: %w", len(s.certificates)+1, err)
+	}
+	s.certificates = append(s.certificates, certificate)
+	return nil
+}
