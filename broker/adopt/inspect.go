@@ -29,6 +29,8 @@ type inspection struct {
 	maxID int64 // largest producer id seen
 	// outdated means that __cluster_metadata is ignored, because gregor has run since it was written.
 	outdated bool
+	// checkedBytes and totalBytes are the sizes of the finished segments and of all segments, for Progress.
+	checkedBytes, totalBytes int64
 }
 
 // place is where a partition is.

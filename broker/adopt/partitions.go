@@ -28,6 +28,9 @@ type segment struct {
 
 // readPartitions looks at the files of every partition.
 func (in *inspection) readPartitions() error {
+	if in.Full && in.Progress != nil {
+		in.totalBytes = in.segmentBytes()
+	}
 	for i := range in.plan.Topics {
 		t := &in.plan.Topics[i]
 		for n := range t.Partitions {
@@ -45,6 +48,23 @@ func (in *inspection) readPartitions() error {
 		}
 	}
 	return nil
+}
+
+// segmentBytes adds up the sizes of all segments.
+func (in *inspection) segmentBytes() (total int64) {
+	scratch := inspection{Options: in.Options, plan: &Plan{}} // list adds notes, which must not appear twice
+	for _, t := range in.plan.Topics {
+		for _, p := range t.Partitions {
+			if p.Path == "" {
+				continue
+			}
+			segments, _, _ := scratch.list(p.Path) // readPartition reports the error
+			for _, seg := range segments {
+				total += seg.size
+			}
+		}
+	}
+	return total
 }
 
 func (in *inspection) surveyOf(path string) *logdir.Survey {
@@ -166,11 +186,15 @@ func (in *inspection) readSegment(p *Partition, tp logdir.TopicPartition, s *log
 		if !in.Full {
 			return log.ErrStop
 		}
+		if in.Progress != nil {
+			in.Progress(in.checkedBytes+pos+int64(e.Size), in.totalBytes)
+		}
 		if e.Magic == 2 {
 			return in.producerOf(f, pos)
 		}
 		return nil
 	})
+	in.checkedBytes += seg.size
 	var damage *log.CorruptError
 	if err != nil && !errors.As(err, &damage) {
 		return err

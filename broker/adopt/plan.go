@@ -30,6 +30,8 @@ type Options struct {
 	Settings []config.Layer
 	// Now is the time at which the age of records is compared with the broker's retention. Zero skips that check.
 	Now time.Time
+	// Progress, if not nil, is told how many bytes of the segments have been checked. It is called only with Full.
+	Progress func(done, total int64)
 }
 
 // Plan is what Inspect found and what would be made of it.
