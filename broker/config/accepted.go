@@ -8,23 +8,23 @@ import (
 
 // What happens instead of what a key of Kafka asks for.
 const (
-	noZooKeeper    = "the client of ZooKeeper here has no such setting"
-	noQuorum       = "no controller quorum is used: topics and settings are kept in the data directory"
-	noTLS          = "TLS is not built yet: listeners are PLAINTEXT"
-	noSASL         = "authentication is not built yet: every client is let in"
-	noACL          = "access control is not built yet: everyone may do everything"
-	noQuotas       = "quotas are those that tools set for users, clients and addresses, measured over quota.window.num samples"
-	noShare        = "share groups are not built yet"
-	noStreams      = "streams groups are not built yet"
+	noZooKeeper    = "gregor's ZooKeeper client has no such setting"
+	noQuorum       = "there is no KRaft quorum; metadata is in the data directory or in ZooKeeper"
+	noTLS          = "TLS is not supported; listeners are PLAINTEXT"
+	noSASL         = "authentication is not supported; any client can connect"
+	noACL          = "ACLs are not supported; every request is allowed"
+	noQuotas       = "only client quotas are sampled, over quota.window.num samples"
+	noShare        = "share groups are not supported"
+	noStreams      = "streams groups are not supported"
 	noThreads      = "there are no thread pools or purgatories to size"
-	noSockets      = "the operating system sizes backlogs"
+	noSockets      = "the listen backlog and connection timeouts cannot be configured"
 	noMetrics      = "metrics are read from gregor.metrics.listener"
 	noThrottle     = "one move between log directories runs at a time"
 	perTopic       = "set the topic's own key instead"
 	noPlugins      = "Java plugins cannot be loaded"
 	noListenerKey  = "a listener has only max.connections and max.connection.creation.rate of its own"
 	noControlPlane = "as the controller, gregor uses the inter-broker listener"
-	noUse          = "it has no use here"
+	noUse          = "gregor has no equivalent setting"
 )
 
 // reasonOf is what a section of accepted.txt stands for.
@@ -60,7 +60,7 @@ func acceptedKeys() []key {
 }
 
 func acceptedKey(fields []string, reason string) key {
-	k := key{name: fields[0], typ: typeNamed(fields[1]), idle: reason, doc: "Accepted and without effect: " + reason + "."}
+	k := key{name: fields[0], typ: typeNamed(fields[1]), idle: reason, doc: "No effect: " + reason + "."}
 	switch fields[2] {
 	case "-":
 		k.null = true

@@ -2,10 +2,10 @@ package config
 
 const (
 	oneCheckpoint = "all checkpoints are written at log.flush.offset.checkpoint.interval.ms"
-	noGroups      = "this part of consumer groups is not built: classic groups are, the newer protocol (KIP-848) is not"
-	noTxns        = "this part of transactions is not built: nothing depends on it"
-	noReplicas    = "replication is not built yet: a partition on this broker has one replica"
-	notTiered     = "tiered storage does not exist here: all segments stay in the log directory"
+	noGroups      = "only the classic group protocol is supported, not that of KIP-848"
+	noTxns        = "the transaction coordinator does not need it"
+	noReplicas    = "a partition on this broker has one replica"
+	notTiered     = "tiered storage is not supported"
 	defaultDir    = "./gregor-data"
 	defaultAddr   = "PLAINTEXT://127.0.0.1:9092"
 )
@@ -13,7 +13,7 @@ const (
 func serverKeys() []key {
 	return []key{
 		{name: "broker.id", typ: Int, def: "-1", rule: atLeast(-1),
-			doc: "Number of this broker, unique in its cluster. -1 takes the one that the data directory has, or 0 in a new one."},
+			doc: "Id of this broker, unique in its cluster. -1 uses the id in the data directory, or 0 in a new one."},
 		{name: "node.id", typ: Int, null: true, rule: atLeast(0), doc: "broker.id as Kafka names it since 3.3."},
 		{name: "broker.rack", typ: String, null: true, doc: "Rack of this broker, as clients see it."},
 		{name: "log.dir", typ: List, def: defaultDir, doc: "Directory for the data, or several. Used when log.dirs is not set."},
@@ -33,16 +33,16 @@ func serverKeys() []key {
 		{name: "gregor.fast.boot", typ: Boolean, def: "false",
 			doc: "Open logs after a crash without checking their ends. Faster, and unsafe after a power cut."},
 		{name: "gregor.metrics.listener", typ: String, null: true, rule: hostPort{},
-			doc: "Address for Prometheus to read metrics from, as HOST:PORT: http://HOST:PORT/metrics. Empty is none. Port 0 takes a free port."},
+			doc: "HOST:PORT that serves Prometheus metrics at /metrics. Off unless set. Port 0 picks a free port."},
 	}
 }
 
 // topicDefaultKeys are those that a new topic takes its shape from.
 func topicDefaultKeys() []key {
 	return []key{
-		{name: "num.partitions", typ: Int, def: "1", rule: atLeast(1), doc: "Partitions of a topic that is created without a number of them."},
+		{name: "num.partitions", typ: Int, def: "1", rule: atLeast(1), doc: "Default number of partitions of a new topic."},
 		{name: "default.replication.factor", typ: Int, def: "1", rule: between{1, 32767},
-			doc: "Replicas of a topic that is created without a number of them. More than there are brokers means as many as there are."},
+			doc: "Default number of replicas of a new topic. Larger values count as 1, because gregor does not replicate."},
 	}
 }
 
@@ -54,16 +54,16 @@ func socketKeys() []key {
 		{name: "advertised.listeners", typ: List, null: true, dynamic: true,
 			doc: "Addresses that clients are told to connect to. Unless set, each client is told the address that it came in on."},
 		{name: "listener.security.protocol.map", typ: String, dynamic: true, def: "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL",
-			doc: "Security protocol of each listener name. Only PLAINTEXT is built so far."},
+			doc: "Security protocol of each listener name. Only PLAINTEXT is supported."},
 		{name: "inter.broker.listener.name", typ: String, null: true,
 			doc: "Listener that brokers use to reach each other. Unless set, it is the one named after security.inter.broker.protocol, or else the first."},
 		{name: "security.inter.broker.protocol", typ: String, def: "PLAINTEXT",
-			doc: "Security protocol between brokers, when inter.broker.listener.name is not set. Only PLAINTEXT is built so far."},
+			doc: "Security protocol between brokers, when inter.broker.listener.name is not set. Only PLAINTEXT is supported."},
 		{name: "socket.request.max.bytes", typ: Int, def: "104857600", rule: atLeast(1), doc: "Largest request in bytes."},
 		{name: "queued.max.request.bytes", typ: Long, def: "-1", rule: atLeast(-1),
-			doc: "Bytes of requests that may be in memory over all connections; then nothing more is read until some are done. -1 lets the broker choose."},
+			doc: "Memory for requests, over all connections. Large requests wait while it is used up. -1 is 256 MiB."},
 		{name: "socket.send.buffer.bytes", typ: Int, def: "102400", rule: atLeast(-1),
-			doc: "Size of a connection's send buffer in bytes; -1 leaves it to the operating system, which far away consumers may need. A small one keeps what is sent in the processor's cache."},
+			doc: "Send buffer of a connection. A small one uses less CPU; distant consumers may need -1, the system default."},
 		{name: "socket.receive.buffer.bytes", typ: Int, def: "-1", rule: atLeast(-1),
 			doc: "Size of a connection's receive buffer in bytes; -1, unlike Kafka's 102400, leaves it to the operating system."},
 		{name: "connections.max.idle.ms", typ: Long, def: "600000", doc: "Milliseconds after which a connection without traffic is closed; negative is never."},
@@ -72,11 +72,11 @@ func socketKeys() []key {
 		{name: "max.connections.per.ip.overrides", typ: String, def: "", rule: overrides{}, dynamic: true,
 			doc: "Connections that may be open from certain addresses or hosts, as HOST:NUMBER,HOST:NUMBER, in place of max.connections.per.ip."},
 		{name: "max.connection.creation.rate", typ: Int, def: maxInt, rule: atLeast(0), dynamic: true,
-			doc: "Connections that are taken in a second, measured over quota.window.num samples; later ones wait."},
-		{name: "fetch.max.bytes", typ: Int, def: "57671680", rule: atLeast(1024), doc: "Largest fetch answer in bytes, whatever the client asks for."},
-		{name: "max.request.partition.size.limit", typ: Int, def: "2000", rule: atLeast(1), doc: "Most partitions in an answer to DescribeTopicPartitions; clients ask again for the rest."},
+			doc: "New connections per second, measured over quota.window.num samples. Further ones wait."},
+		{name: "fetch.max.bytes", typ: Int, def: "57671680", rule: atLeast(1024), doc: "Largest Fetch response, whatever the client asks for."},
+		{name: "max.request.partition.size.limit", typ: Int, def: "2000", rule: atLeast(1), doc: "Partitions per page of a DescribeTopicPartitions response."},
 		{name: "quota.window.num", typ: Int, def: "11", rule: atLeast(1), doc: "Samples that the use of a quota is measured over."},
-		{name: "quota.window.size.seconds", typ: Int, def: "1", rule: atLeast(1), doc: "Length of such a sample."},
+		{name: "quota.window.size.seconds", typ: Int, def: "1", rule: atLeast(1), doc: "Length of one quota sample."},
 		{name: "controller.quota.window.num", typ: Int, def: "11", rule: atLeast(1),
 			doc: "If set, takes the place of quota.window.num for controller mutation quotas."},
 		{name: "controller.quota.window.size.seconds", typ: Int, def: "1", rule: atLeast(1),
@@ -128,7 +128,7 @@ func rollKeys() []key {
 		{name: "log.retention.bytes", typ: Long, def: "-1", dynamic: true, doc: "Default of retention.bytes."},
 		{name: "log.initial.task.delay.ms", typ: Long, def: "30000", rule: atLeast(0), hidden: true,
 			doc: "Milliseconds from the start to the first periodic retention check. Unless set, a shorter log.retention.check.interval.ms shortens it."},
-		{name: "log.retention.check.interval.ms", typ: Long, def: "300000", rule: atLeast(1), doc: "Milliseconds between looks for segments to delete."},
+		{name: "log.retention.check.interval.ms", typ: Long, def: "300000", rule: atLeast(1), doc: "Milliseconds between retention checks."},
 	}
 }
 
@@ -149,13 +149,13 @@ func cleanerWorkKeys() []key {
 		{name: "log.cleaner.io.max.bytes.per.second", typ: Double, def: "1.7976931348623157E308", dynamic: true,
 			doc: "Bytes that compaction may read and write in a second, all threads together."},
 		{name: "log.cleaner.dedupe.buffer.size", typ: Long, def: "134217728", dynamic: true,
-			doc: "Most bytes of memory for the offsets of keys, all threads together; 24 bytes a key. It is taken as needed. What does not fit is compacted in several rounds."},
+			doc: "Memory limit of the key indexes of all cleaner threads, at 24 bytes a key. More keys take several rounds."},
 		{name: "log.cleaner.io.buffer.size", typ: Int, def: "524288", rule: atLeast(0), dynamic: true,
 			doc: "Bytes of memory for reading and writing, all threads together."},
 		{name: "log.cleaner.io.buffer.load.factor", typ: Double, def: "0.9", dynamic: true,
-			doc: "How full the memory for the offsets of keys may get. More holds more keys and makes each look-up longer."},
+			doc: "How full the cleaner's key index may get. A higher value holds more keys but slows lookups."},
 		{name: "log.cleaner.backoff.ms", typ: Long, def: "15000", rule: atLeast(0), dynamic: true,
-			doc: "Milliseconds between looks for logs to compact when there was none."},
+			doc: "Milliseconds that the cleaner sleeps when no log needs compaction."},
 	}
 }
 
@@ -172,7 +172,7 @@ func messageKeys() []key {
 		{name: "log.message.timestamp.before.max.ms", typ: Long, def: maxLong, rule: atLeast(0), dynamic: true, doc: "Default of message.timestamp.before.max.ms."},
 		{name: "log.message.timestamp.after.max.ms", typ: Long, def: "3600000", rule: atLeast(0), dynamic: true, doc: "Default of message.timestamp.after.max.ms."},
 		{name: "log.message.timestamp.difference.max.ms", typ: Long, def: maxLong, rule: atLeast(0), dynamic: true,
-			doc: "Default of message.timestamp.difference.max.ms. It counts where log.message.timestamp.before.max.ms or log.message.timestamp.after.max.ms is not set."},
+			doc: "Default of message.timestamp.difference.max.ms. It applies where log.message.timestamp.before.max.ms or log.message.timestamp.after.max.ms is not set."},
 		{name: "log.message.format.version", typ: String, def: "3.0-IV1", rule: formatVersion{}, doc: "Default of message.format.version."},
 		{name: "log.message.downconversion.enable", typ: Boolean, def: "true", dynamic: true, doc: "Default of message.downconversion.enable."},
 		{name: "min.insync.replicas", typ: Int, def: "1", rule: atLeast(1), dynamic: true, doc: "Default of the topic key of this name."},
@@ -185,19 +185,19 @@ func internalTopicKeys() []key {
 	return []key{
 		{name: "offsets.topic.num.partitions", typ: Int, def: "50", rule: atLeast(1), doc: "Partitions of __consumer_offsets."},
 		{name: "offsets.topic.replication.factor", typ: Short, def: "3", rule: atLeast(1), moot: "1", idle: noReplicas,
-			doc: "Replicas of __consumer_offsets. More than there are brokers means as many as there are."},
+			doc: "Replicas of __consumer_offsets."},
 		{name: "offsets.topic.compression.codec", typ: Int, def: "0", rule: between{0, 4}, doc: "How batches of __consumer_offsets are compressed: 0 not at all, 1 gzip, 2 snappy, 3 lz4, 4 zstd."},
 		{name: "offsets.topic.segment.bytes", typ: Int, def: "104857600", rule: atLeast(1), doc: "segment.bytes of __consumer_offsets."},
 		{name: "offsets.retention.minutes", typ: Int, def: "10080", rule: atLeast(1),
 			doc: "Minutes that the offsets of a group without members are kept."},
-		{name: "offsets.retention.check.interval.ms", typ: Long, def: "600000", rule: atLeast(1), doc: "Milliseconds between looks for offsets that were kept long enough."},
+		{name: "offsets.retention.check.interval.ms", typ: Long, def: "600000", rule: atLeast(1), doc: "Milliseconds between checks for expired offsets."},
 		{name: "offsets.commit.timeout.ms", typ: Int, def: "5000", rule: atLeast(1), doc: "Milliseconds that a commit may take to become durable."},
 		{name: "offset.metadata.max.bytes", typ: Int, def: "4096", rule: atLeast(0), doc: "Largest metadata that goes with a committed offset, in characters."},
 		{name: "transaction.state.log.num.partitions", typ: Int, def: "50", rule: atLeast(1), doc: "Partitions of __transaction_state."},
 		{name: "transaction.state.log.replication.factor", typ: Short, def: "3", rule: atLeast(1), moot: "1", idle: noReplicas,
-			doc: "Replicas of __transaction_state. More than there are brokers means as many as there are."},
+			doc: "Replicas of __transaction_state."},
 		{name: "transaction.state.log.min.isr", typ: Int, def: "2", rule: atLeast(1), moot: "1", idle: noReplicas,
-			doc: "min.insync.replicas of __transaction_state. More than there are brokers means as many as there are."},
+			doc: "min.insync.replicas of __transaction_state."},
 		{name: "transaction.state.log.segment.bytes", typ: Int, def: "104857600", rule: atLeast(1), doc: "segment.bytes of __transaction_state."},
 	}
 }
@@ -205,10 +205,10 @@ func internalTopicKeys() []key {
 // groupKeys are for consumer groups.
 func groupKeys() []key {
 	return []key{
-		{name: "group.min.session.timeout.ms", typ: Int, def: "6000", doc: "Least session timeout of a group's member."},
-		{name: "group.max.session.timeout.ms", typ: Int, def: "1800000", doc: "Largest session timeout of a group's member."},
+		{name: "group.min.session.timeout.ms", typ: Int, def: "6000", doc: "Shortest session timeout that a member may request."},
+		{name: "group.max.session.timeout.ms", typ: Int, def: "1800000", doc: "Longest session timeout that a member may request."},
 		{name: "group.initial.rebalance.delay.ms", typ: Int, def: "3000", doc: "Milliseconds that an empty group waits for more members."},
-		{name: "group.max.size", typ: Int, def: "2147483647", rule: atLeast(1), doc: "Most members of a group."},
+		{name: "group.max.size", typ: Int, def: "2147483647", rule: atLeast(1), doc: "Maximum number of members in a group."},
 	}
 }
 
@@ -218,22 +218,22 @@ func transactionKeys() []key {
 		{name: "transaction.max.timeout.ms", typ: Int, def: "900000", rule: atLeast(1), doc: "Largest transaction timeout that a producer may ask for, in milliseconds."},
 		{name: "transactional.id.expiration.ms", typ: Int, def: "604800000", rule: atLeast(1), doc: "Milliseconds that an unused transactional id is remembered."},
 		{name: "transaction.abort.timed.out.transaction.cleanup.interval.ms", typ: Int, def: "10000", rule: atLeast(1),
-			doc: "Milliseconds between looks for transactions to abort that took longer than their timeout."},
+			doc: "Milliseconds between checks for transactions that have timed out."},
 		{name: "transaction.remove.expired.transaction.cleanup.interval.ms", typ: Int, def: "3600000", rule: atLeast(1),
-			doc: "Milliseconds between looks for transactional ids to forget."},
+			doc: "Milliseconds between checks for expired transactional ids."},
 		{name: "transaction.partition.verification.enable", typ: Boolean, def: "true", dynamic: true,
 			doc: "Whether a partition that a producer writes to must be in its transaction. Without it a late write can leave a transaction open for ever."},
 		{name: "transaction.two.phase.commit.enable", typ: Boolean, def: "false",
 			doc: "Whether producers may have transactions that never time out and that outlive them, for a two-phase commit with other systems (KIP-939). InitProducerId goes up to version 6 then."},
 		{name: "add.partitions.to.txn.retry.backoff.max.ms", typ: Int, def: "100", rule: atLeast(0),
-			doc: "Milliseconds that a request waits for the end of the transaction before; then it is told to try again."},
+			doc: "Milliseconds that a request waits for the previous transaction to complete before the client must retry."},
 	}
 }
 
 // idleKeys are those that tools look for in DescribeConfigs although nothing depends on them yet.
 func idleKeys() []key {
 	return []key{
-		{name: "authorizer.class.name", typ: String, def: "", idle: "access control is not built yet: everyone may do everything", doc: "Class of the authorizer; empty is none."},
+		{name: "authorizer.class.name", typ: String, def: "", idle: noACL, doc: "Class of the authorizer; empty is none."},
 		{name: "inter.broker.protocol.version", typ: String, def: "3.9-IV0", idle: noReplicas, doc: "Version of the requests between brokers."},
 		{name: "replica.lag.time.max.ms", typ: Long, def: "30000", rule: atLeast(1), idle: noReplicas, doc: "Milliseconds that a replica in sync may lag."},
 		{name: "log.local.retention.ms", typ: Long, def: "-2", rule: atLeast(-2), dynamic: true, idle: notTiered, doc: "Default of local.retention.ms."},

@@ -56,7 +56,7 @@ func clientMetricsKeys() []key {
 		{name: "metrics", typ: List, def: "", doc: "Prefixes of the names of the metrics that clients are to send; * is all, empty is none."},
 		{name: "interval.ms", typ: Int, def: "300000", doc: "Milliseconds between a client's pushes, from 100 to 3600000."},
 		{name: "match", typ: List, def: "",
-			doc: "Clients that are meant, as NAME=PATTERN with regular expressions for client_instance_id, client_id, client_software_name, " +
+			doc: "Clients to subscribe, as NAME=PATTERN with regular expressions for client_instance_id, client_id, client_software_name, " +
 				"client_software_version, client_source_address and client_source_port. All patterns must match; empty is every client."},
 	}
 }

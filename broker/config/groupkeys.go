@@ -25,7 +25,7 @@ func groupOwnKeys() []key {
 }
 
 func groupProtocolKeys() []key {
-	const idle = " Kept for tools: it has no effect, because these groups are not built yet."
+	const idle = " No effect: only classic groups are supported."
 	from := func(name string, r rule, doc string) key {
 		k := brokerCatalog().byName["group."+name]
 		return key{name: name, typ: k.typ, rule: r, from: same("group." + name), doc: doc + idle}

@@ -25,7 +25,7 @@ func topicLogKeys() []key {
 		{name: "segment.index.bytes", typ: Int, rule: atLeast(4), from: same("log.index.size.max.bytes"),
 			doc: "Largest size in bytes of a segment's offset index; a full index rolls the segment."},
 		{name: "index.interval.bytes", typ: Int, rule: atLeast(0), from: same("log.index.interval.bytes"),
-			doc: "An index entry is written about every so many bytes of log. Less makes lookups shorter and the index larger."},
+			doc: "Bytes of log between index entries. A lower value gives faster lookups and a larger index."},
 		{name: "preallocate", typ: Boolean, from: same("log.preallocate"),
 			doc: "Reserve the disk space of a segment when it is made."},
 		{name: "flush.messages", typ: Long, rule: atLeast(1), from: same("log.flush.interval.messages"),
@@ -34,7 +34,7 @@ func topicLogKeys() []key {
 		{name: "flush.ms", typ: Long, rule: atLeast(0), from: []link{{"log.flush.interval.ms", 1}, {"log.flush.scheduler.interval.ms", 1}},
 			doc: "Milliseconds after which unsynced messages are synced to disk."},
 		{name: "file.delete.delay.ms", typ: Long, rule: atLeast(0), from: same("log.segment.delete.delay.ms"),
-			doc: "Milliseconds between a segment leaving the log and its files leaving the disk."},
+			doc: "Milliseconds before the files of a deleted segment are removed from the disk."},
 	}
 }
 
@@ -47,7 +47,7 @@ func topicCleanKeys() []key {
 			from: []link{{"log.retention.ms", 1}, {"log.retention.minutes", minute}, {"log.retention.hours", hour}},
 			doc:  "Milliseconds that messages are kept with cleanup.policy delete; -1 is for ever."},
 		{name: "retention.bytes", typ: Long, from: same("log.retention.bytes"),
-			doc: "Bytes that each partition is kept below with cleanup.policy delete; -1 is no limit."},
+			doc: "Size of a partition above which cleanup.policy=delete removes its oldest segments; -1 is no limit."},
 		{name: "delete.retention.ms", typ: Long, rule: atLeast(0), from: same("log.cleaner.delete.retention.ms"),
 			doc: "Milliseconds that tombstones and transaction markers of a compacted topic are kept, so that a reader from the start sees them."},
 		{name: "min.compaction.lag.ms", typ: Long, rule: atLeast(0), from: same("log.cleaner.min.compaction.lag.ms"),
@@ -55,7 +55,7 @@ func topicCleanKeys() []key {
 		{name: "max.compaction.lag.ms", typ: Long, rule: atLeast(1), from: same("log.cleaner.max.compaction.lag.ms"),
 			doc: "Milliseconds after which a message is due for compaction whatever min.cleanable.dirty.ratio says."},
 		{name: "min.cleanable.dirty.ratio", typ: Double, rule: between{0, 1}, from: same("log.cleaner.min.cleanable.ratio"),
-			doc: "Share of the log that must not have been compacted yet before compaction begins."},
+			doc: "Uncompacted share of a log at which compaction starts."},
 	}
 }
 
@@ -64,7 +64,7 @@ func topicMessageKeys() []key {
 		{name: "max.message.bytes", typ: Int, rule: atLeast(0), from: same("message.max.bytes"),
 			doc: "Largest batch in bytes as it arrives, after compression."},
 		{name: "max.decompressed.message.bytes", typ: Int, rule: atLeast(1), from: same("max.decompressed.message.bytes"),
-			doc: "Largest size in bytes that a batch may have after decompression. No more than 134217728 is taken in any case."},
+			doc: "Largest size in bytes that a batch may have after decompression. Values above 128 MiB count as 128 MiB."},
 		{name: "compression.type", typ: String, rule: compressionTypes(), from: same("compression.type"),
 			doc: "Codec in which batches are stored; producer keeps what the producer chose."},
 		{name: "compression.gzip.level", typ: Int, rule: gzipLevel{}, from: same("compression.gzip.level"),
@@ -89,7 +89,7 @@ func compressionTypes() rule {
 func topicReplicaKeys() []key {
 	return []key{
 		{name: "min.insync.replicas", typ: Int, rule: atLeast(1), from: same("min.insync.replicas"),
-			doc: "Replicas that must be in sync for a write with acks=all."},
+			doc: "Replicas that must be in sync for acks=all. A partition has one, so a larger value rejects those writes."},
 		{name: "unclean.leader.election.enable", typ: Boolean, idle: noReplicas, from: same("unclean.leader.election.enable"),
 			doc: "Whether a replica that is not in sync may become leader, at the price of losing messages."},
 		{name: "leader.replication.throttled.replicas", typ: List, rule: throttled{"leader.replication.throttled.replicas"}, idle: noReplicas,
@@ -102,7 +102,7 @@ func topicReplicaKeys() []key {
 }
 
 func topicRemoteKeys() []key {
-	const idle = " Tiered storage does not exist here; kept for tools."
+	const idle = " No effect: tiered storage is not supported."
 	return allIdle(notTiered, []key{
 		{name: "remote.storage.enable", typ: Boolean, def: "false", doc: "Whether old segments move to a remote store." + idle},
 		{name: "remote.log.copy.disable", typ: Boolean, def: "false", doc: "Whether copying to the remote store stops." + idle},
@@ -138,6 +138,6 @@ func topicLegacyKeys() []key {
 			doc: "Whether messages are converted for consumers that cannot read the stored format: Fetch below version 4. If not, they get an error."},
 		{name: "message.timestamp.difference.max.ms", typ: Long, rule: atLeast(0), from: same("log.message.timestamp.difference.max.ms"),
 			doc: "Milliseconds that a producer's timestamp may differ from the broker's clock, as Kafka before 3.6 named it. " +
-				"It counts where message.timestamp.before.max.ms or message.timestamp.after.max.ms is not set."},
+				"It applies where message.timestamp.before.max.ms or message.timestamp.after.max.ms is not set."},
 	}
 }

@@ -103,11 +103,15 @@ func addCommand(t *testing.T, to names, path ...string) {
 	}
 }
 
-// TestSettings reads CONFIG.md, which TestTable in broker/config keeps equal to the code. DescribeConfigs would omit
-// hidden keys and does not say whether a key has an effect.
+// TestSettings reads the configuration reference, which TestTable in broker/config keeps equal to the code.
+// DescribeConfigs would omit hidden keys and does not say whether a key has an effect.
 func TestSettings(t *testing.T) {
+	page, refused, noEffect := "../../docs/configuration-reference.md", "Refused:", "No effect:"
+	if *baseline != "" { // the first release had another name and other words for these
+		page, refused, noEffect = filepath.Join(*baseline, "CONFIG.md"), "refused", "accepted"
+	}
 	settings := names{}
-	for _, line := range readLines(t, filepath.Join(cmp.Or(*baseline, "../.."), "CONFIG.md")) {
+	for _, line := range readLines(t, page) {
 		cells := strings.SplitN(strings.ReplaceAll(strings.TrimPrefix(line, "| "), "`", ""), " | ", 6)
 		if !strings.HasPrefix(line, "| `") || len(cells) < 6 {
 			continue
@@ -118,10 +122,11 @@ func TestSettings(t *testing.T) {
 		if changes == "at run time" {
 			settings.add(name, "dynamic")
 		}
-		if !strings.HasPrefix(effect, "refused") {
-			settings.add(name, "accepted")
+		if strings.HasPrefix(effect, refused) {
+			continue
 		}
-		if strings.HasPrefix(effect, "honoured") {
+		settings.add(name, "accepted")
+		if !strings.HasPrefix(effect, noEffect) {
 			settings.add(name, "honoured", "default="+fallback)
 		}
 	}
