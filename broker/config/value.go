@@ -13,7 +13,7 @@ import (
 func (k *key) parse(text string) (v any, shown, problem string) {
 	v, problem = parseType(k.typ, text)
 	if problem != "" {
-		return nil, text, problem
+		return nil, text, problem + k.unitHint(text)
 	}
 	shown = format(v)
 	if k.rule == nil {
