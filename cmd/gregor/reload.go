@@ -4,39 +4,95 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
+	"io/fs"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/control"
+	"gregor/cmd/gregor/internal/terminal"
 )
 
+// reloadOptions are the flags of reload.
+type reloadOptions struct {
+	dir    string
+	pid    int
+	format terminal.Format
+}
+
 func reloadCommand(s streams) *cobra.Command {
-	var dir string
+	var o reloadOptions
 	c := &cobra.Command{
 		Use:   "reload",
 		Short: "Have a running broker read its settings again",
-		Long: "Asks the broker that uses the data directory to read its file again, as SIGHUP does. Its log says which settings changed, which are in force at\n" +
-			"once and which need a restart.",
+		Long: `Asks a broker on this machine to read its configuration file again, as SIGHUP does, and prints what changed.
+If the file has an error, nothing changes and the exit code is 1. Run it as the broker's user or as root.
+
+Flags, environment variables and dynamic settings still override the file.`,
 		Example: "  gregor reload --data-dir /var/lib/gregor",
 		Args:    cobra.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return reload(dir, s.out) },
+		RunE:    func(*cobra.Command, []string) error { return o.reload(s) },
 	}
-	c.Flags().StringVarP(&dir, "data-dir", "d", "./gregor-data", "data directory of the broker, or its log.dirs separated by commas")
+	c.Flags().StringVarP(&o.dir, "data-dir", "d", "./gregor-data",
+		"data directory of the broker, or its log.dirs separated by commas")
+	c.Flags().IntVar(&o.pid, "pid", 0, "process ID of the broker, instead of --data-dir")
+	c.MarkFlagsMutuallyExclusive("data-dir", "pid")
+	o.format.AddFlag(c)
 	return c
 }
 
-func reload(dir string, out io.Writer) error {
-	pid, err := processOfAny(dir)
+func (o *reloadOptions) reload(s streams) error {
+	pid, err := o.process()
 	if err != nil {
 		return err
 	}
-	if err := hangUp(pid); err != nil {
-		return fmt.Errorf("asking process %d, which uses %s: %w", pid, dir, err)
+	result, err := control.Reload(pid)
+	switch {
+	case err == nil:
+		return o.format.Print(s.out, result, func(p *terminal.Page) { printReload(p, result) })
+	case !errors.Is(err, control.ErrNoSocket):
+		return err
+	case o.pid != 0:
+		return fmt.Errorf("--pid %d is not a running `gregor serve`; check the ID, or use --data-dir", pid)
+	case pid == 1: // the ID is from another namespace, and here it belongs to init
+		return fmt.Errorf("the broker that uses %s runs in a container; run gregor reload in that container", o.dir)
 	}
-	_, err = fmt.Fprintf(out, "asked process %d to read its settings again; its log says what changed\n", pid)
+	// Older releases and programs that embed the broker know only the signal.
+	if err := hangUp(pid); err != nil {
+		return fmt.Errorf("asking process %d, which uses %s: %w", pid, o.dir, err)
+	}
+	_, err = fmt.Fprintf(s.err, "sent SIGHUP to process %d, which cannot report the result; see its log\n", pid)
 	return err
+}
+
+func (o *reloadOptions) process() (int, error) {
+	if o.pid != 0 {
+		return o.pid, nil
+	}
+	pid, err := processOfAny(o.dir)
+	if errors.Is(err, fs.ErrPermission) {
+		return 0, fmt.Errorf("%w; run the command as the broker's user or root", err)
+	}
+	return pid, err
+}
+
+func printReload(p *terminal.Page, r control.Result) {
+	if len(r.Applied)+len(r.NeedRestart) > 0 {
+		p.Row("SETTING", "OLD", "NEW", "RESULT")
+	} else {
+		p.Linef("no settings changed")
+	}
+	for _, c := range r.Applied {
+		p.Row(c.Key, c.Old, c.New, "applied")
+	}
+	for _, c := range r.NeedRestart {
+		p.Row(c.Key, c.Old, c.New, "needs a restart")
+	}
+	for _, key := range r.NoEffect {
+		p.Linef("no effect: %s (%s)", key, config.WithoutEffect(key))
+	}
 }
 
 // processOfAny finds the broker that uses one of a list of directories. The others may be offline or not created yet.

@@ -3,17 +3,17 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"net"
 	"os"
-	"strings"
 	"syscall"
 	"time"
 
+	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/kafkaenv"
 )
 
 // stopLimit bounds the wait for connections at a clean stop.
@@ -37,22 +37,31 @@ func serveCommand(s streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run the broker",
-		Long: "Runs the broker until SIGTERM or Ctrl-C. A setting is taken from the first of these that has it: flags, --set, an environment variable\n" +
-			"(GREGOR_LOG_RETENTION_MS for log.retention.ms), the file given with --config, the default.",
-		Example: "  gregor serve\n  gregor serve --config server.properties --data-dir /var/lib/gregor --listen :9092 --set num.partitions=6",
-		Args:    cobra.NoArgs,
-		RunE:    func(*cobra.Command, []string) error { return serve(&o, s) },
+		Long: `Runs the broker until SIGTERM or Ctrl-C. A setting is taken from the first of these that has it:
+
+  1. flags, then --set
+  2. a GREGOR_ variable (GREGOR_LOG_RETENTION_MS for log.retention.ms)
+  3. with --kafka-env, a KAFKA_CFG_ or KAFKA_ variable
+  4. the file given with --config
+  5. the default`,
+		Example: `  gregor serve
+  gregor serve --listen 9093 --log-format json
+  gregor serve --config server.properties --data-dir /var/lib/gregor --listen :9092 --set num.partitions=6`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error { return serve(&o, s) },
 	}
 	o.flags(c)
 	return c
 }
 
 func serve(o *options, s streams) error {
-	level, err := o.level()
+	logger, err := o.logger(s.err)
 	if err != nil {
 		return err
 	}
-	logger := slog.New(slog.NewTextHandler(s.err, &slog.HandlerOptions{Level: level}))
+	if !o.kafkaEnv {
+		kafkaenv.WarnUnused(s.environ, logger)
+	}
 	layers, err := o.layers(s.environ, logger)
 	if err != nil {
 		return err
@@ -64,26 +73,32 @@ func serve(o *options, s streams) error {
 	if err != nil {
 		return err
 	}
+	reloads := &reloader{
+		broker:  b,
+		read:    func() ([]config.Layer, error) { return o.layers(s.environ, logger) },
+		logger:  logger,
+		started: make(chan struct{}),
+		current: config.Merge(layers...),
+	}
+	stopReloads := reloads.listen()
 	if stopped, err := start(b, signals); stopped || err != nil {
+		stopReloads()
 		return err
 	}
-	if _, err := fmt.Fprintln(s.out, readyLine(b.Addrs(), strings.Join(b.LogDirs(), ","), b.Metadata())); err != nil {
-		logger.Warn("standard output cannot be written", "error", err)
-	}
-	reload := func() {
-		layers, err := o.layers(s.environ, logger)
-		var r broker.Reloaded
-		if err == nil {
-			r, err = b.Reload(context.Background(), layers...)
-		}
-		if err != nil {
-			logger.Error("SIGHUP: the settings cannot be used, nothing changes", "error", err)
-			return
-		}
-		logger.Info("SIGHUP: settings read again", "in force", strings.Join(r.Applied, " "), "need a restart", strings.Join(r.Restart, " "),
-			"without effect", strings.Join(r.Unknown, " "))
-	}
-	return untilStopped(b, signals, logger, reload)
+	close(reloads.started)
+	announceReady(b, o.addressFile, s.out, logger)
+	return untilStopped(reloadingNode{b, stopReloads}, signals, logger, reloads.onSignal)
+}
+
+// reloadingNode ends reloads before the broker shuts down, so that none runs on a broker that is half closed.
+type reloadingNode struct {
+	node
+	stopReloads func()
+}
+
+func (n reloadingNode) Shutdown(ctx context.Context) error {
+	n.stopReloads()
+	return n.node.Shutdown(ctx)
 }
 
 // start starts the broker. A signal ends the start, or stops what has just started.
@@ -135,6 +150,7 @@ func untilStopped(b node, signals <-chan os.Signal, logger *slog.Logger, reload 
 				continue
 			}
 			logger.Info("stopping", "signal", sig.String())
+			notifySystemd(daemon.SdNotifyStopping, logger)
 			return stop(b, signals, logger)
 		}
 	}
@@ -160,15 +176,4 @@ func stop(b node, signals <-chan os.Signal, logger *slog.Logger) error {
 			}
 		}
 	}
-}
-
-// readyLine says where the broker is, what it stands on, and how to try it, on its first address.
-func readyLine(addrs []string, dir, metadata string) string {
-	try := addrs[0]
-	if host, port, err := net.SplitHostPort(try); err == nil {
-		if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
-			try = net.JoinHostPort("localhost", port)
-		}
-	}
-	return fmt.Sprintf("gregor %s listening on %s, data in %s, metadata in %s; try: echo hello | kcat -b %s -t test -P", moduleVersion(), strings.Join(addrs, ", "), dir, metadata, try)
 }

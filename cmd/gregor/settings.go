@@ -2,21 +2,27 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"log/slog"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/kafkaenv"
 )
 
 // options are the flags of serve.
 type options struct {
-	file     string
-	dataDir  string
-	listen   []string
-	set      []string
-	logLevel string
+	file        string
+	dataDir     string
+	listen      []string
+	set         []string
+	logLevel    string
+	logFormat   string
+	kafkaEnv    bool
+	addressFile string
 
 	fileHadSettings bool // when it was last read
 }
@@ -25,9 +31,13 @@ func (o *options) flags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVarP(&o.file, "config", "c", "", "Kafka's server.properties; unknown keys are reported, not fatal")
 	f.StringVarP(&o.dataDir, "data-dir", "d", "", "directory for the data, as log.dirs (default ./gregor-data)")
-	f.StringArrayVarP(&o.listen, "listen", "l", nil, "HOST:PORT to listen on, as listeners (default 127.0.0.1:9092); may be given more than once as NAME://HOST:PORT")
+	f.StringArrayVarP(&o.listen, "listen", "l", nil, "PORT or HOST:PORT to listen on, as listeners (default 127.0.0.1:9092); may be given more than once as NAME://HOST:PORT")
 	f.StringArrayVarP(&o.set, "set", "s", nil, "key=value, any key of server.properties; may be given more than once")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
+	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
+	f.BoolVar(&o.kafkaEnv, "kafka-env", false,
+		"act as Kafka's container images do: read KAFKA_* variables, and listen on every interface by default")
+	f.StringVar(&o.addressFile, "address-file", "", "file to write the broker's HOST:PORT to once it is ready")
 }
 
 // layers are the settings, the strongest first: flags, environment, file.
@@ -41,35 +51,57 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 		flags.Values["log.dirs"] = o.dataDir
 	}
 	if len(o.listen) > 0 {
-		flags.Values["listeners"] = strings.Join(listeners(o.listen), ",")
+		flags.Values["listeners"] = strings.Join(o.listeners(), ",")
 	}
 	env, unknown := config.Environment(environ)
 	if len(unknown) > 0 {
 		logger.Warn("environment variables name no key and are ignored", "names", strings.Join(unknown, " "))
 	}
 	layers := []config.Layer{flags, set, env}
-	if o.file == "" {
+	if o.kafkaEnv {
+		layers = append(layers, kafkaenv.Settings(environ, logger))
+	}
+	if o.file != "" {
+		file, err := o.readFile(logger)
+		if err != nil {
+			return nil, err
+		}
+		layers = append(layers, file)
+	}
+	if !o.kafkaEnv {
 		return layers, nil
 	}
+	defaults, err := kafkaenv.Defaults(environ, config.Merge(layers...))
+	return append(layers, defaults), err
+}
+
+func (o *options) readFile(logger *slog.Logger) (config.Layer, error) {
 	file, err := config.ReadFile(o.file)
 	if err != nil {
-		return nil, err
+		return file, err
 	}
 	switch {
 	case len(file.Values) > 0:
 		o.fileHadSettings = true
 	case o.fileHadSettings: // a full disk or a failed deployment must not put the default retention into force
-		return nil, fmt.Errorf("configuration file %s has no settings any more; restore it, or restart to use the defaults", o.file)
+		return file, fmt.Errorf("configuration file %s has no settings any more; restore it, or restart to use the defaults", o.file)
 	default:
 		logger.Warn("the configuration file has no settings", "file", o.file)
 	}
-	return append(layers, file), nil
+	return file, nil
 }
 
-// listeners gives addresses without a name the name PLAINTEXT.
-func listeners(addresses []string) []string {
-	named := make([]string, 0, len(addresses))
-	for _, a := range addresses {
+// listeners completes the addresses of --listen: a bare port gets the default host, and the default name is PLAINTEXT.
+func (o *options) listeners() []string {
+	host := "127.0.0.1"
+	if o.kafkaEnv {
+		host = ""
+	}
+	named := make([]string, 0, len(o.listen))
+	for _, a := range o.listen {
+		if _, err := strconv.Atoi(a); err == nil {
+			a = host + ":" + a
+		}
 		if !strings.Contains(a, "://") {
 			a = "PLAINTEXT://" + a
 		}
@@ -84,4 +116,27 @@ func (o *options) level() (slog.Level, error) {
 		return 0, fmt.Errorf("--log-level %q: must be debug, info, warn or error", o.logLevel)
 	}
 	return l, nil
+}
+
+func (o *options) logger(w io.Writer) (*slog.Logger, error) {
+	level, err := o.level()
+	if err != nil {
+		return nil, err
+	}
+	switch opts := (&slog.HandlerOptions{Level: level}); o.logFormat {
+	case "text":
+		return slog.New(slog.NewTextHandler(w, opts)), nil
+	case "json":
+		opts.ReplaceAttr = useStringMethod
+		return slog.New(slog.NewJSONHandler(w, opts)), nil
+	}
+	return nil, fmt.Errorf("--log-format %q: must be text or json", o.logFormat)
+}
+
+// useStringMethod logs IDs, addresses and durations as the text format does, rather than as their Go representation.
+func useStringMethod(_ []string, a slog.Attr) slog.Attr {
+	if s, ok := a.Value.Any().(fmt.Stringer); ok && a.Value.Kind() != slog.KindTime {
+		return slog.String(a.Key, fmt.Sprint(s)) // unlike s.String, this survives a nil pointer
+	}
+	return a
 }

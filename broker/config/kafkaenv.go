@@ -1,0 +1,33 @@
+package config
+
+import (
+	"slices"
+	"strings"
+)
+
+// KafkaEnvironment makes a layer of those of os.Environ's variables that Kafka's container images read as settings:
+// KAFKA_LOG_DIRS (Apache, Confluent) and the stronger KAFKA_CFG_LOG_DIRS (Bitnami) are log.dirs. In a name, "_" stands
+// for ".", "__" for "_" and "___" for "-". It also returns the names that it used, and those that match no key.
+func KafkaEnvironment(environ []string) (layer Layer, used, unknown []string) {
+	plain, bitnami := Layer{Values: map[string]string{}}, Layer{Values: map[string]string{}}
+	separators := strings.NewReplacer("___", "-", "__", "_", "_", ".")
+	for _, entry := range slices.Sorted(slices.Values(environ)) {
+		name, value, _ := strings.Cut(entry, "=")
+		rest, ok := strings.CutPrefix(name, "KAFKA_")
+		if !ok || serviceVariable().MatchString(entry) {
+			continue
+		}
+		target := plain
+		if rest, ok = strings.CutPrefix(rest, "CFG_"); ok {
+			target = bitnami
+		}
+		key := separators.Replace(strings.ToLower(rest))
+		if brokerCatalog().byName[key] == nil && ofListener(key) == "" && !isProviderKey(key) {
+			unknown = append(unknown, name)
+			continue
+		}
+		target.Values[key] = strings.TrimSpace(value)
+		used = append(used, name)
+	}
+	return Layer{Origin: "KAFKA_ variables", Values: Merge(bitnami, plain)}, used, unknown
+}

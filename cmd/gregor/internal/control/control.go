@@ -1,0 +1,150 @@
+package control
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"time"
+)
+
+const (
+	reloadRequest = 'R'
+
+	responseTimeout = time.Minute
+	ioTimeout       = 5 * time.Second
+	acceptBackoff   = 100 * time.Millisecond
+)
+
+// ErrNoSocket means that the process does not take requests, for example because it is an older release.
+var ErrNoSocket = errors.New("no control socket")
+
+// Change is a setting that has a new value. A nil value is not set.
+type Change struct {
+	Key string  `json:"key"`
+	Old *string `json:"old"`
+	New *string `json:"new"`
+}
+
+// Result says what became of the settings that changed.
+type Result struct {
+	Applied     []Change `json:"applied"`
+	NeedRestart []Change `json:"need_restart"`
+	// NoEffect has only keys, because the value of an unknown key may be a secret.
+	NoEffect []string `json:"no_effect"`
+}
+
+type response struct {
+	Result Result `json:"result"`
+	Error  string `json:"error,omitempty"`
+}
+
+// credentials identify the process at the other end of a socket.
+type credentials struct{ pid, uid int }
+
+// Server answers the reload requests for this process.
+type Server struct {
+	listener *net.UnixListener
+	cancel   context.CancelFunc
+	done     chan struct{}
+}
+
+// Listen starts a server that calls reload once for each request, one at a time.
+func Listen(reload func(context.Context) (Result, error)) (*Server, error) {
+	listener, err := listen(&net.UnixAddr{Name: address(os.Getpid())})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	s := &Server{listener: listener, cancel: cancel, done: make(chan struct{})}
+	go s.serve(ctx, reload)
+	return s, nil
+}
+
+// Close cancels the request in progress and waits for it.
+func (s *Server) Close() {
+	s.cancel()
+	s.listener.Close()
+	<-s.done
+}
+
+func (s *Server) serve(ctx context.Context, reload func(context.Context) (Result, error)) {
+	defer close(s.done)
+	for ctx.Err() == nil {
+		if conn, err := s.listener.AcceptUnix(); err == nil {
+			answer(ctx, conn, reload)
+			continue
+		}
+		select { // closed, or out of file descriptors for now
+		case <-ctx.Done():
+		case <-time.After(acceptBackoff):
+		}
+	}
+}
+
+func answer(ctx context.Context, conn *net.UnixConn, reload func(context.Context) (Result, error)) {
+	defer conn.Close()
+	var r response
+	caller, err := peer(conn)
+	switch {
+	case err != nil:
+	case caller.uid != 0 && caller.uid != os.Geteuid():
+		err = fmt.Errorf("user %d may not reload this broker; run the command as user %d or root", caller.uid, os.Geteuid())
+	case !awaitRequest(conn):
+		return
+	default:
+		r.Result, err = reload(ctx)
+	}
+	if err != nil {
+		r.Error = err.Error()
+	}
+	// A caller that has gone needs no response.
+	_ = conn.SetDeadline(time.Now().Add(ioTimeout))
+	_ = json.NewEncoder(conn).Encode(r)
+}
+
+// awaitRequest reports whether the caller asks for a reload, which it does once it has identified this process.
+func awaitRequest(conn net.Conn) bool {
+	_ = conn.SetDeadline(time.Now().Add(ioTimeout)) // if this fails, so does Read
+	var request [1]byte
+	_, err := conn.Read(request[:])
+	return err == nil && request[0] == reloadRequest
+}
+
+// Reload asks the broker in a process to reload its settings and waits for the result.
+func Reload(pid int) (Result, error) {
+	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: address(pid)})
+	if err != nil {
+		return Result{}, fmt.Errorf("process %d has %w: %w", pid, ErrNoSocket, err)
+	}
+	defer conn.Close()
+	server, err := peer(conn)
+	if err != nil {
+		return Result{}, err
+	}
+	if server.pid != pid {
+		return Result{}, fmt.Errorf("process %d holds the control socket of process %d; use SIGHUP instead", server.pid, pid)
+	}
+	// A server that refuses this user hangs up without reading, so only the response tells what happened.
+	_ = conn.SetDeadline(time.Now().Add(responseTimeout))
+	_, _ = conn.Write([]byte{reloadRequest})
+	var r response
+	if err := json.NewDecoder(conn).Decode(&r); err != nil {
+		return Result{}, fmt.Errorf("process %d did not answer, so see its log for the result: %w", pid, err)
+	}
+	if r.Error != "" {
+		return Result{}, errors.New(r.Error)
+	}
+	return r.Result, nil
+}
+
+func peer(conn *net.UnixConn) (c credentials, err error) {
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		return c, err
+	}
+	controlErr := raw.Control(func(fd uintptr) { c, err = peerCredentials(int(fd)) })
+	return c, errors.Join(controlErr, err)
+}

@@ -1,0 +1,61 @@
+//go:build linux || darwin
+
+package control
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strconv"
+	"sync"
+	"testing"
+)
+
+func TestEachCallerGetsItsOwnResult(t *testing.T) {
+	reloads := 0
+	s, err := Listen(func(context.Context) (Result, error) {
+		reloads++
+		return Result{NoEffect: []string{strconv.Itoa(reloads)}}, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	var seen sync.Map
+	var callers sync.WaitGroup
+	for range 20 {
+		callers.Go(func() {
+			r, err := Reload(os.Getpid())
+			if err != nil {
+				t.Error(err)
+			} else if _, twice := seen.LoadOrStore(r.NoEffect[0], true); twice {
+				t.Errorf("two callers got the result of reload %s", r.NoEffect[0])
+			}
+		})
+	}
+	callers.Wait()
+}
+
+func TestCloseFailsTheRequestInProgress(t *testing.T) {
+	entered, result := make(chan struct{}), make(chan error)
+	s, err := Listen(func(ctx context.Context) (Result, error) {
+		close(entered)
+		<-ctx.Done()
+		return Result{}, ctx.Err()
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		_, err := Reload(os.Getpid())
+		result <- err
+	}()
+	<-entered
+	s.Close()
+	if err := <-result; err == nil {
+		t.Error("the cancelled reload succeeded")
+	}
+	if _, err := Reload(os.Getpid()); !errors.Is(err, ErrNoSocket) {
+		t.Errorf("after Close: got %v, want ErrNoSocket", err)
+	}
+}

@@ -1,0 +1,88 @@
+package kafkaenv
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gregor/broker/config"
+)
+
+// dataDirVariable names the data directory to use when no setting does. The image's entry point sets it.
+const dataDirVariable = "KAFKA_DATA_DIR"
+
+// WarnUnused names the variables that would be settings with --kafka-env.
+func WarnUnused(environ []string, logger *slog.Logger) {
+	if _, names, _ := config.KafkaEnvironment(environ); len(names) > 0 {
+		logger.Warn("Kafka's environment variables are ignored; add --kafka-env to use them as settings",
+			"names", strings.Join(names, " "))
+	}
+}
+
+// Settings returns the settings in environ, and warns of the variables that have no effect.
+func Settings(environ []string, logger *slog.Logger) config.Layer {
+	layer, _, ignored := config.KafkaEnvironment(environ)
+	ignored = slices.DeleteFunc(ignored, func(name string) bool { return name == dataDirVariable })
+	if lookup(environ, "CLUSTER_ID") != "" {
+		ignored = append(ignored, "CLUSTER_ID")
+	}
+	if len(ignored) > 0 {
+		logger.Warn("environment variables name no key and are ignored", "names", strings.Join(ignored, " "))
+	}
+	return layer
+}
+
+// Defaults returns the weakest layer of a broker in a container, given its settings from all other layers. It fails if
+// the environment asks for protection that gregor does not provide.
+func Defaults(environ []string, settings map[string]string) (config.Layer, error) {
+	values := map[string]string{}
+	if dir := lookup(environ, dataDirVariable); dir != "" {
+		values["log.dirs"] = dir
+	}
+	listeners, advertised := settings["listeners"], settings["advertised.listeners"]
+	switch {
+	case listeners != "":
+	case advertised != "":
+		host := regexp.MustCompile(`://[^,]*:`)
+		values["listeners"] = host.ReplaceAllString(advertised, "://"+settings["host.name"]+":")
+	default:
+		values["host.name"] = "0.0.0.0"
+	}
+	// Some images name the controller's listener in their own server.properties.
+	if regexp.MustCompile(`\bCONTROLLER://`).MatchString(cmp.Or(listeners, advertised)) && !usesZooKeeper(settings) {
+		values["controller.listener.names"] = "CONTROLLER"
+	}
+	return config.Layer{Origin: "--kafka-env", Values: values}, checkZooKeeperSecurity(environ, settings)
+}
+
+func usesZooKeeper(settings map[string]string) bool { return settings["zookeeper.connect"] != "" }
+
+// checkZooKeeperSecurity rejects the variables that secure the connection to ZooKeeper without being settings. Secure
+// client listeners are settings, so package config checks those.
+func checkZooKeeperSecurity(environ []string, settings map[string]string) error {
+	if !usesZooKeeper(settings) {
+		return nil
+	}
+	const fix = "remove it, and secure the connection to ZooKeeper with zookeeper.ssl.* or gregor.zookeeper.digest"
+	if p := lookup(environ, "KAFKA_ZOOKEEPER_PROTOCOL"); p != "" && !strings.EqualFold(p, "PLAINTEXT") {
+		return fmt.Errorf("KAFKA_ZOOKEEPER_PROTOCOL=%s is not supported; %s", p, fix)
+	}
+	for _, option := range []string{"-Djava.security.auth.login.config", "-Dzookeeper.client.secure=true"} {
+		if strings.Contains(lookup(environ, "KAFKA_OPTS"), option) {
+			return fmt.Errorf("%s in KAFKA_OPTS is not supported; %s", option, fix)
+		}
+	}
+	return nil
+}
+
+func lookup(environ []string, name string) string {
+	for _, entry := range environ {
+		if value, ok := strings.CutPrefix(entry, name+"="); ok {
+			return value
+		}
+	}
+	return ""
+}

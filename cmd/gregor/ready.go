@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"gregor/broker"
+)
+
+// announceReady tells the user and the supervisor that the broker takes connections.
+func announceReady(b *broker.Broker, addressFile string, out io.Writer, logger *slog.Logger) {
+	addrs := b.Addrs()
+	if !slices.ContainsFunc(addrs, acceptsRemoteClients) {
+		_, port, _ := net.SplitHostPort(addrs[0])
+		logger.Info("only this machine can connect, because every listener is on loopback; " +
+			"to accept others, use --listen :" + port + " or set listeners")
+	}
+	if addressFile != "" {
+		if err := os.WriteFile(addressFile, []byte(localAddress(addrs[0])+"\n"), 0o644); err != nil {
+			logger.Warn("--address-file cannot be written", "error", err)
+		}
+	}
+	if _, err := fmt.Fprintln(out, readyLine(addrs, strings.Join(b.LogDirs(), ","), b.Metadata())); err != nil {
+		logger.Warn("standard output cannot be written", "error", err)
+	}
+	notifySystemd(daemon.SdNotifyReady, logger)
+}
+
+// notifySystemd does nothing unless NOTIFY_SOCKET is set.
+func notifySystemd(state string, logger *slog.Logger) {
+	if _, err := daemon.SdNotify(false, state); err != nil {
+		logger.Warn("systemd cannot be notified", "state", state, "error", err)
+	}
+}
+
+func acceptsRemoteClients(addr string) bool {
+	parsed, err := netip.ParseAddrPort(addr)
+	return err != nil || !parsed.Addr().IsLoopback()
+}
+
+// localAddress is where a client on this machine reaches a listener.
+func localAddress(addr string) string {
+	if parsed, err := netip.ParseAddrPort(addr); err == nil && parsed.Addr().IsUnspecified() {
+		return fmt.Sprintf("localhost:%d", parsed.Port())
+	}
+	return addr
+}
+
+// readyLine says where the broker listens, where it keeps its data, and how to try it.
+func readyLine(addrs []string, dir, metadata string) string {
+	return fmt.Sprintf("gregor %s listening on %s, data in %s, metadata in %s; try: echo hello | kcat -b %s -t test -P",
+		moduleVersion(), strings.Join(addrs, ", "), dir, metadata, localAddress(addrs[0]))
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"gregor/broker"
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/control"
+)
+
+// reloader reloads the settings of the broker in this process, for SIGHUP and for `gregor reload`.
+type reloader struct {
+	broker  *broker.Broker
+	read    func() ([]config.Layer, error)
+	logger  *slog.Logger
+	started chan struct{} // closed once the broker runs
+
+	mu      sync.Mutex        // held for a whole reload, so that an older file never replaces a newer one
+	current map[string]string // the settings in force, as the user wrote them
+}
+
+// listen answers `gregor reload` until stop is called. A request that arrives during the start waits for it.
+func (r *reloader) listen() (stop func()) {
+	server, err := control.Listen(func(ctx context.Context) (control.Result, error) {
+		select {
+		case <-r.started:
+			return r.reload(ctx, "gregor reload")
+		case <-ctx.Done():
+			return control.Result{}, errors.New("the broker has stopped; its log says why")
+		}
+	})
+	if err != nil {
+		r.logger.Warn("gregor reload will not be able to report results; SIGHUP still works", "error", err)
+		return func() {}
+	}
+	return server.Close
+}
+
+func (r *reloader) onSignal() {
+	_, _ = r.reload(context.Background(), "SIGHUP") // the log has the result
+}
+
+func (r *reloader) reload(ctx context.Context, trigger string) (control.Result, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	layers, err := r.read()
+	var keys broker.Reloaded
+	if err == nil {
+		keys, err = r.broker.Reload(ctx, layers...)
+	}
+	if err != nil {
+		r.logger.Error(trigger+": the settings cannot be used, nothing changes", "error", err)
+		return control.Result{}, fmt.Errorf("%w\nthe broker keeps its previous settings", err)
+	}
+	r.logger.Info(trigger+": settings read again", "in force", strings.Join(keys.Applied, " "),
+		"need a restart", strings.Join(keys.Restart, " "), "without effect", strings.Join(keys.Unknown, " "))
+
+	next := config.Merge(layers...)
+	result := control.Result{
+		Applied:     changedValues(keys.Applied, r.current, next),
+		NeedRestart: changedValues(keys.Restart, r.current, next),
+		NoEffect:    append([]string{}, keys.Unknown...),
+	}
+	for _, key := range keys.Applied {
+		delete(r.current, key)
+		if value, ok := next[key]; ok {
+			r.current[key] = value
+		}
+	}
+	return result, nil
+}
+
+func changedValues(keys []string, old, next map[string]string) []control.Change {
+	changes := make([]control.Change, len(keys))
+	for i, key := range keys {
+		changes[i] = control.Change{Key: key, Old: visibleValue(old, key), New: visibleValue(next, key)}
+	}
+	return changes
+}
+
+func visibleValue(settings map[string]string, key string) *string {
+	value, ok := settings[key]
+	if !ok {
+		return nil
+	}
+	if config.IsSecret(key) {
+		value = "[hidden]"
+	}
+	return &value
+}
