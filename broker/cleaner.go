@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -24,8 +25,9 @@ type cleaner struct {
 	changed chan struct{} // capacity 1: the settings changed
 	workers sync.WaitGroup
 
-	mu    sync.Mutex // guards partition.cleaning and what follows; a leaf
-	stats CleanerStats
+	mu         sync.Mutex              // guards what follows; a leaf
+	partitions map[*partition]cleaning // those that are being compacted or have failed
+	stats      CleanerStats
 }
 
 // cleaning is what the cleaner knows of a partition. Guarded by cleaner.mu.
@@ -50,7 +52,7 @@ type CleanerStats struct {
 }
 
 func newCleaner(b *Broker) *cleaner {
-	return &cleaner{broker: b, changed: make(chan struct{}, 1)}
+	return &cleaner{broker: b, partitions: make(map[*partition]cleaning), changed: make(chan struct{}, 1)}
 }
 
 // snapshot returns the counters.
@@ -122,6 +124,7 @@ func (c *cleaner) work(ctx context.Context, conf config.Cleaner) {
 
 // take finds the log that needs compaction most and makes it busy; nil if there is none.
 func (c *cleaner) take(ctx context.Context) *partition {
+	c.prune()
 	var filthiest *partition
 	most := -1.0
 	c.broker.logs(ctx, func(p *partition) {
@@ -143,10 +146,10 @@ func (c *cleaner) take(ctx context.Context) *partition {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if filthiest.cleaning.busy {
+	if _, taken := c.partitions[filthiest]; taken {
 		return nil // another worker was faster
 	}
-	filthiest.cleaning.busy = true
+	c.partitions[filthiest] = cleaning{busy: true}
 	return filthiest
 }
 
@@ -164,13 +167,25 @@ func (c *cleaner) worth(found log.Cleanable, conf *config.Topic) bool {
 func (c *cleaner) free(p *partition) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := &p.cleaning
-	return !s.busy && s.damage == nil && !time.Now().Before(s.retry)
+	_, taken := c.partitions[p]
+	return !taken
+}
+
+// prune forgets partitions that may be compacted again, and those of deleted topics.
+func (c *cleaner) prune() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(c.partitions, func(p *partition, s cleaning) bool {
+		return !s.busy && (p.topic.deleted.Load() || s.damage == nil && !now.Before(s.retry))
+	})
 }
 
 func (c *cleaner) giveBack(p *partition) {
 	c.mu.Lock()
-	p.cleaning.busy = false
+	s := c.partitions[p]
+	s.busy = false
+	c.partitions[p] = s
 	c.mu.Unlock()
 }
 
@@ -244,7 +259,12 @@ func (c *cleaner) failed(p *partition, err error) {
 	var damage *log.CorruptError
 	corrupt := errors.As(err, &damage)
 	c.mu.Lock()
-	p.cleaning.retry = time.Now().Add(c.broker.settings().Cleaner.Backoff)
+	s := c.partitions[p]
+	s.retry = time.Now().Add(c.broker.settings().Cleaner.Backoff)
+	if corrupt {
+		s.damage = err
+	}
+	c.partitions[p] = s
 	if errors.Is(err, log.ErrCleanAgain) {
 		c.mu.Unlock()
 		return
@@ -252,7 +272,6 @@ func (c *cleaner) failed(p *partition, err error) {
 	c.stats.Failures++
 	if corrupt {
 		c.stats.Damaged++
-		p.cleaning.damage = err
 	}
 	c.mu.Unlock()
 	switch {

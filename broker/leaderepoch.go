@@ -26,7 +26,7 @@ func (b *Broker) handleOffsetForLeaderEpoch(_ context.Context, _ *wire.Request, 
 			leader, err := leaderOf(t, p.Partition, p.CurrentLeaderEpoch)
 			one.ErrorCode = code(err)
 			if err == nil {
-				one.LeaderEpoch, one.EndOffset = leader.epochEnd(p.LeaderEpoch)
+				one.LeaderEpoch, one.EndOffset = endOfEpoch(leader, p.LeaderEpoch)
 			}
 			out.Partitions = append(out.Partitions, one)
 		}
@@ -35,8 +35,8 @@ func (b *Broker) handleOffsetForLeaderEpoch(_ context.Context, _ *wire.Request, 
 	return resp
 }
 
-// epochEnd is the newest epoch that is not above the asked one, and where it ended: -1 and -1 for none.
-func (p *partition) epochEnd(epoch int32) (floor int32, end int64) {
+// endOfEpoch is the newest epoch that is not above the asked one, and where it ended: -1 and -1 for none.
+func endOfEpoch(p *partition, epoch int32) (floor int32, end int64) {
 	switch {
 	case epoch < 0:
 		return -1, -1

@@ -151,7 +151,7 @@ func (b *Broker) listOffset(t *topic, in *kmsg.ListOffsetsRequestTopicPartition,
 	if t.config.Load().Magic == 0 && in.Timestamp != timeLatest && in.Timestamp != timeEarliest && in.Timestamp != timeEarliestLocal {
 		return listed(in, log.TimestampOffset{}, false, kerr.UnsupportedForMessageFormat) // which has no timestamps
 	}
-	found, ok, err := p.offsetAt(in.Timestamp, limit)
+	found, ok, err := offsetAt(p, in.Timestamp, limit)
 	return listed(in, found, ok, err)
 }
 
@@ -195,13 +195,13 @@ func listed(in *kmsg.ListOffsetsRequestTopicPartition, found log.TimestampOffset
 }
 
 // offsetAt finds the offset that a timestamp of ListOffsets stands for. ok is false when there is none.
-func (p *partition) offsetAt(timestamp int64, limit log.ReadLimit) (found log.TimestampOffset, ok bool, err error) {
+func offsetAt(p *partition, timestamp int64, limit log.ReadLimit) (found log.TimestampOffset, ok bool, err error) {
 	switch timestamp {
 	case timeLatest:
-		return log.TimestampOffset{Timestamp: -1, Offset: p.endFor(limit), LeaderEpoch: p.epoch()}, true, nil
+		return log.TimestampOffset{Timestamp: -1, Offset: endFor(p, limit), LeaderEpoch: p.epoch()}, true, nil
 	case timeEarliest, timeEarliestLocal:
 		start := p.log.StartOffset()
-		return log.TimestampOffset{Timestamp: -1, Offset: start, LeaderEpoch: p.epochAt(start)}, true, nil
+		return log.TimestampOffset{Timestamp: -1, Offset: start, LeaderEpoch: epochAt(p, start)}, true, nil
 	case timeLatestTiered, timePendingUpload:
 		return log.TimestampOffset{}, false, nil
 	case timeMax:
@@ -211,7 +211,7 @@ func (p *partition) offsetAt(timestamp int64, limit log.ReadLimit) (found log.Ti
 }
 
 // endFor is the offset that a reader with this limit can reach.
-func (p *partition) endFor(limit log.ReadLimit) int64 {
+func endFor(p *partition, limit log.ReadLimit) int64 {
 	switch limit {
 	case log.ToLogEnd:
 		return p.log.EndOffset()
@@ -222,12 +222,12 @@ func (p *partition) endFor(limit log.ReadLimit) int64 {
 }
 
 // epochAt is the epoch that an offset was written under; at the log's end, the one that it would be.
-func (p *partition) epochAt(offset int64) int32 {
+func epochAt(p *partition, offset int64) int32 {
 	// Ends grow with epochs: the first epoch that ends above the offset has it.
 	n := sort.Search(int(p.epoch()), func(epoch int) bool {
-		_, end := p.epochEnd(int32(epoch))
+		_, end := endOfEpoch(p, int32(epoch))
 		return end > offset
 	})
-	floor, _ := p.epochEnd(int32(n))
+	floor, _ := endOfEpoch(p, int32(n))
 	return floor
 }

@@ -18,7 +18,7 @@ func (b *Broker) listOffsetsV0(t *topic, in *kmsg.ListOffsetsRequestTopicPartiti
 	p, err := leaderOf(t, in.Partition, -1)
 	var offsets []int64
 	if err == nil {
-		offsets, err = p.offsetsBefore(in.Timestamp, int(in.MaxNumOffsets), limit)
+		offsets, err = offsetsBefore(p, in.Timestamp, int(in.MaxNumOffsets), limit)
 	}
 	if err != nil {
 		out.ErrorCode = code(err)
@@ -29,7 +29,7 @@ func (b *Broker) listOffsetsV0(t *topic, in *kmsg.ListOffsetsRequestTopicPartiti
 }
 
 // offsetsBefore is for consumers what lies up to the high watermark, which stands for what lies above it.
-func (p *partition) offsetsBefore(timestamp int64, most int, limit log.ReadLimit) ([]int64, error) {
+func offsetsBefore(p *partition, timestamp int64, most int, limit log.ReadLimit) ([]int64, error) {
 	var offsets []int64
 	var err error
 	switch timestamp {
@@ -45,7 +45,7 @@ func (p *partition) offsetsBefore(timestamp int64, most int, limit log.ReadLimit
 	if limit == log.ToLogEnd || err != nil {
 		return offsets, err
 	}
-	end := p.endFor(limit)
+	end := endFor(p, limit)
 	above := slices.IndexFunc(offsets, func(o int64) bool { return o <= end })
 	switch {
 	case above < 0 && len(offsets) > 0:

@@ -22,15 +22,11 @@ type partition struct {
 	// lead is who leads it.
 	lead             atomic.Pointer[leadership]
 	producerExpiryMs func() int64
-	// follow tells of transaction markers that are durable; nil before the first.
-	follow        atomic.Pointer[stateLog]
-	verifications verifications
+	verifications    verifications
 	// acknowledged is the end of the last write that was acknowledged without waiting for its sync.
 	acknowledged atomic.Int64
 	// stalledBelow is the high watermark from which fetches wait for syncs again; see noteStall.
 	stalledBelow atomic.Int64
-	// cleaning is the cleaner's, guarded by its lock.
-	cleaning cleaning
 }
 
 // closed returns the error for a client that writes to, or reads from, a partition that its topic's configuration has closed; open is the set of those

@@ -61,15 +61,6 @@ func (p *stateLog) ledUnder() (int32, error) {
 	return 0, fmt.Errorf("partition %s-%d is not led here any more: %w", p.part.topic.name, p.part.num, kerr.NotCoordinator)
 }
 
-// followed is the log that writes to any partition are followed in.
-func (p *partition) followed(b *Broker, loop *stateLoop) *stateLog {
-	if l := p.follow.Load(); l != nil {
-		return l
-	}
-	p.follow.CompareAndSwap(nil, &stateLog{broker: b, loop: loop, part: p})
-	return p.follow.Load()
-}
-
 // usable is nil when what is in the partition can be used.
 func (p *stateLog) usable() *kerr.Error {
 	switch p.state.Load() {

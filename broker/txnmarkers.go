@@ -157,7 +157,8 @@ func (b *Broker) writeMarker(p *partition, m producer.Marker, mark writer) (log.
 	}
 	appended, err := p.log.AppendMarker(m, p.epoch())
 	if err == nil && mark != nil {
-		p.followed(b, &b.txns.stateLoop).follow(flying{owner: mark, last: appended.LastOffset})
+		watcher := &stateLog{broker: b, loop: &b.txns.stateLoop, part: p}
+		watcher.follow(flying{owner: mark, last: appended.LastOffset})
 	}
 	return appended, err
 }
