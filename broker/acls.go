@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -14,16 +15,16 @@ import (
 
 func (b *Broker) handleDescribeACLs(context.Context, *wire.Request, *kmsg.DescribeACLsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeACLsResponse()
-	err := refuse(kerr.SecurityDisabled, "No Authorizer is configured on the broker")
-	resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+	err := kafkaerr.New(kerr.SecurityDisabled, "No Authorizer is configured on the broker")
+	resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	return resp
 }
 
 func (b *Broker) handleCreateACLs(_ context.Context, _ *wire.Request, r *kmsg.CreateACLsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateACLsResponse()
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(r.Creations))
-	err := refuse(kerr.SecurityDisabled, "No Authorizer is configured.")
-	number, text := code(err), errorText(err)
+	err := kafkaerr.New(kerr.SecurityDisabled, "No Authorizer is configured.")
+	number, text := kafkaerr.Code(err), kafkaerr.Message(err)
 	for i := range resp.Results {
 		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = number, text
 	}
@@ -33,8 +34,8 @@ func (b *Broker) handleCreateACLs(_ context.Context, _ *wire.Request, r *kmsg.Cr
 func (b *Broker) handleDeleteACLs(_ context.Context, _ *wire.Request, r *kmsg.DeleteACLsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteACLsResponse()
 	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(r.Filters))
-	err := refuse(kerr.SecurityDisabled, "No Authorizer is configured.")
-	number, text := code(err), errorText(err)
+	err := kafkaerr.New(kerr.SecurityDisabled, "No Authorizer is configured.")
+	number, text := kafkaerr.Code(err), kafkaerr.Message(err)
 	for i := range resp.Results {
 		resp.Results[i].ErrorCode, resp.Results[i].ErrorMessage = number, text
 	}

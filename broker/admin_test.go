@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/replica"
 )
 
 // list asks Metadata for the names of all topics.
@@ -106,14 +108,14 @@ func TestAdminConcurrently(t *testing.T) {
 // shape shows the topics with their ids, numbers of partitions that work, and keys.
 func (b *testBroker) shape() string {
 	var out strings.Builder
-	for _, t := range b.topics.all() {
+	for _, t := range b.catalog.All() {
 		working := 0
-		for _, p := range *t.partitions.Load() {
-			if p.offline() == nil {
+		for _, p := range t.Partitions() {
+			if p.CheckLeader() == nil {
 				working++
 			}
 		}
-		fmt.Fprintf(&out, "%s %x %d %d %v\n", t.name, t.id, len(*t.partitions.Load()), working, t.ownKeys())
+		fmt.Fprintf(&out, "%s %x %d %d %v\n", t.Name, t.ID, len(t.Partitions()), working, t.Overrides())
 	}
 	return out.String()
 }
@@ -157,12 +159,12 @@ func TestDeletionOfATopicThatIsGoneAlready(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
 	c.create("a", 1)
-	stale := b.topics.name("a")
+	stale := b.catalog.ByName("a")
 	if got := ask[*kmsg.DeleteTopicsResponse](c, 6, deleteRequest("a")).Topics[0].ErrorCode; got != 0 {
 		t.Fatalf("delete: error %d", got)
 	}
 	c.create("a", 1)
-	if err := b.deleteTopics(t.Context(), []*topic{stale}); err != nil {
+	if err := b.deleteTopics(t.Context(), []*replica.Topic{stale}); err != nil {
 		t.Error(err)
 	}
 	if got := c.produce("a", 0, batchOf(t, 0, record{"k", "v", 1})); got.ErrorCode != 0 {

@@ -6,6 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 )
 
 // TestElectLeaders: what leads need not be elected; what is not there says so. The texts are those of Kafka 4.4.0.
@@ -42,8 +45,8 @@ func TestElectLeaders(t *testing.T) {
 func TestElectOffline(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	self := []int32{b.nodeID}
-	p := &partition{}
-	p.lead.Store(&leadership{leader: b.nodeID, led: true, replicas: self, isr: self}) // and no log
+	p := &replica.Partition{}
+	p.LeadershipPointer.Store(&replica.Leadership{Leader: b.nodeID, IsLeader: true, Replicas: self, ISR: self}) // and no log
 	if err := b.electPartition(p, 0); err != kerr.PreferredLeaderNotAvailable {
 		t.Error(err)
 	}
@@ -58,12 +61,12 @@ func TestElsewhere(t *testing.T) {
 	c := b.dial()
 	c.createTopic("moved")
 	b.seeNeighbour()
-	there := &leadership{leader: neighbour, epoch: 3, replicas: []int32{neighbour}, isr: []int32{neighbour}}
-	p := b.newPartition(b.topics.name("moved"), 0, there)
-	if err := b.electPartition(p, 0); code(err) != kerr.ElectionNotNeeded.Code {
+	there := &replica.Leadership{Leader: neighbour, Epoch: 3, Replicas: []int32{neighbour}, ISR: []int32{neighbour}}
+	p := b.newPartition(b.catalog.ByName("moved"), 0, there)
+	if err := b.electPartition(p, 0); kafkaerr.Code(err) != kerr.ElectionNotNeeded.Code {
 		t.Error(err)
 	}
-	b.topics.name("moved").partitions.Store(&[]*partition{p})
+	b.catalog.ByName("moved").PartitionList.Store(&[]*replica.Partition{p})
 	text := "\n" + scrapeOf(t, b.Broker)
 	for _, want := range []string{"partitions 0", "partitions_led 0", "partitions_offline 0", "cluster_partitions_leaderless 0", "cluster_brokers 2", "active_controller 1"} {
 		if !strings.Contains(text, "\ngregor_"+want+"\n") {

@@ -94,9 +94,9 @@ func (s *kafkaState) verify(t *testing.T, b *testBroker) {
 	from, left := map[string]map[int32]kgo.Offset{}, 0
 	for name, records := range s.Records {
 		topic, n := split(t, name)
-		p := b.topics.name(topic).partition(n)
-		if p.log.StartOffset() != s.Starts[name] || p.log.EndOffset() != s.Ends[name] || p.log.HighWatermark() != s.Ends[name] {
-			t.Errorf("%s is %d to %d, was %d to %d", name, p.log.StartOffset(), p.log.EndOffset(), s.Starts[name], s.Ends[name])
+		p := b.catalog.ByName(topic).Partition(n)
+		if p.Log.StartOffset() != s.Starts[name] || p.Log.EndOffset() != s.Ends[name] || p.Log.HighWatermark() != s.Ends[name] {
+			t.Errorf("%s is %d to %d, was %d to %d", name, p.Log.StartOffset(), p.Log.EndOffset(), s.Starts[name], s.Ends[name])
 		}
 		if from[topic] == nil {
 			from[topic] = map[int32]kgo.Offset{}
@@ -175,7 +175,7 @@ func TestKafkaDirectoriesAreTakenOver(t *testing.T) {
 				t.Errorf("broker %d of cluster %s, was %d of %s", b.nodeID, b.ClusterID(), before.Identity.BrokerID, before.Identity.ClusterID)
 			}
 			for topic, keys := range want.Configs {
-				own := b.topics.name(topic).ownKeys()
+				own := b.catalog.ByName(topic).Overrides()
 				for k, v := range keys {
 					if before.Identity.Version == 1 && own[k] != v {
 						t.Errorf("topic %s: %s=%s, was %s", topic, k, own[k], v)
@@ -301,7 +301,7 @@ func TestImport(t *testing.T) {
 	}
 	b := startBroker(t, dir)
 	want.verify(t, b)
-	if own := b.topics.name("old").ownKeys(); own["segment.bytes"] != "8192" || len(own) != 2 {
+	if own := b.catalog.ByName("old").Overrides(); own["segment.bytes"] != "8192" || len(own) != 2 {
 		t.Errorf("keys %v", own)
 	}
 	if id, err := b.producerIDs.next(t.Context(), b.control.AllocateProducerIDs); err != nil || id < plan.NextProducerID {

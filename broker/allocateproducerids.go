@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -21,10 +22,10 @@ func (b *Broker) handleAllocateProducerIDs(ctx context.Context, _ *wire.Request,
 		first, count, err = b.control.AllocateProducerIDs(ctx)
 	}
 	if err != nil {
-		if b.obedience.blocks.due() {
+		if b.obedience.blocks.Allow() {
 			b.logger.Warn("a broker gets no producer ids", "broker", r.BrokerID, "error", err)
 		}
-		resp.ErrorCode = code(err)
+		resp.ErrorCode = kafkaerr.Code(err)
 		return resp
 	}
 	resp.ProducerIDStart, resp.ProducerIDLen = first, int32(count)
@@ -36,12 +37,12 @@ func (b *Broker) checkSender(id int32, epoch int64) error {
 	if err := b.checkSeat(); err != nil {
 		return err
 	}
-	v := b.view.Load()
-	i, lives := v.find(id)
+	v := b.cluster.Snapshot()
+	i, lives := v.Find(id)
 	if !lives {
 		return fmt.Errorf("broker %d does not live: %w", id, kerr.BrokerIDNotRegistered)
 	}
-	if known := v.brokers[i].epoch; epoch != notFenced && epoch != known {
+	if known := v.Brokers[i].Epoch; epoch != notFenced && epoch != known {
 		return fmt.Errorf("broker %d has epoch %d, not %d: %w", id, known, epoch, kerr.StaleBrokerEpoch)
 	}
 	return nil

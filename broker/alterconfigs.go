@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -37,7 +39,7 @@ type resource struct {
 
 func (b *Broker) handleAlterConfigs(ctx context.Context, _ *wire.Request, r *kmsg.AlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterConfigsResponse()
-	twice := repeated(r.Resources, func(in *kmsg.AlterConfigsRequestResource) resource { return resource{in.ResourceType, in.ResourceName} })
+	twice := api.Duplicates(r.Resources, func(in *kmsg.AlterConfigsRequestResource) resource { return resource{in.ResourceType, in.ResourceName} })
 	for i := range r.Resources {
 		in := &r.Resources[i]
 		res := resource{in.ResourceType, in.ResourceName}
@@ -46,7 +48,7 @@ func (b *Broker) handleAlterConfigs(ctx context.Context, _ *wire.Request, r *kms
 		})
 		out := kmsg.NewAlterConfigsResponseResource()
 		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
-		out.ErrorCode, out.ErrorMessage = code(err), errorText(err)
+		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		resp.Resources = append(resp.Resources, out)
 	}
 	return resp
@@ -54,7 +56,7 @@ func (b *Broker) handleAlterConfigs(ctx context.Context, _ *wire.Request, r *kms
 
 func (b *Broker) handleIncrementalAlterConfigs(ctx context.Context, _ *wire.Request, r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
-	twice := repeated(r.Resources, func(in *kmsg.IncrementalAlterConfigsRequestResource) resource {
+	twice := api.Duplicates(r.Resources, func(in *kmsg.IncrementalAlterConfigsRequestResource) resource {
 		return resource{in.ResourceType, in.ResourceName}
 	})
 	for i := range r.Resources {
@@ -63,7 +65,7 @@ func (b *Broker) handleIncrementalAlterConfigs(ctx context.Context, _ *wire.Requ
 		err := b.incrementResource(ctx, in, twice[res], r.ValidateOnly)
 		out := kmsg.NewIncrementalAlterConfigsResponseResource()
 		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
-		out.ErrorCode, out.ErrorMessage = code(err), errorText(err)
+		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		resp.Resources = append(resp.Resources, out)
 	}
 	return resp
@@ -110,24 +112,24 @@ func (b *Broker) alterResource(ctx context.Context, res resource, twice, validat
 func (b *Broker) checkNodeName(name string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
-		return refuse(kerr.InvalidRequest, "Node id must be an integer, but it is: %s", name)
+		return kafkaerr.New(kerr.InvalidRequest, "Node id must be an integer, but it is: %s", name)
 	}
 	if int32(id) != b.nodeID {
-		return refuse(kerr.InvalidRequest, "Unexpected broker id, expected %d, but received %s", b.nodeID, name)
+		return kafkaerr.New(kerr.InvalidRequest, "Unexpected broker id, expected %d, but received %s", b.nodeID, name)
 	}
 	return nil
 }
 
 func resourceTwice() error {
-	return refuse(kerr.InvalidRequest, "Each resource must appear at most once.")
+	return kafkaerr.New(kerr.InvalidRequest, "Each resource must appear at most once.")
 }
 
 func (b *Broker) alterTopicKeys(ctx context.Context, name string, validateOnly bool, change change) error {
 	if name == "" {
-		return refuse(kerr.InvalidRequest, "Default topic resources are not allowed.")
+		return kafkaerr.New(kerr.InvalidRequest, "Default topic resources are not allowed.")
 	}
-	if _, err := b.configuredTopic(name); code(err) == kerr.UnknownTopicOrPartition.Code {
-		return refuse(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", name)
+	if _, err := b.configuredTopic(name); kafkaerr.Code(err) == kerr.UnknownTopicOrPartition.Code {
+		return kafkaerr.New(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", name)
 	} else if err != nil {
 		return err
 	}
@@ -139,7 +141,7 @@ func (b *Broker) alterTopicKeys(ctx context.Context, name string, validateOnly b
 			return nil, err
 		}
 		if _, err := b.settings().Topic(own); err != nil {
-			return nil, refuse(kerr.InvalidConfig, "%s", err.Error())
+			return nil, kafkaerr.New(kerr.InvalidConfig, "%s", err.Error())
 		}
 		return own, nil
 	})
@@ -168,21 +170,23 @@ func replacement(given []kmsg.AlterConfigsRequestResourceConfig) (map[string]str
 	return own, nil
 }
 
-func duplicateKey() error { return refuse(kerr.InvalidRequest, "Error due to duplicate config keys") }
+func duplicateKey() error {
+	return kafkaerr.New(kerr.InvalidRequest, "Error due to duplicate config keys")
+}
 
 func checkValue(key string, value *string) error {
 	if value == nil {
-		return refuse(kerr.InvalidRequest, "Null value not supported for : %s", key)
+		return kafkaerr.New(kerr.InvalidRequest, "Null value not supported for : %s", key)
 	}
 	if len(*value) > maxConfigValue {
-		return refuse(kerr.InvalidConfig, "The value of %s is longer than %d bytes.", key, maxConfigValue)
+		return kafkaerr.New(kerr.InvalidConfig, "The value of %s is longer than %d bytes.", key, maxConfigValue)
 	}
 	return nil
 }
 
 // increment applies the operations of IncrementalAlterConfigs.
 func increment(own map[string]string, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig, look func(string) *config.Entry) (map[string]string, error) {
-	if len(repeated(ops, func(c *kmsg.IncrementalAlterConfigsRequestResourceConfig) string { return c.Name })) > 0 {
+	if len(api.Duplicates(ops, func(c *kmsg.IncrementalAlterConfigsRequestResourceConfig) string { return c.Name })) > 0 {
 		return nil, duplicateKey()
 	}
 	for _, c := range ops {
@@ -199,14 +203,14 @@ func increment(own map[string]string, ops []kmsg.IncrementalAlterConfigsRequestR
 		case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
 			e := look(c.Name)
 			if e == nil || e.Type != config.List {
-				return nil, refuse(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", c.Op, c.Name)
+				return nil, kafkaerr.New(kerr.InvalidConfig, "Can't %s to key %s because its type is not LIST.", c.Op, c.Name)
 			}
 			value = editList(e.Value, value, c.Op == kmsg.IncrementalAlterConfigOpAppend)
 			if err := checkValue(c.Name, &value); err != nil {
 				return nil, err
 			}
 		default:
-			return nil, refuse(kerr.InvalidRequest, "Unknown operation type %d for %s", int8(c.Op), c.Name)
+			return nil, kafkaerr.New(kerr.InvalidRequest, "Unknown operation type %d for %s", int8(c.Op), c.Name)
 		}
 		own[c.Name] = value
 	}

@@ -115,11 +115,11 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 		if got := c.increment(ofTopic, "a", false, s.ops...); got != s.want {
 			t.Errorf("step %d: got %q, want %q", i, got, s.want)
 		}
-		if got := b.topics.name("a").ownKeys(); !maps.Equal(got, s.own) {
+		if got := b.catalog.ByName("a").Overrides(); !maps.Equal(got, s.own) {
 			t.Errorf("step %d: own keys are %v, want %v", i, got, s.own)
 		}
 	}
-	if effective := b.topics.name("a").config.Load(); !effective.CleanupPolicy.Compact || !effective.CleanupPolicy.Delete {
+	if effective := b.catalog.ByName("a").Config(); !effective.CleanupPolicy.Compact || !effective.CleanupPolicy.Delete {
 		t.Errorf("topic works with %+v", effective)
 	}
 }
@@ -143,7 +143,7 @@ func TestAlterConfigsReplaces(t *testing.T) {
 			t.Errorf("got %q, want %q", got, tt[0])
 		}
 	}
-	if got := b.topics.name("a").ownKeys(); len(got) != 2 {
+	if got := b.catalog.ByName("a").Overrides(); len(got) != 2 {
 		t.Errorf("refused changes left %v", got)
 	}
 	for v := int16(0); v <= 2; v++ {
@@ -152,17 +152,17 @@ func TestAlterConfigsReplaces(t *testing.T) {
 		if got.ErrorCode != 0 || got.ErrorMessage != nil || got.ResourceName != "a" || got.ResourceType != ofTopic {
 			t.Errorf("v%d: %+v", v, got)
 		}
-		if own := b.topics.name("a").ownKeys(); !maps.Equal(own, map[string]string{"flush.ms": value}) {
+		if own := b.catalog.ByName("a").Overrides(); !maps.Equal(own, map[string]string{"flush.ms": value}) {
 			t.Errorf("v%d: own keys are %v", v, own)
 		}
 	}
 	b.stopClean()
 	b = startBroker(t, dir)
-	if got := b.topics.name("a"); !maps.Equal(got.ownKeys(), map[string]string{"flush.ms": "102"}) || got.config.Load().FlushMs != 102 {
-		t.Errorf("after a restart: %v, %+v", got.ownKeys(), got.config.Load())
+	if got := b.catalog.ByName("a"); !maps.Equal(got.Overrides(), map[string]string{"flush.ms": "102"}) || got.Config().FlushMs != 102 {
+		t.Errorf("after a restart: %v, %+v", got.Overrides(), got.Config())
 	}
-	if got := b.dial().alter(ofTopic, "a", false); got != altered || len(b.topics.name("a").ownKeys()) != 0 {
-		t.Errorf("clearing: %s, left %v", got, b.topics.name("a").ownKeys())
+	if got := b.dial().alter(ofTopic, "a", false); got != altered || len(b.catalog.ByName("a").Overrides()) != 0 {
+		t.Errorf("clearing: %s, left %v", got, b.catalog.ByName("a").Overrides())
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/log/logdir"
 	"gregor/wire"
 )
@@ -34,7 +35,7 @@ func (b *Broker) handleAlterReplicaLogDirs(_ context.Context, _ *wire.Request, r
 					continue
 				}
 				one := kmsg.NewAlterReplicaLogDirsResponseTopicPartition()
-				one.Partition, one.ErrorCode = p, code(b.moveReplica(in.Topic, p, r.Dirs[i].Dir))
+				one.Partition, one.ErrorCode = p, kafkaerr.Code(b.moveReplica(in.Topic, p, r.Dirs[i].Dir))
 				resp.Topics[n].Partitions = append(resp.Topics[n].Partitions, one)
 			}
 		}
@@ -69,8 +70,8 @@ func (b *Broker) moveReplica(topic string, number int32, dir string) error {
 	if b.isCordoned(path) {
 		return fmt.Errorf("log directory %s is in cordoned.log.dirs: %w", dir, kerr.InvalidReplicaAssignment)
 	}
-	t := b.topics.name(topic)
-	if t == nil || t.partition(number) == nil {
+	t := b.catalog.ByName(topic)
+	if t == nil || t.Partition(number) == nil {
 		return kerr.UnknownTopicOrPartition
 	}
 	err := b.dir.Move(logdir.TopicPartition{Topic: topic, Partition: number}, path)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/meta"
 	"gregor/wire"
 )
@@ -23,10 +24,10 @@ func (b *Broker) handleAlterPartition(ctx context.Context, _ *wire.Request, r *k
 	defer b.admin.Unlock()
 	topics, err := b.alterPartitions(ctx, r)
 	if err != nil {
-		if b.obedience.inSync.due() {
+		if b.obedience.inSync.Allow() {
 			b.logger.Warn("in-sync replicas are not changed, their leader asks again", "broker", r.BrokerID, "error", err)
 		}
-		resp.ErrorCode = code(err)
+		resp.ErrorCode = kafkaerr.Code(err)
 		return resp
 	}
 	resp.Topics = topics
@@ -70,11 +71,11 @@ func (b *Broker) namesIn(r *kmsg.AlterPartitionRequest) (names []string) {
 	for i := range r.Topics {
 		name := r.Topics[i].Topic
 		if r.Version > 1 {
-			t := b.topics.id(r.Topics[i].TopicID)
+			t := b.catalog.ByID(r.Topics[i].TopicID)
 			if t == nil {
 				continue
 			}
-			name = t.name
+			name = t.Name
 		}
 		names = append(names, name)
 	}
@@ -134,11 +135,11 @@ func (b *Broker) proposed(r *kmsg.AlterPartitionRequest, in *kmsg.AlterPartition
 	}
 	slices.Sort(next)
 	next = slices.Compact(next)
-	live := b.view.Load()
+	live := b.cluster.Snapshot()
 	return next, func(id int32) bool {
-		i, lives := live.find(id)
+		i, lives := live.Find(id)
 		epoch, told := epochs[id]
-		return lives && !slices.Contains(lost, id) && (!told || epoch == notFenced || epoch == live.brokers[i].epoch)
+		return lives && !slices.Contains(lost, id) && (!told || epoch == notFenced || epoch == live.Brokers[i].Epoch)
 	}
 }
 
@@ -169,7 +170,7 @@ func answerInSync(r *kmsg.AlterPartitionRequest, known []controller.Topic, errs 
 			p := kmsg.NewAlterPartitionResponseTopicPartition()
 			p.Partition = asked.Partition
 			if err := errs[asked]; err != nil {
-				p.ErrorCode = code(err)
+				p.ErrorCode = kafkaerr.Code(err)
 			} else {
 				now := &t.Partitions[asked.Partition]
 				p.LeaderID, p.LeaderEpoch, p.ISR, p.PartitionEpoch = now.Leader, now.LeaderEpoch, now.ISR, now.Version

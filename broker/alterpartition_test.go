@@ -41,8 +41,8 @@ func TestAlterPartition(t *testing.T) {
 			b.change(silent(7))
 			b.change(silent(8))
 			b.change(madeByTool("a", `"0":[7,8,9]`))
-			s.until(t, "it is led", func() bool { return b.view.Load().lives(8) && b.has("a", "7:0:0")() })
-			id, c := b.topics.name("a").id, b.dial()
+			s.until(t, "it is led", func() bool { return b.cluster.Snapshot().IsLive(8) && b.has("a", "7:0:0")() })
+			id, c := b.catalog.ByName("a").ID, b.dial()
 			ineligible := kerr.IneligibleReplica
 			if version < 2 {
 				ineligible = kerr.OperationNotAttempted
@@ -81,7 +81,7 @@ func TestAlterPartition(t *testing.T) {
 				if err != nil || !slices.Equal(topics[0].Partitions[0].ISR, step.now) || topics[0].Partitions[0].Version != step.version {
 					t.Errorf("%+v: in the tree %+v, %v", step, topics, err)
 				}
-				if got := (*b.topics.name("a").partitions.Load())[0].lead.Load().isr; !slices.Equal(got, step.now) {
+				if got := (b.catalog.ByName("a").Partitions())[0].Leadership().ISR; !slices.Equal(got, step.now) {
 					t.Errorf("%+v: clients are told %v", step, got)
 				}
 			}
@@ -100,7 +100,7 @@ func TestAlterPartitionRefused(t *testing.T) {
 	}
 	wantCode(t, "not registered", request(3, -1).ErrorCode, kerr.BrokerIDNotRegistered)
 	b.change(silent(7))
-	s.until(t, "it lives", func() bool { return b.view.Load().lives(7) })
+	s.until(t, "it lives", func() bool { return b.cluster.Snapshot().IsLive(7) })
 	wantCode(t, "an earlier registration", request(3, 1<<60).ErrorCode, kerr.StaleBrokerEpoch)
 	wantCode(t, "unknown id", request(2, -1).Topics[0].Partitions[0].ErrorCode, kerr.UnknownTopicID)
 	wantCode(t, "unknown name", request(1, -1).Topics[0].Partitions[0].ErrorCode, kerr.UnknownTopicOrPartition)

@@ -12,17 +12,17 @@ import (
 	"gregor/wire"
 )
 
-// api is one API key that this broker serves: its versions and its handler. The answer of ApiVersions and what package wire lets in both come from
+// route is one API key that this broker serves: its versions and its handler. The answer of ApiVersions and what package wire lets in both come from
 // the one table.
-type api struct {
+type route struct {
 	key      int16
 	min, max int16
 	handle   func(context.Context, *wire.Request) wire.Reply
 }
 
 // apiTable lists what is built, in the order of the keys.
-func (b *Broker) apiTable() []api {
-	table := []api{
+func (b *Broker) apiTable() []route {
+	table := []route{
 		{0, 0, 13, b.handleProduce},
 		{1, 0, 18, b.handleFetch},
 		{2, 0, 11, b.handleListOffsets},
@@ -84,14 +84,14 @@ func (b *Broker) apiTable() []api {
 	}
 	if b.shared {
 		table = append(table, b.ordersTable()...)
-		slices.SortFunc(table, func(a, b api) int { return int(a.key) - int(b.key) })
+		slices.SortFunc(table, func(a, b route) int { return int(a.key) - int(b.key) })
 	}
 	return table
 }
 
 // ordersTable lists what controllers and brokers of a cluster ask of each other. A broker on a tree of its own is nobody's to order about.
-func (b *Broker) ordersTable() []api {
-	return []api{
+func (b *Broker) ordersTable() []route {
+	return []route{
 		{4, 0, 7, obedient(b.handleLeaderAndISR)},
 		{5, 0, 4, answer(b.handleStopReplica)},
 		{6, 0, 8, obedient(b.handleUpdateMetadata)},
@@ -148,7 +148,7 @@ func (b *Broker) supports(key int16) (minVersion, maxVersion int16, ok bool) {
 	return a.min, a.max, true
 }
 
-func (b *Broker) api(key int16) *api {
+func (b *Broker) api(key int16) *route {
 	if key < 0 || int(key) >= len(b.byKey) {
 		return nil
 	}
@@ -156,8 +156,8 @@ func (b *Broker) api(key int16) *api {
 }
 
 // indexAPIs makes the table that api looks in.
-func indexAPIs(table []api) []*api {
-	byKey := make([]*api, table[len(table)-1].key+1)
+func indexAPIs(table []route) []*route {
+	byKey := make([]*route, table[len(table)-1].key+1)
 	for i := range table {
 		byKey[table[i].key] = &table[i]
 	}

@@ -35,7 +35,7 @@ func TestInvalidConfigDeletesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c := b.topics.name(name).config.Load()
+		c := b.catalog.ByName(name).Config()
 		if c.CleanupPolicy.Delete || c.CleanupPolicy.Compact || c.RetentionMs != -1 || c.MaxMessageBytes != 5000 {
 			t.Errorf("configuration of %s in force is %+v", name, *c)
 		}

@@ -16,6 +16,9 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/fetchsession"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/replica"
 	"gregor/broker/loglevel"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
@@ -53,8 +56,8 @@ type Broker struct {
 	fs     vfs.FS
 	now    func() time.Time
 
-	apis           []api
-	byKey          []*api
+	apis           []route
+	byKey          []*route
 	softwareName   *regexp.Regexp
 	checkers       sync.Pool // of *batch.Checker
 	converters     sync.Pool // of *batch.Converter
@@ -64,12 +67,12 @@ type Broker struct {
 	clientMetrics  clientMetrics
 	telemetry      clientTelemetry
 	groupConfigs   groupConfigs
-	topics         *catalog
-	diskAlarm      diskAlarm
-	topicAlarm     alarm // topics that cannot be made
-	groupAlarm     alarm // no group coordinator
-	txnAlarm       alarm // transactions that cannot go on
-	retentionAlarm alarm // segments that cannot be deleted
+	catalog        *replica.Catalog
+	diskAlarm      *replica.DiskAlarm
+	topicAlarm     loglimit.Limiter // topics that cannot be made
+	groupAlarm     loglimit.Limiter // no group coordinator
+	txnAlarm       loglimit.Limiter // transactions that cannot go on
+	retentionAlarm loglimit.Limiter // segments that cannot be deleted
 	producerIDs    producerIDs
 	groups         *coordinator
 	cleaner        *cleaner
@@ -89,8 +92,8 @@ type Broker struct {
 
 	nodeID    int32 // broker.id, or what the data directory says
 	clusterID string
-	view      atomic.Pointer[view] // who else is there
-	others    asker
+	cluster   cluster.Cache // who else is there
+	peers     cluster.Client
 	// steward keeps the broker in step with a tree that others change too; nil when the tree is this broker's own.
 	steward     *steward
 	brokerEpoch atomic.Int64 // of the registration
@@ -134,7 +137,7 @@ func New(c Config) (*Broker, error) {
 		softwareName: softwareNamePattern(),
 		sessions:     fetchsession.New(int(conf.FetchSessionSlots)),
 		quotas:       newQuotas(conf),
-		topics:       newCatalog(),
+		catalog:      replica.NewCatalog(),
 		retick:       make(chan struct{}, 1),
 		retainNow:    make(chan struct{}, 1),
 		stopping:     make(chan struct{}),
@@ -147,6 +150,7 @@ func New(c Config) (*Broker, error) {
 	if b.now == nil {
 		b.now = time.Now
 	}
+	b.diskAlarm = replica.NewDiskAlarm(b.logger, conf.LogDir, b.now)
 	b.checkers.New = func() any { return new(batch.Checker) }
 	b.converters.New = func() any { return new(batch.Converter) }
 	b.conversions = newConversions(b.logger)
@@ -156,7 +160,7 @@ func New(c Config) (*Broker, error) {
 	b.groups = newCoordinator(b)
 	b.cleaner = newCleaner(b)
 	b.txns = newTxnCoordinator(b)
-	b.others = b.newAsker()
+	b.peers = cluster.NewClient(&b.cluster, conf.InterBrokerListener)
 	b.share(conf.ZooKeeper.Connect != "")
 	if n := conf.Defaults.MinInsyncReplicas; n > 1 {
 		b.logger.Warn("acks=all will be refused: a partition has one replica", "min.insync.replicas", n)
@@ -320,7 +324,7 @@ func (b *Broker) closeAll(ctx context.Context) error {
 	if b.steward != nil {
 		b.steward.close()
 	}
-	keep("closing connections to other brokers", b.others.Close())
+	keep("closing connections to other brokers", b.peers.Close())
 	b.txns.close()
 	b.groups.close()
 	if b.dir != nil {

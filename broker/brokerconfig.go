@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
 )
 
 // settings is the configuration with what was changed at run time. What Start needed stays in conf.
@@ -114,7 +115,7 @@ func checkBrokerKeys(own map[string]string, forAll bool) error {
 		{config.IsSecret, "These configs are not supported, because TLS and authentication are not built yet: [%s]"},
 	} {
 		if found := filter(names, group.has); len(found) > 0 {
-			return refuse(kerr.InvalidRequest, group.text, strings.Join(found, ", "))
+			return kafkaerr.New(kerr.InvalidRequest, group.text, strings.Join(found, ", "))
 		}
 	}
 	for _, name := range names {
@@ -123,7 +124,7 @@ func checkBrokerKeys(own map[string]string, forAll bool) error {
 		}
 	}
 	if found := filter(names, config.IsPerBroker); forAll && len(found) > 0 {
-		return refuse(kerr.InvalidRequest, "Cannot update these configs at default cluster level, broker id must be specified: [%s]", strings.Join(found, ", "))
+		return kafkaerr.New(kerr.InvalidRequest, "Cannot update these configs at default cluster level, broker id must be specified: [%s]", strings.Join(found, ", "))
 	}
 	return nil
 }
@@ -142,5 +143,5 @@ func wrongValue(err error, set map[string]string) error {
 	if !ok {
 		value = wrong.Value
 	}
-	return refuse(kerr.InvalidRequest, "Invalid value %s for configuration %s: %s", value, wrong.Key, wrong.Problem)
+	return kafkaerr.New(kerr.InvalidRequest, "Invalid value %s for configuration %s: %s", value, wrong.Key, wrong.Problem)
 }

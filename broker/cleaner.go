@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/compact"
 )
@@ -21,12 +23,12 @@ import (
 type cleaner struct {
 	broker  *Broker
 	pace    pacer
-	alarm   alarm
+	alarm   loglimit.Limiter
 	changed chan struct{} // capacity 1: the settings changed
 	workers sync.WaitGroup
 
-	mu         sync.Mutex              // guards what follows; a leaf
-	partitions map[*partition]cleaning // those that are being compacted or have failed
+	mu         sync.Mutex                      // guards what follows; a leaf
+	partitions map[*replica.Partition]cleaning // those that are being compacted or have failed
 	stats      CleanerStats
 }
 
@@ -52,7 +54,7 @@ type CleanerStats struct {
 }
 
 func newCleaner(b *Broker) *cleaner {
-	return &cleaner{broker: b, partitions: make(map[*partition]cleaning), changed: make(chan struct{}, 1)}
+	return &cleaner{broker: b, partitions: make(map[*replica.Partition]cleaning), changed: make(chan struct{}, 1)}
 }
 
 // snapshot returns the counters.
@@ -123,16 +125,16 @@ func (c *cleaner) work(ctx context.Context, conf config.Cleaner) {
 }
 
 // take finds the log that needs compaction most and makes it busy; nil if there is none.
-func (c *cleaner) take(ctx context.Context) *partition {
+func (c *cleaner) take(ctx context.Context) *replica.Partition {
 	c.prune()
-	var filthiest *partition
+	var filthiest *replica.Partition
 	most := -1.0
-	c.broker.logs(ctx, func(p *partition) {
-		conf := p.topic.config.Load()
+	c.broker.logs(ctx, func(p *replica.Partition) {
+		conf := p.Topic.Config()
 		if !conf.CleanupPolicy.Compact || !c.free(p) {
 			return
 		}
-		found, err := p.log.Cleanable(conf.MinCompactionLagMs, conf.MaxCompactionLagMs < math.MaxInt64)
+		found, err := p.Log.Cleanable(conf.MinCompactionLagMs, conf.MaxCompactionLagMs < math.MaxInt64)
 		if err != nil {
 			c.failed(p, err)
 			return
@@ -164,7 +166,7 @@ func (c *cleaner) worth(found log.Cleanable, conf *config.Topic) bool {
 	return found.OldestMs < math.MaxInt64 && c.broker.now().UnixMilli()-found.OldestMs > conf.MaxCompactionLagMs
 }
 
-func (c *cleaner) free(p *partition) bool {
+func (c *cleaner) free(p *replica.Partition) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_, taken := c.partitions[p]
@@ -176,12 +178,12 @@ func (c *cleaner) prune() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(c.partitions, func(p *partition, s cleaning) bool {
-		return !s.busy && (p.topic.deleted.Load() || s.damage == nil && !now.Before(s.retry))
+	maps.DeleteFunc(c.partitions, func(p *replica.Partition, s cleaning) bool {
+		return !s.busy && (p.Topic.Deleted() || s.damage == nil && !now.Before(s.retry))
 	})
 }
 
-func (c *cleaner) giveBack(p *partition) {
+func (c *cleaner) giveBack(p *replica.Partition) {
 	c.mu.Lock()
 	s := c.partitions[p]
 	s.busy = false
@@ -190,8 +192,8 @@ func (c *cleaner) giveBack(p *partition) {
 }
 
 // clean compacts one log.
-func (c *cleaner) clean(ctx context.Context, p *partition, conf config.Cleaner) {
-	topic := p.topic.config.Load()
+func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.Cleaner) {
+	topic := p.Topic.Config()
 	began := time.Now()
 	done, err := c.cleanDurably(ctx, p, log.CleanOptions{
 		MinLagMs:          topic.MinCompactionLagMs,
@@ -207,29 +209,29 @@ func (c *cleaner) clean(ctx context.Context, p *partition, conf config.Cleaner) 
 		return
 	}
 	f := &done.Filter
-	c.broker.logger.Info("log is compacted", "topic", p.topic.name, "partition", p.num, "clean_below", done.Next, "records", f.RecordsRead,
+	c.broker.logger.Info("log is compacted", "topic", p.Topic.Name, "partition", p.Index, "clean_below", done.Next, "records", f.RecordsRead,
 		"kept", f.RecordsKept, "bytes", f.BytesRead, "bytes_kept", f.BytesKept, "segments", done.SegmentsOld, "segments_now", done.SegmentsNew,
 		"index_bytes", done.IndexBytes, "index_full", done.Full, "took", took)
 }
 
 // cleanDurably compacts below a recovery point that is in its checkpoint, and keeps how far it got there too.
-func (c *cleaner) cleanDurably(ctx context.Context, p *partition, o log.CleanOptions) (log.Cleaned, error) {
-	if p.log.RecoveryPoint() < p.log.HighWatermark() { // flush.messages is not 1
-		if err := p.log.Flush(); err != nil {
+func (c *cleaner) cleanDurably(ctx context.Context, p *replica.Partition, o log.CleanOptions) (log.Cleaned, error) {
+	if p.Log.RecoveryPoint() < p.Log.HighWatermark() { // flush.messages is not 1
+		if err := p.Log.Flush(); err != nil {
 			return log.Cleaned{}, err
 		}
 	}
-	o.Bound = p.log.RecoveryPoint()
+	o.Bound = p.Log.RecoveryPoint()
 	if err := c.broker.dir.Checkpoint(); err != nil {
 		return log.Cleaned{}, err
 	}
-	done, err := p.log.Clean(ctx, o)
+	done, err := p.Log.Clean(ctx, o)
 	if err != nil {
 		return done, err
 	}
 	if err := c.broker.dir.Checkpoint(); err != nil {
-		c.broker.logger.Warn("how far a log is compacted was not written, it is compacted again after a restart", "topic", p.topic.name,
-			"partition", p.num, "error", err)
+		c.broker.logger.Warn("how far a log is compacted was not written, it is compacted again after a restart", "topic", p.Topic.Name,
+			"partition", p.Index, "error", err)
 	}
 	return done, nil
 }
@@ -252,7 +254,7 @@ func (c *cleaner) note(done log.Cleaned, ok bool, took time.Duration) {
 
 // failed takes note of a failure: damage stops the compaction of this log, anything else is tried again later. What a deleted topic, a truncation
 // or the stop of the broker ends is no failure.
-func (c *cleaner) failed(p *partition, err error) {
+func (c *cleaner) failed(p *replica.Partition, err error) {
 	if errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrOffline) || errors.Is(err, context.Canceled) {
 		return
 	}
@@ -277,8 +279,8 @@ func (c *cleaner) failed(p *partition, err error) {
 	switch {
 	case corrupt:
 		c.broker.logger.Error("log is damaged and is not compacted any more; copy what can be read to another topic, or restore the file and restart",
-			"topic", p.topic.name, "partition", p.num, "file", damage.File, "position", damage.Pos, "error", err)
-	case c.alarm.due():
-		c.broker.logger.Warn("log could not be compacted, trying again later", "topic", p.topic.name, "partition", p.num, "error", err)
+			"topic", p.Topic.Name, "partition", p.Index, "file", damage.File, "position", damage.Pos, "error", err)
+	case c.alarm.Allow():
+		c.broker.logger.Warn("log could not be compacted, trying again later", "topic", p.Topic.Name, "partition", p.Index, "error", err)
 	}
 }

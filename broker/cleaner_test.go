@@ -68,7 +68,7 @@ func TestCleaner(t *testing.T) {
 	if !strings.HasSuffix(kept, "v27 v28 v29") {
 		t.Fatalf("kept %s", kept)
 	}
-	a := b.topics.name("a").partition(0).log
+	a := b.catalog.ByName("a").Partition(0).Log
 	s := awaitCleaner(b, c, func(s CleanerStats) bool { return s.RecordsRemoved > 0 && a.CleanBelow() >= 24 })
 	if s.Failures != 0 || s.BytesRead == 0 || s.BytesWritten >= s.BytesRead {
 		t.Errorf("counters %+v", s)

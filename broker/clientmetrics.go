@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
 )
 
 // clientMetrics are the subscriptions of client metrics (KIP-714) that tools set as resources of type CLIENT_METRICS.
@@ -89,7 +90,7 @@ func (b *Broker) loadClientMetrics(ctx context.Context) error {
 // alterClientMetrics changes the keys of one subscription.
 func (b *Broker) alterClientMetrics(ctx context.Context, name string, validateOnly bool, change change) error {
 	if name == "" {
-		return refuse(kerr.InvalidRequest, "Subscription name can't be empty")
+		return kafkaerr.New(kerr.InvalidRequest, "Subscription name can't be empty")
 	}
 	b.admin.Lock()
 	defer b.admin.Unlock()

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/quota"
 	"gregor/wire"
 )
@@ -100,14 +102,14 @@ func (b *Broker) handleAlterClientQuotas(ctx context.Context, _ *wire.Request, r
 		switch times := count[name]; {
 		case times == 0: // answered already
 			continue
-		case times > 1 || len(repeated(in.Ops, func(op *kmsg.AlterClientQuotasRequestEntryOp) string { return op.Key })) > 0:
-			err = refuse(kerr.InvalidRequest, "Ignoring duplicate entity ClientQuotaEntity(entries=%s)", name)
+		case times > 1 || len(api.Duplicates(in.Ops, func(op *kmsg.AlterClientQuotasRequestEntryOp) string { return op.Key })) > 0:
+			err = kafkaerr.New(kerr.InvalidRequest, "Ignoring duplicate entity ClientQuotaEntity(entries=%s)", name)
 		default:
 			err = b.alterQuotas(ctx, in, r.ValidateOnly)
 		}
 		count[name] = 0
 		out := kmsg.NewAlterClientQuotasResponseEntry()
-		out.ErrorCode, out.ErrorMessage = code(err), errorText(err)
+		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		out.Entity = answeredEntity(in.Entity)
 		resp.Entries = append(resp.Entries, out)
 	}
@@ -162,10 +164,10 @@ func (b *Broker) alterQuotas(ctx context.Context, in *kmsg.AlterClientQuotasRequ
 			continue
 		}
 		if !ok || e.CheckKind(k) != nil {
-			return refuse(kerr.InvalidRequest, "Invalid configuration key %s", op.Key)
+			return kafkaerr.New(kerr.InvalidRequest, "Invalid configuration key %s", op.Key)
 		}
 		if problem := k.Problem(op.Value); problem != "" {
-			return refuse(kerr.InvalidRequest, "%s", problem)
+			return kafkaerr.New(kerr.InvalidRequest, "%s", problem)
 		}
 		change[op.Key] = quotaText(k, op.Value)
 	}
@@ -193,7 +195,7 @@ func quotaText(k quota.Kind, v float64) *string {
 func requestedEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (quota.Entity, error) {
 	var e quota.Entity
 	if len(parts) == 0 {
-		return e, refuse(kerr.InvalidRequest, "Invalid empty client quota entity")
+		return e, kafkaerr.New(kerr.InvalidRequest, "Invalid empty client quota entity")
 	}
 	for _, part := range parts {
 		name := quota.Default
@@ -201,19 +203,19 @@ func requestedEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (quota.En
 			name = *part.Name
 		}
 		if name == "" {
-			return e, refuse(kerr.InvalidRequest, "Empty %s not supported", part.Type)
+			return e, kafkaerr.New(kerr.InvalidRequest, "Empty %s not supported", part.Type)
 		}
 		at := map[string]*string{entityUser: &e.User, entityClient: &e.Client, entityIP: &e.IP}[part.Type]
 		if at == nil {
-			return e, refuse(kerr.InvalidRequest, "Unhandled client quota entity type: %s", part.Type)
+			return e, kafkaerr.New(kerr.InvalidRequest, "Unhandled client quota entity type: %s", part.Type)
 		}
 		*at = name // the last counts
 	}
 	if e.IP != "" && len(parts) > 1 {
-		return e, refuse(kerr.InvalidRequest, "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
+		return e, kafkaerr.New(kerr.InvalidRequest, "Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId")
 	}
 	if _, err := netip.ParseAddr(e.IP); e.IP != "" && e.IP != quota.Default && err != nil {
-		return e, refuse(kerr.InvalidRequest, "%s is not a valid IP address; host names are not looked up here", e.IP)
+		return e, kafkaerr.New(kerr.InvalidRequest, "%s is not a valid IP address; host names are not looked up here", e.IP)
 	}
 	return e, nil
 }
@@ -222,7 +224,7 @@ func (b *Broker) handleDescribeClientQuotas(_ context.Context, _ *wire.Request, 
 	resp := kmsg.NewPtrDescribeClientQuotasResponse()
 	filter, err := newQuotaFilter(r)
 	if err != nil {
-		resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
 	resp.ErrorMessage = new(string) // Kafka's answer is empty, not null
@@ -266,26 +268,26 @@ func newQuotaFilter(r *kmsg.DescribeClientQuotasRequest) (quotaFilter, error) {
 	for _, c := range r.Components {
 		if c.EntityType != entityUser && c.EntityType != entityClient && c.EntityType != entityIP {
 			if c.EntityType == "" {
-				return f, refuse(kerr.InvalidRequest, "Invalid empty entity type.")
+				return f, kafkaerr.New(kerr.InvalidRequest, "Invalid empty entity type.")
 			}
-			return f, refuse(kerr.UnsupportedVersion, "Unsupported entity type %s", c.EntityType)
+			return f, kafkaerr.New(kerr.UnsupportedVersion, "Unsupported entity type %s", c.EntityType)
 		}
 		if _, twice := f.parts[c.EntityType]; twice {
-			return f, refuse(kerr.InvalidRequest, "Entity type %s cannot appear more than once in the filter.", c.EntityType)
+			return f, kafkaerr.New(kerr.InvalidRequest, "Entity type %s cannot appear more than once in the filter.", c.EntityType)
 		}
 		if c.MatchType < kmsg.QuotasMatchTypeExact || c.MatchType > kmsg.QuotasMatchTypeAny {
-			return f, refuse(kerr.InvalidRequest, "Unknown match type %d", c.MatchType)
+			return f, kafkaerr.New(kerr.InvalidRequest, "Unknown match type %d", c.MatchType)
 		}
 		if c.MatchType == kmsg.QuotasMatchTypeExact && c.Match == nil {
-			return f, refuse(kerr.InvalidRequest, "Request specified MATCH_TYPE_EXACT, but set match string to null.")
+			return f, kafkaerr.New(kerr.InvalidRequest, "Request specified MATCH_TYPE_EXACT, but set match string to null.")
 		}
 		if c.MatchType == kmsg.QuotasMatchTypeDefault && c.Match != nil {
-			return f, refuse(kerr.InvalidRequest, "Request specified MATCH_TYPE_DEFAULT, but also specified a match string.")
+			return f, kafkaerr.New(kerr.InvalidRequest, "Request specified MATCH_TYPE_DEFAULT, but also specified a match string.")
 		}
 		f.parts[c.EntityType] = c
 	}
 	if _, ip := f.parts[entityIP]; ip && len(f.parts) > 1 {
-		return f, refuse(kerr.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.")
+		return f, kafkaerr.New(kerr.InvalidRequest, "Invalid entity filter component combination. IP filter component should not be used with user or clientId filter component.")
 	}
 	return f, nil
 }

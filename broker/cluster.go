@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -23,7 +24,7 @@ func (b *Broker) handleDescribeCluster(_ context.Context, req *wire.Request, r *
 	resp.ClusterAuthorizedOperations = notAsked
 	resp.Brokers = []kmsg.DescribeClusterResponseBroker{}
 	if err := checkEndpointType(r); err != nil {
-		resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
 	for _, s := range b.brokersFor(req.Conn) {
@@ -31,7 +32,7 @@ func (b *Broker) handleDescribeCluster(_ context.Context, req *wire.Request, r *
 		broker.NodeID, broker.Host, broker.Port, broker.Rack = s.id, s.host, s.port, s.rack
 		resp.Brokers = append(resp.Brokers, broker)
 	}
-	resp.ClusterID, resp.ControllerID = b.clusterID, b.view.Load().controller
+	resp.ClusterID, resp.ControllerID = b.clusterID, b.cluster.Snapshot().Controller
 	if r.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = allClusterOperations
 	}
@@ -43,7 +44,7 @@ func checkEndpointType(r *kmsg.DescribeClusterRequest) error {
 	case r.Version < 1 || r.EndpointType == endpointBroker:
 		return nil
 	case r.EndpointType == endpointController:
-		return refuse(kerr.MismatchedEndpointType, "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
+		return kafkaerr.New(kerr.MismatchedEndpointType, "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
 	}
-	return refuse(kerr.UnsupportedEndpointType, "Unsupported endpoint type %d", r.EndpointType)
+	return kafkaerr.New(kerr.UnsupportedEndpointType, "Unsupported endpoint type %d", r.EndpointType)
 }

@@ -11,6 +11,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -34,9 +36,9 @@ func (b *Broker) handleDescribeConfigs(ctx context.Context, _ *wire.Request, r *
 			seen[res] = true
 			entries, err = b.describeResource(ctx, in)
 		}
-		out.ErrorCode = code(err)
+		out.ErrorCode = kafkaerr.Code(err)
 		out.ErrorMessage = new(string) // Kafka's answer is empty, not null
-		if text := errorText(err); text != nil {
+		if text := kafkaerr.Message(err); text != nil {
 			out.ErrorMessage = text
 		}
 		out.Configs = make([]kmsg.DescribeConfigsResponseResourceConfig, 0, len(entries))
@@ -59,7 +61,7 @@ func (b *Broker) describeResource(ctx context.Context, in *kmsg.DescribeConfigsR
 		if err != nil {
 			return nil, err
 		}
-		return b.settings().DescribeTopic(t.ownKeys(), names), nil
+		return b.settings().DescribeTopic(t.Overrides(), names), nil
 	case kmsg.ConfigResourceTypeBroker:
 		if in.ResourceName == "" {
 			own, err := b.control.BrokerConfig(ctx, controller.ClusterDefault)
@@ -71,20 +73,20 @@ func (b *Broker) describeResource(ctx context.Context, in *kmsg.DescribeConfigsR
 		return b.describeBroker(names), nil
 	case resourceClientMetrics:
 		if in.ResourceName == "" {
-			return nil, refuse(kerr.InvalidRequest, "Client metrics subscription name must not be empty")
+			return nil, kafkaerr.New(kerr.InvalidRequest, "Client metrics subscription name must not be empty")
 		}
 		return config.DescribeClientMetrics(b.clientMetrics.own(in.ResourceName), names), nil
 	case resourceGroup:
 		if in.ResourceName == "" {
-			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")
+			return nil, kafkaerr.New(kerr.InvalidRequest, "Group name must not be empty")
 		}
 		return b.settings().DescribeGroup(b.groupConfigs.own(in.ResourceName), names), nil
 	case kmsg.ConfigResourceTypeBrokerLogger:
 		if in.ResourceName == "" {
-			return nil, refuse(kerr.InvalidRequest, "Broker id must not be empty")
+			return nil, kafkaerr.New(kerr.InvalidRequest, "Broker id must not be empty")
 		}
 		if id, err := strconv.ParseInt(in.ResourceName, 10, 32); err == nil && int32(id) != b.nodeID {
-			return nil, refuse(kerr.InvalidRequest, "Unexpected broker id, expected %d but received %s", b.nodeID, in.ResourceName)
+			return nil, kafkaerr.New(kerr.InvalidRequest, "Unexpected broker id, expected %d but received %s", b.nodeID, in.ResourceName)
 		}
 		if err := b.checkBrokerName(in.ResourceName); err != nil {
 			return nil, err
@@ -95,28 +97,28 @@ func (b *Broker) describeResource(ctx context.Context, in *kmsg.DescribeConfigsR
 }
 
 func unsupportedResource(kind kmsg.ConfigResourceType) error {
-	return refuse(kerr.InvalidRequest, "Unknown resource type %d", kind)
+	return kafkaerr.New(kerr.InvalidRequest, "Unknown resource type %d", kind)
 }
 
 // configuredTopic finds a topic whose configuration is asked for.
-func (b *Broker) configuredTopic(name string) (*topic, error) {
-	if t := b.topics.name(name); t != nil {
+func (b *Broker) configuredTopic(name string) (*replica.Topic, error) {
+	if t := b.catalog.ByName(name); t != nil {
 		return t, nil
 	}
 	if err := controller.CheckName(name); err != nil {
 		return nil, err
 	}
-	return nil, refuse(kerr.UnknownTopicOrPartition, "") // clients have a text of their own
+	return nil, kafkaerr.New(kerr.UnknownTopicOrPartition, "") // clients have a text of their own
 }
 
 // checkBrokerName checks that a resource is this broker.
 func (b *Broker) checkBrokerName(name string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
-		return refuse(kerr.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
+		return kafkaerr.New(kerr.InvalidRequest, "Broker id must be an integer, but it is: %s", name)
 	}
 	if int32(id) != b.nodeID {
-		return refuse(kerr.InvalidRequest, "Unexpected broker id, expected %d or empty string, but received %s", b.nodeID, name)
+		return kafkaerr.New(kerr.InvalidRequest, "Unexpected broker id, expected %d or empty string, but received %s", b.nodeID, name)
 	}
 	return nil
 }

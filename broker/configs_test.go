@@ -174,7 +174,7 @@ func TestBrokerKeysChangeAtRunTime(t *testing.T) {
 		want(ofTopic, "a", "retention.ms", "200 3 log.retention.ms=200/3")
 		want(ofTopic, "own", "retention.ms", "1 1 retention.ms=1/1")
 		for name, want := range map[string]int64{"a": 200, "own": 1} {
-			effective := b.topics.name(name).config.Load()
+			effective := b.catalog.ByName(name).Config()
 			if effective.RetentionMs != want || effective.SegmentBytes != 2000000 || effective.RetentionBytes != 5 {
 				t.Errorf("topic %s works with %+v", name, effective)
 			}
@@ -194,7 +194,7 @@ func TestBrokerKeysChangeAtRunTime(t *testing.T) {
 		t.Errorf("clearing: %s", got)
 	}
 	want(ofTopic, "a", "retention.ms", "604800000 5")
-	if got := b.topics.name("a").config.Load().RetentionMs; got != 604800000 {
+	if got := b.catalog.ByName("a").Config().RetentionMs; got != 604800000 {
 		t.Errorf("retention.ms is still %d", got)
 	}
 }

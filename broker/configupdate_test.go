@@ -165,14 +165,14 @@ func TestCorrectingInvalidTopicKeyKeepsTheOthers(t *testing.T) {
 	if got := c.increment(ofBroker, "", false, set("log.roll.ms", "60000")); got != altered {
 		t.Fatal(got)
 	}
-	if policy := b.topics.name("a").config.Load().CleanupPolicy; policy.Compact || policy.Delete {
+	if policy := b.catalog.ByName("a").Config().CleanupPolicy; policy.Compact || policy.Delete {
 		t.Errorf("policy before the correction is %+v", policy)
 	}
 	want["retention.ms"] = "-1"
 	if got := c.increment(ofTopic, "a", false, set("retention.ms", "-1")); got != altered {
 		t.Fatal(got)
 	}
-	policy := b.topics.name("a").config.Load().CleanupPolicy
+	policy := b.catalog.ByName("a").Config().CleanupPolicy
 	if got := b.storedConfig(path); !maps.Equal(got, want) || !policy.Compact {
 		t.Errorf("stored %v, want %v; policy %+v", got, want, policy)
 	}

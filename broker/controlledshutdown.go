@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -17,17 +18,17 @@ import (
 func (b *Broker) handleControlledShutdown(_ context.Context, _ *wire.Request, r *kmsg.ControlledShutdownRequest) kmsg.Response {
 	resp := kmsg.NewPtrControlledShutdownResponse()
 	if err := b.checkShutdown(r); err != nil {
-		if b.obedience.shutdowns.due() {
+		if b.obedience.shutdowns.Allow() {
 			b.logger.Warn("controlled shutdown of a broker is refused", "broker", r.BrokerID, "error", err)
 		}
-		resp.ErrorCode = code(err)
+		resp.ErrorCode = kafkaerr.Code(err)
 		return resp
 	}
-	for _, t := range b.topics.all() {
-		for _, p := range *t.partitions.Load() {
-			if l := p.lead.Load(); l.leader == r.BrokerID && len(l.replicas) > 1 {
+	for _, t := range b.catalog.All() {
+		for _, p := range t.Partitions() {
+			if l := p.Leadership(); l.Leader == r.BrokerID && len(l.Replicas) > 1 {
 				left := kmsg.NewControlledShutdownResponsePartitionsRemaining()
-				left.Topic, left.Partition = t.name, p.num
+				left.Topic, left.Partition = t.Name, p.Index
 				resp.PartitionsRemaining = append(resp.PartitionsRemaining, left)
 			}
 		}
@@ -40,12 +41,12 @@ func (b *Broker) checkShutdown(r *kmsg.ControlledShutdownRequest) error {
 	if !b.control.Seated() {
 		return fmt.Errorf("broker %d is not the controller: %w", b.nodeID, kerr.StaleControllerEpoch)
 	}
-	v := b.view.Load()
-	i, lives := v.find(r.BrokerID)
+	v := b.cluster.Snapshot()
+	i, lives := v.Find(r.BrokerID)
 	if !lives {
 		return fmt.Errorf("broker %d does not live: %w", r.BrokerID, kerr.BrokerNotAvailable)
 	}
-	if known := v.brokers[i].epoch; r.BrokerEpoch != notFenced && r.BrokerEpoch < known {
+	if known := v.Brokers[i].Epoch; r.BrokerEpoch != notFenced && r.BrokerEpoch < known {
 		return fmt.Errorf("broker %d has epoch %d, not %d: %w", r.BrokerID, known, r.BrokerEpoch, kerr.StaleBrokerEpoch)
 	}
 	return nil

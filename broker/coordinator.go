@@ -6,18 +6,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/group"
+	"gregor/broker/internal/replica"
 )
-
-// The group coordinator: package group with clocks, locks, goroutines and __consumer_offsets around it.
-//
-//   - A group lives in the partition of __consumer_offsets that its id hashes to, in memory as a group.Group behind a lock of its own.
-//   - An event runs on the goroutine of the connection that brings it. What it writes is appended under the group's lock, so that the log has
-//     the order of the events; the sync is waited for by nobody. When the high watermark has passed a write, the coordinator's goroutine tells
-//     the group, which then answers. Writes of all groups and partitions share syncs like any others.
-//   - The same goroutine runs the timers. A second one expires offsets and compacts.
-
-// offsetsTopic is where groups are stored.
-const offsetsTopic = "__consumer_offsets"
 
 // coordinator is the group coordinator of a broker.
 type coordinator struct {
@@ -32,7 +22,7 @@ type coordinator struct {
 func newCoordinator(b *Broker) *coordinator {
 	c := &coordinator{broker: b, conf: groupConfig(b.conf), full: make(chan *offsetsPartition, 64)}
 	c.stateLoop.init()
-	c.stateTopic.init(b, &c.stateLoop, offsetsTopic, c.newTopic, func() *offsetsPartition {
+	c.stateTopic.init(b, &c.stateLoop, replica.OffsetsTopic, c.newTopic, func() *offsetsPartition {
 		return &offsetsPartition{c: c, groups: make(map[string]*groupSlot), open: make(txnGroups)}
 	})
 	return c
@@ -64,7 +54,7 @@ func (c *coordinator) instant() group.Instant {
 func (c *coordinator) newTopic() controller.NewTopic {
 	policy, codec, size := "compact", "producer", formatInt(int64(c.broker.conf.OffsetsTopicSegmentBytes))
 	return controller.NewTopic{
-		Name:        offsetsTopic,
+		Name:        replica.OffsetsTopic,
 		Partitions:  c.broker.conf.OffsetsTopicPartitions,
 		Replication: c.broker.conf.OffsetsTopicReplication,
 		Config:      map[string]*string{"cleanup.policy": &policy, "compression.type": &codec, "segment.bytes": &size},
@@ -73,7 +63,7 @@ func (c *coordinator) newTopic() controller.NewTopic {
 
 // topicDeleted removes the offsets of a topic that is no more.
 func (c *coordinator) topicDeleted(name string) {
-	if name == offsetsTopic {
+	if name == replica.OffsetsTopic {
 		c.stateTopic.forget()
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -144,7 +145,7 @@ func TestDamagedPartition(t *testing.T) {
 	c.commitOne("a", "t", 1)
 	c.commitOne("b", "t", 2)
 	b.stopClean()
-	file := filepath.Join(dir, fmt.Sprintf("%s-%d", offsetsTopic, partitionForKey("a", 4)), "00000000000000000000.log")
+	file := filepath.Join(dir, fmt.Sprintf("%s-%d", replica.OffsetsTopic, partitionForKey("a", 4)), "00000000000000000000.log")
 	raw, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -259,11 +260,11 @@ func TestCompaction(t *testing.T) {
 	waitFor(t, func() bool { return committed.Load() > 0 })
 	p := b.groups.all()[0]
 	for range 5 {
-		before := p.part.log.StartOffset()
+		before := p.part.Log.StartOffset()
 		if err := p.compact(); err != nil {
 			t.Fatal(err)
 		}
-		if p.part.log.StartOffset() <= before {
+		if p.part.Log.StartOffset() <= before {
 			t.Errorf("log start stays at %d", before)
 		}
 	}

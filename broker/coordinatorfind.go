@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -50,8 +52,8 @@ func (b *Broker) foundCoordinator(conn *wire.ConnInfo, r *kmsg.FindCoordinatorRe
 	}
 	out := kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: at.id, Host: at.host, Port: at.port, ErrorMessage: noErrorText(r.Version)}
 	if err != nil {
-		out.NodeID, out.Host, out.Port, out.ErrorCode, out.ErrorMessage = -1, "", -1, code(err), errorText(err)
-		if kafkaError(err) != kerr.InvalidRequest && b.groupAlarm.due() {
+		out.NodeID, out.Host, out.Port, out.ErrorCode, out.ErrorMessage = -1, "", -1, kafkaerr.Code(err), kafkaerr.Message(err)
+		if kafkaerr.Of(err) != kerr.InvalidRequest && b.groupAlarm.Allow() {
 			b.logger.Warn("no coordinator", "type", r.CoordinatorType, "key", key, "error", err)
 		}
 	}
@@ -60,7 +62,7 @@ func (b *Broker) foundCoordinator(conn *wire.ConnInfo, r *kmsg.FindCoordinatorRe
 
 // coordinatorOf is the coordinator of a key as a client on a connection sees it.
 func (b *Broker) coordinatorOf(conn *wire.ConnInfo, kind int8, key string) (seenBroker, error) {
-	v := b.view.Load()
+	v := b.cluster.Snapshot()
 	leader := b.groups.coordinates
 	if kind == coordinatorOfTxn {
 		leader = b.txns.coordinates
@@ -69,12 +71,12 @@ func (b *Broker) coordinatorOf(conn *wire.ConnInfo, kind int8, key string) (seen
 	if err != nil {
 		return seenBroker{}, err
 	}
-	if i, lives := v.find(id); lives {
-		if s, ok := b.seenAs(&v.brokers[i], conn); ok {
+	if i, lives := v.Find(id); lives {
+		if s, ok := b.seenAs(&v.Brokers[i], conn); ok {
 			return s, nil
 		}
 	}
-	return seenBroker{}, refuse(kerr.CoordinatorNotAvailable, "broker %d, which is the coordinator, has no listener %s", id, conn.Listener)
+	return seenBroker{}, kafkaerr.New(kerr.CoordinatorNotAvailable, "broker %d, which is the coordinator, has no listener %s", id, conn.Listener)
 }
 
 // noErrorText is what Kafka says in the message of a coordinator that was found.
@@ -89,10 +91,10 @@ func noErrorText(version int16) *string {
 // prepareCoordinator makes sure that there is a coordinator of a type.
 func (b *Broker) prepareCoordinator(ctx context.Context, kind int8) error {
 	var err error
-	name := offsetsTopic
+	name := replica.OffsetsTopic
 	switch kind {
 	case coordinatorOfTxn:
-		name, err = txnTopic, b.txns.ensure(ctx)
+		name, err = replica.TransactionsTopic, b.txns.ensure(ctx)
 	case coordinatorOfGroup:
 		err = b.groups.ensure(ctx)
 	default:
@@ -101,8 +103,8 @@ func (b *Broker) prepareCoordinator(ctx context.Context, kind int8) error {
 	if err == nil {
 		return nil
 	}
-	if k := kafkaError(err); k == kerr.InvalidRequest || k == kerr.CoordinatorNotAvailable {
+	if k := kafkaerr.Of(err); k == kerr.InvalidRequest || k == kerr.CoordinatorNotAvailable {
 		return err
 	}
-	return refuse(kerr.CoordinatorNotAvailable, "%s could not be made: %v", name, err)
+	return kafkaerr.New(kerr.CoordinatorNotAvailable, "%s could not be made: %v", name, err)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 )
 
@@ -45,7 +46,7 @@ func (c *coordinator) housekeep() {
 			return
 		case p := <-c.full:
 			if err := p.compact(); err != nil {
-				c.broker.logger.Warn("partition of "+offsetsTopic+" was not compacted", "partition", p.part.num, "error", err)
+				c.broker.logger.Warn("partition of "+replica.OffsetsTopic+" was not compacted", "partition", p.part.Index, "error", err)
 			}
 			p.compacting.Store(false)
 		case <-ticker.C:
@@ -65,7 +66,7 @@ func (c *coordinator) expire() {
 
 // compact writes the live records again and lets the log begin there.
 func (p *offsetsPartition) compact() error {
-	logs := p.part.log
+	logs := p.part.Log
 	start, size := logs.EndOffset(), int64(0)
 	last := int64(-1)
 	for _, s := range p.slots() {

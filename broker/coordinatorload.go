@@ -59,7 +59,7 @@ func (l *loader) record(h *batch.Header, rec *batch.Record) {
 	switch {
 	case err != nil:
 		l.bad++
-		l.p.broker.logger.Warn("record is left out", "partition", l.p.part.num, "offset", rec.Offset, "error", err)
+		l.p.broker.logger.Warn("record is left out", "partition", l.p.part.Index, "offset", rec.Offset, "error", err)
 		return
 	case key.Kind == group.OtherKind:
 		l.p.foreign.Store(true)
@@ -84,7 +84,7 @@ func (l *loader) record(h *batch.Header, rec *batch.Record) {
 	if errors.Is(err, group.ErrFormat) {
 		l.p.foreign.Store(true) // newer than we are: it stays as it is
 	}
-	l.p.broker.logger.Warn("record is left out", "partition", l.p.part.num, "group", key.Group, "error", err)
+	l.p.broker.logger.Warn("record is left out", "partition", l.p.part.Index, "group", key.Group, "error", err)
 }
 
 // commitMarker is the type of a control record that commits a transaction (KIP-98).
@@ -141,7 +141,7 @@ func committedTopics(g *group.Group) map[string]bool {
 func (l *loader) missing(ctx context.Context, topics map[string]bool) []string {
 	var missing []string
 	for name := range topics {
-		if l.p.broker.topics.name(name) != nil {
+		if l.p.broker.catalog.ByName(name) != nil {
 			continue
 		}
 		gone, asked := l.deleted[name]

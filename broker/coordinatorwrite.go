@@ -14,7 +14,7 @@ func (p *offsetsPartition) append(s *groupSlot, w *group.Write) {
 	f := flying{owner: s, seq: w.Seq}
 	appended, err := p.appendWrite(w)
 	if f.last, f.err = appended.LastOffset, err; err != nil {
-		p.c.broker.logger.Warn("group could not be stored", "group", s.id, "partition", p.part.num, "error", err)
+		p.c.broker.logger.Warn("group could not be stored", "group", s.id, "partition", p.part.Index, "error", err)
 	}
 	if err == nil && w.Producer != nil {
 		p.openMu.Lock()
@@ -39,7 +39,7 @@ func (p *offsetsPartition) appendWrite(w *group.Write) (log.Appended, error) {
 	if err != nil {
 		return log.Appended{}, err
 	}
-	return p.part.log.AppendOwn(b, h, epoch)
+	return p.part.Log.AppendOwn(b, h, epoch)
 }
 
 // appendRecords writes records as one batch.
@@ -52,7 +52,7 @@ func (p *offsetsPartition) appendRecords(records []group.Record) (log.Appended, 
 	if err != nil {
 		return log.Appended{}, err
 	}
-	appended, err := p.part.log.Append(b, h, epoch)
+	appended, err := p.part.Log.Append(b, h, epoch)
 	if err == nil && p.grown.Add(int64(len(b))) > p.compactAt.Load() {
 		p.c.requestCompaction(p)
 	}

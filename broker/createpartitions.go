@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -16,12 +18,12 @@ func (b *Broker) handleCreatePartitions(ctx context.Context, req *wire.Request, 
 	quota := mutations{broker: b, clientID: req.ClientID, strict: r.Version >= 3}
 	add := func(name string, err error) {
 		out := kmsg.NewCreatePartitionsResponseTopic()
-		out.Topic, out.ErrorCode, out.ErrorMessage = name, code(err), errorText(err)
+		out.Topic, out.ErrorCode, out.ErrorMessage = name, kafkaerr.Code(err), kafkaerr.Message(err)
 		resp.Topics = append(resp.Topics, out)
 	}
-	twice := repeated(r.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
+	twice := api.Duplicates(r.Topics, func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
 	for name := range twice {
-		add(name, refuse(kerr.InvalidRequest, "Duplicate topic name."))
+		add(name, kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name."))
 	}
 	for i := range r.Topics {
 		t := &r.Topics[i]
@@ -53,9 +55,9 @@ func (b *Broker) takeMore(ctx context.Context, quota *mutations, in *kmsg.Create
 	if err := b.createPartitions(ctx, in.Topic, in.Count, assignment, true); err != nil {
 		return err
 	}
-	t := b.topics.name(in.Topic)
+	t := b.catalog.ByName(in.Topic)
 	if t == nil {
 		return nil // deleted meanwhile
 	}
-	return quota.take(max(int(in.Count)-len(*t.partitions.Load()), 0))
+	return quota.take(max(int(in.Count)-len(t.Partitions()), 0))
 }

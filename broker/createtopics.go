@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -19,7 +21,7 @@ import (
 func (b *Broker) handleCreateTopics(ctx context.Context, req *wire.Request, r *kmsg.CreateTopicsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	quota := mutations{broker: b, clientID: req.ClientID, strict: r.Version >= 6}
-	twice := repeated(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
+	twice := api.Duplicates(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
 	var wanted []controller.NewTopic
 	for i := range r.Topics {
 		if !twice[r.Topics[i].Topic] {
@@ -38,7 +40,7 @@ func (b *Broker) handleCreateTopics(ctx context.Context, req *wire.Request, r *k
 		resp.Topics = append(resp.Topics, b.createdTopic(wanted[i].Name, &res))
 	}
 	for name := range twice {
-		res := controller.CreateResult{Err: refuse(kerr.InvalidRequest, "Duplicate topic name.")}
+		res := controller.CreateResult{Err: kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")}
 		resp.Topics = append(resp.Topics, b.createdTopic(name, &res))
 	}
 	resp.ThrottleMillis = quota.millis()
@@ -79,7 +81,7 @@ func newTopicOf(in *kmsg.CreateTopicsRequestTopic) controller.NewTopic {
 func (b *Broker) createdTopic(name string, res *controller.CreateResult) kmsg.CreateTopicsResponseTopic {
 	out := kmsg.NewCreateTopicsResponseTopic()
 	out.Topic = name
-	out.ErrorCode, out.ErrorMessage = code(res.Err), errorText(res.Err)
+	out.ErrorCode, out.ErrorMessage = kafkaerr.Code(res.Err), kafkaerr.Message(res.Err)
 	out.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
 	if res.Err != nil {
 		return out

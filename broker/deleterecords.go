@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -47,7 +49,7 @@ func (b *Broker) handleDeleteRecords(ctx context.Context, req *wire.Request) wir
 			one.Partition, one.LowWatermark = p.Partition, -1
 			part, start, err := b.newLogStart(in.Topic, p.Partition, p.Offset)
 			if err != nil {
-				one.ErrorCode = code(err)
+				one.ErrorCode = kafkaerr.Code(err)
 				continue
 			}
 			d := recordDeletion{partition: part, start: start, result: one}
@@ -64,28 +66,28 @@ func (b *Broker) handleDeleteRecords(ctx context.Context, req *wire.Request) wir
 
 // recordDeletion is one partition of a DeleteRecords request.
 type recordDeletion struct {
-	partition *partition
+	partition *replica.Partition
 	start     int64
 	result    *kmsg.DeleteRecordsResponseTopicPartition
 }
 
-func (d recordDeletion) setError(err error) { d.result.ErrorCode = code(err) }
+func (d recordDeletion) setError(err error) { d.result.ErrorCode = kafkaerr.Code(err) }
 
 // deleteRecords moves the log starts of the partitions that have no error, and makes them durable.
 func (b *Broker) deleteRecords(deletions []recordDeletion, resp *kmsg.DeleteRecordsResponse) {
 	moved := false
 	for _, d := range deletions {
-		if err := d.partition.offline(); err != nil && d.result.ErrorCode == 0 {
+		if err := d.partition.CheckLeader(); err != nil && d.result.ErrorCode == 0 {
 			d.setError(err) // leadership moved while another partition was waited for
 		}
 		if d.result.ErrorCode != 0 {
 			continue
 		}
-		if err := d.partition.log.MoveStart(d.start); err != nil {
+		if err := d.partition.Log.MoveStart(d.start); err != nil {
 			d.setError(err)
 			continue
 		}
-		d.result.LowWatermark, moved = d.partition.log.StartOffset(), true
+		d.result.LowWatermark, moved = d.partition.Log.StartOffset(), true
 	}
 	if !moved {
 		return
@@ -99,19 +101,19 @@ func (b *Broker) deleteRecords(deletions []recordDeletion, resp *kmsg.DeleteReco
 
 // newLogStart checks one partition of a request and returns where its log is to start. The offset is fixed when the
 // request arrives, so that records written while it waits are kept.
-func (b *Broker) newLogStart(name string, number int32, offset int64) (*partition, int64, error) {
-	t := b.topics.name(name)
-	if t != nil && t.internal {
+func (b *Broker) newLogStart(name string, number int32, offset int64) (*replica.Partition, int64, error) {
+	t := b.catalog.ByName(name)
+	if t != nil && t.Internal {
 		return nil, 0, fmt.Errorf("records of internal topic %s: %w", name, kerr.InvalidTopicException)
 	}
-	p, err := leaderOf(t, number, -1)
+	p, err := replica.Leader(t, number, -1)
 	if err != nil {
 		return nil, 0, err
 	}
-	if !t.config.Load().CleanupPolicy.Delete {
+	if !t.Config().CleanupPolicy.Delete {
 		return nil, 0, fmt.Errorf("cleanup.policy of %s has no delete: %w", name, kerr.PolicyViolation)
 	}
-	end, _ := p.acknowledgedEnd()
+	end, _ := p.AcknowledgedEnd()
 	if offset == toHighWatermark {
 		offset = end
 	}

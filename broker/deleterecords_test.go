@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )
@@ -65,7 +66,7 @@ func TestDeleteRecords(t *testing.T) {
 		{"compacted", 0, []int64{99}, code(kerr.PolicyViolation)},
 		{"kept", 0, []int64{1}, code(kerr.PolicyViolation)},
 		{"both", 0, []int64{-1}, "0 5 "},
-		{offsetsTopic, 0, []int64{0}, code(kerr.InvalidTopicException)},
+		{replica.OffsetsTopic, 0, []int64{0}, code(kerr.InvalidTopicException)},
 	} {
 		if got := c.deleted(int16(i%3), deleteRecordsRequest(tc.topic, tc.partition, tc.offsets...)); got != tc.want {
 			t.Errorf("%s-%d %v: %s, want %s", tc.topic, tc.partition, tc.offsets, got, tc.want)
@@ -119,7 +120,7 @@ func TestDeleteRecordsNotDurable(t *testing.T) {
 	aged(t, b, c, "a", "retention.ms", "-1")
 	for _, kind := range []faultfs.Kind{faultfs.Create, faultfs.Write, faultfs.Sync, faultfs.Rename, faultfs.SyncDir} {
 		remove := faults.Add(faultfs.Rule{Kind: kind, Err: syscall.EIO})
-		start := b.topics.name("a").partition(0).log.StartOffset()
+		start := b.catalog.ByName("a").Partition(0).Log.StartOffset()
 		got := c.deleted(2, deleteRecordsRequest("a", 0, start+1))
 		remove()
 		if want := fmt.Sprint(kerr.KafkaStorageError.Code, -1, " "); got != want {

@@ -6,6 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -24,24 +27,24 @@ func (b *Broker) handleDeleteTopics(ctx context.Context, req *wire.Request, r *k
 		}
 	}
 	quota := &mutations{broker: b, clientID: req.ClientID, strict: r.Version >= 5}
-	d := deletion{broker: b, quota: quota, resp: kmsg.NewPtrDeleteTopicsResponse(), position: map[*topic]int{}, refused: map[deleteKey]bool{}}
+	d := deletion{broker: b, quota: quota, resp: kmsg.NewPtrDeleteTopicsResponse(), position: map[*replica.Topic]int{}, refused: map[deleteKey]bool{}}
 	if !b.conf.DeleteTopics {
 		d.refuseAll(wanted, r.Version)
 		return d.resp
 	}
-	names := repeated(wanted, func(t *kmsg.DeleteTopicsRequestTopic) string { return nameOf(t) })
-	ids := repeated(wanted, func(t *kmsg.DeleteTopicsRequestTopic) [16]byte { return t.TopicID })
+	names := api.Duplicates(wanted, func(t *kmsg.DeleteTopicsRequestTopic) string { return nameOf(t) })
+	ids := api.Duplicates(wanted, func(t *kmsg.DeleteTopicsRequestTopic) [16]byte { return t.TopicID })
 	for i := range wanted {
 		t := &wanted[i]
 		switch {
 		case t.Topic != nil && t.TopicID != [16]byte{}:
-			d.answer(t, refuse(kerr.InvalidRequest, "You may not specify both topic name and topic id."))
+			d.answer(t, kafkaerr.New(kerr.InvalidRequest, "You may not specify both topic name and topic id."))
 		case t.Topic == nil && t.TopicID == [16]byte{}:
-			d.answer(t, refuse(kerr.InvalidRequest, "Neither topic name nor id were specified."))
+			d.answer(t, kafkaerr.New(kerr.InvalidRequest, "Neither topic name nor id were specified."))
 		case t.Topic != nil && names[*t.Topic]:
-			d.once(t, refuse(kerr.InvalidRequest, "Duplicate topic name."))
+			d.once(t, kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name."))
 		case t.Topic == nil && ids[t.TopicID]:
-			d.once(t, refuse(kerr.InvalidRequest, "Duplicate topic id."))
+			d.once(t, kafkaerr.New(kerr.InvalidRequest, "Duplicate topic id."))
 		default:
 			d.add(t)
 		}
@@ -63,8 +66,8 @@ type deletion struct {
 	broker   *Broker
 	quota    *mutations
 	resp     *kmsg.DeleteTopicsResponse
-	topics   []*topic
-	position map[*topic]int // of each topic's answer; not keyed by id, which a topic may lack
+	topics   []*replica.Topic
+	position map[*replica.Topic]int // of each topic's answer; not keyed by id, which a topic may lack
 	refused  map[deleteKey]bool
 }
 
@@ -76,32 +79,32 @@ type deleteKey struct {
 
 // add finds a topic and puts it on the list, with an answer that is good so far.
 func (d *deletion) add(in *kmsg.DeleteTopicsRequestTopic) {
-	var t *topic
+	var t *replica.Topic
 	if in.Topic != nil {
-		if t = d.broker.topics.name(*in.Topic); t == nil {
-			d.answer(in, noSuchTopic())
+		if t = d.broker.catalog.ByName(*in.Topic); t == nil {
+			d.answer(in, kafkaerr.UnknownTopic())
 			return
 		}
-	} else if t = d.broker.topics.id(in.TopicID); t == nil {
-		d.answer(in, refuse(kerr.UnknownTopicID, "This server does not host this topic ID."))
+	} else if t = d.broker.catalog.ByID(in.TopicID); t == nil {
+		d.answer(in, kafkaerr.New(kerr.UnknownTopicID, "This server does not host this topic ID."))
 		return
 	}
 	if at, ok := d.position[t]; ok {
-		err := refuse(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
-		d.resp.Topics[at].ErrorCode, d.resp.Topics[at].ErrorMessage = code(err), errorText(err)
+		err := kafkaerr.New(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
+		d.resp.Topics[at].ErrorCode, d.resp.Topics[at].ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		d.topics = without(d.topics, t)
 		return
 	}
-	if err := d.quota.take(len(*t.partitions.Load())); err != nil {
+	if err := d.quota.take(len(t.Partitions())); err != nil {
 		d.answer(in, err)
 		return
 	}
 	d.position[t] = len(d.resp.Topics)
 	d.topics = append(d.topics, t)
-	d.answer(&kmsg.DeleteTopicsRequestTopic{Topic: &t.name, TopicID: t.id}, nil)
+	d.answer(&kmsg.DeleteTopicsRequestTopic{Topic: &t.Name, TopicID: t.ID}, nil)
 }
 
-func without(topics []*topic, t *topic) []*topic {
+func without(topics []*replica.Topic, t *replica.Topic) []*replica.Topic {
 	kept := topics[:0]
 	for _, other := range topics {
 		if other != t {
@@ -119,14 +122,14 @@ func (d *deletion) run(ctx context.Context) {
 	err := d.broker.deleteTopics(ctx, d.topics)
 	for _, t := range d.topics {
 		out := &d.resp.Topics[d.position[t]]
-		out.ErrorCode, out.ErrorMessage = code(err), errorText(err)
+		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	}
 }
 
 func (d *deletion) answer(in *kmsg.DeleteTopicsRequestTopic, err error) {
 	out := kmsg.NewDeleteTopicsResponseTopic()
 	out.Topic, out.TopicID = in.Topic, in.TopicID
-	out.ErrorCode, out.ErrorMessage = code(err), errorText(err)
+	out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	d.resp.Topics = append(d.resp.Topics, out)
 }
 
@@ -145,6 +148,6 @@ func (d *deletion) refuseAll(wanted []kmsg.DeleteTopicsRequestTopic, version int
 		kind = kerr.InvalidRequest
 	}
 	for i := range wanted {
-		d.answer(&wanted[i], refuse(kind, "Topic deletion is disabled."))
+		d.answer(&wanted[i], kafkaerr.New(kind, "Topic deletion is disabled."))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/logdir"
 )
 
@@ -29,11 +30,11 @@ func (l *leaving) addRemote(replicas []int32, self int32) {
 }
 
 // leavingOf is a topic of the catalog that leaves.
-func (b *Broker) leavingOf(t *topic) leaving {
-	l := leaving{name: t.name, id: t.id, partitions: len(*t.partitions.Load())}
-	for _, p := range *t.partitions.Load() {
-		if lead := p.lead.Load(); lead.epoch >= 0 { // else none of its replicas has lived
-			l.addRemote(lead.replicas, b.nodeID)
+func (b *Broker) leavingOf(t *replica.Topic) leaving {
+	l := leaving{name: t.Name, id: t.ID, partitions: len(t.Partitions())}
+	for _, p := range t.Partitions() {
+		if lead := p.Leadership(); lead.Epoch >= 0 { // else none of its replicas has lived
+			l.addRemote(lead.Replicas, b.nodeID)
 		}
 	}
 	return l
@@ -44,36 +45,30 @@ func (b *Broker) leavingOf(t *topic) leaving {
 func (b *Broker) replicasOf(l *leaving) (ids []logdir.TopicPartition) {
 	for n := range l.partitions {
 		at := logdir.TopicPartition{Topic: l.name, Partition: int32(n)}
-		if found, ok := b.dir.Get(at); ok && sameID(found.TopicID(), l.id) {
+		if found, ok := b.dir.Get(at); ok && replica.SameID(found.TopicID(), l.id) {
 			ids = append(ids, at)
 		}
 	}
 	return ids
 }
 
-// sameID says whether two ids may be of one topic: who has none, or does not know it, says nothing.
-func sameID(a, b [16]byte) bool {
-	var none [16]byte
-	return a == b || a == none || b == none
-}
-
 // deleteTopics deletes topics that are in the catalog: they are marked in the tree, leave the catalog, their logs are closed and their directories renamed,
 // and the tree forgets them. The space comes back a little later (file.delete.delay.ms). After the mark it cannot fail any more: what is left to
 // do is done later.
-func (b *Broker) deleteTopics(ctx context.Context, topics []*topic) error {
+func (b *Broker) deleteTopics(ctx context.Context, topics []*replica.Topic) error {
 	b.admin.Lock()
 	defer b.admin.Unlock()
 	return b.deleteAll(ctx, topics)
 }
 
 // deleteAll is deleteTopics for whoever has admin.
-func (b *Broker) deleteAll(ctx context.Context, topics []*topic) error {
+func (b *Broker) deleteAll(ctx context.Context, topics []*replica.Topic) error {
 	var names []string
-	var present []*topic
+	var present []*replica.Topic
 	for _, t := range topics {
 		// Another request may have deleted it, and made a new one of that name, since it was looked up.
-		if b.topics.name(t.name) == t {
-			names, present = append(names, t.name), append(present, t)
+		if b.catalog.ByName(t.Name) == t {
+			names, present = append(names, t.Name), append(present, t)
 		}
 	}
 	if err := b.control.DeleteTopics(ctx, names); err != nil {
@@ -81,8 +76,8 @@ func (b *Broker) deleteAll(ctx context.Context, topics []*topic) error {
 	}
 	var left []leaving
 	for _, t := range present {
-		t.deleted.Store(true)
-		b.topics.remove(t)
+		t.DeletedFlag.Store(true)
+		b.catalog.Remove(t)
 		left = append(left, b.leavingOf(t))
 	}
 	b.leaving = append(b.leaving, left...)
@@ -92,8 +87,8 @@ func (b *Broker) deleteAll(ctx context.Context, topics []*topic) error {
 		b.steward.finishLater()
 	}
 	for _, t := range present {
-		b.groups.topicDeleted(t.name)
-		b.txns.topicDeleted(t.name)
+		b.groups.topicDeleted(t.Name)
+		b.txns.topicDeleted(t.Name)
 	}
 	return nil
 }
@@ -130,11 +125,11 @@ func (b *Broker) finishDeletions(ctx context.Context) error {
 }
 
 // topicGone lets go of a topic that is deleted. Its logs are closed later. Needs admin.
-func (b *Broker) topicGone(t *topic) {
-	t.deleted.Store(true)
-	b.topics.remove(t)
-	b.groups.topicDeleted(t.name)
-	b.txns.topicDeleted(t.name)
+func (b *Broker) topicGone(t *replica.Topic) {
+	t.DeletedFlag.Store(true)
+	b.catalog.Remove(t)
+	b.groups.topicDeleted(t.Name)
+	b.txns.topicDeleted(t.Name)
 }
 
 // onlyNotFound reports if every error joined in err is logdir.ErrNotFound: the replica is gone already.

@@ -8,6 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -16,27 +19,27 @@ import (
 
 func (b *Broker) handleDescribeProducers(_ context.Context, _ *wire.Request, r *kmsg.DescribeProducersRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeProducersResponse()
-	asked := named{}
+	asked := api.SeenPartitions{}
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		out := kmsg.NewDescribeProducersResponseTopic()
 		out.Topic = in.Topic
 		err := controller.CheckName(in.Topic)
-		t := b.topics.name(in.Topic)
+		t := b.catalog.ByName(in.Topic)
 		if err == nil && t == nil {
 			err = kerr.UnknownTopicOrPartition
 		}
-		for _, number := range asked.first(in.Topic, in.Partitions) {
+		for _, number := range asked.Unseen(in.Topic, in.Partitions) {
 			one := kmsg.NewDescribeProducersResponseTopicPartition()
 			one.Partition = number
 			if err != nil {
 				text := err.Error()
-				if kafka := kafkaError(err); err == error(kafka) {
+				if kafka := kafkaerr.Of(err); err == error(kafka) {
 					text = kafka.Description
 				}
-				one.ErrorCode, one.ErrorMessage = code(err), &text
+				one.ErrorCode, one.ErrorMessage = kafkaerr.Code(err), &text
 			} else if err := describeProducers(t, &one); err != nil {
-				one.ErrorCode = code(err)
+				one.ErrorCode = kafkaerr.Code(err)
 			}
 			out.Partitions = append(out.Partitions, one)
 		}
@@ -46,12 +49,12 @@ func (b *Broker) handleDescribeProducers(_ context.Context, _ *wire.Request, r *
 }
 
 // describeProducers lists the producers of one partition, by id.
-func describeProducers(t *topic, out *kmsg.DescribeProducersResponseTopicPartition) error {
-	p, err := leaderOf(t, out.Partition, -1)
+func describeProducers(t *replica.Topic, out *kmsg.DescribeProducersResponseTopicPartition) error {
+	p, err := replica.Leader(t, out.Partition, -1)
 	if err != nil {
 		return fmt.Errorf("describing producers: %w", err)
 	}
-	for _, info := range p.log.Producers() {
+	for _, info := range p.Log.Producers() {
 		one := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 		one.ProducerID, one.ProducerEpoch = info.ProducerID, int32(info.Epoch)
 		one.LastSequence, one.LastTimestamp = info.LastSequence, info.LastTimestamp

@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -30,12 +32,12 @@ func (b *Broker) handleElectLeaders(_ context.Context, _ *wire.Request, r *kmsg.
 		resp.Topics = append(resp.Topics, out)
 	}
 	if err := b.checkSeat(); err != nil {
-		resp.ErrorCode = code(err)
+		resp.ErrorCode = kafkaerr.Code(err)
 		return resp
 	}
 	if r.Topics == nil && resp.ErrorCode == 0 {
-		for _, t := range b.topics.all() {
-			add(t.name, b.electAll(t, r.ElectionType))
+		for _, t := range b.catalog.All() {
+			add(t.Name, b.electAll(t, r.ElectionType))
 		}
 		return resp
 	}
@@ -51,10 +53,10 @@ func (b *Broker) handleElectLeaders(_ context.Context, _ *wire.Request, r *kmsg.
 }
 
 // electAll has the results for one topic of a request that means all.
-func (b *Broker) electAll(t *topic, kind int8) (results []kmsg.ElectLeadersResponseTopicPartition) {
-	for _, p := range *t.partitions.Load() {
-		if err := b.electPartition(p, kind); code(err) != kerr.ElectionNotNeeded.Code {
-			results = append(results, elected(p.num, err))
+func (b *Broker) electAll(t *replica.Topic, kind int8) (results []kmsg.ElectLeadersResponseTopicPartition) {
+	for _, p := range t.Partitions() {
+		if err := b.electPartition(p, kind); kafkaerr.Code(err) != kerr.ElectionNotNeeded.Code {
+			results = append(results, elected(p.Index, err))
 		}
 	}
 	return results
@@ -62,30 +64,30 @@ func (b *Broker) electAll(t *topic, kind int8) (results []kmsg.ElectLeadersRespo
 
 func elected(n int32, err error) kmsg.ElectLeadersResponseTopicPartition {
 	out := kmsg.NewElectLeadersResponseTopicPartition()
-	out.Partition, out.ErrorCode, out.ErrorMessage = n, code(err), errorText(err)
+	out.Partition, out.ErrorCode, out.ErrorMessage = n, kafkaerr.Code(err), kafkaerr.Message(err)
 	return out
 }
 
 func (b *Broker) elect(name string, n int32, kind int8) error {
 	if kind != 0 && kind != electUnclean {
-		return refuse(kerr.InvalidRequest, "Unknown election type %d", kind)
+		return kafkaerr.New(kerr.InvalidRequest, "Unknown election type %d", kind)
 	}
-	t := b.topics.name(name)
+	t := b.catalog.ByName(name)
 	if t == nil {
-		return refuse(kerr.UnknownTopicOrPartition, "No such topic as %s", name)
+		return kafkaerr.New(kerr.UnknownTopicOrPartition, "No such topic as %s", name)
 	}
-	p := t.partition(n)
+	p := t.Partition(n)
 	if p == nil {
-		return refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", name, n)
+		return kafkaerr.New(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", name, n)
 	}
 	return b.electPartition(p, kind)
 }
 
-func (b *Broker) electPartition(p *partition, kind int8) error {
-	led := p.seen(b.view.Load()).leader != noLeader
+func (b *Broker) electPartition(p *replica.Partition, kind int8) error {
+	led := p.Metadata(b.cluster.Snapshot()).Leader != replica.NoLeader
 	switch {
-	case led && (!p.lead.Load().led || p.log.Err() == nil):
-		return refuse(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
+	case led && (!p.Leadership().IsLeader || p.Log.Err() == nil):
+		return kafkaerr.New(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	case kind == electUnclean:
 		return kerr.EligibleLeadersNotAvailable
 	}

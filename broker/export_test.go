@@ -19,8 +19,8 @@ func TestExportKRaft(t *testing.T) {
 	dir, want := unpack(t, "kafka-4.4.0/kraft.zip")
 	b := startBroker(t, dir)
 	b.dial().create("made.here", 3, "segment.bytes", "65536")
-	made := b.topics.name("made.here").id
-	epoch := b.topics.name("t0").partition(1).epoch()
+	made := b.catalog.ByName("made.here").ID
+	epoch := b.catalog.ByName("t0").Partition(1).LeaderEpoch()
 	if _, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir}}); !errors.Is(err, logdir.ErrInUse) {
 		t.Errorf("while the broker runs: %v", err)
 	}
@@ -75,7 +75,7 @@ func TestExportOfOurOwn(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir, "broker.id", "5")
 	b.dial().create("mine", 2, "cleanup.policy", "compact")
-	id := b.topics.name("mine").id
+	id := b.catalog.ByName("mine").ID
 	rate := "1024"
 	if _, err := b.control.AlterEntity(t.Context(), "/config/users/u/clients/c", map[string]*string{"producer_byte_rate": &rate}); err != nil {
 		t.Fatal(err)

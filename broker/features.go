@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -76,14 +77,14 @@ func (b *Broker) handleUpdateFeatures(ctx context.Context, _ *wire.Request, r *k
 	b.admin.Lock()
 	defer b.admin.Unlock()
 	if err := b.checkSeat(); err != nil {
-		resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
 	err := b.control.UpdateConfig(ctx, featureTree, func(stored map[string]string, store controller.StoreConfig) error {
 		return b.finalize(r, stored, store)
 	})
 	if err != nil {
-		resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
 	for i := range r.FeatureUpdates {
@@ -137,7 +138,7 @@ func (b *Broker) finalize(r *kmsg.UpdateFeaturesRequest, stored map[string]strin
 	for i := range r.FeatureUpdates {
 		u := &r.FeatureUpdates[i]
 		if err := checkFeature(u, r.Version, now.txn); err != nil {
-			return refuse(kerr.InvalidUpdateVersion, "The update failed for all features since the following feature had an error: Invalid update version %d for feature %s. %s",
+			return kafkaerr.New(kerr.InvalidUpdateVersion, "The update failed for all features since the following feature had an error: Invalid update version %d for feature %s. %s",
 				u.MaxVersionLevel, u.Feature, err)
 		}
 		next.txn = u.MaxVersionLevel

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/fetchsession"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/broker/quota"
 	"gregor/log"
 	"gregor/wire"
@@ -82,14 +84,14 @@ func (b *Broker) newFetch(r *kmsg.FetchRequest, req *wire.Request) (*fetch, erro
 		p := &f.parts[i]
 		p.Partition = *session.Partition(i)
 		p.watch.fetch = f
-		var t *topic
+		var t *replica.Topic
 		if r.Version >= 13 {
-			t = b.topics.id(p.TopicID)
+			t = b.catalog.ByID(p.TopicID)
 		} else {
-			t = b.topics.name(p.Topic)
+			t = b.catalog.ByName(p.Topic)
 		}
 		if t != nil {
-			p.partition = t.partition(p.Partition.Partition)
+			p.partition = t.Partition(p.Partition.Partition)
 		}
 		if p.partition == nil {
 			p.fail(unknownTopic(r.Version, t))
@@ -98,7 +100,7 @@ func (b *Broker) newFetch(r *kmsg.FetchRequest, req *wire.Request) (*fetch, erro
 	return f, nil
 }
 
-func unknownTopic(version int16, t *topic) error {
+func unknownTopic(version int16, t *replica.Topic) error {
 	if version >= 13 && t == nil {
 		return kerr.UnknownTopicID
 	}
@@ -144,19 +146,19 @@ func (f *fetch) read() {
 
 func (f *fetch) readPart(p *fetchPart) {
 	p.errorCode, p.diverging = 0, false
-	if err := p.partition.offline(); err != nil {
+	if err := p.partition.CheckLeader(); err != nil {
 		p.fail(err)
 		return
 	}
-	if err := p.partition.checkEpoch(p.CurrentLeaderEpoch); err != nil {
+	if err := p.partition.CheckEpoch(p.CurrentLeaderEpoch); err != nil {
 		p.fail(err)
 		return
 	}
-	if err := p.partition.closed(p.partition.topic.config.Load().Readable, "gregor.read.enabled"); err != nil {
+	if err := p.partition.CheckOpen(p.partition.Topic.Config().Readable, "gregor.read.enabled"); err != nil {
 		p.fail(err)
 		return
 	}
-	l := p.partition.log
+	l := p.partition.Log
 	if p.LastFetchedEpoch >= 0 && f.diverges(p, l) {
 		return
 	}
@@ -183,7 +185,7 @@ func (f *fetch) readPart(p *fetchPart) {
 
 // goneError says of a closed log what its reader must know: that the topic was deleted, if it was.
 func (f *fetch) goneError(p *fetchPart, err error) error {
-	if errors.Is(err, log.ErrClosed) && p.partition.topic.deleted.Load() {
+	if errors.Is(err, log.ErrClosed) && p.partition.Topic.Deleted() {
 		return unknownTopic(f.version, nil)
 	}
 	return err
@@ -222,7 +224,7 @@ func (f *fetch) diverges(p *fetchPart, l *log.Log) bool {
 
 // fail makes p answer an error.
 func (p *fetchPart) fail(err error) {
-	p.errorCode = code(err)
+	p.errorCode = kafkaerr.Code(err)
 	p.hw, p.lso, p.start = -1, -1, -1
 }
 
@@ -258,7 +260,7 @@ func (f *fetch) findAborted(p *fetchPart) {
 		return
 	}
 	var err error
-	if p.aborted, err = p.partition.log.AbortedFor(p.FetchOffset, &p.slice); err != nil {
+	if p.aborted, err = p.partition.Log.AbortedFor(p.FetchOffset, &p.slice); err != nil {
 		p.release()
 		p.fail(f.goneError(p, err))
 	}
@@ -360,8 +362,8 @@ func (f *fetch) Cancel() {
 func (f *fetch) unwatch() {
 	for i := range f.parts {
 		p := &f.parts[i]
-		if p.watch.on && p.partition != nil && p.partition.log != nil {
-			p.partition.log.Unwatch(&p.watch)
+		if p.watch.on && p.partition != nil && p.partition.Log != nil {
+			p.partition.Log.Unwatch(&p.watch)
 		}
 		p.watch.on = false
 	}

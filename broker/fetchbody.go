@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/fetchsession"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/wire"
 )
@@ -23,8 +24,8 @@ type fetchBody struct {
 
 // fetchPart is one partition of a fetch: what was asked and, after a read, what is answered.
 type fetchPart struct {
-	fetchsession.Partition            // a copy: the session may be used by its next request before the answer is encoded
-	partition              *partition // nil when there is none
+	fetchsession.Partition                    // a copy: the session may be used by its next request before the answer is encoded
+	partition              *replica.Partition // nil when there is none
 	errorCode              int16
 	hw                     int64
 	lso                    int64

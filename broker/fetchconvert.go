@@ -50,7 +50,7 @@ func (f *fetch) olderSlice(p *fetchPart, l *log.Log, left int) (log.Slice, error
 	}
 	magic := readableMagic(f.version)
 	newer, err := slice.NewerThan(magic)
-	if err == nil && newer && !p.partition.topic.config.Load().DownConversion {
+	if err == nil && newer && !p.partition.Topic.Config().DownConversion {
 		err = fmt.Errorf("message.downconversion.enable of the topic is false: %w", kerr.UnsupportedVersion)
 	}
 	if err == nil && newer {

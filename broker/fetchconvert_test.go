@@ -195,7 +195,7 @@ func TestFetchOldMarkers(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
 	c.createTopic("t")
-	l := b.topics.name("t").partition(0).log
+	l := b.catalog.ByName("t").Partition(0).Log
 	id := int64(5)
 	mark := func() {
 		t.Helper()
@@ -238,7 +238,7 @@ func TestFetchOldWaits(t *testing.T) {
 	c, producer := b.dial(), b.dial()
 	producer.createTopic("t")
 	for version := int16(0); version < 4; version++ {
-		end := b.topics.name("t").partition(0).log.EndOffset()
+		end := b.catalog.ByName("t").Partition(0).Log.EndOffset()
 		r := fetchRequest("t", 0, end, wait)
 		r.SetVersion(version)
 		c.send(r)
@@ -280,7 +280,7 @@ func TestFetchOldReaderLeaves(t *testing.T) {
 		}
 		left.conn.Close()
 	}
-	if err := b.topics.name("t").partition(0).log.AdvanceStart(29); err != nil {
+	if err := b.catalog.ByName("t").Partition(0).Log.AdvanceStart(29); err != nil {
 		t.Fatal(err)
 	}
 	waitFor(t, func() bool { return !deletedOpen(t, dir) })

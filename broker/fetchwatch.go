@@ -23,7 +23,7 @@ func (w *fetchWatch) Wake() {
 
 // news puts the watch of p in place if it is not, and reports if p may have news: the watch fired, or what it would wait for is there.
 func (p *fetchPart) news(limit log.ReadLimit) bool {
-	if p.partition == nil || p.partition.log == nil {
+	if p.partition == nil || p.partition.Log == nil {
 		return false
 	}
 	w := &p.watch
@@ -35,6 +35,6 @@ func (p *fetchPart) news(limit log.ReadLimit) bool {
 		return true
 	}
 	w.fired.Store(false)
-	w.on = !p.partition.log.Watch(w, p.readable+1, limit)
+	w.on = !p.partition.Log.Watch(w, p.readable+1, limit)
 	return !w.on
 }

@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
 )
 
 // groupConfigs are the keys that tools set for groups, as resources of type GROUP (KIP-848, KIP-932, KIP-1071). A group need not exist.
@@ -67,7 +68,7 @@ func (b *Broker) loadGroupConfigs(ctx context.Context) error {
 // alterGroupKeys changes the keys of one group.
 func (b *Broker) alterGroupKeys(ctx context.Context, name string, validateOnly bool, change change) error {
 	if name == "" {
-		return refuse(kerr.InvalidRequest, "Default group resources are not allowed.")
+		return kafkaerr.New(kerr.InvalidRequest, "Default group resources are not allowed.")
 	}
 	b.admin.Lock()
 	defer b.admin.Unlock()
@@ -99,7 +100,7 @@ func resourceRefused(err error) error {
 	case !errors.As(err, &wrong):
 		return err
 	case wrong.Request:
-		return refuse(kerr.InvalidRequest, "%s", wrong.Error())
+		return kafkaerr.New(kerr.InvalidRequest, "%s", wrong.Error())
 	}
-	return refuse(kerr.InvalidConfig, "%s", wrong.Error())
+	return kafkaerr.New(kerr.InvalidConfig, "%s", wrong.Error())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 )
 
@@ -210,8 +211,8 @@ func TestNoCoordinatorYet(t *testing.T) {
 			t.Errorf("v%d of a share group: %+v", v, resp)
 		}
 	}
-	topic := b.topics.name(offsetsTopic)
-	if topic == nil || !topic.internal || len(*topic.partitions.Load()) != 3 || !topic.config.Load().CleanupPolicy.Compact {
+	topic := b.catalog.ByName(replica.OffsetsTopic)
+	if topic == nil || !topic.Internal || len(topic.Partitions()) != 3 || !topic.Config().CleanupPolicy.Compact {
 		t.Errorf("topic is %+v", topic)
 	}
 }
@@ -305,7 +306,7 @@ func TestOffsetsTopicDeleted(t *testing.T) {
 	parked.SetVersion(3)
 	again.send(parked)
 	waitFor(t, func() bool { return membersOf(b, "g") == 2 })
-	if err := b.deleteTopics(t.Context(), []*topic{b.topics.name(offsetsTopic)}); err != nil {
+	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName(replica.OffsetsTopic)}); err != nil {
 		t.Fatal(err)
 	}
 	if got := again.receive(parked, again.next).(*kmsg.JoinGroupResponse).ErrorCode; got != kerr.NotCoordinator.Code {

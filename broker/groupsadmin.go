@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/api"
 	"gregor/wire"
 )
 
@@ -24,7 +25,7 @@ const allGroupOperations = 1<<3 | 1<<6 | 1<<8 | 1<<10 | 1<<11
 func (b *Broker) handleDescribeGroups(_ context.Context, _ *wire.Request, r *kmsg.DescribeGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, 0, len(r.Groups))
-	for _, id := range once(r.Groups) {
+	for _, id := range api.Distinct(r.Groups) {
 		out := b.describeGroup(id, r.Version)
 		out.AuthorizedOperations = notAsked
 		if r.IncludeAuthorizedOperations && out.ErrorCode == 0 {

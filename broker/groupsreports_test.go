@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/replica"
 )
 
 // What clients in the field did to other brokers.
@@ -76,7 +78,7 @@ func TestHalfVanish(t *testing.T) {
 func TestOffsetsOfARecreatedTopic(t *testing.T) {
 	b, c := groupBroker(t, t.TempDir())
 	c.createTopic("t")
-	old := b.topics.name("t").id
+	old := b.catalog.ByName("t").ID
 	commit := func(id [16]byte) int16 {
 		r := commitRequest("g", "t", 0, 5)
 		r.Topics[0].TopicID = id
@@ -90,7 +92,7 @@ func TestOffsetsOfARecreatedTopic(t *testing.T) {
 	if code := commit(old); code != 0 || fetch(old).Offset != 5 {
 		t.Fatalf("commit: error %d, then %+v", code, fetch(old))
 	}
-	if err := b.deleteTopics(t.Context(), []*topic{b.topics.name("t")}); err != nil {
+	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("t")}); err != nil {
 		t.Fatal(err)
 	}
 	c.createTopic("t")
@@ -100,8 +102,8 @@ func TestOffsetsOfARecreatedTopic(t *testing.T) {
 	if got := fetch(old); got.ErrorCode != kerr.UnknownTopicID.Code || got.Offset != -1 {
 		t.Errorf("offset of the old topic: %+v", got)
 	}
-	waitFor(t, func() bool { return fetch(b.topics.name("t").id).Offset == -1 })
-	if got := fetch(b.topics.name("t").id); got.ErrorCode != 0 {
+	waitFor(t, func() bool { return fetch(b.catalog.ByName("t").ID).Offset == -1 })
+	if got := fetch(b.catalog.ByName("t").ID); got.ErrorCode != 0 {
 		t.Errorf("offset of the new topic: %+v", got)
 	}
 }

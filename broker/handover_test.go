@@ -85,7 +85,7 @@ func TestHandoverAfterKafkaRan(t *testing.T) {
 			wantOutdated(t, e.Dirs...)
 			changeDisk(t, os.Remove("data/"+meta.FileName), os.Remove("m/"+locationFile),
 				errorOf(ImportKafka(t.Context(), Import{Dirs: e.Dirs})))
-			if own := startBroker(t, "data,m").topics.name("t0").ownKeys(); own["retention.ms"] != "12345678901234" {
+			if own := startBroker(t, "data,m").catalog.ByName("t0").Overrides(); own["retention.ms"] != "12345678901234" {
 				t.Errorf("t0 has %v, want the retention set in Kafka", own)
 			}
 		})
@@ -162,7 +162,7 @@ func TestHandoverLostMetadata(t *testing.T) {
 			}
 			b = startBroker(t, "data", "metadata.log.dir", "m", "log.cleanup.policy", "compact")
 			for _, topic := range []string{"t0", "new"} {
-				c := b.topics.name(topic).config.Load()
+				c := b.catalog.ByName(topic).Config()
 				if c.RetentionMs != -1 || c.RetentionBytes != -1 || c.CleanupPolicy.Compact {
 					t.Errorf("%s can lose records: %+v", topic, c)
 				}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/twophase"
 	"gregor/broker/txn"
 	"gregor/wire"
@@ -48,7 +49,7 @@ func (b *Broker) handleInitProducerID(ctx context.Context, req *wire.Request) wi
 		id, err := b.producerIDs.next(ctx, b.control.AllocateProducerIDs)
 		if err != nil {
 			b.logger.Warn("no producer id could be given", "error", err)
-			return refused(kafkaError(err))
+			return refused(kafkaerr.Of(err))
 		}
 		return wire.Reply{Body: wire.Message(fill(txn.Reply{Producer: txn.Producer{ID: id}}))}
 	case r.Enable2PC && !b.conf.TransactionTwoPhase:

@@ -14,6 +14,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
@@ -36,10 +38,10 @@ func (b *Broker) checkClusterListeners(ctx context.Context) error {
 	}
 	delete(live, b.nodeID) // left by an earlier session
 	ids := slices.Sorted(maps.Keys(live))
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	err = controller.InParallel(len(ids), func(i int) error {
-		return b.checkListenersOf(ctx, &peer{id: ids[i], node: live[ids[i]]})
+		return b.checkListenersOf(ctx, &cluster.Broker{ID: ids[i], Node: live[ids[i]]})
 	})
 	if err != nil {
 		return fmt.Errorf("broker %d cannot join the cluster: %w", b.nodeID, err)
@@ -47,24 +49,24 @@ func (b *Broker) checkClusterListeners(ctx context.Context) error {
 	return nil
 }
 
-func (b *Broker) checkListenersOf(ctx context.Context, other *peer) error {
+func (b *Broker) checkListenersOf(ctx context.Context, other *cluster.Broker) error {
 	if err := checkDialable(other, b.conf.InterBrokerListener); err != nil {
 		return err
 	}
-	self := peer{node: meta.BrokerNode{Endpoints: b.registered()}}
-	unserved := func(e meta.Endpoint) bool { return self.endpoint(e.Listener) == nil || e.Protocol != "PLAINTEXT" }
-	if !slices.ContainsFunc(other.node.Endpoints, unserved) {
+	self := cluster.Broker{Node: meta.BrokerNode{Endpoints: b.registered()}}
+	unserved := func(e meta.Endpoint) bool { return self.Endpoint(e.Listener) == nil || e.Protocol != "PLAINTEXT" }
+	if !slices.ContainsFunc(other.Node.Endpoints, unserved) {
 		return nil // whichever listener it dials, this broker has it
 	}
 	dialed, err := b.dialedListeners(ctx, other)
 	if err != nil { // it may be dead, or allow DescribeConfigs only to others
 		b.logger.Warn("another broker has listeners that this one lacks; make sure that none is its "+
-			interBrokerListenerKey+", which could not be read", "broker", other.id, "listeners", other.node.Endpoints,
+			interBrokerListenerKey+", which could not be read", "broker", other.ID, "listeners", other.Node.Endpoints,
 			"error", err)
 		return nil
 	}
 	for _, key := range []string{interBrokerListenerKey, controlPlaneListenerKey} {
-		e := other.endpoint(dialed[key])
+		e := other.Endpoint(dialed[key])
 		if e == nil || !unserved(*e) {
 			continue
 		}
@@ -73,29 +75,29 @@ func (b *Broker) checkListenersOf(ctx context.Context, other *peer) error {
 		}
 		return fmt.Errorf("broker %d reaches other brokers on listener %s, and this broker has only %v; "+
 			"add %[2]s://HOST:PORT to listeners (and to advertised.listeners, if set), add %[2]s:PLAINTEXT to "+
-			"listener.security.protocol.map, and set %[4]s=%[2]s", other.id, e.Listener, self.node.Endpoints, key)
+			"listener.security.protocol.map, and set %[4]s=%[2]s", other.ID, e.Listener, self.Node.Endpoints, key)
 	}
 	return nil
 }
 
 // checkDialable reports an error unless another broker has the listener, with a protocol that this broker speaks.
-func checkDialable(other *peer, listener string) error {
-	switch e := other.endpoint(listener); {
+func checkDialable(other *cluster.Broker, listener string) error {
+	switch e := other.Endpoint(listener); {
 	case e == nil:
 		return fmt.Errorf("this broker's inter-broker listener is %s, and broker %d has only %v; set %s to the "+
 			"listener that the cluster uses between brokers, and add that listener to listeners (and to "+
-			"advertised.listeners, if set)", listener, other.id, other.node.Endpoints, interBrokerListenerKey)
+			"advertised.listeners, if set)", listener, other.ID, other.Node.Endpoints, interBrokerListenerKey)
 	case e.Protocol != "PLAINTEXT":
 		return fmt.Errorf("listener %s of broker %d uses %s, and gregor supports only PLAINTEXT between brokers; "+
 			"name a PLAINTEXT listener in %s (and in %s, if set) on every broker",
-			listener, other.id, e.Protocol, interBrokerListenerKey, controlPlaneListenerKey)
+			listener, other.ID, e.Protocol, interBrokerListenerKey, controlPlaneListenerKey)
 	}
 	return nil
 }
 
 // dialedListeners asks a broker on which listeners it dials the others, which its registration does not say. The
 // result is by configuration key.
-func (b *Broker) dialedListeners(ctx context.Context, other *peer) (map[string]string, error) {
+func (b *Broker) dialedListeners(ctx context.Context, other *cluster.Broker) (map[string]string, error) {
 	conn, err := b.dialWhenReady(ctx, other)
 	if err != nil {
 		return nil, err
@@ -104,7 +106,7 @@ func (b *Broker) dialedListeners(ctx context.Context, other *peer) (map[string]s
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker,
-		ResourceName: controller.BrokerName(other.id),
+		ResourceName: controller.BrokerName(other.ID),
 		ConfigNames:  []string{interBrokerListenerKey, interBrokerProtocolKey, controlPlaneListenerKey},
 	}}
 	resp, err := req.RequestWith(ctx, conn)
@@ -123,17 +125,17 @@ func (b *Broker) dialedListeners(ctx context.Context, other *peer) (map[string]s
 		}
 	}
 	names[interBrokerListenerKey] = cmp.Or(names[interBrokerListenerKey], names[interBrokerProtocolKey])
-	if other.endpoint(names[interBrokerListenerKey]) == nil { // a gregor without these keys uses its first listener
-		names[interBrokerListenerKey] = other.node.Endpoints[0].Listener
+	if other.Endpoint(names[interBrokerListenerKey]) == nil { // a gregor without these keys uses its first listener
+		names[interBrokerListenerKey] = other.Node.Endpoints[0].Listener
 	}
 	return names, nil
 }
 
 // dialWhenReady tries to connect until the context ends, because Apache Kafka registers before it opens its ports.
-func (b *Broker) dialWhenReady(ctx context.Context, other *peer) (*peers.Conn, error) {
+func (b *Broker) dialWhenReady(ctx context.Context, other *cluster.Broker) (*peers.Conn, error) {
 	dialer := b.dialer()
 	for {
-		conn, err := dialer.Dial(ctx, other.node.Endpoints)
+		conn, err := dialer.Dial(ctx, other.Node.Endpoints)
 		if err == nil {
 			return conn, nil
 		}
@@ -156,6 +158,6 @@ func (b *Broker) checkKeepsInterBrokerListener(next *config.Server) error {
 	if b.steward == nil || registers(next) || !registers(b.settings()) {
 		return nil
 	}
-	return refuse(kerr.InvalidRequest, "Listener %s cannot be removed, because brokers use it to reach each other; "+
+	return kafkaerr.New(kerr.InvalidRequest, "Listener %s cannot be removed, because brokers use it to reach each other; "+
 		"first restart them with another %s.", name, interBrokerListenerKey)
 }

@@ -36,7 +36,7 @@ func TestBrokersDialInterBrokerListener(t *testing.T) {
 	endpoints[0].Port = 0 // cannot be dialed
 	here.registerNeighbour(endpoints, "")
 	s := here.steers(here.tree)
-	if _, err := here.others.Request(t.Context(), neighbour, kmsg.NewPtrMetadataRequest()); err != nil {
+	if _, err := here.peers.Request(t.Context(), neighbour, kmsg.NewPtrMetadataRequest()); err != nil {
 		t.Fatal(err)
 	}
 	here.change(madeByTool("a", `"0":[7]`))

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/log/logdir"
 )
 
@@ -38,7 +40,7 @@ func (b *Broker) handleLeaderAndISR(ctx context.Context, r *kmsg.LeaderAndISRReq
 				all[logdir.TopicPartition{Topic: topics[i].Topic, Partition: s.Partition}] = err
 			}
 		}
-		return leaderAndISRAnswer(r.Version, topics, all, code(err)), nil
+		return leaderAndISRAnswer(r.Version, topics, all, kafkaerr.Code(err)), nil
 	}
 	failed := make(map[logdir.TopicPartition]error)
 	lead, tell := placements{open: true}, placements{}
@@ -85,7 +87,7 @@ func orderedTopics(r *kmsg.LeaderAndISRRequest) []kmsg.LeaderAndISRRequestTopicS
 // sortOrders sorts the orders for a topic: partitions that this broker is to lead, and others whose leader it is only told of. Failed gets those that it
 // does not carry out.
 func (b *Broker) sortOrders(in *kmsg.LeaderAndISRRequestTopicState, lead, tell *placements, failed map[logdir.TopicPartition]error) {
-	t := b.topics.name(in.Topic)
+	t := b.catalog.ByName(in.Topic)
 	for j := range in.PartitionStates {
 		s := &in.PartitionStates[j]
 		at := logdir.TopicPartition{Topic: in.Topic, Partition: s.Partition}
@@ -106,16 +108,16 @@ func (b *Broker) sortOrders(in *kmsg.LeaderAndISRRequestTopicState, lead, tell *
 }
 
 // checkOrder says why the order for a partition is not carried out.
-func (b *Broker) checkOrder(t *topic, in *kmsg.LeaderAndISRRequestTopicState, s *kmsg.LeaderAndISRRequestTopicPartition) error {
+func (b *Broker) checkOrder(t *replica.Topic, in *kmsg.LeaderAndISRRequestTopicState, s *kmsg.LeaderAndISRRequestTopicPartition) error {
 	if err := controller.CheckName(in.Topic); err != nil {
 		return err
 	}
 	if s.Partition < 0 || s.Partition >= maxPartition {
 		return fmt.Errorf("partition %s-%d: the number is not between 0 and %d: %w", in.Topic, s.Partition, maxPartition, kerr.InvalidPartitions)
 	}
-	var p *partition
+	var p *replica.Partition
 	if t != nil {
-		p = t.partition(s.Partition)
+		p = t.Partition(s.Partition)
 	}
 	if p != nil {
 		if err := b.checkOrderAgain(p, in, s); err != nil {
@@ -129,16 +131,16 @@ func (b *Broker) checkOrder(t *topic, in *kmsg.LeaderAndISRRequestTopicState, s 
 }
 
 // checkOrderAgain is checkOrder for a partition that is known.
-func (b *Broker) checkOrderAgain(p *partition, in *kmsg.LeaderAndISRRequestTopicState, s *kmsg.LeaderAndISRRequestTopicPartition) error {
-	if p.log != nil && p.log.Err() != nil {
-		return p.log.Err() // KAFKA_STORAGE_ERROR
+func (b *Broker) checkOrderAgain(p *replica.Partition, in *kmsg.LeaderAndISRRequestTopicState, s *kmsg.LeaderAndISRRequestTopicPartition) error {
+	if p.Log != nil && p.Log.Err() != nil {
+		return p.Log.Err() // KAFKA_STORAGE_ERROR
 	}
-	sameTopic := sameID(in.TopicID, p.topic.id)
-	if p.log != nil && !sameTopic {
-		return fmt.Errorf("topic %s has id %s here, the controller says %s: %w", in.Topic, controller.FormatID(p.topic.id), controller.FormatID(in.TopicID),
+	sameTopic := replica.SameID(in.TopicID, p.Topic.ID)
+	if p.Log != nil && !sameTopic {
+		return fmt.Errorf("topic %s has id %s here, the controller says %s: %w", in.Topic, controller.FormatID(p.Topic.ID), controller.FormatID(in.TopicID),
 			kerr.InconsistentTopicID)
 	}
-	if obeyed := p.lead.Load().obeyed; sameTopic && s.LeaderEpoch <= obeyed {
+	if obeyed := p.Leadership().AppliedEpoch; sameTopic && s.LeaderEpoch <= obeyed {
 		if s.LeaderEpoch == obeyed && b.learnID(p, in.TopicID) {
 			return nil
 		}
@@ -148,10 +150,10 @@ func (b *Broker) checkOrderAgain(p *partition, in *kmsg.LeaderAndISRRequestTopic
 }
 
 // learnID writes the id of a topic that had none down beside the log: the controller has become one that knows ids. Clients hear of it after the next start.
-func (b *Broker) learnID(p *partition, id [16]byte) bool {
+func (b *Broker) learnID(p *replica.Partition, id [16]byte) bool {
 	var none [16]byte
-	found, ok := b.dir.Get(p.at())
-	if id == none || !ok || p.log == nil || found.TopicID() != none {
+	found, ok := b.dir.Get(p.ID())
+	if id == none || !ok || p.Log == nil || found.TopicID() != none {
 		return false
 	}
 	if err := b.dir.SetTopicID(found, id); err != nil {
@@ -162,10 +164,10 @@ func (b *Broker) learnID(p *partition, id [16]byte) bool {
 
 // cannotReplicate says why this broker is no replica of a partition beside others, nil when it may lead alone.
 func (b *Broker) cannotReplicate(at logdir.TopicPartition, s *kmsg.LeaderAndISRRequestTopicPartition) error {
-	if s.Leader == b.nodeID && !slices.ContainsFunc(s.ISR, func(id int32) bool { return id != b.nodeID }) || s.Leader == noLeader {
+	if s.Leader == b.nodeID && !slices.ContainsFunc(s.ISR, func(id int32) bool { return id != b.nodeID }) || s.Leader == replica.NoLeader {
 		return nil
 	}
-	if b.obedience.followers.due() {
+	if b.obedience.followers.Allow() {
 		b.logger.Error("partition has replicas on other brokers, which does not work yet: this replica counts as offline; assign its partitions to one broker",
 			"topic", at.Topic, "partition", at.Partition, "leader", s.Leader, "replicas", s.Replicas)
 	}
@@ -186,7 +188,7 @@ func (b *Broker) warnOfStrays(topics []kmsg.LeaderAndISRRequestTopicState) {
 			strays = append(strays, p.ID().String())
 		}
 	}
-	if len(strays) > 0 && b.obedience.strays.due() {
+	if len(strays) > 0 && b.obedience.strays.Allow() {
 		b.logger.Warn("replicas here that the controller does not know; they stay on the disk", "partitions", len(strays), "first", strays[0])
 	}
 }
@@ -196,7 +198,7 @@ func orderCode(err error) int16 {
 	if errors.Is(err, errOtherTopic) {
 		return kerr.InconsistentTopicID.Code
 	}
-	return code(err)
+	return kafkaerr.Code(err)
 }
 
 // leaderAndISRAnswer is the answer for all partitions of a request; those that are not in failed went well.

@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -18,13 +20,13 @@ func (b *Broker) handleOffsetForLeaderEpoch(_ context.Context, _ *wire.Request, 
 		in := &r.Topics[i]
 		out := kmsg.NewOffsetForLeaderEpochResponseTopic()
 		out.Topic = in.Topic
-		t := b.topics.name(in.Topic)
+		t := b.catalog.ByName(in.Topic)
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
 			one := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 			one.Partition = p.Partition
-			leader, err := leaderOf(t, p.Partition, p.CurrentLeaderEpoch)
-			one.ErrorCode = code(err)
+			leader, err := replica.Leader(t, p.Partition, p.CurrentLeaderEpoch)
+			one.ErrorCode = kafkaerr.Code(err)
 			if err == nil {
 				one.LeaderEpoch, one.EndOffset = endOfEpoch(leader, p.LeaderEpoch)
 			}
@@ -36,23 +38,23 @@ func (b *Broker) handleOffsetForLeaderEpoch(_ context.Context, _ *wire.Request, 
 }
 
 // endOfEpoch is the newest epoch that is not above the asked one, and where it ended: -1 and -1 for none.
-func endOfEpoch(p *partition, epoch int32) (floor int32, end int64) {
+func endOfEpoch(p *replica.Partition, epoch int32) (floor int32, end int64) {
 	switch {
 	case epoch < 0:
 		return -1, -1
-	case epoch == p.epoch():
+	case epoch == p.LeaderEpoch():
 		// Also when nothing was written under it yet.
-		return epoch, p.log.EndOffset()
+		return epoch, p.Log.EndOffset()
 	}
-	logEnd := p.log.EndOffset()
-	if floor, end, ok := p.log.EpochEnd(epoch); ok {
+	logEnd := p.Log.EndOffset()
+	if floor, end, ok := p.Log.EpochEnd(epoch); ok {
 		return floor, end
 	}
-	if epoch > p.epoch() {
+	if epoch > p.LeaderEpoch() {
 		return -1, -1
 	}
 	// Nothing was written under it nor since: it ended where the log does.
-	if newest, ok := p.log.LatestEpoch(); ok {
+	if newest, ok := p.Log.LatestEpoch(); ok {
 		epoch = min(epoch, newest)
 	}
 	return epoch, logEnd

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -38,7 +39,7 @@ func TestManyInOneProcess(t *testing.T) {
 					t.Errorf("%s: error %d", topic, got.ErrorCode)
 				}
 			}
-			if n := len(b.topics.all()); n != 1 {
+			if n := len(b.catalog.All()); n != 1 {
 				t.Errorf("broker %d has %d topics", i, n)
 			}
 		})
@@ -114,7 +115,7 @@ func TestRestart(t *testing.T) {
 	b := startBroker(t, dir, "num.partitions", "3")
 	c := b.dial()
 	c.createTopic("stay")
-	id := b.topics.name("stay").id
+	id := b.catalog.ByName("stay").ID
 	for i := range 10 {
 		c.produce("stay", int32(i%3), batchOf(t, batch.None, record{"k", fmt.Sprint(i), nowMillis()}))
 	}
@@ -122,14 +123,14 @@ func TestRestart(t *testing.T) {
 	b.stopClean()
 
 	again := startBroker(t, dir)
-	if again.topics.name("stay").id != id || again.ClusterID() != cluster {
+	if again.catalog.ByName("stay").ID != id || again.ClusterID() != cluster {
 		t.Error("topic id or cluster id changed")
 	}
 	c = again.dial()
 	if got := c.fetch("stay", 1, 0, 0); len(values(t, got.RecordBatches, 0)) != 3 {
 		t.Errorf("partition 1 has %v", values(t, got.RecordBatches, 0))
 	}
-	if got := again.topics.name("stay").partition(0).epoch(); got != 0 {
+	if got := again.catalog.ByName("stay").Partition(0).LeaderEpoch(); got != 0 {
 		t.Errorf("leader epoch after a clean restart is %d", got)
 	}
 	if got := c.produce("stay", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})); got.BaseOffset != 4 {
@@ -143,14 +144,14 @@ func TestDeleteUnderLoad(t *testing.T) {
 	b := startBroker(t, dir, "log.segment.delete.delay.ms", "0")
 	c, parked := b.dial(), b.dial()
 	c.createTopic("gone")
-	id := b.topics.name("gone").id
+	id := b.catalog.ByName("gone").ID
 	c.produce("gone", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()}))
 	r := fetchRequest("", 0, 1, wait)
 	r.Topics[0].TopicID = id
 	r.SetVersion(13)
 	parked.send(r)
 
-	if err := b.deleteTopics(t.Context(), []*topic{b.topics.name("gone")}); err != nil {
+	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("gone")}); err != nil {
 		t.Fatal(err)
 	}
 	if got := parked.receive(r, parked.next).(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode; got != kerr.UnknownTopicID.Code {
@@ -160,7 +161,7 @@ func TestDeleteUnderLoad(t *testing.T) {
 		t.Errorf("produce: error %d", got.ErrorCode)
 	}
 	c.createTopic("gone")
-	if got := b.topics.name("gone").id; got == id {
+	if got := b.catalog.ByName("gone").ID; got == id {
 		t.Error("the new topic has the old id")
 	}
 	if got := c.fetch("gone", 0, 0, 0); len(got.RecordBatches) != 0 || got.HighWatermark != 0 {
@@ -198,7 +199,7 @@ func TestDiskFull(t *testing.T) {
 		t.Errorf("fetch on a full disk: %+v", got)
 	}
 	room()
-	later.Store(int64(roomAfter))
+	later.Store(int64(replica.RoomAfter))
 	if got := c.produce("full", 0, one()); got.ErrorCode != 0 || got.BaseOffset != 1 {
 		t.Errorf("with room again: error %d, offset %d", got.ErrorCode, got.BaseOffset)
 	}
@@ -311,7 +312,7 @@ func TestHighWatermarkAfterCrash(t *testing.T) {
 	if got := again.dial().fetch("high", 0, 0, 0); got.HighWatermark != 20 || len(values(t, got.RecordBatches, 0)) != 20 {
 		t.Errorf("high watermark %d, %d records, want 20", got.HighWatermark, len(values(t, got.RecordBatches, 0)))
 	}
-	if got := again.topics.name("high").partition(0).epoch(); got != 1 {
+	if got := again.catalog.ByName("high").Partition(0).LeaderEpoch(); got != 1 {
 		t.Errorf("leader epoch after an unclean stop is %d, want 1", got)
 	}
 }
@@ -340,7 +341,7 @@ func TestLostIdentity(t *testing.T) {
 	if err := os.WriteFile(path, whole, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if again := startBroker(t, dir); again.topics.name("stay") == nil {
+	if again := startBroker(t, dir); again.catalog.ByName("stay") == nil {
 		t.Error("the topic is not there")
 	}
 }

@@ -47,8 +47,8 @@ func (b *Broker) handleListConfigResources(_ context.Context, _ *wire.Request, r
 func (b *Broker) configResources(kind kmsg.ConfigResourceType) (names []string) {
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
-		for _, t := range b.topics.all() {
-			names = append(names, t.name)
+		for _, t := range b.catalog.All() {
+			names = append(names, t.Name)
 		}
 	case kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger:
 		names = append(names, controller.BrokerName(b.nodeID))

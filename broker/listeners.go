@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/meta"
 	"gregor/wire"
 )
@@ -104,7 +105,7 @@ func (b *Broker) changeListeners(next *config.Server) (keep, drop func(), err er
 	}
 	added, err := b.bind(missing)
 	if err != nil {
-		return nil, nil, refuse(kerr.InvalidRequest, "%s", err.Error())
+		return nil, nil, kafkaerr.New(kerr.InvalidRequest, "%s", err.Error())
 	}
 	keep = func() {
 		var all []boundListener
@@ -120,22 +121,22 @@ func (b *Broker) changeListeners(next *config.Server) (keep, drop func(), err er
 
 // readdress makes known where clients find this broker, if that is not what is known.
 func (b *Broker) readdress(ctx context.Context) error {
-	v := b.view.Load()
-	i, ok := v.find(b.nodeID)
+	v := b.cluster.Snapshot()
+	i, ok := v.Find(b.nodeID)
 	now := b.endpoints()
 	if b.steward != nil {
 		now = b.registered()
 	}
-	if !ok || slices.Equal(v.brokers[i].node.Endpoints, now) {
+	if !ok || slices.Equal(v.Brokers[i].Node.Endpoints, now) {
 		return nil
 	}
 	if err := b.control.Readdress(ctx, now); err != nil {
 		return err
 	}
 	seen := *v
-	seen.brokers = slices.Clone(v.brokers)
-	seen.brokers[i].node.Endpoints = now
-	b.view.Store(&seen)
+	seen.Brokers = slices.Clone(v.Brokers)
+	seen.Brokers[i].Node.Endpoints = now
+	b.cluster.Set(&seen)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
@@ -151,8 +152,8 @@ func TestProducerExpiryAtRunTime(t *testing.T) {
 	}
 	c.create("b", 1)
 	for _, topic := range []string{"a", "b"} {
-		p := (*b.topics.name(topic).partitions.Load())[0]
-		if got := p.producerExpiryMs(); got != 5000 {
+		p := (b.catalog.ByName(topic).Partitions())[0]
+		if got := p.ProducerExpiryMs(); got != 5000 {
 			t.Errorf("%s: %d", topic, got)
 		}
 	}
@@ -200,15 +201,15 @@ func TestUnreachableLeader(t *testing.T) {
 		want     *kerr.Error
 	}{
 		{"PLAINTEXT", 12, neighbour, nil},
-		{"INSIDE", 5, noLeader, kerr.LeaderNotAvailable},
-		{"INSIDE", 6, noLeader, kerr.ListenerNotFound},
-		{"INSIDE", 13, noLeader, kerr.ListenerNotFound},
+		{"INSIDE", 5, replica.NoLeader, kerr.LeaderNotAvailable},
+		{"INSIDE", 6, replica.NoLeader, kerr.ListenerNotFound},
+		{"INSIDE", 13, replica.NoLeader, kerr.ListenerNotFound},
 	} {
-		v := *b.view.Load()
-		i, _ := v.find(neighbour)
-		v.brokers = slices.Clone(v.brokers)
-		v.brokers[i].node.Endpoints = []meta.Endpoint{{Listener: tc.listener, Host: "there", Port: 99}}
-		b.view.Store(&v)
+		v := *b.cluster.Snapshot()
+		i, _ := v.Find(neighbour)
+		v.Brokers = slices.Clone(v.Brokers)
+		v.Brokers[i].Node.Endpoints = []meta.Endpoint{{Listener: tc.listener, Host: "there", Port: 99}}
+		b.cluster.Set(&v)
 		r := kmsg.NewPtrMetadataRequest()
 		r.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("there")}}
 		p := ask[*kmsg.MetadataResponse](c, tc.version, r).Topics[0].Partitions[0]

@@ -8,6 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/wire"
 )
@@ -45,16 +48,16 @@ func (b *Broker) handleListOffsets(ctx context.Context, req *wire.Request) wire.
 	if r.Version > 0 {
 		twice = repeatedPartitions(r)
 	}
-	asked := named{}
+	asked := api.SeenPartitions{}
 	var waits []barrierWait
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		out := kmsg.NewListOffsetsResponseTopic()
 		out.Topic = in.Topic
-		t := b.topics.name(in.Topic)
+		t := b.catalog.ByName(in.Topic)
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
-			if r.Version == 0 && len(asked.first(in.Topic, []int32{p.Partition})) == 0 {
+			if r.Version == 0 && len(asked.Unseen(in.Topic, []int32{p.Partition})) == 0 {
 				continue
 			}
 			if twice[topicPartition{in.Topic, p.Partition}] {
@@ -84,7 +87,7 @@ func (b *Broker) handleListOffsets(ctx context.Context, req *wire.Request) wire.
 // offsetLookup is one partition of a ListOffsets request.
 type offsetLookup struct {
 	broker  *Broker
-	topic   *topic
+	topic   *replica.Topic
 	in      *kmsg.ListOffsetsRequestTopicPartition
 	version int16
 	limit   log.ReadLimit
@@ -96,11 +99,11 @@ func (l offsetLookup) syncWait() (w barrierWait, unsynced bool) {
 	if l.limit == log.ToLogEnd || !knownTimestamp(at, l.version) || at < 0 && at != timeLatest && at != timeMax {
 		return w, false
 	}
-	p, err := leaderOf(l.topic, l.in.Partition, l.in.CurrentLeaderEpoch)
+	p, err := replica.Leader(l.topic, l.in.Partition, l.in.CurrentLeaderEpoch)
 	if err != nil {
 		return w, false
 	}
-	end, unsynced := p.acknowledgedEnd()
+	end, unsynced := p.AcknowledgedEnd()
 	return barrierWait{partition: p, end: end}, unsynced
 }
 
@@ -137,18 +140,18 @@ func repeatedPartitions(r *kmsg.ListOffsetsRequest) map[topicPartition]bool {
 			all = append(all, topicPartition{r.Topics[i].Topic, r.Topics[i].Partitions[j].Partition})
 		}
 	}
-	return repeated(all, func(tp *topicPartition) topicPartition { return *tp })
+	return api.Duplicates(all, func(tp *topicPartition) topicPartition { return *tp })
 }
 
-func (b *Broker) listOffset(t *topic, in *kmsg.ListOffsetsRequestTopicPartition, version int16, limit log.ReadLimit) kmsg.ListOffsetsResponseTopicPartition {
+func (b *Broker) listOffset(t *replica.Topic, in *kmsg.ListOffsetsRequestTopicPartition, version int16, limit log.ReadLimit) kmsg.ListOffsetsResponseTopicPartition {
 	if !knownTimestamp(in.Timestamp, version) {
 		return listed(in, log.TimestampOffset{}, false, kerr.UnsupportedVersion)
 	}
-	p, err := leaderOf(t, in.Partition, in.CurrentLeaderEpoch)
+	p, err := replica.Leader(t, in.Partition, in.CurrentLeaderEpoch)
 	if err != nil {
 		return listed(in, log.TimestampOffset{}, false, err)
 	}
-	if t.config.Load().Magic == 0 && in.Timestamp != timeLatest && in.Timestamp != timeEarliest && in.Timestamp != timeEarliestLocal {
+	if t.Config().Magic == 0 && in.Timestamp != timeLatest && in.Timestamp != timeEarliest && in.Timestamp != timeEarliestLocal {
 		return listed(in, log.TimestampOffset{}, false, kerr.UnsupportedForMessageFormat) // which has no timestamps
 	}
 	found, ok, err := offsetAt(p, in.Timestamp, limit)
@@ -172,22 +175,10 @@ func knownTimestamp(timestamp int64, version int16) bool {
 	return timestamp >= 0
 }
 
-// leaderOf finds a partition that is to be read under an epoch, -1 for any.
-func leaderOf(t *topic, number, epoch int32) (*partition, error) {
-	if t == nil || t.partition(number) == nil {
-		return nil, kerr.UnknownTopicOrPartition
-	}
-	p := t.partition(number)
-	if err := p.offline(); err != nil {
-		return nil, err
-	}
-	return p, p.checkEpoch(epoch)
-}
-
 func listed(in *kmsg.ListOffsetsRequestTopicPartition, found log.TimestampOffset, ok bool, err error) kmsg.ListOffsetsResponseTopicPartition {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition = in.Partition
-	out.ErrorCode = code(err)
+	out.ErrorCode = kafkaerr.Code(err)
 	if ok && err == nil {
 		out.Timestamp, out.Offset, out.LeaderEpoch = found.Timestamp, found.Offset, found.LeaderEpoch
 	}
@@ -195,36 +186,36 @@ func listed(in *kmsg.ListOffsetsRequestTopicPartition, found log.TimestampOffset
 }
 
 // offsetAt finds the offset that a timestamp of ListOffsets stands for. ok is false when there is none.
-func offsetAt(p *partition, timestamp int64, limit log.ReadLimit) (found log.TimestampOffset, ok bool, err error) {
+func offsetAt(p *replica.Partition, timestamp int64, limit log.ReadLimit) (found log.TimestampOffset, ok bool, err error) {
 	switch timestamp {
 	case timeLatest:
-		return log.TimestampOffset{Timestamp: -1, Offset: endFor(p, limit), LeaderEpoch: p.epoch()}, true, nil
+		return log.TimestampOffset{Timestamp: -1, Offset: endFor(p, limit), LeaderEpoch: p.LeaderEpoch()}, true, nil
 	case timeEarliest, timeEarliestLocal:
-		start := p.log.StartOffset()
+		start := p.Log.StartOffset()
 		return log.TimestampOffset{Timestamp: -1, Offset: start, LeaderEpoch: epochAt(p, start)}, true, nil
 	case timeLatestTiered, timePendingUpload:
 		return log.TimestampOffset{}, false, nil
 	case timeMax:
-		return p.log.MaxTimestamp(limit)
+		return p.Log.MaxTimestamp(limit)
 	}
-	return p.log.SearchTimestamp(timestamp, limit)
+	return p.Log.SearchTimestamp(timestamp, limit)
 }
 
 // endFor is the offset that a reader with this limit can reach.
-func endFor(p *partition, limit log.ReadLimit) int64 {
+func endFor(p *replica.Partition, limit log.ReadLimit) int64 {
 	switch limit {
 	case log.ToLogEnd:
-		return p.log.EndOffset()
+		return p.Log.EndOffset()
 	case log.ToLastStable:
-		return p.log.LastStable()
+		return p.Log.LastStable()
 	}
-	return p.log.HighWatermark()
+	return p.Log.HighWatermark()
 }
 
 // epochAt is the epoch that an offset was written under; at the log's end, the one that it would be.
-func epochAt(p *partition, offset int64) int32 {
+func epochAt(p *replica.Partition, offset int64) int32 {
 	// Ends grow with epochs: the first epoch that ends above the offset has it.
-	n := sort.Search(int(p.epoch()), func(epoch int) bool {
+	n := sort.Search(int(p.LeaderEpoch()), func(epoch int) bool {
 		_, end := endOfEpoch(p, int32(epoch))
 		return end > offset
 	})

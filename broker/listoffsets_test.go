@@ -42,7 +42,7 @@ func (b *testBroker) listed(c *client, timestamp int64) string {
 // trimmed moves the log start of "a", partition 0.
 func trimmed(t *testing.T, b *testBroker, start int64) *testBroker {
 	t.Helper()
-	if err := b.topics.name("a").partition(0).log.AdvanceStart(start); err != nil {
+	if err := b.catalog.ByName("a").Partition(0).Log.AdvanceStart(start); err != nil {
 		t.Fatal(err)
 	}
 	return b

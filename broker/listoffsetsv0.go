@@ -5,23 +5,25 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 )
 
 // ListOffsets (key 2), version 0, which clients of 0.8 and 0.9 send. It answers with offsets at which segments begin, as many as were asked
 // for, the newest first and the end of the log before them. A timestamp is compared with when a segment was last written to.
 
-func (b *Broker) listOffsetsV0(t *topic, in *kmsg.ListOffsetsRequestTopicPartition, limit log.ReadLimit) kmsg.ListOffsetsResponseTopicPartition {
+func (b *Broker) listOffsetsV0(t *replica.Topic, in *kmsg.ListOffsetsRequestTopicPartition, limit log.ReadLimit) kmsg.ListOffsetsResponseTopicPartition {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition = in.Partition
 	out.OldStyleOffsets = []int64{}
-	p, err := leaderOf(t, in.Partition, -1)
+	p, err := replica.Leader(t, in.Partition, -1)
 	var offsets []int64
 	if err == nil {
 		offsets, err = offsetsBefore(p, in.Timestamp, int(in.MaxNumOffsets), limit)
 	}
 	if err != nil {
-		out.ErrorCode = code(err)
+		out.ErrorCode = kafkaerr.Code(err)
 		return out
 	}
 	out.OldStyleOffsets = append(out.OldStyleOffsets, offsets...)
@@ -29,18 +31,18 @@ func (b *Broker) listOffsetsV0(t *topic, in *kmsg.ListOffsetsRequestTopicPartiti
 }
 
 // offsetsBefore is for consumers what lies up to the high watermark, which stands for what lies above it.
-func offsetsBefore(p *partition, timestamp int64, most int, limit log.ReadLimit) ([]int64, error) {
+func offsetsBefore(p *replica.Partition, timestamp int64, most int, limit log.ReadLimit) ([]int64, error) {
 	var offsets []int64
 	var err error
 	switch timestamp {
 	case timeLatest:
-		offsets = p.log.LatestOffsets(most)
+		offsets = p.Log.LatestOffsets(most)
 	case timeEarliest:
 		if most > 0 {
-			offsets = []int64{p.log.StartOffset()}
+			offsets = []int64{p.Log.StartOffset()}
 		}
 	default:
-		offsets, err = p.log.OffsetsBefore(timestamp, most)
+		offsets, err = p.Log.OffsetsBefore(timestamp, most)
 	}
 	if limit == log.ToLogEnd || err != nil {
 		return offsets, err

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/loglevel"
 )
 
@@ -44,7 +46,7 @@ func (b *Broker) describeLoggers(names []string) []config.Entry {
 
 // alterLoggers sets levels: all or, when anything is wrong, none.
 func (b *Broker) alterLoggers(ops []kmsg.IncrementalAlterConfigsRequestResourceConfig, validateOnly bool) error {
-	if len(repeated(ops, func(c *kmsg.IncrementalAlterConfigsRequestResourceConfig) string { return c.Name })) > 0 {
+	if len(api.Duplicates(ops, func(c *kmsg.IncrementalAlterConfigsRequestResourceConfig) string { return c.Name })) > 0 {
 		return duplicateKey()
 	}
 	for i := range ops {
@@ -77,35 +79,35 @@ func (b *Broker) checkLogger(op *kmsg.IncrementalAlterConfigsRequestResourceConf
 			return noSuchLogger(op.Name)
 		}
 		if _, ok := loglevel.ParseLevel(*op.Value); !ok {
-			return refuse(kerr.InvalidConfig, "Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels are %s", op.Name, *op.Value, known)
+			return kafkaerr.New(kerr.InvalidConfig, "Cannot set the log level of %s to %s as it is not a supported log level. Valid log levels are %s", op.Name, *op.Value, known)
 		}
 	case kmsg.IncrementalAlterConfigOpDelete:
 		if !b.levels.Has(op.Name) {
 			return noSuchLogger(op.Name)
 		}
 		if op.Name == loglevel.Root {
-			return refuse(kerr.InvalidRequest, "Removing the log level of the root logger is not allowed")
+			return kafkaerr.New(kerr.InvalidRequest, "Removing the log level of the root logger is not allowed")
 		}
 	case kmsg.IncrementalAlterConfigOpAppend, kmsg.IncrementalAlterConfigOpSubtract:
-		return refuse(kerr.InvalidRequest, "%s operation is not allowed for the BROKER_LOGGER resource", op.Op)
+		return kafkaerr.New(kerr.InvalidRequest, "%s operation is not allowed for the BROKER_LOGGER resource", op.Op)
 	default:
-		return refuse(kerr.InvalidRequest, "Unknown operation type %d for %s", int8(op.Op), op.Name)
+		return kafkaerr.New(kerr.InvalidRequest, "Unknown operation type %d for %s", int8(op.Op), op.Name)
 	}
 	return nil
 }
 
 func noSuchLogger(name string) error {
-	return refuse(kerr.InvalidConfig, "Logger %s does not exist!", name)
+	return kafkaerr.New(kerr.InvalidConfig, "Logger %s does not exist!", name)
 }
 
 // checkLoggerNode checks that an alteration of loggers is for this broker.
 func (b *Broker) checkLoggerNode(name string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
-		return refuse(kerr.InvalidRequest, "Node id must be an integer, but it is: %s", name)
+		return kafkaerr.New(kerr.InvalidRequest, "Node id must be an integer, but it is: %s", name)
 	}
 	if int32(id) != b.nodeID {
-		return refuse(kerr.InvalidRequest, "Unexpected node id. Expected %d, but received %s", b.nodeID, name)
+		return kafkaerr.New(kerr.InvalidRequest, "Unexpected node id. Expected %d, but received %s", b.nodeID, name)
 	}
 	return nil
 }

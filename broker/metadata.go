@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -42,13 +44,13 @@ func (b *Broker) handleMetadata(ctx context.Context, req *wire.Request, r *kmsg.
 		resp.Brokers = append(resp.Brokers, broker)
 	}
 	resp.ClusterID = &b.clusterID
-	resp.ControllerID = b.view.Load().controller
+	resp.ControllerID = b.cluster.Snapshot().Controller
 	resp.AuthorizedOperations = notAsked
 	if r.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = allClusterOperations
 	}
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
-		for _, t := range b.topics.all() {
+		for _, t := range b.catalog.All() {
 			resp.Topics = append(resp.Topics, b.describeTopic(t, r, req.Conn))
 		}
 		return resp
@@ -97,7 +99,7 @@ func failedTopic(r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic, err err
 	if in.Topic == nil && r.Version < 12 {
 		out.Topic = new(string)
 	}
-	out.ErrorCode = code(err)
+	out.ErrorCode = kafkaerr.Code(err)
 	out.Partitions = []kmsg.MetadataResponseTopicPartition{}
 	if r.IncludeTopicAuthorizedOperations && in.Topic != nil {
 		out.AuthorizedOperations = allTopicOperations
@@ -109,17 +111,17 @@ func failedTopic(r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic, err err
 func (b *Broker) metadataTopic(ctx context.Context, conn *wire.ConnInfo, r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic) kmsg.MetadataResponseTopic {
 	failure := func(err error) kmsg.MetadataResponseTopic { return failedTopic(r, in, err) }
 	if in.TopicID != [16]byte{} {
-		if t := b.topics.id(in.TopicID); t != nil {
+		if t := b.catalog.ByID(in.TopicID); t != nil {
 			return b.describeTopic(t, r, conn)
 		}
 		return failure(kerr.UnknownTopicID)
 	}
-	t := b.topics.name(*in.Topic)
+	t := b.catalog.ByName(*in.Topic)
 	if t == nil {
 		if err := b.autoCreate(ctx, *in.Topic, r.Version < 4 || r.AllowAutoTopicCreation); err != nil {
 			return failure(err)
 		}
-		if t = b.topics.name(*in.Topic); t == nil {
+		if t = b.catalog.ByName(*in.Topic); t == nil {
 			return failure(kerr.UnknownTopicOrPartition) // deleted again meanwhile
 		}
 	}
@@ -134,22 +136,22 @@ func unreachable(version int16) int16 {
 	return kerr.ListenerNotFound.Code
 }
 
-func (b *Broker) describeTopic(t *topic, r *kmsg.MetadataRequest, conn *wire.ConnInfo) kmsg.MetadataResponseTopic {
+func (b *Broker) describeTopic(t *replica.Topic, r *kmsg.MetadataRequest, conn *wire.ConnInfo) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
-	out.Topic, out.TopicID, out.IsInternal = &t.name, t.id, t.internal
+	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, t.Internal
 	out.AuthorizedOperations = notAsked
 	if r.IncludeTopicAuthorizedOperations {
 		out.AuthorizedOperations = allTopicOperations
 	}
-	parts, v := *t.partitions.Load(), b.view.Load()
+	parts, v := t.Partitions(), b.cluster.Snapshot()
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(parts))
 	for _, p := range parts {
 		one := kmsg.NewMetadataResponseTopicPartition()
-		s := p.seen(v)
-		one.Partition, one.Leader, one.LeaderEpoch, one.ErrorCode = p.num, s.leader, s.epoch, code(s.err)
-		one.Replicas, one.ISR, one.OfflineReplicas = s.replicas, s.isr, s.offline
-		if s.err == nil && !v.reaches(s.leader, conn.Listener) {
-			one.Leader, one.ErrorCode = noLeader, unreachable(r.Version)
+		s := p.Metadata(v)
+		one.Partition, one.Leader, one.LeaderEpoch, one.ErrorCode = p.Index, s.Leader, s.Epoch, kafkaerr.Code(s.Err)
+		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, s.Offline
+		if s.Err == nil && !v.Reachable(s.Leader, conn.Listener) {
+			one.Leader, one.ErrorCode = replica.NoLeader, unreachable(r.Version)
 		}
 		out.Partitions = append(out.Partitions, one)
 	}

@@ -37,7 +37,7 @@ func wantSettingKept(t *testing.T, dirs, home string, settings ...string) string
 		t.Fatal(err)
 	}
 	defer b.stopClean()
-	if got := b.topics.name("t").ownKeys()["retention.ms"]; got != "123456789" || filepath.Base(b.DataDir()) != home {
+	if got := b.catalog.ByName("t").Overrides()["retention.ms"]; got != "123456789" || filepath.Base(b.DataDir()) != home {
 		t.Errorf("log.dirs=%s: retention.ms is %q, the metadata is in %s", dirs, got, b.DataDir())
 	}
 	if b.dir.Offline() != nil || !b.dir.WasClean() {
@@ -98,7 +98,7 @@ func TestMetadataDirMissing(t *testing.T) {
 	wantSettingKept(t, "a,b", "a")
 
 	changeDisk(t, os.Remove("a/"+meta.FileName), os.Remove("b/"+locationFile))
-	if startBroker(t, "a,b").topics.name("t") == nil {
+	if startBroker(t, "a,b").catalog.ByName("t") == nil {
 		t.Error("the topic is gone after the metadata was given up")
 	}
 }

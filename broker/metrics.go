@@ -9,6 +9,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/commit"
 )
 
@@ -74,26 +75,26 @@ func (s scrape) disk() {
 
 // logs has the offsets and sizes of each partition, and how many cannot be used.
 func (s scrape) logs() {
-	topics := s.broker.topics.all()
+	topics := s.broker.catalog.All()
 	var here, led, offline, leaderless int64
-	v := s.broker.view.Load()
+	v := s.broker.cluster.Snapshot()
 	for _, t := range topics {
-		for _, p := range *t.partitions.Load() {
-			l := p.lead.Load()
-			if p.seen(v).leader == noLeader {
+		for _, p := range t.Partitions() {
+			l := p.Leadership()
+			if p.Metadata(v).Leader == replica.NoLeader {
 				leaderless++
 			}
-			if !slices.Contains(l.replicas, v.self) {
+			if !slices.Contains(l.Replicas, v.Self) {
 				continue // another broker's
 			}
 			here++
-			if l.led {
+			if l.IsLeader {
 				led++
 			}
-			if p.log == nil || p.log.Err() != nil {
+			if p.Log == nil || p.Log.Err() != nil {
 				offline++
 			}
-			if p.log != nil {
+			if p.Log != nil {
 				s.partition(p)
 			}
 		}
@@ -103,7 +104,7 @@ func (s scrape) logs() {
 	s.gauge("partitions_led", led)
 	s.gauge("partitions_offline", offline)
 	s.gauge("cluster_partitions_leaderless", leaderless)
-	s.gauge("cluster_brokers", int64(len(v.brokers)))
+	s.gauge("cluster_brokers", int64(len(v.Brokers)))
 	controller := int64(0)
 	if s.broker.control.Seated() {
 		controller = 1
@@ -125,10 +126,10 @@ func (s scrape) cleaner() {
 	s.counter("cleaner_segments_removed_total", st.SegmentsGone)
 }
 
-func (s scrape) partition(p *partition) {
-	labels := fmt.Sprintf("{topic=%q,partition=\"%d\"}", p.topic.name, p.num)
-	s.gauge("log_start_offset"+labels, p.log.StartOffset())
-	s.gauge("log_high_watermark"+labels, p.log.HighWatermark())
-	s.gauge("log_end_offset"+labels, p.log.EndOffset())
-	s.gauge("log_bytes"+labels, p.log.Size())
+func (s scrape) partition(p *replica.Partition) {
+	labels := fmt.Sprintf("{topic=%q,partition=\"%d\"}", p.Topic.Name, p.Index)
+	s.gauge("log_start_offset"+labels, p.Log.StartOffset())
+	s.gauge("log_high_watermark"+labels, p.Log.HighWatermark())
+	s.gauge("log_end_offset"+labels, p.Log.EndOffset())
+	s.gauge("log_bytes"+labels, p.Log.Size())
 }

@@ -41,7 +41,7 @@ func TestImportKeepsRecordsOlderThanDefaultRetention(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := startBroker(t, dir)
-	if own := b.topics.name("old").ownKeys(); own["retention.ms"] != "-1" {
+	if own := b.catalog.ByName("old").Overrides(); own["retention.ms"] != "-1" {
 		t.Errorf("the topic has %v, want retention.ms=-1", own)
 	}
 	want.verify(t, b)

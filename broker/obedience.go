@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/loglimit"
 	"gregor/log/logdir"
 	"gregor/wire"
 )
@@ -20,13 +21,13 @@ type obedience struct {
 	// older are directories of earlier topics, by the partitions that have their names now. Guarded by Broker.admin.
 	older map[logdir.TopicPartition][16]byte
 
-	followers alarm // replicas that are to follow
-	strays    alarm // replicas that a full order does not name
+	followers loglimit.Limiter // replicas that are to follow
+	strays    loglimit.Limiter // replicas that a full order does not name
 	// Anybody may send these, as often as they like.
-	refusals  alarm // orders that are not carried out, or parts of them
-	shutdowns alarm // controlled shutdowns that are refused
-	blocks    alarm // requests for producer ids that are refused
-	inSync    alarm // changes of in-sync replicas that are refused
+	refusals  loglimit.Limiter // orders that are not carried out, or parts of them
+	shutdowns loglimit.Limiter // controlled shutdowns that are refused
+	blocks    loglimit.Limiter // requests for producer ids that are refused
+	inSync    loglimit.Limiter // changes of in-sync replicas that are refused
 }
 
 // notFenced is the broker epoch of a sender that knows none, an old one or a tool.
@@ -68,7 +69,7 @@ func obedient[R kmsg.Request](h func(context.Context, R) (kmsg.Response, error))
 
 // refused logs that a whole order was not carried out.
 func (b *Broker) refused(what string, controller int32, err error) {
-	if b.obedience.refusals.due() {
+	if b.obedience.refusals.Allow() {
 		b.logger.Warn("order of a controller is not carried out", "order", what, "controller", controller, "error", err)
 	}
 }

@@ -52,11 +52,11 @@ func TestOrdersWithoutZooKeeper(t *testing.T) {
 		if !strings.Contains(reply.Close, "new") || !strings.Contains(reply.Close, errGone.Error()) {
 			t.Errorf("%T: reply is %+v", r, reply)
 		}
-		if b.topics.name("new") != nil {
+		if b.catalog.ByName("new") != nil {
 			t.Errorf("%T: topic is there", r)
 		}
 	}
-	if give(lead("old", 1, 4)); b.topics.name("old").partition(0).epoch() != 4 {
+	if give(lead("old", 1, 4)); b.catalog.ByName("old").Partition(0).LeaderEpoch() != 4 {
 		t.Error("what is known is not led under its new epoch")
 	}
 	tree.silent.Store(false)
@@ -65,7 +65,7 @@ func TestOrdersWithoutZooKeeper(t *testing.T) {
 			t.Errorf("%T again: reply is %+v", r, reply)
 		}
 	}
-	if got := b.topics.name("new"); got == nil || !got.partition(0).lead.Load().led {
+	if got := b.catalog.ByName("new"); got == nil || !got.Partition(0).Leadership().IsLeader {
 		t.Error("the new topic is not led")
 	}
 }

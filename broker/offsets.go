@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -36,11 +37,11 @@ func (b *Broker) handleOffsetCommit(_ context.Context, req *wire.Request) wire.R
 }
 
 // refuseOffset says why a partition's offset cannot be committed, nil if it can. unknown is why t is nil, if it is.
-func (b *Broker) refuseOffset(t *topic, unknown *kerr.Error, partition int32, metadata *string) *kerr.Error {
+func (b *Broker) refuseOffset(t *replica.Topic, unknown *kerr.Error, partition int32, metadata *string) *kerr.Error {
 	switch {
 	case t == nil:
 		return unknown
-	case t.partition(partition) == nil:
+	case t.Partition(partition) == nil:
 		return kerr.UnknownTopicOrPartition
 	case metadata != nil && tooLong(*metadata, int(b.conf.OffsetMetadataMax)):
 		return kerr.OffsetMetadataTooLarge
@@ -69,7 +70,7 @@ func (b *Broker) commitOffsets(r *kmsg.OffsetCommitRequest, c *pendingCommit) []
 				continue
 			}
 			c.accepted = append(c.accepted, res)
-			offsets = append(offsets, group.PartitionOffset{Partition: group.Partition{Topic: t.name, Number: p.Partition}, Offset: commitOffset(r, p, now)})
+			offsets = append(offsets, group.PartitionOffset{Partition: group.Partition{Topic: t.Name, Number: p.Partition}, Offset: commitOffset(r, p, now)})
 		}
 	}
 	return offsets
@@ -79,11 +80,11 @@ func (b *Broker) commitOffsets(r *kmsg.OffsetCommitRequest, c *pendingCommit) []
 const topicIDsInOffsets = 10
 
 // topicOf finds a topic by id or by name, or says how it is missing.
-func (b *Broker) topicOf(byID bool, name string, id [16]byte) (*topic, *kerr.Error) {
+func (b *Broker) topicOf(byID bool, name string, id [16]byte) (*replica.Topic, *kerr.Error) {
 	if byID {
-		return b.topics.id(id), kerr.UnknownTopicID
+		return b.catalog.ByID(id), kerr.UnknownTopicID
 	}
-	return b.topics.name(name), kerr.UnknownTopicOrPartition
+	return b.catalog.ByName(name), kerr.UnknownTopicOrPartition
 }
 
 func commitOffset(r *kmsg.OffsetCommitRequest, p *kmsg.OffsetCommitRequestTopicPartition, now int64) group.Offset {

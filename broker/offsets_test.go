@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/replica"
 )
 
 // commitRequest commits one offset as a consumer without membership.
@@ -80,8 +82,8 @@ func flat(r *kmsg.OffsetFetchResponse, nameOf func([16]byte) string) []string {
 func TestOffsetVersions(t *testing.T) {
 	b, c := groupBroker(t, t.TempDir(), "num.partitions", "3")
 	c.createTopic("t")
-	id := b.topics.name("t").id
-	nameOf := func(id [16]byte) string { return b.topics.id(id).name }
+	id := b.catalog.ByName("t").ID
+	nameOf := func(id [16]byte) string { return b.catalog.ByID(id).Name }
 	for v := int16(0); v <= 10; v++ {
 		r := commitRequest("g", "t", 1, int64(v)*10)
 		note, epoch := fmt.Sprint("note ", v), int32(-1)
@@ -130,7 +132,7 @@ func TestUnknownOffsets(t *testing.T) {
 					if topic == "nowhere" {
 						continue
 					}
-					r.Groups[0].Topics[0].TopicID = b.topics.name(topic).id
+					r.Groups[0].Topics[0].TopicID = b.catalog.ByName(topic).ID
 				}
 				got := flat(ask[*kmsg.OffsetFetchResponse](c, v, r), func([16]byte) string { return topic })
 				if want := topic + `/7=-1 -1 "" 0`; len(got) != 1 || got[0] != want {
@@ -202,7 +204,7 @@ func TestTopicDeletionRemovesOffsets(t *testing.T) {
 	c.createTopic("u")
 	c.commitOne("g", "t", 5)
 	c.commitOne("g", "u", 6)
-	if err := b.deleteTopics(t.Context(), []*topic{b.topics.name("t")}); err != nil {
+	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("t")}); err != nil {
 		t.Fatal(err)
 	}
 	c.createTopic("t")

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 )
 
@@ -20,7 +21,7 @@ func TestOffsetsCodec(t *testing.T) {
 		c.createTopic("t")
 		c.commitOne("g", "t", 42)
 		b.abandon()
-		text, err := os.ReadFile(filepath.Join(dir, offsetsTopic+"-0", "00000000000000000000.log"))
+		text, err := os.ReadFile(filepath.Join(dir, replica.OffsetsTopic+"-0", "00000000000000000000.log"))
 		if err != nil {
 			t.Fatal(err)
 		}

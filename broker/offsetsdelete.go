@@ -46,12 +46,12 @@ func (b *Broker) deletableOffsets(g *group.Group, r *kmsg.OffsetDeleteRequest, d
 		in := &r.Topics[i]
 		out := kmsg.NewOffsetDeleteResponseTopic()
 		out.Topic = in.Topic
-		t := b.topics.name(in.Topic)
+		t := b.catalog.ByName(in.Topic)
 		for j := range in.Partitions {
 			res := kmsg.NewOffsetDeleteResponseTopicPartition()
 			res.Partition = in.Partitions[j].Partition
 			switch {
-			case t == nil || t.partition(res.Partition) == nil:
+			case t == nil || t.Partition(res.Partition) == nil:
 				res.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			case g.Subscribed(in.Topic):
 				res.ErrorCode = kerr.GroupSubscribedToTopic.Code

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/api"
 	"gregor/wire"
 )
 
@@ -59,20 +60,20 @@ func (b *Broker) fetchGroup(in *kmsg.OffsetFetchRequestGroup, r *kmsg.OffsetFetc
 			out.Topics = append(out.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: t.name, TopicID: t.id, Partitions: t.parts})
 		}
 	}
-	asked := named{}
+	asked := api.SeenPartitions{}
 	for i := range in.Topics {
 		t := &in.Topics[i]
 		one := kmsg.NewOffsetFetchResponseGroupTopic()
 		one.Topic, one.TopicID = t.Topic, t.TopicID
 		name, unknown := t.Topic, (*kerr.Error)(nil)
 		if byID {
-			if known := b.topics.id(t.TopicID); known != nil {
-				name = known.name
+			if known := b.catalog.ByID(t.TopicID); known != nil {
+				name = known.Name
 			} else {
 				unknown = kerr.UnknownTopicID
 			}
 		}
-		one.Partitions = offsetsOf{p, in.Group, r.RequireStable}.partitions(name, asked.first(t.Topic+string(t.TopicID[:]), t.Partitions), unknown)
+		one.Partitions = offsetsOf{p, in.Group, r.RequireStable}.partitions(name, asked.Unseen(t.Topic+string(t.TopicID[:]), t.Partitions), unknown)
 		out.Topics = append(out.Topics, one)
 	}
 	if p.gone() {
@@ -94,10 +95,10 @@ func (b *Broker) fetchOneGroup(r *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetc
 			resp.Topics = append(resp.Topics, kmsg.OffsetFetchResponseTopic{Topic: t.name, Partitions: oldPartitions(t.parts)})
 		}
 	}
-	asked := named{}
+	asked := api.SeenPartitions{}
 	for i := range r.Topics {
 		t := &r.Topics[i]
-		resp.Topics = append(resp.Topics, kmsg.OffsetFetchResponseTopic{Topic: t.Topic, Partitions: oldPartitions(offsetsOf{p, r.Group, r.RequireStable}.partitions(t.Topic, asked.first(t.Topic, t.Partitions), err))})
+		resp.Topics = append(resp.Topics, kmsg.OffsetFetchResponseTopic{Topic: t.Topic, Partitions: oldPartitions(offsetsOf{p, r.Group, r.RequireStable}.partitions(t.Topic, asked.Unseen(t.Topic, t.Partitions), err))})
 	}
 	if err == nil && p.gone() {
 		b.fetchOneGroup(r, resp) // as in fetchGroup
@@ -181,8 +182,8 @@ func (b *Broker) allOffsets(of offsetsOf) []topicOffsets {
 	for name, parts := range byTopic {
 		sort.Slice(parts, func(i, j int) bool { return parts[i].Partition < parts[j].Partition })
 		t := topicOffsets{name: name, parts: parts}
-		if known := b.topics.name(name); known != nil {
-			t.id = known.id
+		if known := b.catalog.ByName(name); known != nil {
+			t.id = known.ID
 		}
 		all = append(all, t)
 	}

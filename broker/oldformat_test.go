@@ -150,7 +150,7 @@ func TestOldFormatRefuses(t *testing.T) {
 			t.Errorf("%s: error %d, want %v", name, got.ErrorCode, tc.want)
 		}
 	}
-	if end := b.topics.name("old").partition(0).log.EndOffset(); end != 0 {
+	if end := b.catalog.ByName("old").Partition(0).Log.EndOffset(); end != 0 {
 		t.Errorf("log end offset is %d", end)
 	}
 }
@@ -195,12 +195,12 @@ func TestOldFormatChanges(t *testing.T) {
 	b := startBroker(t, dir)
 	c := b.dial()
 	c.formatTopic("mixed")
-	part := b.topics.name("mixed").partition(0)
+	part := b.catalog.ByName("mixed").Partition(0)
 	var want []oldRecord
 	for i := range 30 {
-		conf := *part.topic.config.Load()
+		conf := *part.Topic.Config()
 		conf.Magic = []int8{2, 0, 1, 0, 2}[i%5]
-		part.topic.config.Store(&conf)
+		part.Topic.ConfigPointer.Store(&conf)
 		r := record{"k", fmt.Sprint("value ", i), nowMillis()}
 		if got := c.produce("mixed", 0, batchOf(t, batch.Codec(i%4), r, r)); got.ErrorCode != 0 {
 			t.Fatal(got.ErrorCode)

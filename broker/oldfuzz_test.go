@@ -68,11 +68,11 @@ func FuzzOldProduceFetch(f *testing.F) {
 		version = version & 3 % 3
 		set = resealed(set)
 		for format, topic := range formats {
-			part := b.topics.name(topic).partition(0)
-			before := part.log.EndOffset()
+			part := b.catalog.ByName(topic).Partition(0)
+			before := part.Log.EndOffset()
 			resp := send(t, version, produceRequest(topic, 0, 1, bytes.Clone(set))).(*kmsg.ProduceResponse)
 			p := resp.Topics[0].Partitions[0]
-			after := part.log.EndOffset()
+			after := part.Log.EndOffset()
 			if (p.ErrorCode != 0 || p.BaseOffset < 0) != (after == before) || p.ErrorCode == -1 {
 				t.Fatalf("error %d, base offset %d: the log went from %d to %d", p.ErrorCode, p.BaseOffset, before, after)
 			}

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -251,7 +253,7 @@ func TestStaleOrders(t *testing.T) {
 		o.epoch, o.brokerEpoch = tc.epoch, tc.brokerEpoch
 		name := fmt.Sprint("t", tc.epoch, ".", tc.brokerEpoch)
 		wantCode(t, "lead "+name, o.lead(7, name, [16]byte{2, byte(tc.epoch), byte(tc.brokerEpoch)}, alone(0, 0, 3)), tc.want)
-		if made := b.topics.name(name) != nil; made != (tc.want == nil) {
+		if made := b.catalog.ByName(name) != nil; made != (tc.want == nil) {
 			t.Errorf("%s: topic is there: %v", name, made)
 		}
 		wantCode(t, "tell "+name, o.tell(8, "", [16]byte{}), tc.want)
@@ -289,7 +291,7 @@ func TestLeaderEpochs(t *testing.T) {
 		{"follower", id, follow, kerr.KafkaStorageError, "7:10:0"},
 		{"no replica here", id, past, kerr.UnknownTopicOrPartition, "7:10:0"},
 		{"not in sync beside us", id, alive, nil, "0:11:0"},
-		{"nobody", id, alone(0, noLeader, 12), kerr.UnknownTopicOrPartition, "0:11:0"},
+		{"nobody", id, alone(0, replica.NoLeader, 12), kerr.UnknownTopicOrPartition, "0:11:0"},
 		{"number too large", id, far, kerr.InvalidPartitions, "0:11:0"},
 		{"number below 0", id, negative, kerr.InvalidPartitions, "0:11:0"},
 	} {
@@ -320,7 +322,7 @@ func TestOrderAfterRestart(t *testing.T) {
 	c := b.dial()
 	c.createTopic("a")
 	wantCode(t, "produce", c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, nil)
-	id := b.topics.name("a").id
+	id := b.catalog.ByName("a").ID
 	b.stopClean()
 	b = startShared(t, Config{}, dir)
 	o := b.boss()
@@ -348,13 +350,13 @@ func TestToldOfOurs(t *testing.T) {
 		{neighbour, 2, "0:3:0", true},
 		{0, 4, "0:3:0", true},
 		{neighbour, 5, "7:5:0", false},
-		{noLeader, 6, "-1:6:5", false},
+		{replica.NoLeader, 6, "-1:6:5", false},
 	} {
 		wantCode(t, "tell", o.tell(8, "a", id, toldOf(0, tc.leader, tc.epoch)), nil)
 		if got := c.topicNow("a"); got != tc.then {
 			t.Errorf("leader %d epoch %d: topic is %s, want %s", tc.leader, tc.epoch, got, tc.then)
 		}
-		if led := b.topics.name("a").partition(0).offline() == nil; led != tc.led {
+		if led := b.catalog.ByName("a").Partition(0).CheckLeader() == nil; led != tc.led {
 			t.Errorf("leader %d epoch %d: led is %v", tc.leader, tc.epoch, led)
 		}
 	}
@@ -486,9 +488,9 @@ func TestOrdersWithoutDirectory(t *testing.T) {
 // TestControlledShutdown: by the controller only, for brokers that live as the controller knows them.
 func TestControlledShutdown(t *testing.T) {
 	b := startShared(t, Config{}, t.TempDir())
-	v := *b.view.Load()
-	v.brokers = append(v.brokers[:1:1], peer{id: neighbour, epoch: 50})
-	b.view.Store(&v)
+	v := *b.cluster.Snapshot()
+	v.Brokers = append(v.Brokers[:1:1], cluster.Broker{ID: neighbour, Epoch: 50})
+	b.cluster.Set(&v)
 	c := b.dial()
 	shut := func(version int16, id int32, epoch int64) int16 {
 		r := kmsg.NewPtrControlledShutdownRequest()

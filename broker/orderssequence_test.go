@@ -62,7 +62,7 @@ func TestDeletedWhileAway(t *testing.T) {
 	if err := s.lookAt(meta.ControllerPath); err != nil {
 		t.Fatal(err)
 	}
-	if a, b := b.topics.name("a"), b.topics.name("b"); a != nil || b == nil {
+	if a, b := b.catalog.ByName("a"), b.catalog.ByName("b"); a != nil || b == nil {
 		t.Errorf("the deleted topic is there: %v; the other: %v", a != nil, b != nil)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
@@ -49,7 +50,7 @@ func (b *Broker) place(ctx context.Context, all []placement) (failed map[logdir.
 	}
 	failed = make(map[logdir.TopicPartition]error)
 	var changes []placing
-	var opening []*partition
+	var opening []*replica.Partition
 	for i := range all {
 		t, err := b.placeTopic(&all[i])
 		if err != nil {
@@ -61,25 +62,25 @@ func (b *Broker) place(ctx context.Context, all []placement) (failed map[logdir.
 		c := b.placePartitions(t, &all[i])
 		opening = append(opening, c.opening...)
 		for _, p := range c.lost {
-			failed[p.at()] = p.broken()
+			failed[p.ID()] = p.StorageError()
 		}
 		changes = append(changes, c)
 	}
 	b.openEach(opening)
 	for _, p := range opening {
-		if p.err != nil {
-			failed[p.at()] = p.broken()
+		if p.Err != nil {
+			failed[p.ID()] = p.StorageError()
 		}
 	}
 	for i := range changes {
 		c := &changes[i]
-		c.topic.partitions.Store(&c.partitions)
-		if b.topics.name(c.topic.name) != c.topic {
-			b.topics.add(c.topic)
+		c.topic.PartitionList.Store(&c.partitions)
+		if b.catalog.ByName(c.topic.Name) != c.topic {
+			b.catalog.Add(c.topic)
 		}
 		for _, l := range c.leaders {
-			if l.partition.err != nil {
-				l.lead.obeyed = l.partition.lead.Load().obeyed // the order may be given again
+			if l.partition.Err != nil {
+				l.lead.AppliedEpoch = l.partition.Leadership().AppliedEpoch // the order may be given again
 			}
 			b.setLeadership(l.partition, l.lead)
 		}
@@ -89,15 +90,15 @@ func (b *Broker) place(ctx context.Context, all []placement) (failed map[logdir.
 }
 
 // openEach finds or makes the logs of partitions. A partition that gets none has the reason, and keeps no other from getting its own.
-func (b *Broker) openEach(parts []*partition) {
+func (b *Broker) openEach(parts []*replica.Partition) {
 	err := b.openLogs(parts)
 	for _, p := range parts {
 		switch {
-		case p.log != nil || p.err != nil:
+		case p.Log != nil || p.Err != nil:
 		case len(parts) > 1: // all or none are made
-			b.openEach([]*partition{p})
+			b.openEach([]*replica.Partition{p})
 		default:
-			p.err = err
+			p.Err = err
 		}
 	}
 }
@@ -108,7 +109,7 @@ func (b *Broker) readOwn(ctx context.Context, all []placement) error {
 	var fresh []*placement
 	for i := range all {
 		pl := &all[i]
-		if t := b.topics.name(pl.name); pl.own == nil && (t == nil || !sameID(t.id, pl.id)) {
+		if t := b.catalog.ByName(pl.name); pl.own == nil && (t == nil || !replica.SameID(t.ID, pl.id)) {
 			fresh = append(fresh, pl)
 		}
 	}
@@ -149,32 +150,32 @@ func (ps *placements) topic(name string, id [16]byte) *placement {
 
 // placing is a placement that is carried out.
 type placing struct {
-	topic      *topic
-	partitions []*partition // all of the topic as they will be
-	opening    []*partition // those that are to be opened
-	lost       []*partition // those that cannot be
+	topic      *replica.Topic
+	partitions []*replica.Partition // all of the topic as they will be
+	opening    []*replica.Partition // those that are to be opened
+	lost       []*replica.Partition // those that cannot be
 	leaders    []newLeader
 }
 
 type newLeader struct {
-	partition *partition
-	lead      *leadership
+	partition *replica.Partition
+	lead      *replica.Leadership
 }
 
 // placeTopic finds or makes the catalog's entry.
-func (b *Broker) placeTopic(pl *placement) (*topic, error) {
-	t := b.topics.name(pl.name)
-	if t != nil && sameID(t.id, pl.id) {
-		b.topics.assignID(t, pl.id)
+func (b *Broker) placeTopic(pl *placement) (*replica.Topic, error) {
+	t := b.catalog.ByName(pl.name)
+	if t != nil && replica.SameID(t.ID, pl.id) {
+		b.catalog.AssignID(t, pl.id)
 		return t, nil
 	}
 	if t != nil {
-		if slices.ContainsFunc(*t.partitions.Load(), func(p *partition) bool { return p.log != nil }) {
-			return nil, fmt.Errorf("topic %s has id %s here, the controller says %s: %w", t.name, controller.FormatID(t.id), controller.FormatID(pl.id), kerr.InconsistentTopicID)
+		if slices.ContainsFunc(t.Partitions(), func(p *replica.Partition) bool { return p.Log != nil }) {
+			return nil, fmt.Errorf("topic %s has id %s here, the controller says %s: %w", t.Name, controller.FormatID(t.ID), controller.FormatID(pl.id), kerr.InconsistentTopicID)
 		}
-		b.topics.remove(t) // deleted and made again, elsewhere
-		b.groups.topicDeleted(t.name)
-		b.txns.topicDeleted(t.name)
+		b.catalog.Remove(t) // deleted and made again, elsewhere
+		b.groups.topicDeleted(t.Name)
+		b.txns.topicDeleted(t.Name)
 	}
 	made := controller.Topic{Name: pl.name, ID: pl.id, Config: pl.own}
 	if pl.unreadable != nil {
@@ -185,16 +186,16 @@ func (b *Broker) placeTopic(pl *placement) (*topic, error) {
 }
 
 // placePartitions computes what the topic's partitions will be.
-func (b *Broker) placePartitions(t *topic, pl *placement) placing {
-	c := placing{topic: t, partitions: slices.Clone(*t.partitions.Load())}
+func (b *Broker) placePartitions(t *replica.Topic, pl *placement) placing {
+	c := placing{topic: t, partitions: slices.Clone(t.Partitions())}
 	for n := range pl.partitions {
 		for int(n) >= len(c.partitions) {
-			c.partitions = append(c.partitions, b.newPartition(t, int32(len(c.partitions)), &leadership{leader: noLeader, epoch: noLeader, obeyed: epochNone}))
+			c.partitions = append(c.partitions, b.newPartition(t, int32(len(c.partitions)), &replica.Leadership{Leader: replica.NoLeader, Epoch: replica.NoLeader, AppliedEpoch: epochNone}))
 		}
 	}
 	for n, told := range pl.partitions {
 		p, lead := c.partitions[n], b.leadershipOf(&told)
-		lead.offline = pl.offline[n]
+		lead.Offline = pl.offline[n]
 		here := slices.Contains(told.Replicas, b.nodeID)
 		if !pl.open {
 			if b.heed(p, lead) {
@@ -202,14 +203,14 @@ func (b *Broker) placePartitions(t *topic, pl *placement) placing {
 			}
 			continue
 		}
-		lead.obeyed = lead.epoch
-		if here && p.log == nil {
+		lead.AppliedEpoch = lead.Epoch
+		if here && p.Log == nil {
 			// A new one, since others may look at the old without a lock. It is not led yet: who stands on it is told when it is.
-			before, failed := *p.lead.Load(), p.err != nil
-			before.led = false
+			before, failed := *p.Leadership(), p.Err != nil
+			before.IsLeader = false
 			p = b.newPartition(t, n, &before)
 			c.partitions[n] = p
-			if p.err = b.mayBeLost(p, pl.old[n] || failed); p.err == nil {
+			if p.Err = b.mayBeLost(p, pl.old[n] || failed); p.Err == nil {
 				c.opening = append(c.opening, p)
 			} else {
 				c.lost = append(c.lost, p)
@@ -221,36 +222,31 @@ func (b *Broker) placePartitions(t *topic, pl *placement) placing {
 }
 
 // heed makes lead, of which this broker is only told, what it may be for p. False: what it knows is newer.
-func (b *Broker) heed(p *partition, lead *leadership) bool {
-	before := p.lead.Load()
-	here := p.log != nil || p.err != nil
-	lead.obeyed, lead.led = before.obeyed, false
+func (b *Broker) heed(p *replica.Partition, lead *replica.Leadership) bool {
+	before := p.Leadership()
+	here := p.Log != nil || p.Err != nil
+	lead.AppliedEpoch, lead.IsLeader = before.AppliedEpoch, false
 	if !here {
 		return true
 	}
-	if lead.leader == b.nodeID && before.led {
-		lead.led = true // under another epoch LeaderAndIsr says so
-		return lead.epoch == before.epoch
+	if lead.Leader == b.nodeID && before.IsLeader {
+		lead.IsLeader = true // under another epoch LeaderAndIsr says so
+		return lead.Epoch == before.Epoch
 	}
-	return lead.epoch >= before.epoch
+	return lead.Epoch >= before.Epoch
 }
 
 // mayBeLost is why a partition that is not found may be on a disk that cannot be used, and must not begin anew.
-func (b *Broker) mayBeLost(p *partition, old bool) error {
-	if _, found := b.dir.Get(p.at()); found || !old {
+func (b *Broker) mayBeLost(p *replica.Partition, old bool) error {
+	if _, found := b.dir.Get(p.ID()); found || !old {
 		return nil
 	}
 	return b.dir.Offline()
 }
 
 // newPartition is one without a log.
-func (b *Broker) newPartition(t *topic, n int32, lead *leadership) *partition {
-	p := &partition{topic: t, num: n, producerExpiryMs: b.producerExpiryMs}
-	p.lead.Store(lead)
+func (b *Broker) newPartition(t *replica.Topic, n int32, lead *replica.Leadership) *replica.Partition {
+	p := &replica.Partition{Topic: t, Index: n, ProducerExpiryMs: b.producerExpiryMs}
+	p.LeadershipPointer.Store(lead)
 	return p
-}
-
-// at is the partition's name.
-func (p *partition) at() logdir.TopicPartition {
-	return logdir.TopicPartition{Topic: p.topic.name, Partition: p.num}
 }

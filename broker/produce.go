@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/producer"
@@ -86,41 +88,41 @@ func (b *Broker) appendAll(r *kmsg.ProduceRequest, req *wire.Request, resp *kmsg
 }
 
 // produceTopic finds the topic of one entry and checks what holds for all its partitions.
-func (b *Broker) produceTopic(r *kmsg.ProduceRequest, req *wire.Request, in *kmsg.ProduceRequestTopic) (*topic, error) {
+func (b *Broker) produceTopic(r *kmsg.ProduceRequest, req *wire.Request, in *kmsg.ProduceRequestTopic) (*replica.Topic, error) {
 	if r.Acks < -1 || r.Acks > 1 {
 		return nil, fmt.Errorf("acks is %d, allowed are -1, 0 and 1: %w", r.Acks, kerr.InvalidRequiredAcks)
 	}
-	var t *topic
+	var t *replica.Topic
 	if r.Version >= 13 {
-		if t = b.topics.id(in.TopicID); t == nil {
+		if t = b.catalog.ByID(in.TopicID); t == nil {
 			return nil, kerr.UnknownTopicID
 		}
-	} else if t = b.topics.name(in.Topic); t == nil {
+	} else if t = b.catalog.ByName(in.Topic); t == nil {
 		return nil, kerr.UnknownTopicOrPartition
 	}
-	if t.internal && req.ClientID != "__admin_client" {
-		return nil, fmt.Errorf("topic %s is internal: %w", t.name, kerr.InvalidTopicException)
+	if t.Internal && req.ClientID != "__admin_client" {
+		return nil, fmt.Errorf("topic %s is internal: %w", t.Name, kerr.InvalidTopicException)
 	}
 	return t, nil
 }
 
 // produceOne appends the batch of one partition.
-func (b *Broker) produceOne(req *wire.Request, t *topic, in *kmsg.ProduceRequestTopicPartition, res *kmsg.ProduceResponseTopicPartition, p *pendingSync, e *enlisted) error {
+func (b *Broker) produceOne(req *wire.Request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, res *kmsg.ProduceResponseTopicPartition, p *pendingSync, e *enlisted) error {
 	r := req.Body.(*kmsg.ProduceRequest)
-	part := t.partition(in.Partition)
+	part := t.Partition(in.Partition)
 	if part == nil {
 		return kerr.UnknownTopicOrPartition
 	}
-	if err := part.closed(t.config.Load().Writable, "gregor.write.enabled"); err != nil {
+	if err := part.CheckOpen(t.Config().Writable, "gregor.write.enabled"); err != nil {
 		return err
 	}
-	if want := t.config.Load().MinInsyncReplicas; r.Acks == -1 && want > 1 {
-		if err := part.offline(); err != nil {
+	if want := t.Config().MinInsyncReplicas; r.Acks == -1 && want > 1 {
+		if err := part.CheckLeader(); err != nil {
 			return err
 		}
-		res.LogStartOffset = part.log.StartOffset()
+		res.LogStartOffset = part.Log.StartOffset()
 		return fmt.Errorf("min.insync.replicas of %s is %d and one replica is in sync: %w",
-			t.name, want, kerr.NotEnoughReplicas)
+			t.Name, want, kerr.NotEnoughReplicas)
 	}
 	var appended log.Appended
 	var err error
@@ -131,7 +133,7 @@ func (b *Broker) produceOne(req *wire.Request, t *topic, in *kmsg.ProduceRequest
 	}
 	if err != nil {
 		if reportsLogStart(err) {
-			res.LogStartOffset = part.log.StartOffset()
+			res.LogStartOffset = part.Log.StartOffset()
 		}
 		return err
 	}
@@ -139,15 +141,15 @@ func (b *Broker) produceOne(req *wire.Request, t *topic, in *kmsg.ProduceRequest
 	res.BaseOffset = appended.BaseOffset
 	res.LogAppendTime = -1
 	// For a duplicate Kafka sends the timestamp of the stored batch, whatever the topic's timestamp type.
-	if appended.Duplicate || t.config.Load().TimestampType == config.LogAppendTime && appended.LastOffset >= 0 {
+	if appended.Duplicate || t.Config().TimestampType == config.LogAppendTime && appended.LastOffset >= 0 {
 		res.LogAppendTime = appended.Timestamp
 	}
-	res.LogStartOffset = part.log.StartOffset()
+	res.LogStartOffset = part.Log.StartOffset()
 	if r.Acks != -1 {
 		// With acks=0 too: the next request on the same connection finds the records in Kafka.
-		part.acknowledge(appended.LastOffset + 1)
-	} else if part.log.HighWatermark() <= appended.LastOffset {
-		p.waits = append(p.waits, syncWait{log: part.log, last: appended.LastOffset, res: (*produceResult)(res)})
+		part.Acknowledge(appended.LastOffset + 1)
+	} else if part.Log.HighWatermark() <= appended.LastOffset {
+		p.waits = append(p.waits, syncWait{log: part.Log, last: appended.LastOffset, res: (*produceResult)(res)})
 	}
 	return nil
 }
@@ -173,7 +175,7 @@ func (r *produceResult) fail(err error) {
 
 // produceFailure writes err into a partition's answer: its code, its text, and the records that it names (KIP-467).
 func produceFailure(res *kmsg.ProduceResponseTopicPartition, err error) {
-	kafka := kafkaError(err)
+	kafka := kafkaerr.Of(err)
 	res.ErrorCode = kafka.Code
 	res.BaseOffset, res.LogAppendTime = -1, -1
 	res.ErrorRecords = nil

@@ -19,7 +19,7 @@ func TestProduceFetchEveryVersion(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
 	c.createTopic("all")
-	id := b.topics.name("all").id
+	id := b.catalog.ByName("all").ID
 	offset := int64(0)
 	for version := int16(3); version <= 13; version++ {
 		for _, acks := range []int16{1, -1} { // the last waits for all syncs
@@ -84,7 +84,7 @@ func TestProduceFailures(t *testing.T) {
 		}
 		stored++
 	}
-	if end := b.topics.name("bad").partition(0).log.EndOffset(); end != 0 {
+	if end := b.catalog.ByName("bad").Partition(0).Log.EndOffset(); end != 0 {
 		t.Errorf("bad batches were stored: log end offset is %d", end)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/wire"
@@ -21,14 +22,14 @@ import (
 func nothing() log.Appended { return log.Appended{BaseOffset: -1, LastOffset: -1, Timestamp: -1} }
 
 // appendSet checks what a client before Produce version 3 sent and writes it in the topic's format. Records may be changed in place.
-func (b *Broker) appendSet(p *partition, records []byte, e *enlisted) (log.Appended, error) {
+func (b *Broker) appendSet(p *replica.Partition, records []byte, e *enlisted) (log.Appended, error) {
 	if len(records) > batch.MagicPos && records[batch.MagicPos] == 2 {
 		return b.appendBatch(p, records, true, e)
 	}
-	if err := p.offline(); err != nil {
+	if err := p.CheckLeader(); err != nil {
 		return log.Appended{}, err
 	}
-	conf := p.topic.config.Load()
+	conf := p.Topic.Config()
 	c := b.converters.Get().(*batch.Converter)
 	defer func() {
 		c.Release()
@@ -55,18 +56,18 @@ func (b *Broker) appendSet(p *partition, records []byte, e *enlisted) (log.Appen
 	if err != nil || h.Count == 0 {
 		return nothing(), err
 	}
-	appended, err := p.log.Append(out, h, p.epoch())
-	b.noteAppend(err)
+	appended, err := p.Log.Append(out, h, p.LeaderEpoch())
+	b.diskAlarm.NoteAppend(err)
 	return appended, err
 }
 
 // storeBatches writes several batches at once.
-func (b *Broker) storeBatches(p *partition, batches []byte) (log.Appended, error) {
-	appended, err := p.log.AppendSet(p.epoch(), func(base int64) ([]byte, error) {
+func (b *Broker) storeBatches(p *replica.Partition, batches []byte) (log.Appended, error) {
+	appended, err := p.Log.AppendSet(p.LeaderEpoch(), func(base int64) ([]byte, error) {
 		err := batch.ShiftSet(batches, base)
 		return batches, err
 	})
-	b.noteAppend(err)
+	b.diskAlarm.NoteAppend(err)
 	return appended, err
 }
 
@@ -79,7 +80,7 @@ func setOptions(t *config.Topic, codec batch.Codec) batch.SetOptions {
 }
 
 // storeSet writes b, a batch of magic 2 that was checked, as messages of magic 0 or 1.
-func (b *Broker) storeSet(p *partition, records []byte, o batch.SetOptions) (log.Appended, error) {
+func (b *Broker) storeSet(p *replica.Partition, records []byte, o batch.SetOptions) (log.Appended, error) {
 	w := b.downgrades.Get().(*downgrade)
 	defer b.putDowngrade(w)
 	// Offsets inside compressed data must be absolute in magic 0: such sets are made when the offset is known.
@@ -89,7 +90,7 @@ func (b *Broker) storeSet(p *partition, records []byte, o batch.SetOptions) (log
 			return log.Appended{}, err
 		}
 	}
-	appended, err := p.log.AppendSet(p.epoch(), func(base int64) ([]byte, error) {
+	appended, err := p.Log.AppendSet(p.LeaderEpoch(), func(base int64) ([]byte, error) {
 		if late {
 			err := w.makeSet(records, base, o)
 			return w.out, err
@@ -97,7 +98,7 @@ func (b *Broker) storeSet(p *partition, records []byte, o batch.SetOptions) (log
 		err := batch.ShiftSet(w.out, base)
 		return w.out, err
 	})
-	b.noteAppend(err)
+	b.diskAlarm.NoteAppend(err)
 	if h, headerErr := batch.ReadHeader(records); err == nil && headerErr == nil {
 		appended.Timestamp = h.MaxTimestamp // magic 0 keeps none, the answer still says when it was appended
 	}
@@ -105,8 +106,8 @@ func (b *Broker) storeSet(p *partition, records []byte, o batch.SetOptions) (log
 }
 
 // noteConverted counts records that came in another format than the topic stores.
-func (b *Broker) noteConverted(req *wire.Request, t *topic, records []byte, a log.Appended) {
-	if a.LastOffset < 0 || a.Duplicate || len(records) <= batch.MagicPos || int8(records[batch.MagicPos]) == t.config.Load().Magic {
+func (b *Broker) noteConverted(req *wire.Request, t *replica.Topic, records []byte, a log.Appended) {
+	if a.LastOffset < 0 || a.Duplicate || len(records) <= batch.MagicPos || int8(records[batch.MagicPos]) == t.Config().Magic {
 		return
 	}
 	b.conversions.produced(convertingFor(req, "Produce"), a.LastOffset-a.BaseOffset+1, int64(len(records)))

@@ -95,7 +95,7 @@ func TestProduceSetFailures(t *testing.T) {
 			t.Errorf("%s: error %d, base offset %d, want %d and -1", tc.name, p.ErrorCode, p.BaseOffset, tc.want)
 		}
 	}
-	if end := b.topics.name("old").partition(0).log.EndOffset(); end != 0 {
+	if end := b.catalog.ByName("old").Partition(0).Log.EndOffset(); end != 0 {
 		t.Errorf("log end offset is %d", end)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -16,7 +17,7 @@ import (
 func (b *Broker) handleAlterReassignments(_ context.Context, _ *wire.Request, r *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	if err := b.checkSeat(); err != nil {
-		resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
 	resp.AllowReplicationFactorChange = r.AllowReplicationFactorChange
@@ -31,9 +32,9 @@ func (b *Broker) handleAlterReassignments(_ context.Context, _ *wire.Request, r 
 		for j := range in.Partitions {
 			err := b.reassign(in.Topic, in.Partitions[j].Partition, in.Partitions[j].Replicas)
 			p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
-			p.Partition, p.ErrorCode = in.Partitions[j].Partition, code(err)
+			p.Partition, p.ErrorCode = in.Partitions[j].Partition, kafkaerr.Code(err)
 			if err != kerr.NoReassignmentInProgress { // which Kafka gives without a text
-				p.ErrorMessage = errorText(err)
+				p.ErrorMessage = kafkaerr.Message(err)
 			}
 			out.Partitions = append(out.Partitions, p)
 		}
@@ -44,30 +45,30 @@ func (b *Broker) handleAlterReassignments(_ context.Context, _ *wire.Request, r 
 
 // reassign moves a partition to replicas; nil cancels.
 func (b *Broker) reassign(name string, n int32, replicas []int32) error {
-	t := b.topics.name(name)
+	t := b.catalog.ByName(name)
 	if t == nil {
-		return refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
+		return kafkaerr.New(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
 	}
-	p := t.partition(n)
+	p := t.Partition(n)
 	if p == nil {
-		return refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name, n)
+		return kafkaerr.New(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name, n)
 	}
 	if replicas == nil {
 		return kerr.NoReassignmentInProgress
 	}
 	if len(replicas) == 0 {
-		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
+		return kafkaerr.New(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
 	}
 	for i, id := range replicas {
-		if !b.view.Load().lives(id) {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)
+		if !b.cluster.Snapshot().IsLive(id) {
+			return kafkaerr.New(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)
 		}
 		if slices.Contains(replicas[:i], id) {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", id)
+			return kafkaerr.New(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", id)
 		}
 	}
-	if have := p.lead.Load().replicas; !slices.Equal(have, replicas) {
-		return refuse(kerr.InvalidReplicaAssignment, "Partition %s-%d stays on %v: moving partitions between brokers is not built.", name, n, have)
+	if have := p.Leadership().Replicas; !slices.Equal(have, replicas) {
+		return kafkaerr.New(kerr.InvalidReplicaAssignment, "Partition %s-%d stays on %v: moving partitions between brokers is not built.", name, n, have)
 	}
 	return nil
 }
@@ -76,7 +77,7 @@ func (b *Broker) handleListReassignments(context.Context, *wire.Request, *kmsg.L
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
 	if err := b.checkSeat(); err != nil {
-		resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	}
 	return resp
 }

@@ -8,11 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/meta"
 )
 
 func TestErrorsOfAdminRequests(t *testing.T) {
-	refused := refuse(kerr.InvalidConfig, "key %s", "x")
+	refused := kafkaerr.New(kerr.InvalidConfig, "key %s", "x")
 	for _, tt := range []struct {
 		err  error
 		code int16
@@ -26,7 +27,7 @@ func TestErrorsOfAdminRequests(t *testing.T) {
 		{fmt.Errorf("creating: %w", syscall.ENOSPC), kerr.KafkaStorageError.Code, "creating: " + syscall.ENOSPC.Error()},
 		{errors.New("strange"), kerr.UnknownServerError.Code, "strange"},
 	} {
-		if got, shown := code(tt.err), text(errorText(tt.err)); got != tt.code || shown != tt.text {
+		if got, shown := kafkaerr.Code(tt.err), text(kafkaerr.Message(tt.err)); got != tt.code || shown != tt.text {
 			t.Errorf("%v: code %d %q, want %d %q", tt.err, got, shown, tt.code, tt.text)
 		}
 	}

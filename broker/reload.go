@@ -88,13 +88,13 @@ func (b *Broker) putIntoForce(ctx context.Context, static config.Layer) error {
 func (b *Broker) useSettings(s *config.Server) {
 	b.dynamic.Store(s)
 	b.useConnectionSettings(s)
-	for _, t := range b.topics.all() {
-		effective, err := s.Topic(t.ownKeys())
+	for _, t := range b.catalog.All() {
+		effective, err := s.Topic(t.Overrides())
 		if err != nil {
-			b.logger.Warn("topic keeps its configuration, which the new broker configuration does not go with", "topic", t.name, "error", err)
+			b.logger.Warn("topic keeps its configuration, which the new broker configuration does not go with", "topic", t.Name, "error", err)
 			continue
 		}
-		t.configure(t.ownKeys(), effective)
+		t.Configure(t.Overrides(), effective)
 	}
 }
 

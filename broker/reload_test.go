@@ -35,7 +35,7 @@ func TestReload(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	for topic, want := range map[string]int32{"follows": 3000000, "own": 5000000} {
-		if got := b.topics.name(topic).config.Load().SegmentBytes; got != want {
+		if got := b.catalog.ByName(topic).Config().SegmentBytes; got != want {
 			t.Errorf("segment.bytes of %s is %d, want %d", topic, got, want)
 		}
 	}
@@ -48,7 +48,7 @@ func TestReload(t *testing.T) {
 	if r, err = b.Reload(t.Context(), staticLayer(base...)); err != nil || !slices.Equal(r.Applied, []string{"log.segment.bytes", "max.connections"}) {
 		t.Errorf("taken out: %+v, %v", r, err)
 	}
-	if got := b.topics.name("follows").config.Load().SegmentBytes; got != 1<<30 {
+	if got := b.catalog.ByName("follows").Config().SegmentBytes; got != 1<<30 {
 		t.Errorf("segment.bytes is %d, want the default", got)
 	}
 }

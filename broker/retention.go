@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 )
 
@@ -73,13 +74,13 @@ func retention(t *config.Topic) log.Retention {
 }
 
 // logs calls do with every partition that has a log, until ctx ends.
-func (b *Broker) logs(ctx context.Context, do func(*partition)) {
-	for _, t := range b.topics.all() {
-		for _, p := range *t.partitions.Load() {
+func (b *Broker) logs(ctx context.Context, do func(*replica.Partition)) {
+	for _, t := range b.catalog.All() {
+		for _, p := range t.Partitions() {
 			if ctx.Err() != nil {
 				return
 			}
-			if p.log != nil {
+			if p.Log != nil {
 				do(p)
 			}
 		}
@@ -88,10 +89,10 @@ func (b *Broker) logs(ctx context.Context, do func(*partition)) {
 
 // retain looks at all partitions once.
 func (b *Broker) retain(ctx context.Context) {
-	var due []*partition
-	b.logs(ctx, func(p *partition) {
+	var due []*replica.Partition
+	b.logs(ctx, func(p *replica.Partition) {
 		began := time.Now()
-		found, err := p.log.Retain(ctx, retention(p.topic.config.Load()))
+		found, err := p.Log.Retain(ctx, retention(p.Topic.Config()))
 		b.noteRetention(p, err)
 		if found {
 			due = append(due, p)
@@ -112,7 +113,7 @@ func (b *Broker) retain(ctx context.Context) {
 	}
 	for _, p := range due {
 		began := time.Now()
-		b.noteRetention(p, p.log.DeleteBelowStart())
+		b.noteRetention(p, p.Log.DeleteBelowStart())
 		if !pause(ctx, time.Since(began)) {
 			return
 		}
@@ -133,19 +134,19 @@ func pause(ctx context.Context, d time.Duration) bool {
 }
 
 // noteRetention tells of a failure, but of those that were told or end with the topic or the broker.
-func (b *Broker) noteRetention(p *partition, err error) {
+func (b *Broker) noteRetention(p *replica.Partition, err error) {
 	if err == nil || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrOffline) || errors.Is(err, context.Canceled) {
 		return
 	}
-	if b.retentionAlarm.due() {
-		b.logger.Error("old segments of a partition cannot be deleted", "topic", p.topic.name, "partition", p.num, "error", err)
+	if b.retentionAlarm.Allow() {
+		b.logger.Error("old segments of a partition cannot be deleted", "topic", p.Topic.Name, "partition", p.Index, "error", err)
 	}
 }
 
 // sweep removes the files of deleted segments that are due, and returns when the next are.
 func (b *Broker) sweep(ctx context.Context) (next time.Time) {
-	b.logs(ctx, func(p *partition) {
-		if due := p.log.Sweep(); !due.IsZero() && (next.IsZero() || due.Before(next)) {
+	b.logs(ctx, func(p *replica.Partition) {
+		if due := p.Log.Sweep(); !due.IsZero() && (next.IsZero() || due.Before(next)) {
 			next = due
 		}
 	})

@@ -122,7 +122,7 @@ func TestRetentionSweep(t *testing.T) {
 	if next := b.sweep(t.Context()); !next.Equal(now.Add(5*time.Second)) || files(t, b, "a-0", ".log.deleted") != 5 {
 		t.Fatalf("next sweep at %v", next)
 	}
-	if left := b.topics.name("a").partition(0).log.Size(); left != 0 {
+	if left := b.catalog.ByName("a").Partition(0).Log.Size(); left != 0 {
 		t.Fatalf("%d bytes left", left)
 	}
 }
@@ -145,15 +145,15 @@ func TestRetentionKeepsWhatIsOpen(t *testing.T) {
 	c := b.dial()
 	aged(t, b, c, "a")
 	aged(t, b, c, "b")
-	gone := b.topics.name("b").partition(0)
+	gone := b.catalog.ByName("b").Partition(0)
 	r := kmsg.NewPtrDeleteTopicsRequest()
 	r.TopicNames = []string{"b"}
 	ask[*kmsg.DeleteTopicsResponse](c, 3, r)
-	b.noteRetention(gone, gone.log.DeleteBelowStart())
+	b.noteRetention(gone, gone.Log.DeleteBelowStart())
 	remove := faults.Add(faultfs.Rule{Kind: faultfs.Rename, Path: ".deleted", Err: syscall.EIO})
 	b.retain(t.Context())
 	remove()
-	if err := b.topics.name("a").partition(0).log.Err(); err == nil {
+	if err := b.catalog.ByName("a").Partition(0).Log.Err(); err == nil {
 		t.Error("a failed rename is not noticed")
 	}
 	aged(t, b, c, "c")

@@ -18,5 +18,5 @@ func TestFirstRetentionCheckAfterInitialDelay(t *testing.T) {
 	if delay := b.conf.FirstRetentionCheck; delay != 0 {
 		t.Fatalf("the first check is after %v", delay)
 	}
-	waitFor(t, func() bool { return b.topics.name("a").partition(0).log.StartOffset() == 1 })
+	waitFor(t, func() bool { return b.catalog.ByName("a").Partition(0).Log.StartOffset() == 1 })
 }

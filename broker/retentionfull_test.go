@@ -19,10 +19,10 @@ func TestRetentionOnFullDisk(t *testing.T) {
 	aged(t, b, c, "a", "file.delete.delay.ms", "0")
 	before := files(t, b, "a-0", ".log")
 	room := faults.Add(faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC})
-	p := b.topics.name("a").partition(0)
-	changed := *p.topic.config.Load()
+	p := b.catalog.ByName("a").Partition(0)
+	changed := *p.Topic.Config()
 	changed.RetentionBytes = 100
-	p.topic.config.Store(&changed)
+	p.Topic.ConfigPointer.Store(&changed)
 	b.retain(t.Context())
 	if after := files(t, b, "a-0", ".log"); after >= before {
 		t.Errorf("%d segments before, %d after", before, after)

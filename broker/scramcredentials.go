@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/quota"
 	"gregor/wire"
 )
@@ -84,7 +86,7 @@ func (b *Broker) handleAlterScram(ctx context.Context, _ *wire.Request, r *kmsg.
 			err = b.alterScramOf(ctx, name, users.changes[name])
 		}
 		out := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
-		out.User, out.ErrorCode, out.ErrorMessage = name, code(err), errorText(err)
+		out.User, out.ErrorCode, out.ErrorMessage = name, kafkaerr.Code(err), kafkaerr.Message(err)
 		resp.Results = append(resp.Results, out)
 	}
 	return resp
@@ -112,9 +114,9 @@ func newScramChanges(r *kmsg.AlterUserSCRAMCredentialsRequest) *scramChanges {
 			s.add(u.Name, m.name, nil, err)
 			continue
 		case u.Iterations < scramLeast:
-			err = refuse(kerr.UnacceptableCredential, "Too few iterations")
+			err = kafkaerr.New(kerr.UnacceptableCredential, "Too few iterations")
 		case u.Iterations > scramMost:
-			err = refuse(kerr.UnacceptableCredential, "Too many iterations")
+			err = kafkaerr.New(kerr.UnacceptableCredential, "Too many iterations")
 		}
 		text := m.text(u)
 		s.add(u.Name, m.name, &text, err)
@@ -126,9 +128,9 @@ func (s *scramChanges) check(user string, mechanism int8) (scramMechanism, error
 	m, ok := scramMechanismOf(mechanism)
 	switch {
 	case user == "":
-		return m, refuse(kerr.UnacceptableCredential, "Username must not be empty")
+		return m, kafkaerr.New(kerr.UnacceptableCredential, "Username must not be empty")
 	case !ok:
-		return m, refuse(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
+		return m, kafkaerr.New(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
 	}
 	return m, nil
 }
@@ -140,7 +142,7 @@ func (s *scramChanges) add(user, mechanism string, value *string, err error) {
 		s.order = append(s.order, user)
 	}
 	if _, twice := s.changes[user][mechanism]; twice && err == nil {
-		err = refuse(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
+		err = kafkaerr.New(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
 	}
 	s.changes[user][mechanism] = value
 	if s.failed[user] == nil && err != nil {
@@ -159,7 +161,7 @@ func (b *Broker) alterScramOf(ctx context.Context, user string, change map[strin
 			case exists:
 				delete(stored, mechanism)
 			default:
-				return refuse(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
+				return kafkaerr.New(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
 			}
 		}
 		return store(stored)
@@ -171,7 +173,7 @@ func (b *Broker) handleDescribeScram(ctx context.Context, _ *wire.Request, r *km
 	resp.ErrorMessage = new(string) // Kafka's answers are empty, not null
 	all, err := b.scramUsers(ctx)
 	if err != nil {
-		resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
 	names := make([]string, 0, len(r.Users))
@@ -184,7 +186,7 @@ func (b *Broker) handleDescribeScram(ctx context.Context, _ *wire.Request, r *km
 		}
 		slices.Sort(names)
 	}
-	twice := repeated(names, func(n *string) string { return *n })
+	twice := api.Duplicates(names, func(n *string) string { return *n })
 	answered := make(map[string]bool, len(names))
 	for _, name := range names {
 		if answered[name] {
@@ -196,14 +198,14 @@ func (b *Broker) handleDescribeScram(ctx context.Context, _ *wire.Request, r *km
 		var err error
 		switch {
 		case twice[name]:
-			err = refuse(kerr.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: %s", name)
+			err = kafkaerr.New(kerr.DuplicateResource, "Cannot describe SCRAM credentials for the same user twice in a single request: %s", name)
 			out.CredentialInfos = nil
 		case len(all[name]) == 0:
-			err = refuse(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", name)
+			err = kafkaerr.New(kerr.ResourceNotFound, "Attempt to describe a user credential that does not exist: %s", name)
 		}
-		out.ErrorCode, out.ErrorMessage = code(err), new(string)
+		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), new(string)
 		if err != nil {
-			out.ErrorMessage = errorText(err)
+			out.ErrorMessage = kafkaerr.Message(err)
 		}
 		resp.Results = append(resp.Results, out)
 	}

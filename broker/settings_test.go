@@ -62,7 +62,7 @@ func TestReloadWithRetentionInAnotherUnit(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "log.retention.ms", "-1")
 	b.dial().createTopic("kept")
 	r := b.reloadWith("log.retention.hours", "-1")
-	if got := b.topics.name("kept").config.Load().RetentionMs; got != -1 || len(r.Restart) > 0 {
+	if got := b.catalog.ByName("kept").Config().RetentionMs; got != -1 || len(r.Restart) > 0 {
 		t.Errorf("retention.ms is %d after %+v, want -1", got, r)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/meta/zk"
 	"gregor/broker/peers"
@@ -126,12 +127,12 @@ func (b *Broker) openSharedMetadata(ctx context.Context, d *logdir.Set) ([]contr
 	if b.control, err = controller.Open(ctx, b.tree, b.controllerConfig(d)); err != nil {
 		return nil, err
 	}
-	b.lookAround(noLeader)
+	b.lookAround(replica.NoLeader)
 	topics, err := b.readMetadata(ctx)
 	for i := range topics {
 		for n := range topics[i].Partitions {
 			if p := &topics[i].Partitions[n]; p.Leader == b.nodeID {
-				p.Leader = noLeader
+				p.Leader = replica.NoLeader
 			}
 		}
 	}
@@ -140,8 +141,8 @@ func (b *Broker) openSharedMetadata(ctx context.Context, d *logdir.Set) ([]contr
 
 // knownTopicID is the id of a topic in the catalog, or in the directory of one of its partitions.
 func (b *Broker) knownTopicID(name string, partitions int) (id [16]byte) {
-	if t := b.topics.name(name); t != nil && t.id != id {
-		return t.id
+	if t := b.catalog.ByName(name); t != nil && t.ID != id {
+		return t.ID
 	}
 	if b.dir == nil { // not before the directories are open
 		return id

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -20,18 +22,18 @@ const neighbour = 7
 
 // seeNeighbour puts the other broker into the view, with a listener.
 func (b *testBroker) seeNeighbour() {
-	v := *b.view.Load()
-	v.brokers = append(v.brokers[:1:1], peer{id: neighbour, node: meta.BrokerNode{Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "there", Port: 99}}}})
-	b.view.Store(&v)
+	v := *b.cluster.Snapshot()
+	v.Brokers = append(v.Brokers[:1:1], cluster.Broker{ID: neighbour, Node: meta.BrokerNode{Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "there", Port: 99}}}})
+	b.cluster.Set(&v)
 }
 
 // ledBy changes who leads a partition, as a controller would.
 func (b *testBroker) ledBy(name string, n, leader, epoch int32) {
 	b.admin.Lock()
 	defer b.admin.Unlock()
-	p := b.topics.name(name).partition(n)
-	l := *p.lead.Load()
-	l.leader, l.epoch, l.led = leader, epoch, leader == b.nodeID
+	p := b.catalog.ByName(name).Partition(n)
+	l := *p.Leadership()
+	l.Leader, l.Epoch, l.IsLeader = leader, epoch, leader == b.nodeID
 	b.setLeadership(p, &l)
 }
 
@@ -92,7 +94,7 @@ func TestGroupMoves(t *testing.T) {
 	parked.send(join)
 	waitFor(t, func() bool { return membersOf(b, "a") == 2 })
 
-	b.ledBy(offsetsTopic, at, neighbour, 1)
+	b.ledBy(replica.OffsetsTopic, at, neighbour, 1)
 	moved := kerr.NotCoordinator.Code
 	if got := parked.receive(join, parked.next).(*kmsg.JoinGroupResponse).ErrorCode; got != moved {
 		t.Errorf("parked join: error %d", got)
@@ -122,7 +124,7 @@ func TestGroupMoves(t *testing.T) {
 		t.Errorf("commit of the other group: error %d", got)
 	}
 
-	b.ledBy(offsetsTopic, at, b.nodeID, 2)
+	b.ledBy(replica.OffsetsTopic, at, b.nodeID, 2)
 	b.settled()
 	if got := c.fetchOne("a", "t").Offset; got != 5 {
 		t.Errorf("offset is %d", got)
@@ -149,14 +151,14 @@ func TestNewEpochKeepsGroups(t *testing.T) {
 	c.commitOne("a", "t", 1)
 	at := int32(partitionForKey("a", 4))
 	before := b.groups.at("a")
-	b.ledBy(offsetsTopic, at, b.nodeID, 3)
+	b.ledBy(replica.OffsetsTopic, at, b.nodeID, 3)
 	if b.groups.at("a") != before || before.usable() != nil {
 		t.Error("the partition is loaded again")
 	}
 	if got := c.commitOne("a", "t", 2); got != 0 {
 		t.Errorf("commit: error %d", got)
 	}
-	if got, _ := b.topics.name(offsetsTopic).partition(at).log.LatestEpoch(); got != 3 {
+	if got, _ := b.catalog.ByName(replica.OffsetsTopic).Partition(at).Log.LatestEpoch(); got != 3 {
 		t.Errorf("epoch of the last batch is %d", got)
 	}
 }
@@ -166,15 +168,15 @@ func TestNobodyLeads(t *testing.T) {
 	b, c := groupBroker(t, t.TempDir())
 	at := int32(partitionForKey("a", 4))
 	want := kerr.CoordinatorNotAvailable.Code
-	for _, leader := range []int32{noLeader, neighbour} { // who does not live
-		b.ledBy(offsetsTopic, at, leader, 1)
+	for _, leader := range []int32{replica.NoLeader, neighbour} { // who does not live
+		b.ledBy(replica.OffsetsTopic, at, leader, 1)
 		if node, _, code := c.coordinatorOfKey(4, coordinatorOfGroup, "a"); node != -1 || code != want {
 			t.Errorf("leader %d: coordinator is %d, error %d", leader, node, code)
 		}
 	}
-	v := *b.view.Load()
-	v.brokers = append(v.brokers[:1:1], peer{id: neighbour, node: meta.BrokerNode{Endpoints: []meta.Endpoint{{Listener: "OTHER", Host: "there", Port: 99}}}})
-	b.view.Store(&v)
+	v := *b.cluster.Snapshot()
+	v.Brokers = append(v.Brokers[:1:1], cluster.Broker{ID: neighbour, Node: meta.BrokerNode{Endpoints: []meta.Endpoint{{Listener: "OTHER", Host: "there", Port: 99}}}})
+	b.cluster.Set(&v)
 	if node, _, code := c.coordinatorOfKey(4, coordinatorOfGroup, "a"); node != -1 || code != want {
 		t.Errorf("leader without the listener: coordinator is %d, error %d", node, code)
 	}
@@ -200,11 +202,11 @@ func TestLostWhileLoading(t *testing.T) {
 	c.createTopic("t")
 	c.commitOne("a", "t", 5)
 	at := int32(partitionForKey("a", 4))
-	lose := func(epoch int32) { b.ledBy(offsetsTopic, at, neighbour, epoch) }
-	gain := func(epoch int32) { b.ledBy(offsetsTopic, at, b.nodeID, epoch) }
+	lose := func(epoch int32) { b.ledBy(replica.OffsetsTopic, at, neighbour, epoch) }
+	gain := func(epoch int32) { b.ledBy(replica.OffsetsTopic, at, b.nodeID, epoch) }
 
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
-	release := faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: fmt.Sprintf("%s-%d/", offsetsTopic, at), Block: gate, Entered: entered})
+	release := faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: fmt.Sprintf("%s-%d/", replica.OffsetsTopic, at), Block: gate, Entered: entered})
 	lose(1)
 	gain(2)
 	<-entered
@@ -255,7 +257,7 @@ func TestLostWhileStoring(t *testing.T) {
 	remove.SetVersion(2)
 	other.send(remove)
 	waitFor(t, func() bool { return b.groups.at("a").flights() == 2 })
-	b.ledBy(offsetsTopic, int32(partitionForKey("a", 4)), neighbour, 1)
+	b.ledBy(replica.OffsetsTopic, int32(partitionForKey("a", 4)), neighbour, 1)
 	if got := c.receive(commit, c.next).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode; got != kerr.NotCoordinator.Code {
 		t.Errorf("commit: error %d", got)
 	}
@@ -295,21 +297,21 @@ func TestLeadershipFlips(t *testing.T) {
 		}
 	})
 	for epoch := int32(1); epoch <= 100; epoch += 2 {
-		b.ledBy(offsetsTopic, 0, neighbour, epoch)
+		b.ledBy(replica.OffsetsTopic, 0, neighbour, epoch)
 		if epoch%3 == 0 {
 			b.settled()
 		}
-		b.ledBy(offsetsTopic, 0, b.nodeID, epoch+1)
+		b.ledBy(replica.OffsetsTopic, 0, b.nodeID, epoch+1)
 		if epoch%5 == 0 {
 			b.settled()
 			c.commitOne("watch", "t", int64(epoch))
 		}
 	}
-	b.ledBy(offsetsTopic, 0, neighbour, 200) // who waits to join is answered
+	b.ledBy(replica.OffsetsTopic, 0, neighbour, 200) // who waits to join is answered
 	stop.Store(true)
 	b.settled()
 	wg.Wait()
-	b.ledBy(offsetsTopic, 0, b.nodeID, 201)
+	b.ledBy(replica.OffsetsTopic, 0, b.nodeID, 201)
 	b.settled()
 	for i := range acked {
 		if got := c.fetchOne(fmt.Sprint("g", i), "t").Offset; got < acked[i] {
@@ -395,7 +397,7 @@ func TestNotController(t *testing.T) {
 			t.Errorf("coordinator of type %d: error %d", kind, code)
 		}
 	}
-	for _, name := range []string{"t", offsetsTopic} {
+	for _, name := range []string{"t", replica.OffsetsTopic} {
 		r := kmsg.NewPtrMetadataRequest()
 		r.AllowAutoTopicCreation = true
 		r.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
@@ -455,13 +457,13 @@ func TestLoadWaitsForTheDisk(t *testing.T) {
 	commit.SetVersion(8)
 	c.send(commit)
 	<-entered
-	b.ledBy(offsetsTopic, 0, neighbour, 1)
+	b.ledBy(replica.OffsetsTopic, 0, neighbour, 1)
 	if got := c.receive(commit, c.next).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode; got != kerr.NotCoordinator.Code {
 		t.Errorf("commit: error %d", got)
 	}
 	read := make(chan struct{}, 100)
-	faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: offsetsTopic + "-0/", Entered: read})
-	b.ledBy(offsetsTopic, 0, b.nodeID, 2)
+	faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: replica.OffsetsTopic + "-0/", Entered: read})
+	b.ledBy(replica.OffsetsTopic, 0, b.nodeID, 2)
 	<-read
 	for range 100 { // the load takes no longer
 		if got := c.fetchOne("a", "t"); got.ErrorCode != kerr.CoordinatorLoadInProgress.Code {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -24,7 +26,7 @@ const (
 type stateLog struct {
 	broker *Broker
 	loop   *stateLoop
-	part   *partition
+	part   *replica.Partition
 	state  atomic.Int32
 
 	flightMu sync.Mutex
@@ -55,10 +57,10 @@ func (p *stateLog) gone() bool { return p.state.Load() == stateGone }
 // ledUnder is the leader epoch that this is of, which is the coordinator's epoch too, or why nothing may be written any more.
 func (p *stateLog) ledUnder() (int32, error) {
 	// Leadership that comes back finds this one gone: so this order.
-	if l := p.part.lead.Load(); l.led && !p.gone() {
-		return l.epoch, nil
+	if l := p.part.Leadership(); l.IsLeader && !p.gone() {
+		return l.Epoch, nil
 	}
-	return 0, fmt.Errorf("partition %s-%d is not led here any more: %w", p.part.topic.name, p.part.num, kerr.NotCoordinator)
+	return 0, fmt.Errorf("partition %s-%d is not led here any more: %w", p.part.Topic.Name, p.part.Index, kerr.NotCoordinator)
 }
 
 // usable is nil when what is in the partition can be used.
@@ -103,7 +105,7 @@ func build[R ~struct{ Key, Value []byte }](b *Broker, o batch.Options, records [
 
 // watch asks to be woken when the oldest write is durable; true says that it is already, or will never be. flightMu is held and there is one.
 func (p *stateLog) watch() bool {
-	if p.flight[0].err != nil || p.part.log.Watch(p, p.flight[0].last+1, log.ToHighWatermark) {
+	if p.flight[0].err != nil || p.part.Log.Watch(p, p.flight[0].last+1, log.ToHighWatermark) {
 		return true
 	}
 	p.watching = true
@@ -131,7 +133,7 @@ func (p *stateLog) complete() {
 			if f.err == nil {
 				f.err = err
 			}
-			f.owner.stored(f.seq, kafkaError(f.err))
+			f.owner.stored(f.seq, kafkaerr.Of(f.err))
 		}
 	}
 }
@@ -143,7 +145,7 @@ func (p *stateLog) landed() (done []flying, err error) {
 	defer p.flightMu.Unlock()
 	p.watching = false
 	for len(p.flight) > 0 {
-		high := p.part.log.HighWatermark()
+		high := p.part.Log.HighWatermark()
 		n := 0
 		for n < len(p.flight) && (p.flight[n].err != nil || p.flight[n].last < high) {
 			n++
@@ -154,13 +156,13 @@ func (p *stateLog) landed() (done []flying, err error) {
 		if p.gone() {
 			return p.take(len(p.flight)), kerr.NotCoordinator
 		}
-		if err := p.part.log.Err(); err != nil {
+		if err := p.part.Log.Err(); err != nil {
 			return p.take(len(p.flight)), err
 		}
 		if !p.watch() {
 			return nil, nil
 		}
-		if p.part.log.HighWatermark() == high && p.part.log.Err() == nil {
+		if p.part.Log.HighWatermark() == high && p.part.Log.Err() == nil {
 			return p.take(len(p.flight)), kerr.NotCoordinator // closed: the topic was deleted
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/log/batch"
 )
@@ -41,9 +43,9 @@ func TestOffsetsWhileMoving(t *testing.T) {
 		})
 	}
 	for epoch := int32(1); epoch <= 600; epoch += 2 {
-		b.ledBy(offsetsTopic, 0, neighbour, epoch)
+		b.ledBy(replica.OffsetsTopic, 0, neighbour, epoch)
 		b.settled()
-		b.ledBy(offsetsTopic, 0, b.nodeID, epoch+1)
+		b.ledBy(replica.OffsetsTopic, 0, b.nodeID, epoch+1)
 		b.settled()
 	}
 	stop.Store(true)
@@ -67,8 +69,8 @@ func TestFoundBeforeTheMove(t *testing.T) {
 	write := p.produce("out", 0, "a")
 	write.SetVersion(9)
 	late := b.enlist(write)
-	b.ledBy(offsetsTopic, 0, neighbour, 1)
-	b.ledBy(txnTopic, 0, neighbour, 1)
+	b.ledBy(replica.OffsetsTopic, 0, neighbour, 1)
+	b.ledBy(replica.TransactionsTopic, 0, neighbour, 1)
 	b.settled()
 
 	commit := &pendingCommit{wake: func() {}}
@@ -88,7 +90,7 @@ func TestFoundBeforeTheMove(t *testing.T) {
 	}
 	late.locked(func() {
 		h := batch.Header{ProducerID: p.who.ID, ProducerEpoch: p.who.Epoch}
-		if _, err := late.admit(b.topics.name("out").partition(0), &h); kafkaError(err) != kerr.NotEnoughReplicas {
+		if _, err := late.admit(b.catalog.ByName("out").Partition(0), &h); kafkaerr.Of(err) != kerr.NotEnoughReplicas {
 			t.Errorf("batch of a transaction: %v", err)
 		}
 	})

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"gregor/broker/internal/replica"
 )
 
 // What a coordinator keeps for the partitions of its topic comes and goes with their leadership.
@@ -26,7 +28,7 @@ type statePartition interface {
 }
 
 // change makes the places of partitions what their leadership says. count is 0 when it is not known. mu is held.
-func (s *stateTopic[P]) change(t *topic, count int, parts ...*partition) {
+func (s *stateTopic[P]) change(t *replica.Topic, count int, parts ...*replica.Partition) {
 	h := s.held.Load()
 	if h == nil || h.topic != t {
 		s.letGo(h)
@@ -37,19 +39,19 @@ func (s *stateTopic[P]) change(t *topic, count int, parts ...*partition) {
 		next.count = count
 	}
 	for _, p := range parts {
-		if grow := int(p.num) + 1 - len(next.led); grow > 0 {
+		if grow := int(p.Index) + 1 - len(next.led); grow > 0 {
 			next.led = append(next.led, make([]P, grow)...)
 		}
-		next.led[p.num] = s.place(next.led[p.num], p)
+		next.led[p.Index] = s.place(next.led[p.Index], p)
 	}
 	s.held.Store(next)
 	s.changed()
 }
 
 // place is what is kept for a partition from now on, given what was.
-func (s *stateTopic[P]) place(old P, p *partition) P {
+func (s *stateTopic[P]) place(old P, p *replica.Partition) P {
 	var none P
-	led := p.lead.Load().led
+	led := p.Leadership().IsLeader
 	if old != none {
 		if led && old.base().part == p {
 			return old
@@ -63,9 +65,9 @@ func (s *stateTopic[P]) place(old P, p *partition) P {
 	l := next.base()
 	l.broker, l.loop, l.part = s.of, s.loop, p
 	switch {
-	case p.log == nil:
+	case p.Log == nil:
 		l.state.Store(stateFailed)
-	case len(s.leaving) == 0 && p.log.EndOffset() == p.log.StartOffset():
+	case len(s.leaving) == 0 && p.Log.EndOffset() == p.Log.StartOffset():
 		l.state.Store(stateReady)
 	default:
 		s.entering = append(s.entering, next)
@@ -169,7 +171,7 @@ func (s *stateTopic[P]) loadAll() {
 		case s.loop.closing.Load():
 			return // what was read may not be all
 		case err != nil && l.state.CompareAndSwap(stateLoading, stateFailed):
-			s.of.logger.Error("state of a coordinator could not be loaded, its clients will wait", "topic", s.name, "partition", l.part.num, "error", err)
+			s.of.logger.Error("state of a coordinator could not be loaded, its clients will wait", "topic", s.name, "partition", l.part.Index, "error", err)
 		case l.state.Load() == stateReady:
 			partitions++
 			records += n

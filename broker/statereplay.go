@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -27,9 +28,9 @@ type stateReplay struct {
 
 // run reads a partition, until its end or until stop says so, and waits for what it read to be durable: an earlier leadership may have left writes on
 // their way to the disk.
-func (r *stateReplay) run(p *partition) error {
-	end := p.log.EndOffset()
-	for from := p.log.StartOffset(); from < end && !r.stop(); {
+func (r *stateReplay) run(p *replica.Partition) error {
+	end := p.Log.EndOffset()
+	for from := p.Log.StartOffset(); from < end && !r.stop(); {
 		next, err := r.chunk(p, from)
 		if err != nil {
 			return err
@@ -39,8 +40,8 @@ func (r *stateReplay) run(p *partition) error {
 		}
 		from = next
 	}
-	if !awaitDurable(p.log, end, r.stop) && !r.stop() {
-		return cmp.Or(p.log.Err(), log.ErrClosed)
+	if !awaitDurable(p.Log, end, r.stop) && !r.stop() {
+		return cmp.Or(p.Log.Err(), log.ErrClosed)
 	}
 	return nil
 }
@@ -68,8 +69,8 @@ func awaitDurable(l *log.Log, offset int64, stop func() bool) bool {
 }
 
 // chunk replays what one read gives, and returns the offset to go on from.
-func (r *stateReplay) chunk(p *partition, from int64) (int64, error) {
-	slice, err := p.log.Read(from, loadChunk, log.ToLogEnd, true)
+func (r *stateReplay) chunk(p *replica.Partition, from int64) (int64, error) {
+	slice, err := p.Log.Read(from, loadChunk, log.ToLogEnd, true)
 	if err != nil || slice.Size == 0 {
 		return from, err
 	}
@@ -82,7 +83,7 @@ func (r *stateReplay) chunk(p *partition, from int64) (int64, error) {
 		return from, fmt.Errorf("reading %d bytes at %d: %w", slice.Size, slice.Pos, err)
 	}
 	damaged := func(offset int64, err error) error {
-		return fmt.Errorf("batch at offset %d of %s-%d: %w", offset, p.topic.name, p.num, err)
+		return fmt.Errorf("batch at offset %d of %s-%d: %w", offset, p.Topic.Name, p.Index, err)
 	}
 	next := from
 	for len(b) >= entryPrefix {

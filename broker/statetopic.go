@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 )
 
 // stateTopic is the internal topic of a coordinator, made when it is first needed, and the partitions of it that this broker leads. P is what the
@@ -40,7 +43,7 @@ type stateTopic[P statePartition] struct {
 
 // held is the topic and its partitions that are led here. It is replaced as a whole.
 type held[P any] struct {
-	topic *topic
+	topic *replica.Topic
 	// count is how many partitions the topic has, which keys are hashed to; 0 while that is not known. It is fixed while the topic lives, as in Kafka.
 	count int
 	// led are the partitions by number, nil for those that this broker does not lead.
@@ -59,9 +62,9 @@ func (s *stateTopic[P]) init(b *Broker, loop *stateLoop, name string, shape func
 }
 
 // topicAdded takes the topic over when it comes into the catalog whole: at the start, or made by this broker for whoever asked.
-func (s *stateTopic[P]) topicAdded(t *topic) {
-	if t.name == s.name {
-		s.take(t, len(*t.partitions.Load()))
+func (s *stateTopic[P]) topicAdded(t *replica.Topic) {
+	if t.Name == s.name {
+		s.take(t, len(t.Partitions()))
 	}
 }
 
@@ -105,12 +108,12 @@ func (s *stateTopic[P]) make(ctx context.Context) error {
 	if s.known() {
 		return nil
 	}
-	t := s.of.topics.name(s.name)
+	t := s.of.catalog.ByName(s.name)
 	if t == nil {
 		if err := s.of.makeTopic(ctx, s.shape()); err != nil {
 			return err
 		}
-		if t = s.of.topics.name(s.name); t == nil {
+		if t = s.of.catalog.ByName(s.name); t == nil {
 			return kerr.CoordinatorNotAvailable // made by another broker and not known yet, or deleted again meanwhile
 		}
 	}
@@ -131,31 +134,31 @@ func (s *stateTopic[P]) known() bool {
 }
 
 // take makes t the coordinator's topic, with the partitions that this broker leads. False says that there is no such topic any more.
-func (s *stateTopic[P]) take(t *topic, count int) bool {
+func (s *stateTopic[P]) take(t *replica.Topic, count int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.of.topics.name(s.name) != t {
+	if s.of.catalog.ByName(s.name) != t {
 		return false
 	}
-	s.change(t, count, *t.partitions.Load()...)
+	s.change(t, count, t.Partitions()...)
 	return true
 }
 
 // leadershipChanged tells that this broker leads a partition from now on, or not any more. Broker.admin is held, and nothing that takes it is waited for.
-func (s *stateTopic[P]) leadershipChanged(p *partition) {
-	if p.topic.name != s.name {
+func (s *stateTopic[P]) leadershipChanged(p *replica.Partition) {
+	if p.Topic.Name != s.name {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.change(p.topic, 0, p)
+	s.change(p.Topic, 0, p)
 }
 
 // forget lets go of everything if the topic was deleted.
 func (s *stateTopic[P]) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if h := s.held.Load(); h != nil && s.of.topics.name(s.name) != h.topic {
+	if h := s.held.Load(); h != nil && s.of.catalog.ByName(s.name) != h.topic {
 		s.letGo(h)
 		s.held.Store(nil)
 		s.changed()
@@ -192,30 +195,30 @@ func (s *stateTopic[P]) number(key string) (int32, *kerr.Error) {
 }
 
 // coordinates is the broker that leads the partition of a key, or why there is none.
-func (s *stateTopic[P]) coordinates(key string, v *view) (int32, error) {
+func (s *stateTopic[P]) coordinates(key string, v *cluster.Snapshot) (int32, error) {
 	n, err := s.number(key)
 	if err != nil {
-		return noLeader, err
+		return replica.NoLeader, err
 	}
 	h := s.held.Load()
 	if h == nil {
-		return noLeader, kerr.CoordinatorNotAvailable
+		return replica.NoLeader, kerr.CoordinatorNotAvailable
 	}
-	p := h.topic.partition(n)
+	p := h.topic.Partition(n)
 	if p == nil {
-		return noLeader, kerr.CoordinatorNotAvailable
+		return replica.NoLeader, kerr.CoordinatorNotAvailable
 	}
-	if seen := p.seen(v); seen.err == nil {
-		return seen.leader, nil
+	if seen := p.Metadata(v); seen.Err == nil {
+		return seen.Leader, nil
 	}
-	return noLeader, refuse(kerr.CoordinatorNotAvailable, "%s-%d has no leader", s.name, n)
+	return replica.NoLeader, kafkaerr.New(kerr.CoordinatorNotAvailable, "%s-%d has no leader", s.name, n)
 }
 
 // heldFor is what is kept for a partition, nil when that is not this coordinator's.
-func (s *stateTopic[P]) heldFor(part *partition) (p P) {
+func (s *stateTopic[P]) heldFor(part *replica.Partition) (p P) {
 	var none P
-	if h := s.held.Load(); h != nil && int(part.num) < len(h.led) && h.led[part.num] != none && h.led[part.num].base().part == part {
-		return h.led[part.num]
+	if h := s.held.Load(); h != nil && int(part.Index) < len(h.led) && h.led[part.Index] != none && h.led[part.Index].base().part == part {
+		return h.led[part.Index]
 	}
 	return none
 }

@@ -13,12 +13,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
 // mute is a cluster whose controller takes ten seconds to say nothing.
 type mute struct {
-	asker
+	cluster.Client
 	asked int
 }
 
@@ -42,12 +45,12 @@ func TestOneMakesTheTopic(t *testing.T) {
 		}
 		defer local.Close()
 		controllers := &mute{}
-		b := &Broker{logger: slog.New(slog.DiscardHandler), nodeID: 1, others: controllers, topics: newCatalog(), groups: &coordinator{}}
+		b := &Broker{logger: slog.New(slog.DiscardHandler), nodeID: 1, peers: controllers, catalog: replica.NewCatalog(), groups: &coordinator{}}
 		if b.control, err = controller.Open(t.Context(), local, controller.Config{BrokerID: 1, Shared: true}); err != nil {
 			t.Fatal(err)
 		}
-		b.view.Store(&view{self: 1, controller: 2})
-		b.groups.stateTopic.init(b, nil, offsetsTopic, func() controller.NewTopic { return controller.NewTopic{Name: offsetsTopic} }, nil)
+		b.cluster.Set(&cluster.Snapshot{Self: 1, Controller: 2})
+		b.groups.stateTopic.init(b, nil, replica.OffsetsTopic, func() controller.NewTopic { return controller.NewTopic{Name: replica.OffsetsTopic} }, nil)
 		began := time.Now()
 		first, leave := context.WithCancel(t.Context())
 		gone := make(chan error)
@@ -68,7 +71,7 @@ func TestOneMakesTheTopic(t *testing.T) {
 			t.Errorf("who left is told %v", err)
 		}
 		for range clients {
-			if err := <-told; kafkaError(err) != kerr.CoordinatorNotAvailable {
+			if err := <-told; kafkaerr.Of(err) != kerr.CoordinatorNotAvailable {
 				t.Errorf("told %v", err)
 			}
 		}

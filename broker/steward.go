@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/loglimit"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
@@ -44,7 +46,7 @@ type steward struct {
 	ctx     context.Context // ended by close
 	end     context.CancelFunc
 	running sync.WaitGroup
-	failing alarm
+	failing loglimit.Limiter
 
 	mu      sync.Mutex // a leaf
 	dirty   map[string]bool
@@ -180,7 +182,7 @@ func (s *steward) run(expired <-chan struct{}) {
 		}
 		for _, path := range s.asked() {
 			if err := s.lookAt(path); err != nil && s.ctx.Err() == nil {
-				if s.failing.due() {
+				if s.failing.Allow() {
 					s.logger.Warn("change of the metadata could not be followed and is tried again", "node", path, "error", err)
 				}
 				if failed == nil {
@@ -289,10 +291,10 @@ func (s *steward) standForElection(ctx context.Context) error {
 }
 
 // peersOf is a view as package peers has it.
-func peersOf(v *view) []peers.Broker {
-	out := make([]peers.Broker, len(v.brokers))
-	for i, p := range v.brokers {
-		out[i] = peers.Broker{ID: p.id, Epoch: p.epoch, Endpoints: p.node.Endpoints, Rack: p.node.Rack}
+func peersOf(v *cluster.Snapshot) []peers.Broker {
+	out := make([]peers.Broker, len(v.Brokers))
+	for i, p := range v.Brokers {
+		out[i] = peers.Broker{ID: p.ID, Epoch: p.Epoch, Endpoints: p.Node.Endpoints, Rack: p.Node.Rack}
 	}
 	return out
 }

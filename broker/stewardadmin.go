@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
@@ -163,25 +164,25 @@ func (s *steward) answered(a peers.Answer) {
 
 // seeController makes a broker the controller that clients are told of. Needs admin.
 func (b *Broker) seeController(id int32) {
-	v := *b.view.Load()
-	v.controller = id
-	b.view.Store(&v)
+	v := *b.cluster.Snapshot()
+	v.Controller = id
+	b.cluster.Set(&v)
 }
 
 // reconfigure makes own the topic's own keys if they are others than before. Keys that are not valid change nothing. Needs admin.
-func (b *Broker) reconfigure(t *topic, own map[string]string) {
-	if sameKeys(t.ownKeys(), own) {
+func (b *Broker) reconfigure(t *replica.Topic, own map[string]string) {
+	if sameKeys(t.Overrides(), own) {
 		return
 	}
 	effective, err := b.settings().Topic(own)
 	if err != nil {
-		b.logger.Error("configuration of a topic is not valid, it keeps the one it has", "topic", t.name, "error", err)
+		b.logger.Error("configuration of a topic is not valid, it keeps the one it has", "topic", t.Name, "error", err)
 		return
 	}
-	t.configure(own, effective)
+	t.Configure(own, effective)
 	b.configChanged()
 	b.retentionChanged()
-	b.logger.Info("configuration of a topic was changed by another", "topic", t.name)
+	b.logger.Info("configuration of a topic was changed by another", "topic", t.Name)
 }
 
 func sameKeys(a, b map[string]string) bool { return len(differing(a, b)) == 0 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
@@ -15,12 +17,12 @@ import (
 var errNotRegistered = errors.New("this broker is not registered")
 
 // live reads who lives. A controller that is not among them does not go on: it would make everything leaderless that it has.
-func (s *steward) live(ctx context.Context) (*view, error) {
+func (s *steward) live(ctx context.Context) (*cluster.Snapshot, error) {
 	nodes, err := s.b.control.Brokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	v := &view{self: s.b.nodeID, controller: s.b.nodeID}
+	v := &cluster.Snapshot{Self: s.b.nodeID, Controller: s.b.nodeID}
 	for id, node := range nodes {
 		born, err := s.tree.Born(ctx, meta.BrokerPath(id))
 		if isNoNode(err) {
@@ -29,10 +31,10 @@ func (s *steward) live(ctx context.Context) (*view, error) {
 		if err != nil {
 			return nil, err
 		}
-		v.brokers = append(v.brokers, peer{id, born, node})
+		v.Brokers = append(v.Brokers, cluster.Broker{ID: id, Epoch: born, Node: node})
 	}
-	slices.SortFunc(v.brokers, func(a, b peer) int { return int(a.id) - int(b.id) })
-	if !v.lives(s.b.nodeID) {
+	slices.SortFunc(v.Brokers, func(a, b cluster.Broker) int { return int(a.ID) - int(b.ID) })
+	if !v.IsLive(s.b.nodeID) {
 		own := meta.BrokerPath(s.b.nodeID)
 		if there, err := s.tree.Owns(ctx, own); !there || err != nil { // else somebody wrote it badly, and a look at it would come back here at once
 			s.look(own)
@@ -43,8 +45,8 @@ func (s *steward) live(ctx context.Context) (*view, error) {
 }
 
 // watchBrokers watches the registrations of brokers that are new, and has all read again: they may have changed before. Needs admin and the seat.
-func (s *steward) watchBrokers(live *view) error {
-	for _, id := range live.ids() {
+func (s *steward) watchBrokers(live *cluster.Snapshot) error {
+	for _, id := range live.IDs() {
 		if id == s.b.nodeID || s.seat.brokers[id] { // its own is watched anyway
 			continue
 		}
@@ -69,11 +71,11 @@ func (s *steward) followBrokers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	before := b.view.Load()
+	before := b.cluster.Snapshot()
 	moved := func(id int32) bool {
-		i, was := before.find(id)
-		j, is := live.find(id)
-		return was != is || was && before.brokers[i].epoch != live.brokers[j].epoch
+		i, was := before.Find(id)
+		j, is := live.Find(id)
+		return was != is || was && before.Brokers[i].Epoch != live.Brokers[j].Epoch
 	}
 	topics, err := b.control.LoadTopics(ctx, s.topicsWith(moved)...)
 	if err != nil {
@@ -82,7 +84,7 @@ func (s *steward) followBrokers(ctx context.Context) error {
 	l := s.lost()
 	l.back = moved
 	// One that was away so shortly that nobody saw it may have lost records: its partitions begin new epochs, as if it had been seen.
-	stayed := slices.DeleteFunc(live.ids(), func(id int32) bool { return id != b.nodeID && before.lives(id) && moved(id) })
+	stayed := slices.DeleteFunc(live.IDs(), func(id int32) bool { return id != b.nodeID && before.IsLive(id) && moved(id) })
 	if _, err := b.control.ElectLeaders(ctx, topics, stayed, l.of); err != nil {
 		return err
 	}
@@ -94,13 +96,13 @@ func (s *steward) followBrokers(ctx context.Context) error {
 }
 
 // lead gives partitions of topics the leaders that they should have while those live and those replicas cannot be used, and tells all. Needs admin.
-func (s *steward) lead(ctx context.Context, topics []controller.Topic, live *view, l *lost) error {
-	if _, err := s.b.control.ElectLeaders(ctx, topics, live.ids(), l.of); err != nil {
+func (s *steward) lead(ctx context.Context, topics []controller.Topic, live *cluster.Snapshot, l *lost) error {
+	if _, err := s.b.control.ElectLeaders(ctx, topics, live.IDs(), l.of); err != nil {
 		return err
 	}
 	changes := s.untold(topics, l)
 	told := l.tellChanges(changes)
-	s.b.view.Store(live)
+	s.b.cluster.Set(live)
 	if err := s.carryOut(ctx, changes, l); err != nil {
 		return err
 	}
@@ -113,15 +115,15 @@ func (s *steward) lead(ctx context.Context, topics []controller.Topic, live *vie
 // failed after some were written. Needs admin.
 func (s *steward) untold(topics []controller.Topic, l *lost) (changes []controller.Change) {
 	for i := range topics {
-		t := s.b.topics.name(topics[i].Name)
+		t := s.b.catalog.ByName(topics[i].Name)
 		if t == nil {
 			continue // followTopics takes it
 		}
 		change := controller.Change{Topic: &topics[i]}
 		for n := range topics[i].Partitions {
 			told := &topics[i].Partitions[n]
-			p := t.partition(int32(n))
-			if p == nil || p.lead.Load().leader != told.Leader || p.epoch() != told.LeaderEpoch || !slices.Equal(p.lead.Load().offline, l.of(&topics[i], int32(n))) {
+			p := t.Partition(int32(n))
+			if p == nil || p.Leadership().Leader != told.Leader || p.LeaderEpoch() != told.LeaderEpoch || !slices.Equal(p.Leadership().Offline, l.of(&topics[i], int32(n))) {
 				change.Partitions = append(change.Partitions, int32(n))
 			}
 		}
@@ -134,9 +136,11 @@ func (s *steward) untold(topics []controller.Topic, l *lost) (changes []controll
 
 // topicsWith are the topics with a replica on a broker that is asked for.
 func (s *steward) topicsWith(wanted func(int32) bool) (names []string) {
-	for _, t := range s.b.topics.all() {
-		if slices.ContainsFunc(*t.partitions.Load(), func(p *partition) bool { return slices.ContainsFunc(p.lead.Load().replicas, wanted) }) {
-			names = append(names, t.name)
+	for _, t := range s.b.catalog.All() {
+		if slices.ContainsFunc(t.Partitions(), func(p *replica.Partition) bool {
+			return slices.ContainsFunc(p.Leadership().Replicas, wanted)
+		}) {
+			names = append(names, t.Name)
 		}
 	}
 	return names

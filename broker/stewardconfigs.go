@@ -153,10 +153,10 @@ func (s *steward) readAllConfigs(ctx context.Context) error {
 	if err := b.loadQuotas(ctx); err != nil {
 		return err
 	}
-	topics := b.topics.all()
+	topics := b.catalog.All()
 	owns := make([]map[string]string, len(topics))
 	err := controller.InParallel(len(topics), func(i int) (err error) {
-		owns[i], err = b.control.TopicConfig(ctx, topics[i].name)
+		owns[i], err = b.control.TopicConfig(ctx, topics[i].Name)
 		if err != nil && s.asBefore(err) {
 			owns[i] = nil
 			return nil
@@ -176,7 +176,7 @@ func (s *steward) readAllConfigs(ctx context.Context) error {
 
 // readTopicConfig needs admin.
 func (s *steward) readTopicConfig(ctx context.Context, name string) error {
-	t := s.b.topics.name(name)
+	t := s.b.catalog.ByName(name)
 	if t == nil {
 		return nil
 	}

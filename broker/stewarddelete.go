@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
 
 // leave has a topic of the tree, marked for deletion, removed. Needs admin.
 func (s *steward) leave(t *controller.Topic) {
-	if here := s.b.topics.name(t.Name); here != nil {
+	if here := s.b.catalog.ByName(t.Name); here != nil {
 		s.b.topicGone(here)
 	}
 	l := leaving{name: t.Name, id: t.ID, partitions: len(t.Partitions)}
@@ -89,13 +90,13 @@ func (s *steward) followDeletions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fresh := slices.DeleteFunc(slices.Clone(marked), func(name string) bool { return b.topics.name(name) != nil })
+	fresh := slices.DeleteFunc(slices.Clone(marked), func(name string) bool { return b.catalog.ByName(name) != nil })
 	if err := s.adoptTopics(ctx, fresh); err != nil { // a tool made them just now
 		return err
 	}
-	var wanted []*topic
+	var wanted []*replica.Topic
 	for _, name := range marked {
-		t := b.topics.name(name)
+		t := b.catalog.ByName(name)
 		switch {
 		case s.isLeaving(name):
 		case t != nil && b.conf.DeleteTopics:
@@ -155,9 +156,9 @@ func (s *steward) dropDeleted(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range s.b.topics.all() {
-		here := slices.ContainsFunc(*t.partitions.Load(), func(p *partition) bool { return p.log != nil || p.err != nil })
-		if _, there := slices.BinarySearch(names, t.name); !there && !here {
+	for _, t := range s.b.catalog.All() {
+		here := slices.ContainsFunc(t.Partitions(), func(p *replica.Partition) bool { return p.Log != nil || p.Err != nil })
+		if _, there := slices.BinarySearch(names, t.Name); !there && !here {
 			s.b.topicGone(t)
 		}
 	}

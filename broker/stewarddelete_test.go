@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
@@ -85,7 +87,7 @@ func TestNewControllerFindsMarkedTopic(t *testing.T) {
 			if b.exists(meta.TopicPath("a")) != kept {
 				t.Errorf("in the tree: %v", !kept)
 			}
-			if (b.topics.name("a") != nil) != kept {
+			if (b.catalog.ByName("a") != nil) != kept {
 				t.Errorf("in the catalog: %v", !kept)
 			}
 			if _, err := os.Stat(filepath.Join(dir, "a-1")); (err == nil) != kept {
@@ -106,7 +108,7 @@ func TestDeletionSparesOlderTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	b = startBroker(t, dir)
-	if err := b.deleteTopics(t.Context(), []*topic{b.topics.name("a")}); err != nil {
+	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("a")}); err != nil {
 		t.Fatal(err)
 	}
 	if b.exists(meta.TopicPath("a")) {
@@ -132,14 +134,14 @@ func TestLeaderOfLostAnswer(t *testing.T) {
 	if _, err := b.control.ElectLeaders(t.Context(), topics, nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	b.view.Store(&view{self: b.nodeID, controller: b.nodeID}) // as before this broker was seen
+	b.cluster.Set(&cluster.Snapshot{Self: b.nodeID, Controller: b.nodeID}) // as before this broker was seen
 	if _, err := b.control.ElectLeaders(t.Context(), topics, []int32{b.nodeID}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.followBrokers(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := b.topics.name("a").partition(0).epoch(), topics[0].Partitions[0].LeaderEpoch; got != want {
+	if got, want := b.catalog.ByName("a").Partition(0).LeaderEpoch(), topics[0].Partitions[0].LeaderEpoch; got != want {
 		t.Errorf("leader epoch %d is known, the tree has %d", got, want)
 	}
 }
@@ -201,7 +203,7 @@ func TestUnregisteredControllerStands(t *testing.T) {
 	if err := s.followBrokers(t.Context()); !errors.Is(err, errNotRegistered) {
 		t.Errorf("followed with %v", err)
 	}
-	if p := b.topics.name("a").partition(0); !p.lead.Load().led || !b.view.Load().lives(b.nodeID) {
+	if p := b.catalog.ByName("a").Partition(0); !p.Leadership().IsLeader || !b.cluster.Snapshot().IsLive(b.nodeID) {
 		t.Error("its own partition has no leader")
 	}
 }
@@ -262,7 +264,7 @@ func TestWatchesOfTopicsEnd(t *testing.T) {
 			t.Fatal(err)
 		}
 		watched(1)
-		if err := b.deleteTopics(t.Context(), []*topic{b.topics.name("a")}); err != nil {
+		if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("a")}); err != nil {
 			t.Fatal(err)
 		}
 		watched(0)

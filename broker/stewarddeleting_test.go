@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/log/batch"
@@ -22,7 +23,7 @@ import (
 func gone(topic string, brokers ...*testBroker) func() bool {
 	return func() bool {
 		return !brokers[0].exists(meta.TopicPath(topic)) && !brokers[0].exists(meta.DeleteTopicPath(topic)) &&
-			!slices.ContainsFunc(brokers, func(b *testBroker) bool { return b.topics.name(topic) != nil })
+			!slices.ContainsFunc(brokers, func(b *testBroker) bool { return b.catalog.ByName(topic) != nil })
 	}
 }
 
@@ -56,8 +57,8 @@ func TestMadeAndMarked(t *testing.T) {
 func TestDeletionOfUnborn(t *testing.T) {
 	here, there, s := withNeighbour(t)
 	here.change(madeByTool("none", `"0":[8]`), madeByTool("some", `"0":[8],"1":[7]`))
-	s.until(t, "one is known", func() bool { return here.topics.name("none") != nil })
-	s.until(t, "the other is led", func() bool { return there.topics.name("some") != nil })
+	s.until(t, "one is known", func() bool { return here.catalog.ByName("none") != nil })
+	s.until(t, "the other is led", func() bool { return there.catalog.ByName("some") != nil })
 	here.mark("none")
 	here.mark("some")
 	s.until(t, "one is gone", gone("none", here, there))
@@ -70,12 +71,12 @@ func TestISRChangeOfLeavingTopic(t *testing.T) {
 	here.change(madeByTool("a", `"0":[7],"1":[0]`))
 	s.until(t, "it is led", there.has("a", "7:0:0 0:0:0"))
 	here.change(meta.DeleteOp(meta.BrokerPath(neighbour), meta.AnyVersion))
-	s.until(t, "the neighbour has left", func() bool { return !here.view.Load().lives(neighbour) })
+	s.until(t, "the neighbour has left", func() bool { return !here.cluster.Snapshot().IsLive(neighbour) })
 	here.mark("a")
-	s.until(t, "it leaves", func() bool { return here.topics.name("a") == nil })
+	s.until(t, "it leaves", func() bool { return here.catalog.ByName("a") == nil })
 	here.change(meta.CreateOp(meta.ISRChangesPath+"/isr_change_0000000000", []byte(`{"version":1,"partitions":[{"topic":"a","partition":0}]}`), meta.Persistent))
 	s.until(t, "the change was looked at", func() bool { return !here.exists(meta.ISRChangesPath + "/isr_change_0000000000") })
-	if here.topics.name("a") != nil {
+	if here.catalog.ByName("a") != nil {
 		t.Error("it is back")
 	}
 	here.registers(there)
@@ -106,11 +107,11 @@ func TestNewTopicOfDeletedName(t *testing.T) {
 	s := b.steers(tree)
 	b.change(madeByTool("a", `"0":[0]`))
 	s.until(t, "it is led", b.has("a", "0:0:0"))
-	first := b.topics.name("a").id
+	first := b.catalog.ByName("a").ID
 	tree.lose, tree.then = meta.TopicPath("a"), func() { b.change(madeByTool("a", `"0":[0],"1":[0]`)) }
 	b.mark("a")
 	s.until(t, "the next is led", b.has("a", "0:0:0 0:0:0"))
-	if b.topics.name("a").id == first {
+	if b.catalog.ByName("a").ID == first {
 		t.Error("it has the id of the deleted one")
 	}
 }
@@ -122,10 +123,10 @@ func TestOnlyTheControllerDeletes(t *testing.T) {
 	b.dial().create("a", 1)
 	b.mark("a")
 	b.control.Resign()
-	if err := b.deleteTopics(t.Context(), []*topic{b.topics.name("a")}); err == nil {
+	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("a")}); err == nil {
 		t.Error("deleted")
 	}
-	if _, err := os.Stat(filepath.Join(dir, "a-0")); err != nil || b.topics.name("a") == nil {
+	if _, err := os.Stat(filepath.Join(dir, "a-0")); err != nil || b.catalog.ByName("a") == nil {
 		t.Errorf("its data is gone: %v", err)
 	}
 }
@@ -192,7 +193,7 @@ func TestLateReplyOfOlderDeletion(t *testing.T) {
 		if err != nil || res[0].Err != nil {
 			t.Fatal(err, res[0].Err)
 		}
-		if err := here.deleteTopics(t.Context(), []*topic{here.topics.name("a")}); err != nil {
+		if err := here.deleteTopics(t.Context(), []*replica.Topic{here.catalog.ByName("a")}); err != nil {
 			t.Fatal(err)
 		}
 		if round == 0 {

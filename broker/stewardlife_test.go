@@ -98,7 +98,7 @@ func stewardLife(t *testing.T, tree *unlucky) {
 		return there.has("a", "0:0:0 7:0:0")() && there.has("b", "7:0:0")() && there.has("c", "0:0:0")()
 	})
 	here.change(meta.DeleteOp(seven, meta.AnyVersion), madeByTool("d", `"0":[7]`), madeByTool("e", `"0":[7],"1":[0]`))
-	s.until(t, "those of one are found without the other", func() bool { return here.topics.name("d") != nil && here.topics.name("e") != nil })
+	s.until(t, "those of one are found without the other", func() bool { return here.catalog.ByName("d") != nil && here.catalog.ByName("e") != nil })
 	here.mark("e")
 	here.mark("c")
 	s.until(t, "one is gone", gone("c", here))
@@ -122,12 +122,12 @@ func stewardLife(t *testing.T, tree *unlucky) {
 // leaders are those of all topics that the broker knows.
 func (b *testBroker) leaders() string {
 	var all []string
-	for _, t := range b.topics.all() {
+	for _, t := range b.catalog.All() {
 		var leaders []string
-		for _, p := range *t.partitions.Load() {
-			leaders = append(leaders, fmt.Sprint(p.lead.Load().leader))
+		for _, p := range t.Partitions() {
+			leaders = append(leaders, fmt.Sprint(p.Leadership().Leader))
 		}
-		all = append(all, t.name+"("+strings.Join(leaders, " ")+")")
+		all = append(all, t.Name+"("+strings.Join(leaders, " ")+")")
 	}
 	slices.Sort(all)
 	return strings.Join(all, " ")

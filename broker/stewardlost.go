@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 	"gregor/log/logdir"
 )
@@ -25,7 +26,7 @@ type lostReplica struct {
 
 // lost is which replicas cannot be used: those that the catalog has as offline, without brokers that are back and with what was answered since.
 type lost struct {
-	topics *catalog
+	topics *replica.Catalog
 	back   func(broker int32) bool // nil: nobody
 	fresh  map[logdir.TopicPartition][]int32
 }
@@ -33,12 +34,12 @@ type lost struct {
 // of are those of a partition. Needs admin.
 func (l *lost) of(t *controller.Topic, n int32) []int32 {
 	all := slices.Clone(l.fresh[logdir.TopicPartition{Topic: t.Name, Partition: n}])
-	known := l.topics.name(t.Name)
-	if known == nil || !sameID(known.id, t.ID) {
+	known := l.topics.ByName(t.Name)
+	if known == nil || !replica.SameID(known.ID, t.ID) {
 		return all
 	}
-	if p := known.partition(n); p != nil {
-		all = append(all, p.lead.Load().offline...)
+	if p := known.Partition(n); p != nil {
+		all = append(all, p.Leadership().Offline...)
 	}
 	return slices.DeleteFunc(all, func(id int32) bool { return l.back != nil && l.back(id) })
 }
@@ -90,7 +91,7 @@ func (l *lost) tellOf(t *controller.Topic, partitions []int32) peers.Topic {
 }
 
 // lost is what is known now.
-func (s *steward) lost() *lost { return &lost{topics: s.b.topics} }
+func (s *steward) lost() *lost { return &lost{topics: s.b.catalog} }
 
 // noteLost keeps the replicas that a broker answered it cannot use, for followLost.
 func (s *steward) noteLost(a *peers.Answer, unusable []peers.PartitionError) {
@@ -125,7 +126,7 @@ func (s *steward) followLost(ctx context.Context) error {
 	l, names := s.newlyLost(told)
 	topics, err := s.b.control.LoadTopics(ctx, names...)
 	if err == nil {
-		err = s.lead(ctx, topics, s.b.view.Load(), l)
+		err = s.lead(ctx, topics, s.b.cluster.Snapshot(), l)
 	}
 	if err != nil {
 		s.keepLost(told)
@@ -137,22 +138,22 @@ func (s *steward) followLost(ctx context.Context) error {
 func (s *steward) newlyLost(told []lostReplica) (l *lost, names []string) {
 	l = s.lost()
 	l.fresh = make(map[logdir.TopicPartition][]int32)
-	live := s.b.view.Load()
+	live := s.b.cluster.Snapshot()
 	for _, r := range told {
-		i, lives := live.find(r.broker)
-		t := s.b.topics.name(r.at.Topic)
-		if !lives || live.brokers[i].epoch != r.epoch || t == nil {
+		i, lives := live.Find(r.broker)
+		t := s.b.catalog.ByName(r.at.Topic)
+		if !lives || live.Brokers[i].Epoch != r.epoch || t == nil {
 			continue // it is asked again when it is back
 		}
-		p := t.partition(r.at.Partition)
-		if p == nil || slices.Contains(p.lead.Load().offline, r.broker) || slices.Contains(l.fresh[r.at], r.broker) {
+		p := t.Partition(r.at.Partition)
+		if p == nil || slices.Contains(p.Leadership().Offline, r.broker) || slices.Contains(l.fresh[r.at], r.broker) {
 			continue
 		}
 		s.logger.Error("broker cannot use its replica of a partition, which has another leader or none until the broker starts again; look at its log", "broker", r.broker, "topic", r.at.Topic,
 			"partition", r.at.Partition)
 		l.fresh[r.at] = append(l.fresh[r.at], r.broker)
-		if !slices.Contains(names, t.name) {
-			names = append(names, t.name)
+		if !slices.Contains(names, t.Name) {
+			names = append(names, t.Name)
 		}
 	}
 	return l, names

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -94,7 +95,7 @@ func TestLostReplicas(t *testing.T) {
 	if got := here.dial().offlineNow("a"); !slices.Equal(got, []int32{neighbour}) {
 		t.Errorf("replicas %v are offline", got)
 	}
-	if topics, err := here.control.LoadTopics(t.Context(), "a"); err != nil || topics[0].Partitions[0].Leader != noLeader || !slices.Equal(topics[0].Partitions[0].ISR, []int32{neighbour}) {
+	if topics, err := here.control.LoadTopics(t.Context(), "a"); err != nil || topics[0].Partitions[0].Leader != replica.NoLeader || !slices.Equal(topics[0].Partitions[0].ISR, []int32{neighbour}) {
 		t.Errorf("the tree has %+v, %v", topics, err)
 	}
 	s.looksAt(t, lostReplicas) // it is told of the new state and answers the same again

@@ -103,8 +103,8 @@ func (s *steward) standBack() {
 	b.admin.Lock()
 	defer b.admin.Unlock()
 	s.leaveSeat()
-	for _, t := range b.topics.all() {
-		for _, p := range *t.partitions.Load() {
+	for _, t := range b.catalog.All() {
+		for _, p := range t.Partitions() {
 			b.stopLeading(p)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
@@ -52,14 +53,14 @@ func (s *steward) takeSeat(ctx context.Context) (err error) {
 		}
 		b.bumped = true
 	}
-	if _, err := b.control.ElectLeaders(ctx, topics, live.ids(), nil); err != nil {
+	if _, err := b.control.ElectLeaders(ctx, topics, live.IDs(), nil); err != nil {
 		return err
 	}
-	nobody := lost{topics: newCatalog()} // brokers are asked anew
+	nobody := lost{topics: replica.NewCatalog()} // brokers are asked anew
 	seat.others = peers.New(peers.Config{
 		ControllerID: b.nodeID, ControllerEpoch: seat.epoch, Topics: nobody.tell(topics...), Dialer: b.dialer(), Answered: s.answered, Logger: s.logger,
 	})
-	b.view.Store(live)
+	b.cluster.Set(live)
 	if err := s.settle(ctx, topics); err != nil {
 		seat.others.Close()
 		return err
@@ -76,7 +77,7 @@ func (s *steward) takeSeat(ctx context.Context) (err error) {
 	}
 	s.look(follow[1:]...)
 	b.obedience.epoch.Store(seat.epoch) // older ones are not obeyed any more, also when the seat is lost again
-	s.logger.Info("this broker is the controller", "controller epoch", seat.epoch, "topics", len(topics), "brokers", len(live.brokers))
+	s.logger.Info("this broker is the controller", "controller epoch", seat.epoch, "topics", len(topics), "brokers", len(live.Brokers))
 	return nil
 }
 
@@ -111,14 +112,14 @@ func (s *steward) settle(ctx context.Context, topics []controller.Topic) error {
 		return err
 	}
 	for i := range topics {
-		if t := b.topics.name(topics[i].Name); t != nil {
+		if t := b.catalog.ByName(topics[i].Name); t != nil {
 			b.reconfigure(t, topics[i].Config)
 		}
 	}
-	for _, t := range b.topics.all() {
-		if !there[t.name] && s.isGone(ctx, t.name) {
-			b.logger.Warn("topic is not in the metadata any more; its data stays", "topic", t.name)
-			b.topics.remove(t)
+	for _, t := range b.catalog.All() {
+		if !there[t.Name] && s.isGone(ctx, t.Name) {
+			b.logger.Warn("topic is not in the metadata any more; its data stays", "topic", t.Name)
+			b.catalog.Remove(t)
 		}
 	}
 	return nil
@@ -141,11 +142,11 @@ func (s *steward) isGone(ctx context.Context, name string) bool {
 
 // identify has a topic of the catalog that got its id from the tree just now, as those of Kafka before 2.8 do, taken anew, unless it is in use or on a disk that is not.
 func (s *steward) identify(in *controller.Topic) {
-	t := s.b.topics.name(in.Name)
-	if t == nil || t.id != [16]byte{} || slices.ContainsFunc(*t.partitions.Load(), func(p *partition) bool { return p.lead.Load().led || p.err != nil }) {
+	t := s.b.catalog.ByName(in.Name)
+	if t == nil || t.ID != [16]byte{} || slices.ContainsFunc(t.Partitions(), func(p *replica.Partition) bool { return p.Leadership().IsLeader || p.Err != nil }) {
 		return
 	}
-	s.b.topics.remove(t)
+	s.b.catalog.Remove(t)
 }
 
 // followTopics finds topics that tools made.
@@ -216,8 +217,8 @@ func (s *steward) adoptTopics(ctx context.Context, names []string) error {
 // electAnew gives topics that were just read the leaders that they should have: one that could not be read when brokers left or came has those of before.
 // Needs admin and the seat.
 func (s *steward) electAnew(ctx context.Context, topics []controller.Topic) error {
-	live := s.b.view.Load()
-	stranger := func(id int32) bool { return !live.lives(id) }
+	live := s.b.cluster.Snapshot()
+	stranger := func(id int32) bool { return !live.IsLive(id) }
 	if slices.ContainsFunc(topics, func(t controller.Topic) bool {
 		return slices.ContainsFunc(t.Partitions, func(p controller.Partition) bool { return stranger(p.Leader) || slices.ContainsFunc(p.ISR, stranger) })
 	}) {
@@ -226,7 +227,7 @@ func (s *steward) electAnew(ctx context.Context, topics []controller.Topic) erro
 			return err
 		}
 	}
-	_, err := s.b.control.ElectLeaders(ctx, topics, live.ids(), s.lost().of)
+	_, err := s.b.control.ElectLeaders(ctx, topics, live.IDs(), s.lost().of)
 	return err
 }
 
@@ -247,13 +248,13 @@ func (s *steward) present(ctx context.Context, names []string, read []controller
 
 // differs says whether the catalog has a topic otherwise than the tree.
 func (s *steward) differs(in *controller.Topic) bool {
-	t := s.b.topics.name(in.Name)
-	if t == nil || t.id != in.ID || len(*t.partitions.Load()) != len(in.Partitions) {
+	t := s.b.catalog.ByName(in.Name)
+	if t == nil || t.ID != in.ID || len(t.Partitions()) != len(in.Partitions) {
 		return true
 	}
-	for i, p := range *t.partitions.Load() {
-		l, told := p.lead.Load(), &in.Partitions[i]
-		if l.leader != told.Leader || l.epoch != told.LeaderEpoch || !slices.Equal(l.replicas, told.Replicas) || !slices.Equal(l.isr, told.ISR) {
+	for i, p := range t.Partitions() {
+		l, told := p.Leadership(), &in.Partitions[i]
+		if l.Leader != told.Leader || l.Epoch != told.LeaderEpoch || !slices.Equal(l.Replicas, told.Replicas) || !slices.Equal(l.ISR, told.ISR) {
 			return true
 		}
 	}

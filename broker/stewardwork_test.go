@@ -129,12 +129,12 @@ func (s *steward) knows(topic string) bool {
 func TestMendedConfigElsewhere(t *testing.T) {
 	_, there, s := withNeighbour(t)
 	there.change(meta.CreateOp(meta.TopicConfigPath("a"), []byte("{"), meta.Persistent)) // the two have trees of their own here
-	s.until(t, "the neighbour lives", func() bool { return s.b.view.Load().lives(neighbour) })
+	s.until(t, "the neighbour lives", func() bool { return s.b.cluster.Snapshot().IsLive(neighbour) })
 	if err := s.tree.Multi(t.Context(), madeByTool("a", `"0":[7]`)); err != nil {
 		t.Fatal(err)
 	}
 	s.until(t, "it is led", there.has("a", "7:0:0"))
-	if policy, set := there.topics.name("a").ownKeys()["cleanup.policy"]; !set || policy != "" {
+	if policy, set := there.catalog.ByName("a").Overrides()["cleanup.policy"]; !set || policy != "" {
 		t.Errorf("its policy is %q, set: %v", policy, set)
 	}
 }
@@ -186,9 +186,9 @@ func TestBrokerMoves(t *testing.T) {
 		here.change(meta.SetOp(meta.BrokerPath(id), node.Encode(), meta.AnyVersion))
 		for _, b := range []*testBroker{here, there} {
 			s.until(t, "all know where it is", func() bool {
-				v := b.view.Load()
-				i, ok := v.find(id)
-				return ok && v.brokers[i].endpoint(name) != nil
+				v := b.cluster.Snapshot()
+				i, ok := v.Find(id)
+				return ok && v.Brokers[i].Endpoint(name) != nil
 			})
 		}
 	}
@@ -274,12 +274,12 @@ func TestReplacedBroker(t *testing.T) {
 	if err != nil || string(data) != strconv.Itoa(int(before)) || b.control.Seated() {
 		t.Errorf("the controller epoch is %s after %d, %v: this broker took the seat of its successor", data, before, err)
 	}
-	if (*b.topics.name("a").partitions.Load())[0].offline() == nil {
+	if (b.catalog.ByName("a").Partitions())[0].CheckLeader() == nil {
 		t.Error("it leads on")
 	}
 	s.tree = localShared{b.tree}
 	b.change(meta.DeleteOp(meta.BrokerPath(0), meta.AnyVersion)) // the other has ended
-	s.until(t, "the topic is led again", func() bool { return (*b.topics.name("a").partitions.Load())[0].offline() == nil })
+	s.until(t, "the topic is led again", func() bool { return (b.catalog.ByName("a").Partitions())[0].CheckLeader() == nil })
 }
 
 // unborn is a tree in which a node ends after it was read.

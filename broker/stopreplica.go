@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 	"gregor/broker/txn"
 	"gregor/log/logdir"
@@ -35,7 +37,7 @@ func (b *Broker) handleStopReplica(_ context.Context, _ *wire.Request, body kmsg
 	errs := make([]error, len(stops))
 	if err := b.obey(order{r.ControllerEpoch, r.BrokerEpoch}); err != nil {
 		b.refused("StopReplica", r.ControllerID, err)
-		resp.ErrorCode = code(err)
+		resp.ErrorCode = kafkaerr.Code(err)
 		for i := range errs {
 			errs[i] = err
 		}
@@ -44,7 +46,7 @@ func (b *Broker) handleStopReplica(_ context.Context, _ *wire.Request, body kmsg
 	}
 	for i := range stops {
 		p := kmsg.NewStopReplicaResponsePartition()
-		p.Topic, p.Partition, p.ErrorCode = stops[i].at.Topic, stops[i].at.Partition, code(errs[i])
+		p.Topic, p.Partition, p.ErrorCode = stops[i].at.Topic, stops[i].at.Partition, kafkaerr.Code(errs[i])
 		resp.Partitions = append(resp.Partitions, p)
 	}
 	return resp
@@ -97,7 +99,7 @@ func (b *Broker) stopReplicas(stops []replicaStop, errs []error) {
 				continue
 			}
 			if s.epoch == epochDeleting {
-				p.topic.deleted.Store(true)
+				p.Topic.DeletedFlag.Store(true)
 			}
 			b.stopLeading(p)
 		}
@@ -129,34 +131,34 @@ func (b *Broker) stopReplicas(stops []replicaStop, errs []error) {
 }
 
 // checkStop says why a replica does not stop.
-func checkStop(p *partition, s *replicaStop) error {
-	if errors.Is(p.err, errOtherTopic) {
+func checkStop(p *replica.Partition, s *replicaStop) error {
+	if errors.Is(p.Err, errOtherTopic) {
 		return nil // there is no replica
 	}
-	if p.err != nil {
-		return p.broken()
+	if p.Err != nil {
+		return p.StorageError()
 	}
-	if p.log != nil && p.log.Err() != nil {
-		return p.log.Err()
+	if p.Log != nil && p.Log.Err() != nil {
+		return p.Log.Err()
 	}
-	if obeyed := p.lead.Load().obeyed; s.epoch != epochNone && s.epoch != epochDeleting && s.epoch < obeyed {
+	if obeyed := p.Leadership().AppliedEpoch; s.epoch != epochNone && s.epoch != epochDeleting && s.epoch < obeyed {
 		return fmt.Errorf("partition %s: leader epoch %d is older than %d: %w", s.at, s.epoch, obeyed, kerr.FencedLeaderEpoch)
 	}
 	return nil
 }
 
 // stopLeading ends this broker's leadership of a partition. Needs admin.
-func (b *Broker) stopLeading(p *partition) {
-	l := *p.lead.Load()
-	l.led = false
+func (b *Broker) stopLeading(p *replica.Partition) {
+	l := *p.Leadership()
+	l.IsLeader = false
 	b.setLeadership(p, &l)
 }
 
 // withoutReplica makes the partition one that this broker has no replica of: another takes its place, since others may look at it without a lock. Needs admin.
-func (b *Broker) withoutReplica(p *partition) {
-	l := *p.lead.Load()
-	l.obeyed = epochNone
-	all := slices.Clone(*p.topic.partitions.Load())
-	all[p.num] = b.newPartition(p.topic, p.num, &l)
-	p.topic.partitions.Store(&all)
+func (b *Broker) withoutReplica(p *replica.Partition) {
+	l := *p.Leadership()
+	l.AppliedEpoch = epochNone
+	all := slices.Clone(p.Topic.Partitions())
+	all[p.Index] = b.newPartition(p.Topic, p.Index, &l)
+	p.Topic.PartitionList.Store(&all)
 }

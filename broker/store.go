@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -50,7 +51,7 @@ func (b *Broker) openStore(ctx context.Context) error {
 				if c, ok := configs[topic]; ok {
 					return c
 				}
-				return logConfig(b.settings().Defaults, b.producerExpiryMs())
+				return replica.LogConfig(b.settings().Defaults, b.producerExpiryMs())
 			},
 		},
 		Locked: func(d *logdir.Set) (err error) {
@@ -178,7 +179,7 @@ func (b *Broker) logConfigs(topics []controller.Topic, configs map[string]log.Co
 		if err != nil {
 			return err
 		}
-		configs[topics[i].Name] = logConfig(effective, b.producerExpiryMs())
+		configs[topics[i].Name] = replica.LogConfig(effective, b.producerExpiryMs())
 	}
 	return nil
 }
@@ -263,15 +264,15 @@ func (b *Broker) expected(topics []controller.Topic) (all []logdir.TopicPartitio
 
 // replicas are the partitions of a topic that are to be found or made, from number first on.
 type replicas struct {
-	topic *topic
+	topic *replica.Topic
 	tree  *controller.Topic
 	first int
-	parts []*partition
+	parts []*replica.Partition
 }
 
 // openReplicas makes the partitions of several topics, with their logs where this broker has a replica.
 func (b *Broker) openReplicas(all []replicas) error {
-	var here []*partition
+	var here []*replica.Partition
 	for i := range all {
 		r := &all[i]
 		for n := r.first; n < len(r.tree.Partitions); n++ {
@@ -288,18 +289,18 @@ func (b *Broker) openReplicas(all []replicas) error {
 
 // openLogs finds or makes the logs of partitions, with one sync for all that are made. What is missing is made: after a crash between
 // the tree and the directory that is how a creation ends. But with a directory out of use, what is missing at the start is taken to be there.
-func (b *Broker) openLogs(parts []*partition) error {
+func (b *Broker) openLogs(parts []*replica.Partition) error {
 	var missing []logdir.Spec
-	var homeless []*partition
+	var homeless []*replica.Partition
 	for _, p := range parts {
-		found, ok := b.dir.Get(p.at())
+		found, ok := b.dir.Get(p.ID())
 		switch {
 		case ok:
 			b.adopt(p, found)
 		case b.lostReplicas != nil:
-			p.err = b.lostReplicas
+			p.Err = b.lostReplicas
 		default:
-			missing = append(missing, logdir.Spec{TopicPartition: p.at(), TopicID: p.topic.id})
+			missing = append(missing, logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID})
 			homeless = append(homeless, p)
 		}
 	}
@@ -314,27 +315,27 @@ func (b *Broker) openLogs(parts []*partition) error {
 }
 
 // adopt gives a partition its log. A directory of another topic's id is an older topic of the same name: its data must not be taken for this one's.
-func (b *Broker) adopt(p *partition, found *logdir.Partition) {
+func (b *Broker) adopt(p *replica.Partition, found *logdir.Partition) {
 	var none [16]byte
 	switch id := found.TopicID(); {
 	case found.Err() != nil:
-		p.err = found.Err()
-	case !sameID(id, p.topic.id):
-		p.err = fmt.Errorf("directory %s belongs to topic id %s, the topic has %s; move it away: %w", found.Dir(), controller.FormatID(id), controller.FormatID(p.topic.id),
+		p.Err = found.Err()
+	case !replica.SameID(id, p.Topic.ID):
+		p.Err = fmt.Errorf("directory %s belongs to topic id %s, the topic has %s; move it away: %w", found.Dir(), controller.FormatID(id), controller.FormatID(p.Topic.ID),
 			errOtherTopic)
 		if b.obedience.older == nil {
 			b.obedience.older = make(map[logdir.TopicPartition][16]byte)
 		}
-		b.obedience.older[p.at()] = id
-		b.logger.Error("partition is offline", "topic", p.topic.name, "partition", p.num, "error", p.err)
+		b.obedience.older[p.ID()] = id
+		b.logger.Error("partition is offline", "topic", p.Topic.Name, "partition", p.Index, "error", p.Err)
 	default:
-		if id == none && p.topic.id != none { // a crash during the creation, or a directory from before Kafka had topic ids
-			if err := b.dir.SetTopicID(found, p.topic.id); err != nil {
+		if id == none && p.Topic.ID != none { // a crash during the creation, or a directory from before Kafka had topic ids
+			if err := b.dir.SetTopicID(found, p.Topic.ID); err != nil {
 				b.logger.Warn("topic id cannot be written", "dir", found.Dir(), "error", err)
 			}
 		}
-		p.log = found.Log()
-		p.log.SetConfig(logConfig(*p.topic.config.Load(), p.producerExpiryMs()))
+		p.Log = found.Log()
+		p.Log.SetConfig(replica.LogConfig(*p.Topic.Config(), p.ProducerExpiryMs()))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/wire"
 )
@@ -21,26 +22,9 @@ import (
 // them their connections.
 const maxSyncWait = 5 * time.Second
 
-// acknowledge notes that a client may take everything below end as written.
-func (p *partition) acknowledge(end int64) {
-	for {
-		old := p.acknowledged.Load()
-		if end <= old || p.acknowledged.CompareAndSwap(old, end) {
-			return
-		}
-	}
-}
-
-// acknowledgedEnd returns the end of the partition that a request arriving now must see, and whether the high
-// watermark is still below it.
-func (p *partition) acknowledgedEnd() (end int64, unsynced bool) {
-	end, high := p.acknowledged.Load(), p.log.HighWatermark()
-	return max(end, high), end > high
-}
-
 // barrierWait is one partition of a syncBarrier.
 type barrierWait struct {
-	partition *partition
+	partition *replica.Partition
 	end       int64
 	// done gets nil once the high watermark has reached end, or else the reason why the wait is over.
 	done func(error)
@@ -77,7 +61,7 @@ func (s *syncBarrier) Deadline() time.Time { return s.deadline }
 // Cancel implements wire.Pending.
 func (s *syncBarrier) Cancel() {
 	if len(s.waits) > 0 {
-		s.waits[0].partition.log.Unwatch(s)
+		s.waits[0].partition.Log.Unwatch(s)
 	}
 }
 
@@ -89,7 +73,7 @@ func (s *syncBarrier) passed(now time.Time) bool {
 		if waiting {
 			return false
 		}
-		w.partition.log.Unwatch(s)
+		w.partition.Log.Unwatch(s)
 		w.done(err)
 	}
 	return true
@@ -99,15 +83,15 @@ func (s *syncBarrier) passed(now time.Time) bool {
 func (s *syncBarrier) watch(w *barrierWait, now time.Time) (waiting bool, err error) {
 	p := w.partition
 	// Watching comes first, so that a change of leadership is either seen below or wakes the barrier.
-	watching := !p.log.Watch(s, w.end, log.ToHighWatermark)
-	if p.topic.deleted.Load() {
+	watching := !p.Log.Watch(s, w.end, log.ToHighWatermark)
+	if p.Topic.Deleted() {
 		return false, kerr.UnknownTopicOrPartition
 	}
-	if err := p.offline(); err != nil || p.log.HighWatermark() >= w.end {
+	if err := p.CheckLeader(); err != nil || p.Log.HighWatermark() >= w.end {
 		return false, err
 	}
 	if !watching {
-		return false, cmp.Or(p.log.Err(), log.ErrClosed)
+		return false, cmp.Or(p.Log.Err(), log.ErrClosed)
 	}
 	select {
 	case <-s.over:
@@ -117,7 +101,7 @@ func (s *syncBarrier) watch(w *barrierWait, now time.Time) (waiting bool, err er
 	if now.Before(s.deadline) {
 		return true, nil
 	}
-	return false, fmt.Errorf("%s-%d is not synced up to offset %d: %w", p.topic.name, p.num, w.end, kerr.RequestTimedOut)
+	return false, fmt.Errorf("%s-%d is not synced up to offset %d: %w", p.Topic.Name, p.Index, w.end, kerr.RequestTimedOut)
 }
 
 // then replies with the result of respond once the barrier is passed.

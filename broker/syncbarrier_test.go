@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -21,7 +22,7 @@ import (
 type heldSync struct {
 	*testBroker
 	c       *client
-	part    *partition
+	part    *replica.Partition
 	gate    chan struct{} // a value lets one sync through
 	release func()        // lets all syncs through
 }
@@ -38,7 +39,7 @@ func holdSync(t *testing.T, syncErr error) *heldSync {
 	t.Cleanup(b.abandon)
 	t.Cleanup(h.release)
 	h.c.createTopic("a")
-	h.part = b.topics.name("a").partition(0)
+	h.part = b.catalog.ByName("a").Partition(0)
 	h.write(-1, 100)
 	h.write(-1, 101)
 	entered := make(chan struct{}, 100)
@@ -146,7 +147,7 @@ func TestReadsWaitForAcknowledgedRecords(t *testing.T) {
 		for version := range int16(19) {
 			for _, offset := range []int64{0, 2, 3} {
 				r := fetchRequest("a", 0, offset, 0)
-				r.IsolationLevel, r.Topics[0].TopicID = isolation, h.part.topic.id
+				r.IsolationLevel, r.Topics[0].TopicID = isolation, h.part.Topic.ID
 				calls[h.call(t.Context(), version, r, true)] = fmt.Sprint("error 0 end 3 records ", offset < 3)
 			}
 		}
@@ -187,7 +188,7 @@ func TestRequestsThatNeedNoSync(t *testing.T) {
 	unacknowledged := h.call(ctx, 9, produceRequest("a", 0, -1, batchOf(t, batch.None, record{})), true)
 	defer unacknowledged.reply.Pending.Cancel()
 	h.gate <- struct{}{}
-	waitFor(t, func() bool { return h.part.log.HighWatermark() == 3 })
+	waitFor(t, func() bool { return h.part.Log.HighWatermark() == 3 })
 	h.call(ctx, 7, listRequest("a", timeLatest, 0), false).want("error 0 offset 3")
 	h.call(ctx, 12, fetchRequest("a", 0, 3, 0), false).want("error 0 end 3 records false")
 }
@@ -228,19 +229,19 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 				}
 			case "not leader":
 				h.admin.Lock()
-				h.setLeadership(h.part, &leadership{leader: 7, epoch: 1})
+				h.setLeadership(h.part, &replica.Leadership{Leader: 7, Epoch: 1})
 				h.admin.Unlock()
 			case "deleted":
 				r := deleteRequest("a")
 				h.c.send(r)
-				waitFor(t, h.part.topic.deleted.Load)
+				waitFor(t, h.part.Topic.DeletedFlag.Load)
 				h.release() // the log closes after its sync
 				h.c.receive(r, h.c.next)
 			}
 			for c, want := range calls {
 				c.want(want)
 			}
-			if start := h.part.log.StartOffset(); start != 0 {
+			if start := h.part.Log.StartOffset(); start != 0 {
 				t.Errorf("a failed DeleteRecords moved the log start to %d", start)
 			}
 		})
@@ -259,7 +260,7 @@ func TestStuckSyncDelaysFetchesOnce(t *testing.T) {
 
 	h.write(1, 103)
 	h.gate <- struct{}{}
-	waitFor(t, func() bool { return h.part.log.HighWatermark() == 3 })
+	waitFor(t, func() bool { return h.part.Log.HighWatermark() == 3 })
 	again := h.call(ctx, 12, fetchRequest("a", 0, 3, 0), true)
 	h.release()
 	again.want("error 0 end 4 records true")

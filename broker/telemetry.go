@@ -14,6 +14,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/telemetry"
 	"gregor/log/batch"
 	"gregor/wire"
@@ -121,7 +122,7 @@ func telemetryCode(err error) int16 {
 	case errors.Is(err, telemetry.ErrDamaged), errors.Is(err, batch.ErrInvalid):
 		return kerr.InvalidRecord.Code
 	}
-	return code(err)
+	return kafkaerr.Code(err)
 }
 
 func telemetryClient(req *wire.Request) telemetry.Client {

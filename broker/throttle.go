@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/quota"
 	"gregor/wire"
 )
@@ -64,7 +65,7 @@ func (m *mutations) take(n int) error {
 	delay, ok := m.broker.quotas.Mutate(anonymous, m.clientID, n, m.strict, time.Now())
 	m.delay = max(m.delay, delay)
 	if !ok {
-		return refuse(kerr.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")
+		return kafkaerr.New(kerr.ThrottlingQuotaExceeded, "The throttling quota has been exceeded.")
 	}
 	return nil
 }

@@ -35,8 +35,8 @@ func (b *Broker) runTicks() {
 // It is at most producer.id.expiration.check.interval.ms, because a tick also removes expired producers.
 func (b *Broker) tickEvery() time.Duration {
 	every := min(slowTick, b.conf.ProducerIDExpirationCheckInterval)
-	for _, t := range b.topics.all() {
-		c := t.config.Load()
+	for _, t := range b.catalog.All() {
+		c := t.Config()
 		if c.FlushMessages > 1 && c.FlushMs < math.MaxInt64/int64(time.Millisecond) {
 			every = min(every, time.Duration(c.FlushMs)*time.Millisecond/2)
 		}
@@ -45,10 +45,10 @@ func (b *Broker) tickEvery() time.Duration {
 }
 
 func (b *Broker) tick() {
-	for _, t := range b.topics.all() {
-		for _, p := range *t.partitions.Load() {
-			if p.log != nil {
-				_ = p.log.Tick() // an offline log has said so
+	for _, t := range b.catalog.All() {
+		for _, p := range t.Partitions() {
+			if p.Log != nil {
+				_ = p.Log.Tick() // an offline log has said so
 			}
 		}
 	}

@@ -19,7 +19,7 @@ func TestDeleteTopicsWithoutIDs(t *testing.T) {
 		t.Fatalf("%d results for %v", len(resp.Topics), names)
 	}
 	for i, name := range names {
-		if got := resp.Topics[i]; text(got.Topic) != name || got.ErrorCode != 0 || b.topics.name(name) != nil {
+		if got := resp.Topics[i]; text(got.Topic) != name || got.ErrorCode != 0 || b.catalog.ByName(name) != nil {
 			t.Errorf("%s is not deleted: result for %s with error %d", name, text(got.Topic), got.ErrorCode)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
 
@@ -34,7 +36,7 @@ func (b *Broker) handleDescribeTopicPartitions(_ context.Context, req *wire.Requ
 			resp.NextCursor = cursorAt(name, 0)
 			break
 		}
-		t := b.topics.name(name)
+		t := b.catalog.ByName(name)
 		if t == nil {
 			if len(r.Topics) > 0 {
 				resp.Topics = append(resp.Topics, undescribed(name, missing(name)))
@@ -59,8 +61,8 @@ func (b *Broker) namesFromCursor(r *kmsg.DescribeTopicPartitionsRequest) ([]stri
 		names = append(names, r.Topics[i].Topic)
 	}
 	if len(r.Topics) == 0 {
-		for _, t := range b.topics.all() {
-			names = append(names, t.name)
+		for _, t := range b.catalog.All() {
+			names = append(names, t.Name)
 		}
 	}
 	sort.Strings(names)
@@ -70,10 +72,10 @@ func (b *Broker) namesFromCursor(r *kmsg.DescribeTopicPartitionsRequest) ([]stri
 	}
 	at, found := slices.BinarySearch(names, r.Cursor.Topic)
 	if len(r.Topics) > 0 && !found {
-		return nil, refuse(kerr.InvalidRequest, "topic list should contain the cursor topic: %s", r.Cursor.Topic)
+		return nil, kafkaerr.New(kerr.InvalidRequest, "topic list should contain the cursor topic: %s", r.Cursor.Topic)
 	}
 	if r.Cursor.Partition < 0 {
-		return nil, refuse(kerr.InvalidRequest, "cursor partition must be valid: %d", r.Cursor.Partition)
+		return nil, kafkaerr.New(kerr.InvalidRequest, "cursor partition must be valid: %d", r.Cursor.Partition)
 	}
 	return names[at:], nil
 }
@@ -94,31 +96,31 @@ func missing(name string) error {
 
 func undescribed(name string, err error) kmsg.DescribeTopicPartitionsResponseTopic {
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	out.Topic, out.ErrorCode = &name, code(err)
+	out.Topic, out.ErrorCode = &name, kafkaerr.Code(err)
 	out.IsInternal = controller.IsInternal(name)
 	out.Partitions = []kmsg.DescribeTopicPartitionsResponseTopicPartition{}
-	if err := kafkaError(err); err != kerr.InvalidRequest {
+	if err := kafkaerr.Of(err); err != kerr.InvalidRequest {
 		out.AuthorizedOperations = allTopicOperations
 	}
 	return out
 }
 
 // describePartitions describes at most limit partitions to a client of a listener, and says where to go on, -1 for nowhere.
-func (b *Broker) describePartitions(t *topic, first, limit int, listener string) (out kmsg.DescribeTopicPartitionsResponseTopic, next int) {
+func (b *Broker) describePartitions(t *replica.Topic, first, limit int, listener string) (out kmsg.DescribeTopicPartitionsResponseTopic, next int) {
 	out = kmsg.NewDescribeTopicPartitionsResponseTopic()
-	out.Topic, out.TopicID, out.IsInternal, out.AuthorizedOperations = &t.name, t.id, t.internal, allTopicOperations
-	parts := *t.partitions.Load()
-	v := b.view.Load()
+	out.Topic, out.TopicID, out.IsInternal, out.AuthorizedOperations = &t.Name, t.ID, t.Internal, allTopicOperations
+	parts := t.Partitions()
+	v := b.cluster.Snapshot()
 	from := min(first, len(parts))
 	to := min(from+limit, len(parts))
 	out.Partitions = make([]kmsg.DescribeTopicPartitionsResponseTopicPartition, 0, to-from)
 	for _, p := range parts[from:to] {
 		one := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
-		s := p.seen(v)
-		one.Partition, one.LeaderID, one.LeaderEpoch, one.ErrorCode = p.num, s.leader, s.epoch, code(s.err)
-		one.Replicas, one.ISR, one.OfflineReplicas = s.replicas, s.isr, s.offline
-		if s.err == nil && !v.reaches(s.leader, listener) {
-			one.LeaderID = noLeader
+		s := p.Metadata(v)
+		one.Partition, one.LeaderID, one.LeaderEpoch, one.ErrorCode = p.Index, s.Leader, s.Epoch, kafkaerr.Code(s.Err)
+		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, s.Offline
+		if s.Err == nil && !v.Reachable(s.Leader, listener) {
+			one.LeaderID = replica.NoLeader
 		}
 		one.EligibleLeaderReplicas, one.LastKnownELR = []int32{}, []int32{}
 		out.Partitions = append(out.Partitions, one)

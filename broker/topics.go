@@ -11,6 +11,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
@@ -26,19 +28,19 @@ func (b *Broker) autoCreate(ctx context.Context, name string, allowed bool) erro
 		return b.autoCreateElsewhere(ctx, name)
 	}
 	switch name {
-	case offsetsTopic:
+	case replica.OffsetsTopic:
 		return b.groups.ensure(ctx)
-	case txnTopic:
+	case replica.TransactionsTopic:
 		return b.txns.ensure(ctx)
 	}
 	res, err := b.createTopics(ctx, []controller.NewTopic{{Name: name, Partitions: -1, Replication: -1}}, false)
 	if err != nil {
 		return err
 	}
-	if kafkaError(res[0].Err) == kerr.TopicAlreadyExists {
+	if kafkaerr.Of(res[0].Err) == kerr.TopicAlreadyExists {
 		return nil // someone else was quicker
 	}
-	if kafkaError(res[0].Err) == kerr.InvalidReplicationFactor && len(b.settings().CordonedLogDirs) > 0 {
+	if kafkaerr.Of(res[0].Err) == kerr.InvalidReplicationFactor && len(b.settings().CordonedLogDirs) > 0 {
 		return kerr.UnknownTopicOrPartition // as in Kafka, so that producers retry
 	}
 	return res[0].Err
@@ -66,7 +68,7 @@ func (b *Broker) createTopics(ctx context.Context, topics []controller.NewTopic,
 	}
 	if err := b.addTopics(made); err != nil {
 		err = errors.Join(err, b.uncreate(ctx, made))
-		if b.topicAlarm.due() {
+		if b.topicAlarm.Allow() {
 			b.logger.Error("topics could not be made", "topics", len(made), "error", err)
 		}
 		return nil, err
@@ -92,9 +94,9 @@ func (b *Broker) uncreate(ctx context.Context, topics []controller.Topic) error 
 func (b *Broker) createPartitions(ctx context.Context, name string, count int32, assignment [][]int32, validateOnly bool) error {
 	b.admin.Lock()
 	defer b.admin.Unlock()
-	t := b.topics.name(name)
+	t := b.catalog.ByName(name)
 	if t == nil {
-		return refuse(kerr.UnknownTopicOrPartition, "") // clients have a text of their own
+		return kafkaerr.New(kerr.UnknownTopicOrPartition, "") // clients have a text of their own
 	}
 	if err := b.openGrown(t); err != nil {
 		return err
@@ -103,7 +105,7 @@ func (b *Broker) createPartitions(ctx context.Context, name string, count int32,
 	if err != nil || validateOnly {
 		return err
 	}
-	t.grown = &grown
+	t.Grown = &grown
 	if err := b.openGrown(t); err != nil {
 		return err
 	}
@@ -112,18 +114,18 @@ func (b *Broker) createPartitions(ctx context.Context, name string, count int32,
 }
 
 // openGrown opens the partitions that the tree has and the catalog does not, if there are any. Needs admin.
-func (b *Broker) openGrown(t *topic) error {
-	if t.grown == nil {
+func (b *Broker) openGrown(t *replica.Topic) error {
+	if t.Grown == nil {
 		return nil
 	}
-	old := *t.partitions.Load()
-	added := []replicas{{topic: t, tree: t.grown, first: len(old)}}
+	old := t.Partitions()
+	added := []replicas{{topic: t, tree: t.Grown, first: len(old)}}
 	if err := b.openReplicas(added); err != nil {
 		return err
 	}
 	all := append(old[:len(old):len(old)], added[0].parts...)
-	t.partitions.Store(&all)
-	t.grown = nil
+	t.PartitionList.Store(&all)
+	t.Grown = nil
 	return nil
 }
 
@@ -132,7 +134,7 @@ func (b *Broker) openGrown(t *topic) error {
 func (b *Broker) alterTopic(ctx context.Context, name string, validateOnly bool, change func(map[string]string) (map[string]string, error)) error {
 	b.admin.Lock()
 	defer b.admin.Unlock()
-	t := b.topics.name(name)
+	t := b.catalog.ByName(name)
 	if t == nil {
 		return fmt.Errorf("topic %q does not exist: %w", name, kerr.UnknownTopicOrPartition)
 	}
@@ -152,7 +154,7 @@ func (b *Broker) alterTopic(ctx context.Context, name string, validateOnly bool,
 		if err := store(own); err != nil {
 			return err
 		}
-		t.configure(own, effective)
+		t.Configure(own, effective)
 		b.configChanged()
 		b.retentionChanged()
 		return nil
@@ -173,8 +175,8 @@ func (b *Broker) addTopics(topics []controller.Topic) error {
 		return err
 	}
 	for i := range all {
-		all[i].topic.partitions.Store(&all[i].parts)
-		b.topics.add(all[i].topic)
+		all[i].topic.PartitionList.Store(&all[i].parts)
+		b.catalog.Add(all[i].topic)
 		b.groups.topicAdded(all[i].topic)
 		b.txns.topicAdded(all[i].topic)
 	}
@@ -183,7 +185,7 @@ func (b *Broker) addTopics(topics []controller.Topic) error {
 }
 
 // newTopic makes the catalog's entry for a topic, without partitions yet.
-func (b *Broker) newTopic(c *controller.Topic) (*topic, error) {
+func (b *Broker) newTopic(c *controller.Topic) (*replica.Topic, error) {
 	effective, err := b.topicConfig(c.Config)
 	if err != nil {
 		return nil, fmt.Errorf("configuration of topic %s: %w", c.Name, err)
@@ -191,9 +193,9 @@ func (b *Broker) newTopic(c *controller.Topic) (*topic, error) {
 	if err := b.settings().ValidateTopic(c.Config); err != nil {
 		b.logInvalidConfig(c.Name, err)
 	}
-	t := &topic{name: c.Name, id: c.ID, internal: controller.IsInternal(c.Name), overrides: c.Config}
-	t.config.Store(&effective)
-	t.partitions.Store(&[]*partition{})
+	t := &replica.Topic{Name: c.Name, ID: c.ID, Internal: controller.IsInternal(c.Name), OverrideMap: c.Config}
+	t.ConfigPointer.Store(&effective)
+	t.PartitionList.Store(&[]*replica.Partition{})
 	return t, nil
 }
 

@@ -191,7 +191,7 @@ func (w *crashWorld) check() {
 	}
 	var seen [crashPartitions][]string
 	for p := range int32(crashPartitions) {
-		log := b.topics.name("out").partition(p).log
+		log := b.catalog.ByName("out").Partition(p).Log
 		waitFor(w.t, func() bool { return log.LastStable() == log.EndOffset() })
 		seen[p] = c.committedValues("out", p)
 	}

@@ -136,7 +136,7 @@ func (p *txnClient) addOffsets(group string) int16 {
 
 // stable is the last stable offset of a partition.
 func (b *testBroker) stable(topic string, partition int32) int64 {
-	return b.topics.name(topic).partition(partition).log.LastStable()
+	return b.catalog.ByName(topic).Partition(partition).Log.LastStable()
 }
 
 // TestTransactionByHand: what a client of transaction version 0 sends for one transaction.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/wire"
 )
@@ -75,11 +76,11 @@ func (b *Broker) txnPartitions(in *kmsg.AddPartitionsToTxnRequestTransaction, ou
 	for i := range in.Topics {
 		name := in.Topics[i].Topic
 		out.Topics[i].Topic = name
-		t := b.topics.name(name)
+		t := b.catalog.ByName(name)
 		for _, n := range in.Topics[i].Partitions {
 			res := kmsg.NewAddPartitionsToTxnResponseTransactionTopicPartition()
 			res.Partition = n
-			if t == nil || t.partition(n) == nil {
+			if t == nil || t.Partition(n) == nil {
 				missing = true
 				res.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			}
@@ -189,5 +190,5 @@ func (b *Broker) offsetsPartitionFor(ctx context.Context, id string) (txn.Partit
 		return txn.Partition{}, kerr.CoordinatorNotAvailable
 	}
 	n, err := b.groups.number(id)
-	return txn.Partition{Topic: offsetsTopic, Number: n}, err
+	return txn.Partition{Topic: replica.OffsetsTopic, Number: n}, err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/txn"
 	"gregor/wire"
 )
@@ -18,7 +19,7 @@ import (
 func (b *Broker) handleDescribeTransactions(_ context.Context, _ *wire.Request, r *kmsg.DescribeTransactionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, 0, len(r.TransactionalIDs))
-	for _, id := range once(r.TransactionalIDs) {
+	for _, id := range api.Distinct(r.TransactionalIDs) {
 		out := kmsg.NewDescribeTransactionsResponseTransactionState()
 		out.TransactionalID = id
 		out.Topics = []kmsg.DescribeTransactionsResponseTransactionStateTopic{}

@@ -70,7 +70,7 @@ func (c *txnCoordinator) sendMarkers(to int32) {
 			continue
 		}
 		result, err := c.askForMarkers(to, marks)
-		if err != nil && c.broker.txnAlarm.due() {
+		if err != nil && c.broker.txnAlarm.Allow() {
 			c.broker.logger.Warn("transaction markers could not be sent and are tried again", "broker", to, "markers", len(marks), "error", err)
 		}
 		for i := range marks {
@@ -115,7 +115,7 @@ func (m *sentMarker) place() markerPlace { return markerPlace{m.marker.ProducerI
 
 // askForMarkers sends one request. The results are those of the answer; what is not in it was not written.
 func (c *txnCoordinator) askForMarkers(to int32, marks []sentMarker) (map[markerPlace]int16, error) {
-	kresp, err := c.broker.others.Request(c.ctx, to, markersRequest(marks))
+	kresp, err := c.broker.peers.Request(c.ctx, to, markersRequest(marks))
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func (c *txnCoordinator) markerOutcome(m *sentMarker, to int32, code int16) *ker
 			"partition", m.mark.at.Number, "broker", to, "error", result)
 		return nil
 	}
-	if c.broker.txnAlarm.due() {
+	if c.broker.txnAlarm.Allow() {
 		c.broker.logger.Warn("transaction marker could not be written and is tried again", "transactional.id", m.mark.slot.id, "topic", m.mark.at.Topic,
 			"partition", m.mark.at.Number, "broker", to, "error", result)
 	}

@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/txn"
 	"gregor/log/batch"
@@ -23,8 +26,8 @@ func twoBrokers(t *testing.T, settings ...string) (here, there *testBroker, tap 
 	settings = quickGroups(append([]string{"transaction.state.log.num.partitions", "4"}, settings...)...)
 	here = startBroker(t, t.TempDir(), settings...)
 	there = newBroker(t, Config{}, t.TempDir(), append(settings, "broker.id", strconv.Itoa(neighbour))...)
-	tap = &tappedAsker{asker: there.others}
-	there.others = tap
+	tap = &tappedAsker{Client: there.peers}
+	there.peers = tap
 	if err := there.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -49,20 +52,20 @@ func (b *testBroker) node() meta.BrokerNode {
 // sees puts another broker into the view.
 func (b *testBroker) sees(other *testBroker, controller int32) {
 	b.t.Helper()
-	seen := peer{id: other.nodeID, node: other.node()}
-	v := *b.view.Load()
-	self := v.brokers[:1:1]
-	if v.controller = controller; other.nodeID > b.nodeID {
-		v.brokers = append(self, seen)
+	seen := cluster.Broker{ID: other.nodeID, Node: other.node()}
+	v := *b.cluster.Snapshot()
+	self := v.Brokers[:1:1]
+	if v.Controller = controller; other.nodeID > b.nodeID {
+		v.Brokers = append(self, seen)
 	} else {
-		v.brokers = append([]peer{seen}, self...)
+		v.Brokers = append([]cluster.Broker{seen}, self...)
 	}
-	b.view.Store(&v)
+	b.cluster.Set(&v)
 }
 
 // coordinatorEpoch is that of a producer's last marker in a partition.
 func (b *testBroker) coordinatorEpoch(topic string, partition int32, producer int64) int32 {
-	for _, p := range b.topics.name(topic).partition(partition).log.Producers() {
+	for _, p := range b.catalog.ByName(topic).Partition(partition).Log.Producers() {
 		if p.ProducerID == producer {
 			return p.CoordinatorEpoch
 		}
@@ -84,7 +87,7 @@ func TestTransactionCoordinatorMoves(t *testing.T) {
 		t.Fatalf("write: error %d", got)
 	}
 	at := int32(partitionForKey("t", 4))
-	b.ledBy(txnTopic, at, neighbour, 1)
+	b.ledBy(replica.TransactionsTopic, at, neighbour, 1)
 	b.settled()
 	moved := kerr.NotCoordinator.Code
 	if got := p.end(true); got != moved {
@@ -99,7 +102,7 @@ func TestTransactionCoordinatorMoves(t *testing.T) {
 	if got := ask[*kmsg.ListTransactionsResponse](c, 0, kmsg.NewPtrListTransactionsRequest()); got.ErrorCode != 0 || len(got.TransactionStates) != 0 {
 		t.Errorf("list is %+v", got)
 	}
-	b.ledBy(txnTopic, at, b.nodeID, 5)
+	b.ledBy(replica.TransactionsTopic, at, b.nodeID, 5)
 	b.settled()
 	if got := p.end(true); got != 0 {
 		t.Fatalf("end: error %d", got)
@@ -162,8 +165,8 @@ func TestMarkerOfUnknownTopic(t *testing.T) {
 	if got := p.write(9, "out", 0, "a"); got != 0 {
 		t.Fatalf("write: error %d", got)
 	}
-	out := b.topics.name("out")
-	b.topics.remove(out)
+	out := b.catalog.ByName("out")
+	b.catalog.Remove(out)
 	if got := p.end(true); got != 0 {
 		t.Fatalf("end: error %d", got)
 	}
@@ -174,7 +177,7 @@ func TestMarkerOfUnknownTopic(t *testing.T) {
 		return state == txn.PrepareCommit
 	}
 	waitFor(t, waiting)
-	b.topics.add(out)
+	b.catalog.Add(out)
 	waitFor(t, func() bool { return b.stable("out", 0) == 2 && !waiting() })
 }
 
@@ -185,8 +188,8 @@ func TestControllerElsewhere(t *testing.T) {
 	here.sees(there, neighbour)
 	c := here.dial()
 	for name, ask := range map[string]func() int16{
-		offsetsTopic: func() int16 { _, _, code := c.coordinatorOfKey(4, coordinatorOfGroup, "g"); return code },
-		txnTopic:     func() int16 { _, _, code := c.coordinatorOfKey(4, coordinatorOfTxn, "t"); return code },
+		replica.OffsetsTopic:      func() int16 { _, _, code := c.coordinatorOfKey(4, coordinatorOfGroup, "g"); return code },
+		replica.TransactionsTopic: func() int16 { _, _, code := c.coordinatorOfKey(4, coordinatorOfTxn, "t"); return code },
 		"t": func() int16 {
 			name := "t"
 			r := kmsg.NewPtrMetadataRequest()
@@ -204,18 +207,18 @@ func TestControllerElsewhere(t *testing.T) {
 				t.Errorf("%s: error %d", name, got)
 			}
 		}
-		made := there.topics.name(name)
+		made := there.catalog.ByName(name)
 		if made == nil {
 			t.Fatalf("%s was not made", name)
 		}
-		if want := len(*made.partitions.Load()); name != "t" && want != 4 {
+		if want := len(made.Partitions()); name != "t" && want != 4 {
 			t.Errorf("%s has %d partitions", name, want)
 		}
-		if policy := made.ownKeys()["cleanup.policy"]; name != "t" && policy != "compact" {
+		if policy := made.Overrides()["cleanup.policy"]; name != "t" && policy != "compact" {
 			t.Errorf("%s has cleanup.policy %q", name, policy)
 		}
 	}
-	if err := here.askController(t.Context(), controller.NewTopic{Name: "bad name", Partitions: 1, Replication: 1}); kafkaError(err) != kerr.CoordinatorNotAvailable {
+	if err := here.askController(t.Context(), controller.NewTopic{Name: "bad name", Partitions: 1, Replication: 1}); kafkaerr.Of(err) != kerr.CoordinatorNotAvailable {
 		t.Errorf("a bad name: %v", err)
 	}
 }
@@ -243,13 +246,13 @@ func TestTransactionLeadershipFlips(t *testing.T) {
 		})
 	}
 	for epoch := int32(1); epoch <= 60; epoch += 2 {
-		done := b.topics.name("out").partition(0).log.EndOffset() + 4
-		waitFor(t, func() bool { return b.topics.name("out").partition(0).log.EndOffset() >= done })
-		b.ledBy(txnTopic, 0, neighbour, epoch)
+		done := b.catalog.ByName("out").Partition(0).Log.EndOffset() + 4
+		waitFor(t, func() bool { return b.catalog.ByName("out").Partition(0).Log.EndOffset() >= done })
+		b.ledBy(replica.TransactionsTopic, 0, neighbour, epoch)
 		if epoch%3 == 0 {
 			b.settled()
 		}
-		b.ledBy(txnTopic, 0, b.nodeID, epoch+1)
+		b.ledBy(replica.TransactionsTopic, 0, b.nodeID, epoch+1)
 	}
 	stop.Store(true)
 	wg.Wait()
@@ -259,7 +262,7 @@ func TestTransactionLeadershipFlips(t *testing.T) {
 		c.initTxn(fmt.Sprint("t", i), true) // ends what is open
 		all += committed[i]
 	}
-	log := b.topics.name("out").partition(0).log
+	log := b.catalog.ByName("out").Partition(0).Log
 	waitFor(t, func() bool { return log.LastStable() == log.EndOffset() })
 	seen := 0
 	r := fetchRequest("out", 0, 0, 0)

@@ -58,7 +58,7 @@ func (b *Broker) newProducerID(ctx context.Context) (int64, *kerr.Error) {
 	if err == nil {
 		return fresh, nil
 	}
-	if b.txnAlarm.due() {
+	if b.txnAlarm.Allow() {
 		b.logger.Warn("no producer id could be given", "error", err)
 	}
 	return -1, kerr.CoordinatorNotAvailable

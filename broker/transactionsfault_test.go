@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -85,7 +86,7 @@ func TestTransactionsComeBack(t *testing.T) {
 			stop(b) // markers may not be written yet
 			b, c = txnBroker(t, dir)
 			waitFor(t, func() bool { // a marker may be there twice
-				log := b.topics.name("out").partition(0).log
+				log := b.catalog.ByName("out").Partition(0).Log
 				return log.LastStable() >= 3 && log.LastStable() == log.EndOffset()
 			})
 			waitFor(t, func() bool { return c.fetchOne("g", "out").Offset == 5 })
@@ -215,7 +216,7 @@ func TestDeletedTopicInTransaction(t *testing.T) {
 			t.Fatalf("write: error %d", got)
 		}
 	}
-	if err := b.deleteTopics(context.Background(), []*topic{b.topics.name("gone")}); err != nil {
+	if err := b.deleteTopics(context.Background(), []*replica.Topic{b.catalog.ByName("gone")}); err != nil {
 		t.Fatal(err)
 	}
 	if got := p.end(true); got != 0 {
@@ -309,7 +310,7 @@ func TestTransactionalProduceRefusals(t *testing.T) {
 	if got := ask[*kmsg.ProduceResponse](c, 9, stranger).Topics[0].Partitions[0].ErrorCode; got != kerr.InvalidProducerIDMapping.Code {
 		t.Errorf("of another id: error %d", got)
 	}
-	if got := b.topics.name("out").partition(0).log.EndOffset(); got != 0 {
+	if got := b.catalog.ByName("out").Partition(0).Log.EndOffset(); got != 0 {
 		t.Errorf("log end is %d", got)
 	}
 }

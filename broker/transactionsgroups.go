@@ -30,7 +30,7 @@ func (p *offsetsPartition) appendMarker(m producer.Marker, mark writer) (log.App
 	if p.usable() != nil {
 		return log.Appended{}, errGroupsAway
 	}
-	appended, err := p.part.log.AppendMarker(m, p.part.epoch())
+	appended, err := p.part.Log.AppendMarker(m, p.part.LeaderEpoch())
 	if err == nil {
 		p.follow(flying{owner: &txnEnd{p, m.ProducerID, m.Commit, mark}, last: appended.LastOffset})
 	}

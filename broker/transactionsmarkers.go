@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/log/producer"
 )
@@ -39,7 +41,7 @@ func (s *txnSlot) markOne(m *txn.Markers, mark *txnMark) *marked {
 	b := s.p.broker
 	epoch, err := s.p.ledUnder()
 	if err != nil {
-		return &marked{kafkaError(err)}
+		return &marked{kafkaerr.Of(err)}
 	}
 	marker := producer.Marker{ProducerID: m.Producer.ID, Epoch: m.Producer.Epoch, CoordinatorEpoch: epoch, Commit: m.Commit, Version: m.Version}
 	part := b.partitionAt(mark.at)
@@ -47,8 +49,8 @@ func (s *txnSlot) markOne(m *txn.Markers, mark *txnMark) *marked {
 		s.p.c.sendMarker(nowhere, sentMarker{mark, marker})
 		return nil
 	}
-	if l := part.lead.Load(); !l.led && l.leader != noLeader {
-		s.p.c.sendMarker(l.leader, sentMarker{mark, marker})
+	if l := part.Leadership(); !l.IsLeader && l.Leader != replica.NoLeader {
+		s.p.c.sendMarker(l.Leader, sentMarker{mark, marker})
 		return nil
 	}
 	_, err = b.appendMarker(part, marker, mark)
@@ -60,16 +62,16 @@ func (s *txnSlot) markOne(m *txn.Markers, mark *txnMark) *marked {
 		b.logger.Info("marker of an older epoch is not needed any more", "transactional.id", s.id, "topic", mark.at.Topic, "partition", mark.at.Number, "error", err)
 		return &marked{}
 	}
-	if b.txnAlarm.due() {
+	if b.txnAlarm.Allow() {
 		b.logger.Warn("transaction marker could not be written and is tried again", "transactional.id", s.id, "topic", mark.at.Topic, "partition", mark.at.Number, "error", err)
 	}
-	return &marked{kafkaError(err)}
+	return &marked{kafkaerr.Of(err)}
 }
 
 // partitionAt finds a partition, nil when it is not known.
-func (b *Broker) partitionAt(at txn.Partition) *partition {
-	if t := b.topics.name(at.Topic); t != nil {
-		return t.partition(at.Number)
+func (b *Broker) partitionAt(at txn.Partition) *replica.Partition {
+	if t := b.catalog.ByName(at.Topic); t != nil {
+		return t.Partition(at.Number)
 	}
 	return nil
 }

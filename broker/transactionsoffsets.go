@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/wire"
 )
@@ -88,7 +89,7 @@ func (c *txnCommit) list() {
 				o.Metadata = *p.Metadata
 			}
 			c.accepted = append(c.accepted, res)
-			c.offsets = append(c.offsets, group.PartitionOffset{Partition: group.Partition{Topic: t.name, Number: p.Partition}, Offset: o})
+			c.offsets = append(c.offsets, group.PartitionOffset{Partition: group.Partition{Topic: t.Name, Number: p.Partition}, Offset: o})
 		}
 	}
 }
@@ -129,7 +130,7 @@ func (c *txnCommit) unchecked() bool {
 
 // at is the group's partition.
 func (c *txnCommit) at() txn.Partition {
-	return txn.Partition{Topic: offsetsTopic, Number: c.groups.part.num}
+	return txn.Partition{Topic: replica.OffsetsTopic, Number: c.groups.part.Index}
 }
 
 // commit gives the offsets to the group, if the transaction is open.

@@ -174,8 +174,8 @@ func (s *txnSlot) append(w *txn.Write) {
 	if err == nil {
 		f.last, err = s.appendBatch(b, h)
 	}
-	if f.err = err; err != nil && s.p.broker.txnAlarm.due() {
-		s.p.broker.logger.Warn("transaction could not be stored", "transactional.id", s.id, "partition", s.p.part.num, "error", err)
+	if f.err = err; err != nil && s.p.broker.txnAlarm.Allow() {
+		s.p.broker.logger.Warn("transaction could not be stored", "transactional.id", s.id, "partition", s.p.part.Index, "error", err)
 	}
 	s.p.follow(f)
 }
@@ -185,6 +185,6 @@ func (s *txnSlot) appendBatch(b []byte, h batch.Header) (last int64, err error) 
 	if err != nil {
 		return 0, err
 	}
-	appended, err := s.p.part.log.Append(b, h, epoch)
+	appended, err := s.p.part.Log.Append(b, h, epoch)
 	return appended.LastOffset, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/log/batch"
 	"gregor/wire"
@@ -97,13 +98,13 @@ func (e *enlisted) add(t *kmsg.ProduceRequestTopic, p *kmsg.ProduceRequestTopicP
 	e.producer = who
 	name := t.Topic
 	if e.request.Version >= 13 {
-		known := e.broker.topics.id(t.TopicID)
+		known := e.broker.catalog.ByID(t.TopicID)
 		if known == nil {
 			return
 		}
-		name = known.name
+		name = known.Name
 	}
-	if known := e.broker.topics.name(name); known != nil && known.partition(p.Partition) != nil {
+	if known := e.broker.catalog.ByName(name); known != nil && known.Partition(p.Partition) != nil {
 		e.wanted = append(e.wanted, txn.Partition{Topic: name, Number: p.Partition})
 	}
 }
@@ -146,7 +147,7 @@ func (e *enlisted) locked(f func()) {
 }
 
 // admit says if a batch of the transaction may be written to a partition now. leave is to be called when it is.
-func (e *enlisted) admit(p *partition, h *batch.Header) (leave func(), err error) {
+func (e *enlisted) admit(p *replica.Partition, h *batch.Header) (leave func(), err error) {
 	nothing := func() {}
 	if e == nil {
 		return nil, kerr.TransactionalIDAuthorizationFailed
@@ -162,7 +163,7 @@ func (e *enlisted) admit(p *partition, h *batch.Header) (leave func(), err error
 		return leave, nil
 	}
 	who := txn.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}
-	if err := e.txn.Admit(who, txn.Partition{Topic: p.topic.name, Number: p.num}); err != nil {
+	if err := e.txn.Admit(who, txn.Partition{Topic: p.Topic.Name, Number: p.Index}); err != nil {
 		return nil, e.refusal(err)
 	}
 	return nothing, nil

@@ -9,13 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 	"gregor/log/producer"
 )
 
 // tappedAsker counts what is asked, and may hold or fail it.
 type tappedAsker struct {
-	asker
+	cluster.Client
 	asked atomic.Int32
 	first atomic.Pointer[func() error] // nil: nothing
 }
@@ -30,7 +32,7 @@ func (a *tappedAsker) Request(ctx context.Context, id int32, req kmsg.Request) (
 			return nil, err
 		}
 	}
-	return a.asker.Request(ctx, id, req)
+	return a.Client.Request(ctx, id, req)
 }
 
 // apart has transactions coordinated by one broker, and topic "out" and all groups led by the other.
@@ -46,8 +48,8 @@ func apart(t *testing.T) (here, there *testBroker, tap *tappedAsker) {
 	there.sees(here, here.nodeID)
 	here.ledBy("out", 0, neighbour, 0)
 	for n := range int32(4) {
-		here.ledBy(offsetsTopic, n, neighbour, 0)
-		there.ledBy(txnTopic, n, here.nodeID, 0)
+		here.ledBy(replica.OffsetsTopic, n, neighbour, 0)
+		there.ledBy(replica.TransactionsTopic, n, here.nodeID, 0)
 	}
 	return here, there, tap
 }
@@ -106,11 +108,11 @@ func TestVerifiedElsewhere(t *testing.T) {
 // noVerifications: none is left behind.
 func noVerifications(t *testing.T, b *testBroker, topic string) {
 	t.Helper()
-	v := &b.topics.name(topic).partition(0).verifications
+	v := &b.catalog.ByName(topic).Partition(0).Verifications
 	waitFor(t, func() bool {
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		return len(v.by) == 0
+		v.Mu.Lock()
+		defer v.Mu.Unlock()
+		return len(v.ByProducer) == 0
 	})
 }
 
@@ -170,7 +172,7 @@ func TestMarkerOvertakes(t *testing.T) {
 	if got := p.add("out", 0); got != 0 {
 		t.Fatalf("add: error %d", got)
 	}
-	part := there.topics.name("out").partition(0)
+	part := there.catalog.ByName("out").Partition(0)
 	tap.do(func() error {
 		_, err := there.appendMarker(part, producer.Marker{ProducerID: p.who.ID, Epoch: p.who.Epoch, Commit: false}, nil)
 		return err
@@ -178,10 +180,10 @@ func TestMarkerOvertakes(t *testing.T) {
 	if got := q.write(9, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
 		t.Errorf("write: error %d", got)
 	}
-	if part.log.HasOpenTxn(p.who.ID, p.who.Epoch) {
+	if part.Log.HasOpenTxn(p.who.ID, p.who.Epoch) {
 		t.Error("the transaction hangs")
 	}
-	if got := part.log.EndOffset(); got != 1 {
+	if got := part.Log.EndOffset(); got != 1 {
 		t.Errorf("log end is %d, want the marker only", got)
 	}
 	tap.do(func() error { return nil })

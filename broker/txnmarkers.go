@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/producer"
 	"gregor/wire"
@@ -51,11 +53,11 @@ func (b *Broker) handleWriteTxnMarkers(_ context.Context, req *wire.Request) wir
 func (b *Broker) markTopic(m producer.Marker, in *kmsg.WriteTxnMarkersRequestMarkerTopic, out *kmsg.WriteTxnMarkersResponseMarkerTopic, p *pendingMarkers) {
 	out.Topic = in.Topic
 	out.Partitions = make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(in.Partitions))
-	t := b.topics.name(in.Topic)
+	t := b.catalog.ByName(in.Topic)
 	for i, number := range in.Partitions {
 		res := (*markerResult)(&out.Partitions[i])
 		res.Partition = number
-		part, err := leaderOf(t, number, -1)
+		part, err := replica.Leader(t, number, -1)
 		if err != nil {
 			res.fail(err)
 			continue
@@ -124,30 +126,30 @@ func (m *askedMarker) stored(_ uint64, refused *kerr.Error) {
 // markerResult is a partition's answer.
 type markerResult kmsg.WriteTxnMarkersResponseMarkerTopicPartition
 
-func (r *markerResult) fail(err error) { r.ErrorCode = code(err) }
+func (r *markerResult) fail(err error) { r.ErrorCode = kafkaerr.Code(err) }
 
 // appendMarker writes the marker that ends a producer's transaction in p, or says why it may not be written. It is durable, and seen by
 // read_committed consumers, when the high watermark has passed it; then groups are told, when it is theirs, and mark, unless it is nil.
-func (b *Broker) appendMarker(p *partition, m producer.Marker, mark writer) (log.Appended, error) {
-	if err := p.offline(); err != nil {
+func (b *Broker) appendMarker(p *replica.Partition, m producer.Marker, mark writer) (log.Appended, error) {
+	if err := p.CheckLeader(); err != nil {
 		return log.Appended{}, err
 	}
 	if m.ProducerID < 0 || m.Epoch < 0 {
 		return log.Appended{}, kerr.InvalidProducerEpoch
 	}
-	p.verifications.mu.Lock()
-	defer p.verifications.mu.Unlock()
+	p.Verifications.Mu.Lock()
+	defer p.Verifications.Mu.Unlock()
 	appended, err := b.writeMarker(p, m, mark)
-	b.noteAppend(err)
+	b.diskAlarm.NoteAppend(err)
 	if err == nil {
-		delete(p.verifications.by, m.ProducerID)
+		delete(p.Verifications.ByProducer, m.ProducerID)
 	}
 	return appended, err
 }
 
 // writeMarker writes it and sees to it that it is followed. What is verified is locked.
-func (b *Broker) writeMarker(p *partition, m producer.Marker, mark writer) (log.Appended, error) {
-	if p.topic.name == offsetsTopic {
+func (b *Broker) writeMarker(p *replica.Partition, m producer.Marker, mark writer) (log.Appended, error) {
+	if p.Topic.Name == replica.OffsetsTopic {
 		// Groups must hear of it, so they must be there.
 		of := b.groups.heldFor(p)
 		if of == nil {
@@ -155,7 +157,7 @@ func (b *Broker) writeMarker(p *partition, m producer.Marker, mark writer) (log.
 		}
 		return of.appendMarker(m, mark)
 	}
-	appended, err := p.log.AppendMarker(m, p.epoch())
+	appended, err := p.Log.AppendMarker(m, p.LeaderEpoch())
 	if err == nil && mark != nil {
 		watcher := &stateLog{broker: b, loop: &b.txns.stateLoop, part: p}
 		watcher.follow(flying{owner: mark, last: appended.LastOffset})

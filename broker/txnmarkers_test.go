@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )
@@ -27,12 +28,12 @@ func (b *testBroker) inTransaction(topic string, id int64, sequence int32, value
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	p := b.topics.name(topic).partition(0)
-	appended, err := p.log.Append(raw, h, p.epoch())
+	p := b.catalog.ByName(topic).Partition(0)
+	appended, err := p.Log.Append(raw, h, p.LeaderEpoch())
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	if err := p.log.Flush(); err != nil {
+	if err := p.Log.Flush(); err != nil {
 		b.t.Fatal(err)
 	}
 	return appended.BaseOffset
@@ -202,7 +203,7 @@ func TestWriteTxnMarkers(t *testing.T) {
 	if got := ask[*kmsg.WriteTxnMarkersResponse](c, 2, r).Markers[0].Topics[0].Partitions[0].ErrorCode; got != kerr.InvalidProducerEpoch.Code {
 		t.Errorf("version 2 with the open transaction's epoch: error %d", got)
 	}
-	if l := b.topics.name("txn").partition(0).log; l.HighWatermark() != l.EndOffset() {
+	if l := b.catalog.ByName("txn").Partition(0).Log; l.HighWatermark() != l.EndOffset() {
 		t.Errorf("markers were answered at high watermark %d of %d", l.HighWatermark(), l.EndOffset())
 	}
 }
@@ -298,7 +299,7 @@ func TestMarkerOfGroupsIsTold(t *testing.T) {
 	busy := &stall{until: make(chan struct{})}
 	b.groups.schedule(busy, 1)
 	time.AfterFunc(200*time.Millisecond, func() { close(busy.until) })
-	if got := c.mark(offsetsTopic, p.who.ID, true); got != 0 {
+	if got := c.mark(replica.OffsetsTopic, p.who.ID, true); got != 0 {
 		t.Fatalf("marker: error %d", got)
 	}
 	if got := p.commitOffset(3, "g", "out", 2); got != 0 {
@@ -318,17 +319,17 @@ func TestMarkerWhileGroupsLoad(t *testing.T) {
 	c.createTopic("t")
 	c.commitOne("g", "t", 5)
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
-	release := faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: offsetsTopic + "-0/", Block: gate, Entered: entered})
-	b.ledBy(offsetsTopic, 0, neighbour, 1)
-	b.ledBy(offsetsTopic, 0, b.nodeID, 2)
+	release := faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: replica.OffsetsTopic + "-0/", Block: gate, Entered: entered})
+	b.ledBy(replica.OffsetsTopic, 0, neighbour, 1)
+	b.ledBy(replica.OffsetsTopic, 0, b.nodeID, 2)
 	<-entered
-	if got := c.mark(offsetsTopic, 1, true); got != kerr.NotLeaderForPartition.Code {
+	if got := c.mark(replica.OffsetsTopic, 1, true); got != kerr.NotLeaderForPartition.Code {
 		t.Errorf("marker during the load: error %d", got)
 	}
 	release()
 	close(gate)
 	b.settled()
-	if got := c.mark(offsetsTopic, 1, true); got != 0 {
+	if got := c.mark(replica.OffsetsTopic, 1, true); got != 0 {
 		t.Errorf("marker after the load: error %d", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkaerr"
 	"gregor/wire"
 )
 
@@ -14,10 +15,10 @@ import (
 
 func (b *Broker) handleUnregisterBroker(_ context.Context, _ *wire.Request, r *kmsg.UnregisterBrokerRequest) kmsg.Response {
 	resp := kmsg.NewPtrUnregisterBrokerResponse()
-	err := refuse(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", r.BrokerID)
-	if b.view.Load().lives(r.BrokerID) {
-		err = refuse(kerr.InvalidRequest, "Broker ID %d is running; stop it, then it is not registered any more", r.BrokerID)
+	err := kafkaerr.New(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", r.BrokerID)
+	if b.cluster.Snapshot().IsLive(r.BrokerID) {
+		err = kafkaerr.New(kerr.InvalidRequest, "Broker ID %d is running; stop it, then it is not registered any more", r.BrokerID)
 	}
-	resp.ErrorCode, resp.ErrorMessage = code(err), errorText(err)
+	resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	return resp
 }

@@ -8,6 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
@@ -23,10 +26,10 @@ func (b *Broker) handleUpdateMetadata(ctx context.Context, r *kmsg.UpdateMetadat
 	defer b.admin.Unlock()
 	if err := b.obey(order{r.ControllerEpoch, r.BrokerEpoch}); err != nil {
 		b.refused("UpdateMetadata", r.ControllerID, err)
-		resp.ErrorCode = code(err)
+		resp.ErrorCode = kafkaerr.Code(err)
 		return resp, nil
 	}
-	b.view.Store(b.viewOf(r))
+	b.cluster.Set(b.viewOf(r))
 	told, deleted := b.toldOf(r)
 	failed, err := b.place(ctx, told)
 	if err != nil {
@@ -42,19 +45,19 @@ func (b *Broker) handleUpdateMetadata(ctx context.Context, r *kmsg.UpdateMetadat
 }
 
 // viewOf is who lives, as the controller says.
-func (b *Broker) viewOf(r *kmsg.UpdateMetadataRequest) *view {
-	v := &view{self: b.nodeID, controller: max(r.ControllerID, noLeader)}
+func (b *Broker) viewOf(r *kmsg.UpdateMetadataRequest) *cluster.Snapshot {
+	v := &cluster.Snapshot{Self: b.nodeID, Controller: max(r.ControllerID, replica.NoLeader)}
 	if r.IsKRaftController {
-		v.controller = noLeader // no broker that clients could ask
+		v.Controller = replica.NoLeader // no broker that clients could ask
 	}
 	for i := range r.LiveBrokers {
 		in := &r.LiveBrokers[i]
-		p := peer{id: in.ID}
+		p := cluster.Broker{ID: in.ID}
 		if in.Rack != nil {
-			p.node.Rack = *in.Rack
+			p.Node.Rack = *in.Rack
 		}
 		if r.Version == 0 {
-			p.node.Endpoints = []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: in.Host, Port: in.Port}}
+			p.Node.Endpoints = []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: in.Host, Port: in.Port}}
 		}
 		for j := range in.Endpoints {
 			e := &in.Endpoints[j]
@@ -62,11 +65,11 @@ func (b *Broker) viewOf(r *kmsg.UpdateMetadataRequest) *view {
 			if r.Version < 3 {
 				to.Listener = to.Protocol
 			}
-			p.node.Endpoints = append(p.node.Endpoints, to)
+			p.Node.Endpoints = append(p.Node.Endpoints, to)
 		}
-		v.brokers = append(v.brokers, p)
+		v.Brokers = append(v.Brokers, p)
 	}
-	slices.SortFunc(v.brokers, func(a, b peer) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(v.Brokers, func(a, b cluster.Broker) int { return cmp.Compare(a.ID, b.ID) })
 	return v
 }
 
@@ -89,7 +92,7 @@ func (b *Broker) toldOf(r *kmsg.UpdateMetadataRequest) (told []placement, delete
 	add := func(name string, id [16]byte, s *kmsg.UpdateMetadataRequestTopicPartition) {
 		switch {
 		case controller.CheckName(name) != nil || s.Partition < 0 || s.Partition >= maxPartition:
-			if b.obedience.refusals.due() {
+			if b.obedience.refusals.Allow() {
 				b.logger.Error("controller names a partition that cannot be", "topic", name, "partition", s.Partition)
 			}
 			return
@@ -116,22 +119,22 @@ func (b *Broker) toldOf(r *kmsg.UpdateMetadataRequest) (told []placement, delete
 // partitionsLeave takes partitions of a topic that is being deleted away from clients, and the topic with the last of them. Their directories go on the
 // word of StopReplica. Needs admin.
 func (b *Broker) partitionsLeave(name string, numbers []int32) {
-	t := b.topics.name(name)
+	t := b.catalog.ByName(name)
 	if t == nil {
 		return
 	}
 	for _, n := range numbers {
-		if p := t.partition(n); p != nil {
-			l := *p.lead.Load()
-			l.leader, l.led, l.leaving = noLeader, false, true
+		if p := t.Partition(n); p != nil {
+			l := *p.Leadership()
+			l.Leader, l.IsLeader, l.Deleting = replica.NoLeader, false, true
 			b.setLeadership(p, &l)
 		}
 	}
-	stays := func(p *partition) bool {
-		l := p.lead.Load()
-		return !l.leaving && l.epoch != noLeader // of which nothing was told
+	stays := func(p *replica.Partition) bool {
+		l := p.Leadership()
+		return !l.Deleting && l.Epoch != replica.NoLeader // of which nothing was told
 	}
-	if slices.ContainsFunc(*t.partitions.Load(), stays) {
+	if slices.ContainsFunc(t.Partitions(), stays) {
 		return
 	}
 	b.topicGone(t)

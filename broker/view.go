@@ -2,50 +2,17 @@ package broker
 
 import (
 	"net"
-	"slices"
 	"strconv"
 
+	"gregor/broker/internal/cluster"
 	"gregor/broker/meta"
 	"gregor/wire"
 )
 
-// view is who else is there: the live brokers and the controller. It is replaced as a whole.
-type view struct {
-	self       int32
-	controller int32 // -1: nobody, or not known
-	brokers    []peer
-}
-
-// peer is a live broker, this one included, sorted by id.
-type peer struct {
-	id    int32
-	epoch int64 // of its registration
-	node  meta.BrokerNode
-}
-
-// lives says whether a broker is there.
-func (v *view) lives(id int32) bool {
-	_, found := v.find(id)
-	return found
-}
-
-// ids are those of the live brokers, sorted.
-func (v *view) ids() []int32 {
-	ids := make([]int32, len(v.brokers))
-	for i := range ids {
-		ids[i] = v.brokers[i].id
-	}
-	return ids
-}
-
-func (v *view) find(id int32) (int, bool) {
-	return slices.BinarySearchFunc(v.brokers, id, func(p peer, id int32) int { return int(p.id) - int(id) })
-}
-
 // lookAround makes the view one of this broker only.
 func (b *Broker) lookAround(controller int32) {
-	self := peer{b.nodeID, 0, meta.BrokerNode{Endpoints: b.endpoints(), Rack: b.conf.Rack}}
-	b.view.Store(&view{self: b.nodeID, controller: controller, brokers: []peer{self}})
+	self := cluster.Broker{ID: b.nodeID, Epoch: 0, Node: meta.BrokerNode{Endpoints: b.endpoints(), Rack: b.conf.Rack}}
+	b.cluster.Set(&cluster.Snapshot{Self: b.nodeID, Controller: controller, Brokers: []cluster.Broker{self}})
 }
 
 // seenBroker is a broker as a client on one listener sees it.
@@ -58,10 +25,10 @@ type seenBroker struct {
 
 // brokersFor are the brokers that a client on this connection can reach, by the listener of the same name.
 func (b *Broker) brokersFor(conn *wire.ConnInfo) []seenBroker {
-	v := b.view.Load()
-	out := make([]seenBroker, 0, len(v.brokers))
-	for i := range v.brokers {
-		if s, ok := b.seenAs(&v.brokers[i], conn); ok {
+	v := b.cluster.Snapshot()
+	out := make([]seenBroker, 0, len(v.Brokers))
+	for i := range v.Brokers {
+		if s, ok := b.seenAs(&v.Brokers[i], conn); ok {
 			out = append(out, s)
 		}
 	}
@@ -69,39 +36,20 @@ func (b *Broker) brokersFor(conn *wire.ConnInfo) []seenBroker {
 }
 
 // seenAs is one broker for a client on this connection; ok is false when that has no listener of that name.
-func (b *Broker) seenAs(p *peer, conn *wire.ConnInfo) (s seenBroker, ok bool) {
-	s.id = p.id
-	if p.node.Rack != "" {
-		s.rack = &p.node.Rack
+func (b *Broker) seenAs(p *cluster.Broker, conn *wire.ConnInfo) (s seenBroker, ok bool) {
+	s.id = p.ID
+	if p.Node.Rack != "" {
+		s.rack = &p.Node.Rack
 	}
-	if p.id == b.nodeID {
+	if p.ID == b.nodeID {
 		s.host, s.port = b.address(conn)
 		return s, true
 	}
-	if e := p.endpoint(conn.Listener); e != nil {
+	if e := p.Endpoint(conn.Listener); e != nil {
 		s.host, s.port = e.Host, e.Port
 		return s, true
 	}
 	return s, false
-}
-
-// endpoint is the one of a listener, nil if there is none of that name.
-func (p *peer) endpoint(listener string) *meta.Endpoint {
-	for i := range p.node.Endpoints {
-		if e := &p.node.Endpoints[i]; e.Listener == listener {
-			return e
-		}
-	}
-	return nil
-}
-
-// reaches says whether a broker that lives can be reached by a client of that listener, as seenAs.
-func (v *view) reaches(id int32, listener string) bool {
-	if id == v.self {
-		return true
-	}
-	i, lives := v.find(id)
-	return lives && v.brokers[i].endpoint(listener) != nil
 }
 
 // address is the one of this broker that a client on this connection should connect to.

@@ -1,4 +1,4 @@
-package broker
+package kafkaerr
 
 import (
 	"context"
@@ -55,9 +55,9 @@ type errorCode struct {
 	code *kerr.Error
 }
 
-// kafkaError finds the Kafka error for err: one that err wraps already, the one of the map, KAFKA_STORAGE_ERROR for damage and
+// Of finds the Kafka error for err: one that err wraps already, the one of the map, KAFKA_STORAGE_ERROR for damage and
 // UNKNOWN_SERVER_ERROR for the rest. It returns nil for nil.
-func kafkaError(err error) *kerr.Error {
+func Of(err error) *kerr.Error {
 	if err == nil {
 		return nil
 	}
@@ -78,9 +78,9 @@ func kafkaError(err error) *kerr.Error {
 	return kerr.UnknownServerError
 }
 
-// code is the number of kafkaError, 0 for nil.
-func code(err error) int16 {
-	if k := kafkaError(err); k != nil {
+// Code is the number of kafkaError, 0 for nil.
+func Code(err error) int16 {
+	if k := Of(err); k != nil {
 		return k.Code
 	}
 	return 0

@@ -1,4 +1,4 @@
-package broker
+package replica
 
 import (
 	"testing"
@@ -7,7 +7,7 @@ import (
 
 // TestRoomAgain: a small append that fits between large ones that do not is not room.
 func TestRoomAgain(t *testing.T) {
-	var d diskAlarm
+	var d DiskAlarm
 	now := time.Unix(1700000000, 0)
 	if d.roomAgain(now) {
 		t.Error("room again that was never missed")
@@ -16,7 +16,7 @@ func TestRoomAgain(t *testing.T) {
 	for _, c := range []struct {
 		after time.Duration
 		want  bool
-	}{{0, false}, {roomAfter - 1, false}, {roomAfter, true}, {roomAfter + 1, false}} {
+	}{{0, false}, {RoomAfter - 1, false}, {RoomAfter, true}, {RoomAfter + 1, false}} {
 		if got := d.roomAgain(now.Add(c.after)); got != c.want {
 			t.Errorf("%v after a failure: %v", c.after, got)
 		}

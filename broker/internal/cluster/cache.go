@@ -1,0 +1,30 @@
+package cluster
+
+import (
+	"slices"
+	"sync/atomic"
+)
+
+// Cache holds the latest Snapshot. It is safe for concurrent use, and readers never wait.
+type Cache struct {
+	current atomic.Pointer[Snapshot]
+}
+
+// Snapshot returns the latest snapshot, or nil before the first Set.
+func (c *Cache) Snapshot() *Snapshot { return c.current.Load() }
+
+// Set replaces the snapshot.
+func (c *Cache) Set(s *Snapshot) { c.current.Store(s) }
+
+// Update replaces the snapshot with a copy that change has modified. It calls change again if another update wins.
+func (c *Cache) Update(change func(*Snapshot)) {
+	for {
+		old := c.current.Load()
+		next := *old
+		next.Brokers = slices.Clone(old.Brokers)
+		change(&next)
+		if c.current.CompareAndSwap(old, &next) {
+			return
+		}
+	}
+}

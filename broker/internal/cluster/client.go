@@ -1,0 +1,34 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/peers"
+)
+
+// What only another broker can do: it is asked. Topics that are made because they are needed are made by the controller.
+
+// Client sends requests to other live brokers at the highest version that both know. It is a *peers.Pool.
+type Client interface {
+	Request(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error)
+	Close() error
+}
+
+// RequestTimeout is how long clients may have to wait for another broker's answer.
+const RequestTimeout = 10 * time.Second
+
+// NewClient returns a Client that connects, on first use, to the named listener of the brokers in cache.
+func NewClient(cache *Cache, listener string) Client {
+	return peers.NewPool(peers.Dialer{Listener: listener, ClientID: "gregor"}, func(id int32) (peers.Broker, bool) {
+		s := cache.Snapshot()
+		i, live := s.Find(id)
+		if !live || id == s.Self {
+			return peers.Broker{}, false
+		}
+		b := &s.Brokers[i]
+		return peers.Broker{ID: id, Epoch: b.Epoch, Endpoints: b.Node.Endpoints, Rack: b.Node.Rack}, true
+	})
+}

@@ -1,0 +1,56 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/cluster"
+)
+
+// NoLeader is the leader of a partition that nobody leads.
+const NoLeader = -1
+
+// Leadership is who leads a partition, as the controller decided last. It is replaced as a whole.
+type Leadership struct {
+	Leader   int32 // noLeader: no live replica may lead
+	Epoch    int32 // of the leader
+	Replicas []int32
+	ISR      []int32
+	// Offline are replicas on disks that cannot be used, as far as the controller knows.
+	Offline []int32
+	// IsLeader says that this broker is the leader.
+	IsLeader bool
+	// AppliedEpoch is the leader epoch of the last LeaderAndIsr for this replica, -1 before the first.
+	AppliedEpoch int32
+	// Deleting says that the topic is being deleted.
+	Deleting bool
+}
+
+// PartitionMetadata is how clients see a partition.
+type PartitionMetadata struct {
+	Leader, Epoch          int32
+	Replicas, ISR, Offline []int32
+	Err                    error // LEADER_NOT_AVAILABLE
+}
+
+// Metadata is what clients are told of the partition, given who lives.
+func (p *Partition) Metadata(v *cluster.Snapshot) PartitionMetadata {
+	l := p.Leadership()
+	s := PartitionMetadata{Leader: l.Leader, Epoch: l.Epoch, Replicas: l.Replicas, ISR: l.ISR, Offline: []int32{}}
+	for _, id := range l.Replicas {
+		if !v.IsLive(id) || slices.Contains(l.Offline, id) || id == v.Self && p.Log == nil {
+			s.Offline = append(s.Offline, id)
+		}
+	}
+	if l.Leader == NoLeader || slices.Contains(s.Offline, l.Leader) {
+		s.Leader, s.Err = NoLeader, kerr.LeaderNotAvailable
+		if l.IsLeader {
+			s.ISR = []int32{}
+		}
+	}
+	return s
+}
+
+// Leadership returns the controller's latest decision, which must not be modified.
+func (p *Partition) Leadership() *Leadership { return p.LeadershipPointer.Load() }

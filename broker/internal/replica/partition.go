@@ -1,0 +1,85 @@
+package replica
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/config"
+	"gregor/log"
+	"gregor/log/logdir"
+)
+
+// Partition is one partition, with its log when this broker has a replica.
+type Partition struct {
+	Topic *Topic
+	Index int32
+	// Log is nil when there is no replica here, or when it could not be opened; then err says why.
+	Log *log.Log
+	Err error
+	// LeadershipPointer is who leads it.
+	LeadershipPointer atomic.Pointer[Leadership]
+	ProducerExpiryMs  func() int64
+	Verifications     Verifications
+	// acknowledged is the end of the last write that was acknowledged without waiting for its sync.
+	acknowledged atomic.Int64
+	// stalledBelow is the high watermark from which fetches wait for syncs again; see noteStall.
+	stalledBelow atomic.Int64
+}
+
+// ID is the partition's name.
+func (p *Partition) ID() logdir.TopicPartition {
+	return logdir.TopicPartition{Topic: p.Topic.Name, Partition: p.Index}
+}
+
+// CheckOpen returns the error for a client that writes to, or reads from, a partition that its topic's configuration has closed; open is the set of those
+// that are not. It is NOT_LEADER_OR_FOLLOWER: clients of every version look for the leader and try again, so that they go on when it is opened.
+func (p *Partition) CheckOpen(open *config.PartitionSet, key string) error {
+	if open == nil || open.Has(p.Index) {
+		return nil
+	}
+	return fmt.Errorf("partition %s-%d is closed (%s=%s); gregor partitions open lets clients go on: %w", p.Topic.Name, p.Index, key, open, kerr.NotLeaderForPartition)
+}
+
+// CheckEpoch compares the epoch that a client believes in with ours; -1 asks for no check (KIP-320).
+func (p *Partition) CheckEpoch(epoch int32) error {
+	switch {
+	case epoch == -1 || epoch == p.LeaderEpoch():
+		return nil
+	case epoch < p.LeaderEpoch():
+		return kerr.FencedLeaderEpoch
+	}
+	return kerr.UnknownLeaderEpoch
+}
+
+// LeaderEpoch is the leader epoch that the partition is led under.
+func (p *Partition) LeaderEpoch() int32 { return p.Leadership().Epoch }
+
+// CheckLeader returns why clients cannot use the partition here, nil when they can.
+func (p *Partition) CheckLeader() error {
+	if l := p.Leadership(); !l.IsLeader {
+		return fmt.Errorf("partition %s-%d is led by broker %d: %w", p.Topic.Name, p.Index, l.Leader, kerr.NotLeaderForPartition)
+	}
+	if p.Log == nil {
+		return p.StorageError()
+	}
+	return nil
+}
+
+// StorageError says that the log could not be opened, as KAFKA_STORAGE_ERROR.
+func (p *Partition) StorageError() error {
+	return fmt.Errorf("partition %s-%d is offline: %w: %w", p.Topic.Name, p.Index, p.Err, kerr.KafkaStorageError)
+}
+
+// Leader finds a partition that is to be read under an epoch, -1 for any.
+func Leader(t *Topic, number, epoch int32) (*Partition, error) {
+	if t == nil || t.Partition(number) == nil {
+		return nil, kerr.UnknownTopicOrPartition
+	}
+	p := t.Partition(number)
+	if err := p.CheckLeader(); err != nil {
+		return nil, err
+	}
+	return p, p.CheckEpoch(epoch)
+}
