@@ -6,21 +6,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // DescribeAcls, CreateAcls and DeleteAcls (keys 29 to 31), versions 0 to 3. There is no access control yet: the answers are those of Apache Kafka without
 // an authorizer, so that tools say that and not that the broker is too old.
 
-func (b *Broker) handleDescribeACLs(context.Context, *wire.Request, *kmsg.DescribeACLsRequest) kmsg.Response {
+func (b *Broker) handleDescribeACLs(context.Context, api.Request, *kmsg.DescribeACLsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeACLsResponse()
 	err := kafkaerr.New(kerr.SecurityDisabled, "No Authorizer is configured on the broker")
 	resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	return resp
 }
 
-func (b *Broker) handleCreateACLs(_ context.Context, _ *wire.Request, r *kmsg.CreateACLsRequest) kmsg.Response {
+func (b *Broker) handleCreateACLs(_ context.Context, _ api.Request, r *kmsg.CreateACLsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateACLsResponse()
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(r.Creations))
 	err := kafkaerr.New(kerr.SecurityDisabled, "No Authorizer is configured.")
@@ -31,7 +31,7 @@ func (b *Broker) handleCreateACLs(_ context.Context, _ *wire.Request, r *kmsg.Cr
 	return resp
 }
 
-func (b *Broker) handleDeleteACLs(_ context.Context, _ *wire.Request, r *kmsg.DeleteACLsRequest) kmsg.Response {
+func (b *Broker) handleDeleteACLs(_ context.Context, _ api.Request, r *kmsg.DeleteACLsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDeleteACLsResponse()
 	resp.Results = make([]kmsg.DeleteACLsResponseResult, len(r.Filters))
 	err := kafkaerr.New(kerr.SecurityDisabled, "No Authorizer is configured.")

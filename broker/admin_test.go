@@ -175,9 +175,9 @@ func TestDeletionOfATopicThatIsGoneAlready(t *testing.T) {
 // Every version of every key that is advertised is answered at that version, also when it asks for nothing.
 func TestEveryAdvertisedVersionIsAnswered(t *testing.T) {
 	b := startBroker(t, t.TempDir())
-	for _, a := range b.apis {
-		for v := a.min; v <= a.max; v++ {
-			r := kmsg.RequestForKey(a.key)
+	for _, a := range b.router.Routes() {
+		for v := range a.MaxVersion + 1 {
+			r := kmsg.RequestForKey(a.Key.Int16())
 			if av, ok := r.(*kmsg.ApiVersionsRequest); ok {
 				av.ClientSoftwareName, av.ClientSoftwareVersion = "test", "1"
 			}
@@ -185,8 +185,8 @@ func TestEveryAdvertisedVersionIsAnswered(t *testing.T) {
 				p.Acks = -1
 			}
 			c := b.dial()
-			if got := ask[kmsg.Response](c, v, r); got.Key() != a.key {
-				t.Errorf("key %d v%d is answered with key %d", a.key, v, got.Key())
+			if got := ask[kmsg.Response](c, v, r); got.Key() != a.Key.Int16() {
+				t.Errorf("key %d v%d is answered with key %d", a.Key.Int16(), v, got.Key())
 			}
 			c.conn.Close()
 		}

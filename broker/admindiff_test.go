@@ -153,7 +153,7 @@ func readRanges(t *testing.T, folder string) map[int16][2]int16 {
 func (b *testBroker) servedOf(t *testing.T, ranges map[int16][2]int16) map[int16][2]int16 {
 	t.Helper()
 	for key, span := range ranges {
-		low, high, ok := b.supports(key)
+		low, high, ok := b.router.Supports(key)
 		if !ok {
 			delete(ranges, key)
 		} else if low > span[0] || high < span[1] {

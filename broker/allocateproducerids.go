@@ -7,14 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // AllocateProducerIds (key 67), version 0: another broker of the cluster takes a block of producer ids from the controller (KIP-730), as Kafka's do from
 // inter.broker.protocol.version 3.0 on. Older ones, and this broker, take theirs from the tree.
 
-func (b *Broker) handleAllocateProducerIDs(ctx context.Context, _ *wire.Request, r *kmsg.AllocateProducerIDsRequest) kmsg.Response {
+func (b *Broker) handleAllocateProducerIDs(ctx context.Context, _ api.Request, r *kmsg.AllocateProducerIDsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAllocateProducerIDsResponse()
 	err := b.checkSender(r.BrokerID, r.BrokerEpoch)
 	var first, count int64

@@ -12,7 +12,6 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // AlterConfigs (key 33), versions 0 to 2, replaces all keys of a resource. IncrementalAlterConfigs (key 44), versions 0 and 1, changes single ones
@@ -37,7 +36,7 @@ type resource struct {
 	name string
 }
 
-func (b *Broker) handleAlterConfigs(ctx context.Context, _ *wire.Request, r *kmsg.AlterConfigsRequest) kmsg.Response {
+func (b *Broker) handleAlterConfigs(ctx context.Context, _ api.Request, r *kmsg.AlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	twice := api.Duplicates(r.Resources, func(in *kmsg.AlterConfigsRequestResource) resource { return resource{in.ResourceType, in.ResourceName} })
 	for i := range r.Resources {
@@ -54,7 +53,7 @@ func (b *Broker) handleAlterConfigs(ctx context.Context, _ *wire.Request, r *kms
 	return resp
 }
 
-func (b *Broker) handleIncrementalAlterConfigs(ctx context.Context, _ *wire.Request, r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+func (b *Broker) handleIncrementalAlterConfigs(ctx context.Context, _ api.Request, r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	twice := api.Duplicates(r.Resources, func(in *kmsg.IncrementalAlterConfigsRequestResource) resource {
 		return resource{in.ResourceType, in.ResourceName}

@@ -7,15 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/log/logdir"
-	"gregor/wire"
 )
 
 // AlterReplicaLogDirs (key 34), versions 0 to 2: moves partitions between the log directories of this broker (KIP-113). It answers when the copy is
 // begun; DescribeLogDirs shows how far it is.
 
-func (b *Broker) handleAlterReplicaLogDirs(_ context.Context, _ *wire.Request, r *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
+func (b *Broker) handleAlterReplicaLogDirs(_ context.Context, _ api.Request, r *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	at := make(map[string]int) // of a topic in the answer
 	last := lastDirs(r)

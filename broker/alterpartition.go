@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/meta"
-	"gregor/wire"
 )
 
 // AlterPartition (key 56), versions 0 to 3: the leader of a partition tells the controller which replicas are in sync (KIP-497, KIP-841, KIP-903). Apache Kafka's
@@ -18,7 +18,7 @@ import (
 //
 // Each partition is answered as Kafka 3.9 does. What the tree does not take fails the whole request, which leaders repeat.
 
-func (b *Broker) handleAlterPartition(ctx context.Context, _ *wire.Request, r *kmsg.AlterPartitionRequest) kmsg.Response {
+func (b *Broker) handleAlterPartition(ctx context.Context, _ api.Request, r *kmsg.AlterPartitionRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterPartitionResponse()
 	b.admin.Lock()
 	defer b.admin.Unlock()

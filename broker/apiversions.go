@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/wire"
+	"gregor/broker/internal/api"
 )
 
 // ApiVersions (key 18), versions 0 to 5.
@@ -17,7 +17,7 @@ import (
 //   - v3 names the client's software, which must look like a name; v5 may name the cluster and node it wants to talk to.
 //   - Features are in features.go.
 
-func (b *Broker) handleAPIVersions(_ context.Context, _ *wire.Request, r *kmsg.ApiVersionsRequest) kmsg.Response {
+func (b *Broker) handleAPIVersions(_ context.Context, _ api.Request, r *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	b.features(resp, r.Version)
 	switch {
@@ -29,12 +29,12 @@ func (b *Broker) handleAPIVersions(_ context.Context, _ *wire.Request, r *kmsg.A
 		resp.ErrorCode = rebootstrapRequired
 	}
 	telemetry := b.wantsTelemetry()
-	for _, a := range b.apis {
-		if k := kmsg.Key(a.key); !telemetry && (k == kmsg.GetTelemetrySubscriptions || k == kmsg.PushTelemetry) {
+	for _, a := range b.router.Routes() {
+		if k := a.Key; !telemetry && (k == kmsg.GetTelemetrySubscriptions || k == kmsg.PushTelemetry) {
 			continue
 		}
 		key := kmsg.NewApiVersionsResponseApiKey()
-		key.ApiKey, key.MinVersion, key.MaxVersion = a.key, a.min, a.max
+		key.ApiKey, key.MaxVersion = a.Key.Int16(), a.MaxVersion
 		resp.ApiKeys = append(resp.ApiKeys, key)
 	}
 	return resp

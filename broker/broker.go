@@ -15,15 +15,12 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/fetchsession"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/cluster"
-	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/broker/loglevel"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
-	"gregor/broker/telemetry"
-	"gregor/log/batch"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 	"gregor/wire"
@@ -50,72 +47,33 @@ var ErrStarted = errors.New("broker was started or shut down before; make a new 
 
 // Broker is one Kafka broker.
 type Broker struct {
+	settingsParts
+	topicsParts
+	coordinatorsParts
+	recordsParts
+
+	router *api.Router
 	conf   *config.Server
 	levels *loglevel.Levels
 	logger *slog.Logger // that of logOfBroker
 	fs     vfs.FS
 	now    func() time.Time
 
-	apis           []route
-	byKey          []*route
-	softwareName   *regexp.Regexp
-	checkers       sync.Pool // of *batch.Checker
-	converters     sync.Pool // of *batch.Converter
-	builders       sync.Pool // of *batch.Builder
-	sessions       *fetchsession.Cache
-	quotas         *quota.Manager
-	clientMetrics  clientMetrics
-	telemetry      clientTelemetry
-	groupConfigs   groupConfigs
-	catalog        *replica.Catalog
-	diskAlarm      *replica.DiskAlarm
-	topicAlarm     loglimit.Limiter // topics that cannot be made
-	groupAlarm     loglimit.Limiter // no group coordinator
-	txnAlarm       loglimit.Limiter // transactions that cannot go on
-	retentionAlarm loglimit.Limiter // segments that cannot be deleted
-	producerIDs    producerIDs
-	groups         *coordinator
-	cleaner        *cleaner
-	txns           *txnCoordinator
-	// downgrades are what conversions for old consumers work with.
-	downgrades  sync.Pool // of *downgrade
-	conversions *conversions
+	softwareName *regexp.Regexp
+	quotas       *quota.Manager
+	catalog      *replica.Catalog
+	diskAlarm    *replica.DiskAlarm
 
-	// dynamic is conf with what was reloaded or changed at run time, nil before the start; see settings.
-	dynamic atomic.Pointer[config.Server]
-	// finalized are the levels of features.
-	finalized atomic.Pointer[finalized]
-
-	// shared says that the metadata tree is that of a cluster: a controller gives this broker orders.
-	shared    bool
-	obedience obedience
-
-	nodeID    int32 // broker.id, or what the data directory says
-	clusterID string
-	cluster   cluster.Cache // who else is there
-	peers     cluster.Client
-	// steward keeps the broker in step with a tree that others change too; nil when the tree is this broker's own.
-	steward     *steward
-	brokerEpoch atomic.Int64 // of the registration
-	bumped      bool         // leader epochs were raised after a stop that was not clean; guarded by admin
+	nodeID      int32 // broker.id, or what the data directory says
+	clusterID   string
+	cluster     cluster.Cache // who else is there
+	peers       cluster.Client
 	tree        meta.Tree
 	control     *controller.Controller
 	dir         *logdir.Set
 	metadataDir string // the log directory that holds the embedded metadata
 	server      *wire.Server
 	metrics     *metricsServer // nil: nowhere
-	listeners   listeners
-
-	// admin serialises changes of topics: tree, directories and catalog change together under it.
-	admin   sync.Mutex
-	leaving []leaving // guarded by admin
-	// lostReplicas is why a partition that is not found may be on a disk that cannot be used; nil after the start.
-	lostReplicas error
-
-	ticks     sync.WaitGroup
-	retick    chan struct{} // capacity 1
-	retainNow chan struct{} // capacity 1
-	stopping  chan struct{} // ends the ticker and the retention
 
 	started atomic.Bool
 	stop    sync.Once
@@ -135,12 +93,8 @@ func New(c Config) (*Broker, error) {
 		fs:           c.FS,
 		now:          c.Now,
 		softwareName: softwareNamePattern(),
-		sessions:     fetchsession.New(int(conf.FetchSessionSlots)),
 		quotas:       newQuotas(conf),
 		catalog:      replica.NewCatalog(),
-		retick:       make(chan struct{}, 1),
-		retainNow:    make(chan struct{}, 1),
-		stopping:     make(chan struct{}),
 		done:         make(chan struct{}),
 	}
 	b.logger = b.levels.Logger(logOfBroker)
@@ -151,17 +105,12 @@ func New(c Config) (*Broker, error) {
 		b.now = time.Now
 	}
 	b.diskAlarm = replica.NewDiskAlarm(b.logger, conf.LogDir, b.now)
-	b.checkers.New = func() any { return new(batch.Checker) }
-	b.converters.New = func() any { return new(batch.Converter) }
-	b.conversions = newConversions(b.logger)
-	b.telemetry.Clients = telemetry.New()
-	b.downgrades.New = func() any { return new(downgrade) }
-	b.builders.New = func() any { return new(batch.Builder) }
-	b.groups = newCoordinator(b)
-	b.cleaner = newCleaner(b)
-	b.txns = newTxnCoordinator(b)
 	b.peers = cluster.NewClient(&b.cluster, conf.InterBrokerListener)
-	b.share(conf.ZooKeeper.Connect != "")
+	b.router = api.NewRouter(b.quotas, nil)
+	b.newSettings()
+	b.newTopics()
+	b.newCoordinators()
+	b.newRecords()
 	if n := conf.Defaults.MinInsyncReplicas; n > 1 {
 		b.logger.Warn("acks=all will be refused: a partition has one replica", "min.insync.replicas", n)
 	}
@@ -200,18 +149,15 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 	if err := b.openStore(ctx); err != nil {
 		return err
 	}
-	b.groups.open()
-	b.txns.open()
+	b.startSettings()
+	b.startTopics()
+	b.startCoordinators()
+	b.startRecords()
+	b.startMetadata()
 	if err := b.listen(ctx); err != nil {
 		return err
 	}
-	if b.conf.Cleaner.Enable {
-		b.ticks.Add(1)
-		go b.cleaner.run()
-	}
-	b.ticks.Add(2)
-	go b.runTicks()
-	go b.runRetention()
+	b.startMaintenance()
 	return nil
 }
 
@@ -220,7 +166,7 @@ func (b *Broker) newServer() (*wire.Server, error) {
 	return wire.New(wire.Config{
 		Handler:       b,
 		Logger:        b.levels.Logger(logOfWire),
-		Supports:      b.supports,
+		Supports:      b.router.Supports,
 		NewBody:       newBody,
 		Delay:         func(peer netip.Addr) time.Duration { return b.quotas.Connect(peer.String(), time.Now()) },
 		MaxFrame:      b.conf.SocketRequestMaxBytes,
@@ -242,10 +188,8 @@ func (b *Broker) listen(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if b.steward != nil { // whoever connects meanwhile waits: a controller that is about to be would refuse what it is asked
-		if err := b.steward.start(ctx); err != nil {
-			return err
-		}
+	if err := b.joinCluster(ctx); err != nil {
+		return err
 	}
 	b.server.Serve()
 	return nil
@@ -299,8 +243,7 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 	var err error
 	b.started.Store(true) // no Start after this
 	b.stop.Do(func() {
-		close(b.stopping)
-		b.ticks.Wait()
+		b.stopMaintenance()
 		err = b.closeAll(ctx)
 		close(b.done)
 	})
@@ -321,12 +264,9 @@ func (b *Broker) closeAll(ctx context.Context) error {
 	if b.server != nil {
 		keep("closing connections", b.server.Shutdown(ctx))
 	}
-	if b.steward != nil {
-		b.steward.close()
-	}
+	b.leaveCluster()
 	keep("closing connections to other brokers", b.peers.Close())
-	b.txns.close()
-	b.groups.close()
+	b.stopCoordinators()
 	if b.dir != nil {
 		keep("closing "+b.conf.LogDir, b.dir.Close())
 	}

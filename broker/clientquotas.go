@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/quota"
-	"gregor/wire"
 )
 
 // DescribeClientQuotas (key 48) and AlterClientQuotas (key 49), versions 0 and 1. They are kept in the metadata tree, where Kafka has them, and in force
@@ -86,7 +85,7 @@ func (b *Broker) quotaValues(one controller.Entity) quota.Values {
 	return values
 }
 
-func (b *Broker) handleAlterClientQuotas(ctx context.Context, _ *wire.Request, r *kmsg.AlterClientQuotasRequest) kmsg.Response {
+func (b *Broker) handleAlterClientQuotas(ctx context.Context, _ api.Request, r *kmsg.AlterClientQuotasRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
 	resp.Entries = make([]kmsg.AlterClientQuotasResponseEntry, 0, len(r.Entries))
 	b.admin.Lock()
@@ -220,7 +219,7 @@ func requestedEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (quota.En
 	return e, nil
 }
 
-func (b *Broker) handleDescribeClientQuotas(_ context.Context, _ *wire.Request, r *kmsg.DescribeClientQuotasRequest) kmsg.Response {
+func (b *Broker) handleDescribeClientQuotas(_ context.Context, _ api.Request, r *kmsg.DescribeClientQuotasRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeClientQuotasResponse()
 	filter, err := newQuotaFilter(r)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // DescribeCluster (key 60), versions 0 to 2. v1 asks for brokers or for KRaft's controllers, which have no endpoints of their own here.
@@ -18,10 +18,10 @@ const (
 	endpointController = 2
 )
 
-func (b *Broker) handleDescribeCluster(_ context.Context, req *wire.Request, r *kmsg.DescribeClusterRequest) kmsg.Response {
+func (b *Broker) handleDescribeCluster(_ context.Context, req api.Request, r *kmsg.DescribeClusterRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	resp.ControllerID = -1
-	resp.ClusterAuthorizedOperations = notAsked
+	resp.ClusterAuthorizedOperations = api.OperationsNotRequested
 	resp.Brokers = []kmsg.DescribeClusterResponseBroker{}
 	if err := checkEndpointType(r); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/wire"
 )
 
@@ -16,7 +17,7 @@ func TestDescribeClusterAtEveryVersion(t *testing.T) {
 			r := kmsg.NewPtrDescribeClusterRequest()
 			r.IncludeClusterAuthorizedOperations = ops
 			resp := ask[*kmsg.DescribeClusterResponse](c, v, r)
-			want := int32(notAsked)
+			want := int32(api.OperationsNotRequested)
 			if ops {
 				want = 8096 // what Kafka answers without an authorizer
 			}

@@ -11,9 +11,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
-	"gregor/wire"
 )
 
 // DescribeConfigs (key 32), versions 0 to 4.
@@ -23,7 +23,7 @@ import (
 //   - A resource that is there several times is described once; otherwise a small request could ask for an answer of any size.
 //   - v1 has sources and synonyms instead of is_default, v3 types and documentation. Synonyms and documentation come when asked for.
 
-func (b *Broker) handleDescribeConfigs(ctx context.Context, _ *wire.Request, r *kmsg.DescribeConfigsRequest) kmsg.Response {
+func (b *Broker) handleDescribeConfigs(ctx context.Context, _ api.Request, r *kmsg.DescribeConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	seen := make(map[resource]bool, len(r.Resources))
 	for i := range r.Resources {

@@ -7,15 +7,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // ControlledShutdown (key 7), versions 0 to 3: a broker that is about to stop asks the controller to give its partitions to others, and is told which it
 // still leads. Partitions of one replica do not count: nobody else could lead them. Leaders of others do not move before replicas
 // follow, so they remain, and the broker stops as it would without a controller.
 
-func (b *Broker) handleControlledShutdown(_ context.Context, _ *wire.Request, r *kmsg.ControlledShutdownRequest) kmsg.Response {
+func (b *Broker) handleControlledShutdown(_ context.Context, _ api.Request, r *kmsg.ControlledShutdownRequest) kmsg.Response {
 	resp := kmsg.NewPtrControlledShutdownResponse()
 	if err := b.checkShutdown(r); err != nil {
 		if b.obedience.shutdowns.Allow() {

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/wire"
+	"gregor/broker/internal/api"
 )
 
 // maxConversionClients bounds the client ids that conversions are counted for. What others cause is counted together: ids come from outside.
@@ -56,7 +56,7 @@ type converting struct {
 	peer     net.Addr
 }
 
-func convertingFor(req *wire.Request, api string) converting {
+func convertingFor(req api.Request, api string) converting {
 	return converting{api: api, version: req.Version, clientID: req.ClientID, peer: req.Conn.Remote}
 }
 

@@ -8,14 +8,13 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // CreatePartitions (key 37), versions 0 to 3. Each topic succeeds or fails by itself. The answer comes when the partitions can be written to.
 
-func (b *Broker) handleCreatePartitions(ctx context.Context, req *wire.Request, r *kmsg.CreatePartitionsRequest) kmsg.Response {
+func (b *Broker) handleCreatePartitions(ctx context.Context, req api.Request, r *kmsg.CreatePartitionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreatePartitionsResponse()
-	quota := mutations{broker: b, clientID: req.ClientID, strict: r.Version >= 3}
+	quota := mutations{broker: b, user: req.Principal.Name, clientID: req.ClientID, strict: r.Version >= 3}
 	add := func(name string, err error) {
 		out := kmsg.NewCreatePartitionsResponseTopic()
 		out.Topic, out.ErrorCode, out.ErrorMessage = name, kafkaerr.Code(err), kafkaerr.Message(err)

@@ -9,7 +9,6 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // CreateTopics (key 19), versions 0 to 7.
@@ -18,9 +17,9 @@ import (
 //     topics are there and can be written to.
 //   - v1 has validate_only and messages, v5 returns numbers and the effective configuration, v7 the topic id. Every version makes an id.
 
-func (b *Broker) handleCreateTopics(ctx context.Context, req *wire.Request, r *kmsg.CreateTopicsRequest) kmsg.Response {
+func (b *Broker) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg.CreateTopicsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateTopicsResponse()
-	quota := mutations{broker: b, clientID: req.ClientID, strict: r.Version >= 6}
+	quota := mutations{broker: b, user: req.Principal.Name, clientID: req.ClientID, strict: r.Version >= 6}
 	twice := api.Duplicates(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
 	var wanted []controller.NewTopic
 	for i := range r.Topics {

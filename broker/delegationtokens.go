@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/wire"
+	"gregor/broker/internal/api"
 )
 
 // CreateDelegationToken, RenewDelegationToken, ExpireDelegationToken and DescribeDelegationToken (keys 38 to 41), versions 0 to 3, 2, 2 and 3. A token is
@@ -14,11 +14,11 @@ import (
 
 const principalUser = "User"
 
-func (b *Broker) handleCreateToken(_ context.Context, _ *wire.Request, r *kmsg.CreateDelegationTokenRequest) kmsg.Response {
+func (b *Broker) handleCreateToken(_ context.Context, req api.Request, r *kmsg.CreateDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateDelegationTokenResponse()
 	resp.ErrorCode = kerr.DelegationTokenRequestNotAllowed.Code
-	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName = principalUser, anonymous
-	resp.PrincipalType, resp.PrincipalName = principalUser, anonymous
+	resp.TokenRequesterPrincipalType, resp.TokenRequesterPrincipalName = req.Principal.Type, req.Principal.Name
+	resp.PrincipalType, resp.PrincipalName = req.Principal.Type, req.Principal.Name
 	if r.Version >= 3 && r.OwnerPrincipalName != nil && *r.OwnerPrincipalName != "" && r.OwnerPrincipalType != nil {
 		resp.PrincipalType, resp.PrincipalName = *r.OwnerPrincipalType, *r.OwnerPrincipalName
 	}
@@ -26,19 +26,19 @@ func (b *Broker) handleCreateToken(_ context.Context, _ *wire.Request, r *kmsg.C
 	return resp
 }
 
-func (b *Broker) handleRenewToken(context.Context, *wire.Request, *kmsg.RenewDelegationTokenRequest) kmsg.Response {
+func (b *Broker) handleRenewToken(context.Context, api.Request, *kmsg.RenewDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrRenewDelegationTokenResponse()
 	resp.ErrorCode, resp.ExpiryTimestamp = kerr.DelegationTokenRequestNotAllowed.Code, -1
 	return resp
 }
 
-func (b *Broker) handleExpireToken(context.Context, *wire.Request, *kmsg.ExpireDelegationTokenRequest) kmsg.Response {
+func (b *Broker) handleExpireToken(context.Context, api.Request, *kmsg.ExpireDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrExpireDelegationTokenResponse()
 	resp.ErrorCode, resp.ExpiryTimestamp = kerr.DelegationTokenRequestNotAllowed.Code, -1
 	return resp
 }
 
-func (b *Broker) handleDescribeTokens(context.Context, *wire.Request, *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
+func (b *Broker) handleDescribeTokens(context.Context, api.Request, *kmsg.DescribeDelegationTokenRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
 	resp.ErrorCode = kerr.DelegationTokenRequestNotAllowed.Code
 	return resp

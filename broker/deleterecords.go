@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/wire"
@@ -22,7 +23,7 @@ import (
 // toHighWatermark asks for all records that can be read.
 const toHighWatermark = -1
 
-func (b *Broker) handleDeleteRecords(ctx context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleDeleteRecords(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.DeleteRecordsRequest)
 	resp := kmsg.NewPtrDeleteRecordsResponse()
 	var deletions []recordDeletion

@@ -9,7 +9,6 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
-	"gregor/wire"
 )
 
 // DeleteTopics (key 20), versions 0 to 6.
@@ -18,7 +17,7 @@ import (
 //   - v6 names topics by name or by id; until v5 there are names only. v5 has messages.
 //   - delete.topic.enable=false refuses all with TOPIC_DELETION_DISABLED, until v2 with INVALID_REQUEST.
 
-func (b *Broker) handleDeleteTopics(ctx context.Context, req *wire.Request, r *kmsg.DeleteTopicsRequest) kmsg.Response {
+func (b *Broker) handleDeleteTopics(ctx context.Context, req api.Request, r *kmsg.DeleteTopicsRequest) kmsg.Response {
 	wanted := r.Topics
 	if r.Version < 6 {
 		wanted = make([]kmsg.DeleteTopicsRequestTopic, len(r.TopicNames))
@@ -26,7 +25,7 @@ func (b *Broker) handleDeleteTopics(ctx context.Context, req *wire.Request, r *k
 			wanted[i].Topic = &r.TopicNames[i]
 		}
 	}
-	quota := &mutations{broker: b, clientID: req.ClientID, strict: r.Version >= 5}
+	quota := &mutations{broker: b, user: req.Principal.Name, clientID: req.ClientID, strict: r.Version >= 5}
 	d := deletion{broker: b, quota: quota, resp: kmsg.NewPtrDeleteTopicsResponse(), position: map[*replica.Topic]int{}, refused: map[deleteKey]bool{}}
 	if !b.conf.DeleteTopics {
 		d.refuseAll(wanted, r.Version)

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/log/logdir"
-	"gregor/wire"
 )
 
 // DescribeLogDirs (key 35), versions 0 to 5: the log directories, their space (v4), and the size of each partition in them (KIP-113, KIP-827).
@@ -16,7 +16,7 @@ import (
 //   - Topics null means all partitions; an empty list none. What is not here is left out.
 //   - A directory that is out of use has KAFKA_STORAGE_ERROR and nothing else. v5 tells cordoned ones.
 
-func (b *Broker) handleDescribeLogDirs(_ context.Context, _ *wire.Request, r *kmsg.DescribeLogDirsRequest) kmsg.Response {
+func (b *Broker) handleDescribeLogDirs(_ context.Context, _ api.Request, r *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	wanted := wantedPartitions(r)
 	for _, st := range b.dir.Status() {

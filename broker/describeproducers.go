@@ -11,13 +11,12 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
-	"gregor/wire"
 )
 
 // DescribeProducers (key 61), version 0: what partitions know of their producers (KIP-664). A transaction that hangs is seen by its start offset
 // and the time of its last batch; kafka-transactions ends it by WriteTxnMarkers.
 
-func (b *Broker) handleDescribeProducers(_ context.Context, _ *wire.Request, r *kmsg.DescribeProducersRequest) kmsg.Response {
+func (b *Broker) handleDescribeProducers(_ context.Context, _ api.Request, r *kmsg.DescribeProducersRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	asked := api.SeenPartitions{}
 	for i := range r.Topics {

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
-	"gregor/wire"
 )
 
 // ElectLeaders (key 43), versions 0 to 2. A partition has one replica, which leads it when it lives and can open it, so there is nothing to elect. Only the controller
@@ -20,7 +20,7 @@ import (
 // electUnclean is the election type that may lose records (KIP-460); 0 is the preferred leader.
 const electUnclean = 1
 
-func (b *Broker) handleElectLeaders(_ context.Context, _ *wire.Request, r *kmsg.ElectLeadersRequest) kmsg.Response {
+func (b *Broker) handleElectLeaders(_ context.Context, _ api.Request, r *kmsg.ElectLeadersRequest) kmsg.Response {
 	resp := kmsg.NewPtrElectLeadersResponse()
 	resp.Topics = []kmsg.ElectLeadersResponseTopic{}
 	if r.ElectionType != 0 && r.ElectionType != electUnclean {

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // UpdateFeatures (key 57), versions 0 to 2 (KIP-584, KIP-1022), and the features that ApiVersions tells clients of. A feature is listed when a level of it
@@ -72,7 +72,7 @@ func parseFeatures(own map[string]string) (finalized, error) {
 	return now, nil
 }
 
-func (b *Broker) handleUpdateFeatures(ctx context.Context, _ *wire.Request, r *kmsg.UpdateFeaturesRequest) kmsg.Response {
+func (b *Broker) handleUpdateFeatures(ctx context.Context, _ api.Request, r *kmsg.UpdateFeaturesRequest) kmsg.Response {
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	b.admin.Lock()
 	defer b.admin.Unlock()

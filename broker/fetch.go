@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/fetchsession"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/quota"
@@ -27,7 +28,7 @@ import (
 //   - v7 has sessions (KIP-227, package fetchsession), v12 finds diverging logs, v13 names topics by id.
 
 // handleFetch answers at once, or leaves a pendingFetch.
-func (b *Broker) handleFetch(ctx context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleFetch(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.FetchRequest)
 	f, err := b.newFetch(r, req)
 	if err != nil {
@@ -55,7 +56,7 @@ func (b *Broker) handleFetch(ctx context.Context, req *wire.Request) wire.Reply 
 }
 
 // newFetch turns a request, with its session, into the partitions to read.
-func (b *Broker) newFetch(r *kmsg.FetchRequest, req *wire.Request) (*fetch, error) {
+func (b *Broker) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error) {
 	now := time.Now()
 	session, err := b.sessions.Begin(r, false, now)
 	if err != nil {
@@ -66,6 +67,7 @@ func (b *Broker) newFetch(r *kmsg.FetchRequest, req *wire.Request) (*fetch, erro
 		session:  session,
 		version:  r.Version,
 		wake:     req.Wake,
+		user:     req.Principal.Name,
 		clientID: req.ClientID,
 		peer:     req.Conn.Remote,
 		deadline: now.Add(time.Duration(max(r.MaxWaitMillis, 0)) * time.Millisecond),
@@ -74,7 +76,7 @@ func (b *Broker) newFetch(r *kmsg.FetchRequest, req *wire.Request) (*fetch, erro
 		parts:    make([]fetchPart, session.Len()),
 	}
 	if b.quotas.Any(quota.Consume) {
-		f.maxBytes = int(min(float64(f.maxBytes), b.quotas.Window(quota.Consume, anonymous, req.ClientID)))
+		f.maxBytes = int(min(float64(f.maxBytes), b.quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)))
 	}
 	f.minBytes = min(int(r.MinBytes), f.maxBytes)
 	if r.IsolationLevel == 1 {
@@ -114,6 +116,7 @@ type fetch struct {
 	parts    []fetchPart
 	version  int16
 	wake     func()
+	user     string
 	clientID string
 	peer     net.Addr
 	over     <-chan struct{} // closed when nobody waits for more: the peer hung up or the broker stops
@@ -367,4 +370,17 @@ func (f *fetch) unwatch() {
 		}
 		p.watch.on = false
 	}
+}
+
+// reply is the answer of what was read last, or one without records if they are more than the client may have now.
+func (f *fetch) reply() wire.Reply {
+	if f.got > 0 && f.broker.quotas.Any(quota.Consume) {
+		now, quotas := time.Now(), f.broker.quotas
+		if delay := quotas.Use(quota.Consume, f.user, f.clientID, float64(f.got), now); delay > 0 {
+			quotas.Undo(quota.Consume, f.user, f.clientID, float64(f.got), now)
+			f.releaseAll()
+			return wire.Reply{Body: &fetchBody{sessionID: f.session.Throttle()}, Mute: delay}
+		}
+	}
+	return wire.Reply{Body: f.finish()}
 }

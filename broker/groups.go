@@ -12,13 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/api"
 	"gregor/wire"
 )
 
 // JoinGroup (key 11) versions 0 to 9, SyncGroup (14) 0 to 5, Heartbeat (12) 0 to 4, LeaveGroup (13) 0 to 5: the classic group protocol. The rules
 // are in package group; here is what comes before a group is asked: ids, and where the group lives.
 
-func (b *Broker) handleJoinGroup(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleJoinGroup(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.JoinGroupRequest)
 	refused := func(err *kerr.Error) wire.Reply {
 		resp := kmsg.NewPtrJoinGroupResponse()
@@ -35,7 +36,7 @@ func (b *Broker) handleJoinGroup(_ context.Context, req *wire.Request) wire.Repl
 	return a.reply()
 }
 
-func (b *Broker) handleSyncGroup(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleSyncGroup(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.SyncGroupRequest)
 	p, err := b.groupFor(r.Group)
 	if err != nil {
@@ -49,7 +50,7 @@ func (b *Broker) handleSyncGroup(_ context.Context, req *wire.Request) wire.Repl
 }
 
 // handleHeartbeat answers NONE while the group is being read: its members are alive, and there is nothing that they should do.
-func (b *Broker) handleHeartbeat(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleHeartbeat(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.HeartbeatRequest)
 	p, err := b.groupFor(r.Group)
 	if err != nil {
@@ -64,7 +65,7 @@ func (b *Broker) handleHeartbeat(_ context.Context, req *wire.Request) wire.Repl
 	return a.reply()
 }
 
-func (b *Broker) handleLeaveGroup(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleLeaveGroup(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.LeaveGroupRequest)
 	p, err := b.groupFor(r.Group)
 	if err != nil {
@@ -113,7 +114,7 @@ type groupAnswer struct {
 	resp  atomic.Pointer[kmsg.Response]
 }
 
-func newGroupAnswer(req *wire.Request, p *offsetsPartition, group string) *groupAnswer {
+func newGroupAnswer(req api.Request, p *offsetsPartition, group string) *groupAnswer {
 	return &groupAnswer{wake: req.Wake, p: p, group: group}
 }
 

@@ -22,12 +22,12 @@ import (
 // allGroupOperations are all operations on a group, as bits of their codes (KIP-430).
 const allGroupOperations = 1<<3 | 1<<6 | 1<<8 | 1<<10 | 1<<11
 
-func (b *Broker) handleDescribeGroups(_ context.Context, _ *wire.Request, r *kmsg.DescribeGroupsRequest) kmsg.Response {
+func (b *Broker) handleDescribeGroups(_ context.Context, _ api.Request, r *kmsg.DescribeGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, 0, len(r.Groups))
 	for _, id := range api.Distinct(r.Groups) {
 		out := b.describeGroup(id, r.Version)
-		out.AuthorizedOperations = notAsked
+		out.AuthorizedOperations = api.OperationsNotRequested
 		if r.IncludeAuthorizedOperations && out.ErrorCode == 0 {
 			out.AuthorizedOperations = allGroupOperations
 		}
@@ -65,7 +65,7 @@ func (b *Broker) describeGroup(id string, version int16) kmsg.DescribeGroupsResp
 // classicType is the type of all groups here, as ListGroups names it.
 const classicType = "classic"
 
-func (b *Broker) handleListGroups(_ context.Context, _ *wire.Request, r *kmsg.ListGroupsRequest) kmsg.Response {
+func (b *Broker) handleListGroups(_ context.Context, _ api.Request, r *kmsg.ListGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListGroupsResponse()
 	resp.Groups = []kmsg.ListGroupsResponseGroup{}
 	for _, p := range b.groups.all() {
@@ -100,7 +100,7 @@ func wanted(filter []string, value string) bool {
 	return len(filter) == 0
 }
 
-func (b *Broker) handleDeleteGroups(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleDeleteGroups(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.DeleteGroupsRequest)
 	d := &groupDeletion{wake: req.Wake, resp: kmsg.NewPtrDeleteGroupsResponse()}
 	seen := make(map[string]bool)

@@ -80,8 +80,7 @@ func FuzzOrders(f *testing.F) {
 
 // handleFuzzed has a body that parses handled, and the answer checked.
 func handleFuzzed(t *testing.T, b *Broker, key, version int16, body []byte) {
-	a := b.api(key)
-	if a == nil || version < a.min || version > a.max {
+	if low, high, ok := b.router.Supports(key); !ok || version < low || version > high {
 		return
 	}
 	r := bodyFor(key, version)
@@ -150,7 +149,7 @@ func fuzzBroker(f *testing.F, shared bool) *Broker {
 	if err != nil {
 		f.Fatal(err)
 	}
-	b.share(shared)
+	b.shared = shared
 	if err := b.Start(f.Context()); err != nil {
 		f.Fatal(err)
 	}

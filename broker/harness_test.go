@@ -67,13 +67,11 @@ func (b *testBroker) stopClean() {
 func (b *testBroker) abandon() {
 	b.t.Helper()
 	b.stop.Do(func() {
-		close(b.stopping)
-		b.ticks.Wait()
+		b.stopMaintenance()
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		_ = b.server.Shutdown(ctx) // its context has ended, which is what it says
-		b.txns.close()
-		b.groups.close()
+		b.stopCoordinators()
 		b.dir.Abandon()
 		if err := b.tree.Close(); err != nil {
 			b.t.Error(err)

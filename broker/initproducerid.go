@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/twophase"
 	"gregor/broker/txn"
@@ -34,7 +35,7 @@ func (b *Broker) newestInit() int16 {
 	return newestInit
 }
 
-func (b *Broker) handleInitProducerID(ctx context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleInitProducerID(ctx context.Context, req api.Request) wire.Reply {
 	r := twophase.Of(req.Body)
 	fill := func(reply txn.Reply) kmsg.Response { return initAnswer(r.Version, reply) }
 	refused := func(err *kerr.Error) wire.Reply { return wire.Reply{Body: wire.Message(fill(refusedTxn(err)))} }

@@ -5,16 +5,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
-	"gregor/wire"
 )
 
 // OffsetForLeaderEpoch (key 23), versions 0 to 4: where an epoch ended, so that a reader can find out what of its records is not in the log any more.
 // An epoch between two known ones answers with the older of them (KIP-279), one that is newer than all with -1 and -1. v2 fences by the epoch
 // that the client believes in.
 
-func (b *Broker) handleOffsetForLeaderEpoch(_ context.Context, _ *wire.Request, r *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+func (b *Broker) handleOffsetForLeaderEpoch(_ context.Context, _ api.Request, r *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
 	for i := range r.Topics {
 		in := &r.Topics[i]

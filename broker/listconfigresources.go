@@ -8,13 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/wire"
+	"gregor/broker/internal/api"
 )
 
 // ListConfigResources (key 74), versions 0 and 1: the resources whose configuration can be described. v0 asks for client metrics only (KIP-714's
 // subscriptions), v1 names the types; none means all (KIP-1142).
 
-func (b *Broker) handleListConfigResources(_ context.Context, _ *wire.Request, r *kmsg.ListConfigResourcesRequest) kmsg.Response {
+func (b *Broker) handleListConfigResources(_ context.Context, _ api.Request, r *kmsg.ListConfigResourcesRequest) kmsg.Response {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	resp.ConfigResources = []kmsg.ListConfigResourcesResponseConfigResource{}
 	known := []int8{int8(kmsg.ConfigResourceTypeTopic), int8(kmsg.ConfigResourceTypeBroker), int8(kmsg.ConfigResourceTypeBrokerLogger), int8(resourceClientMetrics), int8(resourceGroup)}

@@ -34,7 +34,7 @@ const (
 	timePendingUpload = -6 // KIP-1023
 )
 
-func (b *Broker) handleListOffsets(ctx context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleListOffsets(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.ListOffsetsRequest)
 	resp := kmsg.NewPtrListOffsetsResponse()
 	limit := log.ToHighWatermark

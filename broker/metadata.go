@@ -7,22 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
-
-// Metadata (key 3), versions 0 to 13.
-//
-//   - v0: an empty list asks for all topics; from v1 on null does, and an empty list asks for none.
-//   - A named topic that is missing is created when auto.create.topics.enable and the request (v4+; before, always) allow it. It is
-//     created before the answer, which therefore has its leader: some clients give up on LEADER_NOT_AVAILABLE.
-//   - The address is the one that the client came in on, unless advertised.listeners names another for that listener.
-//   - A leader that has no listener of that name is told to nobody: LISTENER_NOT_FOUND, before v6 LEADER_NOT_AVAILABLE.
-//   - v12 asks by topic id.
-
-// notAsked is the value of authorized operations that were not asked for.
-const notAsked = -2147483648
 
 // All operations on a topic and on the cluster, as bits of their codes (KIP-430): without an authorizer everything is allowed.
 const (
@@ -30,7 +19,7 @@ const (
 	allClusterOperations = 1<<5 | 1<<7 | 1<<8 | 1<<9 | 1<<10 | 1<<11 | 1<<12
 )
 
-func (b *Broker) handleMetadata(ctx context.Context, req *wire.Request, r *kmsg.MetadataRequest) kmsg.Response {
+func (b *Broker) handleMetadata(ctx context.Context, req api.Request, r *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
 	if err := metadataRefusal(r); err != nil {
 		for i := range r.Topics {
@@ -45,7 +34,7 @@ func (b *Broker) handleMetadata(ctx context.Context, req *wire.Request, r *kmsg.
 	}
 	resp.ClusterID = &b.clusterID
 	resp.ControllerID = b.cluster.Snapshot().Controller
-	resp.AuthorizedOperations = notAsked
+	resp.AuthorizedOperations = api.OperationsNotRequested
 	if r.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = allClusterOperations
 	}
@@ -139,7 +128,7 @@ func unreachable(version int16) int16 {
 func (b *Broker) describeTopic(t *replica.Topic, r *kmsg.MetadataRequest, conn *wire.ConnInfo) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, t.Internal
-	out.AuthorizedOperations = notAsked
+	out.AuthorizedOperations = api.OperationsNotRequested
 	if r.IncludeTopicAuthorizedOperations {
 		out.AuthorizedOperations = allTopicOperations
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/loglimit"
 	"gregor/log/logdir"
 	"gregor/wire"
@@ -57,8 +58,8 @@ func (b *Broker) obey(o order) error {
 
 // obedient makes a handler of a function that carries out an order of the controller. An order that cannot be carried out yet, since ZooKeeper does not answer,
 // ends the connection: controllers repeat it then, Kafka's too, which take any answer for the last word.
-func obedient[R kmsg.Request](h func(context.Context, R) (kmsg.Response, error)) func(context.Context, *wire.Request) wire.Reply {
-	return func(ctx context.Context, req *wire.Request) wire.Reply {
+func obedient[R kmsg.Request](h func(context.Context, R) (kmsg.Response, error)) func(context.Context, api.Request) wire.Reply {
+	return func(ctx context.Context, req api.Request) wire.Reply {
 		resp, err := h(ctx, req.Body.(R))
 		if err != nil {
 			return wire.Reply{Close: fmt.Sprintf("order of the controller cannot be carried out yet: %v", err)}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
@@ -18,7 +19,7 @@ import (
 // 4 may ask for a retention of their own, version 1 for a commit time. Version 10 names topics by id. A partition that does not exist, or metadata that is
 // too large, is refused by itself; what the group refuses is refused for all. Answered when durable.
 
-func (b *Broker) handleOffsetCommit(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleOffsetCommit(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.OffsetCommitRequest)
 	c := &pendingCommit{wake: req.Wake, resp: kmsg.NewPtrOffsetCommitResponse()}
 	commit := &group.Commit{MemberID: r.MemberID, InstanceID: r.InstanceID, Generation: r.Generation, Version: r.Version}

@@ -9,12 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/api"
 	"gregor/wire"
 )
 
 // OffsetDelete (key 47), version 0: offsets of topics that no member uses (KIP-496). Answered when the tombstones are durable.
 
-func (b *Broker) handleOffsetDelete(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleOffsetDelete(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.OffsetDeleteRequest)
 	d := &offsetDeletion{wake: req.Wake, resp: kmsg.NewPtrOffsetDeleteResponse()}
 	d.resp.Topics = []kmsg.OffsetDeleteResponseTopic{}

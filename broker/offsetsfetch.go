@@ -10,7 +10,6 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
-	"gregor/wire"
 )
 
 // OffsetFetch (key 9), versions 0 to 10. What was never committed is offset -1 without error, whether group, topic or partition is unknown. Null topics
@@ -23,7 +22,7 @@ const (
 	fetchesManyAtOne = 8
 )
 
-func (b *Broker) handleOffsetFetch(_ context.Context, _ *wire.Request, r *kmsg.OffsetFetchRequest) kmsg.Response {
+func (b *Broker) handleOffsetFetch(_ context.Context, _ api.Request, r *kmsg.OffsetFetchRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetFetchResponse()
 	if r.Version < fetchesManyAtOne {
 		b.fetchOneGroup(r, resp)

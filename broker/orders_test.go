@@ -25,7 +25,7 @@ import (
 func startShared(t *testing.T, c Config, dir string, settings ...string) *testBroker {
 	t.Helper()
 	b := newBroker(t, c, dir, append([]string{"broker.id", "0"}, settings...)...)
-	b.share(true)
+	b.shared = true
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/log"
@@ -26,7 +27,7 @@ import (
 //   - v7 allows zstd, v8 has an error for each record, v13 names topics by id.
 
 // handleProduce appends what it is given and answers, or leaves a pendingSync.
-func (b *Broker) handleProduce(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleProduce(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.ProduceRequest)
 	e := b.enlist(r)
 	if e.missing() {
@@ -36,7 +37,7 @@ func (b *Broker) handleProduce(_ context.Context, req *wire.Request) wire.Reply 
 }
 
 // produce appends what a request has; e is nil when it has no batch of a transaction.
-func (b *Broker) produce(r *kmsg.ProduceRequest, req *wire.Request, e *enlisted) wire.Reply {
+func (b *Broker) produce(r *kmsg.ProduceRequest, req api.Request, e *enlisted) wire.Reply {
 	resp := kmsg.NewPtrProduceResponse()
 	p := &pendingSync{wake: req.Wake, resp: resp}
 	var failed error
@@ -60,7 +61,7 @@ func (b *Broker) produce(r *kmsg.ProduceRequest, req *wire.Request, e *enlisted)
 }
 
 // appendAll fills p's answer and what must be waited for. It returns one of the failures, for acks 0.
-func (b *Broker) appendAll(r *kmsg.ProduceRequest, req *wire.Request, resp *kmsg.ProduceResponse, p *pendingSync, e *enlisted) (failed error) {
+func (b *Broker) appendAll(r *kmsg.ProduceRequest, req api.Request, resp *kmsg.ProduceResponse, p *pendingSync, e *enlisted) (failed error) {
 	resp.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		in, out := &r.Topics[i], &resp.Topics[i]
@@ -88,7 +89,7 @@ func (b *Broker) appendAll(r *kmsg.ProduceRequest, req *wire.Request, resp *kmsg
 }
 
 // produceTopic finds the topic of one entry and checks what holds for all its partitions.
-func (b *Broker) produceTopic(r *kmsg.ProduceRequest, req *wire.Request, in *kmsg.ProduceRequestTopic) (*replica.Topic, error) {
+func (b *Broker) produceTopic(r *kmsg.ProduceRequest, req api.Request, in *kmsg.ProduceRequestTopic) (*replica.Topic, error) {
 	if r.Acks < -1 || r.Acks > 1 {
 		return nil, fmt.Errorf("acks is %d, allowed are -1, 0 and 1: %w", r.Acks, kerr.InvalidRequiredAcks)
 	}
@@ -107,7 +108,7 @@ func (b *Broker) produceTopic(r *kmsg.ProduceRequest, req *wire.Request, in *kms
 }
 
 // produceOne appends the batch of one partition.
-func (b *Broker) produceOne(req *wire.Request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, res *kmsg.ProduceResponseTopicPartition, p *pendingSync, e *enlisted) error {
+func (b *Broker) produceOne(req api.Request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, res *kmsg.ProduceResponseTopicPartition, p *pendingSync, e *enlisted) error {
 	r := req.Body.(*kmsg.ProduceRequest)
 	part := t.Partition(in.Partition)
 	if part == nil {

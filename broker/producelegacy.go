@@ -4,10 +4,10 @@ import (
 	"errors"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/batch"
-	"gregor/wire"
 )
 
 // Produce (key 0), versions 0 to 2: what clients from 0.8 to 0.10 send.
@@ -106,7 +106,7 @@ func (b *Broker) storeSet(p *replica.Partition, records []byte, o batch.SetOptio
 }
 
 // noteConverted counts records that came in another format than the topic stores.
-func (b *Broker) noteConverted(req *wire.Request, t *replica.Topic, records []byte, a log.Appended) {
+func (b *Broker) noteConverted(req api.Request, t *replica.Topic, records []byte, a log.Appended) {
 	if a.LastOffset < 0 || a.Duplicate || len(records) <= batch.MagicPos || int8(records[batch.MagicPos]) == t.Config().Magic {
 		return
 	}

@@ -7,14 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // AlterPartitionReassignments (key 45), versions 0 and 1, and ListPartitionReassignments (key 46), version 0. Partitions do not move between
 // brokers: asking for the replicas that it has is done at once, a cancellation finds nothing to cancel, and no reassignment is ever in progress.
 
-func (b *Broker) handleAlterReassignments(_ context.Context, _ *wire.Request, r *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
+func (b *Broker) handleAlterReassignments(_ context.Context, _ api.Request, r *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	if err := b.checkSeat(); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
@@ -73,7 +73,7 @@ func (b *Broker) reassign(name string, n int32, replicas []int32) error {
 	return nil
 }
 
-func (b *Broker) handleListReassignments(context.Context, *wire.Request, *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
+func (b *Broker) handleListReassignments(context.Context, api.Request, *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
 	if err := b.checkSeat(); err != nil {

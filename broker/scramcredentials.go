@@ -19,7 +19,6 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/quota"
-	"gregor/wire"
 )
 
 // DescribeUserScramCredentials (key 50) and AlterUserScramCredentials (key 51), version 0 (KIP-554). Credentials are kept with the user's quotas in the
@@ -72,7 +71,7 @@ func scramIterations(text string) (int32, bool) {
 	return 0, false
 }
 
-func (b *Broker) handleAlterScram(ctx context.Context, _ *wire.Request, r *kmsg.AlterUserSCRAMCredentialsRequest) kmsg.Response {
+func (b *Broker) handleAlterScram(ctx context.Context, _ api.Request, r *kmsg.AlterUserSCRAMCredentialsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	b.admin.Lock()
 	defer b.admin.Unlock()
@@ -168,7 +167,7 @@ func (b *Broker) alterScramOf(ctx context.Context, user string, change map[strin
 	})
 }
 
-func (b *Broker) handleDescribeScram(ctx context.Context, _ *wire.Request, r *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
+func (b *Broker) handleDescribeScram(ctx context.Context, _ api.Request, r *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
 	resp.ErrorMessage = new(string) // Kafka's answers are empty, not null
 	all, err := b.scramUsers(ctx)

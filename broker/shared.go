@@ -38,7 +38,7 @@ func (b *Broker) openShared(ctx context.Context) (clusterID string, nodeID int32
 	tree := patientTree{opened}
 	b.tree = tree
 	b.steward = newSteward(b, tree)
-	b.share(true)
+	b.shared = true
 	if err := checkMoved(ctx, tree, b.Metadata()); err != nil {
 		return "", nodeID, err
 	}

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 	"gregor/broker/txn"
 	"gregor/log/logdir"
-	"gregor/wire"
 )
 
 // StopReplica (key 5), versions 0 to 4: the controller takes replicas from this broker. As in Apache Kafka 3.9:
@@ -25,7 +25,7 @@ import (
 //     broker only stops leading.
 //   - A replica that is not there is gone already; one in a directory that cannot be used is KAFKA_STORAGE_ERROR.
 
-func (b *Broker) handleStopReplica(_ context.Context, _ *wire.Request, body kmsg.Request) kmsg.Response {
+func (b *Broker) handleStopReplica(_ context.Context, _ api.Request, body kmsg.Request) kmsg.Response {
 	r, ok := body.(*kmsg.StopReplicaRequest)
 	if !ok {
 		r = &body.(*peers.StopReplicaRequest).StopReplicaRequest // version 4

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/wire"
@@ -39,7 +40,7 @@ type syncBarrier struct {
 	deadline time.Time
 }
 
-func newSyncBarrier(ctx context.Context, req *wire.Request, waits []barrierWait, timeout time.Duration) *syncBarrier {
+func newSyncBarrier(ctx context.Context, req api.Request, waits []barrierWait, timeout time.Duration) *syncBarrier {
 	return &syncBarrier{waits: waits, wake: req.Wake, over: ctx.Done(), deadline: time.Now().Add(timeout)}
 }
 

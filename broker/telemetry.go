@@ -14,10 +14,10 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/telemetry"
 	"gregor/log/batch"
-	"gregor/wire"
 )
 
 // GetTelemetrySubscriptions (key 71) and PushTelemetry (key 72), version 0 (KIP-714): clients send metrics of theirs when a subscription, which is a resource of type
@@ -46,7 +46,7 @@ func (b *Broker) wantsTelemetry() bool {
 	return len(all) > 0
 }
 
-func (b *Broker) handleGetTelemetry(_ context.Context, req *wire.Request, r *kmsg.GetTelemetrySubscriptionsRequest) kmsg.Response {
+func (b *Broker) handleGetTelemetry(_ context.Context, req api.Request, r *kmsg.GetTelemetrySubscriptionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrGetTelemetrySubscriptionsResponse()
 	id := telemetry.ID(r.ClientInstanceID)
 	if id == (telemetry.ID{}) {
@@ -64,7 +64,7 @@ func (b *Broker) handleGetTelemetry(_ context.Context, req *wire.Request, r *kms
 	return resp
 }
 
-func (b *Broker) handlePushTelemetry(_ context.Context, req *wire.Request, r *kmsg.PushTelemetryRequest) kmsg.Response {
+func (b *Broker) handlePushTelemetry(_ context.Context, req api.Request, r *kmsg.PushTelemetryRequest) kmsg.Response {
 	resp := kmsg.NewPtrPushTelemetryResponse()
 	id := telemetry.ID(r.ClientInstanceID)
 	err := b.telemetry.Check(id, telemetryClient(req), r.SubscriptionID, r.Terminating, b.telemetryTerms(req), time.Now())
@@ -125,12 +125,12 @@ func telemetryCode(err error) int16 {
 	return kafkaerr.Code(err)
 }
 
-func telemetryClient(req *wire.Request) telemetry.Client {
+func telemetryClient(req api.Request) telemetry.Client {
 	return telemetry.Client{ClientID: req.ClientID, SoftwareName: req.Conn.SoftwareName, SoftwareVersion: req.Conn.SoftwareVersion}
 }
 
 // telemetryTerms are what the subscriptions ask of the client of a request.
-func (b *Broker) telemetryTerms(req *wire.Request) telemetry.Terms {
+func (b *Broker) telemetryTerms(req api.Request) telemetry.Terms {
 	all, generation := b.clientMetrics.subscriptions()
 	return telemetry.Terms{Generation: generation, Wanted: func(id telemetry.ID) telemetry.Wanted {
 		host, port, _ := net.SplitHostPort(req.Conn.Remote.String())

@@ -9,15 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
-	"gregor/wire"
 )
 
 // DescribeTopicPartitions (key 75), version 0 (KIP-966): partitions of topics in the order of their names, so many at a time. The cursor of an answer is
 // where the next one goes on. No topics means all. Nothing is created.
 
-func (b *Broker) handleDescribeTopicPartitions(_ context.Context, req *wire.Request, r *kmsg.DescribeTopicPartitionsRequest) kmsg.Response {
+func (b *Broker) handleDescribeTopicPartitions(_ context.Context, req api.Request, r *kmsg.DescribeTopicPartitionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	names, err := b.namesFromCursor(r)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/wire"
@@ -21,7 +22,7 @@ const (
 	batchesAdd = 4 // first version with several transactions
 )
 
-func (b *Broker) handleAddPartitionsToTxn(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleAddPartitionsToTxn(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.AddPartitionsToTxnRequest)
 	a := &addedPartitions{wake: req.Wake, version: r.Version, resp: kmsg.NewPtrAddPartitionsToTxnResponse()}
 	all := r.Transactions
@@ -164,7 +165,7 @@ func (a *addedPartitions) Deadline() time.Time { return time.Time{} }
 // Cancel implements wire.Pending.
 func (a *addedPartitions) Cancel() {}
 
-func (b *Broker) handleAddOffsetsToTxn(ctx context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleAddOffsetsToTxn(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.AddOffsetsToTxnRequest)
 	fill := func(reply txn.Reply) kmsg.Response {
 		resp := kmsg.NewPtrAddOffsetsToTxnResponse()

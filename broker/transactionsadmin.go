@@ -10,13 +10,12 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/txn"
-	"gregor/wire"
 )
 
 // DescribeTransactions (key 65), version 0, and ListTransactions (66), versions 0 to 2. The second filters by state, producer, age (version 1) and
 // a pattern for the id (version 2).
 
-func (b *Broker) handleDescribeTransactions(_ context.Context, _ *wire.Request, r *kmsg.DescribeTransactionsRequest) kmsg.Response {
+func (b *Broker) handleDescribeTransactions(_ context.Context, _ api.Request, r *kmsg.DescribeTransactionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, 0, len(r.TransactionalIDs))
 	for _, id := range api.Distinct(r.TransactionalIDs) {
@@ -41,7 +40,7 @@ func (b *Broker) handleDescribeTransactions(_ context.Context, _ *wire.Request, 
 	return resp
 }
 
-func (b *Broker) handleListTransactions(_ context.Context, _ *wire.Request, r *kmsg.ListTransactionsRequest) kmsg.Response {
+func (b *Broker) handleListTransactions(_ context.Context, _ api.Request, r *kmsg.ListTransactionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	resp.UnknownStateFilters = []string{}
 	resp.TransactionStates = []kmsg.ListTransactionsResponseTransactionState{}

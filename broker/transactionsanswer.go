@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/txn"
 	"gregor/wire"
 )
@@ -40,7 +41,7 @@ func (a *txnAnswer) Deadline() time.Time { return time.Time{} }
 func (a *txnAnswer) Cancel() {}
 
 // askTxn gives an id an event and answers with what it says, at once or later.
-func (b *Broker) askTxn(req *wire.Request, id string, fill func(txn.Reply) kmsg.Response, f func(*txn.Txn, txn.Instant, txn.Waiter) txn.Effects) wire.Reply {
+func (b *Broker) askTxn(req api.Request, id string, fill func(txn.Reply) kmsg.Response, f func(*txn.Txn, txn.Instant, txn.Waiter) txn.Effects) wire.Reply {
 	a := &txnAnswer{wake: req.Wake, fill: fill}
 	p, err := b.txns.find(id)
 	if err != nil {

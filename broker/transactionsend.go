@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/txn"
 	"gregor/wire"
 )
@@ -18,7 +19,7 @@ const (
 	bumpsEnd  = 5 // first version of transaction version 2
 )
 
-func (b *Broker) handleEndTxn(ctx context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleEndTxn(ctx context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.EndTxnRequest)
 	fill := func(reply txn.Reply) kmsg.Response {
 		resp := kmsg.NewPtrEndTxnResponse()

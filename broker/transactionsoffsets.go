@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/wire"
@@ -27,7 +28,7 @@ const (
 	knowsBusyInTxn = addsOffsets // first version whose clients retry on CONCURRENT_TRANSACTIONS
 )
 
-func (b *Broker) handleTxnOffsetCommit(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleTxnOffsetCommit(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.TxnOffsetCommitRequest)
 	c := &txnCommit{broker: b, request: r, wake: req.Wake, resp: kmsg.NewPtrTxnOffsetCommitResponse(), producer: txn.Producer{ID: r.ProducerID, Epoch: r.ProducerEpoch}}
 	c.list()

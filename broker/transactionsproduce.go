@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/log/batch"
@@ -193,15 +194,15 @@ func (e *enlisted) missing() bool {
 // enlisting is a Produce that waits for its partitions to be in the transaction, and then for its batches to be durable.
 type enlisting struct {
 	*enlisted
-	req    *wire.Request // only until it is polled or cancelled for the last time, as enlisted.request
-	wake   func()        // of req; the coordinator may answer when the connection has ended and req is another's
+	req    api.Request // only until it is polled or cancelled for the last time, as enlisted.request
+	wake   func()      // of req; the coordinator may answer when the connection has ended and req is another's
 	result atomic.Pointer[txn.Reply]
 	next   *wire.Reply // when the batches are written
 }
 
 // enlistFirst puts the partitions of a request into the transaction, or asks about them. Records are copied: they are not ours when the handler has
 // returned.
-func (b *Broker) enlistFirst(e *enlisted, req *wire.Request) wire.Reply {
+func (b *Broker) enlistFirst(e *enlisted, req api.Request) wire.Reply {
 	for i := range e.request.Topics {
 		for j := range e.request.Topics[i].Partitions {
 			p := &e.request.Topics[i].Partitions[j]

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/log"
@@ -26,7 +27,7 @@ import (
 // markerTimeout is how long a marker's sync is waited for: Kafka's request.timeout.ms.
 const markerTimeout = 30 * time.Second
 
-func (b *Broker) handleWriteTxnMarkers(_ context.Context, req *wire.Request) wire.Reply {
+func (b *Broker) handleWriteTxnMarkers(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.WriteTxnMarkersRequest)
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	p := &pendingMarkers{wake: req.Wake, resp: resp}

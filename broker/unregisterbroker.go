@@ -6,14 +6,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // UnregisterBroker (key 64), version 0 (KIP-631). A broker is registered as long as it runs, as in Apache Kafka with ZooKeeper: there is nothing to take back
 // of one that is gone, and one that runs leaves by being stopped.
 
-func (b *Broker) handleUnregisterBroker(_ context.Context, _ *wire.Request, r *kmsg.UnregisterBrokerRequest) kmsg.Response {
+func (b *Broker) handleUnregisterBroker(_ context.Context, _ api.Request, r *kmsg.UnregisterBrokerRequest) kmsg.Response {
 	resp := kmsg.NewPtrUnregisterBrokerResponse()
 	err := kafkaerr.New(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", r.BrokerID)
 	if b.cluster.Snapshot().IsLive(r.BrokerID) {

@@ -36,8 +36,8 @@ func everyAdvertisedVersion(t *testing.T, b *testBroker) {
 	t.Helper()
 	b.clientMetrics.set("all", map[string]string{"metrics": "*"}, config.ClientMetrics{}) // lists the telemetry APIs
 	listed := ask[*kmsg.ApiVersionsResponse](b.dial(), 0, kmsg.NewPtrApiVersionsRequest())
-	if len(listed.ApiKeys) != len(b.apis) {
-		t.Fatalf("%d keys are listed, %d are served", len(listed.ApiKeys), len(b.apis))
+	if len(listed.ApiKeys) != len(b.router.Routes()) {
+		t.Fatalf("%d keys are listed, %d are served", len(listed.ApiKeys), len(b.router.Routes()))
 	}
 	for _, key := range listed.ApiKeys {
 		c := b.dial()

@@ -1,6 +1,6 @@
 package api
 
-// Duplicates finds the names that are there more than once.
+// Duplicates returns the names that occur more than once in items.
 func Duplicates[T any, K comparable](items []T, name func(*T) K) map[K]bool {
 	count := make(map[K]int, len(items))
 	for i := range items {
@@ -15,7 +15,7 @@ func Duplicates[T any, K comparable](items []T, name func(*T) K) map[K]bool {
 	return twice
 }
 
-// Distinct leaves out what is there again. Otherwise a small request could ask for an answer of any size.
+// Distinct returns items without repetitions, which would let a small request ask for a response of any size.
 func Distinct[T comparable](items []T) []T {
 	seen := make(map[T]bool, len(items))
 	var first []T
@@ -28,10 +28,10 @@ func Distinct[T comparable](items []T) []T {
 	return first
 }
 
-// SeenPartitions are the partitions that a request has named so far, for the same reason.
+// SeenPartitions does for the partitions of a request what Distinct does for a list.
 type SeenPartitions map[topicPartition]bool
 
-// Unseen returns those of partitions that the request had not named before.
+// Unseen returns the partitions that the request has not named before, and marks them as seen.
 func (n SeenPartitions) Unseen(topic string, partitions []int32) []int32 {
 	first := make([]int32, 0, len(partitions))
 	for _, p := range partitions {

@@ -11,13 +11,13 @@ import (
 
 // What only another broker can do: it is asked. Topics that are made because they are needed are made by the controller.
 
-// Client sends requests to other live brokers at the highest version that both know. It is a *peers.Pool.
+// Client sends requests to other live brokers, at the highest version that both support.
 type Client interface {
 	Request(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error)
 	Close() error
 }
 
-// RequestTimeout is how long clients may have to wait for another broker's answer.
+// RequestTimeout bounds how long a client's request waits for the response of another broker.
 const RequestTimeout = 10 * time.Second
 
 // NewClient returns a Client that connects, on first use, to the named listener of the brokers in cache.

@@ -6,54 +6,55 @@ import (
 	"gregor/broker/meta"
 )
 
-// Snapshot is who else is there: the live brokers and the controller. It is replaced as a whole.
+// Snapshot lists the live brokers and the controller. It is immutable once it is in a Cache.
 type Snapshot struct {
 	Self       int32
-	Controller int32 // -1: nobody, or not known
-	Brokers    []Broker
+	Controller int32    // -1 if there is none or it is not known
+	Brokers    []Broker // sorted by id, including this broker
 }
 
-// Broker is a live broker, this one included, sorted by id.
+// Broker is a live broker.
 type Broker struct {
 	ID    int32
 	Epoch int64 // of its registration
 	Node  meta.BrokerNode
 }
 
-// IsLive says whether a broker is there.
-func (v *Snapshot) IsLive(id int32) bool {
-	_, found := v.Find(id)
+// IsLive reports whether a broker is registered.
+func (s *Snapshot) IsLive(id int32) bool {
+	_, found := s.Find(id)
 	return found
 }
 
-// IDs are those of the live brokers, sorted.
-func (v *Snapshot) IDs() []int32 {
-	ids := make([]int32, len(v.Brokers))
+// IDs returns the ids of the live brokers, sorted.
+func (s *Snapshot) IDs() []int32 {
+	ids := make([]int32, len(s.Brokers))
 	for i := range ids {
-		ids[i] = v.Brokers[i].ID
+		ids[i] = s.Brokers[i].ID
 	}
 	return ids
 }
 
-func (v *Snapshot) Find(id int32) (int, bool) {
-	return slices.BinarySearchFunc(v.Brokers, id, func(p Broker, id int32) int { return int(p.ID) - int(id) })
+// Find returns the index of a broker in Brokers, and whether it is there.
+func (s *Snapshot) Find(id int32) (int, bool) {
+	return slices.BinarySearchFunc(s.Brokers, id, func(b Broker, id int32) int { return int(b.ID) - int(id) })
 }
 
-// Endpoint is the one of a listener, nil if there is none of that name.
-func (p *Broker) Endpoint(listener string) *meta.Endpoint {
-	for i := range p.Node.Endpoints {
-		if e := &p.Node.Endpoints[i]; e.Listener == listener {
+// Endpoint returns the endpoint of the named listener, or nil.
+func (b *Broker) Endpoint(listener string) *meta.Endpoint {
+	for i := range b.Node.Endpoints {
+		if e := &b.Node.Endpoints[i]; e.Listener == listener {
 			return e
 		}
 	}
 	return nil
 }
 
-// Reachable says whether a broker that lives can be reached by a client of that listener, as seenAs.
-func (v *Snapshot) Reachable(id int32, listener string) bool {
-	if id == v.Self {
+// Reachable reports whether a broker is live and has an endpoint for clients of the named listener.
+func (s *Snapshot) Reachable(id int32, listener string) bool {
+	if id == s.Self {
 		return true
 	}
-	i, lives := v.Find(id)
-	return lives && v.Brokers[i].Endpoint(listener) != nil
+	i, lives := s.Find(id)
+	return lives && s.Brokers[i].Endpoint(listener) != nil
 }

@@ -55,8 +55,8 @@ type errorCode struct {
 	code *kerr.Error
 }
 
-// Of finds the Kafka error for err: one that err wraps already, the one of the map, KAFKA_STORAGE_ERROR for damage and
-// UNKNOWN_SERVER_ERROR for the rest. It returns nil for nil.
+// Of returns the Kafka error for err: the one that err wraps, or else the one in errorCodes. Damaged or unreadable
+// files are KAFKA_STORAGE_ERROR and anything else is UNKNOWN_SERVER_ERROR. It returns nil for nil.
 func Of(err error) *kerr.Error {
 	if err == nil {
 		return nil
@@ -78,7 +78,7 @@ func Of(err error) *kerr.Error {
 	return kerr.UnknownServerError
 }
 
-// Code is the number of kafkaError, 0 for nil.
+// Code returns the code of Of(err), or 0 for nil.
 func Code(err error) int16 {
 	if k := Of(err); k != nil {
 		return k.Code

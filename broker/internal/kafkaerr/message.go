@@ -9,12 +9,12 @@ import (
 	"gregor/broker/controller"
 )
 
-// New makes an error with one of Kafka's codes and a text for the user.
+// New returns an error with one of Kafka's codes and a message for the user.
 func New(k *kerr.Error, format string, args ...any) error {
 	return &controller.Error{Kafka: k, Message: fmt.Sprintf(format, args...)}
 }
 
-// Message is what an answer with a message says of an error: nil for none, and for one that was refused without a text.
+// Message returns the error message for a response. It is nil for nil, and for an error made with an empty message.
 func Message(err error) *string {
 	if err == nil {
 		return nil
@@ -33,7 +33,7 @@ func Message(err error) *string {
 	return &text
 }
 
-// UnknownTopic is Kafka's text for a topic that is not there.
+// UnknownTopic returns UNKNOWN_TOPIC_OR_PARTITION with Kafka's own message.
 func UnknownTopic() error {
 	return New(kerr.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 }

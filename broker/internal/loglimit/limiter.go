@@ -5,23 +5,22 @@ import (
 	"time"
 )
 
-// Limiter limits lines of the log that many requests could cause. The zero value is ready.
+// Limiter allows one log line every 30 seconds. The zero value is ready to use.
 type Limiter struct {
 	mu   sync.Mutex
 	last time.Time // guarded by mu
 }
 
-// interval is the least time between two lines of an alarm.
 const interval = 30 * time.Second
 
-// Allow reports if a line may be written now, and counts it.
-func (a *Limiter) Allow() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// Allow reports whether a line may be written now, and if so starts the next interval.
+func (l *Limiter) Allow() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	now := time.Now()
-	if now.Sub(a.last) < interval {
+	if now.Sub(l.last) < interval {
 		return false
 	}
-	a.last = now
+	l.last = now
 	return true
 }

@@ -1,0 +1,90 @@
+package api
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/quota"
+	"gregor/wire"
+)
+
+// Handler handles one request, under the rules of wire.Handler.
+type Handler func(context.Context, Request) wire.Reply
+
+// Respond adapts a function that always has its response at once. A throttle time in the response mutes the client.
+func Respond[R kmsg.Request](handle func(context.Context, Request, R) kmsg.Response) Handler {
+	return func(ctx context.Context, req Request) wire.Reply {
+		resp := handle(ctx, req, req.Body.(R))
+		reply := wire.Reply{Body: wire.Message(resp)}
+		if t, ok := resp.(kmsg.ThrottleResponse); ok {
+			millis, _ := t.Throttle()
+			reply.Mute = time.Duration(millis) * time.Millisecond
+		}
+		return reply
+	}
+}
+
+// Route connects an API key to its handler. There is no minimum version: every API is served from version 0.
+type Route struct {
+	Key        kmsg.Key
+	MaxVersion int16
+	Handle     Handler
+}
+
+// Router dispatches requests by API key and applies the request and produce quotas. The ApiVersions response and the
+// versions that package wire accepts both come from its routes.
+type Router struct {
+	quotas     *quota.Manager
+	authorizer Authorizer
+	routes     []Route // indexed by key; Handle is nil in the gaps
+}
+
+// NewRouter returns a router without routes. A nil authorizer allows everything.
+func NewRouter(quotas *quota.Manager, authorizer Authorizer) *Router {
+	return &Router{quotas: quotas, authorizer: authorizer}
+}
+
+// Add adds routes. It must not be called once requests are being served.
+func (r *Router) Add(routes ...Route) {
+	for _, route := range routes {
+		for len(r.routes) <= int(route.Key) {
+			r.routes = append(r.routes, Route{})
+		}
+		r.routes[route.Key] = route
+	}
+}
+
+// Routes returns the routes, sorted by key.
+func (r *Router) Routes() []Route {
+	return slices.DeleteFunc(slices.Clone(r.routes), func(route Route) bool { return route.Handle == nil })
+}
+
+// Supports implements wire.Config.Supports.
+func (r *Router) Supports(key int16) (minVersion, maxVersion int16, ok bool) {
+	route := r.route(key)
+	return 0, route.MaxVersion, route.Handle != nil
+}
+
+// Handle implements wire.Handler.
+func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
+	handle := r.route(parsed.Key).Handle
+	if handle == nil {
+		return wire.Reply{Close: "no handler for this key"}
+	}
+	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}
+	var began time.Time
+	if r.quotas.Any(quota.Request) {
+		began = time.Now()
+	}
+	return r.throttle(req, handle(ctx, req), began)
+}
+
+func (r *Router) route(key int16) Route {
+	if key < 0 || int(key) >= len(r.routes) {
+		return Route{}
+	}
+	return r.routes[key]
+}

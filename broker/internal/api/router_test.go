@@ -1,0 +1,69 @@
+package api
+
+import (
+	"context"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/quota"
+	"gregor/wire"
+)
+
+// readOnly allows reading the topic "public" and nothing else.
+type readOnly struct{}
+
+func (readOnly) Authorize(_ Request, op kmsg.ACLOperation, on Resource) bool {
+	return op == kmsg.ACLOperationRead && on == Topic("public")
+}
+
+func routerTo(authorizer Authorizer, got *Request) *Router {
+	r := NewRouter(quota.New(11, time.Second), authorizer)
+	r.Add(Route{Key: kmsg.Fetch, MaxVersion: 4, Handle: func(_ context.Context, req Request) wire.Reply {
+		*got = req
+		return wire.Reply{Silent: true}
+	}})
+	return r
+}
+
+func TestHandlersGetPrincipalAndAuthorizer(t *testing.T) {
+	for _, c := range []struct {
+		authorizer Authorizer
+		on         Resource
+		want       int32
+	}{
+		{nil, Topic("any"), 0xdf8},
+		{nil, Group("any"), 0xd48},
+		{nil, Cluster(), 0x1fa0},
+		{readOnly{}, Topic("public"), 1 << kmsg.ACLOperationRead},
+		{readOnly{}, Topic("private"), 0},
+		{readOnly{}, Group("public"), 0},
+	} {
+		var req Request
+		routerTo(c.authorizer, &req).Handle(t.Context(), &wire.Request{Key: kmsg.Fetch.Int16()})
+		if got := req.Principal.String(); got != "User:ANONYMOUS" {
+			t.Errorf("principal = %s", got)
+		}
+		if got := req.AuthorizedOperations(c.on); got != c.want {
+			t.Errorf("%T on %v: operations = %#x, want %#x", c.authorizer, c.on, got, c.want)
+		}
+	}
+}
+
+func TestKeyWithoutRouteClosesTheConnection(t *testing.T) {
+	r := routerTo(nil, new(Request))
+	for _, key := range []int16{-1, 0, 2, math.MaxInt16} {
+		if _, _, ok := r.Supports(key); ok || r.Handle(t.Context(), &wire.Request{Key: key}).Close == "" {
+			t.Errorf("key %d is served", key)
+		}
+	}
+}
+
+func TestDispatchDoesNotAllocate(t *testing.T) {
+	r, req := routerTo(nil, new(Request)), &wire.Request{Key: kmsg.Fetch.Int16()}
+	if n := testing.AllocsPerRun(100, func() { r.Handle(t.Context(), req) }); n != 0 {
+		t.Errorf("%v allocations per request", n)
+	}
+}

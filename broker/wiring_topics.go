@@ -1,0 +1,71 @@
+package broker
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/loglimit"
+)
+
+// topicsParts are the parts of a Broker that change topics and take part in a cluster.
+type topicsParts struct {
+	topicAlarm loglimit.Limiter // topics that cannot be made
+	// shared says that the metadata tree is that of a cluster: a controller gives this broker orders.
+	shared    bool
+	obedience obedience
+	// steward keeps the broker in step with a tree that others change too; nil when the tree is this broker's own.
+	steward     *steward
+	brokerEpoch atomic.Int64 // of the registration
+	bumped      bool         // leader epochs were raised after a stop that was not clean; guarded by admin
+	// admin serialises changes of topics: tree, directories and catalog change together under it.
+	admin   sync.Mutex
+	leaving []leaving // guarded by admin
+	// lostReplicas is why a partition that is not found may be on a disk that cannot be used; nil after the start.
+	lostReplicas error
+}
+
+func (b *Broker) newTopics() {
+	b.shared = b.conf.ZooKeeper.Connect != ""
+}
+
+func (b *Broker) startTopics() {
+	b.router.Add([]api.Route{
+		{Key: kmsg.CreateTopics, MaxVersion: 7, Handle: api.Respond(b.handleCreateTopics)},
+		{Key: kmsg.DeleteTopics, MaxVersion: 6, Handle: api.Respond(b.handleDeleteTopics)},
+		{Key: kmsg.AlterReplicaLogDirs, MaxVersion: 2, Handle: api.Respond(b.handleAlterReplicaLogDirs)},
+		{Key: kmsg.DescribeLogDirs, MaxVersion: 5, Handle: api.Respond(b.handleDescribeLogDirs)},
+		{Key: kmsg.CreatePartitions, MaxVersion: 3, Handle: api.Respond(b.handleCreatePartitions)},
+		{Key: kmsg.ElectLeaders, MaxVersion: 2, Handle: api.Respond(b.handleElectLeaders)},
+		{Key: kmsg.AlterPartitionAssignments, MaxVersion: 1, Handle: api.Respond(b.handleAlterReassignments)},
+		{Key: kmsg.ListPartitionReassignments, MaxVersion: 0, Handle: api.Respond(b.handleListReassignments)},
+	}...)
+	if b.shared {
+		b.router.Add([]api.Route{
+			{Key: kmsg.LeaderAndISR, MaxVersion: 7, Handle: obedient(b.handleLeaderAndISR)},
+			{Key: kmsg.StopReplica, MaxVersion: 4, Handle: api.Respond(b.handleStopReplica)},
+			{Key: kmsg.UpdateMetadata, MaxVersion: 8, Handle: obedient(b.handleUpdateMetadata)},
+			{Key: kmsg.ControlledShutdown, MaxVersion: 3, Handle: api.Respond(b.handleControlledShutdown)},
+			{Key: kmsg.AlterPartition, MaxVersion: 3, Handle: api.Respond(b.handleAlterPartition)},
+			{Key: kmsg.AllocateProducerIDs, MaxVersion: 0, Handle: api.Respond(b.handleAllocateProducerIDs)},
+		}...)
+	}
+}
+
+// joinCluster registers the broker. Clients that connect meanwhile wait, because a broker that is about to become the
+// controller would reject their requests.
+func (b *Broker) joinCluster(ctx context.Context) error {
+	if b.steward == nil {
+		return nil
+	}
+	return b.steward.start(ctx)
+}
+
+func (b *Broker) leaveCluster() {
+	if b.steward != nil {
+		b.steward.close()
+	}
+}
