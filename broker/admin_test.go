@@ -11,16 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 )
 
-// list asks Metadata for the names of all topics.
-func (c *client) list() []string {
-	c.t.Helper()
+// listTopics asks Metadata for the names of all topics.
+func listTopics(c *kafkatest.Client) []string {
+	c.T.Helper()
 	r := kmsg.NewPtrMetadataRequest()
 	r.Topics = nil
 	var names []string
-	for _, t := range ask[*kmsg.MetadataResponse](c, 12, r).Topics {
+	for _, t := range kafkatest.Do[*kmsg.MetadataResponse](c, 12, r).Topics {
 		names = append(names, *t.Topic)
 	}
 	slices.Sort(names)
@@ -35,30 +36,30 @@ func TestAdminAnswersAreCoherent(t *testing.T) {
 	var topics []kmsg.CreateTopicsRequestTopic
 	for i := range 100 {
 		names = append(names, fmt.Sprintf("t%03d", i))
-		topics = append(topics, newTopic(names[i], 1, 1))
+		topics = append(topics, kafkatest.NewTopic(names[i], 1, 1))
 	}
 	for round := range 3 {
-		for _, got := range ask[*kmsg.CreateTopicsResponse](c, 7, createRequest(topics...)).Topics {
+		for _, got := range kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, kafkatest.CreateTopicsRequest(topics...)).Topics {
 			if got.ErrorCode != 0 {
-				t.Fatalf("round %d: creating %s: %d %s", round, got.Topic, got.ErrorCode, text(got.ErrorMessage))
+				t.Fatalf("round %d: creating %s: %d %s", round, got.Topic, got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 			}
 		}
 		for _, name := range slices.Backward(names) {
-			if got := c.produce(name, 0, batchOf(t, 0, record{"k", "v", 1})); got.ErrorCode != 0 || got.BaseOffset != 0 {
+			if got := c.Produce(name, 0, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "v", 1))); got.ErrorCode != 0 || got.BaseOffset != 0 {
 				t.Fatalf("round %d: produce to %s: error %d, offset %d", round, name, got.ErrorCode, got.BaseOffset)
 			}
 		}
-		if got := c.list(); !slices.Equal(got, names) {
+		if got := listTopics(c); !slices.Equal(got, names) {
 			t.Fatalf("round %d: list is %v", round, got)
 		}
-		r := deleteRequest()
+		r := kafkatest.DeleteTopicsRequest()
 		r.TopicNames = names
-		for _, got := range ask[*kmsg.DeleteTopicsResponse](c, 5, r).Topics {
+		for _, got := range kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 5, r).Topics {
 			if got.ErrorCode != 0 {
-				t.Fatalf("round %d: deleting %s: %d %s", round, text(got.Topic), got.ErrorCode, text(got.ErrorMessage))
+				t.Fatalf("round %d: deleting %s: %d %s", round, kafkatest.Text(got.Topic), got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 			}
 		}
-		if got := c.list(); len(got) != 0 {
+		if got := listTopics(c); len(got) != 0 {
 			t.Fatalf("round %d: after the deletion there are %v", round, got)
 		}
 	}
@@ -83,16 +84,16 @@ func TestAdminConcurrently(t *testing.T) {
 				name := fmt.Sprint("t", i%3)
 				switch (i + g) % 5 {
 				case 0, 1:
-					check("create", ask[*kmsg.CreateTopicsResponse](c, 7, createRequest(newTopic(name, 2, 1))).Topics[0].ErrorCode)
+					check("create", kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic(name, 2, 1))).Topics[0].ErrorCode)
 				case 2:
-					check("delete", ask[*kmsg.DeleteTopicsResponse](c, 6, deleteRequest(name)).Topics[0].ErrorCode)
+					check("delete", kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest(name)).Topics[0].ErrorCode)
 				case 3:
-					check("grow", ask[*kmsg.CreatePartitionsResponse](c, 3, growRequest(name, int32(3+i))).Topics[0].ErrorCode)
+					check("grow", kafkatest.Do[*kmsg.CreatePartitionsResponse](c, 3, kafkatest.CreatePartitionsRequest(name, int32(3+i))).Topics[0].ErrorCode)
 				case 4:
-					r := incrementRequest(ofTopic, name, set("retention.ms", fmt.Sprint(i)))
-					check("alter", ask[*kmsg.IncrementalAlterConfigsResponse](c, 1, r).Resources[0].ErrorCode)
-					check("produce", c.produce(name, 0, batchOf(t, 0, record{"k", "v", 1})).ErrorCode)
-					check("list", ask[*kmsg.ListOffsetsResponse](c, 7, listRequest(name, timeLatest, 0)).Topics[0].Partitions[0].ErrorCode)
+					r := kafkatest.IncrementalAlterRequest(kafkatest.TopicResource, name, kafkatest.Set("retention.ms", fmt.Sprint(i)))
+					check("alter", kafkatest.Do[*kmsg.IncrementalAlterConfigsResponse](c, 1, r).Resources[0].ErrorCode)
+					check("produce", c.Produce(name, 0, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "v", 1))).ErrorCode)
+					check("list", kafkatest.Do[*kmsg.ListOffsetsResponse](c, 7, kafkatest.ListOffsetsRequest(name, timeLatest, 0)).Topics[0].Partitions[0].ErrorCode)
 				}
 			}
 		})
@@ -125,16 +126,16 @@ func TestInterruptedDeletion(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
 	c := b.dial()
-	old := c.create("gone", 2)
-	c.create("kept", 1)
-	c.produce("gone", 1, batchOf(t, 0, record{"k", "old", 1}))
+	old := c.CreateTopic("gone", 2)
+	c.CreateTopic("kept", 1)
+	c.Produce("gone", 1, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "old", 1)))
 	if err := b.control.DeleteTopics(t.Context(), []string{"gone"}); err != nil {
 		t.Fatal(err)
 	}
 	b.stopClean()
 	b = startBroker(t, dir, "auto.create.topics.enable", "false")
 	c = b.dial()
-	if got := c.list(); !slices.Equal(got, []string{"kept"}) {
+	if got := listTopics(c); !slices.Equal(got, []string{"kept"}) {
 		t.Errorf("topics are %v", got)
 	}
 	entries, err := os.ReadDir(dir)
@@ -146,10 +147,10 @@ func TestInterruptedDeletion(t *testing.T) {
 			t.Errorf("%s is left", e.Name())
 		}
 	}
-	if again := c.create("gone", 2); again.TopicID == old.TopicID {
+	if again := c.CreateTopic("gone", 2); again.TopicID == old.TopicID {
 		t.Error("the new topic has the old id")
 	}
-	if got := c.fetch("gone", 1, 0, 0); got.ErrorCode != 0 || got.HighWatermark != 0 {
+	if got := c.Fetch("gone", 1, 0, 0); got.ErrorCode != 0 || got.HighWatermark != 0 {
 		t.Errorf("the new topic begins with error %d, %d records", got.ErrorCode, got.HighWatermark)
 	}
 }
@@ -158,16 +159,16 @@ func TestInterruptedDeletion(t *testing.T) {
 func TestDeletionOfATopicThatIsGoneAlready(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.create("a", 1)
+	c.CreateTopic("a", 1)
 	stale := b.catalog.ByName("a")
-	if got := ask[*kmsg.DeleteTopicsResponse](c, 6, deleteRequest("a")).Topics[0].ErrorCode; got != 0 {
+	if got := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest("a")).Topics[0].ErrorCode; got != 0 {
 		t.Fatalf("delete: error %d", got)
 	}
-	c.create("a", 1)
+	c.CreateTopic("a", 1)
 	if err := b.deleteTopics(t.Context(), []*replica.Topic{stale}); err != nil {
 		t.Error(err)
 	}
-	if got := c.produce("a", 0, batchOf(t, 0, record{"k", "v", 1})); got.ErrorCode != 0 {
+	if got := c.Produce("a", 0, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "v", 1))); got.ErrorCode != 0 {
 		t.Errorf("the new topic is gone: error %d", got.ErrorCode)
 	}
 }
@@ -185,10 +186,10 @@ func TestEveryAdvertisedVersionIsAnswered(t *testing.T) {
 				p.Acks = -1
 			}
 			c := b.dial()
-			if got := ask[kmsg.Response](c, v, r); got.Key() != a.Key.Int16() {
+			if got := kafkatest.Do[kmsg.Response](c, v, r); got.Key() != a.Key.Int16() {
 				t.Errorf("key %d v%d is answered with key %d", a.Key.Int16(), v, got.Key())
 			}
-			c.conn.Close()
+			c.Conn.Close()
 		}
 	}
 }

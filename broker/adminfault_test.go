@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -42,7 +43,7 @@ func TestCreateTopicsWithFaults(t *testing.T) {
 		name := fmt.Sprint("t", n)
 		remove := faults.Add(faultfs.Rule{After: n, Times: 1, Err: syscall.ENOSPC, Match: counts})
 		faults.Record()
-		got := ask[*kmsg.CreateTopicsResponse](c, 7, createRequest(newTopic(name, 2, 1))).Topics[0]
+		got := kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic(name, 2, 1))).Topics[0]
 		remove()
 		made := 0
 		for _, o := range faults.Transcript() {
@@ -53,18 +54,18 @@ func TestCreateTopicsWithFaults(t *testing.T) {
 		switch got.ErrorCode {
 		case 0:
 		case kerr.KafkaStorageError.Code:
-			if m := c.described(name); m.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+			if m := c.DescribeTopic(name); m.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 				t.Errorf("call %d: refused topic is described with error %d", n, m.ErrorCode)
 			}
-			got = ask[*kmsg.CreateTopicsResponse](c, 7, createRequest(newTopic(name, 2, 1))).Topics[0]
+			got = kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic(name, 2, 1))).Topics[0]
 			if got.ErrorCode != 0 {
-				t.Errorf("call %d: creating again: %d %s", n, got.ErrorCode, text(got.ErrorMessage))
+				t.Errorf("call %d: creating again: %d %s", n, got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 			}
 		default:
-			t.Errorf("call %d: error %d %s", n, got.ErrorCode, text(got.ErrorMessage))
+			t.Errorf("call %d: error %d %s", n, got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 		}
 		for p := range int32(2) {
-			if got := c.produce(name, p, batchOf(t, 0, record{"k", "v", 1})); got.ErrorCode != 0 {
+			if got := c.Produce(name, p, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "v", 1))); got.ErrorCode != 0 {
 				t.Errorf("call %d: produce to partition %d: error %d", n, p, got.ErrorCode)
 			}
 		}
@@ -81,26 +82,26 @@ func TestDeleteTopicsWithFaults(t *testing.T) {
 	b, faults := faultyBroker(t, "auto.create.topics.enable", "false")
 	c := b.dial()
 	for _, name := range []string{"stuck", "free"} {
-		c.create(name, 2)
+		c.CreateTopic(name, 2)
 	}
 	heal := faults.Add(faultfs.Rule{Kind: faultfs.Rename, Path: "stuck-1", Err: syscall.EIO})
-	for _, got := range ask[*kmsg.DeleteTopicsResponse](c, 6, deleteRequest("stuck", "free")).Topics {
+	for _, got := range kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest("stuck", "free")).Topics {
 		if got.ErrorCode != 0 {
-			t.Errorf("deleting %s: %d %s", text(got.Topic), got.ErrorCode, text(got.ErrorMessage))
+			t.Errorf("deleting %s: %d %s", kafkatest.Text(got.Topic), got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 		}
 	}
-	if got := c.list(); len(got) != 0 {
+	if got := listTopics(c); len(got) != 0 {
 		t.Errorf("topics are %v", got)
 	}
-	c.create("free", 2)
-	got := ask[*kmsg.CreateTopicsResponse](c, 7, createRequest(newTopic("stuck", 1, 1))).Topics[0]
+	c.CreateTopic("free", 2)
+	got := kafkatest.Do[*kmsg.CreateTopicsResponse](c, 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("stuck", 1, 1))).Topics[0]
 	if got.ErrorCode != kerr.TopicAlreadyExists.Code {
-		t.Errorf("creating it while a directory is left: error %d %s", got.ErrorCode, text(got.ErrorMessage))
+		t.Errorf("creating it while a directory is left: error %d %s", got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 	}
 	heal()
-	c.create("stuck", 2)
+	c.CreateTopic("stuck", 2)
 	for p := range int32(2) {
-		if got := c.produce("stuck", p, batchOf(t, 0, record{"k", "v", 1})); got.ErrorCode != 0 || got.BaseOffset != 0 {
+		if got := c.Produce("stuck", p, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "v", 1))); got.ErrorCode != 0 || got.BaseOffset != 0 {
 			t.Errorf("produce to partition %d: error %d, offset %d", p, got.ErrorCode, got.BaseOffset)
 		}
 	}
@@ -110,20 +111,20 @@ func TestDeleteTopicsWithFaults(t *testing.T) {
 func TestCreatePartitionsWithFaults(t *testing.T) {
 	b, faults := faultyBroker(t)
 	c := b.dial()
-	c.create("a", 1)
+	c.CreateTopic("a", 1)
 	full := faults.Add(faultfs.Rule{Kind: faultfs.MkdirAll, Path: "a-2", Err: syscall.ENOSPC})
-	if got := ask[*kmsg.CreatePartitionsResponse](c, 3, growRequest("a", 3)).Topics[0]; got.ErrorCode != kerr.KafkaStorageError.Code {
-		t.Errorf("on a full disk: error %d %s", got.ErrorCode, text(got.ErrorMessage))
+	if got := kafkatest.Do[*kmsg.CreatePartitionsResponse](c, 3, kafkatest.CreatePartitionsRequest("a", 3)).Topics[0]; got.ErrorCode != kerr.KafkaStorageError.Code {
+		t.Errorf("on a full disk: error %d %s", got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 	}
-	if n := len(c.described("a").Partitions); n != 1 {
+	if n := len(c.DescribeTopic("a").Partitions); n != 1 {
 		t.Errorf("%d partitions are described, want the one that works", n)
 	}
 	full()
-	if got := ask[*kmsg.CreatePartitionsResponse](c, 3, growRequest("a", 4)).Topics[0]; got.ErrorCode != 0 {
-		t.Errorf("with room again: error %d %s", got.ErrorCode, text(got.ErrorMessage))
+	if got := kafkatest.Do[*kmsg.CreatePartitionsResponse](c, 3, kafkatest.CreatePartitionsRequest("a", 4)).Topics[0]; got.ErrorCode != 0 {
+		t.Errorf("with room again: error %d %s", got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 	}
 	for p := range int32(4) {
-		if got := c.produce("a", p, batchOf(t, 0, record{"k", "v", 1})); got.ErrorCode != 0 {
+		if got := c.Produce("a", p, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", "v", 1))); got.ErrorCode != 0 {
 			t.Errorf("produce to partition %d: error %d", p, got.ErrorCode)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
@@ -122,7 +123,7 @@ func parseStep(line string) (adminStep, error) {
 type adminPlay struct {
 	t      *testing.T
 	addr   string
-	c      *client
+	c      *kafkatest.Client
 	ranges map[int16][2]int16 // versions that are asked
 	slow   bool               // it is Kafka, whose changes take a moment until they are seen
 	dirty  bool               // something was changed since the last look
@@ -134,7 +135,7 @@ func newAdminPlay(t *testing.T, addr string, ranges map[int16][2]int16, slow boo
 	p := &adminPlay{t: t, addr: addr, ranges: ranges, slow: slow}
 	p.c = newPlay(t, addr, ranges).c
 	r := kmsg.NewPtrDescribeLogDirsRequest()
-	p.dir = ask[*kmsg.DescribeLogDirsResponse](p.c, 1, r).Dirs[0].Dir
+	p.dir = kafkatest.Do[*kmsg.DescribeLogDirsResponse](p.c, 1, r).Dirs[0].Dir
 	return p
 }
 
@@ -221,27 +222,27 @@ func (p *adminPlay) settle(key int16) {
 // exchange sends a request and reads the answer.
 func (p *adminPlay) exchange(r kmsg.Request) (kmsg.Response, error) {
 	p.t.Helper()
-	p.c.send(r)
+	p.c.Send(r)
 	limit := time.Minute
 	if p.slow {
 		limit = 5 * time.Second // some versions of Kafka never answer some requests
 	}
-	if err := p.c.conn.SetReadDeadline(time.Now().Add(limit)); err != nil {
+	if err := p.c.Conn.SetReadDeadline(time.Now().Add(limit)); err != nil {
 		return nil, err
 	}
 	var size [4]byte
-	if _, err := io.ReadFull(p.c.conn, size[:]); errors.Is(err, os.ErrDeadlineExceeded) {
+	if _, err := io.ReadFull(p.c.Conn, size[:]); errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil, errors.New("no answer")
 	} else if err != nil {
 		return nil, errors.New("connection closed")
 	}
 	frame := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(p.c.conn, frame); err != nil {
+	if _, err := io.ReadFull(p.c.Conn, frame); err != nil {
 		return nil, err
 	}
 	in := kbin.Reader{Src: frame}
-	if got := in.Int32(); got != p.c.next {
-		p.t.Fatalf("correlation id is %d, want %d", got, p.c.next)
+	if got := in.Int32(); got != p.c.CorrelationID {
+		p.t.Fatalf("correlation id is %d, want %d", got, p.c.CorrelationID)
 	}
 	if r.IsFlexible() {
 		kmsg.SkipTags(&in)
@@ -268,8 +269,8 @@ func (p *adminPlay) prepare(words []string) {
 	case "producer":
 		r := kmsg.NewPtrInitProducerIDRequest()
 		var got *kmsg.InitProducerIDResponse
-		waitFor(p.t, func() bool {
-			got = ask[*kmsg.InitProducerIDResponse](p.c, 1, r)
+		kafkatest.WaitFor(p.t, func() bool {
+			got = kafkatest.Do[*kmsg.InitProducerIDResponse](p.c, 1, r)
 			return got.ErrorCode == 0
 		})
 		p.produce(words[1], n(2), n(3), batch.Producer{ID: got.ProducerID, Epoch: got.ProducerEpoch})
@@ -282,10 +283,10 @@ func (p *adminPlay) prepare(words []string) {
 func (p *adminPlay) produce(topic string, partition, count int32, as batch.Producer) {
 	p.t.Helper()
 	for i := range count {
-		b := producerBatch(p.t, 0, as.ID, as.Epoch, i, record{"k", "v", time.Now().UnixMilli()})
-		waitFor(p.t, func() bool {
-			r := produceRequest(topic, partition, -1, b)
-			return ask[*kmsg.ProduceResponse](p.c, 7, r).Topics[0].Partitions[0].ErrorCode == 0
+		b := kafkatest.ProducerBatch(p.t, 0, as.ID, as.Epoch, i, kafkatest.NewRecord("k", "v", time.Now().UnixMilli()))
+		kafkatest.WaitFor(p.t, func() bool {
+			r := kafkatest.ProduceRequest(topic, partition, -1, b)
+			return kafkatest.Do[*kmsg.ProduceResponse](p.c, 7, r).Topics[0].Partitions[0].ErrorCode == 0
 		})
 	}
 }
@@ -300,10 +301,10 @@ func (p *adminPlay) makeTopic(name string, partitions int32, configs []string) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
 	r.Topics, r.TimeoutMillis = append(r.Topics, topic), 10_000
-	if got := ask[*kmsg.CreateTopicsResponse](p.c, 4, r).Topics[0]; got.ErrorCode != 0 {
+	if got := kafkatest.Do[*kmsg.CreateTopicsResponse](p.c, 4, r).Topics[0]; got.ErrorCode != 0 {
 		p.t.Fatalf("topic %s is not made: error %d", name, got.ErrorCode)
 	}
-	waitFor(p.t, func() bool {
+	kafkatest.WaitFor(p.t, func() bool {
 		found := p.lookUp(name)
 		return found.ErrorCode == 0 && len(found.Partitions) == int(partitions) && found.Partitions[0].Leader >= 0
 	})
@@ -315,5 +316,5 @@ func (p *adminPlay) lookUp(name string) kmsg.MetadataResponseTopic {
 	p.t.Helper()
 	m := kmsg.NewPtrMetadataRequest()
 	m.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	return ask[*kmsg.MetadataResponse](p.c, min(10, p.ranges[3][1]), m).Topics[0]
+	return kafkatest.Do[*kmsg.MetadataResponse](p.c, min(10, p.ranges[3][1]), m).Topics[0]
 }

@@ -8,15 +8,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 )
 
 // TestElectLeaders: what leads need not be elected; what is not there says so. The texts are those of Kafka 4.4.0.
 func TestElectLeaders(t *testing.T) {
 	c := startBroker(t, t.TempDir()).dial()
-	c.createTopic("led")
+	c.AutoCreate("led")
 	for version := int16(0); version <= 2; version++ {
-		all := ask[*kmsg.ElectLeadersResponse](c, version, kmsg.NewPtrElectLeadersRequest())
+		all := kafkatest.Do[*kmsg.ElectLeadersResponse](c, version, kmsg.NewPtrElectLeadersRequest())
 		if all.ErrorCode != 0 || len(all.Topics) != 1 || len(all.Topics[0].Partitions) != 0 {
 			t.Errorf("v%d: all: %+v", version, all)
 		}
@@ -26,7 +27,7 @@ func TestElectLeaders(t *testing.T) {
 			in.Topic, in.Partitions = name, []int32{0, 7}
 			r.Topics = append(r.Topics, in)
 		}
-		resp := ask[*kmsg.ElectLeadersResponse](c, version, r)
+		resp := kafkatest.Do[*kmsg.ElectLeadersResponse](c, version, r)
 		led, not := resp.Topics[0].Partitions, resp.Topics[1].Partitions
 		if led[0].ErrorCode != kerr.ElectionNotNeeded.Code || *led[0].ErrorMessage != "Leader election not needed for topic partition." ||
 			led[1].ErrorCode != kerr.UnknownTopicOrPartition.Code || *led[1].ErrorMessage != "No such partition as led-7" ||
@@ -36,7 +37,7 @@ func TestElectLeaders(t *testing.T) {
 	}
 	r := kmsg.NewPtrElectLeadersRequest()
 	r.ElectionType = 5
-	if resp := ask[*kmsg.ElectLeadersResponse](c, 2, r); resp.ErrorCode != kerr.InvalidRequest.Code {
+	if resp := kafkatest.Do[*kmsg.ElectLeadersResponse](c, 2, r); resp.ErrorCode != kerr.InvalidRequest.Code {
 		t.Errorf("election type 5: %+v", resp)
 	}
 }
@@ -59,7 +60,7 @@ func TestElectOffline(t *testing.T) {
 func TestElsewhere(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "gregor.metrics.listener", "127.0.0.1:0")
 	c := b.dial()
-	c.createTopic("moved")
+	c.AutoCreate("moved")
 	b.seeNeighbour()
 	there := &replica.Leadership{Leader: neighbour, Epoch: 3, Replicas: []int32{neighbour}, ISR: []int32{neighbour}}
 	p := b.newPartition(b.catalog.ByName("moved"), 0, there)
@@ -74,19 +75,19 @@ func TestElsewhere(t *testing.T) {
 		}
 	}
 	b.control.Resign()
-	if resp := ask[*kmsg.ElectLeadersResponse](c, 2, kmsg.NewPtrElectLeadersRequest()); resp.ErrorCode != kerr.NotController.Code {
+	if resp := kafkatest.Do[*kmsg.ElectLeadersResponse](c, 2, kmsg.NewPtrElectLeadersRequest()); resp.ErrorCode != kerr.NotController.Code {
 		t.Errorf("election without the seat: %+v", resp)
 	}
-	if resp := ask[*kmsg.AlterPartitionAssignmentsResponse](c, 0, kmsg.NewPtrAlterPartitionAssignmentsRequest()); resp.ErrorCode != kerr.NotController.Code {
+	if resp := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c, 0, kmsg.NewPtrAlterPartitionAssignmentsRequest()); resp.ErrorCode != kerr.NotController.Code {
 		t.Errorf("reassignment without the seat: %+v", resp)
 	}
-	if resp := ask[*kmsg.ListPartitionReassignmentsResponse](c, 0, kmsg.NewPtrListPartitionReassignmentsRequest()); resp.ErrorCode != kerr.NotController.Code {
+	if resp := kafkatest.Do[*kmsg.ListPartitionReassignmentsResponse](c, 0, kmsg.NewPtrListPartitionReassignmentsRequest()); resp.ErrorCode != kerr.NotController.Code {
 		t.Errorf("list without the seat: %+v", resp)
 	}
 	scram := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	scram.Upsertions = append(scram.Upsertions, scramUpsertion("ann", 1, scramLeast))
 	scram.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "nobody", Mechanism: 1}}
-	resp := ask[*kmsg.AlterUserSCRAMCredentialsResponse](c, 0, scram)
+	resp := kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](c, 0, scram)
 	if len(resp.Results) != 2 || resp.Results[0].ErrorCode != kerr.NotController.Code || resp.Results[1].ErrorCode != kerr.NotController.Code {
 		t.Errorf("credentials without the seat: %+v", resp)
 	}
@@ -98,7 +99,7 @@ func TestElsewhere(t *testing.T) {
 func TestReassignments(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("here")
+	c.AutoCreate("here")
 	for _, tc := range []struct {
 		topic     string
 		partition int32
@@ -120,7 +121,7 @@ func TestReassignments(t *testing.T) {
 			in.Topic = tc.topic
 			in.Partitions = append(in.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: tc.partition, Replicas: tc.replicas})
 			r.Topics = append(r.Topics, in)
-			got := ask[*kmsg.AlterPartitionAssignmentsResponse](c, version, r).Topics[0].Partitions[0]
+			got := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c, version, r).Topics[0].Partitions[0]
 			text := ""
 			if got.ErrorMessage != nil {
 				text = *got.ErrorMessage
@@ -134,14 +135,14 @@ func TestReassignments(t *testing.T) {
 			}
 		}
 	}
-	if list := ask[*kmsg.ListPartitionReassignmentsResponse](c, 0, kmsg.NewPtrListPartitionReassignmentsRequest()); list.ErrorCode != 0 || len(list.Topics) != 0 {
+	if list := kafkatest.Do[*kmsg.ListPartitionReassignmentsResponse](c, 0, kmsg.NewPtrListPartitionReassignmentsRequest()); list.ErrorCode != 0 || len(list.Topics) != 0 {
 		t.Errorf("in progress: %+v", list)
 	}
 }
 
 func TestListConfigResources(t *testing.T) {
 	c := startBroker(t, t.TempDir()).dial()
-	c.createTopic("one")
+	c.AutoCreate("one")
 	for _, tc := range []struct {
 		version int16
 		kinds   []int8
@@ -156,7 +157,7 @@ func TestListConfigResources(t *testing.T) {
 	} {
 		r := kmsg.NewPtrListConfigResourcesRequest()
 		r.ResourceTypes = tc.kinds
-		resp := ask[*kmsg.ListConfigResourcesResponse](c, tc.version, r)
+		resp := kafkatest.Do[*kmsg.ListConfigResourcesResponse](c, tc.version, r)
 		got := map[string]int8{}
 		for _, res := range resp.ConfigResources {
 			got[res.Name+"/"+string(rune('0'+res.Type))] = res.Type

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/adopt"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -109,7 +110,7 @@ func (s *kafkaState) verify(t *testing.T, b *testBroker) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), kafkatest.Timeout)
 	defer cancel()
 	seen := map[string]int{}
 	for ; left > 0; left = max(left, 0) {
@@ -142,8 +143,8 @@ func (s *kafkaState) verifyOffsets(t *testing.T, b *testBroker) {
 		r := kmsg.NewPtrOffsetFetchRequest()
 		r.Group, r.Topics = group, nil
 		var resp *kmsg.OffsetFetchResponse
-		waitFor(t, func() bool {
-			resp = ask[*kmsg.OffsetFetchResponse](c, 7, r)
+		kafkatest.WaitFor(t, func() bool {
+			resp = kafkatest.Do[*kmsg.OffsetFetchResponse](c, 7, r)
 			return resp.ErrorCode != 14 // COORDINATOR_LOAD_IN_PROGRESS
 		})
 		found := 0

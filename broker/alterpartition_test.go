@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 )
 
@@ -66,7 +67,7 @@ func TestAlterPartition(t *testing.T) {
 				{0, 1, []int32{7, 9}, ineligible, []int32{7}, 1}, // does not live
 				{0, 1, []int32{8, 7, 8}, nil, []int32{7, 8}, 2},
 			} {
-				resp := ask[*kmsg.AlterPartitionResponse](c, version, inSyncRequest(version, id, step.epoch, step.partitionEpoch, step.isr...))
+				resp := kafkatest.Do[*kmsg.AlterPartitionResponse](c, version, inSyncRequest(version, id, step.epoch, step.partitionEpoch, step.isr...))
 				if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 					t.Fatalf("%+v: %+v", step, resp)
 				}
@@ -96,7 +97,7 @@ func TestAlterPartitionRefused(t *testing.T) {
 	request := func(version int16, brokerEpoch int64) *kmsg.AlterPartitionResponse {
 		r := inSyncRequest(version, [16]byte{1}, 0, 0, 7)
 		r.BrokerEpoch = brokerEpoch
-		return ask[*kmsg.AlterPartitionResponse](c, version, r)
+		return kafkatest.Do[*kmsg.AlterPartitionResponse](c, version, r)
 	}
 	wantCode(t, "not registered", request(3, -1).ErrorCode, kerr.BrokerIDNotRegistered)
 	b.change(silent(7))

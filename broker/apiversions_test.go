@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 func TestTelemetryIsAdvertisedOnlyWhenUsed(t *testing.T) {
@@ -19,11 +21,11 @@ func TestTelemetryIsAdvertisedOnlyWhenUsed(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
 	check(b, "by default", false)
-	c.increment(resourceClientMetrics, "all", false, set("metrics", "*"))
+	c.IncrementalAlter(resourceClientMetrics, "all", false, kafkatest.Set("metrics", "*"))
 	check(b, "with a subscription", true)
-	c.increment(resourceClientMetrics, "all", false, remove("metrics"))
+	c.IncrementalAlter(resourceClientMetrics, "all", false, kafkatest.Delete("metrics"))
 	check(b, "after its deletion", false)
-	if got := c.subscription([16]byte{}); got.ErrorCode != 0 {
+	if got := subscriptionOf(c, [16]byte{}); got.ErrorCode != 0 {
 		t.Errorf("a client that connected earlier gets error %d", got.ErrorCode)
 	}
 }

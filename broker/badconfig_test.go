@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 )
 
@@ -11,7 +12,7 @@ import (
 func TestInvalidConfigDeletesNothing(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	b.dial().createTopic("a")
+	b.dial().AutoCreate("a")
 	b.stopClean()
 	tree, err := meta.OpenLocal(filepath.Join(dir, meta.FileName))
 	if err != nil {
@@ -47,7 +48,7 @@ func TestInvalidConfigDeletesNothing(t *testing.T) {
 func TestDynamicConfigThatDoesNotFit(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	if got := b.dial().increment(ofBroker, "0", false, set("advertised.listeners", "PLAINTEXT://a.example:9092"), set("log.retention.ms", "-1")); got != altered {
+	if got := b.dial().IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("advertised.listeners", "PLAINTEXT://a.example:9092"), kafkatest.Set("log.retention.ms", "-1")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
 	b.stopClean()
@@ -57,13 +58,13 @@ func TestDynamicConfigThatDoesNotFit(t *testing.T) {
 	}
 	t.Cleanup(b.stopClean)
 	c := b.dial()
-	if got := c.brokers(); got != b.Addr() {
+	if got := c.Brokers(); got != b.Addr() {
 		t.Errorf("a client is told %s, want %s", got, b.Addr())
 	}
 	if got := b.settings().Defaults.RetentionMs; got != -1 {
 		t.Errorf("log.retention.ms is %d, want -1", got)
 	}
-	if got := c.increment(ofBroker, "0", false, remove("advertised.listeners")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Delete("advertised.listeners")); got != kafkatest.Altered {
 		t.Error(got)
 	}
 }

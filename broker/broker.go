@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/testhook"
 	"gregor/broker/loglevel"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
@@ -66,7 +67,7 @@ type Broker struct {
 
 	nodeID      int32 // broker.id, or what the data directory says
 	clusterID   string
-	cluster     cluster.Cache // who else is there
+	cluster     *cluster.Cache // who else is there
 	peers       cluster.Client
 	tree        meta.Tree
 	control     *controller.Controller
@@ -95,6 +96,7 @@ func New(c Config) (*Broker, error) {
 		softwareName: softwareNamePattern(),
 		quotas:       newQuotas(conf),
 		catalog:      replica.NewCatalog(),
+		cluster:      new(cluster.Cache),
 		done:         make(chan struct{}),
 	}
 	b.logger = b.levels.Logger(logOfBroker)
@@ -105,7 +107,7 @@ func New(c Config) (*Broker, error) {
 		b.now = time.Now
 	}
 	b.diskAlarm = replica.NewDiskAlarm(b.logger, conf.LogDir, b.now)
-	b.peers = cluster.NewClient(&b.cluster, conf.InterBrokerListener)
+	b.peers = cluster.NewClient(b.cluster, conf.InterBrokerListener)
 	b.router = api.NewRouter(b.quotas, nil)
 	b.newSettings()
 	b.newTopics()
@@ -143,21 +145,23 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 			b.closeAll(ctx)
 		}
 	}()
+	testhook.Visit(ctx, &b.peers, &b.catalog, &b.cluster, &b.quotas, &b.levels, new(testhook.Kill(b.kill)))
 	if b.server, err = b.newServer(); err != nil {
 		return err
 	}
 	if err := b.openStore(ctx); err != nil {
 		return err
 	}
-	b.startSettings()
-	b.startTopics()
-	b.startCoordinators()
-	b.startRecords()
+	testhook.Visit(ctx, &b.server, &b.tree, &b.control, &b.dir)
+	b.startSettings(ctx)
+	b.startTopics(ctx)
+	b.startCoordinators(ctx)
+	b.startRecords(ctx)
 	b.startMetadata()
 	if err := b.listen(ctx); err != nil {
 		return err
 	}
-	b.startMaintenance()
+	b.startMaintenance(ctx)
 	return nil
 }
 
@@ -245,6 +249,22 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 	b.stop.Do(func() {
 		b.stopMaintenance()
 		err = b.closeAll(ctx)
+		close(b.done)
+	})
+	return err
+}
+
+// kill implements testhook.Kill.
+func (b *Broker) kill() (err error) {
+	b.stop.Do(func() {
+		b.stopMaintenance()
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		_ = b.server.Shutdown(ctx) // reports only that ctx has ended
+		b.leaveCluster()
+		b.stopCoordinators()
+		b.dir.Abandon()
+		err = errors.Join(b.peers.Close(), b.tree.Close())
 		close(b.done)
 	})
 	return err

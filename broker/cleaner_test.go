@@ -10,41 +10,42 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
 // rewritten makes a compacted topic with many small segments, in which three keys have ten values each.
-func rewritten(t *testing.T, c *client, topic string, config ...string) {
+func rewritten(t *testing.T, c *kafkatest.Client, topic string, config ...string) {
 	t.Helper()
-	c.create(topic, 1, append([]string{"segment.bytes", "200", "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0"}, config...)...)
+	c.CreateTopic(topic, 1, append([]string{"segment.bytes", "200", "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0"}, config...)...)
 	for i := range 30 {
-		r := record{fmt.Sprint("k", i%3), fmt.Sprint("v", i), time.Now().UnixMilli()}
-		if got := c.produce(topic, 0, batchOf(t, batch.None, r)); got.ErrorCode != 0 {
+		r := kafkatest.NewRecord(fmt.Sprint("k", i%3), fmt.Sprint("v", i), time.Now().UnixMilli())
+		if got := c.Produce(topic, 0, kafkatest.Batch(t, batch.None, r)); got.ErrorCode != 0 {
 			t.Fatalf("error %d", got.ErrorCode)
 		}
 	}
 }
 
 // awaitCleaner asks until the cleaner's counters are right; the connection has a deadline.
-func awaitCleaner(b *testBroker, c *client, right func(CleanerStats) bool) CleanerStats {
+func awaitCleaner(b *testBroker, c *kafkatest.Client, right func(CleanerStats) bool) CleanerStats {
 	for {
 		if s := b.cleaner.snapshot(); right(s) {
 			return s
 		}
-		c.fetch("none", 0, 0, 0)
+		c.Fetch("none", 0, 0, 0)
 	}
 }
 
 // read reads a topic as a consumer does, segment by segment.
-func read(t *testing.T, c *client, topic string) string {
+func read(t *testing.T, c *kafkatest.Client, topic string) string {
 	t.Helper()
 	var all []string
 	for next := int64(0); ; {
-		set := c.fetch(topic, 0, next, 0).RecordBatches
+		set := c.Fetch(topic, 0, next, 0).RecordBatches
 		if len(set) == 0 {
 			return strings.Join(all, " ")
 		}
-		all = append(all, values(t, set, next)...)
+		all = append(all, kafkatest.Values(t, set, next)...)
 		for len(set) > 0 {
 			h, err := batch.ReadHeader(set)
 			if err != nil {
@@ -73,7 +74,7 @@ func TestCleaner(t *testing.T) {
 	if s.Failures != 0 || s.BytesRead == 0 || s.BytesWritten >= s.BytesRead {
 		t.Errorf("counters %+v", s)
 	}
-	if got := c.produce("a", 0, batchOf(t, batch.None, record{"k", "new", time.Now().UnixMilli()})); got.BaseOffset != 30 {
+	if got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "new", time.Now().UnixMilli()))); got.BaseOffset != 30 {
 		t.Errorf("next offset is %d", got.BaseOffset)
 	}
 	b.stopClean()
@@ -110,7 +111,7 @@ func TestCleanerDamage(t *testing.T) {
 	if s := b.cleaner.snapshot(); s != (CleanerStats{}) {
 		t.Fatalf("without threads: %+v", s)
 	}
-	if got := c.increment(ofBroker, "", false, set("log.cleaner.threads", "1")); got != "0 <null>" {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("log.cleaner.threads", "1")); got != "0 <null>" {
 		t.Fatal(got)
 	}
 	s := awaitCleaner(b, c, func(s CleanerStats) bool { return s.Damaged == 1 && s.RecordsRemoved >= 20 })
@@ -132,7 +133,7 @@ func TestCleanerNeeds(t *testing.T) {
 	if got := len(strings.Fields(read(t, c, "lag"))); got < 20 {
 		t.Errorf("%d records are left of those that are too young", got)
 	}
-	if got := c.increment(ofTopic, "lag", false, set("min.compaction.lag.ms", "0"), set("max.compaction.lag.ms", "1"), set("min.cleanable.dirty.ratio", "1")); got != "0 <null>" {
+	if got := c.IncrementalAlter(kafkatest.TopicResource, "lag", false, kafkatest.Set("min.compaction.lag.ms", "0"), kafkatest.Set("max.compaction.lag.ms", "1"), kafkatest.Set("min.cleanable.dirty.ratio", "1")); got != "0 <null>" {
 		t.Fatal(got)
 	}
 	for len(strings.Fields(read(t, c, "lag"))) > 6 {

@@ -1,6 +1,10 @@
 package broker
 
-import "testing"
+import (
+	"testing"
+
+	"gregor/broker/internal/kafkatest"
+)
 
 // TestCleanerInternalTopics: groups, their offsets and transactional ids are the same after their topics were compacted and the broker came back: one that
 // stopped, and one that was killed.
@@ -9,21 +13,21 @@ func TestCleanerInternalTopics(t *testing.T) {
 	settings := []string{"offsets.topic.segment.bytes", "600", "transaction.state.log.segment.bytes", "600", "log.cleaner.min.cleanable.ratio", "0",
 		"log.cleaner.backoff.ms", "5", "log.segment.delete.delay.ms", "0"}
 	b, c := txnBroker(t, dir, settings...)
-	c.createTopic("a")
-	p := c.initTxn("t", false)
+	c.AutoCreate("a")
+	p := c.InitTxn("t", false)
 	for i := range int64(30) {
 		for _, group := range []string{"plain", "other"} {
-			if code := c.commitOne(group, "a", i); code != 0 {
+			if code := c.CommitOffset(group, "a", i); code != 0 {
 				t.Fatalf("commit: error %d", code)
 			}
 		}
-		if code := p.addOffsets("atomic"); code != 0 {
+		if code := p.AddOffsets("atomic"); code != 0 {
 			t.Fatalf("adding offsets: error %d", code)
 		}
-		if code := p.commitOffset(3, "atomic", "a", i); code != 0 {
+		if code := p.CommitTxnOffset(3, "atomic", "a", i); code != 0 {
 			t.Fatalf("commit in a transaction: error %d", code)
 		}
-		if code := p.end(i%3 != 2); code != 0 { // the last is aborted
+		if code := p.End(i%3 != 2); code != 0 { // the last is aborted
 			t.Fatalf("end: error %d", code)
 		}
 	}
@@ -39,14 +43,14 @@ func TestCleanerInternalTopics(t *testing.T) {
 		}
 		b, c = txnBroker(t, dir, settings...)
 		for group, want := range map[string]int64{"plain": 29, "other": 29, "atomic": 28} {
-			waitFor(t, func() bool { return c.fetchOne(group, "a").ErrorCode == 0 })
-			if got := c.fetchOne(group, "a"); got.Offset != want {
+			kafkatest.WaitFor(t, func() bool { return c.FetchOffset(group, "a").ErrorCode == 0 })
+			if got := c.FetchOffset(group, "a"); got.Offset != want {
 				t.Errorf("round %d: offset of group %s is %d, want %d", round, group, got.Offset, want)
 			}
 		}
-		again := c.initTxn("t", false)
-		if again.who.ID != p.who.ID || again.who.Epoch <= p.who.Epoch {
-			t.Errorf("round %d: the transactional id has %+v after %+v", round, again.who, p.who)
+		again := c.InitTxn("t", false)
+		if again.Producer.ID != p.Producer.ID || again.Producer.Epoch <= p.Producer.Epoch {
+			t.Errorf("round %d: the transactional id has %+v after %+v", round, again.Producer, p.Producer)
 		}
 		p = again
 	}

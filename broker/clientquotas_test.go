@@ -9,13 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/quota"
 	"gregor/log/batch"
 )
 
 // setQuota sets one quota of a client id, or of all ("<default>").
-func setQuota(c *client, clientID string, k quota.Kind, v float64) {
-	c.t.Helper()
+func setQuota(c *kafkatest.Client, clientID string, k quota.Kind, v float64) {
+	c.T.Helper()
 	r := kmsg.NewPtrAlterClientQuotasRequest()
 	e := kmsg.NewAlterClientQuotasRequestEntry()
 	part := kmsg.NewAlterClientQuotasRequestEntryEntity()
@@ -26,14 +27,14 @@ func setQuota(c *client, clientID string, k quota.Kind, v float64) {
 	e.Entity = append(e.Entity, part)
 	e.Ops = append(e.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: k.String(), Value: v})
 	r.Entries = append(r.Entries, e)
-	if got := ask[*kmsg.AlterClientQuotasResponse](c, 1, r).Entries[0]; got.ErrorCode != 0 {
-		c.t.Fatalf("quota %s of %s: error %d %s", k, clientID, got.ErrorCode, *got.ErrorMessage)
+	if got := kafkatest.Do[*kmsg.AlterClientQuotasResponse](c, 1, r).Entries[0]; got.ErrorCode != 0 {
+		c.T.Fatalf("quota %s of %s: error %d %s", k, clientID, got.ErrorCode, *got.ErrorMessage)
 	}
 }
 
 // quotas describes all, one line for each entity.
-func quotas(c *client) (lines []string) {
-	for _, e := range ask[*kmsg.DescribeClientQuotasResponse](c, 1, kmsg.NewPtrDescribeClientQuotasRequest()).Entries {
+func quotas(c *kafkatest.Client) (lines []string) {
+	for _, e := range kafkatest.Do[*kmsg.DescribeClientQuotasResponse](c, 1, kmsg.NewPtrDescribeClientQuotasRequest()).Entries {
 		line := ""
 		for _, part := range e.Entity {
 			name := quota.Default
@@ -69,7 +70,7 @@ func TestQuotasAreKept(t *testing.T) {
 			Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: key.String(), Value: 1 << 30}}})
 	}
 	for version := int16(0); version <= 1; version++ {
-		for i, e := range ask[*kmsg.AlterClientQuotasResponse](c, version, r).Entries {
+		for i, e := range kafkatest.Do[*kmsg.AlterClientQuotasResponse](c, version, r).Entries {
 			if e.ErrorCode != 0 {
 				t.Fatalf("v%d entry %d: error %d %s", version, i, e.ErrorCode, *e.ErrorMessage)
 			}
@@ -90,7 +91,7 @@ func TestQuotasAreKept(t *testing.T) {
 	for i := range r.Entries {
 		r.Entries[i].Ops[0].Remove = true
 	}
-	ask[*kmsg.AlterClientQuotasResponse](c, 1, r)
+	kafkatest.Do[*kmsg.AlterClientQuotasResponse](c, 1, r)
 	if got := quotas(c); len(got) != 0 {
 		t.Errorf("after all were removed %q", got)
 	}
@@ -121,7 +122,7 @@ func TestQuotaRefusals(t *testing.T) {
 		r := kmsg.NewPtrAlterClientQuotasRequest()
 		r.Entries = append(r.Entries, kmsg.AlterClientQuotasRequestEntry{Entity: tc.parts,
 			Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: tc.key, Value: tc.value}}})
-		got := ask[*kmsg.AlterClientQuotasResponse](c, 1, r).Entries[0]
+		got := kafkatest.Do[*kmsg.AlterClientQuotasResponse](c, 1, r).Entries[0]
 		if got.ErrorCode != kerr.InvalidRequest.Code || got.ErrorMessage == nil || *got.ErrorMessage != tc.want {
 			t.Errorf("%s: error %d %v, want %q", tc.key, got.ErrorCode, got.ErrorMessage, tc.want)
 		}
@@ -134,15 +135,15 @@ func TestQuotaRefusals(t *testing.T) {
 // TestProduceQuota: the answer that goes over says so, and the next request waits for so long.
 func TestProduceQuota(t *testing.T) {
 	c := startBroker(t, t.TempDir(), "quota.window.num", "2").dial()
-	c.createTopic("slow")
+	c.AutoCreate("slow")
 	setQuota(c, quota.Default, quota.Produce, 10_000)
-	records := batchOf(t, batch.None, record{value: string(make([]byte, 12_000)), ts: nowMillis()})
+	records := kafkatest.Batch(t, batch.None, kafkatest.Record{Value: string(make([]byte, 12_000)), Timestamp: kafkatest.NowMillis()})
 	began := time.Now() // the quiet begins after it
-	resp := ask[*kmsg.ProduceResponse](c, 9, produceRequest("slow", 0, -1, records))
+	resp := kafkatest.Do[*kmsg.ProduceResponse](c, 9, kafkatest.ProduceRequest("slow", 0, -1, records))
 	if resp.ThrottleMillis < 100 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
 		t.Fatalf("throttled for %d ms, error %d", resp.ThrottleMillis, resp.Topics[0].Partitions[0].ErrorCode)
 	}
-	c.createTopic("behind")
+	c.AutoCreate("behind")
 	if waited := time.Since(began); waited < time.Duration(resp.ThrottleMillis)*time.Millisecond {
 		t.Errorf("the next request was answered after %v, %d ms were asked for", waited, resp.ThrottleMillis)
 	}
@@ -152,17 +153,17 @@ func TestProduceQuota(t *testing.T) {
 func TestFetchQuota(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "quota.window.num", "2")
 	c := b.dial()
-	c.createTopic("slow")
+	c.AutoCreate("slow")
 	for range 40 {
-		c.produce("slow", 0, batchOf(t, batch.None, record{value: string(make([]byte, 1000)), ts: nowMillis()}))
+		c.Produce("slow", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: string(make([]byte, 1000)), Timestamp: kafkatest.NowMillis()}))
 	}
 	setQuota(c, quota.Default, quota.Consume, 10_000)
 	got, throttled := 0, 0
 	for offset := int64(0); got < 1000; { // over and over, since a slow machine may stay below the quota for a while
 		offset %= 40
-		r := fetchRequest("slow", 0, offset, 0)
+		r := kafkatest.FetchRequest("slow", 0, offset, 0)
 		r.MinBytes = 1
-		resp := ask[*kmsg.FetchResponse](c, 11, r)
+		resp := kafkatest.Do[*kmsg.FetchResponse](c, 11, r)
 		if resp.ThrottleMillis > 0 {
 			throttled++
 			if len(resp.Topics) != 0 {
@@ -174,7 +175,7 @@ func TestFetchQuota(t *testing.T) {
 		if len(set) > 12_000 {
 			t.Fatalf("%d bytes at once", len(set))
 		}
-		n := len(values(t, set, offset))
+		n := len(kafkatest.Values(t, set, offset))
 		got, offset = got+n, offset+int64(n)
 		if throttled > 0 && got >= 20 {
 			return // seen often enough; the rest would take seconds
@@ -187,7 +188,7 @@ func TestFetchQuota(t *testing.T) {
 func TestRequestQuota(t *testing.T) {
 	c := startBroker(t, t.TempDir()).dial()
 	setQuota(c, quota.Default, quota.Request, 1e-9)
-	if resp := ask[*kmsg.MetadataResponse](c, 9, kmsg.NewPtrMetadataRequest()); resp.ThrottleMillis != 1000 {
+	if resp := kafkatest.Do[*kmsg.MetadataResponse](c, 9, kmsg.NewPtrMetadataRequest()); resp.ThrottleMillis != 1000 {
 		t.Errorf("throttled for %d ms, want one window", resp.ThrottleMillis)
 	}
 }
@@ -201,7 +202,7 @@ func TestMutationQuota(t *testing.T) {
 		rt := kmsg.NewCreateTopicsRequestTopic()
 		rt.Topic, rt.NumPartitions, rt.ReplicationFactor = name, partitions, 1
 		r.Topics = append(r.Topics, rt)
-		return ask[*kmsg.CreateTopicsResponse](b.dial(), version, r) // the connection is held up, the client is refused
+		return kafkatest.Do[*kmsg.CreateTopicsResponse](b.dial(), version, r) // the connection is held up, the client is refused
 	}
 	if resp := create(7, "first", 55); resp.Topics[0].ErrorCode != 0 || resp.ThrottleMillis != 100_000 {
 		t.Fatalf("first: error %d, throttled for %d ms, want 100 s", resp.Topics[0].ErrorCode, resp.ThrottleMillis)
@@ -221,7 +222,7 @@ func TestMutationQuotaIsForWhatIsMade(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "quota.window.num", "1", "quota.window.size.seconds", "1000")
 	setQuota(b.dial(), quota.Default, quota.Mutation, 0.05) // 50 partitions
 	create := func(name string, partitions int32) (int16, int32) {
-		resp := ask[*kmsg.CreateTopicsResponse](b.dial(), 7, createRequest(newTopic(name, partitions, 1)))
+		resp := kafkatest.Do[*kmsg.CreateTopicsResponse](b.dial(), 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic(name, partitions, 1)))
 		return resp.Topics[0].ErrorCode, resp.ThrottleMillis
 	}
 	grow := func(name string, count int32) (int16, int32) {
@@ -229,7 +230,7 @@ func TestMutationQuotaIsForWhatIsMade(t *testing.T) {
 		rt := kmsg.NewCreatePartitionsRequestTopic()
 		rt.Topic, rt.Count = name, count
 		r.Topics = append(r.Topics, rt)
-		resp := ask[*kmsg.CreatePartitionsResponse](b.dial(), 3, r)
+		resp := kafkatest.Do[*kmsg.CreatePartitionsResponse](b.dial(), 3, r)
 		return resp.Topics[0].ErrorCode, resp.ThrottleMillis
 	}
 	for i, tc := range []struct {

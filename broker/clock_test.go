@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
@@ -24,38 +25,38 @@ func TestClockJumpsBack(t *testing.T) {
 	}
 	b := start()
 	c, consumer := b.dial(), b.dial()
-	c.createTopic("clock")
-	before := nowMillis()
+	c.AutoCreate("clock")
+	before := kafkatest.NowMillis()
 	id := int32(0)
 	send := func() {
 		t.Helper()
 		ts := b.now().UnixMilli()
-		if got := c.produce("clock", 0, producerBatch(t, batch.None, 5, 0, id, record{"k", "v", ts})); got.ErrorCode != 0 || got.BaseOffset != int64(id) {
+		if got := c.Produce("clock", 0, kafkatest.ProducerBatch(t, batch.None, 5, 0, id, kafkatest.NewRecord("k", "v", ts))); got.ErrorCode != 0 || got.BaseOffset != int64(id) {
 			t.Fatalf("batch %d: error %d, offset %d", id, got.ErrorCode, got.BaseOffset)
 		}
 		id++
 	}
 	send()
-	r := fetchRequest("clock", 0, 1, wait)
+	r := kafkatest.FetchRequest("clock", 0, 1, wait)
 	r.SetVersion(12)
-	consumer.send(r)
+	consumer.Send(r)
 	shift.Store(-int64(24 * time.Hour))
 	send()
-	if n := len(consumer.receive(r, consumer.next).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches); n == 0 {
+	if n := len(consumer.Receive(r, consumer.CorrelationID).(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches); n == 0 {
 		t.Error("a parked fetch was not woken")
 	}
 	b.tick()
 	lookup := kmsg.NewPtrListOffsetsRequest()
 	lookup.ReplicaID = -1
 	lookup.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "clock", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: before}}}}
-	if got := ask[*kmsg.ListOffsetsResponse](c, 7, lookup).Topics[0].Partitions[0]; got.ErrorCode != 0 || got.Offset != 0 {
+	if got := kafkatest.Do[*kmsg.ListOffsetsResponse](c, 7, lookup).Topics[0].Partitions[0]; got.ErrorCode != 0 || got.Offset != 0 {
 		t.Errorf("search by time: %+v", got)
 	}
 	b.stopClean()
 	b = start()
 	c = b.dial()
 	send()
-	if got := c.fetch("clock", 0, 0, 0); len(values(t, got.RecordBatches, 0)) != 3 {
+	if got := c.Fetch("clock", 0, 0, 0); len(kafkatest.Values(t, got.RecordBatches, 0)) != 3 {
 		t.Errorf("after a restart: %+v", got)
 	}
 }

@@ -6,18 +6,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
 // setTopicKey sets one key of a topic, or fails with the code.
-func setTopicKey(c *client, topic, key, value string) int16 {
-	c.t.Helper()
+func setTopicKey(c *kafkatest.Client, topic, key, value string) int16 {
+	c.T.Helper()
 	r := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	res := kmsg.NewIncrementalAlterConfigsRequestResource()
 	res.ResourceType, res.ResourceName = kmsg.ConfigResourceTypeTopic, topic
 	res.Configs = append(res.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value})
 	r.Resources = append(r.Resources, res)
-	return ask[*kmsg.IncrementalAlterConfigsResponse](c, 1, r).Resources[0].ErrorCode
+	return kafkatest.Do[*kmsg.IncrementalAlterConfigsResponse](c, 1, r).Resources[0].ErrorCode
 }
 
 // TestClosedPartitions: a partition that is closed for writing refuses in a way that clients try again, can be drained, and goes on when it is
@@ -26,9 +27,9 @@ func TestClosedPartitions(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir, "num.partitions", "3")
 	c := b.dial()
-	c.createTopic("t")
+	c.AutoCreate("t")
 	one := func(partition int32) int16 {
-		return c.produce("t", partition, batchOf(t, batch.None, record{value: "v", ts: nowMillis()})).ErrorCode
+		return c.Produce("t", partition, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "v", Timestamp: kafkatest.NowMillis()})).ErrorCode
 	}
 	retriable := kerr.NotLeaderForPartition.Code
 	if !kerr.IsRetriable(kerr.NotLeaderForPartition) {
@@ -48,7 +49,7 @@ func TestClosedPartitions(t *testing.T) {
 				t.Errorf("%s: partition %d: error %d, want %d", when, p, code, want)
 			}
 		}
-		if got := c.fetch("t", 1, 0, 0); got.ErrorCode != 0 || len(values(t, got.RecordBatches, 0)) != 1 {
+		if got := c.Fetch("t", 1, 0, 0); got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 1 {
 			t.Errorf("%s: the closed partition cannot be drained: error %d", when, got.ErrorCode)
 		}
 	}
@@ -60,7 +61,7 @@ func TestClosedPartitions(t *testing.T) {
 	if code := setTopicKey(c, "t", "gregor.read.enabled", "false"); code != 0 {
 		t.Fatalf("closing for readers: error %d", code)
 	}
-	if got := c.fetch("t", 1, 0, 0); got.ErrorCode != retriable {
+	if got := c.Fetch("t", 1, 0, 0); got.ErrorCode != retriable {
 		t.Errorf("reading a closed partition: error %d, want %d", got.ErrorCode, retriable)
 	}
 	for _, key := range []string{"gregor.read.enabled", "gregor.write.enabled"} {
@@ -71,7 +72,7 @@ func TestClosedPartitions(t *testing.T) {
 	if code := one(1); code != 0 {
 		t.Errorf("opened: error %d", code)
 	}
-	if got := c.fetch("t", 1, 0, 0); got.ErrorCode != 0 || len(values(t, got.RecordBatches, 0)) != 2 {
+	if got := c.Fetch("t", 1, 0, 0); got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 2 {
 		t.Errorf("opened: fetch has error %d", got.ErrorCode)
 	}
 	if code := setTopicKey(c, "t", "gregor.write.enabled", "some"); code != kerr.InvalidConfig.Code {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkatest"
 	"gregor/wire"
 )
 
@@ -16,7 +17,7 @@ func TestDescribeClusterAtEveryVersion(t *testing.T) {
 		for _, ops := range []bool{false, true} {
 			r := kmsg.NewPtrDescribeClusterRequest()
 			r.IncludeClusterAuthorizedOperations = ops
-			resp := ask[*kmsg.DescribeClusterResponse](c, v, r)
+			resp := kafkatest.Do[*kmsg.DescribeClusterResponse](c, v, r)
 			want := int32(api.OperationsNotRequested)
 			if ops {
 				want = 8096 // what Kafka answers without an authorizer
@@ -27,8 +28,8 @@ func TestDescribeClusterAtEveryVersion(t *testing.T) {
 			if len(resp.Brokers) != 1 {
 				t.Fatalf("v%d: brokers %+v", v, resp.Brokers)
 			}
-			host, port := b.address(&wire.ConnInfo{Local: c.conn.RemoteAddr()})
-			if got := resp.Brokers[0]; got.NodeID != b.nodeID || got.Host != host || got.Port != port || text(got.Rack) != "r1" || got.IsFenced {
+			host, port := b.address(&wire.ConnInfo{Local: c.Conn.RemoteAddr()})
+			if got := resp.Brokers[0]; got.NodeID != b.nodeID || got.Host != host || got.Port != port || kafkatest.Text(got.Rack) != "r1" || got.IsFenced {
 				t.Errorf("v%d: broker %+v", v, got)
 			}
 		}
@@ -48,9 +49,9 @@ func TestDescribeClusterEndpointTypes(t *testing.T) {
 		for v := int16(1); v <= 2; v++ {
 			r := kmsg.NewPtrDescribeClusterRequest()
 			r.EndpointType = kind
-			resp := ask[*kmsg.DescribeClusterResponse](c, v, r)
-			if resp.ErrorCode != want.code || text(resp.ErrorMessage) != want.text || (len(resp.Brokers) == 1) != (want.code == 0) {
-				t.Errorf("v%d type %d: %d %q", v, kind, resp.ErrorCode, text(resp.ErrorMessage))
+			resp := kafkatest.Do[*kmsg.DescribeClusterResponse](c, v, r)
+			if resp.ErrorCode != want.code || kafkatest.Text(resp.ErrorMessage) != want.text || (len(resp.Brokers) == 1) != (want.code == 0) {
+				t.Errorf("v%d type %d: %d %q", v, kind, resp.ErrorCode, kafkatest.Text(resp.ErrorMessage))
 			}
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 // TestClusterAsKafka compares answers about what this broker has not (ACLs, delegation tokens, other brokers) and about features with those of
@@ -129,18 +131,11 @@ func (p *clusterPlay) tokens(v int16) {
 	p.step("one owner", v, d)
 }
 
-// toLevel is one change of transaction.version.
-func toLevel(level int16, downgrade bool, kind int8) kmsg.UpdateFeaturesRequestFeatureUpdate {
-	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-	u.Feature, u.MaxVersionLevel, u.AllowDowngrade, u.UpgradeType = txnFeature, level, downgrade, kind
-	return u
-}
-
 // level is that of transaction.version which clients are told.
 func (p *clusterPlay) level() int16 {
 	r := kmsg.NewPtrApiVersionsRequest()
 	r.ClientSoftwareName, r.ClientSoftwareVersion = "test", "1"
-	for _, f := range ask[*kmsg.ApiVersionsResponse](p.c, 4, r).FinalizedFeatures {
+	for _, f := range kafkatest.Do[*kmsg.ApiVersionsResponse](p.c, 4, r).FinalizedFeatures {
 		if f.Name == txnFeature {
 			return f.MaxVersionLevel
 		}
@@ -153,7 +148,7 @@ func (p *clusterPlay) features(v int16) {
 		r := kmsg.NewPtrUpdateFeaturesRequest()
 		r.FeatureUpdates, r.ValidateOnly, r.TimeoutMillis = updates, validate, 10_000
 		if done := p.step(what, v, r).(*kmsg.UpdateFeaturesResponse); done.ErrorCode == 0 && !validate && len(updates) > 0 && p.texts {
-			waitFor(p.t, func() bool { return p.level() == updates[len(updates)-1].MaxVersionLevel }) // Kafka needs a moment
+			kafkatest.WaitFor(p.t, func() bool { return p.level() == updates[len(updates)-1].MaxVersionLevel }) // Kafka needs a moment
 		}
 	}
 	if !p.knows(57, v) {
@@ -161,28 +156,28 @@ func (p *clusterPlay) features(v int16) {
 	}
 	const upgrade, safe, unsafe = 1, 2, 3
 	send("none", false)
-	unknown := toLevel(1, false, upgrade)
+	unknown := kafkatest.FeatureUpdate(1, false, upgrade)
 	unknown.Feature = "none"
 	send("unknown", false, unknown)
 	unknown.MaxVersionLevel, unknown.AllowDowngrade, unknown.UpgradeType = 0, true, safe
 	send("unknown to 0", false, unknown)
 	unknown.Feature = ""
 	send("empty name", false, unknown)
-	send("as it is", false, toLevel(2, false, upgrade))
-	send("as it is by downgrade", false, toLevel(2, true, safe))
-	send("too high", false, toLevel(3, false, upgrade))
-	send("negative", false, toLevel(-1, true, safe))
-	send("down by upgrade", false, toLevel(1, false, upgrade))
-	send("twice", false, toLevel(2, false, upgrade), toLevel(1, true, safe))
-	send("unknown kind", false, toLevel(1, false, 9))
-	send("down, checked only", true, toLevel(1, true, safe))
-	send("reset", false, toLevel(2, false, upgrade))
-	send("down", false, toLevel(1, true, safe))
-	send("up by downgrade", false, toLevel(2, true, unsafe))
-	send("up and unknown", false, toLevel(2, false, upgrade), unknown)
-	send("up", false, toLevel(2, false, upgrade))
-	send("down unsafe", false, toLevel(1, true, unsafe))
-	send("up again", false, toLevel(2, false, upgrade))
-	send("to 0", false, toLevel(0, true, safe))
-	send("from 0", false, toLevel(2, false, upgrade))
+	send("as it is", false, kafkatest.FeatureUpdate(2, false, upgrade))
+	send("as it is by downgrade", false, kafkatest.FeatureUpdate(2, true, safe))
+	send("too high", false, kafkatest.FeatureUpdate(3, false, upgrade))
+	send("negative", false, kafkatest.FeatureUpdate(-1, true, safe))
+	send("down by upgrade", false, kafkatest.FeatureUpdate(1, false, upgrade))
+	send("twice", false, kafkatest.FeatureUpdate(2, false, upgrade), kafkatest.FeatureUpdate(1, true, safe))
+	send("unknown kind", false, kafkatest.FeatureUpdate(1, false, 9))
+	send("down, checked only", true, kafkatest.FeatureUpdate(1, true, safe))
+	send("reset", false, kafkatest.FeatureUpdate(2, false, upgrade))
+	send("down", false, kafkatest.FeatureUpdate(1, true, safe))
+	send("up by downgrade", false, kafkatest.FeatureUpdate(2, true, unsafe))
+	send("up and unknown", false, kafkatest.FeatureUpdate(2, false, upgrade), unknown)
+	send("up", false, kafkatest.FeatureUpdate(2, false, upgrade))
+	send("down unsafe", false, kafkatest.FeatureUpdate(1, true, unsafe))
+	send("up again", false, kafkatest.FeatureUpdate(2, false, upgrade))
+	send("to 0", false, kafkatest.FeatureUpdate(0, true, safe))
+	send("from 0", false, kafkatest.FeatureUpdate(2, false, upgrade))
 }

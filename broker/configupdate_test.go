@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
 )
@@ -60,47 +61,47 @@ func (b *testBroker) raceFor(path string, rival func()) {
 	}
 }
 
-func upsertScram(c *client) {
+func upsertScram(c *kafkatest.Client) {
 	r := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	r.Upsertions = append(r.Upsertions, scramUpsertion("u", 1, scramLeast))
-	wantCode(c.t, "credential", ask[*kmsg.AlterUserSCRAMCredentialsResponse](c, 0, r).Results[0].ErrorCode, nil)
+	wantCode(c.T, "credential", kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](c, 0, r).Results[0].ErrorCode, nil)
 }
 
 func TestUpdateOfAnotherBrokerIsKept(t *testing.T) {
 	type keys = map[string]string
-	alter := func(kind kmsg.ConfigResourceType, name string, op kmsg.IncrementalAlterConfigsRequestResourceConfig) func(*client) {
-		return func(c *client) {
-			if got := c.increment(kind, name, false, op); got != altered {
-				c.t.Error(got)
+	alter := func(kind kmsg.ConfigResourceType, name string, op kmsg.IncrementalAlterConfigsRequestResourceConfig) func(*kafkatest.Client) {
+		return func(c *kafkatest.Client) {
+			if got := c.IncrementalAlter(kind, name, false, op); got != kafkatest.Altered {
+				c.T.Error(got)
 			}
 		}
 	}
-	downgrade := func(c *client) {
+	downgrade := func(c *kafkatest.Client) {
 		r := kmsg.NewPtrUpdateFeaturesRequest()
 		r.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
 			{Feature: txnFeature, MaxVersionLevel: 1, UpgradeType: featureSafeDowngrade},
 		}
-		wantCode(c.t, "downgrade", ask[*kmsg.UpdateFeaturesResponse](c, 1, r).ErrorCode, nil)
+		wantCode(c.T, "downgrade", kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 1, r).ErrorCode, nil)
 	}
 	sha256, _ := scramMechanismOf(1)
 	for _, tc := range []struct {
 		name, path   string
-		request      func(*client)
+		request      func(*kafkatest.Client)
 		theirs, ours keys
 	}{
-		{"topic", "/config/topics/a", alter(ofTopic, "a", set("segment.ms", "60000")),
+		{"topic", "/config/topics/a", alter(kafkatest.TopicResource, "a", kafkatest.Set("segment.ms", "60000")),
 			keys{"retention.ms": "-1"}, keys{"segment.ms": "60000"}},
-		{"topic list", "/config/topics/a", alter(ofTopic, "a", add("cleanup.policy", "delete")),
+		{"topic list", "/config/topics/a", alter(kafkatest.TopicResource, "a", kafkatest.Append("cleanup.policy", "delete")),
 			keys{"cleanup.policy": "compact"}, keys{"cleanup.policy": "compact,delete"}},
-		{"group", "/config/groups/g", alter(resourceGroup, "g", set("consumer.session.timeout.ms", "50000")),
+		{"group", "/config/groups/g", alter(resourceGroup, "g", kafkatest.Set("consumer.session.timeout.ms", "50000")),
 			keys{"consumer.heartbeat.interval.ms": "6000"}, keys{"consumer.session.timeout.ms": "50000"}},
-		{"client metrics", "/config/client-metrics/m", alter(resourceClientMetrics, "m", set("interval.ms", "1000")),
+		{"client metrics", "/config/client-metrics/m", alter(resourceClientMetrics, "m", kafkatest.Set("interval.ms", "1000")),
 			keys{"metrics": "org."}, keys{"interval.ms": "1000"}},
-		{"broker", "/config/brokers/0", alter(ofBroker, "0", set("log.roll.ms", "60000")),
+		{"broker", "/config/brokers/0", alter(kafkatest.BrokerResource, "0", kafkatest.Set("log.roll.ms", "60000")),
 			keys{"log.retention.ms": "-1"}, keys{"log.roll.ms": "60000"}},
-		{"cluster list", "/config/brokers/<default>", alter(ofBroker, "", add("log.cleanup.policy", "delete")),
+		{"cluster list", "/config/brokers/<default>", alter(kafkatest.BrokerResource, "", kafkatest.Append("log.cleanup.policy", "delete")),
 			keys{"log.cleanup.policy": "compact"}, keys{"log.cleanup.policy": "compact,delete"}},
-		{"quota", "/config/clients/c", func(c *client) { setQuota(c, "c", quota.Produce, 5) },
+		{"quota", "/config/clients/c", func(c *kafkatest.Client) { setQuota(c, "c", quota.Produce, 5) },
 			keys{"consumer_byte_rate": "7"}, keys{"producer_byte_rate": "5"}},
 		{"SCRAM", "/config/users/u", upsertScram,
 			keys{"consumer_byte_rate": "7"}, keys{sha256.name: sha256.text(new(scramUpsertion("u", 1, scramLeast)))}},
@@ -109,7 +110,7 @@ func TestUpdateOfAnotherBrokerIsKept(t *testing.T) {
 		for _, when := range []string{"before", "during"} {
 			t.Run(tc.name+" "+when+" the request", func(t *testing.T) {
 				b := startShared(t, Config{}, t.TempDir())
-				b.dial().create("a", 1)
+				b.dial().CreateTopic("a", 1)
 				if rival := func() { b.storeConfig(tc.path, tc.theirs) }; when == "before" {
 					rival()
 				} else {
@@ -128,7 +129,7 @@ func TestUpdateOfAnotherBrokerIsKept(t *testing.T) {
 
 func TestUpdateOfTopicDeletedMeanwhile(t *testing.T) {
 	b := startShared(t, Config{}, t.TempDir())
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	path, other := meta.TopicConfigPath("a"), b.controlOn(b.tree)
 	b.raceFor(path, func() {
 		b.mark("a")
@@ -140,7 +141,7 @@ func TestUpdateOfTopicDeletedMeanwhile(t *testing.T) {
 		}
 	})
 	const want = "3 This server does not host this topic-partition."
-	if got := b.dial().increment(ofTopic, "a", false, set("retention.ms", "1")); got != want || b.exists(path) {
+	if got := b.dial().IncrementalAlter(kafkatest.TopicResource, "a", false, kafkatest.Set("retention.ms", "1")); got != want || b.exists(path) {
 		t.Errorf("response %q, want %q; configuration left behind: %v", got, want, b.exists(path))
 	}
 }
@@ -148,28 +149,28 @@ func TestUpdateOfTopicDeletedMeanwhile(t *testing.T) {
 func TestCorrectingInvalidTopicKeyKeepsTheOthers(t *testing.T) {
 	dir, path := t.TempDir(), meta.TopicConfigPath("a")
 	b := startBroker(t, dir)
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	want := map[string]string{"cleanup.policy": "compact", "retention.ms": "forever"}
 	b.storeConfig(path, want)
 	b.stopClean()
 	b = startBroker(t, dir)
 	c := b.dial()
 	for key, value := range want { // clients of AlterConfigs write back what they are shown
-		if got := c.config(ofTopic, "a", key); !strings.HasPrefix(got, value+" ") {
+		if got := c.Config(kafkatest.TopicResource, "a", key); !strings.HasPrefix(got, value+" ") {
 			t.Errorf("%s is described as %q, want %s", key, got, value)
 		}
 	}
-	if got := c.increment(ofTopic, "a", false, set("segment.ms", "60000")); got == altered {
+	if got := c.IncrementalAlter(kafkatest.TopicResource, "a", false, kafkatest.Set("segment.ms", "60000")); got == kafkatest.Altered {
 		t.Error("a change that leaves retention.ms invalid is accepted")
 	}
-	if got := c.increment(ofBroker, "", false, set("log.roll.ms", "60000")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("log.roll.ms", "60000")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
 	if policy := b.catalog.ByName("a").Config().CleanupPolicy; policy.Compact || policy.Delete {
 		t.Errorf("policy before the correction is %+v", policy)
 	}
 	want["retention.ms"] = "-1"
-	if got := c.increment(ofTopic, "a", false, set("retention.ms", "-1")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.TopicResource, "a", false, kafkatest.Set("retention.ms", "-1")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
 	policy := b.catalog.ByName("a").Config().CleanupPolicy
@@ -186,7 +187,7 @@ func TestQuotaRemovalKeepsScramCredentials(t *testing.T) {
 		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: entityUser, Name: new("u")}},
 		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "SCRAM-SHA-256", Remove: true}},
 	}}
-	wantCode(t, "removal", ask[*kmsg.AlterClientQuotasResponse](c, 1, r).Entries[0].ErrorCode, nil)
+	wantCode(t, "removal", kafkatest.Do[*kmsg.AlterClientQuotasResponse](c, 1, r).Entries[0].ErrorCode, nil)
 	if got := scramUsers(c); got != "u:1/4096" {
 		t.Errorf("credentials are %q", got)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -24,27 +25,27 @@ import (
 func TestGroupsComeBack(t *testing.T) {
 	dir := t.TempDir()
 	b, c := groupBroker(t, dir)
-	c.createTopic("t")
-	j := c.member("g")
-	r := commitRequest("g", "t", 0, 42)
+	c.AutoCreate("t")
+	j := c.Member("g")
+	r := kafkatest.OffsetCommitRequest("g", "t", 0, 42)
 	r.Generation, r.MemberID = j.Generation, j.MemberID
-	if got := ask[*kmsg.OffsetCommitResponse](c, 8, r).Topics[0].Partitions[0].ErrorCode; got != 0 {
+	if got := kafkatest.Do[*kmsg.OffsetCommitResponse](c, 8, r).Topics[0].Partitions[0].ErrorCode; got != 0 {
 		t.Fatalf("commit: error %d", got)
 	}
-	c.commitOne("other", "t", 7)
+	c.CommitOffset("other", "t", 7)
 	b.abandon()
 
 	b, c = groupBroker(t, dir)
-	waitFor(t, func() bool { return loaded(b) })
+	kafkatest.WaitFor(t, func() bool { return loaded(b) })
 	h := kmsg.NewPtrHeartbeatRequest()
 	h.Group, h.Generation, h.MemberID = "g", j.Generation, j.MemberID
-	if got := ask[*kmsg.HeartbeatResponse](c, 4, h).ErrorCode; got != 0 {
+	if got := kafkatest.Do[*kmsg.HeartbeatResponse](c, 4, h).ErrorCode; got != 0 {
 		t.Errorf("heartbeat: error %d", got)
 	}
-	if got := c.fetchOne("g", "t").Offset; got != 42 {
+	if got := c.FetchOffset("g", "t").Offset; got != 42 {
 		t.Errorf("offset is %d", got)
 	}
-	if got := c.fetchOne("other", "t").Offset; got != 7 {
+	if got := c.FetchOffset("other", "t").Offset; got != 7 {
 		t.Errorf("offset of the simple group is %d", got)
 	}
 	if d := b.describeGroup("g", 0); d.State != "Stable" || len(d.Members) != 1 || string(d.Members[0].MemberAssignment) != "all" {
@@ -64,36 +65,36 @@ func loaded(b *testBroker) bool {
 // TestLoading: while a partition is read its groups answer so, but heartbeats are good, and lists are not short.
 func TestLoading(t *testing.T) {
 	b, c := groupBroker(t, t.TempDir())
-	c.createTopic("t")
+	c.AutoCreate("t")
 	for _, p := range b.groups.all() {
 		p.state.Store(stateLoading)
 	}
 	loading := kerr.CoordinatorLoadInProgress.Code
 	h := kmsg.NewPtrHeartbeatRequest()
 	h.Group = "g"
-	if got := ask[*kmsg.HeartbeatResponse](c, 4, h).ErrorCode; got != 0 {
+	if got := kafkatest.Do[*kmsg.HeartbeatResponse](c, 4, h).ErrorCode; got != 0 {
 		t.Errorf("heartbeat: error %d", got)
 	}
-	if got := ask[*kmsg.JoinGroupResponse](c, 9, joinRequest("g", "")).ErrorCode; got != loading {
+	if got := kafkatest.Do[*kmsg.JoinGroupResponse](c, 9, kafkatest.JoinRequest("g", "")).ErrorCode; got != loading {
 		t.Errorf("join: error %d", got)
 	}
-	if got := c.commitOne("g", "t", 1); got != loading {
+	if got := c.CommitOffset("g", "t", 1); got != loading {
 		t.Errorf("commit: error %d", got)
 	}
 	for v := int16(0); v <= 9; v++ {
-		got := ask[*kmsg.OffsetFetchResponse](c, v, fetchOffsetsRequest("g", "t", 0))
+		got := kafkatest.Do[*kmsg.OffsetFetchResponse](c, v, kafkatest.OffsetFetchRequest("g", "t", 0))
 		switch {
 		case v < 2 && got.Topics[0].Partitions[0].ErrorCode != loading, v >= 2 && v < 8 && (got.ErrorCode != loading || len(got.Topics) > 0),
 			v >= 8 && got.Groups[0].ErrorCode != loading:
 			t.Errorf("fetch v%d: %+v", v, got)
 		}
 	}
-	if got := ask[*kmsg.ListGroupsResponse](c, 4, kmsg.NewPtrListGroupsRequest()).ErrorCode; got != loading {
+	if got := kafkatest.Do[*kmsg.ListGroupsResponse](c, 4, kmsg.NewPtrListGroupsRequest()).ErrorCode; got != loading {
 		t.Errorf("list: error %d", got)
 	}
 	d := kmsg.NewPtrDescribeGroupsRequest()
 	d.Groups = []string{"g"}
-	if got := ask[*kmsg.DescribeGroupsResponse](c, 5, d).Groups[0].ErrorCode; got != loading {
+	if got := kafkatest.Do[*kmsg.DescribeGroupsResponse](c, 5, d).Groups[0].ErrorCode; got != loading {
 		t.Errorf("describe: error %d", got)
 	}
 }
@@ -102,7 +103,7 @@ func TestLoading(t *testing.T) {
 func TestFastLoad(t *testing.T) {
 	dir := t.TempDir()
 	b, c := groupBroker(t, dir, "num.partitions", "100")
-	c.createTopic("t")
+	c.AutoCreate("t")
 	for i := range 100 {
 		var records []group.Record
 		g := group.New(fmt.Sprint("group-", i), &b.groups.conf)
@@ -122,10 +123,10 @@ func TestFastLoad(t *testing.T) {
 	b.stopClean()
 	begin := time.Now()
 	b, c = groupBroker(t, dir)
-	waitFor(t, func() bool { return loaded(b) })
+	kafkatest.WaitFor(t, func() bool { return loaded(b) })
 	took := time.Since(begin)
 	for i := range 100 {
-		got := ask[*kmsg.OffsetFetchResponse](c, 7, fetchOffsetsRequest(fmt.Sprint("group-", i), "t", 999)).Topics[0].Partitions[0]
+		got := kafkatest.Do[*kmsg.OffsetFetchResponse](c, 7, kafkatest.OffsetFetchRequest(fmt.Sprint("group-", i), "t", 999)).Topics[0].Partitions[0]
 		if got.Offset != 999 {
 			t.Fatalf("group %d has %+v", i, got)
 		}
@@ -140,10 +141,10 @@ func TestFastLoad(t *testing.T) {
 func TestDamagedPartition(t *testing.T) {
 	dir := t.TempDir()
 	b, c := groupBroker(t, dir)
-	c.createTopic("t")
+	c.AutoCreate("t")
 	// "a", "b" and so on are in partitions of their own.
-	c.commitOne("a", "t", 1)
-	c.commitOne("b", "t", 2)
+	c.CommitOffset("a", "t", 1)
+	c.CommitOffset("b", "t", 2)
 	b.stopClean()
 	file := filepath.Join(dir, fmt.Sprintf("%s-%d", replica.OffsetsTopic, partitionForKey("a", 4)), "00000000000000000000.log")
 	raw, err := os.ReadFile(file)
@@ -155,11 +156,11 @@ func TestDamagedPartition(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, c = groupBroker(t, dir)
-	waitFor(t, func() bool { return c.fetchOne("b", "t").Offset == 2 })
-	if got := ask[*kmsg.OffsetFetchResponse](c, 7, fetchOffsetsRequest("a", "t", 0)).ErrorCode; got != kerr.NotCoordinator.Code {
+	kafkatest.WaitFor(t, func() bool { return c.FetchOffset("b", "t").Offset == 2 })
+	if got := kafkatest.Do[*kmsg.OffsetFetchResponse](c, 7, kafkatest.OffsetFetchRequest("a", "t", 0)).ErrorCode; got != kerr.NotCoordinator.Code {
 		t.Errorf("fetch: error %d", got)
 	}
-	if got := ask[*kmsg.ListGroupsResponse](c, 4, kmsg.NewPtrListGroupsRequest()); got.ErrorCode != kerr.CoordinatorNotAvailable.Code || len(got.Groups) > 0 {
+	if got := kafkatest.Do[*kmsg.ListGroupsResponse](c, 4, kmsg.NewPtrListGroupsRequest()); got.ErrorCode != kerr.CoordinatorNotAvailable.Code || len(got.Groups) > 0 {
 		t.Errorf("list: %+v", got)
 	}
 }
@@ -212,27 +213,27 @@ func TestTransactionalOffsets(t *testing.T) {
 // TestCommitOnFullDisk: the commit is refused and not seen, and works again when there is room.
 func TestCommitOnFullDisk(t *testing.T) {
 	faults := faultfs.New(vfs.OS())
-	b := newBroker(t, Config{FS: faults}, t.TempDir(), quickGroups()...)
+	b := newBroker(t, Config{FS: faults}, t.TempDir(), kafkatest.QuickGroups()...)
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(b.stopClean)
 	c := b.dial()
-	c.findCoordinator("g")
-	c.createTopic("t")
-	c.commitOne("g", "t", 1)
+	c.FindCoordinator("g")
+	c.AutoCreate("t")
+	c.CommitOffset("g", "t", 1)
 	room := faults.Add(faultfs.Rule{Kind: faultfs.Write, Path: "*.log", Err: syscall.ENOSPC})
-	if got := c.commitOne("g", "t", 2); got != kerr.NotCoordinator.Code {
+	if got := c.CommitOffset("g", "t", 2); got != kerr.NotCoordinator.Code {
 		t.Errorf("commit on a full disk: error %d", got)
 	}
-	if got := c.fetchOne("g", "t").Offset; got != 1 {
+	if got := c.FetchOffset("g", "t").Offset; got != 1 {
 		t.Errorf("offset is %d", got)
 	}
 	room()
-	if got := c.commitOne("g", "t", 3); got != 0 {
+	if got := c.CommitOffset("g", "t", 3); got != 0 {
 		t.Errorf("commit with room again: error %d", got)
 	}
-	if got := c.fetchOne("g", "t").Offset; got != 3 {
+	if got := c.FetchOffset("g", "t").Offset; got != 3 {
 		t.Errorf("offset is %d", got)
 	}
 }
@@ -241,10 +242,10 @@ func TestCommitOnFullDisk(t *testing.T) {
 func TestCompaction(t *testing.T) {
 	dir := t.TempDir()
 	b, c := groupBroker(t, dir, "offsets.topic.num.partitions", "1")
-	c.createTopic("t")
-	c.member("live")
+	c.AutoCreate("t")
+	c.Member("live")
 	for i := range 50 {
-		c.commitOne(fmt.Sprint("simple-", i), "t", int64(i))
+		c.CommitOffset(fmt.Sprint("simple-", i), "t", int64(i))
 	}
 	var stop atomic.Bool
 	var committed atomic.Int64
@@ -252,12 +253,12 @@ func TestCompaction(t *testing.T) {
 	busy := b.dial()
 	wg.Go(func() {
 		for n := int64(1); !stop.Load(); n++ {
-			if busy.commitOne("busy", "t", n) == 0 {
+			if busy.CommitOffset("busy", "t", n) == 0 {
 				committed.Store(n)
 			}
 		}
 	})
-	waitFor(t, func() bool { return committed.Load() > 0 })
+	kafkatest.WaitFor(t, func() bool { return committed.Load() > 0 })
 	p := b.groups.all()[0]
 	for range 5 {
 		before := p.part.Log.StartOffset()
@@ -272,13 +273,13 @@ func TestCompaction(t *testing.T) {
 	wg.Wait()
 	b.abandon()
 	b, c = groupBroker(t, dir)
-	waitFor(t, func() bool { return loaded(b) })
+	kafkatest.WaitFor(t, func() bool { return loaded(b) })
 	for i := range 50 {
-		if got := c.fetchOne(fmt.Sprint("simple-", i), "t").Offset; got != int64(i) {
+		if got := c.FetchOffset(fmt.Sprint("simple-", i), "t").Offset; got != int64(i) {
 			t.Errorf("group %d has offset %d", i, got)
 		}
 	}
-	if got := c.fetchOne("busy", "t").Offset; got < committed.Load() {
+	if got := c.FetchOffset("busy", "t").Offset; got < committed.Load() {
 		t.Errorf("busy group has offset %d, acknowledged was %d", got, committed.Load())
 	}
 	if d := b.describeGroup("live", 0); d.State != "Stable" || len(d.Members) != 1 {
@@ -289,17 +290,17 @@ func TestCompaction(t *testing.T) {
 // TestExpiry: the housekeeper's look.
 func TestExpiry(t *testing.T) {
 	b, c := groupBroker(t, t.TempDir(), "offsets.retention.minutes", "1")
-	c.createTopic("t")
-	c.commitOne("g", "t", 1)
+	c.AutoCreate("t")
+	c.CommitOffset("g", "t", 1)
 	b.groups.expire()
-	if got := c.fetchOne("g", "t").Offset; got != 1 {
+	if got := c.FetchOffset("g", "t").Offset; got != 1 {
 		t.Errorf("offset is %d", got)
 	}
-	short := commitRequest("short", "t", 0, 2)
+	short := kafkatest.OffsetCommitRequest("short", "t", 0, 2)
 	short.RetentionTimeMillis = 0
-	ask[*kmsg.OffsetCommitResponse](c, 3, short)
+	kafkatest.Do[*kmsg.OffsetCommitResponse](c, 3, short)
 	b.groups.expire()
-	waitFor(t, func() bool { return b.describeGroup("short", 0).State == "Dead" })
+	kafkatest.WaitFor(t, func() bool { return b.describeGroup("short", 0).State == "Dead" })
 }
 
 // TestCompactionAndFirstTransaction: a partition that was to be compacted before it had its first transaction is left alone then: what the transaction
@@ -307,26 +308,26 @@ func TestExpiry(t *testing.T) {
 func TestCompactionAndFirstTransaction(t *testing.T) {
 	dir := t.TempDir()
 	b, c := txnBroker(t, dir, "offsets.topic.num.partitions", "1")
-	c.createTopic("out")
-	c.commitOne("g", "out", 1)
-	p := c.initTxn("t", false)
-	if got := p.addOffsets("g"); got != 0 {
+	c.AutoCreate("out")
+	c.CommitOffset("g", "out", 1)
+	p := c.InitTxn("t", false)
+	if got := p.AddOffsets("g"); got != 0 {
 		t.Fatalf("add offsets: error %d", got)
 	}
-	if got := p.commitOffset(3, "g", "out", 2); got != 0 {
+	if got := p.CommitTxnOffset(3, "g", "out", 2); got != 0 {
 		t.Fatalf("offset commit: error %d", got)
 	}
 	if err := b.groups.all()[0].compact(); err != nil { // it was asked for before
 		t.Fatal(err)
 	}
-	if got := p.end(true); got != 0 {
+	if got := p.End(true); got != 0 {
 		t.Fatalf("end: error %d", got)
 	}
-	waitFor(t, func() bool { return c.fetchOne("g", "out").Offset == 2 })
+	kafkatest.WaitFor(t, func() bool { return c.FetchOffset("g", "out").Offset == 2 })
 	b.abandon()
 	b, c = groupBroker(t, dir)
-	waitFor(t, func() bool { return loaded(b) })
-	if got := c.fetchOne("g", "out").Offset; got != 2 {
+	kafkatest.WaitFor(t, func() bool { return loaded(b) })
+	if got := c.FetchOffset("g", "out").Offset; got != 2 {
 		t.Errorf("offset is %d after the restart", got)
 	}
 }

@@ -9,27 +9,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )
 
-func deleteRecordsRequest(topic string, partition int32, offsets ...int64) *kmsg.DeleteRecordsRequest {
-	r := kmsg.NewPtrDeleteRecordsRequest()
-	rt := kmsg.NewDeleteRecordsRequestTopic()
-	rt.Topic = topic
-	for _, offset := range offsets {
-		rt.Partitions = append(rt.Partitions, kmsg.DeleteRecordsRequestTopicPartition{Partition: partition, Offset: offset})
-	}
-	r.Topics = append(r.Topics, rt)
-	return r
-}
-
-// deleted shows errors and low watermarks.
-func (c *client) deleted(version int16, r *kmsg.DeleteRecordsRequest) string {
-	c.t.Helper()
+// deletedBy shows errors and low watermarks.
+func deletedBy(c *kafkatest.Client, version int16, r *kmsg.DeleteRecordsRequest) string {
+	c.T.Helper()
 	out := ""
-	for _, rt := range ask[*kmsg.DeleteRecordsResponse](c, version, r).Topics {
+	for _, rt := range kafkatest.Do[*kmsg.DeleteRecordsResponse](c, version, r).Topics {
 		for _, p := range rt.Partitions {
 			out += fmt.Sprint(p.ErrorCode, p.LowWatermark, " ")
 		}
@@ -45,7 +35,7 @@ func TestDeleteRecords(t *testing.T) {
 	aged(t, b, c, "compacted", "cleanup.policy", "compact")
 	aged(t, b, c, "both", "cleanup.policy", "compact,delete", "retention.ms", "-1")
 	aged(t, b, c, "kept", "cleanup.policy", "")
-	c.findCoordinator("g")
+	c.FindCoordinator("g")
 	code := func(k *kerr.Error) string { return fmt.Sprint(k.Code, -1, " ") }
 	for i, tc := range []struct {
 		topic     string
@@ -68,14 +58,14 @@ func TestDeleteRecords(t *testing.T) {
 		{"both", 0, []int64{-1}, "0 5 "},
 		{replica.OffsetsTopic, 0, []int64{0}, code(kerr.InvalidTopicException)},
 	} {
-		if got := c.deleted(int16(i%3), deleteRecordsRequest(tc.topic, tc.partition, tc.offsets...)); got != tc.want {
+		if got := deletedBy(c, int16(i%3), kafkatest.DeleteRecordsRequest(tc.topic, tc.partition, tc.offsets...)); got != tc.want {
 			t.Errorf("%s-%d %v: %s, want %s", tc.topic, tc.partition, tc.offsets, got, tc.want)
 		}
 	}
 	if got := b.listed(c, timeEarliest); got != "0 -1 4 0" {
 		t.Errorf("log start is %s", got)
 	}
-	if got := c.fetch("a", 0, 3, 0); got.ErrorCode != kerr.OffsetOutOfRange.Code {
+	if got := c.Fetch("a", 0, 3, 0); got.ErrorCode != kerr.OffsetOutOfRange.Code {
 		t.Errorf("fetching what was deleted: error %d", got.ErrorCode)
 	}
 	b.abandon() // as killed right after the answer
@@ -84,7 +74,7 @@ func TestDeleteRecords(t *testing.T) {
 	if got := b.listed(c, timeEarliest); got != "0 -1 4 1" && got != "0 -1 4 0" {
 		t.Errorf("after a kill the log start is %s", got)
 	}
-	if got := c.produce("both", 0, batchOf(t, batch.None, record{"k", "v", time.Now().UnixMilli()})); got.BaseOffset != 5 {
+	if got := c.Produce("both", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", time.Now().UnixMilli()))); got.BaseOffset != 5 {
 		t.Errorf("after a kill the next offset is %d", got.BaseOffset)
 	}
 	b.retain(t.Context())
@@ -98,18 +88,18 @@ func TestDeleteRecordsInOneSegment(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
 	c := b.dial()
-	c.create("a", 1)
+	c.CreateTopic("a", 1)
 	for i := range 4 {
-		c.produce("a", 0, batchOf(t, batch.None, record{"k", fmt.Sprint("v", i), nowMillis()}))
+		c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", fmt.Sprint("v", i), kafkatest.NowMillis())))
 	}
-	if got := c.deleted(2, deleteRecordsRequest("a", 0, 2)); got != "0 2 " {
+	if got := deletedBy(c, 2, kafkatest.DeleteRecordsRequest("a", 0, 2)); got != "0 2 " {
 		t.Fatal(got)
 	}
 	b.abandon()
 	b = startBroker(t, dir)
 	c = b.dial()
-	if got := c.fetch("a", 0, 2, 0); fmt.Sprint(values(t, got.RecordBatches, 2)) != "[v2 v3]" || got.LogStartOffset != 2 {
-		t.Errorf("%v, log start %d", values(t, got.RecordBatches, 2), got.LogStartOffset)
+	if got := c.Fetch("a", 0, 2, 0); fmt.Sprint(kafkatest.Values(t, got.RecordBatches, 2)) != "[v2 v3]" || got.LogStartOffset != 2 {
+		t.Errorf("%v, log start %d", kafkatest.Values(t, got.RecordBatches, 2), got.LogStartOffset)
 	}
 }
 
@@ -121,7 +111,7 @@ func TestDeleteRecordsNotDurable(t *testing.T) {
 	for _, kind := range []faultfs.Kind{faultfs.Create, faultfs.Write, faultfs.Sync, faultfs.Rename, faultfs.SyncDir} {
 		remove := faults.Add(faultfs.Rule{Kind: kind, Err: syscall.EIO})
 		start := b.catalog.ByName("a").Partition(0).Log.StartOffset()
-		got := c.deleted(2, deleteRecordsRequest("a", 0, start+1))
+		got := deletedBy(c, 2, kafkatest.DeleteRecordsRequest("a", 0, start+1))
 		remove()
 		if want := fmt.Sprint(kerr.KafkaStorageError.Code, -1, " "); got != want {
 			t.Errorf("%s fails: %s, want %s", kind, got, want)

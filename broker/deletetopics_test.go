@@ -6,38 +6,23 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// deleteRequest names topics: a string is a name, 16 bytes are an id, nil is neither.
-func deleteRequest(topics ...any) *kmsg.DeleteTopicsRequest {
-	r := kmsg.NewPtrDeleteTopicsRequest()
-	for _, wanted := range topics {
-		t := kmsg.NewDeleteTopicsRequestTopic()
-		switch x := wanted.(type) {
-		case string:
-			t.Topic = &x
-			r.TopicNames = append(r.TopicNames, x)
-		case [16]byte:
-			t.TopicID = x
-		}
-		r.Topics = append(r.Topics, t)
-	}
-	return r
-}
+	"gregor/broker/internal/kafkatest"
+)
 
 func TestDeleteTopicsAtEveryVersion(t *testing.T) {
 	c := startBroker(t, t.TempDir(), "auto.create.topics.enable", "false").dial()
 	for v := int16(0); v <= 6; v++ {
-		created := c.create("gone", 2)
-		resp := ask[*kmsg.DeleteTopicsResponse](c, v, deleteRequest("gone", "never"))
+		created := c.CreateTopic("gone", 2)
+		resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, v, kafkatest.DeleteTopicsRequest("gone", "never"))
 		good, bad := &resp.Topics[0], &resp.Topics[1]
-		if good.ErrorCode != 0 || text(good.Topic) != "gone" || bad.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+		if good.ErrorCode != 0 || kafkatest.Text(good.Topic) != "gone" || bad.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 			t.Errorf("v%d: %+v", v, resp.Topics)
 		}
 		if (bad.ErrorMessage != nil) != (v >= 5) || v >= 6 && good.TopicID != created.TopicID {
-			t.Errorf("v%d: message %s, id %x", v, text(bad.ErrorMessage), good.TopicID)
+			t.Errorf("v%d: message %s, id %x", v, kafkatest.Text(bad.ErrorMessage), good.TopicID)
 		}
-		if got := c.described("gone").ErrorCode; got != kerr.UnknownTopicOrPartition.Code {
+		if got := c.DescribeTopic("gone").ErrorCode; got != kerr.UnknownTopicOrPartition.Code {
 			t.Errorf("v%d: deleted topic has error %d", v, got)
 		}
 	}
@@ -45,14 +30,14 @@ func TestDeleteTopicsAtEveryVersion(t *testing.T) {
 
 func TestDeleteTopicsByID(t *testing.T) {
 	c := startBroker(t, t.TempDir(), "auto.create.topics.enable", "false").dial()
-	one, two, three := c.create("one", 1), c.create("two", 1), c.create("three", 1)
-	both := deleteRequest("three")
+	one, two, three := c.CreateTopic("one", 1), c.CreateTopic("two", 1), c.CreateTopic("three", 1)
+	both := kafkatest.DeleteTopicsRequest("three")
 	both.Topics[0].TopicID = three.TopicID
-	if got := ask[*kmsg.DeleteTopicsResponse](c, 6, both).Topics[0]; got.ErrorCode != 42 || text(got.ErrorMessage) != "You may not specify both topic name and topic id." {
-		t.Errorf("name and id in one: %d %s", got.ErrorCode, text(got.ErrorMessage))
+	if got := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, both).Topics[0]; got.ErrorCode != 42 || kafkatest.Text(got.ErrorMessage) != "You may not specify both topic name and topic id." {
+		t.Errorf("name and id in one: %d %s", got.ErrorCode, kafkatest.Text(got.ErrorMessage))
 	}
 	unknown := [16]byte{1, 2, 3}
-	resp := ask[*kmsg.DeleteTopicsResponse](c, 6, deleteRequest(one.TopicID, unknown, nil, "two", two.TopicID, "three", "three", [16]byte{7}, [16]byte{7}))
+	resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest(one.TopicID, unknown, nil, "two", two.TopicID, "three", "three", [16]byte{7}, [16]byte{7}))
 	want := []struct {
 		name string
 		id   [16]byte
@@ -71,12 +56,12 @@ func TestDeleteTopicsByID(t *testing.T) {
 	}
 	for i, w := range want {
 		got := resp.Topics[i]
-		if text(got.Topic) != w.name || got.TopicID != w.id || got.ErrorCode != w.code || text(got.ErrorMessage) != w.text {
-			t.Errorf("answer %d is %s %x %d %q, want %+v", i, text(got.Topic), got.TopicID, got.ErrorCode, text(got.ErrorMessage), w)
+		if kafkatest.Text(got.Topic) != w.name || got.TopicID != w.id || got.ErrorCode != w.code || kafkatest.Text(got.ErrorMessage) != w.text {
+			t.Errorf("answer %d is %s %x %d %q, want %+v", i, kafkatest.Text(got.Topic), got.TopicID, got.ErrorCode, kafkatest.Text(got.ErrorMessage), w)
 		}
 	}
 	for name, want := range map[string]int16{"one": 3, "two": 0, "three": 0} {
-		if got := c.described(name).ErrorCode; got != want {
+		if got := c.DescribeTopic(name).ErrorCode; got != want {
 			t.Errorf("%s: error %d, want %d", name, got, want)
 		}
 	}
@@ -84,17 +69,17 @@ func TestDeleteTopicsByID(t *testing.T) {
 
 func TestDeleteTopicsDisabled(t *testing.T) {
 	c := startBroker(t, t.TempDir(), "delete.topic.enable", "false").dial()
-	c.create("kept", 1)
+	c.CreateTopic("kept", 1)
 	for v := int16(0); v <= 6; v++ {
 		want := kerr.TopicDeletionDisabled.Code
 		if v < 3 {
 			want = kerr.InvalidRequest.Code
 		}
-		if got := ask[*kmsg.DeleteTopicsResponse](c, v, deleteRequest("kept")).Topics[0].ErrorCode; got != want {
+		if got := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, v, kafkatest.DeleteTopicsRequest("kept")).Topics[0].ErrorCode; got != want {
 			t.Errorf("v%d: error %d, want %d", v, got, want)
 		}
 	}
-	if got := c.described("kept"); got.ErrorCode != 0 {
+	if got := c.DescribeTopic("kept"); got.ErrorCode != 0 {
 		t.Errorf("topic is gone: %d", got.ErrorCode)
 	}
 }
@@ -106,21 +91,21 @@ func TestDeletedNameIsANewTopic(t *testing.T) {
 	c := b.dial()
 	seen := map[[16]byte]bool{}
 	for i := range 10 {
-		created := c.create("again", 1)
+		created := c.CreateTopic("again", 1)
 		if seen[created.TopicID] {
 			t.Fatal("a topic id came back")
 		}
 		seen[created.TopicID] = true
-		if got := c.produce("again", 0, batchOf(t, 0, record{"k", fmt.Sprint(i), 1})); got.ErrorCode != 0 || got.BaseOffset != 0 {
+		if got := c.Produce("again", 0, kafkatest.Batch(t, 0, kafkatest.NewRecord("k", fmt.Sprint(i), 1))); got.ErrorCode != 0 || got.BaseOffset != 0 {
 			t.Fatalf("round %d: %+v", i, got)
 		}
-		if got := ask[*kmsg.DeleteTopicsResponse](c, 6, deleteRequest(created.TopicID)).Topics[0].ErrorCode; got != 0 {
+		if got := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest(created.TopicID)).Topics[0].ErrorCode; got != 0 {
 			t.Fatalf("round %d: delete has error %d", i, got)
 		}
 	}
-	last := c.create("again", 1)
+	last := c.CreateTopic("again", 1)
 	b.stopClean()
-	if got := startBroker(t, dir).dial().described("again"); got.ErrorCode != 0 || got.TopicID != last.TopicID {
+	if got := startBroker(t, dir).dial().DescribeTopic("again"); got.ErrorCode != 0 || got.TopicID != last.TopicID {
 		t.Errorf("after a restart: error %d, id %x, want %x", got.ErrorCode, got.TopicID, last.TopicID)
 	}
 }

@@ -18,7 +18,7 @@ import (
 func TestExportKRaft(t *testing.T) {
 	dir, want := unpack(t, "kafka-4.4.0/kraft.zip")
 	b := startBroker(t, dir)
-	b.dial().create("made.here", 3, "segment.bytes", "65536")
+	b.dial().CreateTopic("made.here", 3, "segment.bytes", "65536")
 	made := b.catalog.ByName("made.here").ID
 	epoch := b.catalog.ByName("t0").Partition(1).LeaderEpoch()
 	if _, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir}}); !errors.Is(err, logdir.ErrInUse) {
@@ -74,7 +74,7 @@ func readKRaft(t *testing.T, dir string) *kraft.Image {
 func TestExportOfOurOwn(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir, "broker.id", "5")
-	b.dial().create("mine", 2, "cleanup.policy", "compact")
+	b.dial().CreateTopic("mine", 2, "cleanup.policy", "compact")
 	id := b.catalog.ByName("mine").ID
 	rate := "1024"
 	if _, err := b.control.AlterEntity(t.Context(), "/config/users/u/clients/c", map[string]*string{"producer_byte_rate": &rate}); err != nil {
@@ -124,7 +124,7 @@ func TestExportRefuses(t *testing.T) {
 	}
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	b.dial().create("plain", 1)
+	b.dial().CreateTopic("plain", 1)
 	b.stopClean()
 	if _, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir}, Release: "1.0"}); err == nil || !strings.Contains(err.Error(), "not known") {
 		t.Errorf("release 1.0: %v", err)

@@ -7,20 +7,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 )
 
 // told is the level and the epoch that a client of ApiVersions v3 or newer hears.
-func told(c *client, version int16) (level int16, epoch int64) {
-	c.t.Helper()
+func told(c *kafkatest.Client, version int16) (level int16, epoch int64) {
+	c.T.Helper()
 	r := kmsg.NewPtrApiVersionsRequest()
 	r.ClientSoftwareName, r.ClientSoftwareVersion = "test", "1"
-	resp := ask[*kmsg.ApiVersionsResponse](c, version, r)
+	resp := kafkatest.Do[*kmsg.ApiVersionsResponse](c, version, r)
 	if len(resp.SupportedFeatures) != 1 || resp.SupportedFeatures[0].MinVersion != txnLowest || resp.SupportedFeatures[0].MaxVersion != txnHighest {
-		c.t.Errorf("ApiVersions v%d: supported %+v", version, resp.SupportedFeatures)
+		c.T.Errorf("ApiVersions v%d: supported %+v", version, resp.SupportedFeatures)
 	}
 	if len(resp.FinalizedFeatures) != 1 || resp.FinalizedFeatures[0].Name != txnFeature {
-		c.t.Fatalf("ApiVersions v%d: finalized %+v", version, resp.FinalizedFeatures)
+		c.T.Fatalf("ApiVersions v%d: finalized %+v", version, resp.FinalizedFeatures)
 	}
 	return resp.FinalizedFeatures[0].MaxVersionLevel, resp.FinalizedFeaturesEpoch
 }
@@ -32,8 +33,8 @@ func TestFeatureLevels(t *testing.T) {
 	c := b.dial()
 	change := func(level int16, kind int8, validate bool) int16 {
 		r := kmsg.NewPtrUpdateFeaturesRequest()
-		r.FeatureUpdates, r.ValidateOnly = []kmsg.UpdateFeaturesRequestFeatureUpdate{toLevel(level, false, kind)}, validate
-		return ask[*kmsg.UpdateFeaturesResponse](c, 2, r).ErrorCode
+		r.FeatureUpdates, r.ValidateOnly = []kmsg.UpdateFeaturesRequestFeatureUpdate{kafkatest.FeatureUpdate(level, false, kind)}, validate
+		return kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, r).ErrorCode
 	}
 	for _, step := range []struct {
 		level    int16
@@ -93,7 +94,7 @@ func TestUnregisterBroker(t *testing.T) {
 	for id, want := range map[int32]*kerr.Error{7: kerr.InvalidRequest, 8: kerr.BrokerIDNotRegistered, -1: kerr.BrokerIDNotRegistered} {
 		r := kmsg.NewPtrUnregisterBrokerRequest()
 		r.BrokerID = id
-		if resp := ask[*kmsg.UnregisterBrokerResponse](b.dial(), 0, r); resp.ErrorCode != want.Code || resp.ErrorMessage == nil {
+		if resp := kafkatest.Do[*kmsg.UnregisterBrokerResponse](b.dial(), 0, r); resp.ErrorCode != want.Code || resp.ErrorMessage == nil {
 			t.Errorf("broker %d: %+v, want %v", id, resp, want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
@@ -85,14 +86,14 @@ func TestGroupOfClients(t *testing.T) {
 
 func groupOfClients(t *testing.T, opts ...kgo.Opt) {
 	dir := t.TempDir()
-	settings := quickGroups("num.partitions", "6")
+	settings := kafkatest.QuickGroups("num.partitions", "6")
 	b := startBroker(t, dir, settings...)
 	c := b.dial()
-	c.createTopic("work")
+	c.AutoCreate("work")
 	sent := 0
-	send := func(c *client, n int) {
+	send := func(c *kafkatest.Client, n int) {
 		for range n {
-			if got := c.produce("work", int32(sent%6), batchOf(t, batch.None, record{"k", fmt.Sprint(sent), nowMillis()})); got.ErrorCode != 0 {
+			if got := c.Produce("work", int32(sent%6), kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", fmt.Sprint(sent), kafkatest.NowMillis()))); got.ErrorCode != 0 {
 				t.Fatalf("produce: error %d", got.ErrorCode)
 			}
 			sent++
@@ -100,17 +101,17 @@ func groupOfClients(t *testing.T, opts ...kgo.Opt) {
 	}
 	y := &tally{seen: map[string]int{}, by: map[*groupMember]int{}}
 	one, two := y.consume(t, b, opts...), y.consume(t, b, opts...)
-	waitFor(t, func() bool { d := b.describeGroup("kgo", 0); return d.State == "Stable" && len(d.Members) == 2 })
-	waitFor(t, func() bool {
+	kafkatest.WaitFor(t, func() bool { d := b.describeGroup("kgo", 0); return d.State == "Stable" && len(d.Members) == 2 })
+	kafkatest.WaitFor(t, func() bool {
 		send(c, 6)
 		return y.of(one) > 0 && y.of(two) > 0
 	})
-	waitFor(t, func() bool { return y.values() == sent })
+	kafkatest.WaitFor(t, func() bool { return y.values() == sent })
 	two.stop()
 	send(c, 60)
-	waitFor(t, func() bool { return y.values() == sent && committed(c, "kgo", "work", 6) == int64(sent) })
+	kafkatest.WaitFor(t, func() bool { return y.values() == sent && committed(c, "kgo", "work", 6) == int64(sent) })
 	one.stop()
-	waitFor(t, func() bool { return b.describeGroup("kgo", 0).State == "Empty" })
+	kafkatest.WaitFor(t, func() bool { return b.describeGroup("kgo", 0).State == "Empty" })
 	b.stopClean()
 
 	b = startBroker(t, dir, settings...)
@@ -118,7 +119,7 @@ func groupOfClients(t *testing.T, opts ...kgo.Opt) {
 	send(c, 60)
 	after := &tally{seen: map[string]int{}, by: map[*groupMember]int{}}
 	after.consume(t, b, opts...)
-	waitFor(t, func() bool { return after.values() >= 60 })
+	kafkatest.WaitFor(t, func() bool { return after.values() >= 60 })
 	for value, n := range after.seen {
 		if y.seen[value] > 0 || n != 1 {
 			t.Errorf("record %s came %d times after it was committed", value, n+y.seen[value])
@@ -127,27 +128,27 @@ func groupOfClients(t *testing.T, opts ...kgo.Opt) {
 }
 
 // committed is the sum of a group's offsets in the first n partitions of a topic.
-func committed(c *client, group, topic string, n int32) (sum int64) {
+func committed(c *kafkatest.Client, group, topic string, n int32) (sum int64) {
 	for i := range n {
-		sum += max(ask[*kmsg.OffsetFetchResponse](c, 1, fetchOffsetsRequest(group, topic, i)).Topics[0].Partitions[0].Offset, 0)
+		sum += max(kafkatest.Do[*kmsg.OffsetFetchResponse](c, 1, kafkatest.OffsetFetchRequest(group, topic, i)).Topics[0].Partitions[0].Offset, 0)
 	}
 	return sum
 }
 
 // TestStaticClient: a static member that is restarted within its session timeout comes back without a rebalance.
 func TestStaticClient(t *testing.T) {
-	b := startBroker(t, t.TempDir(), quickGroups("num.partitions", "2")...)
-	b.dial().createTopic("work")
+	b := startBroker(t, t.TempDir(), kafkatest.QuickGroups("num.partitions", "2")...)
+	b.dial().AutoCreate("work")
 	y := &tally{seen: map[string]int{}, by: map[*groupMember]int{}}
 	first := y.consume(t, b, kgo.InstanceID("i"))
-	waitFor(t, func() bool { return b.describeGroup("kgo", 0).State == "Stable" })
+	kafkatest.WaitFor(t, func() bool { return b.describeGroup("kgo", 0).State == "Stable" })
 	before := b.describeGroup("kgo", 0).Members[0]
 	first.stop()
 	if d := b.describeGroup("kgo", 0); d.State != "Stable" || len(d.Members) != 1 {
 		t.Fatalf("after the member stopped: %s, %d members", d.State, len(d.Members))
 	}
 	y.consume(t, b, kgo.InstanceID("i"))
-	waitFor(t, func() bool {
+	kafkatest.WaitFor(t, func() bool {
 		d := b.describeGroup("kgo", 0)
 		return d.State == "Stable" && d.Members[0].MemberID != before.MemberID
 	})

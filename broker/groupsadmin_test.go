@@ -6,17 +6,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 func TestDescribeGroups(t *testing.T) {
 	_, c := groupBroker(t, t.TempDir())
-	c.createTopic("t")
-	j := c.member("live")
-	c.commitOne("simple", "t", 1)
+	c.AutoCreate("t")
+	j := c.Member("live")
+	c.CommitOffset("simple", "t", 1)
 	for v := int16(0); v <= 6; v++ {
 		r := kmsg.NewPtrDescribeGroupsRequest()
 		r.Groups, r.IncludeAuthorizedOperations = []string{"live", "simple", "none"}, v >= 3
-		got := ask[*kmsg.DescribeGroupsResponse](c, v, r).Groups
+		got := kafkatest.Do[*kmsg.DescribeGroupsResponse](c, v, r).Groups
 		live, simple, none := got[0], got[1], got[2]
 		if live.State != "Stable" || live.ProtocolType != "consumer" || live.Protocol != "range" || len(live.Members) != 1 || live.ErrorCode != 0 {
 			t.Fatalf("v%d: %+v", v, live)
@@ -42,13 +44,13 @@ func TestDescribeGroups(t *testing.T) {
 
 func TestListGroups(t *testing.T) {
 	_, c := groupBroker(t, t.TempDir())
-	c.createTopic("t")
-	c.member("live")
-	c.commitOne("simple", "t", 1)
+	c.AutoCreate("t")
+	c.Member("live")
+	c.CommitOffset("simple", "t", 1)
 	list := func(v int16, states, types []string) (out []string) {
 		r := kmsg.NewPtrListGroupsRequest()
 		r.StatesFilter, r.TypesFilter = states, types
-		resp := ask[*kmsg.ListGroupsResponse](c, v, r)
+		resp := kafkatest.Do[*kmsg.ListGroupsResponse](c, v, r)
 		for _, g := range resp.Groups {
 			out = append(out, fmt.Sprintf("%s:%s:%s:%s", g.Group, g.ProtocolType, g.GroupState, g.GroupType))
 		}
@@ -83,23 +85,23 @@ func TestListGroups(t *testing.T) {
 func TestDeleteGroups(t *testing.T) {
 	dir := t.TempDir()
 	b, c := groupBroker(t, dir)
-	c.createTopic("t")
-	c.member("live")
+	c.AutoCreate("t")
+	c.Member("live")
 	for v := int16(0); v <= 3; v++ {
-		c.commitOne("simple", "t", 1)
+		c.CommitOffset("simple", "t", 1)
 		r := kmsg.NewPtrDeleteGroupsRequest()
 		r.Groups = []string{"live", "simple", "none", "simple"}
-		got := ask[*kmsg.DeleteGroupsResponse](c, v, r).Groups
+		got := kafkatest.Do[*kmsg.DeleteGroupsResponse](c, v, r).Groups
 		if len(got) != 3 || got[0].ErrorCode != kerr.NonEmptyGroup.Code || got[1].ErrorCode != 0 || got[2].ErrorCode != kerr.GroupIDNotFound.Code {
 			t.Errorf("v%d: %+v", v, got)
 		}
-		if o := c.fetchOne("simple", "t").Offset; o != -1 {
+		if o := c.FetchOffset("simple", "t").Offset; o != -1 {
 			t.Errorf("v%d: offset %d is left", v, o)
 		}
 	}
 	b.stopClean()
 	b, _ = groupBroker(t, dir)
-	waitFor(t, func() bool { return b.describeGroup("live", 0).State == "Stable" })
+	kafkatest.WaitFor(t, func() bool { return b.describeGroup("live", 0).State == "Stable" })
 	if got := b.describeGroup("simple", 0).State; got != "Dead" {
 		t.Errorf("after a restart the deleted group is %s", got)
 	}

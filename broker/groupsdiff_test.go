@@ -9,11 +9,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 // TestGroupsAsKafka compares answers with those of Apache Kafka (testdata/groups, written by TestRecordGroups against brokers with
 // group.initial.rebalance.delay.ms=0). Member ids and addresses are renamed.
-func TestGroupsAsKafka(t *testing.T) { asKafka(t, "groups", quickGroups(), playGroups, deviates) }
+func TestGroupsAsKafka(t *testing.T) {
+	asKafka(t, "groups", kafkatest.QuickGroups(), playGroups, deviates)
+}
 
 // deviates reports if an answer is known to differ from that version of Kafka, because versions of Kafka differ from each other. We do as the
 // newest does.
@@ -74,26 +78,26 @@ func (p *groupPlay) prepare() {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "play", 2, 1
 	r.Topics, r.TimeoutMillis = append(r.Topics, topic), 10_000
-	waitFor(p.t, func() bool {
-		code := ask[*kmsg.CreateTopicsResponse](p.c, 5, r).Topics[0].ErrorCode
+	kafkatest.WaitFor(p.t, func() bool {
+		code := kafkatest.Do[*kmsg.CreateTopicsResponse](p.c, 5, r).Topics[0].ErrorCode
 		return code == 0 || code == kerr.TopicAlreadyExists.Code
 	})
-	waitFor(p.t, func() bool {
+	kafkatest.WaitFor(p.t, func() bool {
 		f := kmsg.NewPtrFindCoordinatorRequest()
 		f.CoordinatorKey = "g"
-		return ask[*kmsg.FindCoordinatorResponse](p.c, 2, f).ErrorCode == 0
+		return kafkatest.Do[*kmsg.FindCoordinatorResponse](p.c, 2, f).ErrorCode == 0
 	})
-	waitFor(p.t, func() bool {
+	kafkatest.WaitFor(p.t, func() bool {
 		l := kmsg.NewPtrOffsetFetchRequest()
 		l.Group = "ready"
-		return ask[*kmsg.OffsetFetchResponse](p.c, 5, l).ErrorCode == 0
+		return kafkatest.Do[*kmsg.OffsetFetchResponse](p.c, 5, l).ErrorCode == 0
 	})
 	name := "play"
 	m := kmsg.NewPtrMetadataRequest()
 	m.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
 	if p.ranges[3][1] >= 10 {
-		waitFor(p.t, func() bool {
-			got := ask[*kmsg.MetadataResponse](p.c, 10, m).Topics[0]
+		kafkatest.WaitFor(p.t, func() bool {
+			got := kafkatest.Do[*kmsg.MetadataResponse](p.c, 10, m).Topics[0]
 			p.topicID = got.TopicID
 			return got.ErrorCode == 0 && len(got.Partitions) == 2
 		})
@@ -181,19 +185,19 @@ func (p *groupPlay) unknown() {
 	for v := int16(0); v <= 10; v++ {
 		for _, id := range []string{"play-none", ""} {
 			what := fmt.Sprintf("unknown group %q", id)
-			j := joinRequest(id, "bogus")
+			j := kafkatest.JoinRequest(id, "bogus")
 			p.step(what, v, j)
-			early := joinRequest(id, "")
+			early := kafkatest.JoinRequest(id, "")
 			early.SessionTimeoutMillis = 1
 			if id != "" {
 				p.step("session timeout", v, early)
 			}
-			p.step(what, v, syncRequest(&kmsg.JoinGroupResponse{MemberID: "bogus", Generation: 1}, id, ""))
+			p.step(what, v, kafkatest.SyncRequest(&kmsg.JoinGroupResponse{MemberID: "bogus", Generation: 1}, id, ""))
 			h := kmsg.NewPtrHeartbeatRequest()
 			h.Group, h.MemberID = id, "bogus"
 			p.step(what, v, h)
-			p.step(what, v, leaveRequest(id, "bogus"))
-			c := commitRequest(id, "play", 0, 1)
+			p.step(what, v, kafkatest.LeaveRequest(id, "bogus"))
+			c := kafkatest.OffsetCommitRequest(id, "play", 0, 1)
 			c.Topics[0].TopicID, c.Generation, c.MemberID = p.topicID, 1, "bogus"
 			if v >= 1 {
 				p.step(what, v, c)
@@ -213,7 +217,7 @@ func (p *groupPlay) unknown() {
 }
 
 func (p *groupPlay) offsetFetch(id string) *kmsg.OffsetFetchRequest {
-	r := fetchOffsetsRequest(id, "play", 0, 1, 7)
+	r := kafkatest.OffsetFetchRequest(id, "play", 0, 1, 7)
 	r.Groups[0].Topics[0].TopicID = p.topicID
 	return r
 }

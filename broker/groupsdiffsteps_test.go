@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 // life takes one group from its first member to its deletion, all at one version or the newest below it.
@@ -15,32 +17,32 @@ func (p *groupPlay) life(v int16) {
 		return
 	}
 	p.commits(id, v, j, "not synced")
-	p.upTo("generation of the future", min(v, 5), syncRequest(&kmsg.JoinGroupResponse{MemberID: j.MemberID, Generation: 9}, id, ""))
-	p.upTo("of nobody", min(v, 5), syncRequest(&kmsg.JoinGroupResponse{MemberID: "bogus", Generation: 1}, id, ""))
+	p.upTo("generation of the future", min(v, 5), kafkatest.SyncRequest(&kmsg.JoinGroupResponse{MemberID: j.MemberID, Generation: 9}, id, ""))
+	p.upTo("of nobody", min(v, 5), kafkatest.SyncRequest(&kmsg.JoinGroupResponse{MemberID: "bogus", Generation: 1}, id, ""))
 	if v >= 5 {
-		other, s := "other", syncRequest(j, id, "")
+		other, s := "other", kafkatest.SyncRequest(j, id, "")
 		s.Protocol = &other
 		p.upTo("other protocol", 5, s)
-		s = syncRequest(j, id, "")
+		s = kafkatest.SyncRequest(j, id, "")
 		s.Protocol, s.ProtocolType = nil, nil
 		p.upTo("no protocol", 5, s)
 	}
 	p.beats(id, v, j, "not synced")
 	p.admin(id, v, "not synced")
-	p.upTo("again, not synced", v, joinRequest(id, j.MemberID))
-	p.upTo("leader", min(v, 5), syncRequest(j, id, "assigned"))
-	p.upTo("leader again", min(v, 5), syncRequest(j, id, ""))
+	p.upTo("again, not synced", v, kafkatest.JoinRequest(id, j.MemberID))
+	p.upTo("leader", min(v, 5), kafkatest.SyncRequest(j, id, "assigned"))
+	p.upTo("leader again", min(v, 5), kafkatest.SyncRequest(j, id, ""))
 	p.beats(id, v, j, "stable")
 	p.commits(id, v, j, "stable")
 	p.admin(id, v, "stable")
 	p.second(id, v, j)
-	p.upTo("several leave", min(v, 5), leaveRequest(id, "bogus", "@bogus", j.MemberID))
+	p.upTo("several leave", min(v, 5), kafkatest.LeaveRequest(id, "bogus", "@bogus", j.MemberID))
 	if v < 3 {
-		p.upTo("leaves", min(v, 5), leaveRequest(id, j.MemberID))
+		p.upTo("leaves", min(v, 5), kafkatest.LeaveRequest(id, j.MemberID))
 	}
 	p.beats(id, v, j, "empty")
 	p.commits(id, v, j, "empty")
-	p.upTo("again, empty", v, joinRequest(id, j.MemberID))
+	p.upTo("again, empty", v, kafkatest.JoinRequest(id, j.MemberID))
 	p.deleteOffsets(id, "empty")
 	p.admin(id, v, "empty")
 	p.admin(id, v, "deleted")
@@ -48,10 +50,10 @@ func (p *groupPlay) life(v int16) {
 
 // enter takes the first member in.
 func (p *groupPlay) enter(id string, v int16, instance *string) (*kmsg.JoinGroupResponse, bool) {
-	bad := joinRequest(id, "")
+	bad := kafkatest.JoinRequest(id, "")
 	bad.ProtocolType = ""
 	p.step("no protocol type", v, bad)
-	r := joinRequest(id, "")
+	r := kafkatest.JoinRequest(id, "")
 	r.InstanceID = instance
 	resp := p.step("first", v, r)
 	if resp == nil {
@@ -70,42 +72,42 @@ func (p *groupPlay) enter(id string, v int16, instance *string) (*kmsg.JoinGroup
 
 // second is another member that comes and leaves; the first joins again twice.
 func (p *groupPlay) second(id string, v int16, j *kmsg.JoinGroupResponse) {
-	other := joinRequest(id, "")
+	other := kafkatest.JoinRequest(id, "")
 	other.ProtocolType = "connect"
 	p.upTo("other type", v, other)
-	other = joinRequest(id, "")
+	other = kafkatest.JoinRequest(id, "")
 	other.Protocols[0].Name = "unheard of"
 	p.upTo("other protocols", v, other)
-	c := &client{t: p.t, conn: p.dial().conn, id: "second"}
-	r := joinRequest(id, "")
+	c := &kafkatest.Client{T: p.t, Conn: p.dial().Conn, ID: "second"}
+	r := kafkatest.JoinRequest(id, "")
 	r.SetVersion(v)
 	if v >= 4 {
-		c.send(r)
-		first := c.receive(r, c.next).(*kmsg.JoinGroupResponse)
+		c.Send(r)
+		first := c.Receive(r, c.CorrelationID).(*kmsg.JoinGroupResponse)
 		p.note("second", first)
 		r.MemberID = first.MemberID
 	}
-	c.send(r)
+	c.Send(r)
 	// The join is parked when heartbeats tell the first member of it.
 	h := kmsg.NewPtrHeartbeatRequest()
 	h.Group, h.Generation, h.MemberID = id, j.Generation, j.MemberID
-	waitFor(p.t, func() bool { return ask[*kmsg.HeartbeatResponse](p.c, 0, h).ErrorCode != 0 })
+	kafkatest.WaitFor(p.t, func() bool { return kafkatest.Do[*kmsg.HeartbeatResponse](p.c, 0, h).ErrorCode != 0 })
 	p.beats(id, v, j, "rebalance")
 	p.commits(id, v, j, "rebalance")
 	p.admin(id, v, "rebalance")
-	p.upTo("rebalance", min(v, 5), syncRequest(j, id, ""))
-	again := p.upTo("again, rebalance", v, joinRequest(id, j.MemberID)).(*kmsg.JoinGroupResponse)
-	joined := c.receive(r, c.next).(*kmsg.JoinGroupResponse)
+	p.upTo("rebalance", min(v, 5), kafkatest.SyncRequest(j, id, ""))
+	again := p.upTo("again, rebalance", v, kafkatest.JoinRequest(id, j.MemberID)).(*kmsg.JoinGroupResponse)
+	joined := c.Receive(r, c.CorrelationID).(*kmsg.JoinGroupResponse)
 	p.remember(joined.MemberID)
 	p.note("second, with its id", joined)
-	p.upTo("old generation", min(v, 5), syncRequest(j, id, ""))
+	p.upTo("old generation", min(v, 5), kafkatest.SyncRequest(j, id, ""))
 	*j = *again
 	if len(again.Members) == 0 {
 		*j = *joined
 	}
-	p.upTo("of two", min(v, 5), syncRequest(j, id, "both"))
-	p.upTo("second leaves", min(v, 5), leaveRequest(id, joined.MemberID))
-	*j = *p.upTo("alone again", v, joinRequest(id, again.MemberID)).(*kmsg.JoinGroupResponse)
+	p.upTo("of two", min(v, 5), kafkatest.SyncRequest(j, id, "both"))
+	p.upTo("second leaves", min(v, 5), kafkatest.LeaveRequest(id, joined.MemberID))
+	*j = *p.upTo("alone again", v, kafkatest.JoinRequest(id, again.MemberID)).(*kmsg.JoinGroupResponse)
 }
 
 func (p *groupPlay) beats(id string, v int16, j *kmsg.JoinGroupResponse, when string) {
@@ -124,7 +126,7 @@ func (p *groupPlay) commits(id string, v int16, j *kmsg.JoinGroupResponse, when 
 		what, member string
 		generation   int32
 	}{{"good", j.MemberID, j.Generation}, {"old generation", j.MemberID, j.Generation - 1}, {"of nobody", "bogus", j.Generation}, {"no member", "", -1}} {
-		r := commitRequest(id, "play", 0, int64(10+i))
+		r := kafkatest.OffsetCommitRequest(id, "play", 0, int64(10+i))
 		note := when
 		r.Topics[0].TopicID, r.Topics[0].Partitions[0].Metadata, r.Topics[0].Partitions[0].LeaderEpoch = p.topicID, &note, 3
 		missing := kmsg.NewOffsetCommitRequestTopicPartition()
@@ -179,10 +181,10 @@ func (p *groupPlay) static(v int16) {
 	if !ok {
 		return
 	}
-	s := syncRequest(j, id, "mine")
+	s := kafkatest.SyncRequest(j, id, "mine")
 	s.InstanceID = &instance
 	p.upTo("static", min(v, 5), s)
-	r := joinRequest(id, "")
+	r := kafkatest.JoinRequest(id, "")
 	r.InstanceID = &instance
 	again := p.upTo("static again", v, r).(*kmsg.JoinGroupResponse)
 	for _, one := range []struct{ what, member, instance string }{{"new", again.MemberID, "i"}, {"old", j.MemberID, "i"}, {"other", again.MemberID, "other"}} {
@@ -190,24 +192,24 @@ func (p *groupPlay) static(v int16) {
 		h := kmsg.NewPtrHeartbeatRequest()
 		h.Group, h.Generation, h.MemberID, h.InstanceID = id, j.Generation, one.member, &one.instance
 		p.upTo(what, min(v, 4), h)
-		s := syncRequest(&kmsg.JoinGroupResponse{MemberID: one.member, Generation: j.Generation}, id, "")
+		s := kafkatest.SyncRequest(&kmsg.JoinGroupResponse{MemberID: one.member, Generation: j.Generation}, id, "")
 		s.InstanceID = &one.instance
 		p.upTo(what, min(v, 5), s)
-		c := commitRequest(id, "play", 0, 5)
+		c := kafkatest.OffsetCommitRequest(id, "play", 0, 5)
 		c.Topics[0].TopicID, c.Generation, c.MemberID, c.InstanceID = p.topicID, j.Generation, one.member, &one.instance
 		p.upTo(what, max(7, v+1), c)
 		if one.what == "new" {
 			continue
 		}
-		r := joinRequest(id, one.member)
+		r := kafkatest.JoinRequest(id, one.member)
 		r.InstanceID = &one.instance
 		p.upTo(what, v, r)
-		l := leaveRequest(id, one.member)
+		l := kafkatest.LeaveRequest(id, one.member)
 		l.Members[0].InstanceID = &one.instance
 		p.upTo(what, min(v, 5), l)
 	}
 	p.admin(id, v, "replaced")
-	p.upTo(id+", removed by an admin", min(v, 5), leaveRequest(id, "@i", "@i"))
+	p.upTo(id+", removed by an admin", min(v, 5), kafkatest.LeaveRequest(id, "@i", "@i"))
 	p.admin(id, v, "empty")
 }
 
@@ -216,12 +218,12 @@ func (p *groupPlay) offsetsOnly() {
 	for v := int16(0); v <= 10; v++ {
 		id := fmt.Sprint("play-simple-", v)
 		p.group = id
-		r := commitRequest(id, "play", 1, int64(v))
+		r := kafkatest.OffsetCommitRequest(id, "play", 1, int64(v))
 		r.Topics[0].TopicID = p.topicID
 		p.step("simple", v, r)
 		p.step(id, v, p.offsetFetch(id))
 		p.admin(id, min(v, 6), "simple")
-		bad := commitRequest(id, "nowhere", 1, 1)
+		bad := kafkatest.OffsetCommitRequest(id, "nowhere", 1, 1)
 		bad.Topics[0].TopicID = [16]byte{1}
 		p.step("simple, no such topic", v, bad)
 	}

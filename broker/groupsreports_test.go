@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 )
 
@@ -17,12 +18,12 @@ func TestRetriedJoins(t *testing.T) {
 	b, _ := groupBroker(t, t.TempDir(), "group.initial.rebalance.delay.ms", "60000")
 	for range 20 {
 		c := b.dial()
-		r := joinRequest("g", "")
+		r := kafkatest.JoinRequest("g", "")
 		r.SetVersion(2)
-		c.send(r)
-		waitFor(t, func() bool { return membersOf(b, "g") == 1 })
-		c.conn.Close()
-		waitFor(t, func() bool { return membersOf(b, "g") == 0 })
+		c.Send(r)
+		kafkatest.WaitFor(t, func() bool { return membersOf(b, "g") == 1 })
+		c.Conn.Close()
+		kafkatest.WaitFor(t, func() bool { return membersOf(b, "g") == 0 })
 	}
 }
 
@@ -33,24 +34,24 @@ func TestHalfVanish(t *testing.T) {
 	const session = 2 * time.Second
 	for range 5 {
 		began := time.Now()
-		var clients []*client
+		var clients []*kafkatest.Client
 		var joins []*kmsg.JoinGroupRequest
 		for i := range members {
-			c, r := b.dial(), joinRequest("g", "")
+			c, r := b.dial(), kafkatest.JoinRequest("g", "")
 			r.SetVersion(3)
 			if i < members/2 { // these vanish; the others have all the time that a slow machine takes
 				r.SessionTimeoutMillis, r.RebalanceTimeoutMillis = int32(session.Milliseconds()), int32(session.Milliseconds())
 			}
-			c.send(r)
+			c.Send(r)
 			clients, joins = append(clients, c), append(joins, r)
-			waitFor(t, func() bool { return membersOf(b, "g") > min(i, members/2) || time.Since(began) > session })
+			kafkatest.WaitFor(t, func() bool { return membersOf(b, "g") > min(i, members/2) || time.Since(began) > session })
 		}
 		for _, c := range clients[:members/2] {
-			c.conn.Close()
+			c.Conn.Close()
 		}
 		var generation int32
 		for i := members / 2; i < members; i++ {
-			j := clients[i].receive(joins[i], clients[i].next).(*kmsg.JoinGroupResponse)
+			j := clients[i].Receive(joins[i], clients[i].CorrelationID).(*kmsg.JoinGroupResponse)
 			if j.ErrorCode != 0 {
 				t.Fatalf("member %d: error %d", i, j.ErrorCode)
 			}
@@ -59,35 +60,35 @@ func TestHalfVanish(t *testing.T) {
 		}
 		// Those that vanished after they were answered are lost with their session; what is left joins again without them.
 		for i := members / 2; i < members; i++ {
-			clients[i].send(joins[i])
+			clients[i].Send(joins[i])
 		}
 		for i := members / 2; i < members; i++ {
-			if j := clients[i].receive(joins[i], clients[i].next).(*kmsg.JoinGroupResponse); j.ErrorCode != 0 || j.Generation < generation {
+			if j := clients[i].Receive(joins[i], clients[i].CorrelationID).(*kmsg.JoinGroupResponse); j.ErrorCode != 0 || j.Generation < generation {
 				t.Fatalf("member %d again: error %d, generation %d", i, j.ErrorCode, j.Generation)
 			}
 		}
 		for i := members / 2; i < members; i++ {
-			ask[*kmsg.LeaveGroupResponse](clients[i], 0, leaveRequest("g", joins[i].MemberID))
-			clients[i].conn.Close()
+			kafkatest.Do[*kmsg.LeaveGroupResponse](clients[i], 0, kafkatest.LeaveRequest("g", joins[i].MemberID))
+			clients[i].Conn.Close()
 		}
-		waitFor(t, func() bool { return membersOf(b, "g") == 0 })
+		kafkatest.WaitFor(t, func() bool { return membersOf(b, "g") == 0 })
 	}
 }
 
 // TestOffsetsOfARecreatedTopic: version 10 names topics by id, so that what belongs to a topic of before is not taken for one of now.
 func TestOffsetsOfARecreatedTopic(t *testing.T) {
 	b, c := groupBroker(t, t.TempDir())
-	c.createTopic("t")
+	c.AutoCreate("t")
 	old := b.catalog.ByName("t").ID
 	commit := func(id [16]byte) int16 {
-		r := commitRequest("g", "t", 0, 5)
+		r := kafkatest.OffsetCommitRequest("g", "t", 0, 5)
 		r.Topics[0].TopicID = id
-		return ask[*kmsg.OffsetCommitResponse](c, 10, r).Topics[0].Partitions[0].ErrorCode
+		return kafkatest.Do[*kmsg.OffsetCommitResponse](c, 10, r).Topics[0].Partitions[0].ErrorCode
 	}
 	fetch := func(id [16]byte) kmsg.OffsetFetchResponseGroupTopicPartition {
-		r := fetchOffsetsRequest("g", "t", 0)
+		r := kafkatest.OffsetFetchRequest("g", "t", 0)
 		r.Groups[0].Topics[0].TopicID = id
-		return ask[*kmsg.OffsetFetchResponse](c, 10, r).Groups[0].Topics[0].Partitions[0]
+		return kafkatest.Do[*kmsg.OffsetFetchResponse](c, 10, r).Groups[0].Topics[0].Partitions[0]
 	}
 	if code := commit(old); code != 0 || fetch(old).Offset != 5 {
 		t.Fatalf("commit: error %d, then %+v", code, fetch(old))
@@ -95,14 +96,14 @@ func TestOffsetsOfARecreatedTopic(t *testing.T) {
 	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("t")}); err != nil {
 		t.Fatal(err)
 	}
-	c.createTopic("t")
+	c.AutoCreate("t")
 	if code := commit(old); code != kerr.UnknownTopicID.Code {
 		t.Errorf("commit for the old topic: error %d", code)
 	}
 	if got := fetch(old); got.ErrorCode != kerr.UnknownTopicID.Code || got.Offset != -1 {
 		t.Errorf("offset of the old topic: %+v", got)
 	}
-	waitFor(t, func() bool { return fetch(b.catalog.ByName("t").ID).Offset == -1 })
+	kafkatest.WaitFor(t, func() bool { return fetch(b.catalog.ByName("t").ID).Offset == -1 })
 	if got := fetch(b.catalog.ByName("t").ID); got.ErrorCode != 0 {
 		t.Errorf("offset of the new topic: %+v", got)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/wire"
 )
 
@@ -17,32 +18,32 @@ func FuzzHandlers(f *testing.F) {
 		r.SetVersion(version)
 		f.Add(r.Key(), version, r.AppendTo(nil))
 	}
-	add(7, createRequest(newTopic("a", 2, 1, "flush.ms", "1"), newTopic("a", -1, -1)))
-	add(7, createRequest(newTopic("vast", 10_000, 1)))
-	add(0, createRequest(newTopic("vaster", 10_000, 1)))
-	add(3, growRequest("a", 10_000))
-	add(6, deleteRequest("a", [16]byte{1}, nil))
-	add(3, growRequest("a", 3, []int32{0}))
-	add(4, describeRequest(ofTopic, "a", "flush.ms"))
-	add(1, incrementRequest(ofTopic, "a", appendToList(), set("flush.ms", "3")))
-	add(2, alterRequest(ofBroker, "", "log.retention.ms", "3"))
-	add(11, listRequest("a", timeMax, 0, 0))
-	add(4, epochRequest("a", 0, -1, 0))
-	add(5, idRequest(nil, -1, -1))
+	add(7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 2, 1, "flush.ms", "1"), kafkatest.NewTopic("a", -1, -1)))
+	add(7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("vast", 10_000, 1)))
+	add(0, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("vaster", 10_000, 1)))
+	add(3, kafkatest.CreatePartitionsRequest("a", 10_000))
+	add(6, kafkatest.DeleteTopicsRequest("a", [16]byte{1}, nil))
+	add(3, kafkatest.CreatePartitionsRequest("a", 3, []int32{0}))
+	add(4, kafkatest.DescribeConfigsRequest(kafkatest.TopicResource, "a", "flush.ms"))
+	add(1, kafkatest.IncrementalAlterRequest(kafkatest.TopicResource, "a", appendToList(), kafkatest.Set("flush.ms", "3")))
+	add(2, kafkatest.AlterConfigsRequest(kafkatest.BrokerResource, "", "log.retention.ms", "3"))
+	add(11, kafkatest.ListOffsetsRequest("a", timeMax, 0, 0))
+	add(4, kafkatest.LeaderEpochRequest("a", 0, -1, 0))
+	add(5, kafkatest.InitProducerIDRequest(nil, -1, -1))
 	add(6, initTwoPhase("t", true))
 	add(2, kmsg.NewPtrDescribeClusterRequest())
 	add(0, kmsg.NewPtrDescribeTopicPartitionsRequest())
 	add(13, kmsg.NewPtrMetadataRequest())
 	add(4, &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}})
-	add(9, joinRequest("g", ""))
-	add(3, joinRequest("g", ""))
-	add(5, syncRequest(&kmsg.JoinGroupResponse{MemberID: "m", Generation: 1}, "g", "a"))
-	add(5, leaveRequest("g", "m", "@i"))
-	add(8, commitRequest("g", "a", 0, 1))
-	add(10, fetchOffsetsRequest("g", "a", 0))
+	add(9, kafkatest.JoinRequest("g", ""))
+	add(3, kafkatest.JoinRequest("g", ""))
+	add(5, kafkatest.SyncRequest(&kmsg.JoinGroupResponse{MemberID: "m", Generation: 1}, "g", "a"))
+	add(5, kafkatest.LeaveRequest("g", "m", "@i"))
+	add(8, kafkatest.OffsetCommitRequest("g", "a", 0, 1))
+	add(10, kafkatest.OffsetFetchRequest("g", "a", 0))
 	add(6, &kmsg.DescribeGroupsRequest{Groups: []string{"g"}})
 	add(5, &kmsg.ListGroupsRequest{StatesFilter: []string{"Empty"}})
-	add(2, &kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{toLevel(1, true, featureSafeDowngrade)}})
+	add(2, &kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{kafkatest.FeatureUpdate(1, true, featureSafeDowngrade)}})
 	add(0, &kmsg.UnregisterBrokerRequest{BrokerID: 1})
 	add(0, &kmsg.GetTelemetrySubscriptionsRequest{ClientInstanceID: [16]byte{1}})
 	add(0, &kmsg.PushTelemetryRequest{ClientInstanceID: [16]byte{2}, SubscriptionID: 1, Metrics: gaugeData("a", 1)})
@@ -140,7 +141,7 @@ func cheap(r kmsg.Request) {
 }
 
 func appendToList() kmsg.IncrementalAlterConfigsRequestResourceConfig {
-	return add("cleanup.policy", "compact")
+	return kafkatest.Append("cleanup.policy", "compact")
 }
 
 // fuzzBroker is a broker that is stopped at the end.

@@ -148,7 +148,7 @@ func TestHandoverLostMetadata(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e := importedKRaft(t)
 			b := startBroker(t, "data")
-			b.dial().create("new", 1)
+			b.dial().CreateTopic("new", 1)
 			b.stopClean()
 			for _, file := range append(lost, "data/"+meta.FileName, "m/"+locationFile) {
 				changeDisk(t, os.RemoveAll(file))
@@ -174,7 +174,7 @@ func TestHandoverLostMetadata(t *testing.T) {
 func TestHandoverMetadataLogDir(t *testing.T) {
 	importedKRaft(t)
 	b := startBroker(t, "data,m")
-	b.dial().create("new", 1)
+	b.dial().CreateTopic("new", 1)
 	b.stopClean()
 	if err := os.Rename("data/new-0", "m/new-0"); err != nil {
 		t.Errorf("the partition was not created in Kafka's log.dirs: %v", err)
@@ -186,7 +186,7 @@ func TestHandoverMetadataLogDir(t *testing.T) {
 func TestHandoverExportNeedsAllDirs(t *testing.T) {
 	e := importedKRaft(t)
 	b := startBroker(t, "data,d2")
-	b.dial().create("new", 1)
+	b.dial().CreateTopic("new", 1)
 	b.stopClean()
 	before := fingerprint(t, "data")
 	wantErrorText(t, errorOf(ExportKRaft(t.Context(), e)), "new-0")

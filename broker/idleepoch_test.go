@@ -3,6 +3,7 @@ package broker
 import (
 	"testing"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
@@ -11,9 +12,9 @@ import (
 func TestEpochWithoutRecords(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	b = afterCrash(t, b, dir)
-	if got := b.dial().epochEnd(4, epochRequest("a", 0, 1, 0)); got != "0 0 0" {
+	if got := epochEndOf(b.dial(), 4, kafkatest.LeaderEpochRequest("a", 0, 1, 0)); got != "0 0 0" {
 		t.Errorf("epoch 0 of a log that is still empty in epoch 1: %s", got)
 	}
 
@@ -24,7 +25,7 @@ func TestEpochWithoutRecords(t *testing.T) {
 	}
 	c := b.dial()
 	for epoch, want := range map[int32]string{5: "0 5 30", 6: "0 5 30", 7: "0 7 30", 8: "0 -1 -1"} {
-		if got := c.epochEnd(4, epochRequest("a", 0, 7, epoch)); got != want {
+		if got := epochEndOf(c, 4, kafkatest.LeaderEpochRequest("a", 0, 7, epoch)); got != want {
 			t.Errorf("epoch %d: got %s, want %s", epoch, got, want)
 		}
 	}
@@ -35,8 +36,8 @@ func TestEpochOfOldRecords(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
 	c := b.dial()
-	c.create("a", 1)
-	c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", 1}))
+	c.CreateTopic("a", 1)
+	c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", 1)))
 	for range 3 {
 		b = afterCrash(t, b, dir)
 	}

@@ -8,13 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-func idRequest(transactional *string, id int64, epoch int16) *kmsg.InitProducerIDRequest {
-	r := kmsg.NewPtrInitProducerIDRequest()
-	r.TransactionalID, r.ProducerID, r.ProducerEpoch = transactional, id, epoch
-	return r
-}
+	"gregor/broker/internal/kafkatest"
+)
 
 func TestProducerIDsAtEveryVersionAndOverRestarts(t *testing.T) {
 	dir := t.TempDir()
@@ -23,8 +19,8 @@ func TestProducerIDsAtEveryVersionAndOverRestarts(t *testing.T) {
 		b := startBroker(t, dir)
 		c := b.dial()
 		for v := int16(0); v <= 5; v++ {
-			for _, r := range []*kmsg.InitProducerIDRequest{idRequest(nil, -1, -1), idRequest(nil, 7, 3)} {
-				resp := ask[*kmsg.InitProducerIDResponse](c, v, r)
+			for _, r := range []*kmsg.InitProducerIDRequest{kafkatest.InitProducerIDRequest(nil, -1, -1), kafkatest.InitProducerIDRequest(nil, 7, 3)} {
+				resp := kafkatest.Do[*kmsg.InitProducerIDResponse](c, v, r)
 				if resp.ErrorCode != 0 || resp.ProducerEpoch != 0 || resp.ProducerID < 0 || seen[resp.ProducerID] {
 					t.Fatalf("v%d: %+v, seen before: %v", v, resp, seen[resp.ProducerID])
 				}
@@ -47,12 +43,12 @@ func TestInitProducerIDRefusals(t *testing.T) {
 			r    *kmsg.InitProducerIDRequest
 			want int16
 		}{
-			{idRequest(&empty, -1, -1), kerr.InvalidRequest.Code},
-			{idRequest(&name, -1, -1), kerr.InvalidTransactionTimeout.Code},
-			{idRequest(nil, 5, -1), half},
-			{idRequest(nil, -1, 5), half},
+			{kafkatest.InitProducerIDRequest(&empty, -1, -1), kerr.InvalidRequest.Code},
+			{kafkatest.InitProducerIDRequest(&name, -1, -1), kerr.InvalidTransactionTimeout.Code},
+			{kafkatest.InitProducerIDRequest(nil, 5, -1), half},
+			{kafkatest.InitProducerIDRequest(nil, -1, 5), half},
 		} {
-			resp := ask[*kmsg.InitProducerIDResponse](c, v, tt.r)
+			resp := kafkatest.Do[*kmsg.InitProducerIDResponse](c, v, tt.r)
 			if resp.ErrorCode != tt.want || tt.want != 0 && (resp.ProducerID != -1 || resp.ProducerEpoch != -1) {
 				t.Errorf("v%d request %d: %+v, want error %d", v, i, resp, tt.want)
 			}

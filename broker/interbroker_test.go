@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 )
 
@@ -94,11 +95,11 @@ func TestInterBrokerListenerCannotBeRemoved(t *testing.T) {
 	b.steers(b.tree)
 	c := b.dial()
 	for key, value := range map[string]string{"listeners": "EXTERNAL://127.0.0.1:0", "advertised.listeners": "EXTERNAL://a.example:1"} {
-		if got := c.increment(ofBroker, "0", false, set(key, value)); !strings.Contains(got, "PLAINTEXT cannot be removed") {
+		if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set(key, value)); !strings.Contains(got, "PLAINTEXT cannot be removed") {
 			t.Errorf("%s: %s", key, got)
 		}
 	}
-	if got := c.increment(ofBroker, "0", false, set("listeners", "PLAINTEXT://127.0.0.1:0")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("listeners", "PLAINTEXT://127.0.0.1:0")); got != kafkatest.Altered {
 		t.Error(got)
 	}
 }

@@ -9,24 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
-func epochRequest(topic string, partition, current, epoch int32) *kmsg.OffsetForLeaderEpochRequest {
-	r := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	rt := kmsg.NewOffsetForLeaderEpochRequestTopic()
-	rt.Topic = topic
-	rp := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-	rp.Partition, rp.CurrentLeaderEpoch, rp.LeaderEpoch = partition, current, epoch
-	rt.Partitions = append(rt.Partitions, rp)
-	r.Topics = append(r.Topics, rt)
-	return r
-}
-
-// epochEnd asks at a version and shows error, epoch and end.
-func (c *client) epochEnd(version int16, r *kmsg.OffsetForLeaderEpochRequest) string {
-	c.t.Helper()
-	got := ask[*kmsg.OffsetForLeaderEpochResponse](c, version, r).Topics[0].Partitions[0]
+// epochEndOf asks at a version and shows error, epoch and end.
+func epochEndOf(c *kafkatest.Client, version int16, r *kmsg.OffsetForLeaderEpochRequest) string {
+	c.T.Helper()
+	got := kafkatest.Do[*kmsg.OffsetForLeaderEpochResponse](c, version, r).Topics[0].Partitions[0]
 	return fmt.Sprint(got.ErrorCode, got.LeaderEpoch, got.EndOffset)
 }
 
@@ -45,7 +35,7 @@ func epochsAtWork(t *testing.T) *testBroker {
 	t.Helper()
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	for epoch := range 6 {
 		if epoch > 0 {
 			b = afterCrash(t, b, dir)
@@ -55,7 +45,7 @@ func epochsAtWork(t *testing.T) *testBroker {
 		}
 		c := b.dial()
 		for i := range 10 {
-			if got := c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", int64(i)})); got.ErrorCode != 0 {
+			if got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", int64(i)))); got.ErrorCode != 0 {
 				t.Fatalf("produce: error %d", got.ErrorCode)
 			}
 		}
@@ -69,26 +59,26 @@ func TestEpochEnds(t *testing.T) {
 	want := map[int32]string{-1: "0 -1 -1", 0: "0 0 10", 1: "0 0 10", 2: "0 2 20", 3: "0 2 20", 4: "0 2 20", 5: "0 5 30", 6: "0 -1 -1", 1 << 30: "0 -1 -1"}
 	for epoch, want := range want {
 		for v := int16(1); v <= 4; v++ {
-			if got := c.epochEnd(v, epochRequest("a", 0, -1, epoch)); got != want {
+			if got := epochEndOf(c, v, kafkatest.LeaderEpochRequest("a", 0, -1, epoch)); got != want {
 				t.Errorf("v%d epoch %d: got %s, want %s", v, epoch, got, want)
 			}
 		}
 	}
-	if got := c.epochEnd(0, epochRequest("a", 0, -1, 3)); got != "0 -1 20" { // v0 has no epoch in the answer
+	if got := epochEndOf(c, 0, kafkatest.LeaderEpochRequest("a", 0, -1, 3)); got != "0 -1 20" { // v0 has no epoch in the answer
 		t.Errorf("v0: %s", got)
 	}
 	fenced := map[int32]string{4: fmt.Sprint(kerr.FencedLeaderEpoch.Code, -1, -1), 5: "0 2 20", 6: fmt.Sprint(kerr.UnknownLeaderEpoch.Code, -1, -1)}
 	for current, want := range fenced {
-		if got := c.epochEnd(2, epochRequest("a", 0, current, 3)); got != want {
+		if got := epochEndOf(c, 2, kafkatest.LeaderEpochRequest("a", 0, current, 3)); got != want {
 			t.Errorf("current epoch %d: got %s, want %s", current, got, want)
 		}
 	}
 	unknown := fmt.Sprint(kerr.UnknownTopicOrPartition.Code, -1, -1)
 	for v := int16(0); v <= 4; v++ {
-		if got := c.epochEnd(v, epochRequest("a", 9, -1, 0)); got != unknown {
+		if got := epochEndOf(c, v, kafkatest.LeaderEpochRequest("a", 9, -1, 0)); got != unknown {
 			t.Errorf("v%d unknown partition: %s", v, got)
 		}
-		if got := c.epochEnd(v, epochRequest("b", 0, -1, 0)); got != unknown {
+		if got := epochEndOf(c, v, kafkatest.LeaderEpochRequest("b", 0, -1, 0)); got != unknown {
 			t.Errorf("v%d unknown topic: %s", v, got)
 		}
 	}
@@ -109,7 +99,7 @@ func TestEpochEndsAfterTrimming(t *testing.T) {
 	trimmed(t, b, 12)
 	c := b.dial()
 	for epoch, want := range map[int32]string{0: "0 0 12", 1: "0 1 12", 2: "0 2 20", 5: "0 5 30"} {
-		if got := c.epochEnd(4, epochRequest("a", 0, -1, epoch)); got != want {
+		if got := epochEndOf(c, 4, kafkatest.LeaderEpochRequest("a", 0, -1, epoch)); got != want {
 			t.Errorf("epoch %d: got %s, want %s", epoch, got, want)
 		}
 	}
@@ -118,10 +108,10 @@ func TestEpochEndsAfterTrimming(t *testing.T) {
 func TestEpochOfAnEmptyLog(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	b = afterCrash(t, b, dir)
 	c := b.dial()
-	if got := c.epochEnd(4, epochRequest("a", 0, 1, 1)); got != "0 1 0" {
+	if got := epochEndOf(c, 4, kafkatest.LeaderEpochRequest("a", 0, 1, 1)); got != "0 1 0" {
 		t.Errorf("epoch 1 of an empty log: %s", got)
 	}
 	if got := b.listed(c, timeEarliest); got != "0 -1 0 1" {

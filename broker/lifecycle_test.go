@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/logdir"
@@ -33,9 +33,9 @@ func TestManyInOneProcess(t *testing.T) {
 			b := startBroker(t, t.TempDir())
 			c := b.dial()
 			topic := fmt.Sprintf("own-%d", i)
-			c.createTopic(topic)
+			c.AutoCreate(topic)
 			for range 20 {
-				if got := c.produce(topic, 0, batchOf(t, batch.None, record{"k", topic, nowMillis()})); got.ErrorCode != 0 {
+				if got := c.Produce(topic, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", topic, kafkatest.NowMillis()))); got.ErrorCode != 0 {
 					t.Errorf("%s: error %d", topic, got.ErrorCode)
 				}
 			}
@@ -73,7 +73,7 @@ func TestStartOnce(t *testing.T) {
 	if err := b.Start(t.Context()); !errors.Is(err, ErrStarted) {
 		t.Errorf("second start: %v", err)
 	}
-	b.dial().createTopic("alive")
+	b.dial().AutoCreate("alive")
 	b.stopClean()
 	if err := b.Start(t.Context()); !errors.Is(err, ErrStarted) {
 		t.Errorf("start after shutdown: %v", err)
@@ -114,10 +114,10 @@ func TestRestart(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir, "num.partitions", "3")
 	c := b.dial()
-	c.createTopic("stay")
+	c.AutoCreate("stay")
 	id := b.catalog.ByName("stay").ID
 	for i := range 10 {
-		c.produce("stay", int32(i%3), batchOf(t, batch.None, record{"k", fmt.Sprint(i), nowMillis()}))
+		c.Produce("stay", int32(i%3), kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", fmt.Sprint(i), kafkatest.NowMillis())))
 	}
 	cluster := b.ClusterID()
 	b.stopClean()
@@ -127,13 +127,13 @@ func TestRestart(t *testing.T) {
 		t.Error("topic id or cluster id changed")
 	}
 	c = again.dial()
-	if got := c.fetch("stay", 1, 0, 0); len(values(t, got.RecordBatches, 0)) != 3 {
-		t.Errorf("partition 1 has %v", values(t, got.RecordBatches, 0))
+	if got := c.Fetch("stay", 1, 0, 0); len(kafkatest.Values(t, got.RecordBatches, 0)) != 3 {
+		t.Errorf("partition 1 has %v", kafkatest.Values(t, got.RecordBatches, 0))
 	}
 	if got := again.catalog.ByName("stay").Partition(0).LeaderEpoch(); got != 0 {
 		t.Errorf("leader epoch after a clean restart is %d", got)
 	}
-	if got := c.produce("stay", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})); got.BaseOffset != 4 {
+	if got := c.Produce("stay", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))); got.BaseOffset != 4 {
 		t.Errorf("next offset is %d, want 4", got.BaseOffset)
 	}
 }
@@ -143,28 +143,28 @@ func TestDeleteUnderLoad(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir, "log.segment.delete.delay.ms", "0")
 	c, parked := b.dial(), b.dial()
-	c.createTopic("gone")
+	c.AutoCreate("gone")
 	id := b.catalog.ByName("gone").ID
-	c.produce("gone", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()}))
-	r := fetchRequest("", 0, 1, wait)
+	c.Produce("gone", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
+	r := kafkatest.FetchRequest("", 0, 1, wait)
 	r.Topics[0].TopicID = id
 	r.SetVersion(13)
-	parked.send(r)
+	parked.Send(r)
 
 	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("gone")}); err != nil {
 		t.Fatal(err)
 	}
-	if got := parked.receive(r, parked.next).(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode; got != kerr.UnknownTopicID.Code {
+	if got := parked.Receive(r, parked.CorrelationID).(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode; got != kerr.UnknownTopicID.Code {
 		t.Errorf("parked fetch: error %d", got)
 	}
-	if got := c.produce("gone", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})); got.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+	if got := c.Produce("gone", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))); got.ErrorCode != kerr.UnknownTopicOrPartition.Code {
 		t.Errorf("produce: error %d", got.ErrorCode)
 	}
-	c.createTopic("gone")
+	c.AutoCreate("gone")
 	if got := b.catalog.ByName("gone").ID; got == id {
 		t.Error("the new topic has the old id")
 	}
-	if got := c.fetch("gone", 0, 0, 0); len(got.RecordBatches) != 0 || got.HighWatermark != 0 {
+	if got := c.Fetch("gone", 0, 0, 0); len(got.RecordBatches) != 0 || got.HighWatermark != 0 {
 		t.Errorf("the new topic has records: %+v", got)
 	}
 	b.stopClean()
@@ -177,30 +177,31 @@ func TestDeleteUnderLoad(t *testing.T) {
 // TestDiskFull: produce fails and stores nothing, fetch goes on, and writing resumes by itself.
 func TestDiskFull(t *testing.T) {
 	faults := faultfs.New(vfs.OS())
-	var lines bytes.Buffer
-	b := newBroker(t, Config{FS: faults}, t.TempDir())
-	b.logger = slog.New(slog.NewTextHandler(&lines, nil)) // used by the one goroutine that appends, while it appends
+	var lines kafkatest.LogBuffer
 	var later atomic.Int64
-	b.now = func() time.Time { return time.Now().Add(time.Duration(later.Load())) }
+	now := func() time.Time { return time.Now().Add(time.Duration(later.Load())) }
+	b := newBroker(t, Config{FS: faults, Logger: slog.New(slog.NewTextHandler(&lines, nil)), Now: now}, t.TempDir())
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	c := b.dial()
-	c.createTopic("full")
-	one := func() []byte { return batchOf(t, batch.None, record{"k", "v", nowMillis()}) }
-	c.produce("full", 0, one())
+	c.AutoCreate("full")
+	one := func() []byte {
+		return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
+	}
+	c.Produce("full", 0, one())
 	room := faults.Add(faultfs.Rule{Kind: faultfs.Write, Path: "*.log", Err: syscall.ENOSPC})
 	for range 3 {
-		if got := c.produce("full", 0, one()); got.ErrorCode != kerr.KafkaStorageError.Code || got.ErrorMessage == nil {
+		if got := c.Produce("full", 0, one()); got.ErrorCode != kerr.KafkaStorageError.Code || got.ErrorMessage == nil {
 			t.Errorf("on a full disk: error %d, message %v", got.ErrorCode, got.ErrorMessage)
 		}
 	}
-	if got := c.fetch("full", 0, 0, 0); got.ErrorCode != 0 || len(values(t, got.RecordBatches, 0)) != 1 {
+	if got := c.Fetch("full", 0, 0, 0); got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 1 {
 		t.Errorf("fetch on a full disk: %+v", got)
 	}
 	room()
 	later.Store(int64(replica.RoomAfter))
-	if got := c.produce("full", 0, one()); got.ErrorCode != 0 || got.BaseOffset != 1 {
+	if got := c.Produce("full", 0, one()); got.ErrorCode != 0 || got.BaseOffset != 1 {
 		t.Errorf("with room again: error %d, offset %d", got.ErrorCode, got.BaseOffset)
 	}
 	b.stopClean()
@@ -221,31 +222,33 @@ func TestSyncFails(t *testing.T) {
 	}
 	t.Cleanup(func() { b.Shutdown(context.Background()) }) // cannot be clean
 	c := b.dial()
-	c.createTopic("sick")
-	c.createTopic("well")
-	one := func() []byte { return batchOf(t, batch.None, record{"k", "v", nowMillis()}) }
-	c.produce("sick", 0, one())
+	c.AutoCreate("sick")
+	c.AutoCreate("well")
+	one := func() []byte {
+		return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
+	}
+	c.Produce("sick", 0, one())
 	heal := faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "sick-0/0000", Err: syscall.EIO})
-	if got := c.produce("sick", 0, one()); got.ErrorCode != kerr.KafkaStorageError.Code {
+	if got := c.Produce("sick", 0, one()); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Errorf("failed sync: error %d", got.ErrorCode)
 	}
 	heal()
-	if got := c.produce("sick", 0, one()); got.ErrorCode != kerr.KafkaStorageError.Code {
+	if got := c.Produce("sick", 0, one()); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Errorf("after a failed sync: error %d, want the partition offline", got.ErrorCode)
 	}
-	if got := c.fetch("sick", 0, 0, 0); got.ErrorCode != 0 || len(values(t, got.RecordBatches, 0)) != 1 || got.HighWatermark != 1 {
+	if got := c.Fetch("sick", 0, 0, 0); got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 1 || got.HighWatermark != 1 {
 		t.Errorf("fetch of what was visible: %+v", got)
 	}
-	r := fetchRequest("sick", 0, 0, wait)
+	r := kafkatest.FetchRequest("sick", 0, 0, wait)
 	r.MinBytes = 10_000 // which will never be there
 	began := time.Now()
-	if got := ask[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]; got.ErrorCode != 0 || len(values(t, got.RecordBatches, 0)) != 1 || time.Since(began) > wait/2 {
+	if got := kafkatest.Do[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]; got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 1 || time.Since(began) > wait/2 {
 		t.Errorf("fetch of more than was visible: %+v after %v", got, time.Since(began))
 	}
-	if got := c.fetch("sick", 0, 1, wait); got.ErrorCode != kerr.KafkaStorageError.Code {
+	if got := c.Fetch("sick", 0, 1, wait); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Errorf("fetch at the end: error %d", got.ErrorCode)
 	}
-	if got := c.produce("well", 0, one()); got.ErrorCode != 0 {
+	if got := c.Produce("well", 0, one()); got.ErrorCode != 0 {
 		t.Errorf("another partition: error %d", got.ErrorCode)
 	}
 }
@@ -259,19 +262,19 @@ func TestVisibleIsDurable(t *testing.T) {
 	}
 	t.Cleanup(b.stopClean)
 	c := b.dial()
-	c.createTopic("slow")
+	c.AutoCreate("slow")
 	gate := make(chan struct{})
 	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
 	faults.Add(faultfs.Rule{Kind: faultfs.SyncAll, Block: gate})
-	resp := ask[*kmsg.ProduceResponse](c, 9, produceRequest("slow", 0, 1, batchOf(t, batch.None, record{"k", "v", nowMillis()})))
+	resp := kafkatest.Do[*kmsg.ProduceResponse](c, 9, kafkatest.ProduceRequest("slow", 0, 1, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))))
 	if got := resp.Topics[0].Partitions[0].ErrorCode; got != 0 {
 		t.Fatalf("acks 1: error %d", got)
 	}
-	if got := c.fetch("slow", 0, 0, 50*time.Millisecond); got.HighWatermark != 0 || len(got.RecordBatches) != 0 {
+	if got := c.Fetch("slow", 0, 0, 50*time.Millisecond); got.HighWatermark != 0 || len(got.RecordBatches) != 0 {
 		t.Errorf("unsynced bytes are visible: %+v", got)
 	}
 	close(gate)
-	if got := c.fetch("slow", 0, 0, wait); len(got.RecordBatches) == 0 {
+	if got := c.Fetch("slow", 0, 0, wait); len(got.RecordBatches) == 0 {
 		t.Error("synced bytes are not visible")
 	}
 }
@@ -285,13 +288,13 @@ func TestRelaxedTopic(t *testing.T) {
 	}
 	t.Cleanup(b.stopClean)
 	c := b.dial()
-	c.createTopic("relaxed")
+	c.AutoCreate("relaxed")
 	gate := make(chan struct{})
 	remove := faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
-	if got := c.produce("relaxed", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})); got.ErrorCode != 0 {
+	if got := c.Produce("relaxed", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))); got.ErrorCode != 0 {
 		t.Errorf("error %d", got.ErrorCode)
 	}
-	if got := c.fetch("relaxed", 0, 0, 0); len(got.RecordBatches) == 0 {
+	if got := c.Fetch("relaxed", 0, 0, 0); len(got.RecordBatches) == 0 {
 		t.Error("record is not visible")
 	}
 	remove()
@@ -303,14 +306,14 @@ func TestHighWatermarkAfterCrash(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
 	c := b.dial()
-	c.createTopic("high")
+	c.AutoCreate("high")
 	for range 20 {
-		c.produce("high", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()}))
+		c.Produce("high", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 	}
 	b.abandon()
 	again := startBroker(t, dir)
-	if got := again.dial().fetch("high", 0, 0, 0); got.HighWatermark != 20 || len(values(t, got.RecordBatches, 0)) != 20 {
-		t.Errorf("high watermark %d, %d records, want 20", got.HighWatermark, len(values(t, got.RecordBatches, 0)))
+	if got := again.dial().Fetch("high", 0, 0, 0); got.HighWatermark != 20 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 20 {
+		t.Errorf("high watermark %d, %d records, want 20", got.HighWatermark, len(kafkatest.Values(t, got.RecordBatches, 0)))
 	}
 	if got := again.catalog.ByName("high").Partition(0).LeaderEpoch(); got != 1 {
 		t.Errorf("leader epoch after an unclean stop is %d, want 1", got)
@@ -321,7 +324,7 @@ func TestHighWatermarkAfterCrash(t *testing.T) {
 func TestLostIdentity(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	b.dial().createTopic("stay")
+	b.dial().AutoCreate("stay")
 	cluster := b.ClusterID()
 	b.stopClean()
 	path := filepath.Join(dir, "meta.properties")

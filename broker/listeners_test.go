@@ -2,7 +2,6 @@ package broker
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -13,29 +12,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
 // dialTo connects to an address.
-func (b *testBroker) dialTo(addr string) *client {
+func (b *testBroker) dialTo(addr string) *kafkatest.Client {
 	b.t.Helper()
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	b.t.Cleanup(func() { conn.Close() })
-	return &client{t: b.t, conn: conn, id: "test"}
-}
-
-// brokers are the addresses that Metadata gives.
-func (c *client) brokers() string {
-	c.t.Helper()
-	var all []string
-	for _, b := range ask[*kmsg.MetadataResponse](c, 12, kmsg.NewPtrMetadataRequest()).Brokers {
-		all = append(all, fmt.Sprintf("%s:%d", b.Host, b.Port))
-	}
-	return strings.Join(all, ",")
+	return &kafkatest.Client{T: b.t, Conn: conn, ID: "test"}
 }
 
 // TestListenersAtRunTime: a listener comes and goes while clients of the others do not notice, and the change survives a restart.
@@ -44,7 +34,7 @@ func TestListenersAtRunTime(t *testing.T) {
 	b := startBroker(t, dir)
 	c := b.dial()
 	const first = "PLAINTEXT://127.0.0.1:0"
-	if got := c.increment(ofBroker, "0", false, set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT"), set("listeners", first+",INSIDE://127.0.0.1:0")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT"), kafkatest.Set("listeners", first+",INSIDE://127.0.0.1:0")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
 	addrs := b.Addrs()
@@ -52,25 +42,25 @@ func TestListenersAtRunTime(t *testing.T) {
 		t.Fatalf("listens on %v", addrs)
 	}
 	inside := b.dialTo(addrs[1])
-	if got := inside.brokers(); got != addrs[1] {
+	if got := inside.Brokers(); got != addrs[1] {
 		t.Errorf("a client inside is told %s, want %s", got, addrs[1])
 	}
-	if got := c.brokers(); got != addrs[0] {
+	if got := c.Brokers(); got != addrs[0] {
 		t.Errorf("a client of the first listener is told %s, want %s", got, addrs[0])
 	}
-	if got := inside.increment(ofBroker, "0", false, set("advertised.listeners", "INSIDE://inside.example:19092")); got != altered {
+	if got := inside.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("advertised.listeners", "INSIDE://inside.example:19092")); got != kafkatest.Altered {
 		t.Error(got)
 	}
-	if got := inside.brokers(); got != "inside.example:19092" || c.brokers() != addrs[0] {
-		t.Errorf("advertised is %s and %s", got, c.brokers())
+	if got := inside.Brokers(); got != "inside.example:19092" || c.Brokers() != addrs[0] {
+		t.Errorf("advertised is %s and %s", got, c.Brokers())
 	}
-	if got := c.increment(ofBroker, "0", false, remove("advertised.listeners"), set("listeners", first)); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Delete("advertised.listeners"), kafkatest.Set("listeners", first)); got != kafkatest.Altered {
 		t.Error(got)
 	}
-	if n, err := inside.conn.Read(make([]byte, 1)); err == nil {
+	if n, err := inside.Conn.Read(make([]byte, 1)); err == nil {
 		t.Errorf("a connection of a listener that is gone gets %d bytes", n)
 	}
-	if got := b.Addrs(); len(got) != 1 || got[0] != addrs[0] || c.brokers() != addrs[0] {
+	if got := b.Addrs(); len(got) != 1 || got[0] != addrs[0] || c.Brokers() != addrs[0] {
 		t.Errorf("listens on %v", got)
 	}
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
@@ -78,10 +68,10 @@ func TestListenersAtRunTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	if got := c.increment(ofBroker, "0", false, set("listeners", first+",INSIDE://"+taken.Addr().String())); !strings.HasPrefix(got, "42 wire: listener INSIDE cannot bind") {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("listeners", first+",INSIDE://"+taken.Addr().String())); !strings.HasPrefix(got, "42 wire: listener INSIDE cannot bind") {
 		t.Error(got)
 	}
-	if got := c.increment(ofBroker, "0", false, set("listeners", first+",INSIDE://127.0.0.1:0")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("listeners", first+",INSIDE://127.0.0.1:0")); got != kafkatest.Altered {
 		t.Error(got)
 	}
 	b.stopClean()
@@ -100,7 +90,7 @@ func TestUnusableListenersGiveWay(t *testing.T) {
 	}
 	addr := taken.Addr().String()
 	taken.Close()
-	if got := b.dial().increment(ofBroker, "0", false, set("listeners", "PLAINTEXT://"+addr)); got != altered {
+	if got := b.dial().IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("listeners", "PLAINTEXT://"+addr)); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
 	if got := b.Addr(); got != addr {
@@ -115,7 +105,7 @@ func TestUnusableListenersGiveWay(t *testing.T) {
 	if got := again.Addr(); got == addr || got == "" {
 		t.Errorf("listens on %s", got)
 	}
-	if got := again.dial().brokers(); got != again.Addr() {
+	if got := again.dial().Brokers(); got != again.Addr() {
 		t.Errorf("a client is told %s, want %s", got, again.Addr())
 	}
 }
@@ -124,20 +114,20 @@ func TestUnusableListenersGiveWay(t *testing.T) {
 func TestConnectionLimitsAtRunTime(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	if got := c.increment(ofBroker, "", false, set("max.connections.per.ip", "1"), set("max.connection.creation.rate", "1000")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("max.connections.per.ip", "1"), kafkatest.Set("max.connection.creation.rate", "1000")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
-	if n, err := b.dialTo(b.Addr()).conn.Read(make([]byte, 1)); err == nil {
+	if n, err := b.dialTo(b.Addr()).Conn.Read(make([]byte, 1)); err == nil {
 		t.Errorf("a second connection gets %d bytes", n)
 	}
-	if got := c.increment(ofBroker, "", false, set("max.connections.per.ip", "0"), set("max.connections.per.ip.overrides", "127.0.0.1:2,localhost:2")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("max.connections.per.ip", "0"), kafkatest.Set("max.connections.per.ip.overrides", "127.0.0.1:2,localhost:2")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
 	second := b.dialTo(b.Addr())
-	if got := second.brokers(); got != b.Addr() {
+	if got := second.Brokers(); got != b.Addr() {
 		t.Error(got)
 	}
-	if n, err := b.dialTo(b.Addr()).conn.Read(make([]byte, 1)); err == nil {
+	if n, err := b.dialTo(b.Addr()).Conn.Read(make([]byte, 1)); err == nil {
 		t.Errorf("a third connection gets %d bytes", n)
 	}
 }
@@ -146,11 +136,11 @@ func TestConnectionLimitsAtRunTime(t *testing.T) {
 func TestProducerExpiryAtRunTime(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.create("a", 1)
-	if got := c.increment(ofBroker, "", false, set("producer.id.expiration.ms", "5000"), set("num.recovery.threads.per.data.dir", "50")); got != altered {
+	c.CreateTopic("a", 1)
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("producer.id.expiration.ms", "5000"), kafkatest.Set("num.recovery.threads.per.data.dir", "50")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
-	c.create("b", 1)
+	c.CreateTopic("b", 1)
 	for _, topic := range []string{"a", "b"} {
 		p := (b.catalog.ByName(topic).Partitions())[0]
 		if got := p.ProducerExpiryMs(); got != 5000 {
@@ -167,10 +157,10 @@ func TestKeysWithoutEffect(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
 	c := b.dial()
-	if got := c.increment(ofBroker, "0", false, set("num.io.threads", "9"), set("my.plugin.key", "secret"), set("listener.name.plaintext.max.connections", "10")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("num.io.threads", "9"), kafkatest.Set("my.plugin.key", "secret"), kafkatest.Set("listener.name.plaintext.max.connections", "10")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
-	if got := c.increment(ofBroker, "", false, set("my.plugin.key", "other"), set("leader.replication.throttled.rate", "1000")); got != altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("my.plugin.key", "other"), kafkatest.Set("leader.replication.throttled.rate", "1000")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
 	b.stopClean()
@@ -179,10 +169,10 @@ func TestKeysWithoutEffect(t *testing.T) {
 		"listener.name.plaintext.max.connections=10 2 [listener.name.plaintext.max.connections=10 2] [max.connections=2147483647 5]\n" +
 		"my.plugin.key=<null> 2 [my.plugin.key=<null> 2] [my.plugin.key=<null> 3]\n" +
 		"num.io.threads=9 2 [num.io.threads=9 2] [num.io.threads=8 5]"
-	if got := c.shown(ofBroker, "0", "num.io.threads", "my.plugin.key", "listener.name.plaintext.max.connections", "leader.replication.throttled.rate"); got != want {
+	if got := shownConfigs(c, kafkatest.BrokerResource, "0", "num.io.threads", "my.plugin.key", "listener.name.plaintext.max.connections", "leader.replication.throttled.rate"); got != want {
 		t.Errorf("got\n%s", got)
 	}
-	if got := c.shown(ofBroker, ""); got != "leader.replication.throttled.rate=1000 3 [leader.replication.throttled.rate=1000 3]\nmy.plugin.key=<null> 3 [my.plugin.key=<null> 3]" {
+	if got := shownConfigs(c, kafkatest.BrokerResource, ""); got != "leader.replication.throttled.rate=1000 3 [leader.replication.throttled.rate=1000 3]\nmy.plugin.key=<null> 3 [my.plugin.key=<null> 3]" {
 		t.Errorf("got\n%s", got)
 	}
 }
@@ -191,7 +181,7 @@ func TestKeysWithoutEffect(t *testing.T) {
 func TestUnreachableLeader(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("there")
+	c.AutoCreate("there")
 	b.seeNeighbour()
 	b.ledBy("there", 0, neighbour, 3)
 	for _, tc := range []struct {
@@ -212,14 +202,14 @@ func TestUnreachableLeader(t *testing.T) {
 		b.cluster.Set(&v)
 		r := kmsg.NewPtrMetadataRequest()
 		r.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("there")}}
-		p := ask[*kmsg.MetadataResponse](c, tc.version, r).Topics[0].Partitions[0]
+		p := kafkatest.Do[*kmsg.MetadataResponse](c, tc.version, r).Topics[0].Partitions[0]
 		if p.Leader != tc.leader || kerr.TypedErrorForCode(p.ErrorCode) != tc.want {
 			t.Errorf("listener %s, Metadata v%d: %+v", tc.listener, tc.version, p)
 		}
 		d := kmsg.NewPtrDescribeTopicPartitionsRequest()
 		d.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: "there"}}
 		d.ResponsePartitionLimit = 10
-		if p := ask[*kmsg.DescribeTopicPartitionsResponse](c, 0, d).Topics[0].Partitions[0]; p.LeaderID != tc.leader || p.ErrorCode != 0 {
+		if p := kafkatest.Do[*kmsg.DescribeTopicPartitionsResponse](c, 0, d).Topics[0].Partitions[0]; p.LeaderID != tc.leader || p.ErrorCode != 0 {
 			t.Errorf("listener %s, DescribeTopicPartitions: %+v", tc.listener, p)
 		}
 	}
@@ -234,11 +224,11 @@ func TestRefusedListenersEndNoConnection(t *testing.T) {
 	}
 	defer taken.Close()
 	c := b.dial()
-	if got := c.increment(ofBroker, "0", false, set("listeners", "PLAINTEXT://localhost:0,INSIDE://"+taken.Addr().String())); got == altered {
+	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("listeners", "PLAINTEXT://localhost:0,INSIDE://"+taken.Addr().String())); got == kafkatest.Altered {
 		t.Fatal(got)
 	}
-	c.conn.SetReadDeadline(time.Now().Add(time.Second)) // connections of a listener that goes end after half of that
-	if _, err := c.conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
+	c.Conn.SetReadDeadline(time.Now().Add(time.Second)) // connections of a listener that goes end after half of that
+	if _, err := c.Conn.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("the connection ended: %v", err)
 	}
 }

@@ -9,34 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
-func listRequest(topic string, timestamp int64, partitions ...int32) *kmsg.ListOffsetsRequest {
-	r := kmsg.NewPtrListOffsetsRequest()
-	r.ReplicaID = -1
-	rt := kmsg.NewListOffsetsRequestTopic()
-	rt.Topic = topic
-	for _, p := range partitions {
-		rp := kmsg.NewListOffsetsRequestTopicPartition()
-		rp.Partition, rp.Timestamp = p, timestamp
-		rt.Partitions = append(rt.Partitions, rp)
-	}
-	r.Topics = append(r.Topics, rt)
-	return r
-}
-
-// listOffset shows error, timestamp, offset and epoch of the first partition.
-func (c *client) listOffset(version int16, r *kmsg.ListOffsetsRequest) string {
-	c.t.Helper()
-	got := ask[*kmsg.ListOffsetsResponse](c, version, r).Topics[0].Partitions[0]
-	return fmt.Sprint(got.ErrorCode, got.Timestamp, got.Offset, got.LeaderEpoch)
-}
-
 // listed asks for a timestamp in topic "a", partition 0.
-func (b *testBroker) listed(c *client, timestamp int64) string {
+func (b *testBroker) listed(c *kafkatest.Client, timestamp int64) string {
 	b.t.Helper()
-	return c.listOffset(11, listRequest("a", timestamp, 0))
+	return c.ListOffset(11, kafkatest.ListOffsetsRequest("a", timestamp, 0))
 }
 
 // trimmed moves the log start of "a", partition 0.
@@ -51,9 +31,9 @@ func trimmed(t *testing.T, b *testBroker, start int64) *testBroker {
 func TestListOffsetsAtEveryVersion(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.create("a", 1)
+	c.CreateTopic("a", 1)
 	for _, ts := range []int64{2, 4, 9, 8} {
-		c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", ts}))
+		c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", ts)))
 	}
 	const unsupported, none = "35 -1 -1 -1", "0 -1 -1 -1"
 	tests := []struct {
@@ -86,7 +66,7 @@ func TestListOffsetsAtEveryVersion(t *testing.T) {
 			if v < 4 {
 				want = want[:strings.LastIndexByte(want, ' ')] + " -1" // there is no epoch in the answer
 			}
-			if got := c.listOffset(v, listRequest("a", tt.timestamp, 0)); got != want {
+			if got := c.ListOffset(v, kafkatest.ListOffsetsRequest("a", tt.timestamp, 0)); got != want {
 				t.Errorf("v%d timestamp %d: got %s, want %s", v, tt.timestamp, got, want)
 			}
 		}
@@ -96,9 +76,9 @@ func TestListOffsetsAtEveryVersion(t *testing.T) {
 func TestListOffsetsErrors(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.create("a", 2)
+	c.CreateTopic("a", 2)
 	codes := func(version int16, r *kmsg.ListOffsetsRequest) (out []int16) {
-		for _, p := range ask[*kmsg.ListOffsetsResponse](c, version, r).Topics[0].Partitions {
+		for _, p := range kafkatest.Do[*kmsg.ListOffsetsResponse](c, version, r).Topics[0].Partitions {
 			if p.Offset != -1 && p.ErrorCode != 0 {
 				t.Errorf("error %d with offset %d", p.ErrorCode, p.Offset)
 			}
@@ -106,17 +86,17 @@ func TestListOffsetsErrors(t *testing.T) {
 		}
 		return out
 	}
-	epoch := listRequest("a", timeLatest, 0, 1)
+	epoch := kafkatest.ListOffsetsRequest("a", timeLatest, 0, 1)
 	epoch.Topics[0].Partitions[0].CurrentLeaderEpoch = 3
 	for name, tt := range map[string]struct {
 		r    *kmsg.ListOffsetsRequest
 		want []int16
 	}{
-		"twice":                          {listRequest("a", timeLatest, 0, 1, 0), []int16{42, 0, 42}},
-		"twice, and a bad timestamp":     {listRequest("a", -9, 0, 1, 0), []int16{42, 35, 42}},
-		"unknown topic":                  {listRequest("b", timeLatest, 0), []int16{3}},
-		"unknown topic, bad timestamp":   {listRequest("b", -9, 0), []int16{35}},
-		"unknown partitions":             {listRequest("a", timeLatest, 2, -1, 1), []int16{3, 3, 0}},
+		"twice":                          {kafkatest.ListOffsetsRequest("a", timeLatest, 0, 1, 0), []int16{42, 0, 42}},
+		"twice, and a bad timestamp":     {kafkatest.ListOffsetsRequest("a", -9, 0, 1, 0), []int16{42, 35, 42}},
+		"unknown topic":                  {kafkatest.ListOffsetsRequest("b", timeLatest, 0), []int16{3}},
+		"unknown topic, bad timestamp":   {kafkatest.ListOffsetsRequest("b", -9, 0), []int16{35}},
+		"unknown partitions":             {kafkatest.ListOffsetsRequest("a", timeLatest, 2, -1, 1), []int16{3, 3, 0}},
 		"an epoch that is not there yet": {epoch, []int16{kerr.UnknownLeaderEpoch.Code, 0}},
 	} {
 		for v := int16(4); v <= 11; v++ {
@@ -131,12 +111,12 @@ func TestListOffsetsErrors(t *testing.T) {
 func TestListOffsetsLimits(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.create("a", 1)
-	c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", 5}))
+	c.CreateTopic("a", 1)
+	c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", 5)))
 	for replica, isolation := range map[int32]int8{-1: 1, -2: 0, 3: 0} {
-		r := listRequest("a", timeLatest, 0)
+		r := kafkatest.ListOffsetsRequest("a", timeLatest, 0)
 		r.ReplicaID, r.IsolationLevel = replica, isolation
-		if got := c.listOffset(5, r); got != "0 -1 1 0" {
+		if got := c.ListOffset(5, r); got != "0 -1 1 0" {
 			t.Errorf("replica %d isolation %d: %s", replica, isolation, got)
 		}
 	}
@@ -152,17 +132,17 @@ func TestListOffsetsLimits(t *testing.T) {
 func TestListOffsetsByTimeAgainstAllRecords(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.create("a", 1, "segment.bytes", "1048576", "index.interval.bytes", "100")
+	c.CreateTopic("a", 1, "segment.bytes", "1048576", "index.interval.bytes", "100")
 	random := rand.New(rand.NewPCG(3, 4))
 	var all []int64
 	for range 60 {
-		var records []record
+		var records []kafkatest.Record
 		for range 1 + random.IntN(8) {
 			ts := 1000 + random.Int64N(400)
 			all = append(all, ts)
-			records = append(records, record{"k", "v", ts})
+			records = append(records, kafkatest.NewRecord("k", "v", ts))
 		}
-		if got := c.produce("a", 0, batchOf(t, batch.Codec(random.IntN(5)), records...)); got.ErrorCode != 0 {
+		if got := c.Produce("a", 0, kafkatest.Batch(t, batch.Codec(random.IntN(5)), records...)); got.ErrorCode != 0 {
 			t.Fatalf("produce: error %d", got.ErrorCode)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
@@ -15,16 +16,16 @@ import (
 func TestListOffsetsV0(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "log.segment.bytes", "1048576")
 	c := b.dial()
-	c.create("a", 1)
-	c.create("empty", 1)
+	c.CreateTopic("a", 1)
+	c.CreateTopic("empty", 1)
 	for range 12 { // two batches of 400 kB fit a segment
-		c.produce("a", 0, batchOf(t, batch.None, record{"k", string(make([]byte, 400_000)), nowMillis()}))
+		c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", string(make([]byte, 400_000)), kafkatest.NowMillis())))
 	}
 	listed := func(topic string, timestamp int64, most int32) string {
 		t.Helper()
-		r := listRequest(topic, timestamp, 0)
+		r := kafkatest.ListOffsetsRequest(topic, timestamp, 0)
 		r.Topics[0].Partitions[0].MaxNumOffsets = most
-		got := ask[*kmsg.ListOffsetsResponse](c, 0, r).Topics[0].Partitions[0]
+		got := kafkatest.Do[*kmsg.ListOffsetsResponse](c, 0, r).Topics[0].Partitions[0]
 		if got.ErrorCode != 0 {
 			return kerr.ErrorForCode(got.ErrorCode).Error()[:20]
 		}
@@ -47,8 +48,8 @@ func TestListOffsetsV0(t *testing.T) {
 		{"a", timeEarliest, 0, "[]"},
 		{"a", 0, 5, "[]"},
 		{"a", math.MaxInt64, 2, "[12 10]"},
-		{"a", nowMillis() + 3600_000, 2, "[12 10]"},
-		{"a", nowMillis() - 3600_000, 2, "[]"},
+		{"a", kafkatest.NowMillis() + 3600_000, 2, "[12 10]"},
+		{"a", kafkatest.NowMillis() - 3600_000, 2, "[]"},
 		{"empty", timeLatest, 10, "[0]"},
 		{"empty", timeEarliest, 10, "[0]"},
 		{"absent", timeLatest, 10, kerr.UnknownTopicOrPartition.Error()[:20]},

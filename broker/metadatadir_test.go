@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 )
 
@@ -24,14 +25,14 @@ func changeDisk(t *testing.T, errs ...error) {
 func twoUsedDirs(t *testing.T, settings ...string) {
 	t.Chdir(t.TempDir())
 	b := startBroker(t, "a,b", append(settings, "broker.id", "7")...)
-	b.dial().create("t", 2, "retention.ms", "123456789")
+	b.dial().CreateTopic("t", 2, "retention.ms", "123456789")
 	b.stopClean()
 }
 
 // wantSettingKept starts a broker on the data of twoUsedDirs and returns its log.
 func wantSettingKept(t *testing.T, dirs, home string, settings ...string) string {
 	t.Helper()
-	var lines syncBuffer
+	var lines kafkatest.LogBuffer
 	b := newBroker(t, Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))}, dirs, settings...)
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
@@ -123,8 +124,8 @@ func TestMetadataDirSetting(t *testing.T) {
 		wantDirsRejected(t, "a", "it was last in")
 	}
 	c := startBroker(t, "a,b", "metadata.log.dir", "m").dial()
-	c.create("u", 1)
-	if got := c.logDirs(4, describeLogDirs("u", 0)); got != "a 0 u-0:0:0:false; b 0" {
+	c.CreateTopic("u", 1)
+	if got := c.LogDirs(4, kafkatest.DescribeLogDirsRequest("u", 0)); got != "a 0 u-0:0:0:false; b 0" {
 		t.Errorf("metadata.log.dir must not be a log directory: %s", got)
 	}
 }
@@ -142,7 +143,7 @@ func TestMetadataDirWithZeroFilledFile(t *testing.T) {
 		file := filepath.Join(dir, meta.FileName)
 		changeDisk(t, os.WriteFile(file, make([]byte, size), 0o600))
 		b := startBroker(t, dir)
-		b.dial().create("t", 1)
+		b.dial().CreateTopic("t", 1)
 		b.stopClean()
 		changeDisk(t, os.WriteFile(file, make([]byte, maxUnusedMetadataSize), 0o600))
 		wantDirsRejected(t, dir, "put a good copy")

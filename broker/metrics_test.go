@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
@@ -28,8 +29,8 @@ func scrapeOf(t *testing.T, b *Broker) string {
 func TestMetrics(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "gregor.metrics.listener", "127.0.0.1:0")
 	c := b.dial()
-	c.createTopic("measured")
-	c.produce("measured", 0, batchOf(t, batch.None, record{value: "one"}, record{value: "two"}))
+	c.AutoCreate("measured")
+	c.Produce("measured", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "one"}, kafkatest.Record{Value: "two"}))
 	text := scrapeOf(t, b.Broker)
 	for _, want := range []string{
 		`gregor_log_end_offset{topic="measured",partition="0"} 2`,

@@ -14,7 +14,7 @@ import (
 func TestDynamicRetentionIsExportedAndAdopted(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	b.dial().create("t", 1)
+	b.dial().CreateTopic("t", 1)
 	if err := b.control.AlterBrokerConfig(t.Context(), controller.ClusterDefault, map[string]string{"log.retention.ms": "-1"}); err != nil {
 		t.Fatal(err)
 	}
@@ -51,7 +51,7 @@ func TestExportWithSeparateMetadataLogDir(t *testing.T) {
 	dir, metadata := t.TempDir(), t.TempDir()
 	for _, topic := range []string{"new-metadata", "existing-metadata"} {
 		b := startBroker(t, dir, "metadata.log.dir", metadata)
-		b.dial().create(topic, 1)
+		b.dial().CreateTopic(topic, 1)
 		b.stopClean()
 		left, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir, metadata}})
 		if err != nil {

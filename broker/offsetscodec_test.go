@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 )
@@ -18,8 +19,8 @@ func TestOffsetsCodec(t *testing.T) {
 		dir := t.TempDir()
 		settings := []string{"offsets.topic.compression.codec", tc.number, "offsets.topic.num.partitions", "1"}
 		b, c := groupBroker(t, dir, settings...)
-		c.createTopic("t")
-		c.commitOne("g", "t", 42)
+		c.AutoCreate("t")
+		c.CommitOffset("g", "t", 42)
 		b.abandon()
 		text, err := os.ReadFile(filepath.Join(dir, replica.OffsetsTopic+"-0", "00000000000000000000.log"))
 		if err != nil {
@@ -30,8 +31,8 @@ func TestOffsetsCodec(t *testing.T) {
 			t.Errorf("codec %s: stored with %v: %v", tc.number, h.Codec(), err)
 		}
 		b, c = groupBroker(t, dir, settings...)
-		waitFor(t, func() bool { return loaded(b) })
-		if got := c.fetchOne("g", "t").Offset; got != 42 {
+		kafkatest.WaitFor(t, func() bool { return loaded(b) })
+		if got := c.FetchOffset("g", "t").Offset; got != 42 {
 			t.Errorf("codec %s: offset is %d", tc.number, got)
 		}
 		b.abandon()

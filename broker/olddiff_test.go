@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
@@ -85,19 +86,19 @@ func TestRecordOld(t *testing.T) {
 type oldPlay struct {
 	t    *testing.T
 	addr string
-	c    *client
+	c    *kafkatest.Client
 	out  []played
 }
 
-func (p *oldPlay) dial() *client {
+func (p *oldPlay) dial() *kafkatest.Client {
 	p.t.Helper()
 	conn, err := net.Dial("tcp", p.addr)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	p.t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(patience))
-	return &client{t: p.t, conn: conn, id: "old"}
+	conn.SetDeadline(time.Now().Add(kafkatest.Timeout))
+	return &kafkatest.Client{T: p.t, Conn: conn, ID: "old"}
 }
 
 func (p *oldPlay) say(answer, name string, args ...any) {
@@ -145,7 +146,7 @@ func oldBatch(t *testing.T, codec batch.Codec, n, size int, headers ...batch.Rec
 // settled retries what a broker answers while a topic is new.
 func (p *oldPlay) settled(topic string) {
 	for {
-		if r := ask[*kmsg.ListOffsetsResponse](p.c, 1, listRequest(topic, timeLatest, 0)); r.Topics[0].Partitions[0].ErrorCode == 0 {
+		if r := kafkatest.Do[*kmsg.ListOffsetsResponse](p.c, 1, kafkatest.ListOffsetsRequest(topic, timeLatest, 0)); r.Topics[0].Partitions[0].ErrorCode == 0 {
 			return
 		}
 	}
@@ -153,14 +154,14 @@ func (p *oldPlay) settled(topic string) {
 
 // produce sends one batch at a version and returns the partition's answer.
 func (p *oldPlay) produce(version int16, topic string, set []byte) string {
-	resp := ask[*kmsg.ProduceResponse](p.c, version, produceRequest(topic, 0, -1, set))
+	resp := kafkatest.Do[*kmsg.ProduceResponse](p.c, version, kafkatest.ProduceRequest(topic, 0, -1, set))
 	got := resp.Topics[0].Partitions[0]
 	return fmt.Sprintf("error %d base %d time %d", got.ErrorCode, got.BaseOffset, got.LogAppendTime)
 }
 
 func (p *oldPlay) fetch(version int16, topic string, offset int64, maxBytes int32) {
 	p.t.Helper()
-	got := p.c.oldFetch(version, topic, offset, maxBytes)
+	got := p.c.FetchLegacy(version, topic, offset, maxBytes)
 	p.say(fmt.Sprintf("error %d hw %d %s", got.ErrorCode, got.HighWatermark, p.set(got.RecordBatches)), "fetch v%d %s at %d, at most %d", version, topic, offset, maxBytes)
 }
 
@@ -223,7 +224,7 @@ func (p *oldPlay) fetches() {
 		{"last-zstd", []batch.Codec{batch.None, batch.Zstd}}, {"zstd", []batch.Codec{batch.Zstd, batch.None}},
 	} {
 		topic, codecs := t.topic, t.codecs
-		p.c.formatTopic(topic)
+		p.c.CreateWithFormat(topic)
 		p.settled(topic)
 		for i, codec := range codecs {
 			p.say(p.produce(7, topic, oldBatch(p.t, codec, 10, 50+100*i, header)), "produce %s %d", topic, i)
@@ -248,12 +249,12 @@ func (p *oldPlay) formats() {
 	for _, format := range []string{"0.8.2", "0.10.2", "0.11.0"} {
 		for _, codec := range []string{"producer", "gzip", "uncompressed"} {
 			topic := "format-" + format + "-" + codec
-			p.c.formatTopic(topic, "message.format.version", format, "compression.type", codec)
+			p.c.CreateWithFormat(topic, "message.format.version", format, "compression.type", codec)
 			p.settled(topic)
-			records := []record{{"a", "one", oldTime + 5}, {"b", "two", oldTime}, {"c", strings.Repeat("three", 30), oldTime + 1}}
+			records := []kafkatest.Record{kafkatest.NewRecord("a", "one", oldTime+5), kafkatest.NewRecord("b", "two", oldTime), kafkatest.NewRecord("c", strings.Repeat("three", 30), oldTime+1)}
 			for version := int16(0); version < 4; version++ {
 				for _, z := range []batch.Codec{batch.None, batch.Snappy} {
-					set := batchOf(p.t, z, records...)
+					set := kafkatest.Batch(p.t, z, records...)
 					if version < 3 {
 						set = wrapped(p.t, byte(max(version, 1)-1), z, records...)
 					}
@@ -265,8 +266,8 @@ func (p *oldPlay) formats() {
 				set  []byte
 			}{
 				{"headers", oldBatch(p.t, batch.None, 2, 10, batch.RecordHeader{Key: "h"})},
-				{"a producer id", producerBatch(p.t, batch.None, 77, 0, 0, records...)},
-				{"zstd", batchOf(p.t, batch.Zstd, records...)},
+				{"a producer id", kafkatest.ProducerBatch(p.t, batch.None, 77, 0, 0, records...)},
+				{"zstd", kafkatest.Batch(p.t, batch.Zstd, records...)},
 			} {
 				answer, _, _ := strings.Cut(p.produce(7, topic, tc.set), " base")
 				p.say(answer, "produce with %s to %s", tc.name, topic)
@@ -280,7 +281,7 @@ func (p *oldPlay) formats() {
 
 // markers puts control batches between records.
 func (p *oldPlay) markers() {
-	p.c.formatTopic("marked")
+	p.c.CreateWithFormat("marked")
 	p.settled("marked")
 	for i := range 3 {
 		p.say(p.produce(7, "marked", oldBatch(p.t, batch.None, 3, 40)), "produce before marker %d", i)
@@ -291,7 +292,7 @@ func (p *oldPlay) markers() {
 		mt.Topic, mt.Partitions = "marked", []int32{0}
 		m.Topics = append(m.Topics, mt)
 		r.Markers = append(r.Markers, m)
-		resp := ask[*kmsg.WriteTxnMarkersResponse](p.c, 1, r)
+		resp := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](p.c, 1, r)
 		p.say(fmt.Sprint(resp.Markers[0].Topics[0].Partitions[0].ErrorCode), "marker %d", i)
 	}
 	for version := int16(0); version < 4; version++ {
@@ -303,10 +304,10 @@ func (p *oldPlay) markers() {
 
 // sets are what producers may get wrong in a message set.
 func (p *oldPlay) sets() {
-	good := func(magic byte) []byte { return message(magic, 0, 0, oldTime, []byte("k"), []byte("v")) }
+	good := func(magic byte) []byte { return kafkatest.Message(magic, 0, 0, oldTime, []byte("k"), []byte("v")) }
 	crc := good(1)
 	crc[len(crc)-1] ^= 1
-	crcInside := wrapped(p.t, 1, batch.None, record{"k", "v", oldTime}, record{"k", "w", oldTime})
+	crcInside := wrapped(p.t, 1, batch.None, kafkatest.NewRecord("k", "v", oldTime), kafkatest.NewRecord("k", "w", oldTime))
 	crcInside[len(crcInside)-1] ^= 1
 	small := good(0)
 	binary.BigEndian.PutUint32(small[8:], 5)
@@ -324,22 +325,22 @@ func (p *oldPlay) sets() {
 			{"crc", crc},
 			{"crc of the second", crcInside},
 			{"magic 0 and 1", append(good(0), good(1)...)},
-			{"magic 1 and 2", append(good(1), batchOf(p.t, batch.None, record{"k", "v", oldTime})...)},
-			{"magic 2", batchOf(p.t, batch.None, record{"k", "v", oldTime})},
-			{"two of magic 2", append(batchOf(p.t, batch.None, record{"k", "v", oldTime}), batchOf(p.t, batch.None, record{"k", "v", oldTime})...)},
-			{"offsets", append(message(1, 0, 7, oldTime, nil, nil), message(1, 0, 3, oldTime, nil, nil)...)},
-			{"append time", message(1, 8, 0, oldTime, nil, []byte("v"))},
-			{"append time without time", message(1, 8, 0, -1, nil, []byte("v"))},
-			{"time -1", message(1, 0, 0, -1, nil, []byte("v"))},
-			{"time -2", message(1, 0, 0, -2, nil, []byte("v"))},
-			{"future", message(1, 0, 0, oldTime*2, nil, []byte("v"))},
-			{"gzip of nothing", message(1, 1, 0, oldTime, nil, []byte{})},
-			{"gzip null", message(1, 1, 0, oldTime, nil, nil)},
-			{"gzip of garbage", message(1, 1, 0, oldTime, nil, []byte("garbage"))},
-			{"codec 5", message(1, 5, 0, oldTime, nil, []byte("v"))},
+			{"magic 1 and 2", append(good(1), kafkatest.Batch(p.t, batch.None, kafkatest.NewRecord("k", "v", oldTime))...)},
+			{"magic 2", kafkatest.Batch(p.t, batch.None, kafkatest.NewRecord("k", "v", oldTime))},
+			{"two of magic 2", append(kafkatest.Batch(p.t, batch.None, kafkatest.NewRecord("k", "v", oldTime)), kafkatest.Batch(p.t, batch.None, kafkatest.NewRecord("k", "v", oldTime))...)},
+			{"offsets", append(kafkatest.Message(1, 0, 7, oldTime, nil, nil), kafkatest.Message(1, 0, 3, oldTime, nil, nil)...)},
+			{"append time", kafkatest.Message(1, 8, 0, oldTime, nil, []byte("v"))},
+			{"append time without time", kafkatest.Message(1, 8, 0, -1, nil, []byte("v"))},
+			{"time -1", kafkatest.Message(1, 0, 0, -1, nil, []byte("v"))},
+			{"time -2", kafkatest.Message(1, 0, 0, -2, nil, []byte("v"))},
+			{"future", kafkatest.Message(1, 0, 0, oldTime*2, nil, []byte("v"))},
+			{"gzip of nothing", kafkatest.Message(1, 1, 0, oldTime, nil, []byte{})},
+			{"gzip null", kafkatest.Message(1, 1, 0, oldTime, nil, nil)},
+			{"gzip of garbage", kafkatest.Message(1, 1, 0, oldTime, nil, []byte("garbage"))},
+			{"codec 5", kafkatest.Message(1, 5, 0, oldTime, nil, []byte("v"))},
 			{"wrapper in wrapper", nested(p.t)},
 			{"magic 0 in magic 1", mixedWrapper(p.t)},
-			{"wrapper with offset", wrapped(p.t, 1, batch.Gzip, record{"k", "v", oldTime}, record{"k", "w", oldTime})},
+			{"wrapper with offset", wrapped(p.t, 1, batch.Gzip, kafkatest.NewRecord("k", "v", oldTime), kafkatest.NewRecord("k", "w", oldTime))},
 			{"size 5", small},
 			{"size -1", negative},
 			{"magic 3", append(good(1)[:16], append([]byte{3}, good(1)[17:]...)...)},
@@ -347,7 +348,7 @@ func (p *oldPlay) sets() {
 			for _, key := range []string{"delete", "compact"} {
 				topic := "sets-" + format + "-" + key
 				if tc.name == "empty" {
-					p.c.formatTopic(topic, "message.format.version", format, "cleanup.policy", key, "message.timestamp.after.max.ms", "3600000")
+					p.c.CreateWithFormat(topic, "message.format.version", format, "cleanup.policy", key, "message.timestamp.after.max.ms", "3600000")
 					p.settled(topic)
 				}
 				name, _, _ := strings.Cut(p.produceOrEnd(2, topic, tc.set), " base")
@@ -359,13 +360,13 @@ func (p *oldPlay) sets() {
 
 // nested is a compressed set inside a compressed set.
 func nested(t *testing.T) []byte {
-	inner := wrapped(t, 1, batch.Gzip, record{"k", "v", oldTime})
+	inner := wrapped(t, 1, batch.Gzip, kafkatest.NewRecord("k", "v", oldTime))
 	return rewrap(t, inner)
 }
 
 // mixedWrapper is a wrapper of magic 1 with a message of magic 0.
 func mixedWrapper(t *testing.T) []byte {
-	return rewrap(t, message(0, 0, 0, 0, []byte("k"), []byte("v")))
+	return rewrap(t, kafkatest.Message(0, 0, 0, 0, []byte("k"), []byte("v")))
 }
 
 // rewrap compresses a set into a wrapper of magic 1.
@@ -375,22 +376,22 @@ func rewrap(t *testing.T, set []byte) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return message(1, 1, 0, oldTime, nil, b)
+	return kafkatest.Message(1, 1, 0, oldTime, nil, b)
 }
 
 // produceOrEnd is produce on a connection of its own, which may be closed instead of an answer.
 func (p *oldPlay) produceOrEnd(version int16, topic string, set []byte) string {
 	c := p.dial()
-	defer c.conn.Close()
-	r := produceRequest(topic, 0, -1, set)
+	defer c.Conn.Close()
+	r := kafkatest.ProduceRequest(topic, 0, -1, set)
 	r.SetVersion(version)
-	c.send(r)
+	c.Send(r)
 	var size [4]byte
-	if _, err := io.ReadFull(c.conn, size[:]); err != nil {
+	if _, err := io.ReadFull(c.Conn, size[:]); err != nil {
 		return "closed"
 	}
 	frame := make([]byte, binary.BigEndian.Uint32(size[:]))
-	if _, err := io.ReadFull(c.conn, frame); err != nil {
+	if _, err := io.ReadFull(c.Conn, frame); err != nil {
 		return "closed"
 	}
 	in := kbin.Reader{Src: frame[4:]}
@@ -404,19 +405,19 @@ func (p *oldPlay) produceOrEnd(version int16, topic string, set []byte) string {
 
 // starts asks ListOffsets v0 for the starts of segments.
 func (p *oldPlay) starts() {
-	p.c.formatTopic("segments", "segment.bytes", "1048576")
+	p.c.CreateWithFormat("segments", "segment.bytes", "1048576")
 	p.settled("segments")
-	p.c.formatTopic("empty")
+	p.c.CreateWithFormat("empty")
 	p.settled("empty")
 	for range 12 {
-		p.produce(7, "segments", batchOf(p.t, batch.None, record{"k", string(make([]byte, 400_000)), oldTime}))
+		p.produce(7, "segments", kafkatest.Batch(p.t, batch.None, kafkatest.NewRecord("k", string(make([]byte, 400_000)), oldTime)))
 	}
 	for _, topic := range []string{"segments", "empty", "absent"} {
 		for _, timestamp := range []int64{-1, -2, 0, 1, math.MaxInt64} {
 			for _, most := range []int32{0, 1, 3, 100} {
-				r := listRequest(topic, timestamp, 0)
+				r := kafkatest.ListOffsetsRequest(topic, timestamp, 0)
 				r.Topics[0].Partitions[0].MaxNumOffsets = most
-				got := ask[*kmsg.ListOffsetsResponse](p.c, 0, r).Topics[0].Partitions[0]
+				got := kafkatest.Do[*kmsg.ListOffsetsResponse](p.c, 0, r).Topics[0].Partitions[0]
 				p.say(fmt.Sprintf("error %d offsets %v", got.ErrorCode, got.OldStyleOffsets), "list %s at %d, at most %d", topic, timestamp, most)
 			}
 		}

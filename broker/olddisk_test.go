@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -17,12 +18,14 @@ import (
 func TestDiskWithAnOlderTopic(t *testing.T) {
 	base := t.TempDir()
 	dirs := filepath.Join(base, "d1") + "," + filepath.Join(base, "d2")
-	value := func(v string) []byte { return batchOf(t, batch.None, record{"k", v, nowMillis()}) }
+	value := func(v string) []byte {
+		return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", v, kafkatest.NowMillis()))
+	}
 	b := startBroker(t, dirs)
 	c := b.dial()
-	c.create("a", 2)
+	c.CreateTopic("a", 2)
 	for range 5 {
-		c.produce("a", 1, value("old"))
+		c.Produce("a", 1, value("old"))
 	}
 	b.stopClean()
 
@@ -33,19 +36,19 @@ func TestDiskWithAnOlderTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	c = b.dial()
-	if got := ask[*kmsg.DeleteTopicsResponse](c, 3, deleteRequest("a")).Topics[0]; got.ErrorCode != 0 {
+	if got := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 3, kafkatest.DeleteTopicsRequest("a")).Topics[0]; got.ErrorCode != 0 {
 		t.Fatalf("deleting the old topic: error %d", got.ErrorCode)
 	}
-	c.create("a", 2)
-	if got := c.produce("a", 1, value("new")); got.ErrorCode != 0 {
+	c.CreateTopic("a", 2)
+	if got := c.Produce("a", 1, value("new")); got.ErrorCode != 0 {
 		t.Fatalf("producing to the new topic: error %d", got.ErrorCode)
 	}
 	b.stopClean()
 	remove()
 
 	b = startBroker(t, dirs)
-	got := b.dial().fetch("a", 1, 0, 0)
-	if got.ErrorCode != 0 || fmt.Sprint(values(t, got.RecordBatches, 0)) != "[new]" {
-		t.Errorf("with the disk back: error %d, %v", got.ErrorCode, values(t, got.RecordBatches, 0))
+	got := b.dial().Fetch("a", 1, 0, 0)
+	if got.ErrorCode != 0 || fmt.Sprint(kafkatest.Values(t, got.RecordBatches, 0)) != "[new]" {
+		t.Errorf("with the disk back: error %d, %v", got.ErrorCode, kafkatest.Values(t, got.RecordBatches, 0))
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 	"gregor/wire"
 )
@@ -36,7 +37,7 @@ func FuzzOldProduceFetch(f *testing.F) {
 			f.Add(append(set, set[:20]...), int16(0))
 		}
 	}
-	f.Add(message(1, 1, 0, oldTime, nil, message(1, 1, 0, oldTime, nil, nil)), int16(2))
+	f.Add(kafkatest.Message(1, 1, 0, oldTime, nil, kafkatest.Message(1, 1, 0, oldTime, nil, nil)), int16(2))
 
 	b := fuzzBroker(f, false)
 	conn := &wire.ConnInfo{Listener: "PLAINTEXT", Local: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9092}, Remote: &net.TCPAddr{}}
@@ -60,7 +61,7 @@ func FuzzOldProduceFetch(f *testing.F) {
 	}
 	formats := []string{"0.9.0", "0.10.0", "3.0"}
 	for _, version := range formats { // what is written there is shown at once
-		r := createRequest(newTopic(version, 1, 1, "message.format.version", version, "flush.messages", "1000000"))
+		r := kafkatest.CreateTopicsRequest(kafkatest.NewTopic(version, 1, 1, "message.format.version", version, "flush.messages", "1000000"))
 		r.SetVersion(7)
 		b.Handle(f.Context(), &wire.Request{Key: r.Key(), Version: 7, Body: r, Conn: conn, Wake: func() {}})
 	}
@@ -70,7 +71,7 @@ func FuzzOldProduceFetch(f *testing.F) {
 		for format, topic := range formats {
 			part := b.catalog.ByName(topic).Partition(0)
 			before := part.Log.EndOffset()
-			resp := send(t, version, produceRequest(topic, 0, 1, bytes.Clone(set))).(*kmsg.ProduceResponse)
+			resp := send(t, version, kafkatest.ProduceRequest(topic, 0, 1, bytes.Clone(set))).(*kmsg.ProduceResponse)
 			p := resp.Topics[0].Partitions[0]
 			after := part.Log.EndOffset()
 			if (p.ErrorCode != 0 || p.BaseOffset < 0) != (after == before) || p.ErrorCode == -1 {
@@ -79,13 +80,13 @@ func FuzzOldProduceFetch(f *testing.F) {
 			if after == before {
 				continue
 			}
-			var want []oldRecord
+			var want []kafkatest.LegacyRecord
 			for fetch := int16(4); fetch >= 0; fetch-- {
-				r := fetchRequest(topic, 0, before, 0)
+				r := kafkatest.FetchRequest(topic, 0, before, 0)
 				r.Topics[0].Partitions[0].PartitionMaxBytes = 1 << 24
 				r.MaxBytes = 1 << 24
 				in := send(t, fetch, r).(*kmsg.FetchResponse).Topics[0].Partitions[0]
-				got := oldRecords(t, in.RecordBatches, byte(readableMagic(fetch)), before)
+				got := kafkatest.LegacyRecords(t, in.RecordBatches, byte(readableMagic(fetch)), before)
 				if fetch == 4 {
 					want = got
 				}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 	"gregor/log/batch"
@@ -35,7 +35,7 @@ func startShared(t *testing.T, c Config, dir string, settings ...string) *testBr
 
 // boss gives orders to a broker.
 type boss struct {
-	*client
+	*kafkatest.Client
 	epoch       int32
 	brokerEpoch int64
 }
@@ -44,18 +44,18 @@ func (b *testBroker) boss() *boss { return &boss{b.dial(), 5, -1} }
 
 // lead orders leadership of one partition at a version and returns its code.
 func (o *boss) lead(version int16, topic string, id [16]byte, s kmsg.LeaderAndISRRequestTopicPartition) int16 {
-	o.t.Helper()
+	o.T.Helper()
 	r := leadRequest(version, topic, id, s)
 	r.ControllerEpoch, r.BrokerEpoch = o.epoch, o.brokerEpoch
-	resp := ask[*kmsg.LeaderAndISRResponse](o.client, version, r)
+	resp := kafkatest.Do[*kmsg.LeaderAndISRResponse](o.Client, version, r)
 	if version < 5 {
 		if len(resp.Partitions) != 1 || resp.Partitions[0].Topic != topic || resp.Partitions[0].Partition != s.Partition {
-			o.t.Fatalf("v%d: answer is %+v", version, resp)
+			o.T.Fatalf("v%d: answer is %+v", version, resp)
 		}
 		return resp.Partitions[0].ErrorCode
 	}
 	if len(resp.Topics) != 1 || resp.Topics[0].TopicID != id || len(resp.Topics[0].Partitions) != 1 {
-		o.t.Fatalf("v%d: answer is %+v", version, resp)
+		o.T.Fatalf("v%d: answer is %+v", version, resp)
 	}
 	return resp.Topics[0].Partitions[0].ErrorCode
 }
@@ -84,16 +84,16 @@ func alone(partition, leader, epoch int32) kmsg.LeaderAndISRRequestTopicPartitio
 
 // stop orders a replica away.
 func (o *boss) stop(version int16, topic string, n, epoch int32, remove bool) int16 {
-	o.t.Helper()
+	o.T.Helper()
 	r := stopRequest(version, topic, n, epoch, remove)
 	r.ControllerEpoch, r.BrokerEpoch = o.epoch, o.brokerEpoch
 	var body kmsg.Request = r
 	if version < 4 {
 		body = &r.StopReplicaRequest
 	}
-	resp := ask[*kmsg.StopReplicaResponse](o.client, version, body)
+	resp := kafkatest.Do[*kmsg.StopReplicaResponse](o.Client, version, body)
 	if len(resp.Partitions) != 1 || resp.Partitions[0].Topic != topic || resp.Partitions[0].Partition != n {
-		o.t.Fatalf("v%d: answer is %+v", version, resp)
+		o.T.Fatalf("v%d: answer is %+v", version, resp)
 	}
 	return resp.Partitions[0].ErrorCode
 }
@@ -112,10 +112,10 @@ func stopRequest(version int16, topic string, n, epoch int32, remove bool) *peer
 
 // tell updates the metadata of partitions of one topic.
 func (o *boss) tell(version int16, topic string, id [16]byte, parts ...kmsg.UpdateMetadataRequestTopicPartition) int16 {
-	o.t.Helper()
+	o.T.Helper()
 	r := tellRequest(version, topic, id, parts...)
 	r.ControllerEpoch, r.BrokerEpoch = o.epoch, o.brokerEpoch
-	return ask[*kmsg.UpdateMetadataResponse](o.client, version, r).ErrorCode
+	return kafkatest.Do[*kmsg.UpdateMetadataResponse](o.Client, version, r).ErrorCode
 }
 
 func tellRequest(version int16, topic string, id [16]byte, parts ...kmsg.UpdateMetadataRequestTopicPartition) *kmsg.UpdateMetadataRequest {
@@ -148,24 +148,6 @@ func toldOf(partition, leader, epoch int32) kmsg.UpdateMetadataRequestTopicParti
 	return s
 }
 
-// topicNow is what Metadata says of a topic, without making it: "error", or leader:epoch:error of each partition.
-func (c *client) topicNow(name string) string {
-	c.t.Helper()
-	r := kmsg.NewPtrMetadataRequest()
-	rt := kmsg.NewMetadataRequestTopic()
-	rt.Topic = &name
-	r.Topics = append(r.Topics, rt)
-	topic := ask[*kmsg.MetadataResponse](c, 9, r).Topics[0]
-	if topic.ErrorCode != 0 {
-		return kerr.ErrorForCode(topic.ErrorCode).(*kerr.Error).Message
-	}
-	var parts []string
-	for _, p := range topic.Partitions {
-		parts = append(parts, fmt.Sprint(p.Leader, ":", p.LeaderEpoch, ":", p.ErrorCode))
-	}
-	return strings.Join(parts, " ")
-}
-
 func wantCode(t *testing.T, what string, got int16, want *kerr.Error) {
 	t.Helper()
 	code := int16(0)
@@ -191,15 +173,15 @@ func TestOrdersOfEveryVersion(t *testing.T) {
 		}
 		wantCode(t, "lead", o.lead(lead, name, id, alone(0, 0, 3)), nil)
 		wantCode(t, "tell", o.tell(version, name, id, toldOf(0, 0, 3), toldOf(1, neighbour, 8)), nil)
-		if got := c.topicNow(name); got != "0:3:0 7:8:0" {
+		if got := c.TopicMetadata(name); got != "0:3:0 7:8:0" {
 			t.Errorf("v%d: topic is %s", version, got)
 		}
-		wantCode(t, "produce", c.produce(name, 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, nil)
-		wantCode(t, "produce elsewhere", c.produce(name, 1, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, kerr.NotLeaderForPartition)
+		wantCode(t, "produce", c.Produce(name, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, nil)
+		wantCode(t, "produce elsewhere", c.Produce(name, 1, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, kerr.NotLeaderForPartition)
 		wantCode(t, "stop", o.stop(stop, name, 0, 3, false), nil)
-		wantCode(t, "produce when stopped", c.produce(name, 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, kerr.NotLeaderForPartition)
+		wantCode(t, "produce when stopped", c.Produce(name, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, kerr.NotLeaderForPartition)
 		wantCode(t, "lead again", o.lead(lead, name, id, alone(0, 0, 4)), nil)
-		if got := values(t, c.fetch(name, 0, 0, 0).RecordBatches, 0); len(got) != 1 {
+		if got := kafkatest.Values(t, c.Fetch(name, 0, 0, 0).RecordBatches, 0); len(got) != 1 {
 			t.Errorf("v%d: records are %v", version, got)
 		}
 		wantCode(t, "remove", o.stop(stop, name, 0, epochDeleting, true), nil)
@@ -207,7 +189,7 @@ func TestOrdersOfEveryVersion(t *testing.T) {
 			t.Errorf("v%d: directory is there: %v", version, err)
 		}
 		wantCode(t, "forget", o.tell(version, name, id, toldOf(0, leaderDeleting, epochDeleting), toldOf(1, leaderDeleting, epochDeleting)), nil)
-		if got := c.topicNow(name); got != kerr.UnknownTopicOrPartition.Message {
+		if got := c.TopicMetadata(name); got != kerr.UnknownTopicOrPartition.Message {
 			t.Errorf("v%d: topic is %s", version, got)
 		}
 	}
@@ -219,7 +201,7 @@ func TestView(t *testing.T) {
 	o, c := b.boss(), b.dial()
 	for version := range int16(9) {
 		wantCode(t, "tell", o.tell(version, "", [16]byte{}), nil)
-		resp := ask[*kmsg.MetadataResponse](c, 9, kmsg.NewPtrMetadataRequest())
+		resp := kafkatest.Do[*kmsg.MetadataResponse](c, 9, kmsg.NewPtrMetadataRequest())
 		if resp.ControllerID != neighbour || len(resp.Brokers) != 2 {
 			t.Fatalf("v%d: answer is %+v", version, resp)
 		}
@@ -299,18 +281,18 @@ func TestLeaderEpochs(t *testing.T) {
 		if i == 0 {
 			wantCode(t, "tell", o.tell(8, "", id), nil)
 		}
-		if got := c.topicNow("a"); got != tc.then {
+		if got := c.TopicMetadata("a"); got != tc.then {
 			t.Errorf("%s: topic is %s, want %s", tc.name, got, tc.then)
 		}
 	}
 	wantCode(t, "bad name", o.lead(7, "../a", id, alone(0, 0, 0)), kerr.InvalidTopicException)
 	wantCode(t, "stop with an old epoch", o.stop(3, "a", 0, 10, true), kerr.FencedLeaderEpoch)
-	wantCode(t, "produce", c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, nil)
+	wantCode(t, "produce", c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, nil)
 	wantCode(t, "stop with ours", o.stop(3, "a", 0, 11, true), nil)
 	wantCode(t, "stop what is gone", o.stop(3, "a", 0, 0, true), nil)
 	wantCode(t, "stop what never was", o.stop(3, "nothing", 7, 0, true), nil)
 	wantCode(t, "back again, empty", o.lead(7, "a", id, alone(0, 0, 1)), nil)
-	if got := c.fetch("a", 0, 0, 0); got.ErrorCode != 0 || got.HighWatermark != 0 {
+	if got := c.Fetch("a", 0, 0, 0); got.ErrorCode != 0 || got.HighWatermark != 0 {
 		t.Errorf("fetch: %+v", got)
 	}
 }
@@ -320,15 +302,15 @@ func TestOrderAfterRestart(t *testing.T) {
 	dir := t.TempDir()
 	b := startShared(t, Config{}, dir)
 	c := b.dial()
-	c.createTopic("a")
-	wantCode(t, "produce", c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, nil)
+	c.AutoCreate("a")
+	wantCode(t, "produce", c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, nil)
 	id := b.catalog.ByName("a").ID
 	b.stopClean()
 	b = startShared(t, Config{}, dir)
 	o := b.boss()
 	wantCode(t, "order", o.lead(7, "a", id, alone(0, 0, 0)), nil)
 	wantCode(t, "order again", o.lead(7, "a", id, alone(0, 0, 0)), kerr.StaleControllerEpoch)
-	if got := values(t, b.dial().fetch("a", 0, 0, 0).RecordBatches, 0); len(got) != 1 {
+	if got := kafkatest.Values(t, b.dial().Fetch("a", 0, 0, 0).RecordBatches, 0); len(got) != 1 {
 		t.Errorf("records are %v", got)
 	}
 }
@@ -339,7 +321,7 @@ func TestToldOfOurs(t *testing.T) {
 	o, c := b.boss(), b.dial()
 	id := [16]byte{1}
 	wantCode(t, "tell", o.tell(8, "a", id, toldOf(0, 0, 3)), nil)
-	wantCode(t, "produce", c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, kerr.NotLeaderForPartition)
+	wantCode(t, "produce", c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, kerr.NotLeaderForPartition)
 	wantCode(t, "lead", o.lead(7, "a", id, alone(0, 0, 3)), nil)
 	for _, tc := range []struct {
 		leader, epoch int32
@@ -353,7 +335,7 @@ func TestToldOfOurs(t *testing.T) {
 		{replica.NoLeader, 6, "-1:6:5", false},
 	} {
 		wantCode(t, "tell", o.tell(8, "a", id, toldOf(0, tc.leader, tc.epoch)), nil)
-		if got := c.topicNow("a"); got != tc.then {
+		if got := c.TopicMetadata("a"); got != tc.then {
 			t.Errorf("leader %d epoch %d: topic is %s, want %s", tc.leader, tc.epoch, got, tc.then)
 		}
 		if led := b.catalog.ByName("a").Partition(0).CheckLeader() == nil; led != tc.led {
@@ -361,7 +343,7 @@ func TestToldOfOurs(t *testing.T) {
 		}
 	}
 	wantCode(t, "lead", o.lead(7, "a", id, alone(0, 0, 7)), nil)
-	wantCode(t, "produce", c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, nil)
+	wantCode(t, "produce", c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, nil)
 }
 
 // TestDeletedAndMadeAgain: in either order of the two requests, and with another id afterwards.
@@ -375,13 +357,13 @@ func TestDeletedAndMadeAgain(t *testing.T) {
 	}
 	for i, end := range [][]func(){{stop, forget}, {forget, stop}} {
 		wantCode(t, "lead", o.lead(7, "a", [16]byte{byte(i + 1)}, alone(0, 0, 0)), nil)
-		if got := c.fetch("a", 0, 0, 0); got.ErrorCode != 0 || got.HighWatermark != 0 {
+		if got := c.Fetch("a", 0, 0, 0); got.ErrorCode != 0 || got.HighWatermark != 0 {
 			t.Errorf("round %d: %+v", i, got)
 		}
-		wantCode(t, "produce", c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, nil)
+		wantCode(t, "produce", c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, nil)
 		end[0]()
 		end[1]()
-		if got := c.topicNow("a"); got != kerr.UnknownTopicOrPartition.Message {
+		if got := c.TopicMetadata("a"); got != kerr.UnknownTopicOrPartition.Message {
 			t.Errorf("round %d: topic is %s", i, got)
 		}
 	}
@@ -397,7 +379,7 @@ func TestWaitingFetchMoves(t *testing.T) {
 		func() { o.stop(4, "a", 0, 40, true) },
 	} {
 		wantCode(t, "lead", o.lead(7, "a", [16]byte{1}, alone(0, 0, int32(i*10+5))), nil)
-		r := fetchRequest("a", 0, 0, time.Hour)
+		r := kafkatest.FetchRequest("a", 0, 0, time.Hour)
 		r.SetVersion(12)
 		woken := make(chan struct{}, 9)
 		reply := b.Handle(t.Context(), &wire.Request{Key: 1, Version: 12, Body: r, Conn: &wire.ConnInfo{}, Wake: func() { woken <- struct{}{} }})
@@ -424,13 +406,13 @@ func TestOrdersOnBadDisks(t *testing.T) {
 	wantCode(t, "tell", o.tell(8, "", [16]byte{}), nil)
 	heal := faults.Add(faultfs.Rule{Kind: faultfs.MkdirAll, Path: "a-0", Err: syscall.EIO})
 	wantCode(t, "make", o.lead(7, "a", [16]byte{1}, alone(0, 0, 3)), kerr.KafkaStorageError)
-	if got := c.topicNow("a"); got != "-1:3:5" {
+	if got := c.TopicMetadata("a"); got != "-1:3:5" {
 		t.Errorf("topic is %s", got)
 	}
 	wantCode(t, "stop", o.stop(4, "a", 0, 3, true), kerr.KafkaStorageError)
 	heal()
 	wantCode(t, "make again", o.lead(7, "a", [16]byte{1}, alone(0, 0, 3)), nil)
-	wantCode(t, "produce", c.produce("a", 0, batchOf(t, batch.None, record{"k", "v", nowMillis()})).ErrorCode, nil)
+	wantCode(t, "produce", c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))).ErrorCode, nil)
 	heal = faults.Add(faultfs.Rule{Kind: faultfs.SyncDir, Err: syscall.EIO})
 	wantCode(t, "remove", o.stop(4, "a", 0, epochDeleting, true), kerr.KafkaStorageError)
 	heal()
@@ -453,7 +435,7 @@ func TestOrderWithOneBadPartition(t *testing.T) {
 	r := leadRequest(7, "way", [16]byte{1}, alone(0, 0, 0))
 	r.TopicStates[0].PartitionStates = append(r.TopicStates[0].PartitionStates, alone(1, 0, 0), alone(2, 0, 0))
 	r.ControllerEpoch, r.BrokerEpoch = o.epoch, o.brokerEpoch
-	resp := ask[*kmsg.LeaderAndISRResponse](o.client, 7, r)
+	resp := kafkatest.Do[*kmsg.LeaderAndISRResponse](o.Client, 7, r)
 	for _, p := range resp.Topics[0].Partitions {
 		want := (*kerr.Error)(nil)
 		if p.Partition == 1 {
@@ -461,7 +443,7 @@ func TestOrderWithOneBadPartition(t *testing.T) {
 		}
 		wantCode(t, fmt.Sprint("partition ", p.Partition), p.ErrorCode, want)
 	}
-	if got := b.dial().topicNow("way"); got != "0:0:0 -1:0:5 0:0:0" {
+	if got := b.dial().TopicMetadata("way"); got != "0:0:0 -1:0:5 0:0:0" {
 		t.Errorf("topic is %s", got)
 	}
 }
@@ -495,7 +477,7 @@ func TestControlledShutdown(t *testing.T) {
 	shut := func(version int16, id int32, epoch int64) int16 {
 		r := kmsg.NewPtrControlledShutdownRequest()
 		r.BrokerID, r.BrokerEpoch = id, epoch
-		return ask[*kmsg.ControlledShutdownResponse](c, version, r).ErrorCode
+		return kafkatest.Do[*kmsg.ControlledShutdownResponse](c, version, r).ErrorCode
 	}
 	for version := range int16(4) {
 		wantCode(t, "lives", shut(version, neighbour, 50), nil)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 )
@@ -18,7 +19,7 @@ func TestToldBeforeLed(t *testing.T) {
 	id := [16]byte{1}
 	wantCode(t, "tell", o.tell(8, "a", id, toldOf(0, 0, 0)), nil)
 	wantCode(t, "lead", o.lead(7, "a", id, alone(0, 0, 0)), nil)
-	if got := c.topicNow("a"); got != "0:0:0" {
+	if got := c.TopicMetadata("a"); got != "0:0:0" {
 		t.Errorf("clients are told %s", got)
 	}
 }
@@ -28,7 +29,7 @@ func TestStopSparesOlderTopic(t *testing.T) {
 	dir := t.TempDir()
 	b := startShared(t, Config{}, dir)
 	wantCode(t, "lead", b.boss().lead(7, "a", [16]byte{1}, alone(0, 0, 0)), nil)
-	wantCode(t, "produce", b.dial().produce("a", 0, batchOf(t, batch.None, record{value: "x"})).ErrorCode, nil)
+	wantCode(t, "produce", b.dial().Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "x"})).ErrorCode, nil)
 	b.stopClean()
 	for _, toldFirst := range []bool{false, true} {
 		b = startShared(t, Config{}, dir)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
@@ -19,7 +20,7 @@ func TestPendingProduceOnAClosedLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	records := batchOf(t, batch.None, record{"k", "v", nowMillis()})
+	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
 	h, err := batch.ReadHeader(records)
 	if err != nil {
 		t.Fatal(err)

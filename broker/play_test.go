@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 var (
@@ -26,7 +28,7 @@ type played struct{ name, answer string }
 type play struct {
 	t      *testing.T
 	addr   string
-	c      *client
+	c      *kafkatest.Client
 	ranges map[int16][2]int16 // versions of the broker
 	count  map[string]int     // of answers with a name
 	// renamed takes out of an answer, as JSON, what differs between any two brokers.
@@ -45,21 +47,21 @@ func newPlay(t *testing.T, addr string, ranges map[int16][2]int16) *play {
 	return p
 }
 
-func (p *play) dial() *client {
+func (p *play) dial() *kafkatest.Client {
 	conn, err := net.Dial("tcp", p.addr)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	p.t.Cleanup(func() { conn.Close() })
 	conn.SetDeadline(time.Now().Add(2 * time.Minute))
-	return &client{t: p.t, conn: conn, id: "play"}
+	return &kafkatest.Client{T: p.t, Conn: conn, ID: "play"}
 }
 
 // rangesOf asks a broker for its versions.
 func rangesOf(t *testing.T, addr string) map[int16][2]int16 {
 	p := newPlay(t, addr, nil)
 	ranges := map[int16][2]int16{}
-	for _, k := range ask[*kmsg.ApiVersionsResponse](p.c, 0, kmsg.NewPtrApiVersionsRequest()).ApiKeys {
+	for _, k := range kafkatest.Do[*kmsg.ApiVersionsResponse](p.c, 0, kmsg.NewPtrApiVersionsRequest()).ApiKeys {
 		ranges[k.ApiKey] = [2]int16{k.MinVersion, k.MaxVersion}
 	}
 	return ranges
@@ -81,8 +83,8 @@ func (p *play) step(name string, version int16, r kmsg.Request) kmsg.Response {
 		return nil // Kafka has these offsets in ZooKeeper, or does not know them
 	}
 	r.SetVersion(version)
-	p.c.send(r)
-	resp := p.c.receive(r, p.c.next)
+	p.c.Send(r)
+	resp := p.c.Receive(r, p.c.CorrelationID)
 	p.note(name, resp)
 	return resp
 }

@@ -9,23 +9,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
-
-// nowMillis is a timestamp that every topic accepts.
-func nowMillis() int64 { return time.Now().UnixMilli() }
 
 func TestProduceFetchEveryVersion(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("all")
+	c.AutoCreate("all")
 	id := b.catalog.ByName("all").ID
 	offset := int64(0)
 	for version := int16(3); version <= 13; version++ {
 		for _, acks := range []int16{1, -1} { // the last waits for all syncs
-			r := produceRequest("all", 0, acks, batchOf(t, batch.None, record{"k", "v", nowMillis()}))
+			r := kafkatest.ProduceRequest("all", 0, acks, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 			r.Topics[0].TopicID = id
-			resp := ask[*kmsg.ProduceResponse](c, version, r)
+			resp := kafkatest.Do[*kmsg.ProduceResponse](c, version, r)
 			p := resp.Topics[0].Partitions[0]
 			if p.ErrorCode != 0 || p.BaseOffset != offset || p.LogAppendTime != -1 {
 				t.Fatalf("produce v%d acks %d: %+v, want offset %d", version, acks, p, offset)
@@ -34,11 +32,11 @@ func TestProduceFetchEveryVersion(t *testing.T) {
 		}
 	}
 	for version := int16(4); version <= 18; version++ {
-		r := fetchRequest("all", 0, 5, 5*time.Second)
+		r := kafkatest.FetchRequest("all", 0, 5, 5*time.Second)
 		r.Topics[0].TopicID = id
-		resp := ask[*kmsg.FetchResponse](c, version, r)
+		resp := kafkatest.Do[*kmsg.FetchResponse](c, version, r)
 		p := resp.Topics[0].Partitions[0]
-		if got := values(t, p.RecordBatches, 5); p.ErrorCode != 0 || len(got) != int(offset)-5 {
+		if got := kafkatest.Values(t, p.RecordBatches, 5); p.ErrorCode != 0 || len(got) != int(offset)-5 {
 			t.Errorf("fetch v%d: error %d, %d records", version, p.ErrorCode, len(got))
 		}
 		if p.HighWatermark != offset || p.LastStableOffset != offset {
@@ -51,8 +49,10 @@ func TestProduceFetchEveryVersion(t *testing.T) {
 func TestProduceFailures(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "num.partitions", "2", "max.message.bytes", "1000", "message.max.bytes", "1000")
 	c := b.dial()
-	c.createTopic("bad")
-	good := func() []byte { return batchOf(t, batch.None, record{"k", "v", nowMillis()}) }
+	c.AutoCreate("bad")
+	good := func() []byte {
+		return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
+	}
 	crc := good()
 	crc[len(crc)-1] ^= 1
 	cases := []struct {
@@ -66,16 +66,16 @@ func TestProduceFailures(t *testing.T) {
 		{"null", "bad", 0, nil, kerr.InvalidRecord},
 		{"empty", "bad", 0, []byte{}, kerr.InvalidRecord},
 		{"two batches", "bad", 0, append(good(), good()...), kerr.InvalidRecord},
-		{"too large", "bad", 0, batchOf(t, batch.None, record{"k", string(make([]byte, 2000)), nowMillis()}), kerr.MessageTooLarge},
-		{"far future", "bad", 0, batchOf(t, batch.None, record{"k", "v", nowMillis() + 7200_000}), kerr.InvalidTimestamp},
+		{"too large", "bad", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", string(make([]byte, 2000)), kafkatest.NowMillis())), kerr.MessageTooLarge},
+		{"far future", "bad", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()+7200_000)), kerr.InvalidTimestamp},
 		{"no such partition", "bad", 9, good(), kerr.UnknownTopicOrPartition},
 		{"no such topic", "absent", 0, good(), kerr.UnknownTopicOrPartition},
 	}
 	stored := int64(0)
 	for _, tc := range cases {
-		r := produceRequest(tc.topic, tc.partition, -1, tc.records)
-		r.Topics = append(r.Topics, produceRequest("bad", 1, -1, good()).Topics...)
-		resp := ask[*kmsg.ProduceResponse](c, 9, r)
+		r := kafkatest.ProduceRequest(tc.topic, tc.partition, -1, tc.records)
+		r.Topics = append(r.Topics, kafkatest.ProduceRequest("bad", 1, -1, good()).Topics...)
+		resp := kafkatest.Do[*kmsg.ProduceResponse](c, 9, r)
 		if got := resp.Topics[0].Partitions[0]; got.ErrorCode != tc.want.Code || got.BaseOffset != -1 {
 			t.Errorf("%s: error %d offset %d, want %v", tc.name, got.ErrorCode, got.BaseOffset, tc.want)
 		}
@@ -91,9 +91,9 @@ func TestProduceFailures(t *testing.T) {
 
 func TestProduceBadAcks(t *testing.T) {
 	c := startBroker(t, t.TempDir()).dial()
-	c.createTopic("acks")
+	c.AutoCreate("acks")
 	for _, acks := range []int16{-2, 2, 100} {
-		resp := ask[*kmsg.ProduceResponse](c, 9, produceRequest("acks", 0, acks, batchOf(t, batch.None, record{"k", "v", nowMillis()})))
+		resp := kafkatest.Do[*kmsg.ProduceResponse](c, 9, kafkatest.ProduceRequest("acks", 0, acks, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))))
 		if got := resp.Topics[0].Partitions[0].ErrorCode; got != kerr.InvalidRequiredAcks.Code {
 			t.Errorf("acks %d: error %d", acks, got)
 		}
@@ -104,19 +104,19 @@ func TestProduceBadAcks(t *testing.T) {
 func TestProduceAcks0(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("quiet")
+	c.AutoCreate("quiet")
 	for range 3 {
-		r := produceRequest("quiet", 0, 0, batchOf(t, batch.None, record{"k", "v", nowMillis()}))
+		r := kafkatest.ProduceRequest("quiet", 0, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 		r.SetVersion(9)
-		c.send(r)
+		c.Send(r)
 	}
-	if got := values(t, c.fetch("quiet", 0, 0, 5*time.Second).RecordBatches, 0); len(got) == 0 {
+	if got := kafkatest.Values(t, c.Fetch("quiet", 0, 0, 5*time.Second).RecordBatches, 0); len(got) == 0 {
 		t.Error("nothing was stored")
 	}
-	r := produceRequest("absent", 0, 0, batchOf(t, batch.None, record{"k", "v", nowMillis()}))
+	r := kafkatest.ProduceRequest("absent", 0, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 	r.SetVersion(9)
-	c.send(r)
-	if _, err := c.conn.Read(make([]byte, 1)); err != io.EOF {
+	c.Send(r)
+	if _, err := c.Conn.Read(make([]byte, 1)); err != io.EOF {
 		t.Errorf("after a failed acks=0 produce: %v, want the connection closed", err)
 	}
 }
@@ -125,17 +125,17 @@ func TestProduceAcks0(t *testing.T) {
 func TestProducePipelined(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("pipe")
+	c.AutoCreate("pipe")
 	const n = 500
-	first := c.next + 1
+	first := c.CorrelationID + 1
 	var r *kmsg.ProduceRequest
 	for range n {
-		r = produceRequest("pipe", 0, -1, batchOf(t, batch.None, record{"k", "v", nowMillis()}))
+		r = kafkatest.ProduceRequest("pipe", 0, -1, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 		r.SetVersion(9)
-		c.send(r)
+		c.Send(r)
 	}
 	for i := range int32(n) {
-		p := c.receive(r, first+i).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		p := c.Receive(r, first+i).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 		if p.ErrorCode != 0 || p.BaseOffset != int64(i) {
 			t.Fatalf("answer %d: error %d, offset %d", i, p.ErrorCode, p.BaseOffset)
 		}
@@ -146,10 +146,10 @@ func TestIdempotentProducer(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
 	c := b.dial()
-	c.createTopic("idem")
+	c.AutoCreate("idem")
 	one := func(sequence int32, n int) []byte {
-		records := slices.Repeat([]record{{"k", "v", nowMillis()}}, n)
-		return producerBatch(t, batch.None, 77, 0, sequence, records...)
+		records := slices.Repeat([]kafkatest.Record{kafkatest.NewRecord("k", "v", kafkatest.NowMillis())}, n)
+		return kafkatest.ProducerBatch(t, batch.None, 77, 0, sequence, records...)
 	}
 	steps := []struct {
 		sequence int32
@@ -165,19 +165,19 @@ func TestIdempotentProducer(t *testing.T) {
 		{5, 1, 5, 0},
 	}
 	for i, s := range steps {
-		if got := c.produce("idem", 0, one(s.sequence, s.n)); got.ErrorCode != s.want || got.BaseOffset != s.offset {
+		if got := c.Produce("idem", 0, one(s.sequence, s.n)); got.ErrorCode != s.want || got.BaseOffset != s.offset {
 			t.Fatalf("step %d: error %d, offset %d; want %d, %d", i, got.ErrorCode, got.BaseOffset, s.want, s.offset)
 		}
 	}
 	b.stopClean()
 	c = startBroker(t, dir).dial()
-	if got := c.produce("idem", 0, one(5, 1)); got.ErrorCode != 0 || got.BaseOffset != 5 {
+	if got := c.Produce("idem", 0, one(5, 1)); got.ErrorCode != 0 || got.BaseOffset != 5 {
 		t.Errorf("the last batch again after a restart: error %d, offset %d, want the first offset 5", got.ErrorCode, got.BaseOffset)
 	}
-	if got := c.produce("idem", 0, one(9, 1)); got.ErrorCode != kerr.OutOfOrderSequenceNumber.Code {
+	if got := c.Produce("idem", 0, one(9, 1)); got.ErrorCode != kerr.OutOfOrderSequenceNumber.Code {
 		t.Errorf("a gap after a restart: error %d", got.ErrorCode)
 	}
-	if got := c.produce("idem", 0, one(6, 1)); got.ErrorCode != 0 || got.BaseOffset != 6 {
+	if got := c.Produce("idem", 0, one(6, 1)); got.ErrorCode != 0 || got.BaseOffset != 6 {
 		t.Errorf("going on after a restart: error %d, offset %d", got.ErrorCode, got.BaseOffset)
 	}
 }
@@ -185,12 +185,12 @@ func TestIdempotentProducer(t *testing.T) {
 // TestCompressionType: a topic with a codec of its own stores every batch with it; the records stay.
 func TestCompressionType(t *testing.T) {
 	c := startBroker(t, t.TempDir(), "compression.type", "zstd").dial()
-	c.createTopic("packed")
+	c.AutoCreate("packed")
 	for _, codec := range []batch.Codec{batch.None, batch.Gzip, batch.Zstd} {
-		c.produce("packed", 0, batchOf(t, codec, record{"k", "same", nowMillis()}, record{"k", "again", nowMillis()}))
+		c.Produce("packed", 0, kafkatest.Batch(t, codec, kafkatest.NewRecord("k", "same", kafkatest.NowMillis()), kafkatest.NewRecord("k", "again", kafkatest.NowMillis())))
 	}
-	got := c.fetch("packed", 0, 0, 0).RecordBatches
-	if v := values(t, got, 0); !slices.Equal(v, []string{"same", "again", "same", "again", "same", "again"}) {
+	got := c.Fetch("packed", 0, 0, 0).RecordBatches
+	if v := kafkatest.Values(t, got, 0); !slices.Equal(v, []string{"same", "again", "same", "again", "same", "again"}) {
 		t.Errorf("values are %v", v)
 	}
 	for len(got) > 0 {

@@ -10,13 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
 // TestRecordsAsKafka compares every field of unusual and failed responses with what Apache Kafka sent
 // (testdata/records, written by TestRecordRecords).
 func TestRecordsAsKafka(t *testing.T) {
-	asKafka(t, "records", quickGroups(), playRecords, recordsDeviate)
+	asKafka(t, "records", kafkatest.QuickGroups(), playRecords, recordsDeviate)
 }
 
 // TestRecordRecords records the responses of another broker.
@@ -36,8 +37,8 @@ func recordsDeviate(_, step string) bool {
 
 func TestMinISRReportsLogStart(t *testing.T) {
 	c := startBroker(t, t.TempDir(), "min.insync.replicas", "2").dial()
-	c.createTopic("a")
-	got := c.produce("a", 0, batchOf(t, batch.None, record{}))
+	c.AutoCreate("a")
+	got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{}))
 	if got.ErrorCode != kerr.NotEnoughReplicas.Code || got.LogStartOffset != 0 {
 		t.Errorf("error %d, log start %d", got.ErrorCode, got.LogStartOffset)
 	}
@@ -95,14 +96,16 @@ func comparableRecords(v any) any {
 
 // prepare creates a topic whose log starts at offset 2 and ends at 3.
 func (p *recordsPlay) prepare(topic string, configs ...string) {
-	p.c.formatTopic(topic, append(configs, "retention.ms", "-1")...)
+	p.c.CreateWithFormat(topic, append(configs, "retention.ms", "-1")...)
 	for range 3 {
-		r := produceRequest(topic, 0, 1, batchOf(p.t, batch.None, record{"k", "v", oldTime}))
-		waitFor(p.t, func() bool { return ask[*kmsg.ProduceResponse](p.c, 9, r).Topics[0].Partitions[0].ErrorCode == 0 })
+		r := kafkatest.ProduceRequest(topic, 0, 1, kafkatest.Batch(p.t, batch.None, kafkatest.NewRecord("k", "v", oldTime)))
+		kafkatest.WaitFor(p.t, func() bool {
+			return kafkatest.Do[*kmsg.ProduceResponse](p.c, 9, r).Topics[0].Partitions[0].ErrorCode == 0
+		})
 	}
-	p.step(topic, 2, deleteRecordsRequest(topic, 0, 2))
+	p.step(topic, 2, kafkatest.DeleteRecordsRequest(topic, 0, 2))
 	m := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
-	p.topicIDs[topic] = ask[*kmsg.MetadataResponse](p.c, 10, m).Topics[0].TopicID
+	p.topicIDs[topic] = kafkatest.Do[*kmsg.MetadataResponse](p.c, 10, m).Topics[0].TopicID
 }
 
 func (p *recordsPlay) produce(name string, version int16, r *kmsg.ProduceRequest) {
@@ -119,10 +122,10 @@ func withAttributes(b []byte, bits byte) []byte {
 
 func (p *recordsPlay) rejectedBatches(version int16) {
 	two := func(codec batch.Codec, at int64) []byte {
-		return batchOf(p.t, codec, record{"a", "1", at}, record{"b", "2", at})
+		return kafkatest.Batch(p.t, codec, kafkatest.NewRecord("a", "1", at), kafkatest.NewRecord("b", "2", at))
 	}
 	good, corrupt, offset := two(batch.None, oldTime), two(batch.None, oldTime), two(batch.None, oldTime)
-	idempotent := producerBatch(p.t, batch.None, 1, 0, 0, record{})
+	idempotent := kafkatest.ProducerBatch(p.t, batch.None, 1, 0, 0, kafkatest.Record{})
 	corrupt[len(corrupt)-2] ^= 1
 	batch.Stamp(offset, 7, -1)
 	for _, tc := range []struct {
@@ -136,9 +139,9 @@ func (p *recordsPlay) rejectedBatches(version int16) {
 		{"empty", "plain", []byte{}},
 		{"cut off", "plain", good[:len(good)-1]},
 		{"two batches", "plain", append(two(batch.None, oldTime), good...)},
-		{"magic 1", "plain", message(1, 0, 0, oldTime, nil, []byte("v"))},
+		{"magic 1", "plain", kafkatest.Message(1, 0, 0, oldTime, nil, []byte("v"))},
 		{"zstd", "plain", two(batch.Zstd, oldTime)},
-		{"too large", "plain", batchOf(p.t, batch.None, record{"k", strings.Repeat("v", 1000), oldTime})},
+		{"too large", "plain", kafkatest.Batch(p.t, batch.None, kafkatest.NewRecord("k", strings.Repeat("v", 1000), oldTime))},
 		{"future", "plain", two(batch.None, 3*oldTime)},
 		{"no key", "keyed", oldBatch(p.t, batch.None, 2, 1)},
 		{"control", "plain", withAttributes(two(batch.None, oldTime), batch.AttrControl)},
@@ -148,17 +151,17 @@ func (p *recordsPlay) rejectedBatches(version int16) {
 		{"append time", "stamped", withAttributes(two(batch.None, oldTime), batch.AttrLogAppendTime)},
 		{"append time, gzip", "stamped", withAttributes(two(batch.Gzip, oldTime), batch.AttrLogAppendTime)},
 	} {
-		p.produce(tc.name, version, produceRequest(tc.topic, 0, -1, tc.records))
+		p.produce(tc.name, version, kafkatest.ProduceRequest(tc.topic, 0, -1, tc.records))
 	}
-	p.produce("unknown partition", version, produceRequest("plain", 9, -1, good))
-	p.produce("acks 2", version, produceRequest("plain", 0, 2, good))
+	p.produce("unknown partition", version, kafkatest.ProduceRequest("plain", 9, -1, good))
+	p.produce("acks 2", version, kafkatest.ProduceRequest("plain", 0, 2, good))
 }
 
 func (p *recordsPlay) sequences(version int16) {
 	for _, topic := range []string{"plain", "stamped"} {
 		send := func(name string, epoch int16, sequence int32) {
-			records := producerBatch(p.t, batch.None, int64(version), epoch, sequence, record{"k", "v", oldTime})
-			p.produce(name, version, produceRequest(topic, 0, -1, records))
+			records := kafkatest.ProducerBatch(p.t, batch.None, int64(version), epoch, sequence, kafkatest.NewRecord("k", "v", oldTime))
+			p.produce(name, version, kafkatest.ProduceRequest(topic, 0, -1, records))
 		}
 		send("first", 1, 0)
 		send("duplicate", 1, 0)
@@ -183,7 +186,7 @@ func (p *recordsPlay) fetches(version int16, isolation int8) {
 		{"diverging", "plain", 0, 0, 0, 9},
 		{"unknown last epoch", "plain", 0, 0, 5, 3},
 	} {
-		r := fetchRequest(tc.topic, tc.partition, tc.offset, 0)
+		r := kafkatest.FetchRequest(tc.topic, tc.partition, tc.offset, 0)
 		r.IsolationLevel, r.Topics[0].TopicID = isolation, p.topicIDs[tc.topic]
 		in := &r.Topics[0].Partitions[0]
 		in.CurrentLeaderEpoch, in.LastFetchedEpoch = tc.epoch, tc.lastEpoch
@@ -194,17 +197,17 @@ func (p *recordsPlay) fetches(version int16, isolation int8) {
 func (p *recordsPlay) lookups() {
 	for _, version := range []int16{1, 7, 11} {
 		for _, at := range []int64{-7, -6, -5, -4, timeMax, timeEarliest, timeLatest, 0, oldTime + 1} {
-			p.step(fmt.Sprint("timestamp ", at), version, listRequest("plain", at, 0))
+			p.step(fmt.Sprint("timestamp ", at), version, kafkatest.ListOffsetsRequest("plain", at, 0))
 		}
-		p.step("unknown partition", version, listRequest("plain", timeLatest, 9))
+		p.step("unknown partition", version, kafkatest.ListOffsetsRequest("plain", timeLatest, 9))
 	}
 }
 
 func (p *recordsPlay) offsetDeletes() {
-	waitFor(p.t, func() bool {
-		ask[kmsg.Response](p.c, 2, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
-		committed := ask[*kmsg.OffsetCommitResponse](p.c, 8, commitRequest("g", "plain", 0, 2))
-		listed := ask[*kmsg.ListGroupsResponse](p.c, 0, kmsg.NewPtrListGroupsRequest())
+	kafkatest.WaitFor(p.t, func() bool {
+		kafkatest.Do[kmsg.Response](p.c, 2, &kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+		committed := kafkatest.Do[*kmsg.OffsetCommitResponse](p.c, 8, kafkatest.OffsetCommitRequest("g", "plain", 0, 2))
+		listed := kafkatest.Do[*kmsg.ListGroupsResponse](p.c, 0, kmsg.NewPtrListGroupsRequest())
 		return committed.Topics[0].Partitions[0].ErrorCode == 0 && listed.ErrorCode != kerr.CoordinatorLoadInProgress.Code
 	})
 	for _, id := range []string{"", "unknown", "g"} {
@@ -215,12 +218,12 @@ func (p *recordsPlay) offsetDeletes() {
 			p.step(name, 0, &kmsg.OffsetDeleteRequest{Group: id, Topics: []kmsg.OffsetDeleteRequestTopic{topic}})
 		}
 	}
-	p.step("unknown partition", 8, commitRequest("g", "plain", 9, 2))
+	p.step("unknown partition", 8, kafkatest.OffsetCommitRequest("g", "plain", 9, 2))
 	p.step("empty group id", 4, kmsg.NewPtrHeartbeatRequest())
 	p.step("empty group id", 2, kmsg.NewPtrLeaveGroupRequest())
 	p.step("empty group id", 3, kmsg.NewPtrSyncGroupRequest())
 	p.step("empty group id", 5, kmsg.NewPtrOffsetFetchRequest())
 	p.step("empty group id", 5, &kmsg.DescribeGroupsRequest{Groups: []string{""}})
 	p.step("empty group id", 2, &kmsg.DeleteGroupsRequest{Groups: []string{""}})
-	p.step("empty group id", 8, commitRequest("", "plain", 0, 2))
+	p.step("empty group id", 8, kafkatest.OffsetCommitRequest("", "plain", 0, 2))
 }

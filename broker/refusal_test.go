@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 )
 
@@ -27,7 +28,7 @@ func TestErrorsOfAdminRequests(t *testing.T) {
 		{fmt.Errorf("creating: %w", syscall.ENOSPC), kerr.KafkaStorageError.Code, "creating: " + syscall.ENOSPC.Error()},
 		{errors.New("strange"), kerr.UnknownServerError.Code, "strange"},
 	} {
-		if got, shown := kafkaerr.Code(tt.err), text(kafkaerr.Message(tt.err)); got != tt.code || shown != tt.text {
+		if got, shown := kafkaerr.Code(tt.err), kafkatest.Text(kafkaerr.Message(tt.err)); got != tt.code || shown != tt.text {
 			t.Errorf("%v: code %d %q, want %d %q", tt.err, got, shown, tt.code, tt.text)
 		}
 	}

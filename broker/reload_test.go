@@ -21,8 +21,8 @@ func TestReload(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir, "log.segment.bytes", "2000000")
 	c := b.dial()
-	c.createTopic("follows")
-	c.createTopic("own")
+	c.AutoCreate("follows")
+	c.AutoCreate("own")
 	if code := setTopicKey(c, "own", "segment.bytes", "5000000"); code != 0 {
 		t.Fatalf("error %d", code)
 	}
@@ -78,7 +78,7 @@ func TestReloadListeners(t *testing.T) {
 		t.Fatalf("%+v, %v", r, err)
 	}
 	addrs := b.Addrs()
-	if len(addrs) != 2 || b.dialTo(addrs[1]).brokers() != addrs[1] {
+	if len(addrs) != 2 || b.dialTo(addrs[1]).Brokers() != addrs[1] {
 		t.Fatalf("listens on %v", addrs)
 	}
 	if _, err := b.Reload(t.Context(), staticLayer(with(first+",INSIDE://"+b.Addr())...)); err == nil {

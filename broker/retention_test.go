@@ -12,17 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )
 
 // aged makes a topic with five segments of a batch each, a day old.
-func aged(t *testing.T, b *testBroker, c *client, topic string, config ...string) {
+func aged(t *testing.T, b *testBroker, c *kafkatest.Client, topic string, config ...string) {
 	t.Helper()
-	c.create(topic, 1, append([]string{"segment.bytes", "100"}, config...)...)
+	c.CreateTopic(topic, 1, append([]string{"segment.bytes", "100"}, config...)...)
 	for i := range 5 {
-		r := record{"k", fmt.Sprint("v", i), time.Now().Add(-24 * time.Hour).UnixMilli()}
-		if got := c.produce(topic, 0, batchOf(t, batch.None, r)); got.ErrorCode != 0 {
+		r := kafkatest.NewRecord("k", fmt.Sprint("v", i), time.Now().Add(-24*time.Hour).UnixMilli())
+		if got := c.Produce(topic, 0, kafkatest.Batch(t, batch.None, r)); got.ErrorCode != 0 {
 			t.Fatalf("error %d", got.ErrorCode)
 		}
 	}
@@ -49,25 +50,25 @@ func TestRetentionAtOnce(t *testing.T) {
 	b := startBroker(t, dir)
 	c := b.dial()
 	aged(t, b, c, "a")
-	if got := c.increment(ofTopic, "a", false, set("retention.ms", "3600000")); got != "0 <null>" {
+	if got := c.IncrementalAlter(kafkatest.TopicResource, "a", false, kafkatest.Set("retention.ms", "3600000")); got != "0 <null>" {
 		t.Fatal(got)
 	}
 	for b.listed(c, timeEarliest) != "0 -1 5 0" { // the connection has a deadline
 	}
-	if got := c.fetch("a", 0, 4, 0); got.ErrorCode != kerr.OffsetOutOfRange.Code || got.LogStartOffset != -1 && got.LogStartOffset != 5 {
+	if got := c.Fetch("a", 0, 4, 0); got.ErrorCode != kerr.OffsetOutOfRange.Code || got.LogStartOffset != -1 && got.LogStartOffset != 5 {
 		t.Fatalf("fetching what is gone: error %d, log start %d", got.ErrorCode, got.LogStartOffset)
 	}
-	if got := c.produce("a", 0, batchOf(t, batch.None, record{"k", "new", time.Now().UnixMilli()})); got.BaseOffset != 5 || got.LogStartOffset != 5 {
+	if got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "new", time.Now().UnixMilli()))); got.BaseOffset != 5 || got.LogStartOffset != 5 {
 		t.Fatalf("next record: offset %d, log start %d", got.BaseOffset, got.LogStartOffset)
 	}
-	waitFor(t, func() bool { return files(t, b, "a-0", ".log.deleted") == 5 })
+	kafkatest.WaitFor(t, func() bool { return files(t, b, "a-0", ".log.deleted") == 5 })
 	b.stopClean()
 	b = startBroker(t, dir)
 	c = b.dial()
 	if got := b.listed(c, timeEarliest); got != "0 -1 5 0" {
 		t.Errorf("after a restart the log starts at %s", got)
 	}
-	if got := values(t, c.fetch("a", 0, 5, 0).RecordBatches, 5); fmt.Sprint(got) != "[new]" {
+	if got := kafkatest.Values(t, c.Fetch("a", 0, 5, 0).RecordBatches, 5); fmt.Sprint(got) != "[new]" {
 		t.Errorf("left %v", got)
 	}
 	if n := files(t, b, "a-0", ".deleted"); n != 0 {
@@ -96,7 +97,7 @@ func TestRetentionPolicies(t *testing.T) {
 		name = strings.NewReplacer("[", "", "]", "", ",", "-").Replace(name)
 		aged(t, b, c, name, tc.config...)
 		b.retain(t.Context())
-		if got, want := c.listOffset(7, listRequest(name, timeEarliest, 0)), fmt.Sprint("0 -1 ", tc.start, " 0"); got != want && got != fmt.Sprint("0 -1 ", tc.start, " -1") {
+		if got, want := c.ListOffset(7, kafkatest.ListOffsetsRequest(name, timeEarliest, 0)), fmt.Sprint("0 -1 ", tc.start, " 0"); got != want && got != fmt.Sprint("0 -1 ", tc.start, " -1") {
 			t.Errorf("%s: log start is %s, want %s", name, got, want)
 		}
 		if n := files(t, b, name+"-0", ".log"); n != tc.left {
@@ -148,7 +149,7 @@ func TestRetentionKeepsWhatIsOpen(t *testing.T) {
 	gone := b.catalog.ByName("b").Partition(0)
 	r := kmsg.NewPtrDeleteTopicsRequest()
 	r.TopicNames = []string{"b"}
-	ask[*kmsg.DeleteTopicsResponse](c, 3, r)
+	kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 3, r)
 	b.noteRetention(gone, gone.Log.DeleteBelowStart())
 	remove := faults.Add(faultfs.Rule{Kind: faultfs.Rename, Path: ".deleted", Err: syscall.EIO})
 	b.retain(t.Context())
@@ -158,9 +159,9 @@ func TestRetentionKeepsWhatIsOpen(t *testing.T) {
 	}
 	aged(t, b, c, "c")
 	b.retain(t.Context())
-	if got := c.listOffset(7, listRequest("c", timeEarliest, 0)); got != "0 -1 5 0" {
+	if got := c.ListOffset(7, kafkatest.ListOffsetsRequest("c", timeEarliest, 0)); got != "0 -1 5 0" {
 		t.Errorf("another log: %s", got)
 	}
 	r.TopicNames = []string{"a"} // or the stop is not clean
-	ask[*kmsg.DeleteTopicsResponse](c, 3, r)
+	kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 3, r)
 }

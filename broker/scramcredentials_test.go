@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 // TestScramText: the credential of RFC 7677's example, in Kafka's form.
@@ -39,9 +41,9 @@ func scramUpsertion(user string, mechanism int8, iterations int32) kmsg.AlterUse
 }
 
 // scramUsers describes all, as user:mechanism/iterations.
-func scramUsers(c *client) string {
+func scramUsers(c *kafkatest.Client) string {
 	var all []string
-	for _, r := range ask[*kmsg.DescribeUserSCRAMCredentialsResponse](c, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()).Results {
+	for _, r := range kafkatest.Do[*kmsg.DescribeUserSCRAMCredentialsResponse](c, 0, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()).Results {
 		for _, info := range r.CredentialInfos {
 			all = append(all, fmt.Sprintf("%s:%d/%d", r.User, info.Mechanism, info.Iterations))
 		}
@@ -59,7 +61,7 @@ func TestScramCredentials(t *testing.T) {
 		r := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 		r.Deletions, r.Upsertions = deletions, upsertions
 		var all []string
-		for _, res := range ask[*kmsg.AlterUserSCRAMCredentialsResponse](c, 0, r).Results {
+		for _, res := range kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](c, 0, r).Results {
 			text := ""
 			if res.ErrorMessage != nil {
 				text = *res.ErrorMessage
@@ -109,7 +111,7 @@ func TestScramCredentials(t *testing.T) {
 	for _, name := range []string{"u", "u", "x"} {
 		r.Users = append(r.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
 	}
-	resp := ask[*kmsg.DescribeUserSCRAMCredentialsResponse](c, 0, r)
+	resp := kafkatest.Do[*kmsg.DescribeUserSCRAMCredentialsResponse](c, 0, r)
 	if len(resp.Results) != 2 || resp.Results[0].ErrorCode != kerr.DuplicateResource.Code || resp.Results[1].ErrorCode != kerr.ResourceNotFound.Code {
 		t.Errorf("one twice and one that is not there: %+v", resp.Results)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/quota"
 	"gregor/log/batch"
 )
@@ -49,7 +50,7 @@ func TestConnectionRateFromEverySource(t *testing.T) {
 		b.reloadWith(key, "1")
 		check("after a reload", b)
 		b = startBroker(t, dir)
-		if got := b.dial().increment(ofBroker, "0", false, set(key, "1")); got != altered {
+		if got := b.dial().IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set(key, "1")); got != kafkatest.Altered {
 			t.Fatal(got)
 		}
 		check("set dynamically", b)
@@ -60,7 +61,7 @@ func TestConnectionRateFromEverySource(t *testing.T) {
 // The dynamic key must not give way to the default while the key that replaces it waits for a restart.
 func TestReloadWithRetentionInAnotherUnit(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "log.retention.ms", "-1")
-	b.dial().createTopic("kept")
+	b.dial().AutoCreate("kept")
 	r := b.reloadWith("log.retention.hours", "-1")
 	if got := b.catalog.ByName("kept").Config().RetentionMs; got != -1 || len(r.Restart) > 0 {
 		t.Errorf("retention.ms is %d after %+v, want -1", got, r)
@@ -94,8 +95,8 @@ func TestProvidersAreReadOnStartAndReloadOnly(t *testing.T) {
 	write("1000")
 	b := startBroker(t, t.TempDir(), settings...)
 	write("2000")
-	got := b.dial().increment(ofBroker, "0", false, set("max.connections", "50"))
-	if ms := b.settings().Defaults.RetentionMs; got != altered || ms != 1000 {
+	got := b.dial().IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set("max.connections", "50"))
+	if ms := b.settings().Defaults.RetentionMs; got != kafkatest.Altered || ms != 1000 {
 		t.Errorf("an unrelated change gave %v and retention.ms %d", got, ms)
 	}
 	r := b.reloadWith(settings...)
@@ -112,7 +113,7 @@ func TestDangerousDynamicSettings(t *testing.T) {
 		{"0", "listener.name.plaintext.principal.builder.class", "example.Builder", "is not supported"},
 		{"0", "advertised.listeners", "PLAINTEXT://${env:HOST}:1", "not used for dynamic values"},
 	} {
-		if got := c.increment(ofBroker, tc.broker, false, set(tc.key, tc.value)); !strings.Contains(got, tc.want) {
+		if got := c.IncrementalAlter(kafkatest.BrokerResource, tc.broker, false, kafkatest.Set(tc.key, tc.value)); !strings.Contains(got, tc.want) {
 			t.Errorf("%s=%s: got %q, want %q", tc.key, tc.value, got, tc.want)
 		}
 	}
@@ -130,7 +131,7 @@ func TestStoredZeroRetention(t *testing.T) {
 	if s := b.settings(); s.Defaults.RetentionMs != -1 || s.MaxConnections != 50 {
 		t.Errorf("retention.ms is %d and max.connections %d", s.Defaults.RetentionMs, s.MaxConnections)
 	}
-	if got := b.dial().increment(ofBroker, "0", false, remove("log.retention.ms")); got != altered {
+	if got := b.dial().IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Delete("log.retention.ms")); got != kafkatest.Altered {
 		t.Error(got)
 	}
 }
@@ -138,12 +139,12 @@ func TestStoredZeroRetention(t *testing.T) {
 func TestQuotaSettings(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "quota.producer.default", "10", "controller.quota.window.size.seconds", "1000")
 	setQuota(b.dial(), quota.Default, quota.Mutation, 0.01)
-	if resp := ask[*kmsg.CreateTopicsResponse](b.dial(), 7, createRequest(newTopic("a", 3, 1))); resp.ThrottleMillis != 0 {
+	if resp := kafkatest.Do[*kmsg.CreateTopicsResponse](b.dial(), 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 3, 1))); resp.ThrottleMillis != 0 {
 		t.Errorf("3 partitions of a burst of 110 are throttled for %d ms", resp.ThrottleMillis)
 	}
 	throttle := func() int32 {
-		records := batchOf(t, batch.None, record{value: strings.Repeat("x", 1000), ts: nowMillis()})
-		return ask[*kmsg.ProduceResponse](b.dial(), 9, produceRequest("a", 0, -1, records)).ThrottleMillis
+		records := kafkatest.Batch(t, batch.None, kafkatest.Record{Value: strings.Repeat("x", 1000), Timestamp: kafkatest.NowMillis()})
+		return kafkatest.Do[*kmsg.ProduceResponse](b.dial(), 9, kafkatest.ProduceRequest("a", 0, -1, records)).ThrottleMillis
 	}
 	if throttle() == 0 {
 		t.Error("quota.producer.default does not throttle")
@@ -163,12 +164,12 @@ func TestBothLoopbackAddresses(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "localhost"} {
 		b := startBroker(t, t.TempDir(), "listeners", "PLAINTEXT://"+host+":0")
 		c := b.dialTo(strings.Replace(b.Addr(), "127.0.0.1", "[::1]", 1))
-		if got := c.brokers(); got != b.Addr() {
+		if got := c.Brokers(); got != b.Addr() {
 			t.Errorf("%s: a client on ::1 is told %s, want %s", host, got, b.Addr())
 		}
 		b.reloadWith("listeners", "B://127.0.0.1:0", "listener.security.protocol.map", "B:PLAINTEXT")
-		c.conn.SetDeadline(time.Now().Add(patience))
-		if _, err := c.conn.Read(make([]byte, 1)); err == nil || os.IsTimeout(err) {
+		c.Conn.SetDeadline(time.Now().Add(kafkatest.Timeout))
+		if _, err := c.Conn.Read(make([]byte, 1)); err == nil || os.IsTimeout(err) {
 			t.Errorf("%s: the connection on ::1 outlives its listener: %v", host, err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/log/batch"
@@ -19,13 +20,13 @@ import (
 // TestOffsetsWhileMoving: a client is told the committed offset or an error, never that there is none, which would make a consumer begin anew.
 func TestOffsetsWhileMoving(t *testing.T) {
 	b, c := groupBroker(t, t.TempDir(), "offsets.topic.num.partitions", "1")
-	c.createTopic("t")
+	c.AutoCreate("t")
 	r := kmsg.NewPtrOffsetFetchRequest()
 	for i := range 50 {
 		g := kmsg.NewOffsetFetchRequestGroup()
 		g.Group, g.Topics = fmt.Sprint("g", i), []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}
 		r.Groups = append(r.Groups, g)
-		c.commitOne(g.Group, "t", 5)
+		c.CommitOffset(g.Group, "t", 5)
 	}
 	var stop atomic.Bool
 	var lost atomic.Int64
@@ -34,7 +35,7 @@ func TestOffsetsWhileMoving(t *testing.T) {
 		busy, r := b.dial(), *r
 		wg.Go(func() {
 			for !stop.Load() {
-				for _, g := range ask[*kmsg.OffsetFetchResponse](busy, 8, &r).Groups {
+				for _, g := range kafkatest.Do[*kmsg.OffsetFetchResponse](busy, 8, &r).Groups {
 					if g.ErrorCode == 0 && g.Topics[0].Partitions[0].Offset != 5 {
 						lost.Add(1)
 					}
@@ -59,14 +60,14 @@ func TestOffsetsWhileMoving(t *testing.T) {
 // any more then, which would end a member's commit, and a producer for good.
 func TestFoundBeforeTheMove(t *testing.T) {
 	b, c := txnBroker(t, t.TempDir(), "offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1")
-	c.createTopic("out")
-	j := c.member("g")
-	p := c.initTxn("t", false)
-	if got := p.add("out", 0); got != 0 {
+	c.AutoCreate("out")
+	j := c.Member("g")
+	p := c.InitTxn("t", false)
+	if got := p.AddPartitions("out", 0); got != 0 {
 		t.Fatalf("add: error %d", got)
 	}
 	groups, txns := b.groups.at("g"), b.txns.at("t")
-	write := p.produce("out", 0, "a")
+	write := p.BatchRequest("out", 0, "a")
 	write.SetVersion(9)
 	late := b.enlist(write)
 	b.ledBy(replica.OffsetsTopic, 0, neighbour, 1)
@@ -83,13 +84,13 @@ func TestFoundBeforeTheMove(t *testing.T) {
 	}
 	add := &txnAnswer{wake: func() {}}
 	txns.event("t", func(x *txn.Txn, at txn.Instant) txn.Effects {
-		return x.Add(at, add, txn.Producer{ID: p.who.ID, Epoch: p.who.Epoch}, []txn.Partition{{Topic: "out"}}, 0)
+		return x.Add(at, add, txn.Producer{ID: p.Producer.ID, Epoch: p.Producer.Epoch}, []txn.Partition{{Topic: "out"}}, 0)
 	})
 	if got := add.result.Load(); got == nil || got.Err != kerr.NotCoordinator {
 		t.Errorf("partition for a transaction: %+v", got)
 	}
 	late.locked(func() {
-		h := batch.Header{ProducerID: p.who.ID, ProducerEpoch: p.who.Epoch}
+		h := batch.Header{ProducerID: p.Producer.ID, ProducerEpoch: p.Producer.Epoch}
 		if _, err := late.admit(b.catalog.ByName("out").Partition(0), &h); kafkaerr.Of(err) != kerr.NotEnoughReplicas {
 			t.Errorf("batch of a transaction: %v", err)
 		}

@@ -45,7 +45,7 @@ func TestOneMakesTheTopic(t *testing.T) {
 		}
 		defer local.Close()
 		controllers := &mute{}
-		b := &Broker{logger: slog.New(slog.DiscardHandler), nodeID: 1, peers: controllers, catalog: replica.NewCatalog(), coordinatorsParts: coordinatorsParts{groups: &coordinator{}}}
+		b := &Broker{cluster: new(cluster.Cache), logger: slog.New(slog.DiscardHandler), nodeID: 1, peers: controllers, catalog: replica.NewCatalog(), coordinatorsParts: coordinatorsParts{groups: &coordinator{}}}
 		if b.control, err = controller.Open(t.Context(), local, controller.Config{BrokerID: 1, Shared: true}); err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -116,13 +117,13 @@ func TestLostLogIsToldToTheController(t *testing.T) {
 	faults := faultfs.New(vfs.OS())
 	b := startShared(t, Config{FS: faults}, t.TempDir())
 	c := b.dial()
-	c.create("a", 1)
+	c.CreateTopic("a", 1)
 	s := b.seated()
 	b.steward = s
 	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
 		faults.Add(faultfs.Rule{Kind: kind, Err: syscall.EIO})
 	}
-	if got := c.produce("a", 0, batchOf(t, batch.None, record{value: "x"})); got.ErrorCode != kerr.KafkaStorageError.Code {
+	if got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "x"})); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Fatalf("produced with code %d", got.ErrorCode)
 	}
 	if asked := s.asked(); !slices.Contains(asked, ownLogs) {
@@ -165,10 +166,10 @@ func TestTopicOfAToolWhileNotRegistered(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := c.topicNow("a"); got != "0:0:0" {
+	if got := c.TopicMetadata("a"); got != "0:0:0" {
 		t.Errorf("the topic is %s", got)
 	}
-	if got := c.produce("a", 0, batchOf(t, batch.None, record{value: "x"})); got.ErrorCode != 0 {
+	if got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "x"})); got.ErrorCode != 0 {
 		t.Errorf("produced with code %d", got.ErrorCode)
 	}
 }

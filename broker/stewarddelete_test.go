@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
@@ -74,7 +75,7 @@ func TestNewControllerFindsMarkedTopic(t *testing.T) {
 		t.Run("delete.topic.enable="+enabled, func(t *testing.T) {
 			dir := t.TempDir()
 			b := startShared(t, Config{}, dir, "delete.topic.enable", enabled)
-			b.dial().create("a", 2)
+			b.dial().CreateTopic("a", 2)
 			b.mark("a")
 			s := b.seated()
 			if err := s.followDeletions(t.Context()); err != nil {
@@ -101,7 +102,7 @@ func TestNewControllerFindsMarkedTopic(t *testing.T) {
 func TestDeletionSparesOlderTopic(t *testing.T) {
 	dir := t.TempDir()
 	b := startBroker(t, dir)
-	b.dial().create("a", 2)
+	b.dial().CreateTopic("a", 2)
 	b.stopClean()
 	older := filepath.Join(dir, "a-0")
 	if err := os.WriteFile(filepath.Join(older, "partition.metadata"), []byte("version: 0\ntopic_id: kALPolkCTO2ScoCqTgFPoQ"), 0o644); err != nil {
@@ -125,7 +126,7 @@ func TestDeletionSparesOlderTopic(t *testing.T) {
 // TestLeaderOfLostAnswer: a change of leaders that was made although its answer was lost is made known by the next look.
 func TestLeaderOfLostAnswer(t *testing.T) {
 	b := startShared(t, Config{}, t.TempDir())
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	s := b.seated()
 	topics, err := b.control.LoadTopics(t.Context(), "a")
 	if err != nil {
@@ -195,7 +196,7 @@ func TestWatchOutlivesPatience(t *testing.T) {
 // make leaderless what it leads.
 func TestUnregisteredControllerStands(t *testing.T) {
 	b := startShared(t, Config{}, t.TempDir())
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	s := b.seated()
 	if err := b.tree.Multi(t.Context(), meta.DeleteOp(meta.BrokerPath(b.nodeID), meta.AnyVersion)); err != nil {
 		t.Fatal(err)
@@ -257,7 +258,7 @@ func TestWatchesOfTopicsEnd(t *testing.T) {
 		if err := s.lookAt(path); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, func() bool { return tree.of(path) == want })
+		kafkatest.WaitFor(t, func() bool { return tree.of(path) == want })
 	}
 	for range 3 {
 		if _, err := b.createTopics(t.Context(), []controller.NewTopic{{Name: "a", Partitions: 1, Replication: 1}}, false); err != nil {
@@ -279,7 +280,7 @@ func TestWatchesOfTopicsEnd(t *testing.T) {
 	watched(1)
 	change(meta.SetOp(path, []byte(`{"version":1,"partitions":{"0":[0]}}`), meta.AnyVersion))
 	s.looksAt(t, path)
-	if got := b.dial().topicNow("a"); got != "0:0:0" {
+	if got := b.dial().TopicMetadata("a"); got != "0:0:0" {
 		t.Errorf("topic is %s", got)
 	}
 	b.mark("a")

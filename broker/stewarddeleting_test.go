@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
@@ -120,7 +121,7 @@ func TestNewTopicOfDeletedName(t *testing.T) {
 func TestOnlyTheControllerDeletes(t *testing.T) {
 	dir := t.TempDir()
 	b := startShared(t, Config{}, dir)
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	b.mark("a")
 	b.control.Resign()
 	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("a")}); err == nil {
@@ -155,14 +156,14 @@ func TestSeatWithoutDirectory(t *testing.T) {
 	dirs := filepath.Join(base, "d1") + "," + filepath.Join(base, "d2")
 	b := startShared(t, Config{}, dirs)
 	c := b.dial()
-	c.create("a", 2)
-	c.produce("a", 1, batchOf(t, batch.None, record{value: "x"}))
+	c.CreateTopic("a", 2)
+	c.Produce("a", 1, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "x"}))
 	b.stopClean()
 	faults := faultfs.New(vfs.OS())
 	faults.Add(faultfs.Rule{Path: filepath.Join(base, "d2"), Err: syscall.EIO})
 	b = startShared(t, Config{FS: faults}, dirs)
 	b.seated()
-	if got := b.dial().produce("a", 1, batchOf(t, batch.None, record{value: "y"})); got.ErrorCode != kerr.KafkaStorageError.Code {
+	if got := b.dial().Produce("a", 1, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "y"})); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Errorf("produced with code %d at offset %d", got.ErrorCode, got.BaseOffset)
 	}
 	if _, err := os.Stat(filepath.Join(base, "d1", "a-1")); !os.IsNotExist(err) {
@@ -171,7 +172,7 @@ func TestSeatWithoutDirectory(t *testing.T) {
 	b.abandon()
 	b = startShared(t, Config{}, dirs)
 	b.seated()
-	if got := values(t, b.dial().fetch("a", 1, 0, 0).RecordBatches, 0); len(got) != 1 || got[0] != "x" {
+	if got := kafkatest.Values(t, b.dial().Fetch("a", 1, 0, 0).RecordBatches, 0); len(got) != 1 || got[0] != "x" {
 		t.Errorf("when the directory is back: %v", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/log/batch"
@@ -34,17 +35,17 @@ func (b *testBroker) registers(other *testBroker) {
 }
 
 // offlineNow is which replicas a client is told to be offline.
-func (c *client) offlineNow(name string) []int32 {
-	c.t.Helper()
+func offlineNow(c *kafkatest.Client, name string) []int32 {
+	c.T.Helper()
 	r := kmsg.NewPtrMetadataRequest()
 	r.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-	return ask[*kmsg.MetadataResponse](c, 9, r).Topics[0].Partitions[0].OfflineReplicas
+	return kafkatest.Do[*kmsg.MetadataResponse](c, 9, r).Topics[0].Partitions[0].OfflineReplicas
 }
 
 // looksAt has the steward look at what somebody told it to.
 func (s *steward) looksAt(t *testing.T, path string) {
 	t.Helper()
-	waitFor(t, func() bool { return slices.Contains(s.asked(), path) })
+	kafkatest.WaitFor(t, func() bool { return slices.Contains(s.asked(), path) })
 	if err := s.lookAt(path); err != nil {
 		t.Fatal(err)
 	}
@@ -72,13 +73,13 @@ func TestLostReplicas(t *testing.T) {
 	seenBy := func(b *testBroker, want string) {
 		t.Helper()
 		c := b.dial()
-		waitFor(t, func() bool { return c.topicNow("a") == want })
+		kafkatest.WaitFor(t, func() bool { return c.TopicMetadata("a") == want })
 	}
 	seenBy(there, "7:0:0 0:0:0")
 	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
 		faults.Add(faultfs.Rule{Kind: kind, Err: syscall.EIO})
 	}
-	if got := there.dial().produce("a", 0, batchOf(t, batch.None, record{value: "x"})); got.ErrorCode != kerr.KafkaStorageError.Code {
+	if got := there.dial().Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "x"})); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Fatalf("produced with code %d", got.ErrorCode)
 	}
 	event := meta.SequentialOp(meta.LogDirEventPrefix, meta.LogDirEvent{Broker: neighbour}.Encode())
@@ -92,7 +93,7 @@ func TestLostReplicas(t *testing.T) {
 	leaderless := "-1:1:5 0:0:0"
 	seenBy(here, leaderless)
 	seenBy(there, leaderless)
-	if got := here.dial().offlineNow("a"); !slices.Equal(got, []int32{neighbour}) {
+	if got := offlineNow(here.dial(), "a"); !slices.Equal(got, []int32{neighbour}) {
 		t.Errorf("replicas %v are offline", got)
 	}
 	if topics, err := here.control.LoadTopics(t.Context(), "a"); err != nil || topics[0].Partitions[0].Leader != replica.NoLeader || !slices.Equal(topics[0].Partitions[0].ISR, []int32{neighbour}) {
@@ -112,10 +113,10 @@ func TestLostReplicas(t *testing.T) {
 	}
 	seenBy(here, "7:2:0 0:0:0")
 	seenBy(there, "7:2:0 0:0:0")
-	if got := here.dial().offlineNow("a"); len(got) > 0 {
+	if got := offlineNow(here.dial(), "a"); len(got) > 0 {
 		t.Errorf("replicas %v are offline", got)
 	}
-	if got := there.dial().produce("a", 0, batchOf(t, batch.None, record{value: "x"})); got.ErrorCode != 0 {
+	if got := there.dial().Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "x"})); got.ErrorCode != 0 {
 		t.Errorf("produced with code %d", got.ErrorCode)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
 )
@@ -52,7 +53,7 @@ func (s *steward) until(t *testing.T, what string, ok func() bool) {
 			t.Logf("waited until %s; the last error was %v", what, last)
 		}
 	}()
-	waitFor(t, func() bool {
+	kafkatest.WaitFor(t, func() bool {
 		for _, path := range s.asked() {
 			if err := s.lookAt(path); err != nil {
 				last = err
@@ -83,7 +84,7 @@ func changed(entity string) meta.Op {
 
 // has says how clients see a topic.
 func (b *testBroker) has(topic, state string) func() bool {
-	return func() bool { return b.dial().topicNow(topic) == state }
+	return func() bool { return b.dial().TopicMetadata(topic) == state }
 }
 
 // withNeighbour is a controller with another broker beside it.
@@ -298,7 +299,7 @@ func (u unborn) Born(ctx context.Context, path string) (int64, error) {
 // TestSessionEndsDuringLook: this broker's registration ends while it reads, as the controller, who lives. What it leads stays led.
 func TestSessionEndsDuringLook(t *testing.T) {
 	b := startShared(t, Config{}, t.TempDir())
-	b.dial().create("a", 1)
+	b.dial().CreateTopic("a", 1)
 	s := b.steers(b.tree)
 	s.tree = unborn{s.tree, meta.BrokerPath(b.nodeID)}
 	if err := s.followBrokers(t.Context()); err == nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -21,7 +22,7 @@ import (
 // whose sync is held.
 type heldSync struct {
 	*testBroker
-	c       *client
+	c       *kafkatest.Client
 	part    *replica.Partition
 	gate    chan struct{} // a value lets one sync through
 	release func()        // lets all syncs through
@@ -38,7 +39,7 @@ func holdSync(t *testing.T, syncErr error) *heldSync {
 	h.release = sync.OnceFunc(func() { close(h.gate) })
 	t.Cleanup(b.abandon)
 	t.Cleanup(h.release)
-	h.c.createTopic("a")
+	h.c.AutoCreate("a")
 	h.part = b.catalog.ByName("a").Partition(0)
 	h.write(-1, 100)
 	h.write(-1, 101)
@@ -51,8 +52,8 @@ func holdSync(t *testing.T, syncErr error) *heldSync {
 
 func (h *heldSync) write(acks int16, timestamp int64) {
 	h.t.Helper()
-	r := produceRequest("a", 0, acks, batchOf(h.t, batch.None, record{"k", fmt.Sprint(timestamp), timestamp}))
-	if got := ask[*kmsg.ProduceResponse](h.c, 9, r).Topics[0].Partitions[0]; got.ErrorCode != 0 {
+	r := kafkatest.ProduceRequest("a", 0, acks, kafkatest.Batch(h.t, batch.None, kafkatest.NewRecord("k", fmt.Sprint(timestamp), timestamp)))
+	if got := kafkatest.Do[*kmsg.ProduceResponse](h.c, 9, r).Topics[0].Partitions[0]; got.ErrorCode != 0 {
 		h.t.Fatalf("produce: error %d", got.ErrorCode)
 	}
 }
@@ -72,7 +73,7 @@ func (h *heldSync) call(ctx context.Context, version int16, r kmsg.Request, wait
 	r.SetVersion(version)
 	c := &heldCall{t: h.t, request: r, woken: make(chan struct{}, 100)}
 	wake := func() { c.woken <- struct{}{} }
-	conn := &wire.ConnInfo{Remote: h.c.conn.LocalAddr()}
+	conn := &wire.ConnInfo{Remote: h.c.Conn.LocalAddr()}
 	c.reply = h.Handle(ctx, &wire.Request{Key: r.Key(), Version: version, Body: r, Conn: conn, Wake: wake})
 	c.now = time.Now()
 	if pending := c.reply.Pending != nil; pending != waits {
@@ -99,7 +100,7 @@ func (c *heldCall) want(want string) {
 		select {
 		case <-c.woken:
 			c.poll()
-		case <-time.After(patience):
+		case <-time.After(kafkatest.Timeout):
 			c.t.Fatalf("%+v is not woken", c.request)
 		}
 	}
@@ -138,7 +139,7 @@ func TestReadsWaitForAcknowledgedRecords(t *testing.T) {
 		for version := range int16(12) {
 			for at, offset := range map[int64]int{timeLatest: 3, timeMax: 2, 102: 2} {
 				if at == timeLatest || version > 0 && knownTimestamp(at, version) {
-					r := listRequest("a", at, 0)
+					r := kafkatest.ListOffsetsRequest("a", at, 0)
 					r.IsolationLevel = isolation
 					calls[h.call(t.Context(), version, r, true)] = fmt.Sprint("error 0 offset ", offset)
 				}
@@ -146,13 +147,13 @@ func TestReadsWaitForAcknowledgedRecords(t *testing.T) {
 		}
 		for version := range int16(19) {
 			for _, offset := range []int64{0, 2, 3} {
-				r := fetchRequest("a", 0, offset, 0)
+				r := kafkatest.FetchRequest("a", 0, offset, 0)
 				r.IsolationLevel, r.Topics[0].TopicID = isolation, h.part.Topic.ID
 				calls[h.call(t.Context(), version, r, true)] = fmt.Sprint("error 0 end 3 records ", offset < 3)
 			}
 		}
 	}
-	longPoll := h.call(t.Context(), 12, fetchRequest("a", 0, 3, time.Hour), true)
+	longPoll := h.call(t.Context(), 12, kafkatest.FetchRequest("a", 0, 3, time.Hour), true)
 	h.write(1, 103) // a later record is neither waited for nor visible
 	h.gate <- struct{}{}
 	for c, want := range calls {
@@ -166,7 +167,7 @@ func TestReadsWaitForAcknowledgedRecords(t *testing.T) {
 func TestDeleteRecordsWaitsAndKeepsLaterRecords(t *testing.T) {
 	for _, offset := range []int64{toHighWatermark, 3} {
 		h := holdSync(t, nil)
-		c := h.call(t.Context(), 2, deleteRecordsRequest("a", 0, offset), true)
+		c := h.call(t.Context(), 2, kafkatest.DeleteRecordsRequest("a", 0, offset), true)
 		h.release()
 		h.write(-1, 103)
 		c.want("error 0 start 3")
@@ -175,22 +176,22 @@ func TestDeleteRecordsWaitsAndKeepsLaterRecords(t *testing.T) {
 
 func TestRequestsThatNeedNoSync(t *testing.T) {
 	h, ctx := holdSync(t, nil), t.Context()
-	replica, backlog := listRequest("a", timeLatest, 0), fetchRequest("a", 0, 0, 0)
+	replica, backlog := kafkatest.ListOffsetsRequest("a", timeLatest, 0), kafkatest.FetchRequest("a", 0, 0, 0)
 	replica.ReplicaID, backlog.MaxBytes = 7, 1
 	h.call(ctx, 7, replica, false).want("error 0 offset 3")
-	h.call(ctx, 7, listRequest("a", timeEarliest, 0), false).want("error 0 offset 0")
+	h.call(ctx, 7, kafkatest.ListOffsetsRequest("a", timeEarliest, 0), false).want("error 0 offset 0")
 	h.call(ctx, 12, backlog, false).want("error 0 end 2 records true")
-	h.call(ctx, 12, fetchRequest("a", 0, 4, 0), false).want("error 1 end -1 records false")
-	h.call(ctx, 2, deleteRecordsRequest("a", 0, 4), false).want("error 1 start -1")
-	h.call(ctx, 2, deleteRecordsRequest("a", 0, 1), false).want("error 0 start 1")
+	h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 4, 0), false).want("error 1 end -1 records false")
+	h.call(ctx, 2, kafkatest.DeleteRecordsRequest("a", 0, 4), false).want("error 1 start -1")
+	h.call(ctx, 2, kafkatest.DeleteRecordsRequest("a", 0, 1), false).want("error 0 start 1")
 
 	// A record with acks=all is not acknowledged before its sync.
-	unacknowledged := h.call(ctx, 9, produceRequest("a", 0, -1, batchOf(t, batch.None, record{})), true)
+	unacknowledged := h.call(ctx, 9, kafkatest.ProduceRequest("a", 0, -1, kafkatest.Batch(t, batch.None, kafkatest.Record{})), true)
 	defer unacknowledged.reply.Pending.Cancel()
 	h.gate <- struct{}{}
-	waitFor(t, func() bool { return h.part.Log.HighWatermark() == 3 })
-	h.call(ctx, 7, listRequest("a", timeLatest, 0), false).want("error 0 offset 3")
-	h.call(ctx, 12, fetchRequest("a", 0, 3, 0), false).want("error 0 end 3 records false")
+	kafkatest.WaitFor(t, func() bool { return h.part.Log.HighWatermark() == 3 })
+	h.call(ctx, 7, kafkatest.ListOffsetsRequest("a", timeLatest, 0), false).want("error 0 offset 3")
+	h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 3, 0), false).want("error 0 end 3 records false")
 }
 
 func TestSyncWaitEndsWithoutSync(t *testing.T) {
@@ -211,9 +212,9 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			calls := map[*heldCall]string{
-				h.call(ctx, 7, listRequest("a", timeLatest, 0), true): fmt.Sprintf("error %d offset -1", tc.list),
-				h.call(ctx, 2, deleteRecordsRequest("a", 0, 3), true): fmt.Sprintf("error %d start -1", tc.delete),
-				h.call(ctx, 12, fetchRequest("a", 0, 2, 0), true):     tc.fetch + " records false",
+				h.call(ctx, 7, kafkatest.ListOffsetsRequest("a", timeLatest, 0), true): fmt.Sprintf("error %d offset -1", tc.list),
+				h.call(ctx, 2, kafkatest.DeleteRecordsRequest("a", 0, 3), true):        fmt.Sprintf("error %d start -1", tc.delete),
+				h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 2, 0), true):            tc.fetch + " records false",
 			}
 			switch tc.name {
 			case "failed":
@@ -232,11 +233,11 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 				h.setLeadership(h.part, &replica.Leadership{Leader: 7, Epoch: 1})
 				h.admin.Unlock()
 			case "deleted":
-				r := deleteRequest("a")
-				h.c.send(r)
-				waitFor(t, h.part.Topic.DeletedFlag.Load)
+				r := kafkatest.DeleteTopicsRequest("a")
+				h.c.Send(r)
+				kafkatest.WaitFor(t, h.part.Topic.DeletedFlag.Load)
 				h.release() // the log closes after its sync
-				h.c.receive(r, h.c.next)
+				h.c.Receive(r, h.c.CorrelationID)
 			}
 			for c, want := range calls {
 				c.want(want)
@@ -250,34 +251,34 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 
 func TestStuckSyncDelaysFetchesOnce(t *testing.T) {
 	h, ctx := holdSync(t, nil), t.Context()
-	first := h.call(ctx, 12, fetchRequest("a", 0, 0, time.Hour), true)
+	first := h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 0, time.Hour), true)
 	first.expire()
 	first.want("error 0 end 2 records true")
-	h.call(ctx, 12, fetchRequest("a", 0, 0, 0), false).want("error 0 end 2 records true")
-	list := h.call(ctx, 4, listRequest("a", timeLatest, 0), true)
+	h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 0, 0), false).want("error 0 end 2 records true")
+	list := h.call(ctx, 4, kafkatest.ListOffsetsRequest("a", timeLatest, 0), true)
 	list.expire()
 	list.want("error 5 offset -1")
 
 	h.write(1, 103)
 	h.gate <- struct{}{}
-	waitFor(t, func() bool { return h.part.Log.HighWatermark() == 3 })
-	again := h.call(ctx, 12, fetchRequest("a", 0, 3, 0), true)
+	kafkatest.WaitFor(t, func() bool { return h.part.Log.HighWatermark() == 3 })
+	again := h.call(ctx, 12, kafkatest.FetchRequest("a", 0, 3, 0), true)
 	h.release()
 	again.want("error 0 end 4 records true")
 }
 
 func TestReadYourWritesOnSeveralPartitions(t *testing.T) {
 	c := startBroker(t, t.TempDir(), "num.partitions", "3").dial()
-	c.createTopic("a")
+	c.AutoCreate("a")
 	ends := make([]int64, 3)
 	for i := range int32(30) {
 		for _, partition := range []int32{i % 3, 2} {
-			r := produceRequest("a", partition, 0, batchOf(t, batch.None, record{"k", "v", nowMillis()}))
+			r := kafkatest.ProduceRequest("a", partition, 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 			r.SetVersion(9)
-			c.send(r)
+			c.Send(r)
 			ends[partition]++
 		}
-		for n, p := range ask[*kmsg.ListOffsetsResponse](c, 7, listRequest("a", timeLatest, 0, 1, 2)).Topics[0].Partitions {
+		for n, p := range kafkatest.Do[*kmsg.ListOffsetsResponse](c, 7, kafkatest.ListOffsetsRequest("a", timeLatest, 0, 1, 2)).Topics[0].Partitions {
 			if int(p.Partition) != n || p.Offset != ends[n] {
 				t.Fatalf("partition %d: %+v, want offset %d", n, p, ends[n])
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/telemetry"
 	"gregor/log/batch"
 )
@@ -59,48 +60,48 @@ func packed(t *testing.T, codec batch.Codec, data []byte) []byte {
 	return out.Bytes()
 }
 
-// subscription asks what to send; the id is zero the first time.
-func (c *client) subscription(id [16]byte) *kmsg.GetTelemetrySubscriptionsResponse {
-	c.t.Helper()
+// subscriptionOf asks what to send; the id is zero the first time.
+func subscriptionOf(c *kafkatest.Client, id [16]byte) *kmsg.GetTelemetrySubscriptionsResponse {
+	c.T.Helper()
 	r := kmsg.NewPtrGetTelemetrySubscriptionsRequest()
 	r.ClientInstanceID = id
-	return ask[*kmsg.GetTelemetrySubscriptionsResponse](c, 0, r)
+	return kafkatest.Do[*kmsg.GetTelemetrySubscriptionsResponse](c, 0, r)
 }
 
-func (c *client) push(s *kmsg.GetTelemetrySubscriptionsResponse, codec int8, data []byte, terminating bool) int16 {
-	c.t.Helper()
+func pushMetrics(c *kafkatest.Client, s *kmsg.GetTelemetrySubscriptionsResponse, codec int8, data []byte, terminating bool) int16 {
+	c.T.Helper()
 	r := kmsg.NewPtrPushTelemetryRequest()
 	r.ClientInstanceID, r.SubscriptionID, r.CompressionType, r.Metrics, r.Terminating = s.ClientInstanceID, s.SubscriptionID, codec, data, terminating
-	return ask[*kmsg.PushTelemetryResponse](c, 0, r).ErrorCode
+	return kafkatest.Do[*kmsg.PushTelemetryResponse](c, 0, r).ErrorCode
 }
 
 // TestTelemetrySubscriptions: what a client is told follows the subscriptions that match it.
 func TestTelemetrySubscriptions(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "telemetry.max.bytes", "5000")
 	c := b.dial()
-	s := c.subscription([16]byte{})
+	s := subscriptionOf(c, [16]byte{})
 	if s.ErrorCode != 0 || s.ClientInstanceID == [16]byte{} || s.PushIntervalMillis != 300_000 || len(s.RequestedMetrics) != 0 || s.TelemetryMaxBytes != 5000 || s.DeltaTemporality ||
 		!slices.Equal(s.AcceptedCompressionTypes, []int8{4, 3, 1, 2}) {
 		t.Errorf("without subscriptions: %+v", s)
 	}
-	if again := c.subscription(s.ClientInstanceID); again.ErrorCode != kerr.ThrottlingQuotaExceeded.Code {
+	if again := subscriptionOf(c, s.ClientInstanceID); again.ErrorCode != kerr.ThrottlingQuotaExceeded.Code {
 		t.Errorf("asked again at once: %+v", again)
 	}
 	for name, keys := range map[string][3]string{"one": {"b.,a.", "60000", "client_id=te.t"}, "two": {"a.", "1000", "client_source_address=127.0.0.1"}, "other": {"*", "100", "client_id=tes"}} {
-		if got := c.increment(resourceClientMetrics, name, false, set("metrics", keys[0]), set("interval.ms", keys[1]), set("match", keys[2])); got != altered {
+		if got := c.IncrementalAlter(resourceClientMetrics, name, false, kafkatest.Set("metrics", keys[0]), kafkatest.Set("interval.ms", keys[1]), kafkatest.Set("match", keys[2])); got != kafkatest.Altered {
 			t.Fatal(got)
 		}
 	}
-	next := c.subscription(s.ClientInstanceID) // not too early: there are other terms
+	next := subscriptionOf(c, s.ClientInstanceID) // not too early: there are other terms
 	if next.ErrorCode != 0 || next.ClientInstanceID != s.ClientInstanceID || next.SubscriptionID == s.SubscriptionID || next.PushIntervalMillis != 1000 ||
 		!slices.Equal(next.RequestedMetrics, []string{"a.", "b."}) {
 		t.Errorf("of two that match: %+v", next)
 	}
-	if got := c.push(s, 0, gaugeData("a.x", 1), false); got != kerr.UnknownSubscriptionID.Code {
+	if got := pushMetrics(c, s, 0, gaugeData("a.x", 1), false); got != kerr.UnknownSubscriptionID.Code {
 		t.Errorf("by the old terms: error %d", got)
 	}
-	c.increment(resourceClientMetrics, "one", false, set("metrics", "*"))
-	if all := c.subscription(s.ClientInstanceID); !slices.Equal(all.RequestedMetrics, []string{""}) {
+	c.IncrementalAlter(resourceClientMetrics, "one", false, kafkatest.Set("metrics", "*"))
+	if all := subscriptionOf(c, s.ClientInstanceID); !slices.Equal(all.RequestedMetrics, []string{""}) {
 		t.Errorf("of all: %+v", all)
 	}
 }
@@ -109,9 +110,9 @@ func TestTelemetrySubscriptions(t *testing.T) {
 func TestPushTelemetry(t *testing.T) {
 	b := startBroker(t, t.TempDir(), "gregor.metrics.listener", "127.0.0.1:0", "telemetry.max.bytes", "50000")
 	c := b.dial()
-	c.id = "a \"quoted\\\n client"
+	c.ID = "a \"quoted\\\n client"
 	for codec := batch.None; codec <= batch.Zstd; codec++ {
-		if got := c.push(c.subscription([16]byte{}), int8(codec), packed(t, codec, gaugeData("org.apache.kafka.x", float64(codec))), false); got != 0 {
+		if got := pushMetrics(c, subscriptionOf(c, [16]byte{}), int8(codec), packed(t, codec, gaugeData("org.apache.kafka.x", float64(codec))), false); got != 0 {
 			t.Errorf("codec %d: error %d", codec, got)
 		}
 	}
@@ -139,26 +140,26 @@ func TestPushTelemetry(t *testing.T) {
 		"cut gzip":    {1, packed(t, batch.Gzip, gaugeData("x", 1))[:20], kerr.InvalidRecord},
 		"zstd header": {4, []byte{0x28, 0xb5, 0x2f, 0xfd}, kerr.InvalidRecord},
 	} {
-		if got := c.push(c.subscription([16]byte{}), p.codec, p.data, false); got != p.want.Code {
+		if got := pushMetrics(c, subscriptionOf(c, [16]byte{}), p.codec, p.data, false); got != p.want.Code {
 			t.Errorf("%s: error %d, want %v", name, got, p.want)
 		}
 	}
-	if got := c.push(c.subscription([16]byte{}), 1, bomb, false); got != kerr.TelemetryTooLarge.Code {
+	if got := pushMetrics(c, subscriptionOf(c, [16]byte{}), 1, bomb, false); got != kerr.TelemetryTooLarge.Code {
 		t.Errorf("a bomb of %d bytes: error %d", len(bomb), got)
 	}
-	s := c.subscription([16]byte{})
+	s := subscriptionOf(c, [16]byte{})
 	for i, want := range []int16{0, kerr.ThrottlingQuotaExceeded.Code} {
-		if got := c.push(s, 0, gaugeData("x", 1), false); got != want {
+		if got := pushMetrics(c, s, 0, gaugeData("x", 1), false); got != want {
 			t.Errorf("push %d: error %d, want %d", i, got, want)
 		}
 	}
-	if got := c.push(s, 0, nil, true); got != 0 {
+	if got := pushMetrics(c, s, 0, nil, true); got != 0 {
 		t.Errorf("the last: error %d", got)
 	}
-	if got := c.push(s, 0, nil, false); got != kerr.InvalidRequest.Code {
+	if got := pushMetrics(c, s, 0, nil, false); got != kerr.InvalidRequest.Code {
 		t.Errorf("after the last: error %d", got)
 	}
-	if got := c.push(&kmsg.GetTelemetrySubscriptionsResponse{}, 0, nil, false); got != kerr.InvalidRequest.Code {
+	if got := pushMetrics(c, &kmsg.GetTelemetrySubscriptionsResponse{}, 0, nil, false); got != kerr.InvalidRequest.Code {
 		t.Errorf("without an id: error %d", got)
 	}
 }
@@ -167,8 +168,8 @@ func TestPushTelemetry(t *testing.T) {
 func TestKgoTelemetry(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("told")
-	if got := c.increment(resourceClientMetrics, "all", false, set("metrics", "*"), set("interval.ms", "100"), set("match", "client_id=teller")); got != altered {
+	c.AutoCreate("told")
+	if got := c.IncrementalAlter(resourceClientMetrics, "all", false, kafkatest.Set("metrics", "*"), kafkatest.Set("interval.ms", "100"), kafkatest.Set("match", "client_id=teller")); got != kafkatest.Altered {
 		t.Fatal(got)
 	}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ClientID("teller"), kgo.DefaultProduceTopic("told"))
@@ -178,7 +179,7 @@ func TestKgoTelemetry(t *testing.T) {
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	waitFor(t, func() bool {
+	kafkatest.WaitFor(t, func() bool {
 		if err := cl.ProduceSync(ctx, kgo.StringRecord("x")).FirstErr(); err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 func TestDeleteTopicsWithoutIDs(t *testing.T) {
@@ -14,13 +16,13 @@ func TestDeleteTopicsWithoutIDs(t *testing.T) {
 		b.change(madeByTool(name, `"0":[0]`))
 		wantCode(t, "LeaderAndIsr", b.boss().lead(4, name, [16]byte{}, alone(0, 0, 0)), nil)
 	}
-	resp := ask[*kmsg.DeleteTopicsResponse](b.dial(), 6, deleteRequest("a", "b"))
+	resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](b.dial(), 6, kafkatest.DeleteTopicsRequest("a", "b"))
 	if len(resp.Topics) != len(names) {
 		t.Fatalf("%d results for %v", len(resp.Topics), names)
 	}
 	for i, name := range names {
-		if got := resp.Topics[i]; text(got.Topic) != name || got.ErrorCode != 0 || b.catalog.ByName(name) != nil {
-			t.Errorf("%s is not deleted: result for %s with error %d", name, text(got.Topic), got.ErrorCode)
+		if got := resp.Topics[i]; kafkatest.Text(got.Topic) != name || got.ErrorCode != 0 || b.catalog.ByName(name) != nil {
+			t.Errorf("%s is not deleted: result for %s with error %d", name, kafkatest.Text(got.Topic), got.ErrorCode)
 		}
 	}
 }
@@ -30,9 +32,9 @@ func TestTopicIsFoundByIDAssignedLater(t *testing.T) {
 	b := startShared(t, Config{}, t.TempDir())
 	o, id := b.boss(), [16]byte{1}
 	fetch := func() int16 {
-		r := fetchRequest("", 0, 0, 0)
+		r := kafkatest.FetchRequest("", 0, 0, 0)
 		r.Topics[0].TopicID = id
-		return ask[*kmsg.FetchResponse](o.client, 13, r).Topics[0].Partitions[0].ErrorCode
+		return kafkatest.Do[*kmsg.FetchResponse](o.Client, 13, r).Topics[0].Partitions[0].ErrorCode
 	}
 	wantCode(t, "LeaderAndIsr without id", o.lead(4, "a", [16]byte{}, alone(0, 0, 0)), nil)
 	wantCode(t, "LeaderAndIsr with id", o.lead(5, "a", id, alone(0, 0, 0)), nil)

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
 )
 
-// pages asks for partitions with a limit, from a cursor "topic/partition" on ("" for none), and shows the answer as "topic:partitions" and the cursor.
-func (c *client) pages(limit int32, cursor string, topics ...string) (string, *kmsg.DescribeTopicPartitionsResponse) {
-	c.t.Helper()
+// topicPages asks for partitions with a limit, from a cursor "topic/partition" on ("" for none), and shows the answer as "topic:partitions" and the cursor.
+func topicPages(c *kafkatest.Client, limit int32, cursor string, topics ...string) (string, *kmsg.DescribeTopicPartitionsResponse) {
+	c.T.Helper()
 	r := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	r.ResponsePartitionLimit = limit
 	for _, name := range topics {
@@ -24,10 +26,10 @@ func (c *client) pages(limit int32, cursor string, topics ...string) (string, *k
 		fmt.Sscan(partition, &at.Partition)
 		r.Cursor = &at
 	}
-	resp := ask[*kmsg.DescribeTopicPartitionsResponse](c, 0, r)
+	resp := kafkatest.Do[*kmsg.DescribeTopicPartitionsResponse](c, 0, r)
 	var out []string
 	for _, got := range resp.Topics {
-		s := text(got.Topic) + ":"
+		s := kafkatest.Text(got.Topic) + ":"
 		if got.ErrorCode != 0 {
 			s += fmt.Sprint("error ", got.ErrorCode)
 		}
@@ -45,9 +47,9 @@ func (c *client) pages(limit int32, cursor string, topics ...string) (string, *k
 func TestDescribeTopicPartitions(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.create("bb", 2)
-	created := c.create("aa", 2)
-	c.create("cc", 1)
+	c.CreateTopic("bb", 2)
+	created := c.CreateTopic("aa", 2)
+	c.CreateTopic("cc", 1)
 	tests := []struct {
 		limit  int32
 		cursor string
@@ -70,11 +72,11 @@ func TestDescribeTopicPartitions(t *testing.T) {
 		{2000, "bb/-1", []string{"bb", "aa"}, "bb:error 42 aa:error 42"},
 	}
 	for _, tt := range tests {
-		if got, _ := c.pages(tt.limit, tt.cursor, tt.topics...); got != tt.want {
+		if got, _ := topicPages(c, tt.limit, tt.cursor, tt.topics...); got != tt.want {
 			t.Errorf("limit %d cursor %q topics %q: got %q, want %q", tt.limit, tt.cursor, tt.topics, got, tt.want)
 		}
 	}
-	_, resp := c.pages(1, "", "aa")
+	_, resp := topicPages(c, 1, "", "aa")
 	got := resp.Topics[0]
 	if got.TopicID != created.TopicID || got.IsInternal || got.AuthorizedOperations != 3576 {
 		t.Errorf("topic is %+v", got)
@@ -87,8 +89,8 @@ func TestDescribeTopicPartitions(t *testing.T) {
 // TestDescribedPartitionsAreLimited: the broker's limit counts where it is below the client's.
 func TestDescribedPartitionsAreLimited(t *testing.T) {
 	c := startBroker(t, t.TempDir(), "max.request.partition.size.limit", "2").dial()
-	c.create("a", 3)
-	if got, _ := c.pages(2000, ""); got != "a:01 next a/2" {
+	c.CreateTopic("a", 3)
+	if got, _ := topicPages(c, 2000, ""); got != "a:01 next a/2" {
 		t.Error(got)
 	}
 }

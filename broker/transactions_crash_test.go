@@ -11,9 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/log/batch"
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -70,16 +68,16 @@ type ledgerEntry struct {
 
 func (l *ledgerEntry) value(p int32) string { return fmt.Sprintf("%s/%d/%d", l.id, l.number, p) }
 
-func (w *crashWorld) start(fs vfs.FS) (*testBroker, *client) {
+func (w *crashWorld) start(fs vfs.FS) (*testBroker, *kafkatest.Client) {
 	w.t.Helper()
-	b := newBroker(w.t, Config{FS: fs}, w.dir, quickGroups("transaction.state.log.num.partitions", "3", "num.partitions", fmt.Sprint(crashPartitions))...)
+	b := newBroker(w.t, Config{FS: fs}, w.dir, kafkatest.QuickGroups("transaction.state.log.num.partitions", "3", "num.partitions", fmt.Sprint(crashPartitions))...)
 	if err := b.Start(w.t.Context()); err != nil {
 		w.t.Fatal(err)
 	}
 	w.t.Cleanup(b.abandon)
 	c := b.dial()
-	c.findTxnCoordinator("t")
-	c.createTopic("out")
+	c.FindTxnCoordinator("t")
+	c.AutoCreate("out")
 	return b, c
 }
 
@@ -125,7 +123,7 @@ func (p *crashProducer) stop() bool { return p.crashed.Load() == 2 }
 
 func (p *crashProducer) run() {
 	c := p.b.dial()
-	x := c.initTxn(p.id, p.r.IntN(2) == 0)
+	x := c.InitTxn(p.id, p.r.IntN(2) == 0)
 	sequence := make(map[int32]int32) // of the epoch
 	for n := int64(1); !p.stop(); n++ {
 		l := &ledgerEntry{id: p.id, number: n, commit: p.r.IntN(3) > 0}
@@ -143,40 +141,40 @@ func (p *crashProducer) run() {
 		if p.crashed.Load() == 0 {
 			l.acked.Store(true)
 		}
-		if x.tv2 {
+		if x.Version2 {
 			clear(sequence)
 		}
 	}
 }
 
 // transaction runs one; false when the producer is to stop in the middle of it.
-func (p *crashProducer) transaction(x *txnClient, l *ledgerEntry, sequence map[int32]int32) bool {
+func (p *crashProducer) transaction(x *kafkatest.TxnClient, l *ledgerEntry, sequence map[int32]int32) bool {
 	check := func(what string, code int16) {
 		if code != 0 {
 			p.w.t.Errorf("%s: error %d", what, code)
 		}
 	}
 	version, commitVersion := int16(12), int16(5)
-	if !x.tv2 {
+	if !x.Version2 {
 		version, commitVersion = 11, 4
-		check("add offsets", x.addOffsets(p.id))
+		check("add offsets", x.AddOffsets(p.id))
 	}
 	for _, part := range l.wrote {
-		if !x.tv2 {
-			check("add", x.add("out", part))
+		if !x.Version2 {
+			check("add", x.AddPartitions("out", part))
 		}
-		x.who.Sequence = sequence[part]
-		check("write", retried(p.w.t, func() int16 { return x.write(version, "out", part, l.value(part)) }))
+		x.Producer.Sequence = sequence[part]
+		check("write", kafkatest.Retry(p.w.t, func() int16 { return x.Write(version, "out", part, l.value(part)) }))
 		sequence[part]++
 		if p.stop() {
 			return false
 		}
 	}
-	check("offset", x.commitOffset(commitVersion, p.id, "out", l.number))
+	check("offset", x.CommitTxnOffset(commitVersion, p.id, "out", l.number))
 	if p.stop() {
 		return false
 	}
-	check("end", x.end(l.commit))
+	check("end", x.End(l.commit))
 	return true
 }
 
@@ -185,15 +183,15 @@ func (w *crashWorld) check() {
 	w.t.Helper()
 	b, c := w.start(w.fs)
 	defer b.abandon()
-	waitFor(w.t, func() bool { return loaded(b) })
+	kafkatest.WaitFor(w.t, func() bool { return loaded(b) })
 	for i := range w.ids {
-		c.initTxn(fmt.Sprint("id-", i+1), false) // ends what is open
+		c.InitTxn(fmt.Sprint("id-", i+1), false) // ends what is open
 	}
 	var seen [crashPartitions][]string
 	for p := range int32(crashPartitions) {
 		log := b.catalog.ByName("out").Partition(p).Log
-		waitFor(w.t, func() bool { return log.LastStable() == log.EndOffset() })
-		seen[p] = c.committedValues("out", p)
+		kafkatest.WaitFor(w.t, func() bool { return log.LastStable() == log.EndOffset() })
+		seen[p] = c.CommittedValues("out", p)
 	}
 	offsets := map[string]int64{}
 	for _, l := range w.ledger {
@@ -203,7 +201,7 @@ func (w *crashWorld) check() {
 		}
 	}
 	for id, n := range offsets {
-		waitFor(w.t, func() bool { return c.fetchOne(id, "out").Offset == n })
+		kafkatest.WaitFor(w.t, func() bool { return c.FetchOffset(id, "out").Offset == n })
 	}
 	w.checkOrder(&seen)
 	// The disk that the broker used meanwhile is the next one's.
@@ -242,48 +240,5 @@ func (w *crashWorld) checkOrder(seen *[crashPartitions][]string) {
 			}
 			last[id] = n
 		}
-	}
-}
-
-// committedValues are all values of a partition as a read_committed consumer gets them.
-func (c *client) committedValues(topic string, partition int32) []string {
-	c.t.Helper()
-	var out []string
-	for offset := int64(0); ; {
-		r := fetchRequest(topic, partition, offset, 0)
-		r.IsolationLevel = 1
-		got := ask[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]
-		next := offset
-		aborting := map[int64]bool{}
-		for set := got.RecordBatches; len(set) >= batch.HeaderSize; {
-			h, err := batch.ReadHeader(set)
-			if err != nil {
-				c.t.Fatal(err)
-			}
-			if h.Size() > len(set) {
-				break
-			}
-			for _, a := range got.AbortedTransactions {
-				if h.BaseOffset+int64(h.LastDelta) >= a.FirstOffset && h.ProducerID == a.ProducerID {
-					aborting[a.ProducerID] = true
-				}
-			}
-			switch {
-			case h.Control():
-				// An aborted transaction ends with its marker; a later one of the producer is in the list by itself.
-				got.AbortedTransactions = slices.DeleteFunc(got.AbortedTransactions, func(a kmsg.FetchResponseTopicPartitionAbortedTransaction) bool {
-					return a.ProducerID == h.ProducerID && a.FirstOffset < h.BaseOffset && aborting[a.ProducerID]
-				})
-				delete(aborting, h.ProducerID)
-			case h.BaseOffset >= offset && !aborting[h.ProducerID]:
-				out = append(out, values(c.t, set[:h.Size()], offset)...)
-			}
-			next = h.BaseOffset + int64(h.LastDelta) + 1
-			set = set[h.Size():]
-		}
-		if next == offset {
-			return out
-		}
-		offset = next
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"gregor/broker/internal/kafkatest"
 )
 
 // TestKgoTransactions runs franz-go's read, process, write loop: every input is in the output once, whatever was aborted. With the versions of
@@ -26,13 +28,13 @@ func runEtl(t *testing.T, versions *kversion.Versions, level int16) {
 	const inputs, perTxn = 300, 10
 	b, c := txnBroker(t, t.TempDir(), "num.partitions", "3")
 	features := kmsg.NewPtrUpdateFeaturesRequest()
-	features.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{toLevel(level, true, featureSafeDowngrade)}
-	if resp := ask[*kmsg.UpdateFeaturesResponse](c, 2, features); resp.ErrorCode != 0 {
+	features.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{kafkatest.FeatureUpdate(level, true, featureSafeDowngrade)}
+	if resp := kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, features); resp.ErrorCode != 0 {
 		t.Fatalf("level %d: %+v", level, resp)
 	}
-	c.createTopic("in")
-	c.createTopic("out")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	c.AutoCreate("in")
+	c.AutoCreate("out")
+	ctx, cancel := context.WithTimeout(t.Context(), kafkatest.Timeout)
 	defer cancel()
 	opts := []kgo.Opt{kgo.SeedBrokers(b.Addr()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(50 * time.Millisecond)}
 	if versions != nil {

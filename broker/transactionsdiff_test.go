@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/twophase"
 	"gregor/log/batch"
 )
@@ -17,7 +18,7 @@ import (
 // TestTransactionsAsKafka compares answers with those of Apache Kafka (testdata/transactions, written by TestRecordTransactions). Producer ids are
 // renamed. Answers that pass, as CONCURRENT_TRANSACTIONS, are not noted: how many of them there are depends on the time.
 func TestTransactionsAsKafka(t *testing.T) {
-	asKafka(t, "transactions", quickGroups("offsets.topic.num.partitions", "50"), playTransactions, txnDeviates)
+	asKafka(t, "transactions", kafkatest.QuickGroups("offsets.topic.num.partitions", "50"), playTransactions, txnDeviates)
 }
 
 // txnDeviates reports if an answer is known to differ from that version of Kafka, because versions of Kafka differ from each other. We do as the
@@ -157,9 +158,9 @@ func (p *txnPlay) settled(name string, version int16, r kmsg.Request) kmsg.Respo
 	span := p.ranges[r.Key()]
 	r.SetVersion(min(max(version, span[0]), span[1]))
 	var resp kmsg.Response
-	waitFor(p.t, func() bool {
-		p.c.send(r)
-		resp = p.c.receive(r, p.c.next)
+	kafkatest.WaitFor(p.t, func() bool {
+		p.c.Send(r)
+		resp = p.c.Receive(r, p.c.CorrelationID)
 		return !passing(codeOf(resp))
 	})
 	p.note(name, resp)
@@ -172,15 +173,15 @@ func (p *txnPlay) prepare() {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "play", 3, 1
 	r.Topics, r.TimeoutMillis = append(r.Topics, topic), 10_000
-	waitFor(p.t, func() bool {
-		code := ask[*kmsg.CreateTopicsResponse](p.c, 5, r).Topics[0].ErrorCode
+	kafkatest.WaitFor(p.t, func() bool {
+		code := kafkatest.Do[*kmsg.CreateTopicsResponse](p.c, 5, r).Topics[0].ErrorCode
 		return code == 0 || code == kerr.TopicAlreadyExists.Code
 	})
 	for kind := range int8(2) {
-		waitFor(p.t, func() bool {
+		kafkatest.WaitFor(p.t, func() bool {
 			f := kmsg.NewPtrFindCoordinatorRequest()
 			f.CoordinatorType, f.CoordinatorKey = kind, "play"
-			return ask[*kmsg.FindCoordinatorResponse](p.c, 2, f).ErrorCode == 0
+			return kafkatest.Do[*kmsg.FindCoordinatorResponse](p.c, 2, f).ErrorCode == 0
 		})
 	}
 	for v := int16(1); v <= 6; v++ {
@@ -194,18 +195,18 @@ func (p *txnPlay) prepare() {
 	}
 	for _, id := range ids { // each may be in a partition that is not loaded yet
 		p.txn = id
-		waitFor(p.t, func() bool {
-			return !passing(ask[*kmsg.EndTxnResponse](p.c, 1, p.endRequest(batch.Producer{}, true)).ErrorCode)
+		kafkatest.WaitFor(p.t, func() bool {
+			return !passing(kafkatest.Do[*kmsg.EndTxnResponse](p.c, 1, p.endRequest(batch.Producer{}, true)).ErrorCode)
 		})
 	}
 	none := kmsg.NewPtrInitProducerIDRequest()
-	waitFor(p.t, func() bool { return ask[*kmsg.InitProducerIDResponse](p.c, 1, none).ErrorCode == 0 })
+	kafkatest.WaitFor(p.t, func() bool { return kafkatest.Do[*kmsg.InitProducerIDResponse](p.c, 1, none).ErrorCode == 0 })
 	name := "play"
 	m := kmsg.NewPtrMetadataRequest()
 	m.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
 	if p.ranges[3][1] >= 10 {
-		waitFor(p.t, func() bool {
-			got := ask[*kmsg.MetadataResponse](p.c, 10, m).Topics[0]
+		kafkatest.WaitFor(p.t, func() bool {
+			got := kafkatest.Do[*kmsg.MetadataResponse](p.c, 10, m).Topics[0]
 			p.topicID = got.TopicID
 			return got.ErrorCode == 0 && len(got.Partitions) == 3
 		})
@@ -278,7 +279,7 @@ func (p *txnPlay) batchRequest(as batch.Producer, partition int32) *kmsg.Produce
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	r := produceRequest("play", partition, -1, b)
+	r := kafkatest.ProduceRequest("play", partition, -1, b)
 	r.Topics[0].TopicID = p.topicID
 	id := p.txn
 	r.TransactionID = &id

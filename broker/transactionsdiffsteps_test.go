@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
@@ -105,7 +106,7 @@ func (p *txnPlay) transaction(v int16, group string, commit bool) {
 	p.settled(when, old(v, 3), p.addOffsetsRequest(p.who, group))
 	p.settled(when, old(v, 4), p.offsetsRequest(p.who, group))
 	p.members(v, group, when)
-	f := fetchOffsetsRequest(group, "play", 0)
+	f := kafkatest.OffsetFetchRequest(group, "play", 0)
 	f.RequireStable = true
 	p.upTo(when+", stable", 7, f)
 	f.RequireStable = false
@@ -118,7 +119,9 @@ func (p *txnPlay) transaction(v int16, group string, commit bool) {
 	p.settled(when+", the opposite", old(v, 4), p.endRequest(p.who, !commit))
 	p.describe(when + ", ended")
 	if commit {
-		waitFor(p.t, func() bool { return ask[*kmsg.OffsetFetchResponse](p.c, 5, f).Topics[0].Partitions[0].Offset == 7 })
+		kafkatest.WaitFor(p.t, func() bool {
+			return kafkatest.Do[*kmsg.OffsetFetchResponse](p.c, 5, f).Topics[0].Partitions[0].Offset == 7
+		})
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/txn"
@@ -23,7 +24,7 @@ import (
 // twoBrokers are two brokers on trees of their own, so that tests say who leads what; the second is the neighbour, whose questions are tapped.
 func twoBrokers(t *testing.T, settings ...string) (here, there *testBroker, tap *tappedAsker) {
 	t.Helper()
-	settings = quickGroups(append([]string{"transaction.state.log.num.partitions", "4"}, settings...)...)
+	settings = kafkatest.QuickGroups(append([]string{"transaction.state.log.num.partitions", "4"}, settings...)...)
 	here = startBroker(t, t.TempDir(), settings...)
 	there = newBroker(t, Config{}, t.TempDir(), append(settings, "broker.id", strconv.Itoa(neighbour))...)
 	tap = &tappedAsker{Client: there.peers}
@@ -78,37 +79,37 @@ func (b *testBroker) coordinatorEpoch(topic string, partition int32, producer in
 func TestTransactionCoordinatorMoves(t *testing.T) {
 	b, c := txnBroker(t, t.TempDir())
 	b.seeNeighbour()
-	c.createTopic("out")
-	p := c.initTxn("t", false)
-	if got := p.add("out", 0); got != 0 {
+	c.AutoCreate("out")
+	p := c.InitTxn("t", false)
+	if got := p.AddPartitions("out", 0); got != 0 {
 		t.Fatalf("add: error %d", got)
 	}
-	if got := p.write(9, "out", 0, "a"); got != 0 {
+	if got := p.Write(9, "out", 0, "a"); got != 0 {
 		t.Fatalf("write: error %d", got)
 	}
 	at := int32(partitionForKey("t", 4))
 	b.ledBy(replica.TransactionsTopic, at, neighbour, 1)
 	b.settled()
 	moved := kerr.NotCoordinator.Code
-	if got := p.end(true); got != moved {
+	if got := p.End(true); got != moved {
 		t.Errorf("end: error %d", got)
 	}
-	if got := p.add("out", 0); got != moved {
+	if got := p.AddPartitions("out", 0); got != moved {
 		t.Errorf("add: error %d", got)
 	}
-	if node, where, code := c.coordinatorOfKey(4, coordinatorOfTxn, "t"); node != neighbour || where != "there:99" || code != 0 {
+	if node, where, code := coordinatorOfKey(c, 4, coordinatorOfTxn, "t"); node != neighbour || where != "there:99" || code != 0 {
 		t.Errorf("coordinator is %d at %s, error %d", node, where, code)
 	}
-	if got := ask[*kmsg.ListTransactionsResponse](c, 0, kmsg.NewPtrListTransactionsRequest()); got.ErrorCode != 0 || len(got.TransactionStates) != 0 {
+	if got := kafkatest.Do[*kmsg.ListTransactionsResponse](c, 0, kmsg.NewPtrListTransactionsRequest()); got.ErrorCode != 0 || len(got.TransactionStates) != 0 {
 		t.Errorf("list is %+v", got)
 	}
 	b.ledBy(replica.TransactionsTopic, at, b.nodeID, 5)
 	b.settled()
-	if got := p.end(true); got != 0 {
+	if got := p.End(true); got != 0 {
 		t.Fatalf("end: error %d", got)
 	}
-	waitFor(t, func() bool { return b.stable("out", 0) == 2 })
-	if got := b.coordinatorEpoch("out", 0, p.who.ID); got != 5 {
+	kafkatest.WaitFor(t, func() bool { return b.stable("out", 0) == 2 })
+	if got := b.coordinatorEpoch("out", 0, p.Producer.ID); got != 5 {
 		t.Errorf("the marker has coordinator epoch %d", got)
 	}
 }
@@ -117,39 +118,39 @@ func TestTransactionCoordinatorMoves(t *testing.T) {
 func TestMarkersElsewhere(t *testing.T) {
 	here, there, _ := twoBrokers(t, "transaction.partition.verification.enable", "false")
 	c, other := here.dial(), there.dial()
-	c.findTxnCoordinator("t")
-	other.createTopic("out")
-	c.createTopic("out")
-	c.createTopic("own")
+	c.FindTxnCoordinator("t")
+	other.AutoCreate("out")
+	c.AutoCreate("out")
+	c.AutoCreate("own")
 	here.ledBy("out", 0, neighbour, 0)
-	p := c.initTxn("t", false)
+	p := c.InitTxn("t", false)
 	for _, name := range []string{"out", "own"} {
-		if got := p.add(name, 0); got != 0 {
+		if got := p.AddPartitions(name, 0); got != 0 {
 			t.Fatalf("add %s: error %d", name, got)
 		}
 	}
 	q := *p
-	q.client = other
-	if got := q.write(9, "out", 0, "a"); got != 0 {
+	q.Client = other
+	if got := q.Write(9, "out", 0, "a"); got != 0 {
 		t.Fatalf("write elsewhere: error %d", got)
 	}
-	if got := p.write(9, "own", 0, "a"); got != 0 {
+	if got := p.Write(9, "own", 0, "a"); got != 0 {
 		t.Fatalf("write: error %d", got)
 	}
-	if got := p.end(true); got != 0 {
+	if got := p.End(true); got != 0 {
 		t.Fatalf("end: error %d", got)
 	}
-	waitFor(t, func() bool { return here.stable("own", 0) == 2 })
+	kafkatest.WaitFor(t, func() bool { return here.stable("own", 0) == 2 })
 	if got := there.stable("out", 0); got != 0 {
 		t.Errorf("last stable offset is %d before the broker is known", got)
 	}
 	here.sees(there, here.nodeID)
-	waitFor(t, func() bool { return there.stable("out", 0) == 2 })
+	kafkatest.WaitFor(t, func() bool { return there.stable("out", 0) == 2 })
 	// The next transaction begins when this one is complete.
-	if got := p.add("own", 0); got != 0 {
+	if got := p.AddPartitions("own", 0); got != 0 {
 		t.Errorf("add: error %d", got)
 	}
-	if got := there.coordinatorEpoch("out", 0, p.who.ID); got != 0 {
+	if got := there.coordinatorEpoch("out", 0, p.Producer.ID); got != 0 {
 		t.Errorf("the marker has coordinator epoch %d", got)
 	}
 }
@@ -157,17 +158,17 @@ func TestMarkersElsewhere(t *testing.T) {
 // TestMarkerOfUnknownTopic: a topic that the metadata has and this broker does not know yet gets its marker when it does.
 func TestMarkerOfUnknownTopic(t *testing.T) {
 	b, c := txnBroker(t, t.TempDir())
-	c.createTopic("out")
-	p := c.initTxn("t", false)
-	if got := p.add("out", 0); got != 0 {
+	c.AutoCreate("out")
+	p := c.InitTxn("t", false)
+	if got := p.AddPartitions("out", 0); got != 0 {
 		t.Fatalf("add: error %d", got)
 	}
-	if got := p.write(9, "out", 0, "a"); got != 0 {
+	if got := p.Write(9, "out", 0, "a"); got != 0 {
 		t.Fatalf("write: error %d", got)
 	}
 	out := b.catalog.ByName("out")
 	b.catalog.Remove(out)
-	if got := p.end(true); got != 0 {
+	if got := p.End(true); got != 0 {
 		t.Fatalf("end: error %d", got)
 	}
 	part, _ := b.txns.find("t")
@@ -176,9 +177,9 @@ func TestMarkerOfUnknownTopic(t *testing.T) {
 		part.read("t", func(x *txn.Txn) { state = x.State() })
 		return state == txn.PrepareCommit
 	}
-	waitFor(t, waiting)
+	kafkatest.WaitFor(t, waiting)
 	b.catalog.Add(out)
-	waitFor(t, func() bool { return b.stable("out", 0) == 2 && !waiting() })
+	kafkatest.WaitFor(t, func() bool { return b.stable("out", 0) == 2 && !waiting() })
 }
 
 // TestControllerElsewhere: what is missing is asked of the controller, whatever clients are told meanwhile.
@@ -188,14 +189,14 @@ func TestControllerElsewhere(t *testing.T) {
 	here.sees(there, neighbour)
 	c := here.dial()
 	for name, ask := range map[string]func() int16{
-		replica.OffsetsTopic:      func() int16 { _, _, code := c.coordinatorOfKey(4, coordinatorOfGroup, "g"); return code },
-		replica.TransactionsTopic: func() int16 { _, _, code := c.coordinatorOfKey(4, coordinatorOfTxn, "t"); return code },
+		replica.OffsetsTopic:      func() int16 { _, _, code := coordinatorOfKey(c, 4, coordinatorOfGroup, "g"); return code },
+		replica.TransactionsTopic: func() int16 { _, _, code := coordinatorOfKey(c, 4, coordinatorOfTxn, "t"); return code },
 		"t": func() int16 {
 			name := "t"
 			r := kmsg.NewPtrMetadataRequest()
 			r.AllowAutoTopicCreation = true
 			r.Topics = []kmsg.MetadataRequestTopic{{Topic: &name}}
-			return ask[*kmsg.MetadataResponse](c, 9, r).Topics[0].ErrorCode
+			return kafkatest.Do[*kmsg.MetadataResponse](c, 9, r).Topics[0].ErrorCode
 		},
 	} {
 		want := kerr.CoordinatorNotAvailable.Code
@@ -227,7 +228,7 @@ func TestControllerElsewhere(t *testing.T) {
 // is there.
 func TestTransactionLeadershipFlips(t *testing.T) {
 	b, c := txnBroker(t, t.TempDir(), "transaction.state.log.num.partitions", "1")
-	c.createTopic("out")
+	c.AutoCreate("out")
 	var stop atomic.Bool
 	var wg sync.WaitGroup
 	committed := make([]int, 3)
@@ -235,9 +236,9 @@ func TestTransactionLeadershipFlips(t *testing.T) {
 		busy := b.dial()
 		wg.Go(func() {
 			for !stop.Load() {
-				p, ok := busy.tryInit(fmt.Sprint("t", i))
+				p, ok := tryInit(busy, fmt.Sprint("t", i))
 				for n := 0; ok && !stop.Load(); n++ {
-					ok = p.write(12, "out", 0, fmt.Sprintf("%d-%d", i, committed[i])) == 0 && p.end(true) == 0
+					ok = p.Write(12, "out", 0, fmt.Sprintf("%d-%d", i, committed[i])) == 0 && p.End(true) == 0
 					if ok {
 						committed[i]++
 					}
@@ -247,7 +248,7 @@ func TestTransactionLeadershipFlips(t *testing.T) {
 	}
 	for epoch := int32(1); epoch <= 60; epoch += 2 {
 		done := b.catalog.ByName("out").Partition(0).Log.EndOffset() + 4
-		waitFor(t, func() bool { return b.catalog.ByName("out").Partition(0).Log.EndOffset() >= done })
+		kafkatest.WaitFor(t, func() bool { return b.catalog.ByName("out").Partition(0).Log.EndOffset() >= done })
 		b.ledBy(replica.TransactionsTopic, 0, neighbour, epoch)
 		if epoch%3 == 0 {
 			b.settled()
@@ -259,16 +260,16 @@ func TestTransactionLeadershipFlips(t *testing.T) {
 	b.settled()
 	all := 0
 	for i := range committed {
-		c.initTxn(fmt.Sprint("t", i), true) // ends what is open
+		c.InitTxn(fmt.Sprint("t", i), true) // ends what is open
 		all += committed[i]
 	}
 	log := b.catalog.ByName("out").Partition(0).Log
-	waitFor(t, func() bool { return log.LastStable() == log.EndOffset() })
+	kafkatest.WaitFor(t, func() bool { return log.LastStable() == log.EndOffset() })
 	seen := 0
-	r := fetchRequest("out", 0, 0, 0)
+	r := kafkatest.FetchRequest("out", 0, 0, 0)
 	r.IsolationLevel = 1
 	for r.Topics[0].Partitions[0].FetchOffset < log.EndOffset() {
-		got := ask[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]
+		got := kafkatest.Do[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]
 		at, n, next := committedIn(t, got, r.Topics[0].Partitions[0].FetchOffset)
 		if at == next {
 			t.Fatalf("nothing at %d", at)
@@ -283,11 +284,11 @@ func TestTransactionLeadershipFlips(t *testing.T) {
 }
 
 // tryInit takes an id, unless the coordinator is not here.
-func (c *client) tryInit(id string) (*txnClient, bool) {
-	r := idRequest(&id, -1, -1)
+func tryInit(c *kafkatest.Client, id string) (*kafkatest.TxnClient, bool) {
+	r := kafkatest.InitProducerIDRequest(&id, -1, -1)
 	r.TransactionTimeoutMillis = 60_000
-	resp := ask[*kmsg.InitProducerIDResponse](c, 4, r)
-	return &txnClient{client: c, id: id, tv2: true, who: batch.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}}, resp.ErrorCode == 0
+	resp := kafkatest.Do[*kmsg.InitProducerIDResponse](c, 4, r)
+	return &kafkatest.TxnClient{Client: c, TransactionalID: id, Version2: true, Producer: batch.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}}, resp.ErrorCode == 0
 }
 
 // committedIn counts the records of one answer that are not of aborted transactions, and says where to go on.

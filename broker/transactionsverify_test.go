@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 	"gregor/log/producer"
@@ -41,8 +42,8 @@ func apart(t *testing.T) (here, there *testBroker, tap *tappedAsker) {
 	here, there, tap = twoBrokers(t)
 	for _, b := range []*testBroker{here, there} {
 		c := b.dial()
-		c.findTxnCoordinator("t")
-		c.createTopic("out")
+		c.FindTxnCoordinator("t")
+		c.AutoCreate("out")
 	}
 	here.sees(there, here.nodeID)
 	there.sees(here, here.nodeID)
@@ -57,49 +58,49 @@ func apart(t *testing.T) (here, there *testBroker, tap *tappedAsker) {
 // TestVerifiedElsewhere: a broker that does not coordinate a transaction asks about its first batch in a partition, and about no others.
 func TestVerifiedElsewhere(t *testing.T) {
 	here, there, tap := apart(t)
-	p := here.dial().initTxn("t", false)
+	p := here.dial().InitTxn("t", false)
 	q := *p
-	q.client = there.dial()
-	if got := q.write(9, "out", 0, "early"); got != kerr.InvalidTxnState.Code {
+	q.Client = there.dial()
+	if got := q.Write(9, "out", 0, "early"); got != kerr.InvalidTxnState.Code {
 		t.Errorf("write to a partition that is not in the transaction: error %d", got)
 	}
-	if got := q.write(11, "out", 0, "early"); got != kerr.TransactionAbortable.Code {
+	if got := q.Write(11, "out", 0, "early"); got != kerr.TransactionAbortable.Code {
 		t.Errorf("v11 write to a partition that is not in the transaction: error %d", got)
 	}
-	if got := q.commitOffset(3, "g", "out", 1); got != kerr.InvalidTxnState.Code {
+	if got := q.CommitTxnOffset(3, "g", "out", 1); got != kerr.InvalidTxnState.Code {
 		t.Errorf("offset commit without its partition: error %d", got)
 	}
 	for round := range int64(3) {
-		if got := p.add("out", 0); got != 0 {
+		if got := p.AddPartitions("out", 0); got != 0 {
 			t.Fatalf("add: error %d", got)
 		}
 		before := tap.asked.Load()
 		for range 3 {
-			if got := q.write(9, "out", 0, "a"); got != 0 {
+			if got := q.Write(9, "out", 0, "a"); got != 0 {
 				t.Fatalf("write: error %d", got)
 			}
-			q.who.Sequence++
+			q.Producer.Sequence++
 		}
 		if got := tap.asked.Load() - before; got != 1 {
 			t.Errorf("round %d: %d questions for three batches", round, got)
 		}
-		if got := p.addOffsets("g"); got != 0 {
+		if got := p.AddOffsets("g"); got != 0 {
 			t.Fatalf("add offsets: error %d", got)
 		}
-		if got := q.commitOffset(3, "g", "out", round+1); got != 0 {
+		if got := q.CommitTxnOffset(3, "g", "out", round+1); got != 0 {
 			t.Fatalf("offset commit: error %d", got)
 		}
-		if got := p.end(round != 1); got != 0 {
+		if got := p.End(round != 1); got != 0 {
 			t.Fatalf("end: error %d", got)
 		}
-		waitFor(t, func() bool { return there.stable("out", 0) == 4*(round+1) })
+		kafkatest.WaitFor(t, func() bool { return there.stable("out", 0) == 4*(round+1) })
 		want := round + 1
 		if round == 1 {
 			want = 1 // aborted
 		}
-		waitFor(t, func() bool { return q.fetchOne("g", "out").Offset == want })
+		kafkatest.WaitFor(t, func() bool { return q.FetchOffset("g", "out").Offset == want })
 	}
-	if got := q.write(9, "out", 0, "late"); got != kerr.InvalidTxnState.Code && got != kerr.NotEnoughReplicas.Code {
+	if got := q.Write(9, "out", 0, "late"); got != kerr.InvalidTxnState.Code && got != kerr.NotEnoughReplicas.Code {
 		t.Errorf("write after the end: error %d", got)
 	}
 	noVerifications(t, there, "out")
@@ -109,7 +110,7 @@ func TestVerifiedElsewhere(t *testing.T) {
 func noVerifications(t *testing.T, b *testBroker, topic string) {
 	t.Helper()
 	v := &b.catalog.ByName(topic).Partition(0).Verifications
-	waitFor(t, func() bool {
+	kafkatest.WaitFor(t, func() bool {
 		v.Mu.Lock()
 		defer v.Mu.Unlock()
 		return len(v.ByProducer) == 0
@@ -119,45 +120,45 @@ func noVerifications(t *testing.T, b *testBroker, topic string) {
 // TestAddedElsewhere: for a client of transaction version 2 the partition is put into the transaction at its coordinator.
 func TestAddedElsewhere(t *testing.T) {
 	here, there, _ := apart(t)
-	p := here.dial().initTxn("t", true)
+	p := here.dial().InitTxn("t", true)
 	other := there.dial()
 	for round := range int64(3) {
 		q := *p
-		q.client = other
-		if got := retried(t, func() int16 { return q.write(12, "out", 0, "a") }); got != 0 {
+		q.Client = other
+		if got := kafkatest.Retry(t, func() int16 { return q.Write(12, "out", 0, "a") }); got != 0 {
 			t.Fatalf("write: error %d", got)
 		}
-		if got := q.commitOffset(5, "g", "out", round); got != 0 {
+		if got := q.CommitTxnOffset(5, "g", "out", round); got != 0 {
 			t.Fatalf("offset commit: error %d", got)
 		}
-		if got := p.end(true); got != 0 {
+		if got := p.End(true); got != 0 {
 			t.Fatalf("end: error %d", got)
 		}
-		waitFor(t, func() bool { return there.stable("out", 0) == 2*(round+1) })
-		waitFor(t, func() bool { return other.fetchOne("g", "out").Offset == round })
+		kafkatest.WaitFor(t, func() bool { return there.stable("out", 0) == 2*(round+1) })
+		kafkatest.WaitFor(t, func() bool { return other.FetchOffset("g", "out").Offset == round })
 	}
 }
 
 // TestCoordinatorNotReached: what cannot be verified is refused with an error that clients retry on; a coordinator too old to be asked lets it pass.
 func TestCoordinatorNotReached(t *testing.T) {
 	here, there, tap := apart(t)
-	p := here.dial().initTxn("t", false)
+	p := here.dial().InitTxn("t", false)
 	q := *p
-	q.client = there.dial()
-	if got := p.add("out", 0); got != 0 {
+	q.Client = there.dial()
+	if got := p.AddPartitions("out", 0); got != 0 {
 		t.Fatalf("add: error %d", got)
 	}
 	tap.do(func() error { return errors.New("no route") })
 	for _, version := range []int16{9, 12} {
-		if got := q.write(version, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
+		if got := q.Write(version, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
 			t.Errorf("v%d write: error %d", version, got)
 		}
 	}
-	if got := q.commitOffset(3, "g", "out", 1); got != kerr.CoordinatorLoadInProgress.Code && got != kerr.CoordinatorNotAvailable.Code {
+	if got := q.CommitTxnOffset(3, "g", "out", 1); got != kerr.CoordinatorLoadInProgress.Code && got != kerr.CoordinatorNotAvailable.Code {
 		t.Errorf("offset commit: error %d", got)
 	}
 	tap.do(func() error { return peers.ErrUnsupported })
-	if got := q.write(9, "out", 0, "a"); got != 0 {
+	if got := q.Write(9, "out", 0, "a"); got != 0 {
 		t.Errorf("write: error %d", got)
 	}
 	noVerifications(t, there, "out")
@@ -166,28 +167,28 @@ func TestCoordinatorNotReached(t *testing.T) {
 // TestMarkerOvertakes: a batch whose transaction was ended while its coordinator was asked is not written, and the client tries again.
 func TestMarkerOvertakes(t *testing.T) {
 	here, there, tap := apart(t)
-	p := here.dial().initTxn("t", false)
+	p := here.dial().InitTxn("t", false)
 	q := *p
-	q.client = there.dial()
-	if got := p.add("out", 0); got != 0 {
+	q.Client = there.dial()
+	if got := p.AddPartitions("out", 0); got != 0 {
 		t.Fatalf("add: error %d", got)
 	}
 	part := there.catalog.ByName("out").Partition(0)
 	tap.do(func() error {
-		_, err := there.appendMarker(part, producer.Marker{ProducerID: p.who.ID, Epoch: p.who.Epoch, Commit: false}, nil)
+		_, err := there.appendMarker(part, producer.Marker{ProducerID: p.Producer.ID, Epoch: p.Producer.Epoch, Commit: false}, nil)
 		return err
 	})
-	if got := q.write(9, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
+	if got := q.Write(9, "out", 0, "a"); got != kerr.NotEnoughReplicas.Code {
 		t.Errorf("write: error %d", got)
 	}
-	if part.Log.HasOpenTxn(p.who.ID, p.who.Epoch) {
+	if part.Log.HasOpenTxn(p.Producer.ID, p.Producer.Epoch) {
 		t.Error("the transaction hangs")
 	}
 	if got := part.Log.EndOffset(); got != 1 {
 		t.Errorf("log end is %d, want the marker only", got)
 	}
 	tap.do(func() error { return nil })
-	if got := q.write(9, "out", 0, "a"); got != 0 {
+	if got := q.Write(9, "out", 0, "a"); got != 0 {
 		t.Errorf("write again: error %d", got)
 	}
 	noVerifications(t, there, "out")

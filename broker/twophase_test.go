@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/twophase"
 	"gregor/log/batch"
 	"gregor/wire"
@@ -26,26 +27,26 @@ func initTwoPhase(id string, keep bool) *twophase.Request {
 	return r
 }
 
-// initTwoPhase takes the id for a producer of transactions without timeout.
-func (c *client) initTwoPhase(id string, keep bool) (*txnClient, *twophase.Response) {
-	c.t.Helper()
+// initTwoPhaseOn takes the id for a producer of transactions without timeout.
+func initTwoPhaseOn(c *kafkatest.Client, id string, keep bool) (*kafkatest.TxnClient, *twophase.Response) {
+	c.T.Helper()
 	var resp *twophase.Response
-	code := retried(c.t, func() int16 {
-		resp = ask[*twophase.Response](c, twophase.Version, initTwoPhase(id, keep))
+	code := kafkatest.Retry(c.T, func() int16 {
+		resp = kafkatest.Do[*twophase.Response](c, twophase.Version, initTwoPhase(id, keep))
 		return resp.ErrorCode
 	})
 	if code != 0 {
-		c.t.Fatalf("init: error %d", code)
+		c.T.Fatalf("init: error %d", code)
 	}
-	return &txnClient{client: c, id: id, tv2: true, who: batch.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}}, resp
+	return &kafkatest.TxnClient{Client: c, TransactionalID: id, Version2: true, Producer: batch.Producer{ID: resp.ProducerID, Epoch: resp.ProducerEpoch}}, resp
 }
 
 // describedTxn is the id as DescribeTransactions shows it.
-func (c *client) describedTxn(id string) kmsg.DescribeTransactionsResponseTransactionState {
-	c.t.Helper()
+func describedTxn(c *kafkatest.Client, id string) kmsg.DescribeTransactionsResponseTransactionState {
+	c.T.Helper()
 	r := kmsg.NewPtrDescribeTransactionsRequest()
 	r.TransactionalIDs = []string{id}
-	return ask[*kmsg.DescribeTransactionsResponse](c, 0, r).TransactionStates[0]
+	return kafkatest.Do[*kmsg.DescribeTransactionsResponse](c, 0, r).TransactionStates[0]
 }
 
 // TestPreparedTransaction: a transaction that was prepared outlives its client and two kills of the broker, and is committed, or aborted, by the
@@ -54,72 +55,72 @@ func TestPreparedTransaction(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		dir := t.TempDir()
 		b, c := txnBroker(t, dir, twoPhaseKey, "true")
-		c.createTopic("out")
-		first, resp := c.initTwoPhase("t", false)
+		c.AutoCreate("out")
+		first, resp := initTwoPhaseOn(c, "t", false)
 		if resp.OngoingTxnProducerID != -1 || resp.OngoingTxnProducerEpoch != -1 {
 			t.Errorf("a new id: %+v", resp)
 		}
-		if got := first.write(12, "out", 0, "a"); got != 0 {
+		if got := first.Write(12, "out", 0, "a"); got != 0 {
 			t.Fatalf("write: error %d", got)
 		}
-		var last *txnClient
+		var last *kafkatest.TxnClient
 		for round := range int16(2) {
 			b.abandon()
 			b, c = txnBroker(t, dir, twoPhaseKey, "true")
 			before := last
-			if last, resp = c.initTwoPhase("t", true); resp.OngoingTxnProducerID != first.who.ID || resp.OngoingTxnProducerEpoch != first.who.Epoch ||
-				last.who.ID != first.who.ID || last.who.Epoch != first.who.Epoch+1+round {
-				t.Fatalf("kept: %+v, the first was %+v", resp, first.who)
+			if last, resp = initTwoPhaseOn(c, "t", true); resp.OngoingTxnProducerID != first.Producer.ID || resp.OngoingTxnProducerEpoch != first.Producer.Epoch ||
+				last.Producer.ID != first.Producer.ID || last.Producer.Epoch != first.Producer.Epoch+1+round {
+				t.Fatalf("kept: %+v, the first was %+v", resp, first.Producer)
 			}
-			if d := c.describedTxn("t"); d.State != "Ongoing" || d.TimeoutMillis != math.MaxInt32 || d.ProducerEpoch != first.who.Epoch {
+			if d := describedTxn(c, "t"); d.State != "Ongoing" || d.TimeoutMillis != math.MaxInt32 || d.ProducerEpoch != first.Producer.Epoch {
 				t.Errorf("described as %+v", d)
 			}
-			for _, old := range []*txnClient{first, before} {
+			for _, old := range []*kafkatest.TxnClient{first, before} {
 				if old == nil {
 					continue
 				}
-				old.client = c
-				if got := old.write(12, "out", 0, "zombie"); got != kerr.InvalidProducerEpoch.Code {
+				old.Client = c
+				if got := old.Write(12, "out", 0, "zombie"); got != kerr.InvalidProducerEpoch.Code {
 					t.Errorf("a client from before writes: error %d", got)
 				}
-				if got := old.end(!commit); got != kerr.ProducerFenced.Code {
+				if got := old.End(!commit); got != kerr.ProducerFenced.Code {
 					t.Errorf("a client from before ends it: error %d", got)
 				}
 			}
-			if got := last.write(12, "out", 0, "more"); got != kerr.InvalidTxnState.Code {
+			if got := last.Write(12, "out", 0, "more"); got != kerr.InvalidTxnState.Code {
 				t.Errorf("a write to a transaction that was kept: error %d", got)
 			}
 		}
 		if got := b.stable("out", 0); got != 0 {
 			t.Errorf("last stable offset is %d before the end", got)
 		}
-		epoch := last.who.Epoch
-		if got := last.end(commit); got != 0 || last.who.Epoch != epoch+1 {
-			t.Fatalf("end: error %d, %+v", got, last.who)
+		epoch := last.Producer.Epoch
+		if got := last.End(commit); got != 0 || last.Producer.Epoch != epoch+1 {
+			t.Fatalf("end: error %d, %+v", got, last.Producer)
 		}
-		waitFor(t, func() bool { return b.stable("out", 0) == 2 })
-		if got := last.write(12, "out", 0, "b"); got != 0 {
+		kafkatest.WaitFor(t, func() bool { return b.stable("out", 0) == 2 })
+		if got := last.Write(12, "out", 0, "b"); got != 0 {
 			t.Errorf("write in the next transaction: error %d", got)
 		}
-		if got := last.end(true); got != 0 {
+		if got := last.End(true); got != 0 {
 			t.Errorf("end of the next transaction: error %d", got)
 		}
-		waitFor(t, func() bool { return b.stable("out", 0) == 4 })
+		kafkatest.WaitFor(t, func() bool { return b.stable("out", 0) == 4 })
 		checkOutcome(t, c, commit)
 		b.abandon()
 	}
 }
 
 // checkOutcome reads what was committed.
-func checkOutcome(t *testing.T, c *client, commit bool) {
+func checkOutcome(t *testing.T, c *kafkatest.Client, commit bool) {
 	t.Helper()
 	var all []string
 	aborted := 0
 	for len(all) < 4 { // batches of several segments
-		r := fetchRequest("out", 0, int64(len(all)), 0)
+		r := kafkatest.FetchRequest("out", 0, int64(len(all)), 0)
 		r.IsolationLevel = 1
-		got := ask[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]
-		more := values(t, got.RecordBatches, int64(len(all)))
+		got := kafkatest.Do[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]
+		more := kafkatest.Values(t, got.RecordBatches, int64(len(all)))
 		if len(more) == 0 {
 			t.Fatalf("nothing at offset %d: %+v", len(all), got)
 		}
@@ -142,8 +143,8 @@ func TestTwoPhaseSetting(t *testing.T) {
 	c := b.dial()
 	r := initTwoPhase("t", false)
 	r.Version = twophase.Version
-	c.send(r)
-	if n, err := c.conn.Read(make([]byte, 1)); err != io.EOF {
+	c.Send(r)
+	if n, err := c.Conn.Read(make([]byte, 1)); err != io.EOF {
 		t.Errorf("version 6 without the setting: %d bytes, %v", n, err)
 	}
 	reply := b.Handle(t.Context(), &wire.Request{Key: 22, Version: twophase.Version, Body: r, Wake: func() {}})
@@ -157,7 +158,7 @@ func TestTwoPhaseSetting(t *testing.T) {
 // TestTwoPhaseAsKafka compares answers with those of Apache Kafka with transaction.two.phase.commit.enable and unstable.api.versions.enable
 // (testdata/twophase, written by TestRecordTwoPhase). Kafka 4.4 does not keep transactions: what asks for that deviates.
 func TestTwoPhaseAsKafka(t *testing.T) {
-	settings := quickGroups(twoPhaseKey, "true")
+	settings := kafkatest.QuickGroups(twoPhaseKey, "true")
 	deviates := func(_, step string) bool { return strings.Contains(step, "keep") }
 	if n := sameAnswers(t, filepath.Join("testdata", "twophase", "kafka-4.4.0.txt"), settings, playTwoPhase, deviates); n < 25 {
 		t.Errorf("only %d answers", n)

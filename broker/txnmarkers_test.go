@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
@@ -19,7 +20,7 @@ func (b *testBroker) inTransaction(topic string, id int64, sequence int32, value
 	b.t.Helper()
 	var w batch.Builder
 	w.Reset(batch.Options{LeaderEpoch: -1, Producer: &batch.Producer{ID: id, Sequence: sequence}, Transactional: true})
-	w.Append(nowMillis(), nil, []byte(value))
+	w.Append(kafkatest.NowMillis(), nil, []byte(value))
 	raw, err := w.Finish(nil)
 	if err != nil {
 		b.t.Fatal(err)
@@ -49,70 +50,70 @@ func markerRequest(topic string, id int64, epoch int16, coordinator int32, commi
 	return r
 }
 
-// mark writes one marker and returns its error code.
-func (c *client) mark(topic string, id int64, commit bool) int16 {
-	c.t.Helper()
-	resp := ask[*kmsg.WriteTxnMarkersResponse](c, 1, markerRequest(topic, id, 0, 0, commit))
+// writeMarkers writes one marker and returns its error code.
+func writeMarkers(c *kafkatest.Client, topic string, id int64, commit bool) int16 {
+	c.T.Helper()
+	resp := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](c, 1, markerRequest(topic, id, 0, 0, commit))
 	return resp.Markers[0].Topics[0].Partitions[0].ErrorCode
 }
 
 // fetchCommitted reads one partition as a read_committed consumer.
-func (c *client) fetchCommitted(version int16, offset int64) kmsg.FetchResponseTopicPartition {
-	c.t.Helper()
-	r := fetchRequest("txn", 0, offset, 0)
+func fetchCommitted(c *kafkatest.Client, version int16, offset int64) kmsg.FetchResponseTopicPartition {
+	c.T.Helper()
+	r := kafkatest.FetchRequest("txn", 0, offset, 0)
 	r.IsolationLevel = 1
-	return ask[*kmsg.FetchResponse](c, version, r).Topics[0].Partitions[0]
+	return kafkatest.Do[*kmsg.FetchResponse](c, version, r).Topics[0].Partitions[0]
 }
 
 // TestFetchTransactions: a read_committed reader gets what is decided, and what of it was aborted; the others get all.
 func TestFetchTransactions(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("txn")
+	c.AutoCreate("txn")
 	b.inTransaction("txn", 1, 0, "aborted")
 	b.inTransaction("txn", 2, 0, "committed")
-	c.produce("txn", 0, batchOf(t, batch.None, record{"k", "plain", nowMillis()}))
-	if got := c.fetchCommitted(4, 0); len(got.RecordBatches) != 0 || got.LastStableOffset != 0 || got.HighWatermark != 3 || got.AbortedTransactions == nil {
+	c.Produce("txn", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "plain", kafkatest.NowMillis())))
+	if got := fetchCommitted(c, 4, 0); len(got.RecordBatches) != 0 || got.LastStableOffset != 0 || got.HighWatermark != 3 || got.AbortedTransactions == nil {
 		t.Fatalf("before any marker: %+v", got)
 	}
-	if code := c.mark("txn", 1, false); code != 0 {
+	if code := writeMarkers(c, "txn", 1, false); code != 0 {
 		t.Fatalf("abort: error %d", code)
 	}
 	b.inTransaction("txn", 3, 0, "open")
 	for version := int16(4); version <= 12; version++ {
-		got := c.fetchCommitted(version, 0)
-		if v := values(t, got.RecordBatches, 0); !slices.Equal(v, []string{"aborted"}) || got.LastStableOffset != 1 || got.HighWatermark != 5 {
+		got := fetchCommitted(c, version, 0)
+		if v := kafkatest.Values(t, got.RecordBatches, 0); !slices.Equal(v, []string{"aborted"}) || got.LastStableOffset != 1 || got.HighWatermark != 5 {
 			t.Errorf("v%d: records %q, last stable %d, high watermark %d", version, v, got.LastStableOffset, got.HighWatermark)
 		}
 		if a := got.AbortedTransactions; len(a) != 1 || a[0].ProducerID != 1 || a[0].FirstOffset != 0 {
 			t.Errorf("v%d: aborted transactions %+v", version, a)
 		}
 	}
-	if got := c.fetch("txn", 0, 0, 0); len(values(t, got.RecordBatches, 0)) != 5 || got.AbortedTransactions != nil || got.LastStableOffset != 1 {
+	if got := c.Fetch("txn", 0, 0, 0); len(kafkatest.Values(t, got.RecordBatches, 0)) != 5 || got.AbortedTransactions != nil || got.LastStableOffset != 1 {
 		t.Errorf("read_uncommitted: %+v", got)
 	}
-	if code := c.mark("txn", 2, true); code != 0 {
+	if code := writeMarkers(c, "txn", 2, true); code != 0 {
 		t.Fatalf("commit: error %d", code)
 	}
-	got := c.fetchCommitted(12, 1)
-	if v := values(t, got.RecordBatches, 1); len(v) != 3 || got.LastStableOffset != 4 || len(got.AbortedTransactions) != 1 {
+	got := fetchCommitted(c, 12, 1)
+	if v := kafkatest.Values(t, got.RecordBatches, 1); len(v) != 3 || got.LastStableOffset != 4 || len(got.AbortedTransactions) != 1 {
 		t.Errorf("after the commit: records %q, last stable %d, aborted %+v", v, got.LastStableOffset, got.AbortedTransactions)
 	}
 	checkLatest(c, 4, 6)
 }
 
 // checkLatest compares ListOffsets with what consumers of both kinds can read.
-func checkLatest(c *client, committed, uncommitted int64) {
-	c.t.Helper()
+func checkLatest(c *kafkatest.Client, committed, uncommitted int64) {
+	c.T.Helper()
 	for level, want := range []int64{uncommitted, committed} {
 		r := kmsg.NewPtrListOffsetsRequest()
 		r.ReplicaID, r.IsolationLevel = -1, int8(level)
 		p := kmsg.NewListOffsetsRequestTopicPartition()
 		p.Timestamp, p.CurrentLeaderEpoch = -1, -1
 		r.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "txn", Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
-		got := ask[*kmsg.ListOffsetsResponse](c, 5, r).Topics[0].Partitions[0]
+		got := kafkatest.Do[*kmsg.ListOffsetsResponse](c, 5, r).Topics[0].Partitions[0]
 		if got.Offset != want || got.ErrorCode != 0 {
-			c.t.Errorf("latest offset at isolation level %d is %d, error %d, want %d", level, got.Offset, got.ErrorCode, want)
+			c.T.Errorf("latest offset at isolation level %d is %d, error %d, want %d", level, got.Offset, got.ErrorCode, want)
 		}
 	}
 }
@@ -121,19 +122,19 @@ func checkLatest(c *client, committed, uncommitted int64) {
 func TestFetchWaitsForMarkers(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	producer, consumer := b.dial(), b.dial()
-	producer.createTopic("txn")
+	producer.AutoCreate("txn")
 	offset := int64(0)
 	for i := range 10 {
-		r := fetchRequest("txn", 0, offset, wait)
+		r := kafkatest.FetchRequest("txn", 0, offset, wait)
 		r.IsolationLevel = 1
 		r.SetVersion(12)
-		consumer.send(r)
+		consumer.Send(r)
 		at := b.inTransaction("txn", 1, int32(i), fmt.Sprint(i))
-		if code := producer.mark("txn", 1, i%2 == 0); code != 0 {
+		if code := writeMarkers(producer, "txn", 1, i%2 == 0); code != 0 {
 			t.Fatalf("marker: error %d", code)
 		}
-		got := consumer.receive(r, consumer.next).(*kmsg.FetchResponse).Topics[0].Partitions[0]
-		if v := values(t, got.RecordBatches, offset); len(v) == 0 || v[0] != fmt.Sprint(i) || len(got.AbortedTransactions) != i%2 {
+		got := consumer.Receive(r, consumer.CorrelationID).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		if v := kafkatest.Values(t, got.RecordBatches, offset); len(v) == 0 || v[0] != fmt.Sprint(i) || len(got.AbortedTransactions) != i%2 {
 			t.Fatalf("round %d from %d: records %q, aborted %+v", i, offset, v, got.AbortedTransactions)
 		}
 		offset = at + 2
@@ -144,20 +145,20 @@ func TestFetchWaitsForMarkers(t *testing.T) {
 func TestFetchSessionOfMarkers(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("txn")
+	c.AutoCreate("txn")
 	b.inTransaction("txn", 1, 0, "first")
-	r := fetchRequest("txn", 0, 0, 0)
+	r := kafkatest.FetchRequest("txn", 0, 0, 0)
 	r.IsolationLevel, r.SessionEpoch = 1, 0
-	full := ask[*kmsg.FetchResponse](c, 12, r)
+	full := kafkatest.Do[*kmsg.FetchResponse](c, 12, r)
 	if full.SessionID == 0 || len(full.Topics[0].Partitions[0].RecordBatches) != 0 {
 		t.Fatalf("full fetch: %+v", full)
 	}
-	if code := c.mark("txn", 1, false); code != 0 {
+	if code := writeMarkers(c, "txn", 1, false); code != 0 {
 		t.Fatalf("abort: error %d", code)
 	}
 	next := kmsg.NewPtrFetchRequest()
 	next.SessionID, next.SessionEpoch, next.IsolationLevel, next.MaxBytes = full.SessionID, 1, 1, 1<<20
-	resp := ask[*kmsg.FetchResponse](c, 12, next)
+	resp := kafkatest.Do[*kmsg.FetchResponse](c, 12, next)
 	if len(resp.Topics) != 1 || resp.Topics[0].Partitions[0].LastStableOffset != 2 || len(resp.Topics[0].Partitions[0].AbortedTransactions) != 1 {
 		t.Fatalf("after the abort: %+v", resp)
 	}
@@ -166,7 +167,7 @@ func TestFetchSessionOfMarkers(t *testing.T) {
 func TestWriteTxnMarkers(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("txn")
+	c.AutoCreate("txn")
 	for _, step := range []struct {
 		name        string
 		topic       string
@@ -191,7 +192,7 @@ func TestWriteTxnMarkers(t *testing.T) {
 			}
 			r := markerRequest(step.topic, step.id, step.epoch, step.coordinator, true)
 			r.Markers[0].TransactionVersion = step.version
-			resp := ask[*kmsg.WriteTxnMarkersResponse](c, version, r)
+			resp := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](c, version, r)
 			if got := resp.Markers[0].Topics[0].Partitions[0].ErrorCode; got != step.want || resp.Markers[0].ProducerID != step.id {
 				t.Errorf("%s, v%d: error %d, want %d", step.name, version, got, step.want)
 			}
@@ -200,7 +201,7 @@ func TestWriteTxnMarkers(t *testing.T) {
 	b.inTransaction("txn", 7, 0, "x")
 	r := markerRequest("txn", 7, 0, 0, true)
 	r.Markers[0].TransactionVersion = 2
-	if got := ask[*kmsg.WriteTxnMarkersResponse](c, 2, r).Markers[0].Topics[0].Partitions[0].ErrorCode; got != kerr.InvalidProducerEpoch.Code {
+	if got := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](c, 2, r).Markers[0].Topics[0].Partitions[0].ErrorCode; got != kerr.InvalidProducerEpoch.Code {
 		t.Errorf("version 2 with the open transaction's epoch: error %d", got)
 	}
 	if l := b.catalog.ByName("txn").Partition(0).Log; l.HighWatermark() != l.EndOffset() {
@@ -211,14 +212,14 @@ func TestWriteTxnMarkers(t *testing.T) {
 func TestDescribeProducers(t *testing.T) {
 	b := startBroker(t, t.TempDir())
 	c := b.dial()
-	c.createTopic("txn")
-	c.produce("txn", 0, producerBatch(t, batch.None, 5, 2, 0, record{"k", "v", 1234}, record{"k", "v", 1235}))
+	c.AutoCreate("txn")
+	c.Produce("txn", 0, kafkatest.ProducerBatch(t, batch.None, 5, 2, 0, kafkatest.NewRecord("k", "v", 1234), kafkatest.NewRecord("k", "v", 1235)))
 	b.inTransaction("txn", 6, 0, "hangs")
 	ask := func(topic string, partition int32) kmsg.DescribeProducersResponseTopicPartition {
 		t.Helper()
 		r := kmsg.NewPtrDescribeProducersRequest()
 		r.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: topic, Partitions: []int32{partition}}}
-		return ask[*kmsg.DescribeProducersResponse](c, 0, r).Topics[0].Partitions[0]
+		return kafkatest.Do[*kmsg.DescribeProducersResponse](c, 0, r).Topics[0].Partitions[0]
 	}
 	got := ask("txn", 0).ActiveProducers
 	if len(got) != 2 || got[0].ProducerID != 5 || got[0].ProducerEpoch != 2 || got[0].LastSequence != 1 || got[0].LastTimestamp != 1235 ||
@@ -245,9 +246,9 @@ func TestDescribeProducers(t *testing.T) {
 }
 
 // askMarker aborts a producer's transaction as a coordinator of an epoch.
-func askMarker(c *client, id int64, coordinator int32) int16 {
-	c.t.Helper()
-	resp := ask[*kmsg.WriteTxnMarkersResponse](c, 1, markerRequest("txn", id, 0, coordinator, false))
+func askMarker(c *kafkatest.Client, id int64, coordinator int32) int16 {
+	c.T.Helper()
+	resp := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](c, 1, markerRequest("txn", id, 0, coordinator, false))
 	return resp.Markers[0].Topics[0].Partitions[0].ErrorCode
 }
 
@@ -255,22 +256,22 @@ func askMarker(c *client, id int64, coordinator int32) int16 {
 // an epoch; older ones may go on where they were.
 func TestTransactionFromZero(t *testing.T) {
 	_, c := txnBroker(t, t.TempDir())
-	c.createTopic("zero")
-	p := c.initTxn("zero-2", true)
-	p.who.Sequence = 5
-	if code := p.write(12, "zero", 0, "a"); code != kerr.OutOfOrderSequenceNumber.Code {
+	c.AutoCreate("zero")
+	p := c.InitTxn("zero-2", true)
+	p.Producer.Sequence = 5
+	if code := p.Write(12, "zero", 0, "a"); code != kerr.OutOfOrderSequenceNumber.Code {
 		t.Errorf("version 12 from sequence 5: error %d", code)
 	}
-	p.who.Sequence = 0
-	if code := p.write(12, "zero", 0, "a"); code != 0 {
+	p.Producer.Sequence = 0
+	if code := p.Write(12, "zero", 0, "a"); code != 0 {
 		t.Errorf("version 12 from sequence 0: error %d", code)
 	}
-	old := c.initTxn("zero-1", false)
-	old.who.Sequence = 5
-	if code := old.add("zero", 0); code != 0 {
+	old := c.InitTxn("zero-1", false)
+	old.Producer.Sequence = 5
+	if code := old.AddPartitions("zero", 0); code != 0 {
 		t.Fatalf("adding the partition: error %d", code)
 	}
-	if code := old.write(11, "zero", 0, "a"); code != 0 {
+	if code := old.Write(11, "zero", 0, "a"); code != 0 {
 		t.Errorf("version 11 from sequence 5: error %d", code)
 	}
 }
@@ -288,24 +289,24 @@ func (s *stall) tick()             { <-s.until }
 // its offsets are not those that the marker commits.
 func TestMarkerOfGroupsIsTold(t *testing.T) {
 	b, c := txnBroker(t, t.TempDir(), "offsets.topic.num.partitions", "1")
-	c.createTopic("out")
-	p := c.initTxn("t", false)
-	if got := p.addOffsets("g"); got != 0 {
+	c.AutoCreate("out")
+	p := c.InitTxn("t", false)
+	if got := p.AddOffsets("g"); got != 0 {
 		t.Fatalf("add offsets: error %d", got)
 	}
-	if got := p.commitOffset(3, "g", "out", 1); got != 0 {
+	if got := p.CommitTxnOffset(3, "g", "out", 1); got != 0 {
 		t.Fatalf("offset commit: error %d", got)
 	}
 	busy := &stall{until: make(chan struct{})}
 	b.groups.schedule(busy, 1)
 	time.AfterFunc(200*time.Millisecond, func() { close(busy.until) })
-	if got := c.mark(replica.OffsetsTopic, p.who.ID, true); got != 0 {
+	if got := writeMarkers(c, replica.OffsetsTopic, p.Producer.ID, true); got != 0 {
 		t.Fatalf("marker: error %d", got)
 	}
-	if got := p.commitOffset(3, "g", "out", 2); got != 0 {
+	if got := p.CommitTxnOffset(3, "g", "out", 2); got != 0 {
 		t.Fatalf("offset commit of the next transaction: error %d", got)
 	}
-	if got := c.fetchOne("g", "out").Offset; got != 1 {
+	if got := c.FetchOffset("g", "out").Offset; got != 1 {
 		t.Errorf("offset is %d while the next transaction is open", got)
 	}
 }
@@ -313,23 +314,23 @@ func TestMarkerOfGroupsIsTold(t *testing.T) {
 // TestMarkerWhileGroupsLoad: Apache Kafka's coordinators repeat a marker after few errors; after COORDINATOR_LOAD_IN_PROGRESS they forget the transaction,
 // which stays open.
 func TestMarkerWhileGroupsLoad(t *testing.T) {
-	b, faults := slowDisk(t, t.TempDir(), quickGroups("offsets.topic.num.partitions", "1")...)
+	b, faults := slowDisk(t, t.TempDir(), kafkatest.QuickGroups("offsets.topic.num.partitions", "1")...)
 	c := b.dial()
-	c.findCoordinator("g")
-	c.createTopic("t")
-	c.commitOne("g", "t", 5)
+	c.FindCoordinator("g")
+	c.AutoCreate("t")
+	c.CommitOffset("g", "t", 5)
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
 	release := faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: replica.OffsetsTopic + "-0/", Block: gate, Entered: entered})
 	b.ledBy(replica.OffsetsTopic, 0, neighbour, 1)
 	b.ledBy(replica.OffsetsTopic, 0, b.nodeID, 2)
 	<-entered
-	if got := c.mark(replica.OffsetsTopic, 1, true); got != kerr.NotLeaderForPartition.Code {
+	if got := writeMarkers(c, replica.OffsetsTopic, 1, true); got != kerr.NotLeaderForPartition.Code {
 		t.Errorf("marker during the load: error %d", got)
 	}
 	release()
 	close(gate)
 	b.settled()
-	if got := c.mark(replica.OffsetsTopic, 1, true); got != 0 {
+	if got := writeMarkers(c, replica.OffsetsTopic, 1, true); got != 0 {
 		t.Errorf("marker after the load: error %d", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/kafkatest"
 )
 
 // TestEveryAdvertisedVersion sends each key at each version that ApiVersions lists, with a body of defaults: there is an answer, and it parses
@@ -35,7 +36,7 @@ func bodyFor(key, version int16) kmsg.Request {
 func everyAdvertisedVersion(t *testing.T, b *testBroker) {
 	t.Helper()
 	b.clientMetrics.set("all", map[string]string{"metrics": "*"}, config.ClientMetrics{}) // lists the telemetry APIs
-	listed := ask[*kmsg.ApiVersionsResponse](b.dial(), 0, kmsg.NewPtrApiVersionsRequest())
+	listed := kafkatest.Do[*kmsg.ApiVersionsResponse](b.dial(), 0, kmsg.NewPtrApiVersionsRequest())
 	if len(listed.ApiKeys) != len(b.router.Routes()) {
 		t.Fatalf("%d keys are listed, %d are served", len(listed.ApiKeys), len(b.router.Routes()))
 	}
@@ -57,7 +58,7 @@ func everyAdvertisedVersion(t *testing.T, b *testBroker) {
 			case *kmsg.ApiVersionsRequest:
 				r.ClientSoftwareName, r.ClientSoftwareVersion = "test", "1"
 			}
-			ask[kmsg.Response](c, version, r)
+			kafkatest.Do[kmsg.Response](c, version, r)
 		}
 	}
 }

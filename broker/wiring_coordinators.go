@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,7 +27,7 @@ func (b *Broker) newCoordinators() {
 	b.txns = newTxnCoordinator(b)
 }
 
-func (b *Broker) startCoordinators() {
+func (b *Broker) startCoordinators(ctx context.Context) {
 	b.groups.open()
 	b.txns.open()
 	b.router.Add([]api.Route{

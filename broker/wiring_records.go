@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,7 +40,7 @@ func (b *Broker) newRecords() {
 	b.stopping = make(chan struct{})
 }
 
-func (b *Broker) startRecords() {
+func (b *Broker) startRecords(ctx context.Context) {
 	b.router.Add([]api.Route{
 		{Key: kmsg.Produce, MaxVersion: 13, Handle: b.handleProduce},
 		{Key: kmsg.Fetch, MaxVersion: 18, Handle: b.handleFetch},
@@ -50,7 +51,7 @@ func (b *Broker) startRecords() {
 	}...)
 }
 
-func (b *Broker) startMaintenance() {
+func (b *Broker) startMaintenance(ctx context.Context) {
 	if b.conf.Cleaner.Enable {
 		b.ticks.Add(1)
 		go b.cleaner.run()

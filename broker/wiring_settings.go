@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,7 +27,7 @@ func (b *Broker) newSettings() {
 	b.telemetry.Clients = telemetry.New()
 }
 
-func (b *Broker) startSettings() {
+func (b *Broker) startSettings(ctx context.Context) {
 	b.router.Add([]api.Route{
 		{Key: kmsg.SASLHandshake, MaxVersion: 1, Handle: api.Respond(handleSASLHandshake)},
 		{Key: kmsg.DescribeACLs, MaxVersion: 3, Handle: api.Respond(b.handleDescribeACLs)},

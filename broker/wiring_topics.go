@@ -32,7 +32,7 @@ func (b *Broker) newTopics() {
 	b.shared = b.conf.ZooKeeper.Connect != ""
 }
 
-func (b *Broker) startTopics() {
+func (b *Broker) startTopics(ctx context.Context) {
 	b.router.Add([]api.Route{
 		{Key: kmsg.CreateTopics, MaxVersion: 7, Handle: api.Respond(b.handleCreateTopics)},
 		{Key: kmsg.DeleteTopics, MaxVersion: 6, Handle: api.Respond(b.handleDeleteTopics)},

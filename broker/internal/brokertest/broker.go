@@ -1,0 +1,93 @@
+package brokertest
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+
+	"gregor/broker"
+	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testhook"
+	"gregor/log/vfs"
+	"gregor/log/vfs/faultfs"
+)
+
+// Broker is a broker on a free port that stops when its test ends.
+type Broker struct {
+	*broker.Broker
+	T *testing.T
+
+	parts     []any
+	replacers []func(pointer any)
+}
+
+// Start starts a broker with its data in dir. Settings are alternating keys and values.
+func Start(t *testing.T, dir string, settings ...string) *Broker {
+	t.Helper()
+	return New(t, broker.Config{}, dir, settings...).MustStart()
+}
+
+// StartFaulty is like Start, on a file system whose calls the test can block or fail.
+func StartFaulty(t *testing.T, dir string, settings ...string) (*Broker, *faultfs.FS) {
+	t.Helper()
+	faults := faultfs.New(vfs.OS())
+	return New(t, broker.Config{FS: faults}, dir, settings...).MustStart(), faults
+}
+
+// New returns a broker that is not started yet.
+func New(t *testing.T, c broker.Config, dir string, settings ...string) *Broker {
+	t.Helper()
+	c.Settings = map[string]string{"log.dirs": dir, "listeners": "PLAINTEXT://127.0.0.1:0"}
+	for i := 0; i < len(settings); i += 2 {
+		c.Settings[settings[i]] = settings[i+1]
+	}
+	if testing.Verbose() && c.Logger == nil {
+		c.Logger = slog.New(slog.NewTextHandler(t.Output(), nil))
+	}
+	b, err := broker.New(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &Broker{Broker: b, T: t}
+}
+
+// Start starts the broker and collects its parts.
+func (b *Broker) Start(ctx context.Context) error {
+	err := b.Broker.Start(testhook.With(ctx, b.visit))
+	if err == nil {
+		b.T.Cleanup(b.Stop)
+	}
+	return err
+}
+
+// MustStart starts the broker or fails the test.
+func (b *Broker) MustStart() *Broker {
+	b.T.Helper()
+	if err := b.Start(b.T.Context()); err != nil {
+		b.T.Fatal(err)
+	}
+	return b
+}
+
+// Stop shuts the broker down cleanly, unless it has stopped already.
+func (b *Broker) Stop() {
+	ctx, cancel := context.WithTimeout(context.Background(), kafkatest.Timeout)
+	defer cancel()
+	if err := b.Shutdown(ctx); err != nil {
+		b.T.Errorf("shutdown: %v", err)
+	}
+}
+
+// Kill stops the broker as kill -9 would.
+func (b *Broker) Kill() {
+	b.T.Helper()
+	if err := Part[testhook.Kill](b)(); err != nil {
+		b.T.Error(err)
+	}
+}
+
+// Dial connects a client to the first listener.
+func (b *Broker) Dial() *kafkatest.Client {
+	b.T.Helper()
+	return kafkatest.Dial(b.T, b.Addr())
+}
