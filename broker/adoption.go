@@ -99,6 +99,8 @@ type Import struct {
 	NodeID int32
 	// FS is the file system, nil for the real one.
 	FS vfs.FS
+	// Progress, if not nil, is told how many bytes of the segments have been checked.
+	Progress func(done, total int64)
 }
 
 // ErrImported is an import into directories that have metadata of ours.
@@ -121,7 +123,7 @@ func ImportKafka(ctx context.Context, i Import) (*adopt.Plan, error) {
 		return nil, location.alreadyImported(ctx, i.FS)
 	}
 	o := adopt.Options{FS: i.FS, Dirs: i.Dirs, CheckConfig: config.ValidateTopic, Full: !i.Quick, AllowMissing: i.AllowMissing,
-		Settings: i.Settings, Now: time.Now()}
+		Settings: i.Settings, Now: time.Now(), Progress: i.Progress}
 	if i.Configs != nil {
 		var err error
 		if o.Configs, err = adopt.ReadConfigs(i.Configs); err != nil {
