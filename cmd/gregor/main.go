@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/cmd/gregor/internal/consume"
+	"gregor/cmd/gregor/internal/produce"
 	"gregor/cmd/gregor/internal/terminal"
 	"gregor/cmd/gregor/internal/usage"
 )
@@ -43,6 +45,7 @@ func run(args []string, s streams) int {
 	root.SetOut(s.out)
 	root.SetErr(s.err)
 	root.AddCommand(serveCommand(s), partitionsCommand(s), reloadCommand(s), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s), versionCommand(s.out))
+	root.AddCommand(produce.Command(s.terminal()), consume.Command(s.terminal()))
 	err := root.Execute()
 	if err == nil {
 		return 0

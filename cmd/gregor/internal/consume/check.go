@@ -1,0 +1,75 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+const checkInterval = 2 * time.Second
+
+var errUnavailable = errors.New("unavailable")
+
+// check does the periodic work between polls. The client retries silently and without end, so this is also what
+// tells a cluster that has gone away from a quiet topic.
+func (r *Reader) check(ctx context.Context, idle bool) error {
+	findEnds := idle && r.to != nil
+	if r.finished() || !findEnds && time.Since(r.checkedAt) < checkInterval {
+		return nil
+	}
+	limited, cancel := context.WithTimeout(ctx, r.cluster.Timeout)
+	defer cancel()
+	var first error // says more than the timeout that follows it
+	for {
+		err := r.refresh(limited, findEnds)
+		if err == nil || ctx.Err() != nil {
+			r.checkedAt = time.Now()
+			return nil
+		}
+		if first = cmp.Or(first, err); limited.Err() != nil {
+			return r.unavailable(first)
+		}
+		<-time.After(idleAfter)
+	}
+}
+
+func (r *Reader) unavailable(cause error) error {
+	if errors.Is(cause, kerr.UnknownTopicOrPartition) {
+		return fmt.Errorf("topic %q is %w: it has been deleted", r.Topic, errUnavailable)
+	}
+	if errors.Is(cause, context.DeadlineExceeded) {
+		cause = errors.New("no response")
+	}
+	return fmt.Errorf("topic %q was %w for %v (%w); check that its brokers are up, or raise --timeout",
+		r.Topic, errUnavailable, r.cluster.Timeout, cause)
+}
+
+// refresh contacts the leaders, and then commits or begins to follow new partitions.
+func (r *Reader) refresh(ctx context.Context, findEnds bool) error {
+	bounds, err := r.listBounds(ctx)
+	if err == nil && findEnds {
+		err = r.skipEmptyTails(ctx, bounds)
+	}
+	if err != nil {
+		return err
+	}
+	if r.Group != "" {
+		// Without this, a group whose coordinator is down would look like one that is slow to rebalance.
+		if err := r.admin.FindGroupCoordinators(ctx, r.Group).Error(); err != nil {
+			return fmt.Errorf("finding the coordinator of group %q: %w", r.Group, err)
+		}
+		_ = r.commit(ctx, r.client) // a later commit makes up for it, and the last one reports its error
+		return nil
+	}
+	known := r.cursors.snapshot()
+	for partition, b := range bounds {
+		if _, ok := known[partition]; !ok {
+			r.addPartitions(map[int32]int64{partition: b.Start})
+		}
+	}
+	return nil
+}

@@ -1,0 +1,113 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// idleAfter is how long a poll waits for records.
+const idleAfter = 200 * time.Millisecond
+
+// errStop is returned by a write function to end Run without an error. Its records do not count as written.
+var errStop = errors.New("the output takes no more records")
+
+// Run passes records to write until the selection or ctx ends, neither of which is an error, and then disconnects.
+// The records are valid until write returns nil, and only then can their offsets be committed.
+func (r *Reader) Run(ctx context.Context, write func([]*kgo.Record) error) (err error) {
+	for err == nil && ctx.Err() == nil && !r.finished() {
+		r.client.AllowRebalance()
+		err = r.poll(ctx, write)
+	}
+	if errors.Is(err, errStop) {
+		err = nil
+	}
+	if r.Group != "" && !errors.Is(err, errUnavailable) {
+		err = cmp.Or(err, r.leaveGroup(ctx))
+	}
+	r.abort()
+	r.client.CloseAllowingRebalance()
+	r.control.Close()
+	return err
+}
+
+func (r *Reader) finished() bool { return r.hasEnough() || r.to != nil && r.cursors.reached(r.to) }
+
+func (r *Reader) hasEnough() bool { return r.Count > 0 && r.count >= r.Count }
+
+// end returns the offset before which reading stops.
+func (r *Reader) end(partition int32) int64 {
+	if r.to == nil {
+		return math.MaxInt64
+	}
+	return r.to[partition]
+}
+
+func (r *Reader) poll(ctx context.Context, write func([]*kgo.Record) error) (err error) {
+	waiting, cancel := context.WithTimeout(ctx, idleAfter)
+	defer cancel()
+	fetches := r.client.PollFetches(waiting)
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		if err == nil && ctx.Err() == nil && len(p.Records) > 0 {
+			err = r.deliver(p.Partition, p.Records, write)
+		}
+		if err == nil && p.Err != nil && !errors.Is(p.Err, waiting.Err()) {
+			err = r.fetchError(p.Err)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return r.check(ctx, fetches.Empty())
+}
+
+// deliver writes those records of one partition that belong to the selection, then moves the cursor past them.
+func (r *Reader) deliver(partition int32, records []*kgo.Record, write func([]*kgo.Record) error) error {
+	end, taken := r.end(partition), 0
+	r.selected = r.selected[:0]
+	for ; taken < len(records) && records[taken].Offset < end && !r.hasEnough(); taken++ {
+		if !records[taken].Attrs.IsControl() {
+			r.selected = append(r.selected, records[taken])
+			r.count++
+		}
+	}
+	if err := write(r.selected); err != nil {
+		return err
+	}
+	if taken > 0 {
+		r.cursors.move(partition, records[taken-1].Offset+1)
+	}
+	if taken < len(records) && records[taken].Offset >= end {
+		r.cursors.skipTo(partition, end)
+		r.client.PauseFetchPartitions(map[string][]int32{r.Topic: {partition}})
+	}
+	for _, record := range records {
+		record.Recycle()
+	}
+	return nil
+}
+
+// fetchError returns nil for an error from which the client recovers.
+func (r *Reader) fetchError(err error) error {
+	_, lostData := errors.AsType[*kgo.ErrDataLoss](err)
+	_, inGroup := errors.AsType[*kgo.ErrGroupSession](err)
+	_, fromBroker := errors.AsType[*kerr.Error](err)
+	_, fromNetwork := errors.AsType[net.Error](err)
+	switch {
+	case lostData, errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.IllegalGeneration):
+		r.warn(err)
+		return nil
+	case fromNetwork, inGroup && (!fromBroker || kerr.IsRetriable(err)):
+		return nil // check ends the command if this lasts
+	case inGroup:
+		return fmt.Errorf("group %q: %w", r.Group, err)
+	}
+	return fmt.Errorf("reading topic %q: %w", r.Topic, err)
+}

@@ -1,0 +1,175 @@
+package produce
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/connect"
+)
+
+// Upper bounds of what the encoding adds to a batch of one record, and to each header.
+const (
+	recordOverhead = 84
+	headerOverhead = 8
+)
+
+// Sender writes records to one topic. It stops at the first failure. It is for one goroutine at a time.
+type Sender struct {
+	client     *kgo.Client
+	settings   Settings
+	partitions int
+	batchBytes atomic.Int32
+
+	ctx      context.Context // ends with the first failure
+	fail     context.CancelCauseFunc
+	watchdog sync.WaitGroup
+
+	current      *chunk
+	free         chan *chunk
+	acknowledged atomic.Int64
+}
+
+// NewSender connects and waits for the topic. Only that wait depends on ctx, so that records are still delivered
+// after an interrupt. The caller must call Close.
+func NewSender(ctx context.Context, cluster *connect.Options, settings Settings) (*Sender, error) {
+	opts, err := settings.clientOptions()
+	if err != nil {
+		return nil, err
+	}
+	s := &Sender{settings: settings, free: make(chan *chunk, chunkCount)}
+	s.batchBytes.Store(defaultBatchBytes)
+	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return s.batchBytes.Load() }))
+	if s.client, err = cluster.Client(ctx, opts...); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.Timeout)
+	defer cancel()
+	if s.partitions, err = awaitTopic(ctx, s.client, settings.Topic, cluster.Timeout/2); err != nil {
+		s.client.Close()
+		return nil, err
+	}
+	s.batchBytes.Store(batchLimit(ctx, s.client, settings.Topic))
+
+	s.ctx, s.fail = context.WithCancelCause(context.WithoutCancel(ctx))
+	for range chunkCount {
+		s.free <- s.newChunk()
+	}
+	s.current = <-s.free
+	s.current.reset()
+	s.watchdog.Go(func() { s.watch(cluster.Timeout) })
+	return s, nil
+}
+
+func (s *Sender) newChunk() *chunk {
+	c := new(chunk)
+	c.promise = func(r *kgo.Record, err error) {
+		if err != nil {
+			s.fail(fmt.Errorf("writing to topic %q: %w", s.settings.Topic, err))
+			return
+		}
+		s.acknowledged.Add(1)
+		r.Key, r.Value, r.Headers = nil, nil, nil // they may be large and outside the chunk
+		if c.pending.Add(-1) == 0 {
+			s.free <- c
+		}
+	}
+	return c
+}
+
+// Send queues r, and blocks while too much is unacknowledged. It copies the key and value, but not the headers.
+// If acknowledged is not nil, it is called when the broker has acknowledged r; such calls never overlap.
+func (s *Sender) Send(r *kgo.Record, acknowledged func()) error {
+	if err := s.check(r); err != nil {
+		return err
+	}
+	if !s.current.hasRoom(len(r.Key) + len(r.Value)) {
+		s.nextChunk()
+	}
+	if s.ctx.Err() != nil {
+		return context.Cause(s.ctx)
+	}
+	c := s.current
+	promise := c.promise
+	if acknowledged != nil {
+		promise = func(r *kgo.Record, err error) {
+			if err == nil {
+				acknowledged()
+			}
+			c.promise(r, err)
+		}
+	}
+	s.client.Produce(s.ctx, c.add(r), promise)
+	return nil
+}
+
+// check rejects a record that the client would reject only after it has accepted later ones.
+func (s *Sender) check(r *kgo.Record) error {
+	if s.settings.manualPartitions && int(r.Partition) >= s.partitions {
+		return fmt.Errorf("topic %q has no partition %d; its last is %d", s.settings.Topic, r.Partition, s.partitions-1)
+	}
+	size := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
+	}
+	if limit := int(s.batchBytes.Load()) - recordOverhead; size > limit {
+		return fmt.Errorf("the record has %d bytes and the limit is %d; %s", size, limit, s.sizeAdvice())
+	}
+	return nil
+}
+
+func (s *Sender) sizeAdvice() string {
+	if s.batchBytes.Load() == maxBatchBytes {
+		return "split it"
+	}
+	return fmt.Sprintf("raise max.message.bytes of topic %q", s.settings.Topic)
+}
+
+// nextChunk waits for a free chunk, or for a failure.
+func (s *Sender) nextChunk() {
+	if s.current.pending.Add(int32(len(s.current.records))) != 0 {
+		select {
+		case s.current = <-s.free:
+		case <-s.ctx.Done():
+			return
+		}
+	}
+	s.current.reset()
+}
+
+// watch fails the Sender if records wait for timeout without any acknowledgement. kgo's own delivery timeout does
+// not apply to records in flight. Counting ticks leaves out the time for which the process was suspended.
+func (s *Sender) watch(timeout time.Duration) {
+	ticker := time.NewTicker(retryInterval)
+	defer ticker.Stop()
+	var before int64
+	for stalled := time.Duration(0); stalled <= timeout; stalled += retryInterval {
+		select {
+		case <-ticker.C:
+		case <-s.ctx.Done():
+			return
+		}
+		if now := s.acknowledged.Load(); now != before || s.client.BufferedProduceRecords() == 0 {
+			before, stalled = now, 0
+		}
+	}
+	s.fail(fmt.Errorf("no acknowledgement for topic %q in %v; check that its brokers are up, or raise --timeout",
+		s.settings.Topic, timeout))
+}
+
+// Acknowledged returns the number of records that the broker has acknowledged.
+func (s *Sender) Acknowledged() int64 { return s.acknowledged.Load() }
+
+// Close waits for the queued records and disconnects. It returns nil only if all of them were acknowledged.
+func (s *Sender) Close() error {
+	_ = s.client.Flush(s.ctx) // fails only when s.ctx ends
+	err := context.Cause(s.ctx)
+	s.fail(kgo.ErrClientClosed)
+	s.watchdog.Wait()
+	s.client.Close()
+	return err
+}
