@@ -1,3 +1,5 @@
-// Command gregor is the broker as a program. It turns flags, environment and a properties file into settings, runs package broker with them, and
-// turns signals into a clean stop. It decides nothing else.
+// Command gregor runs the broker and is a command line for any Kafka cluster.
+//
+// This package turns flags, the environment and signals into calls of package broker, and assembles the tree of
+// commands. The client commands are in the packages below internal.
 package main

@@ -8,9 +8,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/cmd/gregor/internal/configs"
 	"gregor/cmd/gregor/internal/consume"
+	"gregor/cmd/gregor/internal/group"
+	"gregor/cmd/gregor/internal/health"
+	"gregor/cmd/gregor/internal/partitions"
 	"gregor/cmd/gregor/internal/produce"
+	"gregor/cmd/gregor/internal/stats"
 	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/topic"
+	"gregor/cmd/gregor/internal/txn"
 	"gregor/cmd/gregor/internal/usage"
 )
 
@@ -30,22 +37,8 @@ func main() {
 
 // run is the whole program. It returns the exit code: 0 for a clean end, 1 for an error, which was printed.
 func run(args []string, s streams) int {
-	root := &cobra.Command{
-		Use:           "gregor",
-		Short:         "A Kafka broker in one binary",
-		Long:          "gregor is a broker that Kafka's clients speak to. `gregor serve` runs it.",
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args:          usage.UnknownCommand,
-		RunE:          func(c *cobra.Command, _ []string) error { return c.Help() },
-	}
-	root.CompletionOptions.HiddenDefaultCmd = true
-	root.SetFlagErrorFunc(usage.FlagError)
+	root := rootCommand(s)
 	root.SetArgs(args)
-	root.SetOut(s.out)
-	root.SetErr(s.err)
-	root.AddCommand(serveCommand(s), partitionsCommand(s), reloadCommand(s), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s), versionCommand(s.out))
-	root.AddCommand(produce.Command(s.terminal()), consume.Command(s.terminal()))
 	err := root.Execute()
 	if err == nil {
 		return 0
@@ -56,11 +49,49 @@ func run(args []string, s streams) int {
 	return 1
 }
 
+func rootCommand(s streams) *cobra.Command {
+	root := usage.Parent(&cobra.Command{
+		Use:   "gregor",
+		Short: "A Kafka broker in one binary",
+		Long:  "gregor is a Kafka broker in one binary, and a command line for any Kafka cluster.",
+		Example: `  gregor serve
+  gregor topic create orders -p 3
+  echo hello | gregor produce orders
+  gregor consume orders --to end`,
+		Version:       versionLine(),
+		SilenceErrors: true,
+		SilenceUsage:  true,
+	}, versionCommand(s.out))
+	root.SetVersionTemplate("gregor {{.Version}}\n")
+	root.SetFlagErrorFunc(usage.FlagError)
+	root.SetOut(s.out)
+	root.SetErr(s.err)
+
+	t := s.terminal()
+	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), partitions.Command(t))
+	addGroup(root, "Write and read records (any Kafka):", produce.Command(t), consume.Command(t))
+	addGroup(root, "Manage a cluster (any Kafka):",
+		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t))
+	addGroup(root, "Work with data directories:",
+		importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s))
+	return root
+}
+
+// addGroup adds commands that the help lists under one title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, c := range commands {
+		c.GroupID = title
+		root.AddCommand(c)
+	}
+}
+
 func versionCommand(out io.Writer) *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  cobra.NoArgs,
+		Use:     "version",
+		Short:   "Print the version",
+		Example: "  gregor version",
+		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			_, err := fmt.Fprintln(out, "gregor "+versionLine())
 			return err

@@ -51,7 +51,15 @@ func TestCommands(t *testing.T) {
 	}{
 		{args: []string{"version"}, want: "gregor 0.1.0-dev"},
 		{args: []string{"help"}, want: "gregor serve"},
-		{args: nil, want: "Available Commands"},
+		{args: nil, want: "Manage a cluster"},
+		{args: []string{"--version"}, want: "gregor " + versionLine() + "\n"},
+		{args: []string{"topic", "craete", "orders", "-p", "3"}, code: 1, want: "did you mean create?"},
+		{args: []string{"topic", "rm", "orders"}, code: 1, want: "did you mean delete?"},
+		{args: []string{"topic", "delete", "--dryrun"}, code: 1, want: "did you mean --dry-run?"},
+		{args: []string{"topic", "delete"}, code: 1, want: "TOPIC is missing"},
+		{args: []string{"topic", "describe", "a", "b"}, code: 1, want: `unexpected argument "b"`},
+		{args: []string{"topic", "list", "--format", "xml"}, code: 1, want: "must be text or json"},
+		{args: []string{"config", "check", "\x1b[2J"}, code: 1, want: `gregor: \x1b[2J`},
 		{args: []string{"help", "serve"}, want: "--data-dir"},
 		{args: []string{"serv"}, code: 1, want: `gregor: "serv" is not a command; did you mean serve?`},
 		{args: []string{"serve", "extra"}, code: 1, want: "gregor: "},
@@ -68,6 +76,16 @@ func TestCommands(t *testing.T) {
 		if code != tc.code || !strings.Contains(out+errs, tc.want) {
 			t.Errorf("gregor %s: code %d, want %d and %q; printed\n%s%s", strings.Join(tc.args, " "), code, tc.code, tc.want, out, errs)
 		}
+	}
+}
+
+func TestEveryCommandHasAnExample(t *testing.T) {
+	for commands := rootCommand(streams{}).Commands(); len(commands) > 0; commands = commands[1:] {
+		c := commands[0]
+		if !c.Hidden && !strings.Contains(c.Example, c.CommandPath()) {
+			t.Errorf("%s has no example", c.CommandPath())
+		}
+		commands = append(commands, c.Commands()...)
 	}
 }
 
@@ -106,7 +124,7 @@ func (s *served) end(t *testing.T, want int) {
 func TestServe(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	s := startServe(t, []string{"GREGOR_NUM_PARTITIONS=2", "GREGOR_NONSENSE=1"}, "--data-dir", dir, "--listen", "127.0.0.1:0", "--set", "no.such.key=1")
-	m := regexp.MustCompile(`^gregor 0\.1\.0-dev listening on (127\.0\.0\.1:\d+), data in (.*), metadata in .*; try: echo hello \| kcat -b (127\.0\.0\.1:\d+) -t test -P\n$`).FindStringSubmatch(s.line)
+	m := regexp.MustCompile(`^gregor 0\.1\.0-dev listening on (127\.0\.0\.1:\d+), data in (.*), metadata in .*; try: echo hello \| .* -b (127\.0\.0\.1:\d+).*\n$`).FindStringSubmatch(s.line)
 	if m == nil || m[1] != m[3] || m[2] != dir {
 		t.Fatalf("ready line %q", s.line)
 	}
@@ -162,7 +180,7 @@ func TestStartErrorsNameThePath(t *testing.T) {
 }
 
 func TestReadyLine(t *testing.T) {
-	for addr, want := range map[string]string{"[::]:9092": "kcat -b localhost:9092", "0.0.0.0:1": "kcat -b localhost:1", "10.0.0.1:2": "kcat -b 10.0.0.1:2"} {
+	for addr, want := range map[string]string{"[::]:9092": "-b localhost:9092", "0.0.0.0:1": "-b localhost:1", "10.0.0.1:2": "-b 10.0.0.1:2"} {
 		if got := readyLine([]string{addr}, "/d", "/d/m"); !strings.Contains(got, "listening on "+addr+", data in /d, metadata in /d/m; try") || !strings.Contains(got, want) {
 			t.Errorf("%s: %s", addr, got)
 		}

@@ -27,8 +27,9 @@ func metaCommand(s streams) *cobra.Command {
 		Short: "Read a stopped broker's metadata, or move it to ZooKeeper and back",
 		Long: "Topics, settings, users and quotas are in the data directory, or in ZooKeeper when zookeeper.connect is set. These commands read them there, and\n" +
 			"move them from the one to the other while no broker runs. Where they came from is marked as old: a broker does not start on it.",
-		Args: usage.UnknownCommand,
-		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+		Example: "  gregor meta ls /brokers/topics",
+		Args:    usage.UnknownCommand,
+		RunE:    func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	o.persistentFlags(c)
 	move := func(use, short, long, example string, do func(*broker.MetadataTools, context.Context, bool) (broker.Moved, error)) *cobra.Command {

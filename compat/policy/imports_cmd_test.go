@@ -2,7 +2,40 @@ package policy
 
 // commandImports has the rows of mayImport for cmd.
 func commandImports() map[string][]string {
+	const cli = "cmd/gregor/internal/"
 	return map[string][]string{
 		"cmd": {"broker", "cmd/gregor/internal"},
+
+		cli + "admin":        {cli + "connect", cli + "terminal"},
+		cli + "clientconfig": {"broker/config", cli + "keystore", cli + "usage"},
+		cli + "clitest":      {"broker", "broker/config", cli + "terminal"},
+		cli + "configs":      {"broker/config", cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
+		cli + "connect":      {cli + "clientconfig", cli + "usage"},
+		cli + "consume": {
+			cli + "connect", cli + "interrupt", cli + "position", cli + "recordio", cli + "terminal",
+			cli + "usage",
+		},
+		cli + "control": {},
+		cli + "group": {
+			cli + "admin", cli + "connect", cli + "inventory", cli + "position", cli + "terminal",
+			cli + "usage",
+		},
+		cli + "health":     {cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
+		cli + "interrupt":  {},
+		cli + "inventory":  {"broker/config", cli + "admin", cli + "connect", cli + "terminal"},
+		cli + "kafkaenv":   {"broker/config"},
+		cli + "keystore":   {},
+		cli + "partitions": {"broker/config", cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
+		cli + "position":   {},
+		cli + "produce":    {cli + "connect", cli + "interrupt", cli + "recordio", cli + "terminal", cli + "usage"},
+		cli + "recordio":   {cli + "terminal"},
+		cli + "stats":      {cli + "admin", cli + "connect", cli + "inventory", cli + "terminal", cli + "usage"},
+		cli + "terminal":   {},
+		cli + "topic": {
+			cli + "admin", cli + "configs", cli + "connect", cli + "inventory", cli + "position",
+			cli + "terminal", cli + "usage",
+		},
+		cli + "txn":   {cli + "admin", cli + "inventory", cli + "terminal", cli + "usage"},
+		cli + "usage": {},
 	}
 }

@@ -66,15 +66,17 @@ func (o *Options) Explain(err error) error {
 		return err
 	}
 	if failed := o.dials.lastFailure.Load(); failed != nil {
-		address := net.JoinHostPort(failed.broker.Host, strconv.Itoa(int(failed.broker.Port)))
 		return fmt.Errorf("broker %d does not answer at %s (%v); check that it runs and its advertised.listeners",
-			failed.broker.NodeID, address, failed.err)
+			failed.broker.NodeID, Address(failed.broker), failed.err)
 	}
 	if isTimeout(err) {
 		return errors.New("the cluster did not respond in time; try gregor health, or a longer --timeout")
 	}
 	return err
 }
+
+// Address returns the HOST:PORT that a broker advertises.
+func Address(b kgo.BrokerMetadata) string { return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))) }
 
 // dialLog remembers which broker could not be reached. The client retries until the deadline and then reports only that.
 type dialLog struct{ lastFailure atomic.Pointer[dialFailure] }

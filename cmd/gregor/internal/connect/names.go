@@ -52,6 +52,11 @@ func (o *Options) CompleteGroups(c *cobra.Command, _ []string, prefix string) ([
 	return o.complete(c.Context(), prefix, groupNames), cobra.ShellCompDirectiveNoFileComp
 }
 
+// CompleteTopicFlag makes the flag --topic of c complete topic names.
+func (o *Options) CompleteTopicFlag(c *cobra.Command) {
+	_ = c.RegisterFlagCompletionFunc("topic", o.CompleteTopics) // fails only for a flag that does not exist
+}
+
 // FirstArg completes the first argument with complete, and leaves the others to the shell as rest says.
 func FirstArg(complete cobra.CompletionFunc, rest cobra.ShellCompDirective) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {

@@ -11,11 +11,20 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Parent makes c a command that only holds subcommands, and returns it.
+// Parent makes c a command that only holds subcommands, and returns it. Unless c has examples, it shows the first one
+// of each subcommand.
 func Parent(c *cobra.Command, subcommands ...*cobra.Command) *cobra.Command {
 	c.Args = UnknownCommand
 	c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	c.AddCommand(subcommands...)
+	if c.Example == "" {
+		var examples []string
+		for _, sub := range subcommands {
+			first, _, _ := strings.Cut(sub.Example, "\n")
+			examples = append(examples, first)
+		}
+		c.Example = strings.Join(examples, "\n")
+	}
 	return c
 }
 

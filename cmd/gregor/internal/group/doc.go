@@ -1,0 +1,2 @@
+// Package group implements "gregor group": list, describe, reset and delete.
+package group

@@ -1,0 +1,169 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/cmd/gregor/internal/admin"
+	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/usage"
+)
+
+var errNoGroup = errors.New("does not exist")
+
+// The types of groups. Brokers before Kafka 3.8 have only the first and do not name it.
+const (
+	classicType  = "classic"
+	consumerType = "consumer"
+	shareType    = "share"
+)
+
+// summary is a group's row in a list. What is unknown is nil.
+type summary struct {
+	Name        string   `json:"group"`
+	Type        string   `json:"type"`
+	State       string   `json:"state"`
+	Coordinator int32    `json:"coordinator"`
+	MemberCount *int     `json:"member_count"`
+	Lag         *int64   `json:"lag"`
+	Topics      []string `json:"topics"`
+}
+
+type group struct {
+	summary
+	Members    []member     `json:"members"`
+	Partitions []*partition `json:"partitions"`
+
+	commits kadm.OffsetResponses
+	err     error // why the description is incomplete
+}
+
+type member struct {
+	ID         string  `json:"member_id"`
+	InstanceID *string `json:"instance_id"`
+	ClientID   string  `json:"client_id"`
+	Host       string  `json:"host"`
+
+	assigned kadm.TopicsSet
+}
+
+// load describes the named groups, or all. In a list of all groups, one that cannot be described is only a warning.
+func load(ctx context.Context, s *admin.Session, names []string) ([]*group, error) {
+	listed, err := s.Admin.ListGroups(ctx)
+	all := len(names) == 0
+	if all {
+		if err != nil {
+			return nil, err
+		}
+		names = listed.Groups()
+	}
+	var groups []*group
+	for _, name := range names {
+		l, ok := listed[name]
+		if !ok { // only now does it matter whether every broker responded
+			hint := cmp.Or(usage.Suggest(name, listed.Groups()), " (gregor group list shows the groups)")
+			return nil, cmp.Or(err, fmt.Errorf("group %q %w%s", name, errNoGroup, hint))
+		}
+		groups = append(groups, &group{
+			summary: summary{Name: name, Type: cmp.Or(strings.ToLower(l.GroupType), classicType), State: l.State, Coordinator: l.Coordinator},
+			Members: []member{},
+		})
+	}
+	describeClassic(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type == classicType }))
+	describeConsumer(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type == consumerType }))
+	fetchCommits(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type != shareType }))
+	for _, g := range groups {
+		switch {
+		case g.err == nil:
+		case all && ctx.Err() == nil:
+			s.Warnf("group %q: %v", g.Name, g.err)
+		default:
+			return nil, fmt.Errorf("group %q: %w", g.Name, g.err)
+		}
+	}
+	addLag(ctx, s, groups)
+	return groups, nil
+}
+
+type groupsByName map[string]*group
+
+func filter(groups []*group, keep func(*group) bool) groupsByName {
+	kept := groupsByName{}
+	for _, g := range groups {
+		if keep(g) {
+			kept[g.Name] = g
+		}
+	}
+	return kept
+}
+
+func (g groupsByName) names() []string { return slices.Collect(maps.Keys(g)) }
+
+func describeClassic(ctx context.Context, client *kadm.Client, groups groupsByName) {
+	if len(groups) == 0 {
+		return
+	}
+	described, err := client.DescribeGroups(ctx, groups.names()...)
+	for name, g := range groups {
+		d, ok := described[name]
+		if !ok || d.Err != nil {
+			g.err = cmp.Or(d.Err, err)
+			continue
+		}
+		g.State, g.MemberCount = d.State, new(len(d.Members))
+		for _, m := range d.Members {
+			alone := kadm.DescribedGroup{Members: []kadm.DescribedGroupMember{m}}
+			g.Members = append(g.Members, member{m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, alone.AssignedPartitions()})
+		}
+	}
+}
+
+// describeConsumer describes groups of the KIP-848 protocol, which DescribeGroups reports as dead.
+func describeConsumer(ctx context.Context, client *kadm.Client, groups groupsByName) {
+	if len(groups) == 0 {
+		return
+	}
+	described, err := client.DescribeConsumerGroups(ctx, groups.names()...)
+	for name, g := range groups {
+		d, ok := described[name]
+		if !ok || d.Err != nil {
+			g.err = cmp.Or(d.Err, err)
+			continue
+		}
+		g.MemberCount = new(len(d.Members))
+		for _, m := range d.Members {
+			g.Members = append(g.Members, member{m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, m.Assignment})
+		}
+	}
+}
+
+func fetchCommits(ctx context.Context, client *kadm.Client, groups groupsByName) {
+	responses := client.FetchManyOffsets(ctx, groups.names()...)
+	for name, g := range groups {
+		g.commits = responses[name].Fetched
+		g.err = cmp.Or(g.err, responses[name].Err, g.commits.Error())
+	}
+}
+
+// committed returns nil if the group has no offset for the partition.
+func (g *group) committed(topic string, partition int32) *int64 {
+	if commit, ok := g.commits.Lookup(topic, partition); ok && commit.Err == nil && commit.At >= 0 {
+		return &commit.At
+	}
+	return nil
+}
+
+func (g *group) requireEmpty() error {
+	if len(g.Members) == 0 {
+		return nil
+	}
+	return fmt.Errorf("group %q has %s, such as client %q on %s; stop its consumers first",
+		g.Name, terminal.Count(len(g.Members), "member"), g.Members[0].ClientID, strings.TrimPrefix(g.Members[0].Host, "/"))
+}

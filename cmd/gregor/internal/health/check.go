@@ -1,0 +1,110 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/cmd/gregor/internal/connect"
+	"gregor/cmd/gregor/internal/terminal"
+)
+
+var errUnhealthy = errors.New("unhealthy")
+
+type report struct {
+	Healthy         bool     `json:"healthy"`
+	Problem         string   `json:"problem,omitempty"`
+	Brokers         int      `json:"brokers"`
+	Partitions      int      `json:"partitions"`
+	Offline         []string `json:"offline_partitions,omitempty"`
+	UnderReplicated []string `json:"under_replicated_partitions,omitempty"`
+}
+
+func (r report) show(p *terminal.Page) {
+	if !r.Healthy {
+		return
+	}
+	p.Linef("healthy: %s, %s", terminal.Count(r.Brokers, "broker"), terminal.Count(r.Partitions, "partition"))
+	if len(r.UnderReplicated) > 0 {
+		p.Linef("under-replicated: %s", abridge(r.UnderReplicated))
+	}
+}
+
+// check asks the first bootstrap server that responds. It avoids advertised addresses, which are often unreachable
+// from inside the broker's own container.
+func check(ctx context.Context, connection *connect.Options, strict bool) (report, error) {
+	client, err := connection.Client(ctx)
+	if err != nil {
+		return report{}, err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, connection.Timeout)
+	defer cancel()
+	var r report
+	for _, seed := range client.SeedBrokers() {
+		var metadata *kmsg.MetadataResponse
+		if metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed); err != nil {
+			continue
+		}
+		if r, err = assess(metadata, strict); err == nil {
+			err = checkGroupsLoaded(ctx, seed)
+		}
+		break
+	}
+	if err != nil {
+		return r, fmt.Errorf("%w: %w", errUnhealthy, err)
+	}
+	return r, nil
+}
+
+func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
+	r := report{Brokers: len(metadata.Brokers)}
+	for _, t := range metadata.Topics {
+		r.Partitions += len(t.Partitions)
+		for _, p := range t.Partitions {
+			name := fmt.Sprintf("%s-%d", *cmp.Or(t.Topic, new("")), p.Partition)
+			if p.Leader < 0 {
+				r.Offline = append(r.Offline, name)
+			} else if len(p.ISR) < len(p.Replicas) {
+				r.UnderReplicated = append(r.UnderReplicated, name)
+			}
+		}
+	}
+	slices.Sort(r.Offline)
+	slices.Sort(r.UnderReplicated)
+	switch {
+	case r.Brokers == 0:
+		return r, errors.New("the broker has not joined its cluster yet")
+	case metadata.Version > 0 && metadata.ControllerID < 0:
+		return r, errors.New("the cluster has no controller; check ZooKeeper or the controller quorum")
+	case len(r.Offline) > 0:
+		return r, fmt.Errorf("no leader for %s; gregor topic describe shows which brokers have the replicas", abridge(r.Offline))
+	case strict && len(r.UnderReplicated) > 0:
+		return r, fmt.Errorf("replicas of %s are not in sync; gregor topic describe shows which", abridge(r.UnderReplicated))
+	}
+	return r, nil
+}
+
+func checkGroupsLoaded(ctx context.Context, broker kmsg.Requestor) error {
+	req := kmsg.NewPtrListGroupsRequest()
+	req.StatesFilter = []string{"Dead"} // only the error code matters, so ask for as few groups as possible
+	resp, err := req.RequestWith(ctx, broker)
+	if err == nil && kerr.IsRetriable(kerr.ErrorForCode(resp.ErrorCode)) {
+		return errors.New("the broker is still loading its consumer groups")
+	}
+	return err
+}
+
+func abridge(names []string) string {
+	const shown = 5
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+}

@@ -1,0 +1,2 @@
+// Package health implements "gregor health".
+package health

@@ -1,0 +1,2 @@
+// Package stats implements "gregor stats": totals, topics, offsets and live rates, all read through the Kafka protocol.
+package stats

@@ -1,0 +1,2 @@
+// Package topic implements "gregor topic": list, create, describe, alter, delete and trim.
+package topic
