@@ -42,7 +42,7 @@ func TestAdminAsKafka(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			b := startBroker(t, t.TempDir(), "broker.id", "1", "offsets.topic.replication.factor", "1", // as Kafka was started
 				"transaction.state.log.replication.factor", "1", "transaction.state.log.min.isr", "1")
-			ranges := b.servedOf(t, readRanges(t, folder))
+			ranges := servedOf(b, t, readRanges(t, folder))
 			for i := range scripts {
 				t.Run(scripts[i].name, func(t *testing.T) {
 					played++
@@ -150,7 +150,7 @@ func readRanges(t *testing.T, folder string) map[int16][2]int16 {
 }
 
 // servedOf takes the keys out that are not built.
-func (b *testBroker) servedOf(t *testing.T, ranges map[int16][2]int16) map[int16][2]int16 {
+func servedOf(b *testBroker, t *testing.T, ranges map[int16][2]int16) map[int16][2]int16 {
 	t.Helper()
 	for key, span := range ranges {
 		low, high, ok := b.router.Supports(key)

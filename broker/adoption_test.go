@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"archive/zip"
@@ -18,7 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
 	"gregor/broker/adopt"
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
@@ -90,12 +92,12 @@ func split(t *testing.T, name string) (string, int32) {
 }
 
 // verify compares what clients see with what Kafka had.
-func (s *kafkaState) verify(t *testing.T, b *testBroker) {
+func (s *kafkaState) verify(t *testing.T, b *brokertest.Broker) {
 	t.Helper()
 	from, left := map[string]map[int32]kgo.Offset{}, 0
 	for name, records := range s.Records {
 		topic, n := split(t, name)
-		p := b.catalog.ByName(topic).Partition(n)
+		p := b.Topic(topic).Partition(n)
 		if p.Log.StartOffset() != s.Starts[name] || p.Log.EndOffset() != s.Ends[name] || p.Log.HighWatermark() != s.Ends[name] {
 			t.Errorf("%s is %d to %d, was %d to %d", name, p.Log.StartOffset(), p.Log.EndOffset(), s.Starts[name], s.Ends[name])
 		}
@@ -136,9 +138,9 @@ func (s *kafkaState) verify(t *testing.T, b *testBroker) {
 }
 
 // verifyOffsets asks for the committed offsets of every group.
-func (s *kafkaState) verifyOffsets(t *testing.T, b *testBroker) {
+func (s *kafkaState) verifyOffsets(t *testing.T, b *brokertest.Broker) {
 	t.Helper()
-	c := b.dial()
+	c := b.Dial()
 	for group, want := range s.Offsets {
 		r := kmsg.NewPtrOffsetFetchRequest()
 		r.Group, r.Topics = group, nil
@@ -170,13 +172,13 @@ func TestKafkaDirectoriesAreTakenOver(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			b := startBroker(t, dir)
+			b := brokertest.Start(t, dir)
 			want.verify(t, b)
-			if b.nodeID != before.Identity.BrokerID || b.ClusterID() != before.Identity.ClusterID {
-				t.Errorf("broker %d of cluster %s, was %d of %s", b.nodeID, b.ClusterID(), before.Identity.BrokerID, before.Identity.ClusterID)
+			if b.NodeID() != before.Identity.BrokerID || b.ClusterID() != before.Identity.ClusterID {
+				t.Errorf("broker %d of cluster %s, was %d of %s", b.NodeID(), b.ClusterID(), before.Identity.BrokerID, before.Identity.ClusterID)
 			}
 			for topic, keys := range want.Configs {
-				own := b.catalog.ByName(topic).Overrides()
+				own := b.Topic(topic).Overrides()
 				for k, v := range keys {
 					if before.Identity.Version == 1 && own[k] != v {
 						t.Errorf("topic %s: %s=%s, was %s", topic, k, own[k], v)
@@ -186,8 +188,8 @@ func TestKafkaDirectoriesAreTakenOver(t *testing.T) {
 					t.Errorf("topic %s would lose records: %v", topic, own)
 				}
 			}
-			b.stopClean()
-			again := startBroker(t, dir)
+			b.Stop()
+			again := brokertest.Start(t, dir)
 			want.verify(t, again)
 		})
 	}
@@ -201,7 +203,7 @@ func TestKafkaDirectoryAfterAKill(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want.verify(t, startBroker(t, dir))
+	want.verify(t, brokertest.Start(t, dir))
 }
 
 // TestStartThatEndedBeforeTheTreeWasFilled finds a tree with nothing in it.
@@ -214,7 +216,7 @@ func TestStartThatEndedBeforeTheTreeWasFilled(t *testing.T) {
 	if err := tree.Close(); err != nil {
 		t.Fatal(err)
 	}
-	want.verify(t, startBroker(t, dir))
+	want.verify(t, brokertest.Start(t, dir))
 }
 
 // TestKafkaDirectoryWithoutIdentity is of a broker before clusters had ids.
@@ -225,13 +227,13 @@ func TestKafkaDirectoryWithoutIdentity(t *testing.T) {
 			t.Fatal(err)
 		}
 		if imported {
-			if _, err := ImportKafka(t.Context(), Import{Dirs: []string{dir}, NodeID: -1}); err != nil {
+			if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}, NodeID: -1}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		b := startBroker(t, dir)
-		if b.nodeID != 4 || len(b.ClusterID()) != 22 {
-			t.Errorf("broker %d of cluster %q", b.nodeID, b.ClusterID())
+		b := brokertest.Start(t, dir)
+		if b.NodeID() != 4 || len(b.ClusterID()) != 22 {
+			t.Errorf("broker %d of cluster %q", b.NodeID(), b.ClusterID())
 		}
 		want.verify(t, b)
 	}
@@ -257,10 +259,10 @@ func TestNothingChangesWhenSomethingIsInTheWay(t *testing.T) {
 			before := fingerprint(t, dir)
 			var blocked *adopt.BlockedError
 			says := strings.ReplaceAll(name, "partition 0 of 2", "partitions 0 of 2")
-			if err := newBroker(t, Config{}, dir).Start(t.Context()); !errors.As(err, &blocked) || !strings.Contains(err.Error(), says) {
+			if err := brokertest.New(t, broker.Config{}, dir).Start(t.Context()); !errors.As(err, &blocked) || !strings.Contains(err.Error(), says) {
 				t.Errorf("start: %v", err)
 			}
-			if _, err := ImportKafka(t.Context(), Import{Dirs: []string{dir}}); !errors.As(err, &blocked) || !strings.Contains(err.Error(), says) {
+			if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}}); !errors.As(err, &blocked) || !strings.Contains(err.Error(), says) {
 				t.Errorf("import: %v", err)
 			}
 			sameFiles(t, dir, before)
@@ -272,7 +274,7 @@ func TestImport(t *testing.T) {
 	dir, want := unpack(t, "kafka-2.8.2/2.8.zip")
 	before := fingerprint(t, dir)
 	configs := "Topic: old\tTopicId: kALPolkCTO2ScoCqTgFPoQ\tPartitionCount: 2\tConfigs: retention.ms=-1,segment.bytes=8192\n"
-	plan, err := ImportKafka(t.Context(), Import{Dirs: []string{dir}, DryRun: true, Configs: strings.NewReader(configs)})
+	plan, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}, DryRun: true, Configs: strings.NewReader(configs)})
 	if err != nil {
 		t.Fatalf("dry run: %v", err)
 	}
@@ -288,25 +290,26 @@ func TestImport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ImportKafka(t.Context(), Import{Dirs: []string{dir}}); !errors.Is(err, logdir.ErrInUse) {
+	if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}}); !errors.Is(err, logdir.ErrInUse) {
 		t.Errorf("while Kafka runs: %v", err)
 	}
 	if err := lock.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ImportKafka(t.Context(), Import{Dirs: []string{dir}, Configs: strings.NewReader(configs)}); err != nil {
+	if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}, Configs: strings.NewReader(configs)}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ImportKafka(t.Context(), Import{Dirs: []string{dir}}); !errors.Is(err, ErrImported) {
+	if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}}); !errors.Is(err, broker.ErrImported) {
 		t.Errorf("twice: %v", err)
 	}
-	b := startBroker(t, dir)
+	b := brokertest.Start(t, dir)
 	want.verify(t, b)
-	if own := b.catalog.ByName("old").Overrides(); own["segment.bytes"] != "8192" || len(own) != 2 {
+	if own := b.Topic("old").Overrides(); own["segment.bytes"] != "8192" || len(own) != 2 {
 		t.Errorf("keys %v", own)
 	}
-	if id, err := b.producerIDs.next(t.Context(), b.control.AllocateProducerIDs); err != nil || id < plan.NextProducerID {
-		t.Errorf("producer id %d %v, the plan says %d", id, err, plan.NextProducerID)
+	got := kafkatest.Do[*kmsg.InitProducerIDResponse](b.Dial(), 4, kafkatest.InitProducerIDRequest(nil, -1, -1))
+	if got.ErrorCode != 0 || got.ProducerID < plan.NextProducerID {
+		t.Errorf("producer id %d, error %d; want at least %d", got.ProducerID, got.ErrorCode, plan.NextProducerID)
 	}
 }
 

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"encoding/json"
@@ -8,7 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker"
 	"gregor/broker/adopt"
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/kraft"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -17,16 +19,16 @@ import (
 // TestExportKRaft: the metadata that Kafka left says afterwards what the broker has.
 func TestExportKRaft(t *testing.T) {
 	dir, want := unpack(t, "kafka-4.4.0/kraft.zip")
-	b := startBroker(t, dir)
-	b.dial().CreateTopic("made.here", 3, "segment.bytes", "65536")
-	made := b.catalog.ByName("made.here").ID
-	epoch := b.catalog.ByName("t0").Partition(1).LeaderEpoch()
-	if _, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir}}); !errors.Is(err, logdir.ErrInUse) {
+	b := brokertest.Start(t, dir)
+	b.Dial().CreateTopic("made.here", 3, "segment.bytes", "65536")
+	made := b.Topic("made.here").ID
+	epoch := b.Topic("t0").Partition(1).LeaderEpoch()
+	if _, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}}); !errors.Is(err, logdir.ErrInUse) {
 		t.Errorf("while the broker runs: %v", err)
 	}
-	b.stopClean()
+	b.Stop()
 	before := readKRaft(t, dir)
-	left, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir}})
+	left, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +60,7 @@ func TestExportKRaft(t *testing.T) {
 	if err != nil || s.BrokerEpoch != m.Brokers[1].Epoch {
 		t.Errorf("marker has epoch %d, the registration %d: %v", s.BrokerEpoch, m.Brokers[1].Epoch, err)
 	}
-	want.verify(t, startBroker(t, dir)) // nothing of it keeps us from going on
+	want.verify(t, brokertest.Start(t, dir)) // nothing of it keeps us from going on
 }
 
 func readKRaft(t *testing.T, dir string) *kraft.Image {
@@ -73,15 +75,15 @@ func readKRaft(t *testing.T, dir string) *kraft.Image {
 // TestExportOfOurOwn: a directory that Kafka never had, to KRaft, then to ZooKeeper.
 func TestExportOfOurOwn(t *testing.T) {
 	dir := t.TempDir()
-	b := startBroker(t, dir, "broker.id", "5")
-	b.dial().CreateTopic("mine", 2, "cleanup.policy", "compact")
-	id := b.catalog.ByName("mine").ID
+	b := brokertest.Start(t, dir, "broker.id", "5")
+	b.Dial().CreateTopic("mine", 2, "cleanup.policy", "compact")
+	id := b.Topic("mine").ID
 	rate := "1024"
-	if _, err := b.control.AlterEntity(t.Context(), "/config/users/u/clients/c", map[string]*string{"producer_byte_rate": &rate}); err != nil {
+	if _, err := b.Controller().AlterEntity(t.Context(), "/config/users/u/clients/c", map[string]*string{"producer_byte_rate": &rate}); err != nil {
 		t.Fatal(err)
 	}
-	b.stopClean()
-	left, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir}, Release: "4.1"})
+	b.Stop()
+	left, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}, Release: "4.1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +96,7 @@ func TestExportOfOurOwn(t *testing.T) {
 		t.Errorf("%+v, %+v", left, m)
 	}
 	var script strings.Builder
-	if _, err := ExportZooKeeper(t.Context(), Export{Dirs: []string{dir}}, &script); err != nil {
+	if _, err := broker.ExportZooKeeper(t.Context(), broker.Export{Dirs: []string{dir}}, &script); err != nil {
 		t.Fatal(err)
 	}
 	s, err = logdir.Look(vfs.OS(), dir)
@@ -119,20 +121,20 @@ func TestExportOfOurOwn(t *testing.T) {
 }
 
 func TestExportRefuses(t *testing.T) {
-	if _, err := ExportKRaft(t.Context(), Export{Dirs: []string{t.TempDir()}}); err == nil || !strings.Contains(err.Error(), "no metadata of gregor") {
+	if _, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{t.TempDir()}}); err == nil || !strings.Contains(err.Error(), "no metadata of gregor") {
 		t.Errorf("empty directory: %v", err)
 	}
 	dir := t.TempDir()
-	b := startBroker(t, dir)
-	b.dial().CreateTopic("plain", 1)
-	b.stopClean()
-	if _, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir}, Release: "1.0"}); err == nil || !strings.Contains(err.Error(), "not known") {
+	b := brokertest.Start(t, dir)
+	b.Dial().CreateTopic("plain", 1)
+	b.Stop()
+	if _, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}, Release: "1.0"}); err == nil || !strings.Contains(err.Error(), "not known") {
 		t.Errorf("release 1.0: %v", err)
 	}
 	if err := os.Remove(filepath.Join(dir, ".kafka_cleanshutdown")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ExportKRaft(t.Context(), Export{Dirs: []string{dir}}); !errors.Is(err, adopt.ErrNotClean) {
+	if _, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: []string{dir}}); !errors.Is(err, adopt.ErrNotClean) {
 		t.Errorf("not clean: %v", err)
 	}
 	if _, err := os.Stat(kraft.Path(dir)); err == nil {

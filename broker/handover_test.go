@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"io"
@@ -6,7 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
@@ -19,15 +21,15 @@ const (
 )
 
 // importedKRaft imports a Kafka that has log.dirs=data and metadata.log.dir=m in a new working directory.
-func importedKRaft(t *testing.T, settings ...config.Layer) Export {
+func importedKRaft(t *testing.T, settings ...config.Layer) broker.Export {
 	t.Helper()
 	dir, _ := unpack(t, "kafka-4.4.0/kraft.zip")
 	t.Chdir(t.TempDir())
 	changeDisk(t, os.Rename(dir, "data"), os.Mkdir("m", 0o755), os.Link("data/meta.properties", "m/meta.properties"),
 		os.Rename(kraft.Path("data"), kraft.Path("m")))
 	dirs := []string{"data", "m"}
-	changeDisk(t, errorOf(ImportKafka(t.Context(), Import{Dirs: dirs, Settings: settings})))
-	return Export{Dirs: dirs}
+	changeDisk(t, errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: dirs, Settings: settings})))
+	return broker.Export{Dirs: dirs}
 }
 
 func errorOf[T any](_ T, err error) error { return err }
@@ -58,9 +60,9 @@ func wantOutdated(t *testing.T, dirs ...string) {
 	t.Helper()
 	const text = "Kafka has run"
 	wantDirsRejected(t, strings.Join(dirs, ","), text)
-	wantErrorText(t, errorOf(ImportKafka(t.Context(), Import{Dirs: dirs})), text)
-	wantErrorText(t, errorOf(ExportKRaft(t.Context(), Export{Dirs: dirs})), text)
-	wantErrorText(t, errorOf(ExportZooKeeper(t.Context(), Export{Dirs: dirs}, io.Discard)), text)
+	wantErrorText(t, errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: dirs})), text)
+	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), broker.Export{Dirs: dirs})), text)
+	wantErrorText(t, errorOf(broker.ExportZooKeeper(t.Context(), broker.Export{Dirs: dirs}, io.Discard)), text)
 }
 
 func TestHandoverAfterKafkaRan(t *testing.T) {
@@ -68,10 +70,10 @@ func TestHandoverAfterKafkaRan(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e := importedKRaft(t)
 			if strings.Contains(name, "served") {
-				startBroker(t, "data").stopClean()
+				brokertest.Start(t, "data").Stop()
 			}
 			if strings.Contains(name, "exported") {
-				changeDisk(t, errorOf(ExportKRaft(t.Context(), e)))
+				changeDisk(t, errorOf(broker.ExportKRaft(t.Context(), e)))
 			}
 			simulateKafkaRun(t)
 			switch {
@@ -83,9 +85,9 @@ func TestHandoverAfterKafkaRan(t *testing.T) {
 				wantOutdated(t, "data")
 			}
 			wantOutdated(t, e.Dirs...)
-			changeDisk(t, os.Remove("data/"+meta.FileName), os.Remove("m/"+locationFile),
-				errorOf(ImportKafka(t.Context(), Import{Dirs: e.Dirs})))
-			if own := startBroker(t, "data,m").catalog.ByName("t0").Overrides(); own["retention.ms"] != "12345678901234" {
+			changeDisk(t, os.Remove("data/"+meta.FileName), os.Remove("m/"+"gregor-meta.location"),
+				errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: e.Dirs})))
+			if own := brokertest.Start(t, "data,m").Topic("t0").Overrides(); own["retention.ms"] != "12345678901234" {
 				t.Errorf("t0 has %v, want the retention set in Kafka", own)
 			}
 		})
@@ -95,17 +97,17 @@ func TestHandoverAfterKafkaRan(t *testing.T) {
 func TestHandoverWithZooKeeper(t *testing.T) {
 	dir, _ := unpack(t, "kafka-2.8.2/2.8.zip")
 	t.Chdir(t.TempDir())
-	e := Export{Dirs: []string{"data"}}
-	changeDisk(t, os.Rename(dir, "data"), errorOf(ImportKafka(t.Context(), Import{Dirs: e.Dirs})),
+	e := broker.Export{Dirs: []string{"data"}}
+	changeDisk(t, os.Rename(dir, "data"), errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: e.Dirs})),
 		os.WriteFile(shutdownInData, nil, 0o644))
 	wantOutdated(t, "data")
 	changeDisk(t, os.Remove(handoverInData), os.Remove(shutdownInData)) // keeps gregor's metadata
-	startBroker(t, "data").stopClean()
-	changeDisk(t, errorOf(ExportZooKeeper(t.Context(), e, io.Discard)))
-	startBroker(t, "data").stopClean()
+	brokertest.Start(t, "data").Stop()
+	changeDisk(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)))
+	brokertest.Start(t, "data").Stop()
 	changeDisk(t, os.WriteFile(shutdownInData, nil, 0o644)) // gregor stopped on a full disk
-	startBroker(t, "data").stopClean()
-	changeDisk(t, errorOf(ExportZooKeeper(t.Context(), e, io.Discard)), os.Remove(shutdownInData)) // Kafka was killed
+	brokertest.Start(t, "data").Stop()
+	changeDisk(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)), os.Remove(shutdownInData)) // Kafka was killed
 	wantOutdated(t, "data")
 }
 
@@ -132,11 +134,11 @@ func TestHandoverInterruptedExport(t *testing.T) {
 				} else {
 					t.Chdir(t.TempDir())
 				}
-				startBroker(t, "data", "metadata.log.dir", "m").stopClean()
+				brokertest.Start(t, "data", "metadata.log.dir", "m").Stop()
 				dirs := []string{"data", "m"}
-				_, err := ExportKRaft(t.Context(), Export{Dirs: dirs, FS: &interruptedFS{vfs.OS(), syncs}})
-				startBroker(t, "data", "metadata.log.dir", "m").stopClean()
-				changeDisk(t, errorOf(ExportKRaft(t.Context(), Export{Dirs: dirs})))
+				_, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: dirs, FS: &interruptedFS{vfs.OS(), syncs}})
+				brokertest.Start(t, "data", "metadata.log.dir", "m").Stop()
+				changeDisk(t, errorOf(broker.ExportKRaft(t.Context(), broker.Export{Dirs: dirs})))
 				done = err == nil
 			})
 		}
@@ -147,22 +149,22 @@ func TestHandoverLostMetadata(t *testing.T) {
 	for name, lost := range map[string][]string{"killed": {shutdownInData}, "old build": {handoverInData, handoverInM}} {
 		t.Run(name, func(t *testing.T) {
 			e := importedKRaft(t)
-			b := startBroker(t, "data")
-			b.dial().CreateTopic("new", 1)
-			b.stopClean()
-			for _, file := range append(lost, "data/"+meta.FileName, "m/"+locationFile) {
+			b := brokertest.Start(t, "data")
+			b.Dial().CreateTopic("new", 1)
+			b.Stop()
+			for _, file := range append(lost, "data/"+meta.FileName, "m/"+"gregor-meta.location") {
 				changeDisk(t, os.RemoveAll(file))
 			}
-			plan, err := ImportKafka(t.Context(), Import{Dirs: e.Dirs, DryRun: true})
+			plan, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: e.Dirs, DryRun: true})
 			changeDisk(t, err)
 			var text strings.Builder
 			changeDisk(t, plan.Print(&text))
 			if s := text.String(); strings.Contains(s, "ZooKeeper") || strings.Contains(s, "was deleted") {
 				t.Fatal(s)
 			}
-			b = startBroker(t, "data", "metadata.log.dir", "m", "log.cleanup.policy", "compact")
+			b = brokertest.Start(t, "data", "metadata.log.dir", "m", "log.cleanup.policy", "compact")
 			for _, topic := range []string{"t0", "new"} {
-				c := b.catalog.ByName(topic).Config()
+				c := b.Topic(topic).Config()
 				if c.RetentionMs != -1 || c.RetentionBytes != -1 || c.CleanupPolicy.Compact {
 					t.Errorf("%s can lose records: %+v", topic, c)
 				}
@@ -173,38 +175,38 @@ func TestHandoverLostMetadata(t *testing.T) {
 
 func TestHandoverMetadataLogDir(t *testing.T) {
 	importedKRaft(t)
-	b := startBroker(t, "data,m")
-	b.dial().CreateTopic("new", 1)
-	b.stopClean()
+	b := brokertest.Start(t, "data,m")
+	b.Dial().CreateTopic("new", 1)
+	b.Stop()
 	if err := os.Rename("data/new-0", "m/new-0"); err != nil {
 		t.Errorf("the partition was not created in Kafka's log.dirs: %v", err)
 	}
-	b = newBroker(t, Config{}, "data", "metadata.log.dir", "m")
+	b = brokertest.New(t, broker.Config{}, "data", "metadata.log.dir", "m")
 	wantErrorText(t, b.Start(t.Context()), "new-0 is in metadata.log.dir")
 }
 
 func TestHandoverExportNeedsAllDirs(t *testing.T) {
 	e := importedKRaft(t)
-	b := startBroker(t, "data,d2")
-	b.dial().CreateTopic("new", 1)
-	b.stopClean()
+	b := brokertest.Start(t, "data,d2")
+	b.Dial().CreateTopic("new", 1)
+	b.Stop()
 	before := fingerprint(t, "data")
-	wantErrorText(t, errorOf(ExportKRaft(t.Context(), e)), "new-0")
-	wantErrorText(t, errorOf(ExportZooKeeper(t.Context(), e, io.Discard)), "new-0")
+	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), e)), "new-0")
+	wantErrorText(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)), "new-0")
 	e.Dirs = []string{"data", "d2"}
-	wantErrorText(t, errorOf(ExportKRaft(t.Context(), e)), "metadata.log.dir")
+	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), e)), "metadata.log.dir")
 	sameFiles(t, "data", before)
 	changeDisk(t, os.Remove(handoverInData), os.RemoveAll("d2/gregor-handover.json"))
-	wantErrorText(t, errorOf(ExportKRaft(t.Context(), e)), "metadata.log.dir")
-	changeDisk(t, errorOf(ExportZooKeeper(t.Context(), e, io.Discard)), errorOf(ExportKRaft(t.Context(), e)))
+	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), e)), "metadata.log.dir")
+	changeDisk(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)), errorOf(broker.ExportKRaft(t.Context(), e)))
 	e.Dirs = append(e.Dirs, "m")
-	wantErrorText(t, errorOf(ExportKRaft(t.Context(), e)), "move the other")
+	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), e)), "move the other")
 }
 
 func TestHandoverNeedsRetention(t *testing.T) {
 	importedKRaft(t, config.Layer{Source: config.SourceStatic, Values: map[string]string{"log.retention.hours": "-1"}})
 	wantDirsRejected(t, "data", "log.retention.ms=-1")
 	wantDirsRejected(t, "data", "--config")
-	startBroker(t, "data", "log.retention.hours", "168").stopClean()
-	startBroker(t, "data")
+	brokertest.Start(t, "data", "log.retention.hours", "168").Stop()
+	brokertest.Start(t, "data")
 }

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"context"
@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
@@ -30,8 +32,8 @@ func TestManyInOneProcess(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 5 {
 		wg.Go(func() {
-			b := startBroker(t, t.TempDir())
-			c := b.dial()
+			b := brokertest.Start(t, t.TempDir())
+			c := b.Dial()
 			topic := fmt.Sprintf("own-%d", i)
 			c.AutoCreate(topic)
 			for range 20 {
@@ -39,7 +41,7 @@ func TestManyInOneProcess(t *testing.T) {
 					t.Errorf("%s: error %d", topic, got.ErrorCode)
 				}
 			}
-			if n := len(b.catalog.All()); n != 1 {
+			if n := len(brokertest.Part[*replica.Catalog](b).All()); n != 1 {
 				t.Errorf("broker %d has %d topics", i, n)
 			}
 		})
@@ -50,8 +52,8 @@ func TestManyInOneProcess(t *testing.T) {
 // TestSecondOnTheDirectory: one broker has a directory to itself, and says so.
 func TestSecondOnTheDirectory(t *testing.T) {
 	dir := t.TempDir()
-	startBroker(t, dir)
-	second := newBroker(t, Config{}, dir)
+	brokertest.Start(t, dir)
+	second := brokertest.New(t, broker.Config{}, dir)
 	err := second.Start(t.Context())
 	if !errors.Is(err, logdir.ErrInUse) || !strings.Contains(err.Error(), dir) {
 		t.Errorf("error is %v, want one that names %s", err, dir)
@@ -60,8 +62,8 @@ func TestSecondOnTheDirectory(t *testing.T) {
 
 // TestPortInUse: the error names the address.
 func TestPortInUse(t *testing.T) {
-	b := startBroker(t, t.TempDir())
-	second := newBroker(t, Config{}, t.TempDir(), "listeners", "PLAINTEXT://"+b.Addr())
+	b := brokertest.Start(t, t.TempDir())
+	second := brokertest.New(t, broker.Config{}, t.TempDir(), "listeners", "PLAINTEXT://"+b.Addr())
 	if err := second.Start(t.Context()); err == nil || !strings.Contains(err.Error(), b.Addr()) {
 		t.Errorf("error is %v, want one that names %s", err, b.Addr())
 	}
@@ -69,24 +71,24 @@ func TestPortInUse(t *testing.T) {
 
 // TestStartOnce: a second Start leaves the running broker alone, and there is none after Shutdown.
 func TestStartOnce(t *testing.T) {
-	b := startBroker(t, t.TempDir())
-	if err := b.Start(t.Context()); !errors.Is(err, ErrStarted) {
+	b := brokertest.Start(t, t.TempDir())
+	if err := b.Start(t.Context()); !errors.Is(err, broker.ErrStarted) {
 		t.Errorf("second start: %v", err)
 	}
-	b.dial().AutoCreate("alive")
-	b.stopClean()
-	if err := b.Start(t.Context()); !errors.Is(err, ErrStarted) {
+	b.Dial().AutoCreate("alive")
+	b.Stop()
+	if err := b.Start(t.Context()); !errors.Is(err, broker.ErrStarted) {
 		t.Errorf("start after shutdown: %v", err)
 	}
-	never := newBroker(t, Config{}, t.TempDir())
-	never.stopClean()
-	if err := never.Start(t.Context()); !errors.Is(err, ErrStarted) {
+	never := brokertest.New(t, broker.Config{}, t.TempDir())
+	never.Stop()
+	if err := never.Start(t.Context()); !errors.Is(err, broker.ErrStarted) {
 		t.Errorf("start after a shutdown without a start: %v", err)
 	}
 }
 
 func TestBadSettings(t *testing.T) {
-	_, err := New(Config{Settings: map[string]string{"num.partitions": "many", "log.segment.bytes": "-5"}})
+	_, err := broker.New(broker.Config{Settings: map[string]string{"num.partitions": "many", "log.segment.bytes": "-5"}})
 	if err == nil {
 		t.Fatal("no error")
 	}
@@ -103,7 +105,7 @@ func TestDataDirIsAFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b := newBroker(t, Config{}, path)
+	b := brokertest.New(t, broker.Config{}, path)
 	if err := b.Start(t.Context()); err == nil || !strings.Contains(err.Error(), path) {
 		t.Errorf("error is %v, want one that names %s", err, path)
 	}
@@ -112,25 +114,25 @@ func TestDataDirIsAFile(t *testing.T) {
 // TestRestart: offsets, content, topic id and leader epoch stay over a clean stop.
 func TestRestart(t *testing.T) {
 	dir := t.TempDir()
-	b := startBroker(t, dir, "num.partitions", "3")
-	c := b.dial()
+	b := brokertest.Start(t, dir, "num.partitions", "3")
+	c := b.Dial()
 	c.AutoCreate("stay")
-	id := b.catalog.ByName("stay").ID
+	id := b.Topic("stay").ID
 	for i := range 10 {
 		c.Produce("stay", int32(i%3), kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", fmt.Sprint(i), kafkatest.NowMillis())))
 	}
 	cluster := b.ClusterID()
-	b.stopClean()
+	b.Stop()
 
-	again := startBroker(t, dir)
-	if again.catalog.ByName("stay").ID != id || again.ClusterID() != cluster {
+	again := brokertest.Start(t, dir)
+	if again.Topic("stay").ID != id || again.ClusterID() != cluster {
 		t.Error("topic id or cluster id changed")
 	}
-	c = again.dial()
+	c = again.Dial()
 	if got := c.Fetch("stay", 1, 0, 0); len(kafkatest.Values(t, got.RecordBatches, 0)) != 3 {
 		t.Errorf("partition 1 has %v", kafkatest.Values(t, got.RecordBatches, 0))
 	}
-	if got := again.catalog.ByName("stay").Partition(0).LeaderEpoch(); got != 0 {
+	if got := again.Topic("stay").Partition(0).LeaderEpoch(); got != 0 {
 		t.Errorf("leader epoch after a clean restart is %d", got)
 	}
 	if got := c.Produce("stay", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))); got.BaseOffset != 4 {
@@ -141,18 +143,19 @@ func TestRestart(t *testing.T) {
 // TestDeleteUnderLoad: producers and parked fetches learn that the topic is gone, the name can be used again, the space comes back.
 func TestDeleteUnderLoad(t *testing.T) {
 	dir := t.TempDir()
-	b := startBroker(t, dir, "log.segment.delete.delay.ms", "0")
-	c, parked := b.dial(), b.dial()
+	b := brokertest.Start(t, dir, "log.segment.delete.delay.ms", "0")
+	c, parked := b.Dial(), b.Dial()
 	c.AutoCreate("gone")
-	id := b.catalog.ByName("gone").ID
+	id := b.Topic("gone").ID
 	c.Produce("gone", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
-	r := kafkatest.FetchRequest("", 0, 1, wait)
+	r := kafkatest.FetchRequest("", 0, 1, kafkatest.Timeout)
 	r.Topics[0].TopicID = id
 	r.SetVersion(13)
 	parked.Send(r)
 
-	if err := b.deleteTopics(t.Context(), []*replica.Topic{b.catalog.ByName("gone")}); err != nil {
-		t.Fatal(err)
+	deleted := kafkatest.Do[*kmsg.DeleteTopicsResponse](b.Dial(), 6, kafkatest.DeleteTopicsRequest("gone"))
+	if code := deleted.Topics[0].ErrorCode; code != 0 {
+		t.Fatalf("deleting the topic: error %d", code)
 	}
 	if got := parked.Receive(r, parked.CorrelationID).(*kmsg.FetchResponse).Topics[0].Partitions[0].ErrorCode; got != kerr.UnknownTopicID.Code {
 		t.Errorf("parked fetch: error %d", got)
@@ -161,13 +164,13 @@ func TestDeleteUnderLoad(t *testing.T) {
 		t.Errorf("produce: error %d", got.ErrorCode)
 	}
 	c.AutoCreate("gone")
-	if got := b.catalog.ByName("gone").ID; got == id {
+	if got := b.Topic("gone").ID; got == id {
 		t.Error("the new topic has the old id")
 	}
 	if got := c.Fetch("gone", 0, 0, 0); len(got.RecordBatches) != 0 || got.HighWatermark != 0 {
 		t.Errorf("the new topic has records: %+v", got)
 	}
-	b.stopClean()
+	b.Stop()
 	left, err := filepath.Glob(filepath.Join(dir, "*-delete"))
 	if err != nil || len(left) > 1 { // a removal that the stop interrupted goes on at the next start
 		t.Errorf("left behind: %v, %v", left, err)
@@ -180,11 +183,11 @@ func TestDiskFull(t *testing.T) {
 	var lines kafkatest.LogBuffer
 	var later atomic.Int64
 	now := func() time.Time { return time.Now().Add(time.Duration(later.Load())) }
-	b := newBroker(t, Config{FS: faults, Logger: slog.New(slog.NewTextHandler(&lines, nil)), Now: now}, t.TempDir())
+	b := brokertest.New(t, broker.Config{FS: faults, Logger: slog.New(slog.NewTextHandler(&lines, nil)), Now: now}, t.TempDir())
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	c := b.dial()
+	c := b.Dial()
 	c.AutoCreate("full")
 	one := func() []byte {
 		return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
@@ -204,7 +207,7 @@ func TestDiskFull(t *testing.T) {
 	if got := c.Produce("full", 0, one()); got.ErrorCode != 0 || got.BaseOffset != 1 {
 		t.Errorf("with room again: error %d, offset %d", got.ErrorCode, got.BaseOffset)
 	}
-	b.stopClean()
+	b.Stop()
 	if n := strings.Count(lines.String(), "disk is full"); n != 1 {
 		t.Errorf("the log says %d times that the disk is full:\n%s", n, lines.String())
 	}
@@ -216,12 +219,12 @@ func TestDiskFull(t *testing.T) {
 // TestSyncFails: the partition is offline for good, what was visible stays readable, others go on.
 func TestSyncFails(t *testing.T) {
 	faults := faultfs.New(vfs.OS())
-	b := newBroker(t, Config{FS: faults}, t.TempDir())
+	b := brokertest.New(t, broker.Config{FS: faults}, t.TempDir())
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { b.Shutdown(context.Background()) }) // cannot be clean
-	c := b.dial()
+	c := b.Dial()
 	c.AutoCreate("sick")
 	c.AutoCreate("well")
 	one := func() []byte {
@@ -239,13 +242,13 @@ func TestSyncFails(t *testing.T) {
 	if got := c.Fetch("sick", 0, 0, 0); got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 1 || got.HighWatermark != 1 {
 		t.Errorf("fetch of what was visible: %+v", got)
 	}
-	r := kafkatest.FetchRequest("sick", 0, 0, wait)
+	r := kafkatest.FetchRequest("sick", 0, 0, kafkatest.Timeout)
 	r.MinBytes = 10_000 // which will never be there
 	began := time.Now()
-	if got := kafkatest.Do[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]; got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 1 || time.Since(began) > wait/2 {
+	if got := kafkatest.Do[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0]; got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 1 || time.Since(began) > kafkatest.Timeout/2 {
 		t.Errorf("fetch of more than was visible: %+v after %v", got, time.Since(began))
 	}
-	if got := c.Fetch("sick", 0, 1, wait); got.ErrorCode != kerr.KafkaStorageError.Code {
+	if got := c.Fetch("sick", 0, 1, kafkatest.Timeout); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Errorf("fetch at the end: error %d", got.ErrorCode)
 	}
 	if got := c.Produce("well", 0, one()); got.ErrorCode != 0 {
@@ -256,12 +259,11 @@ func TestSyncFails(t *testing.T) {
 // TestVisibleIsDurable: while a sync hangs nothing of it is visible, whatever acks the producer asked for.
 func TestVisibleIsDurable(t *testing.T) {
 	faults := faultfs.New(vfs.OS())
-	b := newBroker(t, Config{FS: faults}, t.TempDir())
+	b := brokertest.New(t, broker.Config{FS: faults}, t.TempDir())
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(b.stopClean)
-	c := b.dial()
+	c := b.Dial()
 	c.AutoCreate("slow")
 	gate := make(chan struct{})
 	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
@@ -274,7 +276,7 @@ func TestVisibleIsDurable(t *testing.T) {
 		t.Errorf("unsynced bytes are visible: %+v", got)
 	}
 	close(gate)
-	if got := c.Fetch("slow", 0, 0, wait); len(got.RecordBatches) == 0 {
+	if got := c.Fetch("slow", 0, 0, kafkatest.Timeout); len(got.RecordBatches) == 0 {
 		t.Error("synced bytes are not visible")
 	}
 }
@@ -282,12 +284,11 @@ func TestVisibleIsDurable(t *testing.T) {
 // TestRelaxedTopic: with flush.messages above 1 a record is visible when it is written.
 func TestRelaxedTopic(t *testing.T) {
 	faults := faultfs.New(vfs.OS())
-	b := newBroker(t, Config{FS: faults}, t.TempDir(), "log.flush.interval.messages", "9223372036854775807")
+	b := brokertest.New(t, broker.Config{FS: faults}, t.TempDir(), "log.flush.interval.messages", "9223372036854775807")
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(b.stopClean)
-	c := b.dial()
+	c := b.Dial()
 	c.AutoCreate("relaxed")
 	gate := make(chan struct{})
 	remove := faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
@@ -304,18 +305,18 @@ func TestRelaxedTopic(t *testing.T) {
 // TestHighWatermarkAfterCrash: the first client after an unclean stop finds the high watermark where it was.
 func TestHighWatermarkAfterCrash(t *testing.T) {
 	dir := t.TempDir()
-	b := startBroker(t, dir)
-	c := b.dial()
+	b := brokertest.Start(t, dir)
+	c := b.Dial()
 	c.AutoCreate("high")
 	for range 20 {
 		c.Produce("high", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 	}
-	b.abandon()
-	again := startBroker(t, dir)
-	if got := again.dial().Fetch("high", 0, 0, 0); got.HighWatermark != 20 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 20 {
+	b.Kill()
+	again := brokertest.Start(t, dir)
+	if got := again.Dial().Fetch("high", 0, 0, 0); got.HighWatermark != 20 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 20 {
 		t.Errorf("high watermark %d, %d records, want 20", got.HighWatermark, len(kafkatest.Values(t, got.RecordBatches, 0)))
 	}
-	if got := again.catalog.ByName("high").Partition(0).LeaderEpoch(); got != 1 {
+	if got := again.Topic("high").Partition(0).LeaderEpoch(); got != 1 {
 		t.Errorf("leader epoch after an unclean stop is %d, want 1", got)
 	}
 }
@@ -323,10 +324,10 @@ func TestHighWatermarkAfterCrash(t *testing.T) {
 // TestLostIdentity: without its meta.properties a directory looks new; what is to be done is said, and it works.
 func TestLostIdentity(t *testing.T) {
 	dir := t.TempDir()
-	b := startBroker(t, dir)
-	b.dial().AutoCreate("stay")
+	b := brokertest.Start(t, dir)
+	b.Dial().AutoCreate("stay")
 	cluster := b.ClusterID()
-	b.stopClean()
+	b.Stop()
 	path := filepath.Join(dir, "meta.properties")
 	whole, err := os.ReadFile(path)
 	if err != nil {
@@ -336,7 +337,7 @@ func TestLostIdentity(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		err := newBroker(t, Config{}, dir).Start(t.Context())
+		err := brokertest.New(t, broker.Config{}, dir).Start(t.Context())
 		if err == nil || !strings.Contains(err.Error(), "set cluster.id="+cluster) {
 			t.Errorf("error is %v, want one that names the file and %s", err, cluster)
 		}
@@ -344,7 +345,7 @@ func TestLostIdentity(t *testing.T) {
 	if err := os.WriteFile(path, whole, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if again := startBroker(t, dir); again.catalog.ByName("stay") == nil {
+	if again := brokertest.Start(t, dir); again.Topic("stay") == nil {
 		t.Error("the topic is not there")
 	}
 }

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"errors"
@@ -9,9 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
+	"gregor/log/logdir"
 )
 
 func changeDisk(t *testing.T, errs ...error) {
@@ -24,35 +27,35 @@ func changeDisk(t *testing.T, errs ...error) {
 // twoUsedDirs leaves a topic with a setting in the relative log directories a and b.
 func twoUsedDirs(t *testing.T, settings ...string) {
 	t.Chdir(t.TempDir())
-	b := startBroker(t, "a,b", append(settings, "broker.id", "7")...)
-	b.dial().CreateTopic("t", 2, "retention.ms", "123456789")
-	b.stopClean()
+	b := brokertest.Start(t, "a,b", append(settings, "broker.id", "7")...)
+	b.Dial().CreateTopic("t", 2, "retention.ms", "123456789")
+	b.Stop()
 }
 
 // wantSettingKept starts a broker on the data of twoUsedDirs and returns its log.
 func wantSettingKept(t *testing.T, dirs, home string, settings ...string) string {
 	t.Helper()
 	var lines kafkatest.LogBuffer
-	b := newBroker(t, Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))}, dirs, settings...)
+	b := brokertest.New(t, broker.Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))}, dirs, settings...)
 	if err := b.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	defer b.stopClean()
-	if got := b.catalog.ByName("t").Overrides()["retention.ms"]; got != "123456789" || filepath.Base(b.DataDir()) != home {
+	defer b.Stop()
+	if got := b.Topic("t").Overrides()["retention.ms"]; got != "123456789" || filepath.Base(b.DataDir()) != home {
 		t.Errorf("log.dirs=%s: retention.ms is %q, the metadata is in %s", dirs, got, b.DataDir())
 	}
-	if b.dir.Offline() != nil || !b.dir.WasClean() {
-		t.Errorf("log.dirs=%s: offline: %v, clean: %v", dirs, b.dir.Offline(), b.dir.WasClean())
+	if brokertest.Part[*logdir.Set](b).Offline() != nil || !brokertest.Part[*logdir.Set](b).WasClean() {
+		t.Errorf("log.dirs=%s: offline: %v, clean: %v", dirs, brokertest.Part[*logdir.Set](b).Offline(), brokertest.Part[*logdir.Set](b).WasClean())
 	}
 	return lines.String()
 }
 
 func wantDirsRejected(t *testing.T, dirs, text string) {
 	t.Helper()
-	b := newBroker(t, Config{}, dirs)
+	b := brokertest.New(t, broker.Config{}, dirs)
 	err := b.Start(t.Context())
 	if err == nil {
-		b.stopClean()
+		b.Stop()
 	}
 	if err == nil || !strings.Contains(err.Error(), text) {
 		t.Fatalf("log.dirs=%s: got %v, want an error with %q", dirs, err, text)
@@ -63,7 +66,7 @@ func TestMetadataDirInAnyOrder(t *testing.T) {
 	twoUsedDirs(t)
 	for _, dirs := range []string{"b,a", "new,a,b"} {
 		settings := map[string]string{"log.dirs": dirs, "authorizer.class.name": "only.a.Broker.refuses.This"}
-		tools := MetadataTools{Layers: []config.Layer{{Values: settings}}}
+		tools := broker.MetadataTools{Layers: []config.Layer{{Values: settings}}}
 		err := tools.View(t.Context(), func(tree meta.Tree) error {
 			_, _, err := tree.Get(t.Context(), meta.TopicPath("t"))
 			return err
@@ -71,17 +74,21 @@ func TestMetadataDirInAnyOrder(t *testing.T) {
 		if err != nil {
 			t.Errorf("meta get in %s: %v", dirs, err)
 		}
-		if _, err := ImportKafka(t.Context(), Import{Dirs: strings.Split(dirs, ",")}); !errors.Is(err, ErrImported) {
+		if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: strings.Split(dirs, ",")}); !errors.Is(err, broker.ErrImported) {
 			t.Errorf("import from %s: %v", dirs, err)
 		}
 		wantSettingKept(t, dirs, "a")
 	}
-	if _, err := ExportZooKeeper(t.Context(), Export{Dirs: []string{"b", "a"}}, new(strings.Builder)); err != nil {
+	if _, err := broker.ExportZooKeeper(t.Context(), broker.Export{Dirs: []string{"b", "a"}}, new(strings.Builder)); err != nil {
 		t.Errorf("export: %v", err)
 	}
 	changeDisk(t, os.Rename("a/"+meta.FileName, "b/"+meta.FileName))
 	wantSettingKept(t, "a,b", "b")
-	wantDirsRejected(t, "a", absolute("b"))
+	home, err := filepath.Abs("b")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantDirsRejected(t, "a", home)
 }
 
 func TestMetadataDirMissing(t *testing.T) {
@@ -89,7 +96,7 @@ func TestMetadataDirMissing(t *testing.T) {
 	wantDirsRejected(t, "b", "it was last in")
 	changeDisk(t, os.Rename("a", "disk"), os.Mkdir("a", 0o755))
 	wantDirsRejected(t, "b,a", "it was last in")
-	changeDisk(t, os.Remove("b/"+locationFile)) // as earlier versions left it
+	changeDisk(t, os.Remove("b/"+"gregor-meta.location")) // as earlier versions left it
 	wantDirsRejected(t, "a,b", "mount its disk")
 	changeDisk(t, os.Remove("a"), os.Rename("disk", "a"))
 
@@ -98,8 +105,8 @@ func TestMetadataDirMissing(t *testing.T) {
 	changeDisk(t, os.Rename("away", "linked"))
 	wantSettingKept(t, "a,b", "a")
 
-	changeDisk(t, os.Remove("a/"+meta.FileName), os.Remove("b/"+locationFile))
-	if startBroker(t, "a,b").catalog.ByName("t") == nil {
+	changeDisk(t, os.Remove("a/"+meta.FileName), os.Remove("b/"+"gregor-meta.location"))
+	if brokertest.Start(t, "a,b").Topic("t") == nil {
 		t.Error("the topic is gone after the metadata was given up")
 	}
 }
@@ -123,7 +130,7 @@ func TestMetadataDirSetting(t *testing.T) {
 		wantSettingKept(t, "a,b", home, "metadata.log.dir", home)
 		wantDirsRejected(t, "a", "it was last in")
 	}
-	c := startBroker(t, "a,b", "metadata.log.dir", "m").dial()
+	c := brokertest.Start(t, "a,b", "metadata.log.dir", "m").Dial()
 	c.CreateTopic("u", 1)
 	if got := c.LogDirs(4, kafkatest.DescribeLogDirsRequest("u", 0)); got != "a 0 u-0:0:0:false; b 0" {
 		t.Errorf("metadata.log.dir must not be a log directory: %s", got)
@@ -138,14 +145,14 @@ func TestMetadataDirSettingAddedLater(t *testing.T) {
 }
 
 func TestMetadataDirWithZeroFilledFile(t *testing.T) {
-	for _, size := range []int{0, 4 * os.Getpagesize(), maxUnusedMetadataSize} {
+	for _, size := range []int{0, 4 * os.Getpagesize(), 1 << 20} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, meta.FileName)
 		changeDisk(t, os.WriteFile(file, make([]byte, size), 0o600))
-		b := startBroker(t, dir)
-		b.dial().CreateTopic("t", 1)
-		b.stopClean()
-		changeDisk(t, os.WriteFile(file, make([]byte, maxUnusedMetadataSize), 0o600))
+		b := brokertest.Start(t, dir)
+		b.Dial().CreateTopic("t", 1)
+		b.Stop()
+		changeDisk(t, os.WriteFile(file, make([]byte, 1<<20), 0o600))
 		wantDirsRejected(t, dir, "put a good copy")
 	}
 }
@@ -156,7 +163,7 @@ func TestMetadataDirOfKafka(t *testing.T) {
 	identity, err := os.ReadFile(filepath.Join(dir, "meta.properties"))
 	changeDisk(t, err, os.Mkdir("m", 0o755), os.WriteFile("m/meta.properties", identity, 0o644),
 		os.Rename(filepath.Join(dir, "__cluster_metadata-0"), "m/__cluster_metadata-0"))
-	want.verify(t, startBroker(t, dir, "metadata.log.dir", "m"))
+	want.verify(t, brokertest.Start(t, dir, "metadata.log.dir", "m"))
 }
 
 func TestMetadataDirOfInterruptedImport(t *testing.T) {
@@ -164,7 +171,7 @@ func TestMetadataDirOfInterruptedImport(t *testing.T) {
 	tree, err := meta.OpenLocal(filepath.Join(dir, meta.FileName))
 	changeDisk(t, err)
 	changeDisk(t, tree.Close())
-	if _, err := ImportKafka(t.Context(), Import{Dirs: []string{dir}}); err != nil {
+	if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}}); err != nil {
 		t.Error(err)
 	}
 }

@@ -1,17 +1,19 @@
-package broker
+package broker_test
 
 import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
 
 // TestRepeatedNamesAreAnsweredOnce: a small request cannot ask for an answer of any size by naming the same thing again and again.
 func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
-	_, c := groupBroker(t, t.TempDir())
+	c := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups()...).Dial()
+	c.FindCoordinator("g")
 	c.AutoCreate("t")
 	c.Produce("t", 0, kafkatest.ProducerBatch(t, batch.None, 7, 0, 0, kafkatest.Record{Value: "v", Timestamp: kafkatest.NowMillis()}))
 	join := kafkatest.JoinRequest("g", "")
@@ -30,7 +32,7 @@ func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 		offsets.Groups = append(offsets.Groups, kmsg.OffsetFetchRequestGroup{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0, 0}}}})
 		txns.TransactionalIDs = append(txns.TransactionalIDs, "x")
 		producers.Topics = append(producers.Topics, kmsg.DescribeProducersRequestTopic{Topic: "t", Partitions: []int32{0, 0}})
-		part := kmsg.ListOffsetsRequestTopicPartition{Timestamp: timeLatest, MaxNumOffsets: 10}
+		part := kmsg.ListOffsetsRequestTopicPartition{Timestamp: -1, MaxNumOffsets: 10}
 		starts.Topics = append(starts.Topics, kmsg.ListOffsetsRequestTopic{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{part, part}})
 	}
 	described := kafkatest.Do[*kmsg.DescribeGroupsResponse](c, 5, groups)

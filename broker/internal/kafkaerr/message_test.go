@@ -1,4 +1,4 @@
-package broker
+package kafkaerr_test
 
 import (
 	"errors"
