@@ -1,0 +1,62 @@
+package listeners
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/netip"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/wire"
+)
+
+const lookupTimeout = 5 * time.Second
+
+// Limits returns the limits on open connections. It resolves the host names in max.connections.per.ip.overrides.
+func Limits(conf *config.Server, logger *slog.Logger) wire.Limits {
+	limits := wire.Limits{
+		MaxConns:      int(conf.MaxConnections),
+		MaxConnsPerIP: int(conf.MaxConnectionsPerIP),
+		PerListener:   map[string]int{},
+	}
+	for name, l := range conf.OfListener {
+		if l.MaxConnections > 0 {
+			limits.PerListener[name] = int(l.MaxConnections)
+		}
+	}
+	for _, o := range conf.ConnectionOverrides {
+		ips, err := resolve(o.Host)
+		if err != nil {
+			logger.Warn("host of max.connections.per.ip.overrides is not known, its limit has no effect",
+				"host", o.Host, "error", err)
+		}
+		for _, ip := range ips {
+			if limits.PerIP == nil {
+				limits.PerIP = map[netip.Addr]int{}
+			}
+			limits.PerIP[ip.Unmap()] = int(o.Limit)
+		}
+	}
+	return limits
+}
+
+func resolve(host string) ([]netip.Addr, error) {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{ip.WithZone("")}, nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+}
+
+// AcceptRates returns max.connection.creation.rate by listener name, and the rate of the whole broker under "".
+func AcceptRates(conf *config.Server) map[string]float64 {
+	rates := map[string]float64{"": float64(conf.ConnectionRate)}
+	for name, l := range conf.OfListener {
+		if l.ConnectionRate > 0 {
+			rates[name] = float64(l.ConnectionRate)
+		}
+	}
+	return rates
+}

@@ -1,0 +1,82 @@
+package listeners
+
+import (
+	"net"
+	"strconv"
+
+	"gregor/broker/internal/cluster"
+	"gregor/wire"
+)
+
+// Node is a broker as the client on one connection sees it.
+type Node struct {
+	ID   int32
+	Host string
+	Port int32
+	Rack *string
+}
+
+// Nodes returns the live brokers that have a listener of the name that conn came in on.
+func (s *Set) Nodes(conn *wire.ConnInfo) []Node {
+	live := s.cluster.Snapshot()
+	nodes := make([]Node, 0, len(live.Brokers))
+	for i := range live.Brokers {
+		if n, ok := s.node(conn, live, i); ok {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// Node returns one of Nodes. It reports false if the broker is not live or lacks the listener.
+func (s *Set) Node(conn *wire.ConnInfo, id int32) (Node, bool) {
+	live := s.cluster.Snapshot()
+	if i, ok := live.Find(id); ok {
+		return s.node(conn, live, i)
+	}
+	return Node{}, false
+}
+
+func (s *Set) node(conn *wire.ConnInfo, live *cluster.Snapshot, i int) (Node, bool) {
+	b := &live.Brokers[i]
+	n := Node{ID: b.ID}
+	if b.Node.Rack != "" {
+		n.Rack = &b.Node.Rack
+	}
+	if b.ID == live.Self {
+		n.Host, n.Port = s.advertised(conn)
+		return n, true
+	}
+	e := b.Endpoint(conn.Listener)
+	if e == nil {
+		return Node{}, false
+	}
+	n.Host, n.Port = e.Host, e.Port
+	return n, true
+}
+
+// advertised returns the address of this broker for a client: the configured one, or else the one that the client
+// connected to. The added ::1 gives way to the listener's own address, which old clients can parse too.
+func (s *Set) advertised(conn *wire.ConnInfo) (host string, port int32) {
+	for _, l := range s.settings().Advertised {
+		if l.Name == conn.Listener {
+			return l.Host, l.Port
+		}
+	}
+	for _, l := range *s.bound.Load() {
+		if l.Name == conn.Listener && l.ipv6 != nil {
+			return splitAddr(l.addr)
+		}
+	}
+	return splitAddr(conn.Local)
+}
+
+// splitAddr returns port 0 for an address without a port number, such as that of a pipe.
+func splitAddr(addr net.Addr) (host string, port int32) {
+	host, number, err := net.SplitHostPort(addr.String())
+	if err != nil {
+		return addr.String(), 0
+	}
+	n, _ := strconv.ParseInt(number, 10, 32)
+	return host, int32(n)
+}
