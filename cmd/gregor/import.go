@@ -17,6 +17,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/kraft"
+	"gregor/cmd/gregor/internal/progress"
 )
 
 // importOptions are the flags of import.
@@ -143,7 +144,10 @@ func runImport(ctx context.Context, o *importOptions, s streams) error {
 		defer f.Close()
 		o.what.Configs = f
 	}
+	bar := progress.New(s.terminal(), "Checking", progress.Bytes)
+	o.what.Progress = bar.Set
 	plan, err := broker.ImportKafka(ctx, o.what)
+	bar.Close()
 	if plan != nil {
 		if err := plan.Print(s.out); err != nil {
 			return err

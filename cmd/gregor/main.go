@@ -13,7 +13,9 @@ import (
 	"gregor/cmd/gregor/internal/group"
 	"gregor/cmd/gregor/internal/health"
 	"gregor/cmd/gregor/internal/partitions"
+	"gregor/cmd/gregor/internal/perf"
 	"gregor/cmd/gregor/internal/produce"
+	"gregor/cmd/gregor/internal/segments"
 	"gregor/cmd/gregor/internal/stats"
 	"gregor/cmd/gregor/internal/terminal"
 	"gregor/cmd/gregor/internal/topic"
@@ -69,11 +71,11 @@ func rootCommand(s streams) *cobra.Command {
 
 	t := s.terminal()
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), partitions.Command(t))
-	addGroup(root, "Write and read records (any Kafka):", produce.Command(t), consume.Command(t))
+	addGroup(root, "Write and read records (any Kafka):", produce.Command(t), consume.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t))
 	addGroup(root, "Work with data directories:",
-		importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s))
+		segments.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s))
 	return root
 }
 

@@ -41,11 +41,7 @@ func (r *Reader) unavailable(cause error) error {
 	if errors.Is(cause, kerr.UnknownTopicOrPartition) {
 		return fmt.Errorf("topic %q is %w: it has been deleted", r.Topic, errUnavailable)
 	}
-	if errors.Is(cause, context.DeadlineExceeded) {
-		cause = errors.New("no response")
-	}
-	return fmt.Errorf("topic %q was %w for %v (%w); check that its brokers are up, or raise --timeout",
-		r.Topic, errUnavailable, r.cluster.Timeout, cause)
+	return fmt.Errorf("topic %q was %w for %v: %w", r.Topic, errUnavailable, r.cluster.Timeout, r.cluster.Explain(cause))
 }
 
 // refresh contacts the leaders, and then commits or begins to follow new partitions.

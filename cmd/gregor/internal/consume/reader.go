@@ -65,7 +65,7 @@ func NewReader(ctx context.Context, cluster *connect.Options, s Selection, warni
 	}
 	if err != nil {
 		control.Close()
-		return nil, err
+		return nil, cluster.Explain(err)
 	}
 	return r, nil
 }

@@ -51,7 +51,7 @@ func NewSender(ctx context.Context, cluster *connect.Options, settings Settings)
 	defer cancel()
 	if s.partitions, err = awaitTopic(ctx, s.client, settings.Topic, cluster.Timeout/2); err != nil {
 		s.client.Close()
-		return nil, err
+		return nil, cluster.Explain(err)
 	}
 	s.batchBytes.Store(batchLimit(ctx, s.client, settings.Topic))
 
@@ -61,7 +61,7 @@ func NewSender(ctx context.Context, cluster *connect.Options, settings Settings)
 	}
 	s.current = <-s.free
 	s.current.reset()
-	s.watchdog.Go(func() { s.watch(cluster.Timeout) })
+	s.watchdog.Go(func() { s.watch(cluster) })
 	return s, nil
 }
 
@@ -141,13 +141,13 @@ func (s *Sender) nextChunk() {
 	s.current.reset()
 }
 
-// watch fails the Sender if records wait for timeout without any acknowledgement. kgo's own delivery timeout does
+// watch fails the Sender if records wait for --timeout without any acknowledgement. kgo's own delivery timeout does
 // not apply to records in flight. Counting ticks leaves out the time for which the process was suspended.
-func (s *Sender) watch(timeout time.Duration) {
+func (s *Sender) watch(cluster *connect.Options) {
 	ticker := time.NewTicker(retryInterval)
 	defer ticker.Stop()
 	var before int64
-	for stalled := time.Duration(0); stalled <= timeout; stalled += retryInterval {
+	for stalled := time.Duration(0); stalled <= cluster.Timeout; stalled += retryInterval {
 		select {
 		case <-ticker.C:
 		case <-s.ctx.Done():
@@ -157,8 +157,7 @@ func (s *Sender) watch(timeout time.Duration) {
 			before, stalled = now, 0
 		}
 	}
-	s.fail(fmt.Errorf("no acknowledgement for topic %q in %v; check that its brokers are up, or raise --timeout",
-		s.settings.Topic, timeout))
+	s.fail(fmt.Errorf("no acknowledgement in %v: %w", cluster.Timeout, cluster.Explain(context.DeadlineExceeded)))
 }
 
 // Acknowledged returns the number of records that the broker has acknowledged.

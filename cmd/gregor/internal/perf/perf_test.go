@@ -1,0 +1,36 @@
+package perf
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+
+	"gregor/cmd/gregor/internal/clitest"
+)
+
+func TestProduceThenConsume(t *testing.T) {
+	c := clitest.StartBroker(t, "num.partitions=3").Command(Command)
+	run := func(args ...string) (r result) {
+		clitest.Check(t, json.Unmarshal([]byte(c.Output(append(args, "t", "--format=json")...)), &r))
+		return r
+	}
+	r := run("produce", "--count=2001", "--size=100", "--rate=10000")
+	if r.Records != 2001 || r.Bytes != 200100 || r.Seconds < 0.2 || r.Latency.P50 <= 0 {
+		t.Errorf("produced %+v", r)
+	}
+	if r := run("consume"); r.Records != 2001 || r.Bytes != 200100 {
+		t.Errorf("consumed %+v", r)
+	}
+	c.Fails("max.message.bytes", "produce", "t", "--size=2000000")
+	c.Fails("no records", "consume", "t", "--from=end")
+}
+
+func TestPercentiles(t *testing.T) {
+	var samples []time.Duration
+	for i := range time.Duration(1000) {
+		samples = append(samples, (1000-i)*time.Millisecond)
+	}
+	if got, want := *percentiles(samples), (latency{500, 950, 990, 999, 1000}); got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

@@ -1,0 +1,2 @@
+// Package progress draws a progress bar on the standard error, if that is a terminal.
+package progress
