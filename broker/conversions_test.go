@@ -66,22 +66,6 @@ func TestConversions(t *testing.T) {
 	}
 }
 
-// TestConversionsBound: ids come from outside; only so many are told apart.
-func TestConversionsBound(t *testing.T) {
-	var lines kafkatest.LogBuffer
-	c := newConversions(slog.New(slog.NewTextHandler(&lines, nil)))
-	for i := range maxConversionClients + 50 {
-		c.fetched(converting{api: "Fetch", clientID: fmt.Sprint("client", i), peer: testAddr{}}, 2, 100)
-	}
-	got := c.snapshot()
-	if last := got[len(got)-1]; len(got) != maxConversionClients+1 || !last.Others || last.Fetched != 100 || last.FetchedBytes != 5000 {
-		t.Errorf("%d entries, the last is %+v", len(got), last)
-	}
-	if n := strings.Count(lines.String(), "\n"); n != maxConversionClients {
-		t.Errorf("%d lines", n)
-	}
-}
-
 type testAddr struct{}
 
 func (testAddr) Network() string { return "tcp" }

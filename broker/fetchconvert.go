@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/conversion"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -68,7 +69,7 @@ func (f *fetch) olderSlice(p *fetchPart, l *log.Log, left int) (log.Slice, error
 
 // convert makes p.converted of a slice with newer batches, or of what follows it if nothing is left of it.
 func (f *fetch) convert(p *fetchPart, l *log.Log, slice log.Slice, left int) error {
-	c := &downConversion{broker: f.broker, by: converting{"Fetch", f.version, f.clientID, f.peer}, slice: slice, magic: readableMagic(f.version), from: p.FetchOffset}
+	c := &downConversion{broker: f.broker, by: conversion.Client{ID: f.clientID, Addr: f.peer, Version: f.version}, slice: slice, magic: readableMagic(f.version), from: p.FetchOffset}
 	for {
 		keep := keepConverted - f.kept
 		next, err := c.begin(keep)
@@ -101,7 +102,7 @@ func (f *fetch) convert(p *fetchPart, l *log.Log, slice log.Slice, left int) err
 // downConversion is the record set of a partition for a client that does not read the stored format. It is a wire.Stream.
 type downConversion struct {
 	broker *Broker
-	by     converting
+	by     conversion.Client
 	slice  log.Slice // owned
 	magic  int8
 	from   int64 // offset that was asked for
@@ -173,7 +174,7 @@ func (c *downConversion) Next() ([]byte, error) {
 	b = b[:min(len(b), c.left)]
 	c.left -= len(b)
 	if records > 0 {
-		c.broker.conversions.fetched(c.by, records, int64(len(b)))
+		c.broker.conversions.Fetched(c.by, records, int64(len(b)))
 	}
 	return b, nil
 }

@@ -133,3 +133,23 @@ func (s scrape) partition(p *replica.Partition) {
 	s.gauge("log_end_offset"+labels, p.Log.EndOffset())
 	s.gauge("log_bytes"+labels, p.Log.Size())
 }
+
+// conversions has the records that were converted, by who caused it.
+func (s scrape) conversions() {
+	for _, c := range s.broker.Conversions() {
+		id := c.ClientID
+		if c.Others {
+			id = "(others)"
+		}
+		for _, n := range []struct {
+			api            string
+			records, bytes int64
+		}{{"Produce", c.Produced, c.ProducedBytes}, {"Fetch", c.Fetched, c.FetchedBytes}} {
+			if n.records > 0 {
+				labels := fmt.Sprintf("{client_id=%s,api=%q}", labelText(id), n.api)
+				s.counter("converted_records_total"+labels, n.records)
+				s.counter("converted_bytes_total"+labels, n.bytes)
+			}
+		}
+	}
+}

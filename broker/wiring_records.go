@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/fetchsession"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/loglimit"
 	"gregor/log/batch"
 )
@@ -21,7 +22,7 @@ type recordsParts struct {
 	cleaner        *cleaner
 	// downgrades are what conversions for old consumers work with.
 	downgrades  sync.Pool // of *downgrade
-	conversions *conversions
+	conversions conversions
 	ticks       sync.WaitGroup
 	retick      chan struct{} // capacity 1
 	retainNow   chan struct{} // capacity 1
@@ -31,7 +32,7 @@ type recordsParts struct {
 func (b *Broker) newRecords() {
 	b.checkers.New = func() any { return new(batch.Checker) }
 	b.converters.New = func() any { return new(batch.Converter) }
-	b.conversions = newConversions(b.logger)
+	b.conversions = conversions{conversion.NewCounter(b.logger)}
 	b.downgrades.New = func() any { return new(downgrade) }
 	b.cleaner = newCleaner(b)
 	b.sessions = fetchsession.New(int(b.conf.FetchSessionSlots))
