@@ -16,7 +16,7 @@ help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## Build bin/gregor
-	go build -o bin/gregor ./cmd/gregor
+	go build -ldflags "$(STAMP)" -o bin/gregor ./cmd/gregor
 
 test: check policy unit e2e ## Run check, policy, unit and e2e; needs only Go and make
 
@@ -61,7 +61,8 @@ fuzz: ## Run every fuzz target for FUZZTIME
 	done
 
 clean: ## Remove what was built
-	rm -rf bin
+	rm -rf bin dist
 
+include cmd/gregor/packaging/packaging.mk
 include compat/compat.mk
 -include compat/bench/bench.mk

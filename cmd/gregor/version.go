@@ -8,8 +8,14 @@ import (
 // version is that of the source tree; a build from a tagged module says its own.
 const version = "0.1.0-dev"
 
+// stampedVersion is the version that git gives the checkout. The Makefile has the linker set it.
+var stampedVersion string
+
 // moduleVersion is the version as clients and the ready line see it.
 func moduleVersion() string {
+	if stampedVersion != "" {
+		return stampedVersion
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok || info.Main.Version == "" || info.Main.Version == "(devel)" || len(revision(info)) > 0 {
 		return version
@@ -36,7 +42,7 @@ func revision(info *debug.BuildInfo) string {
 
 func versionLine() string {
 	line := moduleVersion()
-	if info, ok := debug.ReadBuildInfo(); ok && revision(info) != "" {
+	if info, ok := debug.ReadBuildInfo(); ok && stampedVersion == "" && revision(info) != "" {
 		line += " (" + revision(info) + ")"
 	}
 	return line + " " + runtime.Version() + " " + runtime.GOOS + "/" + runtime.GOARCH

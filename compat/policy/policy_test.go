@@ -36,7 +36,8 @@ func exceptions() map[string]string {
 		"import broker/config/listener.go:net": "takes host and port apart; opens nothing",
 		"import broker/meta/brokernode.go:net": "puts host and port together; opens nothing",
 
-		"variable compat/deps/deps.go:pythonPackages": "a list that nothing assigns",
+		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
+		"variable compat/deps/deps.go:pythonPackages":   "a list that nothing assigns",
 	}
 }
 

@@ -1,0 +1,42 @@
+#!/bin/sh
+# Builds an archive for each of PLATFORMS, a .deb and an .rpm for those of Linux, and their checksums, all in DIST.
+# `make package` runs it from the root of the repository.
+set -eu
+umask 022
+: "${VERSION:?}" "${PLATFORMS:?}" "${DIST:?}" "${NFPM:?}" "${STAMP:?}"
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+packaging=cmd/gregor/packaging
+STAGE=$work/gregor-$VERSION
+export STAGE
+mkdir -p "$STAGE/man" "$STAGE/completions" "$work/out" "$DIST"
+
+cp -R README.md docs "$packaging/server.properties" "$STAGE"
+go test -count=1 -ldflags "$STAMP" ./cmd/gregor -run '^TestManPages$' -man-dir "$STAGE/man"
+gzip -9n "$STAGE"/man/*.1
+for shell in bash zsh fish; do
+	go run ./cmd/gregor completion $shell >"$STAGE/completions/gregor.$shell"
+done
+
+for platform in $PLATFORMS; do
+	os=${platform%/*} arch=${platform#*/}
+	echo "building gregor $VERSION for $platform"
+	(
+		export CGO_ENABLED=0 GOOS="$os" GOARCH="$arch"
+		go build -trimpath -ldflags "-s $STAMP" -o "$STAGE/gregor" ./cmd/gregor
+		"$packaging/notices.sh" >"$STAGE/THIRD-PARTY-NOTICES"
+	)
+	chmod -R a+rX "$STAGE"
+	tar -czf "$work/out/gregor_${VERSION}_${os}_$arch.tar.gz" --owner=0 --group=0 -C "$work" "gregor-$VERSION"
+	[ "$os" = linux ] || continue
+	for format in deb rpm; do
+		ARCH=$arch go run "$NFPM" package --config "$packaging/nfpm.yaml" --packager $format --target "$work/out"
+	done
+done
+
+sha256=sha256sum
+command -v sha256sum >/dev/null || sha256="shasum -a 256"
+(cd "$work/out" && $sha256 gregor* >SHA256SUMS)
+mv "$work"/out/* "$DIST"
+echo "the packages are in $DIST"

@@ -1,0 +1,24 @@
+# Installation and packages, see docs/installation.md. The root Makefile includes this file.
+.PHONY: install uninstall package
+
+PREFIX ?= /usr/local
+# Not every shell expands the tilde in PREFIX=~/.local.
+BINDIR = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX)/bin)
+DIST = dist
+PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+VERSION = $(shell cmd/gregor/packaging/version.sh)
+STAMP = -X main.stampedVersion=$(VERSION)
+NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+
+# sudo often has no Go in its PATH. Then the binary of an earlier `make build` is installed.
+install: $(if $(shell command -v go),build) ## Install gregor in PREFIX/bin (default /usr/local/bin)
+	@test -f bin/gregor || { echo "go is not in PATH; run 'make build' as a user who has Go, then try again" >&2; exit 1; }
+	mkdir -p "$(BINDIR)"
+	install -m 755 bin/gregor "$(BINDIR)/gregor"
+
+uninstall: ## Remove gregor from PREFIX/bin
+	rm -f "$(BINDIR)/gregor"
+
+package: ## Build archives, .deb and .rpm packages for PLATFORMS in dist
+	VERSION="$(VERSION)" STAMP="$(STAMP)" PLATFORMS="$(PLATFORMS)" DIST="$(DIST)" NFPM="$(NFPM)" \
+		cmd/gregor/packaging/package.sh

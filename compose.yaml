@@ -1,0 +1,16 @@
+# One broker. Programs on the host connect to localhost:9092, and other services to gregor:19092.
+services:
+  gregor:
+    build: .
+    ports:
+      - 127.0.0.1:9092:9092
+    environment:
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,PLAINTEXT://gregor:19092
+      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,PLAINTEXT:PLAINTEXT
+    volumes:
+      - data:/var/lib/kafka/data
+    restart: unless-stopped
+    stop_grace_period: 1m
+
+volumes:
+  data:
