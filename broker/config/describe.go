@@ -90,7 +90,7 @@ func (s *Server) describeUnknown(names []string) []Entry {
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		e := found[name]
 		if k := brokerCatalog().byName[ofListener(name)]; k != nil && k.typ != Password {
-			e.Type, e.Documentation = k.typ, "Accepted and without effect: "+noListenerKey+"."
+			e.Type, e.Documentation = k.typ, "No effect: "+noListenerKey+"."
 			if _, _, ok := isListenerLimit(name); ok {
 				e.Documentation = k.doc + " For one listener."
 			}
