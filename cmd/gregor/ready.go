@@ -56,6 +56,7 @@ func localAddress(addr string) string {
 
 // readyLine says where the broker listens, where it keeps its data, and how to try it.
 func readyLine(addrs []string, dir, metadata string) string {
-	return fmt.Sprintf("gregor %s listening on %s, data in %s, metadata in %s; try: echo hello | kcat -b %s -t test -P",
+	return fmt.Sprintf(
+		"gregor %s listening on %s, data in %s, metadata in %s; try: echo hello | gregor produce test -b %s",
 		moduleVersion(), strings.Join(addrs, ", "), dir, metadata, localAddress(addrs[0]))
 }
