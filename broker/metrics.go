@@ -114,7 +114,7 @@ func (s scrape) logs() {
 
 // cleaner has what compaction did.
 func (s scrape) cleaner() {
-	st := s.broker.cleaner.snapshot()
+	st := s.broker.CleanerStats()
 	s.counter("cleaner_rounds_total", st.Rounds)
 	s.counter("cleaner_failures_total", st.Failures)
 	s.gauge("cleaner_damaged_partitions", st.Damaged)

@@ -146,7 +146,7 @@ func oldBatch(t *testing.T, codec batch.Codec, n, size int, headers ...batch.Rec
 // settled retries what a broker answers while a topic is new.
 func (p *oldPlay) settled(topic string) {
 	for {
-		if r := kafkatest.Do[*kmsg.ListOffsetsResponse](p.c, 1, kafkatest.ListOffsetsRequest(topic, timeLatest, 0)); r.Topics[0].Partitions[0].ErrorCode == 0 {
+		if r := kafkatest.Do[*kmsg.ListOffsetsResponse](p.c, 1, kafkatest.ListOffsetsRequest(topic, kafkatest.TimeLatest, 0)); r.Topics[0].Partitions[0].ErrorCode == 0 {
 			return
 		}
 	}
@@ -256,7 +256,7 @@ func (p *oldPlay) formats() {
 				for _, z := range []batch.Codec{batch.None, batch.Snappy} {
 					set := kafkatest.Batch(p.t, z, records...)
 					if version < 3 {
-						set = wrapped(p.t, byte(max(version, 1)-1), z, records...)
+						set = kafkatest.MessageSet(p.t, byte(max(version, 1)-1), z, records...)
 					}
 					p.say(p.produce(version, topic, set), "produce v%d codec %d to %s", version, z, topic)
 				}
@@ -307,7 +307,7 @@ func (p *oldPlay) sets() {
 	good := func(magic byte) []byte { return kafkatest.Message(magic, 0, 0, oldTime, []byte("k"), []byte("v")) }
 	crc := good(1)
 	crc[len(crc)-1] ^= 1
-	crcInside := wrapped(p.t, 1, batch.None, kafkatest.NewRecord("k", "v", oldTime), kafkatest.NewRecord("k", "w", oldTime))
+	crcInside := kafkatest.MessageSet(p.t, 1, batch.None, kafkatest.NewRecord("k", "v", oldTime), kafkatest.NewRecord("k", "w", oldTime))
 	crcInside[len(crcInside)-1] ^= 1
 	small := good(0)
 	binary.BigEndian.PutUint32(small[8:], 5)
@@ -340,7 +340,7 @@ func (p *oldPlay) sets() {
 			{"codec 5", kafkatest.Message(1, 5, 0, oldTime, nil, []byte("v"))},
 			{"wrapper in wrapper", nested(p.t)},
 			{"magic 0 in magic 1", mixedWrapper(p.t)},
-			{"wrapper with offset", wrapped(p.t, 1, batch.Gzip, kafkatest.NewRecord("k", "v", oldTime), kafkatest.NewRecord("k", "w", oldTime))},
+			{"wrapper with offset", kafkatest.MessageSet(p.t, 1, batch.Gzip, kafkatest.NewRecord("k", "v", oldTime), kafkatest.NewRecord("k", "w", oldTime))},
 			{"size 5", small},
 			{"size -1", negative},
 			{"magic 3", append(good(1)[:16], append([]byte{3}, good(1)[17:]...)...)},
@@ -360,7 +360,7 @@ func (p *oldPlay) sets() {
 
 // nested is a compressed set inside a compressed set.
 func nested(t *testing.T) []byte {
-	inner := wrapped(t, 1, batch.Gzip, kafkatest.NewRecord("k", "v", oldTime))
+	inner := kafkatest.MessageSet(t, 1, batch.Gzip, kafkatest.NewRecord("k", "v", oldTime))
 	return rewrap(t, inner)
 }
 
@@ -372,7 +372,7 @@ func mixedWrapper(t *testing.T) []byte {
 // rewrap compresses a set into a wrapper of magic 1.
 func rewrap(t *testing.T, set []byte) []byte {
 	t.Helper()
-	b, err := gzipped(set)
+	b, err := kafkatest.Gzip(set)
 	if err != nil {
 		t.Fatal(err)
 	}

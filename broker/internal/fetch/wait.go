@@ -1,0 +1,140 @@
+package fetch
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/internal/syncbarrier"
+	"gregor/log"
+	"gregor/wire"
+)
+
+// Deadline implements wire.Pending.
+func (f *fetch) Deadline() time.Time {
+	if f.barrier != nil {
+		return f.barrier.Deadline()
+	}
+	return f.deadline
+}
+
+// Poll implements wire.Pending. Each partition is watched from the end that its last read could see, so no record is
+// missed between a read and its watch: if the log has grown meanwhile, the partition is read again at once.
+func (f *fetch) Poll(now time.Time) (wire.Reply, bool) {
+	unread := f.barrier != nil
+	if unread && !f.barrier.Passed(now) {
+		return wire.Reply{}, false
+	}
+	f.barrier = nil
+	late := f.expired(now)
+	for unread || f.changed() || late {
+		unread = false
+		f.read()
+		if f.satisfied() || late {
+			f.unwatch()
+			return f.reply(), true
+		}
+		f.releaseAll()
+	}
+	return wire.Reply{}, false
+}
+
+// expired reports whether the response must be sent with whatever is available.
+func (f *fetch) expired(now time.Time) bool {
+	select {
+	case <-f.done:
+		return true
+	default:
+		return !now.Before(f.deadline)
+	}
+}
+
+// changed registers the missing watches and reports whether any partition has changed since it was read.
+func (f *fetch) changed() bool {
+	changed := false
+	for i := range f.parts {
+		if f.parts[i].changed(f.limit) {
+			changed = true
+		}
+	}
+	return changed
+}
+
+// Cancel implements wire.Pending.
+func (f *fetch) Cancel() {
+	if f.barrier != nil {
+		f.barrier.Cancel()
+	}
+	f.unwatch()
+	f.session.Cancel()
+}
+
+func (f *fetch) unwatch() {
+	for i := range f.parts {
+		p := &f.parts[i]
+		if p.watch.registered && p.partition != nil && p.partition.Log != nil {
+			p.partition.Log.Unwatch(&p.watch)
+		}
+		p.watch.registered = false
+	}
+}
+
+// logWatch is woken by a partition's log and wakes the connection of the fetch.
+type logWatch struct {
+	fetch *fetch
+	// fired is set by the log's side, from any goroutine, before the connection is woken.
+	fired atomic.Bool
+	// registered is the connection goroutine's view of whether the log holds this watch.
+	registered bool
+}
+
+// Wake implements log.Waiter.
+func (w *logWatch) Wake() {
+	w.fired.Store(true)
+	w.fetch.wake()
+}
+
+// changed registers the watch of p if necessary. It reports whether p may have changed: the watch has fired, or the
+// records that it would wait for are there already.
+func (p *partitionFetch) changed(limit log.ReadLimit) bool {
+	if p.partition == nil || p.partition.Log == nil {
+		return false
+	}
+	w := &p.watch
+	if w.registered && !w.fired.Load() {
+		return false
+	}
+	if w.registered {
+		w.registered = false // a watch fires once; it is registered again after the next read
+		return true
+	}
+	w.fired.Store(false)
+	w.registered = !p.partition.Log.Watch(w, p.readable+1, limit)
+	return !w.registered
+}
+
+// syncWaits lists the partitions that the fetch reads to their end while acknowledged records are not synced. It has
+// to wait for those even with a max wait of 0 or with older records to return, because clients take the high
+// watermark in the response for the end of the partition.
+func (f *fetch) syncWaits() []syncbarrier.Wait {
+	var waits []syncbarrier.Wait
+	for i := range f.parts {
+		p := f.parts[i].partition
+		if p == nil || p.Log == nil {
+			continue
+		}
+		end, unsynced := p.AcknowledgedEnd()
+		if unsynced && !p.Stalled() && f.reachesEnd(&f.parts[i]) {
+			waits = append(waits, syncbarrier.Wait{Partition: p, End: end, Done: p.NoteStall})
+		}
+	}
+	return waits
+}
+
+// reachesEnd reports whether all that is readable of p may fit into the response. The end of an older segment counts
+// too, since the segments after it may have nothing to read yet.
+func (f *fetch) reachesEnd(p *partitionFetch) bool {
+	rest, err := p.partition.Log.Read(p.FetchOffset, math.MaxInt, f.limit, false)
+	defer rest.Release()
+	return err == nil && rest.Size <= max(min(int(p.MaxBytes), f.maxBytes), rest.FirstBatch)
+}

@@ -1,0 +1,139 @@
+package logoffsets
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/syncbarrier"
+	"gregor/wire"
+)
+
+// DeleteRecords, versions 0 to 2, advances the log start offsets of partitions (KIP-107).
+//
+//   - Offset -1 means the high watermark. A higher offset is out of range; one below the log start changes nothing.
+//   - Acknowledged records count as below the high watermark: the request waits for their sync, up to its timeout.
+//   - Topics without delete in cleanup.policy get POLICY_VIOLATION, and internal topics INVALID_TOPIC_EXCEPTION.
+//   - The response is sent when the new start offsets are durable, which takes one write for the whole request. The
+//     segments below them are deleted shortly afterwards.
+
+// toHighWatermark asks for all records that can be read.
+const toHighWatermark = -1
+
+func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire.Reply {
+	r := req.Body.(*kmsg.DeleteRecordsRequest)
+	resp := kmsg.NewPtrDeleteRecordsResponse()
+	var deletions []recordDeletion
+	var waits []syncbarrier.Wait
+	for i := range r.Topics {
+		in := &r.Topics[i]
+		if len(in.Partitions) == 0 {
+			continue
+		}
+		out := kmsg.NewDeleteRecordsResponseTopic()
+		out.Topic = in.Topic
+		// Deletions point into this slice, so appending must not move it.
+		out.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, 0, len(in.Partitions))
+		last := make(map[int32]int, len(in.Partitions)) // if a partition is repeated, its last entry counts
+		for j := range in.Partitions {
+			last[in.Partitions[j].Partition] = j
+		}
+		for j, p := range in.Partitions {
+			if last[p.Partition] != j {
+				continue
+			}
+			out.Partitions = append(out.Partitions, kmsg.NewDeleteRecordsResponseTopicPartition())
+			one := &out.Partitions[len(out.Partitions)-1]
+			one.Partition, one.LowWatermark = p.Partition, -1
+			part, start, err := h.newLogStart(in.Topic, p.Partition, p.Offset)
+			if err != nil {
+				one.ErrorCode = kafkaerr.Code(err)
+				continue
+			}
+			d := recordDeletion{partition: part, start: start, result: one}
+			deletions = append(deletions, d)
+			waits = append(waits, syncbarrier.Wait{Partition: part, End: start, Done: d.setError})
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return syncbarrier.New(ctx, req, waits, syncbarrier.Timeout(r.TimeoutMillis)).Then(func() kmsg.Response {
+		h.deleteRecords(deletions, resp)
+		return resp
+	})
+}
+
+// recordDeletion is one partition of a DeleteRecords request.
+type recordDeletion struct {
+	partition *replica.Partition
+	start     int64
+	result    *kmsg.DeleteRecordsResponseTopicPartition
+}
+
+func (d recordDeletion) setError(err error) { d.result.ErrorCode = kafkaerr.Code(err) }
+
+// deleteRecords moves the log starts of the partitions that have no error, and makes them durable.
+func (h *Handler) deleteRecords(deletions []recordDeletion, resp *kmsg.DeleteRecordsResponse) {
+	moved := false
+	for _, d := range deletions {
+		if err := d.partition.CheckLeader(); err != nil && d.result.ErrorCode == 0 {
+			d.setError(err) // leadership moved while another partition was waited for
+		}
+		if d.result.ErrorCode != 0 {
+			continue
+		}
+		if err := d.partition.Log.MoveStart(d.start); err != nil {
+			d.setError(err)
+			continue
+		}
+		d.result.LowWatermark, moved = d.partition.Log.StartOffset(), true
+	}
+	if !moved {
+		return
+	}
+	if err := h.dirs.CheckpointStarts(); err != nil {
+		h.logger.Error("log start offsets cannot be written: records that were deleted may come back after a crash",
+			"error", err)
+		failDeletes(resp)
+	}
+	h.startsMoved()
+}
+
+// newLogStart checks one partition of a request and returns where its log is to start. The offset is fixed when the
+// request arrives, so that records written while it waits are kept.
+func (h *Handler) newLogStart(name string, number int32, offset int64) (*replica.Partition, int64, error) {
+	t := h.catalog.ByName(name)
+	if t != nil && t.Internal {
+		return nil, 0, fmt.Errorf("records of internal topic %s: %w", name, kerr.InvalidTopicException)
+	}
+	p, err := replica.Leader(t, number, -1)
+	if err != nil {
+		return nil, 0, err
+	}
+	if !t.Config().CleanupPolicy.Delete {
+		return nil, 0, fmt.Errorf("cleanup.policy of %s has no delete: %w", name, kerr.PolicyViolation)
+	}
+	end, _ := p.AcknowledgedEnd()
+	if offset == toHighWatermark {
+		offset = end
+	}
+	if offset < 0 || offset > end {
+		return nil, 0, kerr.OffsetOutOfRange
+	}
+	return p, offset, nil
+}
+
+// failDeletes turns every success in resp into a storage error.
+func failDeletes(resp *kmsg.DeleteRecordsResponse) {
+	for i := range resp.Topics {
+		for j := range resp.Topics[i].Partitions {
+			if p := &resp.Topics[i].Partitions[j]; p.ErrorCode == 0 {
+				p.LowWatermark, p.ErrorCode = -1, kerr.KafkaStorageError.Code
+			}
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package logoffsets
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+)
+
+// DescribeProducers, version 0, returns the producer state of partitions (KIP-664). A hanging transaction shows in its
+// start offset and the time of its last batch; kafka-transactions aborts it with WriteTxnMarkers.
+
+func (h *Handler) handleDescribeProducers(
+	_ context.Context, _ api.Request, r *kmsg.DescribeProducersRequest,
+) kmsg.Response {
+	resp := kmsg.NewPtrDescribeProducersResponse()
+	seen := api.SeenPartitions{}
+	for i := range r.Topics {
+		in := &r.Topics[i]
+		out := kmsg.NewDescribeProducersResponseTopic()
+		out.Topic = in.Topic
+		err := controller.CheckName(in.Topic)
+		t := h.catalog.ByName(in.Topic)
+		if err == nil && t == nil {
+			err = kerr.UnknownTopicOrPartition
+		}
+		for _, number := range seen.Unseen(in.Topic, in.Partitions) {
+			one := kmsg.NewDescribeProducersResponseTopicPartition()
+			one.Partition = number
+			if err != nil {
+				text := err.Error()
+				if kafka := kafkaerr.Of(err); err == error(kafka) {
+					text = kafka.Description
+				}
+				one.ErrorCode, one.ErrorMessage = kafkaerr.Code(err), &text
+			} else if err := describeProducers(t, &one); err != nil {
+				one.ErrorCode = kafkaerr.Code(err)
+			}
+			out.Partitions = append(out.Partitions, one)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
+}
+
+// describeProducers lists the producers of one partition, by id.
+func describeProducers(t *replica.Topic, out *kmsg.DescribeProducersResponseTopicPartition) error {
+	p, err := replica.Leader(t, out.Partition, -1)
+	if err != nil {
+		return fmt.Errorf("describing producers: %w", err)
+	}
+	for _, info := range p.Log.Producers() {
+		one := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
+		one.ProducerID, one.ProducerEpoch = info.ProducerID, int32(info.Epoch)
+		one.LastSequence, one.LastTimestamp = info.LastSequence, info.LastTimestamp
+		one.CoordinatorEpoch, one.CurrentTxnStartOffset = info.CoordinatorEpoch, info.TxnFirstOffset
+		out.ActiveProducers = append(out.ActiveProducers, one)
+	}
+	return nil
+}

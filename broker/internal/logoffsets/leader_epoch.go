@@ -1,0 +1,63 @@
+package logoffsets
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+)
+
+// OffsetForLeaderEpoch, versions 0 to 4, returns where an epoch ended, so that a client can detect truncation. An epoch
+// between two known ones resolves to the older (KIP-279), and one newer than all to epoch and offset -1. From version 2
+// on, the client's current leader epoch is checked.
+
+func (h *Handler) handleOffsetForLeaderEpoch(
+	_ context.Context, _ api.Request, r *kmsg.OffsetForLeaderEpochRequest,
+) kmsg.Response {
+	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	for i := range r.Topics {
+		in := &r.Topics[i]
+		out := kmsg.NewOffsetForLeaderEpochResponseTopic()
+		out.Topic = in.Topic
+		t := h.catalog.ByName(in.Topic)
+		for j := range in.Partitions {
+			p := &in.Partitions[j]
+			one := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
+			one.Partition = p.Partition
+			leader, err := replica.Leader(t, p.Partition, p.CurrentLeaderEpoch)
+			one.ErrorCode = kafkaerr.Code(err)
+			if err == nil {
+				one.LeaderEpoch, one.EndOffset = endOfEpoch(leader, p.LeaderEpoch)
+			}
+			out.Partitions = append(out.Partitions, one)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
+}
+
+// endOfEpoch returns the newest epoch at or below the given one and its end offset, or -1 and -1 if there is none.
+func endOfEpoch(p *replica.Partition, epoch int32) (floor int32, end int64) {
+	switch {
+	case epoch < 0:
+		return -1, -1
+	case epoch == p.LeaderEpoch():
+		// The current epoch counts even if it has no records yet.
+		return epoch, p.Log.EndOffset()
+	}
+	logEnd := p.Log.EndOffset()
+	if floor, end, ok := p.Log.EpochEnd(epoch); ok {
+		return floor, end
+	}
+	if epoch > p.LeaderEpoch() {
+		return -1, -1
+	}
+	// No record has this epoch or a later one, so it ends where the log does.
+	if newest, ok := p.Log.LatestEpoch(); ok {
+		epoch = min(epoch, newest)
+	}
+	return epoch, logEnd
+}

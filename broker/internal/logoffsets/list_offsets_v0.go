@@ -1,0 +1,60 @@
+package logoffsets
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+	"gregor/log"
+)
+
+// ListOffsets version 0 comes from clients of Kafka 0.8 and 0.9. It returns the log end offset and then the base
+// offsets of the segments, newest first, up to the requested number. A timestamp is compared with the time of a
+// segment's last write.
+
+func listOffsetsV0(t *replica.Topic, in *offsetQuery, limit log.ReadLimit) offsetResult {
+	out := kmsg.NewListOffsetsResponseTopicPartition()
+	out.Partition = in.Partition
+	out.OldStyleOffsets = []int64{}
+	p, err := replica.Leader(t, in.Partition, -1)
+	var offsets []int64
+	if err == nil {
+		offsets, err = offsetsBefore(p, in.Timestamp, int(in.MaxNumOffsets), limit)
+	}
+	if err != nil {
+		out.ErrorCode = kafkaerr.Code(err)
+		return out
+	}
+	out.OldStyleOffsets = append(out.OldStyleOffsets, offsets...)
+	return out
+}
+
+// offsetsBefore returns the offsets for a timestamp. For consumers, the high watermark replaces those above it.
+func offsetsBefore(p *replica.Partition, timestamp int64, most int, limit log.ReadLimit) ([]int64, error) {
+	var offsets []int64
+	var err error
+	switch timestamp {
+	case timeLatest:
+		offsets = p.Log.LatestOffsets(most)
+	case timeEarliest:
+		if most > 0 {
+			offsets = []int64{p.Log.StartOffset()}
+		}
+	default:
+		offsets, err = p.Log.OffsetsBefore(timestamp, most)
+	}
+	if limit == log.ToLogEnd || err != nil {
+		return offsets, err
+	}
+	end := endFor(p, limit)
+	above := slices.IndexFunc(offsets, func(o int64) bool { return o <= end })
+	switch {
+	case above < 0 && len(offsets) > 0:
+		return []int64{end}, nil
+	case above > 0:
+		return append([]int64{end}, offsets[above:]...), nil
+	}
+	return offsets, nil
+}

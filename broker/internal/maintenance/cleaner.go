@@ -1,0 +1,279 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"math"
+	"sync"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/replica"
+	"gregor/log"
+	"gregor/log/compact"
+	"gregor/log/logdir"
+)
+
+// cleaner compacts the topics with compact in cleanup.policy. Each of log.cleaner.threads workers picks the log with
+// the largest dirty ratio among those above min.cleanable.dirty.ratio or with records older than max.compaction.lag.ms.
+// If there is none, it waits for log.cleaner.backoff.ms. The first dirty offset is written to cleaner-offset-checkpoint
+// after the segments are swapped. A corrupt log is reported once and skipped until the next start.
+type cleaner struct {
+	catalog  *replica.Catalog
+	dirs     *logdir.Set
+	settings func() *config.Server
+	logger   *slog.Logger
+	now      func() time.Time
+
+	throttler throttler
+	alarm     loglimit.Limiter
+	changed   signal // the settings changed
+
+	mu         sync.Mutex                           // guards what follows; a leaf
+	partitions map[*replica.Partition]cleaningState // those that are being compacted or have failed
+	stats      CleanerStats
+}
+
+// cleaningState is the reason why workers skip a partition.
+type cleaningState struct {
+	busy   bool
+	damage error     // set if the log is corrupt
+	retry  time.Time // after a failure
+}
+
+// CleanerStats counts the work of compaction since the start.
+type CleanerStats struct {
+	Rounds         int64 // logs that were compacted
+	Failures       int64 // rounds that failed
+	Damaged        int64 // partitions that are skipped because their logs are corrupt
+	Seconds        float64
+	BytesRead      int64
+	BytesWritten   int64
+	RecordsRead    int64
+	RecordsRemoved int64
+	SegmentsGone   int64 // segments that were merged into others
+	LargestIndex   int64 // size in bytes of the largest key index
+}
+
+// snapshot returns the counters.
+func (c *cleaner) snapshot() CleanerStats {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stats
+}
+
+// run runs the workers until ctx ends, and restarts them when their settings change.
+func (c *cleaner) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		conf := c.settings().Cleaner
+		workCtx, cancel := context.WithCancel(ctx)
+		c.throttler.set(conf.BytesPerSecond)
+		var workers sync.WaitGroup
+		for range conf.Threads {
+			workers.Go(func() { c.work(workCtx, conf) })
+		}
+		c.awaitChange(ctx, conf)
+		cancel()
+		workers.Wait()
+	}
+}
+
+// awaitChange returns when the settings differ from conf or ctx ends.
+func (c *cleaner) awaitChange(ctx context.Context, conf config.Cleaner) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.changed:
+			if c.settings().Cleaner != conf {
+				return
+			}
+		}
+	}
+}
+
+// work compacts one log after the other until ctx ends.
+func (c *cleaner) work(ctx context.Context, conf config.Cleaner) {
+	timer := time.NewTimer(conf.Backoff)
+	defer timer.Stop()
+	for {
+		if p := c.claimDirtiest(ctx); p != nil {
+			c.clean(ctx, p, conf)
+			c.release(p)
+			continue
+		}
+		timer.Reset(conf.Backoff)
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+	}
+}
+
+// claimDirtiest finds the log that needs compaction most and marks it busy. It returns nil if there is none.
+func (c *cleaner) claimDirtiest(ctx context.Context) *replica.Partition {
+	c.prune()
+	var dirtiest *replica.Partition
+	most := -1.0
+	forEachLog(ctx, c.catalog, func(p *replica.Partition) {
+		conf := p.Topic.Config()
+		if !conf.CleanupPolicy.Compact || !c.available(p) {
+			return
+		}
+		found, err := p.Log.Cleanable(conf.MinCompactionLagMs, conf.MaxCompactionLagMs < math.MaxInt64)
+		if err != nil {
+			c.failed(p, err)
+			return
+		}
+		if ratio := found.Ratio(); ratio > most && c.needsCleaning(found, conf) {
+			dirtiest, most = p, ratio
+		}
+	})
+	if dirtiest == nil || ctx.Err() != nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if _, taken := c.partitions[dirtiest]; taken {
+		return nil // another worker was faster
+	}
+	c.partitions[dirtiest] = cleaningState{busy: true}
+	return dirtiest
+}
+
+// needsCleaning reports whether a log is dirty enough, or has a record that has waited too long.
+func (c *cleaner) needsCleaning(found log.Cleanable, conf *config.Topic) bool {
+	if found.DirtyBytes == 0 {
+		return false
+	}
+	if found.Ratio() > conf.MinCleanableDirtyRatio {
+		return true
+	}
+	return found.OldestMs < math.MaxInt64 && c.now().UnixMilli()-found.OldestMs > conf.MaxCompactionLagMs
+}
+
+func (c *cleaner) available(p *replica.Partition) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, taken := c.partitions[p]
+	return !taken
+}
+
+// prune forgets partitions that may be compacted again, and those of deleted topics.
+func (c *cleaner) prune() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(c.partitions, func(p *replica.Partition, s cleaningState) bool {
+		return !s.busy && (p.Topic.Deleted() || s.damage == nil && !now.Before(s.retry))
+	})
+}
+
+func (c *cleaner) release(p *replica.Partition) {
+	c.mu.Lock()
+	s := c.partitions[p]
+	s.busy = false
+	c.partitions[p] = s
+	c.mu.Unlock()
+}
+
+// clean compacts one log.
+func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.Cleaner) {
+	topic := p.Topic.Config()
+	began := time.Now()
+	done, err := c.cleanDurably(ctx, p, log.CleanOptions{
+		MinLagMs:          topic.MinCompactionLagMs,
+		DeleteRetentionMs: topic.DeleteRetentionMs,
+		Index:             compact.Limits{Bytes: conf.DedupeBytes / int64(conf.Threads), Load: conf.LoadFactor},
+		BufferBytes:       int(conf.BufferBytes) / 2 / int(conf.Threads),
+		Pace:              func(bytes int) error { return c.throttler.wait(ctx, bytes) },
+	})
+	took := time.Since(began)
+	c.count(done, err == nil, took)
+	if err != nil {
+		c.failed(p, err)
+		return
+	}
+	f := &done.Filter
+	c.logger.Info("log is compacted", "topic", p.Topic.Name, "partition", p.Index, "clean_below", done.Next,
+		"records", f.RecordsRead, "kept", f.RecordsKept, "bytes", f.BytesRead, "bytes_kept", f.BytesKept,
+		"segments", done.SegmentsOld, "segments_now", done.SegmentsNew,
+		"index_bytes", done.IndexBytes, "index_full", done.Full, "took", took)
+}
+
+// cleanDurably compacts only below a checkpointed recovery point, and then checkpoints its progress.
+func (c *cleaner) cleanDurably(ctx context.Context, p *replica.Partition, o log.CleanOptions) (log.Cleaned, error) {
+	if p.Log.RecoveryPoint() < p.Log.HighWatermark() { // flush.messages is not 1
+		if err := p.Log.Flush(); err != nil {
+			return log.Cleaned{}, err
+		}
+	}
+	o.Bound = p.Log.RecoveryPoint()
+	if err := c.dirs.Checkpoint(); err != nil {
+		return log.Cleaned{}, err
+	}
+	done, err := p.Log.Clean(ctx, o)
+	if err != nil {
+		return done, err
+	}
+	if err := c.dirs.Checkpoint(); err != nil {
+		c.logger.Warn("how far a log is compacted was not written, it is compacted again after a restart",
+			"topic", p.Topic.Name, "partition", p.Index, "error", err)
+	}
+	return done, nil
+}
+
+func (c *cleaner) count(done log.Cleaned, ok bool, took time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := &c.stats
+	if ok {
+		s.Rounds++
+	}
+	s.Seconds += took.Seconds()
+	s.BytesRead += done.IndexedBytes + done.Filter.BytesRead
+	s.BytesWritten += done.Filter.BytesKept
+	s.RecordsRead += done.Filter.RecordsRead
+	s.RecordsRemoved += done.Filter.RecordsRead - done.Filter.RecordsKept
+	s.SegmentsGone += int64(done.SegmentsOld - done.SegmentsNew)
+	s.LargestIndex = max(s.LargestIndex, done.IndexBytes)
+}
+
+// failed records a failure. Corruption stops the compaction of the log; anything else is retried later. A round that
+// was cut short by topic deletion, truncation or shutdown does not count as a failure.
+func (c *cleaner) failed(p *replica.Partition, err error) {
+	if errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrOffline) || errors.Is(err, context.Canceled) {
+		return
+	}
+	var damage *log.CorruptError
+	corrupt := errors.As(err, &damage)
+	c.mu.Lock()
+	s := c.partitions[p]
+	s.retry = time.Now().Add(c.settings().Cleaner.Backoff)
+	if corrupt {
+		s.damage = err
+	}
+	c.partitions[p] = s
+	if errors.Is(err, log.ErrCleanAgain) {
+		c.mu.Unlock()
+		return
+	}
+	c.stats.Failures++
+	if corrupt {
+		c.stats.Damaged++
+	}
+	c.mu.Unlock()
+	switch {
+	case corrupt:
+		c.logger.Error("log is damaged and is not compacted any more; "+
+			"copy what can be read to another topic, or restore the file and restart",
+			"topic", p.Topic.Name, "partition", p.Index, "file", damage.File, "position", damage.Pos, "error", err)
+	case c.alarm.Allow():
+		c.logger.Warn("log could not be compacted, trying again later",
+			"topic", p.Topic.Name, "partition", p.Index, "error", err)
+	}
+}

@@ -1,0 +1,11 @@
+// Package maintenance does the background work on logs: timed syncs and producer expiry, retention, and compaction.
+//
+// Locks, both leaves:
+//   - cleaner.mu: which partitions are being compacted or have failed, and the counters
+//   - throttler.mu: the cleaner's I/O rate
+//
+// Goroutines, all ended by [Manager.Stop]:
+//   - one for ticks
+//   - one for retention
+//   - one that supervises the cleaner, and its log.cleaner.threads workers
+package maintenance

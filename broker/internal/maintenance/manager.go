@@ -1,0 +1,105 @@
+package maintenance
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/replica"
+	"gregor/log/logdir"
+)
+
+// Manager runs the background work on the logs of a broker. Its notifications never block, and may come before Start.
+type Manager struct {
+	catalog  *replica.Catalog
+	dirs     *logdir.Set
+	settings func() *config.Server
+	logger   *slog.Logger
+	now      func() time.Time
+
+	cleaner        *cleaner
+	topicsChanged  signal
+	retentionDue   signal
+	retentionAlarm loglimit.Limiter // segments cannot be deleted
+
+	cancel  context.CancelFunc // nil before Start
+	running sync.WaitGroup
+}
+
+// New returns a manager that is not started yet. now is the wall clock.
+func New(catalog *replica.Catalog, settings func() *config.Server, logger *slog.Logger, now func() time.Time) *Manager {
+	return &Manager{
+		catalog: catalog, settings: settings, logger: logger, now: now,
+		topicsChanged: newSignal(),
+		retentionDue:  newSignal(),
+		cleaner: &cleaner{
+			catalog: catalog, settings: settings, logger: logger, now: now,
+			changed:    newSignal(),
+			partitions: make(map[*replica.Partition]cleaningState),
+		},
+	}
+}
+
+// Start starts the goroutines. They write their checkpoints to dirs.
+func (m *Manager) Start(dirs *logdir.Set) {
+	ctx, cancel := context.WithCancel(context.Background())
+	m.dirs, m.cleaner.dirs, m.cancel = dirs, dirs, cancel
+	m.running.Go(func() { m.runTicks(ctx) })
+	m.running.Go(func() { m.runRetention(ctx) })
+	if m.settings().Cleaner.Enable {
+		m.running.Go(func() { m.cleaner.run(ctx) })
+	}
+}
+
+// Stop ends the goroutines and waits for them. It does nothing before Start.
+func (m *Manager) Stop() {
+	if m.cancel != nil {
+		m.cancel()
+		m.running.Wait()
+	}
+}
+
+// TopicsChanged makes the flush.ms of new topics take effect.
+func (m *Manager) TopicsChanged() { m.topicsChanged.notify() }
+
+// ConfigChanged makes a change of topic or broker settings take effect.
+func (m *Manager) ConfigChanged() {
+	m.TopicsChanged()
+	m.CheckRetention()
+	m.cleaner.changed.notify()
+}
+
+// CheckRetention starts a retention check without waiting for the next interval.
+func (m *Manager) CheckRetention() { m.retentionDue.notify() }
+
+// CleanerStats returns the counters of compaction.
+func (m *Manager) CleanerStats() CleanerStats { return m.cleaner.snapshot() }
+
+// signal wakes a goroutine. Notifications that arrive while it is busy are merged into one.
+type signal chan struct{}
+
+func newSignal() signal { return make(signal, 1) }
+
+func (s signal) notify() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// forEachLog calls do for every partition that has a local log, until ctx ends.
+func forEachLog(ctx context.Context, catalog *replica.Catalog, do func(*replica.Partition)) {
+	for _, t := range catalog.All() {
+		for _, p := range t.Partitions() {
+			if ctx.Err() != nil {
+				return
+			}
+			if p.Log != nil {
+				do(p)
+			}
+		}
+	}
+}
