@@ -63,7 +63,8 @@ func TestElsewhere(t *testing.T) {
 	c.AutoCreate("moved")
 	b.seeNeighbour()
 	there := &replica.Leadership{Leader: neighbour, Epoch: 3, Replicas: []int32{neighbour}, ISR: []int32{neighbour}}
-	p := b.newPartition(b.catalog.ByName("moved"), 0, there)
+	p := &replica.Partition{Topic: b.catalog.ByName("moved")}
+	p.LeadershipPointer.Store(there)
 	if err := b.electPartition(p, 0); kafkaerr.Code(err) != kerr.ElectionNotNeeded.Code {
 		t.Error(err)
 	}

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 
 	"gregor/broker/internal/replica"
 	"gregor/log/logdir"
@@ -40,18 +39,6 @@ func (b *Broker) leavingOf(t *replica.Topic) leaving {
 	return l
 }
 
-// replicasOf are the topic's replicas that are here still. A directory of another id is an older topic of that name: it was never served as this one,
-// and does not go with it.
-func (b *Broker) replicasOf(l *leaving) (ids []logdir.TopicPartition) {
-	for n := range l.partitions {
-		at := logdir.TopicPartition{Topic: l.name, Partition: int32(n)}
-		if found, ok := b.dir.Get(at); ok && replica.SameID(found.TopicID(), l.id) {
-			ids = append(ids, at)
-		}
-	}
-	return ids
-}
-
 // deleteTopics deletes topics that are in the catalog: they are marked in the tree, leave the catalog, their logs are closed and their directories renamed,
 // and the tree forgets them. The space comes back a little later (file.delete.delay.ms). After the mark it cannot fail any more: what is left to
 // do is done later.
@@ -76,8 +63,7 @@ func (b *Broker) deleteAll(ctx context.Context, topics []*replica.Topic) error {
 	}
 	var left []leaving
 	for _, t := range present {
-		t.DeletedFlag.Store(true)
-		b.catalog.Remove(t)
+		b.replicas.Delete(t)
 		left = append(left, b.leavingOf(t))
 	}
 	b.leaving = append(b.leaving, left...)
@@ -85,10 +71,6 @@ func (b *Broker) deleteAll(ctx context.Context, topics []*replica.Topic) error {
 	if err := b.finishDeletions(ctx); err != nil {
 		b.logger.Error("deleted topics are in the metadata still, and are removed later", "error", err)
 		b.steward.finishLater()
-	}
-	for _, t := range present {
-		b.groups.topicDeleted(t.Name)
-		b.txns.topicDeleted(t.Name)
 	}
 	return nil
 }
@@ -104,7 +86,7 @@ func (b *Broker) finishDeletions(ctx context.Context) error {
 	for i := range b.leaving {
 		ids = append(ids, b.replicasOf(&b.leaving[i])...)
 	}
-	if err := b.dir.Delete(ids...); err != nil && !onlyNotFound(err) {
+	if err := b.replicas.DeleteLogs(ids); err != nil {
 		b.logger.Error("partitions of deleted topics cannot be removed yet", "error", err)
 	}
 	var gone []string
@@ -124,23 +106,6 @@ func (b *Broker) finishDeletions(ctx context.Context) error {
 	return nil
 }
 
-// topicGone lets go of a topic that is deleted. Its logs are closed later. Needs admin.
-func (b *Broker) topicGone(t *replica.Topic) {
-	t.DeletedFlag.Store(true)
-	b.catalog.Remove(t)
-	b.groups.topicDeleted(t.Name)
-	b.txns.topicDeleted(t.Name)
-}
-
-// onlyNotFound reports if every error joined in err is logdir.ErrNotFound: the replica is gone already.
-func onlyNotFound(err error) bool {
-	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		for _, e := range joined.Unwrap() {
-			if !onlyNotFound(e) {
-				return false
-			}
-		}
-		return true
-	}
-	return errors.Is(err, logdir.ErrNotFound)
+func (b *Broker) replicasOf(l *leaving) []logdir.TopicPartition {
+	return b.replicas.LogsOf(l.name, l.id, l.partitions)
 }

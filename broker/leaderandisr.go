@@ -141,25 +141,12 @@ func (b *Broker) checkOrderAgain(p *replica.Partition, in *kmsg.LeaderAndISRRequ
 			kerr.InconsistentTopicID)
 	}
 	if obeyed := p.Leadership().AppliedEpoch; sameTopic && s.LeaderEpoch <= obeyed {
-		if s.LeaderEpoch == obeyed && b.learnID(p, in.TopicID) {
+		if s.LeaderEpoch == obeyed && b.replicas.RecordTopicID(p, in.TopicID) {
 			return nil
 		}
 		return fmt.Errorf("partition %s-%d: leader epoch %d is not above %d: %w", in.Topic, s.Partition, s.LeaderEpoch, obeyed, kerr.StaleControllerEpoch)
 	}
 	return nil
-}
-
-// learnID writes the id of a topic that had none down beside the log: the controller has become one that knows ids. Clients hear of it after the next start.
-func (b *Broker) learnID(p *replica.Partition, id [16]byte) bool {
-	var none [16]byte
-	found, ok := b.dir.Get(p.ID())
-	if id == none || !ok || p.Log == nil || found.TopicID() != none {
-		return false
-	}
-	if err := b.dir.SetTopicID(found, id); err != nil {
-		b.logger.Warn("topic id cannot be written", "dir", found.Dir(), "error", err)
-	}
-	return true
 }
 
 // cannotReplicate says why this broker is no replica of a partition beside others, nil when it may lead alone.
@@ -195,7 +182,7 @@ func (b *Broker) warnOfStrays(topics []kmsg.LeaderAndISRRequestTopicState) {
 
 // orderCode is the code of an error of one partition.
 func orderCode(err error) int16 {
-	if errors.Is(err, errOtherTopic) {
+	if errors.Is(err, replica.ErrOtherTopic) {
 		return kerr.InconsistentTopicID.Code
 	}
 	return kafkaerr.Code(err)

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/internal/handover"
+	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 	"gregor/log/logdir"
@@ -225,7 +226,7 @@ func (m *MetadataTools) embedded(conf *config.Server, mayMake bool, do func(meta
 
 // shared calls do with the tree in ZooKeeper. With mayMake its path may be a new one.
 func (m *MetadataTools) shared(ctx context.Context, conf *config.Server, mayMake bool, do func(meta.Tree) error) error {
-	tree, err := openZooKeeper(ctx, conf, m.Logger, mayMake)
+	tree, err := zookeeper.Open(ctx, conf, m.Logger, mayMake)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/loglimit"
-	"gregor/log/logdir"
 	"gregor/wire"
 )
 
@@ -18,9 +17,6 @@ import (
 type obedience struct {
 	// epoch is the newest controller epoch that an order came with.
 	epoch atomic.Int32
-
-	// older are directories of earlier topics, by the partitions that have their names now. Guarded by Broker.admin.
-	older map[logdir.TopicPartition][16]byte
 
 	followers loglimit.Limiter // replicas that are to follow
 	strays    loglimit.Limiter // replicas that a full order does not name

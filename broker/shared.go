@@ -5,18 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"net"
 	"os"
 	"strconv"
-	"time"
 
 	"gregor/broker/adopt"
-	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/testhook"
+	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
-	"gregor/broker/meta/zk"
 	"gregor/broker/peers"
 	"gregor/log/logdir"
 )
@@ -31,11 +29,14 @@ func (b *Broker) openShared(ctx context.Context) (clusterID string, nodeID int32
 	if b.conf.ZooKeeper.Connect == "" {
 		return "", nodeID, nil
 	}
-	opened, err := openZooKeeper(ctx, b.conf, b.levels.Logger(logOfController), true)
-	if err != nil {
-		return "", nodeID, err
+	var tree zookeeper.Tree
+	if testhook.Visit(ctx, &tree); tree == nil {
+		session, err := zookeeper.Open(ctx, b.conf, b.levels.Logger(logOfController), true)
+		if err != nil {
+			return "", nodeID, err
+		}
+		tree = zookeeper.WithTimeout(session)
 	}
-	tree := patientTree{opened}
 	b.tree = tree
 	b.steward = newSteward(b, tree)
 	b.shared = true
@@ -58,19 +59,6 @@ func (b *Broker) openShared(ctx context.Context) (clusterID string, nodeID int32
 	}
 	nodeID, err = b.identity(ctx)
 	return clusterID, nodeID, err
-}
-
-// openZooKeeper begins a session with the ZooKeeper of the settings. With makePath the path behind its servers is made if it does not exist.
-func openZooKeeper(ctx context.Context, conf *config.Server, logger *slog.Logger, makePath bool) (*zk.Tree, error) {
-	z := &conf.ZooKeeper
-	secure, err := zookeeperTLS(z.TLS)
-	if err != nil {
-		return nil, err
-	}
-	return zk.Open(ctx, zk.Options{
-		Connect: z.Connect, SessionTimeout: z.SessionTimeout, ConnectTimeout: z.ConnectionTimeout, SetACL: z.SetACL, Digest: z.Digest, TLS: secure, Logger: logger,
-		NoChroot: !makePath,
-	})
 }
 
 // identity is the broker's id: broker.id, or -1 when a log directory says it. When neither does, it is the next one of the cluster.
@@ -139,22 +127,6 @@ func (b *Broker) openSharedMetadata(ctx context.Context, d *logdir.Set) ([]contr
 	return topics, err
 }
 
-// knownTopicID is the id of a topic in the catalog, or in the directory of one of its partitions.
-func (b *Broker) knownTopicID(name string, partitions int) (id [16]byte) {
-	if t := b.catalog.ByName(name); t != nil && t.ID != id {
-		return t.ID
-	}
-	if b.dir == nil { // not before the directories are open
-		return id
-	}
-	for n := range partitions {
-		if found, ok := b.dir.Get(logdir.TopicPartition{Topic: name, Partition: int32(n)}); ok {
-			return found.TopicID()
-		}
-	}
-	return id
-}
-
 // registered are the endpoints that other brokers and tools are told of: those of advertised.listeners, or where this broker listens.
 func (b *Broker) registered() []meta.Endpoint {
 	endpoints := b.endpoints()
@@ -183,61 +155,4 @@ func (b *Broker) registered() []meta.Endpoint {
 // dialer connects to other brokers.
 func (b *Broker) dialer() peers.Dialer {
 	return peers.Dialer{Listener: b.conf.InterBrokerListener, ClientID: strconv.Itoa(int(b.nodeID))}
-}
-
-// treePatience is how long a call waits for ZooKeeper, so that a client hears that it is away, and others are not kept waiting behind it.
-const treePatience = 5 * time.Second
-
-// patientTree is a shared tree whose calls do not wait for ever. A change that was given up may have been made all the same: the steward finds it.
-type patientTree struct{ sharedTree }
-
-func (t patientTree) Get(ctx context.Context, path string) (data []byte, version int32, err error) {
-	ctx, cancel := context.WithTimeout(ctx, treePatience)
-	defer cancel()
-	return t.sharedTree.Get(ctx, path)
-}
-
-func (t patientTree) Children(ctx context.Context, path string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, treePatience)
-	defer cancel()
-	return t.sharedTree.Children(ctx, path)
-}
-
-func (t patientTree) Multi(ctx context.Context, ops ...meta.Op) error {
-	ctx, cancel := context.WithTimeout(ctx, treePatience)
-	defer cancel()
-	return t.sharedTree.Multi(ctx, ops...)
-}
-
-// Watch gives up what cannot be set. A watch that is set lives as long as its context.
-func (t patientTree) Watch(ctx context.Context, path string) (<-chan meta.Event, error) {
-	setting, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(treePatience, func() { cancel(context.DeadlineExceeded) })
-	events, err := t.sharedTree.Watch(setting, path)
-	if timer.Stop() && err == nil {
-		return events, nil
-	}
-	cancel(nil)
-	if err == nil || ctx.Err() == nil && setting.Err() != nil {
-		err = fmt.Errorf("watch %s: %w", path, context.Cause(setting))
-	}
-	return nil, err
-}
-
-func (t patientTree) Owns(ctx context.Context, path string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, treePatience)
-	defer cancel()
-	return t.sharedTree.Owns(ctx, path)
-}
-
-func (t patientTree) Sync(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, treePatience)
-	defer cancel()
-	return t.sharedTree.Sync(ctx)
-}
-
-func (t patientTree) Born(ctx context.Context, path string) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, treePatience)
-	defer cancel()
-	return t.sharedTree.Born(ctx, path)
 }

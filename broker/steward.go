@@ -16,21 +16,6 @@ import (
 	"gregor/broker/peers"
 )
 
-// sharedTree is a metadata tree that other brokers and tools change too.
-type sharedTree interface {
-	meta.Tree
-	// Expired is closed when the session of now ends, and with it the nodes that this broker made for as long as it lives.
-	Expired() <-chan struct{}
-	// Reconnected is closed when the next connection has been made. A ZooKeeper that was away gives all sessions their whole time again.
-	Reconnected() <-chan struct{}
-	// SessionTimeout is the timeout that ZooKeeper granted, which may differ from zookeeper.session.timeout.ms.
-	SessionTimeout() time.Duration
-	// Owns says whether a node is ephemeral and of the session that is now.
-	Owns(ctx context.Context, path string) (bool, error)
-	// Sync waits until this broker reads all that was written before.
-	Sync(ctx context.Context) error
-}
-
 // lookAgain is how long after a failure the steward looks again.
 const lookAgain = time.Second
 

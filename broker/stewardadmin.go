@@ -6,8 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/controller"
-	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
@@ -167,30 +165,4 @@ func (b *Broker) seeController(id int32) {
 	v := *b.cluster.Snapshot()
 	v.Controller = id
 	b.cluster.Set(&v)
-}
-
-// reconfigure makes own the topic's own keys if they are others than before. Keys that are not valid change nothing. Needs admin.
-func (b *Broker) reconfigure(t *replica.Topic, own map[string]string) {
-	if sameKeys(t.Overrides(), own) {
-		return
-	}
-	effective, err := b.settings().Topic(own)
-	if err != nil {
-		b.logger.Error("configuration of a topic is not valid, it keeps the one it has", "topic", t.Name, "error", err)
-		return
-	}
-	t.Configure(own, effective)
-	b.configChanged()
-	b.retentionChanged()
-	b.logger.Info("configuration of a topic was changed by another", "topic", t.Name)
-}
-
-func sameKeys(a, b map[string]string) bool { return len(differing(a, b)) == 0 }
-
-// checkSeat says that another broker is the controller.
-func (b *Broker) checkSeat() error {
-	if b.control.Seated() {
-		return nil
-	}
-	return controller.ErrNotController
 }

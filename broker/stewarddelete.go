@@ -14,7 +14,7 @@ import (
 // leave has a topic of the tree, marked for deletion, removed. Needs admin.
 func (s *steward) leave(t *controller.Topic) {
 	if here := s.b.catalog.ByName(t.Name); here != nil {
-		s.b.topicGone(here)
+		s.b.replicas.Delete(here)
 	}
 	l := leaving{name: t.Name, id: t.ID, partitions: len(t.Partitions)}
 	for i := range t.Partitions {
@@ -159,7 +159,7 @@ func (s *steward) dropDeleted(ctx context.Context) error {
 	for _, t := range s.b.catalog.All() {
 		here := slices.ContainsFunc(t.Partitions(), func(p *replica.Partition) bool { return p.Log != nil || p.Err != nil })
 		if _, there := slices.BinarySearch(names, t.Name); !there && !here {
-			s.b.topicGone(t)
+			s.b.replicas.Delete(t)
 		}
 	}
 	return nil

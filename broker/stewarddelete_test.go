@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gregor/broker/controller"
@@ -147,23 +146,6 @@ func TestLeaderOfLostAnswer(t *testing.T) {
 	}
 }
 
-// deafTree sets no watch until the context ends.
-type deafTree struct{ sharedTree }
-
-func (deafTree) Watch(ctx context.Context, _ string) (<-chan meta.Event, error) {
-	<-ctx.Done()
-	return nil, ctx.Err()
-}
-
-func TestWatchIsNotWaitedForForEver(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		begin := time.Now()
-		if _, err := (patientTree{deafTree{}}).Watch(t.Context(), "/a"); !errors.Is(err, context.DeadlineExceeded) || time.Since(begin) != treePatience {
-			t.Fatalf("%v after %v", err, time.Since(begin))
-		}
-	})
-}
-
 // hearingTree sets its watches at once.
 type hearingTree struct{ sharedTree }
 
@@ -171,25 +153,6 @@ func (hearingTree) Watch(ctx context.Context, _ string) (<-chan meta.Event, erro
 	events := make(chan meta.Event)
 	context.AfterFunc(ctx, func() { close(events) })
 	return events, nil
-}
-
-// TestWatchOutlivesPatience: a watch that was set in time ends with its context only.
-func TestWatchOutlivesPatience(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithCancel(t.Context())
-		events, err := (patientTree{hearingTree{}}).Watch(ctx, "/a")
-		if err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(2 * treePatience)
-		select {
-		case <-events:
-			t.Fatal("it ended")
-		default:
-		}
-		cancel()
-		<-events
-	})
 }
 
 // TestUnregisteredControllerStands: a controller whose session ended unnoticed, as after it stood still, finds everybody alive but itself. It must not

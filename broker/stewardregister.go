@@ -105,7 +105,7 @@ func (s *steward) standBack() {
 	s.leaveSeat()
 	for _, t := range b.catalog.All() {
 		for _, p := range t.Partitions() {
-			b.stopLeading(p)
+			b.replicas.StopLeading(p)
 		}
 	}
 }

@@ -119,7 +119,7 @@ func (s *steward) settle(ctx context.Context, topics []controller.Topic) error {
 	for _, t := range b.catalog.All() {
 		if !there[t.Name] && s.isGone(ctx, t.Name) {
 			b.logger.Warn("topic is not in the metadata any more; its data stays", "topic", t.Name)
-			b.catalog.Remove(t)
+			b.replicas.Forget(t)
 		}
 	}
 	return nil
@@ -146,7 +146,7 @@ func (s *steward) identify(in *controller.Topic) {
 	if t == nil || t.ID != [16]byte{} || slices.ContainsFunc(t.Partitions(), func(p *replica.Partition) bool { return p.Leadership().IsLeader || p.Err != nil }) {
 		return
 	}
-	s.b.catalog.Remove(t)
+	s.b.replicas.Forget(t)
 }
 
 // followTopics finds topics that tools made.

@@ -2,18 +2,13 @@ package broker
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
-	"gregor/broker/txn"
 	"gregor/log/logdir"
 )
 
@@ -42,21 +37,14 @@ func (b *Broker) handleStopReplica(_ context.Context, _ api.Request, body kmsg.R
 			errs[i] = err
 		}
 	} else {
-		b.stopReplicas(stops, errs)
+		errs = b.replicas.StopReplicas(stops)
 	}
 	for i := range stops {
 		p := kmsg.NewStopReplicaResponsePartition()
-		p.Topic, p.Partition, p.ErrorCode = stops[i].at.Topic, stops[i].at.Partition, kafkaerr.Code(errs[i])
+		p.Topic, p.Partition, p.ErrorCode = stops[i].Topic, stops[i].Partition, kafkaerr.Code(errs[i])
 		resp.Partitions = append(resp.Partitions, p)
 	}
 	return resp
-}
-
-// replicaStop is one replica that is to stop.
-type replicaStop struct {
-	at     logdir.TopicPartition
-	epoch  int32
-	remove bool
 }
 
 // Leader epochs that every StopReplica may have.
@@ -66,11 +54,11 @@ const (
 )
 
 // stopsOf is what a request of any version asks for.
-func stopsOf(r *kmsg.StopReplicaRequest) (all []replicaStop) {
+func stopsOf(r *kmsg.StopReplicaRequest) (all []replica.Stop) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		add := func(n, epoch int32, remove bool) {
-			all = append(all, replicaStop{logdir.TopicPartition{Topic: t.Topic, Partition: n}, epoch, remove})
+			all = append(all, replica.Stop{TopicPartition: logdir.TopicPartition{Topic: t.Topic, Partition: n}, Epoch: epoch, Delete: remove})
 		}
 		switch {
 		case r.Version >= 3:
@@ -86,79 +74,4 @@ func stopsOf(r *kmsg.StopReplicaRequest) (all []replicaStop) {
 		}
 	}
 	return all
-}
-
-// stopReplicas carries out what it can, with one sync for all removals; errs gets the rest. Needs admin.
-func (b *Broker) stopReplicas(stops []replicaStop, errs []error) {
-	var remove []logdir.TopicPartition
-	for i := range stops {
-		s := &stops[i]
-		p := b.partitionAt(txn.Partition{Topic: s.at.Topic, Number: s.at.Partition})
-		if p != nil {
-			if errs[i] = checkStop(p, s); errs[i] != nil {
-				continue
-			}
-			if s.epoch == epochDeleting {
-				p.Topic.DeletedFlag.Store(true)
-			}
-			b.stopLeading(p)
-		}
-		found, here := b.dir.Get(s.at)
-		if older, ok := b.obedience.older[s.at]; here && ok && older == found.TopicID() {
-			continue // it was never served as this topic's, and does not go with it
-		}
-		if s.remove && here {
-			remove = append(remove, s.at)
-			if p != nil {
-				b.withoutReplica(p)
-			}
-		}
-	}
-	if len(remove) == 0 {
-		return
-	}
-	err := b.dir.Delete(remove...)
-	if err == nil || onlyNotFound(err) {
-		return
-	}
-	// It may be that a removal is not durable, so none of them counts.
-	b.logger.Error("partitions cannot be removed", "partitions", len(remove), "error", err)
-	for i := range stops {
-		if stops[i].remove && errs[i] == nil {
-			errs[i] = fmt.Errorf("removing partition %s: %w: %w", stops[i].at, kerr.KafkaStorageError, err)
-		}
-	}
-}
-
-// checkStop says why a replica does not stop.
-func checkStop(p *replica.Partition, s *replicaStop) error {
-	if errors.Is(p.Err, errOtherTopic) {
-		return nil // there is no replica
-	}
-	if p.Err != nil {
-		return p.StorageError()
-	}
-	if p.Log != nil && p.Log.Err() != nil {
-		return p.Log.Err()
-	}
-	if obeyed := p.Leadership().AppliedEpoch; s.epoch != epochNone && s.epoch != epochDeleting && s.epoch < obeyed {
-		return fmt.Errorf("partition %s: leader epoch %d is older than %d: %w", s.at, s.epoch, obeyed, kerr.FencedLeaderEpoch)
-	}
-	return nil
-}
-
-// stopLeading ends this broker's leadership of a partition. Needs admin.
-func (b *Broker) stopLeading(p *replica.Partition) {
-	l := *p.Leadership()
-	l.IsLeader = false
-	b.setLeadership(p, &l)
-}
-
-// withoutReplica makes the partition one that this broker has no replica of: another takes its place, since others may look at it without a lock. Needs admin.
-func (b *Broker) withoutReplica(p *replica.Partition) {
-	l := *p.Leadership()
-	l.AppliedEpoch = epochNone
-	all := slices.Clone(p.Topic.Partitions())
-	all[p.Index] = b.newPartition(p.Topic, p.Index, &l)
-	p.Topic.PartitionList.Store(&all)
 }

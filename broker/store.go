@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -141,7 +140,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 		Shared:         b.steward != nil,
 		MaxReplication: 1,
 		Cordoned:       b.allCordoned,
-		KnownID:        b.knownTopicID,
+		KnownID:        b.replicas.KnownID,
 		Now:            b.now,
 		Logger:         b.levels.Logger(logOfController),
 	}
@@ -175,7 +174,7 @@ func (b *Broker) checkTopicConfig(own map[string]string) error {
 // everything.
 func (b *Broker) logConfigs(topics []controller.Topic, configs map[string]log.Config) error {
 	for i := range topics {
-		effective, err := b.topicConfig(topics[i].Config)
+		effective, err := replica.EffectiveConfig(b.settings(), topics[i].Config)
 		if err != nil {
 			return err
 		}
@@ -203,19 +202,16 @@ func (b *Broker) openTopics(ctx context.Context, topics []controller.Topic) erro
 			known = append(known, *t)
 		}
 	}
-	if err := b.finishDeletions(ctx); err != nil {
+	b.warnOfMissing(known)
+	if err := b.replicas.Open(b.nodeID, b.dir, b.readTopicConfig, known); err != nil {
 		return err
 	}
-	b.lostReplicas = b.dir.Offline()
-	b.warnOfMissing(known)
-	err := b.addTopics(known)
-	b.lostReplicas = nil
-	return err
+	return b.finishDeletions(ctx)
 }
 
 // warnOfMissing names partitions that are about to begin empty although their topics are known: a crash ended their creation, or their data is elsewhere.
 func (b *Broker) warnOfMissing(known []controller.Topic) {
-	if b.lostReplicas != nil {
+	if b.dir.Offline() != nil {
 		return
 	}
 	var missing []logdir.TopicPartition
@@ -261,83 +257,3 @@ func (b *Broker) expected(topics []controller.Topic) (all []logdir.TopicPartitio
 	}
 	return all
 }
-
-// replicas are the partitions of a topic that are to be found or made, from number first on.
-type replicas struct {
-	topic *replica.Topic
-	tree  *controller.Topic
-	first int
-	parts []*replica.Partition
-}
-
-// openReplicas makes the partitions of several topics, with their logs where this broker has a replica.
-func (b *Broker) openReplicas(all []replicas) error {
-	var here []*replica.Partition
-	for i := range all {
-		r := &all[i]
-		for n := r.first; n < len(r.tree.Partitions); n++ {
-			told := &r.tree.Partitions[n]
-			p := b.newPartition(r.topic, int32(n), b.leadershipOf(told))
-			r.parts = append(r.parts, p)
-			if slices.Contains(told.Replicas, b.nodeID) {
-				here = append(here, p)
-			}
-		}
-	}
-	return b.openLogs(here)
-}
-
-// openLogs finds or makes the logs of partitions, with one sync for all that are made. What is missing is made: after a crash between
-// the tree and the directory that is how a creation ends. But with a directory out of use, what is missing at the start is taken to be there.
-func (b *Broker) openLogs(parts []*replica.Partition) error {
-	var missing []logdir.Spec
-	var homeless []*replica.Partition
-	for _, p := range parts {
-		found, ok := b.dir.Get(p.ID())
-		switch {
-		case ok:
-			b.adopt(p, found)
-		case b.lostReplicas != nil:
-			p.Err = b.lostReplicas
-		default:
-			missing = append(missing, logdir.Spec{TopicPartition: p.ID(), TopicID: p.Topic.ID})
-			homeless = append(homeless, p)
-		}
-	}
-	made, err := b.dir.Create(missing...)
-	if err != nil {
-		return fmt.Errorf("making %d partitions: %w", len(missing), err)
-	}
-	for i := range made {
-		b.adopt(homeless[i], made[i])
-	}
-	return nil
-}
-
-// adopt gives a partition its log. A directory of another topic's id is an older topic of the same name: its data must not be taken for this one's.
-func (b *Broker) adopt(p *replica.Partition, found *logdir.Partition) {
-	var none [16]byte
-	switch id := found.TopicID(); {
-	case found.Err() != nil:
-		p.Err = found.Err()
-	case !replica.SameID(id, p.Topic.ID):
-		p.Err = fmt.Errorf("directory %s belongs to topic id %s, the topic has %s; move it away: %w", found.Dir(), controller.FormatID(id), controller.FormatID(p.Topic.ID),
-			errOtherTopic)
-		if b.obedience.older == nil {
-			b.obedience.older = make(map[logdir.TopicPartition][16]byte)
-		}
-		b.obedience.older[p.ID()] = id
-		b.logger.Error("partition is offline", "topic", p.Topic.Name, "partition", p.Index, "error", p.Err)
-	default:
-		if id == none && p.Topic.ID != none { // a crash during the creation, or a directory from before Kafka had topic ids
-			if err := b.dir.SetTopicID(found, p.Topic.ID); err != nil {
-				b.logger.Warn("topic id cannot be written", "dir", found.Dir(), "error", err)
-			}
-		}
-		p.Log = found.Log()
-		p.Log.SetConfig(replica.LogConfig(*p.Topic.Config(), p.ProducerExpiryMs()))
-	}
-}
-
-// errOtherTopic is a directory that belongs to another topic of the same name.
-var errOtherTopic = errors.New("another topic of the same name")

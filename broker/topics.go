@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
@@ -66,7 +63,7 @@ func (b *Broker) createTopics(ctx context.Context, topics []controller.NewTopic,
 			made = append(made, res[i].Topic)
 		}
 	}
-	if err := b.addTopics(made); err != nil {
+	if err := b.replicas.Create(made); err != nil {
 		err = errors.Join(err, b.uncreate(ctx, made))
 		if b.topicAlarm.Allow() {
 			b.logger.Error("topics could not be made", "topics", len(made), "error", err)
@@ -98,34 +95,17 @@ func (b *Broker) createPartitions(ctx context.Context, name string, count int32,
 	if t == nil {
 		return kafkaerr.New(kerr.UnknownTopicOrPartition, "") // clients have a text of their own
 	}
-	if err := b.openGrown(t); err != nil {
+	if err := b.replicas.FinishGrow(t); err != nil {
 		return err
 	}
 	grown, err := b.control.CreatePartitions(ctx, name, count, assignment, validateOnly)
 	if err != nil || validateOnly {
 		return err
 	}
-	t.Grown = &grown
-	if err := b.openGrown(t); err != nil {
+	if err := b.replicas.Grow(t, &grown); err != nil {
 		return err
 	}
 	b.steward.made([]controller.Topic{grown})
-	return nil
-}
-
-// openGrown opens the partitions that the tree has and the catalog does not, if there are any. Needs admin.
-func (b *Broker) openGrown(t *replica.Topic) error {
-	if t.Grown == nil {
-		return nil
-	}
-	old := t.Partitions()
-	added := []replicas{{topic: t, tree: t.Grown, first: len(old)}}
-	if err := b.openReplicas(added); err != nil {
-		return err
-	}
-	all := append(old[:len(old):len(old)], added[0].parts...)
-	t.PartitionList.Store(&all)
-	t.Grown = nil
 	return nil
 }
 
@@ -144,7 +124,7 @@ func (b *Broker) alterTopic(ctx context.Context, name string, validateOnly bool,
 		if err != nil {
 			return err
 		}
-		effective, err := b.settings().Topic(own)
+		_, err = b.settings().Topic(own)
 		if err != nil {
 			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
 		}
@@ -154,76 +134,6 @@ func (b *Broker) alterTopic(ctx context.Context, name string, validateOnly bool,
 		if err := store(own); err != nil {
 			return err
 		}
-		t.Configure(own, effective)
-		b.configChanged()
-		b.retentionChanged()
-		return nil
+		return b.replicas.Configure(t, own)
 	})
-}
-
-// addTopics opens the partitions of topics that the tree has and puts them into the catalog.
-func (b *Broker) addTopics(topics []controller.Topic) error {
-	all := make([]replicas, len(topics))
-	for i := range topics {
-		t, err := b.newTopic(&topics[i])
-		if err != nil {
-			return err
-		}
-		all[i] = replicas{topic: t, tree: &topics[i]}
-	}
-	if err := b.openReplicas(all); err != nil {
-		return err
-	}
-	for i := range all {
-		all[i].topic.PartitionList.Store(&all[i].parts)
-		b.catalog.Add(all[i].topic)
-		b.groups.topicAdded(all[i].topic)
-		b.txns.topicAdded(all[i].topic)
-	}
-	b.configChanged()
-	return nil
-}
-
-// newTopic makes the catalog's entry for a topic, without partitions yet.
-func (b *Broker) newTopic(c *controller.Topic) (*replica.Topic, error) {
-	effective, err := b.topicConfig(c.Config)
-	if err != nil {
-		return nil, fmt.Errorf("configuration of topic %s: %w", c.Name, err)
-	}
-	if err := b.settings().ValidateTopic(c.Config); err != nil {
-		b.logInvalidConfig(c.Name, err)
-	}
-	t := &replica.Topic{Name: c.Name, ID: c.ID, Internal: controller.IsInternal(c.Name), OverrideMap: c.Config}
-	t.ConfigPointer.Store(&effective)
-	t.PartitionList.Store(&[]*replica.Partition{})
-	return t, nil
-}
-
-// topicConfig returns the configuration in force for a topic with the given stored keys, which may be invalid.
-func (b *Broker) topicConfig(own map[string]string) (config.Topic, error) {
-	if effective, err := b.settings().Topic(own); err == nil {
-		return effective, nil
-	}
-	return b.settings().Topic(b.standIn(own))
-}
-
-// standIn returns the valid keys of an invalid configuration, with a policy that deletes and compacts nothing: what
-// should go is not known until the configuration is corrected. The result must never be stored.
-func (b *Broker) standIn(own map[string]string) map[string]string {
-	const policy = "cleanup.policy"
-	kept := map[string]string{policy: ""}
-	for _, key := range slices.Sorted(maps.Keys(own)) {
-		if key == policy {
-			continue
-		}
-		kept[key] = own[key]
-		if b.settings().ValidateTopic(kept) != nil {
-			delete(kept, key)
-		}
-	}
-	return kept
-}
-
-func (b *Broker) logInvalidConfig(name string, problem error) {
-	b.logger.Error("configuration of a topic is not valid; until it is corrected nothing of the topic is deleted or compacted", "topic", name, "error", problem)
 }

@@ -39,7 +39,7 @@ func (b *Broker) handleUpdateMetadata(ctx context.Context, r *kmsg.UpdateMetadat
 		b.logger.Error("clients cannot be told of a partition", "topic", at.Topic, "partition", at.Partition, "error", err)
 	}
 	for name, partitions := range deleted {
-		b.partitionsLeave(name, partitions)
+		b.replicas.MarkDeleting(name, partitions)
 	}
 	return resp, nil
 }
@@ -114,28 +114,4 @@ func (b *Broker) toldOf(r *kmsg.UpdateMetadataRequest) (told []placement, delete
 		}
 	}
 	return all.all, deleted
-}
-
-// partitionsLeave takes partitions of a topic that is being deleted away from clients, and the topic with the last of them. Their directories go on the
-// word of StopReplica. Needs admin.
-func (b *Broker) partitionsLeave(name string, numbers []int32) {
-	t := b.catalog.ByName(name)
-	if t == nil {
-		return
-	}
-	for _, n := range numbers {
-		if p := t.Partition(n); p != nil {
-			l := *p.Leadership()
-			l.Leader, l.IsLeader, l.Deleting = replica.NoLeader, false, true
-			b.setLeadership(p, &l)
-		}
-	}
-	stays := func(p *replica.Partition) bool {
-		l := p.Leadership()
-		return !l.Deleting && l.Epoch != replica.NoLeader // of which nothing was told
-	}
-	if slices.ContainsFunc(t.Partitions(), stays) {
-		return
-	}
-	b.topicGone(t)
 }

@@ -9,6 +9,8 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/testhook"
 )
 
 // topicsParts are the parts of a Broker that change topics and take part in a cluster.
@@ -22,17 +24,21 @@ type topicsParts struct {
 	brokerEpoch atomic.Int64 // of the registration
 	bumped      bool         // leader epochs were raised after a stop that was not clean; guarded by admin
 	// admin serialises changes of topics: tree, directories and catalog change together under it.
-	admin   sync.Mutex
-	leaving []leaving // guarded by admin
-	// lostReplicas is why a partition that is not found may be on a disk that cannot be used; nil after the start.
-	lostReplicas error
+	admin    sync.Mutex
+	leaving  []leaving // guarded by admin
+	replicas *replica.Manager
 }
 
 func (b *Broker) newTopics() {
+	b.replicas = replica.NewManager(b.catalog, b.settings, b.logger)
 	b.shared = b.conf.ZooKeeper.Connect != ""
 }
 
 func (b *Broker) startTopics(ctx context.Context) {
+	var test testhook.Cluster
+	testhook.Visit(ctx, &test, &b.replicas)
+	b.observeCoordinators()
+	b.observeMaintenance()
 	b.router.Add([]api.Route{
 		{Key: kmsg.CreateTopics, MaxVersion: 7, Handle: api.Respond(b.handleCreateTopics)},
 		{Key: kmsg.DeleteTopics, MaxVersion: 6, Handle: api.Respond(b.handleDeleteTopics)},
@@ -43,7 +49,7 @@ func (b *Broker) startTopics(ctx context.Context) {
 		{Key: kmsg.AlterPartitionAssignments, MaxVersion: 1, Handle: api.Respond(b.handleAlterReassignments)},
 		{Key: kmsg.ListPartitionReassignments, MaxVersion: 0, Handle: api.Respond(b.handleListReassignments)},
 	}...)
-	if b.shared {
+	if b.shared || test.Controlled {
 		b.router.Add([]api.Route{
 			{Key: kmsg.LeaderAndISR, MaxVersion: 7, Handle: obedient(b.handleLeaderAndISR)},
 			{Key: kmsg.StopReplica, MaxVersion: 4, Handle: api.Respond(b.handleStopReplica)},

@@ -65,3 +65,11 @@ func (c *Controller) CheckSeat(ctx context.Context) error {
 	}
 	return err
 }
+
+// RequireActive returns ErrNotController unless this broker is the controller, as far as it knows.
+func (c *Controller) RequireActive() error {
+	if !c.Seated() {
+		return ErrNotController
+	}
+	return nil
+}

@@ -12,6 +12,7 @@ type Catalog struct {
 	byID   map[[16]byte]*Topic
 }
 
+// NewCatalog returns an empty catalog.
 func NewCatalog() *Catalog {
 	return &Catalog{byName: make(map[string]*Topic), byID: make(map[[16]byte]*Topic)}
 }
@@ -59,8 +60,8 @@ func (c *Catalog) Remove(t *Topic) {
 	delete(c.byID, t.assignedID)
 }
 
-// AssignID lets requests find a topic that had no id by the one that a controller has given it since.
-func (c *Catalog) AssignID(t *Topic, id [16]byte) {
+// assignID lets requests find a topic that had no id by the one that a controller has given it since.
+func (c *Catalog) assignID(t *Topic, id [16]byte) {
 	if t.ID != [16]byte{} || id == [16]byte{} {
 		return
 	}

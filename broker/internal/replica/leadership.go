@@ -11,6 +11,12 @@ import (
 // NoLeader is the leader of a partition that nobody leads.
 const NoLeader = -1
 
+// Leader epochs with a special meaning.
+const (
+	NoEpoch       = -1
+	EpochDeleting = -2 // the topic is being deleted
+)
+
 // Leadership is who leads a partition, as the controller decided last. It is replaced as a whole.
 type Leadership struct {
 	Leader   int32 // noLeader: no live replica may lead

@@ -83,3 +83,6 @@ func Leader(t *Topic, number, epoch int32) (*Partition, error) {
 	}
 	return p, p.CheckEpoch(epoch)
 }
+
+// IsLocal reports whether this broker has a replica, even one that is offline.
+func (p *Partition) IsLocal() bool { return p.Log != nil || p.Err != nil }

@@ -1,4 +1,4 @@
-package broker
+package zookeeper
 
 import (
 	"crypto/tls"
@@ -13,8 +13,8 @@ import (
 // maxPEMSize is far above the size of a bundle of all public certificate authorities.
 const maxPEMSize = 16 << 20
 
-// zookeeperTLS reads the files of zookeeper.ssl.*; nil for a connection without TLS.
-func zookeeperTLS(c *config.ZooKeeperTLS) (*tls.Config, error) {
+// loadTLS reads the files of zookeeper.ssl.*. It returns nil for a connection without TLS.
+func loadTLS(c *config.ZooKeeperTLS) (*tls.Config, error) {
 	if c == nil {
 		return nil, nil
 	}
@@ -32,7 +32,8 @@ func zookeeperTLS(c *config.ZooKeeperTLS) (*tls.Config, error) {
 		}
 		pair, err := tls.X509KeyPair([]byte(text), []byte(text))
 		if err != nil {
-			return nil, fmt.Errorf("zookeeper.ssl.keystore.location=%s must have a private key, not encrypted, and its certificates, as PEM: %w", c.Keystore, err)
+			return nil, fmt.Errorf("zookeeper.ssl.keystore.location=%s must have a private key, not encrypted, "+
+				"and its certificates, as PEM: %w", c.Keystore, err)
 		}
 		conf.Certificates = []tls.Certificate{pair}
 	}
@@ -55,7 +56,7 @@ func zookeeperTLS(c *config.ZooKeeperTLS) (*tls.Config, error) {
 	return conf, nil
 }
 
-// cipherSuites are those with the given IANA names, nil for the library's choice.
+// cipherSuites returns the suites with the given IANA names, or nil for the library's choice.
 func cipherSuites(names []string) (ids []uint16, err error) {
 	for _, name := range names {
 		i := slices.IndexFunc(tls.CipherSuites(), func(s *tls.CipherSuite) bool { return s.Name == name })
@@ -67,7 +68,7 @@ func cipherSuites(names []string) (ids []uint16, err error) {
 	return ids, nil
 }
 
-// chainOnly checks everything of a server's certificate but the name.
+// chainOnly verifies a server's certificate except for its name.
 func chainOnly(roots *x509.CertPool) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
 		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}

@@ -1,4 +1,4 @@
-package broker
+package zookeeper
 
 import (
 	"crypto/ed25519"
@@ -36,7 +36,7 @@ func TestPEMFilesSavedOnWindows(t *testing.T) {
 		if err := os.WriteFile(path, saved, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := zookeeperTLS(&config.ZooKeeperTLS{Keystore: path, Truststore: path}); err != nil {
+		if _, err := loadTLS(&config.ZooKeeperTLS{Keystore: path, Truststore: path}); err != nil {
 			t.Errorf("%v: %v", e, err)
 		}
 	}

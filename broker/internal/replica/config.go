@@ -1,0 +1,129 @@
+package replica
+
+import (
+	"maps"
+	"slices"
+
+	"gregor/broker/config"
+	"gregor/log"
+)
+
+// Configure replaces the overrides of a topic. If they are invalid, nothing changes.
+func (m *Manager) Configure(t *Topic, overrides map[string]string) error {
+	m.mu.Lock()
+	err := m.configure(t, overrides)
+	m.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	for _, o := range m.observers {
+		if o.ConfigChanged != nil {
+			o.ConfigChanged(t)
+		}
+	}
+	return nil
+}
+
+// FollowConfig is Configure for overrides that another broker or a tool may have changed. It logs the result.
+func (m *Manager) FollowConfig(t *Topic, overrides map[string]string) {
+	if maps.Equal(t.Overrides(), overrides) {
+		return
+	}
+	if err := m.Configure(t, overrides); err != nil {
+		m.logger.Error("configuration of a topic is not valid, it keeps the one it has", "topic", t.Name, "error", err)
+		return
+	}
+	m.logger.Info("configuration of a topic was changed by another", "topic", t.Name)
+}
+
+// ApplySettings recomputes the configuration of every topic after the broker's settings have changed. It needs no
+// topic lock, and may be called before Open.
+func (m *Manager) ApplySettings() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, t := range m.catalog.All() {
+		m.applySettings(t)
+	}
+}
+
+func (m *Manager) applySettings(t *Topic) {
+	if err := m.configure(t, t.Overrides()); err != nil {
+		m.logger.Warn("topic keeps its configuration, which the new broker configuration does not go with",
+			"topic", t.Name, "error", err)
+	}
+}
+
+// configure combines overrides with the current settings. The caller holds mu.
+func (m *Manager) configure(t *Topic, overrides map[string]string) error {
+	effective, err := m.settings().Topic(overrides)
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	t.overrides = overrides
+	t.mu.Unlock()
+	t.ConfigPointer.Store(&effective)
+	m.configureLogs(t.Partitions())
+	return nil
+}
+
+func (m *Manager) configureLogs(partitions []*Partition) {
+	for _, p := range partitions {
+		if p.Log != nil {
+			p.Log.SetConfig(LogConfig(*p.Topic.Config(), m.producerExpiryMs()))
+		}
+	}
+}
+
+func (m *Manager) producerExpiryMs() int64 { return m.settings().ProducerIDExpiration.Milliseconds() }
+
+// EffectiveConfig returns the configuration of a topic with the given stored overrides, which may be invalid.
+func EffectiveConfig(settings *config.Server, overrides map[string]string) (config.Topic, error) {
+	if effective, err := settings.Topic(overrides); err == nil {
+		return effective, nil
+	}
+	return settings.Topic(safeOverrides(settings, overrides))
+}
+
+// safeOverrides returns the valid keys of an invalid configuration, with a policy that deletes and compacts nothing:
+// what should go is not known until the configuration is corrected. The result must never be stored.
+func safeOverrides(settings *config.Server, overrides map[string]string) map[string]string {
+	const policy = "cleanup.policy"
+	kept := map[string]string{policy: ""}
+	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+		if key == policy {
+			continue
+		}
+		kept[key] = overrides[key]
+		if settings.ValidateTopic(kept) != nil {
+			delete(kept, key)
+		}
+	}
+	return kept
+}
+
+func (m *Manager) logInvalidConfig(name string, problem error) {
+	m.logger.Error("configuration of a topic is not valid; "+
+		"until it is corrected nothing of the topic is deleted or compacted", "topic", name, "error", problem)
+}
+
+// LogConfig is what the store needs of a topic's configuration.
+func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
+	if t.CleanupPolicy.Compact {
+		// A segment that is not full must not keep its records from compaction for longer.
+		t.SegmentMs = min(t.SegmentMs, t.MaxCompactionLagMs)
+	}
+	return log.Config{
+		SegmentBytes:       int64(t.SegmentBytes),
+		SegmentMs:          t.SegmentMs,
+		SegmentJitterMs:    t.SegmentJitterMs,
+		IndexIntervalBytes: int(t.IndexIntervalBytes),
+		SegmentIndexBytes:  int(t.SegmentIndexBytes),
+		FlushMessages:      t.FlushMessages,
+		FlushMs:            t.FlushMs,
+		Preallocate:        t.Preallocate,
+		ProducerExpiryMs:   producerExpiryMs,
+		Compacted:          t.CleanupPolicy.Compact,
+		FileDeleteDelayMs:  t.FileDeleteDelayMs,
+	}
+}

@@ -1,0 +1,105 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+
+	"gregor/broker/controller"
+)
+
+// Create adds topics that this broker has just written to the metadata, with one sync for all their logs. If a log
+// cannot be created, no topic is added.
+func (m *Manager) Create(topics []controller.Topic) error { return m.create(topics, false) }
+
+func (m *Manager) create(topics []controller.Topic, existed bool) error {
+	changes := make([]*change, len(topics))
+	for i := range topics {
+		stored := &topics[i]
+		t, err := m.newTopic(stored.Name, stored.ID, stored.Config)
+		if err != nil {
+			return err
+		}
+		changes[i] = m.extend(t, stored, existed)
+	}
+	return m.openAndPublish(changes...)
+}
+
+// Grow adds the partitions that stored has and t lacks. If their logs cannot be created, FinishGrow tries again.
+func (m *Manager) Grow(t *Topic, stored *controller.Topic) error {
+	t.grown = stored
+	return m.FinishGrow(t)
+}
+
+// FinishGrow repeats the last Grow of a topic if that has failed.
+func (m *Manager) FinishGrow(t *Topic) error {
+	if t.grown == nil {
+		return nil
+	}
+	if err := m.openAndPublish(m.extend(t, t.grown, false)); err != nil {
+		return err
+	}
+	t.grown = nil
+	return nil
+}
+
+// extend plans the partitions that stored has and t lacks.
+func (m *Manager) extend(t *Topic, stored *controller.Topic, existed bool) *change {
+	c := &change{topic: t, complete: true, partitions: slices.Clone(t.Partitions())}
+	for n := len(c.partitions); n < len(stored.Partitions); n++ {
+		state := &stored.Partitions[n]
+		p := m.newPartition(t, int32(n), m.leadershipOf(state))
+		c.partitions = append(c.partitions, p)
+		if slices.Contains(state.Replicas, m.nodeID) {
+			p.Err = m.checkNotLost(p, existed)
+			c.local = append(c.local, p)
+		}
+	}
+	return c
+}
+
+func (m *Manager) openAndPublish(changes ...*change) error {
+	if err := m.openLogs(localPartitions(changes)); err != nil {
+		return err
+	}
+	for _, c := range changes {
+		m.publish(c)
+	}
+	return nil
+}
+
+func localPartitions(changes []*change) (local []*Partition) {
+	for _, c := range changes {
+		local = append(local, c.local...)
+	}
+	return local
+}
+
+// newTopic returns a topic without partitions.
+func (m *Manager) newTopic(name string, id [16]byte, overrides map[string]string) (*Topic, error) {
+	settings := m.settings()
+	effective, err := EffectiveConfig(settings, overrides)
+	if err != nil {
+		return nil, fmt.Errorf("configuration of topic %s: %w", name, err)
+	}
+	if err := settings.ValidateTopic(overrides); err != nil {
+		m.logInvalidConfig(name, err)
+	}
+	t := &Topic{Name: name, ID: id, Internal: controller.IsInternal(name), settings: settings, overrides: overrides}
+	t.ConfigPointer.Store(&effective)
+	t.PartitionList.Store(&[]*Partition{})
+	return t, nil
+}
+
+// newPartition returns a partition without a log.
+func (m *Manager) newPartition(t *Topic, index int32, l *Leadership) *Partition {
+	p := &Partition{Topic: t, Index: index, ProducerExpiryMs: m.producerExpiryMs}
+	p.LeadershipPointer.Store(l)
+	return p
+}
+
+func (m *Manager) leadershipOf(p *controller.Partition) *Leadership {
+	return &Leadership{
+		Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
+		IsLeader: p.Leader == m.nodeID, AppliedEpoch: NoEpoch,
+	}
+}

@@ -1,0 +1,168 @@
+package replica
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/topiclock"
+	"gregor/log/logdir"
+)
+
+// Observer is told of changes of the catalog once they are visible. Any function may be nil. They are called with the
+// topic's lock held, concurrently for different topics, and must not wait for a change of a topic.
+type Observer struct {
+	// TopicAdded reports a new topic. Unless complete is set, the topic may have more partitions than this broker has
+	// heard of. LeadershipChanged follows for each partition that this broker leads.
+	TopicAdded func(t *Topic, complete bool)
+	// TopicRemoved reports that a topic has left the catalog. Unless deleted is set the topic may come back, and
+	// whatever belongs to it, such as committed offsets, must be kept.
+	TopicRemoved func(t *Topic, deleted bool)
+	// LeadershipChanged reports that this broker has become the leader of a partition, or has ceased to be.
+	LeadershipChanged func(*Partition)
+	// ConfigChanged reports that a topic's overrides have changed.
+	ConfigChanged func(*Topic)
+}
+
+// ConfigReader reads the overrides of a topic from the metadata.
+type ConfigReader func(ctx context.Context, topic string) (map[string]string, error)
+
+// Manager changes the catalog and the partition directories. The caller of a method that changes topics holds their
+// locks, unless the method says otherwise.
+type Manager struct {
+	catalog   *Catalog
+	settings  func() *config.Server
+	logger    *slog.Logger
+	locks     topiclock.Table
+	observers []Observer
+
+	// Set by Open.
+	nodeID     int32
+	dirs       *logdir.Set
+	readConfig ConfigReader
+
+	mu sync.Mutex
+	// foreign has the topic ids of directories that an earlier topic of the same name has left behind.
+	foreign map[logdir.TopicPartition][16]byte
+}
+
+// NewManager returns the manager of an empty catalog. Topics can be changed after Open.
+func NewManager(catalog *Catalog, settings func() *config.Server, logger *slog.Logger) *Manager {
+	return &Manager{catalog: catalog, settings: settings, logger: logger, foreign: map[logdir.TopicPartition][16]byte{}}
+}
+
+// Open fills the catalog with the topics of the metadata, except those marked for deletion. It creates missing logs,
+// which completes a creation that a crash has interrupted. While a log directory is offline, a missing log is assumed
+// to be in it, and its partition is offline.
+func (m *Manager) Open(nodeID int32, dirs *logdir.Set, readConfig ConfigReader, topics []controller.Topic) error {
+	m.nodeID, m.dirs, m.readConfig = nodeID, dirs, readConfig
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t controller.Topic) bool { return t.Deleting })
+	return m.create(topics, true)
+}
+
+// Catalog returns the catalog that m changes.
+func (m *Manager) Catalog() *Catalog { return m.catalog }
+
+// Locks returns the topic locks.
+func (m *Manager) Locks() *topiclock.Table { return &m.locks }
+
+// NodeID returns the id of this broker.
+func (m *Manager) NodeID() int32 { return m.nodeID }
+
+// Observe adds an observer and calls its TopicAdded for the topics that Open has found. It must be called before the
+// broker joins a cluster or serves requests.
+func (m *Manager) Observe(o Observer) {
+	m.observers = append(m.observers, o)
+	if o.TopicAdded != nil {
+		for _, t := range m.catalog.All() {
+			o.TopicAdded(t, true)
+		}
+	}
+}
+
+// change is the next state of a topic, which readers do not see before publish.
+type change struct {
+	topic      *Topic
+	complete   bool
+	partitions []*Partition               // all of them
+	local      []*Partition               // the new ones that need a log
+	leaders    map[*Partition]*Leadership // for those that exist already
+}
+
+// publish makes a change visible. It is the only way into the catalog.
+func (m *Manager) publish(c *change) {
+	t := c.topic
+	added := m.catalog.ByName(t.Name) != t
+	m.mu.Lock()
+	if added && t.settings != m.settings() { // ApplySettings has run while the logs were being opened
+		m.applySettings(t)
+	}
+	m.configureLogs(c.local)
+	t.PartitionList.Store(&c.partitions)
+	if added {
+		m.catalog.Add(t)
+	}
+	m.mu.Unlock()
+
+	for _, o := range m.observers {
+		if added && o.TopicAdded != nil {
+			o.TopicAdded(t, c.complete)
+		}
+	}
+	for _, p := range c.local {
+		if p.Leadership().IsLeader {
+			m.leadershipChanged(p)
+		}
+	}
+	for p, l := range c.leaders {
+		m.SetLeadership(p, l)
+	}
+}
+
+// Delete removes a deleted topic from the catalog. Its logs stay open until DeleteLogs or StopReplicas.
+func (m *Manager) Delete(t *Topic) { m.remove(t, true) }
+
+// Forget removes a topic from the catalog that is not known to be deleted. Its data and committed offsets stay.
+func (m *Manager) Forget(t *Topic) { m.remove(t, false) }
+
+// remove is the only way out of the catalog.
+func (m *Manager) remove(t *Topic, deleted bool) {
+	if deleted {
+		t.DeletedFlag.Store(true)
+	}
+	m.catalog.Remove(t)
+	for _, o := range m.observers {
+		if o.TopicRemoved != nil {
+			o.TopicRemoved(t, deleted)
+		}
+	}
+}
+
+// SetLeadership replaces the leadership of a partition.
+func (m *Manager) SetLeadership(p *Partition, l *Leadership) {
+	if before := p.LeadershipPointer.Swap(l); before.IsLeader == l.IsLeader {
+		return
+	}
+	if p.Log != nil && !l.IsLeader {
+		p.Log.WakeAll() // waiting requests must find out that the leader has moved
+	}
+	m.leadershipChanged(p)
+}
+
+// StopLeading ends this broker's leadership of a partition.
+func (m *Manager) StopLeading(p *Partition) {
+	l := *p.Leadership()
+	l.IsLeader = false
+	m.SetLeadership(p, &l)
+}
+
+func (m *Manager) leadershipChanged(p *Partition) {
+	for _, o := range m.observers {
+		if o.LeadershipChanged != nil {
+			o.LeadershipChanged(p)
+		}
+	}
+}

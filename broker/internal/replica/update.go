@@ -1,0 +1,168 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/broker/controller"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+)
+
+// Update is what the controller has decided for some partitions of a topic.
+type Update struct {
+	Name string
+	ID   [16]byte // zero if the controller is older than topic ids
+	// Config has the overrides for a topic that is new to this broker. If it is nil, they are read from the metadata.
+	Config     map[string]string
+	Partitions map[int32]PartitionUpdate
+	// Complete says that Partitions has all partitions of the topic.
+	Complete bool
+	// Lead makes this broker open its replicas and lead those that name it, as LeaderAndIsr does. Without it the update
+	// is only passed on to clients, as UpdateMetadata is.
+	Lead bool
+}
+
+// PartitionUpdate is the state of one partition.
+type PartitionUpdate struct {
+	controller.Partition
+	// Offline are the replicas on failed disks.
+	Offline []int32
+	// Existed says that the replica is not new, so that a missing log may be in an offline directory.
+	Existed bool
+}
+
+// UpdateOf returns the update that makes this broker follow a whole topic of the metadata.
+func UpdateOf(t *controller.Topic) Update {
+	u := Update{Name: t.Name, ID: t.ID, Config: t.Config, Complete: true, Lead: true}
+	u.Partitions = make(map[int32]PartitionUpdate, len(t.Partitions))
+	for n, p := range t.Partitions {
+		u.Partitions[int32(n)] = PartitionUpdate{Partition: p}
+	}
+	return u
+}
+
+// Failures says why partitions could not be changed.
+type Failures map[logdir.TopicPartition]error
+
+// Apply makes the catalog follow the controller. It adds missing topics and partitions, opens or creates the local
+// logs with one sync for all, and sets the leaders. A partition whose log cannot be opened is offline. An error means
+// that the metadata could not be read and nothing has changed. No topic may have more than one update.
+func (m *Manager) Apply(ctx context.Context, updates []Update) (Failures, error) {
+	if err := m.readMissingConfigs(ctx, updates); err != nil {
+		return nil, err
+	}
+	failed := Failures{}
+	var changes []*change
+	for i := range updates {
+		u := &updates[i]
+		t, err := m.topicFor(u)
+		if err != nil {
+			for n := range u.Partitions {
+				failed[logdir.TopicPartition{Topic: u.Name, Partition: n}] = err
+			}
+			continue
+		}
+		changes = append(changes, m.plan(t, u))
+	}
+	local := localPartitions(changes)
+	m.openEach(local)
+	for _, p := range local {
+		if l := p.Leadership(); p.Err == nil {
+			l.AppliedEpoch = l.Epoch // p is not published yet
+		} else {
+			failed[p.ID()] = p.StorageError()
+		}
+	}
+	for _, c := range changes {
+		m.publish(c)
+	}
+	return failed, nil
+}
+
+// readMissingConfigs fills in the overrides of topics that are new to this broker. A change that is written meanwhile
+// is not lost, because its notification is handled under the topic's lock.
+func (m *Manager) readMissingConfigs(ctx context.Context, updates []Update) error {
+	var missing []*Update
+	for i := range updates {
+		u := &updates[i]
+		if t := m.catalog.ByName(u.Name); u.Config == nil && (t == nil || !SameID(t.ID, u.ID)) {
+			missing = append(missing, u)
+		}
+	}
+	return controller.InParallel(len(missing), func(i int) (err error) {
+		u := missing[i]
+		u.Config, err = m.readConfig(ctx, u.Name)
+		if errors.Is(err, meta.ErrBadNode) {
+			m.logInvalidConfig(u.Name, err)
+			u.Config = safeOverrides(m.settings(), u.Config)
+		} else if err != nil {
+			return fmt.Errorf("reading the configuration of topic %s: %w", u.Name, err)
+		}
+		return nil
+	})
+}
+
+// topicFor returns the topic of the catalog that an update is for, or a new one.
+func (m *Manager) topicFor(u *Update) (*Topic, error) {
+	switch t := m.catalog.ByName(u.Name); {
+	case t == nil:
+	case SameID(t.ID, u.ID):
+		m.catalog.assignID(t, u.ID)
+		return t, nil
+	case slices.ContainsFunc(t.Partitions(), func(p *Partition) bool { return p.Log != nil }):
+		return nil, t.CheckID(u.ID)
+	default:
+		m.Delete(t) // it was deleted and created again on other brokers
+	}
+	return m.newTopic(u.Name, u.ID, u.Config)
+}
+
+// plan computes the partitions that a topic has after an update.
+func (m *Manager) plan(t *Topic, u *Update) *change {
+	c := &change{topic: t, complete: u.Complete, partitions: slices.Clone(t.Partitions())}
+	c.leaders = make(map[*Partition]*Leadership, len(u.Partitions))
+	for n, state := range u.Partitions {
+		for int(n) >= len(c.partitions) {
+			unknown := &Leadership{Leader: NoLeader, Epoch: NoEpoch, AppliedEpoch: NoEpoch}
+			c.partitions = append(c.partitions, m.newPartition(t, int32(len(c.partitions)), unknown))
+		}
+		p, l := c.partitions[n], m.leadershipOf(&state.Partition)
+		l.Offline = state.Offline
+		l.AppliedEpoch = p.Leadership().AppliedEpoch // stays for an offline replica, so that the request can be repeated
+		switch {
+		case !u.Lead:
+			if m.mergeLeadership(p, l) {
+				c.leaders[p] = l
+			}
+		case p.Log == nil && slices.Contains(state.Replicas, m.nodeID):
+			// Log and Err are read without a lock, so the partition is replaced instead of changed.
+			next := m.newPartition(t, n, l)
+			next.Err = m.checkNotLost(next, state.Existed || p.Err != nil)
+			c.partitions[n], c.local = next, append(c.local, next)
+		default:
+			if p.Err == nil {
+				l.AppliedEpoch = l.Epoch
+			}
+			c.leaders[p] = l
+		}
+	}
+	return c
+}
+
+// mergeLeadership adapts leadership from UpdateMetadata, which never makes this broker the leader. It reports false if
+// the local replica must keep the leadership that it has.
+func (m *Manager) mergeLeadership(p *Partition, l *Leadership) bool {
+	before := p.Leadership()
+	l.IsLeader = false
+	if !p.IsLocal() {
+		return true
+	}
+	if l.Leader == m.nodeID && before.IsLeader {
+		l.IsLeader = true
+		return l.Epoch == before.Epoch // only LeaderAndIsr starts a new epoch
+	}
+	return l.Epoch >= before.Epoch
+}
