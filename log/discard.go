@@ -147,6 +147,16 @@ func (l *Log) MoveStart(offset int64) error {
 	return nil
 }
 
+// SizeBelow returns the number and total size of the sealed segments that lie wholly below offset.
+func (l *Log) SizeBelow(offset int64) (segments int, bytes int64) {
+	list := *l.list.Load()
+	segments = max(list.find(offset), 0)
+	for _, s := range list[:segments] {
+		bytes += s.size.Load()
+	}
+	return segments, bytes
+}
+
 // DeleteBelowStart deletes the segments that lie wholly below the log start offset. Appends and syncs go on meanwhile.
 func (l *Log) DeleteBelowStart() error {
 	l.files.Lock()

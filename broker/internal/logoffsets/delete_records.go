@@ -62,7 +62,7 @@ func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire
 		resp.Topics = append(resp.Topics, out)
 	}
 	return syncbarrier.New(ctx, req, waits, syncbarrier.Timeout(r.TimeoutMillis)).Then(func() kmsg.Response {
-		h.deleteRecords(deletions, resp)
+		h.deleteRecords(req, deletions, resp)
 		return resp
 	})
 }
@@ -77,7 +77,7 @@ type recordDeletion struct {
 func (d recordDeletion) setError(err error) { d.result.ErrorCode = kafkaerr.Code(err) }
 
 // deleteRecords moves the log starts of the partitions that have no error, and makes them durable.
-func (h *Handler) deleteRecords(deletions []recordDeletion, resp *kmsg.DeleteRecordsResponse) {
+func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, resp *kmsg.DeleteRecordsResponse) {
 	moved := false
 	for _, d := range deletions {
 		if err := d.partition.CheckLeader(); err != nil && d.result.ErrorCode == 0 {
@@ -86,11 +86,16 @@ func (h *Handler) deleteRecords(deletions []recordDeletion, resp *kmsg.DeleteRec
 		if d.result.ErrorCode != 0 {
 			continue
 		}
+		before := d.partition.Log.StartOffset()
 		if err := d.partition.Log.MoveStart(d.start); err != nil {
 			d.setError(err)
 			continue
 		}
 		d.result.LowWatermark, moved = d.partition.Log.StartOffset(), true
+		if d.start > before {
+			h.logger.Info("records deleted", "topic", d.partition.Topic.Name, "partition", d.partition.Index,
+				"from_offset", before, "log_start_offset", d.start, req.Sender())
+		}
 	}
 	if !moved {
 		return

@@ -1,12 +1,13 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"syscall"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 )
@@ -50,30 +51,21 @@ func (m *Manager) runRetention(ctx context.Context) {
 	}
 }
 
-// retention returns the limits of a topic.
-func retention(t *config.Topic) log.Retention {
-	if !t.CleanupPolicy.Delete {
-		return log.Forever()
-	}
-	return log.Retention{Ms: t.RetentionMs, Bytes: t.RetentionBytes}
-}
-
 // retain checks all partitions once.
 func (m *Manager) retain(ctx context.Context) {
-	var due []*replica.Partition
+	var due []expiry
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
 		began := time.Now()
-		found, err := p.Log.Retain(ctx, retention(p.Topic.Config()))
+		e, err := advanceStart(ctx, p)
 		m.logRetentionError(p, err)
-		if found {
-			due = append(due, p)
+		if e.due {
+			due = append(due, e)
 			pause(ctx, time.Since(began))
 		}
 	})
 	if len(due) == 0 || ctx.Err() != nil {
 		return
 	}
-	start := time.Now()
 	if err := m.dirs.CheckpointStarts(); err != nil {
 		if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 			m.logger.Warn("old segments stay: the log start offsets cannot be written", "error", err)
@@ -82,14 +74,64 @@ func (m *Manager) retain(ctx context.Context) {
 		// Only deleting frees disk space. After a crash, the logs start at their first remaining segments.
 		m.logger.Warn("disk is full: old segments are deleted before the log start offsets are written", "error", err)
 	}
-	for _, p := range due {
+	for _, e := range due {
 		began := time.Now()
-		m.logRetentionError(p, p.Log.DeleteBelowStart())
+		m.deleteSegments(e)
 		if !pause(ctx, time.Since(began)) {
 			return
 		}
 	}
-	m.logger.Info("old segments are deleted", "partitions", len(due), "took", time.Since(start))
+}
+
+// reasonLogStart is logged for segments that were below the log start already, usually because of DeleteRecords.
+const reasonLogStart = "log-start-offset"
+
+// expiry is the result of checking one partition.
+type expiry struct {
+	partition *replica.Partition
+	due       bool     // there are segments to delete
+	reasons   []string // for the log line
+}
+
+// advanceStart moves the log start of p past the segments that its topic no longer keeps. It applies one limit at a
+// time, in Kafka's order, to learn which of them had an effect.
+func advanceStart(ctx context.Context, p *replica.Partition) (expiry, error) {
+	e := expiry{partition: p}
+	if segments, _ := p.Log.SizeBelow(p.Log.StartOffset()); segments > 0 {
+		e.reasons = append(e.reasons, reasonLogStart)
+	}
+	apply := func(key string, limit log.Retention) error {
+		before := p.Log.StartOffset()
+		due, err := p.Log.Retain(ctx, limit)
+		e.due = e.due || due
+		if limit != log.Forever() && p.Log.StartOffset() > before {
+			e.reasons = append(e.reasons, key)
+		}
+		return err
+	}
+	bySize, byTime := log.Forever(), log.Forever()
+	if conf := p.Topic.Config(); conf.CleanupPolicy.Delete {
+		bySize.Bytes, byTime.Ms = conf.RetentionBytes, conf.RetentionMs
+	}
+	err := apply("retention.bytes", bySize)
+	if err == nil {
+		err = apply("retention.ms", byTime)
+	}
+	return e, err
+}
+
+// deleteSegments deletes the segments below the log start and logs what went.
+func (m *Manager) deleteSegments(e expiry) {
+	p := e.partition
+	start := p.Log.StartOffset()
+	segments, bytes := p.Log.SizeBelow(start)
+	m.logRetentionError(p, p.Log.DeleteBelowStart())
+	// A segment that is still being synced stays until the next check.
+	if segmentsLeft, bytesLeft := p.Log.SizeBelow(start); segmentsLeft < segments {
+		m.logger.Info("segments deleted", "topic", p.Topic.Name, "partition", p.Index,
+			"reason", cmp.Or(strings.Join(e.reasons, ","), reasonLogStart),
+			"segments", segments-segmentsLeft, "bytes", bytes-bytesLeft, "log_start_offset", start)
+	}
 }
 
 // pause waits after work that took d. It reports false if ctx ends first.
