@@ -24,6 +24,18 @@ type Config struct {
 	SASL     sasl.Mechanism
 }
 
+// Protocol returns the value of security.protocol.
+func (c Config) Protocol() string {
+	protocol := "PLAINTEXT"
+	if c.TLS != nil {
+		protocol = "SSL"
+	}
+	if c.SASL != nil {
+		protocol = "SASL_" + protocol
+	}
+	return protocol
+}
+
 // Read reads a client.properties and the stores that it names.
 func Read(path string) (Config, error) {
 	f, err := readFile(path)
@@ -32,7 +44,7 @@ func Read(path string) (Config, error) {
 	}
 	protocol := strings.ToUpper(cmp.Or(f.get("security.protocol"), "PLAINTEXT"))
 	if protocol != "PLAINTEXT" && !isSecureProtocol(protocol) {
-		return Config{}, f.errorf("security.protocol", "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
+		return Config{}, f.errorf("security.protocol", "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, unquoted")
 	}
 	for _, key := range slices.Sorted(maps.Keys(f.Values)) {
 		if err := f.checkHonored(key, protocol); err != nil {
@@ -96,9 +108,11 @@ func (f file) checkHonored(key, protocol string) error {
 		return nil
 	case !slices.Contains(supportedKeys(), key):
 		return f.errorf(key, "not supported, and security settings are never ignored%s",
-			cmp.Or(usage.Suggest(key, supportedKeys()), "; remove it, or use the Java client's settings for TLS, PLAIN or SCRAM"))
+			cmp.Or(usage.Suggest(key, supportedKeys()),
+				"; remove it, or use the Java client's settings for TLS, PLAIN or SCRAM"))
 	case !strings.Contains(protocol, family):
-		return f.errorf(key, "has no effect with security.protocol=%s; choose a protocol with %s or remove it", protocol, family)
+		return f.errorf(key, "has no effect with security.protocol=%s; choose a protocol with %s or remove it",
+			protocol, family)
 	case f.get("config.providers") != "" && strings.Contains(value, "${"):
 		return f.errorf(key, "config providers are not supported for clients; write the value into the file")
 	}
@@ -124,6 +138,9 @@ func readFile(path string) (file, error) {
 			return file{}, fmt.Errorf(`%s %smalformed \u escape; write a backslash as \\`, path, place)
 		}
 		return file{}, fmt.Errorf("%s: %w", path, err)
+	}
+	if len(properties.Values) == 0 { // a secret store that failed must not lead to a plaintext connection
+		return file{}, fmt.Errorf("%s has no settings; for no TLS, write security.protocol=PLAINTEXT", path)
 	}
 	return file{path, properties}, nil
 }

@@ -24,7 +24,8 @@ func (f file) mechanism() (sasl.Mechanism, error) {
 	case err != nil:
 		return nil, f.errorf("sasl.jaas.config", "%w", err)
 	case !strings.HasSuffix(module, ".PlainLoginModule") && !strings.HasSuffix(module, ".ScramLoginModule"):
-		return nil, f.errorf("sasl.jaas.config", "the login module is not supported; use Kafka's PlainLoginModule or ScramLoginModule")
+		return nil, f.errorf("sasl.jaas.config",
+			"the login module is not supported; use Kafka's PlainLoginModule or ScramLoginModule")
 	case user == "" || password == "":
 		return nil, f.errorf("sasl.jaas.config", `the options username="..." and password="..." are required`)
 	case name == "PLAIN":

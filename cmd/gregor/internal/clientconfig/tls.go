@@ -59,7 +59,8 @@ func (f file) store(prefix string, inlineKeys ...string) (*keystore.Store, error
 	case !slices.Contains([]string{"", "JKS", "PKCS12", "PEM"}, strings.ToUpper(f.get(prefix+".type"))):
 		return nil, f.errorf(prefix+".type", "must be JKS, PKCS12 or PEM")
 	case path != "" && inline != "":
-		return nil, f.errorf(prefix+".location", "cannot be combined with %s; remove one", strings.Join(inlineKeys, " or "))
+		return nil, f.errorf(prefix+".location", "cannot be combined with %s; remove one",
+			strings.Join(inlineKeys, " or "))
 	case inline != "":
 		store, err := keystore.Parse([]byte(inline), "")
 		if err != nil {
@@ -128,7 +129,8 @@ func (f file) setVersions(c *tls.Config) error {
 		versions = slices.DeleteFunc(versions, func(v uint16) bool { return !slices.Contains(usable, v) })
 	}
 	if len(versions) == 0 {
-		return f.errorf("ssl.cipher.suites", "none is supported with the enabled TLS versions; add an AES-GCM suite of TLS 1.3 or with ECDHE")
+		return f.errorf("ssl.cipher.suites",
+			"none is supported with the enabled TLS versions; add an AES-GCM suite of TLS 1.3 or with ECDHE")
 	}
 	c.MinVersion, c.MaxVersion = slices.Min(versions), slices.Max(versions)
 	return nil
@@ -145,7 +147,8 @@ func restrictSuites(c *tls.Config, names []string) (versions []uint16) {
 	// crypto/tls always offers every suite of TLS 1.3, so the broker's choice has to be checked.
 	addCheck(c, func(state tls.ConnectionState) error {
 		if !slices.Contains(c.CipherSuites, state.CipherSuite) {
-			return fmt.Errorf("tls: the broker chose %s; add it to ssl.cipher.suites", tls.CipherSuiteName(state.CipherSuite))
+			return fmt.Errorf("tls: the broker chose %s; add it to ssl.cipher.suites",
+				tls.CipherSuiteName(state.CipherSuite))
 		}
 		return nil
 	})

@@ -101,6 +101,25 @@ func (c Command) Output(args ...string) string {
 	return stdout
 }
 
+// Prints checks that a run succeeds and that its output contains want, with runs of spaces reduced to one.
+func (c Command) Prints(want string, args ...string) {
+	c.T.Helper()
+	stdout := c.Output(args...)
+	words := strings.FieldsFunc(stdout, func(r rune) bool { return r == ' ' })
+	if !strings.Contains(strings.Join(words, " "), want) {
+		c.T.Errorf("%q: the output lacks %q:\n%s", args, want, stdout)
+	}
+}
+
+// Previews runs a destructive command with --dry-run, and on a terminal whose user declines. The caller checks that
+// nothing has changed.
+func (c Command) Previews(args ...string) {
+	c.T.Helper()
+	c.Terminal, c.Stdin = true, "n\n"
+	c.Fails(terminal.ErrDeclined.Error(), args...)
+	c.Prints("Dry run", append(args, "--dry-run")...)
+}
+
 // Fails checks that a run fails with an error that contains want.
 func (c Command) Fails(want string, args ...string) {
 	c.T.Helper()

@@ -26,10 +26,11 @@ func checkCommand(s *admin.Session) *cobra.Command {
 		Use:        "check FILE",
 		SuggestFor: []string{"validate", "test"},
 		Short:      "Check a server.properties without starting a broker",
-		Long: "Checks the settings in a file as gregor serve does, and exits with 1 if it would refuse them. It opens\n" +
-			"no connection and no data directory.",
-		Example: "  gregor config check server.properties\n  gregor config check server.properties --strict",
-		Args:    usage.Args,
+		Long: `Checks the settings in a file as gregor serve does, and exits with 1 if it would
+refuse them. It opens no connection and no data directory.`,
+		Example: `  gregor config check server.properties
+  gregor config check server.properties --strict`,
+		Args: usage.Args,
 	}
 	strict := c.Flags().Bool("strict", false, "also fail on warnings, such as unknown keys")
 	c.RunE = func(_ *cobra.Command, args []string) error {
@@ -38,7 +39,8 @@ func checkCommand(s *admin.Session) *cobra.Command {
 		if err := s.Print(v, v.show); err != nil || v.Valid {
 			return err
 		}
-		return fmt.Errorf("%s has %s and %s", v.File, terminal.Count(len(v.Errors), "error"), terminal.Count(len(v.Warnings), "warning"))
+		return fmt.Errorf("%s has %s and %s",
+			v.File, terminal.Count(len(v.Errors), "error"), terminal.Count(len(v.Warnings), "warning"))
 	}
 	return c
 }

@@ -59,9 +59,10 @@ func showCommand(s *admin.Session) *cobra.Command {
 		Use:     "show [KEY...]",
 		Aliases: []string{"get", "describe", "list"},
 		Short:   "Show the settings in force and where each comes from",
-		Long: "Shows the named keys, or those that have been set. Without --topic or --broker, they are those of the\n" +
-			"broker with the lowest ID.",
-		Example:           "  gregor config show\n  gregor config show retention.ms --topic orders",
+		Long: `Shows the named keys, or those that have been set. Without --topic or --broker,
+they are those of the broker with the lowest ID.`,
+		Example: `  gregor config show
+  gregor config show retention.ms --topic orders`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	target := addTarget(c, s)
@@ -95,9 +96,11 @@ func setCommand(s *admin.Session) *cobra.Command {
 		Use:        "set [KEY=VALUE...]",
 		SuggestFor: []string{"alter", "unset"},
 		Short:      "Change settings without a restart",
-		Long: "Changes settings of all brokers, of one broker, or of a topic. The cluster stores them, and they take\n" +
-			"precedence over server.properties until they are unset.",
-		Example:           "  gregor config set log.retention.ms=86400000 --dry-run\n  gregor config set --unset log.retention.ms",
+		Long: `Changes settings of all brokers, of one broker, or of a topic. The cluster
+stores them, and they take precedence over server.properties until they are
+unset.`,
+		Example: `  gregor config set log.retention.ms=86400000 --dry-run
+  gregor config set --unset log.retention.ms`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	target := addTarget(c, s)

@@ -35,10 +35,12 @@ func oneBroker(id int32) Resource {
 
 func allBrokers() Resource { return Resource{kind: kmsg.ConfigResourceTypeBroker} }
 
+func (r Resource) isTopic() bool { return r.kind == kmsg.ConfigResourceTypeTopic }
+
 // String names the resource in messages.
 func (r Resource) String() string {
 	switch {
-	case r.kind == kmsg.ConfigResourceTypeTopic:
+	case r.isTopic():
 		return fmt.Sprintf("topic %q", r.name)
 	case r == allBrokers():
 		return "all brokers"

@@ -69,21 +69,23 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 		return update, err
 	}
 	var warnings []string
+	var hint string
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		// Kafka stores any broker key without complaint, and does not describe all the keys that it uses.
 		old, suggestion, known := find(settings, key)
 		switch {
-		case suggestion != "" && !config.IsOfListener(key):
-			return update, fmt.Errorf("%q is not a setting of %v%s", key, r, suggestion)
-		case !known:
+		case r.isTopic():
+			hint = cmp.Or(hint, suggestion)
+		case suggestion != "" && !config.IsOfListener(key): // Kafka would store the typo without complaint
+			return update, fmt.Errorf("there is no setting %q%s", key, suggestion)
+		case !known: // brokers do not list every key that they use
 			warnings = append(warnings, fmt.Sprintf("the broker does not list %q, so it may have no effect", key))
 		case r == allBrokers() && old.Source == "broker":
 			warnings = append(warnings, key+" is also set for a single broker, which takes precedence; see --broker")
 		}
-		update.add(key, old.Value, values[key], old.secret || !known)
+		update.add(key, old.Value, values[key], old.secret || !known && !r.isTopic())
 	}
 	if err := update.send(ctx, s, true); err != nil {
-		return update, err
+		return update, fmt.Errorf("%w%s", err, hint)
 	}
 	for _, warning := range warnings {
 		s.Warnf("%s", warning)
@@ -92,7 +94,9 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 }
 
 func (u *Update) add(key string, old, value *string, maybeSecret bool) {
-	operation := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: value}
+	operation := kmsg.IncrementalAlterConfigsRequestResourceConfig{
+		Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: value,
+	}
 	if value == nil {
 		operation.Op = kmsg.IncrementalAlterConfigOpDelete
 	} else if maybeSecret {

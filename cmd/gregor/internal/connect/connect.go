@@ -38,7 +38,12 @@ func (o *Options) AddFlags(c *cobra.Command) {
 	f := c.PersistentFlags()
 	f.StringSliceVarP(&o.Servers, "bootstrap-server", "b", nil,
 		"`HOST:PORT` of a broker, or several with commas (default "+defaultServer+")")
-	f.StringVarP(&o.ConfigFile, "command-config", "F", "", "Kafka client.properties `FILE` for TLS, SASL and bootstrap.servers")
+	f.FuncP("command-config", "F", "Kafka client.properties `FILE` for TLS and SASL", func(path string) error {
+		if o.ConfigFile = path; path == "" {
+			return errors.New("must be the path of a file")
+		}
+		return nil
+	})
 	f.DurationVar(&o.Timeout, "timeout", 10*time.Second, "how long to wait for a response")
 }
 
@@ -109,7 +114,8 @@ func (o *Options) servers() []string {
 	return []string{defaultServer}
 }
 
-// seeds returns the servers without the PROTOCOL:// that Kafka's tools allow before an address.
+// seeds returns the servers without the PROTOCOL:// that Kafka's tools allow before an address. A port alone is
+// on this machine.
 func (o *Options) seeds() ([]string, error) {
 	var seeds []string
 	for _, server := range o.servers() {
@@ -118,8 +124,10 @@ func (o *Options) seeds() ([]string, error) {
 			protocol, address = "", server
 		}
 		protocol, address = strings.ToUpper(protocol), strings.TrimSpace(address)
-		if strings.Contains(protocol, "SSL") && o.config.TLS == nil || strings.Contains(protocol, "SASL") && o.config.SASL == nil {
-			return nil, fmt.Errorf("%s needs security.protocol=%s in a file given with --command-config", server, protocol)
+		if strings.Contains(protocol, "SSL") && o.config.TLS == nil ||
+			strings.Contains(protocol, "SASL") && o.config.SASL == nil {
+			return nil, fmt.Errorf("%s needs security.protocol=%s in a file given with --command-config",
+				server, protocol)
 		}
 		if _, err := strconv.Atoi(address); err == nil {
 			address = "127.0.0.1:" + address

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -31,9 +32,10 @@ func (o *Options) explainConnect(err error) error {
 	case isTimeout(err):
 		err = errors.New("timed out")
 	case network != nil && network.Op == "dial":
-		err = network.Err
+		err = rootCause(err)
 	default:
-		fix = "check that the port is Kafka's and that security.protocol (--command-config) matches the listener"
+		err = fmt.Errorf("the port is open, but a request with %s failed (%w)", o.config.Protocol(), rootCause(err))
+		fix = "check that security.protocol in --command-config matches the listener"
 	}
 	return fmt.Errorf("%w at %v: %w; %s", ErrNoBroker, o.servers(), err, fix)
 }
@@ -55,19 +57,31 @@ func securityFix(err error) string {
 	return ""
 }
 
+// rootCause drops the client library's wrappers, which guess at the cause at length.
+func rootCause(err error) error {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return err
+}
+
 func isTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// Explain adds the likely cause to a timeout or network error of a client that was connected. It returns other errors
-// as they are.
+// Explain adds the likely cause to a timeout, a network error or an unsupported request of a client that was connected.
+// It returns other errors as they are.
 func (o *Options) Explain(err error) error {
+	// The client library does not export this error.
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && strings.Contains(err.Error(), "broker is too old") {
+		return fmt.Errorf("the broker does not support %s; this command needs a newer Kafka", shards.Name)
+	}
 	if !isTimeout(err) && !errors.As(err, new(*net.OpError)) {
 		return err
 	}
 	if failed := o.dials.lastFailure.Load(); failed != nil {
 		return fmt.Errorf("broker %d does not answer at %s (%v); check that it runs and its advertised.listeners",
-			failed.broker.NodeID, Address(failed.broker), failed.err)
+			failed.broker.NodeID, Address(failed.broker), rootCause(failed.err))
 	}
 	if isTimeout(err) {
 		return errors.New("the cluster did not respond in time; try gregor health, or a longer --timeout")
@@ -78,7 +92,7 @@ func (o *Options) Explain(err error) error {
 // Address returns the HOST:PORT that a broker advertises.
 func Address(b kgo.BrokerMetadata) string { return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))) }
 
-// dialLog remembers which broker could not be reached. The client retries until the deadline and then reports only that.
+// dialLog remembers which broker could not be reached. The client retries until the deadline and reports only that.
 type dialLog struct{ lastFailure atomic.Pointer[dialFailure] }
 
 type dialFailure struct {

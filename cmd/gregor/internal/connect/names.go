@@ -23,6 +23,9 @@ const completionTimeout = 2 * time.Second
 // Topic returns the metadata of a topic, without creating it. The error for a topic that does not exist suggests a
 // similar name and wraps kerr.UnknownTopicOrPartition.
 func Topic(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDetail, error) {
+	if name == "" {
+		return kadm.TopicDetail{}, errors.New("the topic name is empty")
+	}
 	topics, err := admin.ListTopicsWithInternal(ctx, name)
 	err = cmp.Or(err, topics.Error())
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
@@ -37,7 +40,8 @@ func Topic(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDeta
 type unknownTopicError struct{ name, suggestion string }
 
 func (e unknownTopicError) Error() string {
-	return fmt.Sprintf("topic %q does not exist%s", e.name, cmp.Or(e.suggestion, " (gregor topic list shows the topics)"))
+	return fmt.Sprintf("topic %q does not exist%s",
+		e.name, cmp.Or(e.suggestion, " (gregor topic list shows the topics)"))
 }
 
 func (unknownTopicError) Unwrap() error { return kerr.UnknownTopicOrPartition }
@@ -67,7 +71,9 @@ func FirstArg(complete cobra.CompletionFunc, rest cobra.ShellCompDirective) cobr
 	}
 }
 
-func (o *Options) complete(ctx context.Context, prefix string, list func(context.Context, *kadm.Client) []string) []string {
+func (o *Options) complete(
+	ctx context.Context, prefix string, list func(context.Context, *kadm.Client) []string,
+) []string {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
 	client, err := o.Client(ctx)

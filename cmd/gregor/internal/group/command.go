@@ -16,7 +16,11 @@ import (
 
 // Command returns "gregor group".
 func Command(streams terminal.Streams) *cobra.Command {
-	c := &cobra.Command{Use: "group", Aliases: []string{"groups"}, Short: "Show consumer groups and their lag; reset or delete them"}
+	c := &cobra.Command{
+		Use:     "group",
+		Aliases: []string{"groups"},
+		Short:   "Show consumer groups and their lag; reset or delete them",
+	}
 	s := admin.NewSession(c, streams)
 	return usage.Parent(c, listCommand(s), describeCommand(s), resetCommand(s), deleteCommand(s))
 }
@@ -26,8 +30,9 @@ func listCommand(s *admin.Session) *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List the groups with their total lag",
-		Example: "  gregor group list\n  gregor group list --format json | jq '.[] | select(.lag > 1000)'",
-		Args:    usage.Args,
+		Example: `  gregor group list
+  gregor group list --format json | jq '.[] | select(.lag > 1000)'`,
+		Args: usage.Args,
 		RunE: s.Run(func(ctx context.Context, _ []string) error {
 			groups, err := load(ctx, s, nil)
 			if err != nil {
@@ -60,8 +65,8 @@ func describeCommand(s *admin.Session) *cobra.Command {
 		Use:        "describe GROUP",
 		SuggestFor: []string{"show", "info", "lag"},
 		Short:      "Show a group's members and its lag in each partition",
-		Long: "Shows a group's members and offsets. LAG is the end offset minus the committed offset. LAG-TIME is the\n" +
-			"age of the next record that the group has to read.",
+		Long: `Shows a group's members and offsets. LAG is the end offset minus the committed
+offset. LAG-TIME is the age of the next record that the group has to read.`,
 		Example:           "  gregor group describe billing",
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
@@ -101,7 +106,9 @@ func deleteCommand(s *admin.Session) *cobra.Command {
 		Example:           "  gregor group delete billing --dry-run",
 		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteGroups,
-		RunE:              s.Run(func(ctx context.Context, args []string) error { return deleteGroups(ctx, s, admin.Unique(args)) }),
+		RunE: s.Run(func(ctx context.Context, args []string) error {
+			return deleteGroups(ctx, s, admin.Unique(args))
+		}),
 	})
 }
 

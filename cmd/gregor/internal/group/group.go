@@ -72,7 +72,12 @@ func load(ctx context.Context, s *admin.Session, names []string) ([]*group, erro
 			return nil, cmp.Or(err, fmt.Errorf("group %q %w%s", name, errNoGroup, hint))
 		}
 		groups = append(groups, &group{
-			summary: summary{Name: name, Type: cmp.Or(strings.ToLower(l.GroupType), classicType), State: l.State, Coordinator: l.Coordinator},
+			summary: summary{
+				Name:        name,
+				Type:        cmp.Or(strings.ToLower(l.GroupType), classicType),
+				State:       l.State,
+				Coordinator: l.Coordinator,
+			},
 			Members: []member{},
 		})
 	}
@@ -120,7 +125,9 @@ func describeClassic(ctx context.Context, client *kadm.Client, groups groupsByNa
 		g.State, g.MemberCount = d.State, new(len(d.Members))
 		for _, m := range d.Members {
 			alone := kadm.DescribedGroup{Members: []kadm.DescribedGroupMember{m}}
-			g.Members = append(g.Members, member{m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, alone.AssignedPartitions()})
+			g.Members = append(g.Members, member{
+				m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, alone.AssignedPartitions(),
+			})
 		}
 	}
 }
@@ -164,6 +171,7 @@ func (g *group) requireEmpty() error {
 	if len(g.Members) == 0 {
 		return nil
 	}
+	m := g.Members[0]
 	return fmt.Errorf("group %q has %s, such as client %q on %s; stop its consumers first",
-		g.Name, terminal.Count(len(g.Members), "member"), g.Members[0].ClientID, strings.TrimPrefix(g.Members[0].Host, "/"))
+		g.Name, terminal.Count(len(g.Members), "member"), m.ClientID, strings.TrimPrefix(m.Host, "/"))
 }

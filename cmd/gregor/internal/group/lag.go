@@ -70,7 +70,9 @@ func (g *group) collectPartitions() {
 		g.Topics = append(g.Topics, t.Topic)
 		for _, p := range t.Partitions {
 			owner := owners[kadm.Partition{Topic: t.Topic, Partition: p}]
-			g.Partitions = append(g.Partitions, &partition{Topic: t.Topic, Partition: p, Committed: g.committed(t.Topic, p), Member: owner})
+			g.Partitions = append(g.Partitions, &partition{
+				Topic: t.Topic, Partition: p, Committed: g.committed(t.Topic, p), Member: owner,
+			})
 		}
 	}
 }
@@ -107,7 +109,9 @@ func addTimeLag(ctx context.Context, s *admin.Session, partitions []*partition) 
 }
 
 // nextOffsets returns the partitions that have something left to read, and where. The others get a time lag of zero.
-func nextOffsets(ctx context.Context, client *kadm.Client, partitions []*partition) (map[kadm.Partition]*partition, kadm.Offsets) {
+func nextOffsets(
+	ctx context.Context, client *kadm.Client, partitions []*partition,
+) (map[kadm.Partition]*partition, kadm.Offsets) {
 	var topics []string
 	for _, p := range partitions {
 		topics = append(topics, p.Topic)

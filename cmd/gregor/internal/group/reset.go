@@ -40,17 +40,19 @@ func resetCommand(s *admin.Session) *cobra.Command {
 		Use:        "reset GROUP",
 		SuggestFor: []string{"seek", "skip", "reset-offsets"},
 		Short:      "Move a group's offsets, to read records again or skip them",
-		Long: "Moves the offsets of a group that has no members, in all partitions of the topics that it has read or in\n" +
-			"those of --topic. A position is\n" + position.Forms + ".",
-		Example: "  gregor group reset billing --to start --dry-run\n  gregor group reset billing --to 2h --topic orders\n" +
-			"  gregor group reset billing --shift 1 --topic orders:2",
+		Long: "Moves the offsets of a group that has no members, in all partitions of the\n" +
+			"topics that it has read, or of those of --topic. A position is\n" + position.Forms + ".",
+		Example: `  gregor group reset billing --to start --dry-run
+  gregor group reset billing --to 2h --topic orders
+  gregor group reset billing --shift 1 --topic orders:2`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
 		RunE:              s.Run(o.run),
 	}
 	o.to.AddFlag(c, "to", "", "the next record to read")
 	c.Flags().Int64Var(&o.shift, "shift", 0, "move each committed offset by `N`; a negative number moves back")
-	c.Flags().StringArrayVarP(&o.topics, "topic", "t", nil, "`TOPIC`, or some partitions as in orders:0-3,7; can be repeated")
+	c.Flags().StringArrayVarP(&o.topics, "topic", "t", nil,
+		"`TOPIC`, or some partitions as in orders:0-3,7; can be repeated")
 	c.MarkFlagsOneRequired("to", "shift")
 	c.MarkFlagsMutuallyExclusive("to", "shift")
 	s.Connection.CompleteTopicFlag(c)
@@ -60,7 +62,7 @@ func resetCommand(s *admin.Session) *cobra.Command {
 func (o *reset) run(ctx context.Context, args []string) error {
 	g, err := kadm.FirstE(load(ctx, o.Session, args))
 	if errors.Is(err, errNoGroup) && len(o.topics) > 0 && o.to.IsSet() {
-		o.Warnf("this creates a group: %v", err)
+		o.Warnf("group %q does not exist; the reset creates it", args[0])
 		g, err = &group{summary: summary{Name: args[0]}}, nil
 	}
 	if err != nil {

@@ -84,9 +84,11 @@ func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
 	case metadata.Version > 0 && metadata.ControllerID < 0:
 		return r, errors.New("the cluster has no controller; check ZooKeeper or the controller quorum")
 	case len(r.Offline) > 0:
-		return r, fmt.Errorf("no leader for %s; gregor topic describe shows which brokers have the replicas", abridge(r.Offline))
+		return r, fmt.Errorf("no leader for %s; gregor topic describe shows which brokers have the replicas",
+			abridge(r.Offline))
 	case strict && len(r.UnderReplicated) > 0:
-		return r, fmt.Errorf("replicas of %s are not in sync; gregor topic describe shows which", abridge(r.UnderReplicated))
+		return r, fmt.Errorf("replicas of %s are not in sync; gregor topic describe shows which",
+			abridge(r.UnderReplicated))
 	}
 	return r, nil
 }

@@ -26,7 +26,8 @@ func Select(ctx context.Context, s *admin.Session, topic, ranges string) ([]int3
 		return nil, err
 	}
 	if partitions = slices.DeleteFunc(partitions, func(p int32) bool { return !set.Has(p) }); len(partitions) == 0 {
-		return nil, fmt.Errorf("topic %q has partitions 0 to %d, and %q names none of them", topic, len(detail.Partitions)-1, ranges)
+		return nil, fmt.Errorf("topic %q has partitions 0 to %d, and %q names none of them",
+			topic, len(detail.Partitions)-1, ranges)
 	}
 	return partitions, nil
 }

@@ -89,7 +89,7 @@ func (s *Store) Identity(keyPassword string) (tls.Certificate, error) {
 	}
 	leaf := slices.IndexFunc(s.certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
 	if leaf < 0 {
-		return tls.Certificate{}, errors.New("no certificate matches the private key; add the one that was issued for it")
+		return tls.Certificate{}, errors.New("no certificate matches the private key; add the one issued for it")
 	}
 	// Java rejects a chain that is out of order or has unrelated certificates, and stores often contain some.
 	issuers := map[string]*x509.Certificate{}

@@ -26,15 +26,17 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "partitions",
 		Short: "Close partitions for producers or consumers, and open them again",
-		Long: "A closed partition rejects its clients with a retriable error, so producers keep their records until it is\n" +
-			"opened. Consumers can drain a partition that is closed for producers. It stays closed across restarts.",
+		Long: `A closed partition rejects its clients with a retriable error, so producers keep
+their records until it is opened. Consumers can drain a partition that is closed
+for producers. It stays closed across restarts.`,
 	}
 	s := admin.NewSession(c, streams)
 	var reads bool
 	closing := &cobra.Command{
-		Use:     "close TOPIC [PARTITIONS]",
-		Short:   "Close partitions for producers; with --read for consumers too",
-		Example: "  gregor partitions close orders 0-3,7\n  gregor partitions close orders --read",
+		Use:   "close TOPIC [PARTITIONS]",
+		Short: "Close partitions for producers; with --read for consumers too",
+		Example: `  gregor partitions close orders 0-3,7
+  gregor partitions close orders --read`,
 		RunE: s.Run(func(ctx context.Context, args []string) error {
 			keys := []string{writeKey}
 			if reads {
@@ -66,7 +68,9 @@ func Command(streams terminal.Streams) *cobra.Command {
 }
 
 // change replaces each key of the topic args[0] by f of its value and the partitions args[1], which default to all.
-func change(ctx context.Context, s *admin.Session, args, keys []string, f func(now, named config.PartitionSet) config.PartitionSet) error {
+func change(
+	ctx context.Context, s *admin.Session, args, keys []string, f func(now, named config.PartitionSet) config.PartitionSet,
+) error {
 	topic, named := args[0], config.AllPartitions()
 	if len(args) > 1 {
 		var err error
@@ -122,7 +126,9 @@ func someExist(ctx context.Context, a *kadm.Client, topic string, named config.P
 }
 
 // openPartitions reads the keys of topics.
-func openPartitions(ctx context.Context, a *kadm.Client, topics ...string) (map[string]map[string]config.PartitionSet, error) {
+func openPartitions(
+	ctx context.Context, a *kadm.Client, topics ...string,
+) (map[string]map[string]config.PartitionSet, error) {
 	described, err := a.DescribeTopicConfigs(ctx, topics...)
 	if err != nil {
 		return nil, err
@@ -168,7 +174,9 @@ func list(ctx context.Context, s *admin.Session, topics []string) error {
 		return err
 	}
 	for _, name := range details.Names() {
-		rows = append(rows, access{name, len(details[name].Partitions), shown(open[name][writeKey]), shown(open[name][readKey])})
+		rows = append(rows, access{
+			name, len(details[name].Partitions), shown(open[name][writeKey]), shown(open[name][readKey]),
+		})
 	}
 	return s.Print(rows, func(p *terminal.Page) {
 		p.Row("TOPIC", "PARTITIONS", "WRITE", "READ")

@@ -11,6 +11,7 @@ import (
 
 	"gregor/cmd/gregor/internal/inventory"
 	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/usage"
 )
 
 // minInterval protects the cluster, in which each sample asks about every partition.
@@ -44,9 +45,12 @@ func liveCommand(s *stats) *cobra.Command {
 		Use:     "live [TOPIC...]",
 		Aliases: []string{"realtime", "rates"},
 		Short:   "Show records and bytes written per second, until Ctrl-C",
-		Long: "Shows how fast topics grow. Bytes are the growth on the leaders' disks, so they are compressed, and too\n" +
-			"low for an interval in which retention deletes a segment.",
-		Example:           "  gregor stats live\n  gregor stats live orders --interval 10s -n 1 --format json",
+		Long: `Shows how fast topics grow. Bytes are the growth on the leaders' disks, so they
+are compressed, and too low for an interval in which retention deletes a
+segment.`,
+		Example: `  gregor stats live
+  gregor stats live orders --interval 10s -n 1 --format json`,
+		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 	}
 	interval := c.Flags().Duration("interval", 2*time.Second, "time between reports")
@@ -132,6 +136,7 @@ func (r rates) show(p *terminal.Page) {
 		rows = append([]topicRate{{"(total)", r.rate}}, rows...)
 	}
 	for _, t := range rows {
-		p.Linef("%s %11.1f records/s %8v/s  %s", r.Time.Format(time.TimeOnly), t.Records, inventory.Size(t.Bytes), t.Topic)
+		p.Linef("%s %11.1f records/s %8v/s  %s",
+			r.Time.Format(time.TimeOnly), t.Records, inventory.Size(t.Bytes), t.Topic)
 	}
 }

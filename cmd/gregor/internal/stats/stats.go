@@ -22,10 +22,13 @@ type stats struct {
 // Command returns "gregor stats".
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
-		Use:     "stats",
-		Short:   "Show totals, topic sizes, offsets and live rates",
-		Example: "  gregor stats\n  gregor stats topics\n  gregor stats offsets orders\n  gregor stats live",
-		Args:    usage.UnknownCommand,
+		Use:   "stats",
+		Short: "Show totals, topic sizes, offsets and live rates",
+		Example: `  gregor stats
+  gregor stats topics
+  gregor stats offsets orders
+  gregor stats live`,
+		Args: usage.UnknownCommand,
 	}
 	s := &stats{Session: admin.NewSession(c, streams)}
 	c.PersistentFlags().BoolVar(&s.internal, "internal", false, "include internal topics, such as __consumer_offsets")
@@ -34,12 +37,14 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Use:               "topics [TOPIC...]",
 		Short:             "Show the records and size of topics, the largest first",
 		Example:           "  gregor stats topics",
+		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 		RunE:              s.Run(s.topics),
 	}, &cobra.Command{
 		Use:               "offsets [TOPIC...]",
 		Short:             "Show the start and end offset of each partition",
 		Example:           "  gregor stats offsets orders",
+		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 		RunE:              s.Run(s.offsets),
 	}, liveCommand(s))

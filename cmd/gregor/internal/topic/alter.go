@@ -28,8 +28,8 @@ func alterCommand(s *admin.Session) *cobra.Command {
 		Use:        "alter TOPIC",
 		SuggestFor: []string{"edit", "set", "update"},
 		Short:      "Add partitions to a topic or change its settings",
-		Example: "  gregor topic alter orders -c retention.ms=86400000 --dry-run\n" +
-			"  gregor topic alter orders -p 6 --unset retention.ms",
+		Example: `  gregor topic alter orders -c retention.ms=86400000 --dry-run
+  gregor topic alter orders -p 6 --unset retention.ms`,
 		Args:              usage.Args,
 		ValidArgsFunction: completeOneTopic(s),
 	}
@@ -67,7 +67,9 @@ func (o *alteration) run(ctx context.Context, topic kadm.TopicDetail, resize boo
 		if err := resizeError(o.Admin.ValidateUpdatePartitions(ctx, newCount, name)); err != nil {
 			return err
 		}
-		plan = append(plan, configs.Difference{Key: "partitions", Old: new(strconv.Itoa(oldCount)), New: new(strconv.Itoa(newCount))})
+		plan = append(plan, configs.Difference{
+			Key: "partitions", Old: new(strconv.Itoa(oldCount)), New: new(strconv.Itoa(newCount)),
+		})
 		question = "Keys will map to other partitions, and partitions cannot be removed. " + question
 	}
 	if len(plan) == 0 {

@@ -38,17 +38,19 @@ type newTopic struct {
 func createCommand(s *admin.Session) *cobra.Command {
 	o := &creation{Session: s}
 	c := &cobra.Command{
-		Use:               "create TOPIC...",
-		SuggestFor:        []string{"add", "new"},
-		Short:             "Create topics",
-		Example:           "  gregor topic create orders -p 3\n  gregor topic create prices -c cleanup.policy=compact --if-not-exists",
+		Use:        "create TOPIC...",
+		SuggestFor: []string{"add", "new"},
+		Short:      "Create topics",
+		Example: `  gregor topic create orders -p 3
+  gregor topic create prices -c cleanup.policy=compact --if-not-exists`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE:              s.Run(o.run),
 	}
 	f := c.Flags()
 	f.Int32VarP(&o.partitions, "partitions", "p", brokerDefault, "`N` partitions; -1 is the broker's num.partitions")
-	f.Int16VarP(&o.replicas, "replication-factor", "r", brokerDefault, "`N` replicas; -1 is the broker's default.replication.factor")
+	f.Int16VarP(&o.replicas, "replication-factor", "r", brokerDefault,
+		"`N` replicas; -1 is the broker's default.replication.factor")
 	f.StringArrayVarP(&o.settings, "config", "c", nil, "a setting as `KEY=VALUE`; can be repeated")
 	f.BoolVar(&o.ifNotExists, "if-not-exists", false, "skip topics that exist")
 	s.AddDryRunFlag(c)
@@ -91,11 +93,14 @@ func (o *creation) accepted(responses kadm.CreateTopicResponses, err error) ([]n
 	for _, r := range responses.Sorted() {
 		switch {
 		case r.Err == nil: // brokers before Kafka 2.4 do not return the numbers
-			topics = append(topics, newTopic{r.Topic, max(r.NumPartitions, o.partitions), max(r.ReplicationFactor, o.replicas)})
+			topics = append(topics, newTopic{
+				r.Topic, max(r.NumPartitions, o.partitions), max(r.ReplicationFactor, o.replicas),
+			})
 		case !errors.Is(r.Err, kerr.TopicAlreadyExists):
 			errs = append(errs, topicError(r.Topic, r.Err, r.ErrMessage))
 		case !o.ifNotExists:
-			errs = append(errs, fmt.Errorf("topic %q already exists; change it with gregor topic alter, or add --if-not-exists", r.Topic))
+			errs = append(errs,
+				fmt.Errorf("topic %q already exists; change it with gregor topic alter, or add --if-not-exists", r.Topic))
 		}
 	}
 	slices.SortFunc(topics, func(a, b newTopic) int { return cmp.Compare(a.Topic, b.Topic) })

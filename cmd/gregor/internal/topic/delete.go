@@ -17,10 +17,11 @@ import (
 
 func deleteCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
-		Use:               "delete TOPIC...",
-		SuggestFor:        []string{"rm", "remove", "drop"},
-		Short:             "Delete topics with all their records",
-		Example:           "  gregor topic delete orders --dry-run\n  gregor topic delete orders prices --if-exists --yes",
+		Use:        "delete TOPIC...",
+		SuggestFor: []string{"rm", "remove", "drop"},
+		Short:      "Delete topics with all their records",
+		Example: `  gregor topic delete orders --dry-run
+  gregor topic delete orders prices --if-exists --yes`,
 		Args:              usage.Args,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 	}

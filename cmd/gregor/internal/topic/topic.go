@@ -17,9 +17,14 @@ import (
 
 // Command returns "gregor topic".
 func Command(streams terminal.Streams) *cobra.Command {
-	c := &cobra.Command{Use: "topic", Aliases: []string{"topics"}, Short: "List, create, describe, alter, delete and trim topics"}
+	c := &cobra.Command{
+		Use:     "topic",
+		Aliases: []string{"topics"},
+		Short:   "List, create, describe, alter, delete and trim topics",
+	}
 	s := admin.NewSession(c, streams)
-	return usage.Parent(c, listCommand(s), createCommand(s), describeCommand(s), alterCommand(s), deleteCommand(s), trimCommand(s))
+	return usage.Parent(c, listCommand(s), createCommand(s), describeCommand(s), alterCommand(s), deleteCommand(s),
+		trimCommand(s))
 }
 
 func completeOneTopic(s *admin.Session) cobra.CompletionFunc {
@@ -31,8 +36,9 @@ func listCommand(s *admin.Session) *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List the topics with their records and size",
-		Example: "  gregor topic list\n  gregor topic list --format json | jq -r '.[].topic'",
-		Args:    usage.Args,
+		Example: `  gregor topic list
+  gregor topic list --format json | jq -r '.[].topic'`,
+		Args: usage.Args,
 	}
 	internal := c.Flags().Bool("internal", false, "include internal topics, such as __consumer_offsets")
 	c.RunE = s.Run(func(ctx context.Context, _ []string) error {

@@ -38,8 +38,9 @@ func trimCommand(s *admin.Session) *cobra.Command {
 		SuggestFor: []string{"truncate", "purge", "clear"},
 		Short:      "Delete the oldest records of a topic",
 		Long:       "Deletes the records before a position in each partition. A position is\n" + position.Forms + ".",
-		Example: "  gregor topic trim orders --before 7d --dry-run\n  gregor topic trim orders --before 1200 -p 0\n" +
-			"  gregor topic trim orders --before end",
+		Example: `  gregor topic trim orders --before 7d --dry-run
+  gregor topic trim orders --before 1200 -p 0
+  gregor topic trim orders --before end`,
 		Args:              usage.Args,
 		ValidArgsFunction: completeOneTopic(s),
 		RunE:              s.Run(o.run),

@@ -24,9 +24,11 @@ func abortCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "abort [TRANSACTIONAL-ID]",
 		Short: "Abort an open or a hanging transaction",
-		Long: "Aborts the open transaction of a transactional ID and fences its producer, which has to start again.\n" +
-			"A hanging transaction is named by the topic, partition and start offset that txn list --hanging shows.",
-		Example:           "  gregor txn abort payments-1 --dry-run\n  gregor txn abort --topic orders --partition 0 --start-offset 1200",
+		Long: `Aborts the open transaction of a transactional ID and fences its producer, which
+has to start again. A hanging transaction is named by the topic, partition and
+start offset that txn list --hanging shows.`,
+		Example: `  gregor txn abort payments-1 --dry-run
+  gregor txn abort --topic orders --partition 0 --start-offset 1200`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}

@@ -81,7 +81,9 @@ func findOpen(ctx context.Context, client *kadm.Client, partitions kadm.TopicsSe
 		for _, p := range partition.ActiveProducers.Sorted() {
 			if p.CurrentTxnStartOffset >= 0 {
 				at := location{p.Topic, p.Partition, p.CurrentTxnStartOffset}
-				open = append(open, openInLog{at, p.ProducerID, p.ProducerEpoch, terminal.Age(p.LastTimestamp), p.CoordinatorEpoch})
+				open = append(open, openInLog{
+					at, p.ProducerID, p.ProducerEpoch, terminal.Age(p.LastTimestamp), p.CoordinatorEpoch,
+				})
 			}
 		}
 	}

@@ -45,7 +45,9 @@ func newTransaction(d kadm.DescribedTransaction) transaction {
 	if slices.Contains(openStates(), d.State) {
 		t.Age = terminal.Age(d.StartTimestamp)
 	}
-	d.Topics.Sorted().Each(func(topic string, p int32) { t.Partitions = append(t.Partitions, fmt.Sprintf("%s-%d", topic, p)) })
+	d.Topics.Sorted().Each(func(topic string, p int32) {
+		t.Partitions = append(t.Partitions, fmt.Sprintf("%s-%d", topic, p))
+	})
 	return t
 }
 
@@ -57,7 +59,8 @@ func table(transactions []transaction) func(*terminal.Page) {
 	return func(p *terminal.Page) {
 		p.Row("TRANSACTIONAL-ID", "STATE", "PRODUCER", "EPOCH", "AGE", "TIMEOUT", "PARTITIONS")
 		for _, t := range transactions {
-			p.Row(t.ID, t.State, t.ProducerID, t.ProducerEpoch, t.Age, time.Duration(t.TimeoutMillis)*time.Millisecond, t.Partitions)
+			p.Row(t.ID, t.State, t.ProducerID, t.ProducerEpoch, t.Age, time.Duration(t.TimeoutMillis)*time.Millisecond,
+				t.Partitions)
 		}
 	}
 }
@@ -67,10 +70,12 @@ func listCommand(s *admin.Session) *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List the open transactions",
-		Long: "Lists the open transactions, which hold back read_committed consumers. A hanging transaction is open in\n" +
-			"a partition but unknown to its coordinator, so it never times out.",
-		Example: "  gregor txn list\n  gregor txn list --hanging",
-		Args:    usage.Args,
+		Long: `Lists the open transactions, which hold back read_committed consumers. A hanging
+transaction is open in a partition but unknown to its coordinator, so it never
+times out.`,
+		Example: `  gregor txn list
+  gregor txn list --hanging`,
+		Args: usage.Args,
 	}
 	all := c.Flags().BoolP("all", "a", false, "include transactional IDs without an open transaction")
 	hanging := c.Flags().Bool("hanging", false, "search all partitions for hanging transactions")

@@ -56,6 +56,8 @@ func Args(c *cobra.Command, args []string) error {
 	switch {
 	case len(args) < len(names) && !strings.HasPrefix(names[len(args)], "["):
 		return fmt.Errorf("%s is missing; usage: %s", strings.TrimSuffix(names[len(args)], "..."), c.UseLine())
+	case slices.Contains(args, ""):
+		return fmt.Errorf("an argument is empty; usage: %s", c.UseLine())
 	case len(args) > len(names) && !strings.Contains(c.Use, "..."):
 		return fmt.Errorf("unexpected argument %q; usage: %s", args[len(names)], c.UseLine())
 	}

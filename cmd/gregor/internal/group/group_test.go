@@ -1,0 +1,75 @@
+package group
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/clitest"
+)
+
+// start returns a broker with three records in orders-0, of which group billing has read one, and none in orders-1.
+func start(t *testing.T) (*clitest.Broker, clitest.Command) {
+	b := clitest.StartBroker(t)
+	b.CreateTopic("orders", 2)
+	aged := func(hours time.Duration) *kgo.Record {
+		return &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-hours * time.Hour)}
+	}
+	b.Produce(aged(9), aged(5), aged(1))
+	command := b.Command(Command)
+	command.Output("reset", "billing", "--topic", "orders:0", "--to", "1")
+	return b, command
+}
+
+func TestLag(t *testing.T) {
+	b, command := start(t)
+	command.Prints("billing classic Empty 0 2 orders\n", "list")
+	command.Prints("orders 0 1 3 2 5h", "describe", "billing")
+	command.Fails("did you mean billing?", "describe", "biling")
+
+	_, err := b.Admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "orders", At: 2}}.Offsets())
+	clitest.Check(t, err)
+	command.Prints("orders 0 1 3 2 1h", "describe", "billing")
+}
+
+func TestReset(t *testing.T) {
+	_, command := start(t)
+	command.Previews("reset", "billing", "--to", "end")
+	command.Fails("did you mean billing?", "reset", "biling", "--to", "end")
+	command.Fails("no committed offsets", "reset", "billing", "--shift", "1", "-t", "orders:1")
+	command.Prints("orders 0 1 2 1\nReset 1 offset", "reset", "billing", "--shift", "1")
+	command.Prints("orders 0 2 3 0\n", "reset", "billing", "--shift", "9223372036854775807")
+	command.Prints("orders 0 3 0 3\n", "reset", "billing", "--shift", "-10")
+	command.Prints("orders 0 0 2 1\norders 1 - 0 0\n", "reset", "billing", "--to", "3h")
+}
+
+func TestDelete(t *testing.T) {
+	_, command := start(t)
+	command.Previews("delete", "billing")
+	command.Fails("does not exist", "delete", "billing", "shipping")
+	command.Prints("Deleted 1 group.", "delete", "billing")
+	command.Prints("[]\n", "list", "--format", "json")
+}
+
+func TestActiveGroup(t *testing.T) {
+	b, command := start(t)
+	consumer := b.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+		kgo.ClientID("app\x1b[2J"), kgo.FetchMaxWait(100*time.Millisecond))
+	clitest.Check(t, consumer.PollFetches(t.Context()).Err())
+	command.Prints("billing classic Stable 1 2 orders\n", "list")
+	command.Prints(`orders 1 - 0 - - app\x1b[2J`, "describe", "billing")
+	command.Fails("stop its consumers", "reset", "billing", "--to", "end", "--dry-run")
+	command.Fails("stop its consumers", "delete", "billing", "--dry-run")
+}
+
+func TestCompletionOmitsShellSyntax(t *testing.T) {
+	b, command := start(t)
+	command.Output("reset", "b$HOME", "-t", "orders", "--to", "end")
+	command.Flags = nil
+	if got := command.Output("__complete", "describe", "-b", b.Addr(), "b"); got != "billing\n:4\n" {
+		t.Errorf("got %q, want only billing", got)
+	}
+	command.Prints("orders\n", "__complete", "reset", "-b", b.Addr(), "--topic", "o")
+}

@@ -1,0 +1,82 @@
+package txn
+
+import (
+	"hash/crc32"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"gregor/cmd/gregor/internal/clitest"
+)
+
+func TestAbortOpen(t *testing.T) {
+	b := clitest.StartBroker(t)
+	b.CreateTopic("orders", 1)
+	producer := b.Client(kgo.TransactionalID("payments"))
+	clitest.Check(t, producer.BeginTransaction())
+	clitest.Check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+
+	txn := b.Command(Command)
+	txn.Previews("abort", "payments")
+	txn.Fails("did you mean payments?", "abort", "payment")
+	txn.Fails("give either", "abort")
+	txn.Fails("no hanging transaction", "abort", "-t", "orders", "-p", "0", "--start-offset", "0")
+	txn.Prints("[]\n", "list", "--hanging", "--format", "json")
+	txn.Prints("payments Ongoing", "list")
+
+	txn.Prints("orders-0\nAborted", "abort", "payments")
+	txn.Prints("[]\n", "list", "--format", "json")
+	txn.Prints("payments Empty", "list", "--all")
+	txn.Fails("its state is Empty", "abort", "payments")
+	checkAborted(t, b)
+	if err := producer.EndTransaction(t.Context(), kgo.TryCommit); err == nil {
+		t.Error("the producer could still commit")
+	}
+}
+
+func TestAbortHanging(t *testing.T) {
+	b := clitest.StartBroker(t, "transaction.partition.verification.enable=false")
+	b.CreateTopic("orders", 1)
+	produceWithoutCoordinator(t, b)
+
+	txn := b.Command(Command)
+	abort := []string{"abort", "-t", "orders", "-p", "0", "--start-offset", "0"}
+	txn.Previews(abort...)
+	txn.Prints("orders 0 0 77 0", "list", "--hanging")
+	txn.Prints("Aborted", abort...)
+	txn.Prints("[]\n", "list", "--hanging", "--format", "json")
+	checkAborted(t, b)
+}
+
+// checkAborted checks that a read_committed consumer skips the record at offset 0 and gets past its marker.
+func checkAborted(t *testing.T, b *clitest.Broker) {
+	b.Produce(&kgo.Record{Topic: "orders"})
+	consumer := b.Client(kgo.ConsumeTopics("orders"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.FetchMaxWait(100*time.Millisecond))
+	if records := consumer.PollFetches(t.Context()).Records(); len(records) != 1 || records[0].Offset != 2 {
+		t.Errorf("got %v, want only the record at offset 2", records)
+	}
+}
+
+// produceWithoutCoordinator writes a transactional record of producer 77 to orders-0.
+func produceWithoutCoordinator(t *testing.T, b *clitest.Broker) {
+	const transactional, lengthEnd, crcEnd = 0x10, 12, 21
+	now := time.Now().UnixMilli()
+	batch := kmsg.RecordBatch{
+		Magic: 2, Attributes: transactional, ProducerID: 77, FirstTimestamp: now, MaxTimestamp: now,
+		NumRecords: 1, Records: (&kmsg.Record{Length: 6}).AppendTo(nil),
+	}
+	raw := batch.AppendTo(nil)
+	batch.Length = int32(len(raw) - lengthEnd)
+	batch.CRC = int32(crc32.Checksum(raw[crcEnd:], crc32.MakeTable(crc32.Castagnoli)))
+	req := kmsg.ProduceRequest{TransactionID: new("lost"), TimeoutMillis: 60_000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: "orders", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch.AppendTo(nil)}}},
+	}}
+	resp, err := req.RequestWith(t.Context(), b.Client(kgo.MaxVersions(kversion.V3_0_0())))
+	clitest.Check(t, err)
+	clitest.Check(t, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
+}
