@@ -69,12 +69,15 @@ func isTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// Explain adds the likely cause to a timeout, a network error or an unsupported request of a client that was connected.
-// It returns other errors as they are.
+// Explain rewords the errors of a client that was connected: timeouts, network errors, offline partitions and
+// unsupported requests. It returns other errors as they are.
 func (o *Options) Explain(err error) error {
 	// The client library does not export this error.
 	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok && strings.Contains(err.Error(), "broker is too old") {
 		return fmt.Errorf("the broker does not support %s; this command needs a newer Kafka", shards.Name)
+	}
+	if errors.Is(err, kerr.LeaderNotAvailable) {
+		return errors.New("a partition has no leader; gregor health shows which")
 	}
 	if !isTimeout(err) && !errors.As(err, new(*net.OpError)) {
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/cmd/gregor/internal/admin"
+	"gregor/cmd/gregor/internal/inventory"
 	"gregor/cmd/gregor/internal/terminal"
 	"gregor/cmd/gregor/internal/usage"
 )
@@ -54,22 +55,25 @@ type member struct {
 	assigned kadm.TopicsSet
 }
 
-// load describes the named groups, or all. In a list of all groups, one that cannot be described is only a warning.
-func load(ctx context.Context, s *admin.Session, names []string) ([]*group, error) {
+// find returns the named groups, or all, without members and offsets.
+func find(ctx context.Context, s *admin.Session, names []string) ([]*group, error) {
 	listed, err := s.Admin.ListGroups(ctx)
-	all := len(names) == 0
-	if all {
+	offline := inventory.CheckCoordinators(ctx, s.Admin, inventory.GroupLog)
+	if len(names) == 0 {
 		if err != nil {
 			return nil, err
+		}
+		if offline != nil {
+			s.Warnf("some groups may be missing: %v", offline)
 		}
 		names = listed.Groups()
 	}
 	var groups []*group
 	for _, name := range names {
 		l, ok := listed[name]
-		if !ok { // only now does it matter whether every broker responded
+		if !ok { // only now does it matter whether every coordinator responded
 			hint := cmp.Or(usage.Suggest(name, listed.Groups()), " (gregor group list shows the groups)")
-			return nil, cmp.Or(err, fmt.Errorf("group %q %w%s", name, errNoGroup, hint))
+			return nil, cmp.Or(err, offline, fmt.Errorf("group %q %w%s", name, errNoGroup, hint))
 		}
 		groups = append(groups, &group{
 			summary: summary{
@@ -81,13 +85,22 @@ func load(ctx context.Context, s *admin.Session, names []string) ([]*group, erro
 			Members: []member{},
 		})
 	}
+	return groups, nil
+}
+
+// load describes the named groups, or all. In a list of all groups, one that cannot be described is only a warning.
+func load(ctx context.Context, s *admin.Session, names []string) ([]*group, error) {
+	groups, err := find(ctx, s, names)
+	if err != nil {
+		return nil, err
+	}
 	describeClassic(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type == classicType }))
 	describeConsumer(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type == consumerType }))
 	fetchCommits(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type != shareType }))
 	for _, g := range groups {
 		switch {
 		case g.err == nil:
-		case all && ctx.Err() == nil:
+		case len(names) == 0 && ctx.Err() == nil:
 			s.Warnf("group %q: %v", g.Name, g.err)
 		default:
 			return nil, fmt.Errorf("group %q: %w", g.Name, g.err)

@@ -23,8 +23,8 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Short:   "List, create, describe, alter, delete and trim topics",
 	}
 	s := admin.NewSession(c, streams)
-	return usage.Parent(c, listCommand(s), createCommand(s), describeCommand(s), alterCommand(s), deleteCommand(s),
-		trimCommand(s))
+	return usage.Parent(c,
+		listCommand(s), createCommand(s), describeCommand(s), alterCommand(s), deleteCommand(s), trimCommand(s))
 }
 
 func completeOneTopic(s *admin.Session) cobra.CompletionFunc {

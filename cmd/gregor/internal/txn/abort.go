@@ -76,7 +76,7 @@ func abortOpen(ctx context.Context, s *admin.Session, id string) error {
 
 func describeOngoing(ctx context.Context, client *kadm.Client, id string) (kadm.DescribedTransaction, error) {
 	// Listing first avoids a search for the coordinator, which would create the transaction log on a new cluster.
-	listed, err := client.ListTransactions(ctx, nil, nil)
+	listed, err := listInStates(ctx, client, nil)
 	if _, ok := listed[id]; !ok {
 		hint := cmp.Or(usage.Suggest(id, listed.TransactionalIDs()), " (gregor txn list shows the open transactions)")
 		return kadm.DescribedTransaction{}, cmp.Or(err, fmt.Errorf("transactional ID %q does not exist%s", id, hint))

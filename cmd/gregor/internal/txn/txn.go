@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/admin"
+	"gregor/cmd/gregor/internal/inventory"
 	"gregor/cmd/gregor/internal/terminal"
 	"gregor/cmd/gregor/internal/usage"
 )
@@ -101,9 +103,15 @@ times out.`,
 	return c
 }
 
+// listInStates returns what it could list, and an error if that may be incomplete.
+func listInStates(ctx context.Context, client *kadm.Client, states []string) (kadm.ListedTransactions, error) {
+	listed, err := client.ListTransactions(ctx, nil, states)
+	return listed, cmp.Or(err, inventory.CheckCoordinators(ctx, client, inventory.TransactionLog))
+}
+
 // describeInStates describes the transactions in the given states, or all. It fails unless every coordinator responds.
 func describeInStates(ctx context.Context, client *kadm.Client, states []string) ([]kadm.DescribedTransaction, error) {
-	listed, err := client.ListTransactions(ctx, nil, states)
+	listed, err := listInStates(ctx, client, states)
 	if err != nil || len(listed) == 0 {
 		return nil, err
 	}

@@ -1,0 +1,37 @@
+package inventory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// The internal topics whose partition leaders are the coordinators.
+const (
+	GroupLog       = "__consumer_offsets"
+	TransactionLog = "__transaction_state"
+)
+
+// CheckCoordinators fails if a partition of GroupLog or TransactionLog has no leader. Brokers then leave its groups or
+// transactions out of their lists without any error. A log that does not exist or may not be described passes.
+func CheckCoordinators(ctx context.Context, client *kadm.Client, log string) error {
+	// Asking for authorized operations bypasses the client's metadata cache.
+	topics, err := client.ListTopicsWithInternal(kadm.WithAuthorizedOps(ctx), log)
+	if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return err
+	}
+	return checkLeaders(topics[log])
+}
+
+func checkLeaders(log kadm.TopicDetail) error {
+	for _, p := range log.Partitions.Sorted() {
+		if p.Leader < 0 {
+			return fmt.Errorf("a coordinator is offline, as %s-%d has no leader; start one of the brokers %v",
+				log.Topic, p.Partition, p.Replicas)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,24 @@
+package inventory
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+func TestOfflinePartition(t *testing.T) {
+	detail := kadm.TopicDetail{Topic: GroupLog, Partitions: kadm.PartitionDetails{
+		0: {Topic: GroupLog, Partition: 0, Leader: 1, Replicas: []int32{1}},
+		1: {Topic: GroupLog, Partition: 1, Leader: -1, Replicas: []int32{2}},
+	}}
+	if err := checkLeaders(detail); err == nil || !strings.Contains(err.Error(), "brokers [2]") {
+		t.Errorf("got %v, want the broker to start", err)
+	}
+	offsets := kadm.ListedOffsets{GroupLog: {0: {Offset: 5}, 1: {Err: kerr.LeaderNotAvailable}}}
+	topic := figures{starts: offsets, ends: offsets}.topic(detail)
+	if topic.Partitions[0].End == nil || topic.Partitions[1].End != nil || topic.Records != nil {
+		t.Errorf("got %+v, want offsets for partition 0 only, and no total", topic)
+	}
+}
