@@ -1,0 +1,73 @@
+package manual
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestTranscripts(t *testing.T) {
+	for _, name := range []string{"README.md", "docs/getting-started.md"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			sh := newShell(t)
+			transcript := strings.TrimPrefix(readCode(t, name, "console"), "$ ")
+			for step := range strings.SplitSeq(transcript, "\n$ ") {
+				command, shown, _ := strings.Cut(step, "\n")
+				got := strings.ReplaceAll(sh.run(command), sh.addr, defaultAddr)
+				if !matches(shown, got) {
+					t.Errorf("$ %s\nprinted:\n%s\nbut the page shows:\n%s", command, got, shown)
+				}
+			}
+		})
+	}
+}
+
+func matches(shown, got string) bool {
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(squeeze(shown)), `\.\.\.`, ".*")
+	return regexp.MustCompile("^" + pattern + "$").MatchString(squeeze(got))
+}
+
+// squeeze removes the padding of columns, whose width depends on ports and ids.
+func squeeze(output string) string {
+	var lines []string
+	for line := range strings.Lines(strings.TrimSpace(output)) {
+		lines = append(lines, strings.Join(strings.Fields(line), " "))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// TestMakeTargets only looks the targets up, because one of them runs this test.
+func TestMakeTargets(t *testing.T) {
+	help, err := exec.CommandContext(t.Context(), "make", "-C", root, "help").Output()
+	check(t, err)
+	target := regexp.MustCompile(`(?m)^make (\S+)`)
+	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/getting-started.md"} {
+		for _, m := range target.FindAllStringSubmatch(readCode(t, name, "sh"), -1) {
+			if !strings.Contains("\n"+squeeze(string(help)), "\n"+m[1]+" ") {
+				t.Errorf("%s shows %q, which make help does not list", name, m[0])
+			}
+		}
+	}
+}
+
+func TestExampleConfiguration(t *testing.T) {
+	sh := newShell(t)
+	example := readCode(t, "docs/configuration.md", "properties")
+	check(t, os.WriteFile(filepath.Join(sh.dir, "server.properties"), []byte(example), 0o644))
+	sh.run("gregor config check --strict server.properties")
+	sh.run("gregor serve --config server.properties --data-dir data --set gregor.metrics.listener=127.0.0.1:0")
+	sh.run("gregor health --wait")
+}
+
+func TestEmbeddingExample(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "example_test.go")
+	check(t, os.WriteFile(file, []byte(readCode(t, "docs/embedding.md", "go")), 0o644))
+	cmd := exec.CommandContext(t.Context(), "go", "-C", root, "test", "-vet=off", "-timeout", hangLimit.String(), file)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
