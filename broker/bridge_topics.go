@@ -9,27 +9,6 @@ import (
 
 type sharedTree = zookeeper.Tree
 
-func (b *Broker) observeCoordinators() {
-	b.replicas.Observe(replica.Observer{
-		TopicAdded: func(t *replica.Topic, complete bool) {
-			if complete {
-				b.groups.topicAdded(t)
-				b.txns.topicAdded(t)
-			}
-		},
-		TopicRemoved: func(t *replica.Topic, deleted bool) {
-			if deleted {
-				b.groups.topicDeleted(t.Name)
-				b.txns.topicDeleted(t.Name)
-			}
-		},
-		LeadershipChanged: func(p *replica.Partition) {
-			b.groups.leadershipChanged(p)
-			b.txns.leadershipChanged(p)
-		},
-	})
-}
-
 func (b *Broker) checkSeat() error { return b.control.RequireActive() }
 
 func (b *Broker) observeMaintenance() {

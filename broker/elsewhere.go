@@ -9,8 +9,10 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/groups"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/transactions"
 )
 
 // makeTopic makes a topic here or elsewhere. That it is there already is no error.
@@ -31,9 +33,9 @@ func (b *Broker) autoCreateElsewhere(ctx context.Context, name string) error {
 	t := controller.NewTopic{Name: name, Partitions: -1, Replication: -1}
 	switch name {
 	case replica.OffsetsTopic:
-		t = b.groups.newTopic()
+		t = groups.Topic(b.conf)
 	case replica.TransactionsTopic:
-		t = b.txns.newTopic()
+		t = transactions.Topic(b.conf)
 	}
 	if err := b.askController(ctx, t); err != nil && b.topicAlarm.Allow() {
 		b.logger.Warn("the controller did not make a topic", "topic", name, "error", err)

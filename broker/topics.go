@@ -26,9 +26,9 @@ func (b *Broker) autoCreate(ctx context.Context, name string, allowed bool) erro
 	}
 	switch name {
 	case replica.OffsetsTopic:
-		return b.groups.ensure(ctx)
+		return b.groups.EnsureTopic(ctx)
 	case replica.TransactionsTopic:
-		return b.txns.ensure(ctx)
+		return b.txns.EnsureTopic(ctx)
 	}
 	res, err := b.createTopics(ctx, []controller.NewTopic{{Name: name, Partitions: -1, Replication: -1}}, false)
 	if err != nil {

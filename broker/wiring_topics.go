@@ -37,7 +37,6 @@ func (b *Broker) newTopics() {
 func (b *Broker) startTopics(ctx context.Context) {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test, &b.replicas)
-	b.observeCoordinators()
 	b.observeMaintenance()
 	b.router.Add([]api.Route{
 		{Key: kmsg.CreateTopics, MaxVersion: 7, Handle: api.Respond(b.handleCreateTopics)},

@@ -2,44 +2,72 @@ package replica
 
 import "sync"
 
-// Writes to partitions led here of transactions that another broker coordinates (KIP-890).
+// Verifications protects a partition from late writes of transactions that another broker coordinates (KIP-890).
 //
-//   - A batch passes when the partition's log has an open transaction of its producer and epoch. The first one of a transaction does not: the
-//     coordinator is asked by AddPartitionsToTxn if the partition is in the transaction, or told to put it in for clients of transaction version 2.
-//   - A marker may overtake the answer. So there is a verification for the producer in the partition from before the question until the batch is
-//     written; a marker ends it, and a batch whose verification has ended is one that the client must send again.
-//   - Offsets of a group are such a write, to the group's partition.
-
-// Verifications are those of a partition.
+// Before the first write of such a transaction, this broker asks the coordinator whether the partition belongs to it.
+// The transaction's marker may overtake the response, and a write after the marker would open a transaction that
+// nobody ends. So a Verification lasts from before the question until the write, and a marker invalidates it.
+//
+// The zero value is ready to use.
 type Verifications struct {
-	Mu         sync.Mutex // held over the append of a marker, and of what needs a verification
-	ByProducer map[int64]*Verification
+	mu         sync.Mutex // held over the append of a marker or of a verified write
+	byProducer map[int64]*Verification
 }
 
-// Verification is of one producer.
-type Verification struct{ users int }
+// Verification is shared by the writes of one producer that wait for the coordinator.
+type Verification struct {
+	producer int64
+	users    int
+}
 
-// Begin is to be called before the coordinator is asked.
+// Begin starts a verification. Call it before asking the coordinator, and End afterwards.
 func (v *Verifications) Begin(producer int64) *Verification {
-	v.Mu.Lock()
-	defer v.Mu.Unlock()
-	one := v.ByProducer[producer]
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	one := v.byProducer[producer]
 	if one == nil {
-		one = new(Verification)
-		if v.ByProducer == nil {
-			v.ByProducer = make(map[int64]*Verification)
+		one = &Verification{producer: producer}
+		if v.byProducer == nil {
+			v.byProducer = make(map[int64]*Verification)
 		}
-		v.ByProducer[producer] = one
+		v.byProducer[producer] = one
 	}
 	one.users++
 	return one
 }
 
-// End is to be called once for each begin.
-func (v *Verifications) End(producer int64, one *Verification) {
-	v.Mu.Lock()
-	defer v.Mu.Unlock()
-	if one.users--; one.users == 0 && v.ByProducer[producer] == one {
-		delete(v.ByProducer, producer)
+// End releases the result of Begin.
+func (v *Verifications) End(one *Verification) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if one.users--; one.users == 0 && v.byProducer[one.producer] == one {
+		delete(v.byProducer, one.producer)
 	}
+}
+
+// BlockMarkers holds off markers until UnblockMarkers. It reports whether one, which may be nil, is still valid.
+func (v *Verifications) BlockMarkers(one *Verification) (valid bool) {
+	v.mu.Lock()
+	return one != nil && v.byProducer[one.producer] == one
+}
+
+// UnblockMarkers must follow each BlockMarkers, whatever that reported.
+func (v *Verifications) UnblockMarkers() { v.mu.Unlock() }
+
+// WriteMarker calls write while no verified write is in progress. Success invalidates the producer's verification.
+func (v *Verifications) WriteMarker(producer int64, write func() error) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	err := write()
+	if err == nil {
+		delete(v.byProducer, producer)
+	}
+	return err
+}
+
+// Len returns the number of producers with a valid verification.
+func (v *Verifications) Len() int {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return len(v.byProducer)
 }

@@ -1,0 +1,45 @@
+package brokertest
+
+import (
+	"testing"
+
+	"gregor/broker/internal/groups"
+	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/transactions"
+)
+
+// StartGroups starts a broker with kafkatest.QuickGroups and creates __consumer_offsets.
+func StartGroups(t *testing.T, dir string, settings ...string) (*Broker, *kafkatest.Client) {
+	t.Helper()
+	b := Start(t, dir, kafkatest.QuickGroups(settings...)...)
+	c := b.Dial()
+	c.FindCoordinator("g")
+	return b, c
+}
+
+// StartTxns is like StartGroups, and also creates __transaction_state.
+func StartTxns(t *testing.T, dir string, settings ...string) (*Broker, *kafkatest.Client) {
+	t.Helper()
+	settings = append([]string{"transaction.state.log.num.partitions", "4"}, settings...)
+	b := Start(t, dir, kafkatest.QuickGroups(settings...)...)
+	c := b.Dial()
+	c.FindTxnCoordinator("t")
+	return b, c
+}
+
+// LastStable returns the last stable offset of a partition.
+func (b *Broker) LastStable(topic string, partition int32) int64 {
+	return b.Topic(topic).Partition(partition).Log.LastStable()
+}
+
+// Groups returns the group coordinator.
+func (b *Broker) Groups() *groups.Coordinator { return Part[*groups.Coordinator](b) }
+
+// Transactions returns the transaction coordinator.
+func (b *Broker) Transactions() *transactions.Coordinator { return Part[*transactions.Coordinator](b) }
+
+// AwaitCoordinators waits until both coordinators have loaded and unloaded what their leadership requires.
+func (b *Broker) AwaitCoordinators() {
+	b.T.Helper()
+	kafkatest.WaitFor(b.T, func() bool { return b.Groups().Loading()+b.Transactions().Loading() == 0 })
+}

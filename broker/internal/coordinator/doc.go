@@ -1,0 +1,26 @@
+// Package coordinator is the runtime that the group and transaction coordinators share. It keeps state machines in the
+// partitions of an internal topic, and answers FindCoordinator.
+//
+// A key, such as a group id, hashes to a partition of the topic. The [Runtime] has a [Shard] for each partition that
+// this broker leads, and the shard has a [Slot] for each key, which holds a [Machine] behind a lock of its own.
+//
+// An event runs on the goroutine that brings it, usually a connection's. Its records are appended to the shard's [Log]
+// under the slot's lock, so the log has the order of the events. Nobody blocks on the sync: once the high watermark has
+// passed a write, the runtime tells the machine, which then responds.
+//
+// # Locks
+//
+// Outermost first. None is held over a sync, and no slot is locked under another of the same runtime.
+//
+//   - Slot.mu, held over appends
+//   - Log.mu
+//   - Shard.mu, loop.mu and timers.mu, which are leaves
+//
+// Runtime.mu is independent of these. It is taken while topics change, and only the locks of the catalog and of a log
+// are taken under it. Runtime.creationMu is a leaf.
+//
+// # Goroutines
+//
+// One goroutine completes writes and runs timers, and another loads and unloads shards. Stop waits for both, and for
+// those started by [Runtime.Go].
+package coordinator

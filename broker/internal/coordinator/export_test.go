@@ -1,0 +1,26 @@
+package coordinator
+
+import "gregor/broker/controller"
+
+func (r *Runtime[S]) Config() Config { return r.config }
+
+func (r *Runtime[S]) Definition() controller.NewTopic { return r.topic }
+
+// At is Find without the error.
+func (r *Runtime[S]) At(key string) S {
+	s, _ := r.Find(key)
+	return s
+}
+
+// Stall blocks the loop's goroutine until resume is closed.
+func (r *Runtime[S]) Stall(resume chan struct{}) {
+	r.loop.schedule(&timer{tick: func() { <-resume }}, 1)
+}
+
+func (l *Log) SetLoading() { l.state.Store(stateLoading) }
+
+func (l *Log) InFlight() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.inFlight)
+}

@@ -1,0 +1,106 @@
+package coordinator
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/loglimit"
+	"gregor/wire"
+)
+
+// Key types of FindCoordinator.
+const (
+	GroupKey       = 0
+	TransactionKey = 1
+)
+
+// batchedFindVersion is the first version of FindCoordinator with a list of keys.
+const batchedFindVersion = 4
+
+// Locator is what a Finder uses of a Runtime.
+type Locator interface {
+	Topic() string
+	EnsureTopic(context.Context) error
+	LeaderFor(key string, live *cluster.Snapshot) (int32, error)
+}
+
+// Finder answers FindCoordinator. The coordinator of a key is the leader of its partition of the internal topic.
+type Finder struct {
+	ByKeyType map[int8]Locator
+	Cluster   *cluster.Cache
+	// Node returns where the client of a connection reaches a broker.
+	Node   func(conn *wire.ConnInfo, id int32) (listeners.Node, bool)
+	Logger *slog.Logger
+
+	warnings loglimit.Limiter
+}
+
+// Routes returns the route of FindCoordinator.
+func (f *Finder) Routes() []api.Route {
+	return []api.Route{{Key: kmsg.FindCoordinator, MaxVersion: 6, Handle: api.Respond(f.handle)}}
+}
+
+func (f *Finder) handle(ctx context.Context, req api.Request, r *kmsg.FindCoordinatorRequest) kmsg.Response {
+	keys, success := r.CoordinatorKeys, "" // Kafka sends an error message even on success
+	if r.Version < batchedFindVersion {
+		keys, success = []string{r.CoordinatorKey}, "NONE"
+	}
+	locator, unavailable := f.prepare(ctx, r.CoordinatorType)
+	found := make([]kmsg.FindCoordinatorResponseCoordinator, len(keys))
+	for i, key := range keys {
+		out, err := &found[i], unavailable
+		out.Key, out.ErrorMessage = key, &success
+		if err == nil {
+			out.NodeID, out.Host, out.Port, err = f.locate(locator, key, req.Conn)
+		}
+		if err == nil {
+			continue
+		}
+		out.NodeID, out.Port, out.ErrorCode, out.ErrorMessage = -1, -1, kafkaerr.Code(err), kafkaerr.Message(err)
+		if kafkaerr.Of(err) != kerr.InvalidRequest && f.warnings.Allow() {
+			f.Logger.Warn("no coordinator", "type", r.CoordinatorType, "key", key, "error", err)
+		}
+	}
+	resp := kmsg.NewPtrFindCoordinatorResponse()
+	if r.Version >= batchedFindVersion {
+		resp.Coordinators = found
+		return resp
+	}
+	only := &found[0]
+	resp.NodeID, resp.Host, resp.Port = only.NodeID, only.Host, only.Port
+	resp.ErrorCode, resp.ErrorMessage = only.ErrorCode, only.ErrorMessage
+	return resp
+}
+
+// prepare returns the locator of a key type. It creates a missing topic before the response is sent, because a client
+// that is told to wait would only ask again.
+func (f *Finder) prepare(ctx context.Context, keyType int8) (Locator, error) {
+	l := f.ByKeyType[keyType]
+	if l == nil {
+		return nil, kerr.InvalidRequest
+	}
+	err := l.EnsureTopic(ctx)
+	switch kafkaerr.Of(err) {
+	case nil, kerr.InvalidRequest, kerr.CoordinatorNotAvailable:
+		return l, err
+	}
+	return nil, kafkaerr.New(kerr.CoordinatorNotAvailable, "%s could not be made: %v", l.Topic(), err)
+}
+
+func (f *Finder) locate(l Locator, key string, conn *wire.ConnInfo) (id int32, host string, port int32, err error) {
+	if id, err = l.LeaderFor(key, f.Cluster.Snapshot()); err != nil {
+		return 0, "", 0, err
+	}
+	if node, ok := f.Node(conn, id); ok {
+		return id, node.Host, node.Port, nil
+	}
+	return 0, "", 0, kafkaerr.New(kerr.CoordinatorNotAvailable,
+		"broker %d, which is the coordinator, has no listener %s", id, conn.Listener)
+}

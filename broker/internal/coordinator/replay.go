@@ -1,0 +1,129 @@
+package coordinator
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"gregor/broker/internal/replica"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+const (
+	// loadChunk is how many bytes of a log are read at once.
+	loadChunk = 1 << 20
+	// entryPrefix is how many bytes batch.EntrySize needs.
+	entryPrefix = batch.OverheadSize + 5
+	// stopInterval is how often a wait for the disk checks whether it should stop.
+	stopInterval = 10 * time.Millisecond
+)
+
+// Replay passes each record to visit, until the end of the log or until stop reports true, and returns the bytes read.
+// It then waits until they are durable, because an earlier leadership may have left writes in flight.
+func (l *Log) Replay(stop func() bool, visit func(*batch.Header, *batch.Record) error) (size int64, err error) {
+	p, r := l.Partition, replayer{visit: visit}
+	end := p.Log.EndOffset()
+	for from := p.Log.StartOffset(); from < end && !stop(); {
+		next, err := r.replayChunk(p, from)
+		if err != nil {
+			return 0, err
+		}
+		if next == from {
+			break // a gap at the end
+		}
+		from = next
+	}
+	if !l.AwaitDurable(end, stop) && !stop() {
+		return 0, cmp.Or(p.Log.Err(), log.ErrClosed)
+	}
+	return r.bytes, nil
+}
+
+// AwaitDurable blocks until the high watermark reaches offset. It reports false if it never will, or if stop says so.
+func (l *Log) AwaitDurable(offset int64, stop func() bool) bool {
+	stored, w := l.Partition.Log, make(signal, 1)
+	for stored.HighWatermark() < offset {
+		if stop() {
+			return false
+		}
+		if stored.Watch(w, offset, log.ToHighWatermark) {
+			return stored.HighWatermark() >= offset
+		}
+		select {
+		case <-w:
+		case <-time.After(stopInterval):
+			stored.Unwatch(w)
+		}
+	}
+	return true
+}
+
+// replayer holds the buffers of one Replay.
+type replayer struct {
+	visit  func(*batch.Header, *batch.Record) error
+	reader batch.Reader
+	record batch.Record
+	buf    []byte
+	bytes  int64 // of all batches so far
+}
+
+// replayChunk replays the batches of one read, and returns the offset to continue from.
+func (r *replayer) replayChunk(p *replica.Partition, from int64) (int64, error) {
+	slice, err := p.Log.Read(from, loadChunk, log.ToLogEnd, true)
+	if err != nil || slice.Size == 0 {
+		return from, err
+	}
+	defer slice.Release()
+	if cap(r.buf) < slice.Size {
+		r.buf = make([]byte, slice.Size)
+	}
+	b := r.buf[:slice.Size]
+	if _, err := slice.File.ReadAt(b, slice.Pos); err != nil {
+		return from, fmt.Errorf("reading %d bytes at %d: %w", slice.Size, slice.Pos, err)
+	}
+	damaged := func(offset int64, err error) error {
+		return fmt.Errorf("batch at offset %d of %s-%d: %w", offset, p.Topic.Name, p.Index, err)
+	}
+	next := from
+	for len(b) >= entryPrefix {
+		size, err := batch.EntrySize(b)
+		if err != nil {
+			return next, damaged(next, err)
+		}
+		if size > len(b) {
+			break // cut off by the size of the read
+		}
+		e, err := batch.ReadEntry(b[:size])
+		if err == nil {
+			err = r.replayBatch(b[:size], from)
+		}
+		if err != nil {
+			return next, damaged(next, err)
+		}
+		next = e.LastOffset + 1
+		r.bytes += int64(size)
+		b = b[size:]
+	}
+	return next, nil
+}
+
+// replayBatch verifies a batch and visits its records at and after offset from.
+func (r *replayer) replayBatch(b []byte, from int64) error {
+	if err := batch.Verify(b); err != nil {
+		return err
+	}
+	if err := r.reader.Reset(b, 0); err != nil {
+		return err
+	}
+	h := r.reader.Header()
+	for r.reader.Next(&r.record) {
+		if r.record.Offset < from {
+			continue
+		}
+		if err := r.visit(&h, &r.record); err != nil {
+			return err
+		}
+	}
+	return r.reader.Err()
+}

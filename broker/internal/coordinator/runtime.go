@@ -1,0 +1,141 @@
+package coordinator
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
+)
+
+// Config is what a Runtime needs.
+type Config struct {
+	Catalog *replica.Catalog
+	Logger  *slog.Logger
+	// Now is the wall clock, for records. Timers do not use it.
+	Now func() time.Time
+	// CreateTopic creates a topic, here or through the controller. It succeeds if the topic exists.
+	CreateTopic func(context.Context, controller.NewTopic) error
+	// PartitionCount reads a topic's number of partitions from the metadata. It returns 0 if there is no such topic.
+	PartitionCount func(ctx context.Context, topic string) (int, error)
+}
+
+// Loadable is a coordinator's state for one partition: a pointer to a struct that embeds a Shard and can fill it.
+type Loadable interface {
+	comparable
+	stateLog() *Log
+	// Load replays the log and returns the number of entries. It gives up as soon as stop reports true.
+	Load(ctx context.Context, stop func() bool) (entries int, err error)
+	// Unload drops all state, and tells waiting clients to find the coordinator again.
+	Unload()
+}
+
+// Runtime keeps an S for each partition of an internal topic that this broker leads.
+type Runtime[S Loadable] struct {
+	config   Config
+	topic    controller.NewTopic
+	newShard func(*Log) S
+	loop     *loop
+
+	current atomic.Pointer[assignment[S]] // nil while the topic is not known
+
+	creationMu sync.Mutex
+	creation   *creation // in progress, or nil
+
+	mu       sync.Mutex // guards changes of current, and the queues
+	toUnload []S
+	toLoad   []S
+	changes  signal // wakes the loader
+}
+
+// assignment is the topic and the shards that this broker leads. It is replaced as a whole.
+type assignment[S any] struct {
+	topic *replica.Topic
+	// count is the number of partitions that keys hash to, or 0 if not known yet. As in Kafka, it does not change
+	// when the topic grows.
+	count  int
+	shards []S // by partition; nil where this broker is not the leader
+}
+
+// New returns a runtime that creates topic when it is first needed. newShard returns an empty shard.
+func New[S Loadable](c Config, topic controller.NewTopic, newShard func(*Log) S) *Runtime[S] {
+	return &Runtime[S]{config: c, topic: topic, newShard: newShard, loop: newLoop(c.Now), changes: make(signal, 1)}
+}
+
+// Start starts the goroutines, which load the partitions that the Observer reports.
+func (r *Runtime[S]) Start() {
+	r.loop.running.Go(r.loop.run)
+	r.loop.running.Go(r.runLoader)
+}
+
+// Stop ends the goroutines and waits for them. No pending request is answered afterwards.
+func (r *Runtime[S]) Stop() {
+	r.loop.cancel()
+	r.loop.running.Wait()
+}
+
+// Go runs task on a new goroutine, unless the runtime has stopped. The task must return when its context ends.
+func (r *Runtime[S]) Go(task func(context.Context)) { r.loop.spawn(func() { task(r.loop.ctx) }) }
+
+// Track is like Log.Track, for a write to a partition of any other topic.
+func (r *Runtime[S]) Track(p *replica.Partition, w Waiter, last int64) {
+	l := &Log{Partition: p, loop: r.loop}
+	l.Track(w, 0, last, nil)
+}
+
+// Find returns the shard of a key, or nil and NOT_COORDINATOR if this broker does not lead it. A shard that cannot be
+// used is returned together with its Err.
+func (r *Runtime[S]) Find(key string) (S, *kerr.Error) {
+	var none S
+	if a := r.current.Load(); a != nil && a.count > 0 {
+		if s := a.shard(PartitionForKey(key, a.count)); s != none {
+			return s, s.stateLog().Err()
+		}
+	}
+	return none, kerr.NotCoordinator
+}
+
+// ShardOf returns the shard that is stored in p, or nil.
+func (r *Runtime[S]) ShardOf(p *replica.Partition) S {
+	var none S
+	if s := r.current.Load().shard(int(p.Index)); s != none && s.stateLog().Partition == p {
+		return s
+	}
+	return none
+}
+
+func (a *assignment[S]) shard(index int) (s S) {
+	if a != nil && index < len(a.shards) {
+		s = a.shards[index]
+	}
+	return s
+}
+
+// Shards returns the shards that this broker leads, including those that are loading or have failed.
+func (r *Runtime[S]) Shards() []S {
+	a := r.current.Load()
+	if a == nil {
+		return nil
+	}
+	var none S
+	return slices.DeleteFunc(slices.Clone(a.shards), func(s S) bool { return s == none || s.stateLog().Resigned() })
+}
+
+// Loading returns the number of shards that are still to be loaded or unloaded.
+func (r *Runtime[S]) Loading() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := len(r.toUnload)
+	for _, s := range r.Shards() {
+		if s.stateLog().state.Load() == stateLoading {
+			n++
+		}
+	}
+	return n
+}

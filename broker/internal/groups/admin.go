@@ -1,0 +1,156 @@
+package groups
+
+import (
+	"context"
+	"fmt"
+	"sort"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/api"
+	"gregor/wire"
+)
+
+// describeNotFoundVersion is the first version of DescribeGroups that reports GROUP_ID_NOT_FOUND (KIP-1043). Before it,
+// an unknown group is "Dead" without an error.
+const describeNotFoundVersion = 6
+
+func (c *Coordinator) handleDescribe(_ context.Context, req api.Request, r *kmsg.DescribeGroupsRequest) kmsg.Response {
+	resp := kmsg.NewPtrDescribeGroupsResponse()
+	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, 0, len(r.Groups))
+	for _, id := range api.Distinct(r.Groups) {
+		out := c.describeGroup(id, r.Version)
+		out.AuthorizedOperations = api.OperationsNotRequested
+		if r.IncludeAuthorizedOperations && out.ErrorCode == 0 {
+			out.AuthorizedOperations = req.AuthorizedOperations(api.Group(id))
+		}
+		resp.Groups = append(resp.Groups, out)
+	}
+	return resp
+}
+
+func (c *Coordinator) describeGroup(id string, version int16) kmsg.DescribeGroupsResponseGroup {
+	out := kmsg.NewDescribeGroupsResponseGroup()
+	out.Group = id
+	out.Members = []kmsg.DescribeGroupsResponseGroupMember{}
+	p, err := c.Find(id)
+	if err != nil {
+		out.ErrorCode = err.Code
+		return out
+	}
+	if p.Read(id, func(g *group.Group) { out = g.Describe() }) {
+		return out
+	}
+	if p.Resigned() {
+		return c.describeGroup(id, version) // the group may have been unloaded just now
+	}
+	out.State = group.Dead.String()
+	if version >= describeNotFoundVersion {
+		text := fmt.Sprintf("Group %s not found.", id)
+		out.ErrorCode, out.ErrorMessage = kerr.GroupIDNotFound.Code, &text
+	}
+	return out
+}
+
+// classicType is the type of all groups here, as ListGroups names it.
+const classicType = "classic"
+
+func (c *Coordinator) handleList(_ context.Context, _ api.Request, r *kmsg.ListGroupsRequest) kmsg.Response {
+	resp := kmsg.NewPtrListGroupsResponse()
+	resp.Groups = []kmsg.ListGroupsResponseGroup{}
+	for _, p := range c.Shards() {
+		if err := p.Err(); err != nil {
+			// A list without the groups of that partition would look complete.
+			if resp.ErrorCode = err.Code; err == kerr.NotCoordinator {
+				resp.ErrorCode = kerr.CoordinatorNotAvailable.Code
+			}
+			resp.Groups = []kmsg.ListGroupsResponseGroup{}
+			return resp
+		}
+		for _, s := range p.Slots() {
+			one := kmsg.NewListGroupsResponseGroup()
+			one.Group, one.GroupType = s.Key, classicType
+			ok := s.Read(func(g *group.Group) {
+				one.ProtocolType, one.GroupState = g.ProtocolType(), g.State().String()
+			})
+			if ok && matchesFilter(r.StatesFilter, one.GroupState) && matchesFilter(r.TypesFilter, classicType) {
+				resp.Groups = append(resp.Groups, one)
+			}
+		}
+	}
+	sort.Slice(resp.Groups, func(i, j int) bool { return resp.Groups[i].Group < resp.Groups[j].Group })
+	return resp
+}
+
+// matchesFilter reports whether filter is empty or contains value, ignoring case.
+func matchesFilter(filter []string, value string) bool {
+	for _, f := range filter {
+		if strings.EqualFold(f, value) {
+			return true
+		}
+	}
+	return len(filter) == 0
+}
+
+func (c *Coordinator) handleDelete(_ context.Context, req api.Request) wire.Reply {
+	r := req.Body.(*kmsg.DeleteGroupsRequest)
+	d := &pendingDeleteGroups{wake: req.Wake, resp: kmsg.NewPtrDeleteGroupsResponse()}
+	for _, id := range api.Distinct(r.Groups) {
+		one := kmsg.NewDeleteGroupsResponseGroup()
+		one.Group = id
+		d.resp.Groups = append(d.resp.Groups, one)
+	}
+	d.left.Store(int32(len(d.resp.Groups)) + 1)
+	for i := range d.resp.Groups {
+		one := &deleteResult{d, &d.resp.Groups[i]}
+		p, err := c.Find(one.out.Group)
+		if err != nil {
+			one.receive(group.Reply{Err: err})
+			continue
+		}
+		p.Event(one.out.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Delete(at, one) })
+	}
+	d.left.Add(-1)
+	return api.Await(d)
+}
+
+// pendingDeleteGroups is a DeleteGroups that waits for its tombstones to be durable.
+type pendingDeleteGroups struct {
+	wake func()
+	resp *kmsg.DeleteGroupsResponse
+	left atomic.Int32 // groups without a result, and one for the handler
+}
+
+// deleteResult receives the result of one group.
+type deleteResult struct {
+	deletion *pendingDeleteGroups
+	out      *kmsg.DeleteGroupsResponseGroup
+}
+
+func (d *deleteResult) receive(r group.Reply) {
+	if r.Err != nil {
+		d.out.ErrorCode = r.Err.Code
+	}
+	if d.deletion.left.Add(-1) == 0 {
+		d.deletion.wake()
+	}
+}
+
+// Poll implements wire.Pending.
+func (d *pendingDeleteGroups) Poll(time.Time) (wire.Reply, bool) {
+	if d.left.Load() > 0 {
+		return wire.Reply{}, false
+	}
+	return wire.Reply{Body: wire.Message(d.resp)}, true
+}
+
+// Deadline implements wire.Pending. There is none, because every write completes or fails.
+func (d *pendingDeleteGroups) Deadline() time.Time { return time.Time{} }
+
+// Cancel implements wire.Pending.
+func (d *pendingDeleteGroups) Cancel() {}

@@ -1,0 +1,98 @@
+package groups
+
+import (
+	"context"
+
+	"gregor/broker/group"
+)
+
+// The log cleaner compacts __consumer_offsets like any topic, but not its active segment of up to 100 MiB, which every
+// start would have to read for just a few groups. So when a partition has grown well beyond its live records, the
+// coordinator appends them again and, once they are durable, moves the log start up to them. That keeps the next load
+// short even before the segments below are deleted.
+//
+// Every suffix of the log that includes such a rewrite yields the same groups, so it does no harm if a crash loses the
+// new log start. A partition with records of other group types, transactions or newer versions is left alone.
+
+const (
+	// compactMin is the least growth that is worth a rewrite, in bytes.
+	compactMin = 16 << 20
+	// compactRatio is how large a partition may grow, as a multiple of its live bytes.
+	compactRatio = 3
+	// compactBatch is the approximate size of the batches of a rewrite, in bytes.
+	compactBatch = 64 << 10
+)
+
+func (p *shard) requestCompaction() {
+	if p.foreign.Load() || p.grown.Load() < compactMin || !p.compacting.CompareAndSwap(false, true) {
+		return
+	}
+	select {
+	case p.c.toCompact <- p:
+	default:
+		p.compacting.Store(false) // another append will ask again
+	}
+}
+
+// compact rewrites the live records and moves the log start to them.
+func (p *shard) compact(ctx context.Context) error {
+	l := p.Partition.Log
+	start, size := l.EndOffset(), int64(0)
+	last := int64(-1)
+	for _, s := range p.Slots() {
+		n, end, err := p.rewrite(s)
+		if err != nil {
+			return err
+		}
+		size += n
+		last = max(last, end)
+	}
+	if p.foreign.Load() {
+		return nil // a transaction began meanwhile, and its offsets were not rewritten
+	}
+	if last >= 0 && !p.AwaitDurable(last+1, func() bool { return ctx.Err() != nil }) {
+		return l.Err()
+	}
+	if _, err := p.Epoch(); err != nil {
+		return err
+	}
+	// Without live records nothing was waited for, and the log start must not pass the high watermark.
+	if err := l.AdvanceStart(min(start, l.HighWatermark())); err != nil {
+		return err
+	}
+	p.grown.Store(size)
+	p.compactAt.Store(max(compactMin, compactRatio*size))
+	return nil
+}
+
+// rewrite appends a group's records again. It returns their size and the last offset, or -1 if there are none. The
+// group stays locked, so that no newer record can come before them in the log.
+func (p *shard) rewrite(s *slot) (size, last int64, err error) {
+	last = -1
+	if !s.Acquire() {
+		return 0, last, nil
+	}
+	defer s.Release()
+	if p.foreign.Load() { // the rewritten offsets would override those that a transaction has yet to commit
+		return 0, last, nil
+	}
+	var records []group.Record
+	pending := 0
+	flush := func() {
+		if err != nil || len(records) == 0 {
+			return
+		}
+		if last, err = p.appendRecords(records); err == nil {
+			size += int64(pending)
+		}
+		records, pending = records[:0], 0
+	}
+	for r := range s.Machine().Snapshot {
+		records = append(records, r)
+		if pending += len(r.Key) + len(r.Value); pending >= compactBatch {
+			flush()
+		}
+	}
+	flush()
+	return size, last, err
+}

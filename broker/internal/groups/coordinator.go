@@ -1,0 +1,139 @@
+package groups
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/group"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/transactions"
+)
+
+// Config is what a Coordinator needs.
+type Config struct {
+	coordinator.Config
+	// Settings are those at the start. The coordinator uses none that can change at run time.
+	Settings     *config.Server
+	Transactions *transactions.Coordinator
+}
+
+// Coordinator is a broker's group coordinator.
+type Coordinator struct {
+	*coordinator.Runtime[*shard]
+	config    Config
+	limits    group.Config
+	toCompact chan *shard
+}
+
+// New returns a coordinator that is not started yet.
+func New(conf Config) *Coordinator {
+	c := &Coordinator{config: conf, limits: groupConfig(conf.Settings), toCompact: make(chan *shard, 64)}
+	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings), c.newShard)
+	return c
+}
+
+func groupConfig(s *config.Server) group.Config {
+	return group.Config{
+		MinSession:   s.GroupMinSession,
+		MaxSession:   s.GroupMaxSession,
+		InitialDelay: s.GroupInitialDelay,
+		MaxSize:      int(s.GroupMaxSize),
+		Retention:    s.OffsetsRetention,
+	}
+}
+
+// Topic returns the definition of __consumer_offsets, which is the same as Kafka's.
+func Topic(s *config.Server) controller.NewTopic {
+	return controller.NewTopic{
+		Name:        replica.OffsetsTopic,
+		Partitions:  s.OffsetsTopicPartitions,
+		Replication: s.OffsetsTopicReplication,
+		Config: map[string]*string{
+			"cleanup.policy":   new("compact"),
+			"compression.type": new("producer"),
+			"segment.bytes":    new(strconv.Itoa(int(s.OffsetsTopicSegmentBytes))),
+		},
+	}
+}
+
+// Start begins to load the stored groups.
+func (c *Coordinator) Start() {
+	c.Runtime.Start()
+	c.Go(c.maintain)
+}
+
+// Routes returns the requests that the coordinator serves.
+func (c *Coordinator) Routes() []api.Route {
+	return []api.Route{
+		{Key: kmsg.JoinGroup, MaxVersion: 9, Handle: c.handleJoinGroup},
+		{Key: kmsg.SyncGroup, MaxVersion: 5, Handle: c.handleSyncGroup},
+		{Key: kmsg.Heartbeat, MaxVersion: 4, Handle: c.handleHeartbeat},
+		{Key: kmsg.LeaveGroup, MaxVersion: 5, Handle: c.handleLeaveGroup},
+		{Key: kmsg.OffsetCommit, MaxVersion: 10, Handle: c.handleOffsetCommit},
+		{Key: kmsg.TxnOffsetCommit, MaxVersion: 6, Handle: c.handleTxnOffsetCommit},
+		{Key: kmsg.OffsetFetch, MaxVersion: 10, Handle: api.Respond(c.handleOffsetFetch)},
+		{Key: kmsg.OffsetDelete, MaxVersion: 0, Handle: c.handleOffsetDelete},
+		{Key: kmsg.DescribeGroups, MaxVersion: 6, Handle: api.Respond(c.handleDescribe)},
+		{Key: kmsg.ListGroups, MaxVersion: 5, Handle: api.Respond(c.handleList)},
+		{Key: kmsg.DeleteGroups, MaxVersion: 3, Handle: c.handleDelete},
+	}
+}
+
+// Observer returns the runtime's observer, extended to remove the offsets of deleted topics.
+func (c *Coordinator) Observer() replica.Observer {
+	o := c.Runtime.Observer()
+	dropShards := o.TopicRemoved
+	o.TopicRemoved = func(t *replica.Topic, deleted bool) {
+		dropShards(t, deleted)
+		if deleted {
+			c.removeOffsets(t.Name)
+		}
+	}
+	return o
+}
+
+func (c *Coordinator) removeOffsets(topic string) {
+	for _, p := range c.Shards() {
+		for _, s := range p.Slots() {
+			s.Event(func(g *group.Group, at group.Instant) group.Effects { return g.RemoveTopic(at, topic) })
+		}
+	}
+}
+
+// maintain expires offsets and compacts shards until ctx ends.
+func (c *Coordinator) maintain(ctx context.Context) {
+	ticker := time.NewTicker(c.config.Settings.OffsetsRetentionCheck)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case p := <-c.toCompact:
+			if err := p.compact(ctx); err != nil {
+				c.config.Logger.Warn("partition of "+replica.OffsetsTopic+" was not compacted",
+					"partition", p.Partition.Index, "error", err)
+			}
+			p.compacting.Store(false)
+		case <-ticker.C:
+			c.expire()
+		}
+	}
+}
+
+func (c *Coordinator) expire() {
+	for _, p := range c.Shards() {
+		if p.Err() != nil {
+			continue
+		}
+		for _, s := range p.Slots() {
+			s.Event((*group.Group).Expire)
+		}
+	}
+}

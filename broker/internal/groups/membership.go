@@ -1,0 +1,138 @@
+package groups
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/api"
+	"gregor/wire"
+)
+
+// JoinGroup, SyncGroup, Heartbeat and LeaveGroup make up the classic group protocol.
+
+func (c *Coordinator) handleJoinGroup(_ context.Context, req api.Request) wire.Reply {
+	r := req.Body.(*kmsg.JoinGroupRequest)
+	p, err := c.findForMember(r.Group)
+	if err != nil {
+		resp := kmsg.NewPtrJoinGroupResponse()
+		resp.ErrorCode, resp.Generation, resp.MemberID = err.Code, -1, r.MemberID
+		return wire.Reply{Body: wire.Message(resp)}
+	}
+	caller := group.Caller{ClientID: req.ClientID, Host: callerHost(req.Conn), Unique: newUUID()}
+	a := newPendingResponse(req, p, r.Group)
+	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Join(at, a, caller, r) })
+	return api.Await(a)
+}
+
+func (c *Coordinator) handleSyncGroup(_ context.Context, req api.Request) wire.Reply {
+	r := req.Body.(*kmsg.SyncGroupRequest)
+	p, err := c.findForMember(r.Group)
+	if err != nil {
+		resp := kmsg.NewPtrSyncGroupResponse()
+		resp.ErrorCode = err.Code
+		return wire.Reply{Body: wire.Message(resp)}
+	}
+	a := newPendingResponse(req, p, r.Group)
+	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Sync(at, a, r) })
+	return api.Await(a)
+}
+
+// handleHeartbeat reports no error while the group is loading: its members are alive and need not do anything.
+func (c *Coordinator) handleHeartbeat(_ context.Context, req api.Request) wire.Reply {
+	r := req.Body.(*kmsg.HeartbeatRequest)
+	p, err := c.findForMember(r.Group)
+	if err != nil {
+		resp := kmsg.NewPtrHeartbeatResponse()
+		if err != kerr.CoordinatorLoadInProgress {
+			resp.ErrorCode = err.Code
+		}
+		return wire.Reply{Body: wire.Message(resp)}
+	}
+	a := newPendingResponse(req, p, r.Group)
+	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Heartbeat(at, a, r) })
+	return api.Await(a)
+}
+
+func (c *Coordinator) handleLeaveGroup(_ context.Context, req api.Request) wire.Reply {
+	r := req.Body.(*kmsg.LeaveGroupRequest)
+	p, err := c.findForMember(r.Group)
+	if err != nil {
+		resp := kmsg.NewPtrLeaveGroupResponse()
+		resp.ErrorCode = err.Code
+		return wire.Reply{Body: wire.Message(resp)}
+	}
+	a := newPendingResponse(req, p, r.Group)
+	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Leave(at, a, r) })
+	return api.Await(a)
+}
+
+// findForMember is like Find, but rejects the empty group id, which is valid only for offsets.
+func (c *Coordinator) findForMember(id string) (*shard, *kerr.Error) {
+	if id == "" {
+		return nil, kerr.InvalidGroupID
+	}
+	return c.Find(id)
+}
+
+// callerHost returns the client's address as Kafka shows it.
+func callerHost(conn *wire.ConnInfo) string {
+	if conn.Remote == nil {
+		return "/"
+	}
+	host, _, err := net.SplitHostPort(conn.Remote.String())
+	if err != nil {
+		return "/" + conn.Remote.String()
+	}
+	return "/" + host
+}
+
+// newUUID returns a random UUID (version 4) in Java's format, for member ids.
+func newUUID() string {
+	var b [16]byte
+	rand.Read(b[:]) //nolint:errcheck // it never fails
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+}
+
+// pendingResponse is a member's request that waits for the group's response.
+type pendingResponse struct {
+	wake  func()
+	p     *shard
+	group string
+	resp  atomic.Pointer[kmsg.Response]
+}
+
+func newPendingResponse(req api.Request, p *shard, group string) *pendingResponse {
+	return &pendingResponse{wake: req.Wake, p: p, group: group}
+}
+
+func (a *pendingResponse) receive(r group.Reply) {
+	a.resp.Store(&r.Response)
+	a.wake()
+}
+
+// Poll implements wire.Pending.
+func (a *pendingResponse) Poll(time.Time) (wire.Reply, bool) {
+	if resp := a.resp.Load(); resp != nil {
+		return wire.Reply{Body: wire.Message(*resp)}, true
+	}
+	return wire.Reply{}, false
+}
+
+// Deadline implements wire.Pending. The group's own timers end every wait.
+func (a *pendingResponse) Deadline() time.Time { return time.Time{} }
+
+// Cancel implements wire.Pending.
+func (a *pendingResponse) Cancel() {
+	if s := a.p.Slot(a.group); s != nil {
+		s.Event(func(g *group.Group, at group.Instant) group.Effects { return g.Cancel(at, a) })
+	}
+}

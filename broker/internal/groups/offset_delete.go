@@ -1,0 +1,93 @@
+package groups
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/api"
+	"gregor/wire"
+)
+
+// handleOffsetDelete deletes offsets of topics that no member subscribes to (KIP-496).
+func (c *Coordinator) handleOffsetDelete(_ context.Context, req api.Request) wire.Reply {
+	r := req.Body.(*kmsg.OffsetDeleteRequest)
+	d := &pendingOffsetDelete{wake: req.Wake, resp: kmsg.NewPtrOffsetDeleteResponse()}
+	d.resp.Topics = []kmsg.OffsetDeleteResponseTopic{}
+	p, err := c.findForMember(r.Group)
+	if err != nil {
+		d.resp.ErrorCode = err.Code
+		return wire.Reply{Body: wire.Message(d.resp)}
+	}
+	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects {
+		if err := g.CheckOffsetDelete(); err != nil {
+			d.resp.ErrorCode = err.Code
+			return group.Effects{Replies: []group.Reply{{To: d}}}
+		}
+		return g.DeleteOffsets(at, d, c.deletableOffsets(g, r, d))
+	})
+	return api.Await(d)
+}
+
+// deletableOffsets fills in the response and returns the partitions whose offsets are to be deleted.
+func (c *Coordinator) deletableOffsets(
+	g *group.Group, r *kmsg.OffsetDeleteRequest, d *pendingOffsetDelete,
+) []group.Partition {
+	var all []group.Partition
+	for i := range r.Topics {
+		in := &r.Topics[i]
+		out := kmsg.NewOffsetDeleteResponseTopic()
+		out.Topic = in.Topic
+		t := c.config.Catalog.ByName(in.Topic)
+		for j := range in.Partitions {
+			res := kmsg.NewOffsetDeleteResponseTopicPartition()
+			res.Partition = in.Partitions[j].Partition
+			switch {
+			case t == nil || t.Partition(res.Partition) == nil:
+				res.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			case g.Subscribed(in.Topic):
+				res.ErrorCode = kerr.GroupSubscribedToTopic.Code
+			default:
+				all = append(all, group.Partition{Topic: in.Topic, Number: res.Partition})
+			}
+			out.Partitions = append(out.Partitions, res)
+		}
+		d.resp.Topics = append(d.resp.Topics, out)
+	}
+	return all
+}
+
+// pendingOffsetDelete is an OffsetDelete that waits for its tombstones to be durable.
+type pendingOffsetDelete struct {
+	wake func()
+	resp *kmsg.OffsetDeleteResponse
+	done atomic.Pointer[group.Reply]
+}
+
+func (d *pendingOffsetDelete) receive(r group.Reply) {
+	d.done.Store(&r)
+	d.wake()
+}
+
+// Poll implements wire.Pending.
+func (d *pendingOffsetDelete) Poll(time.Time) (wire.Reply, bool) {
+	r := d.done.Load()
+	if r == nil {
+		return wire.Reply{}, false
+	}
+	if r.Err != nil {
+		d.resp.ErrorCode = r.Err.Code
+		d.resp.Topics = []kmsg.OffsetDeleteResponseTopic{}
+	}
+	return wire.Reply{Body: wire.Message(d.resp)}, true
+}
+
+// Deadline implements wire.Pending. There is none, because every write completes or fails.
+func (d *pendingOffsetDelete) Deadline() time.Time { return time.Time{} }
+
+// Cancel implements wire.Pending.
+func (d *pendingOffsetDelete) Cancel() {}

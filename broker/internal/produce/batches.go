@@ -1,0 +1,73 @@
+package produce
+
+import (
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replica"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// appendBatch checks one record batch and appends it. It modifies records in place. A duplicate from an idempotent
+// producer is not an error.
+func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool, t *transaction) (log.Appended, error) {
+	if err := p.CheckLeader(); err != nil {
+		return log.Appended{}, err
+	}
+	conf := p.Topic.Config()
+	checker := h.checkers.Get().(*batch.Checker)
+	header, err := checker.Check(records, batchRules(conf, noZstd, h.config.Now()))
+	h.checkers.Put(checker)
+	if err != nil {
+		return log.Appended{}, err
+	}
+	if header.Transactional() {
+		if err := t.enter(p, &header); err != nil {
+			return log.Appended{}, err
+		}
+		defer t.leave(p)
+	}
+	if conf.Magic < 2 {
+		return h.storeSet(p, records, setOptions(conf, header.Codec()))
+	}
+	if want := conf.Compression.Codec; want != config.CodecProducer && batch.Codec(want) != header.Codec() {
+		if records, header, err = h.recompress(records, batch.Codec(want), int(conf.MaxMessageBytes)); err != nil {
+			return log.Appended{}, err
+		}
+	}
+	write := p.Log.Append
+	if header.Transactional() && t.version >= addPartitionsVersion {
+		write = p.Log.AppendFromZero
+	}
+	appended, err := write(records, header, p.LeaderEpoch())
+	h.config.DiskAlarm.NoteAppend(err)
+	return appended, err
+}
+
+// recompress returns a copy of a batch with the codec of the topic's compression.type.
+func (h *Handler) recompress(records []byte, codec batch.Codec, maxBytes int) ([]byte, batch.Header, error) {
+	c := h.converters.Get().(*batch.Converter)
+	defer h.converters.Put(c)
+	out, err := c.Recompress(nil, records, codec, maxBytes, 0)
+	if err != nil {
+		return nil, batch.Header{}, err
+	}
+	header, err := batch.ReadHeader(out)
+	return out, header, err
+}
+
+// batchRules returns what a topic requires of a batch.
+func batchRules(t *config.Topic, noZstd bool, now time.Time) batch.Rules {
+	return batch.Rules{
+		RequireKey:    t.CleanupPolicy.Compact,
+		LogAppendTime: t.TimestampType == config.LogAppendTime,
+		Now:           now.UnixMilli(),
+		BeforeMax:     t.TimestampBeforeMaxMs,
+		AfterMax:      t.TimestampAfterMaxMs,
+		MaxBytes:      int(t.MaxMessageBytes),
+		// Kafka's default, 2 GiB, would not bound anything.
+		MaxDecompressed: min(int64(t.MaxDecompressedBytes), batch.DefaultMaxDecompressed),
+		NoZstd:          noZstd,
+	}
+}

@@ -1,0 +1,207 @@
+package produce
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/transactions"
+	"gregor/log"
+	"gregor/log/batch"
+	"gregor/wire"
+)
+
+// The first versions of Produce with a feature.
+const (
+	batchVersion         = 3 // record batches instead of message sets
+	storageErrorVersion  = 4 // the client understands KAFKA_STORAGE_ERROR
+	zstdVersion          = 7
+	abortableVersion     = 11 // the client understands TRANSACTION_ABORTABLE
+	addPartitionsVersion = 12 // the request adds its partitions to the transaction
+	topicIDVersion       = 13
+)
+
+// Config is what a Handler needs.
+type Config struct {
+	Catalog      *replica.Catalog
+	Transactions *transactions.Coordinator
+	Conversions  *conversion.Counter
+	DiskAlarm    *replica.DiskAlarm
+	// Now is the wall clock for record timestamps.
+	Now func() time.Time
+}
+
+// Handler serves Produce.
+type Handler struct {
+	config      Config
+	checkers    sync.Pool // of *batch.Checker
+	converters  sync.Pool // of *batch.Converter
+	setBuilders sync.Pool // of *setBuilder
+}
+
+// New returns a Handler.
+func New(c Config) *Handler {
+	h := &Handler{config: c}
+	h.checkers.New = func() any { return new(batch.Checker) }
+	h.converters.New = func() any { return new(batch.Converter) }
+	h.setBuilders.New = func() any { return new(setBuilder) }
+	return h
+}
+
+// Routes returns the route of Produce.
+func (h *Handler) Routes() []api.Route {
+	return []api.Route{{Key: kmsg.Produce, MaxVersion: 13, Handle: h.handle}}
+}
+
+// request is a Produce request in progress.
+type request struct {
+	api.Request
+	body  *kmsg.ProduceRequest
+	txn   transaction
+	waits []syncWait // the batches that the response must wait for
+}
+
+func (h *Handler) handle(_ context.Context, in api.Request) wire.Reply {
+	body := in.Body.(*kmsg.ProduceRequest)
+	req := request{Request: in, body: body, txn: h.transactionOf(body)}
+	if guard := req.txn.guard; guard != nil && guard.NeedsPrepare() {
+		return h.produceWhenPrepared(req)
+	}
+	return h.produce(&req)
+}
+
+// produce appends the batches of a request and responds as its acks ask.
+func (h *Handler) produce(req *request) wire.Reply {
+	resp := kmsg.NewPtrProduceResponse()
+	failed := h.appendAll(req, resp)
+	switch {
+	case req.body.Acks == 0 && failed != nil:
+		return wire.Reply{Close: fmt.Sprintf("produce with acks 0 failed: %v", failed)}
+	case req.body.Acks == 0:
+		return wire.Reply{Silent: true}
+	case len(req.waits) == 0:
+		return wire.Reply{Body: wire.Message(resp)}
+	}
+	// The timeout limits only the wait. The batches stay written when it passes.
+	now, timeout := time.Now(), time.Duration(max(req.body.TimeoutMillis, 0))*time.Millisecond
+	p := &pendingSync{resp: resp, waits: req.waits, wake: req.Wake, deadline: now.Add(timeout)}
+	if reply, ready := p.Poll(now); ready {
+		return reply
+	}
+	return wire.Reply{Pending: p, Pipeline: true}
+}
+
+// appendAll appends to every partition and fills in resp. It returns one of the failures, for acks=0.
+func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed error) {
+	if guard := req.txn.guard; guard != nil {
+		guard.Begin()
+		defer guard.End()
+	}
+	r := req.body
+	resp.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
+	for i := range r.Topics {
+		in, out := &r.Topics[i], &resp.Topics[i]
+		out.Topic, out.TopicID = in.Topic, in.TopicID
+		out.Partitions = make([]result, len(in.Partitions))
+		t, err := h.findTopic(req, in)
+		for j := range in.Partitions {
+			res := &out.Partitions[j]
+			res.Default()
+			res.Partition = in.Partitions[j].Partition
+			appendErr := err
+			if err == nil {
+				appendErr = h.appendPartition(req, t, &in.Partitions[j], res)
+			}
+			if appendErr != nil {
+				setError(res, appendErr)
+				if r.Version < storageErrorVersion && res.ErrorCode == kerr.KafkaStorageError.Code {
+					res.ErrorCode = kerr.NotLeaderForPartition.Code // which old clients retry on
+				}
+				failed = appendErr
+			}
+		}
+	}
+	return failed
+}
+
+// findTopic returns the topic of one entry, after the checks that apply to all its partitions.
+func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replica.Topic, error) {
+	r := req.body
+	if r.Acks < -1 || r.Acks > 1 {
+		return nil, fmt.Errorf("acks is %d, allowed are -1, 0 and 1: %w", r.Acks, kerr.InvalidRequiredAcks)
+	}
+	t, unknown := h.lookup(r.Version, in)
+	if t == nil {
+		return nil, unknown
+	}
+	if t.Internal && req.ClientID != "__admin_client" {
+		return nil, fmt.Errorf("topic %s is internal: %w", t.Name, kerr.InvalidTopicException)
+	}
+	return t, nil
+}
+
+// lookup finds a topic by id or by name. It also returns the error that applies if the topic is nil.
+func (h *Handler) lookup(version int16, in *kmsg.ProduceRequestTopic) (*replica.Topic, *kerr.Error) {
+	if version >= topicIDVersion {
+		return h.config.Catalog.ByID(in.TopicID), kerr.UnknownTopicID
+	}
+	return h.config.Catalog.ByName(in.Topic), kerr.UnknownTopicOrPartition
+}
+
+// appendPartition appends the records for one partition, and fills in res on success.
+func (h *Handler) appendPartition(
+	req *request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, res *result,
+) error {
+	r := req.body
+	part := t.Partition(in.Partition)
+	if part == nil {
+		return kerr.UnknownTopicOrPartition
+	}
+	if err := part.CheckOpen(t.Config().Writable, "gregor.write.enabled"); err != nil {
+		return err
+	}
+	if want := t.Config().MinInsyncReplicas; r.Acks == -1 && want > 1 {
+		if err := part.CheckLeader(); err != nil {
+			return err
+		}
+		res.LogStartOffset = part.Log.StartOffset()
+		return fmt.Errorf("min.insync.replicas of %s is %d and one replica is in sync: %w",
+			t.Name, want, kerr.NotEnoughReplicas)
+	}
+	var appended log.Appended
+	var err error
+	if r.Version < batchVersion {
+		appended, err = h.appendSet(part, in.Records, &req.txn)
+	} else {
+		appended, err = h.appendBatch(part, in.Records, r.Version < zstdVersion, &req.txn)
+	}
+	if err != nil {
+		if reportsLogStart(err) {
+			res.LogStartOffset = part.Log.StartOffset()
+		}
+		return err
+	}
+	h.noteConverted(req.Request, t, in.Records, appended)
+	res.BaseOffset = appended.BaseOffset
+	res.LogAppendTime = -1
+	// For a duplicate Kafka sends the timestamp of the stored batch, whatever the topic's timestamp type.
+	if appended.Duplicate || t.Config().TimestampType == config.LogAppendTime && appended.LastOffset >= 0 {
+		res.LogAppendTime = appended.Timestamp
+	}
+	res.LogStartOffset = part.Log.StartOffset()
+	if r.Acks != -1 {
+		// With acks=0 too: the next request on the same connection finds the records in Kafka.
+		part.Acknowledge(appended.LastOffset + 1)
+	} else if part.Log.HighWatermark() <= appended.LastOffset {
+		req.waits = append(req.waits, syncWait{log: part.Log, last: appended.LastOffset, res: res})
+	}
+	return nil
+}

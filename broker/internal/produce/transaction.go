@@ -1,0 +1,161 @@
+package produce
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/transactions"
+	"gregor/broker/txn"
+	"gregor/log/batch"
+	"gregor/wire"
+)
+
+// transaction decides whether the transactional batches of a request may be written (KIP-98, KIP-890).
+type transaction struct {
+	version int16               // of the request
+	guard   *transactions.Guard // nil if err is set or verification is off
+	err     error               // rejects every transactional batch
+}
+
+// transactionOf returns the transaction of a request. Without transactional batches it allocates nothing.
+func (h *Handler) transactionOf(r *kmsg.ProduceRequest) transaction {
+	w, found, err := h.transactionalWrite(r)
+	t := transaction{version: r.Version, err: err}
+	switch {
+	case err != nil:
+	case !found || w.TransactionalID == "":
+		t.err = kerr.TransactionalIDAuthorizationFailed
+	case h.config.Transactions.Verifies(w):
+		guard, err := h.config.Transactions.Guard(w)
+		t.guard, t.err = guard, t.errorForVersion(err)
+	}
+	return t
+}
+
+// transactionalWrite describes the transactional batches of a request, and reports whether there are any.
+func (h *Handler) transactionalWrite(r *kmsg.ProduceRequest) (w transactions.Write, found bool, err error) {
+	w.AddPartitions = r.Version >= addPartitionsVersion
+	if r.TransactionID != nil {
+		w.TransactionalID = *r.TransactionID
+	}
+	for i := range r.Topics {
+		in := &r.Topics[i]
+		for j := range in.Partitions {
+			p := &in.Partitions[j]
+			if !isTransactional(p.Records) {
+				continue
+			}
+			found = true
+			header, err := batch.ReadHeader(p.Records)
+			if err != nil {
+				continue // the check of the batch reports it
+			}
+			sender := txn.Producer{ID: header.ProducerID, Epoch: header.ProducerEpoch}
+			if len(w.Partitions) > 0 && sender != w.Producer {
+				return w, true, fmt.Errorf("transactional batches of several producers in one request: %w",
+					kerr.InvalidProducerIDMapping)
+			}
+			w.Producer = sender
+			if t, _ := h.lookup(r.Version, in); t != nil && t.Partition(p.Partition) != nil {
+				w.Partitions = append(w.Partitions, txn.Partition{Topic: t.Name, Number: p.Partition})
+			}
+		}
+	}
+	return w, found, nil
+}
+
+// isTransactional reads the attribute from a batch that has not been checked yet.
+func isTransactional(b []byte) bool {
+	return len(b) >= batch.HeaderSize && b[batch.MagicPos] == 2 &&
+		b[batch.AttributesPos+1]&batch.AttrTransactional != 0
+}
+
+// enter returns nil if a transactional batch may be appended to p now. The caller must then call leave.
+func (t *transaction) enter(p *replica.Partition, header *batch.Header) error {
+	if t.guard == nil {
+		return t.err
+	}
+	return t.errorForVersion(t.guard.Enter(p, txn.Producer{ID: header.ProducerID, Epoch: header.ProducerEpoch}))
+}
+
+func (t *transaction) leave(p *replica.Partition) {
+	if t.guard != nil {
+		t.guard.Leave(p)
+	}
+}
+
+// errorForVersion translates an error of the coordinator to one that the producer understands. Temporary ones become
+// NOT_ENOUGH_REPLICAS, on which every client retries.
+func (t *transaction) errorForVersion(err *kerr.Error) error {
+	switch {
+	case err == nil:
+		return nil
+	case err == kerr.ProducerFenced:
+		return kerr.InvalidProducerEpoch
+	case err == kerr.TransactionAbortable && t.version < abortableVersion:
+		return fmt.Errorf("partition is not in the transaction: %w", kerr.InvalidTxnState)
+	case err == kerr.ConcurrentTransactions && t.version < addPartitionsVersion,
+		err == kerr.CoordinatorLoadInProgress, err == kerr.CoordinatorNotAvailable, err == kerr.NotCoordinator:
+		return fmt.Errorf("the transaction coordinator does not know yet if the partition is in the transaction (%s): %w",
+			err.Message, kerr.NotEnoughReplicas)
+	}
+	return err
+}
+
+// produceWhenPrepared appends the batches once the coordinator has added or verified their partitions. The reply does
+// not allow pipelining, so that later requests cannot overtake this one.
+func (h *Handler) produceWhenPrepared(req request) wire.Reply {
+	// The records point into the connection's buffer, which is reused when the handler returns.
+	for i := range req.body.Topics {
+		for j := range req.body.Topics[i].Partitions {
+			p := &req.body.Topics[i].Partitions[j]
+			p.Records = bytes.Clone(p.Records)
+		}
+	}
+	req.txn.guard.Prepare(req.Wake)
+	return api.Await(&pendingTransaction{handler: h, req: req})
+}
+
+// pendingTransaction is a request that waits for its guard, and then for its batches to be durable.
+type pendingTransaction struct {
+	handler *Handler
+	req     request      // valid until the last Poll or Cancel
+	sync    wire.Pending // set once the batches are appended
+}
+
+// Poll implements wire.Pending.
+func (p *pendingTransaction) Poll(now time.Time) (wire.Reply, bool) {
+	if p.sync != nil {
+		return p.sync.Poll(now)
+	}
+	if !p.req.txn.guard.Prepared() {
+		return wire.Reply{}, false
+	}
+	reply := p.handler.produce(&p.req)
+	if p.sync = reply.Pending; p.sync != nil {
+		return wire.Reply{}, false
+	}
+	return reply, true
+}
+
+// Deadline implements wire.Pending.
+func (p *pendingTransaction) Deadline() time.Time {
+	if p.sync != nil {
+		return p.sync.Deadline()
+	}
+	return time.Time{}
+}
+
+// Cancel implements wire.Pending. Batches that have not been appended are dropped.
+func (p *pendingTransaction) Cancel() {
+	p.req.txn.guard.End()
+	if p.sync != nil {
+		p.sync.Cancel()
+	}
+}

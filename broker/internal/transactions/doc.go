@@ -1,0 +1,24 @@
+// Package transactions is the transaction coordinator. It runs the state machines of package txn on the coordinator
+// runtime, stores them in __transaction_state, writes their markers and hands out producer ids.
+//
+// Once the decision to commit or abort is durable, markers are appended to the partitions that this broker leads and
+// sent to the leaders of the others. A marker in __consumer_offsets counts as written when its groups have applied it.
+//
+// Produce and TxnOffsetCommit write under a [Guard], which ensures that no record follows its transaction's marker.
+//
+// # Locks
+//
+// Outermost first. None is held over a sync of a log.
+//
+//   - the slot of a transactional id, held over the appends of its records, batches, offsets and markers
+//   - the replica.Verifications of a partition
+//   - the locks of package groups
+//   - markerQueue.mu
+//
+// producerIDs.mu is independent of these, and is held while the controller allocates a block.
+//
+// # Goroutines
+//
+// Besides those of the runtime, there is one for each broker that markers are being sent to, and one for each
+// verification at another broker.
+package transactions

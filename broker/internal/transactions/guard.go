@@ -1,0 +1,192 @@
+package transactions
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/replica"
+	"gregor/broker/txn"
+)
+
+// Write describes what one request writes in a transaction.
+type Write struct {
+	TransactionalID string
+	Producer        txn.Producer
+	Partitions      []txn.Partition
+	// AddPartitions is set for clients of transaction version 2, whose writes add their partitions to the transaction.
+	AddPartitions bool
+}
+
+// Guard admits the writes of one request only to partitions of the open transaction, and keeps the transaction's
+// markers from overtaking them (KIP-890). If this broker is the coordinator, it locks the transactional id. If not, it
+// asks the coordinator and uses replica.Verifications.
+//
+// The caller drives each step, from one goroutine:
+//
+//  1. If NeedsPrepare, call Prepare and wait until Prepared.
+//  2. Call Begin.
+//  3. Put Enter and Leave around each append.
+//  4. Call End, also when giving up after step 1.
+type Guard struct {
+	c          *Coordinator
+	write      Write
+	unverified bool
+	err        *kerr.Error // rejects all writes
+
+	shard  *shard // nil if another broker is the coordinator
+	locked *slot  // of the id, from Begin to End
+
+	preparation *preparation
+}
+
+// preparation is the wait for the coordinator. Its results may be read once done is set.
+type preparation struct {
+	wake          func()
+	verifications map[*replica.Partition]*replica.Verification
+
+	done     atomic.Bool
+	err      *kerr.Error                   // from this broker's coordinator
+	rejected map[txn.Partition]*kerr.Error // by another broker's
+}
+
+func (p *preparation) receive(r txn.Reply) {
+	p.err = r.Err
+	p.done.Store(true)
+	p.wake()
+}
+
+// Verifies reports whether w must be checked against its transaction. transaction.partition.verification.enable
+// can turn that off, except for clients of transaction version 2.
+func (c *Coordinator) Verifies(w Write) bool {
+	return w.AddPartitions || c.config.Settings().TransactionVerification
+}
+
+// Guard returns a guard for w. It fails if this broker is the coordinator but has not loaded the transactional id.
+func (c *Coordinator) Guard(w Write) (*Guard, *kerr.Error) {
+	p, err := c.Find(w.TransactionalID)
+	if p != nil && err != nil {
+		return nil, err
+	}
+	return &Guard{c: c, write: w, unverified: !c.Verifies(w), shard: p}, nil
+}
+
+// NeedsPrepare reports whether partitions must first be added to the transaction, or verified at another broker.
+func (g *Guard) NeedsPrepare() bool {
+	w := &g.write
+	switch {
+	case g.unverified || len(w.Partitions) == 0:
+		return false
+	case g.shard == nil:
+		return slices.ContainsFunc(w.Partitions, g.isFirstWrite)
+	case !w.AddPartitions:
+		return false
+	}
+	missing := true
+	g.shard.Read(w.TransactionalID, func(t *txn.Txn) {
+		missing = slices.ContainsFunc(w.Partitions, func(p txn.Partition) bool { return t.Admit(w.Producer, p) != nil })
+	})
+	return missing
+}
+
+// isFirstWrite reports whether this broker leads a partition in which the transaction is not open yet.
+func (g *Guard) isFirstWrite(at txn.Partition) bool {
+	p := g.c.partitionAt(at)
+	return p != nil && p.CheckLeader() == nil && !g.isOpenIn(p)
+}
+
+func (g *Guard) isOpenIn(p *replica.Partition) bool {
+	return p.Log.HasOpenTxn(g.write.Producer.ID, g.write.Producer.Epoch)
+}
+
+// Prepare asks the coordinator without blocking. wake is the connection's wire.Request.Wake.
+func (g *Guard) Prepare(wake func()) {
+	g.preparation = &preparation{wake: wake}
+	if g.shard == nil {
+		g.prepareRemote(g.preparation)
+		return
+	}
+	g.shard.Event(g.write.TransactionalID, func(t *txn.Txn, at txn.Instant) txn.Effects {
+		return t.Add(at, g.preparation, g.write.Producer, g.write.Partitions, 2)
+	})
+}
+
+func (g *Guard) prepareRemote(prep *preparation) {
+	first := g.write
+	first.Partitions = nil
+	prep.verifications = make(map[*replica.Partition]*replica.Verification)
+	for _, at := range g.write.Partitions {
+		if p := g.c.partitionAt(at); p != nil && prep.verifications[p] == nil && g.isFirstWrite(at) {
+			prep.verifications[p] = p.Verifications.Begin(first.Producer.ID)
+			first.Partitions = append(first.Partitions, at)
+		}
+	}
+	g.c.Go(func(ctx context.Context) {
+		prep.rejected = g.c.verifyRemote(ctx, first)
+		prep.receive(txn.Reply{})
+	})
+}
+
+// Prepared reports whether Begin may be called. If the coordinator has rejected the write, Enter says so.
+func (g *Guard) Prepared() bool { return g.preparation == nil || g.preparation.done.Load() }
+
+// Begin locks the transactional id, if this broker is its coordinator.
+func (g *Guard) Begin() {
+	if g.preparation != nil {
+		g.err = g.preparation.err
+	}
+	if g.shard == nil || g.err != nil {
+		return
+	}
+	if s := g.shard.Slot(g.write.TransactionalID); s != nil && s.Acquire() {
+		g.locked = s
+	} else {
+		g.err = g.shard.missingIDError()
+	}
+}
+
+// Enter returns nil if sender may append to p now. The caller must then call Leave after the append.
+func (g *Guard) Enter(p *replica.Partition, sender txn.Producer) *kerr.Error {
+	if g.err != nil || g.unverified {
+		return g.err
+	}
+	at := txn.Partition{Topic: p.Topic.Name, Number: p.Index}
+	if g.shard != nil {
+		return g.locked.Machine().Admit(sender, at)
+	}
+	var verification *replica.Verification
+	if prep := g.preparation; prep != nil {
+		if err := prep.rejected[at]; err != nil {
+			return err
+		}
+		verification = prep.verifications[p]
+	}
+	if valid := p.Verifications.BlockMarkers(verification); valid || g.isOpenIn(p) {
+		return nil
+	}
+	p.Verifications.UnblockMarkers()
+	return kerr.CoordinatorNotAvailable // a marker came first; the client's retry gets the coordinator's verdict
+}
+
+// Leave ends the append that Enter admitted.
+func (g *Guard) Leave(p *replica.Partition) {
+	if g.shard == nil && !g.unverified {
+		p.Verifications.UnblockMarkers()
+	}
+}
+
+// End releases everything that the guard holds. It may be called more than once.
+func (g *Guard) End() {
+	if g.locked != nil {
+		g.locked.Release()
+		g.locked = nil
+	}
+	if prep := g.preparation; prep != nil {
+		for p, verification := range prep.verifications {
+			p.Verifications.End(verification)
+		}
+		prep.verifications = nil
+	}
+}
