@@ -6,7 +6,7 @@ APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The modules that have importable packages. A module's directory is its path without the leading "gregor".
 API_MODULES = gregor gregor/compat gregor/compat/bench
 # The packages of compat that need nothing but Go.
-E2E = crash $(notdir $(wildcard compat/manual))
+E2E = crash manual
 FUZZTIME ?= 10s
 
 run: build ## Run the broker on 127.0.0.1:9092, with its data in ./gregor-data

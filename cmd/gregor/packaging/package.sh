@@ -13,7 +13,9 @@ export STAGE
 mkdir -p "$STAGE/man" "$STAGE/completions" "$work/out" "$DIST"
 
 cp -R README.md docs "$packaging/server.properties" "$STAGE"
-go test -count=1 -ldflags "$STAMP" ./cmd/gregor -run '^TestManPages$' -man-dir "$STAGE/man"
+# In a test binary, package main goes by its import path.
+go test -count=1 -ldflags "-X gregor/cmd/gregor.stampedVersion=$VERSION" \
+	./cmd/gregor -run '^TestManPages$' -man-dir "$STAGE/man"
 gzip -9n "$STAGE"/man/*.1
 for shell in bash zsh fish; do
 	go run ./cmd/gregor completion $shell >"$STAGE/completions/gregor.$shell"
