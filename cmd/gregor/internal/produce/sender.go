@@ -2,11 +2,13 @@ package produce
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/connect"
@@ -69,7 +71,7 @@ func (s *Sender) newChunk() *chunk {
 	c := new(chunk)
 	c.promise = func(r *kgo.Record, err error) {
 		if err != nil {
-			s.fail(fmt.Errorf("writing to topic %q: %w", s.settings.Topic, err))
+			s.fail(fmt.Errorf("writing to topic %q: %w", s.settings.Topic, withAdvice(err)))
 			return
 		}
 		s.acknowledged.Add(1)
@@ -79,6 +81,18 @@ func (s *Sender) newChunk() *chunk {
 		}
 	}
 	return c
+}
+
+func withAdvice(err error) error {
+	switch {
+	case errors.Is(err, kerr.UnsupportedForMessageFormat):
+		return fmt.Errorf("%w Formats before Kafka 0.11 need --acks 1 and have no headers", err)
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		return fmt.Errorf("%w Without the right IdempotentWrite, use --acks 1", err)
+	case errors.Is(err, kerr.InvalidRecord):
+		return fmt.Errorf("%w If the topic is compacted, give each record a key", err)
+	}
+	return err
 }
 
 // Send queues r, and blocks while too much is unacknowledged. It copies the key and value, but not the headers.

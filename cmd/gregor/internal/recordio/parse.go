@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"strings"
 	"time"
@@ -75,6 +76,9 @@ func decodeStrictly(line []byte, in *inputRecord) error {
 			return fmt.Errorf("the line is a JSON %s", wrong.Value)
 		}
 		return fmt.Errorf("%q cannot be a JSON %s", strings.TrimPrefix(wrong.Field, "inputPair."), wrong.Value)
+	}
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return errors.New("the JSON does not end on this line")
 	}
 	if err != nil {
 		return errors.New(strings.TrimPrefix(err.Error(), "json: "))

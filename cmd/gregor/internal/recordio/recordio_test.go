@@ -94,14 +94,15 @@ func FuzzJSONRoundTrip(f *testing.F) {
 
 func TestParseJSONRejects(t *testing.T) {
 	for line, want := range map[string]string{
-		`{"key":"k"}`:                              `"value" is missing`,
-		`{"id":1}`:                                 `unknown field "id"`,
-		`[1]`:                                      "is a JSON array",
-		`{"value":1}{"value":2}`:                   "more text",
-		`{"value":"a","value_base64":"YQ=="}`:      "both",
-		`{"value_base64":"!"}`:                     "base64",
-		`{"value":1,"headers":[{"value":1}]}`:      `header 1 has no "key"`,
-		`{"value":1,"headers":{}}`:                 `"headers" cannot be a JSON object`,
+		`{"key":"k"}`:                         `"value" is missing`,
+		`{"id":1}`:                            `unknown field "id"`,
+		`{`:                                   "does not end on this line",
+		`[1]`:                                 "is a JSON array",
+		`{"value":1}{"value":2}`:              "more text",
+		`{"value":"a","value_base64":"YQ=="}`: "both",
+		`{"value_base64":"!"}`:                "base64",
+		`{"value":1,"headers":[{"value":1}]}`: `header 1 has no "key"`,
+		`{"value":1,"headers":{}}`:            `"headers" cannot be a JSON object`,
 		`{"value":1,"timestamp":1700000000000000}`: "milliseconds",
 		"{\"value\":\"\xff\"}":                     "not UTF-8",
 	} {

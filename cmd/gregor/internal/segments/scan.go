@@ -56,7 +56,8 @@ func (s *scanner) scan(seg segment, visit func(*checkedBatch) error) error {
 // check decodes and counts the records. It also checks the offsets, which no checksum covers.
 func (s *scanner) check(b *checkedBatch) error {
 	if b.BaseOffset < s.next {
-		return fmt.Errorf("the batch has offset %d, but the data or file name before it requires %d or more", b.BaseOffset, s.next)
+		return fmt.Errorf("the batch has offset %d, but the data or file name before it requires %d or more",
+			b.BaseOffset, s.next)
 	}
 	if err := s.reader.Reset(b.data, 0); err != nil {
 		return err
