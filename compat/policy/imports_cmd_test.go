@@ -14,6 +14,7 @@ func commandImports() map[string][]string {
 		cli + "consume": {
 			cli + "connect", cli + "interrupt", cli + "position", cli + "recordio", cli + "terminal",
 			cli + "usage",
+			"log/batch", // for its tests
 		},
 		cli + "control": {},
 		cli + "group": {
@@ -31,7 +32,10 @@ func commandImports() map[string][]string {
 			cli + "terminal", cli + "usage",
 		},
 		cli + "position": {},
-		cli + "produce":  {cli + "connect", cli + "interrupt", cli + "recordio", cli + "terminal", cli + "usage"},
+		cli + "produce": {
+			cli + "connect", cli + "interrupt", cli + "recordio", cli + "terminal", cli + "usage",
+			cli + "consume", // for its tests
+		},
 		cli + "progress": {cli + "terminal"},
 		cli + "recordio": {cli + "terminal"},
 		cli + "segments": {"log", "log/batch", cli + "progress", cli + "recordio", cli + "terminal", cli + "usage"},
