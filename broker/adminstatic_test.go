@@ -86,13 +86,13 @@ func TestElsewhere(t *testing.T) {
 		t.Errorf("list without the seat: %+v", resp)
 	}
 	scram := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
-	scram.Upsertions = append(scram.Upsertions, scramUpsertion("ann", 1, scramLeast))
+	scram.Upsertions = append(scram.Upsertions, kafkatest.ScramUpsertion("ann", 1, 4096))
 	scram.Deletions = []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "nobody", Mechanism: 1}}
 	resp := kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](c, 0, scram)
 	if len(resp.Results) != 2 || resp.Results[0].ErrorCode != kerr.NotController.Code || resp.Results[1].ErrorCode != kerr.NotController.Code {
 		t.Errorf("credentials without the seat: %+v", resp)
 	}
-	if users, err := b.scramUsers(t.Context()); err != nil || len(users) > 0 {
+	if users, err := b.control.Entities(t.Context()); err != nil || len(users) > 0 {
 		t.Errorf("credentials that were refused: %v, %v", users, err)
 	}
 }

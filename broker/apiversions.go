@@ -15,11 +15,11 @@ import (
 //   - Only what is built is listed. Produce is listed from 0 because librdkafka takes the codecs it may use from that.
 //   - A version that we do not know never comes here: package wire answers it with version 0 and UNSUPPORTED_VERSION.
 //   - v3 names the client's software, which must look like a name; v5 may name the cluster and node it wants to talk to.
-//   - Features are in features.go.
+//   - Features are in package features.
 
 func (b *Broker) handleAPIVersions(_ context.Context, _ api.Request, r *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
-	b.features(resp, r.Version)
+	b.features.Describe(resp, r.Version)
 	switch {
 	case r.Version >= 3 && !(b.softwareName.MatchString(r.ClientSoftwareName) && b.softwareName.MatchString(r.ClientSoftwareVersion)):
 		resp.ErrorCode = kerr.InvalidRequest.Code
@@ -28,7 +28,7 @@ func (b *Broker) handleAPIVersions(_ context.Context, _ api.Request, r *kmsg.Api
 	case r.Version >= 5 && r.ClusterID != nil && (*r.ClusterID != b.clusterID || r.NodeID != b.nodeID):
 		resp.ErrorCode = rebootstrapRequired
 	}
-	telemetry := b.wantsTelemetry()
+	telemetry := b.clientMetrics.Advertised()
 	for _, a := range b.router.Routes() {
 		if k := a.Key; !telemetry && (k == kmsg.GetTelemetrySubscriptions || k == kmsg.PushTelemetry) {
 			continue

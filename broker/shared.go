@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"strconv"
 
@@ -125,31 +124,6 @@ func (b *Broker) openSharedMetadata(ctx context.Context, d *logdir.Set) ([]contr
 		}
 	}
 	return topics, err
-}
-
-// registered are the endpoints that other brokers and tools are told of: those of advertised.listeners, or where this broker listens.
-func (b *Broker) registered() []meta.Endpoint {
-	endpoints := b.endpoints()
-	if len(b.settings().Advertised) > 0 {
-		return endpoints
-	}
-	bound := b.listeners.get()
-	for i := range endpoints {
-		e := &endpoints[i]
-		if ip := net.ParseIP(e.Host); e.Host == "" || ip != nil && ip.IsUnspecified() {
-			if name, err := os.Hostname(); err == nil {
-				e.Host = name
-			}
-		}
-		if i >= len(bound) {
-			break // they are being changed; the change registers anew
-		}
-		if _, port, err := net.SplitHostPort(bound[i].addr.String()); err == nil {
-			n, _ := strconv.ParseInt(port, 10, 32) // it is the one that is listened on
-			e.Port = int32(n)
-		}
-	}
-	return endpoints
 }
 
 // dialer connects to other brokers.

@@ -40,9 +40,6 @@ type steward struct {
 	unusable []lostReplica
 	wake     chan struct{} // capacity 1
 
-	// The goroutine's own.
-	configs configChanges
-
 	// seat is what the controller's work needs, nil without the seat. Guarded by Broker.admin, changed by the goroutine only.
 	seat *seat
 }
@@ -184,7 +181,7 @@ func (s *steward) beginAgain() {
 	s.logger.Warn("the session with ZooKeeper has ended; clients are served on, and the broker registers again")
 	s.b.control.Resign()
 	s.look(meta.ControllerPath, meta.ConfigChangesPath, meta.BrokerPath(s.b.nodeID))
-	s.configs.all = true
+	s.b.configFollower.Reset()
 }
 
 // lookAt reads one part of the tree and does what follows from it.

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"slices"
 
 	"gregor/broker/adopt"
@@ -149,13 +148,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 // readMetadata puts into force what the tree says of this broker and its clients, and reads the topics.
 func (b *Broker) readMetadata(ctx context.Context) ([]controller.Topic, error) {
 	b.clusterID = b.control.ClusterID()
-	if err := b.loadDynamic(ctx); err != nil {
-		return nil, fmt.Errorf("reading the broker's configuration: %w", err)
-	}
-	if err := b.loadQuotas(ctx); err != nil {
-		return nil, fmt.Errorf("reading the quotas: %w", err)
-	}
-	if err := b.loadFeatures(ctx); err != nil {
+	if err := b.loadSettings(ctx); err != nil {
 		return nil, err
 	}
 	topics, err := b.control.Load(ctx)
@@ -185,7 +178,7 @@ func (b *Broker) logConfigs(topics []controller.Topic, configs map[string]log.Co
 
 // recoverers is how many logs are opened, and closed, at a time. Kafka's default leaves cores idle.
 func (b *Broker) recoverers() int {
-	return max(int(b.settings().RecoveryThreads), 2*runtime.GOMAXPROCS(0))
+	return b.configuration.RecoveryThreads()
 }
 
 func (b *Broker) producerExpiryMs() int64 { return b.settings().ProducerIDExpiration.Milliseconds() }

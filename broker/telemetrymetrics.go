@@ -12,7 +12,7 @@ import (
 
 // telemetry has what clients pushed: gregor_client_producer_record_send_total{client_id="…",…} of Apache Kafka's org.apache.kafka.producer.record.send.total.
 func (s scrape) telemetry() {
-	st := s.broker.telemetry.Stats()
+	st := s.broker.clientMetrics.Clients.Stats()
 	s.gauge("telemetry_clients", int64(st.Clients))
 	s.gauge("telemetry_values", int64(st.Values))
 	s.counter("telemetry_pushes_total", st.Pushes)
@@ -20,7 +20,7 @@ func (s scrape) telemetry() {
 	s.counter("telemetry_unreadable_total", st.Unreadable)
 	s.counter("telemetry_dropped_values_total", st.Dropped)
 	var line strings.Builder
-	s.broker.telemetry.Each(time.Now(), func(id telemetry.ID, who telemetry.Client, samples []telemetry.Sample) {
+	s.broker.clientMetrics.Clients.Each(time.Now(), func(id telemetry.ID, who telemetry.Client, samples []telemetry.Sample) {
 		common := "client_id=" + labelText(who.ClientID) + ",client_instance_id=" + labelText(controller.FormatID(id)) +
 			",client_software=" + labelText(strings.TrimSpace(who.SoftwareName+" "+who.SoftwareVersion))
 		for i := range samples {

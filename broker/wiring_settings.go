@@ -2,52 +2,98 @@ package broker
 
 import (
 	"context"
-	"sync/atomic"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"fmt"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
-	"gregor/broker/telemetry"
+	"gregor/broker/controller"
+	"gregor/broker/internal/access"
+	"gregor/broker/internal/clientmetrics"
+	"gregor/broker/internal/configs"
+	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/features"
+	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/quotas"
+	"gregor/broker/internal/settings"
+	"gregor/broker/internal/testhook"
 )
 
 // settingsParts are the parts of a Broker that read, change and apply settings.
 type settingsParts struct {
-	clientMetrics clientMetrics
-	telemetry     clientTelemetry
-	groupConfigs  groupConfigs
-	// dynamic is conf with what was reloaded or changed at run time, nil before the start; see settings.
-	dynamic atomic.Pointer[config.Server]
-	// finalized are the levels of features.
-	finalized atomic.Pointer[finalized]
-	listeners listeners
+	configuration *settings.Manager
+	listeners     listenersBridge
+	// These exist once the metadata is open.
+	features       *features.Levels
+	clientMetrics  clientMetricsBridge
+	configFollower *configs.Follower
 }
 
 func (b *Broker) newSettings() {
-	b.telemetry.Clients = telemetry.New()
+	b.listeners.Set = listeners.New(b.conf, b.settings, b.cluster, b.logger)
+	b.configuration = settings.New(b.conf, b.listeners.Set, b.logger)
+}
+
+// settings returns the configuration in effect. Broker.conf has the static settings as they were at the start.
+func (b *Broker) settings() *config.Server { return b.configuration.Current() }
+
+// loadSettings applies what the metadata says about this broker and its clients. It runs before the logs are opened,
+// because they depend on dynamic settings.
+func (b *Broker) loadSettings(ctx context.Context) error {
+	if err := b.configuration.Load(ctx, b.control, b.nodeID); err != nil {
+		return fmt.Errorf("reading the broker's configuration: %w", err)
+	}
+	clientQuotas, err := quotas.Load(ctx, b.control, b.quotas, b.logger)
+	if err != nil {
+		return err
+	}
+	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, nil)
+	if err != nil {
+		return err
+	}
+	if b.clientMetrics.Receiver, err = clientmetrics.Load(ctx, b.control, b.conf, b.logger); err != nil {
+		return err
+	}
+	if b.features, err = features.Load(ctx, b.control, b.logger); err != nil {
+		return err
+	}
+	b.configFollower = &configs.Follower{
+		Tree:          b.tree,
+		Controller:    b.control,
+		Logger:        b.logger,
+		Now:           b.now,
+		Brokers:       b.configuration,
+		Topics:        configs.TopicRefresher{Catalog: b.catalog, ByName: b.refreshTopicConfigs},
+		Entities:      clientQuotas.Entities,
+		Groups:        groupConfigs,
+		ClientMetrics: b.clientMetrics.Subscriptions,
+	}
+	configRequests := &configs.Handlers{
+		NodeID:        b.nodeID,
+		Settings:      b.configuration,
+		Catalog:       b.catalog,
+		AlterTopic:    b.alterTopic,
+		Groups:        groupConfigs,
+		ClientMetrics: b.clientMetrics.Subscriptions,
+		Levels:        b.levels,
+	}
+	b.router.Add(configRequests.Routes()...)
+	b.router.Add(clientQuotas.Routes()...)
+	b.router.Add(access.Routes(b.control, clientQuotas.Entities)...)
+	b.router.Add(b.clientMetrics.Routes()...)
+	b.router.Add(b.features.Routes()...)
+	return nil
 }
 
 func (b *Broker) startSettings(ctx context.Context) {
-	b.router.Add([]api.Route{
-		{Key: kmsg.SASLHandshake, MaxVersion: 1, Handle: api.Respond(handleSASLHandshake)},
-		{Key: kmsg.DescribeACLs, MaxVersion: 3, Handle: api.Respond(b.handleDescribeACLs)},
-		{Key: kmsg.CreateACLs, MaxVersion: 3, Handle: api.Respond(b.handleCreateACLs)},
-		{Key: kmsg.DeleteACLs, MaxVersion: 3, Handle: api.Respond(b.handleDeleteACLs)},
-		{Key: kmsg.DescribeConfigs, MaxVersion: 4, Handle: api.Respond(b.handleDescribeConfigs)},
-		{Key: kmsg.AlterConfigs, MaxVersion: 2, Handle: api.Respond(b.handleAlterConfigs)},
-		{Key: kmsg.SASLAuthenticate, MaxVersion: 2, Handle: api.Respond(handleSASLAuthenticate)},
-		{Key: kmsg.CreateDelegationToken, MaxVersion: 3, Handle: api.Respond(b.handleCreateToken)},
-		{Key: kmsg.RenewDelegationToken, MaxVersion: 2, Handle: api.Respond(b.handleRenewToken)},
-		{Key: kmsg.ExpireDelegationToken, MaxVersion: 2, Handle: api.Respond(b.handleExpireToken)},
-		{Key: kmsg.DescribeDelegationToken, MaxVersion: 3, Handle: api.Respond(b.handleDescribeTokens)},
-		{Key: kmsg.IncrementalAlterConfigs, MaxVersion: 1, Handle: api.Respond(b.handleIncrementalAlterConfigs)},
-		{Key: kmsg.DescribeClientQuotas, MaxVersion: 1, Handle: api.Respond(b.handleDescribeClientQuotas)},
-		{Key: kmsg.AlterClientQuotas, MaxVersion: 1, Handle: api.Respond(b.handleAlterClientQuotas)},
-		{Key: kmsg.DescribeUserSCRAMCredentials, MaxVersion: 0, Handle: api.Respond(b.handleDescribeScram)},
-		{Key: kmsg.AlterUserSCRAMCredentials, MaxVersion: 0, Handle: api.Respond(b.handleAlterScram)},
-		{Key: kmsg.UpdateFeatures, MaxVersion: 2, Handle: api.Respond(b.handleUpdateFeatures)},
-		{Key: kmsg.GetTelemetrySubscriptions, MaxVersion: 0, Handle: api.Respond(b.handleGetTelemetry)},
-		{Key: kmsg.PushTelemetry, MaxVersion: 0, Handle: api.Respond(b.handlePushTelemetry)},
-		{Key: kmsg.ListConfigResources, MaxVersion: 1, Handle: api.Respond(b.handleListConfigResources)},
-	}...)
+	testhook.Visit(ctx, &b.configuration, &b.listeners.Set, &b.features, &b.clientMetrics.Receiver, &b.configFollower)
+	b.configuration.Subscribe(func(s *config.Server) {
+		b.quotas.SetAcceptRates(listeners.AcceptRates(s))
+		b.server.SetLimits(listeners.Limits(s, b.logger))
+		b.dir.SetParallel(b.configuration.RecoveryThreads())
+	})
+	b.configuration.OnChange(b.replicas.ApplySettings)
+	b.configuration.OnChange(b.maintenance.ConfigChanged)
+}
+
+func (b *Broker) openListeners(ctx context.Context) error {
+	return b.listeners.Open(ctx, b.server, b.control, b.conf.ZooKeeper.Connect != "")
 }

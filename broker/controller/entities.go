@@ -71,8 +71,6 @@ func (c *Controller) EntityConfig(ctx context.Context, path string) (map[string]
 
 // AlterEntity changes the settings of the entity at path and returns all that it has then. The keys are not checked. A nil value removes a key.
 func (c *Controller) AlterEntity(ctx context.Context, path string, change map[string]*string) (map[string]string, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	var keys map[string]string
 	err := c.UpdateConfig(ctx, path, func(stored map[string]string, store StoreConfig) error {
 		keys = stored

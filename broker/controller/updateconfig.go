@@ -48,8 +48,6 @@ func (c *Controller) UpdateConfig(ctx context.Context, path string, update func(
 
 // replaceConfig stores keys at path, whatever the node holds.
 func (c *Controller) replaceConfig(ctx context.Context, path string, keys map[string]string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	return c.UpdateConfig(ctx, path, func(_ map[string]string, store StoreConfig) error { return store(keys) })
 }
 

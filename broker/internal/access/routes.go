@@ -1,0 +1,33 @@
+package access
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/configsync"
+)
+
+// credentialStore has the SCRAM credentials.
+type credentialStore struct {
+	control *controller.Controller
+	users   *configsync.Mirror
+}
+
+// Routes returns the routes of the requests. Users mirrors the configuration nodes of users.
+func Routes(control *controller.Controller, users *configsync.Mirror) []api.Route {
+	scram := &credentialStore{control: control, users: users}
+	return []api.Route{
+		{Key: kmsg.SASLHandshake, MaxVersion: 1, Handle: api.Respond(handleSASLHandshake)},
+		{Key: kmsg.SASLAuthenticate, MaxVersion: 2, Handle: api.Respond(handleSASLAuthenticate)},
+		{Key: kmsg.DescribeACLs, MaxVersion: 3, Handle: api.Respond(handleDescribeACLs)},
+		{Key: kmsg.CreateACLs, MaxVersion: 3, Handle: api.Respond(handleCreateACLs)},
+		{Key: kmsg.DeleteACLs, MaxVersion: 3, Handle: api.Respond(handleDeleteACLs)},
+		{Key: kmsg.CreateDelegationToken, MaxVersion: 3, Handle: api.Respond(handleCreateToken)},
+		{Key: kmsg.RenewDelegationToken, MaxVersion: 2, Handle: api.Respond(handleRenewToken)},
+		{Key: kmsg.ExpireDelegationToken, MaxVersion: 2, Handle: api.Respond(handleExpireToken)},
+		{Key: kmsg.DescribeDelegationToken, MaxVersion: 3, Handle: api.Respond(handleDescribeTokens)},
+		{Key: kmsg.DescribeUserSCRAMCredentials, Handle: api.Respond(scram.handleDescribe)},
+		{Key: kmsg.AlterUserSCRAMCredentials, Handle: api.Respond(scram.handleAlter)},
+	}
+}

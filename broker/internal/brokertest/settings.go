@@ -1,0 +1,48 @@
+package brokertest
+
+import (
+	"slices"
+
+	"gregor/broker"
+	"gregor/broker/config"
+	"gregor/broker/internal/settings"
+	"gregor/broker/meta"
+)
+
+// Settings returns the broker's current settings.
+func (b *Broker) Settings() *config.Server { return Part[*settings.Manager](b).Current() }
+
+// MustReload reloads the settings that Start gives every broker, with further alternating keys and values.
+func (b *Broker) MustReload(keysAndValues ...string) broker.Reloaded {
+	b.T.Helper()
+	values := map[string]string{"log.dirs": b.DataDir(), "listeners": "PLAINTEXT://127.0.0.1:0"}
+	for pair := range slices.Chunk(keysAndValues, 2) {
+		values[pair[0]] = pair[1]
+	}
+	r, err := b.Reload(b.T.Context(), config.Layer{Values: values})
+	if err != nil {
+		b.T.Fatal(err)
+	}
+	return r
+}
+
+// StoreConfig writes a configuration node as another broker would, but without a notification.
+func (b *Broker) StoreConfig(path string, keys map[string]string) {
+	b.T.Helper()
+	for i := 1; i <= len(path); i++ {
+		if (i == len(path) || path[i] == '/') && !b.Exists(path[:i]) {
+			b.Change(meta.CreateOp(path[:i], nil, meta.Persistent))
+		}
+	}
+	b.Change(meta.SetOp(path, meta.EncodeConfig(keys), meta.AnyVersion))
+}
+
+// StoredConfig reads a configuration node.
+func (b *Broker) StoredConfig(path string) map[string]string {
+	b.T.Helper()
+	keys, err := b.Controller().EntityConfig(b.T.Context(), path)
+	if err != nil {
+		b.T.Fatal(err)
+	}
+	return keys
+}

@@ -1,0 +1,72 @@
+package configs
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/settings"
+	"gregor/broker/loglevel"
+)
+
+// Handlers serves the requests. All fields must be set.
+type Handlers struct {
+	NodeID   int32
+	Settings *settings.Manager
+	Catalog  *replica.Catalog
+	// AlterTopic edits, stores and applies the overrides of a topic.
+	AlterTopic    func(ctx context.Context, name string, validateOnly bool, edit configsync.Edit) error
+	Groups        *configsync.Resources // KIP-848, KIP-932, KIP-1071; a group need not exist to have keys
+	ClientMetrics *configsync.Resources
+	Levels        *loglevel.Levels
+}
+
+// Routes returns the routes of the requests.
+func (h *Handlers) Routes() []api.Route {
+	return []api.Route{
+		{Key: kmsg.DescribeConfigs, MaxVersion: 4, Handle: api.Respond(h.handleDescribe)},
+		{Key: kmsg.AlterConfigs, MaxVersion: 2, Handle: api.Respond(h.handleAlter)},
+		{Key: kmsg.IncrementalAlterConfigs, MaxVersion: 1, Handle: api.Respond(h.handleIncrementalAlter)},
+		{Key: kmsg.ListConfigResources, MaxVersion: 1, Handle: api.Respond(h.handleList)},
+	}
+}
+
+// resource identifies what has a configuration.
+type resource struct {
+	kind kmsg.ConfigResourceType
+	name string
+}
+
+func duplicateResource() error {
+	return kafkaerr.New(kerr.InvalidRequest, "Each resource must appear at most once.")
+}
+
+func (h *Handlers) topic(name string) (*replica.Topic, error) {
+	if t := h.Catalog.ByName(name); t != nil {
+		return t, nil
+	}
+	if err := controller.CheckName(name); err != nil {
+		return nil, err
+	}
+	return nil, kafkaerr.New(kerr.UnknownTopicOrPartition, "") // clients have a message for this code
+}
+
+// checkNodeID checks that the name of a resource is this broker's id. Kafka words the errors differently in each
+// request: noun is what it calls the id, and mismatch is a format for the expected id and the name.
+func (h *Handlers) checkNodeID(name, noun, mismatch string) error {
+	id, err := strconv.ParseInt(name, 10, 32)
+	if err != nil {
+		return kafkaerr.New(kerr.InvalidRequest, "%s must be an integer, but it is: %s", noun, name)
+	}
+	if int32(id) != h.NodeID {
+		return kafkaerr.New(kerr.InvalidRequest, mismatch, h.NodeID, name)
+	}
+	return nil
+}

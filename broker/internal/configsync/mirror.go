@@ -1,0 +1,120 @@
+package configsync
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/keylock"
+	"gregor/broker/meta"
+)
+
+// Mirror applies a family of configuration nodes, such as those of all groups.
+type Mirror struct {
+	control *controller.Controller
+	list    List
+	apply   Apply
+	nodes   keylock.Locks // by path
+
+	mu      sync.Mutex
+	applied map[string]Keys // by path; nil keys mark a node that may just have been created
+}
+
+// List reads all nodes of a family that have keys, by path. It logs and leaves out those that are malformed.
+type List func(context.Context) (map[string]Keys, error)
+
+// Apply puts the keys of a node into effect; a deleted node has none. It must not modify them or wait for I/O. Calls
+// do not overlap.
+type Apply func(path string, keys Keys)
+
+// Load applies the stored nodes and returns their mirror.
+func Load(ctx context.Context, control *controller.Controller, list List, apply Apply) (*Mirror, error) {
+	stored, err := list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m := &Mirror{control: control, list: list, apply: apply, applied: map[string]Keys{}}
+	for path, keys := range stored {
+		m.set(path, keys)
+	}
+	return m, nil
+}
+
+// Update edits a node. If it succeeds, and validateOnly is false, the new keys are durable and applied.
+func (m *Mirror) Update(ctx context.Context, path string, validateOnly bool, edit Edit) error {
+	unlock, err := m.nodes.Lock(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	return m.control.UpdateConfig(ctx, path, func(stored Keys, store controller.StoreConfig) error {
+		keys, err := edit(stored)
+		if err != nil || validateOnly {
+			return err
+		}
+		m.track(path)
+		if err := store(keys); err != nil {
+			return err
+		}
+		m.set(path, keys)
+		return nil
+	})
+}
+
+// Refresh reads a node again and applies it. After an error the earlier keys stay applied.
+func (m *Mirror) Refresh(ctx context.Context, path string) error {
+	unlock, err := m.nodes.Lock(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	keys, err := m.control.EntityConfig(ctx, path)
+	if err == nil {
+		m.set(path, keys)
+	}
+	return err
+}
+
+// RefreshAll refreshes every node that is stored or applied, for when notifications may have been missed.
+func (m *Mirror) RefreshAll(ctx context.Context) error {
+	// The listing holds no lock, so its keys may be older than what Update applies meanwhile. Only its paths count.
+	stored, err := m.list(ctx)
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	maps.Copy(stored, m.applied)
+	m.mu.Unlock()
+	paths := slices.Collect(maps.Keys(stored))
+	return controller.InParallel(len(paths), func(i int) error {
+		if err := m.Refresh(ctx, paths[i]); !errors.Is(err, meta.ErrBadNode) {
+			return err
+		}
+		return nil
+	})
+}
+
+// track makes RefreshAll visit a node that Update is about to create. Another broker may empty the node before Update
+// has applied it, and it would then be neither listed nor applied.
+func (m *Mirror) track(path string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, ok := m.applied[path]; !ok {
+		m.applied[path] = nil
+	}
+}
+
+func (m *Mirror) set(path string, keys Keys) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !maps.Equal(m.applied[path], keys) {
+		m.apply(path, keys)
+	}
+	m.applied[path] = keys
+	if len(keys) == 0 {
+		delete(m.applied, path)
+	}
+}

@@ -1,0 +1,128 @@
+package features_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker"
+	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/features"
+	"gregor/broker/internal/kafkatest"
+	"gregor/broker/meta"
+)
+
+// finalized returns the level and the epoch in an ApiVersions response of v3 or later.
+func finalized(c *kafkatest.Client, version int16) (level int16, epoch int64) {
+	c.T.Helper()
+	r := kmsg.NewPtrApiVersionsRequest()
+	r.ClientSoftwareName, r.ClientSoftwareVersion = "test", "1"
+	resp := kafkatest.Do[*kmsg.ApiVersionsResponse](c, version, r)
+	if len(resp.SupportedFeatures) != 1 || resp.SupportedFeatures[0].MinVersion != 1 ||
+		resp.SupportedFeatures[0].MaxVersion != 2 {
+		c.T.Errorf("ApiVersions v%d: supported %+v", version, resp.SupportedFeatures)
+	}
+	if len(resp.FinalizedFeatures) != 1 || resp.FinalizedFeatures[0].Name != kafkatest.TransactionVersion {
+		c.T.Fatalf("ApiVersions v%d: finalized %+v", version, resp.FinalizedFeatures)
+	}
+	return resp.FinalizedFeatures[0].MaxVersionLevel, resp.FinalizedFeaturesEpoch
+}
+
+// Clients see a new level at once, each change raises the epoch, and both survive a restart.
+func TestFeatureLevels(t *testing.T) {
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	c := b.Dial()
+	change := func(level int16, kind int8, validate bool) int16 {
+		r := kmsg.NewPtrUpdateFeaturesRequest()
+		r.FeatureUpdates,
+			r.ValidateOnly = []kmsg.UpdateFeaturesRequestFeatureUpdate{kafkatest.FeatureUpdate(level, false, kind)},
+			validate
+		return kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, r).ErrorCode
+	}
+	for _, step := range []struct {
+		level    int16
+		kind     int8
+		validate bool
+		code     int16
+		told     int16
+		epoch    int64
+	}{
+		{2, kafkatest.Upgrade, false, 0, 2, 0},
+		{1, kafkatest.SafeDowngrade, true, 0, 2, 0},
+		{0, kafkatest.UnsafeDowngrade, false, kerr.InvalidUpdateVersion.Code, 2, 0},
+		{1, kafkatest.SafeDowngrade, false, 0, 1, 1},
+		{2, kafkatest.Upgrade, false, 0, 2, 2},
+		{1, kafkatest.UnsafeDowngrade, false, 0, 1, 3},
+	} {
+		if got := change(step.level, step.kind, step.validate); got != step.code {
+			t.Errorf("%+v: error %d", step, got)
+		}
+		for _, version := range []int16{3, 4, 5} {
+			if level, epoch := finalized(c, version); level != step.told || epoch != step.epoch {
+				t.Errorf("%+v: v%d is told level %d of epoch %d", step, version, level, epoch)
+			}
+		}
+	}
+	b.Stop()
+	b = brokertest.Start(t, dir)
+	c = b.Dial()
+	if level, epoch := finalized(c, 4); level != 1 || epoch != 3 {
+		t.Errorf("after a restart: level %d of epoch %d", level, epoch)
+	}
+	change(2, kafkatest.Upgrade, false)
+	if level, epoch := finalized(c, 4); level != 2 || epoch != 4 {
+		t.Errorf("up again: level %d of epoch %d", level, epoch)
+	}
+}
+
+// An unsupported level is not mistaken for another.
+func TestFeatureFromTheFuture(t *testing.T) {
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	level := "9"
+	if _, err := b.Controller().AlterEntity(t.Context(), features.Path,
+		map[string]*string{kafkatest.TransactionVersion: &level}); err != nil {
+		t.Fatal(err)
+	}
+	b.Stop()
+	again := brokertest.New(t, broker.Config{}, dir)
+	if err := again.Start(t.Context()); err == nil ||
+		!strings.Contains(err.Error(), `transaction.version is finalized at "9"`) {
+		t.Errorf("started: %v", err)
+	}
+	again.Stop()
+}
+
+// Refresh applies what another broker finalized, unless the level is unsupported or the metadata has been emptied.
+func TestFeatureOfAnotherBroker(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir())
+	levels := brokertest.Part[*features.Levels](b)
+	finalize := func(level, epoch string) {
+		t.Helper()
+		if _, err := b.Controller().AlterEntity(t.Context(), features.Path,
+			map[string]*string{kafkatest.TransactionVersion: &level, "epoch": &epoch}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	refresh := func(fails bool, level int16, epoch int64) {
+		t.Helper()
+		if err := levels.Refresh(t.Context()); (err != nil) != fails {
+			t.Errorf("the refresh ended with %v", err)
+		}
+		if l, e := finalized(b.Dial(), 4); l != level || e != epoch {
+			t.Errorf("level %d of epoch %d is told, want %d of %d", l, e, level, epoch)
+		}
+	}
+	finalize("1", "7")
+	refresh(false, 1, 7)
+	finalize("9", "8")
+	refresh(true, 1, 7)
+	if err := b.Tree().Multi(t.Context(), meta.DeleteOp(features.Path, meta.AnyVersion),
+		meta.DeleteOp(meta.ClusterIDPath, meta.AnyVersion)); err != nil {
+		t.Fatal(err)
+	}
+	refresh(true, 1, 7)
+}

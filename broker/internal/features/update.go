@@ -1,0 +1,116 @@
+package features
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+)
+
+// UpdateFeatures (key 57), versions 0 to 2. Only the controller accepts it, and one invalid update fails them all.
+
+// The upgrade types, from v1 on.
+const (
+	upgrade         = 1
+	safeDowngrade   = 2
+	unsafeDowngrade = 3
+)
+
+// Routes returns the route of UpdateFeatures.
+func (l *Levels) Routes() []api.Route {
+	return []api.Route{{Key: kmsg.UpdateFeatures, MaxVersion: 2, Handle: api.Respond(l.handleUpdate)}}
+}
+
+func (l *Levels) handleUpdate(ctx context.Context, _ api.Request, r *kmsg.UpdateFeaturesRequest) kmsg.Response {
+	resp := kmsg.NewPtrUpdateFeaturesResponse()
+	if err := l.update(ctx, r); err != nil {
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+		return resp
+	}
+	for i := range r.FeatureUpdates {
+		out := kmsg.NewUpdateFeaturesResponseResult()
+		out.Feature = r.FeatureUpdates[i].Feature
+		resp.Results = append(resp.Results, out)
+	}
+	return resp
+}
+
+func (l *Levels) update(ctx context.Context, r *kmsg.UpdateFeaturesRequest) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.control.Seated() {
+		return controller.ErrNotController
+	}
+	return l.control.UpdateConfig(ctx, Path, func(stored map[string]string, store controller.StoreConfig) error {
+		return l.finalize(r, stored, store)
+	})
+}
+
+// finalize applies a request to the stored levels. Clients see the result once it is durable.
+func (l *Levels) finalize(r *kmsg.UpdateFeaturesRequest, stored map[string]string, store controller.StoreConfig) error {
+	now, err := parse(stored)
+	if err != nil {
+		return err
+	}
+	next := now
+	for i := range r.FeatureUpdates {
+		u := &r.FeatureUpdates[i]
+		if err := checkUpdate(u, r.Version, now.level); err != nil {
+			return kafkaerr.New(kerr.InvalidUpdateVersion, "The update failed for all features since the "+
+				"following feature had an error: Invalid update version %d for feature %s. %s",
+				u.MaxVersionLevel, u.Feature, err)
+		}
+		next.level = u.MaxVersionLevel
+	}
+	if next == now || r.ValidateOnly {
+		return nil
+	}
+	next.epoch++
+	stored[transactionVersion], stored[epochKey] = strconv.Itoa(int(next.level)), strconv.FormatInt(next.epoch, 10)
+	if err := store(stored); err != nil {
+		return err
+	}
+	l.current.Store(&next)
+	l.logger.Info("feature has another level", "feature", transactionVersion, "level", next.level)
+	return nil
+}
+
+// updateError says why a feature cannot have a level, in Kafka's words.
+type updateError string
+
+func (e updateError) Error() string { return string(e) }
+
+// checkUpdate checks one update against the current level.
+func checkUpdate(u *kmsg.UpdateFeaturesRequestFeatureUpdate, version, now int16) error {
+	kind := u.UpgradeType
+	if version == 0 {
+		kind = upgrade
+		if u.AllowDowngrade {
+			kind = safeDowngrade
+		}
+	}
+	switch {
+	case kind < upgrade || kind > unsafeDowngrade:
+		return updateError("The controller does not support the given upgrade type.")
+	case u.MaxVersionLevel < 0:
+		return updateError("A feature version cannot be less than 0.")
+	case u.Feature != transactionVersion && u.MaxVersionLevel == 0:
+		return updateError(fmt.Sprintf("Feature %s not found.", u.Feature))
+	case u.Feature != transactionVersion:
+		return updateError("This broker does not support this feature.")
+	case u.MaxVersionLevel < minLevel || u.MaxVersionLevel > maxLevel:
+		return updateError(fmt.Sprintf("This broker only supports versions %d-%d", minLevel, maxLevel))
+	case u.MaxVersionLevel < now && kind == upgrade:
+		return updateError("Can't downgrade the version of this feature without setting " +
+			"the upgrade type to either safe or unsafe downgrade.")
+	case u.MaxVersionLevel > now && kind != upgrade:
+		return updateError("Can't downgrade to a newer version.")
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package settings
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/listeners"
+)
+
+// Manager owns the configuration of one broker.
+type Manager struct {
+	listeners *listeners.Set
+	logger    *slog.Logger
+	current   atomic.Pointer[config.Server]
+
+	mu          sync.Mutex
+	control     *controller.Controller // nil before Load
+	nodeID      int32
+	subscribers []func(*config.Server)
+}
+
+// New returns a Manager that has only the static settings until Load.
+func New(static *config.Server, bound *listeners.Set, logger *slog.Logger) *Manager {
+	m := &Manager{listeners: bound, logger: logger}
+	m.current.Store(static)
+	return m
+}
+
+// Current returns the settings in effect, which must not be modified. It never waits.
+func (m *Manager) Current() *config.Server { return m.current.Load() }
+
+// Subscribe calls apply with the current settings, and again after each change. Calls do not overlap.
+func (m *Manager) Subscribe(apply func(*config.Server)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.subscribers = append(m.subscribers, apply)
+	apply(m.Current())
+}
+
+// OnChange is like Subscribe without the first call, for a part that has read Current by itself.
+func (m *Manager) OnChange(changed func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.subscribers = append(m.subscribers, func(*config.Server) { changed() })
+}
+
+// Load applies the stored dynamic settings. It is called once, before the logs and the listeners are opened.
+func (m *Manager) Load(ctx context.Context, control *controller.Controller, nodeID int32) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.control, m.nodeID = control, nodeID
+	stored, err := m.readDynamic(ctx)
+	if err != nil {
+		return err
+	}
+	next, err := m.withUsable(stored)
+	if err == nil {
+		m.apply(next)
+	}
+	return err
+}
+
+// Refresh calls RefreshAll if the configuration node at path concerns this broker.
+func (m *Manager) Refresh(ctx context.Context, path string) error {
+	if path != m.path(ThisBroker) && path != m.path(AllBrokers) {
+		return nil
+	}
+	return m.RefreshAll(ctx)
+}
+
+// RefreshAll applies the dynamic settings that another broker or a tool has stored.
+func (m *Manager) RefreshAll(ctx context.Context) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	stored, err := m.readDynamic(ctx)
+	if err != nil {
+		return err
+	}
+	next, err := m.withUsable(stored)
+	if err != nil {
+		return err
+	}
+	if err := m.switchTo(ctx, next, nothingToStore); err != nil {
+		m.logger.Error("configuration that another set for this broker cannot be put into force", "error", err)
+	}
+	return nil
+}
+
+// switchTo stores and applies the settings of a running broker. New listeners are bound first, because that can fail.
+func (m *Manager) switchTo(ctx context.Context, next *config.Server, store func() error) error {
+	return m.listeners.Change(ctx, next.Listeners, func() error {
+		err := store()
+		if err == nil {
+			m.apply(next)
+		}
+		return err
+	})
+}
+
+func nothingToStore() error { return nil }
+
+func (m *Manager) apply(next *config.Server) {
+	m.current.Store(next)
+	for _, apply := range m.subscribers {
+		apply(next)
+	}
+}
+
+// LogWarnings logs settings that are valid but probably not what the user meant.
+func (m *Manager) LogWarnings(warnings []config.Note) {
+	for _, n := range warnings {
+		m.logger.Warn("check this setting", "key", n.Key, "from", n.Origin, "what", n.Text)
+	}
+}
