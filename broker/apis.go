@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/metadata"
 	"gregor/broker/peers"
 	"gregor/broker/twophase"
 	"gregor/wire"
@@ -25,11 +26,16 @@ func (b *Broker) Handle(ctx context.Context, req *wire.Request) wire.Reply {
 }
 
 func (b *Broker) startMetadata() {
-	b.router.Add([]api.Route{
-		{Key: kmsg.Metadata, MaxVersion: 13, Handle: api.Respond(b.handleMetadata)},
-		{Key: kmsg.ApiVersions, MaxVersion: 5, Handle: api.Respond(b.handleAPIVersions)},
-		{Key: kmsg.DescribeCluster, MaxVersion: 2, Handle: api.Respond(b.handleDescribeCluster)},
-		{Key: kmsg.UnregisterBroker, MaxVersion: 0, Handle: api.Respond(b.handleUnregisterBroker)},
-		{Key: kmsg.DescribeTopicPartitions, MaxVersion: 0, Handle: api.Respond(b.handleDescribeTopicPartitions)},
-	}...)
+	discovery := &metadata.Handlers{
+		ClusterID:            b.clusterID,
+		Catalog:              b.catalog,
+		Cluster:              b.cluster,
+		Listeners:            b.listeners.Set,
+		MaxPartitionsPerPage: b.conf.DescribedPartitions,
+		AutoCreate: func(ctx context.Context, _ api.Request, name string, allowed bool) error {
+			return b.autoCreate(ctx, name, allowed)
+		},
+	}
+	b.router.Add(discovery.Routes()...)
+	b.router.Add(api.Route{Key: kmsg.ApiVersions, MaxVersion: 5, Handle: api.Respond(b.handleAPIVersions)})
 }

@@ -1,4 +1,4 @@
-package broker
+package metadata_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 )
 
@@ -45,8 +46,8 @@ func topicPages(c *kafkatest.Client, limit int32, cursor string, topics ...strin
 }
 
 func TestDescribeTopicPartitions(t *testing.T) {
-	b := startBroker(t, t.TempDir())
-	c := b.dial()
+	b := brokertest.Start(t, t.TempDir())
+	c := b.Dial()
 	c.CreateTopic("bb", 2)
 	created := c.CreateTopic("aa", 2)
 	c.CreateTopic("cc", 1)
@@ -81,14 +82,14 @@ func TestDescribeTopicPartitions(t *testing.T) {
 	if got.TopicID != created.TopicID || got.IsInternal || got.AuthorizedOperations != 3576 {
 		t.Errorf("topic is %+v", got)
 	}
-	if p := got.Partitions[0]; p.LeaderID != b.nodeID || p.LeaderEpoch != 0 || len(p.Replicas) != 1 || len(p.ISR) != 1 || len(p.OfflineReplicas) != 0 || p.ErrorCode != 0 {
+	if p := got.Partitions[0]; p.LeaderID != b.NodeID() || p.LeaderEpoch != 0 || len(p.Replicas) != 1 || len(p.ISR) != 1 || len(p.OfflineReplicas) != 0 || p.ErrorCode != 0 {
 		t.Errorf("partition is %+v", p)
 	}
 }
 
 // TestDescribedPartitionsAreLimited: the broker's limit counts where it is below the client's.
 func TestDescribedPartitionsAreLimited(t *testing.T) {
-	c := startBroker(t, t.TempDir(), "max.request.partition.size.limit", "2").dial()
+	c := brokertest.Start(t, t.TempDir(), "max.request.partition.size.limit", "2").Dial()
 	c.CreateTopic("a", 3)
 	if got, _ := topicPages(c, 2000, ""); got != "a:01 next a/2" {
 		t.Error(got)

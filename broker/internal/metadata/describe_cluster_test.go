@@ -1,18 +1,19 @@
-package broker
+package metadata_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/wire"
 )
 
 func TestDescribeClusterAtEveryVersion(t *testing.T) {
-	b := startBroker(t, t.TempDir(), "broker.rack", "r1")
-	c := b.dial()
+	b := brokertest.Start(t, t.TempDir(), "broker.rack", "r1")
+	c := b.Dial()
 	for v := int16(0); v <= 2; v++ {
 		for _, ops := range []bool{false, true} {
 			r := kmsg.NewPtrDescribeClusterRequest()
@@ -22,14 +23,13 @@ func TestDescribeClusterAtEveryVersion(t *testing.T) {
 			if ops {
 				want = 8096 // what Kafka answers without an authorizer
 			}
-			if resp.ErrorCode != 0 || resp.ClusterID != b.ClusterID() || resp.ControllerID != b.nodeID || resp.ClusterAuthorizedOperations != want {
+			if resp.ErrorCode != 0 || resp.ClusterID != b.ClusterID() || resp.ControllerID != b.NodeID() || resp.ClusterAuthorizedOperations != want {
 				t.Errorf("v%d: %+v", v, resp)
 			}
 			if len(resp.Brokers) != 1 {
 				t.Fatalf("v%d: brokers %+v", v, resp.Brokers)
 			}
-			host, port := b.address(&wire.ConnInfo{Local: c.Conn.RemoteAddr()})
-			if got := resp.Brokers[0]; got.NodeID != b.nodeID || got.Host != host || got.Port != port || kafkatest.Text(got.Rack) != "r1" || got.IsFenced {
+			if got := resp.Brokers[0]; got.NodeID != b.NodeID() || fmt.Sprint(got.Host, ":", got.Port) != b.Addr() || kafkatest.Text(got.Rack) != "r1" || got.IsFenced {
 				t.Errorf("v%d: broker %+v", v, got)
 			}
 		}
@@ -37,7 +37,7 @@ func TestDescribeClusterAtEveryVersion(t *testing.T) {
 }
 
 func TestDescribeClusterEndpointTypes(t *testing.T) {
-	c := startBroker(t, t.TempDir()).dial()
+	c := brokertest.Start(t, t.TempDir()).Dial()
 	for kind, want := range map[int8]struct {
 		code int16
 		text string

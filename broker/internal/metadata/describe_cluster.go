@@ -1,4 +1,4 @@
-package broker
+package metadata
 
 import (
 	"context"
@@ -10,15 +10,13 @@ import (
 	"gregor/broker/internal/kafkaerr"
 )
 
-// DescribeCluster (key 60), versions 0 to 2. v1 asks for brokers or for KRaft's controllers, which have no endpoints of their own here.
-
-// Endpoint types of DescribeCluster (KIP-919).
+// Endpoint types of DescribeCluster v1 (KIP-919). gregor has no separate controller endpoints.
 const (
 	endpointBroker     = 1
 	endpointController = 2
 )
 
-func (b *Broker) handleDescribeCluster(_ context.Context, req api.Request, r *kmsg.DescribeClusterRequest) kmsg.Response {
+func (h *Handlers) handleDescribeCluster(_ context.Context, req api.Request, r *kmsg.DescribeClusterRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeClusterResponse()
 	resp.ControllerID = -1
 	resp.ClusterAuthorizedOperations = api.OperationsNotRequested
@@ -27,14 +25,14 @@ func (b *Broker) handleDescribeCluster(_ context.Context, req api.Request, r *km
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
-	for _, s := range b.brokersFor(req.Conn) {
+	for _, s := range h.Listeners.Nodes(req.Conn) {
 		broker := kmsg.NewDescribeClusterResponseBroker()
-		broker.NodeID, broker.Host, broker.Port, broker.Rack = s.id, s.host, s.port, s.rack
+		broker.NodeID, broker.Host, broker.Port, broker.Rack = s.ID, s.Host, s.Port, s.Rack
 		resp.Brokers = append(resp.Brokers, broker)
 	}
-	resp.ClusterID, resp.ControllerID = b.clusterID, b.cluster.Snapshot().Controller
+	resp.ClusterID, resp.ControllerID = h.ClusterID, h.Cluster.Snapshot().Controller
 	if r.IncludeClusterAuthorizedOperations {
-		resp.ClusterAuthorizedOperations = allClusterOperations
+		resp.ClusterAuthorizedOperations = req.AuthorizedOperations(api.Cluster())
 	}
 	return resp
 }
@@ -44,7 +42,8 @@ func checkEndpointType(r *kmsg.DescribeClusterRequest) error {
 	case r.Version < 1 || r.EndpointType == endpointBroker:
 		return nil
 	case r.EndpointType == endpointController:
-		return kafkaerr.New(kerr.MismatchedEndpointType, "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
+		return kafkaerr.New(kerr.MismatchedEndpointType,
+			"The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER")
 	}
 	return kafkaerr.New(kerr.UnsupportedEndpointType, "Unsupported endpoint type %d", r.EndpointType)
 }

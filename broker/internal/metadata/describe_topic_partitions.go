@@ -1,4 +1,4 @@
-package broker
+package metadata
 
 import (
 	"context"
@@ -14,19 +14,20 @@ import (
 	"gregor/broker/internal/replica"
 )
 
-// DescribeTopicPartitions (key 75), version 0 (KIP-966): partitions of topics in the order of their names, so many at a time. The cursor of an answer is
-// where the next one goes on. No topics means all. Nothing is created.
-
-func (b *Broker) handleDescribeTopicPartitions(_ context.Context, req api.Request, r *kmsg.DescribeTopicPartitionsRequest) kmsg.Response {
+// handleDescribeTopicPartitions returns one page of partitions, ordered by topic name, and the cursor of the next page
+// (KIP-966). An empty list asks for all topics. It never creates a topic.
+func (h *Handlers) handleDescribeTopicPartitions(
+	_ context.Context, req api.Request, r *kmsg.DescribeTopicPartitionsRequest,
+) kmsg.Response {
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	names, err := b.namesFromCursor(r)
+	names, err := h.namesFromCursor(r)
 	if err != nil {
 		for i := range r.Topics {
-			resp.Topics = append(resp.Topics, undescribed(r.Topics[i].Topic, err))
+			resp.Topics = append(resp.Topics, failedDescription(req, r.Topics[i].Topic, err))
 		}
 		return resp
 	}
-	left := int(max(min(r.ResponsePartitionLimit, b.conf.DescribedPartitions), 1))
+	left := int(max(min(r.ResponsePartitionLimit, h.MaxPartitionsPerPage), 1))
 	for _, name := range names {
 		first := 0
 		if r.Cursor != nil && r.Cursor.Topic == name {
@@ -36,14 +37,14 @@ func (b *Broker) handleDescribeTopicPartitions(_ context.Context, req api.Reques
 			resp.NextCursor = cursorAt(name, 0)
 			break
 		}
-		t := b.catalog.ByName(name)
+		t := h.Catalog.ByName(name)
 		if t == nil {
 			if len(r.Topics) > 0 {
-				resp.Topics = append(resp.Topics, undescribed(name, missing(name)))
+				resp.Topics = append(resp.Topics, failedDescription(req, name, missingTopicError(name)))
 			}
 			continue
 		}
-		described, next := b.describePartitions(t, first, left, req.Conn.Listener)
+		described, next := h.describePartitions(req, t, first, left)
 		resp.Topics = append(resp.Topics, described)
 		if next >= 0 {
 			resp.NextCursor = cursorAt(name, next)
@@ -54,14 +55,14 @@ func (b *Broker) handleDescribeTopicPartitions(_ context.Context, req api.Reques
 	return resp
 }
 
-// namesFromCursor lists the topics that are asked for, from the cursor's on.
-func (b *Broker) namesFromCursor(r *kmsg.DescribeTopicPartitionsRequest) ([]string, error) {
+// namesFromCursor returns the sorted names of the requested topics, starting at the cursor.
+func (h *Handlers) namesFromCursor(r *kmsg.DescribeTopicPartitionsRequest) ([]string, error) {
 	var names []string
 	for i := range r.Topics {
 		names = append(names, r.Topics[i].Topic)
 	}
 	if len(r.Topics) == 0 {
-		for _, t := range b.catalog.All() {
+		for _, t := range h.Catalog.All() {
 			names = append(names, t.Name)
 		}
 	}
@@ -86,40 +87,42 @@ func cursorAt(topic string, partition int) *kmsg.DescribeTopicPartitionsResponse
 	return &c
 }
 
-// missing says why a topic that was named is not there.
-func missing(name string) error {
+func missingTopicError(name string) error {
 	if err := controller.CheckName(name); err != nil {
 		return err
 	}
 	return kerr.UnknownTopicOrPartition
 }
 
-func undescribed(name string, err error) kmsg.DescribeTopicPartitionsResponseTopic {
+func failedDescription(req api.Request, name string, err error) kmsg.DescribeTopicPartitionsResponseTopic {
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
 	out.Topic, out.ErrorCode = &name, kafkaerr.Code(err)
 	out.IsInternal = controller.IsInternal(name)
 	out.Partitions = []kmsg.DescribeTopicPartitionsResponseTopicPartition{}
 	if err := kafkaerr.Of(err); err != kerr.InvalidRequest {
-		out.AuthorizedOperations = allTopicOperations
+		out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(name))
 	}
 	return out
 }
 
-// describePartitions describes at most limit partitions to a client of a listener, and says where to go on, -1 for nowhere.
-func (b *Broker) describePartitions(t *replica.Topic, first, limit int, listener string) (out kmsg.DescribeTopicPartitionsResponseTopic, next int) {
+// describePartitions describes at most limit partitions. It also returns the index of the next one, or -1.
+func (h *Handlers) describePartitions(
+	req api.Request, t *replica.Topic, first, limit int,
+) (out kmsg.DescribeTopicPartitionsResponseTopic, next int) {
 	out = kmsg.NewDescribeTopicPartitionsResponseTopic()
-	out.Topic, out.TopicID, out.IsInternal, out.AuthorizedOperations = &t.Name, t.ID, t.Internal, allTopicOperations
+	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, t.Internal
+	out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(t.Name))
 	parts := t.Partitions()
-	v := b.cluster.Snapshot()
+	live := h.Cluster.Snapshot()
 	from := min(first, len(parts))
 	to := min(from+limit, len(parts))
 	out.Partitions = make([]kmsg.DescribeTopicPartitionsResponseTopicPartition, 0, to-from)
 	for _, p := range parts[from:to] {
 		one := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
-		s := p.Metadata(v)
+		s := p.Metadata(live)
 		one.Partition, one.LeaderID, one.LeaderEpoch, one.ErrorCode = p.Index, s.Leader, s.Epoch, kafkaerr.Code(s.Err)
 		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, s.Offline
-		if s.Err == nil && !v.Reachable(s.Leader, listener) {
+		if s.Err == nil && !live.Reachable(s.Leader, req.Conn.Listener) {
 			one.LeaderID = replica.NoLeader
 		}
 		one.EligibleLeaderReplicas, one.LastKnownELR = []int32{}, []int32{}

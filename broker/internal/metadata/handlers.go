@@ -1,0 +1,34 @@
+package metadata
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/replica"
+)
+
+// Handlers serves the discovery requests. All fields are required.
+type Handlers struct {
+	ClusterID string
+	Catalog   *replica.Catalog
+	Cluster   *cluster.Cache
+	Listeners *listeners.Set
+	// MaxPartitionsPerPage is max.request.partition.size.limit.
+	MaxPartitionsPerPage int32
+	// AutoCreate creates a missing topic if the client and the broker allow it, or returns the error for the client.
+	AutoCreate func(ctx context.Context, req api.Request, name string, clientAllows bool) error
+}
+
+// Routes returns the APIs that h serves.
+func (h *Handlers) Routes() []api.Route {
+	return []api.Route{
+		{Key: kmsg.Metadata, MaxVersion: 13, Handle: api.Respond(h.handleMetadata)},
+		{Key: kmsg.DescribeCluster, MaxVersion: 2, Handle: api.Respond(h.handleDescribeCluster)},
+		{Key: kmsg.UnregisterBroker, MaxVersion: 0, Handle: api.Respond(h.handleUnregisterBroker)},
+		{Key: kmsg.DescribeTopicPartitions, MaxVersion: 0, Handle: api.Respond(h.handleDescribeTopicPartitions)},
+	}
+}

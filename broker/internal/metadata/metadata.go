@@ -1,0 +1,150 @@
+package metadata
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+)
+
+// handleMetadata serves Metadata.
+//
+//   - In v0 an empty list asks for all topics. From v1, null does, and an empty list asks for none.
+//   - A missing topic is created if auto.create.topics.enable and, from v4, the request allow it. The response waits
+//     for that and names the leader, because some clients give up on LEADER_NOT_AVAILABLE.
+//   - From v12, topics can be requested by id.
+func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.MetadataRequest) kmsg.Response {
+	resp := kmsg.NewPtrMetadataResponse()
+	if err := validate(r); err != nil {
+		for i := range r.Topics {
+			resp.Topics = append(resp.Topics, failedTopic(req, r, &r.Topics[i], err))
+		}
+		return resp
+	}
+	for _, s := range h.Listeners.Nodes(req.Conn) {
+		broker := kmsg.NewMetadataResponseBroker()
+		broker.NodeID, broker.Host, broker.Port, broker.Rack = s.ID, s.Host, s.Port, s.Rack
+		resp.Brokers = append(resp.Brokers, broker)
+	}
+	resp.ClusterID = &h.ClusterID
+	resp.ControllerID = h.Cluster.Snapshot().Controller
+	resp.AuthorizedOperations = api.OperationsNotRequested
+	if r.IncludeClusterAuthorizedOperations {
+		resp.AuthorizedOperations = req.AuthorizedOperations(api.Cluster())
+	}
+	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
+		for _, t := range h.Catalog.All() {
+			resp.Topics = append(resp.Topics, h.describeTopic(req, r, t))
+		}
+		return resp
+	}
+	resp.Topics = make([]kmsg.MetadataResponseTopic, 0, len(r.Topics))
+	for _, in := range distinctTopics(r) {
+		resp.Topics = append(resp.Topics, h.metadataTopic(ctx, req, r, in))
+	}
+	return resp
+}
+
+// validate rejects a request that has topic ids before v12, or a topic with neither name nor id.
+func validate(r *kmsg.MetadataRequest) error {
+	for i := range r.Topics {
+		named, byID := r.Topics[i].Topic != nil, r.Topics[i].TopicID != [16]byte{}
+		if !named && !byID || byID && r.Version < 12 {
+			return kerr.InvalidRequest
+		}
+	}
+	return nil
+}
+
+// distinctTopics returns the requested topics without repetitions. As in Kafka, names are ignored if there are any ids.
+func distinctTopics(r *kmsg.MetadataRequest) (distinct []*kmsg.MetadataRequestTopic) {
+	byID := slices.ContainsFunc(r.Topics, func(t kmsg.MetadataRequestTopic) bool { return t.TopicID != [16]byte{} })
+	names, ids := map[string]bool{}, map[[16]byte]bool{}
+	for i := range r.Topics {
+		in := &r.Topics[i]
+		switch {
+		case byID && (in.TopicID == [16]byte{} || ids[in.TopicID]), !byID && names[*in.Topic]:
+			continue
+		case byID:
+			ids[in.TopicID] = true
+		default:
+			names[*in.Topic] = true
+		}
+		distinct = append(distinct, in)
+	}
+	return distinct
+}
+
+func failedTopic(
+	req api.Request, r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic, err error,
+) kmsg.MetadataResponseTopic {
+	out := kmsg.NewMetadataResponseTopic()
+	out.Topic, out.TopicID = in.Topic, in.TopicID
+	if in.Topic == nil && r.Version < 12 {
+		out.Topic = new(string)
+	}
+	out.ErrorCode = kafkaerr.Code(err)
+	out.Partitions = []kmsg.MetadataResponseTopicPartition{}
+	if r.IncludeTopicAuthorizedOperations && in.Topic != nil {
+		out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(*in.Topic))
+	}
+	return out
+}
+
+// metadataTopic describes one topic that was requested by name or id.
+func (h *Handlers) metadataTopic(
+	ctx context.Context, req api.Request, r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic,
+) kmsg.MetadataResponseTopic {
+	failure := func(err error) kmsg.MetadataResponseTopic { return failedTopic(req, r, in, err) }
+	if in.TopicID != [16]byte{} {
+		if t := h.Catalog.ByID(in.TopicID); t != nil {
+			return h.describeTopic(req, r, t)
+		}
+		return failure(kerr.UnknownTopicID)
+	}
+	t := h.Catalog.ByName(*in.Topic)
+	if t == nil {
+		if err := h.AutoCreate(ctx, req, *in.Topic, r.Version < 4 || r.AllowAutoTopicCreation); err != nil {
+			return failure(err)
+		}
+		if t = h.Catalog.ByName(*in.Topic); t == nil {
+			return failure(kerr.UnknownTopicOrPartition) // deleted again meanwhile
+		}
+	}
+	return h.describeTopic(req, r, t)
+}
+
+// unreachable returns the error code for a partition whose leader has no endpoint on the client's listener.
+func unreachable(version int16) int16 {
+	if version < 6 {
+		return kerr.LeaderNotAvailable.Code
+	}
+	return kerr.ListenerNotFound.Code
+}
+
+func (h *Handlers) describeTopic(req api.Request, r *kmsg.MetadataRequest, t *replica.Topic) kmsg.MetadataResponseTopic {
+	out := kmsg.NewMetadataResponseTopic()
+	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, t.Internal
+	out.AuthorizedOperations = api.OperationsNotRequested
+	if r.IncludeTopicAuthorizedOperations {
+		out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(t.Name))
+	}
+	parts, live := t.Partitions(), h.Cluster.Snapshot()
+	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(parts))
+	for _, p := range parts {
+		one := kmsg.NewMetadataResponseTopicPartition()
+		s := p.Metadata(live)
+		one.Partition, one.Leader, one.LeaderEpoch, one.ErrorCode = p.Index, s.Leader, s.Epoch, kafkaerr.Code(s.Err)
+		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, s.Offline
+		if s.Err == nil && !live.Reachable(s.Leader, req.Conn.Listener) {
+			one.Leader, one.ErrorCode = replica.NoLeader, unreachable(r.Version)
+		}
+		out.Partitions = append(out.Partitions, one)
+	}
+	return out
+}
