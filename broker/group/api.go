@@ -59,6 +59,24 @@ type Write struct {
 type Effects struct {
 	Replies []Reply
 	Writes  []Write
+	// Rebalances and Removals report what has happened, for the log. They ask for nothing.
+	Rebalances []Rebalance
+	Removals   []Removal
+}
+
+// Rebalance reports a new generation.
+type Rebalance struct {
+	Generation int32
+	Reason     string // what started the rebalance
+	Members    []string
+}
+
+// Removal reports that the removal of offsets is durable. Without Request or Expired, their topic was deleted.
+type Removal struct {
+	Request    Waiter // of Delete or DeleteOffsets
+	Expired    bool
+	Group      bool // the group is gone too
+	Partitions []Partition
 }
 
 // Offset is a committed offset.

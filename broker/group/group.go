@@ -24,6 +24,7 @@ type Group struct {
 	since    int64 // when state began, in milliseconds since 1970; -1: an old record did not say
 
 	generation   int32
+	reason       string // of the rebalance in progress
 	protocolType string // "" in a simple group, which only commits
 	protocol     string // chosen by the members; "" without members
 	leader       string // member id; "" without members
@@ -181,7 +182,7 @@ func (g *Group) abandonJoin(s *step, m *member) {
 	m.joinWaiter = nil
 	g.joining--
 	if m.fresh && !m.knowsID && m.instance == "" {
-		g.expel(s, m)
+		g.expel(s, m, "disconnected while joining")
 		return
 	}
 	m.fresh = false
@@ -217,16 +218,16 @@ func (g *Group) remove(s *step, id string) {
 }
 
 // expel removes a member that left or was lost, and goes on without it.
-func (g *Group) expel(s *step, m *member) {
+func (g *Group) expel(s *step, m *member, why string) {
 	g.remove(s, m.id)
-	g.shrunk(s)
+	g.shrunk(s, memberReason(m.id, why, nil))
 }
 
 // shrunk goes on after members or pending ids were removed.
-func (g *Group) shrunk(s *step) {
+func (g *Group) shrunk(s *step, reason string) {
 	switch g.state {
 	case Stable, CompletingRebalance:
-		g.prepareRebalance(s)
+		g.prepareRebalance(s, reason)
 	case PreparingRebalance:
 		g.joinIfComplete(s)
 	}

@@ -24,7 +24,7 @@ func (g *Group) Join(at Instant, w Waiter, c Caller, r *kmsg.JoinGroupRequest) E
 		s.reply(w, joinFailed(r.MemberID, kerr.UnknownMemberID))
 	case !g.hasRoom(r.MemberID):
 		if m := g.members[r.MemberID]; m != nil {
-			g.expel(&s, m)
+			g.expel(&s, m, "exceeds group.max.size")
 		}
 		s.reply(w, joinFailed("", kerr.GroupMaxSizeReached))
 	case !g.compatible(r.ProtocolType, r.Protocols):
@@ -116,20 +116,24 @@ func (g *Group) addMember(s *step, w Waiter, id string, c Caller, r *kmsg.JoinGr
 	g.awaitJoin(s, m, w)
 	m.deadline = s.Timer + newMemberTimeout
 	g.wake(m.deadline)
-	g.proceed(s)
+	g.proceed(s, memberReason(id, "joined", r.Reason))
 }
 
 // rejoin lets a member join again and goes on.
 func (g *Group) rejoin(s *step, w Waiter, m *member, r *kmsg.JoinGroupRequest) {
+	what := "rejoined"
+	if !m.speaks(r.Protocols) {
+		what = "rejoined with new metadata"
+	}
 	m.update(r)
 	g.awaitJoin(s, m, w)
-	g.proceed(s)
+	g.proceed(s, memberReason(m.id, what, r.Reason))
 }
 
 // proceed begins a rebalance, or looks if one that runs has all it waits for.
-func (g *Group) proceed(s *step) {
+func (g *Group) proceed(s *step, reason string) {
 	if g.state != PreparingRebalance {
-		g.prepareRebalance(s)
+		g.prepareRebalance(s, reason)
 		return
 	}
 	g.joinIfComplete(s)
@@ -151,7 +155,7 @@ func (g *Group) replaceStatic(s *step, w Waiter, m *member, id string, r *kmsg.J
 	case g.state == PreparingRebalance:
 		g.joinIfComplete(s)
 	default:
-		g.prepareRebalance(s)
+		g.prepareRebalance(s, memberReason(id, "replaced a static member", r.Reason))
 	}
 }
 

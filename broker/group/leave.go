@@ -1,6 +1,8 @@
 package group
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -13,16 +15,20 @@ func (g *Group) Leave(at Instant, w Waiter, r *kmsg.LeaveGroupRequest) Effects {
 	s := step{Instant: at}
 	resp := kmsg.NewPtrLeaveGroupResponse()
 	resp.Members = []kmsg.LeaveGroupResponseMember{}
-	before := len(g.members)
+	before, reason := len(g.members), ""
 	switch {
 	case g.closing() != nil:
 		resp.ErrorCode = code(g.closing())
 	case r.Version < leavesMany:
 		resp.ErrorCode = code(g.leave(&s, r.MemberID, ""))
+		reason = memberReason(r.MemberID, "left", nil)
 	default:
 		for i := range r.Members {
 			in := &r.Members[i]
 			err := g.leave(&s, in.MemberID, instanceOf(in.InstanceID))
+			if reason == "" && len(g.members) < before {
+				reason = memberReason(cmp.Or(in.MemberID, instanceOf(in.InstanceID)), "left", in.Reason)
+			}
 			out := kmsg.NewLeaveGroupResponseMember()
 			out.MemberID, out.InstanceID, out.ErrorCode = in.MemberID, in.InstanceID, code(err)
 			resp.Members = append(resp.Members, out)
@@ -30,7 +36,7 @@ func (g *Group) Leave(at Instant, w Waiter, r *kmsg.LeaveGroupRequest) Effects {
 	}
 	s.reply(w, resp)
 	if len(g.members) < before {
-		g.shrunk(&s)
+		g.shrunk(&s, reason)
 	} else {
 		g.joinIfComplete(&s) // an id that was given out may be what a rebalance waited for
 	}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,7 +11,8 @@ import (
 const leastWait = time.Second
 
 // prepareRebalance begins to wait for all members to join again. Members whose SyncGroup waits are told to.
-func (g *Group) prepareRebalance(s *step) {
+func (g *Group) prepareRebalance(s *step, reason string) {
+	g.reason = reason
 	if g.state == CompletingRebalance {
 		for _, m := range g.order {
 			m.assignment = []byte{}
@@ -31,6 +33,15 @@ func (g *Group) prepareRebalance(s *step) {
 	g.join = joinTimer{at: s.Timer + delay, initial: true, delay: delay, remaining: max(g.rebalanceTimeout()-delay, 0)}
 	g.newcomers = false
 	g.wake(g.join.at)
+}
+
+// memberReason says what a member did to start a rebalance, with the client's own reason if it gave one (KIP-800).
+// Both texts come from the client, so they are cut to 255 characters.
+func memberReason(id, what string, clientReason *string) string {
+	if clientReason == nil || *clientReason == "" {
+		return fmt.Sprintf("member %.255s %s", id, what)
+	}
+	return fmt.Sprintf("member %.255s %s (%.255s)", id, what, *clientReason)
 }
 
 // joinOrWait ends the phase when all have joined, else gives them the rebalance timeout.
@@ -110,6 +121,11 @@ func (g *Group) electLeader() bool {
 
 func (g *Group) nextGeneration(s *step) {
 	g.generation++
+	members := make([]string, len(g.order))
+	for i, m := range g.order {
+		members[i] = m.id
+	}
+	s.Rebalances = append(s.Rebalances, Rebalance{Generation: g.generation, Reason: g.reason, Members: members})
 	g.endSyncs()
 	if len(g.members) == 0 {
 		g.protocol = ""
@@ -149,7 +165,7 @@ func (g *Group) syncDue(s *step) {
 			g.remove(s, m.id)
 		}
 	}
-	g.prepareRebalance(s)
+	g.prepareRebalance(s, "a member sent no SyncGroup within the rebalance timeout")
 }
 
 // Tick does what is due. It may come early or late.
@@ -183,7 +199,7 @@ func (g *Group) sessionDue(s *step, m *member) {
 		m.deadline = never
 		return
 	}
-	g.expel(s, m)
+	g.expel(s, m, "sent no heartbeat within its session timeout")
 }
 
 // earliest finds the next timer.

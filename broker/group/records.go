@@ -252,7 +252,7 @@ func (g *Group) Loaded(at Instant) Effects {
 		g.touch(&s, m)
 	}
 	if len(g.members) > g.conf.MaxSize {
-		g.prepareRebalance(&s)
+		g.prepareRebalance(&s, "the group exceeds group.max.size")
 	}
 	return s.Effects
 }

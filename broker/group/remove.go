@@ -17,14 +17,15 @@ func (g *Group) Delete(at Instant, w Waiter) Effects {
 	case g.state != Empty:
 		s.done(w, kerr.NonEmptyGroup)
 	default:
-		g.dissolve(&s, w)
+		g.dissolve(&s, Removal{Request: w})
 	}
 	return s.Effects
 }
 
 // dissolve writes tombstones for all there is; the group is gone when they are durable.
-func (g *Group) dissolve(s *step, w Waiter) {
+func (g *Group) dissolve(s *step, r Removal) {
 	all := g.known(func(Partition) bool { return true })
+	r.Group, r.Partitions = true, all
 	records := g.tombstones(all)
 	if g.meta != nil {
 		records = append(records, Record{Key: groupKey(g.id)})
@@ -32,7 +33,7 @@ func (g *Group) dissolve(s *step, w Waiter) {
 	clear(g.pending)
 	if len(records) == 0 {
 		g.reset()
-		s.done(w, nil)
+		s.finishRemoval(r, nil)
 		return
 	}
 	seq := g.seq + 1
@@ -43,7 +44,7 @@ func (g *Group) dissolve(s *step, w Waiter) {
 		if err == nil {
 			g.reset()
 		}
-		s.done(w, storeError(err))
+		s.finishRemoval(r, err)
 	})
 }
 
@@ -87,7 +88,7 @@ func (g *Group) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effe
 		return s.Effects
 	}
 	there := g.known(func(p Partition) bool { return slices.Contains(partitions, p) })
-	g.removeOffsets(&s, w, there)
+	g.removeOffsets(&s, Removal{Request: w, Partitions: there})
 	return s.Effects
 }
 
@@ -95,21 +96,29 @@ func (g *Group) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effe
 func (g *Group) RemoveTopic(at Instant, topic string) Effects {
 	s := step{Instant: at}
 	if !g.deleting {
-		g.removeOffsets(&s, nil, g.known(func(p Partition) bool { return p.Topic == topic }))
+		g.removeOffsets(&s, Removal{Partitions: g.known(func(p Partition) bool { return p.Topic == topic })})
 	}
 	return s.Effects
 }
 
-func (g *Group) removeOffsets(s *step, w Waiter, partitions []Partition) {
-	if len(partitions) == 0 {
-		s.done(w, nil)
+func (g *Group) removeOffsets(s *step, r Removal) {
+	if len(r.Partitions) == 0 {
+		s.done(r.Request, nil)
 		return
 	}
 	seq := g.seq + 1
-	g.write(s, g.tombstones(partitions), func(s *step, err *kerr.Error) {
-		g.removed(seq, partitions, err)
-		s.done(w, storeError(err))
+	g.write(s, g.tombstones(r.Partitions), func(s *step, err *kerr.Error) {
+		g.removed(seq, r.Partitions, err)
+		s.finishRemoval(r, err)
 	})
+}
+
+// finishRemoval answers the request of a removal, and reports the removal unless it has failed.
+func (s *step) finishRemoval(r Removal, err *kerr.Error) {
+	if err == nil {
+		s.Removals = append(s.Removals, r)
+	}
+	s.done(r.Request, storeError(err))
 }
 
 // Expire removes offsets that were kept long enough, and the group when nothing is left of it (KIP-211).
@@ -130,11 +139,11 @@ func (g *Group) Expire(at Instant) Effects {
 		}
 	}
 	if kept == 0 && g.state == Empty && len(g.pending) == 0 && len(g.inFlight) == 0 {
-		g.dissolve(&s, nil)
+		g.dissolve(&s, Removal{Expired: true})
 		return s.Effects
 	}
 	sortPartitions(old)
-	g.removeOffsets(&s, nil, old)
+	g.removeOffsets(&s, Removal{Expired: true, Partitions: old})
 	return s.Effects
 }
 

@@ -93,7 +93,7 @@ func (g *Group) assignmentFailed(s *step, err *kerr.Error) {
 			g.touch(s, m)
 		}
 	}
-	g.prepareRebalance(s)
+	g.prepareRebalance(s, "the assignment could not be stored")
 }
 
 // storeError is what a member is told when the group could not be stored.

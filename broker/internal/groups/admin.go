@@ -3,6 +3,7 @@ package groups
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"sort"
 	"strings"
 	"sync/atomic"
@@ -99,7 +100,7 @@ func matchesFilter(filter []string, value string) bool {
 
 func (c *Coordinator) handleDelete(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.DeleteGroupsRequest)
-	d := &pendingDeleteGroups{wake: req.Wake, resp: kmsg.NewPtrDeleteGroupsResponse()}
+	d := &pendingDeleteGroups{wake: req.Wake, by: req.Sender(), resp: kmsg.NewPtrDeleteGroupsResponse()}
 	for _, id := range api.Distinct(r.Groups) {
 		one := kmsg.NewDeleteGroupsResponseGroup()
 		one.Group = id
@@ -122,6 +123,7 @@ func (c *Coordinator) handleDelete(_ context.Context, req api.Request) wire.Repl
 // pendingDeleteGroups is a DeleteGroups that waits for its tombstones to be durable.
 type pendingDeleteGroups struct {
 	wake func()
+	by   slog.Attr
 	resp *kmsg.DeleteGroupsResponse
 	left atomic.Int32 // groups without a result, and one for the handler
 }
@@ -131,6 +133,8 @@ type deleteResult struct {
 	deletion *pendingDeleteGroups
 	out      *kmsg.DeleteGroupsResponseGroup
 }
+
+func (d *deleteResult) sender() slog.Attr { return d.deletion.by }
 
 func (d *deleteResult) receive(r group.Reply) {
 	if r.Err != nil {

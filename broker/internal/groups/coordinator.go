@@ -30,6 +30,7 @@ type Coordinator struct {
 	config    Config
 	limits    group.Config
 	toCompact chan *shard
+	resets    resetFilter
 }
 
 // New returns a coordinator that is not started yet.
@@ -128,6 +129,7 @@ func (c *Coordinator) maintain(ctx context.Context) {
 }
 
 func (c *Coordinator) expire() {
+	c.resets.prune(time.Now())
 	for _, p := range c.Shards() {
 		if p.Err() != nil {
 			continue

@@ -11,7 +11,7 @@
 //   - those of a transactions.Guard, for offsets in a transaction
 //   - the slot of a group, held over its appends
 //   - shard.openMu, held over the append of a marker
-//   - the other locks of package coordinator
+//   - the other locks of package coordinator, and resetFilter.mu
 //
 // # Goroutines
 //

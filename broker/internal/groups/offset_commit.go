@@ -35,7 +35,10 @@ func (c *Coordinator) handleOffsetCommit(_ context.Context, req api.Request) wir
 		w.receive(group.Reply{Err: err})
 	} else {
 		w.deadline = time.Now().Add(c.config.Settings.OffsetsCommitTimeout)
-		p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Commit(at, w, commit) })
+		p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects {
+			w.reset = c.detectReset(req, g, commit)
+			return g.Commit(at, w, commit)
+		})
 	}
 	if reply, ok := w.Poll(time.Time{}); ok {
 		return reply
@@ -133,10 +136,14 @@ type pendingCommit struct {
 	deadline time.Time
 	accepted []*kmsg.OffsetCommitResponseTopicPartition // given to the group
 	rejected []*kmsg.OffsetCommitResponseTopicPartition // for their metadata
+	reset    *reset                                     // nil for an ordinary commit
 	result   atomic.Pointer[group.Reply]
 }
 
 func (w *pendingCommit) receive(r group.Reply) {
+	if w.reset != nil && r.Err == nil {
+		w.reset.log()
+	}
 	w.result.Store(&r)
 	w.wake()
 }

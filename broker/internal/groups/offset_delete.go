@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 // handleOffsetDelete deletes offsets of topics that no member subscribes to (KIP-496).
 func (c *Coordinator) handleOffsetDelete(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.OffsetDeleteRequest)
-	d := &pendingOffsetDelete{wake: req.Wake, resp: kmsg.NewPtrOffsetDeleteResponse()}
+	d := &pendingOffsetDelete{wake: req.Wake, by: req.Sender(), resp: kmsg.NewPtrOffsetDeleteResponse()}
 	d.resp.Topics = []kmsg.OffsetDeleteResponseTopic{}
 	p, err := c.findForMember(r.Group)
 	if err != nil {
@@ -64,9 +65,12 @@ func (c *Coordinator) deletableOffsets(
 // pendingOffsetDelete is an OffsetDelete that waits for its tombstones to be durable.
 type pendingOffsetDelete struct {
 	wake func()
+	by   slog.Attr
 	resp *kmsg.OffsetDeleteResponse
 	done atomic.Pointer[group.Reply]
 }
+
+func (d *pendingOffsetDelete) sender() slog.Attr { return d.by }
 
 func (d *pendingOffsetDelete) receive(r group.Reply) {
 	d.done.Store(&r)

@@ -49,6 +49,7 @@ func (p *shard) Unload() {
 
 // apply delivers the replies of an event and starts its writes. The slot is locked.
 func (p *shard) apply(s *slot, e group.Effects) {
+	p.c.logChanges(s.Key, &e)
 	for _, r := range e.Replies {
 		r.To.(receiver).receive(r)
 	}
