@@ -102,6 +102,9 @@ func (g *Group) ID() string { return g.id }
 // State is the group's state.
 func (g *Group) State() State { return g.state }
 
+// MemberCount returns the number of members.
+func (g *Group) MemberCount() int { return len(g.members) }
+
 // ProtocolType is "consumer" for consumers, "" for a simple group.
 func (g *Group) ProtocolType() string { return g.protocolType }
 
