@@ -44,7 +44,7 @@ func (b *Broker) startCoordinators(ctx context.Context) {
 	finder := &coordinator.Finder{
 		ByKeyType: map[int8]coordinator.Locator{coordinator.GroupKey: b.groups, coordinator.TransactionKey: b.txns},
 		Cluster:   b.cluster,
-		Node:      b.coordinatorNode,
+		Node:      b.listeners.Node,
 		Logger:    b.logger,
 	}
 	b.router.Add(finder.Routes()...)

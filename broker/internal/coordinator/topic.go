@@ -67,7 +67,7 @@ func (r *Runtime[S]) create(ctx context.Context) error {
 			return err
 		}
 		if t = r.config.Catalog.ByName(r.topic.Name); t == nil {
-			return kerr.CoordinatorNotAvailable // created by another broker and not known yet, or deleted again meanwhile
+			return kerr.CoordinatorNotAvailable // created elsewhere and not known yet, or deleted again
 		}
 	}
 	count, err := r.config.PartitionCount(ctx, r.topic.Name)

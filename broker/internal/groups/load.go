@@ -43,7 +43,8 @@ func (l *loader) record(h *batch.Header, rec *batch.Record) {
 	key, err := group.ParseKey(rec.Key)
 	switch {
 	case err != nil:
-		l.p.c.config.Logger.Warn("record is left out", "partition", l.p.Partition.Index, "offset", rec.Offset, "error", err)
+		l.p.c.config.Logger.Warn("record is left out",
+			"partition", l.p.Partition.Index, "offset", rec.Offset, "error", err)
 		return
 	case key.Kind == group.OtherKind:
 		l.p.foreign.Store(true)

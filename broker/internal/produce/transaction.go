@@ -102,7 +102,8 @@ func (t *transaction) errorForVersion(err *kerr.Error) error {
 		return fmt.Errorf("partition is not in the transaction: %w", kerr.InvalidTxnState)
 	case err == kerr.ConcurrentTransactions && t.version < addPartitionsVersion,
 		err == kerr.CoordinatorLoadInProgress, err == kerr.CoordinatorNotAvailable, err == kerr.NotCoordinator:
-		return fmt.Errorf("the transaction coordinator does not know yet if the partition is in the transaction (%s): %w",
+		return fmt.Errorf(
+			"the transaction coordinator does not know yet if the partition is in the transaction (%s): %w",
 			err.Message, kerr.NotEnoughReplicas)
 	}
 	return err

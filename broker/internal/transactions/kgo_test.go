@@ -30,7 +30,7 @@ func runEtl(t *testing.T, versions *kversion.Versions, level int16) {
 	const inputs, perTxn = 300, 10
 	b, c := brokertest.StartTxns(t, t.TempDir(), "num.partitions", "3")
 	features := kmsg.NewPtrUpdateFeaturesRequest()
-	features.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{kafkatest.FeatureUpdate(level, true, 2)}
+	features.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{kafkatest.FeatureUpdate(level, true, kafkatest.SafeDowngrade)}
 	if resp := kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, features); resp.ErrorCode != 0 {
 		t.Fatalf("level %d: %+v", level, resp)
 	}

@@ -24,7 +24,8 @@ func (c *Coordinator) verifyRemote(ctx context.Context, w Write) map[txn.Partiti
 		return nil // the coordinator is older than verification, so no broker asks it
 	case err != nil:
 		if c.warnings.Allow() {
-			c.config.Logger.Warn("transaction coordinator was not reached", "transactional.id", w.TransactionalID, "error", err)
+			c.config.Logger.Warn("transaction coordinator was not reached",
+				"transactional.id", w.TransactionalID, "error", err)
 		}
 	case resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code:
 		rest = kerr.InvalidTxnState
