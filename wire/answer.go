@@ -24,6 +24,7 @@ type slot struct {
 	pending     Pending // nil when reply is complete
 	deadline    time.Time
 	reply       Reply
+	began       time.Time // zero unless the request is passed to Config.Observe
 }
 
 func (s *Server) slot() *slot {
@@ -90,6 +91,7 @@ func (q *queue) mayHandle(key int16, limit int) bool {
 func (c *conn) place(s *slot, r Reply) {
 	r = checked(r)
 	if r.Silent {
+		c.observe(s)
 		c.muteFor(r.Mute)
 		c.srv.free(s)
 		return
@@ -182,6 +184,7 @@ func (c *conn) renewContext() {
 func (c *conn) complete(s *slot) *ending {
 	switch {
 	case s.reply.Body != nil:
+		c.observe(s)
 		c.answers.pop()
 		if e := c.encode(s); e != nil {
 			return e
@@ -200,6 +203,18 @@ func (c *conn) complete(s *slot) *ending {
 		return e
 	}
 	return &ending{reasonHandler, s.reply.Close, s.req.Key, s.req.Version}
+}
+
+// observe passes a finished request to Config.Observe.
+func (c *conn) observe(s *slot) {
+	if s.began.IsZero() {
+		return
+	}
+	var response any = s.reply.Body
+	if m, ok := response.(message); ok {
+		response = m.Response
+	}
+	c.srv.cfg.Observe(s.req.Key, response, time.Since(s.began))
 }
 
 // checked returns r, or a reply that closes the connection if r is not exactly one thing.

@@ -144,6 +144,10 @@ type Config struct {
 	Pace func(listener string) time.Duration
 	// Delay is asked for each accepted connection; one that it gives a time for is closed after that and not served. nil: all are served.
 	Delay func(peer netip.Addr) time.Duration
+	// Observe is called on the connection's goroutine when a response is next in line to be written. took is the time
+	// since the request was passed to the Handler, including any time as a Pending. response is the kmsg.Response of a
+	// Message, any other Body as it is, or nil for a Silent reply; it must not be kept. Nil measures nothing.
+	Observe func(key int16, response any, took time.Duration)
 	// MaxPipeline is how many answers may be pending on one connection, 128.
 	MaxPipeline int
 }

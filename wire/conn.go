@@ -275,6 +275,9 @@ func (c *conn) handle() {
 		return
 	}
 	c.srv.count.request(s.req.Key)
+	if c.srv.cfg.Observe != nil {
+		s.began = time.Now()
+	}
 	reply := c.srv.cfg.Handler.Handle(c.ctx, &s.req)
 	c.consume()
 	c.place(s, reply)

@@ -42,10 +42,14 @@ type counters struct {
 
 type kindCounters struct {
 	count, errors, nanos, max atomic.Uint64
+	observer                  atomic.Pointer[func(time.Duration)]
 }
 
 func (k *kindCounters) record(took time.Duration, err error) {
 	n := uint64(max(took, 0))
+	if observe := k.observer.Load(); observe != nil {
+		(*observe)(took)
+	}
 	k.nanos.Add(n)
 	k.count.Add(1)
 	if err != nil {
@@ -72,4 +76,11 @@ func (c *Committer) Stats() Stats {
 		Rounds: c.stats.rounds.Load(), Sources: c.stats.sources.Load(), Files: c.stats.files.Load(),
 		Avoided: c.stats.avoided.Load(), File: c.stats.file.kind(), All: c.stats.all.kind(),
 	}
+}
+
+// Observe passes the duration of every later fdatasync to file, and of every syncfs to all. The functions must not be
+// nil and must not block. They may be called concurrently.
+func (c *Committer) Observe(file, all func(time.Duration)) {
+	c.stats.file.observer.Store(&file)
+	c.stats.all.observer.Store(&all)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"gregor/log"
 	"gregor/log/commit"
@@ -140,6 +141,13 @@ func (s *Set) Sync(ctx context.Context) error {
 		errs = append(errs, c.Flush(ctx))
 	}
 	return errors.Join(errs...)
+}
+
+// ObserveSyncs calls [commit.Committer.Observe] on all committers.
+func (s *Set) ObserveSyncs(file, all func(time.Duration)) {
+	for _, c := range s.committers {
+		c.Observe(file, all)
+	}
 }
 
 // CommitStats adds up the counters of all committers.
