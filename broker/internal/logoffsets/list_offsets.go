@@ -194,8 +194,8 @@ func emptyResult(in *offsetQuery, err error) offsetResult {
 	return out
 }
 
-// offsetAt finds the offset that a timestamp of ListOffsets stands for. ok is false when there is none.
-func offsetAt(p *replica.Partition, timestamp int64, limit log.ReadLimit) (found log.TimestampOffset, ok bool, err error) {
+// offsetAt finds the offset that a timestamp of ListOffsets stands for. It reports false if there is none.
+func offsetAt(p *replica.Partition, timestamp int64, limit log.ReadLimit) (log.TimestampOffset, bool, error) {
 	switch timestamp {
 	case timeLatest:
 		return log.TimestampOffset{Timestamp: -1, Offset: endFor(p, limit), LeaderEpoch: p.LeaderEpoch()}, true, nil

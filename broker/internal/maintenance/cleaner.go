@@ -246,7 +246,7 @@ func (c *cleaner) count(done log.Cleaned, ok bool, took time.Duration) {
 // failed records a failure. Corruption stops the compaction of the log; anything else is retried later. A round that
 // was cut short by topic deletion, truncation or shutdown does not count as a failure.
 func (c *cleaner) failed(p *replica.Partition, err error) {
-	if errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrOffline) || errors.Is(err, context.Canceled) {
+	if interrupted(err) {
 		return
 	}
 	var damage *log.CorruptError

@@ -14,7 +14,7 @@ func TestCleanerInternalTopics(t *testing.T) {
 	dir := t.TempDir()
 	settings := []string{"offsets.topic.segment.bytes", "600", "transaction.state.log.segment.bytes", "600", "log.cleaner.min.cleanable.ratio", "0",
 		"log.cleaner.backoff.ms", "5", "log.segment.delete.delay.ms", "0"}
-	b, c := txnBroker(t, dir, settings...)
+	b, c := brokertest.StartTxns(t, dir, settings...)
 	c.AutoCreate("a")
 	p := c.InitTxn("t", false)
 	for i := range int64(30) {
@@ -43,7 +43,7 @@ func TestCleanerInternalTopics(t *testing.T) {
 		} else {
 			b.Kill()
 		}
-		b, c = txnBroker(t, dir, settings...)
+		b, c = brokertest.StartTxns(t, dir, settings...)
 		for group, want := range map[string]int64{"plain": 29, "other": 29, "atomic": 28} {
 			kafkatest.WaitFor(t, func() bool { return c.FetchOffset(group, "a").ErrorCode == 0 })
 			if got := c.FetchOffset(group, "a"); got.Offset != want {
@@ -56,12 +56,4 @@ func TestCleanerInternalTopics(t *testing.T) {
 		}
 		p = again
 	}
-}
-
-func txnBroker(t *testing.T, dir string, settings ...string) (*brokertest.Broker, *kafkatest.Client) {
-	t.Helper()
-	b := brokertest.Start(t, dir, kafkatest.QuickGroups(append([]string{"transaction.state.log.num.partitions", "4"}, settings...)...)...)
-	c := b.Dial()
-	c.FindTxnCoordinator("t")
-	return b, c
 }

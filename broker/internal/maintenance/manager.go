@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/replica"
+	"gregor/log"
 	"gregor/log/logdir"
 )
 
@@ -102,4 +104,9 @@ func forEachLog(ctx context.Context, catalog *replica.Catalog, do func(*replica.
 			}
 		}
 	}
+}
+
+// interrupted reports whether work ended because its log was closed or went offline, or because the broker stops.
+func interrupted(err error) bool {
+	return errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrOffline) || errors.Is(err, context.Canceled)
 }

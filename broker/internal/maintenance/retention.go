@@ -148,7 +148,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 
 // logRetentionError logs a failure, unless the log has reported it or the topic or broker is going away.
 func (m *Manager) logRetentionError(p *replica.Partition, err error) {
-	if err == nil || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrOffline) || errors.Is(err, context.Canceled) {
+	if err == nil || interrupted(err) {
 		return
 	}
 	if m.retentionAlarm.Allow() {
