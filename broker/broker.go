@@ -17,6 +17,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/monitoring"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/loglevel"
@@ -74,7 +75,7 @@ type Broker struct {
 	dir         *logdir.Set
 	metadataDir string // the log directory that holds the embedded metadata
 	server      *wire.Server
-	metrics     *metricsServer // nil: nowhere
+	monitor     *monitoring.Server // nil without a metrics listener
 
 	started atomic.Bool
 	stop    sync.Once
@@ -113,6 +114,7 @@ func New(c Config) (*Broker, error) {
 	b.newTopics()
 	b.newCoordinators()
 	b.newRecords()
+	b.monitor = b.newMonitor(c.Version)
 	if n := conf.Defaults.MinInsyncReplicas; n > 1 {
 		b.logger.Warn("acks=all will be refused: a partition has one replica", "min.insync.replicas", n)
 	}
@@ -146,6 +148,11 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 		}
 	}()
 	testhook.Visit(ctx, &b.peers, &b.catalog, &b.cluster, &b.quotas, &b.levels, new(testhook.Kill(b.kill)))
+	if b.monitor != nil { // first, so that health checks are answered during recovery
+		if err := b.monitor.Listen(); err != nil {
+			return err
+		}
+	}
 	if b.server, err = b.newServer(); err != nil {
 		return err
 	}
@@ -171,6 +178,7 @@ func (b *Broker) newServer() (*wire.Server, error) {
 		Handler:       b,
 		Logger:        b.levels.Logger(logOfWire),
 		Supports:      b.router.Supports,
+		Observe:       b.requestObserver(),
 		NewBody:       newBody,
 		Delay:         func(peer netip.Addr) time.Duration { return b.quotas.Connect(peer.String(), time.Now()) },
 		MaxFrame:      b.conf.SocketRequestMaxBytes,
@@ -187,14 +195,13 @@ func (b *Broker) listen(ctx context.Context) (err error) {
 	if err := b.openListeners(ctx); err != nil {
 		return err
 	}
-	if addr := b.conf.MetricsListener; addr != "" {
-		if b.metrics, err = b.serveMetrics(addr); err != nil {
-			return err
-		}
+	if b.monitor != nil {
+		b.monitor.Starting("registering in the cluster")
 	}
 	if err := b.joinCluster(ctx); err != nil {
 		return err
 	}
+	b.attachMonitor()
 	b.server.Serve()
 	return nil
 }
@@ -258,6 +265,9 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 func (b *Broker) kill() (err error) {
 	b.stop.Do(func() {
 		b.stopMaintenance()
+		if b.monitor != nil {
+			b.monitor.Close()
+		}
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		_ = b.server.Shutdown(ctx) // reports only that ctx has ended
@@ -278,8 +288,9 @@ func (b *Broker) closeAll(ctx context.Context) error {
 			first = fmt.Errorf("%s: %w", what, err)
 		}
 	}
-	if b.metrics != nil {
-		b.metrics.close(ctx)
+	if b.monitor != nil {
+		b.monitor.Detach()
+		defer b.monitor.Close()
 	}
 	if b.server != nil {
 		keep("closing connections", b.server.Shutdown(ctx))

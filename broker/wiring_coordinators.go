@@ -54,6 +54,7 @@ func (b *Broker) startCoordinators(ctx context.Context) {
 		Catalog:      b.catalog,
 		Transactions: b.txns,
 		Conversions:  b.conversions,
+		CountTraffic: b.monitor != nil,
 		DiskAlarm:    b.diskAlarm,
 		Now:          b.now,
 	}).Routes()...)

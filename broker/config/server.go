@@ -96,6 +96,7 @@ type Server struct {
 	// MetricsListener is gregor.metrics.listener: host:port, or empty.
 	TelemetryMaxBytes int32 // of metrics that a client may push at once, compressed
 	MetricsListener   string
+	MetricsMaxSeries  int32
 	// FastBoot is gregor.fast.boot: logs are opened without checking them.
 	FastBoot bool
 
@@ -257,6 +258,7 @@ func (s *Server) fill() {
 	s.TransactionPatience = s.duration("add.partitions.to.txn.retry.backoff.max.ms")
 	s.TelemetryMaxBytes = int32(s.integer("telemetry.max.bytes"))
 	s.MetricsListener = s.text("gregor.metrics.listener")
+	s.MetricsMaxSeries = int32(s.integer("gregor.metrics.max.series"))
 	s.FastBoot = s.boolean("gregor.fast.boot")
 	s.Defaults = s.typed(nil)
 }

@@ -151,6 +151,9 @@ func (f *fetch) finish() *response {
 			HighWatermark: p.highWatermark, LastStableOffset: p.lastStable, LogStartOffset: p.logStart,
 			Error: p.errorCode != 0, Records: p.size() > 0, Redirect: p.diverging,
 		})
+		if f.handler.countTraffic && p.size() > 0 {
+			p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.size()))
+		}
 		if include {
 			body.parts = append(body.parts, p)
 		}

@@ -22,23 +22,25 @@ import (
 
 // Handler serves Fetch requests.
 type Handler struct {
-	catalog     *replica.Catalog
-	quotas      *quota.Manager
-	conversions *conversion.Counter
-	sessions    *fetchsession.Cache
-	maxBytes    int32     // fetch.max.bytes
-	scratch     sync.Pool // of *scratch
+	catalog      *replica.Catalog
+	quotas       *quota.Manager
+	conversions  *conversion.Counter
+	sessions     *fetchsession.Cache
+	maxBytes     int32 // fetch.max.bytes
+	countTraffic bool
+	scratch      sync.Pool // of *scratch
 }
 
 // New returns a handler for the partitions of catalog. The settings that it uses do not change at run time.
 func New(catalog *replica.Catalog, quotas *quota.Manager, conversions *conversion.Counter, s *config.Server) *Handler {
 	return &Handler{
-		catalog:     catalog,
-		quotas:      quotas,
-		conversions: conversions,
-		sessions:    fetchsession.New(int(s.FetchSessionSlots)),
-		maxBytes:    s.FetchMaxBytes,
-		scratch:     sync.Pool{New: func() any { return new(scratch) }},
+		catalog:      catalog,
+		quotas:       quotas,
+		conversions:  conversions,
+		sessions:     fetchsession.New(int(s.FetchSessionSlots)),
+		maxBytes:     s.FetchMaxBytes,
+		countTraffic: s.MetricsListener != "",
+		scratch:      sync.Pool{New: func() any { return new(scratch) }},
 	}
 }
 

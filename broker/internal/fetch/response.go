@@ -22,6 +22,19 @@ type response struct {
 // SetThrottle sets the throttle time of the response.
 func (r *response) SetThrottle(millis int32) { r.throttle = millis }
 
+// ErrorCodes returns the codes of all errors in the response, for the metrics.
+func (r *response) ErrorCodes() (codes []int16) {
+	if r.errorCode != 0 {
+		codes = append(codes, r.errorCode)
+	}
+	for _, p := range r.parts {
+		if p.errorCode != 0 {
+			codes = append(codes, p.errorCode)
+		}
+	}
+	return codes
+}
+
 // Key implements wire.Body.
 func (*response) Key() int16 { return 1 }
 

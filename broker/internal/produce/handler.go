@@ -37,6 +37,8 @@ type Config struct {
 	DiskAlarm    *replica.DiskAlarm
 	// Now is the wall clock for record timestamps.
 	Now func() time.Time
+	// CountTraffic turns on the counters in replica.Topic.Traffic.
+	CountTraffic bool
 }
 
 // Handler serves Produce.
@@ -190,6 +192,10 @@ func (h *Handler) appendPartition(
 		return err
 	}
 	h.noteConverted(req.Request, t, in.Records, appended)
+	if h.config.CountTraffic && appended.LastOffset >= 0 && !appended.Duplicate {
+		t.Traffic.ProducedRecords.Add(appended.LastOffset - appended.BaseOffset + 1)
+		t.Traffic.ProducedBytes.Add(int64(len(in.Records)))
+	}
 	res.BaseOffset = appended.BaseOffset
 	res.LogAppendTime = -1
 	// For a duplicate Kafka sends the timestamp of the stored batch, whatever the topic's timestamp type.

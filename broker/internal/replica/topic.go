@@ -22,6 +22,7 @@ type Topic struct {
 	Name     string
 	ID       [16]byte // zero when the controller is older than topic ids (Kafka 2.8)
 	Internal bool
+	Traffic  Traffic
 	// assignedID is the id that the topic got after it was added without one; guarded by catalog.mu.
 	assignedID [16]byte
 	// DeletedFlag is set before the topic's logs are closed for good.

@@ -1,0 +1,8 @@
+// Package lag measures how far committed offsets are behind the ends of their partitions, in records and in time.
+//
+// Lag reaches from the next record that a consumer would get to the last stable offset. Deleted records and transaction
+// markers before that record do not count, so a consumer that has read everything has no lag. The leader of a partition
+// may be this broker or another one, which is then asked with ListOffsets and Fetch.
+//
+// The package has no locks. [Meter.Measure] runs one goroutine for each leader and waits for them.
+package lag

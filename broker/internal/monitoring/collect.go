@@ -1,0 +1,53 @@
+package monitoring
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+)
+
+// collect reads all metrics.
+func (s *Server) collect(ctx context.Context) *page {
+	s.collecting.Lock()
+	defer s.collecting.Unlock()
+	p := &page{room: s.config.MaxSeries}
+	st := s.state.Load()
+	p.gauge("gregor_build_info", "Always 1, with the versions as labels.").
+		add(labels("version", cmp.Or(s.config.Version, "unknown"), "goversion", runtime.Version()), 1)
+	p.gauge("gregor_ready", "Whether /health/ready succeeds.").set(oneIf(st.notReady() == ""))
+	if st.sources != nil {
+		s.collectBroker(ctx, p, st.sources)
+		s.reportLimit(p)
+	}
+	writeProcess(p)
+	return p
+}
+
+func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
+	topics := src.Catalog.All()
+	writeNetwork(p, src.Network())
+	s.requests.write(p)
+	writeSyncs(p, src.Dirs.CommitStats(), s.syncs)
+	writeLogDirs(p, src.Dirs.Status())
+	writeCleaner(p, src.Cleaner())
+	writeConversions(p, src.Conversions())
+	writeCluster(p, topics, src.Cluster.Snapshot())
+	p.gauge("gregor_active_controller", "Whether this broker is the controller.").set(oneIf(src.IsController()))
+
+	// The rest counts against the series limit, so what comes last is dropped first.
+	groups := readGroups(ctx, src, s.lag)
+	groups.writeSummaries(p)
+	writeTraffic(p, topics)
+	writeLogs(p, topics)
+	writeTelemetry(p, src.Telemetry)
+	groups.writeOffsets(p)
+}
+
+func (s *Server) reportLimit(p *page) {
+	p.gauge("gregor_metrics_dropped_series", "Series omitted because of gregor.metrics.max.series.").set(p.dropped)
+	if p.dropped > 0 && !s.overLimit {
+		s.config.Logger.Warn("metrics are incomplete: there are too many series; raise gregor.metrics.max.series",
+			"limit", s.config.MaxSeries, "needed", int64(s.config.MaxSeries-p.room)+p.dropped)
+	}
+	s.overLimit = p.dropped > 0
+}

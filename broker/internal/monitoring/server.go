@@ -1,0 +1,185 @@
+package monitoring
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/lag"
+	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/replica"
+	"gregor/broker/telemetry"
+	"gregor/log/logdir"
+	"gregor/wire"
+)
+
+const (
+	// httpTimeout bounds how long a client may take to send its request and to read the response.
+	httpTimeout = 30 * time.Second
+	// maxScrapes bounds the scrapes in progress, each of which holds its response in memory.
+	maxScrapes = 8
+)
+
+// Sources are the parts of a running broker that a scrape reads.
+type Sources struct {
+	Catalog   *replica.Catalog
+	Cluster   *cluster.Cache
+	Dirs      *logdir.Set
+	Telemetry *telemetry.Clients
+	// Peers is used to measure lag. It is not shared, so that scrapes delay no other request, and Detach closes it.
+	Peers cluster.Client
+
+	Network      func() wire.Stats
+	Cleaner      func() maintenance.CleanerStats
+	Conversions  func() []conversion.Stats
+	IsController func() bool
+	// Groups visits the groups that this broker coordinates, each under its lock.
+	Groups func(visit func(*group.Group))
+	// Loading returns the number of partitions that the coordinators have not loaded yet.
+	Loading func() int
+}
+
+// Config configures a Server.
+type Config struct {
+	Address   string
+	MaxSeries int
+	Version   string
+	Logger    *slog.Logger
+	Now       func() time.Time
+}
+
+// Server is the HTTP listener for metrics and health checks.
+type Server struct {
+	config  Config
+	http    *http.Server
+	addr    string
+	serving sync.WaitGroup
+	scrapes chan struct{} // a semaphore
+
+	state    atomic.Pointer[state]
+	requests *requestStats
+	syncs    *metrics.Set
+
+	collecting sync.Mutex // guards the following
+	lag        *lag.Meter
+	overLimit  bool // the last scrape dropped series
+}
+
+// state has the sources of a running broker, or else the reason why it does not run.
+type state struct {
+	sources *Sources
+	reason  string
+}
+
+// New returns a server that does not listen yet.
+func New(c Config) *Server {
+	s := &Server{
+		config:   c,
+		scrapes:  make(chan struct{}, maxScrapes),
+		requests: newRequestStats(),
+		syncs:    metrics.NewSet(),
+	}
+	s.Starting("opening the metadata and recovering logs")
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /metrics", s.serveMetrics)
+	mux.HandleFunc("GET /health/live", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "live") })
+	mux.HandleFunc("GET /health/ready", s.serveReady)
+	s.http = &http.Server{
+		Handler:      mux,
+		ReadTimeout:  httpTimeout,
+		WriteTimeout: httpTimeout,
+		IdleTimeout:  2 * time.Minute,
+		ErrorLog:     slog.NewLogLogger(c.Logger.Handler(), slog.LevelWarn),
+	}
+	return s
+}
+
+// Listen begins to serve. Until Attach, the broker is live but not ready.
+func (s *Server) Listen() error {
+	c := &s.config
+	l, err := net.Listen("tcp", c.Address)
+	if err != nil {
+		return fmt.Errorf("gregor.metrics.listener %s cannot be used; is another process there? %w", c.Address, err)
+	}
+	s.addr = l.Addr().String()
+	s.serving.Go(func() {
+		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			c.Logger.Error("metrics are no longer served", "address", s.addr, "error", err)
+		}
+	})
+	c.Logger.Info("serving metrics and health checks", "address", s.addr)
+	return nil
+}
+
+// Addr returns the address of the listener as host:port.
+func (s *Server) Addr() string { return s.addr }
+
+// Starting tells health checks which step of its start the broker is at.
+func (s *Server) Starting(step string) { s.state.Store(&state{reason: "starting: " + step}) }
+
+// Attach reports the broker as started and begins to export its metrics. It must be called at most once.
+func (s *Server) Attach(sources Sources) {
+	sources.Dirs.ObserveSyncs(s.syncObserver(syncFile), s.syncObserver(syncFilesystem))
+	s.collecting.Lock()
+	defer s.collecting.Unlock()
+	s.lag = lag.NewMeter(sources.Peers, s.config.Now)
+	s.state.Store(&state{sources: &sources})
+}
+
+// Detach reports the broker as shutting down. When it returns, no scrape uses the sources any more.
+func (s *Server) Detach() {
+	old := s.state.Swap(&state{reason: "shutting down"})
+	s.collecting.Lock()
+	defer s.collecting.Unlock()
+	if old.sources != nil {
+		_ = old.sources.Peers.Close() // no request is in flight
+	}
+}
+
+// Close closes the listener and its connections.
+func (s *Server) Close() {
+	s.Detach()
+	_ = s.http.Close() // fails only if the listener is closed already
+	s.serving.Wait()
+}
+
+// notReady returns why the broker is not ready, or "" if it is. A full or failed disk and a lost ZooKeeper session are
+// no reasons: the broker still serves what it can, and taking it out of service would not help.
+func (st *state) notReady() string {
+	if st.sources == nil {
+		return st.reason
+	}
+	if n := st.sources.Loading(); n > 0 {
+		return fmt.Sprintf("loading groups and transactions (partitions left: %d)", n)
+	}
+	return ""
+}
+
+func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
+	if reason := s.state.Load().notReady(); reason != "" {
+		http.Error(w, reason, http.StatusServiceUnavailable)
+		return
+	}
+	fmt.Fprintln(w, "ready")
+}
+
+func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
+	select {
+	case s.scrapes <- struct{}{}:
+		defer func() { <-s.scrapes }()
+	case <-r.Context().Done():
+		return
+	}
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+	_, _ = s.collect(r.Context()).WriteTo(w) // fails only if the scraper is gone
+}

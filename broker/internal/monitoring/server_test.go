@@ -1,0 +1,65 @@
+package monitoring
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/twophase"
+)
+
+func TestNotReadyWhileCoordinatorsLoad(t *testing.T) {
+	st := state{sources: &Sources{Loading: func() int { return 3 }}}
+	if got := st.notReady(); !strings.Contains(got, "partitions left: 3") {
+		t.Errorf("the reason is %q", got)
+	}
+}
+
+func produceResponse(codes ...int16) *kmsg.ProduceResponse {
+	var topic kmsg.ProduceResponseTopic
+	for _, code := range codes {
+		topic.Partitions = append(topic.Partitions, kmsg.ProduceResponseTopicPartition{ErrorCode: code})
+	}
+	return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{topic}}
+}
+
+func TestFindErrors(t *testing.T) {
+	var f errorFinder
+	for _, tc := range []struct {
+		response any
+		want     []int16
+	}{
+		{nil, nil},
+		{produceResponse(6, 0, -1, 6), []int16{-1, 6}},
+		{&kmsg.HeartbeatResponse{ErrorCode: 27}, []int16{27}},
+		{&twophase.Response{InitProducerIDResponse: kmsg.InitProducerIDResponse{ErrorCode: 16}}, []int16{16}},
+	} {
+		if got := f.find(tc.response); !slices.Equal(got, tc.want) {
+			t.Errorf("%+v: got %v, want %v", tc.response, got, tc.want)
+		}
+	}
+	for key := range int16(kmsg.MaxKey + 1) {
+		if r := kmsg.ResponseForKey(key); r != nil && errorFields(reflect.TypeOf(r)) == nil {
+			t.Errorf("%T has no error field", r)
+		}
+	}
+}
+
+func TestObserveRequestDoesNotAllocate(t *testing.T) {
+	s, resp := &Server{requests: newRequestStats()}, produceResponse(0, 0)
+	if n := testing.AllocsPerRun(100, func() { s.ObserveRequest(0, resp, time.Millisecond) }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+// BenchmarkObserveRequest is the cost that metrics add to a request, with its two readings of the clock.
+func BenchmarkObserveRequest(b *testing.B) {
+	s, resp := &Server{requests: newRequestStats()}, produceResponse(0)
+	for b.Loop() {
+		s.ObserveRequest(0, resp, time.Since(time.Now()))
+	}
+}

@@ -1,0 +1,64 @@
+package monitoring
+
+import (
+	"time"
+
+	"github.com/VictoriaMetrics/metrics"
+
+	"gregor/broker/internal/maintenance"
+	"gregor/log/commit"
+	"gregor/log/logdir"
+)
+
+const (
+	syncDuration = "gregor_sync_duration_seconds"
+
+	syncFile       labelSet = `{kind="file"}`       // fdatasync
+	syncFilesystem labelSet = `{kind="filesystem"}` // syncfs
+)
+
+func (s *Server) syncObserver(kind labelSet) func(time.Duration) {
+	h := s.syncs.NewPrometheusHistogramExt(syncDuration+string(kind), latencyBuckets())
+	return func(took time.Duration) { h.Update(took.Seconds()) }
+}
+
+func writeSyncs(p *page, st commit.Stats, durations *metrics.Set) {
+	syncs := p.counter("gregor_syncs_total", "Syncs of one file or of a whole file system.")
+	syncs.add(syncFile, int64(st.File.Count))
+	syncs.add(syncFilesystem, int64(st.All.Count))
+	failed := p.counter("gregor_sync_errors_total", "Failed syncs.")
+	failed.add(syncFile, int64(st.File.Errors))
+	failed.add(syncFilesystem, int64(st.All.Errors))
+	seconds := p.counter("gregor_sync_seconds_total", "Time spent in syncs.")
+	seconds.addFloat(syncFile, st.File.Total.Seconds())
+	seconds.addFloat(syncFilesystem, st.All.Total.Seconds())
+	p.histograms(syncDuration, "Duration of a sync.", durations)
+}
+
+func writeLogDirs(p *page, dirs []logdir.Status) {
+	var online []labeled[logdir.Status]
+	offline := p.gauge("gregor_log_dir_offline", "Whether a log directory is unusable.")
+	for _, d := range dirs {
+		l := labels("dir", d.Path)
+		offline.add(l, oneIf(d.Err != nil))
+		if d.Err == nil {
+			online = append(online, labeled[logdir.Status]{l, d})
+		}
+	}
+	addEach(p.gauge("gregor_log_dir_capacity_bytes", "Size of the file system of a log directory."),
+		online, func(d logdir.Status) int64 { return d.Usage.Total })
+	addEach(p.gauge("gregor_log_dir_free_bytes", "Disk space available to a log directory."),
+		online, func(d logdir.Status) int64 { return d.Usage.Free })
+}
+
+func writeCleaner(p *page, st maintenance.CleanerStats) {
+	p.counter("gregor_cleaner_rounds_total", "Completed compactions of a partition.").set(st.Rounds)
+	p.counter("gregor_cleaner_failures_total", "Failed compactions.").set(st.Failures)
+	p.gauge("gregor_cleaner_damaged_partitions", "Corrupt partitions that compaction skips.").set(st.Damaged)
+	p.counter("gregor_cleaner_seconds_total", "Time spent in compaction.").addFloat("", st.Seconds)
+	p.counter("gregor_cleaner_read_bytes_total", "Bytes read by compaction.").set(st.BytesRead)
+	p.counter("gregor_cleaner_written_bytes_total", "Bytes written by compaction.").set(st.BytesWritten)
+	p.counter("gregor_cleaner_records_read_total", "Records read by compaction.").set(st.RecordsRead)
+	p.counter("gregor_cleaner_records_removed_total", "Records removed by compaction.").set(st.RecordsRemoved)
+	p.counter("gregor_cleaner_segments_removed_total", "Segments merged into others.").set(st.SegmentsGone)
+}

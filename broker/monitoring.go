@@ -1,0 +1,59 @@
+package broker
+
+import (
+	"time"
+
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/monitoring"
+)
+
+// MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless
+// gregor.metrics.listener is set.
+func (b *Broker) MetricsAddr() string {
+	if b.monitor == nil {
+		return ""
+	}
+	return b.monitor.Addr()
+}
+
+// newMonitor returns nil if there is no metrics listener.
+func (b *Broker) newMonitor(version string) *monitoring.Server {
+	if b.conf.MetricsListener == "" {
+		return nil
+	}
+	return monitoring.New(monitoring.Config{
+		Address:   b.conf.MetricsListener,
+		MaxSeries: int(b.conf.MetricsMaxSeries),
+		Version:   version,
+		Logger:    b.logger,
+		Now:       b.now,
+	})
+}
+
+// requestObserver returns wire.Config.Observe.
+func (b *Broker) requestObserver() func(int16, any, time.Duration) {
+	if b.monitor == nil {
+		return nil
+	}
+	return b.monitor.ObserveRequest
+}
+
+// attachMonitor reports the broker as started.
+func (b *Broker) attachMonitor() {
+	if b.monitor == nil {
+		return
+	}
+	b.monitor.Attach(monitoring.Sources{
+		Catalog:      b.catalog,
+		Cluster:      b.cluster,
+		Dirs:         b.dir,
+		Telemetry:    b.clientMetrics.Clients,
+		Peers:        cluster.NewClient(b.cluster, b.conf.InterBrokerListener),
+		Network:      b.server.Stats,
+		Cleaner:      b.maintenance.CleanerStats,
+		Conversions:  b.conversions.Stats,
+		IsController: b.control.Seated,
+		Groups:       b.groups.ForEach,
+		Loading:      func() int { return b.groups.Loading() + b.txns.Loading() },
+	})
+}

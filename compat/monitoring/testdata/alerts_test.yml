@@ -1,0 +1,26 @@
+rule_files: [../../../docs/monitoring/alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'gregor_group_lag{group="stuck",topic="t"}', values: 5+0x20}
+      - {series: 'gregor_group_offset{group="stuck",topic="t"}', values: 7+0x20}
+      - {series: 'gregor_group_members{group="stuck"}', values: 1+0x20}
+      - {series: 'gregor_group_lag{group="busy",topic="t"}', values: 5+0x20}
+      - {series: 'gregor_group_offset{group="busy",topic="t"}', values: 7+9x20}
+      - {series: 'gregor_group_members{group="busy"}', values: 1+0x20}
+      - {series: 'gregor_group_lag{group="idle",topic="t"}', values: 0+0x20}
+      - {series: 'gregor_group_offset{group="idle",topic="t"}', values: 7+0x20}
+      - {series: 'gregor_group_members{group="idle"}', values: 1+0x20}
+      - {series: 'gregor_group_lag{group="stopped",topic="t"}', values: 5+0x20}
+      - {series: 'gregor_group_offset{group="stopped",topic="t"}', values: 7+0x20}
+      - {series: 'gregor_group_members{group="stopped"}', values: 0+0x20}
+      - {series: 'gregor_log_dir_free_bytes{dir="/full"}', values: 10+0x20}
+      - {series: 'gregor_log_dir_capacity_bytes{dir="/full"}', values: 100+0x20}
+      - {series: 'gregor_log_dir_free_bytes{dir="/empty"}', values: 90+0x20}
+      - {series: 'gregor_log_dir_capacity_bytes{dir="/empty"}', values: 100+0x20}
+    promql_expr_test:
+      - expr: count by (alertname, group, dir) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="GregorGroupStalled",group="stuck"}', value: 1}
+          - {labels: '{alertname="GregorDiskSpaceLow",dir="/full"}', value: 1}

@@ -1,0 +1,114 @@
+# Prometheus alert rules. They expect one job for each cluster; GregorDown expects that job to be named gregor.
+groups:
+  - name: gregor
+    rules:
+      - alert: GregorDown
+        expr: up{job="gregor"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          description: Check that the process runs and that gregor.metrics.listener is reachable.
+
+      - alert: GregorNotReady
+        expr: gregor_ready == 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is not ready."
+          description: GET /health/ready gives the reason.
+
+      - alert: GregorPartitionsOffline
+        expr: gregor_partitions_offline > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has offline partitions."
+          description: The broker's log names the files. Repair the disk, then restart the broker.
+
+      - alert: GregorPartitionsWithoutLeader
+        expr: max by (job) (gregor_cluster_partitions_leaderless) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some partitions have no leader."
+          description: Find them with gregor topic describe, and start the broker that has their data.
+
+      - alert: GregorControllerCount
+        expr: sum by (job) (gregor_active_controller) != 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has {{ $value }} active controllers."
+          description: Check the connections to ZooKeeper.
+
+      - alert: GregorLogDirOffline
+        expr: gregor_log_dir_offline == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use {{ $labels.dir }}."
+          description: Check the disk and its mount, then restart the broker.
+
+      - alert: GregorDiskSpaceLow
+        expr: gregor_log_dir_free_bytes / gregor_log_dir_capacity_bytes < 0.15
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} is over 85% full."
+          description: Lower retention, delete topics or enlarge the disk.
+
+      - alert: GregorSyncErrors
+        expr: gregor_sync_errors_total > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A sync has failed on {{ $labels.instance }}."
+          description: Check the disk, then restart the broker.
+
+      - alert: GregorSyncsSlow
+        expr: histogram_quantile(0.99, rate(gregor_sync_duration_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Syncs are slow on {{ $labels.instance }}."
+          description: Producers and consumers wait for syncs. Look for other load on the disk.
+
+      - alert: GregorServerErrors
+        expr: rate(gregor_request_errors_total{error=~"UNKNOWN_SERVER_ERROR|KAFKA_STORAGE_ERROR"}[5m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.api }} fails with {{ $labels.error }} on {{ $labels.instance }}."
+          description: See the broker's log.
+
+      - alert: GregorCompactionStopped
+        expr: gregor_cleaner_damaged_partitions > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} no longer compacts a corrupt partition."
+          description: The broker's log names the file. Check it with gregor log verify.
+
+      - alert: GregorGroupLagging
+        expr: gregor_group_max_lag_seconds > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is over five minutes behind."
+          description: Start or add consumers, or delete the group if it is no longer used.
+
+      - alert: GregorGroupStalled
+        expr: gregor_group_lag > 0 and changes(gregor_group_offset[5m]) == 0
+          and on (job, group) gregor_group_members > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is stuck on {{ $labels.topic }}-{{ $labels.partition }}."
+          description: The group has members and unread records, but its offset does not move.
+
+      - alert: GregorMetricsIncomplete
+        expr: gregor_metrics_dropped_series > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} omits some metrics."
+          description: Raise gregor.metrics.max.series.
