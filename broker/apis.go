@@ -32,9 +32,7 @@ func (b *Broker) startMetadata() {
 		Cluster:              b.cluster,
 		Listeners:            b.listeners.Set,
 		MaxPartitionsPerPage: b.conf.DescribedPartitions,
-		AutoCreate: func(ctx context.Context, _ api.Request, name string, allowed bool) error {
-			return b.autoCreate(ctx, name, allowed)
-		},
+		AutoCreate:           b.topics.AutoCreate,
 	}
 	b.router.Add(discovery.Routes()...)
 	b.router.Add(api.Route{Key: kmsg.ApiVersions, MaxVersion: 5, Handle: api.Respond(b.handleAPIVersions)})

@@ -22,16 +22,6 @@ func (b *testBroker) seeNeighbour() {
 	b.cluster.Set(&v)
 }
 
-// ledBy changes who leads a partition, as a controller would.
-func (b *testBroker) ledBy(name string, n, leader, epoch int32) {
-	b.admin.Lock()
-	defer b.admin.Unlock()
-	p := b.catalog.ByName(name).Partition(n)
-	l := *p.Leadership()
-	l.Leader, l.Epoch, l.IsLeader = leader, epoch, leader == b.nodeID
-	b.setLeadership(p, &l)
-}
-
 // node is what the broker registers where others look for it.
 func (b *testBroker) node() meta.BrokerNode {
 	b.t.Helper()

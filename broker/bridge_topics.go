@@ -1,34 +1,27 @@
 package broker
 
 import (
-	"context"
+	"path/filepath"
 
+	"gregor/broker/controller"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/zookeeper"
+	"gregor/log/logdir"
 )
 
-type sharedTree = zookeeper.Tree
+func (b *Broker) expected(topics []controller.Topic) []logdir.TopicPartition {
+	return replicasOn(b.nodeID, topics)
+}
 
-func (b *Broker) checkSeat() error { return b.control.RequireActive() }
+func absolute(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		return abs
+	}
+	return path
+}
 
 func (b *Broker) observeMaintenance() {
 	b.replicas.Observe(replica.Observer{
-		TopicAdded: func(*replica.Topic, bool) { b.configChanged() },
-		ConfigChanged: func(*replica.Topic) {
-			b.configChanged()
-			b.retentionChanged()
-		},
+		TopicAdded:    func(*replica.Topic, bool) { b.maintenance.TopicsChanged() },
+		ConfigChanged: func(*replica.Topic) { b.maintenance.ConfigChanged() },
 	})
-}
-
-func (b *Broker) reconfigure(t *replica.Topic, own map[string]string) {
-	b.replicas.FollowConfig(t, own)
-}
-
-func (b *Broker) setLeadership(p *replica.Partition, l *replica.Leadership) {
-	b.replicas.SetLeadership(p, l)
-}
-
-func (b *Broker) readTopicConfig(ctx context.Context, name string) (map[string]string, error) {
-	return b.control.TopicConfig(ctx, name)
 }

@@ -1,13 +1,22 @@
-package broker
+package broker_test
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/control"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/testhook"
+	"gregor/broker/peers"
+	"gregor/broker/twophase"
 	"gregor/wire"
 )
 
@@ -27,10 +36,10 @@ func FuzzHandlers(f *testing.F) {
 	add(4, kafkatest.DescribeConfigsRequest(kafkatest.TopicResource, "a", "flush.ms"))
 	add(1, kafkatest.IncrementalAlterRequest(kafkatest.TopicResource, "a", appendToList(), kafkatest.Set("flush.ms", "3")))
 	add(2, kafkatest.AlterConfigsRequest(kafkatest.BrokerResource, "", "log.retention.ms", "3"))
-	add(11, kafkatest.ListOffsetsRequest("a", timeMax, 0, 0))
+	add(11, kafkatest.ListOffsetsRequest("a", kafkatest.TimeMax, 0, 0))
 	add(4, kafkatest.LeaderEpochRequest("a", 0, -1, 0))
 	add(5, kafkatest.InitProducerIDRequest(nil, -1, -1))
-	add(6, initTwoPhase("t", true))
+	add(6, kafkatest.TwoPhaseInitRequest("t", true))
 	add(2, kmsg.NewPtrDescribeClusterRequest())
 	add(0, kmsg.NewPtrDescribeTopicPartitionsRequest())
 	add(13, kmsg.NewPtrMetadataRequest())
@@ -43,10 +52,10 @@ func FuzzHandlers(f *testing.F) {
 	add(10, kafkatest.OffsetFetchRequest("g", "a", 0))
 	add(6, &kmsg.DescribeGroupsRequest{Groups: []string{"g"}})
 	add(5, &kmsg.ListGroupsRequest{StatesFilter: []string{"Empty"}})
-	add(2, &kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{kafkatest.FeatureUpdate(1, true, featureSafeDowngrade)}})
+	add(2, &kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{kafkatest.FeatureUpdate(1, true, kafkatest.SafeDowngrade)}})
 	add(0, &kmsg.UnregisterBrokerRequest{BrokerID: 1})
 	add(0, &kmsg.GetTelemetrySubscriptionsRequest{ClientInstanceID: [16]byte{1}})
-	add(0, &kmsg.PushTelemetryRequest{ClientInstanceID: [16]byte{2}, SubscriptionID: 1, Metrics: gaugeData("a", 1)})
+	add(0, &kmsg.PushTelemetryRequest{ClientInstanceID: [16]byte{2}, SubscriptionID: 1, Metrics: kafkatest.GaugeData("a", 1)})
 	add(3, &kmsg.CreateACLsRequest{Creations: make([]kmsg.CreateACLsRequestCreation, 2)})
 	add(3, &kmsg.CreateDelegationTokenRequest{})
 	add(3, &kmsg.DeleteGroupsRequest{Groups: []string{"g", "h"}})
@@ -62,8 +71,8 @@ func FuzzHandlers(f *testing.F) {
 // FuzzOrders gives a broker of a cluster what a controller may say. Whatever it was told before, it answers.
 func FuzzOrders(f *testing.F) {
 	for version := range int16(9) {
-		for _, r := range []kmsg.Request{leadRequest(version, "a", [16]byte{1}, alone(0, 0, 3)), tellRequest(version, "a", [16]byte{1}, toldOf(0, neighbour, 4)),
-			tellRequest(version, "a", [16]byte{1}, toldOf(0, leaderDeleting, epochDeleting)), stopRequest(version, "a", 0, epochDeleting, true),
+		for _, r := range []kmsg.Request{kafkatest.LeaderAndISRRequest(version, "a", [16]byte{1}, kafkatest.SoleReplica(0, 0, 3)), kafkatest.UpdateMetadataRequest(version, "a", [16]byte{1}, kafkatest.PartitionState(0, brokertest.Neighbour, 4)),
+			kafkatest.UpdateMetadataRequest(version, "a", [16]byte{1}, kafkatest.PartitionState(0, kafkatest.LeaderDeleting, replica.EpochDeleting)), kafkatest.StopReplicaRequest(version, "a", 0, replica.EpochDeleting, true),
 			&kmsg.ControlledShutdownRequest{BrokerID: 7}} {
 			if r.SetVersion(version); version <= r.MaxVersion() {
 				f.Add(r.Key(), version, r.AppendTo(nil))
@@ -73,18 +82,18 @@ func FuzzOrders(f *testing.F) {
 	b := fuzzBroker(f, true)
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
 		if key >= 4 && key <= 7 {
-			b.obedience.epoch.Store(0)
+			b.fence.SetControllerEpoch(0)
 			handleFuzzed(t, b, key, version, body)
 		}
 	})
 }
 
 // handleFuzzed has a body that parses handled, and the answer checked.
-func handleFuzzed(t *testing.T, b *Broker, key, version int16, body []byte) {
+func handleFuzzed(t *testing.T, b *fuzzedBroker, key, version int16, body []byte) {
 	if low, high, ok := b.router.Supports(key); !ok || version < low || version > high {
 		return
 	}
-	r := bodyFor(key, version)
+	r := cmp.Or(peers.NewBody(key, version), twophase.NewBody(key, version), kmsg.RequestForKey(key))
 	r.SetVersion(version)
 	if r.ReadFrom(body) != nil {
 		return
@@ -123,7 +132,10 @@ func cheap(r kmsg.Request) {
 			r.ValidateOnly = r.ValidateOnly || r.Topics[i].Count > few
 		}
 	case *kmsg.LeaderAndISRRequest:
-		for _, t := range orderedTopics(r) {
+		for i := range r.PartitionStates {
+			r.PartitionStates[i].Partition %= few
+		}
+		for _, t := range r.TopicStates {
 			for i := range t.PartitionStates {
 				t.PartitionStates[i].Partition %= few
 			}
@@ -144,14 +156,30 @@ func appendToList() kmsg.IncrementalAlterConfigsRequestResourceConfig {
 	return kafkatest.Append("cleanup.policy", "compact")
 }
 
+type fuzzedBroker struct {
+	*broker.Broker
+	router *api.Router
+	fence  *control.Fence
+}
+
 // fuzzBroker is a broker that is stopped at the end.
-func fuzzBroker(f *testing.F, shared bool) *Broker {
-	b, err := New(Config{Settings: map[string]string{"log.dirs": f.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0", twoPhaseKey: "true"}})
+func fuzzBroker(f *testing.F, shared bool) *fuzzedBroker {
+	started, err := broker.New(broker.Config{Settings: map[string]string{"log.dirs": f.TempDir(), "listeners": "PLAINTEXT://127.0.0.1:0", kafkatest.TwoPhaseSetting: "true"}})
 	if err != nil {
 		f.Fatal(err)
 	}
-	b.shared = shared
-	if err := b.Start(f.Context()); err != nil {
+	b := &fuzzedBroker{Broker: started}
+	ctx := testhook.With(f.Context(), func(pointer any) {
+		switch part := pointer.(type) {
+		case *testhook.Cluster:
+			part.Controlled = shared
+		case **api.Router:
+			b.router = *part
+		case **control.Fence:
+			b.fence = *part
+		}
+	})
+	if err := b.Start(ctx); err != nil {
 		f.Fatal(err)
 	}
 	f.Cleanup(func() {

@@ -133,7 +133,7 @@ func newMove(local, shared meta.Tree, home, connect string, export bool) *metamo
 // noBrokers refuses a tree in ZooKeeper that brokers use. The one in the data directory is locked.
 func noBrokers(ctx context.Context, tree meta.Tree, connect string) error {
 	ids, err := tree.Children(ctx, meta.BrokersPath)
-	if err != nil && !isNoNode(err) {
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return err
 	}
 	if len(ids) > 0 {
@@ -150,7 +150,7 @@ func allHere(ctx context.Context, conf *config.Server, tree meta.Tree) error {
 		return err
 	}
 	names, err := tree.Children(ctx, meta.TopicsPath)
-	if err != nil && !isNoNode(err) {
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return err
 	}
 	for _, name := range names {
@@ -174,7 +174,7 @@ func allHere(ctx context.Context, conf *config.Server, tree meta.Tree) error {
 // owner is the id of the broker that the log directories are of, which must be of the tree's cluster.
 func owner(ctx context.Context, conf *config.Server, tree meta.Tree) (int32, error) {
 	data, _, err := tree.Get(ctx, meta.ClusterIDPath)
-	if isNoNode(err) {
+	if errors.Is(err, meta.ErrNoNode) {
 		return -1, fmt.Errorf("%w in ZooKeeper at %s", metamove.ErrNoCluster, conf.ZooKeeper.Connect)
 	}
 	if err != nil {
@@ -258,22 +258,4 @@ func checkMoved(ctx context.Context, tree meta.Tree, where string) error {
 		return err
 	}
 	return fmt.Errorf("the metadata in %s was moved to %s and is old: use that, or bring it back with gregor meta import or export", where, to)
-}
-
-// registerUnlessMoved registers the broker in a tree that counts. The marks are looked at before and after: who moves a tree marks it first and looks for
-// brokers then.
-func (s *steward) registerUnlessMoved(ctx context.Context) error {
-	if err := checkMoved(ctx, s.tree, s.b.Metadata()); err != nil {
-		return err
-	}
-	if err := s.b.control.Register(ctx, s.b.registered()); err != nil {
-		return err
-	}
-	err := checkMoved(ctx, s.tree, s.b.Metadata())
-	if err != nil {
-		if e := s.tree.Multi(ctx, meta.DeleteOp(meta.BrokerPath(s.b.nodeID), meta.AnyVersion)); e != nil {
-			err = fmt.Errorf("%w; and broker %d stays registered: %w", err, s.b.nodeID, e)
-		}
-	}
-	return err
 }

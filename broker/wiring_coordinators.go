@@ -23,7 +23,7 @@ func (b *Broker) startCoordinators(ctx context.Context) {
 		Catalog:        b.catalog,
 		Logger:         b.logger,
 		Now:            b.now,
-		CreateTopic:    b.makeTopic,
+		CreateTopic:    b.topics.Ensure,
 		PartitionCount: b.control.PartitionCount,
 	}
 	b.txns = transactions.New(transactions.Config{

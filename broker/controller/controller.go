@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/broker/internal/topiclock"
 	"gregor/broker/meta"
 )
 
@@ -64,7 +65,8 @@ type Controller struct {
 
 	complaints complaints
 
-	mu sync.Mutex // serialises changes
+	topicLocks    topiclock.Table
+	producerIDsMu sync.Mutex
 }
 
 // seat is the controller's, for one epoch.

@@ -23,8 +23,11 @@ type CreateResult struct {
 // CreateTopics makes topics, all good ones of a request in one step. Results are in the order of the request, which has no name twice. With
 // validateOnly nothing is written. An error of its own says that nothing was made.
 func (c *Controller) CreateTopics(ctx context.Context, topics []NewTopic, validateOnly bool) ([]CreateResult, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	names := make([]string, len(topics))
+	for i := range topics {
+		names[i] = topics[i].Name
+	}
+	defer c.topicLocks.Lock(names...)()
 	var err error
 	for range retries {
 		var plans []plan

@@ -12,8 +12,7 @@ import (
 // DeleteTopics marks topics for deletion, all in one step; an error says that none was marked. From then on Load shows them as Deleting, also
 // after a crash, until CompleteDelete. Topics that do not exist or are marked already are passed over.
 func (c *Controller) DeleteTopics(ctx context.Context, names []string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.topicLocks.Lock(names...)()
 	ops, err := opsFor(names, func(name string) ([]meta.Op, error) {
 		there, err := c.exists(ctx, meta.TopicPath(name))
 		if !there || err != nil {
@@ -39,15 +38,12 @@ func (c *Controller) DeleteTopics(ctx context.Context, names []string) error {
 
 // Remove removes a node that was left for the controller.
 func (c *Controller) Remove(ctx context.Context, path string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	return c.multi(ctx, meta.DeleteOp(path, meta.AnyVersion))
 }
 
 // CompleteDelete removes all that the tree has of topics whose replicas are gone, in one step for all. It may be repeated.
 func (c *Controller) CompleteDelete(ctx context.Context, names ...string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.topicLocks.Lock(names...)()
 	ops, err := opsFor(names, func(name string) ([]meta.Op, error) { return c.removal(ctx, name) })
 	if err != nil {
 		return err

@@ -10,8 +10,11 @@
 //
 // Errors that belong to one topic are *Error with Kafka's code and Kafka's text; errors of the tree fail the whole call.
 //
-// Locks. Controller.mu serialises changes and is held over the tree's I/O, which is fine for administration and for nothing else. Load takes no lock.
-// Neither does UpdateConfig, which relies on the version of the node.
+// Locks. Neither is taken under the other, and both are held over the tree's I/O:
+//   - Controller.topicLocks: one for each topic, while it is created, grown or deleted
+//   - Controller.producerIDsMu: while a block of producer ids is taken, because all blocks come from one node
+//
+// Changes of leaders, ISRs and configurations take no lock. They rely on the versions of their nodes.
 //
 // Goroutines: those that Load reads with, ended before it returns.
 package controller

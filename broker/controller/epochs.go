@@ -12,8 +12,6 @@ import (
 // BumpLeaderEpochs begins a new leader epoch for every partition that this broker leads, in one step, and changes the given topics accordingly.
 // It is for the start after an unclean stop: what was lost with the old epoch's tail must not be taken for what is written next.
 func (c *Controller) BumpLeaderEpochs(ctx context.Context, topics []Topic) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	var ops []meta.Op
 	var bumped []*Partition
 	for i := range topics {
@@ -47,8 +45,8 @@ const producerIDBlock = 1000
 
 // AllocateProducerIDs returns the first of a block of 1000 producer ids, which no broker of the cluster was or will be given.
 func (c *Controller) AllocateProducerIDs(ctx context.Context) (first, count int64, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.producerIDsMu.Lock()
+	defer c.producerIDsMu.Unlock()
 	for range retries {
 		first, err = c.takeProducerIDs(ctx)
 		if !errors.Is(err, meta.ErrBadVersion) { // another broker was quicker

@@ -14,8 +14,7 @@ import (
 // CreatePartitions makes a topic have count partitions. Assignment chooses the replicas of the new ones by hand, or is empty. It returns the
 // topic as it is then; with validateOnly as it would be, and nothing is written. Refusals are *Error.
 func (c *Controller) CreatePartitions(ctx context.Context, name string, count int32, assignment [][]int32, validateOnly bool) (Topic, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.topicLocks.Lock(name)()
 	data, version, err := c.tree.Get(ctx, meta.TopicPath(name))
 	if errors.Is(err, meta.ErrNoNode) {
 		return Topic{}, unknownTopic()

@@ -20,8 +20,6 @@ func (c *Controller) ChangeInSync(ctx context.Context, changes []InSync) ([]Chan
 	if len(changes) == 0 {
 		return nil, nil
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	ops := make([]meta.Op, len(changes))
 	for i, in := range changes {
 		next := in.Topic.Partitions[in.Partition]

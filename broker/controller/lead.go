@@ -16,8 +16,6 @@ func (c *Controller) ElectLeaders(ctx context.Context, topics []Topic, live []in
 	if lost == nil {
 		lost = func(*Topic, int32) []int32 { return nil }
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	var changes []Change
 	var ops []meta.Op
 	for i := range topics {

@@ -168,8 +168,6 @@ func (c *Controller) loadState(ctx context.Context, t *Topic, p int) error {
 
 // complete gives topics that were made by hand what they lack. A partition of which no replica lives stays without a state.
 func (c *Controller) complete(ctx context.Context, topics []Topic) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	brokers, err := c.brokers(ctx)
 	if err != nil {
 		return err
@@ -190,6 +188,7 @@ func (c *Controller) completeTopic(ctx context.Context, t *Topic, brokers []int3
 	if !t.noID && !slices.ContainsFunc(t.Partitions, lacking) {
 		return nil
 	}
+	defer c.topicLocks.Lock(t.Name)()
 	var ops []meta.Op
 	if t.noID {
 		if t.ID == [16]byte{} {

@@ -78,6 +78,9 @@ func (c Call) Writes(path string) bool {
 // Intercept makes f run before each call, on the caller's goroutine. If f returns an error, the call fails with it.
 func (s *Session) Intercept(f func(Call) error) { s.intercept.Store(&f) }
 
+// Commit makes the write of an intercepted call, so that an error afterwards stands for a lost response.
+func (s *Session) Commit(c Call) error { return s.server.multi(context.Background(), s, c.Ops) }
+
 func (s *Session) before(c Call) error {
 	if f := s.intercept.Load(); f != nil && *f != nil {
 		return (*f)(c)

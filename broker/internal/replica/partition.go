@@ -33,8 +33,9 @@ func (p *Partition) ID() logdir.TopicPartition {
 	return logdir.TopicPartition{Topic: p.Topic.Name, Partition: p.Index}
 }
 
-// CheckOpen returns the error for a client that writes to, or reads from, a partition that its topic's configuration has closed; open is the set of those
-// that are not. It is NOT_LEADER_OR_FOLLOWER: clients of every version look for the leader and try again, so that they go on when it is opened.
+// CheckOpen returns the error for a client that writes to, or reads from, a partition that its topic's configuration
+// has closed; open is the set of those that are not. It is NOT_LEADER_OR_FOLLOWER: clients of every version look for
+// the leader and try again, so that they go on when it is opened.
 func (p *Partition) CheckOpen(open *config.PartitionSet, key string) error {
 	if open == nil || open.Has(p.Index) {
 		return nil

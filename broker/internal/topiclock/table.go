@@ -63,8 +63,10 @@ func (t *Table) LockAll() (unlock func()) {
 func (t *Table) TryLock(names []string, job string, retry func(job string)) (locked []string, unlock func()) {
 	t.mu.Lock()
 	since, postponed := t.postponed[job]
-	delete(t.postponed, job)
-	if !postponed {
+	if retry != nil {
+		delete(t.postponed, job)
+	}
+	if !postponed || retry == nil {
 		since = time.Now()
 	} else if time.Since(since) >= maxPostponement {
 		t.mu.Unlock()

@@ -1,0 +1,122 @@
+package activecontroller
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/topics"
+	"gregor/broker/meta"
+	"gregor/broker/peers"
+)
+
+// Created implements topics.Announcer. If c is not active yet, Activate will find the topics.
+func (c *Controller) Created(created []controller.Topic) {
+	t := c.term.Load()
+	if t == nil {
+		return
+	}
+	t.announcer.Announce(announcements(wholeTopics(created), t.offline)...)
+	if err := t.watchTopics(topics.Names(created)); err != nil {
+		c.events.Notify(meta.TopicsPath) // which finds the topics that are not watched
+	}
+	for i := range created {
+		if t.namesDeadBroker(created[i : i+1]) { // the broker may be gone again before any event sees it
+			c.events.Notify(meta.TopicPath(created[i].Name))
+		}
+	}
+}
+
+// Deleting implements topics.Announcer.
+func (c *Controller) Deleting(name string, id [16]byte) {
+	t := c.term.Load()
+	if t == nil {
+		return
+	}
+	t.unwatchTopic(name)
+	t.announcer.Delete(name, func(r peers.Stopped) {
+		failed := slices.ContainsFunc(r.Partitions, func(p peers.PartitionError) bool { return p.Code != 0 })
+		switch {
+		case errors.Is(r.Err, peers.ErrClosed) || errors.Is(r.Err, peers.ErrLeft):
+			// The broker is asked again by the next controller, or when it is back.
+		case r.Err != nil || r.Code != 0 || failed:
+			c.logger.Error("replicas of a deleted topic stay on a broker until it starts again",
+				"topic", name, "broker", r.Broker, "code", r.Code, "error", r.Err)
+		default:
+			c.topics.ReplicasDeleted(name, id, r.Broker)
+			c.RetryDeletions()
+		}
+	})
+}
+
+// Deleted implements topics.Announcer.
+func (c *Controller) Deleted(names []string) {
+	t := c.term.Load()
+	if t == nil {
+		return
+	}
+	for _, name := range names {
+		t.announcer.Forget(name)
+	}
+	// New topics of these names, and their marks, were skipped until now.
+	c.events.Notify(meta.TopicsPath)
+	c.events.Notify(meta.DeleteTopicsPath)
+}
+
+// RetryDeletions implements topics.Announcer.
+func (c *Controller) RetryDeletions() { c.events.Notify(meta.DeleteTopicsPath) }
+
+// handleResponse gets each response of another broker, on a goroutine of the announcer.
+func (t *term) handleResponse(a peers.Answer) {
+	if a.SeatLost() {
+		t.logger.Warn("another broker has heard of a later controller", "broker", a.Broker)
+		t.control.Resign()
+		t.events.Notify(meta.ControllerPath)
+		return
+	}
+	if a.Code != 0 {
+		t.logger.Error("broker refuses what the controller says", "broker", a.Broker, "request", a.Key, "code", a.Code)
+	}
+	offline := a.Unusable()
+	t.reportFailures(&a, offline)
+	for _, p := range a.Partitions {
+		if p.Failed() && !slices.Contains(offline, p) {
+			t.logger.Error("broker cannot do what the controller says of a partition",
+				"broker", a.Broker, "topic", p.Topic, "partition", p.Partition, "error", kerr.ErrorForCode(p.Code))
+		}
+	}
+}
+
+func wholeTopic(topic *controller.Topic) controller.Change {
+	change := controller.Change{Topic: topic, Partitions: make([]int32, len(topic.Partitions))}
+	for n := range change.Partitions {
+		change.Partitions[n] = int32(n)
+	}
+	return change
+}
+
+func wholeTopics(all []controller.Topic) []controller.Change {
+	changes := make([]controller.Change, len(all))
+	for i := range all {
+		changes[i] = wholeTopic(&all[i])
+	}
+	return changes
+}
+
+// announcements returns the changed partitions in the form of the announcer.
+func announcements(changes []controller.Change, offline offlineFunc) []peers.Topic {
+	all := make([]peers.Topic, len(changes))
+	for i, change := range changes {
+		all[i] = peers.Topic{Name: change.Topic.Name, ID: change.Topic.ID}
+		for _, n := range change.Partitions {
+			p := &change.Topic.Partitions[n]
+			all[i].Partitions = append(all[i].Partitions, peers.Partition{
+				Number: n, ControllerEpoch: p.ControllerEpoch, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
+				ISR: p.ISR, Version: p.Version, Replicas: p.Replicas, Failed: offline(change.Topic, n),
+			})
+		}
+	}
+	return all
+}

@@ -1,0 +1,121 @@
+package activecontroller
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/control"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/topics"
+	"gregor/broker/internal/treewatch"
+	"gregor/broker/internal/zookeeper"
+	"gregor/broker/meta"
+	"gregor/broker/peers"
+)
+
+// Config is what a Controller uses.
+type Config struct {
+	Tree     zookeeper.Tree
+	Metadata *controller.Controller
+	Events   *treewatch.Queue
+	Replicas *replica.Manager
+	Topics   *topics.Admin
+	Cluster  *cluster.Cache
+	Fence    *control.Fence
+	Dialer   peers.Dialer
+	// UncleanStart makes the first activation start new leader epochs, because this broker may have lost records.
+	UncleanStart bool
+	Logger       *slog.Logger
+}
+
+// Controller exists on every broker of a cluster and is active on one. It implements topics.Announcer.
+type Controller struct {
+	nodeID   int32
+	tree     zookeeper.Tree
+	control  *controller.Controller
+	events   *treewatch.Queue
+	replicas *replica.Manager
+	catalog  *replica.Catalog
+	topics   *topics.Admin
+	cluster  *cluster.Cache
+	fence    *control.Fence
+	dialer   peers.Dialer
+	logger   *slog.Logger
+
+	term       atomic.Pointer[term] // nil unless active
+	bumpEpochs bool
+
+	// Anyone may send these requests, so their rejections must not be able to flood the log.
+	shutdownRejections, producerIDRejections, isrRejections loglimit.Limiter
+}
+
+// New returns a controller that is not active.
+func New(c Config) *Controller {
+	return &Controller{
+		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events,
+		replicas: c.Replicas, catalog: c.Replicas.Catalog(), topics: c.Topics, cluster: c.Cluster, fence: c.Fence,
+		dialer: c.Dialer, logger: c.Logger, bumpEpochs: c.UncleanStart,
+	}
+}
+
+// Routes returns the requests that brokers send to their controller.
+func (c *Controller) Routes() []api.Route {
+	return []api.Route{
+		{Key: kmsg.ControlledShutdown, MaxVersion: 3, Handle: api.Respond(c.handleControlledShutdown)},
+		{Key: kmsg.AlterPartition, MaxVersion: 3, Handle: api.Respond(c.handleAlterPartition)},
+		{Key: kmsg.AllocateProducerIDs, MaxVersion: 0, Handle: api.Respond(c.handleAllocateProducerIDs)},
+	}
+}
+
+// Epoch returns the controller epoch under which c is active, if it is.
+func (c *Controller) Epoch() (epoch int32, active bool) {
+	if t := c.term.Load(); t != nil {
+		return t.epoch, true
+	}
+	return 0, false
+}
+
+// backlogEvent asks for the topics in term.backlog to be reconciled.
+const backlogEvent = "controller backlog"
+
+// Handle handles an event of the queue. It does nothing unless c is active.
+func (c *Controller) Handle(ctx context.Context, path string) error {
+	t := c.term.Load()
+	if t == nil || t.epoch != c.control.Epoch() {
+		return nil
+	}
+	switch path {
+	case meta.TopicsPath:
+		return t.handleTopics(ctx)
+	case meta.DeleteTopicsPath:
+		return t.handleDeletions(ctx)
+	case meta.ReassignmentPath:
+		return t.handleReassignments(ctx)
+	case meta.PreferredElectionPath:
+		return t.removeNodes(ctx, path)
+	case meta.ISRChangesPath:
+		return t.handleISRChanges(ctx)
+	case meta.LogDirEventsPath:
+		return t.handleLogDirEvents(ctx)
+	case backlogEvent:
+		return t.handleBacklog(ctx)
+	}
+	if strings.HasPrefix(path, meta.BrokersPath) {
+		return t.handleBrokers(ctx)
+	}
+	if name, ok := strings.CutPrefix(path, meta.TopicsPath+"/"); ok {
+		return t.reconcileFree(ctx, path, []string{name})
+	}
+	return nil
+}
+
+// byTool is the log attribute of a change that was found in ZooKeeper, which does not say who has made it.
+func byTool() slog.Attr { return slog.String("source", "ZooKeeper") }

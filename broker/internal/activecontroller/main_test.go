@@ -1,0 +1,49 @@
+package activecontroller_test
+
+import (
+	"slices"
+	"strconv"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"gregor/broker"
+	"gregor/broker/internal/activecontroller"
+	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/kafkatest"
+	"gregor/broker/meta"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// withNeighbour starts a controller and a second broker, which has a tree of its own.
+func withNeighbour(t *testing.T) (here *brokertest.Paused, there *brokertest.Broker) {
+	here = brokertest.StartPaused(t, broker.Config{}, t.TempDir())
+	there = brokertest.StartControlled(t, broker.Config{}, t.TempDir(), "broker.id", strconv.Itoa(brokertest.Neighbour))
+	register(here, there)
+	here.Reelect()
+	return here, there
+}
+
+// register gives another broker a new registration in the controller's tree.
+func register(b *brokertest.Paused, other *brokertest.Broker) {
+	b.T.Helper()
+	path := meta.BrokerPath(other.NodeID())
+	if b.Exists(path) {
+		b.Change(meta.DeleteOp(path, meta.AnyVersion))
+	}
+	b.Change(meta.CreateOp(path, other.BrokerNode().Encode(), meta.Ephemeral))
+}
+
+// awaitEvent waits for one event and handles it. It drops all others.
+func awaitEvent(b *brokertest.Paused, path string) {
+	b.T.Helper()
+	kafkatest.WaitFor(b.T, func() bool { return slices.Contains(b.Events().Take(), path) })
+	if err := b.HandleEvent(path); err != nil {
+		b.T.Fatal(err)
+	}
+}
+
+func watchedTopics(b *brokertest.Paused) []string {
+	return brokertest.Part[*activecontroller.Controller](b.Broker).WatchedTopics()
+}

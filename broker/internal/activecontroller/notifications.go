@@ -1,0 +1,144 @@
+package activecontroller
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gregor/broker/meta"
+)
+
+// Tools and brokers leave nodes for the controller, which handles and then removes them, as Kafka's does.
+
+// handleDeletions finishes the deletions whose replicas are gone, and starts those that tools have asked for.
+func (t *term) handleDeletions(ctx context.Context) error {
+	if err := t.topics.FinishDeletions(ctx, func(string) { t.RetryDeletions() }); err != nil {
+		return err
+	}
+	marked, err := t.newMarks(ctx)
+	if err != nil {
+		return err
+	}
+	locked, unlock := t.replicas.Locks().TryLock(marked, meta.DeleteTopicsPath, t.events.Notify)
+	defer unlock()
+	if len(locked) == 0 {
+		return nil
+	}
+	// Only a mark that is read under the lock counts: its topic may have been deleted and created again since.
+	if marked, err = t.newMarks(ctx); err != nil {
+		return err
+	}
+	return t.deleteMarked(ctx, slices.DeleteFunc(locked, func(name string) bool {
+		_, ok := slices.BinarySearch(marked, name)
+		return !ok
+	}))
+}
+
+// newMarks returns the marked topics whose deletion has not started, sorted.
+func (t *term) newMarks(ctx context.Context) ([]string, error) {
+	marked, err := t.tree.Children(ctx, meta.DeleteTopicsPath)
+	return slices.DeleteFunc(marked, t.topics.Deleting), err
+}
+
+func (t *term) deleteMarked(ctx context.Context, marked []string) error {
+	exists := func(name string) bool { return t.catalog.ByName(name) != nil }
+	// A tool may have created them just now.
+	if err := t.reconcile(ctx, slices.DeleteFunc(slices.Clone(marked), exists), t.announced); err != nil {
+		return err
+	}
+	var names []string
+	for _, name := range marked {
+		if exists(name) && t.topics.DeletionEnabled() {
+			names = append(names, name)
+			continue
+		}
+		t.logger.Warn("a topic that a tool marked is not deleted",
+			"topic", name, "exists", exists(name), "delete.topic.enable", t.topics.DeletionEnabled())
+		if err := t.removeNodes(ctx, meta.DeleteTopicPath(name)); err != nil {
+			return err
+		}
+	}
+	return t.topics.DeleteLocked(ctx, names, byTool())
+}
+
+// handleReassignments serves kafka-reassign-partitions --zookeeper, within the limits of topics.Admin.Reassign.
+func (t *term) handleReassignments(ctx context.Context) error {
+	data, _, err := t.tree.Get(ctx, meta.ReassignmentPath)
+	if errors.Is(err, meta.ErrNoNode) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	wanted, err := meta.DecodeReassignment(data)
+	if err != nil {
+		t.logger.Error("reassignment of partitions is not carried out", "error", err)
+		return t.removeNodes(ctx, meta.ReassignmentPath)
+	}
+	for _, r := range wanted {
+		if err := t.topics.Reassign(r.Topic, r.Partition, r.Replicas); err != nil {
+			t.logger.Error("reassignment of a partition is not carried out",
+				"topic", r.Topic, "partition", r.Partition, "replicas", r.Replicas, "error", err)
+		}
+	}
+	return t.removeNodes(ctx, meta.ReassignmentPath)
+}
+
+// handleISRChanges reconciles the topics whose leaders have written a new ISR themselves.
+func (t *term) handleISRChanges(ctx context.Context) error {
+	return t.consume(ctx, meta.ISRChangesPath, func(path string, data []byte) {
+		changed, err := meta.DecodeISRChange(data)
+		if err != nil {
+			t.logger.Warn("notification of changed in-sync replicas cannot be read", "node", path, "error", err)
+		}
+		for _, p := range changed {
+			t.addToBacklog(p.Topic)
+		}
+	})
+}
+
+// handleLogDirEvents sends brokers with a failed directory all their partitions again. Their responses say which
+// replicas are offline.
+func (t *term) handleLogDirEvents(ctx context.Context) error {
+	return t.consume(ctx, meta.LogDirEventsPath, func(path string, data []byte) {
+		event, err := meta.DecodeLogDirEvent(data)
+		if err != nil {
+			t.logger.Warn("notification of a lost log directory cannot be read", "node", path, "error", err)
+			return
+		}
+		for _, name := range t.topicsOn([]int32{event.Broker}) {
+			t.addToBacklog(name).announce = true
+		}
+	})
+}
+
+// consume lets add put each notification below parent into the backlog, handles that, and removes the notifications.
+func (t *term) consume(ctx context.Context, parent string, add func(path string, data []byte)) error {
+	names, err := t.tree.Children(ctx, parent)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	paths := make([]string, len(names))
+	for i, name := range names {
+		paths[i] = parent + "/" + name
+		if data, _, err := t.tree.Get(ctx, paths[i]); err == nil {
+			add(paths[i], data)
+		} else if !errors.Is(err, meta.ErrNoNode) {
+			return err
+		}
+	}
+	if err := t.handleBacklog(ctx); err != nil {
+		return err
+	}
+	return t.removeNodes(ctx, paths...)
+}
+
+// removeNodes removes nodes if they exist and this broker is still the controller.
+func (t *term) removeNodes(ctx context.Context, paths ...string) error {
+	for _, path := range paths {
+		if err := t.control.Remove(ctx, path); err != nil && !errors.Is(err, meta.ErrNoNode) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,191 @@
+package activecontroller
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/replica"
+	"gregor/broker/meta"
+)
+
+// work is what has happened to a topic that reading the tree would not show. It stays in the backlog until the topic
+// has been reconciled, however long the topic is locked or ZooKeeper fails.
+type work struct {
+	// left are brokers whose registration has ended. They lose their leadership even if they are back already, because
+	// they may have lost records (KIP-320).
+	left []int32
+	// reset are brokers that have left or come. Their replicas no longer count as offline.
+	reset []int32
+	// failed are the newly reported offline replicas of each partition.
+	failed map[int32][]int32
+	// announce asks to send the whole topic to the brokers even if it has not changed.
+	announce bool
+}
+
+// addToBacklog returns the entry of a topic, which it adds if needed.
+func (t *term) addToBacklog(name string) *work {
+	if t.backlog[name] == nil {
+		t.backlog[name] = &work{failed: map[int32][]int32{}}
+	}
+	return t.backlog[name]
+}
+
+// handleBacklog reconciles the topics of the backlog, and makes the live brokers known together with the new leaders.
+func (t *term) handleBacklog(ctx context.Context) error {
+	t.collectFailures()
+	names, unlock := t.replicas.Locks().TryLock(slices.Sorted(maps.Keys(t.backlog)), backlogEvent, t.events.Notify)
+	defer unlock()
+	return t.reconcile(ctx, names, t.live.Load())
+}
+
+// handleTopics finds the topics that tools have created or removed.
+func (t *term) handleTopics(ctx context.Context) error {
+	names, err := t.tree.Children(ctx, meta.TopicsPath)
+	if err != nil {
+		return err
+	}
+	watched := t.watchedTopics()
+	var changed []string
+	for _, name := range names {
+		if !watched[name] {
+			changed = append(changed, name)
+		}
+		delete(watched, name)
+	}
+	return t.reconcileFree(ctx, meta.TopicsPath, slices.AppendSeq(changed, maps.Keys(watched)))
+}
+
+// reconcileFree reconciles the topics that are not locked. The event is repeated when the others are free.
+func (t *term) reconcileFree(ctx context.Context, event string, names []string) error {
+	names, unlock := t.replicas.Locks().TryLock(names, event, t.events.Notify)
+	defer unlock()
+	return t.reconcile(ctx, names, t.announced)
+}
+
+// reconcile reads topics whose locks the caller holds, elects their leaders, and brings the catalog and the other
+// brokers up to date with them and with brokers. It compares with the catalog instead of using the result of the
+// election, so it also completes an earlier attempt that failed after its write.
+func (t *term) reconcile(ctx context.Context, names []string, brokers *cluster.Snapshot) error {
+	wanted := slices.DeleteFunc(slices.Clone(names), t.topics.Deleting)
+	stored, err := t.control.LoadTopics(ctx, wanted...)
+	if err != nil {
+		return err
+	}
+	if err := t.elect(ctx, stored); err != nil {
+		return err
+	}
+	if err := t.publishBrokers(ctx, brokers); err != nil {
+		return err
+	}
+	var changes []controller.Change
+	for i := range stored {
+		if change := t.difference(&stored[i]); change.Partitions != nil {
+			t.logIfNew(change.Topic)
+			changes = append(changes, change)
+		}
+	}
+	news := announcements(changes, t.nextOffline)
+	if err := t.apply(ctx, updates(changes, t.nextOffline)); err != nil {
+		return err
+	}
+	t.announceBrokers(brokers)
+	t.announcer.Announce(news...)
+	for _, name := range names {
+		delete(t.backlog, name)
+	}
+	return t.updateWatches(ctx, wanted, stored)
+}
+
+// elect writes the leaders that topics should have now.
+func (t *term) elect(ctx context.Context, stored []controller.Topic) error {
+	if t.namesDeadBroker(stored) { // it may be one that has just registered
+		if err := t.refreshBrokers(ctx); err != nil {
+			return err
+		}
+	}
+	leftOrOffline := func(topic *controller.Topic, n int32) []int32 {
+		if w := t.backlog[topic.Name]; w != nil {
+			return slices.Concat(w.left, t.nextOffline(topic, n))
+		}
+		return t.offline(topic, n)
+	}
+	live := t.live.Load().IDs()
+	if _, err := t.control.ElectLeaders(ctx, stored, live, leftOrOffline); err != nil {
+		return err
+	}
+	_, err := t.control.ElectLeaders(ctx, stored, live, t.nextOffline) // for brokers that have left and are back
+	return err
+}
+
+// namesDeadBroker reports whether a leader or ISR member is missing from the latest reading of the brokers.
+func (t *term) namesDeadBroker(stored []controller.Topic) bool {
+	live := t.live.Load()
+	dead := func(id int32) bool { return !live.IsLive(id) }
+	for i := range stored {
+		for _, p := range stored[i].Partitions {
+			if dead(p.Leader) || slices.ContainsFunc(p.ISR, dead) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// difference returns the partitions of a stored topic that must be applied and announced. After a failure or a change
+// of brokers, those are the ones that differ from the catalog. Any other difference counts for the whole topic, which
+// the brokers may never have heard of.
+func (t *term) difference(stored *controller.Topic) controller.Change {
+	known, w := t.catalog.ByName(stored.Name), t.backlog[stored.Name]
+	if known == nil || w != nil && w.announce {
+		return wholeTopic(stored)
+	}
+	change := controller.Change{Topic: stored}
+	for n := range int32(len(stored.Partitions)) {
+		if p := known.Partition(n); p == nil || !matches(p.Leadership(), &stored.Partitions[n], t.nextOffline(stored, n)) {
+			change.Partitions = append(change.Partitions, n)
+		}
+	}
+	if w == nil && (change.Partitions != nil || known.ID != stored.ID) {
+		return wholeTopic(stored)
+	}
+	return change
+}
+
+func matches(l *replica.Leadership, p *controller.Partition, offline []int32) bool {
+	return l.Leader == p.Leader && l.Epoch == p.LeaderEpoch &&
+		slices.Equal(l.Replicas, p.Replicas) && slices.Equal(l.ISR, p.ISR) && slices.Equal(l.Offline, offline)
+}
+
+// logIfNew logs a topic or partitions that the catalog does not have yet.
+func (t *term) logIfNew(stored *controller.Topic) {
+	before := 0
+	if known := t.catalog.ByName(stored.Name); known != nil {
+		before = len(known.Partitions())
+	}
+	t.topics.LogCreated(stored, before, byTool())
+}
+
+// updates returns the changed topics in the form of the replica manager.
+func updates(changes []controller.Change, offline offlineFunc) []replica.Update {
+	all := make([]replica.Update, len(changes))
+	for i, change := range changes {
+		all[i] = replica.UpdateOf(change.Topic)
+		for n, p := range all[i].Partitions {
+			p.Offline = offline(change.Topic, n)
+			all[i].Partitions[n] = p
+		}
+	}
+	return all
+}
+
+// apply carries out the controller's decisions on this broker.
+func (t *term) apply(ctx context.Context, updates []replica.Update) error {
+	failed, err := t.replicas.Apply(ctx, updates)
+	for tp, err := range failed {
+		t.logger.Error("partition is offline", "topic", tp.Topic, "partition", tp.Partition, "error", err)
+	}
+	return err
+}

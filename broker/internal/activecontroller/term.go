@@ -1,0 +1,169 @@
+package activecontroller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/topics"
+	"gregor/broker/meta"
+	"gregor/broker/peers"
+)
+
+// term is the controller's state under one controller epoch.
+type term struct {
+	*Controller
+	epoch     int32
+	announcer *peers.Announcer
+	// live is the latest reading of the brokers. Clients and brokers hear of it once the leaders follow it.
+	live atomic.Pointer[cluster.Snapshot]
+
+	// Only the event goroutine uses these.
+	announced *cluster.Snapshot
+	backlog   map[string]*work // by topic
+
+	mu       sync.Mutex
+	watches  map[string]func() // what stops the watch of each path; nil once the term has ended
+	failures []replicaFailure  // reported and not in the backlog yet
+}
+
+// Activate starts the controller's work after an election: it reads everything, elects leaders among the live brokers
+// and tells them all.
+func (c *Controller) Activate(ctx context.Context) (err error) {
+	t := &term{Controller: c, epoch: c.control.Epoch(), backlog: map[string]*work{}, watches: map[string]func(){}}
+	if t.epoch < 0 {
+		return controller.ErrNotController // it has resigned since the election
+	}
+	paths := []string{
+		meta.BrokersPath, meta.TopicsPath, meta.DeleteTopicsPath, meta.ReassignmentPath, meta.PreferredElectionPath,
+		meta.ISRChangesPath, meta.LogDirEventsPath,
+	}
+	if err = t.watch(paths...); err == nil {
+		err = t.start(ctx)
+	}
+	if err != nil {
+		t.end()
+		return err
+	}
+	for _, path := range paths {
+		c.events.Notify(path)
+	}
+	return nil
+}
+
+// Deactivate ends the controller's work, if c is active. The next controller continues unfinished deletions.
+func (c *Controller) Deactivate() {
+	if t := c.term.Load(); t != nil {
+		t.end()
+	}
+}
+
+func (t *term) start(ctx context.Context) error {
+	defer t.replicas.Locks().LockAll()()
+	live, err := t.readBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	t.live.Store(live)
+	stored, err := t.control.Load(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the topics: %w", err)
+	}
+	if t.bumpEpochs {
+		if err := t.control.BumpLeaderEpochs(ctx, stored); err != nil {
+			return fmt.Errorf("beginning new leader epochs: %w", err)
+		}
+		t.bumpEpochs = false
+	}
+	if _, err := t.control.ElectLeaders(ctx, stored, live.IDs(), nil); err != nil {
+		return err
+	}
+	// No replica counts as offline: the brokers report their failed disks again.
+	noneOffline := func(*controller.Topic, int32) []int32 { return nil }
+	t.announcer = peers.New(peers.Config{
+		ControllerID: t.nodeID, ControllerEpoch: t.epoch, Topics: announcements(wholeTopics(stored), noneOffline),
+		Dialer: t.dialer, Answered: t.handleResponse, Logger: t.logger,
+	})
+	t.term.Store(t)
+	if err := t.publishBrokers(ctx, live); err != nil {
+		return err
+	}
+	t.fence.SetControllerEpoch(t.epoch)
+	if err := t.replaceCatalog(ctx, stored); err != nil {
+		return err
+	}
+	t.announceBrokers(live) // after the deletions have started, so that no broker is told to lead those topics again
+	if err := t.watchTopics(topics.Names(stored)); err != nil {
+		return err
+	}
+	t.logger.Info("this broker is the controller",
+		"controller epoch", t.epoch, "topics", len(stored), "brokers", len(live.Brokers))
+	return nil
+}
+
+func (t *term) end() {
+	t.term.Store(nil)
+	t.mu.Lock()
+	for _, stop := range t.watches {
+		stop()
+	}
+	t.watches = nil
+	t.mu.Unlock()
+	if t.announcer != nil {
+		t.announcer.Close()
+	}
+}
+
+// replaceCatalog makes the catalog follow the stored topics, which are all that can be read.
+func (t *term) replaceCatalog(ctx context.Context, stored []controller.Topic) error {
+	var updates []replica.Update
+	found := make(map[string]bool, len(stored))
+	for i := range stored {
+		topic := &stored[i]
+		found[topic.Name] = true
+		if topic.Deleting && t.topics.DeletionEnabled() { // otherwise handleDeletions removes the mark
+			t.topics.StartDeletion(topic, byTool())
+			continue
+		}
+		t.logIfNew(topic)
+		t.forgetIfWithoutID(topic.Name)
+		updates = append(updates, replica.UpdateOf(topic))
+	}
+	if err := t.apply(ctx, updates); err != nil {
+		return err
+	}
+	for _, u := range updates {
+		if known := t.catalog.ByName(u.Name); known != nil {
+			t.replicas.FollowConfig(known, u.Config)
+		}
+	}
+	for _, known := range t.catalog.All() {
+		if !found[known.Name] && t.isMissing(ctx, known.Name) {
+			t.logger.Warn("topic is not in the metadata any more; its data stays", "topic", known.Name)
+			t.replicas.Forget(known)
+		}
+	}
+	return nil
+}
+
+// forgetIfWithoutID removes a topic of Kafka before 2.8 from the catalog, so that it is added again with the id that it
+// has just been given. A topic that is being served or has an offline replica stays.
+func (t *term) forgetIfWithoutID(name string) {
+	pinned := func(p *replica.Partition) bool { return p.Leadership().IsLeader || p.Err != nil }
+	known := t.catalog.ByName(name)
+	if known != nil && known.ID == [16]byte{} && !slices.ContainsFunc(known.Partitions(), pinned) {
+		t.replicas.Forget(known)
+	}
+}
+
+// isMissing reports whether a topic is certainly not in the tree. One that cannot be read is served as before.
+func (t *term) isMissing(ctx context.Context, name string) bool {
+	_, _, err := t.tree.Get(ctx, meta.TopicPath(name))
+	return errors.Is(err, meta.ErrNoNode)
+}

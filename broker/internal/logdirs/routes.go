@@ -1,0 +1,31 @@
+package logdirs
+
+import (
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/replica"
+	"gregor/log/logdir"
+)
+
+type handler struct {
+	dirs     *logdir.Set
+	paths    []string
+	catalog  *replica.Catalog
+	cordoned func(path string) bool
+	logger   *slog.Logger
+}
+
+// Routes returns the requests of this package. The paths are those of log.dirs, and cordoned reports whether one of
+// them is in cordoned.log.dirs.
+func Routes(
+	dirs *logdir.Set, paths []string, catalog *replica.Catalog, cordoned func(path string) bool, logger *slog.Logger,
+) []api.Route {
+	h := &handler{dirs: dirs, paths: paths, catalog: catalog, cordoned: cordoned, logger: logger}
+	return []api.Route{
+		{Key: kmsg.AlterReplicaLogDirs, MaxVersion: 2, Handle: api.Respond(h.handleAlterReplicaLogDirs)},
+		{Key: kmsg.DescribeLogDirs, MaxVersion: 5, Handle: api.Respond(h.handleDescribeLogDirs)},
+	}
+}

@@ -1,0 +1,13 @@
+// Package membership keeps a broker in its ZooKeeper cluster. It registers the broker, again after each expired
+// session, stands for election as the controller, reports failed logs, and follows the configurations that other
+// brokers and tools write.
+//
+// The package has no locks of its own. It takes the topic locks of replica.Manager: those of single topics while it
+// reads them, and all of them, without I/O, to give up leadership when another process has taken the broker's id.
+//
+// Goroutines, which Leave ends:
+//   - one for the registration, the election and the events of the active controller
+//   - one for configurations, so that these never delay an election
+//   - one that waits for the session to expire
+//   - one for each watch
+package membership

@@ -1,0 +1,150 @@
+package membership
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/activecontroller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/treewatch"
+	"gregor/broker/internal/zookeeper"
+	"gregor/broker/meta"
+)
+
+// Config is what a Member uses.
+type Config struct {
+	Tree     zookeeper.Tree
+	Metadata *controller.Controller
+	// Events is the queue that the Member shares with Active. Leave closes it.
+	Events       *treewatch.Queue
+	Active       *activecontroller.Controller
+	Replicas     *replica.Manager
+	Cluster      *cluster.Cache
+	Registration Registration
+	Settings     Settings
+	Logger       *slog.Logger
+}
+
+// Member is a broker's membership in a cluster.
+type Member struct {
+	nodeID       int32
+	tree         zookeeper.Tree
+	control      *controller.Controller
+	events       *treewatch.Queue
+	active       *activecontroller.Controller
+	replicas     *replica.Manager
+	cluster      *cluster.Cache
+	registration Registration
+	settings     Settings
+	logger       *slog.Logger
+
+	configEvents  *treewatch.Queue
+	configsMissed atomic.Bool // a session has expired since the configurations were last read
+	stop          func()      // ends watchSession
+	running       sync.WaitGroup
+}
+
+// Events that are not paths.
+const (
+	logFailureEvent    = "logs of this broker"
+	deletedTopicsEvent = "deleted topics"
+)
+
+// LogFailureReporter returns the function to call when a local log goes offline. Logs are opened, and may fail, before
+// the Member that handles events exists.
+func LogFailureReporter(events *treewatch.Queue) func() {
+	return func() { events.Notify(logFailureEvent) }
+}
+
+// New returns a member that has not joined yet.
+func New(c Config) *Member {
+	return &Member{
+		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events, active: c.Active,
+		replicas: c.Replicas, cluster: c.Cluster, registration: c.Registration, settings: c.Settings, logger: c.Logger,
+		configEvents: treewatch.NewQueue(c.Tree, c.Logger), stop: func() {},
+	}
+}
+
+// Join registers the broker and takes part in the election. When it returns, the broker is either the active
+// controller or waits for that controller's requests.
+func (m *Member) Join(ctx context.Context) error {
+	expired := m.tree.Expired()
+	if err := m.register(ctx); err != nil {
+		return err
+	}
+	if err := watchAll(m.events, meta.ControllerPath, meta.ControllerEpochPath, meta.BrokerPath(m.nodeID)); err != nil {
+		return err
+	}
+	if err := m.followSettings(ctx); err != nil {
+		return err
+	}
+	if err := m.elect(ctx); err != nil {
+		return err
+	}
+	ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
+	m.running.Go(func() { m.watchSession(ctx, expired) })
+	return nil
+}
+
+// Start starts to handle events after Join.
+func (m *Member) Start() { m.events.Start(m.Handle) }
+
+func watchAll(q *treewatch.Queue, paths ...string) error {
+	for _, path := range paths {
+		if _, err := q.Watch(path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Leave ends the goroutines, also after a failed Join. The registration and the controller role end with the session.
+func (m *Member) Leave() {
+	m.stop()
+	m.running.Wait()
+	m.events.Close()
+	m.configEvents.Close()
+	m.active.Deactivate()
+}
+
+// watchSession starts over after each session: the broker's ephemeral nodes are gone, and changes may have been missed.
+func (m *Member) watchSession(ctx context.Context, expired <-chan struct{}) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-expired:
+		}
+		expired = m.tree.Expired()
+		m.logger.Warn("the session with ZooKeeper has ended; clients are served on, and the broker registers again")
+		m.control.Resign()
+		m.events.Notify(meta.ControllerPath)
+		m.events.Notify(meta.BrokerPath(m.nodeID))
+		m.configsMissed.Store(true)
+		m.configEvents.Notify(meta.ConfigChangesPath)
+	}
+}
+
+// Handle handles an event of Config.Events.
+func (m *Member) Handle(ctx context.Context, path string) error {
+	switch path {
+	case meta.ControllerPath, meta.ControllerEpochPath:
+		return m.elect(ctx)
+	case meta.BrokerPath(m.nodeID):
+		err := m.stayRegistered(ctx)
+		if err == nil {
+			m.events.Notify(meta.BrokersPath) // the endpoints may have changed
+		}
+		return err
+	case deletedTopicsEvent:
+		return m.dropDeletedTopics(ctx)
+	case logFailureEvent:
+		// The controller then asks about all replicas, as after the failure of a whole directory in Kafka.
+		return m.tree.Multi(ctx, meta.SequentialOp(meta.LogDirEventPrefix, meta.LogDirEvent{Broker: m.nodeID}.Encode()))
+	}
+	return m.active.Handle(ctx, path)
+}

@@ -1,0 +1,132 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/meta"
+)
+
+// Registration describes the broker's ephemeral node in /brokers/ids.
+type Registration struct {
+	// Endpoints returns the addresses to register.
+	Endpoints func() []meta.Endpoint
+	// CheckNotMoved returns an error if the metadata has been moved elsewhere, or has not fully arrived.
+	CheckNotMoved func(context.Context) error
+	// Registered gets the broker epoch of each registration.
+	Registered func(epoch int64)
+	// ConnectionTimeout is zookeeper.connection.timeout.ms.
+	ConnectionTimeout time.Duration
+}
+
+// maxSessionWaits limits how often the wait for an earlier session starts over because ZooKeeper was unreachable.
+const maxSessionWaits = 4
+
+// register creates the broker's node. It waits for an earlier session of this broker to expire.
+func (m *Member) register(ctx context.Context) error {
+	for n := 1; ; n++ {
+		reconnected := m.tree.Reconnected()
+		err := m.registerOnce(ctx)
+		if !errors.Is(err, controller.ErrRegistered) || n == maxSessionWaits || !m.wasDisconnected(ctx, reconnected) {
+			return err
+		}
+		m.logger.Info("ZooKeeper was away meanwhile and gives the older session its whole time again: waiting once more")
+	}
+}
+
+func (m *Member) registerOnce(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, longestExpiry(m.tree.SessionTimeout()))
+	defer cancel()
+	// The tool that moves the metadata marks it first and then looks for brokers, so the mark is checked both before
+	// and after registering.
+	if err := m.registration.CheckNotMoved(ctx); err != nil {
+		return err
+	}
+	if err := m.control.Register(ctx, m.registration.Endpoints()); err != nil {
+		return err
+	}
+	path := meta.BrokerPath(m.nodeID)
+	if err := m.registration.CheckNotMoved(ctx); err != nil {
+		if e := m.tree.Multi(ctx, meta.DeleteOp(path, meta.AnyVersion)); e != nil {
+			return fmt.Errorf("%w; and broker %d stays registered: %w", err, m.nodeID, e)
+		}
+		return err
+	}
+	epoch, err := m.tree.Born(ctx, path)
+	if err == nil {
+		m.registration.Registered(epoch)
+	}
+	return err
+}
+
+// longestExpiry returns how long a silent session can last. ZooKeeper grants at least twice its tickTime (3 s by
+// default) and expires sessions once a tick.
+func longestExpiry(timeout time.Duration) time.Duration {
+	return max(timeout, 6*time.Second)*3/2 + 2*time.Second
+}
+
+// wasDisconnected reports whether the client has reconnected. If ZooKeeper is unreachable now, it waits for it as long
+// as at the start.
+func (m *Member) wasDisconnected(ctx context.Context, reconnected <-chan struct{}) bool {
+	select {
+	case <-reconnected:
+		return true
+	default:
+	}
+	if _, _, err := m.tree.Get(ctx, meta.BrokersPath); err == nil {
+		return false
+	}
+	select {
+	case <-reconnected:
+		return true
+	case <-time.After(m.registration.ConnectionTimeout):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// stayRegistered creates the broker's node again if it is gone. If another process has created it, that process is the
+// broker now, and this one resigns.
+func (m *Member) stayRegistered(ctx context.Context) error {
+	own, err := m.ownsRegistration(ctx)
+	if err == nil && !own {
+		m.resign()
+		return fmt.Errorf("%w: another process has registered as broker %d, and this one leads nothing until that ends; "+
+			"give one of the two another broker.id, and a log directory of its own", controller.ErrRegistered, m.nodeID)
+	}
+	if !errors.Is(err, meta.ErrNoNode) {
+		return err
+	}
+	if err := m.register(ctx); err != nil {
+		return err
+	}
+	m.logger.Info("registered again")
+	return nil
+}
+
+// ownsRegistration reports whether the broker's node belongs to the current session.
+func (m *Member) ownsRegistration(ctx context.Context) (bool, error) {
+	path := meta.BrokerPath(m.nodeID)
+	if own, err := m.tree.Owns(ctx, path); own || err != nil {
+		return own, err
+	}
+	if err := m.tree.Sync(ctx); err != nil { // a lagging server may still have the node of the previous session
+		return false, err
+	}
+	return m.tree.Owns(ctx, path)
+}
+
+// resign gives up the controller role and all partitions. The controller gives them back after the next registration.
+func (m *Member) resign() {
+	m.control.Resign()
+	m.active.Deactivate()
+	defer m.replicas.Locks().LockAll()()
+	for _, t := range m.replicas.Catalog().All() {
+		for _, p := range t.Partitions() {
+			m.replicas.StopLeading(p)
+		}
+	}
+}

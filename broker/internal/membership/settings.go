@@ -1,0 +1,78 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"gregor/broker/controller"
+	"gregor/broker/meta"
+)
+
+// Settings are the functions that read and apply what other brokers and tools have configured. They are called from one
+// goroutine at a time.
+type Settings struct {
+	// Follow applies the notifications in /config/changes, and returns the topics that they name.
+	Follow func(context.Context) (topics []string, err error)
+	// Reset makes the next Follow read every configuration.
+	Reset func()
+	// RefreshFeatures applies the feature levels, which are stored at FeaturesPath.
+	RefreshFeatures func(context.Context) error
+	FeaturesPath    string
+}
+
+// followSettings applies the current configurations and starts to follow their changes.
+func (m *Member) followSettings(ctx context.Context) error {
+	if err := watchAll(m.configEvents, meta.ConfigChangesPath, m.settings.FeaturesPath); err != nil {
+		return err
+	}
+	if err := m.handleConfigEvent(ctx, meta.ConfigChangesPath); err != nil {
+		return err
+	}
+	m.configEvents.Notify(m.settings.FeaturesPath) // they were read before they were watched
+	m.configEvents.Start(m.handleConfigEvent)
+	return nil
+}
+
+func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
+	if path == m.settings.FeaturesPath {
+		return m.settings.RefreshFeatures(ctx)
+	}
+	if name, ok := strings.CutPrefix(path, meta.TopicConfigPath("")); ok {
+		if err := m.control.SameCluster(ctx); err != nil {
+			return err // in an emptied tree every key would seem to be at its default, and retention would follow
+		}
+		return m.refreshTopicConfig(ctx, name)
+	}
+	if m.configsMissed.Swap(false) {
+		m.settings.Reset()
+	}
+	topics, err := m.settings.Follow(ctx)
+	for _, name := range topics {
+		m.events.Notify(meta.TopicPath(name)) // the controller may have skipped it for an unreadable configuration
+	}
+	return err
+}
+
+// RefreshTopicConfigs reads and applies the overrides of topics. A topic that is locked is refreshed when it is free.
+func (m *Member) RefreshTopicConfigs(ctx context.Context, names []string) error {
+	return controller.InParallel(len(names), func(i int) error { return m.refreshTopicConfig(ctx, names[i]) })
+}
+
+func (m *Member) refreshTopicConfig(ctx context.Context, name string) error {
+	locked, unlock := m.replicas.Locks().TryLock([]string{name}, meta.TopicConfigPath(name), m.configEvents.Notify)
+	defer unlock()
+	t := m.replicas.Catalog().ByName(name)
+	if len(locked) == 0 || t == nil {
+		return nil
+	}
+	overrides, err := m.control.TopicConfig(ctx, name)
+	if errors.Is(err, meta.ErrBadNode) {
+		m.logger.Error("configuration cannot be read; what was in force stays in force", "error", err)
+		return nil
+	}
+	if err == nil {
+		m.replicas.FollowConfig(t, overrides)
+	}
+	return err
+}

@@ -1,0 +1,102 @@
+package topics
+
+import (
+	"log/slog"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/replica"
+	"gregor/broker/quota"
+)
+
+// Config is what an Admin uses.
+type Config struct {
+	Replicas   *replica.Manager
+	Controller *controller.Controller
+	Cluster    *cluster.Cache
+	Peers      cluster.Client
+	Quotas     *quota.Manager
+	Settings   func() *config.Server
+	Policy     Policy
+	Logger     *slog.Logger
+}
+
+// Policy holds the settings that are fixed while the broker runs.
+type Policy struct {
+	AutoCreate bool // auto.create.topics.enable
+	Delete     bool // delete.topic.enable
+	// Internal defines the coordinators' topics, for a client that asks for one by name.
+	Internal []controller.NewTopic
+}
+
+// Announcer tells the other brokers of a cluster about changes. The calls for one topic come in the order of its
+// changes.
+type Announcer interface {
+	// Created reports new topics, or topics with new partitions.
+	Created([]controller.Topic)
+	// Deleting asks the other brokers to delete their replicas; Admin.ReplicasDeleted takes the results. It must not
+	// block or call the Admin.
+	Deleting(name string, id [16]byte)
+	// Deleted reports that the metadata no longer has these topics.
+	Deleted(names []string)
+	// RetryDeletions asks for a later call of Admin.FinishDeletions. It must not block.
+	RetryDeletions()
+}
+
+// standalone is the Announcer of a broker without a cluster. Its deletions are retried by the next creation or
+// deletion, or at the next start.
+type standalone struct{}
+
+func (standalone) Created([]controller.Topic) {}
+func (standalone) Deleting(string, [16]byte)  {}
+func (standalone) Deleted([]string)           {}
+func (standalone) RetryDeletions()            {}
+
+// Admin changes topics.
+type Admin struct {
+	replicas  *replica.Manager
+	catalog   *replica.Catalog
+	control   *controller.Controller
+	cluster   *cluster.Cache
+	peers     cluster.Client
+	quotas    *quota.Manager
+	settings  func() *config.Server
+	policy    Policy
+	logger    *slog.Logger
+	announcer Announcer
+
+	createFailures loglimit.Limiter
+
+	mu        sync.Mutex
+	deletions map[string]*deletion
+}
+
+// New returns the Admin of a broker without a cluster; see SetAnnouncer.
+func New(c Config) *Admin {
+	return &Admin{
+		replicas: c.Replicas, catalog: c.Replicas.Catalog(), control: c.Controller, cluster: c.Cluster, peers: c.Peers,
+		quotas: c.Quotas, settings: c.Settings, policy: c.Policy, logger: c.Logger,
+		announcer: standalone{}, deletions: map[string]*deletion{},
+	}
+}
+
+// SetAnnouncer connects a to a cluster. It must be called before the first change.
+func (a *Admin) SetAnnouncer(announcer Announcer) { a.announcer = announcer }
+
+// Routes returns the requests that a serves.
+func (a *Admin) Routes() []api.Route {
+	return []api.Route{
+		{Key: kmsg.CreateTopics, MaxVersion: 7, Handle: api.Respond(a.handleCreateTopics)},
+		{Key: kmsg.DeleteTopics, MaxVersion: 6, Handle: api.Respond(a.handleDeleteTopics)},
+		{Key: kmsg.CreatePartitions, MaxVersion: 3, Handle: api.Respond(a.handleCreatePartitions)},
+		{Key: kmsg.ElectLeaders, MaxVersion: 2, Handle: api.Respond(a.handleElectLeaders)},
+		{Key: kmsg.AlterPartitionAssignments, MaxVersion: 1, Handle: api.Respond(a.handleAlterReassignments)},
+		{Key: kmsg.ListPartitionReassignments, MaxVersion: 0, Handle: api.Respond(a.handleListReassignments)},
+	}
+}

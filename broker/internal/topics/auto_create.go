@@ -1,0 +1,101 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkaerr"
+)
+
+// AutoCreate creates a topic that a client has asked for by name, if both the client and the settings allow that.
+func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, allowed bool) error {
+	if err := controller.CheckName(name); err != nil {
+		return err
+	}
+	if !allowed || !a.policy.AutoCreate {
+		return kerr.UnknownTopicOrPartition
+	}
+	t := controller.NewTopic{Name: name, Partitions: -1, Replication: -1}
+	for _, internal := range a.policy.Internal {
+		if internal.Name == name {
+			t = internal
+		}
+	}
+	if !a.control.Seated() {
+		if err := a.askController(ctx, t); err != nil && a.createFailures.Allow() {
+			a.logger.Warn("the controller did not make a topic", "topic", name, "error", err)
+		}
+		return kerr.UnknownTopicOrPartition // as in Kafka; the client retries until the controller has announced it
+	}
+	err := a.createIfMissing(ctx, t, req.Sender())
+	if kafkaerr.Of(err) == kerr.InvalidReplicationFactor && len(a.settings().CordonedLogDirs) > 0 {
+		return kerr.UnknownTopicOrPartition // as in Kafka, so that producers retry
+	}
+	return err
+}
+
+// Ensure creates a topic that the broker itself needs, unless it exists. If another broker is the controller, the
+// topic reaches the catalog some time after Ensure returns.
+func (a *Admin) Ensure(ctx context.Context, t controller.NewTopic) error {
+	if !a.control.Seated() {
+		return a.askController(ctx, t)
+	}
+	return a.createIfMissing(ctx, t, slog.String("source", "coordinator"))
+}
+
+func (a *Admin) createIfMissing(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
+	results, err := a.create(ctx, []controller.NewTopic{t}, false, "automatic", true, by)
+	if err == nil && kafkaerr.Of(results[0].Err) != kerr.TopicAlreadyExists {
+		err = results[0].Err
+	}
+	return err
+}
+
+// askController asks the controller, which is another broker, to create a topic unless it exists.
+func (a *Admin) askController(ctx context.Context, t controller.NewTopic) error {
+	id := a.cluster.Snapshot().Controller
+	if id < 0 || id == a.replicas.NodeID() {
+		return fmt.Errorf("no controller is known to make topic %s: %w", t.Name, kerr.CoordinatorNotAvailable)
+	}
+	if t.Replication > 1 {
+		t.Replication = 1 // this broker may become a replica, and does not follow
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+	defer cancel()
+	kresp, err := a.peers.Request(ctx, id, createTopicRequest(t))
+	if err != nil {
+		return fmt.Errorf("asking the controller to make topic %s: %w: %w", t.Name, err, kerr.CoordinatorNotAvailable)
+	}
+	resp, ok := kresp.(*kmsg.CreateTopicsResponse)
+	if !ok || len(resp.Topics) != 1 {
+		return fmt.Errorf("controller %d does not answer for topic %s: %w", id, t.Name, kerr.CoordinatorNotAvailable)
+	}
+	switch rejection := kerr.TypedErrorForCode(resp.Topics[0].ErrorCode); rejection {
+	case nil, kerr.TopicAlreadyExists:
+		return nil
+	default:
+		return fmt.Errorf("controller %d refuses to make topic %s (%s): %w",
+			id, t.Name, rejection.Message, kerr.CoordinatorNotAvailable)
+	}
+}
+
+func createTopicRequest(t controller.NewTopic) *kmsg.CreateTopicsRequest {
+	one := kmsg.NewCreateTopicsRequestTopic()
+	one.Topic, one.NumPartitions, one.ReplicationFactor = t.Name, t.Partitions, t.Replication
+	for key, value := range t.Config {
+		c := kmsg.NewCreateTopicsRequestTopicConfig()
+		c.Name, c.Value = key, value
+		one.Configs = append(one.Configs, c)
+	}
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = []kmsg.CreateTopicsRequestTopic{one}
+	req.TimeoutMillis = int32(cluster.RequestTimeout.Milliseconds())
+	return req
+}

@@ -1,0 +1,135 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/meta"
+)
+
+// create creates topics in the metadata, on disk and in the catalog. The results are in the order of topics. The
+// attributes in by say in the log who has asked.
+func (a *Admin) create(
+	ctx context.Context, topics []controller.NewTopic, validateOnly bool, by ...any,
+) ([]controller.CreateResult, error) {
+	if err := a.control.RequireActive(); err != nil {
+		return nil, err
+	}
+	if err := a.FinishDeletions(ctx, nil); err != nil {
+		return nil, err
+	}
+	names := make([]string, len(topics))
+	for i := range topics {
+		names[i] = topics[i].Name
+	}
+	defer a.replicas.Locks().Lock(names...)()
+	results, err := a.control.CreateTopics(ctx, topics, validateOnly)
+	if err != nil || validateOnly {
+		return results, err
+	}
+	var created []controller.Topic
+	for i := range results {
+		if results[i].Err == nil {
+			created = append(created, results[i].Topic)
+		}
+	}
+	if err := a.replicas.Create(created); err != nil {
+		err = errors.Join(err, a.rollBack(ctx, Names(created)))
+		if a.createFailures.Allow() {
+			a.logger.Error("topics could not be made", "topics", len(created), "error", err)
+		}
+		return nil, err
+	}
+	for i := range created {
+		a.dropDeletion(created[i].Name) // it was complete, although the response from the metadata was lost
+		a.LogCreated(&created[i], 0, by...)
+	}
+	a.announcer.Created(created)
+	return results, nil
+}
+
+// rollBack removes new topics from the metadata again after their directories could not be created.
+func (a *Admin) rollBack(ctx context.Context, names []string) error {
+	if err := a.control.DeleteTopics(ctx, names); err != nil {
+		return err
+	}
+	return a.control.CompleteDelete(ctx, names...)
+}
+
+// grow adds partitions to a topic. Once the metadata has them they stay: if their directories cannot be created, the
+// next such request for the topic or the next start creates them.
+func (a *Admin) grow(
+	ctx context.Context, name string, count int32, assignment [][]int32, validateOnly bool, by ...any,
+) error {
+	defer a.replicas.Locks().Lock(name)()
+	t := a.catalog.ByName(name)
+	if t == nil {
+		return kafkaerr.New(kerr.UnknownTopicOrPartition, "") // clients have their own message
+	}
+	if err := a.replicas.FinishGrow(t); err != nil {
+		return err
+	}
+	grown, err := a.control.CreatePartitions(ctx, name, count, assignment, validateOnly)
+	if err != nil || validateOnly {
+		return err
+	}
+	a.LogCreated(&grown, len(t.Partitions()), by...)
+	if err := a.replicas.Grow(t, &grown); err != nil {
+		return err
+	}
+	a.announcer.Created([]controller.Topic{grown})
+	return nil
+}
+
+// LogCreated logs a topic that is new or has grown, given how many partitions it had before.
+func (a *Admin) LogCreated(t *controller.Topic, before int, by ...any) {
+	attrs := []any{"topic", t.Name, "id", controller.FormatID(t.ID), "partitions", len(t.Partitions)}
+	if before == 0 {
+		a.logger.Info("topic created", append(attrs, by...)...)
+	} else if before < len(t.Partitions) {
+		a.logger.Info("partitions added", append(append(attrs, "before", before), by...)...)
+	}
+}
+
+// AlterConfig changes the overrides of a topic. The function change gets the stored ones and returns the new set; it
+// is called again if another broker changes them meanwhile.
+func (a *Admin) AlterConfig(
+	ctx context.Context, name string, validateOnly bool, change func(map[string]string) (map[string]string, error),
+) error {
+	defer a.replicas.Locks().Lock(name)()
+	t := a.catalog.ByName(name)
+	if t == nil {
+		return fmt.Errorf("topic %q does not exist: %w", name, kerr.UnknownTopicOrPartition)
+	}
+	path := meta.TopicConfigPath(name)
+	return a.control.UpdateConfig(ctx, path, func(stored map[string]string, store controller.StoreConfig) error {
+		overrides, err := change(stored)
+		if err != nil {
+			return err
+		}
+		if _, err := a.settings().Topic(overrides); err != nil {
+			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
+		}
+		if validateOnly {
+			return nil
+		}
+		if err := store(overrides); err != nil {
+			return err
+		}
+		return a.replicas.Configure(t, overrides)
+	})
+}
+
+// Names returns the names of topics.
+func Names(topics []controller.Topic) []string {
+	names := make([]string, len(topics))
+	for i := range topics {
+		names[i] = topics[i].Name
+	}
+	return names
+}

@@ -1,0 +1,103 @@
+package topics
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+)
+
+// CreateTopics (key 19), versions 0 to 7.
+//
+//   - Each topic succeeds or fails by itself. A duplicate name is rejected once.
+//   - The timeout is not used: the response is sent when the topics can be written to.
+//   - v1 adds validate_only and messages, v5 the counts and the effective configuration, v7 the topic id. Topics get an
+//     id at every version.
+
+func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg.CreateTopicsRequest) kmsg.Response {
+	resp := kmsg.NewPtrCreateTopicsResponse()
+	quota := mutationQuota{quotas: a.quotas, req: req, strict: r.Version >= 6}
+	twice := api.Duplicates(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
+	var wanted []controller.NewTopic
+	for i := range r.Topics {
+		if !twice[r.Topics[i].Topic] {
+			wanted = append(wanted, newTopicOf(&r.Topics[i]))
+		}
+	}
+	if !r.ValidateOnly && quota.limited() {
+		wanted = a.chargeTopics(ctx, &quota, wanted, resp)
+	}
+	results, err := a.create(ctx, wanted, r.ValidateOnly, req.Sender())
+	for i := range wanted {
+		res := controller.CreateResult{Err: err}
+		if err == nil {
+			res = results[i]
+		}
+		resp.Topics = append(resp.Topics, a.createdTopic(wanted[i].Name, &res))
+	}
+	for name := range twice {
+		res := controller.CreateResult{Err: kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")}
+		resp.Topics = append(resp.Topics, a.createdTopic(name, &res))
+	}
+	resp.ThrottleMillis = quota.millis()
+	return resp
+}
+
+// chargeTopics charges new topics to the quota and returns those that fit. It adds the others to resp. A topic that
+// cannot be created costs nothing.
+func (a *Admin) chargeTopics(
+	ctx context.Context, quota *mutationQuota, wanted []controller.NewTopic, resp *kmsg.CreateTopicsResponse,
+) (left []controller.NewTopic) {
+	planned, err := a.create(ctx, wanted, true)
+	if err != nil {
+		return wanted // the creation will report it
+	}
+	for i := range planned {
+		err := planned[i].Err
+		if err == nil {
+			err = quota.take(len(planned[i].Topic.Partitions))
+		}
+		if err != nil {
+			resp.Topics = append(resp.Topics, a.createdTopic(wanted[i].Name, &controller.CreateResult{Err: err}))
+			continue
+		}
+		left = append(left, wanted[i])
+	}
+	return left
+}
+
+func newTopicOf(in *kmsg.CreateTopicsRequestTopic) controller.NewTopic {
+	n := controller.NewTopic{Name: in.Topic, Partitions: in.NumPartitions, Replication: in.ReplicationFactor}
+	n.Config = make(map[string]*string, len(in.Configs))
+	for _, a := range in.ReplicaAssignment {
+		n.Assignment = append(n.Assignment, controller.Assignment{Partition: a.Partition, Replicas: a.Replicas})
+	}
+	for _, c := range in.Configs {
+		n.Config[c.Name] = c.Value
+	}
+	return n
+}
+
+func (a *Admin) createdTopic(name string, res *controller.CreateResult) kmsg.CreateTopicsResponseTopic {
+	out := kmsg.NewCreateTopicsResponseTopic()
+	out.Topic = name
+	out.ErrorCode, out.ErrorMessage = kafkaerr.Code(res.Err), kafkaerr.Message(res.Err)
+	out.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
+	if res.Err != nil {
+		return out
+	}
+	t := &res.Topic
+	out.TopicID = t.ID
+	out.NumPartitions = int32(len(t.Partitions))
+	out.ReplicationFactor = int16(len(t.Partitions[0].Replicas))
+	for _, e := range a.settings().DescribeTopic(t.Config, nil) {
+		c := kmsg.NewCreateTopicsResponseTopicConfig()
+		c.Name, c.Value, c.ReadOnly, c.Source, c.IsSensitive = e.Name, e.Value, e.ReadOnly, int8(e.Source), e.Sensitive
+		out.Configs = append(out.Configs, c)
+	}
+	return out
+}

@@ -1,0 +1,123 @@
+package treewatch
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/meta"
+)
+
+// retryDelay is how long a failed event waits. Other events are handled meanwhile.
+const retryDelay = time.Second
+
+// Queue is a set of pending events.
+type Queue struct {
+	tree     meta.Tree
+	logger   *slog.Logger
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	failures loglimit.Limiter
+	wake     chan struct{}
+
+	mu      sync.Mutex
+	pending map[string]bool
+}
+
+// NewQueue returns a queue that collects events until Start is called.
+func NewQueue(tree meta.Tree, logger *slog.Logger) *Queue {
+	q := &Queue{tree: tree, logger: logger, wake: make(chan struct{}, 1), pending: map[string]bool{}}
+	q.ctx, q.cancel = context.WithCancel(context.Background())
+	return q
+}
+
+// Start starts the goroutine that calls handle for each event.
+func (q *Queue) Start(handle func(ctx context.Context, path string) error) {
+	q.running.Go(func() { q.run(handle) })
+}
+
+// Close ends the watches and the handler's goroutine.
+func (q *Queue) Close() {
+	q.mu.Lock()
+	q.cancel()
+	q.mu.Unlock()
+	q.running.Wait()
+}
+
+// Watch adds an event after each change of a node, until stop or Close is called.
+func (q *Queue) Watch(path string) (stop func(), err error) {
+	ctx, cancel := context.WithCancel(q.ctx)
+	changes, err := q.tree.Watch(ctx, path)
+	q.mu.Lock() // keeps Close from waiting while a goroutine is added
+	defer q.mu.Unlock()
+	if err = cmp.Or(err, q.ctx.Err()); err != nil {
+		cancel()
+		return nil, err
+	}
+	q.running.Go(func() {
+		for range changes {
+			q.Notify(path)
+		}
+	})
+	return cancel, nil
+}
+
+// Notify adds an event. It does not block.
+func (q *Queue) Notify(path string) {
+	q.mu.Lock()
+	q.pending[path] = true
+	q.mu.Unlock()
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Take removes the pending events and returns them sorted, except that the controller election comes first.
+func (q *Queue) Take() (paths []string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.pending[meta.ControllerPath] {
+		paths = append(paths, meta.ControllerPath)
+		delete(q.pending, meta.ControllerPath)
+	}
+	paths = append(paths, slices.Sorted(maps.Keys(q.pending))...)
+	clear(q.pending)
+	return paths
+}
+
+func (q *Queue) run(handle func(context.Context, string) error) {
+	var retry <-chan time.Time
+	var failed []string
+	for {
+		select {
+		case <-q.ctx.Done():
+			return
+		case <-q.wake:
+		case <-retry:
+			for _, path := range failed {
+				q.Notify(path)
+			}
+			failed = nil
+		}
+		for _, path := range q.Take() {
+			err := handle(q.ctx, path)
+			if err == nil || q.ctx.Err() != nil {
+				continue
+			}
+			if q.failures.Allow() {
+				q.logger.Warn("change of the metadata could not be followed and is tried again", "node", path, "error", err)
+			}
+			if failed == nil {
+				retry = time.After(retryDelay)
+			}
+			failed = append(failed, path)
+		}
+	}
+}

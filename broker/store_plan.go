@@ -1,0 +1,70 @@
+package broker
+
+import (
+	"slices"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/settings"
+	"gregor/log"
+	"gregor/log/logdir"
+)
+
+// logPlan answers what the log directories need to know from the metadata. The embedded metadata can be opened only
+// once they are locked, so logdir.OpenSet gets an empty plan, and Broker.planLogs fills it before the first log opens.
+type logPlan struct {
+	settings *settings.Manager
+
+	topics           []controller.Topic
+	replicas         []logdir.TopicPartition
+	ids              map[string][16]byte
+	configs          map[string]config.Topic
+	kafkaMetadataDir string // gets no partitions
+}
+
+func (p *logPlan) setTopics(topics []controller.Topic, nodeID int32) (err error) {
+	p.topics, p.replicas = topics, replicasOn(nodeID, topics)
+	p.ids, p.configs = map[string][16]byte{}, map[string]config.Topic{}
+	for _, t := range topics {
+		p.ids[t.Name] = t.ID
+		if p.configs[t.Name], err = replica.EffectiveConfig(p.settings.Current(), t.Config); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *logPlan) expected() []logdir.TopicPartition { return p.replicas }
+func (p *logPlan) topicID(name string) [16]byte      { return p.ids[name] }
+func (p *logPlan) moveRate() int64                   { return p.settings.Current().AlterLogDirsBytesPerSecond }
+func (p *logPlan) cordoned(dir string) bool {
+	return p.settings.Cordoned(dir) || dir == p.kafkaMetadataDir
+}
+
+func (p *logPlan) hasTopicOf(tp logdir.TopicPartition) bool {
+	_, ok := p.ids[tp.Topic]
+	return ok
+}
+
+// logConfig returns the configuration that a log is opened with. The replica manager keeps it current from then on.
+func (p *logPlan) logConfig(topic string) log.Config {
+	current := p.settings.Current()
+	c, ok := p.configs[topic]
+	if !ok {
+		c = current.Defaults
+	}
+	return replica.LogConfig(c, current.ProducerIDExpiration.Milliseconds())
+}
+
+// replicasOn returns a broker's replicas of the topics that are not being deleted.
+func replicasOn(nodeID int32, topics []controller.Topic) (all []logdir.TopicPartition) {
+	for _, t := range topics {
+		for n, p := range t.Partitions {
+			if !t.Deleting && slices.Contains(p.Replicas, nodeID) {
+				all = append(all, logdir.TopicPartition{Topic: t.Name, Partition: int32(n)})
+			}
+		}
+	}
+	return all
+}
