@@ -60,11 +60,10 @@ func rootCommand(s streams) *cobra.Command {
   gregor topic create orders -p 3
   echo hello | gregor produce orders
   gregor consume orders --to end`,
-		Version:       versionLine(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
-	}, versionCommand(s.out))
-	root.SetVersionTemplate("gregor {{.Version}}\n")
+	})
+	addVersion(root, versionCommand(s.out))
 	root.SetFlagErrorFunc(usage.FlagError)
 	root.SetOut(s.out)
 	root.SetErr(s.err)
@@ -85,6 +84,19 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	for _, c := range commands {
 		c.GroupID = title
 		root.AddCommand(c)
+	}
+}
+
+// addVersion adds the command, and --version as another way to run it. Cobra's own flag would need a template for the
+// same line, and any use of text/template stops the linker from dropping unused methods, which costs megabytes.
+func addVersion(root, version *cobra.Command) {
+	root.AddCommand(version)
+	asked := root.Flags().BoolP("version", "v", false, "print the version")
+	root.RunE = func(c *cobra.Command, args []string) error {
+		if *asked {
+			return version.RunE(c, args)
+		}
+		return c.Help()
 	}
 }
 
