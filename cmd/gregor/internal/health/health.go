@@ -40,7 +40,7 @@ exits with 1. It connects only to the bootstrap address.`,
 	c.Args = func(c *cobra.Command, args []string) error {
 		// pflag takes the value in "--wait 30s" for an argument, because the value is optional.
 		if len(args) == 1 && c.Flags().Changed("wait") {
-			return c.Flags().Set("wait", args[0])
+			return usage.FlagError(c, c.Flags().Set("wait", args[0]))
 		}
 		return usage.Args(c, args)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/agnivade/levenshtein"
@@ -64,8 +65,11 @@ func Args(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// FlagError adds a suggestion to the error for an unknown flag. It is meant for cobra's SetFlagErrorFunc.
+// FlagError adds the fix to the error for an unknown flag or a wrong value. It is meant for cobra's SetFlagErrorFunc.
 func FlagError(c *cobra.Command, err error) error {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return fmt.Errorf("--%s %q: %s", invalid.GetFlag().Name, invalid.GetValue(), valueProblem(invalid))
+	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
 		return err
@@ -77,6 +81,21 @@ func FlagError(c *cobra.Command, err error) error {
 	c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
 	suggestion := Suggest("--"+unknown.GetSpecifiedName(), names)
 	return fmt.Errorf("%w%s (%s --help lists the flags)", err, suggestion, c.CommandPath())
+}
+
+// valueProblem replaces the messages of Go's parsers, which name their functions instead of what to type.
+func valueProblem(err *pflag.InvalidValueError) string {
+	switch kind := err.GetFlag().Value.Type(); {
+	case errors.Is(err, strconv.ErrRange):
+		return "is out of range"
+	case kind == "duration":
+		return "must be a duration with a unit, such as 500ms, 30s or 5m"
+	case kind == "bool":
+		return "must be true or false"
+	case strings.HasPrefix(kind, "int"):
+		return "must be a whole number"
+	}
+	return err.Unwrap().Error()
 }
 
 // maxTypedLength bounds the quadratic cost of comparing names. The name of a topic is shorter.
