@@ -22,6 +22,8 @@ func TestSetAndShow(t *testing.T) {
 
 	command.Fails("did you mean log.retention.ms?", "set", "log.retention.sm=1")
 	command.Fails("did you mean log.retention.ms?", "show", "log.retention.sm")
+	command.Fails("add --topic", "set", "retention.ms=-1")
+	command.Fails("did you mean retention.ms?", "set", "--unset", "retention.sm", "-t", "orders")
 	command.Fails("soon", "set", "log.retention.ms=soon", "--dry-run")
 	command.Fails("is empty", "set", "log.retention.ms=1", "--topic", "")
 	command.Fails("both set and unset", "set", "a=1", "--unset", "a")
