@@ -32,9 +32,18 @@ func Topic(ctx context.Context, admin *kadm.Client, name string) (kadm.TopicDeta
 		return kadm.TopicDetail{}, unknownTopicError{name, usage.Suggest(name, topicNames(ctx, admin))}
 	}
 	if err != nil {
-		return kadm.TopicDetail{}, fmt.Errorf("topic %q: %w", name, err)
+		return kadm.TopicDetail{}, TopicError(name, err)
 	}
 	return topics[name], nil
+}
+
+// TopicError words the error of a request for a topic's metadata.
+func TopicError(name string, err error) error {
+	if errors.Is(err, kerr.InvalidTopicException) {
+		return fmt.Errorf("%q is not a valid topic name; use up to 249 ASCII letters, digits, '.', '_' and '-', "+
+			"and do not let two names differ only in '.' and '_'", name)
+	}
+	return fmt.Errorf("topic %q: %w", name, err)
 }
 
 type unknownTopicError struct{ name, suggestion string }

@@ -28,6 +28,7 @@ type options struct {
 	keepPartition, tombstones, raw bool
 
 	template kgo.Record // the key, headers and partition from the flags
+	parser   recordio.JSONParser
 }
 
 // Command returns `gregor produce`.

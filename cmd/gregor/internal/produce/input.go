@@ -80,7 +80,7 @@ func (o *options) sendFile(ctx context.Context, sender *Sender, name string, std
 }
 
 func (o *options) sendLines(sender *Sender, name string, in *input) error {
-	limit, parse, isJSON := int(sender.batchBytes.Load()), o.parseText, o.format == terminal.JSON
+	limit, parse, isJSON := sender.topic.batchBytes, o.parseText, o.format == terminal.JSON
 	if isJSON {
 		limit, parse = limit*jsonExpansion, o.parseJSON
 	}
@@ -128,7 +128,7 @@ func (o *options) parseText(line []byte, r *kgo.Record) error {
 
 // parseJSON is parseText for --format json.
 func (o *options) parseJSON(line []byte, r *kgo.Record) error {
-	parsed, err := recordio.ParseJSON(line)
+	parsed, err := o.parser.Parse(line)
 	if err != nil {
 		return fmt.Errorf(`%w; write lines like {"key":"k","value":"v"}, or omit --format json to send them as values`, err)
 	}

@@ -91,7 +91,27 @@ func TestBrokerRejects(t *testing.T) {
 	b := clitest.StartBroker(t, "log.cleanup.policy=compact", "auto.create.topics.enable=false")
 	b.CreateTopic("orders", 1)
 	piped(b, "no key").Fails("a key (0 records acknowledged)", "orders")
+	piped(b, "v").Fails("ASCII letters", "my orders")
 	piped(b, "v").Fails("did you mean orders?", "ordes", "--timeout=4s")
+}
+
+func TestOldMessageFormats(t *testing.T) {
+	for _, version := range []string{"0.8.2", "0.9.0", "0.10.2-IV0"} {
+		b := clitest.StartBroker(t, "log.message.format.version="+version)
+		piped(b, "a\nb").Output("t")
+		piped(b, "c").Fails("no headers", "t", "-Ha=b")
+		if got := read(b, "t"); got != "a\nb\n" {
+			t.Errorf("%s: got %q", version, got)
+		}
+	}
+}
+
+func TestLastingRejectionIsNotReportedAsSilence(t *testing.T) {
+	t.Parallel()
+	b := clitest.StartBroker(t)
+	_, err := b.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"gregor.write.enabled": new("false")}, "t")
+	clitest.Check(t, err)
+	piped(b, "v").Fails("keeps rejecting", "t", "--timeout=3s")
 }
 
 // start runs produce on an input that stays open, and returns when its first record has arrived.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/connect"
 )
@@ -22,10 +23,9 @@ const (
 
 // Sender writes records to one topic. It stops at the first failure. It is for one goroutine at a time.
 type Sender struct {
-	client     *kgo.Client
-	settings   Settings
-	partitions int
-	batchBytes atomic.Int32
+	client   *kgo.Client
+	settings Settings
+	topic    topicInfo
 
 	ctx      context.Context // ends with the first failure
 	fail     context.CancelCauseFunc
@@ -34,6 +34,7 @@ type Sender struct {
 	current      *chunk
 	free         chan *chunk
 	acknowledged atomic.Int64
+	responses    responseCounter
 }
 
 // NewSender connects and waits for the topic. Only that wait depends on ctx, so that records are still delivered
@@ -44,18 +45,16 @@ func NewSender(ctx context.Context, cluster *connect.Options, settings Settings)
 		return nil, err
 	}
 	s := &Sender{settings: settings, free: make(chan *chunk, chunkCount)}
-	s.batchBytes.Store(defaultBatchBytes)
-	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return s.batchBytes.Load() }))
+	if s.topic, err = describeTopic(ctx, cluster, settings.Topic); err != nil {
+		return nil, err
+	}
+	opts = append(opts, kgo.ProducerBatchMaxBytes(int32(s.topic.batchBytes)), kgo.WithHooks(&s.responses))
+	if s.topic.oldFormat {
+		opts = append(opts, kgo.DisableIdempotentWrite())
+	}
 	if s.client, err = cluster.Client(ctx, opts...); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.Timeout)
-	defer cancel()
-	if s.partitions, err = awaitTopic(ctx, s.client, settings.Topic, cluster.Timeout/2); err != nil {
-		s.client.Close()
-		return nil, cluster.Explain(err)
-	}
-	s.batchBytes.Store(batchLimit(ctx, s.client, settings.Topic))
 
 	s.ctx, s.fail = context.WithCancelCause(context.WithoutCancel(ctx))
 	for range chunkCount {
@@ -86,9 +85,12 @@ func (s *Sender) newChunk() *chunk {
 func withAdvice(err error) error {
 	switch {
 	case errors.Is(err, kerr.UnsupportedForMessageFormat):
-		return fmt.Errorf("%w Formats before Kafka 0.11 need --acks 1 and have no headers", err)
+		return fmt.Errorf("%w Formats before Kafka 0.11 have no headers, "+
+			"and need --acks 1 if you may not read the topic's configuration", err)
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return fmt.Errorf("%w Without the right IdempotentWrite, use --acks 1", err)
+	case errors.Is(err, kerr.InvalidTopicException):
+		return fmt.Errorf("%w Only brokers can write to an internal topic", err)
 	case errors.Is(err, kerr.InvalidRecord):
 		return fmt.Errorf("%w If the topic is compacted, give each record a key", err)
 	}
@@ -123,21 +125,21 @@ func (s *Sender) Send(r *kgo.Record, acknowledged func()) error {
 
 // check rejects a record that the client would reject only after it has accepted later ones.
 func (s *Sender) check(r *kgo.Record) error {
-	if s.settings.manualPartitions && int(r.Partition) >= s.partitions {
-		return fmt.Errorf("topic %q has no partition %d; its last is %d", s.settings.Topic, r.Partition, s.partitions-1)
+	if last := s.topic.partitions - 1; s.settings.manualPartitions && int(r.Partition) > last {
+		return fmt.Errorf("topic %q has no partition %d; its last is %d", s.settings.Topic, r.Partition, last)
 	}
 	size := len(r.Key) + len(r.Value)
 	for _, h := range r.Headers {
 		size += headerOverhead + len(h.Key) + len(h.Value)
 	}
-	if limit := int(s.batchBytes.Load()) - recordOverhead; size > limit {
+	if limit := s.topic.batchBytes - recordOverhead; size > limit {
 		return fmt.Errorf("the record has %d bytes and the limit is %d; %s", size, limit, s.sizeAdvice())
 	}
 	return nil
 }
 
 func (s *Sender) sizeAdvice() string {
-	if s.batchBytes.Load() == maxBatchBytes {
+	if s.topic.batchBytes == maxBatchBytes {
 		return "split it"
 	}
 	return fmt.Sprintf("raise max.message.bytes of topic %q", s.settings.Topic)
@@ -169,9 +171,26 @@ func (s *Sender) watch(cluster *connect.Options) {
 		}
 		if now := s.acknowledged.Load(); now != before || s.client.BufferedProduceRecords() == 0 {
 			before, stalled = now, 0
+			s.responses.Store(0)
 		}
 	}
-	s.fail(fmt.Errorf("no acknowledgement in %v: %w", cluster.Timeout, cluster.Explain(context.DeadlineExceeded)))
+	cause := cluster.Explain(context.DeadlineExceeded)
+	if s.responses.Load() > 0 {
+		cause = errors.New("the broker keeps rejecting the records; " +
+			"look for a full or failed disk, a closed partition or too few in-sync replicas")
+	}
+	s.fail(fmt.Errorf("no acknowledgement in %v: %w", cluster.Timeout, cause))
+}
+
+// responseCounter counts Produce responses. kgo does not report the errors that it retries, so responses without
+// acknowledgements are the only sign of them.
+type responseCounter struct{ atomic.Int64 }
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (c *responseCounter) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if key == kmsg.Produce.Int16() && err == nil {
+		c.Add(1)
+	}
 }
 
 // Acknowledged returns the number of records that the broker has acknowledged.

@@ -2,8 +2,8 @@ package produce
 
 import (
 	"context"
-	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,6 +22,40 @@ const (
 	maxBatchBytes     = 64 << 20
 )
 
+// topicInfo is what a producer has to know before it is configured.
+type topicInfo struct {
+	partitions int
+	batchBytes int
+	oldFormat  bool // the message format is older than Kafka 0.11, and so has no producer IDs
+}
+
+// describeTopic waits for a topic and reads its settings. It assumes the defaults if the user may not read them.
+func describeTopic(ctx context.Context, cluster *connect.Options, topic string) (topicInfo, error) {
+	info := topicInfo{batchBytes: defaultBatchBytes}
+	client, err := cluster.Client(ctx)
+	if err != nil {
+		return info, err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, cluster.Timeout)
+	defer cancel()
+	if info.partitions, err = awaitTopic(ctx, client, topic, cluster.Timeout/2); err != nil {
+		return info, cluster.Explain(err)
+	}
+	resource, _ := kadm.FirstE(kadm.NewClient(client).DescribeTopicConfigs(ctx, topic))
+	for _, config := range resource.Configs {
+		switch value := config.MaybeValue(); config.Key {
+		case "max.message.bytes":
+			if n, err := strconv.Atoi(value); err == nil {
+				info.batchBytes = min(max(n, minBatchBytes), maxBatchBytes)
+			}
+		case "message.format.version":
+			info.oldFormat = strings.HasPrefix(value, "0.") && !strings.HasPrefix(value, "0.11")
+		}
+	}
+	return info, nil
+}
+
 // awaitTopic returns the number of partitions of a topic, which the broker may create for the occasion. Kafka reports
 // a topic that it is creating as unknown, so that response is final only after patience has passed.
 func awaitTopic(ctx context.Context, client *kgo.Client, topic string, patience time.Duration) (int, error) {
@@ -36,7 +70,7 @@ func awaitTopic(ctx context.Context, client *kgo.Client, topic string, patience 
 			}
 		}
 		if err != nil && !kerr.IsRetriable(err) {
-			return 0, fmt.Errorf("topic %q: %w", topic, err)
+			return 0, connect.TopicError(topic, err)
 		}
 		select {
 		case <-time.After(retryInterval):
@@ -46,17 +80,4 @@ func awaitTopic(ctx context.Context, client *kgo.Client, topic string, patience 
 	}
 	detail, err := connect.Topic(ctx, kadm.NewClient(client), topic)
 	return len(detail.Partitions), err
-}
-
-// batchLimit returns the topic's max.message.bytes, or a default if the user may not read it.
-func batchLimit(ctx context.Context, client *kgo.Client, topic string) int32 {
-	resources, _ := kadm.NewClient(client).DescribeTopicConfigs(ctx, topic)
-	for _, resource := range resources {
-		for _, config := range resource.Configs {
-			if n, err := strconv.Atoi(config.MaybeValue()); config.Key == "max.message.bytes" && err == nil {
-				return int32(min(max(n, minBatchBytes), maxBatchBytes))
-			}
-		}
-	}
-	return defaultBatchBytes
 }

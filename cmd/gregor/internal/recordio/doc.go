@@ -1,5 +1,5 @@
 // Package recordio reads and writes Kafka records as lines of text or JSON.
 //
-// The JSON form is lossless: what [JSON.Set] makes of a record, [ParseJSON] turns into the same key, value, headers
+// The JSON form is lossless: what [JSON.Set] makes of a record, [JSONParser] turns into the same key, value, headers
 // and timestamp. Bytes that are not UTF-8 go into a field whose name ends in _base64, and null differs from empty.
 package recordio

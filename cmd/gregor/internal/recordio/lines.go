@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
 	"golang.org/x/text/transform"
 )
 
@@ -27,7 +28,7 @@ type LineReader struct {
 }
 
 // NewLineReader reads lines of up to limit bytes. Unless raw is set, it drops a byte order mark and the CR of CRLF,
-// and converts UTF-16 to UTF-8. To do so it waits for the first byte.
+// and converts UTF-16 and UTF-32LE to UTF-8. To do so it waits for the first byte.
 func NewLineReader(in io.Reader, limit int, raw bool) *LineReader {
 	r := &LineReader{in: bufio.NewReaderSize(in, bufferSize), limit: limit, raw: raw}
 	if raw {
@@ -36,7 +37,12 @@ func NewLineReader(in io.Reader, limit int, raw bool) *LineReader {
 	// Looking at one byte only means that a short first line on a terminal is not held back.
 	var first []byte
 	if first, r.err = r.in.Peek(1); r.err == nil && bytes.Contains([]byte{0xef, 0xfe, 0xff}, first) {
-		r.in = bufio.NewReaderSize(transform.NewReader(r.in, unicode.BOMOverride(transform.Nop)), bufferSize)
+		decoder := unicode.BOMOverride(transform.Nop)
+		// The mark of Windows' UTF-32 begins with that of UTF-16.
+		if start, _ := r.in.Peek(r.in.Buffered()); bytes.HasPrefix(start, []byte{0xff, 0xfe, 0, 0}) {
+			decoder = utf32.UTF32(utf32.LittleEndian, utf32.ExpectBOM).NewDecoder()
+		}
+		r.in = bufio.NewReaderSize(transform.NewReader(r.in, decoder), bufferSize)
 	}
 	return r
 }
