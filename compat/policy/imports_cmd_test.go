@@ -23,7 +23,7 @@ func commandImports() map[string][]string {
 		},
 		cli + "health":     {cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
 		cli + "interrupt":  {},
-		cli + "inventory":  {"broker/config", cli + "admin", cli + "connect", cli + "terminal"},
+		cli + "inventory":  {cli + "admin", cli + "connect", cli + "position", cli + "terminal"},
 		cli + "kafkaenv":   {"broker/config"},
 		cli + "keystore":   {},
 		cli + "partitions": {"broker/config", cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
@@ -31,7 +31,7 @@ func commandImports() map[string][]string {
 			cli + "connect", cli + "consume", cli + "interrupt", cli + "position", cli + "produce", cli + "progress",
 			cli + "terminal", cli + "usage",
 		},
-		cli + "position": {},
+		cli + "position": {"broker/config"},
 		cli + "produce": {
 			cli + "connect", cli + "interrupt", cli + "recordio", cli + "terminal", cli + "usage",
 			cli + "consume", // for its tests

@@ -52,6 +52,8 @@ A group resumes at its committed offsets; --from applies where it has none.`,
 			switch {
 			case c.Flags().Changed("count") && o.selection.Count < 1:
 				return fmt.Errorf("--count %d must be 1 or more", o.selection.Count)
+			case c.Flags().Changed("group") && o.selection.Group == "":
+				return errors.New("--group is empty; name a group, or omit the flag to read without committing")
 			case o.format == terminal.JSON && o.separator != nil:
 				return errors.New("--key-separator is for text; JSON always has the key")
 			case o.selection.Group != "" && len(o.selection.Partitions) > 0:
@@ -68,8 +70,7 @@ A group resumes at its committed offsets; --from applies where it has none.`,
 	o.selection.To.AddFlag(c, "to", "", "stop before this position, at the latest at the present end")
 	f := c.Flags()
 	f.StringVarP(&o.selection.Group, "group", "g", "", "join this consumer group and commit what was printed")
-	f.Int32SliceVarP(&o.selection.Partitions, "partition", "p", nil, "read only this `list` of partitions")
-	f.Lookup("partition").DefValue = "" // keeps "(default [])" out of the help
+	f.StringArrayVarP(&o.selection.Partitions, "partition", "p", nil, "read only these `PARTITIONS`, such as 0-3,7")
 	f.Int64VarP(&o.selection.Count, "count", "c", 0, "stop after this many records")
 	f.BoolVar(&o.selection.Uncommitted, "read-uncommitted", false, "include open and aborted transactions")
 	f.VarP(&o.separator, "key-separator", "K", `print the key and this text, such as : or '\t', before the value`)
@@ -78,23 +79,34 @@ A group resumes at its committed offsets; --from applies where it has none.`,
 }
 
 func (o *options) run(ctx context.Context, s terminal.Streams) error {
+	finished, err := o.print(ctx, s)
+	// An interrupt is the usual way to stop following, but a script must not take part of an export for all of it.
+	if hasEnd := o.selection.To.IsSet() || o.selection.Count > 0; err == nil && ctx.Err() != nil && hasEnd && !finished {
+		return errors.New("interrupted; the output is incomplete")
+	}
+	return err
+}
+
+// print reports whether it has printed the whole selection.
+func (o *options) print(ctx context.Context, s terminal.Streams) (finished bool, err error) {
 	ctx, stop := interrupt.OnClosedPipe(ctx, s.Out)
 	defer stop()
 	reader, err := NewReader(ctx, &o.cluster, o.selection, s.Err)
 	if err != nil {
 		if ctx.Err() != nil {
-			return nil
+			return false, nil
 		}
-		return err
+		return false, err
 	}
 	writer := recordio.NewWriter(s, o.format, o.separator)
-	return reader.Run(ctx, func(records []*kgo.Record) error {
+	err = reader.Run(ctx, func(records []*kgo.Record) error {
 		err := write(ctx, writer, records)
 		if errors.Is(err, syscall.EPIPE) {
 			return errStop
 		}
 		return err
 	})
+	return reader.complete, err
 }
 
 // write abandons a write that stays blocked after ctx has ended.

@@ -51,6 +51,9 @@ func TestRanges(t *testing.T) {
 	expect(t, b, "t --from 1m --to end", "")
 	expect(t, b, "t -p 1 --to end", "")
 	expect(t, b, "t -c 2", "ab")
+	expect(t, b, "t -p 0-1 --to end", "abcde")
+	b.Command(Command).Fails("--group is empty", "t", "--group=", "-c1")
+	b.Command(Command).Fails("not a partition", "t", "--partition=", "-c1")
 	b.Command(Command).Fails("no partition 2", "t", "-p2")
 	b.Command(Command).Fails("does not exist", "other")
 }
@@ -62,6 +65,20 @@ func TestEndOfTrimmedPartition(t *testing.T) {
 	clitest.Check(t, err)
 	expect(t, b, "t --from 0 --to end", "")
 	expect(t, b, "t -g behind --to end", "")
+}
+
+func TestWarnsOfRecordsDeletedUnread(t *testing.T) {
+	b := withLetters(t)
+	expect(t, b, "t -g some -c 1", "a")
+	expect(t, b, "t -g all -c 1", "a")
+	for i, group := range []string{"some", "all"} {
+		_, err := b.Admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "t", At: int64(4 + i)}}.Offsets())
+		clitest.Check(t, err)
+		_, stderr, err := b.Command(Command).Run("t", "--to=end", "-g", group)
+		if want := fmt.Sprintf("offsets 1 to %d of t-0 were deleted", 3+i); err != nil || strings.Count(stderr, want) != 1 {
+			t.Errorf("%s: got %q, %v, want %q once", group, stderr, err, want)
+		}
+	}
 }
 
 func TestEndOfCompactedPartition(t *testing.T) {
@@ -179,6 +196,20 @@ func TestInterruptCommitsOnlyFinishedWrites(t *testing.T) {
 	expect(t, b, "t -g g --to end", "blocked")
 }
 
+func TestInterruptBeforeTheEndFails(t *testing.T) {
+	b := withLetters(t)
+	for _, limit := range []string{"--to=end", "--count=5"} {
+		r, w := io.Pipe()
+		ctx, interrupt := context.WithCancel(t.Context())
+		done := follow(ctx, b, w, limit)
+		await(t, io.LimitReader(r, 1), 'a')
+		interrupt()
+		if err := <-done; err == nil || !strings.Contains(err.Error(), "incomplete") {
+			t.Errorf("%s: got %v", limit, err)
+		}
+	}
+}
+
 func TestSecondMemberEndsWithItsShare(t *testing.T) {
 	b := withLetters(t)
 	r, w := io.Pipe()
@@ -207,9 +238,9 @@ func TestFollowsNewPartitionsUntilThePipeCloses(t *testing.T) {
 func TestBrokerGoesAway(t *testing.T) {
 	b := withLetters(t)
 	var results []<-chan error
-	for _, group := range []string{"", "g"} {
+	for _, flag := range []string{"--from=start", "--group=g"} {
 		r, w := io.Pipe()
-		results = append(results, follow(t.Context(), b, w, "--timeout=3s", "--group="+group))
+		results = append(results, follow(t.Context(), b, w, "--timeout=3s", flag))
 		await(t, r, 'e')
 	}
 	clitest.Check(t, b.Shutdown(t.Context()))

@@ -42,13 +42,16 @@ func (c *cursors) move(partition int32, offset int64) {
 	}
 }
 
-// skipTo is like move, but never goes back: a group may have committed an offset beyond --to.
-func (c *cursors) skipTo(partition int32, offset int64) {
+// skipTo is like move, but never goes back: a group may have committed an offset beyond --to. It returns the
+// distance that the cursor moved.
+func (c *cursors) skipTo(partition int32, offset int64) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if next, ok := c.next[partition]; ok && next != unknownOffset {
-		c.next[partition] = max(next, offset)
+	if next, ok := c.next[partition]; ok && next != unknownOffset && next < offset {
+		c.next[partition] = offset
+		return offset - next
 	}
+	return 0
 }
 
 func (c *cursors) snapshot() map[int32]int64 {

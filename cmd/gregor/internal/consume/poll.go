@@ -32,6 +32,7 @@ func (r *Reader) Run(ctx context.Context, write func([]*kgo.Record) error) (err 
 		r.client.AllowRebalance()
 		err = r.poll(ctx, write)
 	}
+	r.complete = err == nil && r.finished()
 	if errors.Is(err, errStop) {
 		err = nil
 	}
@@ -62,6 +63,7 @@ func (r *Reader) poll(ctx context.Context, write func([]*kgo.Record) error) (err
 	fetches := r.client.PollFetches(waiting)
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if err == nil && ctx.Err() == nil && len(p.Records) > 0 {
+			r.skipDeleted(p.Partition, min(p.LogStartOffset, p.Records[0].Offset))
 			err = r.deliver(p.Partition, p.Records, write)
 		}
 		if err == nil && p.Err != nil && !errors.Is(p.Err, waiting.Err()) {
@@ -72,6 +74,16 @@ func (r *Reader) poll(ctx context.Context, write func([]*kgo.Record) error) (err
 		return err
 	}
 	return r.check(ctx, fetches.Empty())
+}
+
+// skipDeleted warns if retention or a trim has moved the start of a partition past its cursor. kgo resumes at the
+// new start without saying so.
+func (r *Reader) skipDeleted(partition int32, start int64) {
+	start = min(start, r.end(partition))
+	if skipped := r.cursors.skipTo(partition, start); skipped > 0 {
+		r.warn(fmt.Errorf("offsets %d to %d of %s-%d were deleted before they could be read",
+			start-skipped, start-1, r.Topic, partition))
+	}
 }
 
 // deliver writes those records of one partition that belong to the selection, then moves the cursor past them.

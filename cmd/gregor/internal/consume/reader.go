@@ -25,7 +25,7 @@ const (
 // Selection says which records a [Reader] reads.
 type Selection struct {
 	Topic       string
-	Partitions  []int32 // nil for all
+	Partitions  []string // lists such as 0-3,7; nil for all
 	Group       string
 	From, To    position.Position // without To, the Reader follows the topic
 	Count       int64             // 0 for no limit
@@ -48,6 +48,7 @@ type Reader struct {
 	cursors  cursors
 	count    int64
 	selected []*kgo.Record // reused between polls
+	complete bool          // Run has written the whole selection
 
 	checkedAt time.Time
 }
@@ -98,14 +99,9 @@ func (r *Reader) listBounds(ctx context.Context) (map[int32]position.Bounds, err
 	if err != nil {
 		return nil, err
 	}
-	partitions := r.Partitions
-	for _, partition := range partitions {
-		if _, ok := topic.Partitions[partition]; !ok {
-			return nil, fmt.Errorf("topic %q has no partition %d; its last is %d", r.Topic, partition, len(topic.Partitions)-1)
-		}
-	}
-	if len(partitions) == 0 {
-		partitions = topic.Partitions.Numbers()
+	partitions, err := position.Partitions(topic, r.Partitions...)
+	if err != nil {
+		return nil, err
 	}
 	return position.ListBounds(ctx, r.admin, r.Topic, partitions, !r.Uncommitted)
 }

@@ -27,6 +27,7 @@ func (r *Reader) skipEmptyTails(ctx context.Context, bounds map[int32]position.B
 		if next == unknownOffset {
 			continue
 		}
+		r.skipDeleted(partition, bounds[partition].Start)
 		for next = max(next, bounds[partition].Start); next < r.end(partition); {
 			before := next
 			if next, err = r.probe(ctx, topic, partition, next); err != nil || next == before {

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -43,6 +44,9 @@ func TestReset(t *testing.T) {
 	command.Prints("orders 0 2 3 0\n", "reset", "billing", "--shift", "9223372036854775807")
 	command.Prints("orders 0 3 0 3\n", "reset", "billing", "--shift", "-10")
 	command.Prints("orders 0 0 2 1\norders 1 - 0 0\n", "reset", "billing", "--to", "3h")
+	if _, stderr, err := command.Run("reset", "billing", "--to", "99"); !strings.Contains(stderr, "outside orders-0") {
+		t.Errorf("want a warning, got %q, %v", stderr, err)
+	}
 }
 
 func TestDelete(t *testing.T) {

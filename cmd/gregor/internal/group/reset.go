@@ -140,6 +140,9 @@ func (o *reset) planTopic(ctx context.Context, g *group, topic string, partition
 			}
 			target = *old + min(max(o.shift, b.Start-*old), b.End-*old)
 		}
+		if asked, ok := o.to.Offset(); ok && asked != target {
+			o.Warnf("offset %d is outside %s-%d; using %d", asked, topic, p, target)
+		}
 		moves = append(moves, move{topic, p, old, target, b.End - target})
 	}
 	return moves, nil

@@ -98,6 +98,9 @@ func (p *Position) IsSet() bool { return p.text != "" }
 // Offset returns the offset that p names, if p was written as one.
 func (p *Position) Offset() (n int64, ok bool) { return p.n, p.kind == offset }
 
+// After reports whether p is a time, and later than t.
+func (p *Position) After(t time.Time) bool { return p.kind == timestamp && p.n > t.UnixMilli() }
+
 // Bounds are the first offset of a partition and the offset after its last record.
 type Bounds struct{ Start, End int64 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,7 +20,7 @@ import (
 type trimming struct {
 	*admin.Session
 	before     position.Position
-	partitions string
+	partitions []string
 }
 
 // cut moves the start of one partition.
@@ -46,13 +47,16 @@ func trimCommand(s *admin.Session) *cobra.Command {
 		RunE:              s.Run(o.run),
 	}
 	o.before.AddFlag(c, "before", "", "the first record to keep (required)")
-	c.Flags().StringVarP(&o.partitions, "partitions", "p", "all", "only these `PARTITIONS`, such as 0-3,7")
+	c.Flags().StringArrayVarP(&o.partitions, "partitions", "p", nil, "only these `PARTITIONS`, such as 0-3,7")
 	return s.Destructive(c)
 }
 
 func (o *trimming) run(ctx context.Context, args []string) error {
 	if !o.before.IsSet() {
 		return errors.New("--before is missing; it takes " + position.Forms)
+	}
+	if o.before.After(time.Now()) { // a mistyped year or time zone must not empty the topic
+		return fmt.Errorf("--before %v is in the future; to delete everything, use --before end", &o.before)
 	}
 	cuts, err := o.plan(ctx, args[0])
 	if err != nil {
@@ -82,7 +86,7 @@ func (o *trimming) run(ctx context.Context, args []string) error {
 
 // plan fixes the offsets, so that records which arrive while the user reads the question are kept.
 func (o *trimming) plan(ctx context.Context, topic string) ([]cut, error) {
-	partitions, err := inventory.Select(ctx, o.Session, topic, o.partitions)
+	partitions, err := inventory.Select(ctx, o.Session, topic, o.partitions...)
 	if err != nil {
 		return nil, err
 	}
