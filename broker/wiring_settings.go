@@ -45,7 +45,7 @@ func (b *Broker) loadSettings(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, nil)
+	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, nil, b.logger)
 	if err != nil {
 		return err
 	}
@@ -74,10 +74,11 @@ func (b *Broker) loadSettings(ctx context.Context) error {
 		Groups:        groupConfigs,
 		ClientMetrics: b.clientMetrics.Subscriptions,
 		Levels:        b.levels,
+		Logger:        b.logger,
 	}
 	b.router.Add(configRequests.Routes()...)
 	b.router.Add(clientQuotas.Routes()...)
-	b.router.Add(access.Routes(b.control, clientQuotas.Entities)...)
+	b.router.Add(access.Routes(b.control, clientQuotas.Entities, b.logger)...)
 	b.router.Add(b.clientMetrics.Routes()...)
 	b.router.Add(b.features.Routes()...)
 	return nil

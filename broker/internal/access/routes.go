@@ -1,6 +1,8 @@
 package access
 
 import (
+	"log/slog"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
@@ -12,11 +14,12 @@ import (
 type credentialStore struct {
 	control *controller.Controller
 	users   *configsync.Mirror
+	logger  *slog.Logger
 }
 
 // Routes returns the routes of the requests. Users mirrors the configuration nodes of users.
-func Routes(control *controller.Controller, users *configsync.Mirror) []api.Route {
-	scram := &credentialStore{control: control, users: users}
+func Routes(control *controller.Controller, users *configsync.Mirror, logger *slog.Logger) []api.Route {
+	scram := &credentialStore{control: control, users: users, logger: logger}
 	return []api.Route{
 		{Key: kmsg.SASLHandshake, MaxVersion: 1, Handle: api.Respond(handleSASLHandshake)},
 		{Key: kmsg.SASLAuthenticate, MaxVersion: 2, Handle: api.Respond(handleSASLAuthenticate)},

@@ -2,6 +2,7 @@ package access
 
 import (
 	"context"
+	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,7 +18,7 @@ import (
 // changes of that user, and none of the other users.
 
 func (c *credentialStore) handleAlter(
-	ctx context.Context, _ api.Request, r *kmsg.AlterUserSCRAMCredentialsRequest,
+	ctx context.Context, req api.Request, r *kmsg.AlterUserSCRAMCredentialsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
 	users := newScramChanges(r)
@@ -27,7 +28,7 @@ func (c *credentialStore) handleAlter(
 			err = controller.ErrNotController // takes precedence, as in Kafka
 		}
 		if err == nil {
-			err = c.alter(ctx, name, users.changes[name])
+			err = c.alter(ctx, req, name, users.changes[name])
 		}
 		out := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
 		out.User, out.ErrorCode, out.ErrorMessage = name, kafkaerr.Code(err), kafkaerr.Message(err)
@@ -36,9 +37,9 @@ func (c *credentialStore) handleAlter(
 	return resp
 }
 
-func (c *credentialStore) alter(ctx context.Context, user string, change map[string]*string) error {
+func (c *credentialStore) alter(ctx context.Context, req api.Request, user string, change map[string]*string) error {
 	path := quota.Entity{User: user}.Path()
-	return c.users.Update(ctx, path, false, func(stored configsync.Keys) (configsync.Keys, error) {
+	edit := func(stored configsync.Keys) (configsync.Keys, error) {
 		for mechanism, value := range change {
 			switch _, exists := stored[mechanism]; {
 			case value != nil:
@@ -51,7 +52,13 @@ func (c *credentialStore) alter(ctx context.Context, user string, change map[str
 			}
 		}
 		return stored, nil
-	})
+	}
+	var made configsync.Change
+	if err := c.users.Update(ctx, path, false, made.Record(edit)); err != nil {
+		return err
+	}
+	made.Log(c.logger, "SCRAM credentials changed", slog.String("user", user), req.Sender())
+	return nil
 }
 
 // scramChanges is a request grouped by user.

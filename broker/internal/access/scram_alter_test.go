@@ -46,7 +46,8 @@ func TestScramCredentials(t *testing.T) {
 		{[]deletion{{Name: "u", Mechanism: 1}}, []upsertion{kafkatest.ScramUpsertion("u", 1, 5000)},
 			"u 92 A user credential cannot be altered twice in the same request"},
 		{[]deletion{{Name: "w", Mechanism: 1}, {Name: "v/ü", Mechanism: 2}}, nil,
-			"w 91 Attempt to delete a user credential that does not exist; v/ü 91 Attempt to delete a user credential that does not exist"},
+			"w 91 Attempt to delete a user credential that does not exist; v/ü 91 Attempt to " +
+				"delete a user credential that does not exist"},
 	} {
 		if got := alter(tc.deletions, tc.upsertions...); got != tc.want {
 			t.Errorf("got %q, want %q", got, tc.want)

@@ -44,7 +44,7 @@ func Load(
 		parsed:   map[string]config.ClientMetrics{},
 	}
 	var err error
-	rc.Subscriptions, err = configsync.LoadResources(ctx, control, controller.ClientMetrics, rc.accept)
+	rc.Subscriptions, err = configsync.LoadResources(ctx, control, controller.ClientMetrics, rc.accept, logger)
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ import (
 // change is like configsync.Edit. It gets the type and the effective value of a key from describe.
 type change func(stored configsync.Keys, describe describeKey) (configsync.Keys, error)
 
-func (h *Handlers) handleAlter(ctx context.Context, _ api.Request, r *kmsg.AlterConfigsRequest) kmsg.Response {
+func (h *Handlers) handleAlter(ctx context.Context, req api.Request, r *kmsg.AlterConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	twice := api.Duplicates(r.Resources, func(in *kmsg.AlterConfigsRequestResource) resource {
 		return resource{in.ResourceType, in.ResourceName}
@@ -29,9 +29,8 @@ func (h *Handlers) handleAlter(ctx context.Context, _ api.Request, r *kmsg.Alter
 	for _, in := range r.Resources {
 		err := duplicateResource()
 		if res := (resource{in.ResourceType, in.ResourceName}); !twice[res] {
-			err = h.alter(ctx, res, r.ValidateOnly, func(configsync.Keys, describeKey) (configsync.Keys, error) {
-				return replacement(in.Configs)
-			})
+			replace := func(configsync.Keys, describeKey) (configsync.Keys, error) { return replacement(in.Configs) }
+			err = h.alterAndLog(ctx, req, res, r.ValidateOnly, replace)
 		}
 		out := kmsg.NewAlterConfigsResponseResource()
 		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName
@@ -42,7 +41,7 @@ func (h *Handlers) handleAlter(ctx context.Context, _ api.Request, r *kmsg.Alter
 }
 
 func (h *Handlers) handleIncrementalAlter(
-	ctx context.Context, _ api.Request, r *kmsg.IncrementalAlterConfigsRequest,
+	ctx context.Context, req api.Request, r *kmsg.IncrementalAlterConfigsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	twice := api.Duplicates(r.Resources, func(in *kmsg.IncrementalAlterConfigsRequestResource) resource {
@@ -54,12 +53,12 @@ func (h *Handlers) handleIncrementalAlter(
 		case twice[res]:
 			err = duplicateResource()
 		case res.kind == kmsg.ConfigResourceTypeBrokerLogger:
-			err = h.alterLoggers(res.name, in.Configs, r.ValidateOnly)
+			err = h.alterLoggers(ctx, req, res.name, in.Configs, r.ValidateOnly)
 		default:
 			increment := func(stored configsync.Keys, describe describeKey) (configsync.Keys, error) {
 				return applyOperations(stored, in.Configs, describe)
 			}
-			err = h.alter(ctx, res, r.ValidateOnly, increment)
+			err = h.alterAndLog(ctx, req, res, r.ValidateOnly, increment)
 		}
 		out := kmsg.NewIncrementalAlterConfigsResponseResource()
 		out.ResourceType, out.ResourceName = in.ResourceType, in.ResourceName

@@ -157,7 +157,8 @@ func TestAlterRefusals(t *testing.T) {
 		{kafkatest.TopicResource, "nothere", "flush.ms", "1", "3 The topic 'nothere' does not exist."},
 		{kafkatest.TopicResource, "", "flush.ms", "1", "42 Default topic resources are not allowed."},
 		{kafkatest.TopicResource, "a b", "flush.ms", "1",
-			"17 Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"},
+			"17 Topic name is invalid: 'a b' contains one or more characters other than ASCII " +
+				"alphanumerics, '.', '_' and '-'"},
 		{kafkatest.BrokerResource, id, "num.partitions", "2",
 			"42 Cannot update these configs dynamically: [num.partitions]"},
 		{kafkatest.BrokerResource, "", "node.id", "2", "42 Cannot update these configs dynamically: [node.id]"},
@@ -166,9 +167,11 @@ func TestAlterRefusals(t *testing.T) {
 		{kafkatest.BrokerResource, "", "listeners", "PLAINTEXT://127.0.0.1:0",
 			"42 Cannot update these configs at default cluster level, broker id must be specified: [listeners]"},
 		{kafkatest.BrokerResource, id, "listeners", "OTHER://127.0.0.1:0",
-			"42 Invalid value OTHER://127.0.0.1:0 for configuration listeners: listener OTHER has no security protocol"},
+			"42 Invalid value OTHER://127.0.0.1:0 for configuration listeners: listener OTHER has " +
+				"no security protocol"},
 		{kafkatest.BrokerResource, id, "ssl.keystore.location", "/x",
-			"42 These security configs can be dynamically updated only per-listener using the listener prefix: [ssl.keystore.location]"},
+			"42 These security configs can be dynamically updated only per-listener using the " +
+				"listener prefix: [ssl.keystore.location]"},
 		{kafkatest.BrokerResource, id, "listener.name.plaintext.ssl.key.password", "x",
 			"42 These configs are not supported, because TLS and authentication are not built yet: "},
 		{kafkatest.BrokerResource, id, "listener.name.plaintext.scram-sha-256.sasl.jaas.config", "x",
@@ -176,7 +179,8 @@ func TestAlterRefusals(t *testing.T) {
 		{kafkatest.BrokerResource, id, "max.connections.per.ip.overrides", "127.0.0.1",
 			"42 Invalid value 127.0.0.1 for configuration max.connections.per.ip.overrides: "},
 		{kafkatest.BrokerResource, id, "max.connections.per.ip", "0",
-			"42 Invalid value 0 for configuration max.connections.per.ip: can be set to zero only if max.connections.per.ip.overrides property is set."},
+			"42 Invalid value 0 for configuration max.connections.per.ip: can be set to zero only " +
+				"if max.connections.per.ip.overrides property is set."},
 		{kafkatest.BrokerResource, id, "log.retention.ms", "x",
 			"42 Invalid value x for configuration log.retention.ms: "},
 		{kafkatest.BrokerResource, "77", "log.retention.ms", "1",

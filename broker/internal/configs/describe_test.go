@@ -97,7 +97,8 @@ func TestDescribeConfigsErrors(t *testing.T) {
 	}{
 		{kafkatest.TopicResource, "nothere", 3, ""},
 		{kafkatest.TopicResource, "a b", 17,
-			"Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"},
+			"Topic name is invalid: 'a b' contains one or more characters other than ASCII " +
+				"alphanumerics, '.', '_' and '-'"},
 		{kafkatest.BrokerResource, "77", 42,
 			fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received 77", b.NodeID())},
 		{kafkatest.BrokerResource, "abc", 42, "Broker id must be an integer, but it is: abc"},
@@ -134,7 +135,8 @@ func TestKeysWithoutEffect(t *testing.T) {
 	b.Stop()
 	c = brokertest.Start(t, dir).Dial()
 	const want = "leader.replication.throttled.rate=1000 3 [leader.replication.throttled.rate=1000 3]\n" +
-		"listener.name.plaintext.max.connections=10 2 [listener.name.plaintext.max.connections=10 2] [max.connections=2147483647 5]\n" +
+		"listener.name.plaintext.max.connections=10 2 " +
+		"[listener.name.plaintext.max.connections=10 2] [max.connections=2147483647 5]\n" +
 		"my.plugin.key=<null> 2 [my.plugin.key=<null> 2] [my.plugin.key=<null> 3]\n" +
 		"num.io.threads=9 2 [num.io.threads=9 2] [num.io.threads=8 5]"
 	if got := c.Configs(kafkatest.BrokerResource, "0", "num.io.threads", "my.plugin.key",
@@ -142,7 +144,8 @@ func TestKeysWithoutEffect(t *testing.T) {
 		t.Errorf("got\n%s", got)
 	}
 	if got := c.Configs(kafkatest.BrokerResource,
-		""); got != "leader.replication.throttled.rate=1000 3 [leader.replication.throttled.rate=1000 3]\nmy.plugin.key=<null> 3 [my.plugin.key=<null> 3]" {
+		""); got != "leader.replication.throttled.rate=1000 3 "+
+		"[leader.replication.throttled.rate=1000 3]\nmy.plugin.key=<null> 3 [my.plugin.key=<null> 3]" {
 		t.Errorf("got\n%s", got)
 	}
 }

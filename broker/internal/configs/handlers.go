@@ -2,6 +2,7 @@ package configs
 
 import (
 	"context"
+	"log/slog"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,6 +27,7 @@ type Handlers struct {
 	Groups        *configsync.Resources // KIP-848, KIP-932, KIP-1071; a group need not exist to have keys
 	ClientMetrics *configsync.Resources
 	Levels        *loglevel.Levels
+	Logger        *slog.Logger
 }
 
 // Routes returns the routes of the requests.

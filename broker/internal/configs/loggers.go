@@ -1,6 +1,8 @@
 package configs
 
 import (
+	"context"
+	"log/slog"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +29,9 @@ func (h *Handlers) describeLoggers(names []string) []config.Entry {
 }
 
 // alterLoggers sets all the levels or, if an operation is invalid, none.
-func (h *Handlers) alterLoggers(node string, ops []operation, validateOnly bool) error {
+func (h *Handlers) alterLoggers(
+	ctx context.Context, req api.Request, node string, ops []operation, validateOnly bool,
+) error {
 	if err := h.checkNodeID(node, "Node id", "Unexpected node id. Expected %d, but received %s"); err != nil {
 		return err
 	}
@@ -41,6 +45,12 @@ func (h *Handlers) alterLoggers(node string, ops []operation, validateOnly bool)
 	}
 	if validateOnly {
 		return nil
+	}
+	// The change may turn this very line off or on.
+	if h.Logger.Enabled(ctx, slog.LevelInfo) {
+		h.logLevels(req, node, ops)
+	} else {
+		defer h.logLevels(req, node, ops)
 	}
 	for _, op := range ops {
 		if op.Op == kmsg.IncrementalAlterConfigOpDelete {

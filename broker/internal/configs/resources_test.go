@@ -59,7 +59,8 @@ func TestClientMetricsConfigs(t *testing.T) {
 		{operations{kafkatest.Set("match", "client_id=")}, illegal + "client_id="},
 		{operations{kafkatest.Set("match", "client_id=a,client_id=b")}, kafkatest.Altered},
 		{operations{kafkatest.Set("match",
-			"client_software_name=a,client_software_version=1.*,client_source_address=x,client_source_port=9,client_instance_id=u")}, kafkatest.Altered},
+			"client_software_name=a,client_software_version=1.*,client_source_address=x,"+
+				"client_source_port=9,client_instance_id=u")}, kafkatest.Altered},
 		{operations{kafkatest.Set("metrics", "a,b,a"), kafkatest.Delete("match"), kafkatest.Delete("foo")},
 			kafkatest.Altered},
 		{operations{kafkatest.Append("metrics", "c")}, "40 Can't APPEND to key metrics because its type is not LIST."},
@@ -114,7 +115,8 @@ func TestGroupConfigs(t *testing.T) {
 	c := b.Dial()
 	const consumer, reset = "consumer.session.timeout.ms", "share.auto.offset.reset"
 	badReset := func(v string) string {
-		return "40 Invalid value " + v + " for configuration share.auto.offset.reset: Invalid value `" + v + "` for configuration share.auto.offset.reset. " +
+		return "40 Invalid value " + v + " for configuration share.auto.offset.reset: Invalid " +
+			"value `" + v + "` for configuration share.auto.offset.reset. " +
 			"The value must be either 'earliest', 'latest' or of the format 'by_duration:<PnDTnHnMn.nS>'."
 	}
 	for i, s := range []resourceStep{
@@ -169,8 +171,10 @@ func TestGroupConfigs(t *testing.T) {
 	}
 	b.Stop()
 	c = brokertest.Start(t, dir).Dial()
-	const want = "consumer.session.timeout.ms=50000 8 [consumer.session.timeout.ms=50000 8] [group.consumer.session.timeout.ms=45000 5]\n" +
-		"share.auto.offset.reset=by_duration:pt1h 8 [share.auto.offset.reset=by_duration:pt1h 8] [share.auto.offset.reset=latest 5]\n" +
+	const want = "consumer.session.timeout.ms=50000 8 [consumer.session.timeout.ms=50000 8] " +
+		"[group.consumer.session.timeout.ms=45000 5]\n" +
+		"share.auto.offset.reset=by_duration:pt1h 8 [share.auto.offset.reset=by_duration:pt1h " +
+		"8] [share.auto.offset.reset=latest 5]\n" +
 		"streams.assignor.name=sticky 5 [group.streams.assignors=sticky 5]"
 	if got := c.Configs(kafkatest.GroupResource, "g1", consumer, reset, "streams.assignor.name", "nope"); got != want {
 		t.Errorf("after a restart: %s", got)
@@ -199,7 +203,8 @@ func TestLoggers(t *testing.T) {
 	null := kafkatest.Set("root", "")
 	null.Value = nil
 	if got, want := c.Configs(logger, "0"),
-		"gregor.broker=INFO 6\ngregor.controller=INFO 6\ngregor.log=INFO 6\ngregor.wire=INFO 6\nroot=INFO 6"; got != want {
+		"gregor.broker=INFO 6\ngregor.controller=INFO 6\ngregor.log=INFO 6\ngregor.wire=INFO "+
+			"6\nroot=INFO 6"; got != want {
 		t.Errorf("got %s", got)
 	}
 	for i, s := range []resourceStep{

@@ -3,6 +3,7 @@ package configsync
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -17,6 +18,7 @@ type Mirror struct {
 	control *controller.Controller
 	list    List
 	apply   Apply
+	logger  *slog.Logger
 	nodes   keylock.Locks // by path
 
 	mu      sync.Mutex
@@ -31,12 +33,14 @@ type List func(context.Context) (map[string]Keys, error)
 type Apply func(path string, keys Keys)
 
 // Load applies the stored nodes and returns their mirror.
-func Load(ctx context.Context, control *controller.Controller, list List, apply Apply) (*Mirror, error) {
+func Load(
+	ctx context.Context, control *controller.Controller, list List, apply Apply, logger *slog.Logger,
+) (*Mirror, error) {
 	stored, err := list(ctx)
 	if err != nil {
 		return nil, err
 	}
-	m := &Mirror{control: control, list: list, apply: apply, applied: map[string]Keys{}}
+	m := &Mirror{control: control, list: list, apply: apply, logger: logger, applied: map[string]Keys{}}
 	for path, keys := range stored {
 		m.set(path, keys)
 	}
@@ -64,7 +68,7 @@ func (m *Mirror) Update(ctx context.Context, path string, validateOnly bool, edi
 	})
 }
 
-// Refresh reads a node again and applies it. After an error the earlier keys stay applied.
+// Refresh reads a node again, and applies and logs what changed. After an error the earlier keys stay applied.
 func (m *Mirror) Refresh(ctx context.Context, path string) error {
 	unlock, err := m.nodes.Lock(ctx, path)
 	if err != nil {
@@ -72,10 +76,12 @@ func (m *Mirror) Refresh(ctx context.Context, path string) error {
 	}
 	defer unlock()
 	keys, err := m.control.EntityConfig(ctx, path)
-	if err == nil {
-		m.set(path, keys)
+	if err != nil {
+		return err
 	}
-	return err
+	change := Change{Before: m.set(path, keys), After: keys}
+	change.LogExternal(m.logger, path)
+	return nil
 }
 
 // RefreshAll refreshes every node that is stored or applied, for when notifications may have been missed.
@@ -107,14 +113,15 @@ func (m *Mirror) track(path string) {
 	}
 }
 
-func (m *Mirror) set(path string, keys Keys) {
+func (m *Mirror) set(path string, keys Keys) (before Keys) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !maps.Equal(m.applied[path], keys) {
+	if before = m.applied[path]; !maps.Equal(before, keys) {
 		m.apply(path, keys)
 	}
 	m.applied[path] = keys
 	if len(keys) == 0 {
 		delete(m.applied, path)
 	}
+	return before
 }

@@ -3,6 +3,7 @@ package configsync
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -29,6 +30,7 @@ type Accept func(name string, keys Keys) bool
 // LoadResources reads all resources of a kind. Accept may be nil.
 func LoadResources(
 	ctx context.Context, control *controller.Controller, kind controller.ResourceKind, accept Accept,
+	logger *slog.Logger,
 ) (*Resources, error) {
 	list := func(ctx context.Context) (map[string]Keys, error) {
 		byName, err := control.Resources(ctx, kind)
@@ -40,7 +42,7 @@ func LoadResources(
 	}
 	r := &Resources{kind: kind, accept: accept, byName: map[string]Keys{}}
 	var err error
-	if r.Mirror, err = Load(ctx, control, list, r.applyNode); err != nil {
+	if r.Mirror, err = Load(ctx, control, list, r.applyNode, logger); err != nil {
 		return nil, fmt.Errorf("reading the configurations of %s: %w", kind, err)
 	}
 	return r, nil

@@ -27,9 +27,9 @@ func (l *Levels) Routes() []api.Route {
 	return []api.Route{{Key: kmsg.UpdateFeatures, MaxVersion: 2, Handle: api.Respond(l.handleUpdate)}}
 }
 
-func (l *Levels) handleUpdate(ctx context.Context, _ api.Request, r *kmsg.UpdateFeaturesRequest) kmsg.Response {
+func (l *Levels) handleUpdate(ctx context.Context, req api.Request, r *kmsg.UpdateFeaturesRequest) kmsg.Response {
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
-	if err := l.update(ctx, r); err != nil {
+	if err := l.update(ctx, req, r); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
@@ -41,19 +41,21 @@ func (l *Levels) handleUpdate(ctx context.Context, _ api.Request, r *kmsg.Update
 	return resp
 }
 
-func (l *Levels) update(ctx context.Context, r *kmsg.UpdateFeaturesRequest) error {
+func (l *Levels) update(ctx context.Context, req api.Request, r *kmsg.UpdateFeaturesRequest) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.control.Seated() {
 		return controller.ErrNotController
 	}
 	return l.control.UpdateConfig(ctx, Path, func(stored map[string]string, store controller.StoreConfig) error {
-		return l.finalize(r, stored, store)
+		return l.finalize(req, r, stored, store)
 	})
 }
 
 // finalize applies a request to the stored levels. Clients see the result once it is durable.
-func (l *Levels) finalize(r *kmsg.UpdateFeaturesRequest, stored map[string]string, store controller.StoreConfig) error {
+func (l *Levels) finalize(
+	req api.Request, r *kmsg.UpdateFeaturesRequest, stored map[string]string, store controller.StoreConfig,
+) error {
 	now, err := parse(stored)
 	if err != nil {
 		return err
@@ -77,7 +79,7 @@ func (l *Levels) finalize(r *kmsg.UpdateFeaturesRequest, stored map[string]strin
 		return err
 	}
 	l.current.Store(&next)
-	l.logger.Info("feature has another level", "feature", transactionVersion, "level", next.level)
+	l.logger.Info("feature has another level", "feature", transactionVersion, "level", next.level, req.Sender())
 	return nil
 }
 

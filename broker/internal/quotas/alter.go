@@ -2,6 +2,7 @@ package quotas
 
 import (
 	"context"
+	"log/slog"
 	"strconv"
 	"strings"
 
@@ -16,7 +17,7 @@ import (
 
 // AlterClientQuotas (key 49), versions 0 and 1. Each entry succeeds or fails by itself, and takes effect at once.
 
-func (s *Store) handleAlter(ctx context.Context, _ api.Request, r *kmsg.AlterClientQuotasRequest) kmsg.Response {
+func (s *Store) handleAlter(ctx context.Context, req api.Request, r *kmsg.AlterClientQuotasRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
 	resp.Entries = make([]kmsg.AlterClientQuotasResponseEntry, 0, len(r.Entries))
 	count := make(map[string]int, len(r.Entries))
@@ -33,7 +34,7 @@ func (s *Store) handleAlter(ctx context.Context, _ api.Request, r *kmsg.AlterCli
 		case times > 1 || len(api.Duplicates(in.Ops, opKey)) > 0:
 			err = kafkaerr.New(kerr.InvalidRequest, "Ignoring duplicate entity ClientQuotaEntity(entries=%s)", name)
 		default:
-			err = s.alter(ctx, in, r.ValidateOnly)
+			err = s.alter(ctx, req, in, r.ValidateOnly)
 		}
 		count[name] = 0
 		out := kmsg.NewAlterClientQuotasResponseEntry()
@@ -46,7 +47,9 @@ func (s *Store) handleAlter(ctx context.Context, _ api.Request, r *kmsg.AlterCli
 
 func opKey(op *kmsg.AlterClientQuotasRequestEntryOp) string { return op.Key }
 
-func (s *Store) alter(ctx context.Context, in *kmsg.AlterClientQuotasRequestEntry, validateOnly bool) error {
+func (s *Store) alter(
+	ctx context.Context, req api.Request, in *kmsg.AlterClientQuotasRequestEntry, validateOnly bool,
+) error {
 	entity, err := parseEntity(in.Entity)
 	if err != nil {
 		return err
@@ -54,7 +57,7 @@ func (s *Store) alter(ctx context.Context, in *kmsg.AlterClientQuotasRequestEntr
 	if err := checkOps(entity, in.Ops); err != nil || validateOnly {
 		return err
 	}
-	return s.Entities.Update(ctx, entity.Path(), false, func(keys configsync.Keys) (configsync.Keys, error) {
+	edit := func(keys configsync.Keys) (configsync.Keys, error) {
 		for _, op := range in.Ops {
 			switch kind, isQuota := quota.KindOf(op.Key); {
 			case !op.Remove:
@@ -64,7 +67,13 @@ func (s *Store) alter(ctx context.Context, in *kmsg.AlterClientQuotasRequestEntr
 			}
 		}
 		return keys, nil
-	})
+	}
+	made := configsync.Change{Public: configsync.AllPublic}
+	if err := s.Entities.Update(ctx, entity.Path(), false, made.Record(edit)); err != nil {
+		return err
+	}
+	made.Log(s.logger, "quotas changed", slog.String("entity", entity.String()), req.Sender())
+	return nil
 }
 
 func checkOps(entity quota.Entity, ops []kmsg.AlterClientQuotasRequestEntryOp) error {

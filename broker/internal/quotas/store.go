@@ -37,7 +37,7 @@ func Load(
 	}
 	s := &Store{manager: manager, logger: logger}
 	var err error
-	if s.Entities, err = configsync.Load(ctx, control, list, s.apply); err != nil {
+	if s.Entities, err = configsync.Load(ctx, control, list, s.apply, logger); err != nil {
 		return nil, fmt.Errorf("reading the quotas: %w", err)
 	}
 	return s, nil

@@ -51,6 +51,7 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly bool, edi
 		if err := m.switchTo(ctx, next, func() error { return store(edited) }); err != nil {
 			return err
 		}
+		m.logged[scope] = edited // by the caller, who knows the sender
 		m.warnOfNoEffect(configsync.ChangedKeys(stored, edited))
 		return nil
 	})

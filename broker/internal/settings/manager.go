@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/listeners"
 )
 
@@ -20,6 +21,7 @@ type Manager struct {
 	mu          sync.Mutex
 	control     *controller.Controller // nil before Load
 	nodeID      int32
+	logged      dynamic // the dynamic settings as of the last change that was logged
 	subscribers []func(*config.Server)
 }
 
@@ -59,6 +61,7 @@ func (m *Manager) Load(ctx context.Context, control *controller.Controller, node
 	}
 	next, err := m.withUsable(stored)
 	if err == nil {
+		m.logged = stored
 		m.apply(next)
 	}
 	return err
@@ -87,6 +90,11 @@ func (m *Manager) RefreshAll(ctx context.Context) error {
 	if err := m.switchTo(ctx, next, nothingToStore); err != nil {
 		m.logger.Error("configuration that another set for this broker cannot be put into force", "error", err)
 	}
+	for scope, keys := range stored {
+		change := configsync.Change{Before: m.logged[scope], After: keys, Public: m.IsPublic}
+		change.LogExternal(m.logger, m.path(Scope(scope)))
+	}
+	m.logged = stored
 	return nil
 }
 
@@ -108,6 +116,12 @@ func (m *Manager) apply(next *config.Server) {
 	for _, apply := range m.subscribers {
 		apply(next)
 	}
+}
+
+// IsPublic reports whether DescribeConfigs shows the value of a key. It hides passwords and unknown keys.
+func (m *Manager) IsPublic(key string) bool {
+	entries := m.Current().DescribeBroker([]string{key})
+	return len(entries) == 1 && !entries[0].Sensitive
 }
 
 // LogWarnings logs settings that are valid but probably not what the user meant.
