@@ -22,8 +22,9 @@ func TestScramText(t *testing.T) {
 	m, _ := scramMechanismOf(1)
 	const want = "salt=W22ZaJ0SNY7soEsUEjb6gQ==,stored_key=WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=," +
 		"server_key=wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU=,iterations=4096"
-	if got := m.encode(&kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Salt: salt, SaltedPassword: salted,
-		Iterations: 4096}); got != want {
+	got := m.encode(&kmsg.AlterUserSCRAMCredentialsRequestUpsertion{Salt: salt, SaltedPassword: salted,
+		Iterations: 4096})
+	if got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 	if n, ok := scramIterations(want); !ok || n != 4096 {

@@ -107,8 +107,9 @@ func TestPushTelemetry(t *testing.T) {
 	c := b.Dial()
 	c.ID = "a \"quoted\\\n client"
 	for codec := batch.None; codec <= batch.Zstd; codec++ {
-		if got := pushMetrics(c, subscriptionOf(c, [16]byte{}), int8(codec),
-			compress(t, codec, kafkatest.GaugeData("org.apache.kafka.x", float64(codec))), false); got != 0 {
+		got := pushMetrics(c, subscriptionOf(c, [16]byte{}), int8(codec),
+			compress(t, codec, kafkatest.GaugeData("org.apache.kafka.x", float64(codec))), false)
+		if got != 0 {
 			t.Errorf("codec %d: error %d", codec, got)
 		}
 	}
@@ -157,8 +158,8 @@ func TestPushTelemetry(t *testing.T) {
 	if got := pushMetrics(c, s, 0, nil, false); got != kerr.InvalidRequest.Code {
 		t.Errorf("after the last: error %d", got)
 	}
-	if got := pushMetrics(c, &kmsg.GetTelemetrySubscriptionsResponse{}, 0, nil,
-		false); got != kerr.InvalidRequest.Code {
+	got := pushMetrics(c, &kmsg.GetTelemetrySubscriptionsResponse{}, 0, nil, false)
+	if got != kerr.InvalidRequest.Code {
 		t.Errorf("without an id: error %d", got)
 	}
 }

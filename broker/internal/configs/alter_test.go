@@ -189,8 +189,8 @@ func TestAlterRefusals(t *testing.T) {
 		{99, "x", "y", "z", "42 Unknown resource type 99"},
 	}
 	for _, tt := range tests {
-		if got := c.IncrementalAlter(tt.kind, tt.name, false, kafkatest.Set(tt.key, tt.value)); !strings.HasPrefix(got,
-			tt.want) {
+		got := c.IncrementalAlter(tt.kind, tt.name, false, kafkatest.Set(tt.key, tt.value))
+		if !strings.HasPrefix(got, tt.want) {
 			t.Errorf("incremental: got %q, want %q", got, tt.want)
 		}
 		if got := c.AlterConfigs(tt.kind, tt.name, false, tt.key, tt.value); !strings.HasPrefix(got, tt.want) {
@@ -256,8 +256,8 @@ func TestCorrectingInvalidTopicKeyKeepsTheOthers(t *testing.T) {
 			t.Errorf("%s is described as %q, want %s", key, got, value)
 		}
 	}
-	if got := c.IncrementalAlter(kafkatest.TopicResource, "a", false,
-		kafkatest.Set("segment.ms", "60000")); got == kafkatest.Altered {
+	got := c.IncrementalAlter(kafkatest.TopicResource, "a", false, kafkatest.Set("segment.ms", "60000"))
+	if got == kafkatest.Altered {
 		t.Error("a change that leaves retention.ms invalid is accepted")
 	}
 	c.MustAlter(kafkatest.BrokerResource, "", kafkatest.Set("log.roll.ms", "60000"))

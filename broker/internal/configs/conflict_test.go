@@ -105,8 +105,8 @@ func TestUpdateOfTopicDeletedMeanwhile(t *testing.T) {
 		b.Change(ops...)
 	})
 	const want = "3 This server does not host this topic-partition."
-	if got := b.Dial().IncrementalAlter(kafkatest.TopicResource, "a", false,
-		kafkatest.Set("retention.ms", "1")); got != want || b.Exists(path) {
+	got := b.Dial().IncrementalAlter(kafkatest.TopicResource, "a", false, kafkatest.Set("retention.ms", "1"))
+	if got != want || b.Exists(path) {
 		t.Errorf("response %q, want %q; configuration left behind: %v", got, want, b.Exists(path))
 	}
 }

@@ -139,12 +139,13 @@ func TestKeysWithoutEffect(t *testing.T) {
 		"[listener.name.plaintext.max.connections=10 2] [max.connections=2147483647 5]\n" +
 		"my.plugin.key=<null> 2 [my.plugin.key=<null> 2] [my.plugin.key=<null> 3]\n" +
 		"num.io.threads=9 2 [num.io.threads=9 2] [num.io.threads=8 5]"
-	if got := c.Configs(kafkatest.BrokerResource, "0", "num.io.threads", "my.plugin.key",
-		"listener.name.plaintext.max.connections", "leader.replication.throttled.rate"); got != want {
+	got := c.Configs(kafkatest.BrokerResource, "0", "num.io.threads", "my.plugin.key",
+		"listener.name.plaintext.max.connections", "leader.replication.throttled.rate")
+	if got != want {
 		t.Errorf("got\n%s", got)
 	}
-	if got := c.Configs(kafkatest.BrokerResource,
-		""); got != "leader.replication.throttled.rate=1000 3 "+
+	got = c.Configs(kafkatest.BrokerResource, "")
+	if got != "leader.replication.throttled.rate=1000 3 "+
 		"[leader.replication.throttled.rate=1000 3]\nmy.plugin.key=<null> 3 [my.plugin.key=<null> 3]" {
 		t.Errorf("got\n%s", got)
 	}

@@ -70,12 +70,12 @@ func TestClientMetricsConfigs(t *testing.T) {
 			t.Errorf("step %d: got %q, want %q", i, got, s.want)
 		}
 	}
-	if got := c.IncrementalAlter(kafkatest.ClientMetricsResource, "",
-		false); got != "42 Subscription name can't be empty" {
+	got := c.IncrementalAlter(kafkatest.ClientMetricsResource, "", false)
+	if got != "42 Subscription name can't be empty" {
 		t.Error(got)
 	}
-	if got := c.IncrementalAlter(kafkatest.ClientMetricsResource, "m2", true,
-		kafkatest.Set("interval.ms", "777")); got != kafkatest.Altered {
+	got = c.IncrementalAlter(kafkatest.ClientMetricsResource, "m2", true, kafkatest.Set("interval.ms", "777"))
+	if got != kafkatest.Altered {
 		t.Error(got)
 	}
 	const want = "interval.ms=1000 7 [interval.ms=1000 7]\nmatch= 5\nmetrics=a,b 7 [metrics=a,b 7]"
@@ -162,8 +162,8 @@ func TestGroupConfigs(t *testing.T) {
 			t.Errorf("step %d: got %q, want %q", i, got, s.want)
 		}
 	}
-	if got := c.IncrementalAlter(kafkatest.GroupResource, "",
-		false); got != "42 Default group resources are not allowed." {
+	got := c.IncrementalAlter(kafkatest.GroupResource, "", false)
+	if got != "42 Default group resources are not allowed." {
 		t.Error(got)
 	}
 	if got := c.Configs(kafkatest.GroupResource, ""); got != "42 Group name must not be empty" {
@@ -185,8 +185,8 @@ func TestGroupConfigs(t *testing.T) {
 	if got := listedResources(c, 32, 16, 4); got != "4 0, 32 g1" {
 		t.Errorf("listed %s", got)
 	}
-	if got := c.IncrementalAlter(kafkatest.GroupResource, "g1", false, kafkatest.Delete(consumer),
-		kafkatest.Delete(reset)); got != kafkatest.Altered || listedResources(c, 32) != "" {
+	got = c.IncrementalAlter(kafkatest.GroupResource, "g1", false, kafkatest.Delete(consumer), kafkatest.Delete(reset))
+	if got != kafkatest.Altered || listedResources(c, 32) != "" {
 		t.Errorf("%s, listed %s", got, listedResources(c, 32))
 	}
 }
@@ -202,9 +202,10 @@ func TestLoggers(t *testing.T) {
 	const levels = "Valid log levels are DEBUG, ERROR, FATAL, INFO, TRACE, WARN"
 	null := kafkatest.Set("root", "")
 	null.Value = nil
-	if got, want := c.Configs(logger, "0"),
+	got, want := c.Configs(logger, "0"),
 		"gregor.broker=INFO 6\ngregor.controller=INFO 6\ngregor.log=INFO 6\ngregor.wire=INFO "+
-			"6\nroot=INFO 6"; got != want {
+			"6\nroot=INFO 6"
+	if got != want {
 		t.Errorf("got %s", got)
 	}
 	for i, s := range []resourceStep{

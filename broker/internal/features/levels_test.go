@@ -83,8 +83,9 @@ func TestFeatureFromTheFuture(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir)
 	level := "9"
-	if _, err := b.Controller().AlterEntity(t.Context(), features.Path,
-		map[string]*string{kafkatest.TransactionVersion: &level}); err != nil {
+	_, err := b.Controller().AlterEntity(t.Context(), features.Path,
+		map[string]*string{kafkatest.TransactionVersion: &level})
+	if err != nil {
 		t.Fatal(err)
 	}
 	b.Stop()
@@ -102,8 +103,9 @@ func TestFeatureOfAnotherBroker(t *testing.T) {
 	levels := brokertest.Part[*features.Levels](b)
 	finalize := func(level, epoch string) {
 		t.Helper()
-		if _, err := b.Controller().AlterEntity(t.Context(), features.Path,
-			map[string]*string{kafkatest.TransactionVersion: &level, "epoch": &epoch}); err != nil {
+		_, err := b.Controller().AlterEntity(t.Context(), features.Path,
+			map[string]*string{kafkatest.TransactionVersion: &level, "epoch": &epoch})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -120,8 +122,9 @@ func TestFeatureOfAnotherBroker(t *testing.T) {
 	refresh(false, 1, 7)
 	finalize("9", "8")
 	refresh(true, 1, 7)
-	if err := b.Tree().Multi(t.Context(), meta.DeleteOp(features.Path, meta.AnyVersion),
-		meta.DeleteOp(meta.ClusterIDPath, meta.AnyVersion)); err != nil {
+	err := b.Tree().Multi(t.Context(), meta.DeleteOp(features.Path, meta.AnyVersion),
+		meta.DeleteOp(meta.ClusterIDPath, meta.AnyVersion))
+	if err != nil {
 		t.Fatal(err)
 	}
 	refresh(true, 1, 7)

@@ -131,8 +131,8 @@ func TestInterBrokerListenerCannotBeRemoved(t *testing.T) {
 	c := b.Dial()
 	for key, value := range map[string]string{"listeners": "EXTERNAL://127.0.0.1:0",
 		"advertised.listeners": "EXTERNAL://a.example:1"} {
-		if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false,
-			kafkatest.Set(key, value)); !strings.Contains(got, "PLAINTEXT cannot be removed") {
+		got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false, kafkatest.Set(key, value))
+		if !strings.Contains(got, "PLAINTEXT cannot be removed") {
 			t.Errorf("%s: %s", key, got)
 		}
 	}

@@ -58,9 +58,9 @@ func TestListenersAtRunTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false,
-		kafkatest.Set("listeners", first+",INSIDE://"+taken.Addr().String())); !strings.HasPrefix(got,
-		"42 wire: listener INSIDE cannot bind") {
+	got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false,
+		kafkatest.Set("listeners", first+",INSIDE://"+taken.Addr().String()))
+	if !strings.HasPrefix(got, "42 wire: listener INSIDE cannot bind") {
 		t.Error(got)
 	}
 	c.MustAlter(kafkatest.BrokerResource, "0", kafkatest.Set("listeners", first+",INSIDE://127.0.0.1:0"))
@@ -108,9 +108,9 @@ func TestRefusedListenersEndNoConnection(t *testing.T) {
 	}
 	defer taken.Close()
 	c := b.Dial()
-	if got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false,
-		kafkatest.Set("listeners",
-			"PLAINTEXT://localhost:0,INSIDE://"+taken.Addr().String())); got == kafkatest.Altered {
+	got := c.IncrementalAlter(kafkatest.BrokerResource, "0", false,
+		kafkatest.Set("listeners", "PLAINTEXT://localhost:0,INSIDE://"+taken.Addr().String()))
+	if got == kafkatest.Altered {
 		t.Fatal(got)
 	}
 	c.Conn.SetReadDeadline(time.Now().Add(time.Second)) // connections of a listener that goes end after half of that
@@ -172,9 +172,9 @@ func TestUnreachableLeader(t *testing.T) {
 		d := kmsg.NewPtrDescribeTopicPartitionsRequest()
 		d.Topics = []kmsg.DescribeTopicPartitionsRequestTopic{{Topic: "there"}}
 		d.ResponsePartitionLimit = 10
-		if p := kafkatest.Do[*kmsg.DescribeTopicPartitionsResponse](c, 0,
-			d).Topics[0].Partitions[0]; p.LeaderID != tc.leader || p.ErrorCode != 0 {
-			t.Errorf("listener %s, DescribeTopicPartitions: %+v", tc.listener, p)
+		described := kafkatest.Do[*kmsg.DescribeTopicPartitionsResponse](c, 0, d).Topics[0].Partitions[0]
+		if described.LeaderID != tc.leader || described.ErrorCode != 0 {
+			t.Errorf("listener %s, DescribeTopicPartitions: %+v", tc.listener, described)
 		}
 	}
 }

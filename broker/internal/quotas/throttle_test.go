@@ -152,8 +152,9 @@ func TestQuotaSettings(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir(), "quota.producer.default", "10", "controller.quota.window.size.seconds",
 		"1000")
 	b.Dial().SetQuota(quota.Default, quota.Mutation, 0.01)
-	if resp := kafkatest.Do[*kmsg.CreateTopicsResponse](b.Dial(), 7,
-		kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 3, 1))); resp.ThrottleMillis != 0 {
+	resp := kafkatest.Do[*kmsg.CreateTopicsResponse](b.Dial(), 7,
+		kafkatest.CreateTopicsRequest(kafkatest.NewTopic("a", 3, 1)))
+	if resp.ThrottleMillis != 0 {
 		t.Errorf("3 partitions of a burst of 110 are throttled for %d ms", resp.ThrottleMillis)
 	}
 	throttle := func() int32 {

@@ -22,8 +22,9 @@ func TestBrokerKeysChangeAtRunTime(t *testing.T) {
 	c.CreateTopic("own", 1, "retention.ms", "1")
 	set := func(name, key, value string) {
 		t.Helper()
-		if got := c.IncrementalAlter(kafkatest.BrokerResource, name, false,
-			kafkatest.ConfigOp(key, kmsg.IncrementalAlterConfigOpSet, value)); got != "0 <null>" {
+		got := c.IncrementalAlter(kafkatest.BrokerResource, name, false,
+			kafkatest.ConfigOp(key, kmsg.IncrementalAlterConfigOpSet, value))
+		if got != "0 <null>" {
 			t.Fatalf("setting %s for %q: %s", key, name, got)
 		}
 	}
@@ -60,8 +61,9 @@ func TestBrokerKeysChangeAtRunTime(t *testing.T) {
 	c = b.Dial()
 	check()
 
-	if got := c.IncrementalAlter(kafkatest.BrokerResource, id, false,
-		kafkatest.ConfigOp("log.retention.bytes", kmsg.IncrementalAlterConfigOpDelete, "")); got != "0 <null>" {
+	got := c.IncrementalAlter(kafkatest.BrokerResource, id, false,
+		kafkatest.ConfigOp("log.retention.bytes", kmsg.IncrementalAlterConfigOpDelete, ""))
+	if got != "0 <null>" {
 		t.Errorf("deleting: %s", got)
 	}
 	want(kafkatest.BrokerResource, id, "log.retention.bytes", "1000000 4")
@@ -104,8 +106,8 @@ func TestDangerousDynamicSettings(t *testing.T) {
 		{"0", "listener.name.plaintext.principal.builder.class", "example.Builder", "is not supported"},
 		{"0", "advertised.listeners", "PLAINTEXT://${env:HOST}:1", "not used for dynamic values"},
 	} {
-		if got := c.IncrementalAlter(kafkatest.BrokerResource, tc.broker, false,
-			kafkatest.Set(tc.key, tc.value)); !strings.Contains(got, tc.want) {
+		got := c.IncrementalAlter(kafkatest.BrokerResource, tc.broker, false, kafkatest.Set(tc.key, tc.value))
+		if !strings.Contains(got, tc.want) {
 			t.Errorf("%s=%s: got %q, want %q", tc.key, tc.value, got, tc.want)
 		}
 	}
@@ -115,8 +117,9 @@ func TestDangerousDynamicSettings(t *testing.T) {
 func TestStoredZeroRetention(t *testing.T) {
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir)
-	if err := b.Controller().AlterBrokerConfig(t.Context(), "0",
-		map[string]string{"log.retention.ms": "0", "max.connections": "50"}); err != nil {
+	err := b.Controller().AlterBrokerConfig(t.Context(), "0",
+		map[string]string{"log.retention.ms": "0", "max.connections": "50"})
+	if err != nil {
 		t.Fatal(err)
 	}
 	b.Stop()

@@ -30,8 +30,8 @@ func TestCordonedDirectories(t *testing.T) {
 	c := brokertest.Start(t, "a,b", "cordoned.log.dirs", "a").Dial()
 	cordon := func(dirs string) {
 		t.Helper()
-		if got := c.IncrementalAlter(kmsg.ConfigResourceTypeBroker, "0", false,
-			kafkatest.Set("cordoned.log.dirs", dirs)); got[0] != '0' {
+		got := c.IncrementalAlter(kmsg.ConfigResourceTypeBroker, "0", false, kafkatest.Set("cordoned.log.dirs", dirs))
+		if got[0] != '0' {
 			t.Fatal(got)
 		}
 	}
