@@ -2,7 +2,6 @@ package keylock
 
 import (
 	"context"
-	"slices"
 	"sync"
 )
 
@@ -17,29 +16,19 @@ type lock struct {
 	users int           // the holder and those who wait; guarded by Locks.mu
 }
 
-// Lock locks all keys, or none if ctx ends while it waits. It takes them in sorted order, so calls cannot deadlock
-// unless a caller already holds a key.
-func (l *Locks) Lock(ctx context.Context, keys ...string) (unlock func(), err error) {
-	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
-	var taken []*lock
-	unlock = func() {
-		for i, k := range taken {
+// Lock locks a key, unless ctx ends first. The caller must not hold another key.
+func (l *Locks) Lock(ctx context.Context, key string) (unlock func(), err error) {
+	k := l.enter(key)
+	select {
+	case k.held <- struct{}{}:
+		return func() {
 			<-k.held
-			l.leave(keys[i], k)
-		}
-	}
-	for _, key := range keys {
-		k := l.enter(key)
-		select {
-		case k.held <- struct{}{}:
-			taken = append(taken, k)
-		case <-ctx.Done():
 			l.leave(key, k)
-			unlock()
-			return nil, ctx.Err()
-		}
+		}, nil
+	case <-ctx.Done():
+		l.leave(key, k)
+		return nil, ctx.Err()
 	}
-	return unlock, nil
 }
 
 func (l *Locks) enter(key string) *lock {
