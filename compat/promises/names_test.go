@@ -87,18 +87,21 @@ func TestCommandsAndFlags(t *testing.T) {
 
 // addCommand adds a command, its flags and its subcommands as --help shows them.
 func addCommand(t *testing.T, to names, path ...string) {
-	flagLine := regexp.MustCompile(`^ +(?:(-\w), )?(--[\w-]+)(?: (\w+))?  .*?(?:\((default (?:".*"|\[.*\]|\d\w*))\))?$`)
+	flagLine := regexp.MustCompile(`^ +(?:(-\w), )?(--[\w-]+)(?: (\S+))?  .*?(?:\((default (?:".*"|\[.*\]|\d\w*))\))?$`)
 	command := strings.Join(append([]string{"gregor"}, path...), " ")
 	to.add(command)
 	var section string
+	var pastUsage bool // from there on, lists of commands can have any title
 	for _, line := range gregor(t, append(slices.Clone(path), "--help")...) {
 		switch m := flagLine.FindStringSubmatch(line); {
 		case !strings.HasPrefix(line, " "):
-			section = line
-		case strings.HasSuffix(section, "Commands:"):
+			section, pastUsage = line, pastUsage || section == "Usage:"
+		case strings.HasSuffix(section, "Flags:"):
+			if m != nil {
+				to.add(command+" "+m[2], m[1], "type="+cmp.Or(m[3], "bool"), m[4])
+			}
+		case pastUsage && section != "Aliases:" && section != "Examples:":
 			addCommand(t, to, append(slices.Clone(path), strings.Fields(line)[0])...)
-		case strings.HasSuffix(section, "Flags:") && m != nil:
-			to.add(command+" "+m[2], m[1], "type="+cmp.Or(m[3], "bool"), m[4])
 		}
 	}
 }

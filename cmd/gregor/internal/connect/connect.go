@@ -36,8 +36,8 @@ type Options struct {
 // AddFlags adds the connection flags to c and its subcommands.
 func (o *Options) AddFlags(c *cobra.Command) {
 	f := c.PersistentFlags()
-	f.StringSliceVarP(&o.Servers, "bootstrap-server", "b", nil,
-		"`HOST:PORT` of a broker, or several with commas (default "+defaultServer+")")
+	f.StringSliceVarP(&o.Servers, "bootstrap-server", "b", nil, "HOST:PORT of a broker, or several with commas")
+	f.Lookup("bootstrap-server").DefValue = "[" + defaultServer + "]" // only for the help: --command-config comes first
 	f.FuncP("command-config", "F", "Kafka client.properties `FILE` for TLS and SASL", func(path string) error {
 		if o.ConfigFile = path; path == "" {
 			return errors.New("must be the path of a file")
