@@ -64,6 +64,7 @@ func TestCommands(t *testing.T) {
 		{args: []string{"health", "--wait", "5"}, code: 1, want: `--wait "5": must be a duration with a unit`},
 		{args: []string{"perf", "produce", "--size", "1KB"}, code: 1, want: `--size "1KB": must be a whole number`},
 		{args: []string{"topic", "create", "-r", "99999"}, code: 1, want: `"99999": is out of range`},
+		{args: []string{"stats", "live", "-n", "-1"}, code: 1, want: "0 or more"},
 		{args: []string{"help", "serve"}, want: "--data-dir"},
 		{args: []string{"serv"}, code: 1, want: `gregor: "serv" is not a command; did you mean serve?`},
 		{args: []string{"serve", "extra"}, code: 1, want: "gregor: "},

@@ -94,6 +94,8 @@ func valueProblem(err *pflag.InvalidValueError) string {
 		return "must be true or false"
 	case strings.HasPrefix(kind, "int"):
 		return "must be a whole number"
+	case strings.HasPrefix(kind, "uint"):
+		return "must be a whole number, 0 or more"
 	}
 	return err.Unwrap().Error()
 }
