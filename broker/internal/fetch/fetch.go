@@ -26,13 +26,14 @@ type fetch struct {
 	deadline time.Time
 	minBytes int
 	maxBytes int
-	limit    log.ReadLimit
 	barrier  *syncbarrier.Barrier // not nil while the first read waits for syncs
+	limit    log.ReadLimit
 
-	bytesRead int  // by the last read
-	bytesOver int  // available, but beyond the limits of the response
-	bytesKept int  // converted and held in memory
-	urgent    bool // respond now: a partition has an error, a diverging epoch, or all that it can return at once
+	// urgent ends the wait: a partition has an error, a diverging epoch, or all that it can return at once.
+	urgent    bool
+	bytesRead int // by the last read
+	bytesOver int // available, but beyond the limits of the response
+	bytesKept int // converted and held in memory
 }
 
 // read reads every partition again, in order, within the limits.
