@@ -3,6 +3,8 @@ package monitoring_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,14 +17,14 @@ import (
 	"gregor/broker/internal/kafkatest"
 )
 
-// startLoaded starts a broker whose topic "a" has a record in each partition. It does not wait for syncs, which would
-// hide the cost of metrics.
-func startLoaded(b *testing.B, partitions int32, metrics bool) (*broker.Broker, *kgo.Client) {
+// startBroker starts a broker with a topic "a" of one partition.
+func startBroker(b *testing.B, metrics bool, flushMessages string) (*broker.Broker, *kgo.Client) {
 	settings := map[string]string{"log.dirs": b.TempDir(), "listeners": "PLAINTEXT://" + anyPort}
 	if metrics {
 		settings[listenerKey] = anyPort
 	}
-	server, err := broker.New(broker.Config{Settings: settings})
+	logger := slog.New(slog.NewTextHandler(b.Output(), &slog.HandlerOptions{Level: slog.LevelError}))
+	server, err := broker.New(broker.Config{Settings: settings, Logger: logger})
 	must(b, err)
 	must(b, server.Start(b.Context()))
 	b.Cleanup(func() { must(b, server.Shutdown(context.Background())) })
@@ -30,14 +32,9 @@ func startLoaded(b *testing.B, partitions int32, metrics bool) (*broker.Broker, 
 		kgo.ProducerLinger(0), kgo.MaxVersions(kversion.V3_0_0()), kgo.RequestTimeoutOverhead(5*time.Minute))
 	must(b, err)
 	b.Cleanup(client.Close)
-	config := map[string]*string{"flush.messages": new("1000000000")}
-	_, err = kadm.NewClient(client).CreateTopic(b.Context(), partitions, 1, config, "a")
+	config := map[string]*string{"flush.messages": &flushMessages}
+	_, err = kadm.NewClient(client).CreateTopic(b.Context(), 1, 1, config, "a")
 	must(b, err)
-	var records []*kgo.Record
-	for p := range partitions {
-		records = append(records, &kgo.Record{Topic: "a", Partition: p})
-	}
-	must(b, client.ProduceSync(b.Context(), records...).FirstErr())
 	return server, client
 }
 
@@ -49,11 +46,12 @@ func must(b *testing.B, err error) {
 }
 
 // BenchmarkOverhead produces and fetches one small record at a time. It alternates between a broker without and one
-// with metrics, so that noise affects both alike.
+// with metrics, so that noise affects both alike, and compares the median times.
 func BenchmarkOverhead(b *testing.B) {
-	_, off := startLoaded(b, 1, false)
-	_, on := startLoaded(b, 1, true)
-	var took [2]time.Duration
+	const noSyncs = "1000000000" // syncs would hide the cost of metrics
+	_, off := startBroker(b, false, noSyncs)
+	_, on := startBroker(b, true, noSyncs)
+	var took [2][]time.Duration
 	for b.Loop() {
 		for i, client := range []*kgo.Client{off, on} {
 			began := time.Now()
@@ -61,22 +59,22 @@ func BenchmarkOverhead(b *testing.B) {
 			must(b, client.ProduceSync(b.Context(), r).FirstErr())
 			_, err := client.SeedBrokers()[0].Request(b.Context(), kafkatest.FetchRequest("a", 0, r.Offset, 0))
 			must(b, err)
-			took[i] += time.Since(began)
+			took[i] = append(took[i], time.Since(began))
 		}
 	}
-	b.ReportMetric(100*(took[1].Seconds()/took[0].Seconds()-1), "%overhead")
+	median := func(d []time.Duration) float64 { return slices.Sorted(slices.Values(d))[len(d)/2].Seconds() }
+	b.ReportMetric(100*(median(took[1])/median(took[0])-1), "%overhead")
 }
 
 // BenchmarkScrape scrapes a broker with a group that lags on every partition.
 func BenchmarkScrape(b *testing.B) {
 	for _, partitions := range []int32{1000, 10_000} {
 		b.Run(fmt.Sprint(partitions), func(b *testing.B) {
-			server, client := startLoaded(b, partitions, true)
-			var offsets kadm.Offsets
-			for p := range partitions {
-				offsets.AddOffset("a", p, 0, -1)
+			server, client := startBroker(b, true, "1")
+			// Small steps, because a new partition needs a second file descriptor until its first sync.
+			for n := int32(0); n < partitions; n += 1000 {
+				addLaggingTopic(b, client, fmt.Sprint("t", n), 1000)
 			}
-			must(b, kadm.NewClient(client).CommitAllOffsets(b.Context(), "g", offsets))
 			began := time.Now()
 			get(server.MetricsAddr(), "/metrics") // reads a batch header of every partition
 			first := time.Since(began)
@@ -88,4 +86,19 @@ func BenchmarkScrape(b *testing.B) {
 			b.ReportMetric(float64(first.Milliseconds()), "ms/first")
 		})
 	}
+}
+
+// addLaggingTopic creates a topic with a record in each partition that group "g" has not read.
+func addLaggingTopic(b *testing.B, client *kgo.Client, topic string, partitions int32) {
+	admin := kadm.NewClient(client)
+	_, err := admin.CreateTopic(b.Context(), partitions, 1, nil, topic)
+	must(b, err)
+	var records []*kgo.Record
+	var offsets kadm.Offsets
+	for p := range partitions {
+		records = append(records, &kgo.Record{Topic: topic, Partition: p})
+		offsets.AddOffset(topic, p, 0, -1)
+	}
+	must(b, client.ProduceSync(b.Context(), records...).FirstErr())
+	must(b, admin.CommitAllOffsets(b.Context(), "g", offsets))
 }

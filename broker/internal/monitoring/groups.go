@@ -31,7 +31,7 @@ type groupSummary struct {
 func readGroups(ctx context.Context, src *Sources, meter *lag.Meter) groupReport {
 	var groups []groupSummary
 	src.Groups(func(g *group.Group) {
-		s := groupSummary{id: g.ID(), state: g.State(), members: len(g.Describe().Members)}
+		s := groupSummary{id: g.ID(), state: g.State(), members: g.MemberCount()}
 		for at, committed := range g.AllCommitted {
 			t := src.Catalog.ByName(at.Topic)
 			if t == nil || committed.Offset < 0 {
