@@ -4,7 +4,6 @@ import (
 	"path/filepath"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/replica"
 	"gregor/log/logdir"
 )
 
@@ -17,11 +16,4 @@ func absolute(path string) string {
 		return abs
 	}
 	return path
-}
-
-func (b *Broker) observeMaintenance() {
-	b.replicas.Observe(replica.Observer{
-		TopicAdded:    func(*replica.Topic, bool) { b.maintenance.TopicsChanged() },
-		ConfigChanged: func(*replica.Topic) { b.maintenance.ConfigChanged() },
-	})
 }

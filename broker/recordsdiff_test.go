@@ -196,10 +196,10 @@ func (p *recordsPlay) fetches(version int16, isolation int8) {
 
 func (p *recordsPlay) lookups() {
 	for _, version := range []int16{1, 7, 11} {
-		for _, at := range []int64{-7, -6, -5, -4, timeMax, timeEarliest, timeLatest, 0, oldTime + 1} {
+		for _, at := range []int64{-7, -6, -5, -4, kafkatest.TimeMax, kafkatest.TimeEarliest, kafkatest.TimeLatest, 0, oldTime + 1} {
 			p.step(fmt.Sprint("timestamp ", at), version, kafkatest.ListOffsetsRequest("plain", at, 0))
 		}
-		p.step("unknown partition", version, kafkatest.ListOffsetsRequest("plain", timeLatest, 9))
+		p.step("unknown partition", version, kafkatest.ListOffsetsRequest("plain", kafkatest.TimeLatest, 9))
 	}
 }
 

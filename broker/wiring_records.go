@@ -7,12 +7,12 @@ import (
 	"gregor/broker/internal/fetch"
 	"gregor/broker/internal/logoffsets"
 	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/replica"
 	"gregor/broker/internal/testhook"
 )
 
 // recordsParts are the parts of a Broker that write, read and maintain logs.
 type recordsParts struct {
-	cleaner     cleanerBridge
 	maintenance *maintenance.Manager
 	conversions *conversion.Counter
 }
@@ -20,7 +20,10 @@ type recordsParts struct {
 func (b *Broker) newRecords() {
 	b.conversions = conversion.NewCounter(b.logger)
 	b.maintenance = maintenance.New(b.catalog, b.settings, b.logger, b.now)
-	b.cleaner = cleanerBridge{b.maintenance}
+	b.replicas.Observe(replica.Observer{
+		TopicAdded:    func(*replica.Topic, bool) { b.maintenance.TopicsChanged() },
+		ConfigChanged: func(*replica.Topic) { b.maintenance.ConfigChanged() },
+	})
 }
 
 func (b *Broker) startRecords(ctx context.Context) {

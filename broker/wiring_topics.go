@@ -49,7 +49,6 @@ func (b *Broker) newTopicAdmin() *topics.Admin {
 }
 
 func (b *Broker) startTopics(ctx context.Context) {
-	b.observeMaintenance()
 	b.router.Add(b.topics.Routes()...)
 	b.router.Add(logdirs.Routes(b.dir, b.conf.LogDirs, b.catalog, b.configuration.Cordoned, b.logger)...)
 	testhook.Visit(ctx, &b.replicas, &b.topics, &b.router)

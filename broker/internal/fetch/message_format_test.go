@@ -151,14 +151,12 @@ func TestOldFormatChanges(t *testing.T) {
 	part := b.Topic("mixed").Partition(0)
 	var want []kafkatest.LegacyRecord
 	for i := range 30 {
-		conf := *part.Topic.Config()
-		conf.Magic = []int8{2, 0, 1, 0, 2}[i%5]
-		part.Topic.ConfigPointer.Store(&conf)
+		b.SetTopicConfig("mixed", "message.format.version", []string{"3.0", "0.9.0", "0.10.0", "0.9.0", "3.0"}[i%5])
 		r := kafkatest.NewRecord("k", fmt.Sprint("value ", i), kafkatest.NowMillis())
 		if got := c.Produce("mixed", 0, kafkatest.Batch(t, batch.Codec(i%4), r, r)); got.ErrorCode != 0 {
 			t.Fatal(got.ErrorCode)
 		}
-		if conf.Magic == 0 {
+		if part.Topic.Config().Magic == 0 {
 			r.Timestamp = -1
 		}
 		want = append(want, kafkatest.LegacyRecord{Offset: int64(2 * i), Timestamp: r.Timestamp, Key: r.Key, Value: r.Value}, kafkatest.LegacyRecord{Offset: int64(2*i + 1), Timestamp: r.Timestamp, Key: r.Key, Value: r.Value})

@@ -161,14 +161,8 @@ func TestRetentionOnFullDisk(t *testing.T) {
 	c.CreateAgedTopic("a", "file.delete.delay.ms", "0")
 	before := b.CountFiles("a-0", ".log")
 	room := faults.Add(faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC})
-	p := b.Topic("a").Partition(0)
-	changed := *p.Topic.Config()
-	changed.RetentionBytes = 100
-	p.Topic.ConfigPointer.Store(&changed)
-	manager(b).Retain(t.Context())
-	if after := b.CountFiles("a-0", ".log"); after >= before {
-		t.Errorf("%d segments before, %d after", before, after)
-	}
+	b.SetTopicConfig("a", "retention.bytes", "100")
+	kafkatest.WaitFor(t, func() bool { return b.CountFiles("a-0", ".log") < before })
 	room()
 	b.Stop()
 }

@@ -232,8 +232,7 @@ func TestSyncWaitEndsWithoutSync(t *testing.T) {
 					c.poll()
 				}
 			case "not leader":
-				h.part.LeadershipPointer.Store(&replica.Leadership{Leader: 7, Epoch: 1})
-				h.part.Log.WakeAll()
+				h.Replicas().SetLeadership(h.part, &replica.Leadership{Leader: 7, Epoch: 1})
 			case "deleted":
 				r := kafkatest.DeleteTopicsRequest("a")
 				h.c.Send(r)
