@@ -36,8 +36,12 @@ func (b *Broker) openStore(ctx context.Context) error {
 		events = treewatch.NewQueue(b.tree, b.logger)
 		options.Offline = membership.LogFailureReporter(events)
 	}
+	unused := b.unusedLogDirs()
 	if b.dir, err = logdir.OpenSet(options); err != nil {
 		return err
+	}
+	for _, dir := range unused {
+		b.logger.Info("data directory is new; if you expected existing data here, check log.dirs", "dir", absolute(dir))
 	}
 	if err := location.record(b.fs); err != nil {
 		b.logger.Warn("cannot record where the metadata is; the next start tries again", "error", err)
@@ -50,6 +54,20 @@ func (b *Broker) openStore(ctx context.Context) error {
 		b.logger.Info("last stop was not clean: syncing what was recovered before clients are served", "partitions", n)
 	}
 	return b.dir.Sync(ctx) // so that the first client finds the high watermarks where they were
+}
+
+// unusedLogDirs returns the log directories that no broker has written to. A typo in log.dirs, or a disk that is not
+// mounted, looks like that.
+func (b *Broker) unusedLogDirs() (unused []string) {
+	for _, dir := range b.conf.LogDirs {
+		if id, err := logdir.IdentityOf(b.fs, dir); err != nil || id.Version >= 0 {
+			continue
+		}
+		if empty, err := adopt.Empty(adopt.Options{FS: b.fs, Dirs: []string{dir}}); err == nil && empty {
+			unused = append(unused, dir)
+		}
+	}
+	return unused
 }
 
 func (b *Broker) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOptions {

@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
+	"gregor/broker/meta/zk"
 	"gregor/log/logdir"
 )
 
@@ -27,6 +28,9 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 	var tree zookeeper.Tree
 	if testhook.Visit(ctx, &tree); tree == nil {
 		session, err := zookeeper.Open(ctx, b.conf, b.levels.Logger(logOfController), true)
+		if errors.Is(err, zk.ErrUnreachable) {
+			err = fmt.Errorf("%w; start ZooKeeper, or remove zookeeper.connect to run a single broker without it", err)
+		}
 		if err != nil {
 			return "", nodeID, err
 		}

@@ -70,6 +70,9 @@ func openWith(ctx context.Context, o Options, at target, d *dialer) (*Tree, erro
 	return t, nil
 }
 
+// ErrUnreachable means that Open got no session within Options.ConnectTimeout.
+var ErrUnreachable = errors.New("ZooKeeper does not answer")
+
 // noticeAfter is how long Open waits without a word. What does not answer a connection is known to after a second.
 const noticeAfter = 1500 * time.Millisecond
 
@@ -94,8 +97,8 @@ func (t *Tree) begin(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		err := fmt.Errorf("ZooKeeper does not answer at %s within %v (zookeeper.connect, zookeeper.connection.timeout.ms)",
-			strings.Join(t.at.servers, ","), t.opts.ConnectTimeout)
+		err := fmt.Errorf("%w at %s within %v (zookeeper.connect, zookeeper.connection.timeout.ms)",
+			ErrUnreachable, strings.Join(t.at.servers, ","), t.opts.ConnectTimeout)
 		if why := t.dialer.why(); why != nil {
 			return fmt.Errorf("%w: %w", err, why)
 		}
