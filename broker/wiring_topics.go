@@ -93,7 +93,7 @@ func (b *Broker) startCluster(ctx context.Context, events *treewatch.Queue) {
 		Registration: membership.Registration{
 			Endpoints:         b.listeners.Registered,
 			CheckNotMoved:     func(ctx context.Context) error { return checkMoved(ctx, session, b.Metadata()) },
-			Registered:        fence.SetBrokerEpoch,
+			Fence:             fence,
 			ConnectionTimeout: b.conf.ZooKeeper.ConnectionTimeout,
 		},
 		Settings: membership.Settings{

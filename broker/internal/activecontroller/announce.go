@@ -12,6 +12,12 @@ import (
 	"gregor/broker/peers"
 )
 
+// Ready implements topics.Announcer.
+func (c *Controller) Ready() bool {
+	epoch, active := c.Epoch()
+	return active && epoch == c.control.Epoch()
+}
+
 // Created implements topics.Announcer. If c is not active yet, Activate will find the topics.
 func (c *Controller) Created(created []controller.Topic) {
 	t := c.term.Load()

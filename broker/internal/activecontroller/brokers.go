@@ -80,7 +80,8 @@ func (t *term) refreshBrokers(ctx context.Context) error {
 	left = slices.DeleteFunc(left, func(id int32) bool { return id == t.nodeID })
 	// A change in flight may be placing partitions on these brokers. The locks are read before the catalog, so that one
 	// which ends in between is found too.
-	busy := slices.DeleteFunc(t.replicas.Locks().Busy(), func(name string) bool { return controller.CheckName(name) != nil })
+	busy := t.replicas.Locks().Busy()
+	busy = slices.DeleteFunc(busy, func(name string) bool { return controller.CheckName(name) != nil })
 	for _, name := range append(busy, t.topicsOn(changed)...) {
 		w := t.addToBacklog(name)
 		w.left, w.reset = append(w.left, left...), append(w.reset, changed...)

@@ -36,6 +36,7 @@ type term struct {
 // Activate starts the controller's work after an election: it reads everything, elects leaders among the live brokers
 // and tells them all.
 func (c *Controller) Activate(ctx context.Context) (err error) {
+	defer c.replicas.Locks().LockAll()()
 	t := &term{Controller: c, epoch: c.control.Epoch(), backlog: map[string]*work{}, watches: map[string]func(){}}
 	if t.epoch < 0 {
 		return controller.ErrNotController // it has resigned since the election
@@ -65,7 +66,6 @@ func (c *Controller) Deactivate() {
 }
 
 func (t *term) start(ctx context.Context) error {
-	defer t.replicas.Locks().LockAll()()
 	live, err := t.readBrokers(ctx)
 	if err != nil {
 		return err

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker"
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
@@ -40,4 +43,15 @@ func TestCommittedOffsetsGoOnlyWithADeletion(t *testing.T) {
 			t.Errorf("topic %s has offset %d, want %d", name, got, offset)
 		}
 	}
+}
+
+func TestNoDeletionBetweenElectionAndActivation(t *testing.T) {
+	b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
+	c := b.Dial()
+	c.CreateTopic("a", 1)
+	if _, err := b.Controller().Elect(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	resp := kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest("a"))
+	kafkatest.WantCode(t, "deletion", resp.Topics[0].ErrorCode, kerr.NotController)
 }

@@ -7,7 +7,7 @@
 //
 // Locks, outermost first:
 //   - the topic locks of replica.Manager
-//   - Fence.mu: a leaf
+//   - Fence.mu: held over nothing that blocks
 //
 // The package starts no goroutines.
 package control

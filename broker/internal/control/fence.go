@@ -23,11 +23,21 @@ type Fence struct {
 
 	mu              sync.Mutex
 	controllerEpoch int32 // the newest seen
+	lastAddressed   int64 // the broker epoch of the latest request
+	onFirstRequest  func()
 }
 
 // NewFence returns a fence that has seen no epochs yet.
 func NewFence(control *controller.Controller, cache *cluster.Cache) *Fence {
-	return &Fence{control: control, cluster: cache}
+	return &Fence{control: control, cluster: cache, onFirstRequest: func() {}}
+}
+
+// OnFirstRequest sets a function to call when a controller first addresses a registration of this broker. From then on
+// that controller reports every change. The function must not block.
+func (f *Fence) OnFirstRequest(notify func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.onFirstRequest = notify
 }
 
 // SetBrokerEpoch records the epoch of this broker's registration.
@@ -65,7 +75,10 @@ func (f *Fence) admit(controllerEpoch int32, brokerEpoch int64) error {
 		return fmt.Errorf("order of controller epoch %d, the newest is %d: %w",
 			controllerEpoch, newest, kerr.StaleControllerEpoch)
 	}
-	f.controllerEpoch = controllerEpoch
+	if controllerEpoch != f.controllerEpoch || brokerEpoch != f.lastAddressed {
+		f.onFirstRequest()
+	}
+	f.controllerEpoch, f.lastAddressed = controllerEpoch, brokerEpoch
 	f.control.Heard(controllerEpoch)
 	return nil
 }

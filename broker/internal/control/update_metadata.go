@@ -70,7 +70,8 @@ func (h *handler) snapshotOf(r *kmsg.UpdateMetadataRequest) *cluster.Snapshot {
 		}
 		for j := range in.Endpoints {
 			e := &in.Endpoints[j]
-			to := meta.Endpoint{Listener: e.ListenerName, Protocol: protocolName(e.SecurityProtocol), Host: e.Host, Port: e.Port}
+			protocol := protocolName(e.SecurityProtocol)
+			to := meta.Endpoint{Listener: e.ListenerName, Protocol: protocol, Host: e.Host, Port: e.Port}
 			if r.Version < 3 {
 				to.Listener = to.Protocol
 			}

@@ -47,10 +47,13 @@ func (m *Member) elect(ctx context.Context) error {
 	return m.active.Activate(ctx)
 }
 
-// dropDeletedTopics removes the topics that were deleted while this broker was not registered. The controller will not
-// mention them again, and every topic that it has mentioned was in the tree.
+// dropDeletedTopics removes the topics that were deleted before the controller knew of this broker's registration. The
+// controller will not mention them again, and every topic that it has mentioned was in the tree.
 func (m *Member) dropDeletedTopics(ctx context.Context) error {
-	var names []string
+	if m.control.Seated() {
+		return nil
+	}
+	names := m.replicas.Locks().Busy() // a request of the previous controller may be adding them
 	for _, t := range m.replicas.Catalog().All() {
 		names = append(names, t.Name)
 	}

@@ -62,6 +62,7 @@ func LogFailureReporter(events *treewatch.Queue) func() {
 
 // New returns a member that has not joined yet.
 func New(c Config) *Member {
+	c.Registration.Fence.OnFirstRequest(func() { c.Events.Notify(deletedTopicsEvent) })
 	return &Member{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events, active: c.Active,
 		replicas: c.Replicas, cluster: c.Cluster, registration: c.Registration, settings: c.Settings, logger: c.Logger,

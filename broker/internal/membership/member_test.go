@@ -174,3 +174,15 @@ func TestRegisterWhileMoved(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletedBeforeTheControllerSeesTheBroker(t *testing.T) {
+	server := brokertest.NewZooKeeper(t)
+	active := brokertest.StartPausedOn(t, server.Session(), broker.Config{}, t.TempDir())
+	active.Dial().CreateTopic("a", 1)
+	joined := startNode(t, server, 1, t.TempDir())
+	if joined.Topic("a") == nil {
+		t.Fatal("the new broker has not read the topic")
+	}
+	active.DeleteTopic("a")
+	active.Until("the new broker has dropped the topic", func() bool { return joined.Topic("a") == nil })
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/control"
 	"gregor/broker/meta"
 )
 
@@ -16,8 +17,8 @@ type Registration struct {
 	Endpoints func() []meta.Endpoint
 	// CheckNotMoved returns an error if the metadata has been moved elsewhere, or has not fully arrived.
 	CheckNotMoved func(context.Context) error
-	// Registered gets the broker epoch of each registration.
-	Registered func(epoch int64)
+	// Fence gets the broker epoch of each registration.
+	Fence *control.Fence
 	// ConnectionTimeout is zookeeper.connection.timeout.ms.
 	ConnectionTimeout time.Duration
 }
@@ -57,7 +58,7 @@ func (m *Member) registerOnce(ctx context.Context) error {
 	}
 	epoch, err := m.tree.Born(ctx, path)
 	if err == nil {
-		m.registration.Registered(epoch)
+		m.registration.Fence.SetBrokerEpoch(epoch)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/control"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 )
@@ -28,7 +29,7 @@ func TestRegistrationWaitsForNegotiatedSessionTimeout(t *testing.T) {
 		m := &Member{tree: longSession{}, registration: Registration{
 			Endpoints:     func() []meta.Endpoint { return nil },
 			CheckNotMoved: func(context.Context) error { return nil },
-			Registered:    func(int64) {},
+			Fence:         new(control.Fence),
 		}}
 		// This registration stands for that of the process that was killed.
 		if m.control, err = controller.Start(t.Context(), local, controller.Config{}); err != nil {

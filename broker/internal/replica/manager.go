@@ -95,7 +95,11 @@ type change struct {
 // publish makes a change visible. It is the only way into the catalog.
 func (m *Manager) publish(c *change) {
 	t := c.topic
-	added := m.catalog.ByName(t.Name) != t
+	previous := m.catalog.ByName(t.Name)
+	added := previous != t
+	if added && previous != nil {
+		m.Forget(previous) // it has vanished from the metadata, and its name is used again
+	}
 	m.mu.Lock()
 	if added && t.settings != m.settings() { // ApplySettings has run while the logs were being opened
 		m.applySettings(t)

@@ -38,6 +38,8 @@ type Policy struct {
 // Announcer tells the other brokers of a cluster about changes. The calls for one topic come in the order of its
 // changes.
 type Announcer interface {
+	// Ready reports whether the controller has read all topics since its election.
+	Ready() bool
 	// Created reports new topics, or topics with new partitions.
 	Created([]controller.Topic)
 	// Deleting asks the other brokers to delete their replicas; Admin.ReplicasDeleted takes the results. It must not
@@ -53,6 +55,7 @@ type Announcer interface {
 // deletion, or at the next start.
 type standalone struct{}
 
+func (standalone) Ready() bool                { return true }
 func (standalone) Created([]controller.Topic) {}
 func (standalone) Deleting(string, [16]byte)  {}
 func (standalone) Deleted([]string)           {}

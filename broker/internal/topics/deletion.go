@@ -33,6 +33,9 @@ func (a *Admin) delete(ctx context.Context, topics []*replica.Topic, by slog.Att
 	}
 	a.retryLater(a.FinishDeletions(ctx, nil))
 	defer a.replicas.Locks().Lock(names...)()
+	if !a.announcer.Ready() {
+		return controller.ErrNotController // the catalog may lack replicas, which would be left behind
+	}
 	var current []string
 	for _, t := range topics {
 		if a.catalog.ByName(t.Name) == t { // another request may have deleted it and created a new one since
