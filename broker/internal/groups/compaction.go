@@ -36,6 +36,9 @@ func (p *shard) requestCompaction() {
 
 // compact rewrites the live records and moves the log start to them.
 func (p *shard) compact(ctx context.Context) error {
+	if p.Err() != nil {
+		return nil // groups that are not loaded yet would be lost; a later append asks again
+	}
 	l := p.Partition.Log
 	start, size := l.EndOffset(), int64(0)
 	last := int64(-1)

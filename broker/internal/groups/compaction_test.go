@@ -8,6 +8,8 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/replica"
+	"gregor/log/vfs/faultfs"
 )
 
 // TestCompaction: what is alive is written again, the log begins there, and nothing is lost, with commits going on.
@@ -85,5 +87,34 @@ func TestCompactionAndFirstTransaction(t *testing.T) {
 	b.AwaitCoordinators()
 	if got := c.FetchOffset("g", "out").Offset; got != 2 {
 		t.Errorf("offset is %d after the restart", got)
+	}
+}
+
+// A load that removes the offsets of a deleted topic can request a compaction before all groups are in the shard.
+func TestNoCompactionWhileLoading(t *testing.T) {
+	b, faults := brokertest.StartFaulty(t, t.TempDir(), kafkatest.QuickGroups("offsets.topic.num.partitions", "1")...)
+	c := b.Dial()
+	c.FindCoordinator("g")
+	c.AutoCreate("t")
+	c.CommitOffset("g", "t", 5)
+	reload := func(epoch int32) {
+		b.SetLeader(replica.OffsetsTopic, 0, brokertest.Neighbour, epoch)
+		b.SetLeader(replica.OffsetsTopic, 0, b.NodeID(), epoch+1)
+	}
+	gate, entered := make(chan struct{}), make(chan struct{}, 100)
+	rule := faultfs.Rule{Kind: faultfs.Read, Path: replica.OffsetsTopic + "-0/", Block: gate, Entered: entered}
+	release := faults.Add(rule)
+	reload(1)
+	<-entered
+	release()
+	if err := b.Groups().Shards()[0].Compact(t.Context()); err != nil {
+		t.Error(err)
+	}
+	close(gate)
+	b.AwaitCoordinators()
+	reload(3)
+	b.AwaitCoordinators()
+	if got := c.FetchOffset("g", "t").Offset; got != 5 {
+		t.Errorf("offset is %d after the next load", got)
 	}
 }
