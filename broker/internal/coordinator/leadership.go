@@ -89,7 +89,7 @@ func (r *Runtime[S]) shardAfterChange(old S, p *replica.Partition) S {
 	var none S
 	isLeader := p.Leadership().IsLeader
 	if old != none {
-		if isLeader && old.stateLog().Partition == p {
+		if isLeader && old.StateLog().Partition == p {
 			return old
 		}
 		r.resign(old)
@@ -112,7 +112,7 @@ func (r *Runtime[S]) shardAfterChange(old S, p *replica.Partition) S {
 
 // resign closes a shard to requests and queues it for unloading. r.mu must be held.
 func (r *Runtime[S]) resign(p S) {
-	p.stateLog().state.Store(stateResigned)
+	p.StateLog().state.Store(stateResigned)
 	r.toUnload = append(r.toUnload, p)
 }
 
@@ -175,7 +175,7 @@ func (r *Runtime[S]) unloadAll() {
 		p := r.toUnload[0] // stays queued until it is empty, which shardAfterChange relies on
 		r.mu.Unlock()
 		p.Unload()
-		p.stateLog().Wake() // fails the writes in flight
+		p.StateLog().Wake() // fails the writes in flight
 		r.mu.Lock()
 		r.toUnload = slices.Delete(r.toUnload, 0, 1)
 		r.mu.Unlock()
@@ -186,7 +186,7 @@ func (r *Runtime[S]) loadAll() {
 	begin := time.Now()
 	partitions, records := 0, 0
 	for p, ok := r.nextToLoad(); ok; p, ok = r.nextToLoad() {
-		l := p.stateLog()
+		l := p.StateLog()
 		n, err := p.Load(r.loop.ctx, func() bool {
 			r.unloadAll()
 			return r.loop.stopped() || l.state.Load() != stateLoading

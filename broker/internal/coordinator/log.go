@@ -47,7 +47,8 @@ type write struct {
 	err    error // of the append
 }
 
-func (l *Log) stateLog() *Log { return l }
+// StateLog implements Loadable for the types that embed a Log.
+func (l *Log) StateLog() *Log { return l }
 
 // Resigned reports whether the leadership has ended. Once true, it stays true.
 func (l *Log) Resigned() bool { return l.state.Load() == stateResigned }

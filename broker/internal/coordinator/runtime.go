@@ -29,7 +29,7 @@ type Config struct {
 // Loadable is a coordinator's state for one partition: a pointer to a struct that embeds a Shard and can fill it.
 type Loadable interface {
 	comparable
-	stateLog() *Log
+	StateLog() *Log
 	// Load replays the log and returns the number of entries. It gives up as soon as stop reports true.
 	Load(ctx context.Context, stop func() bool) (entries int, err error)
 	// Unload drops all state, and tells waiting clients to find the coordinator again.
@@ -95,7 +95,7 @@ func (r *Runtime[S]) Find(key string) (S, *kerr.Error) {
 	var none S
 	if a := r.current.Load(); a != nil && a.count > 0 {
 		if s := a.shard(PartitionForKey(key, a.count)); s != none {
-			return s, s.stateLog().Err()
+			return s, s.StateLog().Err()
 		}
 	}
 	return none, kerr.NotCoordinator
@@ -104,7 +104,7 @@ func (r *Runtime[S]) Find(key string) (S, *kerr.Error) {
 // ShardOf returns the shard that is stored in p, or nil.
 func (r *Runtime[S]) ShardOf(p *replica.Partition) S {
 	var none S
-	if s := r.current.Load().shard(int(p.Index)); s != none && s.stateLog().Partition == p {
+	if s := r.current.Load().shard(int(p.Index)); s != none && s.StateLog().Partition == p {
 		return s
 	}
 	return none
@@ -124,7 +124,7 @@ func (r *Runtime[S]) Shards() []S {
 		return nil
 	}
 	var none S
-	return slices.DeleteFunc(slices.Clone(a.shards), func(s S) bool { return s == none || s.stateLog().Resigned() })
+	return slices.DeleteFunc(slices.Clone(a.shards), func(s S) bool { return s == none || s.StateLog().Resigned() })
 }
 
 // Loading returns the number of shards that are still to be loaded or unloaded.
@@ -133,7 +133,7 @@ func (r *Runtime[S]) Loading() int {
 	defer r.mu.Unlock()
 	n := len(r.toUnload)
 	for _, s := range r.Shards() {
-		if s.stateLog().state.Load() == stateLoading {
+		if s.StateLog().state.Load() == stateLoading {
 			n++
 		}
 	}

@@ -138,7 +138,7 @@ func TestMarkerOfUnknownTopic(t *testing.T) {
 		t.Fatalf("write: error %d", got)
 	}
 	out := b.Topic("out")
-	brokertest.Part[*replica.Catalog](b).Remove(out)
+	b.Replicas().Forget(out)
 	if got := p.End(true); got != 0 {
 		t.Fatalf("end: error %d", got)
 	}
@@ -149,7 +149,11 @@ func TestMarkerOfUnknownTopic(t *testing.T) {
 		return state == txn.PrepareCommit
 	}
 	kafkatest.WaitFor(t, waiting)
-	brokertest.Part[*replica.Catalog](b).Add(out)
+	stored, err := b.Controller().LoadTopics(t.Context(), "out")
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.Apply(replica.UpdateOf(&stored[0]))
 	kafkatest.WaitFor(t, func() bool { return b.LastStable("out", 0) == 2 && !waiting() })
 }
 
