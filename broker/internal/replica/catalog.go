@@ -43,7 +43,7 @@ func (c *Catalog) All() []*Topic {
 	return topics
 }
 
-func (c *Catalog) Add(t *Topic) {
+func (c *Catalog) add(t *Topic) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.byName[t.Name] = t
@@ -52,7 +52,7 @@ func (c *Catalog) Add(t *Topic) {
 	}
 }
 
-func (c *Catalog) Remove(t *Topic) {
+func (c *Catalog) remove(t *Topic) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.byName, t.Name)

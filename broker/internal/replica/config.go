@@ -62,7 +62,7 @@ func (m *Manager) configure(t *Topic, overrides map[string]string) error {
 	t.mu.Lock()
 	t.overrides = overrides
 	t.mu.Unlock()
-	t.ConfigPointer.Store(&effective)
+	t.config.Store(&effective)
 	m.configureLogs(t.Partitions())
 	return nil
 }

@@ -47,7 +47,7 @@ func (m *Manager) extend(t *Topic, stored *controller.Topic, existed bool) *chan
 	c := &change{topic: t, complete: true, partitions: slices.Clone(t.Partitions())}
 	for n := len(c.partitions); n < len(stored.Partitions); n++ {
 		state := &stored.Partitions[n]
-		p := m.newPartition(t, int32(n), m.leadershipOf(state))
+		p := newPartition(t, int32(n), m.leadershipOf(state))
 		c.partitions = append(c.partitions, p)
 		if slices.Contains(state.Replicas, m.nodeID) {
 			p.Err = m.checkNotLost(p, existed)
@@ -85,15 +85,15 @@ func (m *Manager) newTopic(name string, id [16]byte, overrides map[string]string
 		m.logInvalidConfig(name, err)
 	}
 	t := &Topic{Name: name, ID: id, Internal: controller.IsInternal(name), settings: settings, overrides: overrides}
-	t.ConfigPointer.Store(&effective)
-	t.PartitionList.Store(&[]*Partition{})
+	t.config.Store(&effective)
+	t.partitions.Store(&[]*Partition{})
 	return t, nil
 }
 
 // newPartition returns a partition without a log.
-func (m *Manager) newPartition(t *Topic, index int32, l *Leadership) *Partition {
-	p := &Partition{Topic: t, Index: index, ProducerExpiryMs: m.producerExpiryMs}
-	p.LeadershipPointer.Store(l)
+func newPartition(t *Topic, index int32, l *Leadership) *Partition {
+	p := &Partition{Topic: t, Index: index}
+	p.leadership.Store(l)
 	return p
 }
 

@@ -19,7 +19,7 @@ const (
 
 // Leadership is who leads a partition, as the controller decided last. It is replaced as a whole.
 type Leadership struct {
-	Leader   int32 // noLeader: no live replica may lead
+	Leader   int32 // NoLeader if no live replica may lead
 	Epoch    int32 // of the leader
 	Replicas []int32
 	ISR      []int32
@@ -40,7 +40,7 @@ type PartitionMetadata struct {
 	Err                    error // LEADER_NOT_AVAILABLE
 }
 
-// Metadata is what clients are told of the partition, given who lives.
+// Metadata returns what clients are told about the partition, given the live brokers.
 func (p *Partition) Metadata(v *cluster.Snapshot) PartitionMetadata {
 	l := p.Leadership()
 	s := PartitionMetadata{Leader: l.Leader, Epoch: l.Epoch, Replicas: l.Replicas, ISR: l.ISR, Offline: []int32{}}
@@ -59,4 +59,4 @@ func (p *Partition) Metadata(v *cluster.Snapshot) PartitionMetadata {
 }
 
 // Leadership returns the controller's latest decision, which must not be modified.
-func (p *Partition) Leadership() *Leadership { return p.LeadershipPointer.Load() }
+func (p *Partition) Leadership() *Leadership { return p.leadership.Load() }

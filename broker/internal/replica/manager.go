@@ -105,9 +105,9 @@ func (m *Manager) publish(c *change) {
 		m.applySettings(t)
 	}
 	m.configureLogs(c.local)
-	t.PartitionList.Store(&c.partitions)
+	t.partitions.Store(&c.partitions)
 	if added {
-		m.catalog.Add(t)
+		m.catalog.add(t)
 	}
 	m.mu.Unlock()
 
@@ -135,9 +135,9 @@ func (m *Manager) Forget(t *Topic) { m.remove(t, false) }
 // remove is the only way out of the catalog.
 func (m *Manager) remove(t *Topic, deleted bool) {
 	if deleted {
-		t.DeletedFlag.Store(true)
+		t.deleted.Store(true)
 	}
-	m.catalog.Remove(t)
+	m.catalog.remove(t)
 	for _, o := range m.observers {
 		if o.TopicRemoved != nil {
 			o.TopicRemoved(t, deleted)
@@ -147,7 +147,7 @@ func (m *Manager) remove(t *Topic, deleted bool) {
 
 // SetLeadership replaces the leadership of a partition.
 func (m *Manager) SetLeadership(p *Partition, l *Leadership) {
-	if before := p.LeadershipPointer.Swap(l); before.IsLeader == l.IsLeader {
+	if before := p.leadership.Swap(l); before.IsLeader == l.IsLeader {
 		return
 	}
 	if p.Log != nil && !l.IsLeader {

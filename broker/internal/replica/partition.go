@@ -15,16 +15,15 @@ import (
 type Partition struct {
 	Topic *Topic
 	Index int32
-	// Log is nil when there is no replica here, or when it could not be opened; then err says why.
+	// Log is nil when there is no replica here, or when it could not be opened; then Err says why.
 	Log *log.Log
 	Err error
-	// LeadershipPointer is who leads it.
-	LeadershipPointer atomic.Pointer[Leadership]
-	ProducerExpiryMs  func() int64
-	Verifications     Verifications
+	// leadership is replaced as a whole.
+	leadership    atomic.Pointer[Leadership]
+	Verifications Verifications
 	// acknowledged is the end of the last write that was acknowledged without waiting for its sync.
 	acknowledged atomic.Int64
-	// stalledBelow is the high watermark from which fetches wait for syncs again; see noteStall.
+	// stalledBelow is the high watermark from which fetches wait for syncs again; see NoteStall.
 	stalledBelow atomic.Int64
 }
 
@@ -33,14 +32,14 @@ func (p *Partition) ID() logdir.TopicPartition {
 	return logdir.TopicPartition{Topic: p.Topic.Name, Partition: p.Index}
 }
 
-// CheckOpen returns the error for a client that writes to, or reads from, a partition that its topic's configuration
-// has closed; open is the set of those that are not. It is NOT_LEADER_OR_FOLLOWER: clients of every version look for
-// the leader and try again, so that they go on when it is opened.
+// CheckOpen returns an error unless the partition is in open, the value of the topic's setting key. The error is
+// NOT_LEADER_OR_FOLLOWER, which clients of every version retry, so they continue once the partition is opened.
 func (p *Partition) CheckOpen(open *config.PartitionSet, key string) error {
 	if open == nil || open.Has(p.Index) {
 		return nil
 	}
-	return fmt.Errorf("partition %s-%d is closed (%s=%s); gregor partitions open lets clients go on: %w", p.Topic.Name, p.Index, key, open, kerr.NotLeaderForPartition)
+	return fmt.Errorf("partition %s-%d is closed (%s=%s); gregor partitions open lets clients go on: %w",
+		p.Topic.Name, p.Index, key, open, kerr.NotLeaderForPartition)
 }
 
 // CheckEpoch compares the epoch that a client believes in with ours; -1 asks for no check (KIP-320).
@@ -60,7 +59,8 @@ func (p *Partition) LeaderEpoch() int32 { return p.Leadership().Epoch }
 // CheckLeader returns why clients cannot use the partition here, nil when they can.
 func (p *Partition) CheckLeader() error {
 	if l := p.Leadership(); !l.IsLeader {
-		return fmt.Errorf("partition %s-%d is led by broker %d: %w", p.Topic.Name, p.Index, l.Leader, kerr.NotLeaderForPartition)
+		return fmt.Errorf("partition %s-%d is led by broker %d: %w",
+			p.Topic.Name, p.Index, l.Leader, kerr.NotLeaderForPartition)
 	}
 	if p.Log == nil {
 		return p.StorageError()
@@ -73,7 +73,7 @@ func (p *Partition) StorageError() error {
 	return fmt.Errorf("partition %s-%d is offline: %w: %w", p.Topic.Name, p.Index, p.Err, kerr.KafkaStorageError)
 }
 
-// Leader finds a partition that is to be read under an epoch, -1 for any.
+// Leader returns a partition that this broker leads under the given epoch, or under any for -1.
 func Leader(t *Topic, number, epoch int32) (*Partition, error) {
 	if t == nil || t.Partition(number) == nil {
 		return nil, kerr.UnknownTopicOrPartition

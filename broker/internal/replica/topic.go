@@ -23,14 +23,14 @@ type Topic struct {
 	ID       [16]byte // zero when the controller is older than topic ids (Kafka 2.8)
 	Internal bool
 	Traffic  Traffic
-	// assignedID is the id that the topic got after it was added without one; guarded by catalog.mu.
+	// assignedID is the id that the topic got after it was added without one; guarded by Catalog.mu.
 	assignedID [16]byte
-	// DeletedFlag is set before the topic's logs are closed for good.
-	DeletedFlag atomic.Bool
-	// ConfigPointer is the effective configuration; it is replaced as a whole.
-	ConfigPointer atomic.Pointer[config.Topic]
-	// PartitionList is replaced as a whole when partitions are added; the index is the partition's number.
-	PartitionList atomic.Pointer[[]*Partition]
+	// deleted is set before the topic's logs are closed for good.
+	deleted atomic.Bool
+	// config is the effective configuration; it is replaced as a whole.
+	config atomic.Pointer[config.Topic]
+	// partitions is replaced as a whole when partitions are added; the index is the partition's number.
+	partitions atomic.Pointer[[]*Partition]
 
 	// grown is the stored topic while its new partitions could not be opened; guarded by the topic's lock.
 	grown *controller.Topic
@@ -57,19 +57,6 @@ func (t *Topic) Overrides() map[string]string {
 	return t.overrides
 }
 
-// Configure sets the topic's own keys and what follows from them.
-func (t *Topic) Configure(overrides map[string]string, effective config.Topic) {
-	t.mu.Lock()
-	t.overrides = overrides
-	t.mu.Unlock()
-	t.ConfigPointer.Store(&effective)
-	for _, p := range t.Partitions() {
-		if p.Log != nil {
-			p.Log.SetConfig(LogConfig(effective, p.ProducerExpiryMs()))
-		}
-	}
-}
-
 // SameID reports whether two ids may belong to the same topic. A missing id matches any other.
 func SameID(a, b [16]byte) bool {
 	var none [16]byte
@@ -77,13 +64,13 @@ func SameID(a, b [16]byte) bool {
 }
 
 // Config returns the effective configuration, which must not be modified.
-func (t *Topic) Config() *config.Topic { return t.ConfigPointer.Load() }
+func (t *Topic) Config() *config.Topic { return t.config.Load() }
 
 // Partitions returns the partitions by index. The slice must not be modified.
-func (t *Topic) Partitions() []*Partition { return *t.PartitionList.Load() }
+func (t *Topic) Partitions() []*Partition { return *t.partitions.Load() }
 
 // Deleted reports whether the topic has been deleted. It is true before the logs are closed.
-func (t *Topic) Deleted() bool { return t.DeletedFlag.Load() }
+func (t *Topic) Deleted() bool { return t.deleted.Load() }
 
 // CheckID returns INCONSISTENT_TOPIC_ID if the controller's id is that of another topic.
 func (t *Topic) CheckID(id [16]byte) error {

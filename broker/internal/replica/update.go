@@ -127,7 +127,7 @@ func (m *Manager) plan(t *Topic, u *Update) *change {
 	for n, state := range u.Partitions {
 		for int(n) >= len(c.partitions) {
 			unknown := &Leadership{Leader: NoLeader, Epoch: NoEpoch, AppliedEpoch: NoEpoch}
-			c.partitions = append(c.partitions, m.newPartition(t, int32(len(c.partitions)), unknown))
+			c.partitions = append(c.partitions, newPartition(t, int32(len(c.partitions)), unknown))
 		}
 		p, l := c.partitions[n], m.leadershipOf(&state.Partition)
 		l.Offline = state.Offline
@@ -139,7 +139,7 @@ func (m *Manager) plan(t *Topic, u *Update) *change {
 			}
 		case p.Log == nil && slices.Contains(state.Replicas, m.nodeID):
 			// Log and Err are read without a lock, so the partition is replaced instead of changed.
-			next := m.newPartition(t, n, l)
+			next := newPartition(t, n, l)
 			next.Err = m.checkNotLost(next, state.Existed || p.Err != nil)
 			c.partitions[n], c.local = next, append(c.local, next)
 		default:

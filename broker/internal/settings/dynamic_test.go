@@ -3,7 +3,9 @@ package settings_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -11,6 +13,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/settings"
+	"gregor/log/batch"
 )
 
 func TestBrokerKeysChangeAtRunTime(t *testing.T) {
@@ -132,7 +135,9 @@ func TestStoredZeroRetention(t *testing.T) {
 
 // The setting reaches existing logs and those that are created later.
 func TestProducerExpiryAtRunTime(t *testing.T) {
-	b := brokertest.Start(t, t.TempDir())
+	var ahead atomic.Int64
+	now := func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+	b := brokertest.New(t, broker.Config{Now: now}, t.TempDir()).MustStart()
 	c := b.Dial()
 	c.CreateTopic("a", 1)
 	c.MustAlter(kafkatest.BrokerResource, "", kafkatest.Set("producer.id.expiration.ms", "5000"),
@@ -140,8 +145,11 @@ func TestProducerExpiryAtRunTime(t *testing.T) {
 	c.CreateTopic("b", 1)
 	for _, topic := range []string{"a", "b"} {
 		p := (b.Topic(topic).Partitions())[0]
-		if got := p.ProducerExpiryMs(); got != 5000 {
-			t.Errorf("%s: %d", topic, got)
+		records := kafkatest.ProducerBatch(t, batch.None, 1, 0, 0, kafkatest.NewRecord("k", "v", now().UnixMilli()))
+		kafkatest.WantCode(t, "produce", c.Produce(topic, 0, records).ErrorCode, nil)
+		ahead.Add(int64(time.Hour)) // far less than the default expiry
+		if err := p.Log.Tick(); err != nil || len(p.Log.Producers()) > 0 {
+			t.Errorf("%s still has the producers %v: %v", topic, p.Log.Producers(), err)
 		}
 	}
 	if got := brokertest.Part[*settings.Manager](b).RecoveryThreads(); got != 50 {
