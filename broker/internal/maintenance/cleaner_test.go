@@ -29,7 +29,7 @@ func rewritten(t *testing.T, c *kafkatest.Client, topic string, config ...string
 // awaitCleaner asks until the cleaner's counters are right; the connection has a deadline.
 func awaitCleaner(b *brokertest.Broker, c *kafkatest.Client, right func(maintenance.CleanerStats) bool) maintenance.CleanerStats {
 	for {
-		if s := b.CleanerStats(); right(s) {
+		if s := manager(b).CleanerStats(); right(s) {
 			return s
 		}
 		c.Fetch("none", 0, 0, 0)
@@ -108,7 +108,7 @@ func TestCleanerDamage(t *testing.T) {
 	}
 	b = brokertest.Start(t, dir, "log.cleaner.threads", "0", "log.cleaner.backoff.ms", "5")
 	c = b.Dial()
-	if s := b.CleanerStats(); s != (maintenance.CleanerStats{}) {
+	if s := manager(b).CleanerStats(); s != (maintenance.CleanerStats{}) {
 		t.Fatalf("without threads: %+v", s)
 	}
 	if got := c.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set("log.cleaner.threads", "1")); got != "0 <null>" {

@@ -12,6 +12,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )
@@ -75,6 +76,23 @@ func TestFullDiskLeavesBrokerReady(t *testing.T) {
 		t.Fatal("the write succeeded")
 	}
 	expectHealth(t, b.MetricsAddr(), "200 ready")
+}
+
+func TestFailedSyncShowsInMetrics(t *testing.T) {
+	b, faults := brokertest.StartFaulty(t, t.TempDir(), listenerKey, anyPort)
+	defer b.Kill()
+	c := b.Dial()
+	c.CreateTopic("a", 1)
+	c.Produce("a", 0, twoRecords(t)) // the first sync of a partition may be one of the whole file system
+	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Err: syscall.EIO})
+	c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
+	expect(t, scrape(t, b), map[string]float64{
+		`gregor_partitions_offline`:             1,
+		`gregor_sync_errors_total{kind="file"}`: 1,
+		`gregor_ready`:                          1,
+
+		`gregor_request_errors_total{api="Produce",code="56",error="KAFKA_STORAGE_ERROR"}`: 1,
+	})
 }
 
 func TestMetricsAddressInUse(t *testing.T) {
