@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"encoding/json"
@@ -12,6 +12,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/brokertest"
 )
 
 const adminFolder = "testdata/admin"
@@ -40,7 +43,7 @@ func TestAdminAsKafka(t *testing.T) {
 	for _, folder := range folders {
 		version := strings.TrimPrefix(filepath.Base(folder), "kafka-")
 		t.Run(version, func(t *testing.T) {
-			b := startBroker(t, t.TempDir(), "broker.id", "1", "offsets.topic.replication.factor", "1", // as Kafka was started
+			b := brokertest.Start(t, t.TempDir(), "broker.id", "1", "offsets.topic.replication.factor", "1", // as Kafka was started
 				"transaction.state.log.replication.factor", "1", "transaction.state.log.min.isr", "1")
 			ranges := servedOf(b, t, readRanges(t, folder))
 			for i := range scripts {
@@ -150,10 +153,10 @@ func readRanges(t *testing.T, folder string) map[int16][2]int16 {
 }
 
 // servedOf takes the keys out that are not built.
-func servedOf(b *testBroker, t *testing.T, ranges map[int16][2]int16) map[int16][2]int16 {
+func servedOf(b *brokertest.Broker, t *testing.T, ranges map[int16][2]int16) map[int16][2]int16 {
 	t.Helper()
 	for key, span := range ranges {
-		low, high, ok := b.router.Supports(key)
+		low, high, ok := brokertest.Part[*api.Router](b).Supports(key)
 		if !ok {
 			delete(ranges, key)
 		} else if low > span[0] || high < span[1] {

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"path/filepath"
@@ -136,7 +136,7 @@ func (p *clusterPlay) level() int16 {
 	r := kmsg.NewPtrApiVersionsRequest()
 	r.ClientSoftwareName, r.ClientSoftwareVersion = "test", "1"
 	for _, f := range kafkatest.Do[*kmsg.ApiVersionsResponse](p.c, 4, r).FinalizedFeatures {
-		if f.Name == txnFeature {
+		if f.Name == kafkatest.TransactionVersion {
 			return f.MaxVersionLevel
 		}
 	}

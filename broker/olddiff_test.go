@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"crypto/sha256"
@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
@@ -33,7 +34,7 @@ func TestOldAsKafka(t *testing.T) {
 		t.Fatalf("only %d lines", len(lines))
 	}
 	got := map[string]string{}
-	for _, s := range playOld(t, startBroker(t, t.TempDir()).Addr()) {
+	for _, s := range playOld(t, brokertest.Start(t, t.TempDir()).Addr()) {
 		got[s.name] = s.answer
 	}
 	for i := 0; i+1 < len(lines); i += 2 {

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 )
 
@@ -142,7 +143,7 @@ func sameAnswers(t *testing.T, name string, settings []string, run playFunc, dev
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := startBroker(t, t.TempDir(), settings...)
+	b := brokertest.Start(t, t.TempDir(), settings...)
 	got := map[string]string{}
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	var ranges map[int16][2]int16

@@ -19,4 +19,3 @@ func TestProcessOf(t *testing.T) {
 		t.Errorf("process %d of a broker that stopped", pid)
 	}
 }
-

@@ -1,4 +1,4 @@
-package broker
+package broker_test
 
 import (
 	"encoding/binary"
@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
@@ -36,7 +37,7 @@ func recordsDeviate(_, step string) bool {
 }
 
 func TestMinISRReportsLogStart(t *testing.T) {
-	c := startBroker(t, t.TempDir(), "min.insync.replicas", "2").dial()
+	c := brokertest.Start(t, t.TempDir(), "min.insync.replicas", "2").Dial()
 	c.AutoCreate("a")
 	got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{}))
 	if got.ErrorCode != kerr.NotEnoughReplicas.Code || got.LogStartOffset != 0 {

@@ -1,47 +1,50 @@
-package broker
+package broker_test
 
 import (
+	"cmp"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/config"
+	"gregor/broker"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/peers"
+	"gregor/broker/twophase"
 )
 
 // TestEveryAdvertisedVersion sends each key at each version that ApiVersions lists, with a body of defaults: there is an answer, and it parses
 // to the last byte.
 func TestEveryAdvertisedVersion(t *testing.T) {
-	everyAdvertisedVersion(t, startBroker(t, t.TempDir()))
+	everyAdvertisedVersion(t, brokertest.Start(t, t.TempDir()))
 }
 
 // TestEveryAdvertisedVersionTwoPhase: there is one more with two-phase commit.
 func TestEveryAdvertisedVersionTwoPhase(t *testing.T) {
-	everyAdvertisedVersion(t, startBroker(t, t.TempDir(), "transaction.two.phase.commit.enable", "true"))
+	everyAdvertisedVersion(t, brokertest.Start(t, t.TempDir(), "transaction.two.phase.commit.enable", "true"))
 }
 
 // TestEveryAdvertisedVersionShared: there are more in a cluster.
 func TestEveryAdvertisedVersionShared(t *testing.T) {
-	everyAdvertisedVersion(t, startShared(t, Config{}, t.TempDir()))
+	everyAdvertisedVersion(t, brokertest.StartControlled(t, broker.Config{}, t.TempDir()))
 }
 
 // bodyFor is an empty request of any key and version that is served.
 func bodyFor(key, version int16) kmsg.Request {
-	if r := newBody(key, version); r != nil {
-		return r
-	}
-	return kmsg.RequestForKey(key)
+	return cmp.Or(peers.NewBody(key, version), twophase.NewBody(key, version), kmsg.RequestForKey(key))
 }
 
-func everyAdvertisedVersion(t *testing.T, b *testBroker) {
+func everyAdvertisedVersion(t *testing.T, b *brokertest.Broker) {
 	t.Helper()
-	b.clientMetrics.set("all", map[string]string{"metrics": "*"}, config.ClientMetrics{}) // lists the telemetry APIs
-	listed := kafkatest.Do[*kmsg.ApiVersionsResponse](b.dial(), 0, kmsg.NewPtrApiVersionsRequest())
-	if len(listed.ApiKeys) != len(b.router.Routes()) {
-		t.Fatalf("%d keys are listed, %d are served", len(listed.ApiKeys), len(b.router.Routes()))
+	// The telemetry APIs are listed only once there is a subscription.
+	b.Dial().MustAlter(kafkatest.ClientMetricsResource, "all", kafkatest.Set("metrics", "*"))
+	listed := kafkatest.Do[*kmsg.ApiVersionsResponse](b.Dial(), 0, kmsg.NewPtrApiVersionsRequest())
+	if len(listed.ApiKeys) != len(brokertest.Part[*api.Router](b).Routes()) {
+		t.Fatalf("%d keys are listed, %d are served", len(listed.ApiKeys), len(brokertest.Part[*api.Router](b).Routes()))
 	}
 	for _, key := range listed.ApiKeys {
-		c := b.dial()
+		c := b.Dial()
 		for version := key.MinVersion; version <= key.MaxVersion; version++ {
 			r := bodyFor(key.ApiKey, version)
 			if r.MaxVersion() < version {
@@ -65,12 +68,12 @@ func everyAdvertisedVersion(t *testing.T, b *testBroker) {
 
 // TestFailedStartThenShutdown: whoever shuts down what did not start gets no panic, and the directory is free.
 func TestFailedStartThenShutdown(t *testing.T) {
-	other := startBroker(t, t.TempDir())
+	other := brokertest.Start(t, t.TempDir())
 	dir := t.TempDir()
-	b := newBroker(t, Config{}, dir, "listeners", "PLAINTEXT://"+other.Addr())
+	b := brokertest.New(t, broker.Config{}, dir, "listeners", "PLAINTEXT://"+other.Addr())
 	if err := b.Start(t.Context()); err == nil {
 		t.Fatal("a broker started on a port that is taken")
 	}
-	b.stopClean()
-	startBroker(t, dir)
+	b.Stop()
+	brokertest.Start(t, dir)
 }
