@@ -12,6 +12,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -24,7 +25,7 @@ import (
 func (b *Broker) planAdoption(ctx context.Context, locked bool) (*adopt.Plan, error) {
 	o := adopt.Options{FS: b.fs, CheckConfig: config.ValidateTopic, Locked: locked,
 		Settings: []config.Layer{b.conf.Static()}, Now: time.Now()}
-	o.Dirs = existingDirs(b.fs, metadataSearchPath(b.conf))
+	o.Dirs = metadatadir.Existing(b.fs, metadatadir.SearchPath(b.conf))
 	if empty, err := adopt.Empty(o); empty || err != nil {
 		return nil, err
 	}
@@ -36,11 +37,11 @@ func (b *Broker) planAdoption(ctx context.Context, locked bool) (*adopt.Plan, er
 }
 
 // lookForKafka makes the plan when there is no metadata file: what stands in the way is said before anything is made.
-func (b *Broker) lookForKafka(ctx context.Context, location metadataLocation) (*adopt.Plan, error) {
+func (b *Broker) lookForKafka(ctx context.Context, location metadatadir.Location) (*adopt.Plan, error) {
 	if b.conf.ZooKeeper.Connect != "" {
 		return nil, nil // the topics are there
 	}
-	if _, err := os.Stat(location.file()); location.exists || err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(location.File()); location.Exists || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil // whatever else is wrong, opening it will say
 	}
 	return b.planAdoption(ctx, false)
@@ -59,7 +60,7 @@ func (b *Broker) adoptInto(ctx context.Context, tree meta.Tree, plan *adopt.Plan
 	}
 	adoption := plan.Adoption()
 	adoption.ClusterID = clusterID // with none in the directory, the one that it just got
-	if err := markImported(b.fs, metadataSearchPath(b.conf), plan, nil); err != nil {
+	if err := markImported(b.fs, metadatadir.SearchPath(b.conf), plan, nil); err != nil {
 		b.logger.Warn("cannot record the state in which Kafka left the directories", "error", err)
 	}
 	if err := controller.Adopt(ctx, tree, b.nodeID, adoption); err != nil {
@@ -115,12 +116,12 @@ func ImportKafka(ctx context.Context, i Import) (*adopt.Plan, error) {
 	if len(i.Dirs) == 0 {
 		return nil, errors.New("no directory is named")
 	}
-	location, err := findMetadata(i.FS, i.Dirs)
+	location, err := metadatadir.Find(i.FS, i.Dirs)
 	if err != nil {
 		return nil, err
 	}
-	if location.exists && !isUnfilled(ctx, location.file()) {
-		return nil, location.alreadyImported(ctx, i.FS)
+	if location.Exists && !isUnfilled(ctx, location.File()) {
+		return nil, alreadyImported(location, ctx, i.FS)
 	}
 	o := adopt.Options{FS: i.FS, Dirs: i.Dirs, CheckConfig: config.ValidateTopic, Full: !i.Quick, AllowMissing: i.AllowMissing,
 		Settings: i.Settings, Now: time.Now(), Progress: i.Progress}
@@ -158,7 +159,7 @@ func isUnfilled(ctx context.Context, file string) bool {
 }
 
 // carryOut writes what the plan says: who the directories belong to, where they do not say so, then the metadata, in one step.
-func (i *Import) carryOut(ctx context.Context, plan *adopt.Plan, location metadataLocation) error {
+func (i *Import) carryOut(ctx context.Context, plan *adopt.Plan, location metadatadir.Location) error {
 	adoption := plan.Adoption()
 	node := plan.NodeID
 	if node < 0 {
@@ -180,11 +181,11 @@ func (i *Import) carryOut(ctx context.Context, plan *adopt.Plan, location metada
 	if err := markImported(i.FS, i.Dirs, plan, i.Settings); err != nil {
 		return err
 	}
-	tree, err := location.open(i.FS)
+	tree, err := location.Open(i.FS)
 	if err != nil {
 		return err
 	}
-	if err := location.record(i.FS); err != nil {
+	if err := location.Record(i.FS); err != nil {
 		return errors.Join(err, tree.Close())
 	}
 	return errors.Join(controller.Adopt(ctx, tree, node, adoption), tree.Close())

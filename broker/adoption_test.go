@@ -348,3 +348,22 @@ func sameFiles(t *testing.T, dir string, before map[string][32]byte) {
 		}
 	}
 }
+
+func TestMetadataDirOfKafka(t *testing.T) {
+	dir, want := unpack(t, "kafka-4.4.0/kraft.zip")
+	t.Chdir(t.TempDir())
+	identity, err := os.ReadFile(filepath.Join(dir, "meta.properties"))
+	brokertest.Must(t, err, os.Mkdir("m", 0o755), os.WriteFile("m/meta.properties", identity, 0o644),
+		os.Rename(filepath.Join(dir, "__cluster_metadata-0"), "m/__cluster_metadata-0"))
+	want.verify(t, brokertest.Start(t, dir, "metadata.log.dir", "m"))
+}
+
+func TestMetadataDirOfInterruptedImport(t *testing.T) {
+	dir, _ := unpack(t, "kafka-4.4.0/kraft.zip")
+	tree, err := meta.OpenLocal(filepath.Join(dir, meta.FileName))
+	brokertest.Must(t, err)
+	brokertest.Must(t, tree.Close())
+	if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}}); err != nil {
+		t.Error(err)
+	}
+}

@@ -206,14 +206,6 @@ func (b *Broker) listen(ctx context.Context) (err error) {
 	return nil
 }
 
-// deleteDelay is file.delete.delay.ms as logdir wants it.
-func deleteDelay(ms int64) time.Duration {
-	if ms == 0 {
-		return -1 // none
-	}
-	return time.Duration(min(ms, int64(math.MaxInt64/time.Millisecond))) * time.Millisecond
-}
-
 // idleTimeout is connections.max.idle.ms, where 0 and less mean never.
 func idleTimeout(d time.Duration) time.Duration {
 	const never = 100 * 365 * 24 * time.Hour

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/adopt"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
 )
@@ -52,11 +53,11 @@ func (e *Export) with(ctx context.Context, do func(*adopt.Leave) error) error {
 	if len(e.Dirs) == 0 {
 		return errors.New("no directory is named")
 	}
-	location, err := requireMetadata(e.FS, e.Dirs)
+	location, err := metadatadir.Require(e.FS, e.Dirs)
 	if err != nil {
 		return err
 	}
-	file := location.file()
+	file := location.File()
 	release, err := adopt.Lock(adopt.Options{FS: e.FS, Dirs: e.Dirs})
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func (e *Export) with(ctx context.Context, do func(*adopt.Leave) error) error {
 		return err
 	}
 	if err = checkMoved(ctx, tree, file); err == nil {
-		err = location.checkCurrent(ctx, e.FS, tree)
+		err = location.CheckCurrent(ctx, e.FS, tree)
 	}
 	if err == nil {
 		err = do(&adopt.Leave{FS: e.FS, Dirs: e.Dirs, Tree: tree, Now: time.Now(), Release: e.Release})

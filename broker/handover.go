@@ -5,58 +5,26 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/handover"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
 )
 
-// checkCurrent rejects embedded metadata that lacks what Apache Kafka has changed since.
-func (l metadataLocation) checkCurrent(ctx context.Context, fsys vfs.FS, tree meta.Tree) error {
-	if isNew, err := controller.IsNew(ctx, tree); isNew || err != nil {
-		return err
-	}
-	dirs := handover.Read(fsys, l.searched)
-	if dirs.KafkaRan() || dirs.Undecided() && kafkaElectedLeaders(ctx, fsys, dirs.KRaft[0], tree) {
-		return fmt.Errorf("%s is out of date, and its retention settings could delete records: Kafka has run on %s since; "+
-			"move that file and every %s out of the directories, and run gregor import again; "+
-			"or, to discard what Kafka changed in topics and settings, delete %s and %s from each directory and start gregor",
-			l.file(), strings.Join(l.searched, ","), locationFile, handover.FileName, handover.ShutdownFile)
-	}
-	return nil
-}
-
-// kafkaElectedLeaders reports whether __cluster_metadata has a leader epoch that no import or export can have left.
-func kafkaElectedLeaders(ctx context.Context, fsys vfs.FS, dir string, tree meta.Tree) bool {
-	theirs, errTheirs := kraft.Read(fsys, kraft.Path(dir))
-	ours, errOurs := controller.ReadTopics(ctx, tree)
-	if errTheirs != nil || errOurs != nil {
-		return false // reported by the step that needs them
-	}
-	for _, t := range ours {
-		for n, p := range t.Partitions {
-			if same := theirs.Image.Topics[t.ID]; same != nil && same.Partitions[int32(n)].LeaderEpoch > max(p.LeaderEpoch, 0) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // alreadyImported explains why directories with embedded metadata cannot be imported.
-func (l metadataLocation) alreadyImported(ctx context.Context, fsys vfs.FS) error {
-	if tree, err := meta.OpenLocal(l.file()); err == nil {
+func alreadyImported(l metadatadir.Location, ctx context.Context, fsys vfs.FS) error {
+	if tree, err := meta.OpenLocal(l.File()); err == nil {
 		defer tree.Close()
-		if err := l.checkCurrent(ctx, fsys, tree); err != nil {
+		if err := l.CheckCurrent(ctx, fsys, tree); err != nil {
 			return fmt.Errorf("%w: %w", ErrImported, err)
 		}
 	}
-	return fmt.Errorf("%w: %s; gregor serve takes it as it is", ErrImported, l.file())
+	return fmt.Errorf("%w: %s; gregor serve takes it as it is", ErrImported, l.File())
 }
 
 // markImported saves what later starts must know of an import.
@@ -79,7 +47,7 @@ func markImported(fsys vfs.FS, dirs []string, plan *adopt.Plan, settings []confi
 // finishHandover is the last check before the logs are opened. It returns Kafka's separate metadata.log.dir, if any,
 // where Kafka would not find partitions.
 func (b *Broker) finishHandover(topics []controller.Topic) (kafkaMetadataDir string, err error) {
-	dirs := handover.Read(b.fs, metadataSearchPath(b.conf))
+	dirs := handover.Read(b.fs, metadatadir.SearchPath(b.conf))
 	imported := dirs.Import()
 	if imported.RetentionMs != 0 && !handover.HasRetention(b.settings()) {
 		return "", fmt.Errorf("the import saw a broker retention of %[1]d ms, but none is set now, and the default of 7 days "+
@@ -102,7 +70,7 @@ func (b *Broker) finishHandover(topics []controller.Topic) (kafkaMetadataDir str
 // checkMetadataLogDir keeps partitions from starting empty while their records are in a directory that is not opened.
 func (b *Broker) checkMetadataLogDir(topics []controller.Topic) error {
 	dir := b.conf.MetadataLogDir
-	if dir == "" || dir == b.metadataDir || indexOfDir(b.conf.LogDirs, dir) >= 0 {
+	if dir == "" || dir == b.metadataDir || metadatadir.Index(b.conf.LogDirs, dir) >= 0 {
 		return nil
 	}
 	entries, _ := b.fs.List(dir) // the directory need not exist
@@ -110,7 +78,7 @@ func (b *Broker) checkMetadataLogDir(topics []controller.Topic) error {
 	for _, e := range entries {
 		names[e.Name()] = true
 	}
-	for _, id := range b.expected(topics) {
+	for _, id := range replicasOn(b.nodeID, topics) {
 		if name := id.String(); names[name] && !slices.ContainsFunc(b.conf.LogDirs, func(logDir string) bool {
 			_, err := b.fs.Stat(filepath.Join(logDir, name))
 			return err == nil

@@ -25,10 +25,10 @@ func importedKRaft(t *testing.T, settings ...config.Layer) broker.Export {
 	t.Helper()
 	dir, _ := unpack(t, "kafka-4.4.0/kraft.zip")
 	t.Chdir(t.TempDir())
-	changeDisk(t, os.Rename(dir, "data"), os.Mkdir("m", 0o755), os.Link("data/meta.properties", "m/meta.properties"),
+	brokertest.Must(t, os.Rename(dir, "data"), os.Mkdir("m", 0o755), os.Link("data/meta.properties", "m/meta.properties"),
 		os.Rename(kraft.Path("data"), kraft.Path("m")))
 	dirs := []string{"data", "m"}
-	changeDisk(t, errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: dirs, Settings: settings})))
+	brokertest.Must(t, errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: dirs, Settings: settings})))
 	return broker.Export{Dirs: dirs}
 }
 
@@ -52,14 +52,14 @@ func simulateKafkaRun(t *testing.T) {
 		}
 		w.Topics = append(w.Topics, topic)
 	}
-	changeDisk(t, errorOf(kraft.Write(vfs.OS(), kraft.Path("m"), w)),
+	brokertest.Must(t, errorOf(kraft.Write(vfs.OS(), kraft.Path("m"), w)),
 		os.WriteFile(shutdownInData, []byte(`{"version":0,"brokerEpoch":900}`), 0o644))
 }
 
 func wantOutdated(t *testing.T, dirs ...string) {
 	t.Helper()
 	const text = "Kafka has run"
-	wantDirsRejected(t, strings.Join(dirs, ","), text)
+	brokertest.WantStartError(t, strings.Join(dirs, ","), text)
 	wantErrorText(t, errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: dirs})), text)
 	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), broker.Export{Dirs: dirs})), text)
 	wantErrorText(t, errorOf(broker.ExportZooKeeper(t.Context(), broker.Export{Dirs: dirs}, io.Discard)), text)
@@ -73,19 +73,19 @@ func TestHandoverAfterKafkaRan(t *testing.T) {
 				brokertest.Start(t, "data").Stop()
 			}
 			if strings.Contains(name, "exported") {
-				changeDisk(t, errorOf(broker.ExportKRaft(t.Context(), e)))
+				brokertest.Must(t, errorOf(broker.ExportKRaft(t.Context(), e)))
 			}
 			simulateKafkaRun(t)
 			switch {
 			case strings.Contains(name, "killed"):
-				changeDisk(t, os.Remove(shutdownInData))
+				brokertest.Must(t, os.Remove(shutdownInData))
 			case strings.Contains(name, "old-build"):
-				changeDisk(t, os.RemoveAll(handoverInData), os.RemoveAll(handoverInM))
+				brokertest.Must(t, os.RemoveAll(handoverInData), os.RemoveAll(handoverInM))
 			default:
 				wantOutdated(t, "data")
 			}
 			wantOutdated(t, e.Dirs...)
-			changeDisk(t, os.Remove("data/"+meta.FileName), os.Remove("m/"+"gregor-meta.location"),
+			brokertest.Must(t, os.Remove("data/"+meta.FileName), os.Remove("m/"+"gregor-meta.location"),
 				errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: e.Dirs})))
 			if own := brokertest.Start(t, "data,m").Topic("t0").Overrides(); own["retention.ms"] != "12345678901234" {
 				t.Errorf("t0 has %v, want the retention set in Kafka", own)
@@ -98,16 +98,16 @@ func TestHandoverWithZooKeeper(t *testing.T) {
 	dir, _ := unpack(t, "kafka-2.8.2/2.8.zip")
 	t.Chdir(t.TempDir())
 	e := broker.Export{Dirs: []string{"data"}}
-	changeDisk(t, os.Rename(dir, "data"), errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: e.Dirs})),
+	brokertest.Must(t, os.Rename(dir, "data"), errorOf(broker.ImportKafka(t.Context(), broker.Import{Dirs: e.Dirs})),
 		os.WriteFile(shutdownInData, nil, 0o644))
 	wantOutdated(t, "data")
-	changeDisk(t, os.Remove(handoverInData), os.Remove(shutdownInData)) // keeps gregor's metadata
+	brokertest.Must(t, os.Remove(handoverInData), os.Remove(shutdownInData)) // keeps gregor's metadata
 	brokertest.Start(t, "data").Stop()
-	changeDisk(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)))
+	brokertest.Must(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)))
 	brokertest.Start(t, "data").Stop()
-	changeDisk(t, os.WriteFile(shutdownInData, nil, 0o644)) // gregor stopped on a full disk
+	brokertest.Must(t, os.WriteFile(shutdownInData, nil, 0o644)) // gregor stopped on a full disk
 	brokertest.Start(t, "data").Stop()
-	changeDisk(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)), os.Remove(shutdownInData)) // Kafka was killed
+	brokertest.Must(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)), os.Remove(shutdownInData)) // Kafka was killed
 	wantOutdated(t, "data")
 }
 
@@ -138,7 +138,7 @@ func TestHandoverInterruptedExport(t *testing.T) {
 				dirs := []string{"data", "m"}
 				_, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: dirs, FS: &interruptedFS{vfs.OS(), syncs}})
 				brokertest.Start(t, "data", "metadata.log.dir", "m").Stop()
-				changeDisk(t, errorOf(broker.ExportKRaft(t.Context(), broker.Export{Dirs: dirs})))
+				brokertest.Must(t, errorOf(broker.ExportKRaft(t.Context(), broker.Export{Dirs: dirs})))
 				done = err == nil
 			})
 		}
@@ -153,12 +153,12 @@ func TestHandoverLostMetadata(t *testing.T) {
 			b.Dial().CreateTopic("new", 1)
 			b.Stop()
 			for _, file := range append(lost, "data/"+meta.FileName, "m/"+"gregor-meta.location") {
-				changeDisk(t, os.RemoveAll(file))
+				brokertest.Must(t, os.RemoveAll(file))
 			}
 			plan, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: e.Dirs, DryRun: true})
-			changeDisk(t, err)
+			brokertest.Must(t, err)
 			var text strings.Builder
-			changeDisk(t, plan.Print(&text))
+			brokertest.Must(t, plan.Print(&text))
 			if s := text.String(); strings.Contains(s, "ZooKeeper") || strings.Contains(s, "was deleted") {
 				t.Fatal(s)
 			}
@@ -196,17 +196,17 @@ func TestHandoverExportNeedsAllDirs(t *testing.T) {
 	e.Dirs = []string{"data", "d2"}
 	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), e)), "metadata.log.dir")
 	sameFiles(t, "data", before)
-	changeDisk(t, os.Remove(handoverInData), os.RemoveAll("d2/gregor-handover.json"))
+	brokertest.Must(t, os.Remove(handoverInData), os.RemoveAll("d2/gregor-handover.json"))
 	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), e)), "metadata.log.dir")
-	changeDisk(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)), errorOf(broker.ExportKRaft(t.Context(), e)))
+	brokertest.Must(t, errorOf(broker.ExportZooKeeper(t.Context(), e, io.Discard)), errorOf(broker.ExportKRaft(t.Context(), e)))
 	e.Dirs = append(e.Dirs, "m")
 	wantErrorText(t, errorOf(broker.ExportKRaft(t.Context(), e)), "move the other")
 }
 
 func TestHandoverNeedsRetention(t *testing.T) {
 	importedKRaft(t, config.Layer{Source: config.SourceStatic, Values: map[string]string{"log.retention.hours": "-1"}})
-	wantDirsRejected(t, "data", "log.retention.ms=-1")
-	wantDirsRejected(t, "data", "--config")
+	brokertest.WantStartError(t, "data", "log.retention.ms=-1")
+	brokertest.WantStartError(t, "data", "--config")
 	brokertest.Start(t, "data", "log.retention.hours", "168").Stop()
 	brokertest.Start(t, "data")
 }

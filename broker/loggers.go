@@ -20,4 +20,3 @@ func newLevels(given *slog.Logger) *loglevel.Levels {
 	}
 	return loglevel.New(given.Handler(), logOfBroker, logOfWire, logOfStore, logOfController)
 }
-

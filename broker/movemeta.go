@@ -14,6 +14,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/internal/handover"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
@@ -81,11 +82,11 @@ func (m *MetadataTools) move(ctx context.Context, carryOut, export bool) (done M
 			return done, err
 		}
 	}
-	location, err := findConfiguredMetadata(vfs.OS(), conf)
+	location, err := metadatadir.FindConfigured(vfs.OS(), conf)
 	if err != nil {
 		return done, err
 	}
-	home, err := filepath.Abs(location.dir) // the marks hold it
+	home, err := filepath.Abs(location.Dir) // the marks hold it
 	if err != nil {
 		return done, err
 	}
@@ -103,13 +104,13 @@ func (m *MetadataTools) move(ctx context.Context, carryOut, export bool) (done M
 				if err := allHere(ctx, conf, shared); err != nil {
 					return err
 				}
-			} else if err := location.checkCurrent(ctx, vfs.OS(), local); err != nil {
+			} else if err := location.CheckCurrent(ctx, vfs.OS(), local); err != nil {
 				return err
 			}
 			if carryOut {
 				done.Plan, err = move.Carry(ctx)
 				if err == nil && !export {
-					err = handover.Read(vfs.OS(), location.searched).Forget()
+					err = handover.Read(vfs.OS(), location.Searched).Forget()
 				}
 			} else {
 				done.Plan, err = move.Plan(ctx)
@@ -201,23 +202,23 @@ func owner(ctx context.Context, conf *config.Server, tree meta.Tree) (int32, err
 
 // embedded calls do with the tree in the data directory. With make it may be a new one.
 func (m *MetadataTools) embedded(conf *config.Server, mayMake bool, do func(meta.Tree) error) error {
-	location, err := findConfiguredMetadata(vfs.OS(), conf)
+	location, err := metadatadir.FindConfigured(vfs.OS(), conf)
 	if err != nil {
 		return err
 	}
-	if !location.exists && !mayMake {
-		_, err := os.Stat(location.file())
-		if _, e := os.Stat(location.dir); e == nil && !errors.Is(err, fs.ErrPermission) && conf.ZooKeeper.Connect != "" {
+	if !location.Exists && !mayMake {
+		_, err := os.Stat(location.File())
+		if _, e := os.Stat(location.Dir); e == nil && !errors.Is(err, fs.ErrPermission) && conf.ZooKeeper.Connect != "" {
 			return do(emptyTree{}) // a dry run into a directory that has none yet, or nothing to export
 		}
-		return location.notFound()
+		return location.NotFound()
 	}
-	release, err := adopt.Lock(adopt.Options{FS: vfs.OS(), Dirs: existingDirs(vfs.OS(), location.searched)})
+	release, err := adopt.Lock(adopt.Options{FS: vfs.OS(), Dirs: metadatadir.Existing(vfs.OS(), location.Searched)})
 	if err != nil {
 		return err
 	}
 	defer release()
-	tree, err := location.open(vfs.OS())
+	tree, err := location.Open(vfs.OS())
 	if err != nil {
 		return err
 	}

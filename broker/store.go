@@ -1,14 +1,19 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
+	"path/filepath"
 	"slices"
+	"time"
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/membership"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/treewatch"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
@@ -17,16 +22,17 @@ import (
 // openStore locks the log directories, opens the metadata and then the logs, and fills the catalog. Clients see none of
 // it yet.
 func (b *Broker) openStore(ctx context.Context) error {
-	location, err := b.locateMetadata()
+	location, err := metadatadir.ForStart(b.fs, b.conf, b.logger)
 	if err != nil {
 		return err
 	}
+	b.metadataDir = location.Dir
 	found, err := b.lookForKafka(ctx, location)
 	if err != nil {
 		return err
 	}
 	plan := &logPlan{settings: b.configuration}
-	options := b.logDirOptions(plan, location.dir)
+	options := b.logDirOptions(plan, location.Dir)
 	options.Locked = func(d *logdir.Set) error { return b.planLogs(ctx, plan, d, location, found) }
 	var events *treewatch.Queue
 	if b.usesZooKeeper() {
@@ -41,9 +47,9 @@ func (b *Broker) openStore(ctx context.Context) error {
 		return err
 	}
 	for _, dir := range unused {
-		b.logger.Info("data directory is new; if you expected existing data here, check log.dirs", "dir", absolute(dir))
+		b.logger.Info("data directory is new; if you expected existing data here, check log.dirs", "dir", metadatadir.Absolute(dir))
 	}
-	if err := location.record(b.fs); err != nil {
+	if err := location.Record(b.fs); err != nil {
 		b.logger.Warn("cannot record where the metadata is; the next start tries again", "error", err)
 	}
 	if err := b.openTopics(ctx, plan); err != nil {
@@ -94,7 +100,7 @@ func (b *Broker) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOpti
 
 // planLogs reads the metadata into plan. It runs when the directories are locked and no log is open yet.
 func (b *Broker) planLogs(
-	ctx context.Context, plan *logPlan, d *logdir.Set, location metadataLocation, found *adopt.Plan,
+	ctx context.Context, plan *logPlan, d *logdir.Set, location metadatadir.Location, found *adopt.Plan,
 ) (err error) {
 	b.nodeID = d.BrokerID()
 	var topics []controller.Topic
@@ -116,9 +122,9 @@ func (b *Broker) planLogs(
 // openEmbedded opens the embedded metadata, fills it with what was found in a directory of Apache Kafka, and makes this
 // broker the controller.
 func (b *Broker) openEmbedded(
-	ctx context.Context, d *logdir.Set, location metadataLocation, found *adopt.Plan,
+	ctx context.Context, d *logdir.Set, location metadatadir.Location, found *adopt.Plan,
 ) ([]controller.Topic, error) {
-	tree, err := location.open(b.fs)
+	tree, err := location.Open(b.fs)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +132,7 @@ func (b *Broker) openEmbedded(
 	if err := checkMoved(ctx, tree, b.metaFile()); err != nil {
 		return nil, err
 	}
-	if err := location.checkCurrent(ctx, b.fs, tree); err != nil {
+	if err := location.CheckCurrent(ctx, b.fs, tree); err != nil {
 		return nil, err
 	}
 	if err := b.adoptInto(ctx, tree, found, d.ClusterID()); err != nil {
@@ -215,4 +221,19 @@ func (b *Broker) warnOfMissing(replicas []logdir.TopicPartition) {
 		b.logger.Warn("partitions are in no log directory and begin empty; if log.dirs lacks a directory, stop and add it",
 			"partitions", len(missing), "first", missing[0].String(), "log.dirs", b.conf.LogDirs)
 	}
+}
+
+// DataDir is the directory that holds the broker's metadata, once Start returned. Before that, it is the first of
+// log.dirs.
+func (b *Broker) DataDir() string { return cmp.Or(b.metadataDir, b.conf.LogDir) }
+
+// metaFile is the embedded metadata tree in the data directory.
+func (b *Broker) metaFile() string { return filepath.Join(b.DataDir(), meta.FileName) }
+
+// deleteDelay is file.delete.delay.ms as logdir wants it.
+func deleteDelay(ms int64) time.Duration {
+	if ms == 0 {
+		return -1 // none
+	}
+	return time.Duration(min(ms, int64(math.MaxInt64/time.Millisecond))) * time.Millisecond
 }

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/zookeeper"
@@ -25,6 +26,8 @@ func (b *Broker) usesZooKeeper() bool { return b.conf.ZooKeeper.Connect != "" }
 // openZooKeeper starts the session and returns whom the log directories must belong to. The cluster id is empty for a
 // new cluster, and the node id is -1 if the directories decide.
 func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID int32, err error) {
+	// A metadata file is not used, but it shows that an empty ZooKeeper is the wrong one.
+	b.metadataDir = metadatadir.First(b.fs, b.conf)
 	var tree zookeeper.Tree
 	if testhook.Visit(ctx, &tree); tree == nil {
 		session, err := zookeeper.Open(ctx, b.conf, b.levels.Logger(logOfController), true)

@@ -1,4 +1,4 @@
-package broker_test
+package metadatadir_test
 
 import (
 	"errors"
@@ -16,13 +16,6 @@ import (
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
-
-func changeDisk(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // twoUsedDirs leaves a topic with a setting in the relative log directories a and b.
 func twoUsedDirs(t *testing.T, settings ...string) {
@@ -50,18 +43,6 @@ func wantSettingKept(t *testing.T, dirs, home string, settings ...string) string
 	return lines.String()
 }
 
-func wantDirsRejected(t *testing.T, dirs, text string) {
-	t.Helper()
-	b := brokertest.New(t, broker.Config{}, dirs)
-	err := b.Start(t.Context())
-	if err == nil {
-		b.Stop()
-	}
-	if err == nil || !strings.Contains(err.Error(), text) {
-		t.Fatalf("log.dirs=%s: got %v, want an error with %q", dirs, err, text)
-	}
-}
-
 func TestMetadataDirInAnyOrder(t *testing.T) {
 	twoUsedDirs(t)
 	for _, dirs := range []string{"b,a", "new,a,b"} {
@@ -82,30 +63,30 @@ func TestMetadataDirInAnyOrder(t *testing.T) {
 	if _, err := broker.ExportZooKeeper(t.Context(), broker.Export{Dirs: []string{"b", "a"}}, new(strings.Builder)); err != nil {
 		t.Errorf("export: %v", err)
 	}
-	changeDisk(t, os.Rename("a/"+meta.FileName, "b/"+meta.FileName))
+	brokertest.Must(t, os.Rename("a/"+meta.FileName, "b/"+meta.FileName))
 	wantSettingKept(t, "a,b", "b")
 	home, err := filepath.Abs("b")
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantDirsRejected(t, "a", home)
+	brokertest.WantStartError(t, "a", home)
 }
 
 func TestMetadataDirMissing(t *testing.T) {
 	twoUsedDirs(t)
-	wantDirsRejected(t, "b", "it was last in")
-	changeDisk(t, os.Rename("a", "disk"), os.Mkdir("a", 0o755))
-	wantDirsRejected(t, "b,a", "it was last in")
-	changeDisk(t, os.Remove("b/"+"gregor-meta.location")) // as earlier versions left it
-	wantDirsRejected(t, "a,b", "mount its disk")
-	changeDisk(t, os.Remove("a"), os.Rename("disk", "a"))
+	brokertest.WantStartError(t, "b", "it was last in")
+	brokertest.Must(t, os.Rename("a", "disk"), os.Mkdir("a", 0o755))
+	brokertest.WantStartError(t, "b,a", "it was last in")
+	brokertest.Must(t, os.Remove("b/"+"gregor-meta.location")) // as earlier versions left it
+	brokertest.WantStartError(t, "a,b", "mount its disk")
+	brokertest.Must(t, os.Remove("a"), os.Rename("disk", "a"))
 
-	changeDisk(t, os.Rename("a/"+meta.FileName, "away"), os.Symlink("../linked", "a/"+meta.FileName))
-	wantDirsRejected(t, "a,b", "symbolic link")
-	changeDisk(t, os.Rename("away", "linked"))
+	brokertest.Must(t, os.Rename("a/"+meta.FileName, "away"), os.Symlink("../linked", "a/"+meta.FileName))
+	brokertest.WantStartError(t, "a,b", "symbolic link")
+	brokertest.Must(t, os.Rename("away", "linked"))
 	wantSettingKept(t, "a,b", "a")
 
-	changeDisk(t, os.Remove("a/"+meta.FileName), os.Remove("b/"+"gregor-meta.location"))
+	brokertest.Must(t, os.Remove("a/"+meta.FileName), os.Remove("b/"+"gregor-meta.location"))
 	if brokertest.Start(t, "a,b").Topic("t") == nil {
 		t.Error("the topic is gone after the metadata was given up")
 	}
@@ -113,12 +94,12 @@ func TestMetadataDirMissing(t *testing.T) {
 
 func TestMetadataDirTwice(t *testing.T) {
 	twoUsedDirs(t)
-	changeDisk(t, os.Symlink("a", "link"))
-	wantDirsRejected(t, "a,b,link", "the same directory")
+	brokertest.Must(t, os.Symlink("a", "link"))
+	brokertest.WantStartError(t, "a,b,link", "the same directory")
 	second, err := meta.OpenLocal("b/" + meta.FileName)
-	changeDisk(t, err)
-	changeDisk(t, second.Close(), os.Chtimes("b/"+meta.FileName, time.Time{}, time.Now().Add(-time.Hour)))
-	wantDirsRejected(t, "b,a", "is in both")
+	brokertest.Must(t, err)
+	brokertest.Must(t, second.Close(), os.Chtimes("b/"+meta.FileName, time.Time{}, time.Now().Add(-time.Hour)))
+	brokertest.WantStartError(t, "b,a", "is in both")
 	if log := wantSettingKept(t, "a,b", "a"); !strings.Contains(log, "several log directories have metadata") {
 		t.Errorf("no warning in %s", log)
 	}
@@ -128,7 +109,7 @@ func TestMetadataDirSetting(t *testing.T) {
 	for _, home := range []string{"b", "m"} {
 		twoUsedDirs(t, "metadata.log.dir", home)
 		wantSettingKept(t, "a,b", home, "metadata.log.dir", home)
-		wantDirsRejected(t, "a", "it was last in")
+		brokertest.WantStartError(t, "a", "it was last in")
 	}
 	c := brokertest.Start(t, "a,b", "metadata.log.dir", "m").Dial()
 	c.CreateTopic("u", 1)
@@ -140,7 +121,7 @@ func TestMetadataDirSetting(t *testing.T) {
 func TestMetadataDirSettingAddedLater(t *testing.T) {
 	twoUsedDirs(t)
 	wantSettingKept(t, "a,b", "a", "metadata.log.dir", "m")
-	changeDisk(t, os.Mkdir("m", 0o755), os.Rename("a/"+meta.FileName, "m/"+meta.FileName))
+	brokertest.Must(t, os.Mkdir("m", 0o755), os.Rename("a/"+meta.FileName, "m/"+meta.FileName))
 	wantSettingKept(t, "a,b", "m", "metadata.log.dir", "m")
 }
 
@@ -148,30 +129,11 @@ func TestMetadataDirWithZeroFilledFile(t *testing.T) {
 	for _, size := range []int{0, 4 * os.Getpagesize(), 1 << 20} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, meta.FileName)
-		changeDisk(t, os.WriteFile(file, make([]byte, size), 0o600))
+		brokertest.Must(t, os.WriteFile(file, make([]byte, size), 0o600))
 		b := brokertest.Start(t, dir)
 		b.Dial().CreateTopic("t", 1)
 		b.Stop()
-		changeDisk(t, os.WriteFile(file, make([]byte, 1<<20), 0o600))
-		wantDirsRejected(t, dir, "put a good copy")
-	}
-}
-
-func TestMetadataDirOfKafka(t *testing.T) {
-	dir, want := unpack(t, "kafka-4.4.0/kraft.zip")
-	t.Chdir(t.TempDir())
-	identity, err := os.ReadFile(filepath.Join(dir, "meta.properties"))
-	changeDisk(t, err, os.Mkdir("m", 0o755), os.WriteFile("m/meta.properties", identity, 0o644),
-		os.Rename(filepath.Join(dir, "__cluster_metadata-0"), "m/__cluster_metadata-0"))
-	want.verify(t, brokertest.Start(t, dir, "metadata.log.dir", "m"))
-}
-
-func TestMetadataDirOfInterruptedImport(t *testing.T) {
-	dir, _ := unpack(t, "kafka-4.4.0/kraft.zip")
-	tree, err := meta.OpenLocal(filepath.Join(dir, meta.FileName))
-	changeDisk(t, err)
-	changeDisk(t, tree.Close())
-	if _, err := broker.ImportKafka(t.Context(), broker.Import{Dirs: []string{dir}}); err != nil {
-		t.Error(err)
+		brokertest.Must(t, os.WriteFile(file, make([]byte, 1<<20), 0o600))
+		brokertest.WantStartError(t, dir, "put a good copy")
 	}
 }

@@ -1,0 +1,45 @@
+package metadatadir
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/handover"
+	"gregor/broker/kraft"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+)
+
+// CheckCurrent rejects embedded metadata that lacks what Apache Kafka has changed since.
+func (l Location) CheckCurrent(ctx context.Context, fsys vfs.FS, tree meta.Tree) error {
+	if isNew, err := controller.IsNew(ctx, tree); isNew || err != nil {
+		return err
+	}
+	dirs := handover.Read(fsys, l.Searched)
+	if dirs.KafkaRan() || dirs.Undecided() && kafkaElectedLeaders(ctx, fsys, dirs.KRaft[0], tree) {
+		return fmt.Errorf("%s is out of date, and its retention settings could delete records: Kafka has run on %s since; "+
+			"move that file and every %s out of the directories, and run gregor import again; "+
+			"or, to discard what Kafka changed in topics and settings, delete %s and %s from each directory and start gregor",
+			l.File(), strings.Join(l.Searched, ","), locationFile, handover.FileName, handover.ShutdownFile)
+	}
+	return nil
+}
+
+// kafkaElectedLeaders reports whether __cluster_metadata has a leader epoch that no import or export can have left.
+func kafkaElectedLeaders(ctx context.Context, fsys vfs.FS, dir string, tree meta.Tree) bool {
+	theirs, errTheirs := kraft.Read(fsys, kraft.Path(dir))
+	ours, errOurs := controller.ReadTopics(ctx, tree)
+	if errTheirs != nil || errOurs != nil {
+		return false // reported by the step that needs them
+	}
+	for _, t := range ours {
+		for n, p := range t.Partitions {
+			if same := theirs.Image.Topics[t.ID]; same != nil && same.Partitions[int32(n)].LeaderEpoch > max(p.LeaderEpoch, 0) {
+				return true
+			}
+		}
+	}
+	return false
+}
