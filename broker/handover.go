@@ -49,7 +49,7 @@ func markImported(fsys vfs.FS, dirs []string, plan *adopt.Plan, settings []confi
 func (b *Broker) finishHandover(topics []controller.Topic) (kafkaMetadataDir string, err error) {
 	dirs := handover.Read(b.fs, metadatadir.SearchPath(b.conf))
 	imported := dirs.Import()
-	if imported.RetentionMs != 0 && !handover.HasRetention(b.settings()) {
+	if imported.RetentionMs != 0 && !handover.HasRetention(b.settings.Current()) {
 		return "", fmt.Errorf("the import saw a broker retention of %[1]d ms, but none is set now, and the default of 7 days "+
 			"would delete records: give Kafka's server.properties with --config at every start, or set log.retention.ms=%[1]d",
 			imported.RetentionMs)

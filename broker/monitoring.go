@@ -3,8 +3,11 @@ package broker
 import (
 	"time"
 
+	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/groups"
 	"gregor/broker/internal/monitoring"
+	"gregor/broker/internal/transactions"
 )
 
 // MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless
@@ -39,21 +42,23 @@ func (b *Broker) requestObserver() func(int16, any, time.Duration) {
 }
 
 // attachMonitor reports the broker as started.
-func (b *Broker) attachMonitor() {
+func (b *Broker) attachMonitor(
+	telemetry *clientmetrics.Receiver, consumerGroups *groups.Coordinator, txns *transactions.Coordinator,
+) {
 	if b.monitor == nil {
 		return
 	}
 	b.monitor.Attach(monitoring.Sources{
-		Catalog:      b.catalog,
+		Catalog:      b.replicas.Catalog(),
 		Cluster:      b.cluster,
 		Dirs:         b.dir,
-		Telemetry:    b.clientMetrics.Clients,
+		Telemetry:    telemetry.Clients,
 		Peers:        cluster.NewClient(b.cluster, b.conf.InterBrokerListener),
 		Network:      b.server.Stats,
 		Cleaner:      b.maintenance.CleanerStats,
 		Conversions:  b.conversions.Stats,
 		IsController: b.control.Seated,
-		Groups:       b.groups.ForEach,
-		Loading:      func() int { return b.groups.Loading() + b.txns.Loading() },
+		Groups:       consumerGroups.ForEach,
+		Loading:      func() int { return consumerGroups.Loading() + txns.Loading() },
 	})
 }

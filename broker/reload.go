@@ -17,6 +17,6 @@ type Reloaded struct {
 // applies those that can change without a restart. Dynamic settings, made through the Kafka protocol, still override
 // them. An invalid value is an error, and then nothing changes.
 func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
-	r, err := b.configuration.Reload(ctx, layers...)
+	r, err := b.settings.Reload(ctx, layers...)
 	return Reloaded(r), err
 }

@@ -1,20 +1,41 @@
 package broker
 
-import (
-	"gregor/broker/internal/conversion"
-	"gregor/broker/internal/maintenance"
-)
-
 // Conversions counts the records that one client id has had converted between message formats.
-type Conversions = conversion.Stats
+type Conversions struct {
+	ClientID string // empty for clients without an id, and for Others
+	Others   bool   // the sum of all ids beyond the first 200
+	// Produced counts records converted on writing, and ProducedBytes their size as the producer sent them.
+	Produced, ProducedBytes int64
+	// Fetched counts records converted on reading, and FetchedBytes their size as the consumer got them.
+	Fetched, FetchedBytes int64
+	// Version is the version of the last request that caused a conversion.
+	Version int16
+}
 
 // Conversions lists the client ids that have caused conversions since the start: consumers before Fetch version 4,
 // producers before Produce version 3, and clients of a topic that stores an old format (message.format.version). At
 // most 200 ids are counted separately.
-func (b *Broker) Conversions() []Conversions { return b.conversions.Stats() }
+func (b *Broker) Conversions() []Conversions {
+	all := []Conversions{}
+	for _, s := range b.conversions.Stats() {
+		all = append(all, Conversions(s))
+	}
+	return all
+}
 
 // CleanerStats counts the work of compaction since the start.
-type CleanerStats = maintenance.CleanerStats
+type CleanerStats struct {
+	Rounds         int64 // logs that were compacted
+	Failures       int64 // rounds that failed
+	Damaged        int64 // partitions that are skipped because their logs are corrupt
+	Seconds        float64
+	BytesRead      int64
+	BytesWritten   int64
+	RecordsRead    int64
+	RecordsRemoved int64
+	SegmentsGone   int64 // segments that were merged into others
+	LargestIndex   int64 // size in bytes of the largest key index
+}
 
 // CleanerStats returns the counters of compaction.
-func (b *Broker) CleanerStats() CleanerStats { return b.maintenance.CleanerStats() }
+func (b *Broker) CleanerStats() CleanerStats { return CleanerStats(b.maintenance.CleanerStats()) }

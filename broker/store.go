@@ -19,47 +19,48 @@ import (
 	"gregor/log/logdir"
 )
 
-// openStore locks the log directories, opens the metadata and then the logs, and fills the catalog. Clients see none of
-// it yet.
-func (b *Broker) openStore(ctx context.Context) error {
+// openStore locks the log directories, opens the metadata and then the logs, and fills the catalog. It returns the
+// topics as they are stored and, with ZooKeeper, the queue to which failed logs are reported.
+func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *treewatch.Queue, error) {
 	location, err := metadatadir.ForStart(b.fs, b.conf, b.logger)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	b.metadataDir = location.Dir
 	found, err := b.lookForKafka(ctx, location)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	plan := &logPlan{settings: b.configuration}
+	plan := &logPlan{settings: b.settings}
 	options := b.logDirOptions(plan, location.Dir)
 	options.Locked = func(d *logdir.Set) error { return b.planLogs(ctx, plan, d, location, found) }
 	var events *treewatch.Queue
 	if b.usesZooKeeper() {
 		if options.ClusterID, options.BrokerID, err = b.openZooKeeper(ctx); err != nil {
-			return err
+			return nil, nil, err
 		}
 		events = treewatch.NewQueue(b.tree, b.logger)
 		options.Offline = membership.LogFailureReporter(events)
 	}
 	unused := b.unusedLogDirs()
 	if b.dir, err = logdir.OpenSet(options); err != nil {
-		return err
+		return nil, nil, err
 	}
 	for _, dir := range unused {
-		b.logger.Info("data directory is new; if you expected existing data here, check log.dirs", "dir", metadatadir.Absolute(dir))
+		b.logger.Info("data directory is new; if you expected existing data here, check log.dirs",
+			"dir", metadatadir.Absolute(dir))
 	}
 	if err := location.Record(b.fs); err != nil {
 		b.logger.Warn("cannot record where the metadata is; the next start tries again", "error", err)
 	}
-	if err := b.openTopics(ctx, plan); err != nil {
-		return err
+	if err := b.openTopics(plan); err != nil {
+		return nil, nil, err
 	}
-	b.startCluster(ctx, events)
 	if n := len(b.dir.Partitions()); n > 0 && !b.dir.WasClean() {
 		b.logger.Info("last stop was not clean: syncing what was recovered before clients are served", "partitions", n)
 	}
-	return b.dir.Sync(ctx) // so that the first client finds the high watermarks where they were
+	// The sync lets the first client find the high watermarks where they were.
+	return plan.topics, events, b.dir.Sync(ctx)
 }
 
 // unusedLogDirs returns the log directories that no broker has written to. A typo in log.dirs, or a disk that is not
@@ -89,7 +90,7 @@ func (b *Broker) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOpti
 			BrokerID:           b.conf.NodeID,
 			Logger:             b.levels.Logger(logOfStore),
 			Now:                b.now,
-			Parallel:           b.configuration.RecoveryThreads(),
+			Parallel:           b.settings.RecoveryThreads(),
 			FastBoot:           b.conf.FastBoot,
 			FileDeleteDelay:    deleteDelay(b.conf.Defaults.FileDeleteDelayMs),
 			CheckpointInterval: b.conf.FlushOffsetCheckpointInterval,
@@ -115,7 +116,7 @@ func (b *Broker) planLogs(
 	if plan.kafkaMetadataDir, err = b.finishHandover(topics); err != nil {
 		return err
 	}
-	d.SetParallel(b.configuration.RecoveryThreads())
+	d.SetParallel(b.settings.RecoveryThreads())
 	return plan.setTopics(topics, b.nodeID)
 }
 
@@ -166,7 +167,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 		CheckConfig:    b.checkTopicConfig,
 		Shared:         b.usesZooKeeper(),
 		MaxReplication: 1,
-		Cordoned:       b.configuration.AllCordoned,
+		Cordoned:       b.settings.AllCordoned,
 		KnownID:        b.replicas.KnownID,
 		Now:            b.now,
 		Logger:         b.levels.Logger(logOfController),
@@ -174,7 +175,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 }
 
 func (b *Broker) checkTopicConfig(overrides map[string]string) error {
-	_, err := b.settings().Topic(overrides)
+	_, err := b.settings.Current().Topic(overrides)
 	return err
 }
 
@@ -182,9 +183,8 @@ func (b *Broker) checkTopicConfig(overrides map[string]string) error {
 func (b *Broker) readMetadata(ctx context.Context, controllerID int32) ([]controller.Topic, error) {
 	self := cluster.Broker{ID: b.nodeID, Node: meta.BrokerNode{Endpoints: b.listeners.Endpoints(), Rack: b.conf.Rack}}
 	b.cluster.Set(&cluster.Snapshot{Self: b.nodeID, Controller: controllerID, Brokers: []cluster.Broker{self}})
-	b.clusterID = b.control.ClusterID()
-	if err := b.loadSettings(ctx); err != nil {
-		return nil, err
+	if err := b.settings.Load(ctx, b.control, b.nodeID); err != nil {
+		return nil, fmt.Errorf("reading the broker's configuration: %w", err)
 	}
 	topics, err := b.control.Load(ctx)
 	if err != nil {
@@ -193,8 +193,8 @@ func (b *Broker) readMetadata(ctx context.Context, controllerID int32) ([]contro
 	return topics, nil
 }
 
-// openTopics fills the catalog and finishes the deletions that a stop has interrupted.
-func (b *Broker) openTopics(ctx context.Context, plan *logPlan) error {
+// openTopics fills the catalog.
+func (b *Broker) openTopics(plan *logPlan) error {
 	b.warnOfMissing(plan.replicas)
 	if err := b.replicas.Open(b.nodeID, b.dir, b.control.TopicConfig, plan.topics); err != nil {
 		return err
@@ -203,11 +203,7 @@ func (b *Broker) openTopics(ctx context.Context, plan *logPlan) error {
 		b.logger.Warn("partitions in the log directories belong to no topic of the metadata; they stay on the disk and "+
 			"are not served", "partitions", len(strays), "first", strays[0].String(), "metadata", b.Metadata())
 	}
-	b.topics = b.newTopicAdmin()
-	if b.usesZooKeeper() {
-		return nil // the deletions are up to the controller
-	}
-	return b.topics.ResumeDeletions(ctx, plan.topics)
+	return nil
 }
 
 // warnOfMissing logs replicas that are about to start empty: a crash has interrupted their creation, or their data is

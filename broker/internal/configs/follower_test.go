@@ -1,6 +1,7 @@
 package configs_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,8 @@ import (
 func TestFollower(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
 	c, f, now := b.Dial(), brokertest.Part[*configs.Follower](b), time.Now()
+	noTopics := func(context.Context, []string) error { return nil }
+	f.Topics = configs.TopicRefresher{Catalog: b.Replicas().Catalog(), ByName: noTopics}
 	f.Now = func() time.Time { return now }
 	follow := func(when, want string, notifications int) {
 		t.Helper()

@@ -1,0 +1,66 @@
+package metadata
+
+import (
+	"context"
+	"regexp"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/features"
+)
+
+// rebootstrapRequired is REBOOTSTRAP_REQUIRED (KIP-1102).
+const rebootstrapRequired = 129
+
+// softwareName matches what Kafka accepts as the name and the version of a client's software (KIP-511).
+var softwareName = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
+
+// Versions serves ApiVersions. All fields are required.
+type Versions struct {
+	ClusterID string
+	NodeID    int32
+	Router    *api.Router
+	Features  *features.Levels
+	// WantsTelemetry reports whether the telemetry APIs are to be listed.
+	WantsTelemetry func() bool
+}
+
+// Routes returns the route of ApiVersions. Package wire answers newer versions itself, with UNSUPPORTED_VERSION.
+func (v *Versions) Routes() []api.Route {
+	return []api.Route{{Key: kmsg.ApiVersions, MaxVersion: 5, Handle: api.Respond(v.handle)}}
+}
+
+// handle lists every API from version 0. That also matters to new clients: librdkafka infers the compression codecs
+// that it may use from the range of Produce.
+func (v *Versions) handle(_ context.Context, _ api.Request, r *kmsg.ApiVersionsRequest) kmsg.Response {
+	resp := kmsg.NewPtrApiVersionsResponse()
+	resp.ErrorCode = v.check(r)
+	v.Features.Describe(resp, r.Version)
+	telemetry := v.WantsTelemetry()
+	for _, route := range v.Router.Routes() {
+		if !telemetry && (route.Key == kmsg.GetTelemetrySubscriptions || route.Key == kmsg.PushTelemetry) {
+			continue
+		}
+		key := kmsg.NewApiVersionsResponseApiKey()
+		key.ApiKey, key.MaxVersion = route.Key.Int16(), route.MaxVersion
+		resp.ApiKeys = append(resp.ApiKeys, key)
+	}
+	return resp
+}
+
+// check validates the client's software, from v3, and the cluster and node that it expects, from v5.
+func (v *Versions) check(r *kmsg.ApiVersionsRequest) (errorCode int16) {
+	switch {
+	case r.Version < 3:
+	case !softwareName.MatchString(r.ClientSoftwareName) || !softwareName.MatchString(r.ClientSoftwareVersion):
+		return kerr.InvalidRequest.Code
+	case r.Version < 5:
+	case (r.ClusterID == nil) != (r.NodeID == -1):
+		return kerr.InvalidRequest.Code
+	case r.ClusterID != nil && (*r.ClusterID != v.ClusterID || r.NodeID != v.NodeID):
+		return rebootstrapRequired
+	}
+	return 0
+}

@@ -1,0 +1,105 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/broker/internal/testhook"
+	"gregor/log/logdir"
+)
+
+// ErrStarted is returned by a second Start, and by a Start after Shutdown.
+var ErrStarted = errors.New("broker was started or shut down before; make a new one")
+
+// Start opens the data directories, recovers the logs and listens. When it returns, clients are being served. After
+// an error, nothing is left open. Cancelling ctx ends the start, but not a broker that has started.
+func (b *Broker) Start(ctx context.Context) (err error) {
+	if !b.started.CompareAndSwap(false, true) {
+		return ErrStarted
+	}
+	defer func() {
+		if err != nil {
+			b.closeAll(ctx, (*logdir.Set).Close)
+		}
+	}()
+	if b.monitor != nil { // first, so that health checks are answered during recovery
+		if err := b.monitor.Listen(); err != nil {
+			return err
+		}
+	}
+	if b.server, err = b.newServer(); err != nil {
+		return err
+	}
+	stored, events, err := b.openStore(ctx)
+	if err != nil {
+		return err
+	}
+	testhook.Visit(ctx, &b.levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
+		&b.maintenance, &b.server, &b.tree, &b.control, &b.dir, new(b.replicas.Catalog()), new(testhook.Kill(b.kill)))
+	if err := b.startServices(ctx, stored, events); err != nil {
+		return err
+	}
+	b.server.Serve()
+	b.maintenance.Start(b.dir)
+	return nil
+}
+
+// Done is closed when the broker has stopped.
+func (b *Broker) Done() <-chan struct{} { return b.done }
+
+// Shutdown stops the broker cleanly. It stops accepting connections, answers waiting requests, closes the connections,
+// syncs the logs and marks them clean. ctx bounds the wait for the connections; the logs are closed in any case.
+func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*logdir.Set).Close) }
+
+// kill implements testhook.Kill.
+func (b *Broker) kill() error {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	err := b.shutdown(ctx, func(dir *logdir.Set) error {
+		dir.Abandon()
+		return nil
+	})
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
+}
+
+func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error) (err error) {
+	b.started.Store(true) // no Start after this
+	b.stop.Do(func() {
+		b.maintenance.Stop()
+		err = b.closeAll(ctx, closeLogs)
+		close(b.done)
+	})
+	return err
+}
+
+// closeAll closes whatever is open, from the connections down to the disk, and returns the first error.
+func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error) (first error) {
+	keep := func(what string, err error) {
+		if err != nil && first == nil {
+			first = fmt.Errorf("%s: %w", what, err)
+		}
+	}
+	if b.monitor != nil {
+		b.monitor.Detach()
+		defer b.monitor.Close()
+	}
+	if b.server != nil {
+		keep("closing connections", b.server.Shutdown(ctx))
+	}
+	for _, stop := range slices.Backward(b.stops) {
+		stop()
+	}
+	b.stops = nil
+	if b.dir != nil {
+		keep("closing "+b.conf.LogDir, closeLogs(b.dir))
+	}
+	if b.tree != nil {
+		keep("closing the metadata tree", b.tree.Close())
+	}
+	return first
+}

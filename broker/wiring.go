@@ -1,0 +1,218 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/access"
+	"gregor/broker/internal/clientmetrics"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/configs"
+	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/features"
+	"gregor/broker/internal/fetch"
+	"gregor/broker/internal/groups"
+	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/logdirs"
+	"gregor/broker/internal/logoffsets"
+	"gregor/broker/internal/metadata"
+	"gregor/broker/internal/produce"
+	"gregor/broker/internal/quotas"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/testhook"
+	"gregor/broker/internal/topics"
+	"gregor/broker/internal/transactions"
+	"gregor/broker/internal/treewatch"
+)
+
+// startServices builds the packages that serve requests on top of the open store, gives each what it uses, and adds
+// their routes. It then binds the listeners and joins the cluster.
+func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, events *treewatch.Queue) error {
+	levels, err := features.Load(ctx, b.control, b.logger)
+	if err != nil {
+		return err
+	}
+	telemetry, err := clientmetrics.Load(ctx, b.control, b.conf, b.logger)
+	if err != nil {
+		return err
+	}
+	b.router.Add(levels.Routes()...)
+	b.router.Add(telemetry.Routes()...)
+	b.subscribe()
+
+	others := cluster.NewClient(b.cluster, b.conf.InterBrokerListener)
+	testhook.Visit(ctx, &others)
+	b.stops = append(b.stops, func() { others.Close() })
+	admin := b.serveTopics(others)
+	if !b.usesZooKeeper() { // there, the active controller does it
+		if err := admin.ResumeDeletions(ctx, stored); err != nil {
+			return err
+		}
+	}
+	follower, err := b.serveConfigs(ctx, admin, telemetry)
+	if err != nil {
+		return err
+	}
+	diskAlarm := replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
+	consumerGroups, txns := b.startCoordinators(admin, others, diskAlarm)
+	b.serveRecords(txns, diskAlarm)
+	b.serveDiscovery(admin, levels, telemetry)
+	member := b.serveCluster(ctx, events, admin, follower, levels)
+	testhook.Visit(ctx, &levels, &telemetry, &admin, &follower, &consumerGroups, &txns, &member)
+
+	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
+		return err
+	}
+	if member != nil {
+		if err := b.joinCluster(ctx, member); err != nil {
+			return err
+		}
+	}
+	b.attachMonitor(telemetry, consumerGroups, txns)
+	return nil
+}
+
+// subscribe passes changes of settings and topics on to the parts that keep a copy or a timer.
+func (b *Broker) subscribe() {
+	b.settings.Subscribe(func(s *config.Server) {
+		b.quotas.SetAcceptRates(listeners.AcceptRates(s))
+		b.server.SetLimits(listeners.Limits(s, b.logger))
+		b.dir.SetParallel(b.settings.RecoveryThreads())
+	})
+	b.settings.OnChange(b.replicas.ApplySettings)
+	b.settings.OnChange(b.maintenance.ConfigChanged)
+	b.replicas.Observe(replica.Observer{
+		TopicAdded:    func(*replica.Topic, bool) { b.maintenance.TopicsChanged() },
+		ConfigChanged: func(*replica.Topic) { b.maintenance.ConfigChanged() },
+	})
+}
+
+func (b *Broker) serveTopics(others cluster.Client) *topics.Admin {
+	admin := topics.New(topics.Config{
+		Replicas:   b.replicas,
+		Controller: b.control,
+		Cluster:    b.cluster,
+		Peers:      others,
+		Quotas:     b.quotas,
+		Settings:   b.settings.Current,
+		Logger:     b.logger,
+		Policy: topics.Policy{
+			AutoCreate: b.conf.AutoCreateTopics,
+			Delete:     b.conf.DeleteTopics,
+			Internal:   []controller.NewTopic{groups.Topic(b.conf), transactions.Topic(b.conf)},
+		},
+	})
+	b.router.Add(admin.Routes()...)
+	b.router.Add(logdirs.Routes(b.dir, b.conf.LogDirs, b.replicas.Catalog(), b.settings.Cordoned, b.logger)...)
+	return admin
+}
+
+// serveConfigs returns the follower that applies what other brokers of a cluster change.
+func (b *Broker) serveConfigs(
+	ctx context.Context, admin *topics.Admin, telemetry *clientmetrics.Receiver,
+) (*configs.Follower, error) {
+	clientQuotas, err := quotas.Load(ctx, b.control, b.quotas, b.logger)
+	if err != nil {
+		return nil, err
+	}
+	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, nil, b.logger)
+	if err != nil {
+		return nil, err
+	}
+	handlers := &configs.Handlers{
+		NodeID:        b.nodeID,
+		Settings:      b.settings,
+		Catalog:       b.replicas.Catalog(),
+		AlterTopic:    admin.AlterConfig,
+		Groups:        groupConfigs,
+		ClientMetrics: telemetry.Subscriptions,
+		Levels:        b.levels,
+		Logger:        b.logger,
+	}
+	b.router.Add(handlers.Routes()...)
+	b.router.Add(clientQuotas.Routes()...)
+	b.router.Add(access.Routes(b.control, clientQuotas.Entities, b.logger)...)
+	return &configs.Follower{
+		Tree:          b.tree,
+		Controller:    b.control,
+		Logger:        b.logger,
+		Now:           b.now,
+		Brokers:       b.settings,
+		Entities:      clientQuotas.Entities,
+		Groups:        groupConfigs,
+		ClientMetrics: telemetry.Subscriptions,
+	}, nil
+}
+
+func (b *Broker) startCoordinators(
+	admin *topics.Admin, others cluster.Client, diskAlarm *replica.DiskAlarm,
+) (*groups.Coordinator, *transactions.Coordinator) {
+	runtime := coordinator.Config{
+		Catalog:        b.replicas.Catalog(),
+		Logger:         b.logger,
+		Now:            b.now,
+		CreateTopic:    admin.Ensure,
+		PartitionCount: b.control.PartitionCount,
+	}
+	txns := transactions.New(transactions.Config{
+		Config:              runtime,
+		Settings:            b.settings.Current,
+		Cluster:             b.cluster,
+		Peers:               others,
+		DiskAlarm:           diskAlarm,
+		AllocateProducerIDs: b.control.AllocateProducerIDs,
+	})
+	consumerGroups := groups.New(groups.Config{Config: runtime, Settings: b.conf, Transactions: txns})
+	b.replicas.Observe(consumerGroups.Observer())
+	b.replicas.Observe(txns.Observer())
+	consumerGroups.Start()
+	txns.Start(consumerGroups)
+	b.stops = append(b.stops, consumerGroups.Stop, txns.Stop)
+
+	finder := &coordinator.Finder{
+		ByKeyType: map[int8]coordinator.Locator{coordinator.GroupKey: consumerGroups, coordinator.TransactionKey: txns},
+		Cluster:   b.cluster,
+		Node:      b.listeners.Node,
+		Logger:    b.logger,
+	}
+	b.router.Add(finder.Routes()...)
+	b.router.Add(consumerGroups.Routes()...)
+	b.router.Add(txns.Routes()...)
+	return consumerGroups, txns
+}
+
+func (b *Broker) serveRecords(txns *transactions.Coordinator, diskAlarm *replica.DiskAlarm) {
+	catalog := b.replicas.Catalog()
+	b.router.Add(produce.New(produce.Config{
+		Catalog:      catalog,
+		Transactions: txns,
+		Conversions:  b.conversions,
+		CountTraffic: b.monitor != nil,
+		DiskAlarm:    diskAlarm,
+		Now:          b.now,
+	}).Routes()...)
+	b.router.Add(fetch.New(catalog, b.quotas, b.conversions, b.conf).Routes()...)
+	b.router.Add(logoffsets.New(catalog, b.dir, b.maintenance.CheckRetention, b.logger).Routes()...)
+}
+
+func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, telemetry *clientmetrics.Receiver) {
+	versions := &metadata.Versions{
+		ClusterID:      b.ClusterID(),
+		NodeID:         b.nodeID,
+		Router:         b.router,
+		Features:       levels,
+		WantsTelemetry: telemetry.Advertised,
+	}
+	handlers := &metadata.Handlers{
+		ClusterID:            b.ClusterID(),
+		Catalog:              b.replicas.Catalog(),
+		Cluster:              b.cluster,
+		Listeners:            b.listeners,
+		MaxPartitionsPerPage: b.conf.DescribedPartitions,
+		AutoCreate:           admin.AutoCreate,
+	}
+	b.router.Add(versions.Routes()...)
+	b.router.Add(handlers.Routes()...)
+}

@@ -1,0 +1,93 @@
+package broker
+
+import (
+	"context"
+	"strconv"
+
+	"gregor/broker/internal/activecontroller"
+	"gregor/broker/internal/configs"
+	"gregor/broker/internal/control"
+	"gregor/broker/internal/features"
+	"gregor/broker/internal/membership"
+	"gregor/broker/internal/testhook"
+	"gregor/broker/internal/topics"
+	"gregor/broker/internal/treewatch"
+	"gregor/broker/internal/zookeeper"
+	"gregor/broker/peers"
+)
+
+// serveCluster builds the parts that only a broker on ZooKeeper has. It returns nil for any other.
+func (b *Broker) serveCluster(
+	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configs.Follower,
+	levels *features.Levels,
+) *membership.Member {
+	var test testhook.Cluster
+	testhook.Visit(ctx, &test)
+	session, shared := b.tree.(zookeeper.Tree)
+	if !shared && !test.Controlled {
+		return nil
+	}
+	fence := control.NewFence(b.control, b.cluster)
+	active := activecontroller.New(activecontroller.Config{
+		Tree:         session,
+		Metadata:     b.control,
+		Events:       events,
+		Replicas:     b.replicas,
+		Topics:       admin,
+		Cluster:      b.cluster,
+		Fence:        fence,
+		Dialer:       peers.Dialer{Listener: b.conf.InterBrokerListener, ClientID: strconv.Itoa(int(b.nodeID))},
+		UncleanStart: !b.dir.WasClean(),
+		Logger:       b.logger,
+	})
+	b.router.Add(control.Routes(b.replicas, fence, b.logger)...)
+	b.router.Add(active.Routes()...)
+	testhook.Visit(ctx, &fence, &active, &events)
+	if !shared {
+		return nil
+	}
+	admin.SetAnnouncer(active)
+	member := membership.New(membership.Config{
+		Tree:     session,
+		Metadata: b.control,
+		Events:   events,
+		Active:   active,
+		Replicas: b.replicas,
+		Cluster:  b.cluster,
+		Logger:   b.logger,
+		Registration: membership.Registration{
+			Endpoints:         b.listeners.Registered,
+			CheckNotMoved:     func(ctx context.Context) error { return checkMoved(ctx, session, b.Metadata()) },
+			Fence:             fence,
+			ConnectionTimeout: b.conf.ZooKeeper.ConnectionTimeout,
+		},
+		Settings: membership.Settings{
+			Follow:          follower.Follow,
+			Reset:           follower.Reset,
+			RefreshFeatures: levels.Refresh,
+			FeaturesPath:    features.Path,
+		},
+	})
+	follower.Topics = configs.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
+	b.stops = append(b.stops, member.Leave)
+	return member
+}
+
+// joinCluster registers the broker. Clients that connect meanwhile wait, because a broker that is about to become the
+// controller would reject their requests.
+func (b *Broker) joinCluster(ctx context.Context, member *membership.Member) error {
+	if b.monitor != nil {
+		b.monitor.Starting("registering in the cluster")
+	}
+	if err := b.listeners.CheckPeers(ctx); err != nil {
+		return err
+	}
+	if err := member.Join(ctx); err != nil {
+		return err
+	}
+	var test testhook.Cluster
+	if testhook.Visit(ctx, &test); !test.Paused {
+		member.Start()
+	}
+	return nil
+}
