@@ -1,38 +1,134 @@
 package policy
 
+import "strings"
+
 // brokerImports has the rows of mayImport for the broker.
 func brokerImports() map[string][]string {
-	return map[string][]string{
+	rows := map[string][]string{
 		"broker": {"broker", "wire", "log"},
-		// Parts of the broker see neither sockets nor files unless they are named here.
+		// The public packages below broker see neither sockets nor files unless they are named here.
 		"broker/":      {"broker/"},
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"}, // reads and writes files of Kafka's metadata
 		"broker/adopt": {"broker/", "log"},                  // looks into data directories
+	}
+	const prefix = "broker/internal/"
+	for name, row := range internalImports() {
+		allowed := strings.Fields(row.public)
+		for _, sibling := range strings.Fields(row.internal) {
+			allowed = append(allowed, prefix+sibling)
+		}
+		rows[prefix+name] = allowed
+	}
+	return rows
+}
 
-		"broker/internal/handover": {"broker/config", "broker/kraft", "log/logdir", "log/vfs"},
-		"broker/internal/textfile": {},
-		"broker/internal/api": {
-			"broker/quota", "wire",
+// internalRow lists what a package below broker/internal may import: its siblings, and the module's public packages.
+type internalRow struct{ internal, public string }
+
+func internalImports() map[string]internalRow {
+	return map[string]internalRow{
+		// Requests about records.
+		"produce": {
+			"api conversion kafkaerr replica transactions",
+			"broker/config broker/txn log log/batch log/producer wire",
 		},
-		"broker/internal/cluster": {
-			"broker/meta", "broker/peers",
+		"fetch": {
+			"api conversion kafkaerr replica syncbarrier",
+			"broker/config broker/fetchsession broker/quota log log/batch wire",
 		},
-		"broker/internal/kafkaerr": {
-			"broker/controller", "broker/meta", "log", "log/batch", "log/logdir", "log/producer",
+		"logoffsets":  {"api kafkaerr replica syncbarrier", "broker/controller log log/logdir wire"},
+		"syncbarrier": {"api replica", "log wire"},
+		"conversion":  {"api", ""},
+
+		// Coordinators.
+		"groups": {
+			"api coordinator replica transactions",
+			"broker/config broker/controller broker/group broker/txn log/batch log/producer wire",
 		},
-		"broker/internal/loglimit": {},
-		"broker/internal/replica": {
-			"broker/config", "broker/controller", "broker/internal/cluster", "broker/internal/loglimit", "log",
-			"log/logdir",
+		"transactions": {
+			"api cluster coordinator kafkaerr loglimit replica",
+			"broker/config broker/controller broker/peers broker/twophase broker/txn log/batch log/producer wire",
 		},
-		"broker/internal/kafkatest": {
-			"log/batch",
+		"coordinator": {
+			"api cluster kafkaerr listeners loglimit replica",
+			"broker/controller log log/batch wire",
 		},
-		"broker/internal/brokertest": {
-			"broker", "broker/controller", "broker/internal/cluster", "broker/internal/kafkatest",
-			"broker/internal/replica", "broker/internal/testhook", "broker/meta", "log/vfs", "log/vfs/faultfs",
+
+		// Topics.
+		"metadata": {"api cluster features kafkaerr listeners replica", "broker/controller"},
+		"topics": {
+			"api cluster kafkaerr loglimit replica",
+			"broker/config broker/controller broker/meta broker/quota log/logdir",
 		},
-		"broker/internal/testhook": {},
+		"logdirs":     {"api kafkaerr replica", "log/logdir"},
+		"maintenance": {"loglimit replica", "broker/config log log/compact log/logdir"},
+		"replica": {
+			"cluster loglimit topiclock",
+			"broker/config broker/controller broker/meta log log/logdir",
+		},
+		"topiclock": {"", ""},
+
+		// Cluster.
+		"membership": {
+			"activecontroller cluster control replica treewatch zookeeper",
+			"broker/controller broker/meta",
+		},
+		"activecontroller": {
+			"api cluster control kafkaerr loglimit replica topics treewatch zookeeper",
+			"broker/controller broker/meta broker/peers",
+		},
+		"control": {
+			"api cluster kafkaerr loglimit replica",
+			"broker/controller broker/meta broker/peers log/logdir wire",
+		},
+		"treewatch": {"loglimit", "broker/meta"},
+		"zookeeper": {"textfile", "broker/config broker/meta broker/meta/zk"},
+		"cluster":   {"", "broker/meta broker/peers"},
+
+		// Configuration.
+		"configs": {
+			"api configsync kafkaerr replica settings",
+			"broker/config broker/controller broker/loglevel broker/meta",
+		},
+		"settings":  {"configsync kafkaerr listeners", "broker/config broker/controller"},
+		"listeners": {"cluster kafkaerr", "broker/config broker/controller broker/meta broker/peers wire"},
+		"quotas":    {"api configsync kafkaerr", "broker/controller broker/quota"},
+		"features":  {"api kafkaerr", "broker/controller"},
+		"clientmetrics": {
+			"api configsync kafkaerr",
+			"broker/config broker/controller broker/telemetry log/batch",
+		},
+		"access":     {"api configsync kafkaerr", "broker/controller broker/quota"},
+		"configsync": {"keylock", "broker/controller broker/meta broker/quota"},
+		"keylock":    {"", ""},
+
+		// Monitoring.
+		"monitoring": {
+			"cluster conversion lag maintenance replica",
+			"broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
+		},
+		"lag": {"cluster replica", "log log/batch log/logdir"},
+
+		// Start.
+		"metadatadir": {
+			"handover",
+			"broker/adopt broker/config broker/controller broker/kraft broker/meta log/logdir log/vfs",
+		},
+		"handover": {"", "broker/config broker/kraft log/logdir log/vfs"},
+		"textfile": {"", ""},
+
+		// Shared by handlers.
+		"api":      {"", "broker/quota wire"},
+		"kafkaerr": {"", "broker/controller broker/meta log log/batch log/logdir log/producer"},
+		"loglimit": {"", ""},
+
+		// Tests.
+		"brokertest": {
+			"cluster groups kafkatest membership replica settings testhook transactions treewatch zookeeper",
+			"broker broker/config broker/controller broker/meta log/vfs log/vfs/faultfs",
+		},
+		"kafkatest": {"", "broker/peers broker/quota broker/twophase log/batch"},
+		"testhook":  {"", ""},
 	}
 }
 
@@ -40,9 +136,15 @@ func brokerImports() map[string][]string {
 func brokerForbiddenImports() map[string][]string {
 	return map[string][]string{
 		"broker/": {"net", "net/http", "os/exec"},
-		// These open connections.
-		"broker/internal/kafkatest": {"net/http", "os/exec"},
-		"broker/peers":              {"net/http", "os/exec"},
-		"broker/meta/zk":            {"net/http", "os/exec"},
+		// These open connections or handle their addresses.
+		"broker/peers":                  {"net/http", "os/exec"},
+		"broker/meta/zk":                {"net/http", "os/exec"},
+		"broker/internal/conversion":    {"net/http", "os/exec"},
+		"broker/internal/groups":        {"net/http", "os/exec"},
+		"broker/internal/listeners":     {"net/http", "os/exec"},
+		"broker/internal/clientmetrics": {"net/http", "os/exec"},
+		"broker/internal/monitoring":    {"os/exec"},
+		"broker/internal/brokertest":    {"os/exec"},
+		"broker/internal/kafkatest":     {"net/http", "os/exec"},
 	}
 }

@@ -1,0 +1,38 @@
+package policy
+
+import (
+	"go/ast"
+	"go/types"
+	"path"
+	"testing"
+)
+
+// Package broker can import everything, so code would gather there if nothing stopped it.
+func TestBrokerOnlyConnectsTheParts(t *testing.T) {
+	const maxLines, maxFields = 3000, 25
+	lines, fields := 0, 0
+	for _, f := range scan(t) {
+		if f.test || path.Dir(f.name) != "broker" {
+			continue
+		}
+		lines += f.lines
+		for node := range ast.Preorder(f.syntax) {
+			switch node := node.(type) {
+			case *ast.TypeSpec:
+				if node.Name.Name == "Broker" {
+					fields = node.Type.(*ast.StructType).Fields.NumFields()
+				}
+			case *ast.StructType:
+				for _, field := range node.Fields.List {
+					if types.ExprString(field.Type) == "*Broker" {
+						t.Errorf("%s:%d: a struct holds a *Broker\n\tfix: give it what it uses", f.name, f.line(field))
+					}
+				}
+			}
+		}
+	}
+	if lines > maxLines || fields == 0 || fields > maxFields {
+		t.Errorf("package broker has %d lines (at most %d) and Broker %d fields (at most %d)\n"+
+			"\tfix: move a job to a package below broker/internal", lines, maxLines, fields, maxFields)
+	}
+}
