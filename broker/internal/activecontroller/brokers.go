@@ -135,15 +135,30 @@ func (t *term) publishBrokers(ctx context.Context, live *cluster.Snapshot) error
 }
 
 // announceBrokers tells the other brokers who is live, and asks those that are back to delete what they have missed.
+// A restarted broker is withheld while a topic of the backlog may still name it as the leader: it would be told to lead
+// under its old epoch, and its followers would drop the records that it has lost.
 func (t *term) announceBrokers(live *cluster.Snapshot) {
-	if live == t.announced {
+	if live == t.announced && len(t.withheld) == 0 {
 		return
 	}
-	brokers := make([]peers.Broker, len(live.Brokers))
-	for i, b := range live.Brokers {
-		brokers[i] = peers.Broker{ID: b.ID, Epoch: b.Epoch, Endpoints: b.Node.Endpoints, Rack: b.Node.Rack}
+	withheld := map[int32]bool{}
+	for _, w := range t.backlog {
+		for _, id := range w.left {
+			if live.IsLive(id) {
+				withheld[id] = true
+			}
+		}
+	}
+	if live == t.announced && maps.Equal(withheld, t.withheld) {
+		return
+	}
+	var brokers []peers.Broker
+	for _, b := range live.Brokers {
+		if !withheld[b.ID] {
+			brokers = append(brokers, peers.Broker{ID: b.ID, Epoch: b.Epoch, Endpoints: b.Node.Endpoints, Rack: b.Node.Rack})
+		}
 	}
 	t.announcer.SetBrokers(brokers)
 	t.topics.AnnounceDeletions()
-	t.announced = live
+	t.announced, t.withheld = live, withheld
 }

@@ -100,12 +100,17 @@ func (t *term) handleISRChanges(ctx context.Context) error {
 // handleLogDirEvents sends brokers with a failed directory all their partitions again. Their responses say which
 // replicas are offline.
 func (t *term) handleLogDirEvents(ctx context.Context) error {
+	seen := map[int32]bool{} // a broker may leave a notification for each of its logs
 	return t.consume(ctx, meta.LogDirEventsPath, func(path string, data []byte) {
 		event, err := meta.DecodeLogDirEvent(data)
 		if err != nil {
 			t.logger.Warn("notification of a lost log directory cannot be read", "node", path, "error", err)
 			return
 		}
+		if seen[event.Broker] {
+			return
+		}
+		seen[event.Broker] = true
 		for _, name := range t.topicsOn([]int32{event.Broker}) {
 			t.addToBacklog(name).announce = true
 		}

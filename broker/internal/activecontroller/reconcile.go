@@ -91,11 +91,11 @@ func (t *term) reconcile(ctx context.Context, names []string, brokers *cluster.S
 	if err := t.apply(ctx, updates(changes, t.nextOffline)); err != nil {
 		return err
 	}
-	t.announceBrokers(brokers)
-	t.announcer.Announce(news...)
 	for _, name := range names {
 		delete(t.backlog, name)
 	}
+	t.announceBrokers(brokers)
+	t.announcer.Announce(news...)
 	return t.updateWatches(ctx, wanted, stored)
 }
 

@@ -26,6 +26,7 @@ type term struct {
 
 	// Only the event goroutine uses these.
 	announced *cluster.Snapshot
+	withheld  map[int32]bool   // brokers of announced that the announcer does not have yet
 	backlog   map[string]*work // by topic
 
 	mu       sync.Mutex
