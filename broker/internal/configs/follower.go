@@ -50,9 +50,12 @@ func (f *Follower) Follow(ctx context.Context) (topics []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.inSync {
+	// Notifications also count after a Reset. They give the order of the changes, and may name a topic whose
+	// configuration has been read but which is not in the catalog yet.
+	if f.firstSeen != nil {
 		topics, err = f.refreshNotified(ctx, fresh)
-	} else {
+	}
+	if err == nil && !f.inSync {
 		err = f.refreshAll(ctx)
 	}
 	if err != nil {

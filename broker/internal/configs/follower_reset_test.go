@@ -1,0 +1,29 @@
+package configs_test
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/configs"
+)
+
+func TestFollowAfterResetRefreshesTopicThatIsBeingAdded(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir())
+	f := brokertest.Part[*configs.Follower](b)
+	var refreshed []string
+	record := func(_ context.Context, names []string) error {
+		refreshed = append(refreshed, names...)
+		return nil
+	}
+	f.Topics = configs.TopicRefresher{Catalog: b.Replicas().Catalog(), ByName: record}
+	if _, err := f.Follow(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	f.Reset()
+	b.Change(brokertest.ConfigNotification("topics/new"))
+	if _, err := f.Follow(t.Context()); err != nil || !slices.Contains(refreshed, "new") {
+		t.Errorf("refreshed %v, error %v", refreshed, err)
+	}
+}
