@@ -45,7 +45,7 @@ func (h *handler) handleUpdateMetadata(
 		return nil, err
 	}
 	for at, err := range failed {
-		h.logger.Error("clients cannot be changed of a partition", "topic", at.Topic, "partition", at.Partition, "error", err)
+		h.logger.Error("clients cannot be told of a partition", "topic", at.Topic, "partition", at.Partition, "error", err)
 	}
 	for name, partitions := range deleted {
 		h.replicas.MarkDeleting(name, partitions)
