@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"gregor/broker/controller"
@@ -46,7 +47,8 @@ func (m *Member) registerOnce(ctx context.Context) error {
 	if err := m.registration.CheckNotMoved(ctx); err != nil {
 		return err
 	}
-	if err := m.control.Register(ctx, m.registration.Endpoints()); err != nil {
+	endpoints := m.registration.Endpoints()
+	if err := m.control.Register(ctx, endpoints); err != nil {
 		return err
 	}
 	path := meta.BrokerPath(m.nodeID)
@@ -57,10 +59,25 @@ func (m *Member) registerOnce(ctx context.Context) error {
 		return err
 	}
 	epoch, err := m.tree.Born(ctx, path)
-	if err == nil {
-		m.registration.Fence.SetBrokerEpoch(epoch)
+	if err != nil {
+		return err
 	}
-	return err
+	m.registration.Fence.SetBrokerEpoch(epoch)
+	return m.updateEndpoints(ctx, endpoints)
+}
+
+// updateEndpoints registers a change of the listeners that came while the broker had no node to write it to.
+func (m *Member) updateEndpoints(ctx context.Context, registered []meta.Endpoint) error {
+	for {
+		current := m.registration.Endpoints()
+		if slices.Equal(current, registered) {
+			return nil
+		}
+		if err := m.control.Readdress(ctx, current); err != nil {
+			return err
+		}
+		registered = current
+	}
 }
 
 // longestExpiry returns how long a silent session can last. ZooKeeper grants at least twice its tickTime (3 s by

@@ -3,7 +3,6 @@ package membership
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"gregor/broker/controller"
 	"gregor/broker/meta"
@@ -38,12 +37,6 @@ func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
 	if path == m.settings.FeaturesPath {
 		return m.settings.RefreshFeatures(ctx)
 	}
-	if name, ok := strings.CutPrefix(path, meta.TopicConfigPath("")); ok {
-		if err := m.control.SameCluster(ctx); err != nil {
-			return err // in an emptied tree every key would seem to be at its default, and retention would follow
-		}
-		return m.refreshTopicConfig(ctx, name)
-	}
 	if m.configsMissed.Swap(false) {
 		m.settings.Reset()
 	}
@@ -54,16 +47,16 @@ func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
 	return err
 }
 
-// RefreshTopicConfigs reads and applies the overrides of topics. A topic that is locked is refreshed when it is free.
+// RefreshTopicConfigs reads and applies the overrides of topics. It waits for a topic that is locked. Otherwise a
+// lower default retention could overtake the override that was set to keep the topic's records.
 func (m *Member) RefreshTopicConfigs(ctx context.Context, names []string) error {
 	return controller.InParallel(len(names), func(i int) error { return m.refreshTopicConfig(ctx, names[i]) })
 }
 
 func (m *Member) refreshTopicConfig(ctx context.Context, name string) error {
-	locked, unlock := m.replicas.Locks().TryLock([]string{name}, meta.TopicConfigPath(name), m.configEvents.Notify)
-	defer unlock()
+	defer m.replicas.Locks().Lock(name)()
 	t := m.replicas.Catalog().ByName(name)
-	if len(locked) == 0 || t == nil {
+	if t == nil {
 		return nil
 	}
 	overrides, err := m.control.TopicConfig(ctx, name)

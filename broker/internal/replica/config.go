@@ -10,18 +10,24 @@ import (
 
 // Configure replaces the overrides of a topic. If they are invalid, nothing changes.
 func (m *Manager) Configure(t *Topic, overrides map[string]string) error {
-	m.mu.Lock()
-	err := m.configure(t, overrides)
-	m.mu.Unlock()
-	if err != nil {
-		return err
+	validated, err := m.settings().Topic(overrides)
+	if err == nil {
+		m.ConfigureValidated(t, overrides, validated)
 	}
+	return err
+}
+
+// ConfigureValidated replaces the overrides of a topic, given the configuration that their validation produced. The
+// topic gets that one if the broker's settings have since changed to conflict with them, as if they had changed later.
+func (m *Manager) ConfigureValidated(t *Topic, overrides map[string]string, validated config.Topic) {
+	m.mu.Lock()
+	m.configure(t, overrides, validated)
+	m.mu.Unlock()
 	for _, o := range m.observers {
 		if o.ConfigChanged != nil {
 			o.ConfigChanged(t)
 		}
 	}
-	return nil
 }
 
 // FollowConfig is Configure for overrides that another broker or a tool may have changed. It logs the result.
@@ -46,25 +52,21 @@ func (m *Manager) ApplySettings() {
 	}
 }
 
-func (m *Manager) applySettings(t *Topic) {
-	if err := m.configure(t, t.Overrides()); err != nil {
-		m.logger.Warn("topic keeps its configuration, which the new broker configuration does not go with",
-			"topic", t.Name, "error", err)
-	}
-}
+func (m *Manager) applySettings(t *Topic) { m.configure(t, t.Overrides(), *t.Config()) }
 
-// configure combines overrides with the current settings. The caller holds mu.
-func (m *Manager) configure(t *Topic, overrides map[string]string) error {
+// configure combines overrides with the current settings, or uses fallback if they conflict. The caller holds mu.
+func (m *Manager) configure(t *Topic, overrides map[string]string, fallback config.Topic) {
 	effective, err := m.settings().Topic(overrides)
 	if err != nil {
-		return err
+		m.logger.Warn("topic keeps its configuration, which the new broker configuration does not go with",
+			"topic", t.Name, "error", err)
+		effective = fallback
 	}
 	t.mu.Lock()
 	t.overrides = overrides
 	t.mu.Unlock()
 	t.config.Store(&effective)
 	m.configureLogs(t.Partitions())
-	return nil
 }
 
 func (m *Manager) configureLogs(partitions []*Partition) {

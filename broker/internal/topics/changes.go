@@ -112,7 +112,8 @@ func (a *Admin) AlterConfig(
 		if err != nil {
 			return err
 		}
-		if _, err := a.settings().Topic(overrides); err != nil {
+		validated, err := a.settings().Topic(overrides)
+		if err != nil {
 			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
 		}
 		if validateOnly {
@@ -121,7 +122,8 @@ func (a *Admin) AlterConfig(
 		if err := store(overrides); err != nil {
 			return err
 		}
-		return a.replicas.Configure(t, overrides)
+		a.replicas.ConfigureValidated(t, overrides, validated)
+		return nil
 	})
 }
 

@@ -17,6 +17,7 @@ type deletion struct {
 	id         [16]byte // zero if the topic has none
 	partitions int
 	// epoch is the controller epoch of this deletion. Under any other it is void: the next controller starts it again.
+	// It is negative, and the deletion void at once, if this broker resigned right after it marked the topic.
 	epoch int32
 	// waiting are the other brokers that have not deleted their replicas yet.
 	waiting map[int32]bool
@@ -114,7 +115,7 @@ func (a *Admin) Deleting(name string) bool {
 
 // deletion returns the unfinished deletion of a topic, or nil. The caller holds mu.
 func (a *Admin) deletion(name string) *deletion {
-	if d := a.deletions[name]; d != nil && d.epoch != a.control.Epoch() {
+	if d := a.deletions[name]; d != nil && (d.epoch < 0 || d.epoch != a.control.Epoch()) {
 		delete(a.deletions, name)
 	}
 	return a.deletions[name]
