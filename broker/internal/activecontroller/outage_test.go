@@ -58,7 +58,10 @@ func runCluster(t *testing.T, o *outage) {
 	here.Until("the topics are led", func() bool {
 		return there.Shows("a", "0:0:0 7:0:0")() && there.Shows("b", "7:0:0")() && there.Shows("c", "0:0:0")()
 	})
-	here.Change(meta.DeleteOp(seven, meta.AnyVersion), brokertest.ToolTopic("d", `"0":[7]`), brokertest.ToolTopic("e", `"0":[7],"1":[0]`))
+	here.Change(meta.DeleteOp(seven, meta.AnyVersion))
+	// The neighbour must not hear of e. Unlike a real member, it cannot find out that e was deleted while it was away.
+	here.Until("the other has left", func() bool { return !here.Cluster().Snapshot().IsLive(brokertest.Neighbour) })
+	here.Change(brokertest.ToolTopic("d", `"0":[7]`), brokertest.ToolTopic("e", `"0":[7],"1":[0]`))
 	here.Until("those of one are found without the other", func() bool { return here.Topic("d") != nil && here.Topic("e") != nil })
 	here.MarkForDeletion("e")
 	here.MarkForDeletion("c")
