@@ -17,7 +17,7 @@ type Spec struct {
 	TopicID [16]byte
 }
 
-// Create makes partitions, all or none, with one sync for all of them. They are durable when it returns.
+// Create makes partitions, all or none, with one sync for up to 1,000 of them. They are durable when it returns.
 func (d *Dir) Create(specs ...Spec) ([]*Partition, error) {
 	if len(specs) == 0 {
 		return nil, nil
@@ -100,22 +100,15 @@ func (d *Dir) forget(specs []Spec) error {
 	return err
 }
 
+// createBatch limits the new partitions that wait for one sync, because each holds a second file open until then.
+const createBatch = 1000
+
 // makeAll makes the directories and logs and syncs them; after an error nothing is left of them.
 func (d *Dir) makeAll(specs []Spec, made []*Partition) error {
-	files := make([]vfs.File, len(specs))
-	together := &gate{dir: d}
-	err := d.parallel(len(specs), func(i int) (err error) {
-		made[i], files[i], err = d.makeOne(specs[i], together)
-		return err
-	})
-	together.release()
-	if err == nil {
-		err = d.syncNew(made, files)
-	}
-	for _, f := range files {
-		if f != nil {
-			err = errors.Join(err, f.Close())
-		}
+	var err error
+	for from := 0; from < len(specs) && err == nil; from += createBatch {
+		to := min(from+createBatch, len(specs))
+		err = d.makeBatch(specs[from:to], made[from:to])
 	}
 	if err == nil {
 		return nil
@@ -132,6 +125,26 @@ func (d *Dir) makeAll(specs []Spec, made []*Partition) error {
 		}
 	}
 	return advise(fmt.Errorf("making partitions in %s: %w", d.opts.Dir, err))
+}
+
+// makeBatch makes partitions and syncs them together.
+func (d *Dir) makeBatch(specs []Spec, made []*Partition) error {
+	files := make([]vfs.File, len(specs))
+	together := &gate{dir: d}
+	err := d.parallel(len(specs), func(i int) (err error) {
+		made[i], files[i], err = d.makeOne(specs[i], together)
+		return err
+	})
+	together.release()
+	if err == nil {
+		err = d.syncNew(made, files)
+	}
+	for _, f := range files {
+		if f != nil {
+			err = errors.Join(err, f.Close())
+		}
+	}
+	return err
 }
 
 // makeOne makes a partition that is not durable yet. Once it returns a partition, there may be something to undo.

@@ -91,6 +91,33 @@ func TestCreateFailsAsAWhole(t *testing.T) {
 	}
 }
 
+func TestLargeCreateLimitsOpenFilesAndFailsAsAWhole(t *testing.T) {
+	disk := crashfs.New()
+	f := faultfs.New(disk)
+	d := mustOpen(t, serial(f))
+	var specs []Spec
+	for i := range int32(1000) {
+		specs = append(specs, spec("a", i))
+	}
+	var open []string
+	f.Add(faultfs.Rule{Kind: faultfs.MkdirAll, Err: syscall.ENOSPC, Match: func(op faultfs.Op) bool {
+		if !strings.Contains(op.String(), "last-0") {
+			return false
+		}
+		open = disk.OpenFiles()
+		return true
+	}})
+	_, err := d.Create(append(specs, spec("last", 0))...)
+	wantIs(t, err, syscall.ENOSPC)
+	if n := strings.Count(strings.Join(open, " "), topicIDFile); n > 0 {
+		t.Errorf("%d %s files were still open", n, topicIDFile)
+	}
+	if _, err := f.Stat(testDir + "/a-0"); err == nil {
+		t.Error("a-0 was left behind")
+	}
+	must(t, d.Close())
+}
+
 func TestThousandPartitionsAreMadeWithFewSyncs(t *testing.T) {
 	f := faultfs.New(crashfs.New())
 	d := mustOpen(t, fakeOptions(f))
