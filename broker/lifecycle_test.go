@@ -239,6 +239,11 @@ func TestSyncFails(t *testing.T) {
 	if got := c.Produce("sick", 0, one()); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Errorf("after a failed sync: error %d, want the partition offline", got.ErrorCode)
 	}
+	for _, topic := range kafkatest.Do[*kmsg.MetadataResponse](c, 9, kmsg.NewPtrMetadataRequest()).Topics {
+		if p := topic.Partitions[0]; p.Leader < 0 || (len(p.OfflineReplicas) == 1) != (*topic.Topic == "sick") {
+			t.Errorf("%s has leader %d and offline replicas %v", *topic.Topic, p.Leader, p.OfflineReplicas)
+		}
+	}
 	if got := c.Fetch("sick", 0, 0, 0); got.ErrorCode != 0 || len(kafkatest.Values(t, got.RecordBatches, 0)) != 1 || got.HighWatermark != 1 {
 		t.Errorf("fetch of what was visible: %+v", got)
 	}

@@ -55,6 +55,10 @@ func (p *Partition) Metadata(v *cluster.Snapshot) PartitionMetadata {
 			s.ISR = []int32{}
 		}
 	}
+	// A log that fails while in use keeps its leader, so that consumers can still read what was synced.
+	if p.Log != nil && p.Log.Err() != nil && !slices.Contains(s.Offline, v.Self) {
+		s.Offline = append(s.Offline, v.Self)
+	}
 	return s
 }
 

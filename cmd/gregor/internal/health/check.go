@@ -23,6 +23,7 @@ type report struct {
 	Brokers         int      `json:"brokers"`
 	Partitions      int      `json:"partitions"`
 	Offline         []string `json:"offline_partitions,omitempty"`
+	Failed          []string `json:"failed_partitions,omitempty"`
 	UnderReplicated []string `json:"under_replicated_partitions,omitempty"`
 }
 
@@ -69,14 +70,18 @@ func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
 		r.Partitions += len(t.Partitions)
 		for _, p := range t.Partitions {
 			name := fmt.Sprintf("%s-%d", *cmp.Or(t.Topic, new("")), p.Partition)
-			if p.Leader < 0 {
+			switch {
+			case p.Leader < 0:
 				r.Offline = append(r.Offline, name)
-			} else if len(p.ISR) < len(p.Replicas) {
+			case slices.Contains(p.OfflineReplicas, p.Leader):
+				r.Failed = append(r.Failed, name)
+			case len(p.ISR) < len(p.Replicas):
 				r.UnderReplicated = append(r.UnderReplicated, name)
 			}
 		}
 	}
 	slices.Sort(r.Offline)
+	slices.Sort(r.Failed)
 	slices.Sort(r.UnderReplicated)
 	switch {
 	case r.Brokers == 0:
@@ -86,6 +91,9 @@ func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
 	case len(r.Offline) > 0:
 		return r, fmt.Errorf("no leader for %s; gregor topic describe shows which brokers have the replicas",
 			abridge(r.Offline))
+	case len(r.Failed) > 0:
+		return r, fmt.Errorf("writes to %s fail after a storage failure; fix the cause that the broker logged, "+
+			"then restart it", abridge(r.Failed))
 	case strict && len(r.UnderReplicated) > 0:
 		return r, fmt.Errorf("replicas of %s are not in sync; gregor topic describe shows which",
 			abridge(r.UnderReplicated))

@@ -27,8 +27,8 @@ func Command(streams terminal.Streams) *cobra.Command {
 		SuggestFor: []string{"ping", "status"},
 		Short:      "Check that a broker is ready for clients",
 		Long: `Exits with 0 if the broker responds and has loaded its groups, there is a
-controller, and every partition has a leader. Otherwise it says why not and
-exits with 1. It connects only to the bootstrap address.`,
+controller, and every partition has a leader whose log is online. Otherwise it
+says why not and exits with 1. It connects only to the bootstrap address.`,
 		Example: `  gregor health
   gregor health --wait 30s && gregor topic create orders`,
 		ValidArgsFunction: cobra.NoFileCompletions,

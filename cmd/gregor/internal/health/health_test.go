@@ -60,3 +60,18 @@ func TestAssessUnderReplicatedCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestAssessOfflineReplica(t *testing.T) {
+	for offline, want := range map[int32]string{1: "writes to orders-0 fail", 2: "<nil>"} {
+		_, err := assess(&kmsg.MetadataResponse{
+			Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}},
+			Topics: []kmsg.MetadataResponseTopic{{
+				Topic:      new("orders"),
+				Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 1, OfflineReplicas: []int32{offline}}},
+			}},
+		}, false)
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("replica %d offline: got %v, want %s", offline, err, want)
+		}
+	}
+}

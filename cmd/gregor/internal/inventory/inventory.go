@@ -3,6 +3,7 @@ package inventory
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"sync"
 
@@ -33,6 +34,7 @@ type Partition struct {
 	Leader    int32   `json:"leader"`
 	Replicas  []int32 `json:"replicas"`
 	ISR       []int32 `json:"isr"`
+	Offline   []int32 `json:"offline_replicas,omitempty"`
 	Start     *int64  `json:"start_offset"`
 	End       *int64  `json:"end_offset"`
 	Records   *int64  `json:"records"`
@@ -77,7 +79,24 @@ func Load(ctx context.Context, s *admin.Session, names []string, internal bool) 
 			topics = append(topics, figures.topic(detail))
 		}
 	}
+	warnOfFailedLogs(s, topics)
 	return topics, nil
+}
+
+// warnOfFailedLogs reports partitions whose leader's log is offline, because their offsets and sizes look normal.
+func warnOfFailedLogs(s *admin.Session, topics []Topic) {
+	var failed []Partition
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if slices.Contains(p.Offline, p.Leader) {
+				failed = append(failed, p)
+			}
+		}
+	}
+	if len(failed) > 0 {
+		s.Warnf("writes to %s fail after a storage failure; look for %s-%d in the log of broker %d",
+			terminal.Count(len(failed), "partition"), failed[0].Topic, failed[0].Partition, failed[0].Leader)
+	}
 }
 
 // figures are the responses of the partitions' leaders.
@@ -113,7 +132,8 @@ func (f figures) topic(detail kadm.TopicDetail) Topic {
 	for _, d := range detail.Partitions.Sorted() {
 		p := Partition{
 			Topic: d.Topic, Partition: d.Partition, Leader: d.Leader, Replicas: d.Replicas, ISR: d.ISR,
-			Start: Offset(f.starts, d.Topic, d.Partition), End: Offset(f.ends, d.Topic, d.Partition),
+			Offline: d.OfflineReplicas,
+			Start:   Offset(f.starts, d.Topic, d.Partition), End: Offset(f.ends, d.Topic, d.Partition),
 		}
 		if p.Start != nil && p.End != nil {
 			p.Records = new(max(*p.End-*p.Start, 0))

@@ -6,6 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/cmd/gregor/internal/admin"
+	"gregor/cmd/gregor/internal/terminal"
 )
 
 func TestOfflinePartition(t *testing.T) {
@@ -20,5 +23,17 @@ func TestOfflinePartition(t *testing.T) {
 	topic := figures{starts: offsets, ends: offsets}.topic(detail)
 	if topic.Partitions[0].End == nil || topic.Partitions[1].End != nil || topic.Records != nil {
 		t.Errorf("got %+v, want offsets for partition 0 only, and no total", topic)
+	}
+}
+
+func TestFailedLogIsReported(t *testing.T) {
+	topic := figures{}.topic(kadm.TopicDetail{Partitions: kadm.PartitionDetails{
+		0: {Topic: "orders", Partition: 0, Leader: 1, OfflineReplicas: []int32{2}},
+		1: {Topic: "orders", Partition: 1, Leader: 1, OfflineReplicas: []int32{1}},
+	}})
+	var stderr strings.Builder
+	warnOfFailedLogs(&admin.Session{Streams: terminal.Streams{Err: &stderr}}, []Topic{topic})
+	if got := stderr.String(); !strings.Contains(got, "1 partition ") || !strings.Contains(got, "orders-1") {
+		t.Errorf("got %q, want a warning about orders-1 only", got)
 	}
 }
