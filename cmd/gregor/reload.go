@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,9 +18,10 @@ import (
 
 // reloadOptions are the flags of reload.
 type reloadOptions struct {
-	dir    string
-	pid    int
-	format terminal.Format
+	dir     string
+	pid     int
+	timeout time.Duration
+	format  terminal.Format
 }
 
 func reloadCommand(s streams) *cobra.Command {
@@ -38,17 +40,21 @@ Flags, environment variables and dynamic settings still override the file.`,
 	c.Flags().StringVarP(&o.dir, "data-dir", "d", "./gregor-data",
 		"data directory of the broker, or its log.dirs separated by commas")
 	c.Flags().IntVar(&o.pid, "pid", 0, "process ID of the broker, instead of --data-dir")
+	c.Flags().DurationVar(&o.timeout, "timeout", 10*time.Second, "how long to wait for the result")
 	c.MarkFlagsMutuallyExclusive("data-dir", "pid")
 	o.format.AddFlag(c)
 	return c
 }
 
 func (o *reloadOptions) reload(s streams) error {
+	if o.timeout <= 0 {
+		return fmt.Errorf("--timeout %v: must be positive, such as 30s", o.timeout)
+	}
 	pid, err := o.process()
 	if err != nil {
 		return err
 	}
-	result, err := control.Reload(pid)
+	result, err := control.Reload(pid, o.timeout)
 	switch {
 	case err == nil:
 		return o.format.Print(s.out, result, func(p *terminal.Page) { printReload(p, result) })

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"syscall"
@@ -47,7 +48,12 @@ func serveCommand(s streams) *cobra.Command {
 		Example: `  gregor serve
   gregor serve --listen 9093 --log-format json
   gregor serve --config server.properties --data-dir /var/lib/gregor --listen :9092 --set num.partitions=6`,
-		Args: cobra.NoArgs,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 { // kafka-server-start.sh takes its file this way
+				return fmt.Errorf("serve takes no arguments; for a configuration file, use --config %q", args[0])
+			}
+			return nil
+		},
 		RunE: func(*cobra.Command, []string) error { return serve(&o, s) },
 	}
 	o.flags(c)

@@ -13,9 +13,8 @@ import (
 const (
 	reloadRequest = 'R'
 
-	responseTimeout = time.Minute
-	ioTimeout       = 5 * time.Second
-	acceptBackoff   = 100 * time.Millisecond
+	ioTimeout     = 5 * time.Second
+	acceptBackoff = 100 * time.Millisecond
 )
 
 // ErrNoSocket means that the process does not take requests, for example because it is an older release.
@@ -114,7 +113,7 @@ func awaitRequest(conn net.Conn) bool {
 }
 
 // Reload asks the broker in a process to reload its settings and waits for the result.
-func Reload(pid int) (Result, error) {
+func Reload(pid int, timeout time.Duration) (Result, error) {
 	conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: address(pid)})
 	if err != nil {
 		return Result{}, fmt.Errorf("process %d has %w: %w", pid, ErrNoSocket, err)
@@ -128,13 +127,16 @@ func Reload(pid int) (Result, error) {
 		return Result{}, fmt.Errorf("process %d holds the control socket of process %d; use SIGHUP instead", server.pid, pid)
 	}
 	// A server that refuses this user hangs up without reading, so only the response tells what happened.
-	_ = conn.SetDeadline(time.Now().Add(responseTimeout))
+	_ = conn.SetDeadline(time.Now().Add(timeout))
 	_, _ = conn.Write([]byte{reloadRequest})
 	var r response
-	if err := json.NewDecoder(conn).Decode(&r); err != nil {
+	switch err := json.NewDecoder(conn).Decode(&r); {
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return Result{}, fmt.Errorf("process %d did not answer within %v and may still reload; "+
+			"see its log, or use a longer --timeout", pid, timeout)
+	case err != nil:
 		return Result{}, fmt.Errorf("process %d did not answer, so see its log for the result: %w", pid, err)
-	}
-	if r.Error != "" {
+	case r.Error != "":
 		return Result{}, errors.New(r.Error)
 	}
 	return r.Result, nil

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
 func TestEachCallerGetsItsOwnResult(t *testing.T) {
@@ -25,7 +27,7 @@ func TestEachCallerGetsItsOwnResult(t *testing.T) {
 	var callers sync.WaitGroup
 	for range 20 {
 		callers.Go(func() {
-			r, err := Reload(os.Getpid())
+			r, err := Reload(os.Getpid(), time.Minute)
 			if err != nil {
 				t.Error(err)
 			} else if _, twice := seen.LoadOrStore(r.NoEffect[0], true); twice {
@@ -47,7 +49,7 @@ func TestCloseFailsTheRequestInProgress(t *testing.T) {
 		t.Fatal(err)
 	}
 	go func() {
-		_, err := Reload(os.Getpid())
+		_, err := Reload(os.Getpid(), time.Minute)
 		result <- err
 	}()
 	<-entered
@@ -55,7 +57,21 @@ func TestCloseFailsTheRequestInProgress(t *testing.T) {
 	if err := <-result; err == nil {
 		t.Error("the cancelled reload succeeded")
 	}
-	if _, err := Reload(os.Getpid()); !errors.Is(err, ErrNoSocket) {
+	if _, err := Reload(os.Getpid(), time.Minute); !errors.Is(err, ErrNoSocket) {
 		t.Errorf("after Close: got %v, want ErrNoSocket", err)
+	}
+}
+
+func TestReloadGivesUpOnAFrozenBroker(t *testing.T) {
+	s, err := Listen(func(ctx context.Context) (Result, error) {
+		<-ctx.Done()
+		return Result{}, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if _, err := Reload(os.Getpid(), time.Millisecond); err == nil || !strings.Contains(err.Error(), "within 1ms") {
+		t.Errorf("got %v, want a timeout", err)
 	}
 }
