@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
 	"gregor/broker/group"
 	"gregor/broker/internal/lag"
@@ -48,9 +47,6 @@ func readGroups(ctx context.Context, src *Sources, meter *lag.Meter) groupReport
 	var positions []lag.Position
 	for i := range groups {
 		g := &groups[i]
-		if !utf8.ValidString(g.id) {
-			g.id = strconv.Quote(g.id) // replacing the invalid bytes could give two groups the same label
-		}
 		slices.SortFunc(g.offsets, func(a, b lag.Position) int {
 			p, q := a.Partition, b.Partition
 			return cmp.Or(cmp.Compare(p.Topic.Name, q.Topic.Name), cmp.Compare(p.Index, q.Index))

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/VictoriaMetrics/metrics"
 )
@@ -85,7 +87,7 @@ func labels(pairs ...string) labelSet {
 		}
 		b = append(append(b, pairs[i]...), '=', '"')
 		// Invalid UTF-8, or any escape but these three, would make Prometheus reject the whole scrape.
-		for _, c := range []byte(strings.ToValidUTF8(pairs[i+1], "\uFFFD")) {
+		for _, c := range []byte(printable(pairs[i+1])) {
 			switch c {
 			case '\\', '"':
 				b = append(b, '\\', c)
@@ -98,6 +100,16 @@ func labels(pairs ...string) labelSet {
 		b = append(b, '"')
 	}
 	return labelSet(append(b, '}'))
+}
+
+// printable quotes a value with invalid UTF-8, or with control characters that would reach the terminal of whoever
+// reads the page. Replacing those bytes could give two series the same labels.
+func printable(value string) string {
+	unescaped := func(r rune) bool { return r != '\n' && unicode.IsControl(r) }
+	if !utf8.ValidString(value) || strings.ContainsFunc(value, unescaped) {
+		return strconv.Quote(value)
+	}
+	return value
 }
 
 // labeled is an item with the labels that its series share.
