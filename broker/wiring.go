@@ -139,6 +139,7 @@ func (b *Broker) serveConfigs(
 		Controller:    b.control,
 		Logger:        b.logger,
 		Now:           b.now,
+		PauseCleanup:  b.maintenance.SetPaused,
 		Brokers:       b.settings,
 		Entities:      clientQuotas.Entities,
 		Groups:        groupConfigs,

@@ -30,6 +30,8 @@ type Follower struct {
 	Controller *controller.Controller
 	Logger     *slog.Logger
 	Now        func() time.Time
+	// PauseCleanup pauses retention and compaction from the first read after a Reset until all is read.
+	PauseCleanup func(paused bool)
 
 	Brokers, Topics, Entities, Groups, ClientMetrics Refresher
 
@@ -53,6 +55,7 @@ func (f *Follower) Follow(ctx context.Context) (topics []string, err error) {
 	// Notifications also count after a Reset. They give the order of the changes, and may name a topic whose
 	// configuration has been read but which is not in the catalog yet.
 	if f.firstSeen != nil {
+		f.PauseCleanup(!f.inSync)
 		topics, err = f.refreshNotified(ctx, fresh)
 	}
 	if err == nil && !f.inSync {
@@ -62,6 +65,7 @@ func (f *Follower) Follow(ctx context.Context) (topics []string, err error) {
 		return nil, err
 	}
 	f.firstSeen, f.inSync = firstSeen, true
+	f.PauseCleanup(false)
 	return topics, nil
 }
 

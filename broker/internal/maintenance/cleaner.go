@@ -22,6 +22,7 @@ import (
 // If there is none, it waits for log.cleaner.backoff.ms. The first dirty offset is written to cleaner-offset-checkpoint
 // after the segments are swapped. A corrupt log is reported once and skipped until the next start.
 type cleaner struct {
+	policies *policies
 	catalog  *replica.Catalog
 	dirs     *logdir.Set
 	settings func() *config.Server
@@ -120,7 +121,7 @@ func (c *cleaner) claimDirtiest(ctx context.Context) *replica.Partition {
 	var dirtiest *replica.Partition
 	most := -1.0
 	forEachLog(ctx, c.catalog, func(p *replica.Partition) {
-		conf := p.Topic.Config()
+		conf := c.policies.of(p.Topic)
 		if !conf.CleanupPolicy.Compact || !c.available(p) {
 			return
 		}
@@ -183,7 +184,10 @@ func (c *cleaner) release(p *replica.Partition) {
 
 // clean compacts one log.
 func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.Cleaner) {
-	topic := p.Topic.Config()
+	topic := c.policies.of(p.Topic)
+	if !topic.CleanupPolicy.Compact {
+		return // paused or reconfigured since it was chosen
+	}
 	began := time.Now()
 	done, err := c.cleanDurably(ctx, p, log.CleanOptions{
 		MinLagMs:          topic.MinCompactionLagMs,

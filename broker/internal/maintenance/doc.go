@@ -1,6 +1,7 @@
 // Package maintenance does the background work on logs: timed syncs and producer expiry, retention, and compaction.
 //
-// Locks, both leaves:
+// Locks, all leaves:
+//   - policies.mu: whether retention and compaction are paused
 //   - cleaner.mu: which partitions are being compacted or have failed, and the counters
 //   - throttler.mu: the cleaner's I/O rate
 //

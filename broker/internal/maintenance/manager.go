@@ -22,6 +22,7 @@ type Manager struct {
 	logger   *slog.Logger
 	now      func() time.Time
 
+	policies       *policies
 	cleaner        *cleaner
 	topicsChanged  signal
 	retentionDue   signal
@@ -33,12 +34,13 @@ type Manager struct {
 
 // New returns a manager that is not started yet. now is the wall clock.
 func New(catalog *replica.Catalog, settings func() *config.Server, logger *slog.Logger, now func() time.Time) *Manager {
+	shared := new(policies)
 	return &Manager{
-		catalog: catalog, settings: settings, logger: logger, now: now,
+		catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 		topicsChanged: newSignal(),
 		retentionDue:  newSignal(),
 		cleaner: &cleaner{
-			catalog: catalog, settings: settings, logger: logger, now: now,
+			catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 			changed:    newSignal(),
 			partitions: make(map[*replica.Partition]cleaningState),
 		},

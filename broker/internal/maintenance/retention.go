@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 )
@@ -56,7 +57,7 @@ func (m *Manager) retain(ctx context.Context) {
 	var due []expiry
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
 		began := time.Now()
-		e, err := advanceStart(ctx, p)
+		e, err := advanceStart(ctx, p, m.policies.of(p.Topic))
 		m.logRetentionError(p, err)
 		if e.due {
 			due = append(due, e)
@@ -95,7 +96,7 @@ type expiry struct {
 
 // advanceStart moves the log start of p past the segments that its topic no longer keeps. It applies one limit at a
 // time, in Kafka's order, to learn which of them had an effect.
-func advanceStart(ctx context.Context, p *replica.Partition) (expiry, error) {
+func advanceStart(ctx context.Context, p *replica.Partition, conf *config.Topic) (expiry, error) {
 	e := expiry{partition: p}
 	if segments, _ := p.Log.SizeBelow(p.Log.StartOffset()); segments > 0 {
 		e.reasons = append(e.reasons, reasonLogStart)
@@ -110,7 +111,7 @@ func advanceStart(ctx context.Context, p *replica.Partition) (expiry, error) {
 		return err
 	}
 	bySize, byTime := log.Forever(), log.Forever()
-	if conf := p.Topic.Config(); conf.CleanupPolicy.Delete {
+	if conf.CleanupPolicy.Delete {
 		bySize.Bytes, byTime.Ms = conf.RetentionBytes, conf.RetentionMs
 	}
 	err := apply("retention.bytes", bySize)

@@ -1,0 +1,32 @@
+package maintenance
+
+import (
+	"sync"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replica"
+)
+
+// SetPaused pauses or resumes retention and compaction. While the broker's defaults and the overrides of topics are
+// read one after the other, their combination can be one that nobody configured, and must not delete anything.
+func (m *Manager) SetPaused(paused bool) {
+	m.policies.mu.Lock()
+	defer m.policies.mu.Unlock()
+	m.policies.paused = paused
+}
+
+// policies hands out the configurations that records may be deleted by.
+type policies struct {
+	mu     sync.Mutex
+	paused bool
+}
+
+// of returns the configuration of t. During a pause it returns one that neither deletes nor compacts.
+func (p *policies) of(t *replica.Topic) *config.Topic {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.paused {
+		return new(config.Topic)
+	}
+	return t.Config()
+}
