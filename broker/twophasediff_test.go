@@ -13,8 +13,9 @@ import (
 	"gregor/log/batch"
 )
 
-// TestTwoPhaseAsKafka compares answers with those of Apache Kafka with transaction.two.phase.commit.enable and unstable.api.versions.enable
-// (testdata/twophase, written by TestRecordTwoPhase). Kafka 4.4 does not keep transactions: what asks for that deviates.
+// TestTwoPhaseAsKafka compares answers with those of Apache Kafka with transaction.two.phase.commit.enable and
+// unstable.api.versions.enable (testdata/twophase, written by TestRecordTwoPhase). Kafka 4.4 does not keep
+// transactions: what asks for that deviates.
 func TestTwoPhaseAsKafka(t *testing.T) {
 	settings := kafkatest.QuickGroups(kafkatest.TwoPhaseSetting, "true")
 	deviates := func(_, step string) bool { return strings.Contains(step, "keep") }

@@ -19,7 +19,8 @@ func mayImport() map[string][]string {
 		"wire":   {"wire"},
 		"log":    {"log"},
 		"compat": {"compat"},
-		// Plays the controller of a real Kafka with the parts that a controller uses, which have no binary of their own.
+		// Plays the controller of a real Kafka with the parts that a controller uses, which have no binary of their
+		// own.
 		"compat/zookeeper": {"compat", "broker/peers", "broker/meta"},
 	}
 	maps.Copy(rows, brokerImports())

@@ -289,7 +289,8 @@ func checkLeftovers(f *source) []violation {
 	return found
 }
 
-// checkDocs wants a package comment in every package that is not only tests: in doc.go, or in the file when there is but one.
+// checkDocs wants a package comment in every package that is not only tests: in doc.go, or in the file when there is
+// but one.
 func checkDocs(t *testing.T, files []*source) {
 	documented, count := map[string]bool{}, map[string]int{}
 	for _, f := range files {

@@ -27,7 +27,8 @@ type Stats struct {
 	Version int16
 }
 
-// Client is the sender of a request that causes conversions. Unlike a request, it stays valid after the handler returns.
+// Client is the sender of a request that causes conversions. Unlike a request, it stays valid after the handler
+// returns.
 type Client struct {
 	ID      string
 	Addr    net.Addr

@@ -25,8 +25,8 @@ func heartbeatRequest(id string, j *kmsg.JoinGroupResponse) *kmsg.HeartbeatReque
 	return h
 }
 
-// TestGroupMoves: when another broker leads a group's partition, who waits is told so, and clients are sent there; other groups go on. When it
-// comes back the group is what it was.
+// TestGroupMoves: when another broker leads a group's partition, who waits is told so, and clients are sent there;
+// other groups go on. When it comes back the group is what it was.
 func TestGroupMoves(t *testing.T) {
 	b, c := brokertest.StartGroups(t, t.TempDir())
 	b.AddNeighbour()
@@ -147,7 +147,8 @@ func TestLostWhileStoring(t *testing.T) {
 	close(gate)
 }
 
-// TestLeadershipFlips: commits and joins go on while leadership comes and goes. Each is answered, and what was acknowledged is there at the end.
+// TestLeadershipFlips: commits and joins go on while leadership comes and goes. Each is answered, and what was
+// acknowledged is there at the end.
 func TestLeadershipFlips(t *testing.T) {
 	b, c := brokertest.StartGroups(t, t.TempDir(), "offsets.topic.num.partitions", "1")
 	c.AutoCreate("t")
@@ -194,7 +195,8 @@ func TestLeadershipFlips(t *testing.T) {
 	}
 }
 
-// TestOffsetsWhileMoving: a client is told the committed offset or an error, never that there is none, which would make a consumer begin anew.
+// TestOffsetsWhileMoving: a client is told the committed offset or an error, never that there is none, which would make
+// a consumer begin anew.
 func TestOffsetsWhileMoving(t *testing.T) {
 	b, c := brokertest.StartGroups(t, t.TempDir(), "offsets.topic.num.partitions", "1")
 	c.AutoCreate("t")

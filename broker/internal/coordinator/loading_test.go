@@ -95,7 +95,8 @@ func TestTransactionsLoading(t *testing.T) {
 	}
 }
 
-// TestLostWhileLoading: a load ends when its partition goes away, and what it read is dropped; gained, lost and gained again in a row ends well.
+// TestLostWhileLoading: a load ends when its partition goes away, and what it read is dropped; gained, lost and gained
+// again in a row ends well.
 func TestLostWhileLoading(t *testing.T) {
 	b, faults := brokertest.StartFaulty(t, t.TempDir(), kafkatest.QuickGroups()...)
 	c := b.Dial()
@@ -137,7 +138,8 @@ func TestLostWhileLoading(t *testing.T) {
 	}
 }
 
-// TestLoadWaitsForTheDisk: what was on its way to the disk when the partition went away counts when it is there, not before: a power cut could take it back.
+// TestLoadWaitsForTheDisk: what was on its way to the disk when the partition went away counts when it is there, not
+// before: a power cut could take it back.
 func TestLoadWaitsForTheDisk(t *testing.T) {
 	b, faults := brokertest.StartFaulty(t, t.TempDir(), kafkatest.QuickGroups("offsets.topic.num.partitions", "1")...)
 	c := b.Dial()
@@ -174,8 +176,8 @@ func TestLoadWaitsForTheDisk(t *testing.T) {
 	}
 }
 
-// TestMarkerWhileGroupsLoad: Apache Kafka's coordinators repeat a marker after few errors; after COORDINATOR_LOAD_IN_PROGRESS they forget the transaction,
-// which stays open.
+// TestMarkerWhileGroupsLoad: Apache Kafka's coordinators repeat a marker after few errors; after
+// COORDINATOR_LOAD_IN_PROGRESS they forget the transaction, which stays open.
 func TestMarkerWhileGroupsLoad(t *testing.T) {
 	b, faults := brokertest.StartFaulty(t, t.TempDir(), kafkatest.QuickGroups("offsets.topic.num.partitions", "1")...)
 	c := b.Dial()

@@ -8,8 +8,8 @@ import (
 	"gregor/broker/internal/replica"
 )
 
-// TestMarkerOfGroupsIsTold: a marker in a partition of groups is answered when the groups know of it. The producer's next transaction may begin then, and
-// its offsets are not those that the marker commits.
+// TestMarkerOfGroupsIsTold: a marker in a partition of groups is answered when the groups know of it. The producer's
+// next transaction may begin then, and its offsets are not those that the marker commits.
 func TestMarkerOfGroupsIsTold(t *testing.T) {
 	b, c := brokertest.StartTxns(t, t.TempDir(), "offsets.topic.num.partitions", "1")
 	c.AutoCreate("out")

@@ -22,8 +22,9 @@ import (
 	"gregor/log/batch"
 )
 
-// TestOneMakesTheTopic: many clients look for a coordinator whose topic the controller does not make. One request is under way for all, and they are
-// told when it has failed; when the client that it is for leaves, it is made for another.
+// TestOneMakesTheTopic: many clients look for a coordinator whose topic the controller does not make. One request is
+// under way for all, and they are told when it has failed; when the client that it is for leaves, it is made for
+// another.
 func TestOneMakesTheTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
@@ -91,7 +92,8 @@ func partitionByUnits(units ...int32) int {
 	return int(max(h, -h)) % 50
 }
 
-// TestOffsetsTopicFromElsewhere: another controller made the topic and told this broker of the one partition that it leads.
+// TestOffsetsTopicFromElsewhere: another controller made the topic and told this broker of the one partition that it
+// leads.
 func TestOffsetsTopicFromElsewhere(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups()...)
 	c := b.Dial()
@@ -151,7 +153,8 @@ func keyIn(partition, partitions int) string {
 	}
 }
 
-// TestOffsetsTopicMadeByHand: who made it for somebody else coordinates its groups, though nobody looked for a coordinator here.
+// TestOffsetsTopicMadeByHand: who made it for somebody else coordinates its groups, though nobody looked for a
+// coordinator here.
 func TestOffsetsTopicMadeByHand(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir(), kafkatest.QuickGroups()...)
 	c := b.Dial()

@@ -61,8 +61,8 @@ func TestCompaction(t *testing.T) {
 	}
 }
 
-// TestCompactionAndFirstTransaction: a partition that was to be compacted before it had its first transaction is left alone then: what the transaction
-// commits is nowhere else.
+// TestCompactionAndFirstTransaction: a partition that was to be compacted before it had its first transaction is left
+// alone then: what the transaction commits is nowhere else.
 func TestCompactionAndFirstTransaction(t *testing.T) {
 	dir := t.TempDir()
 	b, c := brokertest.StartTxns(t, dir, "offsets.topic.num.partitions", "1")

@@ -78,7 +78,8 @@ func (m *groupMember) stop() {
 	m.client.Close()
 }
 
-// TestGroupOfClients: two members share a topic, one leaves, the broker is restarted, and the other goes on from what was committed.
+// TestGroupOfClients: two members share a topic, one leaves, the broker is restarted, and the other goes on from what
+// was committed.
 func TestGroupOfClients(t *testing.T) {
 	for _, balancer := range []kgo.GroupBalancer{kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()} {
 		t.Run(balancer.ProtocolName(), func(t *testing.T) { groupOfClients(t, kgo.Balancers(balancer)) })

@@ -19,7 +19,8 @@ import (
 	"gregor/log/producer"
 )
 
-// TestGroupsComeBack: after a kill members, generation and offsets are what they were; the members go on with heartbeats.
+// TestGroupsComeBack: after a kill members, generation and offsets are what they were; the members go on with
+// heartbeats.
 func TestGroupsComeBack(t *testing.T) {
 	dir := t.TempDir()
 	b, c := brokertest.StartGroups(t, dir)
@@ -117,7 +118,8 @@ func TestDamagedPartition(t *testing.T) {
 	}
 }
 
-// TestTransactionalOffsets: commits that Kafka wrote in a transaction count when it was committed; of several the last commit counts, whichever marker came first.
+// TestTransactionalOffsets: commits that Kafka wrote in a transaction count when it was committed; of several the last
+// commit counts, whichever marker came first.
 func TestTransactionalOffsets(t *testing.T) {
 	dir := t.TempDir()
 	b, c := brokertest.StartGroups(t, dir, "offsets.topic.num.partitions", "1")

@@ -94,7 +94,8 @@ func TestGroupRefusals(t *testing.T) {
 	}
 }
 
-// TestParkedRequests: a join waits for the others, a sync for the leader; what a lost connection waited for is given up.
+// TestParkedRequests: a join waits for the others, a sync for the leader; what a lost connection waited for is given
+// up.
 func TestParkedRequests(t *testing.T) {
 	b, one := brokertest.StartGroups(t, t.TempDir())
 	admin, two, ghost := b.Dial(), b.Dial(), b.Dial()
@@ -133,7 +134,8 @@ func TestSessionTimeout(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return c.DescribeGroup("g", 0).State == "Empty" })
 }
 
-// TestRetriedJoins: a client of old does not know its member id when its connection ends; what it leaves is gone when it joins again, time after time.
+// TestRetriedJoins: a client of old does not know its member id when its connection ends; what it leaves is gone when
+// it joins again, time after time.
 func TestRetriedJoins(t *testing.T) {
 	b, admin := brokertest.StartGroups(t, t.TempDir(), "group.initial.rebalance.delay.ms", "60000")
 	for range 20 {
@@ -147,7 +149,8 @@ func TestRetriedJoins(t *testing.T) {
 	}
 }
 
-// TestHalfVanish: of 50 members that join again half vanish in the middle of it; the others get their generation, again and again.
+// TestHalfVanish: of 50 members that join again half vanish in the middle of it; the others get their generation, again
+// and again.
 func TestHalfVanish(t *testing.T) {
 	const members = 50
 	b, admin := brokertest.StartGroups(t, t.TempDir(), "group.initial.rebalance.delay.ms", "50", "group.min.session.timeout.ms", "100")
@@ -180,7 +183,8 @@ func TestHalfVanish(t *testing.T) {
 			generation = max(generation, j.Generation)
 			joins[i].MemberID = j.MemberID
 		}
-		// Those that vanished after they were answered are lost with their session; what is left joins again without them.
+		// Those that vanished after they were answered are lost with their session; what is left joins again without
+		// them.
 		for i := members / 2; i < members; i++ {
 			clients[i].Send(joins[i])
 		}

@@ -87,7 +87,8 @@ func TestOffsetVersions(t *testing.T) {
 	}
 }
 
-// TestUnknownOffsets: what was never committed is -1 without error, for unknown groups, topics and partitions, at every version.
+// TestUnknownOffsets: what was never committed is -1 without error, for unknown groups, topics and partitions, at every
+// version.
 func TestUnknownOffsets(t *testing.T) {
 	b, c := brokertest.StartGroups(t, t.TempDir())
 	c.AutoCreate("t")
@@ -163,7 +164,8 @@ func TestCommitRefusals(t *testing.T) {
 	}
 }
 
-// TestTopicDeletionRemovesOffsets: a topic of the same name begins without offsets, also when the broker was away meanwhile.
+// TestTopicDeletionRemovesOffsets: a topic of the same name begins without offsets, also when the broker was away
+// meanwhile.
 func TestTopicDeletionRemovesOffsets(t *testing.T) {
 	dir := t.TempDir()
 	b, c := brokertest.StartGroups(t, dir)
@@ -244,7 +246,8 @@ func TestOffsetsCodec(t *testing.T) {
 	}
 }
 
-// TestOffsetsOfARecreatedTopic: version 10 names topics by id, so that what belongs to a topic of before is not taken for one of now.
+// TestOffsetsOfARecreatedTopic: version 10 names topics by id, so that what belongs to a topic of before is not taken
+// for one of now.
 func TestOffsetsOfARecreatedTopic(t *testing.T) {
 	b, c := brokertest.StartGroups(t, t.TempDir())
 	c.AutoCreate("t")

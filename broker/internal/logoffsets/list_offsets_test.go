@@ -124,7 +124,8 @@ func TestListOffsetsLimits(t *testing.T) {
 	}
 }
 
-// Timestamps in any order, batches of any size and codec: the response is the first record in offset order that is not older (KIP-79).
+// Timestamps in any order, batches of any size and codec: the response is the first record in offset order that is not
+// older (KIP-79).
 func TestListOffsetsByTimeAgainstAllRecords(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
 	c := b.Dial()

@@ -11,7 +11,8 @@ import (
 	"gregor/broker/internal/kafkatest"
 )
 
-// topicPages asks for partitions with a limit, from a cursor "topic/partition" on ("" for none), and shows the answer as "topic:partitions" and the cursor.
+// topicPages asks for partitions with a limit, from a cursor "topic/partition" on ("" for none), and shows the answer
+// as "topic:partitions" and the cursor.
 func topicPages(c *kafkatest.Client, limit int32, cursor string, topics ...string) (string, *kmsg.DescribeTopicPartitionsResponse) {
 	c.T.Helper()
 	r := kmsg.NewPtrDescribeTopicPartitionsRequest()

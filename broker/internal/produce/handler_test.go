@@ -101,7 +101,8 @@ func TestProduceBadAcks(t *testing.T) {
 	}
 }
 
-// TestProduceAcks0: no answer to a good request, the next request's answer is the next thing to come; a bad one ends the connection.
+// TestProduceAcks0: no answer to a good request, the next request's answer is the next thing to come; a bad one ends
+// the connection.
 func TestProduceAcks0(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
 	c := b.Dial()

@@ -12,7 +12,8 @@ import (
 	"gregor/log/batch"
 )
 
-// TestProduceSets: sets of each old version are stored as one batch of magic 2, and nothing of a message that is cut off.
+// TestProduceSets: sets of each old version are stored as one batch of magic 2, and nothing of a message that is cut
+// off.
 func TestProduceSets(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
 	c := b.Dial()
@@ -80,7 +81,8 @@ func TestProduceSetFailures(t *testing.T) {
 	}
 }
 
-// TestProduceLargeSet: the limit of old producers is about each message; a set of any size becomes several batches, all or none.
+// TestProduceLargeSet: the limit of old producers is about each message; a set of any size becomes several batches, all
+// or none.
 func TestProduceLargeSet(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir(), "message.max.bytes", "3000")
 	c := b.Dial()

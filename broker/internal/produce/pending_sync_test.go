@@ -13,8 +13,8 @@ import (
 	"gregor/log/vfs/crashfs"
 )
 
-// TestPendingProduceOnAClosedLog: a produce that waits for a sync which never comes, because its topic is deleted or the broker stops, is
-// answered when the log closes.
+// TestPendingProduceOnAClosedLog: a produce that waits for a sync which never comes, because its topic is deleted or
+// the broker stops, is answered when the log closes.
 func TestPendingProduceOnAClosedLog(t *testing.T) {
 	l, err := log.Open(log.Options{FS: crashfs.New(), Dir: "/topic-0", LogStart: -1})
 	if err != nil {

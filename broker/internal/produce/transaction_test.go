@@ -55,7 +55,8 @@ func TestTransactionalProduceRefusals(t *testing.T) {
 	}
 }
 
-// TestWithoutVerification: with transaction.partition.verification.enable=false old clients may write to any partition, as in Kafka.
+// TestWithoutVerification: with transaction.partition.verification.enable=false old clients may write to any partition,
+// as in Kafka.
 func TestWithoutVerification(t *testing.T) {
 	_, c := brokertest.StartTxns(t, t.TempDir(), "transaction.partition.verification.enable", "false")
 	c.AutoCreate("out")
@@ -68,8 +69,8 @@ func TestWithoutVerification(t *testing.T) {
 	}
 }
 
-// TestTransactionFromZero: what the log does not know of a producer of transaction version 2 it cannot have missed, since every transaction begins
-// an epoch; older ones may go on where they were.
+// TestTransactionFromZero: what the log does not know of a producer of transaction version 2 it cannot have missed,
+// since every transaction begins an epoch; older ones may go on where they were.
 func TestTransactionFromZero(t *testing.T) {
 	_, c := brokertest.StartTxns(t, t.TempDir())
 	c.AutoCreate("zero")

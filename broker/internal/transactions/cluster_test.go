@@ -20,7 +20,8 @@ import (
 	"gregor/log/batch"
 )
 
-// twoBrokers are two brokers on trees of their own, so that tests say who leads what; the second is the neighbour, whose questions are tapped.
+// twoBrokers are two brokers on trees of their own, so that tests say who leads what; the second is the neighbour,
+// whose questions are tapped.
 func twoBrokers(t *testing.T, settings ...string) (here, there *brokertest.Broker, tap *tappedClient) {
 	t.Helper()
 	settings = kafkatest.QuickGroups(append([]string{"transaction.state.log.num.partitions", "4"}, settings...)...)
@@ -45,8 +46,8 @@ func coordinatorEpoch(b *brokertest.Broker, topic string, partition int32, produ
 	return -2
 }
 
-// TestTransactionCoordinatorMoves: an open transaction is refused while another broker coordinates it, and goes on when it is back; its markers have
-// the new epoch.
+// TestTransactionCoordinatorMoves: an open transaction is refused while another broker coordinates it, and goes on when
+// it is back; its markers have the new epoch.
 func TestTransactionCoordinatorMoves(t *testing.T) {
 	b, c := brokertest.StartTxns(t, t.TempDir())
 	b.AddNeighbour()
@@ -85,7 +86,8 @@ func TestTransactionCoordinatorMoves(t *testing.T) {
 	}
 }
 
-// TestMarkersElsewhere: the marker of a partition that another broker leads is written there, when that broker can be reached.
+// TestMarkersElsewhere: the marker of a partition that another broker leads is written there, when that broker can be
+// reached.
 func TestMarkersElsewhere(t *testing.T) {
 	here, there, _ := twoBrokers(t, "transaction.partition.verification.enable", "false")
 	c, other := here.Dial(), there.Dial()
@@ -126,7 +128,8 @@ func TestMarkersElsewhere(t *testing.T) {
 	}
 }
 
-// TestMarkerOfUnknownTopic: a topic that the metadata has and this broker does not know yet gets its marker when it does.
+// TestMarkerOfUnknownTopic: a topic that the metadata has and this broker does not know yet gets its marker when it
+// does.
 func TestMarkerOfUnknownTopic(t *testing.T) {
 	b, c := brokertest.StartTxns(t, t.TempDir())
 	c.AutoCreate("out")
@@ -157,8 +160,8 @@ func TestMarkerOfUnknownTopic(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return b.LastStable("out", 0) == 2 && !waiting() })
 }
 
-// TestTransactionLeadershipFlips: transactions go on while their coordinator's partition comes and goes. In the end all are over, and what was committed
-// is there.
+// TestTransactionLeadershipFlips: transactions go on while their coordinator's partition comes and goes. In the end all
+// are over, and what was committed is there.
 func TestTransactionLeadershipFlips(t *testing.T) {
 	b, c := brokertest.StartTxns(t, t.TempDir(), "transaction.state.log.num.partitions", "1")
 	c.AutoCreate("out")

@@ -50,7 +50,8 @@ func TestTransactionByHand(t *testing.T) {
 	}
 }
 
-// TestTransactionByHandV2: a client of transaction version 2 asks for nothing before it writes, and has another epoch after each end.
+// TestTransactionByHandV2: a client of transaction version 2 asks for nothing before it writes, and has another epoch
+// after each end.
 func TestTransactionByHandV2(t *testing.T) {
 	b, c := brokertest.StartTxns(t, t.TempDir())
 	c.AutoCreate("out")
@@ -76,8 +77,9 @@ func TestTransactionByHandV2(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return c.FetchOffset("g", "out").Offset == 4 })
 }
 
-// TestEndUnheardBeforeRestart: the broker goes down with the answer to an EndTxn. Whatever the producer does then, it is not fenced: it ends again, or
-// asks for its next epoch with the one that it had. One that another took the place of is.
+// TestEndUnheardBeforeRestart: the broker goes down with the answer to an EndTxn. Whatever the producer does then, it
+// is not fenced: it ends again, or asks for its next epoch with the one that it had. One that another took the place of
+// is.
 func TestEndUnheardBeforeRestart(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		dir := t.TempDir()

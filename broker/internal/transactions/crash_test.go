@@ -21,9 +21,10 @@ import (
 
 var crashSeeds = flag.Int("crash-seeds", 6, "seeds of TestTransactionsSurviveCrashes")
 
-// TestTransactionsSurviveCrashes cuts the power in the middle of transactions of several producers, over and over on the same disk, and looks
-// at what a reader of committed records sees after each: of a transaction everything, in all partitions and with its offset, or nothing; what was
-// acknowledged as committed is there, what was acknowledged as aborted is not; in order; and nothing hangs.
+// TestTransactionsSurviveCrashes cuts the power in the middle of transactions of several producers, over and over on
+// the same disk, and looks at what a reader of committed records sees after each: of a transaction everything, in all
+// partitions and with its offset, or nothing; what was acknowledged as committed is there, what was acknowledged as
+// aborted is not; in order; and nothing hangs.
 func TestTransactionsSurviveCrashes(t *testing.T) {
 	var commits, unknown int
 	for seed := range *crashSeeds {

@@ -16,7 +16,8 @@ import (
 	"gregor/wire"
 )
 
-// TestTransactionTimeout: a transaction that takes too long is aborted by itself, its producer hears of it and can go on.
+// TestTransactionTimeout: a transaction that takes too long is aborted by itself, its producer hears of it and can go
+// on.
 func TestTransactionTimeout(t *testing.T) {
 	b, c := brokertest.StartTxns(t, t.TempDir(), "transaction.abort.timed.out.transaction.cleanup.interval.ms", "20")
 	c.AutoCreate("out")
@@ -106,8 +107,8 @@ func txnOnFaults(t *testing.T) (*faultfs.FS, *brokertest.Broker, *kafkatest.TxnC
 	return faults, b, c.InitTxn("t", true)
 }
 
-// TestEnlistingOutlivesConnection: a producer goes while its batch waits for the partition to be in the transaction. What the connection lent is used
-// for others by then; the partition is put into the transaction all the same.
+// TestEnlistingOutlivesConnection: a producer goes while its batch waits for the partition to be in the transaction.
+// What the connection lent is used for others by then; the partition is put into the transaction all the same.
 func TestEnlistingOutlivesConnection(t *testing.T) {
 	faults, b, p := txnOnFaults(t)
 	c := p.Client
@@ -140,7 +141,8 @@ func TestEnlistingOutlivesConnection(t *testing.T) {
 	}
 }
 
-// TestTransactionOnFullDisk: nothing of what is refused happened, epochs do not run out, and all goes on when there is room.
+// TestTransactionOnFullDisk: nothing of what is refused happened, epochs do not run out, and all goes on when there is
+// room.
 func TestTransactionOnFullDisk(t *testing.T) {
 	faults, b, p := txnOnFaults(t)
 	c := p.Client

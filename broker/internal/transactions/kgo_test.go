@@ -15,8 +15,9 @@ import (
 	"gregor/wire"
 )
 
-// TestKgoTransactions runs franz-go's read, process, write loop: every input is in the output once, whatever was aborted. With the versions of
-// Kafka 3.8 it speaks transaction version 0, with the newest 2, and 1 when transaction.version is set to that.
+// TestKgoTransactions runs franz-go's read, process, write loop: every input is in the output once, whatever was
+// aborted. With the versions of Kafka 3.8 it speaks transaction version 0, with the newest 2, and 1 when
+// transaction.version is set to that.
 func TestKgoTransactions(t *testing.T) {
 	for name, as := range map[string]struct {
 		versions *kversion.Versions

@@ -99,7 +99,8 @@ func checkLatest(c *kafkatest.Client, committed, uncommitted int64) {
 	}
 }
 
-// TestFetchWaitsForMarkers: a parked read_committed fetch is woken when the last stable offset moves, not by records of open transactions.
+// TestFetchWaitsForMarkers: a parked read_committed fetch is woken when the last stable offset moves, not by records of
+// open transactions.
 func TestFetchWaitsForMarkers(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
 	producer, consumer := b.Dial(), b.Dial()

@@ -55,7 +55,8 @@ func apart(t *testing.T) (here, there *brokertest.Broker, tap *tappedClient) {
 	return here, there, tap
 }
 
-// TestVerifiedElsewhere: a broker that does not coordinate a transaction asks about its first batch in a partition, and about no others.
+// TestVerifiedElsewhere: a broker that does not coordinate a transaction asks about its first batch in a partition, and
+// about no others.
 func TestVerifiedElsewhere(t *testing.T) {
 	here, there, tap := apart(t)
 	p := here.Dial().InitTxn("t", false)
@@ -113,7 +114,8 @@ func noVerifications(t *testing.T, b *brokertest.Broker, topic string) {
 	kafkatest.WaitFor(t, func() bool { return v.Len() == 0 })
 }
 
-// TestAddedElsewhere: for a client of transaction version 2 the partition is put into the transaction at its coordinator.
+// TestAddedElsewhere: for a client of transaction version 2 the partition is put into the transaction at its
+// coordinator.
 func TestAddedElsewhere(t *testing.T) {
 	here, there, _ := apart(t)
 	p := here.Dial().InitTxn("t", true)
@@ -135,7 +137,8 @@ func TestAddedElsewhere(t *testing.T) {
 	}
 }
 
-// TestCoordinatorNotReached: what cannot be verified is refused with an error that clients retry on; a coordinator too old to be asked lets it pass.
+// TestCoordinatorNotReached: what cannot be verified is refused with an error that clients retry on; a coordinator too
+// old to be asked lets it pass.
 func TestCoordinatorNotReached(t *testing.T) {
 	here, there, tap := apart(t)
 	p := here.Dial().InitTxn("t", false)
@@ -160,7 +163,8 @@ func TestCoordinatorNotReached(t *testing.T) {
 	noVerifications(t, there, "out")
 }
 
-// TestMarkerOvertakes: a batch whose transaction was ended while its coordinator was asked is not written, and the client tries again.
+// TestMarkerOvertakes: a batch whose transaction was ended while its coordinator was asked is not written, and the
+// client tries again.
 func TestMarkerOvertakes(t *testing.T) {
 	here, there, tap := apart(t)
 	p := here.Dial().InitTxn("t", false)

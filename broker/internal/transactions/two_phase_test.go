@@ -39,8 +39,8 @@ func describedTxn(c *kafkatest.Client, id string) kmsg.DescribeTransactionsRespo
 	return kafkatest.Do[*kmsg.DescribeTransactionsResponse](c, 0, r).TransactionStates[0]
 }
 
-// TestPreparedTransaction: a transaction that was prepared outlives its client and two kills of the broker, and is committed, or aborted, by the
-// client after the next.
+// TestPreparedTransaction: a transaction that was prepared outlives its client and two kills of the broker, and is
+// committed, or aborted, by the client after the next.
 func TestPreparedTransaction(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		dir := t.TempDir()
