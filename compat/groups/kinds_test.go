@@ -122,6 +122,15 @@ func TestCooperative(t *testing.T) {
 			if err := r.start(name, identity{assignor: r.client.cooperative}); err != nil {
 				return err
 			}
+			// A member that misses one generation gives up its share in a later one, after the newcomer has begun.
+			if err := r.await("revocations", func() string {
+				if got := r.given() - before; got < want {
+					return fmt.Sprintf("%d partitions were given up, want %d", got, want)
+				}
+				return ""
+			}); err != nil {
+				return err
+			}
 			if err := r.everywhere(name, all...); err != nil {
 				return err
 			}
