@@ -4,6 +4,7 @@
 //
 // The package has no locks of its own. It takes the topic locks of replica.Manager: those of single topics while it
 // reads them, and all of them, without I/O, to give up leadership when another process has taken the broker's id.
+// Configuration notifications wait for a locked topic, so that a later change of a default cannot overtake them.
 //
 // Goroutines, which Leave ends:
 //   - one for the registration, the election and the events of the active controller
