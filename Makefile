@@ -9,6 +9,12 @@ API_MODULES = gregor gregor/compat gregor/compat/bench
 E2E = crash manual
 FUZZTIME ?= 10s
 
+# With an empty build cache, the compiler and the analyzers spend much of their time collecting garbage.
+check compat-check cross apidiff: export GOGC = 400
+check compat-check cross apidiff: export GOMEMLIMIT = 2GiB
+# Many tests wait for the disk, so run more packages at once than there are cores. check has run vet already.
+TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
+
 run: build ## Run the broker on 127.0.0.1:9092, with its data in ./gregor-data
 	./bin/gregor serve
 
@@ -29,13 +35,13 @@ policy: ## Check the rules for imports, file sizes and layout
 	go -C compat test -count=1 ./policy
 
 unit: ## Run the unit tests
-	go test -timeout 10m ./...
+	go test $(TESTFLAGS) ./...
 
 e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README
 	go -C compat test -count=1 -timeout 10m $(addprefix ./,$(E2E))
 
 race: ## Run the unit tests with the race detector; needs a C compiler
-	go test -race -timeout 10m ./...
+	go test -race $(TESTFLAGS) ./...
 
 cross: ## Check that gregor builds for macOS
 	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor
