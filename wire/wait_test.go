@@ -370,7 +370,13 @@ func untilSlow(t *testing.T, s *Server, addr string, ask func(client)) {
 	for ended := int64(0); s.Stats().Closed["slow reader"] == 0; ended++ {
 		c := dial(t, addr)
 		ask(c)
-		until(t, func() bool { return s.Stats().Accepted > ended && s.Stats().Connections == 0 })
+		until(t, func() bool {
+			var closed int64
+			for _, n := range s.Stats().Closed {
+				closed += n
+			}
+			return closed > ended
+		})
 		c.Close()
 	}
 }
