@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/broker/internal/throttle"
 )
 
 // Manager holds the quotas and meters what is used of them. All methods may be called concurrently.
@@ -28,7 +30,7 @@ type usage struct {
 
 // use is what one share used of one kind.
 type use struct {
-	meter  meter
+	meter  throttle.Meter
 	bucket bucket
 	last   time.Time
 }
@@ -124,8 +126,8 @@ func (m *Manager) measure(k Kind, l limit, v float64, now time.Time) time.Durati
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u := m.of(usage{k, l.share}, now)
-	u.meter.record(now, v, m.windows, m.window)
-	rate, span := u.meter.rate(now, m.windows, m.window)
+	u.meter.Record(now, v, m.windows, m.window)
+	rate, span := u.meter.Rate(now, m.windows, m.window)
 	if rate <= l.rate {
 		return 0
 	}
@@ -144,7 +146,7 @@ func (m *Manager) Undo(k Kind, user, client string, v float64, now time.Time) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.of(usage{k, l.share}, now).meter.record(now, -v, m.windows, m.window)
+	m.of(usage{k, l.share}, now).meter.Record(now, -v, m.windows, m.window)
 }
 
 // Window is how much a client can use within all windows: an answer larger than that would keep it waiting for ever.

@@ -121,6 +121,7 @@ func internalImports() map[string]internalRow {
 		"api":      {"", "broker/quota wire"},
 		"kafkaerr": {"", "broker/controller broker/meta log log/batch log/logdir log/producer"},
 		"loglimit": {"", ""},
+		"throttle": {"", ""},
 
 		// Tests.
 		"brokertest": {
