@@ -13,7 +13,7 @@ const (
 	noTLS          = "TLS is not supported; listeners are PLAINTEXT"
 	noSASL         = "authentication is not supported; any client can connect"
 	noACL          = "ACLs are not supported; every request is allowed"
-	noQuotas       = "only client quotas are sampled, over quota.window.num samples"
+	noQuotas       = "only client quotas and throttled replication are sampled"
 	noShare        = "share groups are not supported"
 	noStreams      = "streams groups are not supported"
 	noThreads      = "there are no thread pools or purgatories to size"
@@ -24,16 +24,24 @@ const (
 	noPlugins      = "Java plugins cannot be loaded"
 	noListenerKey  = "a listener has only max.connections and max.connection.creation.rate of its own"
 	noControlPlane = "as the controller, gregor uses the inter-broker listener"
+	noEligible     = "eligible leader replicas (KIP-966) are not supported; leaders are elected from the ISR"
+	noLagCount     = "lag is measured in time; set replica.lag.time.max.ms instead"
+	noUncleanTimer = "an unclean election is held as soon as it is possible, not periodically"
+	noPeerTuning   = "gregor chooses these limits of the connections between brokers itself"
+	allAcks        = "a commit always waits for all in-sync replicas"
+	noProtocolPin  = "brokers negotiate the versions of their requests"
 	noUse          = "gregor has no equivalent setting"
 )
 
 // reasonOf is what a section of accepted.txt stands for.
 func reasonOf(section string) string {
 	return map[string]string{
-		"noReplicas": noReplicas, "noZooKeeper": noZooKeeper, "noQuorum": noQuorum, "noTLS": noTLS, "noSASL": noSASL, "noACL": noACL,
+		"noZooKeeper": noZooKeeper, "noQuorum": noQuorum, "noTLS": noTLS, "noSASL": noSASL, "noACL": noACL,
 		"noQuotas": noQuotas, "noShare": noShare, "noStreams": noStreams, "noGroups": noGroups, "noTxns": noTxns, "notTiered": notTiered,
 		"noThreads": noThreads, "noSockets": noSockets, "noMetrics": noMetrics, "noThrottle": noThrottle,
 		"perTopic": perTopic, "noPlugins": noPlugins, "noUse": noUse, "noControlPlane": noControlPlane,
+		"noEligible": noEligible, "noLagCount": noLagCount, "noUncleanTimer": noUncleanTimer,
+		"noPeerTuning": noPeerTuning, "allAcks": allAcks,
 	}[section]
 }
 

@@ -4,7 +4,6 @@ const (
 	oneCheckpoint = "all checkpoints are written at log.flush.offset.checkpoint.interval.ms"
 	noGroups      = "only the classic group protocol is supported, not that of KIP-848"
 	noTxns        = "the transaction coordinator does not need it"
-	noReplicas    = "a partition on this broker has one replica"
 	notTiered     = "tiered storage is not supported"
 	defaultDir    = "./gregor-data"
 	defaultAddr   = "PLAINTEXT://127.0.0.1:9092"
@@ -15,7 +14,7 @@ func serverKeys() []key {
 		{name: "broker.id", typ: Int, def: "-1", rule: atLeast(-1),
 			doc: "Id of this broker, unique in its cluster. -1 uses the id in the data directory, or 0 in a new one."},
 		{name: "node.id", typ: Int, null: true, rule: atLeast(0), doc: "broker.id as Kafka names it since 3.3."},
-		{name: "broker.rack", typ: String, null: true, doc: "Rack of this broker, as clients see it."},
+		{name: "broker.rack", typ: String, null: true, doc: "Rack of this broker. The replicas of a new partition are spread over the racks."},
 		{name: "log.dir", typ: List, def: defaultDir, doc: "Directory for the data, or several. Used when log.dirs is not set."},
 		{name: "log.dirs", typ: List, null: true, doc: "Directories for the data, best each on a disk of its own. The order does not matter. A new partition goes to the one with the fewest."},
 		{name: "cordoned.log.dirs", typ: List, dynamic: true, doc: "Entries of log.dirs that get no new partitions, or * for all."},
@@ -44,7 +43,7 @@ func topicDefaultKeys() []key {
 	return []key{
 		{name: "num.partitions", typ: Int, def: "1", rule: atLeast(1), doc: "Default number of partitions of a new topic."},
 		{name: "default.replication.factor", typ: Int, def: "1", rule: between{1, 32767},
-			doc: "Default number of replicas of a new topic. Larger values count as 1, because gregor does not replicate."},
+			doc: "Default number of replicas of a new topic. Without zookeeper.connect, larger values count as 1."},
 	}
 }
 
@@ -178,28 +177,30 @@ func messageKeys() []key {
 		{name: "log.message.format.version", typ: String, def: "3.0-IV1", rule: formatVersion{}, doc: "Default of message.format.version."},
 		{name: "log.message.downconversion.enable", typ: Boolean, def: "true", dynamic: true, doc: "Default of message.downconversion.enable."},
 		{name: "min.insync.replicas", typ: Int, def: "1", rule: atLeast(1), dynamic: true, doc: "Default of the topic key of this name."},
-		{name: "unclean.leader.election.enable", typ: Boolean, def: "false", dynamic: true, idle: noReplicas, doc: "Default of the topic key of this name."},
+		{name: "unclean.leader.election.enable", typ: Boolean, def: "false", dynamic: true, doc: "Default of the topic key of this name."},
 	}
 }
 
 // internalTopicKeys shape topics that a broker makes for itself. Tools read them from DescribeConfigs.
 func internalTopicKeys() []key {
+	const internalFactor = " If it is set, a cluster waits for that many brokers. The default is lowered to the " +
+		"number of live brokers. Without zookeeper.connect there is one replica."
 	return []key{
 		{name: "offsets.topic.num.partitions", typ: Int, def: "50", rule: atLeast(1), doc: "Partitions of __consumer_offsets."},
-		{name: "offsets.topic.replication.factor", typ: Short, def: "3", rule: atLeast(1), moot: "1", idle: noReplicas,
-			doc: "Replicas of __consumer_offsets."},
+		{name: "offsets.topic.replication.factor", typ: Short, def: "3", rule: atLeast(1),
+			doc: "Replicas of __consumer_offsets when it is created." + internalFactor},
 		{name: "offsets.topic.compression.codec", typ: Int, def: "0", rule: between{0, 4}, doc: "How batches of __consumer_offsets are compressed: 0 not at all, 1 gzip, 2 snappy, 3 lz4, 4 zstd."},
 		{name: "offsets.topic.segment.bytes", typ: Int, def: "104857600", rule: atLeast(1), doc: "segment.bytes of __consumer_offsets."},
 		{name: "offsets.retention.minutes", typ: Int, def: "10080", rule: atLeast(1),
 			doc: "Minutes that the offsets of a group without members are kept."},
 		{name: "offsets.retention.check.interval.ms", typ: Long, def: "600000", rule: atLeast(1), doc: "Milliseconds between checks for expired offsets."},
-		{name: "offsets.commit.timeout.ms", typ: Int, def: "5000", rule: atLeast(1), doc: "Milliseconds that a commit may take to become durable."},
+		{name: "offsets.commit.timeout.ms", typ: Int, def: "5000", rule: atLeast(1), doc: "Milliseconds that a commit may take to become durable on all in-sync replicas."},
 		{name: "offset.metadata.max.bytes", typ: Int, def: "4096", rule: atLeast(0), doc: "Largest metadata that goes with a committed offset, in characters."},
 		{name: "transaction.state.log.num.partitions", typ: Int, def: "50", rule: atLeast(1), doc: "Partitions of __transaction_state."},
-		{name: "transaction.state.log.replication.factor", typ: Short, def: "3", rule: atLeast(1), moot: "1", idle: noReplicas,
-			doc: "Replicas of __transaction_state."},
-		{name: "transaction.state.log.min.isr", typ: Int, def: "2", rule: atLeast(1), moot: "1", idle: noReplicas,
-			doc: "min.insync.replicas of __transaction_state."},
+		{name: "transaction.state.log.replication.factor", typ: Short, def: "3", rule: atLeast(1),
+			doc: "Replicas of __transaction_state when it is created." + internalFactor},
+		{name: "transaction.state.log.min.isr", typ: Int, def: "2", rule: atLeast(1),
+			doc: "min.insync.replicas of __transaction_state when it is created."},
 		{name: "transaction.state.log.segment.bytes", typ: Int, def: "104857600", rule: atLeast(1), doc: "segment.bytes of __transaction_state."},
 	}
 }
@@ -236,8 +237,7 @@ func transactionKeys() []key {
 func idleKeys() []key {
 	return []key{
 		{name: "authorizer.class.name", typ: String, def: "", idle: noACL, doc: "Class of the authorizer; empty is none."},
-		{name: "inter.broker.protocol.version", typ: String, def: "3.9-IV0", idle: noReplicas, doc: "Version of the requests between brokers."},
-		{name: "replica.lag.time.max.ms", typ: Long, def: "30000", rule: atLeast(1), idle: noReplicas, doc: "Milliseconds that a replica in sync may lag."},
+		{name: "inter.broker.protocol.version", typ: String, def: "3.9-IV0", idle: noProtocolPin, doc: "Version of the requests between brokers."},
 		{name: "log.local.retention.ms", typ: Long, def: "-2", rule: atLeast(-2), dynamic: true, idle: notTiered, doc: "Default of local.retention.ms."},
 		{name: "log.local.retention.bytes", typ: Long, def: "-2", rule: atLeast(-2), dynamic: true, idle: notTiered, doc: "Default of local.retention.bytes."},
 		{name: "log.remote.copy.lag.ms", typ: Long, def: "0", rule: atLeast(-1), dynamic: true, idle: notTiered, doc: "Default of remote.copy.lag.ms."},

@@ -118,6 +118,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.connections()
 	b.listenerLimits()
 	b.zookeeper()
+	b.replication()
 	sort.SliceStable(b.notes, func(i, j int) bool { return b.notes[i].Key < b.notes[j].Key })
 	return b.server, Report{Notes: b.notes, Warnings: b.warnings}, errors.Join(b.errs...)
 }
@@ -178,7 +179,7 @@ func (b *builder) readStatic() {
 			b.fail(name, k.refused)
 		case problem != "":
 			b.fail(name, k.explain(problem))
-		case k.idle != "" && format(v) != k.moot && format(v) != k.def:
+		case k.idle != "" && format(v) != "" && format(v) != k.def:
 			b.note(name, "has no effect: "+k.idle, false)
 		}
 	}

@@ -18,8 +18,6 @@ type key struct {
 	doc     string
 	// idle says what happens instead, for a key that is accepted and shown but has no effect.
 	idle string
-	// moot is a value that asks for what happens anyway, so that nothing need be said.
-	moot string
 	// from are the broker keys that a topic key takes its default from, the first that has a value counts.
 	from []link
 	// refused says why the broker does not start with the key.
@@ -70,7 +68,7 @@ var (
 	})
 	brokerCatalog = sync.OnceValue(func() catalog {
 		return newCatalog(serverKeys(), topicDefaultKeys(), socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(),
-			legacyAddressKeys(), acceptedKeys())
+			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), acceptedKeys())
 	})
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })
 	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys()) })

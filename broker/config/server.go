@@ -100,6 +100,12 @@ type Server struct {
 	// FastBoot is gregor.fast.boot: logs are opened without checking them.
 	FastBoot bool
 
+	// OffsetsTopicReplicationSet and TransactionReplicationSet report whether the user chose the replication factor.
+	OffsetsTopicReplicationSet, TransactionReplicationSet bool
+
+	// Replication is how partitions are copied between the brokers of a cluster.
+	Replication Replication
+
 	// ZooKeeper is where the metadata is, if not in the data directory.
 	ZooKeeper ZooKeeper
 
@@ -235,6 +241,7 @@ func (s *Server) fill() {
 	}
 	s.OffsetsTopicPartitions = int32(s.integer("offsets.topic.num.partitions"))
 	s.OffsetsTopicReplication = int16(s.integer("offsets.topic.replication.factor"))
+	s.OffsetsTopicReplicationSet = s.given("offsets.topic.replication.factor")
 	s.OffsetsTopicSegmentBytes = int32(s.integer("offsets.topic.segment.bytes"))
 	s.OffsetsTopicCodec = int8(s.integer("offsets.topic.compression.codec"))
 	s.GroupMinSession = s.duration("group.min.session.timeout.ms")
@@ -247,6 +254,7 @@ func (s *Server) fill() {
 	s.OffsetMetadataMax = int32(s.integer("offset.metadata.max.bytes"))
 	s.TransactionTopicPartitions = int32(s.integer("transaction.state.log.num.partitions"))
 	s.TransactionReplication = int16(s.integer("transaction.state.log.replication.factor"))
+	s.TransactionReplicationSet = s.given("transaction.state.log.replication.factor")
 	s.TransactionSegmentBytes = int32(s.integer("transaction.state.log.segment.bytes"))
 	s.TransactionMinISR = int32(s.integer("transaction.state.log.min.isr"))
 	s.TransactionMaxTimeout = s.duration("transaction.max.timeout.ms")

@@ -106,7 +106,6 @@ func TestNotes(t *testing.T) {
 listener.name.internal.ssl.keystore.location: has no effect: ` + noListenerKey + `
 log.retention.hour: is not a key of Kafka or gregor and is ignored; did you mean log.retention.hours?
 num.partitions: is given more than once; the last value counts
-offsets.topic.replication.factor: has no effect: ` + noReplicas + `
 retention.ms: is a topic's key and is ignored here; the broker's default for it is log.retention.ms
 zookeeper.sync.time.ms: has no effect: ` + noZooKeeper
 	if got := strings.Join(lines, "\n"); got != want {

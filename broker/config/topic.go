@@ -52,6 +52,8 @@ type Topic struct {
 
 	MinInsyncReplicas int32
 	UncleanElection   bool
+	// LeaderThrottled and FollowerThrottled are the replicas that the broker's throttled rates apply to.
+	LeaderThrottled, FollowerThrottled *ReplicaSet
 }
 
 // CleanupPolicy is cleanup.policy. Neither means that everything is kept (KIP-1161).
@@ -240,6 +242,8 @@ func (s *Server) typed(overrides map[string]string) Topic {
 		Magic:                  formatMagic(r.text("message.format.version")),
 		DownConversion:         r.boolean("message.downconversion.enable"),
 		UncleanElection:        r.boolean("unclean.leader.election.enable"),
+		LeaderThrottled:        newReplicaSet(r.list("leader.replication.throttled.replicas")),
+		FollowerThrottled:      newReplicaSet(r.list("follower.replication.throttled.replicas")),
 	}
 	if _, ok := overrides["internal.segment.bytes"]; ok {
 		t.SegmentBytes = r.int("internal.segment.bytes")

@@ -89,13 +89,13 @@ func compressionTypes() rule {
 func topicReplicaKeys() []key {
 	return []key{
 		{name: "min.insync.replicas", typ: Int, rule: atLeast(1), from: same("min.insync.replicas"),
-			doc: "Replicas that must be in sync for acks=all. A partition has one, so a larger value rejects those writes."},
-		{name: "unclean.leader.election.enable", typ: Boolean, idle: noReplicas, from: same("unclean.leader.election.enable"),
+			doc: "Replicas that must be in sync for a write with acks=all. A partition with fewer replicas needs all of them."},
+		{name: "unclean.leader.election.enable", typ: Boolean, from: same("unclean.leader.election.enable"),
 			doc: "Whether a replica that is not in sync may become leader, at the price of losing messages."},
-		{name: "leader.replication.throttled.replicas", typ: List, rule: throttled{"leader.replication.throttled.replicas"}, idle: noReplicas,
-			doc: "Replicas, as partition:broker pairs or *, whose outgoing replication is throttled."},
-		{name: "follower.replication.throttled.replicas", typ: List, rule: throttled{"follower.replication.throttled.replicas"}, idle: noReplicas,
-			doc: "Replicas, as partition:broker pairs or *, whose incoming replication is throttled."},
+		{name: "leader.replication.throttled.replicas", typ: List, rule: throttled{"leader.replication.throttled.replicas"},
+			doc: "Replicas, as partition:broker pairs or *, that send at most leader.replication.throttled.rate while they lead."},
+		{name: "follower.replication.throttled.replicas", typ: List, rule: throttled{"follower.replication.throttled.replicas"},
+			doc: "Replicas, as partition:broker pairs or *, that catch up at no more than follower.replication.throttled.rate."},
 		{name: "errors.deadletterqueue.group.enable", typ: Boolean, def: "false", idle: noShare,
 			doc: "Whether share groups may use this topic as a dead letter queue. Kept for tools; has no effect."},
 	}
@@ -133,7 +133,7 @@ func topicLegacyKeys() []key {
 	return []key{
 		{name: "message.format.version", typ: String, rule: formatVersion{}, from: same("log.message.format.version"),
 			doc: "Format that messages are stored in: with a version of Kafka up to 0.9 format 0, with 0.10 format 1, with later ones format 2. " +
-				"Formats 0 and 1 have no headers, transactions or idempotent producers."},
+				"Formats 0 and 1 have no headers, transactions or idempotent producers, and cannot be replicated."},
 		{name: "message.downconversion.enable", typ: Boolean, from: same("log.message.downconversion.enable"),
 			doc: "Whether messages are converted for consumers that cannot read the stored format: Fetch below version 4. If not, they get an error."},
 		{name: "message.timestamp.difference.max.ms", typ: Long, rule: atLeast(0), from: same("log.message.timestamp.difference.max.ms"),
