@@ -59,7 +59,8 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	consumerGroups, txns := b.startCoordinators(admin, others, diskAlarm)
 	b.serveRecords(txns, diskAlarm)
 	b.serveDiscovery(admin, levels, telemetry)
-	member := b.serveCluster(ctx, events, admin, follower, levels)
+	health := b.watchBrokers()
+	member := b.serveCluster(ctx, events, admin, follower, levels, health)
 	testhook.Visit(ctx, &levels, &telemetry, &admin, &follower, &consumerGroups, &txns, &member)
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {

@@ -8,7 +8,9 @@ import (
 	"gregor/broker/internal/configs"
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/features"
+	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
+	"gregor/broker/internal/replica"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/treewatch"
@@ -16,10 +18,31 @@ import (
 	"gregor/broker/peers"
 )
 
+// watchBrokers starts the heartbeats to the other brokers. It returns nil if there can be none, or they are turned off.
+func (b *Broker) watchBrokers() *liveness.Monitor {
+	if !b.usesZooKeeper() {
+		return nil
+	}
+	health := liveness.New(liveness.Config{
+		Cluster:  b.cluster,
+		Listener: b.conf.InterBrokerListener,
+		Timeout:  b.conf.Replication.HeartbeatTimeout,
+		Needed:   func() bool { return liveness.AnyReplicated(b.replicas.Catalog()) },
+		Logger:   b.logger,
+	})
+	b.replicas.Observe(replica.Observer{
+		TopicAdded:        func(*replica.Topic, bool) { health.Refresh() },
+		LeadershipChanged: func(*replica.Partition) { health.Refresh() },
+	})
+	health.Start()
+	b.stops = append(b.stops, health.Stop)
+	return health
+}
+
 // serveCluster builds the parts that only a broker on ZooKeeper has. It returns nil for any other.
 func (b *Broker) serveCluster(
 	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configs.Follower,
-	levels *features.Levels,
+	levels *features.Levels, health *liveness.Monitor,
 ) *membership.Member {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test)

@@ -81,6 +81,7 @@ func internalImports() map[string]internalRow {
 			"api cluster kafkaerr loglimit replica",
 			"broker/controller broker/meta broker/peers log/logdir wire",
 		},
+		"liveness":  {"cluster replica", "broker/peers"},
 		"treewatch": {"loglimit", "broker/meta"},
 		"zookeeper": {"textfile", "broker/config broker/meta broker/meta/zk"},
 		"cluster":   {"", "broker/meta broker/peers"},

@@ -1,0 +1,16 @@
+// Package liveness notices within milliseconds that another broker was killed, and within about a second that it has
+// stopped responding. ZooKeeper needs a whole session timeout for both.
+//
+// A Monitor keeps a connection to the inter-broker listener of each registered broker and sends ApiVersions as a
+// heartbeat, which Apache Kafka answers too and which needs neither a disk nor ZooKeeper. Its verdict is only a
+// suspicion: a broker may be cut off from this one and serve others. Safety must rest on epochs, never on a State.
+//
+// Silence is counted in ticks that the monitor has seen itself, not read from a clock. A monitor whose own process was
+// paused or starved therefore does not blame the others for the time that it has missed.
+//
+// Monitor.mu orders changes of state and guards the subscribers. It is a leaf, and State does not take it.
+//
+// Goroutines, which Stop ends:
+//   - one that follows the list of brokers and counts the ticks
+//   - one for each watched broker, which owns the connection
+package liveness

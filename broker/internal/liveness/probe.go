@@ -1,0 +1,159 @@
+package liveness
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	clientID = "gregor-heartbeat"
+	// heartbeatVersion is the first version of ApiVersions that reports a throttle time.
+	heartbeatVersion = 1
+	maxResponseBytes = 64 << 10
+	// firstBackoff is short because a dying process may close its listener just after its connections.
+	firstBackoff = 2 * time.Millisecond
+	// timeoutsPerConnection limits the wait on one connection. After a long cut, a new one gets through sooner than TCP's
+	// next retransmission.
+	timeoutsPerConnection = 3
+)
+
+// registration is one life of a broker. Only the controller knows epochs; on other brokers they are all 0.
+type registration struct {
+	id      int32
+	epoch   int64
+	address string
+}
+
+// watch is what the monitor knows of one registration.
+type watch struct {
+	registration
+	cancel    func()
+	current   atomic.Int32 // a State; written under Monitor.mu
+	patience  atomic.Int64 // the silence, in nanoseconds, that is left before the broker is Silent
+	forgotten bool         // guarded by Monitor.mu
+
+	// Used only by probe.
+	responded bool
+	response  []byte
+}
+
+func (w *watch) state() State { return State(w.current.Load()) }
+
+// allow raises the patience to at least d.
+func (w *watch) allow(d time.Duration) {
+	for {
+		old := w.patience.Load()
+		if old >= int64(d) || w.patience.CompareAndSwap(old, int64(d)) {
+			return
+		}
+	}
+}
+
+// probe keeps a connection to a broker until ctx ends.
+func (m *Monitor) probe(ctx context.Context, w *watch) {
+	backoff := firstBackoff
+	for {
+		responded, err := m.connect(ctx, w)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case responded:
+			backoff = firstBackoff
+		case errors.Is(err, syscall.ECONNREFUSED):
+			if w.responded || w.state() == Silent {
+				m.setState(w, Down)
+			}
+		case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+			w.allow(m.conf.Timeout) // a broker that accepts and closes is running, and at a connection limit
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(backoff):
+		}
+		backoff = min(2*backoff, m.conf.Timeout/heartbeatsPerTimeout)
+	}
+}
+
+// connect sends heartbeats on one connection until it fails, and reports whether any was answered.
+func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err error) {
+	limit := timeoutsPerConnection * m.conf.Timeout
+	dialing, cancel := context.WithTimeout(ctx, limit)
+	conn, err := m.conf.Dial(dialing, "tcp", w.address)
+	cancel()
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+
+	heartbeat := kmsg.NewPtrApiVersionsRequest()
+	heartbeat.Version = heartbeatVersion
+	request := kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, heartbeat, 0)
+	for {
+		throttle, err := w.exchange(conn, request, limit)
+		if err != nil {
+			return responded, err
+		}
+		responded, w.responded = true, true
+		w.patience.Store(int64(m.conf.Timeout + throttle)) // a quota mutes the connection for that long
+		m.setState(w, Healthy)
+		if err := idle(conn, m.conf.Timeout/heartbeatsPerTimeout+throttle); err != nil {
+			return responded, err
+		}
+	}
+}
+
+// exchange sends one heartbeat and returns the throttle time of the response. An error code is a sign of life too.
+func (w *watch) exchange(conn net.Conn, request []byte, limit time.Duration) (throttle time.Duration, err error) {
+	if err := conn.SetDeadline(time.Now().Add(limit)); err != nil {
+		return 0, err
+	}
+	if _, err := conn.Write(request); err != nil {
+		return 0, err
+	}
+	var prefix [4]byte
+	if _, err := io.ReadFull(conn, prefix[:]); err != nil {
+		return 0, err
+	}
+	const correlationBytes = 4
+	size := binary.BigEndian.Uint32(prefix[:])
+	if size < correlationBytes || size > maxResponseBytes {
+		return 0, fmt.Errorf("%d bytes cannot be an ApiVersions response", size)
+	}
+	w.response = append(w.response[:0], make([]byte, size)...)
+	if _, err := io.ReadFull(conn, w.response); err != nil {
+		return 0, err
+	}
+	resp := kmsg.ApiVersionsResponse{Version: heartbeatVersion}
+	if resp.ReadFrom(w.response[correlationBytes:]) == nil {
+		throttle = time.Duration(max(resp.ThrottleMillis, 0)) * time.Millisecond
+	}
+	return throttle, nil
+}
+
+// idle waits for d. It does so in a read, to learn at once when the connection ends.
+func idle(conn net.Conn, d time.Duration) error {
+	if err := conn.SetReadDeadline(time.Now().Add(d)); err != nil {
+		return err
+	}
+	var unexpected [1]byte
+	_, err := conn.Read(unexpected[:])
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil
+	}
+	if err == nil {
+		return errors.New("received bytes without a request")
+	}
+	return err
+}
