@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -29,11 +30,14 @@ type options struct {
 
 	template kgo.Record // the key, headers and partition from the flags
 	parser   recordio.JSONParser
+
+	warnings     io.Writer
+	warnedExpiry bool
 }
 
 // Command returns `gregor produce`.
 func Command(s terminal.Streams) *cobra.Command {
-	var o options
+	o := options{warnings: s.Err}
 	c := &cobra.Command{
 		Use:   "produce TOPIC [FILE...]",
 		Short: "Write lines from standard input or files to a topic",

@@ -98,14 +98,30 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 		case err == nil:
 			record = o.template
 			record.Timestamp = in.readAt
-			if err = parse(line, &record); err == nil {
-				err = sender.Send(&record, nil)
+			if err = parse(line, &record); err != nil {
+				break
 			}
+			if isJSON && !o.warnedExpiry && sender.topic.hasExpired(record.Timestamp, in.readAt) {
+				o.warnOfExpiry(name, number, record.Timestamp)
+			}
+			err = sender.Send(&record, nil)
 		}
 		if err != nil {
 			return fmt.Errorf("%s, line %d: %w", name, number, err)
 		}
 	}
+}
+
+// warnOfExpiry reports the first record that the broker will acknowledge although retention may delete it at once.
+func (o *options) warnOfExpiry(name string, line int, timestamp time.Time) {
+	o.warnedExpiry = true
+	fix := `raise retention.ms, or omit "timestamp"`
+	if timestamp.UTC().Year() == 1970 {
+		fix = "write milliseconds, not seconds"
+	}
+	fmt.Fprintf(o.warnings, "gregor: warning: %s, line %d: timestamp %d (%s) is older than the topic's retention.ms, "+
+		"so the broker may delete such records at once; %s\n",
+		terminal.Escape(name), line, timestamp.UnixMilli(), timestamp.UTC().Format(time.RFC3339), fix)
 }
 
 // parseText adds a line to r, which has what the flags give every record.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/consume"
@@ -56,6 +57,36 @@ func TestJSONKeepsEverything(t *testing.T) {
 	piped(b, lines).Output("t", "--format=json", "--keep-partition")
 	if got := read(b, "t", "--format=json"); got != lines {
 		t.Errorf("got\n%swant\n%s", got, lines)
+	}
+}
+
+func TestWarnsOfExpiredTimestamps(t *testing.T) {
+	b := clitest.StartBroker(t)
+	now := time.Now()
+	seconds, lastMonth := now.Unix(), now.AddDate(0, -1, 0).UnixMilli()
+	for i, tc := range []struct {
+		key, value string
+		timestamp  int64
+		want       string
+	}{
+		{"retention.ms", "86400000", seconds, "write milliseconds, not seconds"},
+		{"retention.ms", "86400000", lastMonth, "raise retention.ms"},
+		{"retention.ms", "86400000", now.UnixMilli(), ""},
+		{"retention.ms", "9223372036854775807", lastMonth, ""},
+		{"retention.ms", "-1", lastMonth, ""},
+		{"cleanup.policy", "compact", lastMonth, ""},
+		{"message.timestamp.type", "LogAppendTime", lastMonth, ""},
+	} {
+		topic := fmt.Sprint("t", i)
+		_, err := b.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{tc.key: &tc.value}, topic)
+		clitest.Check(t, err)
+		line := fmt.Sprintf(`{"key":"k","value":"v","timestamp":%d}`+"\n", tc.timestamp)
+		_, stderr, err := piped(b, `{"key":"k","value":"v"}`+"\n"+line+line).Run(topic, "--format=json")
+		clitest.Check(t, err)
+		warnedOnce := strings.Count(stderr, "\n") == 1 && strings.Contains(stderr, "line 2: ")
+		if tc.want == "" && stderr != "" || tc.want != "" && !(warnedOnce && strings.Contains(stderr, tc.want)) {
+			t.Errorf("%s=%s, timestamp %d: got %q, want %q", tc.key, tc.value, tc.timestamp, stderr, tc.want)
+		}
 	}
 }
 

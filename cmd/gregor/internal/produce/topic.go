@@ -27,6 +27,13 @@ type topicInfo struct {
 	partitions int
 	batchBytes int
 	oldFormat  bool // the message format is older than Kafka 0.11, and so has no producer IDs
+	// retentionMs is the age of its own timestamp at which a record may be deleted, or -1 for none.
+	retentionMs int64
+}
+
+// hasExpired reports whether retention may delete a record with this timestamp.
+func (t topicInfo) hasExpired(timestamp, now time.Time) bool {
+	return t.retentionMs >= 0 && now.UnixMilli()-timestamp.UnixMilli() > t.retentionMs
 }
 
 // describeTopic waits for a topic and reads its settings. It assumes the defaults if the user may not read them.
@@ -43,6 +50,7 @@ func describeTopic(ctx context.Context, cluster *connect.Options, topic string) 
 		return info, cluster.Explain(err)
 	}
 	resource, _ := kadm.FirstE(kadm.NewClient(client).DescribeTopicConfigs(ctx, topic))
+	info.retentionMs = retentionOfCreateTime(resource.Configs)
 	for _, config := range resource.Configs {
 		switch value := config.MaybeValue(); config.Key {
 		case "max.message.bytes":
@@ -54,6 +62,20 @@ func describeTopic(ctx context.Context, cluster *connect.Options, topic string) 
 		}
 	}
 	return info, nil
+}
+
+// retentionOfCreateTime returns retention.ms if it applies to the timestamps that producers give, and otherwise -1.
+func retentionOfCreateTime(configs []kadm.Config) int64 {
+	values := map[string]string{}
+	for _, config := range configs {
+		values[config.Key] = config.MaybeValue()
+	}
+	ms, err := strconv.ParseInt(values["retention.ms"], 10, 64)
+	if err != nil || !strings.Contains(values["cleanup.policy"], "delete") ||
+		values["message.timestamp.type"] == "LogAppendTime" {
+		return -1
+	}
+	return ms
 }
 
 // awaitTopic returns the number of partitions of a topic, which the broker may create for the occasion. Kafka reports
