@@ -58,6 +58,22 @@ func TestRanges(t *testing.T) {
 	b.Command(Command).Fails("does not exist", "other")
 }
 
+func TestWarnsOfOffsetBeyondEveryPartition(t *testing.T) {
+	b := withLetters(t)
+	for args, want := range map[string]string{
+		"--from 1769846400000": "write a time as 2026-01-31T08:00",
+		"--from 6":             "--from 6 is beyond the end of every selected partition, the longest of which ends at 5",
+		"--from 1 -p 1":        "ends at 0",
+		"--from 5":             "",
+		"--from 3":             "", // beyond the end of partition 1 only
+	} {
+		_, stderr, err := b.Command(Command).Run(strings.Fields("t --to end " + args)...)
+		if err != nil || !strings.Contains(stderr, want) || want == "" && stderr != "" {
+			t.Errorf("%s: got %q, %v, want %q", args, stderr, err, want)
+		}
+	}
+}
+
 func TestEndOfTrimmedPartition(t *testing.T) {
 	b := withLetters(t)
 	expect(t, b, "t -g behind -c 1", "a")

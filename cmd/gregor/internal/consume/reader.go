@@ -82,10 +82,24 @@ func (r *Reader) resolve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.warnOfOffsetBeyond(bounds)
 	if r.from, err = r.From.Resolve(ctx, r.admin, r.Topic, bounds); err == nil && r.To.IsSet() {
 		r.to, err = r.To.Resolve(ctx, r.admin, r.Topic, bounds)
 	}
 	return err
+}
+
+// warnOfOffsetBeyond explains why --from selects none of the present records. Partitions differ in length, so it is
+// normal for an offset to lie beyond some of them.
+func (r *Reader) warnOfOffsetBeyond(bounds map[int32]position.Bounds) {
+	var end int64
+	for _, b := range bounds {
+		end = max(end, b.End)
+	}
+	if offset, ok := r.From.Offset(); ok && offset > end {
+		r.warn(fmt.Errorf("--from %d is beyond the end of every selected partition, the longest of which ends at %d; "+
+			"a number is an offset, so write a time as 2026-01-31T08:00", offset, end))
+	}
 }
 
 // isLeaderChange reports an error that passes by itself, as is common right after a topic was created.
