@@ -44,6 +44,8 @@ func TestRefusals(t *testing.T) {
 		{withPlain + "sasl.password=SECRET", "not supported"},
 		{withPlain + login + `username=a password="SECRET;`, "must have the form"},
 		{withPlain + login + "username=a\npassword=SECRET;", "must have the form"},
+		{withPlain + login + "username=a\u00a0password=SECRET;", "has a no-break space"},
+		{withPlain + login + "username=“a” password=“SECRET”;", "has typographic quotes"},
 		{withPlain + login + "password=SECRET;", "are required"},
 		{withPlain + "sasl.jaas.config=a.Custom required password=SECRET;", "login module is not supported"},
 	} {

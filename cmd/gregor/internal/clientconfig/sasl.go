@@ -21,8 +21,13 @@ func (f file) mechanism() (sasl.Mechanism, error) {
 	module, options, err := parseJAAS(f.get("sasl.jaas.config"))
 	user, password := options["username"], options["password"]
 	switch {
+	case err != nil && strings.Contains(f.get("sasl.jaas.config"), "\u00a0"):
+		return nil, f.errorf("sasl.jaas.config",
+			"has a no-break space, as text from a web page often does; type the spaces again")
 	case err != nil:
 		return nil, f.errorf("sasl.jaas.config", "%w", err)
+	case strings.IndexAny(user, "“”„‘’") == 0:
+		return nil, f.errorf("sasl.jaas.config", `has typographic quotes; write username="..." password="..."`)
 	case !strings.HasSuffix(module, ".PlainLoginModule") && !strings.HasSuffix(module, ".ScramLoginModule"):
 		return nil, f.errorf("sasl.jaas.config",
 			"the login module is not supported; use Kafka's PlainLoginModule or ScramLoginModule")
