@@ -39,6 +39,7 @@ func TestReset(t *testing.T) {
 	_, command := start(t)
 	command.Previews("reset", "billing", "--to", "end")
 	command.Fails("did you mean billing?", "reset", "biling", "--to", "end")
+	command.Fails("give --to POSITION or --shift N", "reset", "billing")
 	command.Fails("no committed offsets", "reset", "billing", "--shift", "1", "-t", "orders:1")
 	command.Prints("orders 0 1 2 1\nReset 1 offset", "reset", "billing", "--shift", "1")
 	command.Prints("orders 0 2 3 0\n", "reset", "billing", "--shift", "9223372036854775807")

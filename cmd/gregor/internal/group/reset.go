@@ -53,7 +53,7 @@ func resetCommand(s *admin.Session) *cobra.Command {
 	c.Flags().Int64Var(&o.shift, "shift", 0, "move each committed offset by `N`; a negative number moves back")
 	c.Flags().StringArrayVarP(&o.topics, "topic", "t", nil,
 		"`TOPIC`, or some partitions as in orders:0-3,7; can be repeated")
-	c.MarkFlagsOneRequired("to", "shift")
+	usage.RequireOne(c, "give --to POSITION or --shift N", "to", "shift")
 	c.MarkFlagsMutuallyExclusive("to", "shift")
 	s.Connection.CompleteTopicFlag(c)
 	return s.Destructive(c)

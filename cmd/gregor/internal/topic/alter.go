@@ -37,7 +37,7 @@ func alterCommand(s *admin.Session) *cobra.Command {
 	f.Int32VarP(&o.partitions, "partitions", "p", 0, "grow to `N` partitions")
 	f.StringArrayVarP(&o.set, "config", "c", nil, "a setting as `KEY=VALUE`; can be repeated")
 	f.StringSliceVar(&o.unset, "unset", nil, "return `KEY` to the broker's value")
-	c.MarkFlagsOneRequired("partitions", "config", "unset")
+	usage.RequireOne(c, "give -p N, -c KEY=VALUE or --unset KEY", "partitions", "config", "unset")
 	c.RunE = s.Run(func(ctx context.Context, args []string) error {
 		topic, err := connect.Topic(ctx, s.Admin, args[0])
 		if err != nil {

@@ -52,6 +52,7 @@ func TestDescribe(t *testing.T) {
 func TestAlter(t *testing.T) {
 	_, topic := start(t)
 	topic.Previews("alter", "orders", "-p", "3", "-c", "retention.bytes=9999")
+	topic.Fails("give -p N, -c KEY=VALUE or --unset KEY", "alter", "orders")
 	topic.Fails("cannot shrink", "alter", "orders", "-p", "0", "-c", "retention.bytes=9999")
 	topic.Fails("did you mean retention.ms?", "alter", "orders", "-p", "3", "-c", "retention.sm=1")
 	topic.Prints("retention.bytes -1 9999\npartitions 2 3\n", "alter", "orders", "-p", "3", "-c", "retention.bytes=9999")

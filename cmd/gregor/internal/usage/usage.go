@@ -65,6 +65,16 @@ func Args(c *cobra.Command, args []string) error {
 	return nil
 }
 
+// RequireOne makes c fail with fix, before it connects, unless one of the flags is given. It sets c.PreRunE.
+func RequireOne(c *cobra.Command, fix string, flags ...string) {
+	c.PreRunE = func(c *cobra.Command, _ []string) error {
+		if slices.ContainsFunc(flags, c.Flags().Changed) {
+			return nil
+		}
+		return fmt.Errorf("a flag is missing; %s (%s --help has examples)", fix, c.CommandPath())
+	}
+}
+
 // FlagError adds the fix to the error for an unknown flag or a wrong value. It is meant for cobra's SetFlagErrorFunc.
 func FlagError(c *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
