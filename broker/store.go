@@ -157,6 +157,10 @@ func (b *Broker) openEmbedded(
 }
 
 func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
+	var maxReplication int16 // as many as there are brokers
+	if !b.usesZooKeeper() {
+		maxReplication = 1
+	}
 	return controller.Config{
 		BrokerID:       b.nodeID,
 		ClusterID:      d.ClusterID(),
@@ -166,7 +170,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 		Replication:    b.conf.DefaultReplicationFactor,
 		CheckConfig:    b.checkTopicConfig,
 		Shared:         b.usesZooKeeper(),
-		MaxReplication: 1,
+		MaxReplication: maxReplication,
 		Cordoned:       b.settings.AllCordoned,
 		KnownID:        b.replicas.KnownID,
 		Now:            b.now,

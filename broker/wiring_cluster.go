@@ -60,6 +60,7 @@ func (b *Broker) serveCluster(
 		Cluster:      b.cluster,
 		Fence:        fence,
 		Dialer:       peers.Dialer{Listener: b.conf.InterBrokerListener, ClientID: strconv.Itoa(int(b.nodeID))},
+		Health:       health,
 		UncleanStart: !b.dir.WasClean(),
 		Logger:       b.logger,
 	})

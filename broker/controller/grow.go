@@ -45,6 +45,7 @@ func (c *Controller) CreatePartitions(ctx context.Context, name string, count in
 	if err := c.multi(ctx, c.appendPartitions(ops, &t, first)...); err != nil {
 		return Topic{}, fmt.Errorf("adding partitions to topic %s: %w", name, err)
 	}
+	t.version = version + 1
 	return t, nil
 }
 

@@ -104,8 +104,8 @@ func (c *Controller) loadTopic(ctx context.Context, name string) (Topic, error) 
 	if err != nil {
 		return Topic{}, err
 	}
+	t.version = version
 	if t.noID {
-		t.version = version
 		t.ID = c.conf.KnownID(name, len(t.Partitions))
 	}
 	t.Config, _, err = c.readConfig(ctx, meta.TopicConfigPath(name))
@@ -163,6 +163,7 @@ func (c *Controller) loadState(ctx context.Context, t *Topic, p int) error {
 	}
 	part := &t.Partitions[p]
 	part.Leader, part.LeaderEpoch, part.ISR, part.Version, part.ControllerEpoch = n.Leader, n.LeaderEpoch, n.ISR, version, n.ControllerEpoch
+	part.Recovering = n.LeaderRecoveryState != 0
 	return nil
 }
 
@@ -226,7 +227,9 @@ func (c *Controller) completeTopic(ctx context.Context, t *Topic, brokers []int3
 	if err := c.multi(ctx, ops...); err != nil {
 		return err
 	}
-	t.noID, t.version = false, 0
+	if t.noID {
+		t.noID, t.version = false, t.version+1
+	}
 	return nil
 }
 
@@ -275,7 +278,11 @@ func lead(p *Partition, brokers []int32) {
 }
 
 func (c *Controller) encodeState(p *Partition) []byte {
-	return meta.PartitionState{ControllerEpoch: c.Epoch(), Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, ISR: p.ISR}.Encode()
+	n := meta.PartitionState{ControllerEpoch: c.Epoch(), Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, ISR: p.ISR}
+	if p.Recovering {
+		n.LeaderRecoveryState = 1
+	}
+	return n.Encode()
 }
 
 // readConfig reads a node of own keys; without one there are none, and its version is -1.

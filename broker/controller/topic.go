@@ -20,7 +20,7 @@ type Topic struct {
 	Deleting bool
 
 	noID    bool  // the tree has none
-	version int32 // of its node, while that has no id
+	version int32 // of its node
 }
 
 // Partition is one partition's assignment and leadership.
@@ -33,6 +33,10 @@ type Partition struct {
 	// Version is that of the state's node, ControllerEpoch that of the controller that wrote it.
 	Version         int32
 	ControllerEpoch int32
+	// Adding and Removing are those of Replicas that a reassignment in progress adds and removes (KIP-455).
+	Adding, Removing []int32
+	// Recovering says that the leader was elected uncleanly and has not reported its recovery yet (KIP-704).
+	Recovering bool
 }
 
 // NewID makes an id for a topic or a cluster: a random UUID (RFC 9562 version 4), which is never one of Kafka's reserved ids and whose text
@@ -73,7 +77,9 @@ func decodeTopic(name string, data []byte) (Topic, error) {
 		if !ok {
 			return Topic{}, fmt.Errorf("%w: %s: %d partitions, but none with number %d", meta.ErrBadNode, meta.TopicPath(name), len(t.Partitions), i)
 		}
-		t.Partitions[i] = Partition{Replicas: replicas, Leader: -1, LeaderEpoch: -1}
+		t.Partitions[i] = Partition{
+			Replicas: replicas, Adding: n.Adding[int32(i)], Removing: n.Removing[int32(i)], Leader: -1, LeaderEpoch: -1,
+		}
 	}
 	return t, nil
 }
@@ -82,7 +88,14 @@ func decodeTopic(name string, data []byte) (Topic, error) {
 func encodeTopic(t *Topic) []byte {
 	n := meta.TopicNode{ID: t.ID, Replicas: make(meta.Replicas, len(t.Partitions)), Adding: meta.Replicas{}, Removing: meta.Replicas{}}
 	for i := range t.Partitions {
-		n.Replicas[int32(i)] = t.Partitions[i].Replicas
+		p := &t.Partitions[i]
+		n.Replicas[int32(i)] = p.Replicas
+		if len(p.Adding) > 0 {
+			n.Adding[int32(i)] = p.Adding
+		}
+		if len(p.Removing) > 0 {
+			n.Removing[int32(i)] = p.Removing
+		}
 	}
 	return n.Encode()
 }

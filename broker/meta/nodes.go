@@ -99,6 +99,8 @@ type PartitionState struct {
 	Version         int     `json:"version"`
 	LeaderEpoch     int32   `json:"leader_epoch"`
 	ISR             []int32 `json:"isr"`
+	// LeaderRecoveryState is 1 from an unclean election until the leader reports its recovery (KIP-704).
+	LeaderRecoveryState int8 `json:"leader_recovery_state,omitempty"`
 }
 
 // Encode writes the node as Kafka does; Version is set.

@@ -164,6 +164,30 @@ func (a *Announcer) Delete(name string, reply func(Stopped)) (asked []int32) {
 	return asked
 }
 
+// Flush waits until some brokers have responded to all that is queued for them, or have left.
+func (a *Announcer) Flush(ctx context.Context, brokers []int32) error {
+	done := make(chan struct{}, len(brokers))
+	waiting := 0
+	a.mu.Lock()
+	for _, id := range brokers {
+		if p := a.peers[id]; p != nil {
+			p.queue.hello() // an empty step would be skipped
+			p.queue.stop(nil, func(Stopped) { done <- struct{}{} })
+			waiting++
+		}
+	}
+	a.wake()
+	a.mu.Unlock()
+	for range waiting {
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
 // Forget drops a topic whose deletion is complete.
 func (a *Announcer) Forget(name string) {
 	a.mu.Lock()

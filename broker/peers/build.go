@@ -54,6 +54,9 @@ func (s *sender) oneLeaderAndISR(version int16, leaders map[place]leading) *kmsg
 		p.Topic, p.Partition, p.ControllerEpoch, p.IsNew = at.topic, at.partition, l.ControllerEpoch, l.isNew
 		p.Leader, p.LeaderEpoch, p.ISR, p.ZKVersion = l.Leader, l.LeaderEpoch, l.ISR, l.Version
 		p.Replicas, p.AddingReplicas, p.RemovingReplicas = l.Replicas, l.Adding, l.Removing
+		if l.Recovering {
+			p.LeaderRecoveryState = 1
+		}
 		named[l.Leader] = true
 		if version < 2 {
 			req.PartitionStates = append(req.PartitionStates, p)

@@ -41,6 +41,8 @@ type Partition struct {
 	Replicas []int32
 	// Adding and Removing are those of a reassignment.
 	Adding, Removing []int32
+	// Recovering says that the leader was elected uncleanly and has not reported its recovery yet.
+	Recovering bool
 	// Failed are replicas that are offline although their broker lives: in log directories that failed.
 	Failed []int32
 }

@@ -74,7 +74,7 @@ func internalImports() map[string]internalRow {
 			"broker/controller broker/meta",
 		},
 		"activecontroller": {
-			"api cluster control kafkaerr loglimit replica topics treewatch zookeeper",
+			"api cluster control kafkaerr liveness loglimit replica topics treewatch zookeeper",
 			"broker/controller broker/meta broker/peers",
 		},
 		"control": {

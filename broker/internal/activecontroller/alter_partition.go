@@ -23,6 +23,12 @@ import (
 func (c *Controller) handleAlterPartition(
 	ctx context.Context, _ api.Request, r *kmsg.AlterPartitionRequest,
 ) kmsg.Response {
+	return c.AlterPartition(ctx, r)
+}
+
+// AlterPartition serves a request of this broker or another, at the request's version. It takes the locks of the
+// request's topics.
+func (c *Controller) AlterPartition(ctx context.Context, r *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
 	resp := kmsg.NewPtrAlterPartitionResponse()
 	topics, err := c.alterPartitions(ctx, r)
 	if err != nil {

@@ -1,12 +1,14 @@
 package activecontroller
 
 import (
+	"context"
 	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
@@ -74,6 +76,17 @@ func (c *Controller) Deleted(names []string) {
 // RetryDeletions implements topics.Announcer.
 func (c *Controller) RetryDeletions() { c.events.Notify(meta.DeleteTopicsPath) }
 
+// Flush waits until the other brokers have responded to all that c has decided so far. It does not wait for brokers
+// that are suspected or leave, and returns at once if c is not active.
+func (c *Controller) Flush(ctx context.Context) error {
+	t := c.term.Load()
+	if t == nil {
+		return nil
+	}
+	healthy := slices.DeleteFunc(t.live.Load().IDs(), func(id int32) bool { return c.health.State(id) != liveness.Healthy })
+	return t.announcer.Flush(ctx, healthy)
+}
+
 // handleResponse gets each response of another broker, on a goroutine of the announcer.
 func (t *term) handleResponse(a peers.Answer) {
 	if a.SeatLost() {
@@ -120,7 +133,8 @@ func announcements(changes []controller.Change, offline offlineFunc) []peers.Top
 			p := &change.Topic.Partitions[n]
 			all[i].Partitions = append(all[i].Partitions, peers.Partition{
 				Number: n, ControllerEpoch: p.ControllerEpoch, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
-				ISR: p.ISR, Version: p.Version, Replicas: p.Replicas, Failed: offline(change.Topic, n),
+				ISR: p.ISR, Version: p.Version, Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing,
+				Recovering: p.Recovering, Failed: offline(change.Topic, n),
 			})
 		}
 	}

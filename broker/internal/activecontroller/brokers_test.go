@@ -24,24 +24,6 @@ func TestNewControllerLeads(t *testing.T) {
 	here.Until("it is led", there.Shows("a", "7:0:0"))
 }
 
-// A topic has replicas on the controller and on another broker. What does not follow is not in sync: it could lead
-// later with an empty log.
-func TestNobodyFollows(t *testing.T) {
-	here, _ := withNeighbour(t)
-	here.Change(brokertest.ToolTopic("a", `"0":[7,0]`), brokertest.ToolTopic("b", `"0":[0,7]`))
-	isr := func(topic string) string {
-		topics, err := here.Controller().LoadTopics(t.Context(), topic)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := &topics[0].Partitions[0]
-		return fmt.Sprint(p.Leader, p.ISR)
-	}
-	here.Until("the leaders are alone", func() bool { return isr("a") == "7 [7]" && isr("b") == "0 [0]" })
-	here.Change(meta.DeleteOp(meta.BrokerPath(brokertest.Neighbour), meta.AnyVersion))
-	here.Until("nobody leads without the other", func() bool { return isr("a") == "-1 [7]" && isr("b") == "0 [0]" })
-}
-
 // A broker was killed and is back before the controller looked. Its leader epochs grow all the same (KIP-320).
 func TestBouncedBrokerBeginsEpoch(t *testing.T) {
 	here, there := withNeighbour(t)

@@ -17,8 +17,15 @@ import (
 // them. The others remain as long as replicas do not follow, and the broker stops as it would without a controller.
 
 func (c *Controller) handleControlledShutdown(
-	_ context.Context, _ api.Request, r *kmsg.ControlledShutdownRequest,
+	ctx context.Context, _ api.Request, r *kmsg.ControlledShutdownRequest,
 ) kmsg.Response {
+	return c.ControlledShutdown(ctx, r)
+}
+
+// ControlledShutdown serves a request of this broker or another.
+func (c *Controller) ControlledShutdown(
+	_ context.Context, r *kmsg.ControlledShutdownRequest,
+) *kmsg.ControlledShutdownResponse {
 	resp := kmsg.NewPtrControlledShutdownResponse()
 	if err := c.checkShutdown(r); err != nil {
 		if c.shutdownRejections.Allow() {

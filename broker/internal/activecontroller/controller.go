@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/control"
+	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/topics"
@@ -31,6 +32,7 @@ type Config struct {
 	Cluster  *cluster.Cache
 	Fence    *control.Fence
 	Dialer   peers.Dialer
+	Health   *liveness.Monitor
 	// UncleanStart makes the first activation start new leader epochs, because this broker may have lost records.
 	UncleanStart bool
 	Logger       *slog.Logger
@@ -48,6 +50,7 @@ type Controller struct {
 	cluster  *cluster.Cache
 	fence    *control.Fence
 	dialer   peers.Dialer
+	health   *liveness.Monitor
 	logger   *slog.Logger
 
 	term       atomic.Pointer[term] // nil unless active
@@ -62,7 +65,7 @@ func New(c Config) *Controller {
 	return &Controller{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events,
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), topics: c.Topics, cluster: c.Cluster, fence: c.Fence,
-		dialer: c.Dialer, logger: c.Logger, bumpEpochs: c.UncleanStart,
+		dialer: c.Dialer, health: c.Health, logger: c.Logger, bumpEpochs: c.UncleanStart,
 	}
 }
 
