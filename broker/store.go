@@ -162,19 +162,20 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 		maxReplication = 1
 	}
 	return controller.Config{
-		BrokerID:       b.nodeID,
-		ClusterID:      d.ClusterID(),
-		Endpoints:      b.listeners.Endpoints(),
-		Rack:           b.conf.Rack,
-		Partitions:     b.conf.NumPartitions,
-		Replication:    b.conf.DefaultReplicationFactor,
-		CheckConfig:    b.checkTopicConfig,
-		Shared:         b.usesZooKeeper(),
-		MaxReplication: maxReplication,
-		Cordoned:       b.settings.AllCordoned,
-		KnownID:        b.replicas.KnownID,
-		Now:            b.now,
-		Logger:         b.levels.Logger(logOfController),
+		BrokerID:        b.nodeID,
+		ClusterID:       d.ClusterID(),
+		Endpoints:       b.listeners.Endpoints(),
+		Rack:            b.conf.Rack,
+		Partitions:      b.conf.NumPartitions,
+		Replication:     b.conf.DefaultReplicationFactor,
+		CheckConfig:     b.checkTopicConfig,
+		CheckReplicable: b.checkReplicable,
+		Shared:          b.usesZooKeeper(),
+		MaxReplication:  maxReplication,
+		Cordoned:        b.settings.AllCordoned,
+		KnownID:         b.replicas.KnownID,
+		Now:             b.now,
+		Logger:          b.levels.Logger(logOfController),
 	}
 }
 

@@ -110,6 +110,14 @@ func (b *Broker) serveTopics(others cluster.Client) *topics.Admin {
 	return admin
 }
 
+func (b *Broker) checkReplicable(topic string, overrides map[string]string) error {
+	c, err := b.settings.Current().Topic(overrides)
+	if err != nil {
+		return err
+	}
+	return topics.CheckReplicable(topic, &c)
+}
+
 // serveConfigs returns the follower that applies what other brokers of a cluster change.
 func (b *Broker) serveConfigs(
 	ctx context.Context, admin *topics.Admin, telemetry *clientmetrics.Receiver,

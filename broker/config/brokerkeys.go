@@ -43,7 +43,8 @@ func topicDefaultKeys() []key {
 	return []key{
 		{name: "num.partitions", typ: Int, def: "1", rule: atLeast(1), doc: "Default number of partitions of a new topic."},
 		{name: "default.replication.factor", typ: Int, def: "1", rule: between{1, 32767},
-			doc: "Default number of replicas of a new topic. Without zookeeper.connect, larger values count as 1."},
+			doc: "Default number of replicas of a new topic. A cluster creates no such topic while fewer brokers are live. " +
+				"Without zookeeper.connect, larger values count as 1."},
 	}
 }
 
@@ -200,7 +201,7 @@ func internalTopicKeys() []key {
 		{name: "transaction.state.log.replication.factor", typ: Short, def: "3", rule: atLeast(1),
 			doc: "Replicas of __transaction_state when it is created." + internalFactor},
 		{name: "transaction.state.log.min.isr", typ: Int, def: "2", rule: atLeast(1),
-			doc: "min.insync.replicas of __transaction_state when it is created."},
+			doc: "min.insync.replicas of __transaction_state when it is created, at most its number of replicas."},
 		{name: "transaction.state.log.segment.bytes", typ: Int, def: "104857600", rule: atLeast(1), doc: "segment.bytes of __transaction_state."},
 	}
 }

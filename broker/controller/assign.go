@@ -1,22 +1,75 @@
 package controller
 
-// assign chooses replicas for partitions first to first+count-1 over brokers, as Kafka does without racks: leaders go round the brokers from
-// start on, and the followers of a leader are shifted by one more each time around, so that a broker's partitions have their followers everywhere.
-// REQUIRES: 0 < replication <= len(brokers).
-func assign(brokers []int32, first, count int32, replication int, start int) [][]int32 {
-	n := len(brokers)
-	out := make([][]int32, count)
-	slab := make([]int32, 0, int(count)*replication)
-	for i := range out {
-		p := int(first) + i
-		leader := (p + start) % n
-		shift := start + p/n
-		from := len(slab)
-		slab = append(slab, brokers[leader])
-		for j := range replication - 1 {
-			slab = append(slab, brokers[(leader+1+(shift+j)%(n-1))%n])
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// ring is the brokers that new replicas go to, in an order that alternates between racks. Brokers without a rack count
+// as one rack.
+type ring struct {
+	brokers []int32
+	rackOf  map[int32]string
+	racks   int
+}
+
+// newRing arranges sorted brokers: the first of each rack, then the second of each, and so on.
+func newRing(brokers []int32, rackOf map[int32]string) ring {
+	byRack := make(map[string][]int32)
+	for _, id := range brokers {
+		byRack[rackOf[id]] = append(byRack[rackOf[id]], id)
+	}
+	r := ring{rackOf: rackOf, racks: len(byRack)}
+	racks := slices.Sorted(maps.Keys(byRack))
+	for i := 0; len(r.brokers) < len(brokers); i++ {
+		for _, rack := range racks {
+			if i < len(byRack[rack]) {
+				r.brokers = append(r.brokers, byRack[rack][i])
+			}
 		}
-		out[i] = slab[from:len(slab):len(slab)]
+	}
+	return r
+}
+
+// checkRacks rejects a replicated topic if only some brokers have a rack, as Kafka does: the others may share a rack
+// with any of them. Internal topics are placed anyway, because groups and transactions must not stop for that.
+func (r ring) checkRacks(topic string, replication int) error {
+	rackless := slices.DeleteFunc(slices.Clone(r.brokers), func(id int32) bool { return r.rackOf[id] != "" })
+	if len(rackless) > 0 && r.racks > 1 && replication > 1 && !IsInternal(topic) {
+		return refuse(kerr.InvalidReplicationFactor, "Not all brokers have rack information for replica rack aware "+
+			"assignment. Set broker.rack on broker(s) %v, or assign the replicas manually.", rackless)
+	}
+	return nil
+}
+
+// assign chooses replicas for the partitions first to first+count-1, as Kafka does. Leaders go around the ring from
+// start. The followers of a leader are shifted further with each round, so that the load of a failed broker spreads
+// over the others. No rack gets a second replica of a partition until every rack has one. The replication factor must
+// be between 1 and the number of brokers.
+func (r ring) assign(first, count int32, replication, start int) [][]int32 {
+	n := len(r.brokers)
+	out := make([][]int32, count)
+	slab := make([]int32, int(count)*replication)
+	for i := range out {
+		partition := int(first) + i
+		leader := (partition + start) % n
+		replicas := append(slab[i*replication:i*replication:(i+1)*replication], r.brokers[leader])
+		for shift := (start + partition/n) * r.racks; len(replicas) < replication; shift++ {
+			if id := r.brokers[(leader+1+shift%(n-1))%n]; r.fits(id, replicas) {
+				replicas = append(replicas, id)
+			}
+		}
+		out[i] = replicas
 	}
 	return out
+}
+
+// fits reports whether a broker may hold the next replica of a partition.
+func (r ring) fits(id int32, replicas []int32) bool {
+	if len(replicas) >= r.racks {
+		return !slices.Contains(replicas, id)
+	}
+	return !slices.ContainsFunc(replicas, func(other int32) bool { return r.rackOf[other] == r.rackOf[id] })
 }

@@ -27,8 +27,8 @@ type Config struct {
 	Endpoints []Endpoint
 	// Rack is broker.rack, "" for none.
 	Rack string
-	// Partitions and Replication are for topics that ask for the default (num.partitions, default.replication.factor); 0 means 1. A default
-	// of more replicas than there are brokers means as many as there are.
+	// Partitions and Replication are for topics that ask for the default (num.partitions, default.replication.factor); 0 means 1. Unless the
+	// tree is Shared, a default of more replicas than there are brokers means as many as there are.
 	Partitions  int32
 	Replication int16
 	// MaxReplication is how many replicas a new partition may have, 0 for as many as there are brokers.
@@ -38,6 +38,8 @@ type Config struct {
 	Cordoned func() bool
 	// CheckConfig checks a topic's own keys; nil accepts all. The error's text is shown to the user with INVALID_CONFIG.
 	CheckConfig func(map[string]string) error
+	// CheckReplicable reports why a new topic with these keys must not have several replicas. It may be nil.
+	CheckReplicable func(topic string, own map[string]string) error
 	// KnownID is the id that a topic with so many partitions has in the logs, all zero for none; nil knows none. Kafka's tools before 2.8 write topics
 	// without their ids, those that they add partitions to as well.
 	KnownID func(name string, partitions int) [16]byte

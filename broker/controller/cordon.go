@@ -8,17 +8,19 @@ import (
 
 func (c *Config) cordoned() bool { return c.Cordoned != nil && c.Cordoned() }
 
-// placeable leaves out this broker if it is cordoned. ZooKeeper does not say whether the others are.
-func (c *Config) placeable(brokers []int32) ([]int32, error) {
+// ring returns the brokers that may get new replicas. It leaves out this broker if it is cordoned; ZooKeeper does not
+// say whether the others are.
+func (cl *cluster) ring() (ring, error) {
+	c := cl.conf
 	if !c.cordoned() {
-		return brokers, nil
+		return newRing(cl.brokers, cl.racks), nil
 	}
-	brokers = slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return id == c.BrokerID })
+	brokers := slices.DeleteFunc(slices.Clone(cl.brokers), func(id int32) bool { return id == c.BrokerID })
 	if len(brokers) == 0 {
-		return nil, refuse(kerr.InvalidReplicationFactor,
+		return ring{}, refuse(kerr.InvalidReplicationFactor,
 			"Broker %d has all its log directories cordoned; remove one from cordoned.log.dirs.", c.BrokerID)
 	}
-	return brokers, nil
+	return newRing(brokers, cl.racks), nil
 }
 
 func (c *Config) checkNotCordoned(replicas []int32) error {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 
 	"gregor/broker/meta"
 )
@@ -61,17 +63,31 @@ func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error
 	if err != nil {
 		return nil, err
 	}
-	cl := &cluster{topics: make(map[string]struct{}, len(names)), conf: &c.conf}
+	cl, err := c.liveCluster(ctx)
+	if err != nil {
+		return nil, err
+	}
+	cl.topics = make(map[string]struct{}, len(names))
 	for _, n := range names {
 		cl.topics[n] = struct{}{}
-	}
-	if cl.brokers, err = c.brokers(ctx); err != nil {
-		return nil, err
 	}
 	if n := len(cl.brokers); n > 1 {
 		cl.start = rand.IntN(n)
 	}
 	return planTopics(cl, topics), nil
+}
+
+// liveCluster reads the live brokers and their racks.
+func (c *Controller) liveCluster(ctx context.Context) (*cluster, error) {
+	live, err := c.Brokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	cl := &cluster{brokers: slices.Sorted(maps.Keys(live)), racks: make(map[int32]string, len(live)), conf: &c.conf}
+	for id, node := range live {
+		cl.racks[id] = node.Rack
+	}
+	return cl, nil
 }
 
 // write makes the planned topics in one step.

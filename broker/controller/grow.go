@@ -30,7 +30,7 @@ func (c *Controller) CreatePartitions(ctx context.Context, name string, count in
 	if err := checkCount(name, first, count, assignment); err != nil {
 		return Topic{}, err
 	}
-	brokers, err := c.brokers(ctx)
+	cl, err := c.liveCluster(ctx)
 	if err != nil {
 		return Topic{}, err
 	}
@@ -38,7 +38,7 @@ func (c *Controller) CreatePartitions(ctx context.Context, name string, count in
 	if err := c.loadOld(ctx, &t); err != nil {
 		return Topic{}, err
 	}
-	if err := grow(&c.conf, &t, int(count)-first, assignment, brokers); err != nil || validateOnly {
+	if err := grow(cl, &t, int(count)-first, assignment); err != nil || validateOnly {
 		return t, err
 	}
 	ops := []meta.Op{meta.SetOp(meta.TopicPath(name), encodeTopic(&t), version)}
@@ -84,34 +84,41 @@ func checkCount(name string, have int, count int32, assignment [][]int32) error 
 }
 
 // grow adds partitions with as many replicas as partition 0 has.
-func grow(conf *Config, t *Topic, added int, assignment [][]int32, brokers []int32) error {
+func grow(cl *cluster, t *Topic, added int, assignment [][]int32) error {
 	first := len(t.Partitions)
-	replication, start := 1, 0
+	replication := 1
 	if first > 0 {
 		replication = len(t.Partitions[0].Replicas)
-		start = max(slices.Index(brokers, t.Partitions[0].Replicas[0]), 0)
 	}
 	for _, replicas := range assignment {
-		if err := checkReplicas(replicas, replication, brokers); err != nil {
+		if err := checkReplicas(replicas, replication, cl.brokers); err != nil {
 			return err
 		}
-		if err := conf.checkNotCordoned(replicas); err != nil {
+		if err := cl.conf.checkNotCordoned(replicas); err != nil {
 			return err
 		}
 	}
 	if len(assignment) == 0 {
-		usable, err := conf.placeable(brokers)
+		ring, err := cl.ring()
 		if err != nil {
 			return err
 		}
-		if replication > len(usable) {
-			return tooFewBrokers(replication, len(usable))
+		if replication > len(ring.brokers) {
+			return tooFewBrokers(replication, len(ring.brokers), "New partitions get as many replicas as the topic "+
+				"has, so start more brokers.")
 		}
-		assignment = assign(usable, int32(first), int32(added), replication, start)
+		if err := ring.checkRacks(t.Name, replication); err != nil {
+			return err
+		}
+		start := 0
+		if first > 0 {
+			start = max(slices.Index(ring.brokers, t.Partitions[0].Replicas[0]), 0)
+		}
+		assignment = ring.assign(int32(first), int32(added), replication, start)
 	}
 	for _, replicas := range assignment {
 		p := Partition{Replicas: slices.Clone(replicas)}
-		lead(&p, brokers)
+		lead(&p, cl.brokers)
 		t.Partitions = append(t.Partitions, p)
 	}
 	return nil

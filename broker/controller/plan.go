@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -31,7 +32,8 @@ type Assignment struct {
 // cluster is what planning needs to know.
 type cluster struct {
 	topics  map[string]struct{}
-	brokers []int32
+	brokers []int32 // live, sorted
+	racks   map[int32]string
 	start   int // broker that the first leader is chosen from, as an index
 	conf    *Config
 }
@@ -99,6 +101,9 @@ func planTopic(cl *cluster, taken map[string]string, n *NewTopic) (Topic, error)
 	if err != nil {
 		return Topic{}, err
 	}
+	if err := cl.conf.checkReplicable(n, config, len(replicas[0])); err != nil {
+		return Topic{}, err
+	}
 	t := Topic{Name: n.Name, ID: NewID(), Config: config, Partitions: make([]Partition, len(replicas))}
 	for i := range t.Partitions {
 		t.Partitions[i].Replicas = replicas[i]
@@ -138,32 +143,53 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 	if partitions == -1 {
 		partitions = cl.conf.Partitions
 	}
-	brokers, err := cl.conf.placeable(cl.brokers)
+	ring, err := cl.ring()
 	if err != nil {
 		return nil, err
 	}
-	possible := max(cl.conf.replicas(len(brokers)), 1)
+	possible := max(cl.conf.replicas(len(ring.brokers)), 1)
 	if replication == -1 {
-		replication = min(int(cl.conf.Replication), possible)
+		replication = int(cl.conf.Replication)
 	}
-	if IsInternal(n.Name) {
-		// Kafka's defaults for its own topics, which tools repeat, are made for three brokers.
-		replication = min(replication, possible)
+	if n.Replication == -1 || IsInternal(n.Name) {
+		// A file that was written for a cluster must work on one machine too. A cluster waits for its brokers instead.
+		if replication = cl.conf.replicas(replication); !cl.conf.Shared {
+			replication = min(replication, possible)
+		}
 	}
 	if partitions > maxPartitionsPerRequest {
 		return nil, tooManyPartitions()
 	}
-	if replication > len(brokers) {
-		return nil, tooFewBrokers(replication, len(brokers))
+	if n := len(ring.brokers); replication > n {
+		fix := fmt.Sprintf("Use a replication factor of at most %d, or add brokers to the cluster.", n)
+		return nil, tooFewBrokers(replication, n, fix)
+	}
+	if err := ring.checkRacks(n.Name, replication); err != nil {
+		return nil, err
 	}
 	if replication > possible {
 		return nil, refuse(kerr.InvalidReplicationFactor, tooManyReplicas, replication, possible)
 	}
-	return assign(brokers, 0, partitions, replication, cl.start), nil
+	return ring.assign(0, partitions, replication, cl.start), nil
 }
 
-// tooManyReplicas says that replicas would not follow their leader.
-const tooManyReplicas = "Partitions with %d replicas cannot be made: replication between brokers is not built, there can be %d."
+// tooManyReplicas says that Config.MaxReplication is exceeded.
+const tooManyReplicas = "Partitions with %d replicas cannot be created: this controller allows at most %d."
+
+// checkReplicable asks Config.CheckReplicable about a new topic with so many replicas.
+func (c *Config) checkReplicable(n *NewTopic, own map[string]string, replicas int) error {
+	if replicas == 1 || c.CheckReplicable == nil {
+		return nil
+	}
+	switch err := c.CheckReplicable(n.Name, own); {
+	case err == nil:
+		return nil
+	case len(n.Assignment) > 0:
+		return &Error{kerr.InvalidReplicaAssignment, err.Error()}
+	default:
+		return &Error{kerr.InvalidReplicationFactor, err.Error()}
+	}
+}
 
 // replicas is how many a partition can have with so many brokers.
 func (c *Config) replicas(brokers int) int {
@@ -177,9 +203,9 @@ func tooManyPartitions() *Error {
 	return refuse(kerr.PolicyViolation, "Excessively large number of partitions per request.")
 }
 
-func tooFewBrokers(replication, brokers int) *Error {
-	return refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication factor of %d cannot be reached because only %d broker(s) are registered.",
-		replication, replication, brokers)
+func tooFewBrokers(replication, brokers int, fix string) *Error {
+	return refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): The target replication "+
+		"factor of %[1]d cannot be reached because only %d broker(s) are registered. %s", replication, brokers, fix)
 }
 
 func planManual(cl *cluster, n *NewTopic) ([][]int32, error) {
@@ -223,19 +249,23 @@ func planManual(cl *cluster, n *NewTopic) ([][]int32, error) {
 // checkReplicas checks the replicas that someone chose for one partition; width is how many the others have.
 func checkReplicas(replicas []int32, width int, brokers []int32) error {
 	if len(replicas) == 0 {
-		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
+		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list. "+
+			"Name at least one broker for each partition.")
 	}
 	sorted := slices.Sorted(slices.Values(replicas))
 	for i, id := range sorted {
 		if !slices.Contains(brokers, id) {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered.", id)
+			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered. "+
+				"Start it, or choose among the live brokers %v.", id, brokers)
 		}
 		if i > 0 && sorted[i-1] == id {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", id)
+			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once. "+
+				"Put each replica on a different broker.", id)
 		}
 	}
 	if len(replicas) != width {
-		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s).",
+		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes a partition with %d replica(s), but this is not consistent with previous partitions, which have %d replica(s). "+
+			"Give all partitions the same number.",
 			len(replicas), width)
 	}
 	return nil

@@ -75,7 +75,8 @@ func TestRefusals(t *testing.T) {
 		{auto("n", 0, 1), kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value."},
 		{auto("n", -2, 1), kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value."},
 		{auto("n", 1, 3), kerr.InvalidReplicationFactor,
-			"Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached because only 2 broker(s) are registered."},
+			"Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached because only 2 broker(s) are registered. " +
+				"Use a replication factor of at most 2, or add brokers to the cluster."},
 		{auto("n", 10001, 1), kerr.PolicyViolation, "Excessively large number of partitions per request."},
 		{auto("n", 1<<31-1, 1), kerr.PolicyViolation, "Excessively large number of partitions per request."},
 		{with(auto("n", 0, 0), bad), kerr.InvalidConfig, "Unknown topic config name: nope"},
@@ -85,14 +86,14 @@ func TestRefusals(t *testing.T) {
 			"A manual partition assignment was specified, but replication factor was not set to -1."},
 		{with(manual("n", "0:1"), func(n *NewTopic) { n.Partitions = 1 }), kerr.InvalidRequest,
 			"A manual partition assignment was specified, but numPartitions was not set to -1."},
-		{manual("n", "0:3"), kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker 3, but no such broker is registered."},
-		{manual("n", "0:1,1"), kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker 1 more than once."},
-		{manual("n", "0:"), kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list."},
+		{manual("n", "0:3"), kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker 3, but no such broker is registered. Start it, or choose among the live brokers [1 2]."},
+		{manual("n", "0:1,1"), kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker 1 more than once. Put each replica on a different broker."},
+		{manual("n", "0:"), kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list. Name at least one broker for each partition."},
 		{manual("n", "0:1", "0:2"), kerr.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition 0"},
 		{manual("n", "0:1", "2:1"), kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence"},
 		{manual("n", "-1:1"), kerr.InvalidReplicaAssignment, "partitions should be a consecutive 0-based integer sequence"},
 		{manual("n", "0:1", "1:1,2"), kerr.InvalidReplicaAssignment,
-			"The manual partition assignment includes a partition with 2 replica(s), but this is not consistent with previous partitions, which have 1 replica(s)."},
+			"The manual partition assignment includes a partition with 2 replica(s), but this is not consistent with previous partitions, which have 1 replica(s). Give all partitions the same number."},
 	}
 	for _, tt := range tests {
 		plans := planTopics(testCluster(1, 2), []NewTopic{tt.topic, auto("fine", 1, 1)})
@@ -167,16 +168,16 @@ func TestAssign(t *testing.T) {
 	brokers := []int32{0, 1, 2, 3, 4}
 	// The example in Kafka's documentation of its assignment: 10 partitions, 3 replicas, 5 brokers, start and shift 0.
 	want := [][]int32{{0, 1, 2}, {1, 2, 3}, {2, 3, 4}, {3, 4, 0}, {4, 0, 1}, {0, 2, 3}, {1, 3, 4}, {2, 4, 0}, {3, 0, 1}, {4, 1, 2}}
-	if got := assign(brokers, 0, 10, 3, 0); !slices.EqualFunc(got, want, slices.Equal) {
+	if got := newRing(brokers, nil).assign(0, 10, 3, 0); !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	// Partitions that are added later fit to the ones before.
-	if got := assign(brokers, 6, 4, 3, 0); !slices.EqualFunc(got, want[6:], slices.Equal) {
+	if got := newRing(brokers, nil).assign(6, 4, 3, 0); !slices.EqualFunc(got, want[6:], slices.Equal) {
 		t.Errorf("got %v, want %v", got, want[6:])
 	}
 	for start := range 7 {
 		counts := map[int32]int{}
-		for p, replicas := range assign(brokers, 0, 25, 3, start) {
+		for p, replicas := range newRing(brokers, nil).assign(0, 25, 3, start) {
 			seen := map[int32]bool{}
 			for _, r := range replicas {
 				counts[r]++
@@ -192,7 +193,7 @@ func TestAssign(t *testing.T) {
 			}
 		}
 	}
-	if got := assign([]int32{7}, 0, 2, 1, 3); !slices.EqualFunc(got, [][]int32{{7}, {7}}, slices.Equal) {
+	if got := newRing([]int32{7}, nil).assign(0, 2, 1, 3); !slices.EqualFunc(got, [][]int32{{7}, {7}}, slices.Equal) {
 		t.Errorf("one broker: %v", got)
 	}
 }
@@ -240,7 +241,7 @@ func TestHugeRequestIsNotPlanned(t *testing.T) {
 	}
 }
 
-// TestMaxReplication: replicas that nobody would fill are refused, and are not the default of Kafka's own topics.
+// TestMaxReplication: more replicas are refused, and are not the default of Kafka's own topics.
 func TestMaxReplication(t *testing.T) {
 	cl := testCluster(1, 2, 3)
 	cl.conf.MaxReplication, cl.conf.Replication = 1, 3
@@ -249,7 +250,7 @@ func TestMaxReplication(t *testing.T) {
 			t.Errorf("%s: %+v", n.Name, p)
 		}
 	}
-	const text = "Partitions with 2 replicas cannot be made: replication between brokers is not built, there can be 1."
+	const text = "Partitions with 2 replicas cannot be created: this controller allows at most 1."
 	wantRefusal(t, planTopics(cl, []NewTopic{auto("b", 1, 2)})[0].err, kerr.InvalidReplicationFactor, text)
 	wantRefusal(t, planTopics(cl, []NewTopic{manual("c", "0:1,2")})[0].err, kerr.InvalidReplicaAssignment, text)
 }

@@ -131,9 +131,9 @@ func TestCreatePartitions(t *testing.T) {
 		{"a", 1<<31 - 1, nil, kerr.PolicyViolation, "Excessively large number of additional partitions per request."},
 		{"b", 5, nil, kerr.UnknownTopicOrPartition, "This server does not host this topic-partition."},
 		{"a", 7, [][]int32{{1}}, kerr.InvalidReplicaAssignment, "Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified."},
-		{"a", 6, [][]int32{{2}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker 2, but no such broker is registered."},
-		{"a", 6, [][]int32{{}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list."},
-		{"a", 6, [][]int32{{1, 1}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker 1 more than once."},
+		{"a", 6, [][]int32{{2}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker 2, but no such broker is registered. Start it, or choose among the live brokers [1]."},
+		{"a", 6, [][]int32{{}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list. Name at least one broker for each partition."},
+		{"a", 6, [][]int32{{1, 1}}, kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker 1 more than once. Put each replica on a different broker."},
 	}
 	for _, tt := range refusals {
 		_, err := c.CreatePartitions(t.Context(), tt.topic, tt.count, tt.assignment, false)

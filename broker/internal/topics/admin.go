@@ -74,7 +74,7 @@ type Admin struct {
 	logger    *slog.Logger
 	announcer Announcer
 
-	createFailures loglimit.Limiter
+	createFailures, brokerWaits loglimit.Limiter
 
 	mu        sync.Mutex
 	deletions map[string]*deletion

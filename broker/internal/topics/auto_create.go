@@ -2,8 +2,10 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,32 +24,31 @@ func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, al
 	if !allowed || !a.policy.AutoCreate {
 		return kerr.UnknownTopicOrPartition
 	}
-	t := controller.NewTopic{Name: name, Partitions: -1, Replication: -1}
-	for _, internal := range a.policy.Internal {
-		if internal.Name == name {
-			t = internal
-		}
+	isNamed := func(t controller.NewTopic) bool { return t.Name == name }
+	var err error
+	if i := slices.IndexFunc(a.policy.Internal, isNamed); i >= 0 {
+		err = a.createInternal(ctx, a.policy.Internal[i], req.Sender())
+	} else {
+		err = a.createAtController(ctx, controller.NewTopic{Name: name, Partitions: -1, Replication: -1}, req.Sender())
 	}
-	if !a.control.Seated() {
-		if err := a.askController(ctx, t); err != nil && a.createFailures.Allow() {
-			a.logger.Warn("the controller did not make a topic", "topic", name, "error", err)
-		}
-		return kerr.UnknownTopicOrPartition // as in Kafka; the client retries until the controller has announced it
+	tooFewBrokers := errors.Is(err, kerr.InvalidReplicationFactor)
+	remote := !a.control.Seated()
+	if err != nil && (remote || tooFewBrokers) && a.createFailures.Allow() { // a Metadata response has no message
+		a.logger.Warn("the controller did not make a topic", "topic", name, "error", err)
 	}
-	err := a.createIfMissing(ctx, t, req.Sender())
-	if kafkaerr.Of(err) == kerr.InvalidReplicationFactor && len(a.settings().CordonedLogDirs) > 0 {
-		return kerr.UnknownTopicOrPartition // as in Kafka, so that producers retry
+	cordoned := tooFewBrokers && len(a.settings().CordonedLogDirs) > 0
+	if remote || cordoned || errors.Is(err, kerr.CoordinatorNotAvailable) {
+		return kerr.UnknownTopicOrPartition // as in Kafka; the client retries until the topic is there
 	}
 	return err
 }
 
-// Ensure creates a topic that the broker itself needs, unless it exists. If another broker is the controller, the
-// topic reaches the catalog some time after Ensure returns.
-func (a *Admin) Ensure(ctx context.Context, t controller.NewTopic) error {
+// createAtController creates a topic unless it exists, here or at the broker that is the controller.
+func (a *Admin) createAtController(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
 	if !a.control.Seated() {
 		return a.askController(ctx, t)
 	}
-	return a.createIfMissing(ctx, t, slog.String("source", "coordinator"))
+	return a.createIfMissing(ctx, t, by)
 }
 
 func (a *Admin) createIfMissing(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
@@ -64,9 +65,6 @@ func (a *Admin) askController(ctx context.Context, t controller.NewTopic) error 
 	if id < 0 || id == a.replicas.NodeID() {
 		return fmt.Errorf("no controller is known to make topic %s: %w", t.Name, kerr.CoordinatorNotAvailable)
 	}
-	if t.Replication > 1 {
-		t.Replication = 1 // this broker may become a replica, and does not follow
-	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	kresp, err := a.peers.Request(ctx, id, createTopicRequest(t))
@@ -81,8 +79,9 @@ func (a *Admin) askController(ctx context.Context, t controller.NewTopic) error 
 	case nil, kerr.TopicAlreadyExists:
 		return nil
 	default:
-		return fmt.Errorf("controller %d refuses to make topic %s (%s): %w",
-			id, t.Name, rejection.Message, kerr.CoordinatorNotAvailable)
+		// The first of the two errors is the one that clients get.
+		return fmt.Errorf("controller %d refuses to make topic %s: %w: %w",
+			id, t.Name, kerr.CoordinatorNotAvailable, rejection)
 	}
 }
 

@@ -90,6 +90,9 @@ func (a *Admin) grow(
 func (a *Admin) LogCreated(t *controller.Topic, before int, by ...any) {
 	attrs := []any{"topic", t.Name, "id", controller.FormatID(t.ID), "partitions", len(t.Partitions)}
 	if before == 0 {
+		if len(t.Partitions) > 0 && len(t.Partitions[0].Replicas) > 1 {
+			attrs = append(attrs, "replicas", len(t.Partitions[0].Replicas))
+		}
 		a.logger.Info("topic created", append(attrs, by...)...)
 	} else if before < len(t.Partitions) {
 		a.logger.Info("partitions added", append(append(attrs, "before", before), by...)...)
@@ -116,8 +119,8 @@ func (a *Admin) AlterConfig(
 		if err != nil {
 			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
 		}
-		if validateOnly {
-			return nil
+		if err := checkFormatChange(t, &validated); err != nil || validateOnly {
+			return err
 		}
 		if err := store(overrides); err != nil {
 			return err

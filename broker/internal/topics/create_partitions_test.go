@@ -57,7 +57,7 @@ func TestCreatePartitionsRefusals(t *testing.T) {
 		{kafkatest.CreatePartitionsRequest("b", 3), 3, "<null>"},
 		{kafkatest.CreatePartitionsRequest("a", 100000), 44, "Excessively large number of additional partitions per request."},
 		{kafkatest.CreatePartitionsRequest("a", 5, []int32{b.NodeID()}), 39, "Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified."},
-		{kafkatest.CreatePartitionsRequest("a", 4, []int32{99}), 39, "The manual partition assignment includes broker 99, but no such broker is registered."},
+		{kafkatest.CreatePartitionsRequest("a", 4, []int32{99}), 39, "The manual partition assignment includes broker 99, but no such broker is registered. Start it, or choose among the live brokers [0]."},
 		{twice, 42, "Duplicate topic name."},
 		{only, 0, "<null>"},
 	}

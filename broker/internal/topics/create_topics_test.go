@@ -70,7 +70,7 @@ func TestCreateTopicsRefusals(t *testing.T) {
 		"wrong":    {40, "Invalid value abc for configuration segment.bytes: Not a number of type INT"},
 		"null":     {40, "Null value not supported for topic configs: flush.ms"},
 		"zero":     {37, "Number of partitions was set to an invalid non-positive value."},
-		"far":      {38, "Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached because only 1 broker(s) are registered."},
+		"far":      {38, "Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached because only 1 broker(s) are registered. Use a replication factor of at most 1, or add brokers to the cluster."},
 		"assigned": {0, "<null>"},
 	}
 	if len(resp.Topics) != len(want) {

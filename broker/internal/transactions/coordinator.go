@@ -74,7 +74,7 @@ func txnConfig(s *config.Server) txn.Config {
 
 // Topic returns the definition of __transaction_state, which is the same as Kafka's.
 func Topic(s *config.Server) controller.NewTopic {
-	return controller.NewTopic{
+	t := controller.NewTopic{
 		Name:        replica.TransactionsTopic,
 		Partitions:  s.TransactionTopicPartitions,
 		Replication: s.TransactionReplication,
@@ -85,6 +85,10 @@ func Topic(s *config.Server) controller.NewTopic {
 			"segment.bytes":                  new(strconv.Itoa(int(s.TransactionSegmentBytes))),
 		},
 	}
+	if s.ZooKeeper.Connect != "" {
+		t.Config["min.insync.replicas"] = new(strconv.Itoa(int(s.TransactionMinISR)))
+	}
+	return t
 }
 
 // Start begins to load the stored transactions, and completes those that were decided.

@@ -1,0 +1,75 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+)
+
+// Ensure creates a topic that the broker itself needs, unless it exists. If another broker is the controller, the
+// topic reaches the catalog some time after Ensure returns.
+func (a *Admin) Ensure(ctx context.Context, t controller.NewTopic) error {
+	return a.createInternal(ctx, t, slog.String("source", "coordinator"))
+}
+
+// createInternal creates a coordinator's topic. In a cluster with too few brokers, a default replication factor is
+// lowered until the controller accepts it. One that the user has set is protection that was asked for, so it stays.
+func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
+	wanted := t.Replication
+	for {
+		err := a.createAtController(ctx, withReachableMinISR(t), by)
+		if err == nil && t.Replication < wanted {
+			a.logger.Warn("internal topic has fewer replicas than the default, because the cluster has too few brokers",
+				"topic", t.Name, "replicas", t.Replication,
+				"fix", fmt.Sprintf("with more brokers, run: gregor replicas %d %s", wanted, t.Name))
+		}
+		if !errors.Is(err, kerr.InvalidReplicationFactor) || t.Replication <= 1 {
+			return err
+		}
+		if key, set := a.replicationKey(t.Name); set {
+			return a.awaitBrokers(t, key)
+		}
+		t.Replication--
+	}
+}
+
+// replicationKey returns the setting for the replication factor of an internal topic, and whether the user gave it.
+func (a *Admin) replicationKey(topic string) (key string, set bool) {
+	s := a.settings()
+	inCluster := s.ZooKeeper.Connect != ""
+	if topic == replica.TransactionsTopic {
+		return "transaction.state.log.replication.factor", inCluster && s.TransactionReplicationSet
+	}
+	return "offsets.topic.replication.factor", inCluster && s.OffsetsTopicReplicationSet
+}
+
+// awaitBrokers logs why a topic is not created yet, and returns an error on which clients ask again.
+func (a *Admin) awaitBrokers(t controller.NewTopic, key string) error {
+	why := fmt.Sprintf("%s=%d needs %[2]d brokers; start more, or lower or remove the setting", key, t.Replication)
+	if a.brokerWaits.Allow() {
+		a.logger.Warn("internal topic waits for more brokers, and so do its clients", "topic", t.Name, "reason", why)
+	}
+	return kafkaerr.New(kerr.CoordinatorNotAvailable, "%s is not created yet: %s", t.Name, why)
+}
+
+// withReachableMinISR lowers the topic's min.insync.replicas to its replication factor. Otherwise Apache Kafka before
+// 3.7 would reject every write to the partitions that it leads.
+func withReachableMinISR(t controller.NewTopic) controller.NewTopic {
+	const key = "min.insync.replicas"
+	if value := t.Config[key]; value != nil {
+		if n, err := strconv.Atoi(*value); err == nil && n > int(t.Replication) {
+			t.Config = maps.Clone(t.Config)
+			t.Config[key] = new(strconv.Itoa(int(t.Replication)))
+		}
+	}
+	return t
+}
