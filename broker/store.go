@@ -31,7 +31,7 @@ func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *treewatch.
 	if err != nil {
 		return nil, nil, err
 	}
-	plan := &logPlan{settings: b.settings}
+	plan := &logPlan{settings: b.settings, cluster: b.usesZooKeeper()}
 	options := b.logDirOptions(plan, location.Dir)
 	options.Locked = func(d *logdir.Set) error { return b.planLogs(ctx, plan, d, location, found) }
 	var events *treewatch.Queue
@@ -86,15 +86,17 @@ func (b *Broker) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOpti
 		Expected:    plan.expected,
 		TopicID:     plan.topicID,
 		Options: logdir.Options{
-			FS:                 b.fs,
-			BrokerID:           b.conf.NodeID,
-			Logger:             b.levels.Logger(logOfStore),
-			Now:                b.now,
-			Parallel:           b.settings.RecoveryThreads(),
-			FastBoot:           b.conf.FastBoot,
-			FileDeleteDelay:    deleteDelay(b.conf.Defaults.FileDeleteDelayMs),
-			CheckpointInterval: b.conf.FlushOffsetCheckpointInterval,
-			Config:             plan.logConfig,
+			FS:                    b.fs,
+			BrokerID:              b.conf.NodeID,
+			Logger:                b.levels.Logger(logOfStore),
+			Now:                   b.now,
+			Parallel:              b.settings.RecoveryThreads(),
+			FastBoot:              b.conf.FastBoot,
+			FileDeleteDelay:       deleteDelay(b.conf.Defaults.FileDeleteDelayMs),
+			CheckpointInterval:    b.conf.FlushOffsetCheckpointInterval,
+			HighWatermarkInterval: b.conf.HighWatermarkCheckpointInterval,
+			Config:                plan.logConfig,
+			Replicated:            plan.replicated,
 		},
 	}
 }

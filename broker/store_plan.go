@@ -15,9 +15,11 @@ import (
 // once they are locked, so logdir.OpenSet gets an empty plan, and Broker.planLogs fills it before the first log opens.
 type logPlan struct {
 	settings *settings.Manager
+	cluster  bool // other brokers may hold replicas
 
 	topics           []controller.Topic
 	replicas         []logdir.TopicPartition
+	unreplicated     map[logdir.TopicPartition]bool // this broker has the only replica
 	ids              map[string][16]byte
 	configs          map[string]config.Topic
 	kafkaMetadataDir string // gets no partitions
@@ -26,8 +28,14 @@ type logPlan struct {
 func (p *logPlan) setTopics(topics []controller.Topic, nodeID int32) (err error) {
 	p.topics, p.replicas = topics, replicasOn(nodeID, topics)
 	p.ids, p.configs = map[string][16]byte{}, map[string]config.Topic{}
+	p.unreplicated = map[logdir.TopicPartition]bool{}
 	for _, t := range topics {
 		p.ids[t.Name] = t.ID
+		for n, partition := range t.Partitions {
+			if p.cluster && slices.Equal(partition.Replicas, []int32{nodeID}) {
+				p.unreplicated[logdir.TopicPartition{Topic: t.Name, Partition: int32(n)}] = true
+			}
+		}
 		if p.configs[t.Name], err = replica.EffectiveConfig(p.settings.Current(), t.Config); err != nil {
 			return err
 		}
@@ -41,6 +49,9 @@ func (p *logPlan) moveRate() int64                   { return p.settings.Current
 func (p *logPlan) cordoned(dir string) bool {
 	return p.settings.Cordoned(dir) || dir == p.kafkaMetadataDir
 }
+
+// replicated reports whether a log may hold uncommitted records. In a cluster, that includes unknown partitions.
+func (p *logPlan) replicated(tp logdir.TopicPartition) bool { return p.cluster && !p.unreplicated[tp] }
 
 func (p *logPlan) hasTopicOf(tp logdir.TopicPartition) bool {
 	_, ok := p.ids[tp.Topic]

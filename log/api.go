@@ -17,6 +17,14 @@ var (
 	ErrNoSpace = errors.New("no space left for the log")
 	// ErrTooLarge is a batch larger than a segment can be.
 	ErrTooLarge = errors.New("batch is larger than segment.bytes")
+	// ErrNotLeader is an append to the log of a follower, or one whose leadership ended before it was committed.
+	ErrNotLeader = errors.New("replica is not the leader")
+	// ErrNotFollower is any use of a Follower after the next Lead or Follow.
+	ErrNotFollower = errors.New("replica no longer follows under this leader epoch")
+	// ErrOverlap is a leader's batch that begins below the end of the follower's log.
+	ErrOverlap = errors.New("batch overlaps the log")
+	// ErrNewerEpoch is a leader's batch from a later leader epoch than the one that the replica follows under.
+	ErrNewerEpoch = errors.New("batch has a newer leader epoch")
 )
 
 // CorruptError is damage below the recovery point: bytes that were durable once and are not valid now.
@@ -40,6 +48,8 @@ type Appended struct {
 	Duplicate bool
 	// Timestamp is the batch's max timestamp in milliseconds (of the first time, for a duplicate).
 	Timestamp int64
+
+	term *term // for Log.Committed
 }
 
 // ReadLimit says how far a read may go.
@@ -52,6 +62,8 @@ const (
 	ToLastStable
 	// ToLogEnd is what followers and the coordinators' replay see.
 	ToLogEnd
+	// ToDurableEnd is what a follower may report to its leader.
+	ToDurableEnd
 )
 
 // EpochStart is an entry of the leader-epoch-checkpoint: the first offset written under an epoch.

@@ -14,7 +14,8 @@ import (
 // b and does not keep it. When it returns the batch is written, not durable: a duplicate too is visible only when the high
 // watermark passes its LastOffset.
 //
-// Errors: those of package producer (wrapped), ErrTooLarge, ErrNoSpace, ErrOffline, ErrClosed. After one nothing of b is in the log.
+// Errors: those of package producer (wrapped), ErrNotLeader, ErrTooLarge, ErrNoSpace, ErrOffline, ErrClosed. After one
+// nothing of b is in the log.
 func (l *Log) Append(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
 	return l.appendBatch(b, h, leaderEpoch, (*producer.State).Check)
 }
@@ -50,7 +51,7 @@ func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, may check
 
 // append does the work under Log.mu.
 func (l *Log) append(b []byte, h *batch.Header, may check) (Appended, error) {
-	if err := l.writable(); err != nil {
+	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
 	}
 	now := l.now().UnixMilli()
@@ -60,7 +61,8 @@ func (l *Log) append(b []byte, h *batch.Header, may check) (Appended, error) {
 			return Appended{}, fmt.Errorf("append refused: %w", err)
 		}
 		if dup != nil {
-			return Appended{BaseOffset: dup.FirstOffset, LastOffset: dup.LastOffset, Timestamp: dup.Timestamp, Duplicate: true}, nil
+			return Appended{BaseOffset: dup.FirstOffset, LastOffset: dup.LastOffset, Timestamp: dup.Timestamp,
+				Duplicate: true, term: l.role.term}, nil
 		}
 	}
 	return l.write(b, h, now, nil)
@@ -68,8 +70,7 @@ func (l *Log) append(b []byte, h *batch.Header, may check) (Appended, error) {
 
 // write puts the batch b at the log end, with Log.mu held; marker is what b says if it is a control batch.
 func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marker) (Appended, error) {
-	end := l.end.load()
-	h.BaseOffset = end.offset
+	h.BaseOffset, h.LeaderEpoch = l.EndOffset(), max(h.LeaderEpoch, l.role.epoch)
 	s, err := l.rollIfDue(h, now)
 	if err != nil {
 		return Appended{}, err
@@ -92,17 +93,19 @@ func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marke
 	case h.ProducerID >= 0:
 		l.remember(h, now)
 	}
+	end := mark{offset: entry.LastOffset + 1, segment: s.base, pos: pos + int64(len(b))}
+	l.noteBatchEnd(end)
 	// Readers look for bytes below end only after end is stored, so size goes first.
-	s.size.Store(pos + int64(len(b)))
-	l.end.store(mark{offset: entry.LastOffset + 1, segment: s.base, pos: pos + int64(len(b))})
-	return Appended{BaseOffset: h.BaseOffset, LastOffset: entry.LastOffset, Timestamp: h.MaxTimestamp}, nil
+	s.size.Store(end.pos)
+	l.end.store(end)
+	return Appended{BaseOffset: h.BaseOffset, LastOffset: entry.LastOffset, Timestamp: h.MaxTimestamp, term: l.role.term}, nil
 }
 
 // appended tells whoever waits for new bytes. end is the log end offset that the append made.
 func (l *Log) appended(end int64) {
 	cfg := l.cfg.Load()
 	if cfg.FlushMessages > 1 {
-		l.raiseHighToEnd()
+		l.raiseDurableToEnd()
 	}
 	if end-l.synced.Load() >= cfg.FlushMessages {
 		l.markDirty()

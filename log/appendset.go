@@ -25,10 +25,10 @@ func (l *Log) AppendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 }
 
 func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error)) (Appended, error) {
-	if err := l.writable(); err != nil {
+	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
 	}
-	base := l.end.load().offset
+	base, leaderEpoch := l.EndOffset(), max(leaderEpoch, l.role.epoch)
 	b, err := build(base)
 	if err != nil {
 		return Appended{}, err
@@ -56,9 +56,10 @@ func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 	}
 	l.changed = true
 	l.snapshots.since += int64(len(b))
+	l.noteBatchEnd(mark{offset: set.last + 1, segment: s.base, pos: end})
 	s.size.Store(end)
 	l.end.store(mark{offset: set.last + 1, segment: s.base, pos: end})
-	return Appended{BaseOffset: base, LastOffset: set.last, Timestamp: set.newest}, nil
+	return Appended{BaseOffset: base, LastOffset: set.last, Timestamp: set.newest, term: l.role.term}, nil
 }
 
 // entrySet is a set of entries to append.

@@ -184,6 +184,7 @@ type Cleaned struct {
 // ErrOffline; those of ctx and of Pace.
 func (l *Log) Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
 	c := &clean{Log: l, ctx: ctx, options: o, buf: make([]byte, max(o.BufferBytes, chunkBytes))}
+	c.truncationsBefore = l.truncations.Load()
 	err := c.run()
 	if errors.Is(err, errSegmentGone) || errors.Is(err, fs.ErrNotExist) {
 		err = ErrCleanAgain
@@ -210,7 +211,13 @@ type clean struct {
 	done    Cleaned
 	buf     []byte // for reading
 	big     []byte // for entries larger than buf
+
+	truncationsBefore int64
 }
+
+// truncated reports whether the log was truncated during the clean. The index may then name records that are gone, and
+// older records with their keys must stay.
+func (c *clean) truncated() bool { return c.truncations.Load() != c.truncationsBefore }
 
 func (c *clean) run() error {
 	if err := c.writable(); err != nil {
@@ -250,10 +257,13 @@ func (c *clean) run() error {
 	return nil
 }
 
-// advance notes how far the log is clean now, unless a truncation went below where the clean began.
+// advance notes how far the log is clean now, unless it was truncated meanwhile.
 func (c *clean) advance(first int64) {
 	c.flush.Lock()
 	defer c.flush.Unlock()
+	if c.truncated() {
+		return
+	}
 	if list := *c.Log.list.Load(); c.firstDirty(list) == first && c.done.Next <= min(list.active().base, c.synced.Load()) {
 		c.cleanBelow.Store(c.done.Next)
 	}

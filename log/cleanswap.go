@@ -24,7 +24,7 @@ func (c *clean) swap(out *output, old segments) error {
 	if err := c.settle(); err != nil {
 		return c.giveUp(out, err)
 	}
-	if !c.holds(old) {
+	if c.truncated() || !c.holds(old) {
 		return c.giveUp(out, errSegmentGone)
 	}
 	fresh, err := out.publishable(old[0])

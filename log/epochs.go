@@ -9,6 +9,7 @@ import (
 	"sort"
 	"strconv"
 
+	"gregor/log/batch"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )
@@ -27,6 +28,20 @@ func (list epochList) assign(epoch int32, start int64) (epochList, bool) {
 	}
 	kept := list.truncateEnd(start)
 	return append(slices.Clip(kept), EpochStart{Epoch: epoch, Start: start}), true
+}
+
+// follow returns the list as the batch e, the newest so far, shows it to be. Newer epochs that are said to begin before
+// its end belong to a history that was truncated.
+func (list epochList) follow(e *batch.Entry) epochList {
+	if n := len(list); e.LeaderEpoch < 0 || n > 0 && list[n-1].Epoch == e.LeaderEpoch {
+		return list
+	}
+	newer := sort.Search(len(list), func(i int) bool { return list[i].Epoch > e.LeaderEpoch })
+	if newer < len(list) && list[newer].Start <= e.LastOffset {
+		list = list[:newer]
+	}
+	list, _ = list.assign(e.LeaderEpoch, e.BaseOffset)
+	return list
 }
 
 // truncateEnd drops the epochs that start at end or above: they have no record.
@@ -129,7 +144,7 @@ func (l *Log) AssignEpoch(epoch int32, start int64) error {
 // assignEpoch does it with Log.mu held.
 func (l *Log) assignEpoch(epoch int32, start int64) error {
 	list, changed := l.epochs().assign(epoch, start)
-	if !changed {
+	if !changed && !l.epochsAhead {
 		return nil
 	}
 	return l.setEpochs(list)
@@ -141,14 +156,22 @@ func (l *Log) assignEpoch(epoch int32, start int64) error {
 // as durable. If a crash leaves an older checkpoint the missing epochs are above the recovery point and found again in the
 // batches; if it leaves none or an empty one all batches are read.
 func (l *Log) setEpochs(list epochList) error {
-	if slices.Equal(list, l.epochs()) {
+	if !l.epochsAhead && slices.Equal(list, l.epochs()) {
 		return nil
 	}
 	if err := l.writeEpochs(list); err != nil {
 		return l.storageFailed(fmt.Errorf("writing the leader epochs: %w", err))
 	}
-	l.epochsNow.Store(&list)
+	l.setEpochsInMemory(list)
+	l.epochsAhead = false
 	return nil
+}
+
+// setEpochsInMemory publishes list and leaves the checkpoint to the next append. That is enough for a change of the
+// epochs at the log end, which Open drops. Log.mu must be held.
+func (l *Log) setEpochsInMemory(list epochList) {
+	l.epochsNow.Store(&list)
+	l.epochsAhead = true
 }
 
 func (l *Log) writeEpochs(list epochList) error {

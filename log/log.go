@@ -34,6 +34,11 @@ type Log struct {
 	end   markBox // log end offset; stored under mu
 	high  markBox // high watermark; stored under flush.Mutex
 	start atomic.Int64
+	// durableEnd and limited publish flush.durable and whether flush.limit is set.
+	durableEnd atomic.Int64
+	limited    atomic.Bool
+	// truncations counts the truncations, for readers and compaction, which take no lock. Stored under mu.
+	truncations atomic.Int64
 	// synced is the recovery point: everything below is durable.
 	synced atomic.Int64
 	// cleanBelow is the first offset that compaction has not seen; a hint until firstDirty has looked at it.
@@ -50,6 +55,10 @@ type Log struct {
 	producers *producer.State
 	snapshots snapshotList
 	changed   bool // the indexes and the snapshot on disk are not those of the log's end
+	// epochsAhead says that the epochs differ from their checkpoint, which is written with the next append.
+	epochsAhead bool
+	role        role
+	firstTerm   term
 
 	// proving is held while a transaction index is compared with the log.
 	proving sync.Mutex
@@ -66,7 +75,7 @@ func (e *offlineError) Unwrap() error        { return e.err }
 func (e *offlineError) Is(target error) bool { return target == ErrOffline }
 
 func newLog(o Options) *Log {
-	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, lost: o.Offline}
+	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, lost: o.Offline, role: newRole()}
 	if l.handles == nil {
 		l.handles = NewHandleCache(o.FS, ownHandles)
 	}
@@ -86,6 +95,7 @@ func newLog(o Options) *Log {
 	l.firstOpen.Store(math.MaxInt64)
 	l.cleanBelow.Store(o.CleanBelow)
 	l.producers = producer.New(cfg.ProducerExpiryMs)
+	l.flush.limit = NoLimit
 	l.flush.idle.L = &l.flush
 	l.flush.source = newSource(l, o.Committer)
 	l.waiters.init()
@@ -152,6 +162,14 @@ func (l *Log) setOffline(err error) error {
 	return f
 }
 
+// offlineIf takes the log offline if err is not nil.
+func (l *Log) offlineIf(err error) error {
+	if err == nil {
+		return nil
+	}
+	return l.setOffline(err)
+}
+
 // SetConfig changes the configuration from the next append on. Segments keep the jitter they were made with.
 func (l *Log) SetConfig(c Config) {
 	c = c.withDefaults()
@@ -160,7 +178,7 @@ func (l *Log) SetConfig(c Config) {
 	l.producers.SetExpiry(c.ProducerExpiryMs)
 	l.mu.Unlock()
 	if c.FlushMessages > 1 {
-		l.raiseHighToEnd()
+		l.raiseDurableToEnd()
 	}
 	if l.EndOffset()-l.synced.Load() >= c.FlushMessages {
 		l.markDirty() // nobody may write again

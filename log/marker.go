@@ -13,7 +13,8 @@ import (
 // the log's clock, m.Timestamp is not used. When it returns the marker is written, not durable: the last stable offset moves, and consumers see
 // the marker, when the high watermark passes it. A producer without an open transaction gets its marker too: it changes nothing but the epochs.
 //
-// Errors: producer.ErrFenced and producer.ErrCoordinatorFenced (wrapped), ErrNoSpace, ErrOffline, ErrClosed. After one nothing is in the log.
+// Errors: producer.ErrFenced and producer.ErrCoordinatorFenced (wrapped), ErrNotLeader, ErrNoSpace, ErrOffline,
+// ErrClosed. After one nothing is in the log.
 func (l *Log) AppendMarker(m producer.Marker, leaderEpoch int32) (Appended, error) {
 	l.mu.Lock()
 	out, err := l.appendMarker(m, leaderEpoch)
@@ -26,7 +27,7 @@ func (l *Log) AppendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 
 // appendMarker does the work under Log.mu.
 func (l *Log) appendMarker(m producer.Marker, leaderEpoch int32) (Appended, error) {
-	if err := l.writable(); err != nil {
+	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
 	}
 	if m.ProducerID < 0 || m.Epoch < 0 {
@@ -84,18 +85,24 @@ func (l *Log) replay(state *producer.State, scan *scanner, file vfs.File, now in
 	if err != nil {
 		return nil, err
 	}
-	marker, err := readMarker(b, &h)
-	if err != nil {
-		l.logger.Warn("control batch is not readable and ends no transaction", "dir", l.Dir(), "offset", h.BaseOffset, "error", err)
-		return nil, nil
-	}
-	if marker.ProducerID < 0 {
+	marker, ok := l.markerIn(b, &h)
+	if !ok {
 		return nil, nil
 	}
 	if done, ended := state.AppendMarker(marker, h.BaseOffset, now); ended && done.Aborted {
 		return &done, nil
 	}
 	return nil, nil
+}
+
+// markerIn returns the transaction marker in the control batch b, if it has one.
+func (l *Log) markerIn(b []byte, h *batch.Header) (producer.Marker, bool) {
+	marker, err := readMarker(b, h)
+	if err != nil {
+		l.logger.Warn("control batch is not readable and ends no transaction", "dir", l.Dir(), "offset", h.BaseOffset,
+			"error", err)
+	}
+	return marker, err == nil && marker.ProducerID >= 0
 }
 
 // readMarker reads the record of a control batch. A control batch of another kind has producer id -1.

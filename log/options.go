@@ -64,7 +64,8 @@ type Options struct {
 	Config Config
 	// Handles caches the read handles of sealed segments of all logs on one file system; nil: one of the log's own.
 	Handles *HandleCache
-	// Committer is told when there are bytes to sync; nil: the caller uses Flush.
+	// Committer is told when there are bytes to sync; nil: the caller uses Flush. If it has a method
+	// HighWatermarkMoved(), that is called when a limited high watermark rises, with locks held.
 	Committer interface{ Dirty(commit.Source) }
 	Logger    *slog.Logger     // nil: discard
 	Now       func() time.Time // nil: time.Now
@@ -77,6 +78,10 @@ type Options struct {
 	LogStart int64
 	// CleanBelow is the checkpointed offset below which the log is compacted, 0 when there was none.
 	CleanBelow int64
+	// Replicated says that the partition has other replicas. The high watermark then starts at HighWatermark, the
+	// checkpointed one, and stays there until Lead or Follow.
+	Replicated    bool
+	HighWatermark int64
 	// Clean says that the last stop was clean: everything was synced, only cheap checks are made.
 	Clean bool
 	// FastBoot skips validation: the files are taken as they are up to the last whole entry.

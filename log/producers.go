@@ -66,12 +66,12 @@ func (l *Log) publishFirstOpen() {
 }
 
 // closeTransactions lets go of transactions whose marker the high watermark passed.
-func (l *Log) closeTransactions(high int64) {
+func (l *Log) closeTransactions() {
 	if l.firstOpen.Load() == math.MaxInt64 {
 		return
 	}
 	l.mu.Lock()
-	l.producers.SetHighWatermark(high)
+	l.producers.SetHighWatermark(l.HighWatermark())
 	l.publishFirstOpen()
 	l.mu.Unlock()
 }

@@ -11,6 +11,8 @@ import (
 
 // Slice is a range of whole batches of one segment file; the last one may be cut off. File stays open and readable until
 // Release, which is to be called exactly once, whatever happens to the segment. The zero Slice is empty and needs none.
+//
+// A truncation may shorten the file under a slice, so that reading it ends early. It never puts other records there.
 type Slice struct {
 	File       vfs.File
 	Pos        int64 // of the first byte in File
@@ -37,8 +39,13 @@ func (s *Slice) Release() {
 // than maxBytes; otherwise the slice may end inside a batch, the first one too.
 func (l *Log) Read(offset int64, maxBytes int, limit ReadLimit, minOne bool) (Slice, error) {
 	for {
+		truncations := l.truncations.Load()
 		list := l.list.Load()
 		s, err := l.read(*list, offset, limit)
+		if l.truncations.Load() != truncations {
+			s.Release() // it may combine records that were cut with a later limit
+			continue
+		}
 		if err == nil {
 			return s.fit(maxBytes, minOne), nil
 		}
@@ -92,13 +99,17 @@ const unknownPos = -1
 
 // bound is how far a read may go. With an open transaction it is the transaction's first batch, wherever that lies.
 func (l *Log) bound(limit ReadLimit) mark {
-	if limit == ToLogEnd {
+	switch limit {
+	case ToLogEnd:
 		return l.end.load()
+	case ToDurableEnd:
+		l.flush.Lock()
+		defer l.flush.Unlock()
+		return l.flush.durable
 	}
 	high := l.high.load()
 	if open := max(l.firstOpen.Load(), l.StartOffset()); limit == ToLastStable && open < high.offset {
-		list := *l.list.Load()
-		return mark{offset: open, segment: list[max(list.find(open), 0)].base, pos: unknownPos}
+		return l.list.Load().unplaced(open)
 	}
 	return high
 }
@@ -107,16 +118,16 @@ func (l *Log) bound(limit ReadLimit) mark {
 func (s *segment) endBelow(bound mark, file vfs.File) (int64, error) {
 	end := s.size.Load()
 	switch {
+	case bound.segment != s.base:
+		return end, nil
 	case bound.pos == unknownPos:
 		at, err := s.seek(file, bound.offset, end)
 		if err == io.EOF {
 			return end, nil
 		}
 		return at.pos, err
-	case bound.segment == s.base:
-		return bound.pos, nil
 	}
-	return end, nil
+	return bound.pos, nil
 }
 
 // slice is the part of s that holds offset and what follows; empty if all of s lies below.

@@ -18,7 +18,8 @@ func Open(o Options) (*Log, error) {
 	l := newLog(o)
 	l.fs = l.handles.Reclaiming(l.fs)
 	r := &recovery{Log: l, point: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0), clean: o.Clean,
-		trust: o.Clean || o.FastBoot, fast: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link}
+		trust: o.Clean || o.FastBoot, fast: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link,
+		replicated: o.Replicated, committed: o.HighWatermark}
 	if err := r.run(max(o.LogStart, 0)); err != nil {
 		for _, s := range r.list {
 			s.retire()
@@ -31,7 +32,11 @@ func Open(o Options) (*Log, error) {
 		l.Abandon()
 		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
-	if l.unsynced() {
+	unsynced := l.unsynced()
+	if !r.clean {
+		l.needDirSync() // a killed process may have left new entries that a power cut can still take back
+	}
+	if unsynced {
 		l.markDirty()
 	}
 	return l, nil
@@ -49,6 +54,9 @@ type recovery struct {
 
 	keepGaps bool               // Options.KeepGaps
 	link     func(string) error // Options.Link
+
+	replicated bool  // Options.Replicated
+	committed  int64 // Options.HighWatermark
 
 	list   segments
 	end    int64     // log end offset so far
@@ -226,7 +234,7 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 		if r.end > next.base {
 			return false, &CorruptError{File: next.path(logExt), Err: fmt.Errorf("it starts at offset %d, the segment before ends at %d", next.base, r.end)}
 		}
-		if damage == nil && (r.end == next.base || r.keepGaps || r.cfg.Load().Compacted) {
+		if damage == nil && (r.end == next.base || r.acceptsGap(next.base)) {
 			return true, nil
 		}
 		// What is missing here was not durable, so nothing that was written after it was: syncs go in order.
@@ -238,6 +246,18 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 		return false, r.cutTail(s, damage)
 	}
 	return false, nil
+}
+
+// acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.
+func (r *recovery) acceptsGap(base int64) bool {
+	compacted := r.cfg.Load().Compacted
+	if !r.replicated {
+		return r.keepGaps || compacted
+	}
+	// If a power cut left the gap, the leader has records in it, which this replica would never fetch. What is known to
+	// have been durable cannot have such a gap.
+	durable := base <= r.committed && r.cfg.Load().FlushMessages == 1
+	return r.keepGaps || compacted && durable || base-r.end >= wideGap
 }
 
 // sealRecovered seals a segment that turned out not to be the last. It is as unsynced as after a roll.
@@ -363,8 +383,10 @@ func (r *recovery) take(s *segment, scan *scanner) error {
 	s.account(scan.at, e)
 	s.size.Store(scan.pos)
 	r.end = e.LastOffset + 1
-	if list, changed := r.epoch.assign(e.LeaderEpoch, e.BaseOffset); changed {
-		r.epoch = list
+	if r.replicated && e.LastOffset >= r.point {
+		r.epoch = r.epoch.follow(e) // the checkpoint may be from before a truncation
+	} else {
+		r.epoch, _ = r.epoch.assign(e.LeaderEpoch, e.BaseOffset)
 	}
 	return nil
 }
@@ -388,9 +410,5 @@ func (r *recovery) publish(start int64) {
 	} else {
 		r.synced.Store(min(r.point, r.end))
 	}
-	if r.clean || r.cfg.Load().FlushMessages > 1 {
-		r.Log.high.store(end)
-	} else {
-		r.Log.high.store(r.high)
-	}
+	r.publishWatermarks(end)
 }

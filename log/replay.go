@@ -69,8 +69,8 @@ func (r *recovery) loadProducers() error {
 		}
 		if ok {
 			from = offset
-			if high := r.HighWatermark(); offset > high {
-				// The snapshot does not say which transactions have their marker between, where it is not durable yet.
+			if offset > r.HighWatermark() && (!r.limited.Load() || r.producers.Transactional()) {
+				// The snapshot does not say which transactions have their marker between, where it is not committed yet.
 				r.producers.Hold(r.start.Load(), offset-1)
 			}
 			if err := r.backfill(offset); err != nil {
@@ -125,4 +125,25 @@ func (r *recovery) restore(offset, now int64) (bool, error) {
 	}
 	r.producers.Restore(entries, offset, r.idleSince(entries, offset, now))
 	return true, nil
+}
+
+// publishWatermarks sets the durable end and the high watermark of a log that ends at end.
+func (r *recovery) publishWatermarks(end mark) {
+	durable, start := r.high, r.StartOffset()
+	switch {
+	case r.clean || r.cfg.Load().FlushMessages > 1:
+		durable = end
+	case r.replicated && r.fast:
+		durable = r.list.unplaced(max(r.synced.Load(), start)) // a fast boot has not read the batches there
+	}
+	high := durable
+	if r.replicated {
+		r.flush.limit = max(min(r.committed, end.offset), start)
+		r.limited.Store(true)
+		if r.flush.limit < durable.offset {
+			high = r.list.unplaced(r.flush.limit)
+		}
+	}
+	r.setDurable(durable)
+	r.Log.high.store(high)
 }

@@ -17,36 +17,41 @@ func (l *Log) rollIfDue(h *batch.Header, now int64) (*segment, error) {
 		return nil, fmt.Errorf("%w: %d bytes, segment.bytes is %d", ErrTooLarge, h.Size(), cfg.SegmentBytes)
 	}
 	s := l.list.Load().active()
-	size := s.size.Load()
-	switch {
-	case size == 0 && s.fits(h.LastOffset()):
-		return s, nil
-	case size > cfg.SegmentBytes-int64(h.Size()),
-		s.age(h.MaxTimestamp, now) > cfg.SegmentMs-s.writer.jitter,
-		s.full(cfg.SegmentIndexBytes),
-		!s.fits(h.LastOffset()):
+	if e := headerEntry(h); s.rollDue(&e, now) {
 		return l.roll(s)
 	}
 	return s, nil
 }
 
-// age of a segment is counted by record time, from its first batch to the one that comes, so that old data that is copied here is
-// cut as it was; by the clock if the first batch has no timestamp.
-func (s *segment) age(timestamp, now int64) int64 {
-	if s.writer.firstTime > noTime {
-		return timestamp - s.writer.firstTime
+// rollDue reports whether e has to go into a new segment rather than into s, the active one.
+func (s *segment) rollDue(e *batch.Entry, now int64) bool {
+	cfg, size := s.log.cfg.Load(), s.size.Load()
+	if !s.fits(e.LastOffset) {
+		return true
 	}
-	return now - s.writer.created
+	return size > 0 && (s.writer.truncated || s.indexRoom(cfg.SegmentIndexBytes) <= 0 || s.writer.exceeds(cfg, size, e, now))
+}
+
+// exceeds reports whether e would make a segment of size bytes too large or too old. Age is counted in record time, from
+// the first batch, so that copied data is divided as it was; by the clock if the first batch has no timestamp.
+func (w *segmentWriter) exceeds(cfg *Config, size int64, e *batch.Entry, now int64) bool {
+	age := now - w.created
+	if w.firstTime > noTime {
+		age = e.MaxTimestamp - w.firstTime
+	}
+	return size > cfg.SegmentBytes-int64(e.Size) || age > cfg.SegmentMs-w.jitter
 }
 
 // roll seals the active segment and starts one at the log end. Log.mu must be held. If it fails the old segment stays active
 // and nothing is lost.
-func (l *Log) roll(old *segment) (*segment, error) {
-	end := l.end.load()
-	if err := l.sealForRoll(old, end.offset); err != nil {
+func (l *Log) roll(old *segment) (*segment, error) { return l.rollAt(old, l.EndOffset()) }
+
+// rollAt is roll with the base offset of the new segment, which becomes the log end.
+func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
+	if err := l.sealForRoll(old, base); err != nil {
 		return nil, l.storageFailed(err)
 	}
-	s, err := l.createSegment(end.offset)
+	s, err := l.createSegment(base)
 	if err != nil {
 		return nil, l.storageFailed(fmt.Errorf("rolling the log: %w", err))
 	}
@@ -55,10 +60,10 @@ func (l *Log) roll(old *segment) (*segment, error) {
 	for _, ext := range old.indexes() {
 		l.needSync(&fileSync{l, old.name(ext)})
 	}
-	l.needSync(&fileSync{l, fileName(end.offset, snapshotExt)})
+	l.needSync(&fileSync{l, fileName(base, snapshotExt)})
 	list := append(slices.Clip(*l.list.Load()), s)
 	l.list.Store(&list)
-	l.end.store(mark{offset: end.offset, segment: s.base})
+	l.end.store(mark{offset: base, segment: s.base})
 	if l.cfg.Load().FlushMessages > 1 {
 		l.markDirty() // the sealed segment holds a descriptor until it is synced, and no append may ask for that
 	}

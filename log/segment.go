@@ -89,6 +89,9 @@ type segmentWriter struct {
 	indexedTime   int64 // timestamp of the last entry of the time index; noTime while it is empty
 	sinceIndex    int   // bytes since the batch of the last index entry
 	abortedInFile int   // entries of the transaction index that were written to its file
+	// truncated ends the segment: slices and socket buffers may still refer to the bytes that were cut off, and must
+	// not find other records there.
+	truncated bool
 }
 
 func newSegment(l *Log, base int64) *segment {
@@ -207,9 +210,9 @@ func (s *segment) indexes() []string {
 	return []string{indexExt, timeExt, txnExt}
 }
 
-// full says that the indexes hold no further entries. The time index keeps a place for the one that sealing adds.
-func (s *segment) full(indexBytes int) bool {
-	return s.offsets.entries() >= indexBytes/offsetEntrySize || s.times.entries() >= indexBytes/timeEntrySize-1
+// indexRoom is how many more entries both indexes can hold. The time index keeps a place for the one that sealing adds.
+func (s *segment) indexRoom(indexBytes int) int {
+	return min(indexBytes/offsetEntrySize-s.offsets.entries(), indexBytes/timeEntrySize-1-s.times.entries())
 }
 
 // fits says that offset can be written relative to the base.

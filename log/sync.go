@@ -41,6 +41,8 @@ type flushState struct {
 	seenAt     time.Time
 
 	files []commit.Syncer // memory of Target.Files
+
+	watermarks
 }
 
 // segmentSync syncs a sealed segment by the handle that its bytes were written to, which reports every error since, and then
@@ -110,13 +112,18 @@ func (l *Log) markDirty() {
 type source struct {
 	log       *Log
 	committer interface{ Dirty(commit.Source) }
+	watcher   highWatermarkWatcher // the committer, if it is one
 }
+
+// highWatermarkWatcher is a committer that checkpoints high watermarks, which may move long after the last write.
+type highWatermarkWatcher interface{ HighWatermarkMoved() }
 
 func newSource(l *Log, committer interface{ Dirty(commit.Source) }) *source {
 	if committer == nil {
 		return nil
 	}
-	return &source{l, committer}
+	watcher, _ := committer.(highWatermarkWatcher)
+	return &source{l, committer, watcher}
 }
 
 // BeginSync implements commit.Source.
@@ -185,22 +192,23 @@ func (s *segment) Sync() error { return s.data.file.Sync() }
 
 // EndSync implements commit.Source.
 func (l *Log) EndSync(t commit.Target, err error) {
-	l.endSync(t, err)
+	l.durableRaised(l.endSync(t, err))
 	l.ready()
 }
 
-func (l *Log) endSync(t commit.Target, err error) {
+// endSync records the result of a sync and reports whether the high watermark rose. The caller wakes the waiters.
+func (l *Log) endSync(t commit.Target, err error) bool {
 	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
 		// A file could not be opened, so no sync has failed. Everything stays pending for the next attempt.
 		l.flush.Lock()
 		l.flush.covered, l.flush.dir, l.flush.parent = 0, true, true
 		l.flush.Unlock()
 		time.AfterFunc(syncRetryDelay, l.markDirty)
-		return
+		return false
 	}
 	if err != nil {
 		_ = l.setOffline(err) // logged, kept, and told to the next writer
-		return
+		return false
 	}
 	f := &l.flush
 	f.Lock()
@@ -213,50 +221,14 @@ func (l *Log) endSync(t commit.Target, err error) {
 		}
 	}
 	f.Lock()
+	defer f.Unlock()
 	f.pending = f.pending[f.covered:]
 	if len(f.pending) == 0 {
 		f.pending = nil
 	}
 	f.covered = 0
 	l.synced.Store(max(l.synced.Load(), t.Offset))
-	f.Unlock()
-	l.raiseHigh(mark{offset: t.Offset, segment: t.Segment, pos: t.Position})
-}
-
-// raiseHigh moves the high watermark forward to m and wakes who waits for it.
-func (l *Log) raiseHigh(m mark) {
-	l.flush.Lock()
-	raised := l.raiseHighLocked(m)
-	l.flush.Unlock()
-	if raised {
-		l.highRaised(m.offset)
-	}
-}
-
-// raiseHighToEnd makes written records visible that need not be durable for it (FlushMessages above 1). The end is read under the
-// lock that truncation takes to lower the high watermark, after it lowered the end.
-func (l *Log) raiseHighToEnd() {
-	l.flush.Lock()
-	m := l.end.load()
-	raised := l.raiseHighLocked(m)
-	l.flush.Unlock()
-	if raised {
-		l.highRaised(m.offset)
-	}
-}
-
-func (l *Log) raiseHighLocked(m mark) bool {
-	if m.offset <= l.high.offset.Load() {
-		return false
-	}
-	l.high.store(m)
-	return true
-}
-
-func (l *Log) highRaised(offset int64) {
-	l.closeTransactions(offset)
-	l.waiters.wake(atHigh, offset)
-	l.waiters.wake(atStable, l.LastStable())
+	return l.raiseDurable(mark{offset: t.Offset, segment: t.Segment, pos: t.Position})
 }
 
 // unsynced says that there is something to sync.
@@ -303,15 +275,23 @@ func (l *Log) Flush() error {
 
 // flushExcluded syncs on the caller's goroutine, between exclude and ready.
 func (l *Log) flushExcluded() error {
+	raised, err := l.flushQuietly()
+	l.durableRaised(raised)
+	return err
+}
+
+// flushQuietly is flushExcluded without waking anyone, so Log.mu may be held. It reports whether the high watermark
+// rose.
+func (l *Log) flushQuietly() (raised bool, err error) {
 	l.flush.Lock()
 	t, ok := l.collect()
 	l.flush.Unlock()
 	if !ok {
-		return l.Err()
+		return false, l.Err()
 	}
-	err := syncAll(t.Files)
-	l.endSync(t, err)
-	return cmp.Or(l.Err(), err)
+	err = syncAll(t.Files)
+	raised = l.endSync(t, err)
+	return raised, cmp.Or(l.Err(), err)
 }
 
 // syncAll syncs in order up to the first failure: what comes after would leave a hole.

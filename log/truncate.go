@@ -5,26 +5,25 @@ import (
 	"fmt"
 	"io"
 	"slices"
-
-	"gregor/log/batch"
-	"gregor/log/vfs"
 )
 
-// TruncateTo cuts the log so that its end offset is at most offset; a batch that holds offset goes as a whole. The caller first
-// checkpoints a recovery point that is no higher: a crash in between would else look like a loss.
-//
-// Consumers never see it: they were given nothing above the high watermark, which followers do not truncate below. A slice that was
-// read to the log end may change under its reader.
+// TruncateTo cuts the log so that its end offset is at most offset; a batch that holds offset goes as a whole. The
+// caller first checkpoints a recovery point that is no higher than the new end, because a crash would otherwise look
+// like a loss. A replica uses Follower.Truncate instead.
 func (l *Log) TruncateTo(offset int64) error {
-	if offset < l.StartOffset() {
-		return fmt.Errorf("%w: truncating to %d, the log starts at %d", ErrOffsetOutOfRange, offset, l.StartOffset())
-	}
-	return l.change(func() error {
+	return l.change(l.writable, func() error {
+		if start := l.StartOffset(); offset < start {
+			return fmt.Errorf("%w: truncating to %d, the log starts at %d", ErrOffsetOutOfRange, offset, start)
+		}
 		if offset >= l.EndOffset() {
 			// The caller found that nobody else has these epochs, records or not.
-			return l.setEpochs(l.epochs().truncateEnd(l.EndOffset()))
+			return l.offlineIf(l.setEpochs(l.epochs().truncateEnd(l.EndOffset())))
 		}
-		return l.truncate(offset)
+		cut, err := l.cutPoint(offset)
+		if err == nil {
+			err = l.truncate(cut)
+		}
+		return l.offlineIf(err)
 	})
 }
 
@@ -33,7 +32,7 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("%w: starting at %d", ErrOffsetOutOfRange, offset)
 	}
-	return l.change(func() error { return l.startOver(offset) })
+	return l.change(l.writable, func() error { return l.offlineIf(l.startOver(offset)) })
 }
 
 // startOver does it with Log.mu held, alone.
@@ -51,7 +50,7 @@ func (l *Log) startOver(offset int64) error {
 		return err
 	}
 	l.start.Store(offset)
-	l.install(segments{s}, at, at)
+	l.install(segments{s}, at)
 	if err := l.setEpochs(epochList{}); err != nil {
 		return err
 	}
@@ -66,15 +65,18 @@ func (l *Log) startOver(offset int64) error {
 
 // removeSynced deletes segments before others take the place of their offsets, which must not meet one that came back.
 func (l *Log) removeSynced(list segments) error {
+	if len(list) == 0 {
+		return nil
+	}
 	if err := removeAll(list); err != nil {
 		return err
 	}
 	return l.fs.SyncDir(l.Dir())
 }
 
-// change runs f, which rewrites what lies on disk, alone: no sync, no append beside it, and everything synced before. A failure
-// leaves the files in doubt, so that the log goes offline.
-func (l *Log) change(f func() error) error {
+// change runs f, which rewrites the files, alone: everything is synced first, and no sync or append runs beside it.
+// allowed is checked under Log.mu. If f leaves the files in doubt, it takes the log offline.
+func (l *Log) change(allowed, f func() error) error {
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.exclude()
@@ -86,31 +88,28 @@ func (l *Log) change(f func() error) error {
 	if err := l.flushExcluded(); err != nil {
 		return err
 	}
+	defer l.closeTransactions()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.writable(); err != nil {
+	// An append may have come between the sync and the lock.
+	if _, err := l.flushQuietly(); err != nil {
 		return err
 	}
-	if err := f(); err != nil {
-		return l.setOffline(err)
+	if err := allowed(); err != nil {
+		return err
 	}
-	return nil
+	return f()
 }
 
-// truncate cuts at offset, which is below the end. Log.mu must be held, alone. What a crash in between leaves is cut less, or has
+// truncate makes cut the end of the log. It runs inside change. What a crash in between leaves is cut less, or has
 // indexes that say less than they could.
-func (l *Log) truncate(offset int64) error {
+func (l *Log) truncate(cut mark) error {
 	list := *l.list.Load()
-	i := list.find(offset)
+	i := list.find(cut.segment)
 	old := list[i]
-	at, err := old.cutPoint(offset)
-	if err != nil {
-		return err
-	}
-	cut := mark{offset: at.offset, segment: old.base, pos: at.pos}
 	l.lower(cut)
 	l.start.Store(min(l.start.Load(), cut.offset)) // the batch that goes may hold the log start
-	if err := removeAll(list[i+1:]); err != nil {
+	if err := l.removeSynced(list[i+1:]); err != nil {
 		return err
 	}
 	if err := old.cutIndexes(cut.offset); err != nil {
@@ -118,10 +117,17 @@ func (l *Log) truncate(offset int64) error {
 	}
 	// Another segment of the same name takes the place of the old one, whose indexes readers may be looking at.
 	s := newSegment(l, old.base)
+	if cut.pos == 0 {
+		// A segment without records cannot be rolled, so it gets a new file: see segmentWriter.truncated.
+		if err := l.replaceFile(s.name(logExt), nil); err != nil {
+			return err
+		}
+	}
 	if err := l.reopenCut(s, cut.pos); err != nil {
 		return err
 	}
-	l.install(append(slices.Clone(list[:i]), s), cut, l.high.load())
+	s.writer.truncated = cut.pos > 0
+	l.install(append(slices.Clone(list[:i]), s), cut)
 	old.retire()
 	if err := l.setEpochs(l.epochs().truncateEnd(cut.offset)); err != nil {
 		return err
@@ -132,70 +138,70 @@ func (l *Log) truncate(offset int64) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// lower moves the recovery point and the high watermark down to at before anything is cut, so that nobody is given or checkpoints
-// what goes.
+// lower moves the recovery point, the durable end and the high watermark down to at before anything is cut, so that
+// nobody reads, reports or checkpoints what goes.
 func (l *Log) lower(at mark) {
-	l.flush.Lock()
-	defer l.flush.Unlock()
+	f := &l.flush
+	f.Lock()
+	defer f.Unlock()
 	l.synced.Store(min(l.synced.Load(), at.offset))
 	l.cleanBelow.Store(min(l.cleanBelow.Load(), at.offset))
-	if l.high.offset.Load() > at.offset {
+	if f.durable.offset > at.offset {
+		l.setDurable(at)
+	}
+	if f.limit != NoLimit {
+		f.limit = min(f.limit, at.offset)
+	}
+	if l.HighWatermark() > at.offset {
 		l.high.store(at)
 	}
 }
 
 // install publishes a shorter log, which is synced up to its end.
-func (l *Log) install(list segments, end, high mark) {
+func (l *Log) install(list segments, end mark) {
 	l.list.Store(&list)
 	l.end.store(end)
-	l.flush.Lock()
+	f := &l.flush
+	f.Lock()
+	l.truncations.Add(1)
 	l.synced.Store(end.offset)
-	l.high.store(high)
-	l.flush.Unlock()
+	l.setDurable(end)
+	f.ends = nil
+	if high := l.HighWatermark(); high >= end.offset || high < l.StartOffset() {
+		l.high.store(end)
+	}
+	f.Unlock()
 	l.changed = true
 }
 
-// cutPoint is where a log that is to end at offset is cut: at the batch that holds it.
-func (s *segment) cutPoint(offset int64) (place, error) {
-	file, err := s.log.handles.acquire(&s.data, s, logExt)
+// cutPoint returns where a log that is to end at or below offset is cut: after the last batch that lies wholly below
+// it. After compaction that can be well below offset, and it is where recovery would find the end.
+func (l *Log) cutPoint(offset int64) (mark, error) {
+	list := *l.list.Load()
+	s := list[max(list.find(offset), 0)]
+	cut := mark{offset: s.base, segment: s.base}
+	if err := s.ensure(); err != nil {
+		return cut, err
+	}
+	file, err := l.handles.acquire(&s.data, s, logExt)
 	if err != nil {
-		return place{}, err
+		return cut, err
 	}
-	defer s.log.handles.release(&s.data)
-	at, err := s.seek(file, offset, s.size.Load())
-	if err == io.EOF {
-		// Compaction left only a gap from here to the next segment.
-		return place{pos: s.size.Load(), offset: offset}, nil
+	defer l.handles.release(&s.data)
+	buf := l.handles.blocks.get()
+	defer l.handles.blocks.put(buf)
+	scan := scanner{file: file, end: s.size.Load(), buf: buf.b}
+	if err = s.startScan(&scan, offset-1); err == nil && scan.at > 0 && scan.entry.LastOffset >= offset {
+		scan.pos = 0 // the index is wrong
+		err = scan.next()
 	}
-	if err != nil {
-		return at, err
+	for ; err == nil && scan.entry.LastOffset < offset; err = scan.next() {
+		cut.offset, cut.pos = scan.entry.LastOffset+1, scan.pos
 	}
-	if at.offset, err = s.firstOffset(file, at); err != nil {
-		return at, err
+	if err == nil || err == io.EOF {
+		return cut, nil
 	}
-	at.offset = min(at.offset, offset)
-	return at, nil
-}
-
-// firstOffset is the offset of the first record of an entry. A compressed one of magic 0 and 1 has only that of its last record.
-func (s *segment) firstOffset(file vfs.File, at place) (int64, error) {
-	b := make([]byte, min(at.size, batch.EntryHeaderSize))
-	if _, err := file.ReadAt(b, at.pos); err != nil {
-		return 0, fmt.Errorf("reading %s: %w", s.path(logExt), noEOF(err))
-	}
-	if e, err := batch.ReadEntry(b); err != nil || e.Magic > 1 || e.Codec == batch.None {
-		return at.offset, err
-	}
-	b = make([]byte, at.size)
-	if _, err := file.ReadAt(b, at.pos); err != nil {
-		return 0, fmt.Errorf("reading %s: %w", s.path(logExt), noEOF(err))
-	}
-	var r batch.Reader
-	var first batch.Record
-	if err := r.Reset(b, 0); err != nil || !r.Next(&first) {
-		return 0, &CorruptError{File: s.path(logExt), Pos: at.pos, Err: errors.Join(err, r.Err())}
-	}
-	return first.Offset, nil
+	return cut, s.damaged(&scan, err)
 }
 
 // cutIndexes leaves the entries for offsets below end in the index files, and syncs them: an entry that outlived its batch could

@@ -39,6 +39,8 @@ func (l *Log) limitOffset(limit ReadLimit) int64 {
 	switch limit {
 	case ToLogEnd:
 		return l.EndOffset()
+	case ToDurableEnd:
+		return l.DurableEnd()
 	case ToLastStable:
 		return l.LastStable()
 	default:
@@ -48,10 +50,11 @@ func (l *Log) limitOffset(limit ReadLimit) int64 {
 
 // Queues of waiters, one for each ReadLimit.
 const (
-	atHigh   = int(ToHighWatermark)
-	atStable = int(ToLastStable)
-	atEnd    = int(ToLogEnd)
-	queues   = 3
+	atHigh    = int(ToHighWatermark)
+	atStable  = int(ToLastStable)
+	atEnd     = int(ToLogEnd)
+	atDurable = int(ToDurableEnd)
+	queues    = 4
 )
 
 // waiters are those of a log, in a heap by offset for each limit, so that a step forward costs what it wakes. Its lock is a leaf, and no

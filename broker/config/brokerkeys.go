@@ -108,7 +108,7 @@ func logKeys() []key {
 		{name: "log.flush.start.offset.checkpoint.interval.ms", typ: Int, def: "60000", rule: atLeast(1),
 			idle: oneCheckpoint, doc: "Milliseconds between writes of the log start offsets."},
 		{name: "replica.high.watermark.checkpoint.interval.ms", typ: Long, def: "5000", rule: atLeast(1),
-			idle: oneCheckpoint, doc: "Milliseconds between writes of the high watermarks."},
+			doc: "Milliseconds between writes of the high watermarks of replicated partitions."},
 		{name: "num.recovery.threads.per.data.dir", typ: Int, def: "2", rule: atLeast(1), dynamic: true,
 			doc: "Logs that are opened at a time at the start and flushed at a time at the stop."},
 		{name: "producer.id.expiration.ms", typ: Int, def: "86400000", rule: atLeast(1), dynamic: true,

@@ -4,17 +4,26 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // Touch says that offsets of a log moved in a way that makes no bytes to sync, such as a new log start offset: a checkpoint
 // is written within Options.CheckpointInterval. It is cheap and does not block.
-func (d *Dir) Touch() {
-	if d.armed.Load() || !d.armed.CompareAndSwap(false, true) {
+func (d *Dir) Touch() { d.moved.set() }
+
+// trigger wakes the checkpoint goroutine once, until that disarms it.
+type trigger struct {
+	armed atomic.Bool
+	wake  chan struct{} // capacity 1
+}
+
+func (t *trigger) set() {
+	if t.armed.Load() || !t.armed.CompareAndSwap(false, true) {
 		return
 	}
 	select {
-	case d.moved <- struct{}{}:
+	case t.wake <- struct{}{}:
 	default:
 	}
 }
@@ -30,20 +39,25 @@ func (d *Dir) Sync(ctx context.Context) error {
 
 // runCheckpoints writes the checkpoints an interval after something moved.
 func (d *Dir) runCheckpoints() {
+	var allDue, highDue <-chan time.Time
 	for {
+		var err error
 		select {
-		case <-d.moved:
 		case <-d.stop:
 			return
+		case <-d.moved.wake:
+			if allDue == nil {
+				allDue = time.After(d.opts.CheckpointInterval)
+			}
+		case <-d.highMoved.wake:
+			highDue = time.After(d.opts.HighWatermarkInterval)
+		case <-allDue:
+			allDue, err = nil, d.checkpoint()
+		case <-highDue:
+			d.highMoved.armed.Store(false)
+			err = d.checkpointOne(highWatermarks)
 		}
-		timer := time.NewTimer(d.opts.CheckpointInterval)
-		select {
-		case <-timer.C:
-		case <-d.stop:
-			timer.Stop()
-			return
-		}
-		if err := d.checkpoint(); err != nil {
+		if err != nil {
 			d.opts.Logger.Warn("checkpoints were not written, trying again later", "dir", d.opts.Dir, "error", err)
 			d.Touch()
 		}
@@ -65,23 +79,40 @@ func (d *Dir) CheckpointStarts() error {
 		return err
 	}
 	defer d.end()
+	return d.checkpointOne(logStarts)
+}
+
+// checkpointOne brings one of the files up to date.
+func (d *Dir) checkpointOne(file int) error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
-	old := d.checkpoints.onDisk
-	set := old
-	set[logStarts] = d.collect(old)[logStarts]
-	var err error
-	d.checkpoints.onDisk, err = set.write(d.opts.FS, d.opts.Dir, old)
-	return err
+	set := d.checkpoints.onDisk
+	set[file] = d.collect(set)[file]
+	return d.writeCheckpoints(set)
 }
 
 func (d *Dir) checkpoint() error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
-	d.armed.Store(false) // what moves from here on is seen below or arms again
-	old := d.checkpoints.onDisk
-	var err error
-	d.checkpoints.onDisk, err = d.collect(old).write(d.opts.FS, d.opts.Dir, old)
+	d.moved.armed.Store(false) // what moves from here on is seen below or arms again
+	return d.writeCheckpoints(d.collect(d.checkpoints.onDisk))
+}
+
+// writeCheckpoints makes set the content of the files. The caller holds checkpoints.
+func (d *Dir) writeCheckpoints(set checkpointSet) error {
+	c := &d.checkpoints
+	old := c.onDisk
+	for i := range old {
+		if c.unsure[i] {
+			old[i] = offsets{{}: -1} // differs from everything, so the file is written
+		}
+	}
+	written, err := set.write(d.opts.FS, d.opts.Dir, old)
+	for i := range set {
+		if c.unsure[i] = !maps.Equal(written[i], set[i]); !c.unsure[i] {
+			c.onDisk[i] = set[i]
+		}
+	}
 	return err
 }
 
@@ -112,6 +143,7 @@ func (d *Dir) collect(old checkpointSet) checkpointSet {
 			set[cleanOffsets][tp] = clean
 		}
 	}
+	d.ceilings.apply(&set)
 	return set
 }
 

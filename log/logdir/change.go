@@ -95,9 +95,7 @@ func (d *Dir) forget(specs []Spec) error {
 			delete(fresh[i], s.TopicPartition)
 		}
 	}
-	var err error
-	d.checkpoints.onDisk, err = fresh.write(d.opts.FS, d.opts.Dir, d.checkpoints.onDisk)
-	return err
+	return d.writeCheckpoints(fresh)
 }
 
 // createBatch limits the new partitions that wait for one sync, because each holds a second file open until then.

@@ -35,17 +35,19 @@ type Dir struct {
 	ownCommit *commit.Committer // nil if the committer was handed in
 	ownHandle *log.HandleCache  // nil if the cache was handed in
 
-	armed   atomic.Bool   // something moved since the last checkpoint
-	moved   chan struct{} // capacity 1: armed was set
-	removal removalQueue
-	futures []futureDir // found by Open
-	stop    chan struct{}
-	running sync.WaitGroup // the two goroutines
+	moved     trigger // something moved since the last checkpoint
+	highMoved trigger // the high watermark of a replicated log did
+	ceilings  ceilings
+	removal   removalQueue
+	futures   []futureDir // found by Open
+	stop      chan struct{}
+	running   sync.WaitGroup // the goroutines
 
 	checkpoints struct {
 		sync.Mutex
 		onDisk  checkpointSet
-		created bool // see createRecoveryPoints
+		created bool                  // see createRecoveryPoints
+		unsure  [checkpointFiles]bool // a write failed, so the file may or may not be what onDisk says
 	}
 	mu struct {
 		sync.RWMutex
@@ -86,7 +88,8 @@ type futureDir struct {
 
 // claim takes the directory and reads whose it is and how it was left. It changes nothing in one that is there but the lock.
 func claim(opts Options) (*Dir, error) {
-	d := &Dir{opts: opts.withDefaults(), moved: make(chan struct{}, 1), stop: make(chan struct{})}
+	d := &Dir{opts: opts.withDefaults(), stop: make(chan struct{})}
+	d.moved.wake, d.highMoved.wake = make(chan struct{}, 1), make(chan struct{}, 1)
 	d.SetParallel(d.opts.Parallel)
 	d.removal.wake = make(chan struct{}, 1)
 	d.mu.partitions = make(map[TopicPartition]*Partition)

@@ -26,6 +26,9 @@ func (g *gate) Dirty(s commit.Source) {
 	g.dir.committer.Dirty(s)
 }
 
+// HighWatermarkMoved schedules a checkpoint of the high watermarks.
+func (g *gate) HighWatermarkMoved() { g.dir.highMoved.set() }
+
 // hold keeps s for release; false if that was already.
 func (g *gate) hold(s commit.Source) bool {
 	g.mu.Lock()

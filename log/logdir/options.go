@@ -25,8 +25,9 @@ var (
 
 // Defaults of Options, as in Kafka.
 const (
-	DefaultFileDeleteDelay    = time.Minute
-	DefaultCheckpointInterval = time.Minute
+	DefaultFileDeleteDelay       = time.Minute
+	DefaultCheckpointInterval    = time.Minute
+	DefaultHighWatermarkInterval = 5 * time.Second
 	// DefaultIdleHandles is the number of read handles that a directory keeps open without a reader.
 	// It keeps fewer if the limit of open files is low.
 	DefaultIdleHandles = 1024
@@ -48,6 +49,8 @@ type Options struct {
 	Locked func(d *Dir) error
 	// Config gives the configuration of a topic's logs; nil: the defaults. It is called from several goroutines.
 	Config func(topic string) log.Config
+	// Replicated is log.Options.Replicated of an existing log; nil: none is. It is called from several goroutines.
+	Replicated func(TopicPartition) bool
 	// Handles and Committer are shared with other directories on the same file system; nil: the Dir has its own. They are
 	// closed by whoever made them, after the Dir.
 	Handles   *log.HandleCache
@@ -63,6 +66,8 @@ type Options struct {
 
 	FileDeleteDelay    time.Duration // file.delete.delay.ms, from Delete to the removal of the files; 0: the default; below 0: none
 	CheckpointInterval time.Duration // log.flush.offset.checkpoint.interval.ms; 0: the default
+	// HighWatermarkInterval is replica.high.watermark.checkpoint.interval.ms, for replicated logs; 0: the default.
+	HighWatermarkInterval time.Duration
 
 	open opener // tests have logs of their own
 }
@@ -112,6 +117,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.CheckpointInterval <= 0 {
 		o.CheckpointInterval = DefaultCheckpointInterval
+	}
+	if o.HighWatermarkInterval <= 0 {
+		o.HighWatermarkInterval = DefaultHighWatermarkInterval
 	}
 	if o.open == nil {
 		o.open = openLog

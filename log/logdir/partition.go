@@ -56,6 +56,7 @@ func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
 	o := d.logOptions(p, together)
 	o.RecoveryPoint, o.LogStart = d.read[recoveryPoints][tp], noOffset(d.read[logStarts], tp)
 	o.CleanBelow = d.read[cleanOffsets][tp]
+	o.Replicated, o.HighWatermark = d.opts.Replicated != nil && d.opts.Replicated(tp), p.hw
 	o.Clean, o.FastBoot = d.clean, d.opts.FastBoot
 	o.KeepGaps, o.Link = d.lostRecoveryPoint(tp), d.followLink
 	if p.err = d.followLink(p.dir); p.err == nil {

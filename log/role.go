@@ -1,0 +1,103 @@
+package log
+
+import (
+	"math"
+	"sync/atomic"
+)
+
+// role says who may write to a log. Guarded by Log.mu.
+type role struct {
+	follower *Follower // not nil between Follow and Lead
+	// term is the current leadership, or the last one of a follower. It is nil for Log.firstTerm, so that the results
+	// of appends to a log that has never followed stay plain values.
+	term  *term
+	epoch int32 // the lowest leader epoch that appends are stamped with
+}
+
+// term is one uninterrupted leadership, which may span several leader epochs.
+type term struct {
+	high  int64 // the high watermark when it ended; written before ended
+	ended atomic.Bool
+}
+
+func newRole() role { return role{epoch: math.MinInt32} }
+
+func (l *Log) termOrFirst(t *term) *term {
+	if t == nil {
+		return &l.firstTerm
+	}
+	return t
+}
+
+// Lead makes the log that of a leader, or continues its leadership under a new epoch. The Follower becomes void, epoch
+// begins at the log end, and appends are stamped with at least this epoch. limit is as for LimitHighWatermark.
+//
+// It does no I/O: an epoch without records is not worth keeping, so the first append writes the checkpoint. The error
+// is ErrClosed or ErrOffline.
+func (l *Log) Lead(epoch int32, limit int64) error {
+	l.mu.Lock()
+	if l.role.follower != nil {
+		l.role.follower, l.role.term = nil, new(term)
+	}
+	l.role.epoch = epoch
+	if list, changed := l.epochs().assign(epoch, l.EndOffset()); changed {
+		l.setEpochsInMemory(list)
+	}
+	l.flush.Lock()
+	l.flush.leading = true
+	raised := l.setLimit(limit)
+	l.flush.Unlock()
+	l.mu.Unlock()
+	if raised {
+		l.highRaised()
+	}
+	return l.writable()
+}
+
+// Follow makes the log that of a follower under the given leader epoch. It waits for appends in progress; later ones
+// fail with ErrNotLeader. The high watermark stays where it is until the Follower moves it, and all waiters are woken.
+func (l *Log) Follow(epoch int32) *Follower {
+	f := &Follower{log: l, epoch: epoch}
+	l.mu.Lock()
+	l.flush.Lock()
+	l.flush.leading = false
+	l.setLimit(l.HighWatermark())
+	if l.role.follower == nil {
+		t := l.termOrFirst(l.role.term)
+		t.high = l.HighWatermark()
+		t.ended.Store(true)
+	}
+	l.flush.Unlock()
+	l.role.follower = f
+	l.mu.Unlock()
+	l.waiters.wakeAll()
+	return f
+}
+
+// Committed reports whether the high watermark passed a, as an append returned it, during the leadership that wrote
+// it. If that can no longer happen, the error is ErrNotLeader, ErrOffline or ErrClosed. Comparing offsets is not
+// enough, because the high watermark of a follower passes the same offsets with other records in them.
+//
+// It takes no lock. To wait, call Watch first and Committed second, so that a Follow between them is not missed.
+func (l *Log) Committed(a Appended) (bool, error) {
+	err := l.writable()
+	high := l.HighWatermark() // read first: if the term has not ended afterwards, it is a leader's
+	if t := l.termOrFirst(a.term); t.ended.Load() {
+		high, err = t.high, ErrNotLeader
+	}
+	if high > a.LastOffset {
+		return true, nil
+	}
+	return false, err
+}
+
+// acceptsAppends is nil while clients may append. Log.mu must be held.
+func (l *Log) acceptsAppends() error {
+	if err := l.writable(); err != nil {
+		return err
+	}
+	if l.role.follower != nil {
+		return ErrNotLeader
+	}
+	return nil
+}

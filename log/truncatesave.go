@@ -1,0 +1,86 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// A truncation below the high watermark removes records that consumers may have read, which happens after an unclean
+// election. They are kept in the partition's directory, under a name that Kafka ignores, in the format of a segment.
+const (
+	savedExt      = ".truncated"
+	maxSavedBytes = 64 << 20 // of one truncation
+	maxSavedFiles = 4        // of one log
+)
+
+// saveCommitted copies what a truncation at cut removes, if any of it is below the high watermark. A failure does not
+// stop the truncation, since the replica could then never catch up. It runs inside Log.change.
+func (l *Log) saveCommitted(cut mark) {
+	high := l.HighWatermark()
+	if cut.offset >= high {
+		return
+	}
+	logger := l.logger.With("dir", l.Dir(), "offset", cut.offset, "high_watermark", high, "end", l.EndOffset())
+	path := filepath.Join(l.Dir(), fmt.Sprintf("%013d-%s", l.now().UnixMilli(), fileName(cut.offset, savedExt)))
+	l.pruneSaved()
+	saved, whole, err := l.copyFrom(cut, path)
+	if err != nil {
+		_ = l.fs.Remove(path) // it may not exist
+		logger.Error("truncating committed records that the leader lacks; they could not be saved", "error", err)
+		return
+	}
+	logger.Warn("truncating committed records that the leader lacks, as after an unclean election; "+
+		"a copy is kept, delete it if you do not need it", "copy", path, "bytes", saved, "complete", whole)
+}
+
+// copyFrom durably copies up to maxSavedBytes of the log, from the given mark on, into a new file.
+func (l *Log) copyFrom(from mark, path string) (saved int64, whole bool, err error) {
+	out, err := l.fs.Create(path)
+	if err != nil {
+		return 0, false, err
+	}
+	defer func() { err = errors.Join(err, out.Close()) }()
+	list, total := *l.list.Load(), int64(0)
+	for _, s := range list[list.find(from.segment):] {
+		size := s.size.Load() - from.pos
+		total += size
+		n, err := s.copyTo(io.NewOffsetWriter(out, saved), from.pos, min(size, maxSavedBytes-saved))
+		if err != nil {
+			return 0, false, err
+		}
+		saved, from.pos = saved+n, 0
+	}
+	return saved, saved == total, errors.Join(out.Sync(), l.fs.SyncDir(l.Dir()))
+}
+
+func (s *segment) copyTo(w io.Writer, pos, size int64) (int64, error) {
+	if size == 0 {
+		return 0, nil
+	}
+	file, err := s.log.handles.acquire(&s.data, s, logExt)
+	if err != nil {
+		return 0, err
+	}
+	defer s.log.handles.release(&s.data)
+	return io.Copy(w, io.NewSectionReader(file, pos, size))
+}
+
+// pruneSaved makes room for one more copy by removing the oldest.
+func (l *Log) pruneSaved() {
+	entries, _ := l.fs.List(l.Dir()) // if this fails, so does the copy, which is reported
+	var names []string
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), savedExt) {
+			names = append(names, e.Name())
+		}
+	}
+	slices.Sort(names)
+	for _, name := range names[:max(len(names)-maxSavedFiles+1, 0)] {
+		path := filepath.Join(l.Dir(), name)
+		l.logger.Warn("removing the oldest copy of truncated records", "file", path, "error", l.fs.Remove(path))
+	}
+}
