@@ -1,0 +1,147 @@
+package isr
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// joinWindow is how long a follower outside the ISR holds the high watermark back after it was caught up. Without
+	// the hold it might never reach the high watermark; with a long one, a slow follower would stall producers.
+	joinWindow = time.Second
+	// fetchGrace is how long a fetch outweighs missed heartbeats. The leader may be unable to reach a follower that
+	// can reach the leader.
+	fetchGrace = 200 * time.Millisecond
+	// retryDelay is the pause before a follower is proposed again that the controller has refused.
+	retryDelay = 250 * time.Millisecond
+)
+
+// Proposal asks the controller to replace the ISR, provided that the stored state still has these epochs.
+type Proposal struct {
+	LeaderEpoch, PartitionEpoch int32
+	ISR                         []int32
+	// Joining has the broker epoch of each new member, so that the claim of an earlier registration admits nobody
+	// (KIP-903).
+	Joining map[int32]int64
+	// Leaving has the reason why each member is removed.
+	Leaving map[int32]Reason
+}
+
+// Reason is why a follower leaves the ISR.
+type Reason string
+
+// The values of Reason.
+const (
+	Lagging     Reason = "has not caught up within replica.lag.time.max.ms"
+	Unreachable Reason = "does not respond"
+	LostRecords Reason = "has lost committed records"
+)
+
+// Propose reports whether the ISR should change. The change is Pending until Update brings a newer state or Rejected is
+// called, and no other is proposed meanwhile.
+func (l *Leader) Propose(c Conditions) bool {
+	if l.proposal != nil {
+		return false
+	}
+	leaving, joining := l.leaving(c), l.joining(c)
+	if leaving == nil && joining == nil {
+		return false
+	}
+	p := &Proposal{
+		LeaderEpoch: l.state.LeaderEpoch, PartitionEpoch: l.state.PartitionEpoch, Joining: joining, Leaving: leaving,
+	}
+	// Members that are no longer replicas are dropped too.
+	for _, id := range l.state.Replicas {
+		_, joins := joining[id]
+		if id == l.self || joins || slices.Contains(l.state.ISR, id) && leaving[id] == "" {
+			p.ISR = append(p.ISR, id)
+		}
+	}
+	l.proposal = p
+	return true
+}
+
+// Pending returns the proposal whose outcome is unknown, or nil. It must not be modified.
+func (l *Leader) Pending() *Proposal { return l.proposal }
+
+// Rejected withdraws p. The caller must know that no copy of its request can be stored any more: after a lost response
+// a rejection does not prove that, and only a newer state does.
+func (l *Leader) Rejected(p *Proposal, now time.Time) {
+	if l.proposal != p {
+		return
+	}
+	l.proposal = nil
+	for id := range p.Joining {
+		if f := l.find(id); f != nil {
+			f.retryAt = now.Add(retryDelay)
+		}
+	}
+}
+
+func (l *Leader) joining(c Conditions) (joining map[int32]int64) {
+	for i := range l.followers {
+		if f := &l.followers[i]; !f.InSync && f.End >= max(c.HighWatermark, l.start) && f.aboutToJoin(c) {
+			if joining == nil {
+				joining = map[int32]int64{}
+			}
+			joining[f.ID] = f.brokerEpoch
+		}
+	}
+	return joining
+}
+
+// leaving returns the members to remove. One that is only unreachable stays if its removal would stop producers or
+// leave new records on one disk. The controller or replica.lag.time.max.ms decides then.
+func (l *Leader) leaving(c Conditions) (leaving map[int32]Reason) {
+	remaining := 1
+	for i := range l.followers {
+		f := &l.followers[i]
+		if !f.InSync {
+			continue
+		}
+		reason := f.reasonToLeave(c)
+		if reason == "" {
+			remaining++
+			continue
+		}
+		if leaving == nil {
+			leaving = map[int32]Reason{}
+		}
+		leaving[f.ID] = reason
+	}
+	if remaining < max(2, c.MinISR) {
+		for id, reason := range leaving {
+			if reason == Unreachable {
+				delete(leaving, id)
+			}
+		}
+	}
+	if len(leaving) == 0 {
+		return nil
+	}
+	return leaving
+}
+
+func (f *follower) reasonToLeave(c Conditions) Reason {
+	switch {
+	case f.End == c.End:
+		return ""
+	case f.End != Unknown && f.End < c.HighWatermark:
+		return LostRecords
+	case c.Now.Sub(f.CaughtUp) > c.MaxLag:
+		return Lagging
+	case f.gone(c) && c.Now.Sub(f.CaughtUp) > fetchGrace:
+		return Unreachable
+	}
+	return ""
+}
+
+// aboutToJoin reports whether a follower is caught up and the controller is likely to admit it.
+func (f *follower) aboutToJoin(c Conditions) bool {
+	return c.Now.Sub(f.CaughtUp) <= min(joinWindow, c.MaxLag) && !c.Now.Before(f.retryAt) && !f.gone(c)
+}
+
+func (f *follower) gone(c Conditions) bool {
+	health := c.Health(f.ID)
+	return health == Unregistered || health == Suspected && c.Now.Sub(f.fetchedAt) > fetchGrace
+}
