@@ -63,10 +63,14 @@ func internalImports() map[string]internalRow {
 		"logdirs":     {"api kafkaerr replica", "log/logdir"},
 		"maintenance": {"loglimit replica", "broker/config log log/compact log/logdir"},
 		"replica": {
-			"cluster loglimit topiclock",
+			"cluster isr loglimit topiclock",
 			"broker/config broker/controller broker/meta log log/logdir",
 		},
 		"topiclock": {"", ""},
+
+		// Replication.
+		"isr":       {"", ""},
+		"isrchange": {"cluster isr liveness loglimit replica", "broker/controller broker/meta"},
 
 		// Cluster.
 		"membership": {

@@ -43,6 +43,9 @@ func (f *Fence) OnFirstRequest(notify func()) {
 // SetBrokerEpoch records the epoch of this broker's registration.
 func (f *Fence) SetBrokerEpoch(epoch int64) { f.brokerEpoch.Store(epoch) }
 
+// BrokerEpoch returns the epoch of this broker's registration.
+func (f *Fence) BrokerEpoch() int64 { return f.brokerEpoch.Load() }
+
 // SetControllerEpoch records the epoch under which this broker is the controller. Older controllers stay fenced after
 // it resigns.
 func (f *Fence) SetControllerEpoch(epoch int32) {

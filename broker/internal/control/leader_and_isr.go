@@ -21,15 +21,12 @@ import (
 // 3.9:
 //
 //   - A leader epoch that is not above that of the partition's last LeaderAndIsr is STALE_CONTROLLER_EPOCH, which the
-//     controller only logs. The first request may repeat the epoch that the broker read at its start.
+//     controller only logs. The first request may repeat the epoch that the broker read at its start, and a follower
+//     that was stopped resumes under the same epoch.
 //   - A topic id other than the local replica's is INCONSISTENT_TOPIC_ID. Controllers before Kafka 2.8 send no ids.
 //   - A missing log is created durably, unless the partition is not new and may be in an offline directory.
 //   - A full request of a KRaft controller (v5) names all replicas. Other local replicas get a warning and are never
 //     removed.
-//
-// Replicas do not follow yet. One that should follow, or lead an ISR with others, responds with KAFKA_STORAGE_ERROR and
-// keeps its data. The controller then removes it from the ISR and shows it as offline. Without the error it would stay
-// in the ISR with an empty log, and could become the leader of records that it does not have.
 
 func (h *handler) handleLeaderAndISR(
 	ctx context.Context, _ api.Request, r *kmsg.LeaderAndISRRequest,
@@ -50,17 +47,15 @@ func (h *handler) handleLeaderAndISR(
 		return leaderAndISRResponse(r.Version, topics, all, kafkaerr.Code(err)), nil
 	}
 	failed := make(replica.Failures)
-	lead, inform := updates{lead: true}, updates{}
+	accepted := updates{lead: true}
 	for i := range topics {
-		h.classify(&topics[i], &lead, &inform, failed)
+		h.collect(&topics[i], &accepted, failed)
 	}
-	for _, all := range []updates{inform, lead} {
-		broken, err := h.replicas.Apply(ctx, all.list)
-		if err != nil {
-			return nil, err
-		}
-		maps.Copy(failed, broken)
+	broken, err := h.replicas.Apply(ctx, accepted.list)
+	if err != nil {
+		return nil, err
 	}
+	maps.Copy(failed, broken)
 	if r.Type == fullRequest {
 		h.warnOfStrays(topics)
 	}
@@ -91,27 +86,22 @@ func topicStates(r *kmsg.LeaderAndISRRequest) []kmsg.LeaderAndISRRequestTopicSta
 	return topics
 }
 
-// classify sorts a topic's partitions into those that this broker opens and those whose leader it only passes on to
-// clients. It adds errors to failed.
-func (h *handler) classify(in *kmsg.LeaderAndISRRequestTopicState, lead, inform *updates, failed replica.Failures) {
+// collect adds each partition of a topic to accepted or to failed.
+func (h *handler) collect(in *kmsg.LeaderAndISRRequestTopicState, accepted *updates, failed replica.Failures) {
 	t := h.replicas.Catalog().ByName(in.Topic)
 	for j := range in.PartitionStates {
 		s := &in.PartitionStates[j]
-		tp := logdir.TopicPartition{Topic: in.Topic, Partition: s.Partition}
-		state := replica.PartitionUpdate{
-			Partition: controller.Partition{Leader: s.Leader, LeaderEpoch: s.LeaderEpoch, Replicas: s.Replicas, ISR: s.ISR},
-			Existed:   !s.IsNew,
-		}
 		if err := h.checkState(t, in, s); err != nil {
-			failed[tp] = err
+			failed[logdir.TopicPartition{Topic: in.Topic, Partition: s.Partition}] = err
 			continue
 		}
-		if err := h.checkSoleReplica(tp, s); err != nil {
-			failed[tp] = err
-			inform.add(in.Topic, in.TopicID, s.Partition, state)
-			continue
-		}
-		lead.add(in.Topic, in.TopicID, s.Partition, state)
+		accepted.add(in.Topic, in.TopicID, s.Partition, replica.PartitionUpdate{
+			Partition: controller.Partition{
+				Leader: s.Leader, LeaderEpoch: s.LeaderEpoch, Version: s.ZKVersion,
+				Replicas: s.Replicas, ISR: s.ISR, Adding: s.AddingReplicas,
+			},
+			Existed: !s.IsNew,
+		})
 	}
 }
 
@@ -153,7 +143,11 @@ func (h *handler) checkKnown(
 	if p.Log != nil && !sameTopic {
 		return p.Topic.CheckID(in.TopicID)
 	}
-	if applied := p.Leadership().AppliedEpoch; sameTopic && s.LeaderEpoch <= applied {
+	if l := p.Leadership(); sameTopic && s.LeaderEpoch <= l.AppliedEpoch {
+		applied := l.AppliedEpoch
+		if s.LeaderEpoch == l.Epoch && !l.Active() && s.Leader != h.nodeID && s.Leader != replica.NoLeader {
+			return nil
+		}
 		if s.LeaderEpoch == applied && h.replicas.RecordTopicID(p, in.TopicID) {
 			return nil // the controller has been upgraded to one with ids; Metadata shows the id after a restart
 		}
@@ -161,21 +155,6 @@ func (h *handler) checkKnown(
 			in.Topic, s.Partition, s.LeaderEpoch, applied, kerr.StaleControllerEpoch)
 	}
 	return nil
-}
-
-// checkSoleReplica returns an error if this replica would have to follow or be followed.
-func (h *handler) checkSoleReplica(tp logdir.TopicPartition, s *kmsg.LeaderAndISRRequestTopicPartition) error {
-	othersInSync := slices.ContainsFunc(s.ISR, func(id int32) bool { return id != h.nodeID })
-	if s.Leader == h.nodeID && !othersInSync || s.Leader == replica.NoLeader {
-		return nil
-	}
-	if h.followers.Allow() {
-		h.logger.Error("partition has replicas on other brokers, which does not work yet: "+
-			"this replica counts as offline; assign its partitions to one broker",
-			"topic", tp.Topic, "partition", tp.Partition, "leader", s.Leader, "replicas", s.Replicas)
-	}
-	return fmt.Errorf("partition %s is led by broker %d with replicas %v in sync: %w",
-		tp, s.Leader, s.ISR, kerr.KafkaStorageError)
 }
 
 // warnOfStrays logs local replicas that a full request does not name.

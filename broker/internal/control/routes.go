@@ -23,7 +23,7 @@ type handler struct {
 	logger   *slog.Logger
 
 	// Anyone may send these requests, so they must not be able to flood the log.
-	rejections, followers, strays loglimit.Limiter
+	rejections, strays loglimit.Limiter
 }
 
 // Routes returns the requests of this package.

@@ -17,7 +17,7 @@ import (
 //   - From v3 on it has a leader epoch. One below that of the last LeaderAndIsr is FENCED_LEADER_EPOCH, except for -2
 //     (the topic is being deleted) and -1 (no epoch).
 //   - With deletion, the log is closed and its directory durably renamed before the response, even if the catalog does
-//     not have the partition. Without it, the broker only stops leading.
+//     not have the partition. Without it, the broker only stops leading or following.
 //   - A missing replica is not an error. One in an offline directory is KAFKA_STORAGE_ERROR.
 
 func (h *handler) handleStopReplica(_ context.Context, _ api.Request, body kmsg.Request) kmsg.Response {

@@ -111,8 +111,10 @@ func (h *handler) partitionsOf(r *kmsg.UpdateMetadataRequest) (changed []replica
 			return
 		}
 		all.add(name, id, s.Partition, replica.PartitionUpdate{
-			Partition: controller.Partition{Leader: s.Leader, LeaderEpoch: s.LeaderEpoch, Replicas: s.Replicas, ISR: s.ISR},
-			Offline:   s.OfflineReplicas,
+			Partition: controller.Partition{
+				Leader: s.Leader, LeaderEpoch: s.LeaderEpoch, Version: s.ZKVersion, Replicas: s.Replicas, ISR: s.ISR,
+			},
+			Offline: s.OfflineReplicas,
 		})
 	}
 	for i := range r.PartitionStates {

@@ -2,24 +2,38 @@ package replica
 
 import (
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Acknowledge notes that a client may take everything below end as written.
-func (p *Partition) Acknowledge(end int64) {
-	for {
-		old := p.acknowledged.Load()
-		if end <= old || p.acknowledged.CompareAndSwap(old, end) {
-			return
-		}
+// Acknowledge notes that a client may take everything below end as written. It reports false if the leadership is
+// about to move, or has moved. The response must then wait until the records are committed.
+func (p *Partition) Acknowledge(end int64) bool {
+	for old := p.acknowledged.Load(); end > old && !p.acknowledged.CompareAndSwap(old, end); {
+		old = p.acknowledged.Load()
 	}
+	// This is read after the store above, so BeginTransfer either sees the write or is seen by it.
+	if ends := p.transferEnds.Load(); ends != nil && time.Now().Before(*ends) {
+		return false
+	}
+	return p.Leadership().IsLeader
+}
+
+// BeginTransfer prepares a planned change of leader: Acknowledge reports false for the time d. Once the high watermark
+// has reached the returned offset, every acknowledged record is on all in-sync replicas.
+func (p *Partition) BeginTransfer(d time.Duration) (end int64) {
+	p.transferEnds.Store(new(time.Now().Add(d)))
+	return p.acknowledged.Load()
 }
 
 // AcknowledgedEnd returns the end of the partition that a request arriving now must see, and whether the high
-// watermark is still below it.
+// watermark is still below it. As in Kafka, readers of a replicated partition do not wait for its followers.
 func (p *Partition) AcknowledgedEnd() (end int64, unsynced bool) {
 	end, high := p.acknowledged.Load(), p.Log.HighWatermark()
+	if p.Leadership().Replicated() {
+		return high, false
+	}
 	return max(end, high), end > high
 }
 

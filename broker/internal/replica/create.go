@@ -47,12 +47,18 @@ func (m *Manager) extend(t *Topic, stored *controller.Topic, existed bool) *chan
 	c := &change{topic: t, complete: true, partitions: slices.Clone(t.Partitions())}
 	for n := len(c.partitions); n < len(stored.Partitions); n++ {
 		state := &stored.Partitions[n]
-		p := newPartition(t, int32(n), m.leadershipOf(state))
+		l := m.leadershipOf(state)
+		l.follow = l.follow && !existed // at the start, only the controller knows who leads
+		p := m.newPartition(t, int32(n), l)
 		c.partitions = append(c.partitions, p)
-		if slices.Contains(state.Replicas, m.nodeID) {
-			p.Err = m.checkNotLost(p, existed)
-			c.local = append(c.local, p)
+		if !slices.Contains(state.Replicas, m.nodeID) {
+			continue
 		}
+		p.Err = m.checkNotLost(p, existed)
+		if _, found := m.dirs.Get(p.ID()); existed && !found && p.Err == nil && l.Replicated() {
+			continue // an empty log must not exist while the replica may still be in the ISR
+		}
+		c.local = append(c.local, p)
 	}
 	return c
 }
@@ -91,8 +97,8 @@ func (m *Manager) newTopic(name string, id [16]byte, overrides map[string]string
 }
 
 // newPartition returns a partition without a log.
-func newPartition(t *Topic, index int32, l *Leadership) *Partition {
-	p := &Partition{Topic: t, Index: index}
+func (m *Manager) newPartition(t *Topic, index int32, l *Leadership) *Partition {
+	p := &Partition{Topic: t, Index: index, manager: m}
 	p.leadership.Store(l)
 	return p
 }
@@ -100,6 +106,7 @@ func newPartition(t *Topic, index int32, l *Leadership) *Partition {
 func (m *Manager) leadershipOf(p *controller.Partition) *Leadership {
 	return &Leadership{
 		Leader: p.Leader, Epoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
-		IsLeader: p.Leader == m.nodeID, AppliedEpoch: NoEpoch,
+		IsLeader: p.Leader == m.nodeID, AppliedEpoch: NoEpoch, PartitionEpoch: p.Version, Adding: p.Adding,
+		follow: slices.Contains(p.Replicas, m.nodeID), standalone: !m.inCluster(),
 	}
 }

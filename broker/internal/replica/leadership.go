@@ -6,6 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/isr"
+	"gregor/log"
 )
 
 // NoLeader is the leader of a partition that nobody leads.
@@ -31,6 +33,27 @@ type Leadership struct {
 	AppliedEpoch int32
 	// Deleting says that the topic is being deleted.
 	Deleting bool
+	// PartitionEpoch is the version of the stored state. Unlike Epoch, it also grows when the leader changes the ISR.
+	PartitionEpoch int32
+	// Adding are the members of Replicas that a reassignment in progress adds.
+	Adding []int32
+	// Follower is set exactly while the local replica is to fetch from Leader under Epoch.
+	Follower *log.Follower
+
+	// follow asks SetLeadership for a Follower.
+	follow bool
+	// standalone is set on a broker without a cluster, whose imported metadata may still name other replicas.
+	standalone bool
+}
+
+// Replicated reports whether the partition has replicas on several brokers.
+func (l *Leadership) Replicated() bool { return len(l.Replicas) > 1 && !l.standalone }
+
+// Active reports whether the local replica leads or follows.
+func (l *Leadership) Active() bool { return l.IsLeader || l.Follower != nil }
+
+func (l *Leadership) state() isr.State {
+	return isr.State{LeaderEpoch: l.Epoch, PartitionEpoch: l.PartitionEpoch, Replicas: l.Replicas, ISR: l.ISR}
 }
 
 // PartitionMetadata is how clients see a partition.

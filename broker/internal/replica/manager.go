@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
@@ -23,6 +24,8 @@ type Observer struct {
 	TopicRemoved func(t *Topic, deleted bool)
 	// LeadershipChanged reports that this broker has become the leader of a partition, or has ceased to be.
 	LeadershipChanged func(*Partition)
+	// ReplicaChanged reports that a local replica leads or follows under a new leader epoch, or has stopped doing so.
+	ReplicaChanged func(*Partition)
 	// ConfigChanged reports that a topic's overrides have changed.
 	ConfigChanged func(*Topic)
 }
@@ -38,6 +41,9 @@ type Manager struct {
 	logger    *slog.Logger
 	locks     topiclock.Table
 	observers []Observer
+	peers     *Peers // nil without a cluster
+
+	isrShrinks, isrExpands atomic.Int64
 
 	// Set by Open.
 	nodeID     int32
@@ -56,7 +62,8 @@ func NewManager(catalog *Catalog, settings func() *config.Server, logger *slog.L
 
 // Open fills the catalog with the topics of the metadata, except those marked for deletion. It creates missing logs,
 // which completes a creation that a crash has interrupted. While a log directory is offline, a missing log is assumed
-// to be in it, and its partition is offline.
+// to be in it, and its partition is offline. The missing log of a replicated partition is created only when the
+// controller names it.
 func (m *Manager) Open(nodeID int32, dirs *logdir.Set, readConfig ConfigReader, topics []controller.Topic) error {
 	m.nodeID, m.dirs, m.readConfig = nodeID, dirs, readConfig
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t controller.Topic) bool { return t.Deleting })
@@ -105,6 +112,9 @@ func (m *Manager) publish(c *change) {
 		m.applySettings(t)
 	}
 	m.configureLogs(c.local)
+	for _, p := range c.local {
+		p.takeFirstRole()
+	}
 	t.partitions.Store(&c.partitions)
 	if added {
 		m.catalog.add(t)
@@ -117,9 +127,7 @@ func (m *Manager) publish(c *change) {
 		}
 	}
 	for _, p := range c.local {
-		if p.Leadership().IsLeader {
-			m.leadershipChanged(p)
-		}
+		m.roleChanged(p, &Leadership{}, p.Leadership())
 	}
 	for p, l := range c.leaders {
 		m.SetLeadership(p, l)
@@ -141,32 +149,6 @@ func (m *Manager) remove(t *Topic, deleted bool) {
 	for _, o := range m.observers {
 		if o.TopicRemoved != nil {
 			o.TopicRemoved(t, deleted)
-		}
-	}
-}
-
-// SetLeadership replaces the leadership of a partition.
-func (m *Manager) SetLeadership(p *Partition, l *Leadership) {
-	if before := p.leadership.Swap(l); before.IsLeader == l.IsLeader {
-		return
-	}
-	if p.Log != nil && !l.IsLeader {
-		p.Log.WakeAll() // waiting requests must find out that the leader has moved
-	}
-	m.leadershipChanged(p)
-}
-
-// StopLeading ends this broker's leadership of a partition.
-func (m *Manager) StopLeading(p *Partition) {
-	l := *p.Leadership()
-	l.IsLeader = false
-	m.SetLeadership(p, &l)
-}
-
-func (m *Manager) leadershipChanged(p *Partition) {
-	for _, o := range m.observers {
-		if o.LeadershipChanged != nil {
-			o.LeadershipChanged(p)
 		}
 	}
 }

@@ -2,11 +2,14 @@ package replica
 
 import (
 	"fmt"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/isr"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -18,9 +21,16 @@ type Partition struct {
 	// Log is nil when there is no replica here, or when it could not be opened; then Err says why.
 	Log *log.Log
 	Err error
-	// leadership is replaced as a whole.
+	// leadership is replaced as a whole, under mu.
 	leadership    atomic.Pointer[Leadership]
 	Verifications Verifications
+
+	manager *Manager
+	mu      sync.Mutex
+	// followers is set while this broker leads a replicated partition; guarded by mu.
+	followers *isr.Leader
+	// transferEnds is the time until which acks=1 is treated as acks=all; see BeginTransfer.
+	transferEnds atomic.Pointer[time.Time]
 	// acknowledged is the end of the last write that was acknowledged without waiting for its sync.
 	acknowledged atomic.Int64
 	// stalledBelow is the high watermark from which fetches wait for syncs again; see NoteStall.

@@ -85,7 +85,7 @@ func (m *Manager) detachLog(p *Partition) {
 	l := *p.Leadership()
 	l.AppliedEpoch = NoEpoch
 	c := &change{topic: p.Topic, partitions: slices.Clone(p.Topic.Partitions())}
-	c.partitions[p.Index] = newPartition(p.Topic, p.Index, &l)
+	c.partitions[p.Index] = m.newPartition(p.Topic, p.Index, &l)
 	m.publish(c)
 }
 

@@ -20,8 +20,8 @@ type Update struct {
 	Partitions map[int32]PartitionUpdate
 	// Complete says that Partitions has all partitions of the topic.
 	Complete bool
-	// Lead makes this broker open its replicas and lead those that name it, as LeaderAndIsr does. Without it the update
-	// is only passed on to clients, as UpdateMetadata is.
+	// Lead makes this broker open its replicas and lead or follow with them, as LeaderAndIsr does. Without it the
+	// update is only passed on to clients, as UpdateMetadata is.
 	Lead bool
 }
 
@@ -127,7 +127,7 @@ func (m *Manager) plan(t *Topic, u *Update) *change {
 	for n, state := range u.Partitions {
 		for int(n) >= len(c.partitions) {
 			unknown := &Leadership{Leader: NoLeader, Epoch: NoEpoch, AppliedEpoch: NoEpoch}
-			c.partitions = append(c.partitions, newPartition(t, int32(len(c.partitions)), unknown))
+			c.partitions = append(c.partitions, m.newPartition(t, int32(len(c.partitions)), unknown))
 		}
 		p, l := c.partitions[n], m.leadershipOf(&state.Partition)
 		l.Offline = state.Offline
@@ -139,7 +139,7 @@ func (m *Manager) plan(t *Topic, u *Update) *change {
 			}
 		case p.Log == nil && slices.Contains(state.Replicas, m.nodeID):
 			// Log and Err are read without a lock, so the partition is replaced instead of changed.
-			next := newPartition(t, n, l)
+			next := m.newPartition(t, n, l)
 			next.Err = m.checkNotLost(next, state.Existed || p.Err != nil)
 			c.partitions[n], c.local = next, append(c.local, next)
 		default:
@@ -152,11 +152,11 @@ func (m *Manager) plan(t *Topic, u *Update) *change {
 	return c
 }
 
-// mergeLeadership adapts leadership from UpdateMetadata, which never makes this broker the leader. It reports false if
-// the local replica must keep the leadership that it has.
+// mergeLeadership adapts leadership from UpdateMetadata, which never makes this broker the leader and starts no
+// follower. It reports false if the local replica must keep the leadership that it has.
 func (m *Manager) mergeLeadership(p *Partition, l *Leadership) bool {
 	before := p.Leadership()
-	l.IsLeader = false
+	l.IsLeader, l.follow, l.Adding = false, l.follow && before.Follower != nil, before.Adding
 	if !p.IsLocal() {
 		return true
 	}
