@@ -66,6 +66,7 @@ func (b *Broker) serveCluster(
 	})
 	b.router.Add(control.Routes(b.replicas, fence, b.logger)...)
 	b.router.Add(active.Routes()...)
+	b.startISRChanges(active, fence, health)
 	testhook.Visit(ctx, &fence, &active, &events)
 	if !shared {
 		return nil

@@ -1,0 +1,17 @@
+// Package isrchange stores the ISR changes that the leaders on this broker propose, as Kafka's AlterPartitionManager
+// does. It also makes the leaders check their followers when time passes or a broker stops responding.
+//
+// All waiting proposals go to the controller in one AlterPartition request, and are repeated until their outcome is
+// known. A leader never waits for a control request that may not come: if the controller has another state, the
+// Sender reads it from the metadata tree.
+//
+// The Sender writes a partition's state itself, by version and with a notification as Kafka did before 2.7, in three
+// cases: to remove a follower while the controller is unreachable, for a topic without an id, and to invalidate a
+// request that may still be on its way.
+//
+// Sender.mu guards two sets of partitions. It is a leaf, taken under replica.Partition.mu.
+//
+// Goroutines, which Stop ends:
+//   - one that checks followers
+//   - one that sends proposals
+package isrchange

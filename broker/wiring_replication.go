@@ -1,0 +1,25 @@
+package broker
+
+import (
+	"gregor/broker/internal/activecontroller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/control"
+	"gregor/broker/internal/isrchange"
+	"gregor/broker/internal/liveness"
+)
+
+// startISRChanges lets the leaders on this broker change their ISRs. It has a connection of its own to the controller,
+// so that a change never waits behind another request.
+func (b *Broker) startISRChanges(active *activecontroller.Controller, fence *control.Fence, health *liveness.Monitor) {
+	sender := isrchange.Start(isrchange.Config{
+		Replicas:    b.replicas,
+		Cluster:     b.cluster,
+		Liveness:    health,
+		Tree:        b.tree,
+		Peers:       cluster.NewClient(b.cluster, b.conf.InterBrokerListener),
+		Local:       active.AlterPartition,
+		BrokerEpoch: fence.BrokerEpoch,
+		Logger:      b.logger,
+	})
+	b.stops = append(b.stops, sender.Stop)
+}
