@@ -151,6 +151,14 @@ func (c *Conn) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, er
 
 // Do sends a request at the version that it has.
 func (c *Conn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.Poll(ctx, context.Background(), req, new([]byte))
+}
+
+// Poll is Do for a request that the broker may hold back, such as Fetch. If abandon ends before the response begins to
+// arrive, Poll closes the connection, which is the only way to take a request back, and fails.
+//
+// The response is read into *buf, which is replaced if it is too small. Byte slices in the response point into it.
+func (c *Conn) Poll(ctx, abandon context.Context, req kmsg.Request, buf *[]byte) (kmsg.Response, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		limited, cancel := context.WithTimeout(ctx, c.timeout)
 		defer cancel()
@@ -168,7 +176,7 @@ func (c *Conn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 	if c.Broken() {
 		return nil, fmt.Errorf("connection to %s: %w: %w", c.address, errNotSent, net.ErrClosed)
 	}
-	resp, err := c.roundTrip(ctx, req)
+	resp, err := c.roundTrip(ctx, abandon, req, buf)
 	if err != nil {
 		if cause := ctx.Err(); cause != nil { // what it did to the connection says less
 			err = cause
@@ -190,7 +198,7 @@ func (c *Conn) ended() bool {
 }
 
 // roundTrip writes a request and reads its answer, until the context ends.
-func (c *Conn) roundTrip(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+func (c *Conn) roundTrip(ctx, abandon context.Context, req kmsg.Request, buf *[]byte) (kmsg.Response, error) {
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
 	c.correlation++
@@ -202,11 +210,28 @@ func (c *Conn) roundTrip(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 	if err != nil {
 		return nil, err
 	}
-	frame, err := readFrame(c.r, c.limit)
+	if err := c.awaitResponse(abandon); err != nil {
+		return nil, err
+	}
+	frame, err := readFrame(c.r, c.limit, *buf)
 	if err != nil {
 		return nil, err
 	}
+	*buf = frame
 	return decode(frame, req, c.correlation)
+}
+
+// awaitResponse waits for the first byte of a response, or until abandon ends.
+func (c *Conn) awaitResponse(abandon context.Context) error {
+	if abandon.Done() == nil {
+		return nil
+	}
+	stop := context.AfterFunc(abandon, func() { _ = c.Close() })
+	_, err := c.r.Peek(1)
+	if !stop() {
+		return abandon.Err()
+	}
+	return err
 }
 
 // decode reads an answer. One to ApiVersions has header version 0 always, and a body of version 0 when the broker does not know the version (KIP-511).

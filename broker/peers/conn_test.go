@@ -164,16 +164,16 @@ func TestDialFails(t *testing.T) {
 
 // TestAnswerLimit: a size above the limit is refused before its bytes are read, and one below it costs no more than what came.
 func TestAnswerLimit(t *testing.T) {
-	if _, err := readFrame(bufio.NewReader(strings.NewReader("\x00\x00\x00\x09")), 8); !errors.Is(err, ErrProtocol) {
+	if _, err := readFrame(bufio.NewReader(strings.NewReader("\x00\x00\x00\x09")), 8, nil); !errors.Is(err, ErrProtocol) {
 		t.Errorf("over the limit: %v", err)
 	}
 	large := bytes.Repeat([]byte("x"), 300<<10)
-	got, err := readFrame(bufio.NewReader(bytes.NewReader(frame(large))), 1<<20)
+	got, err := readFrame(bufio.NewReader(bytes.NewReader(frame(large))), 1<<20, nil)
 	if err != nil || !bytes.Equal(got, large) {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
 	allocated := testing.AllocsPerRun(1, func() {
-		_, err = readFrame(bufio.NewReader(strings.NewReader("\x06\x00\x00\x00few")), 100<<20)
+		_, err = readFrame(bufio.NewReader(strings.NewReader("\x06\x00\x00\x00few")), 100<<20, nil)
 	})
 	if !errors.Is(err, io.ErrUnexpectedEOF) || allocated > 20 {
 		t.Errorf("100 MiB announced, 3 bytes sent: %v, %v allocations", err, allocated)

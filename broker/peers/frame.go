@@ -31,8 +31,9 @@ func appendRequest(dst []byte, req kmsg.Request, correlation int32, clientID str
 // firstStep is how much memory an announced answer gets before any of it has come.
 const firstStep = 64 << 10
 
-// readFrame reads one answer without its size. It fails before reading one that is announced as larger than limit bytes.
-func readFrame(r *bufio.Reader, limit int) ([]byte, error) {
+// readFrame reads one response, without its size, into buf or a larger buffer that grows as the bytes arrive. It fails
+// before reading a response that is announced as larger than limit bytes.
+func readFrame(r *bufio.Reader, limit int, buf []byte) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return nil, err
@@ -41,12 +42,15 @@ func readFrame(r *bufio.Reader, limit int) ([]byte, error) {
 	if size < 4 || size > int64(limit) {
 		return nil, fmt.Errorf("%w: it announces %d bytes, at least 4 and at most %d are taken", ErrProtocol, size, limit)
 	}
-	frame := make([]byte, 0, min(size, firstStep))
+	frame, room := buf[:0], size
+	if cap(buf) > 0 {
+		room += size / 8 // a buffer that is reused should also fit the next response if that is a little larger
+	}
 	for int64(len(frame)) < size {
 		if len(frame) == cap(frame) {
-			frame = append(make([]byte, 0, min(size, int64(2*len(frame)))), frame...)
+			frame = append(make([]byte, 0, min(room, max(firstStep, 2*int64(len(frame))))), frame...)
 		}
-		n, err := io.ReadFull(r, frame[len(frame):cap(frame)])
+		n, err := io.ReadFull(r, frame[len(frame):min(int64(cap(frame)), size)])
 		frame = frame[:len(frame)+n]
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
