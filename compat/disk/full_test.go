@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/volume"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,8 +24,8 @@ func TestDiskFull(t *testing.T) {
 	if harness.Foreign(t, "a full disk: Apache Kafka shuts down") {
 		return
 	}
-	t.Run("tmpfs", func(t *testing.T) { diskFull(t, mountTmpfs(t, "size=48m")) })
-	t.Run("ext4", func(t *testing.T) { diskFull(t, mountExt4(t, 64)) })
+	t.Run("tmpfs", func(t *testing.T) { diskFull(t, volume.Tmpfs(t, "size=48m")) })
+	t.Run("ext4", func(t *testing.T) { diskFull(t, volume.Ext4(t, 64)) })
 }
 
 // writer produces one record a call, without any retry, and knows what must be in the log.
@@ -119,7 +120,7 @@ func diskFull(t *testing.T, dir string) {
 			t.Fatalf("there is room, but: %v", err)
 		}
 	}
-	ballast := fillUp(t, dir, 3<<10)
+	ballast := volume.Fill(t, dir, 3<<10)
 	w.untilFull(t)
 	w.verify(t, b, "disk full")
 	for range 5 {
@@ -144,7 +145,7 @@ func diskFull(t *testing.T, dir string) {
 	w.connect(t, b)
 	w.verify(t, b, "after a restart")
 
-	ballast = fillUp(t, dir, 2<<10)
+	ballast = volume.Fill(t, dir, 2<<10)
 	w.untilFull(t)
 	b.Kill(t)
 	b.Up(t) // on a full disk: reading must work

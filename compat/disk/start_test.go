@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/volume"
 )
 
 // refuseLimit is how long a start may take to notice that it cannot work.
@@ -61,7 +62,7 @@ func TestPaths(t *testing.T) {
 	below := filepath.Join(file, "data")
 	refused(t, "a directory below a file", harness.Config{Dir: below}, regexp.QuoteMeta(file), "is a file|not a directory", fix)
 	t.Run("read-only file system", func(t *testing.T) {
-		ro := mountTmpfs(t, "ro")
+		ro := volume.Tmpfs(t, "ro")
 		refused(t, "read-only file system", harness.Config{Dir: filepath.Join(ro, "data")}, regexp.QuoteMeta(ro), "read-only", fix)
 	})
 	t.Run("permission denied", permissionDenied)

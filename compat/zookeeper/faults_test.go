@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/proxy"
 	"gregor/compat/peer"
 )
 
@@ -21,7 +22,7 @@ import (
 type faulty struct {
 	t      *testing.T
 	keeper *peer.Keeper
-	proxy  *proxy
+	proxy  *proxy.Proxy
 	gregor *harness.Broker
 	load   *load
 	admin  *kadm.Client
@@ -43,15 +44,15 @@ type fault struct {
 // go on, and what others changed meanwhile is found.
 func TestFaults(t *testing.T) {
 	keeper := peer.StartZooKeeper(t)
-	f := &faulty{t: t, keeper: keeper, proxy: startProxy(t, keeper.Addr), root: "/faults"}
-	f.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(f.proxy.addr+f.root, 1)})
+	f := &faulty{t: t, keeper: keeper, proxy: proxy.Start(t, keeper.Addr), root: "/faults"}
+	f.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(f.proxy.Addr+f.root, 1)})
 	f.gregor.Create(t, 3, nil, "load")
 	f.admin = kadm.NewClient(f.gregor.Client(t))
 	f.load = startLoad(t, f.gregor.Addr(), "load", 3)
 	f.await("load", f.load.flows)
-	cut, mend := func() { f.proxy.setCut(true) }, func() { f.proxy.setCut(false) }
+	cut, mend := func() { f.proxy.SetCut(true) }, func() { f.proxy.SetCut(false) }
 	stop, resume := func() { keeper.Pause(t) }, func() { keeper.Resume(t) }
-	slow, fast := func() { f.proxy.setDelay(300 * time.Millisecond) }, func() { f.proxy.setDelay(0) }
+	slow, fast := func() { f.proxy.SetDelay(300 * time.Millisecond) }, func() { f.proxy.SetDelay(0) }
 	for _, fault := range []fault{
 		{"connection cut for 2 s", cut, 2 * time.Second, mend, true, false},
 		{"connection cut beyond the session", cut, 10 * time.Second, mend, true, true},
@@ -75,7 +76,7 @@ func (f *faulty) flap() {
 	go func() {
 		defer close(stopped)
 		for n := 0; ; n++ {
-			f.proxy.setCut(n%2 == 0)
+			f.proxy.SetCut(n%2 == 0)
 			select {
 			case <-stop:
 				return
@@ -89,7 +90,7 @@ func (f *faulty) flap() {
 	}
 	close(stop)
 	<-stopped
-	f.proxy.setCut(false)
+	f.proxy.SetCut(false)
 	began := time.Now()
 	f.await("topics made while the connection ended again and again", func(ctx context.Context) error { return f.serves(ctx, topics) })
 	silence, pause := f.load.gap()

@@ -21,6 +21,7 @@ import (
 	"gregor/broker/meta"
 	"gregor/compat/deps"
 	"gregor/compat/harness"
+	"gregor/compat/internal/proxy"
 	"gregor/compat/peer"
 )
 
@@ -29,7 +30,7 @@ type twins struct {
 	pair
 	tree    *zk.Conn
 	root    string
-	proxies [3]*proxy // of each broker, to ZooKeeper
+	proxies [3]*proxy.Proxy // of each broker, to ZooKeeper
 }
 
 func startTwins(t *testing.T, root string, session time.Duration) *twins {
@@ -43,8 +44,8 @@ func startTwins(t *testing.T, root string, session time.Duration) *twins {
 	t.Cleanup(conn.Close)
 	w.tree = conn
 	start := func(id int) *harness.Broker {
-		w.proxies[id] = startProxy(t, address)
-		return harness.Start(t, harness.Config{Set: onZooKeeper(w.proxies[id].addr+root, id, fmt.Sprint("zookeeper.session.timeout.ms=", session.Milliseconds()))})
+		w.proxies[id] = proxy.Start(t, address)
+		return harness.Start(t, harness.Config{Set: onZooKeeper(w.proxies[id].Addr+root, id, fmt.Sprint("zookeeper.session.timeout.ms=", session.Milliseconds()))})
 	}
 	w.other, w.gregor = start(1), start(2)
 	return w
@@ -139,14 +140,14 @@ func TestTwo(t *testing.T) {
 // deaf: a broker that does not reach ZooKeeper for a while, within its session, is told of topics whose configurations it must read there.
 func (w *twins) deaf(id int32) {
 	w.t.Helper()
-	w.proxies[id].setCut(true)
+	w.proxies[id].SetCut(true)
 	w.createAs("told-meanwhile", []int32{1}, []int32{2})
 	w.wait("the topic's leader at the controller", func(ctx context.Context) error {
 		_, err := w.topic(ctx, w.broker(3-id).Addr(), "told-meanwhile")
 		return err
 	})
 	time.Sleep(7 * time.Second) // longer than a broker waits for one answer of ZooKeeper
-	w.proxies[id].setCut(false)
+	w.proxies[id].SetCut(false)
 	w.leaders("told-meanwhile", 1, 2)
 	w.use("told-meanwhile")
 }

@@ -220,13 +220,13 @@ func (w *busy) thaw(id int32) {
 func (w *busy) cut(id int32) {
 	w.t.Helper()
 	ask := w.orders(id)
-	w.proxies[id].setCut(true)
+	w.proxies[id].SetCut(true)
 	go ask()
 }
 
 func (w *busy) mend(id int32) {
 	w.t.Helper()
-	w.proxies[id].setCut(false)
+	w.proxies[id].SetCut(false)
 	w.fenced(id)
 }
 
