@@ -35,12 +35,14 @@ func TestBeside(t *testing.T) {
 	p.java("made-0")
 	p.balanced(tools)
 
-	t.Log("what is made with two replicas is refused; deletion with replicas on both")
+	t.Log("a topic with two replicas; deletion with replicas on both")
 	out := tools.Run("kafka.admin.TopicCommand", "--bootstrap-server", p.kafka.Addr(), "--create", "--topic", "both", "--partitions", "1", "--replication-factor", "2")
-	if !strings.Contains(strings.Join(out, " "), "replication between brokers is not built") {
+	if !strings.Contains(strings.Join(out, " "), "Created topic both") {
 		t.Errorf("two replicas: %q", out)
 	}
-	for _, topic := range []string{"made-1", "anywhere"} {
+	p.inSync("both")
+	p.use("both")
+	for _, topic := range []string{"made-1", "anywhere", "both"} {
 		out := tools.Run("kafka.admin.TopicCommand", "--bootstrap-server", p.kafka.Addr(), "--delete", "--topic", topic)
 		if len(out) > 0 && strings.Contains(strings.Join(out, " "), "Error") {
 			t.Errorf("kafka-topics --delete: %q", out)

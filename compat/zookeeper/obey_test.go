@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -77,8 +76,9 @@ func obeys(t *testing.T, version string) {
 
 	t.Log("a topic with replicas on both")
 	p.createAs("both", []int32{1, 2}, []int32{2, 1})
-	p.inSync("both", 1)
+	p.leaders("both", 1, 2)
 	p.use("both")
+	p.inSync("both")
 
 	t.Log("a restart of the controller")
 	p.kafka.Stop(t)
@@ -86,6 +86,8 @@ func obeys(t *testing.T, version string) {
 	p.leaders("mixed", p.owners("mixed")...)
 	p.use("mixed")
 	p.use("ours")
+	p.inSync("both")
+	p.use("both")
 	if got := p.committed(group, "mixed"); got != 6 {
 		t.Errorf("committed offset is %d after the restart of Kafka, want 6", got)
 	}
@@ -184,14 +186,14 @@ func (p *pair) leaders(topic string, want ...int32) {
 	}
 }
 
-// inSync waits until one replica alone is in sync, at both brokers.
-func (p *pair) inSync(topic string, want int32) {
+// inSync waits until both brokers say that every partition of a topic has both in its ISR.
+func (p *pair) inSync(topic string) {
 	p.t.Helper()
 	for _, seed := range p.seeds() {
 		p.wait(fmt.Sprintf("in-sync replicas of %s at %s", topic, seed), func(ctx context.Context) error {
 			detail, err := p.topic(ctx, seed, topic)
 			for n, part := range detail.Partitions {
-				if part.Leader != want || !slices.Equal(part.ISR, []int32{want}) || !slices.Equal(part.OfflineReplicas, []int32{ourID}) {
+				if part.Leader < 0 || len(part.ISR) != 2 || len(part.OfflineReplicas) > 0 {
 					err = fmt.Errorf("partition %d: leader %d, in sync %v, offline %v", n, part.Leader, part.ISR, part.OfflineReplicas)
 				}
 			}
