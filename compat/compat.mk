@@ -13,9 +13,9 @@ compat-check: ## Run staticcheck on the modules below compat
 		printf %s "$$findings" | sed "s|^|$$module/|" | { grep -vx -f compat/staticcheck.ignore && exit 1; [ $$? = 1 ]; }; \
 	done
 
-# Every package that `make test` does not run. go test starts them in the order given, and zookeeper takes longest.
-COMPAT = gregor/compat/zookeeper \
-	$(filter-out $(addprefix gregor/compat/,zookeeper policy $(E2E)),$(shell go -C compat list ./...))
+# Every package that `make test` does not run. go test starts them in the order given, and the first two take longest.
+COMPAT = gregor/compat/zookeeper gregor/compat/replication \
+	$(filter-out $(addprefix gregor/compat/,zookeeper replication policy $(E2E)),$(shell go -C compat list ./...))
 
 # GREGOR_RACE=1 builds the broker with the race detector.
 compat: compat-deps ## Test with other clients, Apache Kafka and the packages; installs what it needs
@@ -26,5 +26,8 @@ compat: compat-deps ## Test with other clients, Apache Kafka and the packages; i
 record: ## Record Apache Kafka's responses again
 	cd compat && go test -count=1 -timeout 15m -v ./record -recording
 
-compat-long: compat-deps ## Run the tests that take minutes each
+# make compat-long CAMPAIGN='-duration 2h -seed 7' runs another fault campaign.
+CAMPAIGN ?= -duration 30m
+compat-long: compat-deps ## Run the tests that take minutes each, and 30 minutes of faults in a cluster
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v -run 'TestStreamsSmoke|TestCopiers' ./txn
+	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 0 -v ./replication $(CAMPAIGN)

@@ -23,6 +23,7 @@ type Config struct {
 	Dir    string   // data directory; empty: a new temporary one
 	Listen string   // host:port; empty: a free port of 127.0.0.1 below the ephemeral range
 	Set    []string // key=value, each handed over by --set
+	File   string   // a server.properties, which then gives directory and listeners in place of Dir and Listen
 }
 
 // Broker is one gregor that outlives its processes: it keeps directory, address and log over Kill and Up.
@@ -58,7 +59,7 @@ func Start(tb testing.TB, cfg Config) *Broker {
 	if os.Getenv("GREGOR_COMPAT_BOOTSTRAP") != "" && os.Getenv("GREGOR_COMPAT_BINARY") == "" {
 		tb.Skip("needs the broker's process or files, and GREGOR_COMPAT_BOOTSTRAP gives only a socket")
 	}
-	if cfg.Dir == "" {
+	if cfg.Dir == "" && cfg.File == "" {
 		cfg.Dir = filepath.Join(tb.TempDir(), "data")
 		if strings.Contains(cfg.Dir, ",") {
 			tb.Fatalf("the data directory %q would be several for the broker: no commas in the names of tests", cfg.Dir)

@@ -21,6 +21,9 @@ type process struct {
 
 func (c Config) args() []string {
 	args := []string{"serve", "--data-dir", c.Dir, "--listen", c.Listen}
+	if c.File != "" {
+		args = []string{"serve", "--config", c.File}
+	}
 	for _, kv := range c.Set {
 		args = append(args, "--set", kv)
 	}

@@ -73,10 +73,14 @@ func (d *daemon) stop(tb testing.TB) {
 
 // output is the end of what it printed.
 func (d *daemon) output() string {
+	s := d.fullOutput()
+	return s[max(0, len(s)-4000):]
+}
+
+func (d *daemon) fullOutput() string {
 	text, err := os.ReadFile(d.log)
 	if err != nil {
 		return err.Error()
 	}
-	s := strings.ToValidUTF8(string(text), "?")
-	return s[max(0, len(s)-4000):]
+	return strings.ToValidUTF8(string(text), "?")
 }

@@ -102,6 +102,9 @@ func (k *Kafka) Stop(tb testing.TB) {
 // Output is the end of what Kafka printed.
 func (k *Kafka) Output() string { return k.daemon.output() }
 
+// Log is all that Kafka printed.
+func (k *Kafka) Log() string { return k.daemon.fullOutput() }
+
 // Kill ends Kafka by SIGKILL.
 func (k *Kafka) Kill(tb testing.TB) {
 	tb.Helper()

@@ -1,0 +1,175 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// administer keeps changing the cluster, whatever state it is in. Requests may fail; only successes are counted.
+func (l *load) administer(ctx context.Context, random *rand.Rand) {
+	tasks := []func(context.Context, *rand.Rand) error{l.reassignOne, l.elect, l.reassignOne, l.trim}
+	for i := 0; sleep(ctx, 500*time.Millisecond); i++ {
+		attempt, cancel := context.WithTimeout(ctx, 2*requestTimeout)
+		_ = tasks[i%len(tasks)](attempt, random)
+		cancel()
+	}
+}
+
+// reassignOne moves a partition of movingTopic to two or three brokers, or reorders the replicas of another partition.
+// It sometimes cancels at once.
+func (l *load) reassignOne(ctx context.Context, random *rand.Rand) error {
+	replicas := brokerIDs()
+	random.Shuffle(len(replicas), func(i, j int) { replicas[i], replicas[j] = replicas[j], replicas[i] })
+	topics := []string{movingTopic, movingTopic, movingTopic, movingTopic,
+		plainTopic, compactedTopic, transactionTopic, "__consumer_offsets", "__transaction_state"}
+	p := partition{topics[random.IntN(len(topics))], random.Int32N(partitionsPerTopic)}
+	if p.topic == movingTopic && random.IntN(4) > 0 {
+		replicas = replicas[:2]
+	}
+	if err := l.cluster.reassign(ctx, kadm.AlterPartitionAssignmentsReq{p.topic: {p.number: replicas}}); err != nil {
+		return err
+	}
+	l.count("reassignments", 1)
+	if random.IntN(4) > 0 {
+		return nil
+	}
+	if err := l.cluster.reassign(ctx, kadm.AlterPartitionAssignmentsReq{p.topic: {p.number: nil}}); err != nil {
+		return err
+	}
+	l.count("reassignments cancelled", 1)
+	return nil
+}
+
+func (l *load) elect(ctx context.Context, _ *rand.Rand) error {
+	elected, err := l.cluster.electPreferred(ctx)
+	l.count("preferred leaders elected", elected)
+	return err
+}
+
+// trim deletes records of movingTopic that the reader has passed.
+func (l *load) trim(ctx context.Context, random *rand.Rand) error {
+	const keep = 1000
+	p := partition{movingTopic, random.Int32N(partitionsPerTopic)}
+	var b bounds
+	l.update(func() {
+		b = l.logStarts[p]
+		b.requested = max(b.requested, lastOffset(l.read[p])-keep)
+		l.logStarts[p] = b
+	})
+	var offsets kadm.Offsets
+	offsets.AddOffset(p.topic, p.number, b.requested, -1)
+	resp, err := l.cluster.admin.DeleteRecords(ctx, offsets)
+	if err != nil {
+		return err
+	}
+	result, err := resp.On(p.topic, p.number, nil)
+	if err = errors.Join(err, result.Err); err != nil {
+		return err
+	}
+	l.update(func() { l.logStarts[p] = bounds{b.requested, b.requested} })
+	l.count("DeleteRecords", 1)
+	return nil
+}
+
+const recreatedTopic = "recreated"
+
+// incarnation is recreatedTopic between its creation and its deletion.
+type incarnation struct {
+	number  int
+	id      kadm.TopicID
+	records map[partition][]record
+}
+
+// deleteIncarnation deletes by id, so that a request that arrives late cannot hit the next incarnation.
+func (c *campaign) deleteIncarnation(ctx context.Context) error {
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
+	req.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: c.incarnation.id}}
+	resp, err := req.RequestWith(ctx, c.client)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); !errors.Is(err, kerr.UnknownTopicID) {
+		return err
+	}
+	return nil
+}
+
+// beginDeletion tries to delete the topic while another fault may be in effect.
+func (c *campaign) beginDeletion(*node) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), requestTimeout)
+	defer cancel()
+	_ = c.deleteIncarnation(ctx) // recreate tries again
+}
+
+// recreate completes the deletion and creates the topic again.
+func (c *campaign) recreate() {
+	c.t.Helper()
+	c.await("the deletion of "+recreatedTopic, func(ctx context.Context) error {
+		if err := c.deleteIncarnation(ctx); err != nil {
+			return err
+		}
+		return c.each(ctx, func(name partition, _ kmsg.MetadataResponseTopicPartition) error {
+			if name.topic == recreatedTopic {
+				return fmt.Errorf("%v is still there", name)
+			}
+			return nil
+		})
+	})
+	c.createIncarnation()
+}
+
+func (c *campaign) createIncarnation() {
+	c.t.Helper()
+	c.create(topic{name: recreatedTopic, replicas: 3})
+	next := incarnation{number: c.incarnation.number + 1, records: map[partition][]record{}}
+	client := c.newClient()
+	defer client.Close()
+	var records []*kgo.Record
+	for i := range 30 + c.random.Int32N(100) {
+		writer := fmt.Sprint("incarnation-", next.number)
+		records = append(records, &kgo.Record{Topic: recreatedTopic, Partition: i % partitionsPerTopic, Value: value(writer, int(i))})
+	}
+	timer := time.AfterFunc(patience, client.Close)
+	defer timer.Stop()
+	must(c.t, client.ProduceSync(c.t.Context(), records...).FirstErr())
+	for _, r := range records {
+		p := partition{r.Topic, r.Partition}
+		next.records[p] = append(next.records[p], recordOf(r))
+	}
+	c.await("the id of "+recreatedTopic, func(ctx context.Context) error {
+		topics, err := kadm.NewClient(client).ListTopics(ctx, recreatedTopic)
+		next.id = topics[recreatedTopic].ID
+		return errors.Join(err, topics.Error())
+	})
+	c.incarnation = next
+	c.awaitIncarnation()
+}
+
+// awaitIncarnation waits until every replica has the records of the current incarnation, and none of an earlier one.
+func (c *campaign) awaitIncarnation() {
+	c.t.Helper()
+	c.await("the replicas of "+recreatedTopic, func(context.Context) error {
+		for p, want := range c.incarnation.records {
+			for _, n := range c.nodes {
+				r, err := n.readReplica(p)
+				if err != nil {
+					return err
+				}
+				if got := r.records(); !slices.Equal(got, want) {
+					return fmt.Errorf("%v has %v of %v, want %v", n, got, p, want)
+				}
+			}
+		}
+		return nil
+	})
+}

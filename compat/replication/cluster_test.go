@@ -1,0 +1,347 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/internal/volume"
+)
+
+const (
+	// patience bounds every wait. It catches a hang and measures nothing.
+	patience = 90 * time.Second
+	// requestTimeout is when clients give up on a broker that does not respond.
+	requestTimeout = 3 * time.Second
+
+	minISR  = 2
+	diskMiB = 1024
+)
+
+func brokerIDs() []int32 { return []int32{1, 2, 3} }
+
+// partition names one partition as its directory does.
+type partition struct {
+	topic  string
+	number int32
+}
+
+func (p partition) String() string { return fmt.Sprint(p.topic, "-", p.number) }
+
+// cluster is three brokers. Methods that take no context belong to the test's goroutine.
+type cluster struct {
+	t      *testing.T
+	store  metadataStore
+	nodes  []*node
+	client *kgo.Client
+	admin  *kadm.Client
+	events []string
+}
+
+type clusterConfig struct {
+	software string // gregor, or a version of Kafka
+	store    metadataStore
+	disks    bool // give each broker a disk of its own, if this machine can
+	settings []string
+}
+
+// startCluster starts the brokers. The caller defers close, which must run before the test's cleanups stop them.
+func startCluster(t *testing.T, config clusterConfig) *cluster {
+	t.Helper()
+	c := &cluster{t: t, store: config.store}
+	common := []string{
+		"auto.create.topics.enable=false", fmt.Sprint("min.insync.replicas=", minISR),
+		"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=3",
+		"transaction.state.log.num.partitions=3", "transaction.state.log.replication.factor=3",
+		fmt.Sprint("transaction.state.log.min.isr=", minISR), "group.initial.rebalance.delay.ms=0",
+		"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
+		"log.cleaner.backoff.ms=1000", "log.cleaner.dedupe.buffer.size=4194304",
+		"log.retention.check.interval.ms=2000", "log.segment.delete.delay.ms=1000",
+	}
+	for _, id := range brokerIDs() {
+		var disk *volume.Disk
+		if config.disks {
+			var err error
+			if disk, err = volume.NewDisk(t, diskMiB); err != nil {
+				t.Logf("no disk faults: %v", err)
+			}
+		}
+		c.nodes = append(c.nodes, newNode(t, id, disk, slices.Concat(common, config.store.settings(id), config.settings)))
+	}
+	for _, n := range c.nodes {
+		n.start(config.software)
+	}
+	c.client = c.newClient()
+	t.Cleanup(c.client.Close)
+	c.admin = kadm.NewClient(c.client)
+	c.admin.SetTimeoutMillis(int32(requestTimeout.Milliseconds()))
+	c.awaitHealthy()
+	return c
+}
+
+// close keeps the logs and directories of a failed test, with the goroutines of each gregor at the end of its log.
+func (c *cluster) close() {
+	if !c.t.Failed() {
+		return
+	}
+	for _, n := range c.nodes {
+		n.signal(syscall.SIGCONT)
+		n.signal(syscall.SIGQUIT)
+	}
+	time.Sleep(time.Second)
+	dir, err := os.MkdirTemp("", "gregor-replication-")
+	must(c.t, err)
+	err = os.WriteFile(filepath.Join(dir, "events"), []byte(strings.Join(c.events, "\n")+"\n"), 0o644)
+	for _, n := range c.nodes {
+		n.kill()
+		var log []byte
+		for _, p := range n.all {
+			log = append(log, p.Log()...)
+		}
+		name := filepath.Join(dir, fmt.Sprint("broker-", n.id))
+		err = errors.Join(err, os.WriteFile(name+".log", log, 0o644), os.CopyFS(name, os.DirFS(n.dir)))
+	}
+	c.t.Logf("the logs and directories of the brokers are kept in %s", dir)
+	if err != nil {
+		c.t.Logf("but not all: %v", err)
+	}
+}
+
+// note logs an event with the time of day, by which it can be found in the logs of the brokers.
+func (c *cluster) note(format string, args ...any) {
+	c.t.Helper()
+	c.events = append(c.events, time.Now().Format("15:04:05.000 ")+fmt.Sprintf(format, args...))
+	c.t.Log(c.events[len(c.events)-1])
+}
+
+func (c *cluster) node(id int32) *node { return c.nodes[slices.Index(brokerIDs(), id)] }
+
+func (c *cluster) others(n *node) []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(other *node) bool { return other == n })
+}
+
+func (c *cluster) hasDisks() bool {
+	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n.disk == nil })
+}
+
+func (c *cluster) seeds() (addrs []string) {
+	for _, n := range c.nodes {
+		addrs = append(addrs, n.addr)
+	}
+	return addrs
+}
+
+// newClient returns a client that notices changes quickly. It may be called from any goroutine.
+func (c *cluster) newClient(opts ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append([]kgo.Opt{
+		kgo.SeedBrokers(c.seeds()...), kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(5 * time.Second),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
+		kgo.RequestRetries(int(patience / (100 * time.Millisecond))), kgo.RetryTimeout(patience),
+		kgo.RequestTimeoutOverhead(requestTimeout), kgo.ProduceRequestTimeout(requestTimeout),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.DisableClientMetrics(),
+		kgo.FetchMaxWait(500 * time.Millisecond),
+	}, opts...)...)
+	if err != nil {
+		panic(err) // the options contradict each other
+	}
+	return client
+}
+
+// await tries until it succeeds, and returns how long that took.
+func (c *cluster) await(what string, try func(context.Context) error) time.Duration {
+	c.t.Helper()
+	began := time.Now()
+	for {
+		ctx, cancel := context.WithTimeout(c.t.Context(), 5*requestTimeout)
+		err := try(ctx)
+		cancel()
+		if err == nil {
+			return time.Since(began).Round(10 * time.Millisecond)
+		}
+		must(c.t, c.crashed())
+		if time.Since(began) > patience {
+			c.t.Fatalf("waited %v for %s: %v", patience, what, err)
+		}
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+func (c *cluster) crashed() error {
+	for _, n := range c.nodes {
+		if n.pid() > 0 && !n.gregor.Alive() {
+			return fmt.Errorf("%v has ended by itself", n)
+		}
+	}
+	return nil
+}
+
+// snapshot is the cluster as one broker describes it.
+type snapshot struct {
+	controller int32
+	brokers    int
+	partitions map[partition]kmsg.MetadataResponseTopicPartition
+}
+
+func (c *cluster) describe(ctx context.Context, n *node) (snapshot, error) {
+	seed := c.client.SeedBrokers()[slices.Index(c.nodes, n)]
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed)
+	if err != nil {
+		return snapshot{}, fmt.Errorf("%v: %w", n, err)
+	}
+	s := snapshot{resp.ControllerID, len(resp.Brokers), map[partition]kmsg.MetadataResponseTopicPartition{}}
+	for _, topic := range resp.Topics {
+		for _, p := range topic.Partitions {
+			s.partitions[partition{*topic.Topic, p.Partition}] = p
+		}
+	}
+	return s, nil
+}
+
+// awaitHealthy waits until every broker says that all brokers are alive and all replicas are in sync.
+func (c *cluster) awaitHealthy() (last snapshot) {
+	c.t.Helper()
+	c.await("all replicas to be in sync", func(ctx context.Context) (err error) {
+		for _, n := range c.nodes {
+			if last, err = c.describe(ctx, n); err != nil {
+				return err
+			}
+			if last.brokers != len(c.nodes) || last.controller < 0 {
+				return fmt.Errorf("%v knows %d brokers and controller %d", n, last.brokers, last.controller)
+			}
+			for name, p := range last.partitions {
+				if p.Leader < 0 || len(p.ISR) != len(p.Replicas) || len(p.OfflineReplicas) > 0 {
+					return fmt.Errorf("%v says that %v has leader %d, epoch %d, replicas %v, ISR %v, offline %v",
+						n, name, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR, p.OfflineReplicas)
+				}
+			}
+		}
+		return nil
+	})
+	return last
+}
+
+// create creates a topic on which the brokers take turns as the preferred leader.
+func (c *cluster) create(topic topic) {
+	c.t.Helper()
+	t := kmsg.NewCreateTopicsRequestTopic()
+	t.Topic, t.NumPartitions, t.ReplicationFactor = topic.name, -1, -1
+	for _, p := range topic.partitions() {
+		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{
+			Partition: p.number, Replicas: rotated(int(p.number))[:topic.replicas]})
+	}
+	for _, setting := range topic.settings {
+		key, value, _ := strings.Cut(setting, "=")
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	}
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics, req.TimeoutMillis = append(req.Topics, t), int32(requestTimeout.Milliseconds())
+	c.await("the creation of "+topic.name, func(ctx context.Context) error {
+		resp, err := req.RequestWith(ctx, c.client)
+		if err != nil {
+			return err
+		}
+		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); !errors.Is(err, kerr.TopicAlreadyExists) {
+			return err
+		}
+		// An earlier attempt may have succeeded, but a topic that is still being deleted gets the same error.
+		topics, err := c.admin.ListTopics(ctx)
+		if err == nil && !topics.Has(topic.name) {
+			return kerr.TopicAlreadyExists
+		}
+		return err
+	})
+}
+
+// rotated returns the broker ids, starting with the one at index n modulo their number.
+func rotated(n int) []int32 {
+	ids := brokerIDs()
+	return slices.Concat(ids[n%len(ids):], ids[:n%len(ids)])
+}
+
+func (c *cluster) reassign(ctx context.Context, plan kadm.AlterPartitionAssignmentsReq) error {
+	resp, err := c.admin.AlterPartitionAssignments(ctx, plan)
+	return errors.Join(err, resp.Error())
+}
+
+// electPreferred asks for the preferred leader of every partition, and returns how many leaders changed.
+func (c *cluster) electPreferred(ctx context.Context) (elected int, err error) {
+	results, err := c.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
+	for _, partitions := range results {
+		for _, result := range partitions {
+			if result.Err == nil {
+				elected++
+			}
+		}
+	}
+	return elected, err
+}
+
+// awaitPreferredLeaders elects until each partition is led by its first replica.
+func (c *cluster) awaitPreferredLeaders() {
+	c.t.Helper()
+	c.await("the preferred leaders", func(ctx context.Context) error {
+		if _, err := c.electPreferred(ctx); err != nil {
+			return err
+		}
+		return c.each(ctx, func(name partition, p kmsg.MetadataResponseTopicPartition) error {
+			if p.Leader != p.Replicas[0] {
+				return fmt.Errorf("%v has leader %d and replicas %v", name, p.Leader, p.Replicas)
+			}
+			return nil
+		})
+	})
+}
+
+// awaitAssignment waits until every broker reports the replicas of a plan.
+func (c *cluster) awaitAssignment(plan kadm.AlterPartitionAssignmentsReq) {
+	c.t.Helper()
+	c.await("the end of the reassignment", func(ctx context.Context) error {
+		return c.each(ctx, func(name partition, p kmsg.MetadataResponseTopicPartition) error {
+			if want, ok := plan[name.topic][name.number]; ok && !slices.Equal(p.Replicas, want) {
+				return fmt.Errorf("%v has replicas %v and ISR %v, want replicas %v", name, p.Replicas, p.ISR, want)
+			}
+			return nil
+		})
+	})
+}
+
+// each checks every partition as each broker describes it.
+func (c *cluster) each(ctx context.Context, check func(partition, kmsg.MetadataResponseTopicPartition) error) error {
+	for _, n := range c.nodes {
+		s, err := c.describe(ctx, n)
+		if err != nil {
+			return err
+		}
+		for name, p := range s.partitions {
+			if err := check(name, p); err != nil {
+				return fmt.Errorf("%v: %w", n, err)
+			}
+		}
+	}
+	return nil
+}
+
+// moveLeaders gives every partition another first replica, which moves the data of a topic with two replicas, and then
+// elects the preferred leaders.
+func (c *cluster) moveLeaders() {
+	c.t.Helper()
+	var plan kadm.AlterPartitionAssignmentsReq
+	for name, p := range c.awaitHealthy().partitions {
+		plan.Assign(name.topic, name.number, rotated(slices.Index(brokerIDs(), p.Replicas[0]) + 1)[:len(p.Replicas)])
+	}
+	c.await("the start of the reassignment", func(ctx context.Context) error { return c.reassign(ctx, plan) })
+	c.awaitAssignment(plan)
+	c.awaitPreferredLeaders()
+}

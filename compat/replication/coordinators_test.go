@@ -1,0 +1,203 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+)
+
+const (
+	transactionalID = "transactor"
+	// Each transaction commits its own number as an offset of this group.
+	transactionGroup = "transaction-group"
+
+	failedTransactions = "transactions that failed"
+	failedCommits      = "offset commits that failed"
+)
+
+// startTransactions runs numbered transactions with one record for each partition, and aborts every fifth.
+func (l *load) startTransactions() {
+	l.succeeded(transactionalID, time.Time{})
+	l.writers.run(func(ctx context.Context) {
+		for ctx.Err() == nil {
+			client := l.cluster.newClient(kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(patience),
+				kgo.ProducerLinger(0), kgo.MaxVersions(offsetsByName()))
+			for sleep(ctx, 100*time.Millisecond) && l.transact(client) {
+			}
+			client.Close()
+		}
+		// A new epoch ends whatever the last producer left open.
+		client := l.cluster.newClient(kgo.TransactionalID(transactionalID))
+		defer client.Close()
+		for sleep(l.aborting, 100*time.Millisecond) {
+			if _, _, err := client.ProducerID(l.aborting); err == nil {
+				return
+			}
+		}
+	})
+}
+
+// offsetsByName keeps TxnOffsetCommit at a version that names its topics and follows AddOffsetsToTxn.
+func offsetsByName() *kversion.Versions {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.TxnOffsetCommit.Int16(), 3)
+	return versions
+}
+
+// transact runs one transaction and reports whether its producer can be used again. It cannot after a timeout either:
+// before KIP-890, a request that arrives late becomes part of the next transaction unless a new epoch fences it.
+func (l *load) transact(client *kgo.Client) bool {
+	ctx, cancel := context.WithTimeout(l.aborting, patience)
+	defer cancel()
+	var number int
+	l.update(func() { number, l.transactions = len(l.transactions), append(l.transactions, aborted) })
+	conclude := func(o outcome) { l.update(func() { l.transactions[number] = o }) }
+	began, commit := time.Now(), number%5 != 4
+
+	err := writeTransaction(ctx, client, number)
+	if err == nil {
+		if commit {
+			conclude(inDoubt)
+		}
+		err = client.EndTransaction(ctx, kgo.TransactionEndTry(commit))
+	}
+	switch {
+	case err != nil:
+		l.count(failedTransactions, 1)
+		l.cluster.t.Logf("%s transaction %d: %v", time.Now().Format("15:04:05.000"), number, err)
+		return false
+	case commit:
+		conclude(committed)
+		l.count("transactions committed", 1)
+		l.succeeded(transactionalID, began)
+	default:
+		l.count("transactions aborted", 1)
+	}
+	return time.Since(began) < requestTimeout
+}
+
+func writeTransaction(ctx context.Context, client *kgo.Client, number int) error {
+	if err := client.BeginTransaction(); err != nil {
+		return err
+	}
+	partitions := partitionsOf(transactionTopic)
+	results := make(chan error, len(partitions))
+	for _, p := range partitions {
+		r := &kgo.Record{Topic: p.topic, Partition: p.number, Value: value(transactionalID, number)}
+		client.Produce(ctx, r, func(_ *kgo.Record, err error) { results <- err })
+	}
+	for range partitions {
+		select { // ProduceSync would outlast ctx, because the client does not give up on a record that it has sent
+		case err := <-results:
+			if err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	for {
+		err := commitInTransaction(ctx, client, int64(number))
+		if retry := kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions); !retry {
+			return err
+		}
+		sleep(ctx, 50*time.Millisecond)
+	}
+}
+
+func commitInTransaction(ctx context.Context, client *kgo.Client, offset int64) error {
+	id, epoch, err := client.ProducerID(ctx)
+	if err != nil {
+		return err
+	}
+	add := kmsg.NewPtrAddOffsetsToTxnRequest()
+	add.TransactionalID, add.ProducerID, add.ProducerEpoch, add.Group = transactionalID, id, epoch, transactionGroup
+	added, err := add.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(added.ErrorCode); err != nil {
+		return err
+	}
+	p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
+	p.Offset = offset
+	req := kmsg.NewPtrTxnOffsetCommitRequest()
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = transactionalID, id, epoch, transactionGroup
+	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{
+		{Topic: transactionTopic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{p}}}
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+}
+
+// member is the only member of a group. It commits one partition at a time and reads all offsets back before each
+// commit, so that a lost commit is seen before the next one covers it.
+type member struct {
+	*load
+	group     string
+	client    *kgo.Client
+	newest    map[int32]*kgo.Record // the highest record consumed, by partition
+	confirmed map[int32]int64
+	late      map[[2]int64]bool // partition and offset of commits that timed out, and may overtake a later one
+}
+
+func (l *load) startGroup(group string) {
+	l.succeeded(group, time.Time{})
+	l.writers.run(func(ctx context.Context) {
+		m := &member{load: l, group: group,
+			newest: map[int32]*kgo.Record{}, confirmed: map[int32]int64{}, late: map[[2]int64]bool{}}
+		m.client = l.cluster.newClient(kgo.ConsumerGroup(group), kgo.ConsumeTopics(plainTopic), kgo.DisableAutoCommit(),
+			kgo.SessionTimeout(6*time.Second), kgo.RebalanceTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second),
+			kgo.WithContext(l.aborting))
+		defer m.client.Close()
+		for sleep(ctx, 200*time.Millisecond) {
+			for r := range m.client.PollFetches(ctx).RecordsAll() {
+				if newest := m.newest[r.Partition]; newest == nil || r.Offset > newest.Offset {
+					m.newest[r.Partition] = r
+				}
+			}
+			if r := m.newest[rand.Int32N(partitionsPerTopic)]; r != nil && m.readBack(ctx) {
+				m.commit(r)
+			}
+		}
+		for sleep(l.aborting, 100*time.Millisecond) && !m.readBack(l.aborting) {
+		}
+	})
+}
+
+func (m *member) commit(r *kgo.Record) {
+	began := time.Now()
+	err := m.client.CommitRecords(m.aborting, r)
+	if err != nil || time.Since(began) >= requestTimeout {
+		m.late[[2]int64{int64(r.Partition), r.Offset + 1}] = true
+	}
+	if err != nil {
+		m.count(failedCommits, 1)
+		return
+	}
+	m.confirmed[r.Partition] = r.Offset + 1
+	m.count("offset commits", 1)
+	m.succeeded(m.group, began)
+}
+
+// readBack checks the committed offsets, and reports whether the coordinator responded.
+func (m *member) readBack(ctx context.Context) bool {
+	offsets, err := m.cluster.admin.FetchOffsets(ctx, m.group)
+	if err != nil || offsets.Error() != nil {
+		return false
+	}
+	for number, want := range m.confirmed {
+		if got, _ := offsets.Lookup(plainTopic, number); got.At < want && !m.late[[2]int64{int64(number), got.At}] {
+			m.violate(ruleCommit, "%s committed %d for partition %d and was then told %d", m.group, want, number, got.At)
+		}
+	}
+	return true
+}

@@ -1,0 +1,214 @@
+package replication
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"gregor/compat/internal/proxy"
+	"gregor/compat/internal/volume"
+)
+
+// fault is one way to hurt the cluster.
+type fault struct {
+	name string
+	// begin applies the fault and returns what ends it, or nil. The campaign itself starts the brokers that are down.
+	begin func(victim *node) (end func())
+	// afterwards runs when all brokers are up again.
+	afterwards func()
+
+	everywhere bool // it has no victim
+	alone      bool // it meets a healthy cluster and no second fault, for example because it destroys a copy
+	needsDisks bool
+	tolerated  bool // without a second fault, acks=all must get through while it lasts
+}
+
+func (c *campaign) faults() []fault {
+	return append([]fault{
+		{name: "kill", begin: act((*node).kill), tolerated: true},
+		{name: "stop", begin: act((*node).stop), tolerated: true},
+		{name: "pause", begin: pause, tolerated: true},
+		{name: "rolling restart", begin: act(c.rollingRestart), everywhere: true, alone: true},
+		{name: "kill all", begin: act(c.killAll), everywhere: true},
+		{name: "power cut", begin: act(c.powerCut), everywhere: true, needsDisks: true},
+
+		{name: "isolate", begin: c.isolate, tolerated: true},
+		{name: "cut from the other brokers", begin: c.cutFromBrokers},
+		{name: "cut from one broker", begin: c.cutPair},
+		{name: "drop responses", begin: func(n *node) func() { return n.proxy.Stall(proxy.Responses, nil) }},
+		{name: "refuse connections", begin: refuse},
+		{name: "delay", begin: delay, tolerated: true},
+
+		{name: "wipe", begin: c.destroy(wipe), alone: true},
+		{name: "restore a backup", begin: c.restoreBackup, alone: true},
+		{name: "corrupt a segment", begin: c.destroy(c.corrupt), alone: true},
+		{name: "shorten a segment", begin: c.destroy(c.shorten), alone: true},
+		{name: "fill the disk", begin: fillDisk, needsDisks: true},
+		{name: "fail the disk", begin: failDisk, needsDisks: true, alone: true, tolerated: true},
+
+		{name: "recreate a topic", begin: act(c.beginDeletion), afterwards: c.recreate, everywhere: true},
+	}, c.store.faults()...)
+}
+
+// act makes a fault of something that needs no undoing.
+func act(f func(*node)) func(*node) func() {
+	return func(n *node) func() { f(n); return nil }
+}
+
+func inOrder(steps ...func()) func() {
+	return func() {
+		for _, step := range steps {
+			step()
+		}
+	}
+}
+
+func pause(n *node) func() {
+	n.signal(syscall.SIGSTOP)
+	return func() { n.signal(syscall.SIGCONT) }
+}
+
+func (l *load) rollingRestart(*node) {
+	for _, n := range l.cluster.nodes {
+		n.stop()
+		n.start(gregor)
+		l.cluster.awaitHealthy()
+	}
+}
+
+// killAll signals all brokers before it waits for any, so that none sees another die.
+func (l *load) killAll(*node) {
+	for _, n := range l.cluster.nodes {
+		n.signal(syscall.SIGKILL)
+	}
+	for _, n := range l.cluster.nodes {
+		n.kill()
+	}
+}
+
+// powerCut kills all brokers and drops what their kernels had not yet written.
+func (l *load) powerCut(*node) {
+	c := l.cluster
+	l.killAll(nil)
+	for _, n := range c.nodes {
+		n.disk.Fail(c.t)
+	}
+	for _, n := range c.nodes {
+		n.disk.Remount(c.t)
+	}
+	l.checkDisks()
+}
+
+func separate(a, b *node) func() {
+	return inOrder(a.proxy.Stall(proxy.Both, b.dialed), b.proxy.Stall(proxy.Both, a.dialed))
+}
+
+func (c *campaign) cutPair(n *node) func() { return separate(n, c.others(n)[c.random.IntN(2)]) }
+
+func (c *campaign) cutFromBrokers(n *node) func() {
+	return inOrder(separate(n, c.others(n)[0]), separate(n, c.others(n)[1]))
+}
+
+// isolate leaves a broker nothing but its clients.
+func (c *campaign) isolate(n *node) func() {
+	return inOrder(c.cutFromBrokers(n), c.store.disconnect(n.id))
+}
+
+// refuse makes a live broker look dead to the others.
+func refuse(n *node) func() {
+	n.proxy.SetRefusing(true)
+	return func() { n.proxy.SetRefusing(false) }
+}
+
+func delay(n *node) func() {
+	n.proxy.SetDelay(200 * time.Millisecond)
+	return func() { n.proxy.SetDelay(0) }
+}
+
+func fillDisk(n *node) func() {
+	ballast := volume.Fill(n.t, n.disk.Dir, 0)
+	return func() { must(n.t, os.RemoveAll(ballast)) } // a power cut may have removed it
+}
+
+// failDisk makes every write and sync fail until the machine is rebooted.
+func failDisk(n *node) func() {
+	n.disk.Fail(n.t)
+	return func() {
+		n.kill()
+		n.disk.Remount(n.t)
+	}
+}
+
+// destroy kills a broker and damages its directory, provided that every partition has another in-sync replica.
+func (c *campaign) destroy(damage func(*node)) func(*node) func() {
+	return func(n *node) func() {
+		n.kill()
+		var s snapshot
+		c.await("the metadata", func(ctx context.Context) (err error) {
+			s, err = c.describe(ctx, c.others(n)[0])
+			return err
+		})
+		for name, p := range s.partitions {
+			if slices.Equal(p.ISR, []int32{n.id}) {
+				c.note("%v is spared, because it is the last in-sync replica of %v", n, name)
+				return nil
+			}
+		}
+		damage(n)
+		return nil
+	}
+}
+
+func wipe(n *node) { must(n.t, os.RemoveAll(n.dir)) }
+
+// restoreBackup puts back the copy of the directory that it made the last time.
+func (c *campaign) restoreBackup(n *node) func() {
+	backUp := func() {
+		n.backup = filepath.Join(c.t.TempDir(), "backup")
+		must(c.t, os.CopyFS(n.backup, os.DirFS(n.dir)))
+	}
+	if n.backup == "" {
+		n.stop()
+		backUp()
+		n.start(gregor)
+		c.awaitRecovery()
+	}
+	return c.destroy(func(n *node) {
+		earlier := n.backup
+		backUp()
+		wipe(n)
+		must(c.t, os.CopyFS(n.dir, os.DirFS(earlier)))
+		must(c.t, os.RemoveAll(earlier))
+	})(n)
+}
+
+// someSegments returns the segments of one partition that have data.
+func (c *campaign) someSegments(n *node) []string {
+	return slices.DeleteFunc(n.segments(partition{plainTopic, c.random.Int32N(partitionsPerTopic)}), func(file string) bool {
+		info, err := os.Stat(file)
+		return err != nil || info.Size() == 0
+	})
+}
+
+// corrupt flips bits in the last record of a segment. A broker does not read old segments by itself, so the recovery
+// points are removed too, which makes its start check everything.
+func (c *campaign) corrupt(n *node) {
+	files := c.someSegments(n)
+	file := files[int(c.random.Float64()*float64(len(files)))]
+	data, err := os.ReadFile(file)
+	must(c.t, err)
+	data[len(data)-2] ^= 0x55
+	must(c.t, os.WriteFile(file, data, 0o644))
+	must(c.t, os.RemoveAll(filepath.Join(n.dir, "recovery-point-offset-checkpoint")))
+}
+
+// shorten cuts the newest segment in half, as a disk does that lies about its syncs.
+func (c *campaign) shorten(n *node) {
+	files := c.someSegments(n)
+	info, err := os.Stat(files[len(files)-1])
+	must(c.t, err)
+	must(c.t, os.Truncate(files[len(files)-1], info.Size()/2))
+}

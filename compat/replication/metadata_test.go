@@ -1,0 +1,68 @@
+package replication
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"gregor/compat/internal/proxy"
+	"gregor/compat/peer"
+)
+
+// metadataStore is where a cluster keeps its metadata. Nothing else in this package knows what that is.
+type metadataStore interface {
+	// settings returns the settings that connect a broker to the store.
+	settings(id int32) []string
+	// disconnect keeps a broker from reaching a store that is outside the brokers.
+	disconnect(id int32) (reconnect func())
+	// faults returns the faults of the store itself.
+	faults() []fault
+}
+
+// zooKeeper is a real ZooKeeper that each broker reaches through a proxy of its own.
+type zooKeeper struct {
+	t       *testing.T
+	server  *peer.Keeper
+	session time.Duration
+	proxies map[int32]*proxy.Proxy
+}
+
+func startZooKeeper(t *testing.T, session time.Duration) *zooKeeper {
+	t.Helper()
+	server := peer.StartZooKeeper(t, "tickTime=250", "maxSessionTimeout=60000")
+	z := &zooKeeper{t: t, server: server, session: session, proxies: map[int32]*proxy.Proxy{}}
+	for _, id := range brokerIDs() {
+		z.proxies[id] = proxy.Start(t, server.Addr)
+	}
+	return z
+}
+
+func (z *zooKeeper) settings(id int32) []string {
+	return []string{
+		"zookeeper.connect=" + z.proxies[id].Addr + "/kafka",
+		fmt.Sprint("zookeeper.session.timeout.ms=", z.session.Milliseconds()),
+		fmt.Sprint("zookeeper.connection.timeout.ms=", patience.Milliseconds()),
+	}
+}
+
+func (z *zooKeeper) disconnect(id int32) func() { return z.proxies[id].Stall(proxy.Both, nil) }
+
+func (z *zooKeeper) faults() []fault {
+	// Both faults may be in effect at once, and the second then finds nothing to do.
+	away := false
+	interrupt := func(stop, resume func(testing.TB)) func(*node) func() {
+		return func(*node) func() {
+			if away {
+				return nil
+			}
+			away = true
+			stop(z.t)
+			return func() { resume(z.t); away = false }
+		}
+	}
+	return []fault{
+		{name: "kill ZooKeeper", everywhere: true, begin: interrupt(z.server.Kill, z.server.Up)},
+		{name: "pause ZooKeeper", everywhere: true, begin: interrupt(z.server.Pause, z.server.Resume)},
+		{name: "cut from ZooKeeper", begin: func(n *node) func() { return z.disconnect(n.id) }},
+	}
+}

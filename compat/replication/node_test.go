@@ -1,0 +1,190 @@
+package replication
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/proxy"
+	"gregor/compat/internal/volume"
+	"gregor/compat/peer"
+)
+
+// gregor stands in place of a Kafka version for the broker under test.
+const gregor = "gregor"
+
+// process is what gregor and Apache Kafka have in common.
+type process interface {
+	Stop(testing.TB)
+	Kill(testing.TB)
+	Log() string
+}
+
+// node is one broker id with its directory, addresses and settings, on which either gregor or Kafka runs.
+// Clients connect to it directly, so they still reach a broker that the others cannot.
+type node struct {
+	t        *testing.T
+	id       int32
+	dir      string
+	addr     string       // for clients
+	metrics  string       // gregor's HTTP listener
+	proxy    *proxy.Proxy // in front of the listener for other brokers
+	disk     *volume.Disk // nil if dir is on the machine's own file system
+	settings []string
+	file     string // the server.properties that Kafka last ran with, if it did
+
+	gregor  *harness.Broker // nil until it first runs
+	running process         // nil while the node is down
+	all     []process       // every process that has a log
+	backup  string          // an earlier copy of dir, if one was made
+}
+
+func newNode(t *testing.T, id int32, disk *volume.Disk, settings []string) *node {
+	t.Helper()
+	n := &node{t: t, id: id, disk: disk, addr: harness.FreeAddr(t), metrics: harness.FreeAddr(t)}
+	if n.dir = filepath.Join(t.TempDir(), "data"); disk != nil {
+		n.dir = filepath.Join(disk.Dir, "data")
+	}
+	internal := harness.FreeAddr(t)
+	n.proxy = proxy.Start(t, internal)
+	n.settings = append([]string{
+		fmt.Sprint("broker.id=", id),
+		"broker.rack=" + rack(id),
+		"log.dirs=" + n.dir,
+		fmt.Sprintf("listeners=CLIENT://%s,INTERNAL://%s", n.addr, internal),
+		fmt.Sprintf("advertised.listeners=CLIENT://%s,INTERNAL://%s", n.addr, n.proxy.Addr),
+		"listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT",
+		"inter.broker.listener.name=INTERNAL",
+	}, settings...)
+	return n
+}
+
+func rack(id int32) string { return fmt.Sprint("rack-", id) }
+
+func (n *node) String() string { return fmt.Sprint("broker ", n.id) }
+
+// start starts gregor or a version of Kafka. After Kafka, gregor gets nothing but Kafka's own settings file.
+func (n *node) start(software string) {
+	n.t.Helper()
+	n.proxy.SetRefusing(false)
+	switch {
+	case software != gregor:
+		kafka := peer.StartAt(n.t, n.addr, software, "", n.dir, n.settings...)
+		n.running, n.file = kafka, kafka.File
+	case n.gregor != nil:
+		n.gregor.Up(n.t)
+		n.running = n.gregor
+	default:
+		config := harness.Config{File: n.file}
+		if n.file == "" {
+			config.File = filepath.Join(n.t.TempDir(), "server.properties")
+			settings := append(slices.Clone(n.settings), "gregor.metrics.listener="+n.metrics)
+			must(n.t, os.WriteFile(config.File, []byte(strings.Join(settings, "\n")), 0o644))
+		}
+		n.gregor = harness.Start(n.t, config)
+		n.running = n.gregor
+	}
+	if !slices.Contains(n.all, n.running) {
+		n.all = append(n.all, n.running)
+	}
+}
+
+// stop sends SIGTERM and waits for the end.
+func (n *node) stop() { n.end(process.Stop) }
+
+// kill sends SIGKILL and waits for the end.
+func (n *node) kill() { n.end(process.Kill) }
+
+func (n *node) end(how func(process, testing.TB)) {
+	if n.running != nil {
+		how(n.running, n.t)
+		n.running = nil
+		n.proxy.SetRefusing(true)
+	}
+}
+
+// pid returns the process id of gregor, or 0 if it does not run.
+func (n *node) pid() int {
+	if n.gregor == nil {
+		return 0
+	}
+	return n.gregor.PID()
+}
+
+func (n *node) signal(s syscall.Signal) {
+	if pid := n.pid(); pid > 0 {
+		_ = syscall.Kill(pid, s) // a process that has ended by itself is reported by cluster.crashed
+	}
+}
+
+// openFiles returns what the file descriptors of gregor refer to.
+func (n *node) openFiles() (targets []string) {
+	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", n.pid()))
+	for _, link := range links {
+		if target, err := os.Readlink(link); err == nil {
+			targets = append(targets, target)
+		}
+	}
+	return targets
+}
+
+// dialed reports whether gregor owns the socket at the given local address. All brokers connect from 127.0.0.1, so
+// this is how a proxy tells them apart.
+func (n *node) dialed(from net.Addr) bool {
+	table, _ := os.ReadFile("/proc/net/tcp")
+	port, files := fmt.Sprintf(":%04X", from.(*net.TCPAddr).Port), n.openFiles()
+	for line := range strings.Lines(string(table)) {
+		const localAddress, inode = 1, 9
+		f := strings.Fields(line)
+		if len(f) > inode && strings.HasSuffix(f[localAddress], port) && slices.Contains(files, "socket:["+f[inode]+"]") {
+			return true
+		}
+	}
+	return false
+}
+
+// usage is what a broker could leak.
+type usage struct {
+	goroutines, sockets int
+	deleted             []string // files that are open and have no name
+}
+
+func (n *node) usage() (u usage, err error) {
+	for _, target := range n.openFiles() {
+		if strings.HasPrefix(target, "socket:") {
+			u.sockets++
+		} else if strings.HasSuffix(target, " (deleted)") {
+			u.deleted = append(u.deleted, target)
+		}
+	}
+	client := http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Get("http://" + n.metrics + "/metrics")
+	if err != nil {
+		return u, err
+	}
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return u, err
+	}
+	_, rest, _ := strings.Cut(string(page), "\ngo_goroutines ")
+	value, _, _ := strings.Cut(rest, "\n")
+	u.goroutines, err = strconv.Atoi(value)
+	return u, err
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
