@@ -9,11 +9,14 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"gregor/compat/bench/report"
 	"gregor/compat/bench/target"
+	"gregor/compat/bench/work"
 )
 
 func main() {
@@ -43,6 +46,9 @@ type options struct {
 	perf    string
 	set     []string
 	keeper  string // folder of the Kafka whose ZooKeeper is used
+
+	clusterRounds int
+	duration      time.Duration // of work.FullLoad; 0 leaves it out
 }
 
 func parse(args []string) (*options, error) {
@@ -50,7 +56,8 @@ func parse(args []string) (*options, error) {
 	fs := flag.NewFlagSet("bench", flag.ContinueOnError)
 	targets := fs.String("target", strings.Join([]string{report.Gregor, report.KafkaSynced, report.KafkaDefault, report.KafkaOld}, ","), "brokers to measure, in this order in each round")
 	pattern := fs.String("run", ".", "only workloads that match this regular expression; see README.md for their names")
-	fs.IntVar(&o.rounds, "rounds", 0, "rounds of each workload (default 3, with -quick 1)")
+	fs.IntVar(&o.rounds, "rounds", 0, "rounds of each workload (default 3; 1 with -quick, and on a cluster)")
+	fs.DurationVar(&o.duration, "duration", 0, "how long the workload "+work.FullLoad+" lasts; without this flag it is left out")
 	fs.BoolVar(&o.quick, "quick", false, "one round of half the length: a look, not a measurement")
 	fs.StringVar(&o.dir, "dir", "", "folder on a disk for the brokers' data (default: in the cache folder)")
 	fs.StringVar(&o.cache, "cache", "", "folder for Kafka's jars and the built broker (default: gregor-bench in the user's cache folder)")
@@ -76,6 +83,7 @@ func parse(args []string) (*options, error) {
 		return nil, fmt.Errorf("-run: %w", err)
 	}
 	o.targets = strings.Split(*targets, ",")
+	o.clusterRounds = max(o.rounds, 1)
 	if o.rounds == 0 {
 		o.rounds = 3
 		if o.quick {
@@ -83,6 +91,13 @@ func parse(args []string) (*options, error) {
 		}
 	}
 	return o, o.folders()
+}
+
+// workloads returns the workloads of a stage that were asked for.
+func (o *options) workloads(stage work.Stage) []work.Workload {
+	return slices.DeleteFunc(work.All(), func(w work.Workload) bool {
+		return w.Stage != stage || !o.pattern.MatchString(w.Name) || w.Name == work.FullLoad && o.duration <= 0
+	})
 }
 
 // folders fills in the defaults of the folders and makes them absolute, since brokers run elsewhere.
@@ -118,7 +133,8 @@ func (o *options) folders() error {
 // kinds brings the brokers that were asked for.
 func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 	var kinds []*target.Kind
-	if o.pattern.MatchString("zookeeper-start-2000") || o.pattern.MatchString("zookeeper-create-1000") {
+	if o.pattern.MatchString("zookeeper-start-2000") || o.pattern.MatchString("zookeeper-create-1000") ||
+		len(o.workloads(work.Cluster)) > 0 {
 		var err error
 		if o.keeper, err = target.FetchKafka(ctx, o.cache, target.KafkaOld); err != nil {
 			return nil, err

@@ -54,7 +54,11 @@ func run(ctx context.Context, args []string) error {
 			return err
 		}
 	}
-	about += fmt.Sprintf("\n%d round(s), medians, %v in all.", o.rounds, time.Since(began).Round(time.Second))
+	if err := s.clusterStage(ctx); err != nil {
+		s.failed = append(s.failed, err.Error())
+	}
+	about += fmt.Sprintf("\nMedians of %d round(s) on one broker and %d on three, %v in all.",
+		o.rounds, o.clusterRounds, time.Since(began).Round(time.Second))
 	return s.print(about)
 }
 
@@ -93,10 +97,7 @@ func (s *sitting) print(about string) error {
 
 // stage runs the workloads of a stage: each of them round by round, in each round one broker after another.
 func (s *sitting) stage(ctx context.Context, stage work.Stage) error {
-	workloads := work.All()
-	workloads = slices.DeleteFunc(workloads, func(w work.Workload) bool {
-		return w.Stage != stage || !s.options.pattern.MatchString(w.Name)
-	})
+	workloads := s.options.workloads(stage)
 	if len(workloads) == 0 {
 		return nil
 	}
@@ -159,30 +160,43 @@ func (s *sitting) one(w work.Workload, round int, k *target.Kind, b *target.Brok
 	if err := target.Settle(s.options.dir); err != nil {
 		return err
 	}
-	e := &work.Env{
-		Broker: b, Kind: k, Dir: s.options.dir, Warm: 2 * time.Second, Window: 5 * time.Second,
-		Quick: s.options.quick, Perf: s.options.perf, Name: fmt.Sprintf("%s-%s-%d", w.Name, k.Name, round+1), Keeper: s.options.keeper,
-	}
-	if e.Quick {
-		e.Warm, e.Window = time.Second, 2*time.Second
-	}
+	e := s.env(w, round, k)
+	e.Broker = b
 	if b != nil {
 		if err := b.Resume(); err != nil {
 			return err
 		}
 		defer func() { _ = b.Pause() }()
 	}
+	s.measure(w, round, e)
+	return nil
+}
+
+func (s *sitting) env(w work.Workload, round int, k *target.Kind) *work.Env {
+	o := s.options
+	e := &work.Env{
+		Kind: k, Dir: o.dir, Warm: 2 * time.Second, Window: 5 * time.Second, Duration: o.duration,
+		Quick: o.quick, Perf: o.perf, Name: fmt.Sprintf("%s-%s-%d", w.Name, k.Name, round+1), Keeper: o.keeper,
+	}
+	if e.Quick {
+		e.Warm, e.Window = time.Second, 2*time.Second
+	}
+	return e
+}
+
+// measure runs a workload and records its figures or its failure.
+func (s *sitting) measure(w work.Workload, round int, e *work.Env) {
+	k := e.Kind
 	values, err := w.Run(e)
 	if err != nil {
 		s.failed = append(s.failed, fmt.Sprintf("%s round %d on %s: %v", w.Name, round+1, k.Name, err))
 		fmt.Fprintln(os.Stderr, "FAILED", s.failed[len(s.failed)-1])
-		return nil
+		return
 	}
 	for key, v := range values {
 		s.results.Add(key, k.Name, v)
 	}
 	fmt.Fprintln(os.Stderr, progress(w.Name, round, k.Name, values, e.Used()))
-	return nil
 }
 
 // progress is one line on a run; "other" is what the machine did besides, in processors: above a few hundredths plus
@@ -193,7 +207,7 @@ func progress(name string, round int, broker string, values work.Values, u work.
 		keys = append(keys, k)
 	}
 	slices.Sort(keys)
-	line := fmt.Sprintf("%-22s %d %-10s", name, round+1, broker)
+	line := fmt.Sprintf("%-27s %d %-10s", name, round+1, broker)
 	for _, k := range keys {
 		figure := strings.TrimLeft(strings.TrimPrefix(k, name), "/-")
 		line += fmt.Sprintf(" %s=%.4g", figure, values[k])

@@ -104,11 +104,18 @@ func (c *Conn) WaitLed(topics int, limit time.Duration) error {
 
 // CreateTopic makes a topic with one replica and waits until every partition answers.
 func (c *Conn) CreateTopic(name string, partitions int, configs map[string]string) error {
+	topic := kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, int32(partitions), 1
+	if err := c.create(topic, configs); err != nil {
+		return err
+	}
+	return c.WaitPartitions(name, partitions, 120*time.Second)
+}
+
+func (c *Conn) create(topic kmsg.CreateTopicsRequestTopic, configs map[string]string) error {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.SetVersion(5)
 	req.TimeoutMillis = adminTimeoutMilli
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, int32(partitions), 1
 	for k, v := range configs {
 		cfg := kmsg.NewCreateTopicsRequestTopicConfig()
 		cfg.Name, cfg.Value = k, &v
@@ -121,10 +128,10 @@ func (c *Conn) CreateTopic(name string, partitions int, configs map[string]strin
 	}
 	for _, t := range resp.(*kmsg.CreateTopicsResponse).Topics {
 		if t.ErrorCode != 0 && t.ErrorCode != codeTopicExists {
-			return fmt.Errorf("CreateTopics %s: error code %d", name, t.ErrorCode)
+			return fmt.Errorf("CreateTopics %s: error code %d", t.Topic, t.ErrorCode)
 		}
 	}
-	return c.WaitPartitions(name, partitions, 120*time.Second)
+	return nil
 }
 
 // DeleteTopic deletes a topic; one that is not there is no error.

@@ -44,8 +44,7 @@ func Dial(addr string) (*Conn, error) {
 		return nil, err
 	}
 	c := &Conn{file: file, fd: int(file.Fd()), buf: make([]byte, 64<<10)} // Fd makes the socket blocking
-	limit := unix.NsecToTimeval(int64(answerLimit))
-	if err := unix.SetsockoptTimeval(c.fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &limit); err != nil {
+	if err := c.SetTimeout(answerLimit); err != nil {
 		file.Close()
 		return nil, fmt.Errorf("receive timeout of the socket to %s: %w", addr, err)
 	}

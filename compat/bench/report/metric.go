@@ -96,7 +96,7 @@ func Metrics() []Metric {
 		Metric{"transactions/100", "… 100 producers", "1/s", least(1)},
 		Metric{"transactions/100/cpu", "… broker CPU of one", "µs", nil},
 	)
-	return append(m,
+	m = append(m,
 		Metric{"partitions-1000/first", "1,000 new partitions, first 3 batches to each", "ms", nil},
 		Metric{"partitions-1000/p50", "1,000 partitions at 5,000 records/s, p50", "ms", nil},
 		Metric{"partitions-1000/p99", "… p99", "ms", lessThan(10)},
@@ -121,4 +121,27 @@ func Metrics() []Metric {
 		Metric{"idle/cpu", "idle CPU", "% of a core", lessThan(0.1)},
 		Metric{"idle/connection", "memory of an idle connection, of 2,000", "kB", lessThan(20)},
 	)
+	return append(m, clusterMetrics()...)
+}
+
+// clusterMetrics are the rows about three brokers, with three replicas and min.insync.replicas=2.
+func clusterMetrics() []Metric {
+	return []Metric{
+		{"replication-kill-leader/ms", "3 replicas: no acks after kill -9 of the leader", "ms", most(1.0 / 6)},
+		{"replication-kill-follower/ms", "… after kill -9 of a follower", "ms", most(0.1)},
+		{"replication-pause-follower/ms", "… after a follower is paused", "ms", most(0.2)},
+		{"replication-stop-leader/ms", "… after SIGTERM of the leader", "ms", most(0.5)},
+		{"replication-kill-controller/ms", "… after kill -9 of a leader that is the controller", "ms", nil},
+		{"replication-produce/mb", "3 replicas: produce 1 KiB, franz-go, 6 partitions", "MB/s", least(2)},
+		{"replication-produce/cpu", "… CPU of the three brokers", "s/GB", most(0.25)},
+		{"replication-produce/rss", "… memory (RSS) of the three brokers", "MB", most(0.1)},
+		{"replication-produce/zookeeper-rss", "… memory (RSS) of ZooKeeper", "MB", nil},
+		{"replication-ack/p50", "3 replicas: ack at 2,000 records/s, p50", "ms", nil},
+		{"replication-ack/p99", "… p99", "ms", most(0.25)},
+		{"replication-ack/p999", "… p99.9", "ms", nil},
+		{"full-load/mb", "3 replicas: lasting full load, with retention", "MB/s", nil},
+		{"full-load/cpu", "… CPU of the three brokers", "s/GB", nil},
+		{"full-load/epochs", "… changes of leader epoch", "", lessThan(0)},
+		{"full-load/isr", "… changes of ISR", "", lessThan(0)},
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,6 +28,8 @@ type Kind struct {
 	command func(dir, addr string) *exec.Cmd
 	// keepKafka prepares a Kafka for a ZooKeeper; nil for gregor, which needs no preparation.
 	keepKafka func(dir, addr string, set []string) error
+	// formatVoter prepares a Kafka for a KRaft quorum of several nodes; nil for gregor.
+	formatVoter func(ctx context.Context, dir, addr, clusterID string, set []string) error
 }
 
 // Broker is one data directory and address, and the process that serves them while it runs.
@@ -120,6 +123,16 @@ func (b *Broker) Start() error {
 	return err
 }
 
+// Running reports whether the process has been started and has not ended.
+func (b *Broker) Running() bool {
+	select {
+	case <-b.done:
+		return false
+	default:
+		return b.cmd != nil
+	}
+}
+
 // PID is the running process's id.
 func (b *Broker) PID() int { return b.cmd.Process.Pid }
 
@@ -181,6 +194,12 @@ func freeAddr() (string, error) {
 		}
 	}
 	return "", errors.New("no free port between 20000 and 32000 on 127.0.0.1")
+}
+
+// nextPort returns the second address that freeAddr has found free.
+func nextPort(addr string) string {
+	a := netip.MustParseAddrPort(addr)
+	return netip.AddrPortFrom(a.Addr(), a.Port()+1).String()
 }
 
 func free(port int) bool {

@@ -5,12 +5,10 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -19,6 +17,9 @@ const (
 	KafkaNewest = "4.4.0"
 	KafkaOld    = "3.9.1"
 )
+
+// retentionCheck lets retention be timed, and keep up with a full load.
+const retentionCheck = "log.retention.check.interval.ms=1000"
 
 // kafkaPOM names the jars of one version.
 func kafkaPOM(version string) string {
@@ -68,7 +69,10 @@ func Kafka(name, lib string, set []string) *Kind {
 			if pausable { // or its controller would take the pause for a dead broker
 				all = append(slices.Clone(set), "broker.session.timeout.ms=86400000")
 			}
-			return formatKafka(ctx, lib, dir, addr, all)
+			return formatKafka(ctx, lib, dir, addr, newClusterID(), all)
+		},
+		formatVoter: func(ctx context.Context, dir, addr, clusterID string, more []string) error {
+			return formatKafka(ctx, lib, dir, addr, clusterID, append(slices.Clone(set), more...))
 		},
 		keepKafka: func(dir, addr string, more []string) error {
 			return writeProperties(dir, addr, append(slices.Clone(set), more...))
@@ -83,17 +87,16 @@ func Kafka(name, lib string, set []string) *Kind {
 
 func properties(dir string) string { return filepath.Join(dir, "server.properties") }
 
+func newClusterID() string {
+	var id [16]byte
+	_, _ = rand.Read(id[:]) // never fails
+	id[0] &= 0x7f           // a text that begins with a dash would look like an option
+	return base64.RawURLEncoding.EncodeToString(id[:])
+}
+
 // formatKafka writes the properties and lets Kafka's own tool format the directory.
-func formatKafka(ctx context.Context, lib, dir, addr string, set []string) error {
-	host, portText, err := net.SplitHostPort(addr)
-	if err != nil {
-		return err
-	}
-	port, err := strconv.Atoi(portText)
-	if err != nil {
-		return err
-	}
-	controller := net.JoinHostPort(host, strconv.Itoa(port+1))
+func formatKafka(ctx context.Context, lib, dir, addr, clusterID string, set []string) error {
+	controller := nextPort(addr)
 	quorum := append([]string{
 		"process.roles=broker,controller", "node.id=1",
 		"controller.quorum.voters=1@" + controller,
@@ -103,11 +106,8 @@ func formatKafka(ctx context.Context, lib, dir, addr string, set []string) error
 	if err := writeProperties(dir, addr, quorum); err != nil {
 		return err
 	}
-	var id [16]byte
-	_, _ = rand.Read(id[:]) // never fails
-	id[0] &= 0x7f           // a text that begins with a dash would look like an option
 	cmd := exec.CommandContext(ctx, "java", "-XX:TieredStopAtLevel=1", "-cp", filepath.Join(lib, "*"), "kafka.tools.StorageTool",
-		"format", "-t", base64.RawURLEncoding.EncodeToString(id[:]), "-c", properties(dir))
+		"format", "-t", clusterID, "-c", properties(dir))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("format of %s: %w\n%s", dir, err, out)
 	}
@@ -120,7 +120,7 @@ func writeProperties(dir, addr string, set []string) error {
 		"listeners=PLAINTEXT://" + addr,
 		"advertised.listeners=PLAINTEXT://" + addr,
 		"log.dirs=" + filepath.Join(dir, "data"),
-		"log.retention.check.interval.ms=1000", // or retention could not be timed
+		retentionCheck,
 		"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
 	}, set...)
 	return os.WriteFile(properties(dir), []byte(strings.Join(lines, "\n")+"\n"), 0o644)

@@ -66,6 +66,9 @@ func (k *Keeper) serves() bool {
 	return bytes.Contains(text, []byte("Mode: "))
 }
 
+// PID is the id of its process.
+func (k *Keeper) PID() int { return k.cmd.Process.Pid }
+
 // Remove ends it and deletes the directory.
 func (k *Keeper) Remove() error {
 	_ = k.cmd.Process.Kill()
@@ -76,11 +79,17 @@ func (k *Keeper) Remove() error {
 // On is the kind with its metadata in a ZooKeeper, as broker 1.
 func (k *Kind) On(keeper *Keeper) *Kind {
 	set := []string{"zookeeper.connect=" + keeper.Addr, "broker.id=1"}
-	on := *k
-	if k.keepKafka != nil {
-		on.prepare = func(_ context.Context, dir, addr string, _ bool) error { return k.keepKafka(dir, addr, set) }
-		return &on
+	if k.keepKafka == nil {
+		return k.with(set)
 	}
+	on := *k
+	on.prepare = func(_ context.Context, dir, addr string, _ bool) error { return k.keepKafka(dir, addr, set) }
+	return &on
+}
+
+// with is a gregor with further key=value settings.
+func (k *Kind) with(set []string) *Kind {
+	on := *k
 	on.command = func(dir, addr string) *exec.Cmd {
 		cmd := k.command(dir, addr)
 		for _, kv := range set {

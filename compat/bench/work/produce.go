@@ -23,35 +23,43 @@ const (
 func produce1k(e *Env) (Values, error)   { return produce(e, "produce-1k", 1024) }
 func produce100b(e *Env) (Values, error) { return produce(e, "produce-100b", 100) }
 
-// produce is a real client in its idempotent default with acks=all, as fast as it can.
 func produce(e *Env, name string, size int) (Values, error) {
 	return e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) {
-		pool := producePool / (size + 100)
-		client, err := kgo.NewClient(
-			kgo.SeedBrokers(e.Broker.Addr),
-			kgo.DefaultProduceTopic(e.topic()),
-			kgo.RecordPartitioner(kgo.ManualPartitioner()),
-			kgo.RequiredAcks(kgo.AllISRAcks()),
-			kgo.ProducerBatchCompression(kgo.NoCompression()),
-			kgo.ProducerBatchMaxBytes(1_000_000),
-			kgo.ProducerLinger(2*time.Millisecond),
-			kgo.MaxBufferedRecords(pool+1), // the free list is the limit
-		)
-		if err != nil {
-			return nil, err
-		}
-		defer client.Close()
-		p := newProducer(client, pool, size)
-		u, err := e.steady(&p.acked, p.run)
-		if err != nil {
-			return nil, err
-		}
-		bytes := u.Count * int64(size)
-		return Values{
-			name + "/mb":  perSecond(bytes, u.Wall) / 1e6,
-			name + "/cpu": perGB(u.Broker, bytes),
-		}, nil
+		u, err := e.saturate(e.topic(), size)
+		return throughput(name, u, size), err
 	})
+}
+
+// newClient returns a real client in its idempotent default, with acks=all.
+func (e *Env) newClient(topic string, more ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(more,
+		kgo.SeedBrokers(e.Broker.Addr),
+		kgo.DefaultProduceTopic(topic),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.RequiredAcks(kgo.AllISRAcks()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerBatchMaxBytes(1_000_000),
+	)...)
+}
+
+// saturate produces values of the given size as fast as it can.
+func (e *Env) saturate(topic string, size int) (Usage, error) {
+	pool := producePool / (size + 100)
+	client, err := e.newClient(topic,
+		kgo.ProducerLinger(2*time.Millisecond),
+		kgo.MaxBufferedRecords(pool+1), // the free list is the limit
+	)
+	if err != nil {
+		return Usage{}, err
+	}
+	defer client.Close()
+	p := newProducer(client, pool, size)
+	return e.steady(&p.acked, p.run)
+}
+
+func throughput(name string, u Usage, size int) Values {
+	bytes := u.Count * int64(size)
+	return Values{name + "/mb": perSecond(bytes, u.Wall) / 1e6, name + "/cpu": perGB(u.Broker, bytes)}
 }
 
 // producer sends records from a fixed stock, each again as soon as it is acknowledged.

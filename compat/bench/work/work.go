@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -24,6 +26,7 @@ const (
 	Stream     Stage = iota // brokers that live through all workloads of the stage
 	Partitions              // the same, on fresh brokers, with 1,000 partitions
 	Start                   // the workload starts brokers itself
+	Cluster                 // three brokers that live through all workloads of the stage
 )
 
 // Workload is one of the measurements.
@@ -36,7 +39,7 @@ type Workload struct {
 
 // All returns the workloads in the order in which they run.
 func All() []Workload {
-	return []Workload{
+	single := []Workload{
 		{Name: "produce-1k", Stage: Stream, Run: produce1k},
 		{Name: "produce-100b", Stage: Stream, Run: produce100b},
 		{Name: "raw-produce-8x64k", Stage: Stream, Run: rawProduce8x64k},
@@ -55,6 +58,11 @@ func All() []Workload {
 		{Name: "zookeeper-start-2000", Stage: Start, Run: zookeeperStart, Old: true},
 		{Name: "zookeeper-create-1000", Stage: Start, Run: zookeeperCreate, Old: true},
 	}
+	return slices.Concat(single, []Workload{
+		{Name: "replication-produce", Stage: Cluster, Run: replicationProduce},
+		{Name: "replication-ack", Stage: Cluster, Run: replicationAck},
+		{Name: FullLoad, Stage: Cluster, Run: fullLoad},
+	}, failoverWorkloads())
 }
 
 // Env is what a run gets: the broker (or, in stage Start, the kind of broker and a directory) and the times.
@@ -69,13 +77,16 @@ type Env struct {
 	Name   string // of the run, for files
 	Keeper string // folder with the jars of a Kafka that has a ZooKeeper
 
+	Cluster  *target.Cluster // in stage Cluster, where Broker is one of its brokers
+	Duration time.Duration   // of FullLoad
+
 	used Usage
 }
 
 // Usage is what a measured window cost.
 type Usage struct {
 	Wall   time.Duration
-	Broker time.Duration // CPU of the broker's process
+	Broker time.Duration // CPU of the processes of all brokers
 	Client time.Duration // CPU of this process
 	Other  time.Duration // CPU of everything else on the machine, the kernel's own threads included
 	Count  int64
@@ -97,9 +108,21 @@ type snapshot struct {
 	broker, client, busy time.Duration
 }
 
+// brokers returns the brokers that are measured.
+func (e *Env) brokers() []*target.Broker {
+	if e.Cluster != nil {
+		return e.Cluster.Brokers
+	}
+	return []*target.Broker{e.Broker}
+}
+
 func (e *Env) snapshot() (s snapshot, err error) {
-	if s.broker, err = target.CPU(e.Broker.PID()); err != nil {
-		return s, err
+	for _, b := range e.brokers() {
+		cpu, err := target.CPU(b.PID())
+		if err != nil {
+			return s, err
+		}
+		s.broker += cpu
 	}
 	if s.client, err = target.CPU(os.Getpid()); err != nil {
 		return s, err
@@ -170,7 +193,11 @@ func (e *Env) perf() (end func()) {
 		return func() {}
 	}
 	file := filepath.Join(e.Perf, e.Name+".perf")
-	cmd := exec.Command("perf", "record", "-q", "-g", "-F", "499", "-o", file, "-p", fmt.Sprint(e.Broker.PID()))
+	var pids []string
+	for _, b := range e.brokers() {
+		pids = append(pids, fmt.Sprint(b.PID()))
+	}
+	cmd := exec.Command("perf", "record", "-q", "-g", "-F", "499", "-o", file, "-p", strings.Join(pids, ","))
 	if err := cmd.Start(); err != nil {
 		fmt.Fprintf(os.Stderr, "no profile %s: %v\n", file, err)
 		return func() {}

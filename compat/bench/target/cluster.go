@@ -1,0 +1,145 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/compat/bench/raw"
+)
+
+// ClusterSize is the number of brokers in a Cluster. Their ids start at 1.
+const ClusterSize = 3
+
+// Cluster is three gregors on a ZooKeeper, or three Kafkas that are also their KRaft controllers.
+type Cluster struct {
+	Brokers []*Broker // in the order of their ids
+	Keeper  *Keeper   // nil for Kafka
+	Metrics []string  // addresses of the metrics listeners, if there are any
+}
+
+// ClusterConfig says where a Cluster runs.
+type ClusterConfig struct {
+	Dir     string
+	Keeper  string // folder with the jars of ZooKeeper
+	Metrics bool   // whether gregors get a metrics listener
+}
+
+// NewCluster prepares fresh directories and starts ZooKeeper if it is needed. Heal starts the brokers.
+func (k *Kind) NewCluster(ctx context.Context, conf ClusterConfig) (_ *Cluster, err error) {
+	c := &Cluster{}
+	defer func() {
+		if err != nil {
+			_ = c.Remove()
+		}
+	}()
+	if k.formatVoter == nil {
+		if c.Keeper, err = StartKeeper(conf.Keeper, filepath.Join(conf.Dir, k.Name+"-zookeeper")); err != nil {
+			return nil, err
+		}
+	}
+	var addrs, voters []string
+	for len(addrs) < ClusterSize {
+		addr, err := freeAddr()
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(addrs, addr) {
+			addrs = append(addrs, addr)
+			voters = append(voters, fmt.Sprintf("%d@%s", len(addrs), nextPort(addr)))
+		}
+	}
+	clusterID := newClusterID()
+	for i, addr := range addrs {
+		b := &Broker{Kind: k, Addr: addr, Dir: filepath.Join(conf.Dir, fmt.Sprintf("%s-%d", k.Name, i+1))}
+		c.Brokers = append(c.Brokers, b)
+		if err := errors.Join(os.RemoveAll(b.Dir), os.MkdirAll(b.Dir, 0o755)); err != nil {
+			return nil, err
+		}
+		if k.formatVoter != nil {
+			set := []string{fmt.Sprint("node.id=", i+1), "controller.quorum.voters=" + strings.Join(voters, ",")}
+			if err := k.formatVoter(ctx, b.Dir, addr, clusterID, set); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		set := []string{"zookeeper.connect=" + c.Keeper.Addr, fmt.Sprint("broker.id=", i+1), retentionCheck}
+		if conf.Metrics {
+			c.Metrics = append(c.Metrics, nextPort(addr))
+			set = append(set, "gregor.metrics.listener="+nextPort(addr))
+		}
+		b.Kind = k.with(set)
+	}
+	return c, nil
+}
+
+// Broker returns the broker with an id.
+func (c *Cluster) Broker(id int32) *Broker { return c.Brokers[id-1] }
+
+// Heal starts the brokers that do not run, and waits until each knows the others and all replicas are in sync.
+func (c *Cluster) Heal() error {
+	for _, b := range c.Brokers {
+		if b.Running() {
+			continue
+		}
+		if _, err := b.Exec(); err != nil {
+			return err
+		}
+	}
+	for _, b := range c.Brokers {
+		if _, err := b.Ready(time.Now(), whole); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func whole(c *raw.Conn) error {
+	resp, err := c.Metadata()
+	if err != nil {
+		return err
+	}
+	if len(resp.Brokers) != ClusterSize || resp.ControllerID < 0 {
+		return fmt.Errorf("%d brokers are live, and the controller is %d", len(resp.Brokers), resp.ControllerID)
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.Leader < 0 || len(p.ISR) < len(p.Replicas) {
+				return fmt.Errorf("%s-%d has leader %d and ISR %v", *t.Topic, p.Partition, p.Leader, p.ISR)
+			}
+		}
+	}
+	return nil
+}
+
+// Controller returns the id of the active controller. The cluster must be healed.
+func (c *Cluster) Controller() (id int32, err error) {
+	_, err = c.Brokers[0].Ready(time.Now(), func(conn *raw.Conn) (err error) {
+		if c.Keeper == nil {
+			id, err = conn.QuorumLeader()
+		} else if resp, e := conn.Metadata(); e == nil {
+			id = resp.ControllerID
+		}
+		if err == nil && id < 1 {
+			err = errors.New("there is no controller")
+		}
+		return err
+	})
+	return id, err
+}
+
+// Remove ends all processes and deletes their directories.
+func (c *Cluster) Remove() (err error) {
+	for _, b := range c.Brokers {
+		err = errors.Join(err, b.Remove())
+	}
+	if c.Keeper != nil {
+		err = errors.Join(err, c.Keeper.Remove())
+	}
+	return err
+}

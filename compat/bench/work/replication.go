@@ -1,0 +1,173 @@
+package work
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"golang.org/x/sys/unix"
+
+	"gregor/compat/bench/raw"
+	"gregor/compat/bench/stats"
+	"gregor/compat/bench/target"
+)
+
+// warmUps is how many times Env.Warm a cluster is loaded before it is measured. Three JVMs share the processors while
+// they compile.
+const warmUps = 10
+
+// boundedTopic keeps the 18 replicas of a topic under full load at about 4 GB together.
+func boundedTopic() map[string]string {
+	return map[string]string{"segment.bytes": "67108864", "retention.bytes": "134217728", "file.delete.delay.ms": "100"}
+}
+
+// roles returns the ids of the brokers of a healed cluster, with the controller last.
+func (e *Env) roles() ([]int32, error) {
+	controller, err := e.Cluster.Controller()
+	return rotated(controller + 1), err
+}
+
+// rotated returns the ids of all brokers, starting at first and wrapping around.
+func rotated(first int32) (ids []int32) {
+	for i := range int32(target.ClusterSize) {
+		ids = append(ids, (first-1+i)%target.ClusterSize+1)
+	}
+	return ids
+}
+
+// createReplicated creates a topic with min.insync.replicas=2 and waits until all brokers know its leaders.
+func (e *Env) createReplicated(name string, replicas [][]int32, configs map[string]string) error {
+	all := map[string]string{"min.insync.replicas": "2"}
+	maps.Copy(all, configs)
+	if err := e.onController(func(c *raw.Conn) error { return c.CreateAssigned(name, replicas, all) }); err != nil {
+		return err
+	}
+	for _, b := range e.Cluster.Brokers {
+		_, err := b.Ready(time.Now(), func(c *raw.Conn) error {
+			_, err := c.Partitions(name)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return e.Cluster.Heal()
+}
+
+func (e *Env) onController(f func(*raw.Conn) error) error {
+	id, err := e.Cluster.Controller()
+	if err != nil {
+		return err
+	}
+	return e.Cluster.Broker(id).Do(f)
+}
+
+// withReplicatedTopic runs f with a fresh topic of which each broker leads two partitions, and then deletes it.
+func (e *Env) withReplicatedTopic(name string, configs map[string]string, f func() error) error {
+	var replicas [][]int32
+	for n := range int32(producePartitions) {
+		replicas = append(replicas, rotated(n+1))
+	}
+	if err := e.createReplicated(name, replicas, configs); err != nil {
+		return err
+	}
+	return errors.Join(f(), e.onController(func(c *raw.Conn) error { return c.DeleteTopic(name) }))
+}
+
+// replicationProduce is produce-1k on three replicas, and the memory of the brokers right after it.
+func replicationProduce(e *Env) (v Values, err error) {
+	warm := *e
+	warm.Warm, warm.Window, warm.Perf = 0, warmUps*e.Warm, ""
+	if !e.Quick {
+		name := e.topic() + "-warm"
+		err := e.withReplicatedTopic(name, boundedTopic(), func() error {
+			_, err := warm.saturate(name, ackRecord)
+			return err
+		})
+		if err = errors.Join(err, target.Settle(e.Dir)); err != nil {
+			return nil, err
+		}
+	}
+	e.Window *= 2
+	err = e.withReplicatedTopic(e.topic(), nil, func() error {
+		u, err := e.saturate(e.topic(), ackRecord)
+		if err != nil {
+			return err
+		}
+		v = throughput("replication-produce", u, ackRecord)
+		return e.clusterMemory(v)
+	})
+	return v, err
+}
+
+func (e *Env) clusterMemory(v Values) error {
+	for _, b := range e.Cluster.Brokers {
+		rss, err := target.RSS(b.PID())
+		if err != nil {
+			return err
+		}
+		v["replication-produce/rss"] += float64(rss) / 1e6
+	}
+	if e.Cluster.Keeper == nil {
+		return nil
+	}
+	rss, err := target.RSS(e.Cluster.Keeper.PID())
+	v["replication-produce/zookeeper-rss"] = float64(rss) / 1e6
+	return err
+}
+
+// replicationAck is the time from when a record is due to its acknowledgement. Unlike ack, it uses a client that
+// batches: Kafka handles one request of a connection at a time, and cannot replicate 2,000 of them in a second.
+func replicationAck(e *Env) (v Values, err error) {
+	e.Warm, e.Window = 3*e.Warm, 2*e.Window
+	err = e.withReplicatedTopic(e.topic(), nil, func() error {
+		client, err := e.newClient(e.topic(), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(1<<20))
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		start := time.Now().Add(startDelay)
+		watched := make(chan error, 1)
+		go func() { watched <- e.watch(start.Add(e.Warm), e.Window, int64(e.Window.Seconds()*ackRate)) }()
+		latency, err := e.paced(client, start)
+		if err = errors.Join(err, <-watched); err == nil {
+			v = quantiles("replication-ack", latency)
+		}
+		return err
+	})
+	return v, err
+}
+
+// paced produces ackRate records a second at fixed times, to the partitions in turn.
+func (e *Env) paced(client *kgo.Client, start time.Time) (*stats.Samples, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), e.Warm+e.Window+time.Minute)
+	defer cancel()
+	warm, count := int(e.Warm.Seconds()*ackRate), int(e.Window.Seconds()*ackRate)
+	latency, value := stats.NewSamples(count), make([]byte, ackRecord)
+	var failed error // like latency, used by the callbacks, which the client runs one at a time
+	var pending sync.WaitGroup
+	for i := range warm + count {
+		due := start.Add(time.Duration(i) * time.Second / ackRate)
+		for wait := time.Until(due); wait > 0; wait = time.Until(due) {
+			ts := unix.NsecToTimespec(int64(wait)) // the runtime's timers are good for a millisecond only
+			_ = unix.Nanosleep(&ts, nil)
+		}
+		pending.Add(1)
+		client.Produce(ctx, &kgo.Record{Value: value, Partition: int32(i % producePartitions)}, func(_ *kgo.Record, err error) {
+			defer pending.Done()
+			if err != nil {
+				failed = fmt.Errorf("record %d: %w", i, err)
+			} else if i >= warm {
+				latency.Add(time.Since(due))
+			}
+		})
+	}
+	stop := context.AfterFunc(ctx, client.Close) // an idempotent producer never gives up a batch by itself
+	defer stop()
+	pending.Wait()
+	return latency, failed
+}
