@@ -60,8 +60,9 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.serveRecords(txns, diskAlarm)
 	b.serveDiscovery(admin, levels, telemetry)
 	health := b.watchBrokers()
-	member := b.serveCluster(ctx, events, admin, follower, levels, health)
-	testhook.Visit(ctx, &levels, &telemetry, &admin, &follower, &consumerGroups, &txns, &member)
+	member, fence := b.serveCluster(ctx, events, admin, follower, levels, health)
+	fetchers := b.startFetchers(fence, diskAlarm)
+	testhook.Visit(ctx, &levels, &telemetry, &admin, &follower, &consumerGroups, &txns, &member, &fetchers)
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
 		return err

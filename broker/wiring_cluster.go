@@ -43,12 +43,12 @@ func (b *Broker) watchBrokers() *liveness.Monitor {
 func (b *Broker) serveCluster(
 	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configs.Follower,
 	levels *features.Levels, health *liveness.Monitor,
-) *membership.Member {
+) (*membership.Member, *control.Fence) {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test)
 	session, shared := b.tree.(zookeeper.Tree)
 	if !shared && !test.Controlled {
-		return nil
+		return nil, nil
 	}
 	fence := control.NewFence(b.control, b.cluster)
 	active := activecontroller.New(activecontroller.Config{
@@ -69,7 +69,7 @@ func (b *Broker) serveCluster(
 	b.startISRChanges(active, fence, health)
 	testhook.Visit(ctx, &fence, &active, &events)
 	if !shared {
-		return nil
+		return nil, nil
 	}
 	admin.SetAnnouncer(active)
 	member := membership.New(membership.Config{
@@ -95,7 +95,7 @@ func (b *Broker) serveCluster(
 	})
 	follower.Topics = configs.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
 	b.stops = append(b.stops, member.Leave)
-	return member
+	return member, fence
 }
 
 // joinCluster registers the broker. Clients that connect meanwhile wait, because a broker that is about to become the

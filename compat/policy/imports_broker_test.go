@@ -67,6 +67,10 @@ func internalImports() map[string]internalRow {
 			"broker/config broker/controller broker/meta log log/logdir",
 		},
 		"topiclock": {"", ""},
+		"follower": {
+			"cluster isr loglimit replica throttle",
+			"broker/config broker/peers log log/batch log/logdir",
+		},
 
 		// Replication.
 		"isr":       {"", ""},

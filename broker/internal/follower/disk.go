@@ -1,0 +1,125 @@
+package follower
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"time"
+)
+
+// jobsPerDisk bounds the truncations and changes of log starts that one fetcher runs at a time in a log directory.
+const jobsPerDisk = 8
+
+// awaitDisk pauses a partition until diskDone is called. The next fetch does not wait for a disk that was slow last
+// time, or that disk would set the pace for all others.
+func (f *fetcher) awaitDisk(p *partition) {
+	f.pause(p)
+	p.waitsSince = time.Now()
+	if p.slowDisk {
+		f.late[p] = struct{}{}
+	} else {
+		f.awaited[p] = struct{}{}
+	}
+}
+
+func (f *fetcher) diskDone(ctx context.Context, p *partition, err error) {
+	switch {
+	case p.dropped:
+	case err != nil:
+		p.agrees = false
+		f.fail(p, err)
+	default:
+		p.slowDisk = time.Since(p.waitsSince) > diskPatience
+		f.resume(ctx, p)
+	}
+}
+
+// inBackground runs a job that syncs files, and posts its result as an event.
+func (f *fetcher) inBackground(ctx context.Context, p *partition, kind eventKind, job func() error) {
+	disk := filepath.Dir(p.Log.Dir())
+	if f.diskSlots[disk] == nil {
+		f.diskSlots[disk] = make(chan struct{}, jobsPerDisk)
+	}
+	slots := f.diskSlots[disk]
+	f.goroutines.Go(func() {
+		select {
+		case slots <- struct{}{}:
+			f.inbox.post(event{kind: kind, partition: p, err: job()})
+			<-slots
+		case <-ctx.Done():
+		}
+	})
+}
+
+// truncate cuts the log so that it ends at offset or before, and then resumes the partition.
+func (f *fetcher) truncate(ctx context.Context, p *partition, offset int64) {
+	p.confirmed = false
+	f.awaitDisk(p)
+	mustChange := !p.agrees // or the same question would get the same response for ever
+	f.inBackground(ctx, p, truncated, func() error {
+		end, high, epoch := p.Log.EndOffset(), p.Log.HighWatermark(), p.lastEpoch()
+		if err := f.Dirs.Truncate(p.ID(), p.follower, offset); err != nil {
+			return fmt.Errorf("truncating to offset %d: %w", offset, err)
+		}
+		if p.Log.EndOffset() < end {
+			f.noteTruncation(p, end, high)
+		} else if mustChange && p.lastEpoch() == epoch {
+			return fmt.Errorf("the leader reports a divergence after offset %d, where the log ends", offset)
+		}
+		return nil
+	})
+}
+
+// startOver replaces a log that ends before offset with an empty one that starts there, and then resumes the partition.
+func (f *fetcher) startOver(ctx context.Context, p *partition, offset int64) {
+	p.confirmed = false
+	f.awaitDisk(p)
+	f.inBackground(ctx, p, truncated, func() error {
+		start, end := p.Log.StartOffset(), p.Log.EndOffset()
+		if err := f.Dirs.StartOver(p.ID(), p.follower, offset); err != nil {
+			return fmt.Errorf("starting the log again at offset %d: %w", offset, err)
+		}
+		if start < end { // not a new replica
+			f.truncations.Add(1)
+			f.logger.Info("discarded a replica that ended before the leader's log starts", "partition", p.ID(),
+				"end", end, "leader_start", offset)
+		}
+		return nil
+	})
+}
+
+// noteTruncation reports a truncation, given the end and the high watermark before it.
+func (f *fetcher) noteTruncation(p *partition, end, high int64) {
+	f.truncations.Add(1)
+	logger := f.logger.With("partition", p.ID(), "leader_epoch", p.epoch, "from", end, "to", p.Log.EndOffset())
+	if p.Log.EndOffset() < high {
+		logger.Warn("truncated committed records that the leader does not have; it was elected from outside the ISR, "+
+			"or has lost data", "high_watermark", high)
+	} else {
+		logger.Info("truncated uncommitted records that the leader does not have")
+	}
+}
+
+// followStart raises the log start towards the leader's, while the partition goes on fetching.
+func (f *fetcher) followStart(ctx context.Context, p *partition) {
+	start := min(p.leaderStart, p.Log.HighWatermark())
+	if p.movingStart || !p.confirmed || start <= p.Log.StartOffset() {
+		return
+	}
+	p.movingStart = true
+	f.movingStarts++
+	f.inBackground(ctx, p, startMoved, func() error { return f.Dirs.FollowStart(p.ID(), p.follower, start) })
+}
+
+// startMoved tells the leader of the new log start, for which a DeleteRecords may be waiting.
+func (f *fetcher) startMoved(ctx context.Context, p *partition, err error) {
+	p.movingStart = false
+	f.movingStarts--
+	switch {
+	case !f.session.has(p): // it reads the log start, or tries again, when it is resumed
+	case err != nil:
+		f.fail(p, fmt.Errorf("moving the log start to offset %d: %w", p.leaderStart, err))
+	default:
+		f.resume(ctx, p)
+	}
+}

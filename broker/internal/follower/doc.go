@@ -1,0 +1,33 @@
+// Package follower copies the partitions that this broker follows from their leaders, as Kafka's replica fetchers do.
+// The leader may be a gregor or an Apache Kafka.
+//
+// A Manager observes the replica.Manager and keeps up to num.replica.fetchers fetchers per leader. A fetcher has one
+// connection with one fetch session. In each round it sends a Fetch, appends the records of all partitions, and waits
+// for their sync.
+//
+// # Guarantees
+//
+//   - The leader takes a fetch offset as the acknowledgement of everything below it, so the offset is never above
+//     Log.DurableEnd.
+//   - A high watermark is only taken from a response that confirms that the log agrees with the leader's.
+//   - A response cannot change a log after its leader epoch has ended, because every write goes through the
+//     log.Follower of that epoch.
+//   - No error stops another partition, or stops a partition for good. It leaves the session and returns after a
+//     backoff, which grows from 10 ms to replica.fetch.backoff.ms.
+//   - A partition whose sync or truncation takes more than 100 ms leaves the session until that is done.
+//   - A partition never waits for a fetch that the leader has parked. The fetcher asks for a shorter wait when it knows
+//     that a partition will return, and closes the connection when a new one is added.
+//
+// # Locks
+//
+// Outermost first; neither is held over I/O:
+//   - Manager.mu: which fetcher has which partition
+//   - inbox.mu: the events for one fetcher
+//
+// Everything else belongs to the goroutine of one fetcher.
+//
+// # Goroutines
+//
+// Each fetcher has one, which ends with its last partition. Truncations and changes of the log start sync files, so
+// each gets a goroutine of its own. Manager.Stop waits for all of them.
+package follower

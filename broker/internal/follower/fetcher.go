@@ -1,0 +1,270 @@
+package follower
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/peers"
+)
+
+const (
+	// diskPatience is how long a fetcher waits for the disk of some partitions before it goes on with the others.
+	diskPatience = 100 * time.Millisecond
+	// diskPoll is the longest that a leader may park a fetch while the fetcher expects news from a disk.
+	diskPoll = 10 * time.Millisecond
+	// connectTimeout ends an attempt before TCP's own retries are so far apart that they delay a recovery.
+	connectTimeout = 5 * time.Second
+)
+
+var errNoAddress = errors.New("the controller has not announced its address")
+
+// set is a set of partitions.
+type set map[*partition]struct{}
+
+// fetcher copies some partitions from one leader. Each of them is either in the session, or in exactly one of awaited,
+// late and delayed.
+type fetcher struct {
+	*shared
+	id          fetcherID
+	logger      *slog.Logger
+	inbox       inbox
+	unreachable atomic.Bool
+
+	// The rest belongs to the goroutine of run.
+	conn        *peers.Conn // nil while there is none
+	reconnect   backoff
+	session     session
+	buffer      buffer
+	events      []event         // the last that were taken
+	interrupted context.Context // ends when a partition is added
+	rounds      int64
+	// hurry says that the next fetch must not be parked, because a partition has not heard from the leader yet.
+	hurry bool
+
+	awaited set // wait for their disk, and the next fetch waits for them
+	late    set // wait for a disk that has been slow
+	delayed set // wait for their time, the earliest of which is not before nextDue
+	nextDue time.Time
+
+	// Subsets of the session.
+	unverified set // not known to agree with the leader's log
+	limited    set // held back when the throttle is exceeded
+
+	movingStarts int
+	diskSlots    map[string]chan struct{} // by log directory
+
+	connectionLog, partitionLog loglimit.Limiter
+}
+
+func newFetcher(s *shared, id fetcherID) *fetcher {
+	return &fetcher{
+		shared:     s,
+		id:         id,
+		logger:     s.Logger.With("leader", id.leader),
+		inbox:      inbox{ready: make(chan struct{}, 1)},
+		session:    session{wanted: set{}},
+		awaited:    set{},
+		late:       set{},
+		delayed:    set{},
+		unverified: set{},
+		limited:    set{},
+		diskSlots:  map[string]chan struct{}{},
+	}
+}
+
+func (f *fetcher) conf() *config.Replication { return &f.Settings().Replication }
+
+func (f *fetcher) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		f.handleEvents(ctx)
+		f.awaitDisks(ctx)
+		now := time.Now()
+		f.resumeDue(ctx, now)
+		f.applyThrottle(now)
+		f.buffer.trim(now)
+		if len(f.session.wanted) == 0 {
+			f.idle(ctx, now)
+		} else if err := f.round(ctx); err != nil {
+			f.connectionFailed(ctx, err)
+		}
+	}
+	f.disconnect()
+	f.handleEvents(ctx) // removes the last partitions, and with them their watches
+}
+
+func (f *fetcher) handleEvents(ctx context.Context) {
+	f.events, f.interrupted = f.inbox.take(f.events)
+	for _, e := range f.events {
+		switch p := e.partition; e.kind {
+		case added:
+			f.reconnect.delay = 0 // the leader may have just returned
+			f.resume(ctx, p)
+		case removed:
+			f.drop(p)
+		case woken:
+			if p.watching { // a log may also wake a waiter that has stopped waiting
+				f.diskDone(ctx, p, nil)
+			}
+		case truncated:
+			f.diskDone(ctx, p, e.err)
+		case startMoved:
+			f.startMoved(ctx, p, e.err)
+		}
+	}
+}
+
+// awaitDisks waits until the awaited partitions can be fetched again, so that one request acknowledges them all.
+func (f *fetcher) awaitDisks(ctx context.Context) {
+	if len(f.awaited) == 0 {
+		return
+	}
+	patience := time.NewTimer(diskPatience)
+	defer patience.Stop()
+	for len(f.awaited) > 0 {
+		select {
+		case <-f.inbox.ready:
+			f.handleEvents(ctx)
+		case <-patience.C:
+			for p := range f.awaited {
+				f.late[p] = struct{}{}
+			}
+			clear(f.awaited)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// idle waits until there may be something to fetch again.
+func (f *fetcher) idle(ctx context.Context, now time.Time) {
+	wait := keepLargeBuffer
+	if len(f.delayed) > 0 {
+		wait = min(wait, f.nextDue.Sub(now))
+	}
+	select {
+	case <-f.inbox.ready:
+	case <-time.After(wait):
+	case <-ctx.Done():
+	}
+}
+
+// round takes the next step with the leader. An error concerns the whole connection.
+func (f *fetcher) round(ctx context.Context) error {
+	if f.conn == nil {
+		return f.connect(ctx) // may take long, so the partitions are looked at again before they are fetched
+	}
+	req := kmsg.NewPtrFetchRequest()
+	version, err := f.conn.Version(req)
+	if err != nil {
+		return err
+	}
+	if version < divergingEpochVersion && len(f.unverified) > 0 {
+		return f.verifyEpochs(ctx)
+	}
+	f.session.fill(req, version, f.conf().FetchMaxBytes)
+	f.describe(req)
+	abandon := f.interrupted
+	if time.Duration(req.MaxWaitMillis)*time.Millisecond <= diskPoll {
+		abandon = context.Background()
+	}
+	kresp, err := f.conn.Poll(ctx, abandon, req, &f.buffer.bytes)
+	if err != nil && abandon.Err() != nil {
+		f.disconnect()
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	resp := kresp.(*kmsg.FetchResponse)
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		f.session.restart()
+		if req.SessionEpoch == 0 {
+			return fmt.Errorf("the leader rejects Fetch %d: %w", req.Version, err)
+		}
+		return nil // the leader has lost the session
+	}
+	f.connectionWorks()
+	f.session.advance(resp.SessionID)
+	f.hurry = false
+	return f.handleResponse(ctx, resp)
+}
+
+// describe sets the fields of a request that concern all partitions.
+func (f *fetcher) describe(req *kmsg.FetchRequest) {
+	conf := f.conf()
+	req.ReplicaID = f.NodeID
+	if req.Version >= replicaStateVersion { // kmsg would also write it at older versions, which Kafka rejects
+		req.ReplicaState.ID, req.ReplicaState.Epoch = f.NodeID, f.BrokerEpoch()
+	}
+	req.MinBytes, req.MaxBytes = conf.FetchMinBytes, conf.FetchResponseMaxBytes
+
+	wait := conf.FetchWaitMax
+	if len(f.delayed) > 0 {
+		wait = min(wait, time.Until(f.nextDue)+time.Millisecond)
+	}
+	if len(f.awaited)+len(f.late)+f.movingStarts > 0 {
+		wait = min(wait, diskPoll)
+	}
+	if !f.hurry {
+		req.MaxWaitMillis = int32(max(wait, 0).Milliseconds())
+	}
+}
+
+func (f *fetcher) connect(ctx context.Context) (err error) {
+	brokers := f.Cluster.Snapshot()
+	i, live := brokers.Find(f.id.leader)
+	if !live {
+		return errNoAddress
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	f.conn, err = f.Dialer.Dial(ctx, brokers.Brokers[i].Node.Endpoints)
+	return err
+}
+
+// disconnect also gives up the session, because a response that has changed it may be lost.
+func (f *fetcher) disconnect() {
+	if f.conn != nil {
+		_ = f.conn.Close() // nothing of it is needed any more
+		f.conn = nil
+	}
+	f.session.restart()
+	f.hurry = true
+}
+
+// connectionFailed waits for the next attempt, which a new partition brings forward.
+func (f *fetcher) connectionFailed(ctx context.Context, err error) {
+	f.disconnect()
+	f.unreachable.Store(true)
+	now := time.Now()
+	wait := f.reconnect.next(now, f.conf().FetchBackoff)
+	if f.reconnect.persistent(now) && ctx.Err() == nil && f.connectionLog.Allow() {
+		f.logger.Warn("cannot fetch from the leader, retrying; check that it runs and that its inter-broker listener "+
+			"can be reached from here", "partitions", len(f.session.wanted), "error", err)
+	}
+	select {
+	case <-time.After(wait):
+	case <-f.interrupted.Done():
+	case <-ctx.Done():
+	}
+}
+
+func (f *fetcher) connectionWorks() {
+	if !f.unreachable.Load() {
+		return
+	}
+	if f.reconnect.persistent(time.Now()) {
+		f.logger.Info("fetching from the leader again")
+	}
+	f.reconnect = backoff{}
+	f.unreachable.Store(false)
+}

@@ -1,0 +1,65 @@
+package follower
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// interruptDelay is how long a fetch may still take after a partition was added. A busy leader responds within that
+// time, which saves a new connection, and the partitions of one LeaderAndIsr share one interruption.
+const interruptDelay = 2 * time.Millisecond
+
+type eventKind int8
+
+const (
+	added eventKind = iota
+	removed
+	woken      // by its log, usually after a sync
+	truncated  // or started over
+	startMoved // the log start has followed the leader's
+)
+
+// event is what another goroutine has to tell a fetcher about one of its partitions.
+type event struct {
+	kind      eventKind
+	partition *partition
+	err       error
+}
+
+// inbox passes events to a fetcher in order, and never blocks the sender.
+type inbox struct {
+	ready chan struct{} // has a token if there may be events
+
+	mu          sync.Mutex
+	events      []event
+	interrupted context.Context
+	interrupt   context.CancelFunc // nil once a call is scheduled
+}
+
+func (in *inbox) post(e event) {
+	in.mu.Lock()
+	in.events = append(in.events, e)
+	if e.kind == added && in.interrupt != nil {
+		time.AfterFunc(interruptDelay, in.interrupt)
+		in.interrupt = nil
+	}
+	in.mu.Unlock()
+	select {
+	case in.ready <- struct{}{}:
+	default:
+	}
+}
+
+// take returns the events, and a context that ends shortly after the next partition is added. It keeps the memory of
+// spare for later events.
+func (in *inbox) take(spare []event) (events []event, interrupted context.Context) {
+	clear(spare)
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.interrupt == nil {
+		in.interrupted, in.interrupt = context.WithCancel(context.Background())
+	}
+	events, in.events = in.events, spare[:0]
+	return events, in.interrupted
+}

@@ -1,0 +1,31 @@
+package broker
+
+import (
+	"fmt"
+
+	"gregor/broker/internal/control"
+	"gregor/broker/internal/follower"
+	"gregor/broker/internal/replica"
+	"gregor/broker/peers"
+)
+
+// startFetchers lets the replicas on this broker follow their leaders. It returns nil for a broker without ZooKeeper.
+func (b *Broker) startFetchers(fence *control.Fence, diskAlarm *replica.DiskAlarm) *follower.Manager {
+	if !b.usesZooKeeper() {
+		return nil
+	}
+	clientID := fmt.Sprintf("broker-%d-fetcher", b.nodeID)
+	fetchers := follower.New(follower.Config{
+		NodeID:      b.nodeID,
+		BrokerEpoch: fence.BrokerEpoch,
+		Cluster:     b.cluster,
+		Dialer:      peers.Dialer{Listener: b.conf.InterBrokerListener, ClientID: clientID},
+		Dirs:        b.dir,
+		DiskAlarm:   diskAlarm,
+		Settings:    b.settings.Current,
+		Logger:      b.logger,
+	})
+	b.replicas.Observe(fetchers.Observer())
+	b.stops = append(b.stops, fetchers.Stop)
+	return fetchers
+}
