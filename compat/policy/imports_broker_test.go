@@ -29,14 +29,15 @@ func internalImports() map[string]internalRow {
 	return map[string]internalRow{
 		// Requests about records.
 		"produce": {
-			"api conversion kafkaerr replica transactions",
+			"api conversion kafkaerr leaderhint replica transactions",
 			"broker/config broker/txn log log/batch log/producer wire",
 		},
 		"fetch": {
-			"api conversion kafkaerr replica syncbarrier",
+			"api cluster conversion isr kafkaerr leaderhint listeners replica syncbarrier throttle",
 			"broker/config broker/fetchsession broker/quota log log/batch wire",
 		},
 		"logoffsets":  {"api kafkaerr replica syncbarrier", "broker/controller log log/logdir wire"},
+		"leaderhint":  {"listeners replica", "wire"},
 		"syncbarrier": {"api replica", "log wire"},
 		"conversion":  {"api", ""},
 
@@ -135,7 +136,7 @@ func internalImports() map[string]internalRow {
 		// Tests.
 		"brokertest": {
 			"cluster groups kafkatest membership replica settings testhook transactions treewatch zookeeper",
-			"broker broker/config broker/controller broker/meta log/vfs log/vfs/faultfs",
+			"broker broker/config broker/controller broker/meta log/batch log/vfs log/vfs/faultfs wire",
 		},
 		"kafkatest": {"", "broker/peers broker/quota broker/twophase log/batch"},
 		"testhook":  {"", ""},
