@@ -105,8 +105,9 @@ func New(c Config) (*Broker, error) {
 	b.conversions = conversion.NewCounter(b.logger)
 	b.monitor = b.newMonitor(c.Version)
 
-	if n := conf.Defaults.MinInsyncReplicas; n > 1 {
-		b.logger.Warn("acks=all will be refused: a partition has one replica", "min.insync.replicas", n)
+	if n := conf.Defaults.MinInsyncReplicas; n > 1 && conf.ZooKeeper.Connect == "" {
+		b.logger.Warn("acks=all waits for one replica only: more need a cluster, see zookeeper.connect",
+			"min.insync.replicas", n)
 	}
 	for _, n := range report.Grouped() {
 		b.logger.Warn("setting without effect", "key", n.Key, "from", n.Origin, "what", n.Text)

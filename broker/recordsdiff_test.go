@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )
@@ -26,23 +25,11 @@ func TestRecordRecords(t *testing.T) { writeDown(t, "records", playRecords) }
 
 // recordsDeviate reports whether a response differs from Kafka's on purpose.
 func recordsDeviate(_, step string) bool {
-	if strings.HasSuffix(step, "good to replicated") {
-		return true // Kafka lowers min.insync.replicas to the number of replicas; see TestMinISRReportsLogStart
-	}
 	if strings.HasSuffix(step, "timestamp -3") {
 		return true // Kafka returns the offset of a deleted record, below the log start
 	}
 	// The log start is sent with this INVALID_RECORD too. Kafka rejects the request before it looks for the log.
 	return strings.HasSuffix(step, "two batches to plain")
-}
-
-func TestMinISRReportsLogStart(t *testing.T) {
-	c := brokertest.Start(t, t.TempDir(), "min.insync.replicas", "2").Dial()
-	c.AutoCreate("a")
-	got := c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{}))
-	if got.ErrorCode != kerr.NotEnoughReplicas.Code || got.LogStartOffset != 0 {
-		t.Errorf("error %d, log start %d", got.ErrorCode, got.LogStartOffset)
-	}
 }
 
 type recordsPlay struct {

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/fetch"
 	"gregor/broker/internal/groups"
+	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/logdirs"
 	"gregor/broker/internal/logoffsets"
@@ -196,15 +197,24 @@ func (b *Broker) startCoordinators(
 
 func (b *Broker) serveRecords(txns *transactions.Coordinator, diskAlarm *replica.DiskAlarm) {
 	catalog := b.replicas.Catalog()
+	brokers := leaderhint.Brokers{Self: b.nodeID, Node: b.listeners.Node}
 	b.router.Add(produce.New(produce.Config{
 		Catalog:      catalog,
+		Brokers:      brokers,
 		Transactions: txns,
 		Conversions:  b.conversions,
 		CountTraffic: b.monitor != nil,
 		DiskAlarm:    diskAlarm,
 		Now:          b.now,
 	}).Routes()...)
-	b.router.Add(fetch.New(catalog, b.quotas, b.conversions, b.conf).Routes()...)
+	b.router.Add(fetch.New(fetch.Config{
+		Catalog:     catalog,
+		Cluster:     b.cluster,
+		Brokers:     brokers,
+		Quotas:      b.quotas,
+		Conversions: b.conversions,
+		Settings:    b.settings.Current,
+	}).Routes()...)
 	b.router.Add(logoffsets.New(catalog, b.dir, b.maintenance.CheckRetention, b.logger).Routes()...)
 }
 

@@ -43,6 +43,13 @@ func (c *Context) SessionID() int32 {
 	return c.session.id
 }
 
+// Told returns the high watermark and the log start offset that the client was last sent for the i-th partition, or
+// -1 for what it was not sent in this session.
+func (c *Context) Told(i int) (highWatermark, logStart int64) {
+	e := c.partitions().at(i)
+	return e.highWatermark, e.logStart
+}
+
 // Include says if the i-th partition belongs in the answer, and remembers that the client was told. It is called at most once for each
 // partition, when the answer is made: all partitions of a full fetch are answered, of an incremental one those with news.
 func (c *Context) Include(i int, a Answer) bool {

@@ -32,6 +32,8 @@ type Route struct {
 	Key        kmsg.Key
 	MaxVersion int16
 	Handle     Handler
+	// Exempt, which may be nil, reports whether a request is free of the request quota.
+	Exempt func(Request) bool
 }
 
 // Router dispatches requests by API key and applies the request and produce quotas. The ApiVersions response and the
@@ -70,16 +72,16 @@ func (r *Router) Supports(key int16) (minVersion, maxVersion int16, ok bool) {
 
 // Handle implements wire.Handler.
 func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
-	handle := r.route(parsed.Key).Handle
-	if handle == nil {
+	route := r.route(parsed.Key)
+	if route.Handle == nil {
 		return wire.Reply{Close: "no handler for this key"}
 	}
 	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}
 	var began time.Time
-	if r.quotas.Any(quota.Request) {
+	if r.quotas.Any(quota.Request) && (route.Exempt == nil || !route.Exempt(req)) {
 		began = time.Now()
 	}
-	return r.throttle(req, handle(ctx, req), began)
+	return r.throttle(req, route.Handle(ctx, req), began)
 }
 
 func (r *Router) route(key int16) Route {

@@ -4,10 +4,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/broker/fetchsession"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/syncbarrier"
 	"gregor/broker/quota"
 	"gregor/log"
@@ -19,6 +18,10 @@ type fetch struct {
 	handler  *Handler
 	session  *fetchsession.Context
 	parts    []partitionFetch
+	followed []followerState // by index of parts; nil until one of them is read for a follower
+	sender   sender
+	conn     *wire.ConnInfo
+	rack     string // of a consumer that may be sent to a follower
 	wake     func()
 	user     string
 	client   conversion.Client
@@ -27,9 +30,10 @@ type fetch struct {
 	minBytes int
 	maxBytes int
 	barrier  *syncbarrier.Barrier // not nil while the first read waits for syncs
-	limit    log.ReadLimit
+	limit    log.ReadLimit        // for consumers
+	metered  bool                 // client quotas apply
 
-	// urgent ends the wait: a partition has an error, a diverging epoch, or all that it can return at once.
+	// urgent ends the wait: a partition has an error, news other than records, or all that it can return at once.
 	urgent    bool
 	bytesRead int // by the last read
 	bytesOver int // available, but beyond the limits of the response
@@ -42,52 +46,53 @@ func (f *fetch) read() {
 	for i := range f.parts {
 		p := &f.parts[i]
 		if p.partition != nil {
-			f.readPart(p)
+			f.readPart(i)
 		}
 		f.bytesRead += p.size()
-		if p.errorCode != 0 || p.diverging || p.size() >= int(p.MaxBytes) || p.inOlderSegment() {
+		if p.errorCode != 0 || p.diverging || p.redirected || p.size() >= int(p.MaxBytes) || p.inOlderSegment() {
 			f.urgent = true
 		}
 	}
 }
 
-func (f *fetch) readPart(p *partitionFetch) {
-	p.errorCode, p.diverging = 0, false
-	if err := p.partition.CheckLeader(); err != nil {
-		p.fail(err)
-		return
-	}
-	if err := p.partition.CheckEpoch(p.CurrentLeaderEpoch); err != nil {
-		p.fail(err)
-		return
-	}
-	if err := p.partition.CheckOpen(p.partition.Topic.Config().Readable, "gregor.read.enabled"); err != nil {
-		p.fail(err)
-		return
-	}
-	l := p.partition.Log
-	if p.LastFetchedEpoch >= 0 && f.diverges(p, l) {
-		return
-	}
-	// This is read before the slice, so that a watch from this offset misses no record.
-	p.readable = l.HighWatermark()
-	if f.limit == log.ToLastStable {
-		p.readable = l.LastStable()
-	}
-	slice, err := f.slice(p, l)
-	if failed := l.Err(); err == nil && failed != nil {
-		f.urgent = true // a log whose disk has failed gets no more records
-		if slice.Size == 0 && p.converted == nil {
-			err = failed
-		}
+func (f *fetch) readPart(i int) {
+	p := &f.parts[i]
+	p.errorCode, p.diverging, p.redirected = 0, false, false
+	p.leadership, p.limit = p.partition.Leadership(), f.limit
+	var err error
+	if f.sender.follows(p.leadership) {
+		p.limit = log.ToLogEnd
+		err = f.readForFollower(i)
+	} else {
+		err = f.readForConsumer(p)
 	}
 	if err != nil {
+		p.release()
 		p.fail(f.readError(p, err))
-		return
 	}
-	// The watermarks are read after the slice, so that they are never below its end.
+}
+
+// readRecords reads at most maxBytes of a partition, up to p.limit.
+func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
+	l := p.partition.Log
+	// This is read before the slice, so that a watch from this offset misses no record.
+	switch p.limit {
+	case log.ToLogEnd:
+		p.readable = l.EndOffset()
+	case log.ToLastStable:
+		p.readable = l.LastStable()
+	default:
+		p.readable = l.HighWatermark()
+	}
+	slice, err := f.slice(p, l, max(min(f.maxBytes-f.bytesRead, maxBytes), 0))
 	p.slice = slice
-	p.highWatermark, p.lastStable, p.logStart = l.HighWatermark(), l.LastStable(), l.StartOffset()
+	if failed := l.Err(); err == nil && failed != nil {
+		f.urgent = true // a log whose disk has failed gets no more records
+		if p.size() == 0 {
+			return failed
+		}
+	}
+	return err
 }
 
 // readError reports the closed log of a deleted topic as an unknown topic.
@@ -98,36 +103,19 @@ func (f *fetch) readError(p *partitionFetch, err error) error {
 	return err
 }
 
-// slice reads within the remaining byte limit. Only the first partition with data may exceed it.
-func (f *fetch) slice(p *partitionFetch, l *log.Log) (log.Slice, error) {
-	left := max(min(f.maxBytes-f.bytesRead, int(p.MaxBytes)), 0)
-	if f.client.Version < 4 {
+// slice reads at most left bytes. Only the first partition with data may exceed that.
+func (f *fetch) slice(p *partitionFetch, l *log.Log, left int) (log.Slice, error) {
+	if f.client.Version < batchVersion {
 		return f.legacySlice(p, l, left)
 	}
 	first := f.bytesRead == 0
-	slice, err := l.Read(p.FetchOffset, left, f.limit, first)
+	slice, err := l.Read(p.FetchOffset, left, p.limit, first)
 	if err == nil && !first && slice.Size < slice.FirstBatch {
 		f.bytesOver += slice.Size
 		slice.Release()
 		slice = log.Slice{}
 	}
 	return slice, err
-}
-
-// diverges compares the client's last epoch with the log (KIP-595). A client that has records beyond the end of that
-// epoch must truncate.
-func (f *fetch) diverges(p *partitionFetch, l *log.Log) bool {
-	epoch, end, ok := l.EpochEnd(p.LastFetchedEpoch)
-	if !ok {
-		p.fail(kerr.OffsetOutOfRange)
-		return true
-	}
-	if epoch == p.LastFetchedEpoch && end >= p.FetchOffset {
-		return false
-	}
-	p.diverging, p.endEpoch, p.endOffset = true, epoch, end
-	p.highWatermark, p.lastStable, p.logStart = l.HighWatermark(), l.LastStable(), l.StartOffset()
-	return true
 }
 
 // satisfied reports whether the response can be sent without waiting.
@@ -143,22 +131,31 @@ func (f *fetch) finish() *response {
 		committed: f.limit == log.ToLastStable,
 		parts:     make([]*partitionFetch, 0, len(f.parts)),
 	}
+	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.conn}
 	for i := range f.parts {
 		p := &f.parts[i]
-		if body.committed {
+		if body.committed && !p.forFollower() {
 			f.findAborted(p)
+		}
+		if p.errorCode != 0 && f.client.Version >= leaderHintVersion {
+			p.leader, p.hinted = hints.For(p.partition, p.errorCode)
 		}
 		include := f.session.Include(i, fetchsession.Answer{
 			HighWatermark: p.highWatermark, LastStableOffset: p.lastStable, LogStartOffset: p.logStart,
-			Error: p.errorCode != 0, Records: p.size() > 0, Redirect: p.diverging,
+			Error: p.errorCode != 0, Records: p.size() > 0, Redirect: p.diverging || p.redirected,
 		})
-		if f.handler.countTraffic && p.size() > 0 {
+		switch {
+		case p.size() == 0:
+		case p.forFollower():
+			f.noteReplicated(p)
+		case f.handler.countTraffic:
 			p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.size()))
 		}
 		if include {
 			body.parts = append(body.parts, p)
 		}
 	}
+	body.leaders = hints.Nodes
 	f.session.End()
 	return body
 }
@@ -186,7 +183,7 @@ func (f *fetch) releaseAll() {
 
 // reply responds with the last read, or without records if they would exceed the client's quota.
 func (f *fetch) reply() wire.Reply {
-	if f.bytesRead > 0 && f.handler.quotas.Any(quota.Consume) {
+	if f.metered && f.bytesRead > 0 && f.handler.quotas.Any(quota.Consume) {
 		now, quotas := time.Now(), f.handler.quotas
 		if delay := quotas.Use(quota.Consume, f.user, f.client.ID, float64(f.bytesRead), now); delay > 0 {
 			quotas.Undo(quota.Consume, f.user, f.client.ID, float64(f.bytesRead), now)

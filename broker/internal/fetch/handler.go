@@ -12,33 +12,68 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/fetchsession"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/syncbarrier"
+	"gregor/broker/internal/throttle"
 	"gregor/broker/quota"
 	"gregor/log"
 	"gregor/wire"
 )
 
+// The first versions of Fetch with a feature.
+const (
+	batchVersion         = 4  // record batches, and with them the leader epochs that replication needs
+	rackVersion          = 11 // consumers may read from followers
+	leaderHintVersion    = 12
+	topicIDVersion       = 13
+	replicaStateVersion  = 15
+	endpointsVersion     = 16 // leader hints come with addresses
+	highWatermarkVersion = 18 // a follower says which high watermark it knows
+)
+
+// Config is what a Handler needs.
+type Config struct {
+	Catalog     *replica.Catalog
+	Cluster     *cluster.Cache
+	Brokers     leaderhint.Brokers
+	Quotas      *quota.Manager
+	Conversions *conversion.Counter
+	// Settings returns the settings in effect. Only leader.replication.throttled.rate is read again after New.
+	Settings func() *config.Server
+}
+
 // Handler serves Fetch requests.
 type Handler struct {
 	catalog      *replica.Catalog
+	cluster      *cluster.Cache
+	brokers      leaderhint.Brokers
 	quotas       *quota.Manager
 	conversions  *conversion.Counter
 	sessions     *fetchsession.Cache
-	maxBytes     int32 // fetch.max.bytes
+	throttle     *throttle.Throttle // of what is sent to followers
+	maxBytes     int32              // fetch.max.bytes
+	rackAware    bool
 	countTraffic bool
 	scratch      sync.Pool // of *scratch
 }
 
-// New returns a handler for the partitions of catalog. The settings that it uses do not change at run time.
-func New(catalog *replica.Catalog, quotas *quota.Manager, conversions *conversion.Counter, s *config.Server) *Handler {
+// New returns a Handler.
+func New(c Config) *Handler {
+	s := c.Settings()
+	rate := func() int64 { return c.Settings().Replication.LeaderThrottledRate }
 	return &Handler{
-		catalog:      catalog,
-		quotas:       quotas,
-		conversions:  conversions,
+		catalog:      c.Catalog,
+		cluster:      c.Cluster,
+		brokers:      c.Brokers,
+		quotas:       c.Quotas,
+		conversions:  c.Conversions,
 		sessions:     fetchsession.New(int(s.FetchSessionSlots)),
+		throttle:     throttle.New(rate, int(s.Replication.QuotaWindows), s.Replication.QuotaWindow),
 		maxBytes:     s.FetchMaxBytes,
+		rackAware:    s.Replication.RackAwareFetch,
 		countTraffic: s.MetricsListener != "",
 		scratch:      sync.Pool{New: func() any { return new(scratch) }},
 	}
@@ -46,7 +81,8 @@ func New(catalog *replica.Catalog, quotas *quota.Manager, conversions *conversio
 
 // Routes returns the route of Fetch.
 func (h *Handler) Routes() []api.Route {
-	return []api.Route{{Key: kmsg.Fetch, MaxVersion: 18, Handle: h.handle}}
+	fromBroker := func(req api.Request) bool { return h.isBroker(senderOf(req.Body.(*kmsg.FetchRequest))) }
+	return []api.Route{{Key: kmsg.Fetch, MaxVersion: 18, Handle: h.handle, Exempt: fromBroker}}
 }
 
 // handle responds at once, or returns the fetch as a pending response.
@@ -79,15 +115,19 @@ func (h *Handler) handle(ctx context.Context, req api.Request) wire.Reply {
 
 // newFetch turns a request, with its session, into the partitions to read.
 func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error) {
-	now := time.Now()
-	session, err := h.sessions.Begin(r, false, now)
+	now, from := time.Now(), senderOf(r)
+	fromBroker := h.isBroker(from)
+	session, err := h.sessions.Begin(r, fromBroker, now)
 	if err != nil {
 		return nil, err
 	}
 	f := &fetch{
 		handler:  h,
 		session:  session,
+		sender:   from,
+		conn:     req.Conn,
 		wake:     req.Wake,
+		metered:  !fromBroker,
 		user:     req.Principal.Name,
 		client:   conversion.ClientOf(req),
 		deadline: now.Add(time.Duration(max(r.MaxWaitMillis, 0)) * time.Millisecond),
@@ -95,21 +135,26 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		limit:    log.ToHighWatermark,
 		parts:    make([]partitionFetch, session.Len()),
 	}
-	if h.quotas.Any(quota.Consume) {
+	if h.rackAware && r.Version >= rackVersion {
+		f.rack = r.Rack
+	}
+	if f.metered && h.quotas.Any(quota.Consume) {
 		f.maxBytes = int(min(float64(f.maxBytes), h.quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)))
 	}
 	f.minBytes = min(int(r.MinBytes), f.maxBytes)
 	if r.IsolationLevel == 1 {
 		f.limit = log.ToLastStable
 	}
+	var t *replica.Topic
 	for i := range f.parts {
 		p := &f.parts[i]
 		p.Partition = *session.Partition(i)
 		p.watch.fetch = f
-		var t *replica.Topic
-		if r.Version >= 13 {
+		switch {
+		case i > 0 && p.sameTopic(&f.parts[i-1]):
+		case r.Version >= topicIDVersion:
 			t = h.catalog.ByID(p.TopicID)
-		} else {
+		default:
 			t = h.catalog.ByName(p.Topic)
 		}
 		if t != nil {
@@ -123,7 +168,7 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 }
 
 func unknownTopic(version int16, t *replica.Topic) error {
-	if version >= 13 && t == nil {
+	if version >= topicIDVersion && t == nil {
 		return kerr.UnknownTopicID
 	}
 	return kerr.UnknownTopicOrPartition

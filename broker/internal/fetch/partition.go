@@ -1,8 +1,13 @@
 package fetch
 
 import (
+	"cmp"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/fetchsession"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 )
@@ -11,8 +16,16 @@ import (
 type partitionFetch struct {
 	// Partition is a copy, because the next request of the session may arrive before the response is encoded.
 	fetchsession.Partition
-	partition     *replica.Partition // nil if it does not exist
-	errorCode     int16
+	partition  *replica.Partition  // nil if it does not exist
+	leadership *replica.Leadership // under which it was read last
+	limit      log.ReadLimit       // of the last read
+	errorCode  int16
+	// hinted is set when the error comes with the current leader (KIP-951).
+	hinted bool
+	// redirected is set when the consumer is to read from the replica preferred instead (KIP-392).
+	redirected    bool
+	preferred     int32
+	leader        leaderhint.Leader
 	highWatermark int64
 	lastStable    int64
 	logStart      int64
@@ -35,6 +48,58 @@ type partitionFetch struct {
 func (p *partitionFetch) fail(err error) {
 	p.errorCode = kafkaerr.Code(err)
 	p.highWatermark, p.lastStable, p.logStart = -1, -1, -1
+}
+
+// forFollower reports whether the last read was for another replica of the partition.
+func (p *partitionFetch) forFollower() bool { return p.limit == log.ToLogEnd }
+
+// readWatermarks is called after the records are read, so that the watermarks are never below their end.
+func (p *partitionFetch) readWatermarks() {
+	l := p.partition.Log
+	// In this order each is at most the next, although they rise meanwhile.
+	p.logStart, p.lastStable, p.highWatermark = l.StartOffset(), l.LastStable(), l.HighWatermark()
+}
+
+// checkLeader returns why this broker cannot serve the partition as its leader. As in Kafka, one of several replicas
+// compares the epochs first, so that the client learns which of the two is behind.
+func (p *partitionFetch) checkLeader() error {
+	switch l := p.leadership; {
+	case !l.Replicated() || p.partition.Log == nil:
+		return cmp.Or(p.partition.CheckLeader(), p.checkEpoch())
+	case l.IsLeader:
+		return p.checkEpoch()
+	}
+	return cmp.Or(p.checkEpoch(), error(kerr.NotLeaderForPartition))
+}
+
+// checkEpoch compares the client's leader epoch with that of p.leadership rather than the latest, so that a read and a
+// follower's claim happen under the epoch that was checked.
+func (p *partitionFetch) checkEpoch() error {
+	switch {
+	case p.CurrentLeaderEpoch == replica.NoEpoch || p.CurrentLeaderEpoch == p.leadership.Epoch:
+		return nil
+	case p.CurrentLeaderEpoch < p.leadership.Epoch:
+		return kerr.FencedLeaderEpoch
+	}
+	return kerr.UnknownLeaderEpoch
+}
+
+// checkDivergence compares the client's last epoch with the log (KIP-595). A client that has records beyond the end of
+// that epoch is diverging, and must truncate.
+func (p *partitionFetch) checkDivergence() error {
+	if p.LastFetchedEpoch < 0 {
+		return nil
+	}
+	l := p.partition.Log
+	epoch, end, ok := l.EpochEnd(p.LastFetchedEpoch)
+	// Below the log start there is nothing left to agree on.
+	if !ok || p.FetchOffset < l.StartOffset() {
+		return kerr.OffsetOutOfRange
+	}
+	if epoch != p.LastFetchedEpoch || end < p.FetchOffset {
+		p.diverging, p.endEpoch, p.endOffset = true, epoch, end
+	}
+	return nil
 }
 
 func (p *partitionFetch) release() {

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/listeners"
 	"gregor/wire"
 )
 
@@ -17,6 +18,8 @@ type response struct {
 	committed bool
 	// parts are in response order. Consecutive partitions of a topic are grouped.
 	parts []*partitionFetch
+	// leaders are the brokers that the hints of parts name; v16+.
+	leaders []listeners.Node
 }
 
 // SetThrottle sets the throttle time of the response.
@@ -63,7 +66,11 @@ func (r *response) Encode(p *wire.Payload, version int16) {
 		e.topic(r.parts[i : i+n])
 		i += n
 	}
-	e.tags()
+	if version >= endpointsVersion && len(r.leaders) > 0 {
+		e.endpoints(r.leaders)
+	} else {
+		e.tags()
+	}
 }
 
 // encoder writes the parts of a FetchResponse at one version.
@@ -91,7 +98,7 @@ func (e *encoder) tags() {
 
 func (e *encoder) topic(parts []*partitionFetch) {
 	switch {
-	case e.version >= 13:
+	case e.version >= topicIDVersion:
 		e.p.Buf = append(e.p.Buf, parts[0].TopicID[:]...)
 	case e.flexible:
 		e.p.Buf = kbin.AppendCompactString(e.p.Buf, parts[0].Topic)
@@ -118,8 +125,12 @@ func (e *encoder) part(f *partitionFetch) {
 	if e.version >= 4 {
 		b = e.appendAborted(b, f)
 	}
-	if e.version >= 11 {
-		b = kbin.AppendInt32(b, -1) // preferred read replica
+	if e.version >= rackVersion {
+		preferred := int32(-1)
+		if f.redirected {
+			preferred = f.preferred
+		}
+		b = kbin.AppendInt32(b, preferred)
 	}
 	if e.flexible {
 		b = kbin.AppendUvarint(b, uint32(f.size())+1)
@@ -159,18 +170,38 @@ func (e *encoder) appendAborted(b []byte, f *partitionFetch) []byte {
 	return b
 }
 
-// partTags writes the tagged fields of a partition: tag 0, the diverging epoch, when there is one.
+// partTags writes the tagged fields of a partition. It has at most one: the diverging epoch, or with an error the
+// current leader.
 func (e *encoder) partTags(f *partitionFetch) {
-	if !e.flexible {
+	b := e.p.Buf
+	switch {
+	case !e.flexible:
 		return
+	case f.hinted:
+		const tag, size = 1, 4 + 4 + 1 // id, epoch, no tags
+		b = append(b, 1, tag, size)
+		b = kbin.AppendInt32(b, f.leader.ID)
+		b = kbin.AppendInt32(b, f.leader.Epoch)
+	case f.diverging:
+		const tag, size = 0, 4 + 8 + 1 // epoch, end offset, no tags
+		b = append(b, 1, tag, size)
+		b = kbin.AppendInt32(b, f.endEpoch)
+		b = kbin.AppendInt64(b, f.endOffset)
 	}
-	if !f.diverging {
-		e.p.Buf = append(e.p.Buf, 0)
-		return
+	e.p.Buf = append(b, 0) // no tags, in the field or else in the partition
+}
+
+// endpoints ends the response with its only tagged field, NodeEndpoints.
+func (e *encoder) endpoints(nodes []listeners.Node) {
+	field := kbin.AppendCompactArrayLen(nil, len(nodes))
+	for _, n := range nodes {
+		field = kbin.AppendInt32(field, n.ID)
+		field = kbin.AppendCompactString(field, n.Host)
+		field = kbin.AppendInt32(field, n.Port)
+		field = kbin.AppendCompactNullableString(field, n.Rack)
+		field = append(field, 0) // no tags
 	}
-	const divergingSize = 4 + 8 + 1                      // epoch, end offset, no tags
-	b := append(e.p.Buf, 1 /* tags */, 0, divergingSize) // count, tag, size
-	b = kbin.AppendInt32(b, f.endEpoch)
-	b = kbin.AppendInt64(b, f.endOffset)
-	e.p.Buf = append(b, 0)
+	const tag = 0
+	b := kbin.AppendUvarint(append(e.p.Buf, 1, tag), uint32(len(field)))
+	e.p.Buf = append(b, field...)
 }

@@ -53,7 +53,13 @@ func (f *fetch) expired(now time.Time) bool {
 func (f *fetch) changed() bool {
 	changed := false
 	for i := range f.parts {
-		if f.parts[i].changed(f.limit) {
+		p := &f.parts[i]
+		if p.partition == nil || p.partition.Log == nil {
+			continue
+		}
+		// The watches come first, so that a change other than of offsets is either seen here or wakes them.
+		if p.watch.fires(p.partition.Log, p.readable+1, p.limit) || p.forFollower() && f.changedForFollower(i) ||
+			p.partition.Leadership() != p.leadership {
 			changed = true
 		}
 	}
@@ -72,10 +78,13 @@ func (f *fetch) Cancel() {
 func (f *fetch) unwatch() {
 	for i := range f.parts {
 		p := &f.parts[i]
-		if p.watch.registered && p.partition != nil && p.partition.Log != nil {
-			p.partition.Log.Unwatch(&p.watch)
+		if p.partition == nil {
+			continue
 		}
-		p.watch.registered = false
+		p.watch.cancel(p.partition.Log)
+		if f.followed != nil {
+			f.followed[i].highWatch.cancel(p.partition.Log)
+		}
 	}
 }
 
@@ -94,13 +103,9 @@ func (w *logWatch) Wake() {
 	w.fetch.wake()
 }
 
-// changed registers the watch of p if necessary. It reports whether p may have changed: the watch has fired, or the
-// records that it would wait for are there already.
-func (p *partitionFetch) changed(limit log.ReadLimit) bool {
-	if p.partition == nil || p.partition.Log == nil {
-		return false
-	}
-	w := &p.watch
+// fires registers the watch if necessary. It reports whether the log may have changed: the watch has fired, or the
+// offset that it would wait for is reached already.
+func (w *logWatch) fires(l *log.Log, offset int64, limit log.ReadLimit) bool {
 	if w.registered && !w.fired.Load() {
 		return false
 	}
@@ -109,8 +114,15 @@ func (p *partitionFetch) changed(limit log.ReadLimit) bool {
 		return true
 	}
 	w.fired.Store(false)
-	w.registered = !p.partition.Log.Watch(w, p.readable+1, limit)
+	w.registered = !l.Watch(w, offset, limit)
 	return !w.registered
+}
+
+func (w *logWatch) cancel(l *log.Log) {
+	if w.registered {
+		l.Unwatch(w)
+		w.registered = false
+	}
 }
 
 // syncWaits lists the partitions that the fetch reads to their end while acknowledged records are not synced. It has

@@ -12,9 +12,6 @@ import (
 // appendBatch checks one record batch and appends it. It modifies records in place. A duplicate from an idempotent
 // producer is not an error.
 func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool, t *transaction) (log.Appended, error) {
-	if err := p.CheckLeader(); err != nil {
-		return log.Appended{}, err
-	}
 	conf := p.Topic.Config()
 	checker := h.checkers.Get().(*batch.Checker)
 	header, err := checker.Check(records, batchRules(conf, noZstd, h.config.Now()))

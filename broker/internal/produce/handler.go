@@ -12,6 +12,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/transactions"
 	"gregor/log"
@@ -24,6 +25,7 @@ const (
 	batchVersion         = 3 // record batches instead of message sets
 	storageErrorVersion  = 4 // the client understands KAFKA_STORAGE_ERROR
 	zstdVersion          = 7
+	leaderHintVersion    = 10
 	abortableVersion     = 11 // the client understands TRANSACTION_ABORTABLE
 	addPartitionsVersion = 12 // the request adds its partitions to the transaction
 	topicIDVersion       = 13
@@ -32,6 +34,7 @@ const (
 // Config is what a Handler needs.
 type Config struct {
 	Catalog      *replica.Catalog
+	Brokers      leaderhint.Brokers
 	Transactions *transactions.Coordinator
 	Conversions  *conversion.Counter
 	DiskAlarm    *replica.DiskAlarm
@@ -66,14 +69,15 @@ func (h *Handler) Routes() []api.Route {
 // request is a Produce request in progress.
 type request struct {
 	api.Request
-	body  *kmsg.ProduceRequest
-	txn   transaction
-	waits []syncWait // the batches that the response must wait for
+	body     *kmsg.ProduceRequest
+	txn      transaction
+	stopping <-chan struct{} // closed when the broker stops
+	waits    []commitWait    // the batches that the response must wait for
 }
 
-func (h *Handler) handle(_ context.Context, in api.Request) wire.Reply {
+func (h *Handler) handle(ctx context.Context, in api.Request) wire.Reply {
 	body := in.Body.(*kmsg.ProduceRequest)
-	req := request{Request: in, body: body, txn: h.transactionOf(body)}
+	req := request{Request: in, body: body, txn: h.transactionOf(body), stopping: ctx.Done()}
 	if guard := req.txn.guard; guard != nil && guard.NeedsPrepare() {
 		return h.produceWhenPrepared(req)
 	}
@@ -90,11 +94,14 @@ func (h *Handler) produce(req *request) wire.Reply {
 	case req.body.Acks == 0:
 		return wire.Reply{Silent: true}
 	case len(req.waits) == 0:
-		return wire.Reply{Body: wire.Message(resp)}
+		return h.respond(req.Request.Request, resp)
 	}
 	// The timeout limits only the wait. The batches stay written when it passes.
 	now, timeout := time.Now(), time.Duration(max(req.body.TimeoutMillis, 0))*time.Millisecond
-	p := &pendingSync{resp: resp, waits: req.waits, wake: req.Wake, deadline: now.Add(timeout)}
+	p := &pendingCommit{
+		handler: h, req: req.Request.Request, resp: resp, waits: req.waits, wake: req.Wake, stopping: req.stopping,
+		deadline: now.Add(timeout),
+	}
 	if reply, ready := p.Poll(now); ready {
 		return reply
 	}
@@ -140,7 +147,7 @@ func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replic
 	if r.Acks < -1 || r.Acks > 1 {
 		return nil, fmt.Errorf("acks is %d, allowed are -1, 0 and 1: %w", r.Acks, kerr.InvalidRequiredAcks)
 	}
-	t, unknown := h.lookup(r.Version, in)
+	t, unknown := h.lookup(r.Version, in.Topic, in.TopicID)
 	if t == nil {
 		return nil, unknown
 	}
@@ -151,11 +158,11 @@ func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replic
 }
 
 // lookup finds a topic by id or by name. It also returns the error that applies if the topic is nil.
-func (h *Handler) lookup(version int16, in *kmsg.ProduceRequestTopic) (*replica.Topic, *kerr.Error) {
+func (h *Handler) lookup(version int16, name string, id [16]byte) (*replica.Topic, *kerr.Error) {
 	if version >= topicIDVersion {
-		return h.config.Catalog.ByID(in.TopicID), kerr.UnknownTopicID
+		return h.config.Catalog.ByID(id), kerr.UnknownTopicID
 	}
-	return h.config.Catalog.ByName(in.Topic), kerr.UnknownTopicOrPartition
+	return h.config.Catalog.ByName(name), kerr.UnknownTopicOrPartition
 }
 
 // appendPartition appends the records for one partition, and fills in res on success.
@@ -170,13 +177,14 @@ func (h *Handler) appendPartition(
 	if err := part.CheckOpen(t.Config().Writable, "gregor.write.enabled"); err != nil {
 		return err
 	}
-	if want := t.Config().MinInsyncReplicas; r.Acks == -1 && want > 1 {
-		if err := part.CheckLeader(); err != nil {
+	if err := part.CheckLeader(); err != nil {
+		return err
+	}
+	if r.Acks == -1 {
+		if err := part.CheckMinISR(); err != nil {
+			res.LogStartOffset = part.Log.StartOffset()
 			return err
 		}
-		res.LogStartOffset = part.Log.StartOffset()
-		return fmt.Errorf("min.insync.replicas of %s is %d and one replica is in sync: %w",
-			t.Name, want, kerr.NotEnoughReplicas)
 	}
 	var appended log.Appended
 	var err error
@@ -203,11 +211,22 @@ func (h *Handler) appendPartition(
 		res.LogAppendTime = appended.Timestamp
 	}
 	res.LogStartOffset = part.Log.StartOffset()
-	if r.Acks != -1 {
-		// With acks=0 too: the next request on the same connection finds the records in Kafka.
-		part.Acknowledge(appended.LastOffset + 1)
-	} else if part.Log.HighWatermark() <= appended.LastOffset {
-		req.waits = append(req.waits, syncWait{log: part.Log, last: appended.LastOffset, res: res})
+	return req.acknowledge(part, appended, res)
+}
+
+// acknowledge decides whether the response has to wait for an appended batch.
+func (req *request) acknowledge(part *replica.Partition, appended log.Appended, res *result) error {
+	if appended.LastOffset < 0 {
+		return nil
 	}
-	return nil
+	// acks=0 counts as acknowledged too: in Kafka the next request on the same connection finds the records. While
+	// leadership is about to move, acks=1 waits like acks=all, so that the next leader has all that was acknowledged.
+	if acks := req.body.Acks; acks != -1 && (part.Acknowledge(appended.LastOffset+1) || acks == 0) {
+		return nil
+	}
+	committed, err := part.Committed(appended)
+	if err == nil && !committed {
+		req.waits = append(req.waits, commitWait{partition: part, appended: appended, res: res})
+	}
+	return err
 }

@@ -28,9 +28,6 @@ func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction
 	if len(records) > batch.MagicPos && records[batch.MagicPos] == 2 {
 		return h.appendBatch(p, records, true, t)
 	}
-	if err := p.CheckLeader(); err != nil {
-		return log.Appended{}, err
-	}
 	conf := p.Topic.Config()
 	c := h.converters.Get().(*batch.Converter)
 	defer func() {

@@ -62,7 +62,7 @@ func (h *Handler) transactionalWrite(r *kmsg.ProduceRequest) (w transactions.Wri
 					kerr.InvalidProducerIDMapping)
 			}
 			w.Producer = sender
-			if t, _ := h.lookup(r.Version, in); t != nil && t.Partition(p.Partition) != nil {
+			if t, _ := h.lookup(r.Version, in.Topic, in.TopicID); t != nil && t.Partition(p.Partition) != nil {
 				w.Partitions = append(w.Partitions, txn.Partition{Topic: t.Name, Number: p.Partition})
 			}
 		}
@@ -123,23 +123,23 @@ func (h *Handler) produceWhenPrepared(req request) wire.Reply {
 	return api.Await(&pendingTransaction{handler: h, req: req})
 }
 
-// pendingTransaction is a request that waits for its guard, and then for its batches to be durable.
+// pendingTransaction is a request that waits for its guard, and then for its batches to be committed.
 type pendingTransaction struct {
 	handler *Handler
 	req     request      // valid until the last Poll or Cancel
-	sync    wire.Pending // set once the batches are appended
+	commit  wire.Pending // set once the batches are appended
 }
 
 // Poll implements wire.Pending.
 func (p *pendingTransaction) Poll(now time.Time) (wire.Reply, bool) {
-	if p.sync != nil {
-		return p.sync.Poll(now)
+	if p.commit != nil {
+		return p.commit.Poll(now)
 	}
 	if !p.req.txn.guard.Prepared() {
 		return wire.Reply{}, false
 	}
 	reply := p.handler.produce(&p.req)
-	if p.sync = reply.Pending; p.sync != nil {
+	if p.commit = reply.Pending; p.commit != nil {
 		return wire.Reply{}, false
 	}
 	return reply, true
@@ -147,8 +147,8 @@ func (p *pendingTransaction) Poll(now time.Time) (wire.Reply, bool) {
 
 // Deadline implements wire.Pending.
 func (p *pendingTransaction) Deadline() time.Time {
-	if p.sync != nil {
-		return p.sync.Deadline()
+	if p.commit != nil {
+		return p.commit.Deadline()
 	}
 	return time.Time{}
 }
@@ -156,7 +156,7 @@ func (p *pendingTransaction) Deadline() time.Time {
 // Cancel implements wire.Pending. Batches that have not been appended are dropped.
 func (p *pendingTransaction) Cancel() {
 	p.req.txn.guard.End()
-	if p.sync != nil {
-		p.sync.Cancel()
+	if p.commit != nil {
+		p.commit.Cancel()
 	}
 }

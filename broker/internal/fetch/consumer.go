@@ -1,0 +1,67 @@
+package fetch
+
+import (
+	"cmp"
+	"slices"
+
+	"gregor/broker/internal/isr"
+)
+
+// readForConsumer reads a partition up to the high watermark or the last stable offset of the local replica.
+func (f *fetch) readForConsumer(p *partitionFetch) error {
+	if err := f.checkReplica(p); err != nil {
+		return err
+	}
+	if err := p.partition.CheckOpen(p.partition.Topic.Config().Readable, "gregor.read.enabled"); err != nil {
+		return err
+	}
+	if err := p.checkDivergence(); err != nil {
+		return err
+	}
+	if !p.diverging && f.rack != "" && p.leadership.IsLeader && p.leadership.Replicated() {
+		p.preferred, p.redirected = f.followerInRack(p)
+	}
+	if !p.diverging && !p.redirected {
+		if err := f.readRecords(p, int(p.MaxBytes)); err != nil {
+			return err
+		}
+	}
+	p.readWatermarks()
+	return nil
+}
+
+// checkReplica returns why this broker cannot serve the partition to the consumer. A follower serves those that know of
+// follower fetching (KIP-392). A replica that neither leads nor follows serves nobody, because it no longer hears of new
+// records or truncations.
+func (f *fetch) checkReplica(p *partitionFetch) error {
+	if p.leadership.Follower != nil && (f.client.Version >= rackVersion || f.sender.replicaID == debuggerID) {
+		return p.checkEpoch()
+	}
+	return p.checkLeader()
+}
+
+// followerInRack chooses as Kafka's RackAwareReplicaSelector does: unless the leader is in the consumer's rack, the
+// in-sync follower there that has the fetch offset and is furthest ahead. It reports false if the leader is to serve.
+func (f *fetch) followerInRack(p *partitionFetch) (id int32, found bool) {
+	if f.inRack(f.handler.brokers.Self) {
+		return 0, false
+	}
+	var candidates []isr.Follower
+	for _, r := range p.partition.Followers() {
+		if r.InSync && r.LogStart <= p.FetchOffset && p.FetchOffset <= r.End && f.inRack(r.ID) {
+			candidates = append(candidates, r)
+		}
+	}
+	if len(candidates) == 0 {
+		return 0, false
+	}
+	return slices.MaxFunc(candidates, func(a, b isr.Follower) int {
+		return cmp.Or(cmp.Compare(a.End, b.End), a.CaughtUp.Compare(b.CaughtUp), cmp.Compare(a.ID, b.ID))
+	}).ID, true
+}
+
+// inRack reports whether a broker is in the consumer's rack, and has a listener for it.
+func (f *fetch) inRack(id int32) bool {
+	node, ok := f.handler.brokers.Node(f.conn, id)
+	return ok && node.Rack != nil && *node.Rack == f.rack
+}

@@ -1,0 +1,147 @@
+package fetch
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/isr"
+	"gregor/log"
+)
+
+// followerState is what a request keeps for a partition that it reads for a follower.
+type followerState struct {
+	claimed bool // the fetch offset was passed on as the follower's position
+	// knownStart and knownHigh are the log start and the high watermark that are no news to the follower.
+	knownStart int64
+	knownHigh  int64    // math.MaxInt64 unless the follower wants to hear of a new one at once
+	highWatch  logWatch // for a high watermark above knownHigh
+	seenStart  int64    // the log start before the last read
+}
+
+// readForFollower reads the i-th partition up to the log end, for another of its replicas.
+func (f *fetch) readForFollower(i int) error {
+	p := &f.parts[i]
+	if err := f.checkFollower(p); err != nil {
+		return err
+	}
+	l := p.partition.Log
+	state := f.followerState(i)
+	// The log start is taken before the records, so that it is not above them: Kafka stops following a partition
+	// whose log start it cannot adopt.
+	state.seenStart = l.StartOffset()
+	if err := p.checkDivergence(); err != nil {
+		return err
+	}
+	if !p.diverging {
+		if err := f.replicate(p, state); err != nil {
+			return err
+		}
+	}
+	p.readWatermarks()
+	p.logStart = min(state.seenStart, p.highWatermark) // Kafka cannot adopt a higher one either
+	if p.highWatermark > state.knownHigh || p.logStart > state.knownStart {
+		f.urgent = true
+	}
+	// Once leadership has ended the log may be truncated and filled by another leader, whose records and high
+	// watermark must not be passed on under the old epoch.
+	if now := p.partition.Leadership(); !now.IsLeader || now.Epoch != p.leadership.Epoch {
+		p.leadership = now
+		return cmp.Or(p.checkLeader(), error(kerr.NotLeaderForPartition))
+	}
+	return nil
+}
+
+// checkFollower returns why the sender cannot follow the partition from here.
+func (f *fetch) checkFollower(p *partitionFetch) error {
+	if err := p.checkLeader(); err != nil {
+		return err
+	}
+	if id := f.sender.replicaID; id != p.leadership.Leader && slices.Contains(p.leadership.Replicas, id) {
+		return nil
+	}
+	// The sender may have heard of a reassignment first. Followers retry after either error.
+	if p.CurrentLeaderEpoch >= 0 {
+		return kerr.UnknownLeaderEpoch
+	}
+	return kerr.NotLeaderForPartition
+}
+
+// followerState returns the state of the i-th partition. What the session has told the follower counts as known, so
+// that one that is slow to adopt it does not get empty responses in a tight loop.
+func (f *fetch) followerState(i int) *followerState {
+	if f.followed == nil {
+		f.followed = make([]followerState, len(f.parts))
+	}
+	p, state := &f.parts[i], &f.followed[i]
+	if state.highWatch.fetch != nil {
+		return state
+	}
+	state.highWatch.fetch = f
+	toldHigh, toldStart := f.session.Told(i)
+	if toldStart < 0 {
+		toldStart = p.partition.Log.StartOffset()
+	}
+	state.knownStart, state.knownHigh = max(p.LogStartOffset, toldStart), math.MaxInt64
+	if f.client.Version >= highWatermarkVersion {
+		state.knownHigh = max(p.HighWatermark, toldHigh)
+	}
+	return state
+}
+
+// replicate takes the fetch offset of a follower whose log agrees with ours as its claim to have everything below, and
+// reads what follows.
+func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
+	l := p.partition.Log
+	end := l.EndOffset()
+	if p.FetchOffset < state.seenStart || p.FetchOffset > end {
+		return kerr.OffsetOutOfRange
+	}
+	// A request that waits is no sign of life, so only its first read counts.
+	if !state.claimed {
+		state.claimed = true
+		err := p.partition.NoteFetch(isr.Fetch{
+			Replica: f.sender.replicaID, BrokerEpoch: f.sender.brokerEpoch, LeaderEpoch: p.leadership.Epoch,
+			Offset: p.FetchOffset, LogStart: p.LogStartOffset,
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if p.FetchOffset < end && f.heldBack(p) {
+		p.readable = end
+		nothing, err := l.Read(end, 0, log.ToHighWatermark, false) // finds a closed log, which cannot be watched
+		nothing.Release()
+		return cmp.Or(err, l.Err())
+	}
+	// Kafka rejects records that would not fit into one of its segments.
+	return f.readRecords(p, min(int(p.MaxBytes), int(p.partition.Topic.Config().SegmentBytes)))
+}
+
+// throttled reports whether leader.replication.throttled.replicas names the partition on this broker (KIP-73).
+func (f *fetch) throttled(p *partitionFetch) bool {
+	return p.partition.Topic.Config().LeaderThrottled.Has(p.partition.Index, f.handler.brokers.Self)
+}
+
+// heldBack reports whether the follower gets no records for now. One in the ISR always does, or it would drop out.
+func (f *fetch) heldBack(p *partitionFetch) bool {
+	return f.throttled(p) && !slices.Contains(p.leadership.ISR, f.sender.replicaID) &&
+		f.handler.throttle.Exceeded(time.Now())
+}
+
+// noteReplicated accounts for records that go to a follower.
+func (f *fetch) noteReplicated(p *partitionFetch) {
+	if f.throttled(p) {
+		f.handler.throttle.Record(p.size(), time.Now())
+	}
+}
+
+// changedForFollower reports whether the i-th partition may have a log start or a high watermark that ends the wait.
+func (f *fetch) changedForFollower(i int) bool {
+	l, state := f.parts[i].partition.Log, &f.followed[i]
+	return state.knownHigh != math.MaxInt64 && state.highWatch.fires(l, state.knownHigh+1, log.ToHighWatermark) ||
+		l.StartOffset() != state.seenStart
+}

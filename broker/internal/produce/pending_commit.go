@@ -1,0 +1,106 @@
+package produce
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/replica"
+	"gregor/log"
+	"gregor/wire"
+)
+
+// pendingCommit is a response that waits until each of its batches is committed: synced here and on the followers in
+// the ISR. It watches one log at a time, because the later ones are nearly always done by then.
+type pendingCommit struct {
+	handler  *Handler
+	req      *wire.Request
+	resp     *kmsg.ProduceResponse
+	waits    []commitWait
+	wake     func() // req.Wake, which a log may call when req is no longer valid
+	stopping <-chan struct{}
+	deadline time.Time
+	watching bool
+}
+
+type commitWait struct {
+	partition *replica.Partition
+	appended  log.Appended
+	res       *result
+}
+
+// Wake implements log.Waiter.
+func (p *pendingCommit) Wake() { p.wake() }
+
+// Deadline implements wire.Pending.
+func (p *pendingCommit) Deadline() time.Time { return p.deadline }
+
+// Poll implements wire.Pending.
+func (p *pendingCommit) Poll(now time.Time) (wire.Reply, bool) {
+	for len(p.waits) > 0 {
+		w := &p.waits[0]
+		committed, err := w.partition.Committed(w.appended)
+		if !committed && err == nil {
+			committed, err = p.watch(w, now)
+		}
+		if err != nil {
+			setError(w.res, err)
+		} else if !committed {
+			return wire.Reply{}, false
+		}
+		p.unwatch()
+		p.waits = p.waits[1:]
+	}
+	return p.handler.respond(p.req, p.resp), true
+}
+
+// watch watches the log of w, and then reports whether w is committed or why it is not worth waiting any longer.
+func (p *pendingCommit) watch(w *commitWait, now time.Time) (committed bool, err error) {
+	l, last := w.partition.Log, w.appended.LastOffset
+	// Watching comes first, so that whatever decides the wait is either seen below or wakes it.
+	p.watching = !l.Watch(p, last+1, log.ToHighWatermark)
+	if committed, err = w.partition.Committed(w.appended); committed || err != nil {
+		return committed, err
+	}
+	switch {
+	case !p.watching:
+		return false, cmp.Or(l.Err(), log.ErrClosed)
+	case !now.Before(p.deadline):
+		return false, timeoutError(w)
+	case p.stops() && w.partition.Leadership().Replicated():
+		// A local sync still ends, but followers can no longer report theirs.
+		return false, fmt.Errorf("the leader of %s is stopping: %w", w.partition.ID(), kerr.NotLeaderForPartition)
+	}
+	return false, nil
+}
+
+func timeoutError(w *commitWait) error {
+	last := w.appended.LastOffset
+	if l := w.partition.Leadership(); l.Replicated() {
+		return fmt.Errorf("%s is written up to offset %d, but not all in-sync replicas %v have synced it in time: %w",
+			w.partition.ID(), last, l.ISR, kerr.RequestTimedOut)
+	}
+	return fmt.Errorf("not durable in time, although written up to offset %d: %w", last, kerr.RequestTimedOut)
+}
+
+func (p *pendingCommit) stops() bool {
+	select {
+	case <-p.stopping:
+		return true
+	default:
+		return false
+	}
+}
+
+// Cancel implements wire.Pending.
+func (p *pendingCommit) Cancel() { p.unwatch() }
+
+func (p *pendingCommit) unwatch() {
+	if p.watching {
+		p.waits[0].partition.Log.Unwatch(p)
+		p.watching = false
+	}
+}
