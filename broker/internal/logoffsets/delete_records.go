@@ -17,10 +17,12 @@ import (
 // DeleteRecords, versions 0 to 2, advances the log start offsets of partitions (KIP-107).
 //
 //   - Offset -1 means the high watermark. A higher offset is out of range; one below the log start changes nothing.
-//   - Acknowledged records count as below the high watermark: the request waits for their sync, up to its timeout.
+//   - With one replica, acknowledged records count as below the high watermark: the request waits for their sync.
 //   - Topics without delete in cleanup.policy get POLICY_VIOLATION, and internal topics INVALID_TOPIC_EXCEPTION.
 //   - The response is sent when the new start offsets are durable, which takes one write for the whole request. The
 //     segments below them are deleted shortly afterwards.
+//   - With several replicas, it also waits until every live one has reported the new start. After the request's timeout
+//     it is REQUEST_TIMED_OUT, and the followers still delete the records when they get to it.
 
 // toHighWatermark asks for all records that can be read.
 const toHighWatermark = -1
@@ -61,9 +63,10 @@ func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	return syncbarrier.New(ctx, req, waits, syncbarrier.Timeout(r.TimeoutMillis)).Then(func() kmsg.Response {
-		h.deleteRecords(req, deletions, resp)
-		return resp
+	barrier := syncbarrier.New(ctx, req, waits, syncbarrier.Timeout(r.TimeoutMillis))
+	return api.Await(&pendingDeletion{
+		handler: h, req: req, resp: resp, deletions: deletions, barrier: barrier, over: ctx.Done(),
+		deadline: barrier.Deadline(),
 	})
 }
 
@@ -74,7 +77,9 @@ type recordDeletion struct {
 	result    *kmsg.DeleteRecordsResponseTopicPartition
 }
 
-func (d recordDeletion) setError(err error) { d.result.ErrorCode = kafkaerr.Code(err) }
+func (d recordDeletion) setError(err error) {
+	d.result.ErrorCode, d.result.LowWatermark = kafkaerr.Code(err), -1
+}
 
 // deleteRecords moves the log starts of the partitions that have no error, and makes them durable.
 func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, resp *kmsg.DeleteRecordsResponse) {
@@ -93,6 +98,9 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 		}
 		d.result.LowWatermark, moved = d.partition.Log.StartOffset(), true
 		if d.start > before {
+			if d.partition.Leadership().Replicated() {
+				d.partition.Log.WakeAll() // the waiting fetches of followers take the new start to them
+			}
 			h.logger.Info("records deleted", "topic", d.partition.Topic.Name, "partition", d.partition.Index,
 				"from_offset", before, "log_start_offset", d.start, req.Sender())
 		}

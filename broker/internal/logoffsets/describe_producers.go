@@ -14,7 +14,8 @@ import (
 )
 
 // DescribeProducers, version 0, returns the producer state of partitions (KIP-664). A hanging transaction shows in its
-// start offset and the time of its last batch; kafka-transactions aborts it with WriteTxnMarkers.
+// start offset and the time of its last batch; kafka-transactions aborts it with WriteTxnMarkers. Followers answer
+// too, so that the state of the replicas can be compared.
 
 func (h *Handler) handleDescribeProducers(
 	_ context.Context, _ api.Request, r *kmsg.DescribeProducersRequest,
@@ -51,7 +52,7 @@ func (h *Handler) handleDescribeProducers(
 
 // describeProducers lists the producers of one partition, by id.
 func describeProducers(t *replica.Topic, out *kmsg.DescribeProducersResponseTopicPartition) error {
-	p, err := replica.Leader(t, out.Partition, -1)
+	p, err := findReplica(t, out.Partition, -1)
 	if err != nil {
 		return fmt.Errorf("describing producers: %w", err)
 	}

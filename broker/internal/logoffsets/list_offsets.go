@@ -21,8 +21,10 @@ import (
 //   - A timestamp of 0 or more asks for the first record at or after that time. Negative timestamps have special
 //     meanings; one that the version does not know is UNSUPPORTED_VERSION, even for a topic that does not exist.
 //   - Consumers see offsets below the high watermark, or with read_committed below the last stable offset. Brokers and
-//     debugging clients see the log end.
-//   - A lookup that depends on the end waits for the sync of acknowledged records.
+//     debugging clients see the log end, and only the latter may ask a follower.
+//   - With one replica, a lookup that depends on the end waits for the sync of acknowledged records.
+//   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the start
+//     of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
 //   - If nothing is found, offset, timestamp and epoch are -1 and there is no error.
 //   - There is no tiered storage: the earliest local offset is the log start, and the tiered offsets are -1.
 
@@ -46,7 +48,7 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 	resp := kmsg.NewPtrListOffsetsResponse()
 	limit := log.ToHighWatermark
 	switch {
-	case r.ReplicaID != consumerReplica:
+	case r.ReplicaID != consumerID:
 		limit = log.ToLogEnd
 	case r.IsolationLevel == 1:
 		limit = log.ToLastStable
@@ -55,6 +57,7 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 	if r.Version > 0 {
 		duplicates = repeatedPartitions(r)
 	}
+	debugger := r.ReplicaID == debuggerID
 	seen := api.SeenPartitions{}
 	var waits []syncbarrier.Wait
 	for i := range r.Topics {
@@ -71,7 +74,7 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 				out.Partitions = append(out.Partitions, emptyResult(p, kerr.InvalidRequest))
 				continue
 			}
-			lookup := offsetLookup{topic: t, in: p, version: r.Version, limit: limit}
+			lookup := offsetLookup{topic: t, in: p, version: r.Version, limit: limit, debugger: debugger}
 			var one offsetResult
 			if w, unsynced := lookup.syncWait(); unsynced {
 				topic, at := i, len(out.Partitions)
@@ -93,10 +96,19 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 
 // offsetLookup is one partition of a ListOffsets request.
 type offsetLookup struct {
-	topic   *replica.Topic
-	in      *offsetQuery
-	version int16
-	limit   log.ReadLimit
+	topic    *replica.Topic
+	in       *offsetQuery
+	version  int16
+	limit    log.ReadLimit
+	debugger bool
+}
+
+// partition returns the local replica to look at.
+func (l offsetLookup) partition() (*replica.Partition, error) {
+	if l.debugger {
+		return findReplica(l.topic, l.in.Partition, l.in.CurrentLeaderEpoch)
+	}
+	return findLeader(l.topic, l.in.Partition, l.in.CurrentLeaderEpoch)
 }
 
 // syncWait reports whether acknowledged records that are not synced yet could change the result.
@@ -105,7 +117,7 @@ func (l offsetLookup) syncWait() (w syncbarrier.Wait, unsynced bool) {
 	if l.limit == log.ToLogEnd || !knownTimestamp(at, l.version) || at < 0 && at != timeLatest && at != timeMax {
 		return w, false
 	}
-	p, err := replica.Leader(l.topic, l.in.Partition, l.in.CurrentLeaderEpoch)
+	p, err := l.partition()
 	if err != nil {
 		return w, false
 	}
@@ -115,24 +127,24 @@ func (l offsetLookup) syncWait() (w syncbarrier.Wait, unsynced bool) {
 
 // result looks the offset up, unless the wait for the sync ended with err.
 func (l offsetLookup) result(err error) offsetResult {
-	if errors.Is(err, kerr.RequestTimedOut) {
-		// Kafka sends these while its high watermark is behind what clients may have seen (KIP-207). Clients retry.
-		err = kerr.OffsetNotAvailable
-		if l.version < 5 {
-			err = kerr.LeaderNotAvailable
-		}
-	}
 	switch {
+	case errors.Is(err, kerr.RequestTimedOut):
+		return l.notAvailable()
 	case err != nil:
 		return emptyResult(l.in, err)
 	case l.version == 0:
-		return listOffsetsV0(l.topic, l.in, l.limit)
+		return l.segmentOffsets()
 	}
-	return listOffset(l.topic, l.in, l.version, l.limit)
+	return l.offset()
 }
 
-// consumerReplica is the replica id of a consumer.
-const consumerReplica = -1
+// notAvailable is the result while the high watermark is behind what clients may have seen. They retry.
+func (l offsetLookup) notAvailable() offsetResult {
+	if l.version < 5 {
+		return emptyResult(l.in, kerr.LeaderNotAvailable)
+	}
+	return emptyResult(l.in, kerr.OffsetNotAvailable)
+}
 
 type topicPartition struct {
 	topic     string
@@ -149,20 +161,30 @@ func repeatedPartitions(r *kmsg.ListOffsetsRequest) map[topicPartition]bool {
 	return api.Duplicates(all, func(tp *topicPartition) topicPartition { return *tp })
 }
 
-func listOffset(t *replica.Topic, in *offsetQuery, version int16, limit log.ReadLimit) offsetResult {
-	if !knownTimestamp(in.Timestamp, version) {
-		return emptyResult(in, kerr.UnsupportedVersion)
+// offset is the result for version 1 and later.
+func (l offsetLookup) offset() offsetResult {
+	at := l.in.Timestamp
+	if !knownTimestamp(at, l.version) {
+		return emptyResult(l.in, kerr.UnsupportedVersion)
 	}
-	p, err := replica.Leader(t, in.Partition, in.CurrentLeaderEpoch)
+	p, err := l.partition()
 	if err != nil {
-		return emptyResult(in, err)
+		return emptyResult(l.in, err)
 	}
-	byTime := in.Timestamp != timeLatest && in.Timestamp != timeEarliest && in.Timestamp != timeEarliestLocal
-	if byTime && t.Config().Magic == 0 { // magic 0 has no timestamps
-		return emptyResult(in, kerr.UnsupportedForMessageFormat)
+	byTime := at != timeLatest && at != timeEarliest && at != timeEarliestLocal
+	if byTime && l.topic.Config().Magic == 0 { // magic 0 has no timestamps
+		return emptyResult(l.in, kerr.UnsupportedForMessageFormat)
 	}
-	found, ok, err := offsetAt(p, in.Timestamp, limit)
-	out := emptyResult(in, err)
+	// This is decided before the lookup, because the high watermark may catch up meanwhile.
+	behind := l.limit != log.ToLogEnd && p.Leadership().Replicated() && p.Log.HighWatermark() < p.EpochStart()
+	if behind && (at == timeLatest || at == timeMax) {
+		return l.notAvailable()
+	}
+	found, ok, err := offsetAt(p, at, l.limit)
+	if behind && at >= 0 && !ok && err == nil {
+		return l.notAvailable()
+	}
+	out := emptyResult(l.in, err)
 	if ok && err == nil {
 		out.Timestamp, out.Offset, out.LeaderEpoch = found.Timestamp, found.Offset, found.LeaderEpoch
 	}

@@ -14,14 +14,15 @@ import (
 // offsets of the segments, newest first, up to the requested number. A timestamp is compared with the time of a
 // segment's last write.
 
-func listOffsetsV0(t *replica.Topic, in *offsetQuery, limit log.ReadLimit) offsetResult {
+// segmentOffsets is the result for version 0.
+func (l offsetLookup) segmentOffsets() offsetResult {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
-	out.Partition = in.Partition
+	out.Partition = l.in.Partition
 	out.OldStyleOffsets = []int64{}
-	p, err := replica.Leader(t, in.Partition, -1)
+	p, err := l.partition()
 	var offsets []int64
 	if err == nil {
-		offsets, err = offsetsBefore(p, in.Timestamp, int(in.MaxNumOffsets), limit)
+		offsets, err = offsetsBefore(p, l.in.Timestamp, int(l.in.MaxNumOffsets), l.limit)
 	}
 	if err != nil {
 		out.ErrorCode = kafkaerr.Code(err)
