@@ -15,7 +15,8 @@ import (
 )
 
 // handleDescribeTopicPartitions returns one page of partitions, ordered by topic name, and the cursor of the next page
-// (KIP-966). An empty list asks for all topics. It never creates a topic.
+// (KIP-966). An empty list asks for all topics. It never creates a topic. Unlike in Metadata, a partition without a
+// leader has no error.
 func (h *Handlers) handleDescribeTopicPartitions(
 	_ context.Context, req api.Request, r *kmsg.DescribeTopicPartitionsRequest,
 ) kmsg.Response {
@@ -120,8 +121,8 @@ func (h *Handlers) describePartitions(
 	for _, p := range parts[from:to] {
 		one := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 		s := p.Metadata(live)
-		one.Partition, one.LeaderID, one.LeaderEpoch, one.ErrorCode = p.Index, s.Leader, s.Epoch, kafkaerr.Code(s.Err)
-		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, s.Offline
+		one.Partition, one.LeaderID, one.LeaderEpoch = p.Index, s.Leader, s.Epoch
+		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, offlineFor(&s, live, req.Conn.Listener)
 		if s.Err == nil && !live.Reachable(s.Leader, req.Conn.Listener) {
 			one.LeaderID = replica.NoLeader
 		}

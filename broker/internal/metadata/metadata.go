@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 )
@@ -17,6 +18,7 @@ import (
 //   - In v0 an empty list asks for all topics. From v1, null does, and an empty list asks for none.
 //   - A missing topic is created if auto.create.topics.enable and, from v4, the request allow it. The response waits
 //     for that and names the leader, because some clients give up on LEADER_NOT_AVAILABLE.
+//   - In v0, replicas that the client cannot reach are left out, and their partition has REPLICA_NOT_AVAILABLE.
 //   - From v12, topics can be requested by id.
 func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
@@ -140,11 +142,39 @@ func (h *Handlers) describeTopic(req api.Request, r *kmsg.MetadataRequest, t *re
 		one := kmsg.NewMetadataResponseTopicPartition()
 		s := p.Metadata(live)
 		one.Partition, one.Leader, one.LeaderEpoch, one.ErrorCode = p.Index, s.Leader, s.Epoch, kafkaerr.Code(s.Err)
-		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, s.Offline
+		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, offlineFor(&s, live, req.Conn.Listener)
 		if s.Err == nil && !live.Reachable(s.Leader, req.Conn.Listener) {
 			one.Leader, one.ErrorCode = replica.NoLeader, unreachable(r.Version)
+		}
+		if r.Version == 0 {
+			hideUnreachable(&one, live, req.Conn.Listener)
 		}
 		out.Partitions = append(out.Partitions, one)
 	}
 	return out
+}
+
+// offlineFor returns the offline replicas for a client. As in Kafka, they include those that lack its listener.
+func offlineFor(s *replica.PartitionMetadata, live *cluster.Snapshot, listener string) []int32 {
+	offline := slices.Clip(s.Offline)
+	for _, id := range s.Replicas {
+		if !live.Reachable(id, listener) && !slices.Contains(offline, id) {
+			offline = append(offline, id)
+		}
+	}
+	return offline
+}
+
+// hideUnreachable leaves out the replicas that are not among the brokers of the response, as Kafka does for version 0.
+// Clients of 0.8 and 0.9 look up every replica there, and some fail on one that is missing.
+func hideUnreachable(p *kmsg.MetadataResponseTopicPartition, live *cluster.Snapshot, listener string) {
+	hidden := func(id int32) bool { return !live.Reachable(id, listener) }
+	if !slices.ContainsFunc(p.Replicas, hidden) {
+		return
+	}
+	p.Replicas = slices.DeleteFunc(slices.Clone(p.Replicas), hidden)
+	p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), hidden)
+	if p.ErrorCode == 0 {
+		p.ErrorCode = kerr.ReplicaNotAvailable.Code
+	}
 }
