@@ -25,6 +25,7 @@ import (
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/transactions"
+	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
 )
 
@@ -215,7 +216,8 @@ func (b *Broker) serveRecords(txns *transactions.Coordinator, diskAlarm *replica
 		Conversions: b.conversions,
 		Settings:    b.settings.Current,
 	}).Routes()...)
-	b.router.Add(logoffsets.New(catalog, b.dir, b.maintenance.CheckRetention, b.logger).Routes()...)
+	offsets := logoffsets.New(catalog, b.dir, b.maintenance.CheckRetention, b.logger)
+	b.router.Add(transfer.Serve(catalog, offsets.Routes())...)
 }
 
 func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, telemetry *clientmetrics.Receiver) {

@@ -79,7 +79,7 @@ func internalImports() map[string]internalRow {
 
 		// Cluster.
 		"membership": {
-			"activecontroller cluster control replica treewatch zookeeper",
+			"activecontroller cluster control liveness replica transfer treewatch zookeeper",
 			"broker/controller broker/meta",
 		},
 		"activecontroller": {
@@ -91,6 +91,7 @@ func internalImports() map[string]internalRow {
 			"broker/controller broker/meta broker/peers log/logdir wire",
 		},
 		"liveness":  {"cluster replica", "broker/peers"},
+		"transfer":  {"api cluster replica syncbarrier", "log/logdir wire"},
 		"treewatch": {"loglimit", "broker/meta"},
 		"zookeeper": {"textfile", "broker/config broker/meta broker/meta/zk"},
 		"cluster":   {"", "broker/meta broker/peers"},
@@ -114,7 +115,7 @@ func internalImports() map[string]internalRow {
 
 		// Monitoring.
 		"monitoring": {
-			"cluster conversion lag maintenance replica",
+			"cluster conversion isr lag liveness maintenance replica",
 			"broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},
@@ -153,6 +154,7 @@ func brokerForbiddenImports() map[string][]string {
 		"broker/internal/conversion":    {"net/http", "os/exec"},
 		"broker/internal/groups":        {"net/http", "os/exec"},
 		"broker/internal/listeners":     {"net/http", "os/exec"},
+		"broker/internal/liveness":      {"net/http", "os/exec"},
 		"broker/internal/clientmetrics": {"net/http", "os/exec"},
 		"broker/internal/monitoring":    {"os/exec"},
 		"broker/internal/brokertest":    {"os/exec"},
