@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"log/slog"
 	"math"
 	"slices"
@@ -67,7 +68,8 @@ type Broker struct {
 	tree        meta.Tree
 	control     *controller.Controller
 	dir         *logdir.Set
-	stops       []func() // of the parts that run between the server and the logs, in the order of their start
+	stops       []func()              // of the parts that run between the server and the logs, in the order of their start
+	handOver    func(context.Context) // the controlled shutdown; nil outside a cluster
 
 	started atomic.Bool
 	stop    sync.Once

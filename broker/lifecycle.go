@@ -49,8 +49,9 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 // Done is closed when the broker has stopped.
 func (b *Broker) Done() <-chan struct{} { return b.done }
 
-// Shutdown stops the broker cleanly. It stops accepting connections, answers waiting requests, closes the connections,
-// syncs the logs and marks them clean. ctx bounds the wait for the connections; the logs are closed in any case.
+// Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other replicas, which it gives up
+// after a few seconds. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
+// logs and marks them clean. ctx bounds the waits for the cluster and the connections; the logs are closed in any case.
 func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*logdir.Set).Close) }
 
 // kill implements testhook.Kill.
@@ -70,6 +71,12 @@ func (b *Broker) kill() error {
 func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error) (err error) {
 	b.started.Store(true) // no Start after this
 	b.stop.Do(func() {
+		if b.monitor != nil {
+			b.monitor.Detach() // not ready from here on
+		}
+		if b.handOver != nil {
+			b.handOver(ctx) // does nothing once ctx has ended, as it has for kill
+		}
 		b.maintenance.Stop()
 		err = b.closeAll(ctx, closeLogs)
 		close(b.done)

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/activecontroller"
+	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/configs"
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/features"
@@ -31,8 +32,8 @@ func (b *Broker) watchBrokers() *liveness.Monitor {
 		Logger:   b.logger,
 	})
 	b.replicas.Observe(replica.Observer{
-		TopicAdded:        func(*replica.Topic, bool) { health.Refresh() },
-		LeadershipChanged: func(*replica.Partition) { health.Refresh() },
+		TopicAdded:     func(*replica.Topic, bool) { health.Refresh() },
+		ReplicaChanged: func(*replica.Partition) { health.Refresh() },
 	})
 	health.Start()
 	b.stops = append(b.stops, health.Stop)
@@ -86,6 +87,7 @@ func (b *Broker) serveCluster(
 			Fence:             fence,
 			ConnectionTimeout: b.conf.ZooKeeper.ConnectionTimeout,
 		},
+		Shutdown: b.controlledShutdown(health),
 		Settings: membership.Settings{
 			Follow:          follower.Follow,
 			Reset:           follower.Reset,
@@ -96,6 +98,14 @@ func (b *Broker) serveCluster(
 	follower.Topics = configs.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
 	b.stops = append(b.stops, member.Leave)
 	return member, fence
+}
+
+func (b *Broker) controlledShutdown(health *liveness.Monitor) membership.Shutdown {
+	s := membership.Shutdown{Peers: cluster.NewClient(b.cluster, b.conf.InterBrokerListener), Liveness: health}
+	if r := &b.conf.Replication; r.ControlledShutdown {
+		s.Attempts, s.MaxBackoff = r.ControlledShutdownRetries, r.ControlledShutdownBackoff
+	}
+	return s
 }
 
 // joinCluster registers the broker. Clients that connect meanwhile wait, because a broker that is about to become the
@@ -113,6 +123,7 @@ func (b *Broker) joinCluster(ctx context.Context, member *membership.Member) err
 	var test testhook.Cluster
 	if testhook.Visit(ctx, &test); !test.Paused {
 		member.Start()
+		b.handOver = member.HandOver
 	}
 	return nil
 }

@@ -26,6 +26,7 @@ type Config struct {
 	Cluster      *cluster.Cache
 	Registration Registration
 	Settings     Settings
+	Shutdown     Shutdown
 	Logger       *slog.Logger
 }
 
@@ -40,6 +41,7 @@ type Member struct {
 	cluster      *cluster.Cache
 	registration Registration
 	settings     Settings
+	shutdown     Shutdown
 	logger       *slog.Logger
 
 	configEvents  *treewatch.Queue
@@ -66,7 +68,7 @@ func New(c Config) *Member {
 	return &Member{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events, active: c.Active,
 		replicas: c.Replicas, cluster: c.Cluster, registration: c.Registration, settings: c.Settings, logger: c.Logger,
-		configEvents: treewatch.NewQueue(c.Tree, c.Logger), stop: func() {},
+		shutdown: c.Shutdown, configEvents: treewatch.NewQueue(c.Tree, c.Logger), stop: func() {},
 	}
 }
 
@@ -110,6 +112,7 @@ func (m *Member) Leave() {
 	m.events.Close()
 	m.configEvents.Close()
 	m.active.Deactivate()
+	_ = m.shutdown.Peers.Close() // no request is in flight
 }
 
 // watchSession starts over after each session: the broker's ephemeral nodes are gone, and changes may have been missed.
