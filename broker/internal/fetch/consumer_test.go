@@ -90,18 +90,24 @@ func TestFollowerServesReadCommitted(t *testing.T) {
 	source.AutoCreate("txn")
 	source.FindTxnCoordinator("id")
 	p := source.InitTxn("id", true)
-	kafkatest.WantCode(t, "write", p.Write(12, "txn", 0, "aborted"), nil)
+	write := func(value string) {
+		code := kafkatest.Retry(t, func() int16 { return p.Write(12, "txn", 0, value) })
+		kafkatest.WantCode(t, "writing "+value, code, nil)
+	}
+	write("aborted")
 	kafkatest.WantCode(t, "abort", p.End(false), nil)
-	kafkatest.WantCode(t, "write", p.Write(12, "txn", 0, "committed"), nil)
+	write("committed")
 	kafkatest.WantCode(t, "commit", p.End(true), nil)
-	kafkatest.WantCode(t, "write", p.Write(12, "txn", 0, "open"), nil)
+	write("open")
 	source.Produce("txn", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "later", kafkatest.NowMillis())))
 
 	b := brokertest.StartReplicated(t, broker.Config{})
 	b.Elect(1, 2, 0, 1, 2)
 	local := b.Partition().Leadership().Follower
-	_, err := local.Append(source.Fetch("txn", 0, 0, 0).RecordBatches)
-	brokertest.Must(t, err, local.SetHighWatermark(6))
+	for l := b.Partition().Log; l.EndOffset() < 6; {
+		_, err := local.Append(source.Fetch("txn", 0, l.EndOffset(), 0).RecordBatches)
+		brokertest.Must(t, err, local.SetHighWatermark(6))
+	}
 	kafkatest.WaitFor(t, func() bool { return b.Partition().Log.HighWatermark() == 6 })
 	if got := b.Dial().CommittedValues(topic, 0); len(got) != 1 || got[0] != "committed" {
 		t.Errorf("got %q", got)
