@@ -86,7 +86,9 @@ func (c *Cluster) Running() (running []*Broker) {
 // Controller waits for a running broker to be the active controller, and returns it.
 func (c *Cluster) Controller() *Broker {
 	c.T.Helper()
-	return c.find(func(b *Broker) bool { return b.Controller().Seated() && b.Cluster().Snapshot().Controller == b.NodeID() })
+	return c.find(func(b *Broker) bool {
+		return b.Controller().Seated() && b.Cluster().Snapshot().Controller == b.NodeID()
+	})
 }
 
 // Leader waits for a running broker to lead a partition under its stored leader epoch, and returns it.

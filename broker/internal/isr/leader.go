@@ -104,8 +104,8 @@ func (l *Leader) Update(s State, now time.Time) bool {
 	if !newEpoch && (s.LeaderEpoch < l.state.LeaderEpoch || s.PartitionEpoch < l.state.PartitionEpoch) {
 		return false
 	}
-	if newEpoch || s.PartitionEpoch > l.state.PartitionEpoch {
-		l.proposal = nil // it is stored now, or never will be
+	if l.proposal != nil && (newEpoch || s.PartitionEpoch > l.state.PartitionEpoch) {
+		l.endProposal(now) // it is stored now, or never will be
 	}
 	l.adopt(s, newEpoch, now)
 	return true

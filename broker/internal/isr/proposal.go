@@ -67,15 +67,19 @@ func (l *Leader) Pending() *Proposal { return l.proposal }
 // Rejected withdraws p. The caller must know that no copy of its request can be stored any more: after a lost response
 // a rejection does not prove that, and only a newer state does.
 func (l *Leader) Rejected(p *Proposal, now time.Time) {
-	if l.proposal != p {
-		return
+	if l.proposal == p {
+		l.endProposal(now)
 	}
-	l.proposal = nil
-	for id := range p.Joining {
+}
+
+// endProposal keeps the followers that were not admitted from holding the high watermark back again at once.
+func (l *Leader) endProposal(now time.Time) {
+	for id := range l.proposal.Joining {
 		if f := l.find(id); f != nil {
 			f.retryAt = now.Add(retryDelay)
 		}
 	}
+	l.proposal = nil
 }
 
 func (l *Leader) joining(c Conditions) (joining map[int32]int64) {
