@@ -58,7 +58,7 @@ func internalImports() map[string]internalRow {
 		// Topics.
 		"metadata": {"api cluster features kafkaerr listeners replica", "broker/controller"},
 		"topics": {
-			"api cluster kafkaerr loglimit replica",
+			"api cluster election kafkaerr loglimit replica",
 			"broker/config broker/controller broker/meta broker/quota log/logdir",
 		},
 		"logdirs":     {"api kafkaerr replica", "log/logdir"},
@@ -79,13 +79,14 @@ func internalImports() map[string]internalRow {
 
 		// Cluster.
 		"membership": {
-			"activecontroller cluster control liveness replica transfer treewatch zookeeper",
-			"broker/controller broker/meta",
+			"activecontroller cluster control election liveness replica transfer treewatch zookeeper",
+			"broker/controller broker/meta log/logdir",
 		},
 		"activecontroller": {
-			"api cluster control kafkaerr liveness loglimit replica topics treewatch zookeeper",
-			"broker/controller broker/meta broker/peers",
+			"api cluster control election kafkaerr liveness loglimit replica topics treewatch zookeeper",
+			"broker/config broker/controller broker/meta broker/peers log/logdir",
 		},
+		"election": {"kafkaerr", "broker/controller"},
 		"control": {
 			"api cluster kafkaerr loglimit replica",
 			"broker/controller broker/meta broker/peers log/logdir wire",

@@ -1,0 +1,80 @@
+package election
+
+import (
+	"slices"
+
+	"gregor/broker/controller"
+)
+
+// NoLeader is the leader of a partition that nobody leads.
+const NoLeader = -1
+
+// Status says how fit a replica is to lead. A greater one is fitter.
+type Status int8
+
+// The statuses. Down and Silent are only suspicions, because the broker is still registered.
+const (
+	Offline  Status = iota // the broker is not registered, or cannot use its replica
+	Down                   // the broker refuses connections
+	Silent                 // the broker does not respond
+	Stopping               // the broker has asked for a controlled shutdown
+	Healthy
+)
+
+func (s Status) String() string {
+	return [...]string{"offline", "down", "not responding", "shutting down", "healthy"}[s]
+}
+
+// Conditions are what a decision depends on besides the partition's state.
+type Conditions struct {
+	// Brokers has the status of each registered broker.
+	Brokers map[int32]Status
+	// Offline are replicas that count as offline whatever the status of their brokers.
+	Offline []int32
+	// MinISR is min.insync.replicas.
+	MinISR int
+	// Unclean is unclean.leader.election.enable.
+	Unclean bool
+	// OldFormat says that message.format.version is below 0.11.
+	OldFormat bool
+}
+
+// status returns the status of a partition's replica on a broker.
+func (c Conditions) status(p controller.Partition, id int32) Status {
+	if !slices.Contains(p.Replicas, id) || slices.Contains(c.Offline, id) {
+		return Offline
+	}
+	return c.Brokers[id]
+}
+
+// fittest returns the fittest of the candidates that is at least as fit as least, or NoLeader. Among equals, the order
+// of the assignment decides.
+func (c Conditions) fittest(p controller.Partition, candidates []int32, least Status) int32 {
+	best := int32(NoLeader)
+	for _, id := range p.Replicas {
+		if s := c.status(p, id); s >= least && slices.Contains(candidates, id) {
+			best, least = id, s+1
+		}
+	}
+	return best
+}
+
+// filter returns the ids that keep accepts, in a new slice.
+func filter(ids []int32, keep func(int32) bool) (kept []int32) {
+	for _, id := range ids {
+		if keep(id) {
+			kept = append(kept, id)
+		}
+	}
+	return kept
+}
+
+// without returns the ids that are not in removed.
+func without(ids, removed []int32) []int32 {
+	return filter(ids, func(id int32) bool { return !slices.Contains(removed, id) })
+}
+
+// within returns the ids that are also in allowed.
+func within(ids, allowed []int32) []int32 {
+	return filter(ids, func(id int32) bool { return slices.Contains(allowed, id) })
+}
