@@ -88,7 +88,7 @@ func grow(cl *cluster, t *Topic, added int, assignment [][]int32) error {
 	first := len(t.Partitions)
 	replication := 1
 	if first > 0 {
-		replication = len(t.Partitions[0].Replicas)
+		replication = max(1, len(t.Partitions[0].Replicas)-len(t.Partitions[0].Removing))
 	}
 	for _, replicas := range assignment {
 		if err := checkReplicas(replicas, replication, cl.brokers); err != nil {

@@ -91,14 +91,46 @@ func (a *Announcer) change(topics []Topic, lead bool) {
 	for i := range topics {
 		a.learn(&topics[i], func(at place, now known, before *Partition) {
 			for id, p := range a.peers {
-				if lead && !now.deleting && slices.Contains(now.Replicas, id) {
+				// A broker that shuts down needs LeaderAndIsr to give up a leadership, but must not go on to follow.
+				idle := p.isIdle(now)
+				wasLeader := before != nil && before.Leader == id
+				if lead && !now.deleting && slices.Contains(now.Replicas, id) && (!idle || wasLeader) {
 					p.queue.lead(at, now, before == nil || !slices.Contains(before.Replicas, id))
 				}
 				p.queue.tell(at, now)
+				if idle {
+					p.queue.stop(map[place]stopping{at: {epoch: noEpoch}}, nil)
+				}
 			}
 		})
 	}
 	a.wake()
+}
+
+// ShuttingDown says that a broker is in a controlled shutdown for the rest of the given registration. Its replicas
+// outside the ISR are stopped, now and as they leave it, so that no leader waits for them to join again.
+func (a *Announcer) ShuttingDown(id int32, epoch int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p := a.peers[id]
+	if p == nil || p.broker.Epoch != epoch || p.shuttingDown {
+		return
+	}
+	p.shuttingDown = true
+	stops := map[place]stopping{}
+	for at, k := range a.replicasOf(map[int32]bool{id: true}) {
+		if p.isIdle(k) {
+			stops[at] = stopping{epoch: noEpoch}
+		}
+	}
+	p.queue.stop(stops, nil)
+	a.wake()
+}
+
+// isIdle reports whether a broker that is shutting down has no more use for its replica of a partition.
+func (p *peer) isIdle(k known) bool {
+	id := p.broker.ID
+	return p.shuttingDown && !k.deleting && slices.Contains(k.Replicas, id) && !slices.Contains(k.ISR, id)
 }
 
 // Stop makes brokers stop their replicas of some partitions of a topic, and delete the data if remove is set. reply, if not nil, is called once for each

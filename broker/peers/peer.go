@@ -23,7 +23,9 @@ type peer struct {
 	logger    *slog.Logger
 	news      chan struct{} // has room for one
 
-	queue queue // under Announcer.mu
+	// under Announcer.mu
+	queue        queue
+	shuttingDown bool
 
 	// of the goroutine
 	conn    *Conn
