@@ -14,9 +14,11 @@ import (
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/topics"
+	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/peers"
+	"gregor/log/logdir"
 )
 
 // watchBrokers starts the heartbeats to the other brokers. It returns nil if there can be none, or they are turned off.
@@ -53,17 +55,19 @@ func (b *Broker) serveCluster(
 	}
 	fence := control.NewFence(b.control, b.cluster)
 	active := activecontroller.New(activecontroller.Config{
-		Tree:         session,
-		Metadata:     b.control,
-		Events:       events,
-		Replicas:     b.replicas,
-		Topics:       admin,
-		Cluster:      b.cluster,
-		Fence:        fence,
-		Dialer:       peers.Dialer{Listener: b.conf.InterBrokerListener, ClientID: strconv.Itoa(int(b.nodeID))},
-		Health:       health,
-		UncleanStart: !b.dir.WasClean(),
-		Logger:       b.logger,
+		Tree:            session,
+		Metadata:        b.control,
+		Events:          events,
+		Replicas:        b.replicas,
+		Topics:          admin,
+		Cluster:         b.cluster,
+		Fence:           fence,
+		Dialer:          peers.Dialer{Listener: b.conf.InterBrokerListener, ClientID: strconv.Itoa(int(b.nodeID))},
+		Health:          health,
+		Settings:        b.settings.Current,
+		PrepareTransfer: b.transferPreparer(),
+		UncleanStart:    !b.dir.WasClean(),
+		Logger:          b.logger,
 	})
 	b.router.Add(control.Routes(b.replicas, fence, b.logger)...)
 	b.router.Add(active.Routes()...)
@@ -73,6 +77,9 @@ func (b *Broker) serveCluster(
 		return nil, nil
 	}
 	admin.SetAnnouncer(active)
+	admin.SetAssigner(active)
+	health.Subscribe(active.Recheck)
+	b.settings.OnChange(active.Recheck) // for the default of unclean.leader.election.enable
 	member := membership.New(membership.Config{
 		Tree:     session,
 		Metadata: b.control,
@@ -98,6 +105,15 @@ func (b *Broker) serveCluster(
 	follower.Topics = configs.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
 	b.stops = append(b.stops, member.Leave)
 	return member, fence
+}
+
+// transferPreparer has connections of its own, because its requests wait for followers.
+func (b *Broker) transferPreparer() activecontroller.PrepareTransfer {
+	client := cluster.NewClient(b.cluster, b.conf.InterBrokerListener)
+	b.stops = append(b.stops, func() { client.Close() })
+	return func(ctx context.Context, leader int32, partitions []logdir.TopicPartition) error {
+		return transfer.Prepare(ctx, client, b.replicas.Catalog(), leader, partitions)
+	}
 }
 
 func (b *Broker) controlledShutdown(health *liveness.Monitor) membership.Shutdown {

@@ -10,12 +10,14 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/control"
+	"gregor/broker/internal/election"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+	"gregor/broker/meta"
 )
 
 // AlterPartition (key 56), versions 0 to 3: a leader changes the ISR of its partitions (KIP-497, KIP-841, KIP-903).
-// Kafka's brokers send it from 2.7 on; older ones write the state themselves and leave a notification. Partitions that
-// gregor leads have no followers yet.
+// Kafka's brokers send it from 2.7 on; older ones write the state themselves and leave a notification.
 //
 // Each partition gets the result that Kafka 3.9 gives. If the write fails, the whole request does, and the leader
 // repeats it.
@@ -50,36 +52,107 @@ func (c *Controller) alterPartitions(
 	if err := c.checkSender(r.BrokerID, r.BrokerEpoch); err != nil {
 		return nil, err
 	}
-	t := c.term.Load()
-	if t == nil {
-		return nil, controller.ErrNotController // elected, but not active yet
-	}
-	known, err := c.control.LoadTopics(ctx, slices.DeleteFunc(names, c.topics.Deleting)...)
+	t, err := c.activeTerm()
 	if err != nil {
 		return nil, err
 	}
-	var changes []controller.InSync
-	errs := make(map[*kmsg.AlterPartitionRequestTopicPartition]error)
+	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), c.topics.Deleting)
+	var stored []controller.Topic
+	var decisions []decision
+	var errs map[*kmsg.AlterPartitionRequestTopicPartition]error
+	err = retryConflicts(func() (err error) {
+		if stored, err = c.control.LoadTopics(ctx, names...); err != nil {
+			return err
+		}
+		decisions, errs = t.decideISRs(r, stored)
+		return t.commit(ctx, decisions)
+	})
+	if err == nil {
+		err = t.publishISRs(ctx, decisions)
+	}
+	if err != nil {
+		for _, name := range names { // the write may have been made all the same
+			t.post(func() { t.addToBacklog(name) })
+		}
+		return nil, err
+	}
+	for i := range stored {
+		t.revisitIfOutdated(&stored[i])
+		t.revisitIfUnsettled(stored[i].Name)
+	}
+	return alterPartitionResults(r, stored, errs), nil
+}
+
+// decideISRs returns the changes that a request makes, and the error of each of its partitions.
+func (t *term) decideISRs(
+	r *kmsg.AlterPartitionRequest, stored []controller.Topic,
+) (decisions []decision, errs map[*kmsg.AlterPartitionRequestTopicPartition]error) {
+	brokers := t.statuses()
+	errs = make(map[*kmsg.AlterPartitionRequestTopicPartition]error)
+	changed := make(map[*controller.Partition]bool)
 	for i := range r.Topics {
 		in := &r.Topics[i]
-		topic := topicIn(known, in)
+		topic := topicIn(stored, in)
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
-			next, err := t.nextISR(r, topic, p)
-			if errs[p] = err; next != nil {
-				changes = append(changes, controller.InSync{Topic: topic, Partition: p.Partition, Replicas: next})
+			next, err := t.nextISR(r, topic, p, brokers)
+			if errs[p] = err; next == nil {
+				continue
 			}
+			if changed[&topic.Partitions[p.Partition]] {
+				errs[p] = kerr.InvalidUpdateVersion // the request names the partition twice
+				continue
+			}
+			changed[&topic.Partitions[p.Partition]] = true
+			d := newDecision(topic, p.Partition)
+			d.Next.ISR, d.Next.Recovering = next, p.LeaderRecoveryState != 0
+			d.reasons = []string{"the leader has changed the ISR"}
+			decisions = append(decisions, d)
 		}
 	}
-	changed, err := c.control.ChangeInSync(ctx, changes)
-	if err != nil {
-		return nil, err
+	return decisions, errs
+}
+
+// publishISRs applies and announces the changed partitions only. If the other partitions of their topics differ from the
+// catalog, that is how reconcile will know to announce them.
+func (t *term) publishISRs(ctx context.Context, decisions []decision) error {
+	var changes []controller.Change
+	index := make(map[*controller.Topic]int)
+	for i := range decisions {
+		topic := decisions[i].Topic
+		if _, ok := index[topic]; !ok {
+			index[topic] = len(changes)
+			changes = append(changes, controller.Change{Topic: topic})
+		}
+		change := &changes[index[topic]]
+		change.Partitions = append(change.Partitions, decisions[i].Number)
 	}
-	t.announcer.Update(announcements(changed, t.offline)...)
-	if err := t.apply(ctx, updates(changed, t.offline)); err != nil {
-		return nil, err
+	partial := updates(changes, t.offline)
+	names := make([]string, len(changes))
+	for i, change := range changes {
+		all := partial[i].Partitions
+		partial[i].Complete, partial[i].Partitions = false, make(map[int32]replica.PartitionUpdate)
+		for _, n := range change.Partitions {
+			partial[i].Partitions[n] = all[n]
+		}
+		names[i] = change.Topic.Name
 	}
-	return alterPartitionResults(r, known, errs), nil
+	t.announcer.Update(announcements(changes, t.offline)...)
+	defer t.stopFollowing(names)
+	return t.apply(ctx, partial)
+}
+
+// revisitIfOutdated finds what restarted brokers have written without a notification. Until that is announced, the
+// requests of the partition's leader are rejected.
+func (t *term) revisitIfOutdated(stored *controller.Topic) {
+	known := t.catalog.ByName(stored.Name)
+	for n := range int32(len(stored.Partitions)) {
+		if known == nil || known.Partition(n) == nil ||
+			!matches(known.Partition(n).Leadership(), &stored.Partitions[n], t.offline(stored, n)) {
+			t.events.Notify(meta.TopicPath(stored.Name))
+			return
+		}
+	}
 }
 
 // namesIn returns the names of a request's topics, without those whose id is unknown.
@@ -112,6 +185,7 @@ func topicIn(known []controller.Topic, in *kmsg.AlterPartitionRequestTopic) *con
 // nextISR returns the new ISR of a partition, or nil if it does not change.
 func (t *term) nextISR(
 	r *kmsg.AlterPartitionRequest, topic *controller.Topic, in *kmsg.AlterPartitionRequestTopicPartition,
+	brokers map[int32]election.Status,
 ) ([]int32, error) {
 	if topic == nil && r.Version > 1 {
 		return nil, kerr.UnknownTopicID
@@ -121,16 +195,18 @@ func (t *term) nextISR(
 		return nil, kerr.UnknownTopicOrPartition
 	}
 	current := &topic.Partitions[in.Partition]
-	next, eligible := t.proposedISR(r, in, t.offline(topic, in.Partition))
+	next, eligible := t.proposedISR(r, in, t.offline(topic, in.Partition), brokers)
+	recovering := in.LeaderRecoveryState != 0
 	switch {
 	case in.LeaderEpoch > current.LeaderEpoch || in.PartitionEpoch > current.Version:
 		return nil, controller.ErrNotController // the leader has heard from a newer controller
 	case in.LeaderEpoch < current.LeaderEpoch:
 		return nil, kerr.FencedLeaderEpoch
-	case r.BrokerID != current.Leader || in.LeaderRecoveryState != 0,
+	case r.BrokerID != current.Leader,
+		recovering && (!current.Recovering || len(next) > 1),
 		!slices.Contains(next, current.Leader) || !containsAll(current.Replicas, next):
 		return nil, kerr.InvalidRequest
-	case len(next) == len(current.ISR) && containsAll(current.ISR, next):
+	case len(next) == len(current.ISR) && containsAll(current.ISR, next) && recovering == current.Recovering:
 		return nil, nil // the leader repeats a request whose response was lost
 	case in.PartitionEpoch < current.Version:
 		return nil, kerr.InvalidUpdateVersion
@@ -144,10 +220,11 @@ func (t *term) nextISR(
 	return next, nil
 }
 
-// proposedISR returns the ISR that a leader asks for, and which brokers may join it: those that are registered with the
-// epoch that the leader knows and whose replica is not offline.
+// proposedISR returns the ISR that a leader asks for, and which brokers may join it: those that are healthy, registered
+// with the epoch that the leader knows, and whose replica is not offline.
 func (c *Controller) proposedISR(
 	r *kmsg.AlterPartitionRequest, in *kmsg.AlterPartitionRequestTopicPartition, offline []int32,
+	brokers map[int32]election.Status,
 ) (next []int32, eligible func(int32) bool) {
 	next = in.NewISR
 	epochs := make(map[int32]int64)
@@ -158,13 +235,12 @@ func (c *Controller) proposedISR(
 			epochs[one.BrokerID] = one.BrokerEpoch
 		}
 	}
-	slices.Sort(next)
-	next = slices.Compact(next)
+	next = api.Distinct(next)
 	live := c.cluster.Snapshot()
 	return next, func(id int32) bool {
 		i, isLive := live.Find(id)
 		epoch, given := epochs[id]
-		return isLive && !slices.Contains(offline, id) &&
+		return isLive && brokers[id] == election.Healthy && !slices.Contains(offline, id) &&
 			(!given || epoch == control.NoBrokerEpoch || epoch == live.Brokers[i].Epoch)
 	}
 }
@@ -193,6 +269,9 @@ func alterPartitionResults(
 				current := &t.Partitions[asked.Partition]
 				p.LeaderID, p.LeaderEpoch = current.Leader, current.LeaderEpoch
 				p.ISR, p.PartitionEpoch = current.ISR, current.Version
+				if current.Recovering {
+					p.LeaderRecoveryState = 1
+				}
 			}
 			topic.Partitions = append(topic.Partitions, p)
 		}

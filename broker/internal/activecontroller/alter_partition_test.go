@@ -60,7 +60,7 @@ func TestAlterPartition(t *testing.T) {
 				{0, 1, nil, kerr.InvalidRequest, []int32{7}, 1},
 				{0, 1, []int32{7, 6}, kerr.InvalidRequest, []int32{7}, 1},
 				{0, 1, []int32{7, 9}, ineligible, []int32{7}, 1}, // does not live
-				{0, 1, []int32{8, 7, 8}, nil, []int32{7, 8}, 2},
+				{0, 1, []int32{8, 7, 8}, nil, []int32{8, 7}, 2},
 			} {
 				resp := kafkatest.Do[*kmsg.AlterPartitionResponse](c, version, inSyncRequest(version, id, step.epoch, step.partitionEpoch, step.isr...))
 				if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/liveness"
@@ -34,6 +35,7 @@ func (c *Controller) Created(created []controller.Topic) {
 		if t.namesDeadBroker(created[i : i+1]) { // the broker may be gone again before any event sees it
 			c.events.Notify(meta.TopicPath(created[i].Name))
 		}
+		t.revisitIfUnsettled(created[i].Name)
 	}
 }
 
@@ -44,6 +46,7 @@ func (c *Controller) Deleting(name string, id [16]byte) {
 		return
 	}
 	t.unwatchTopic(name)
+	t.trackReassignments(name, nil)
 	t.announcer.Delete(name, func(r peers.Stopped) {
 		failed := slices.ContainsFunc(r.Partitions, func(p peers.PartitionError) bool { return p.Code != 0 })
 		switch {
@@ -99,7 +102,9 @@ func (t *term) handleResponse(a peers.Answer) {
 		t.logger.Error("broker refuses what the controller says", "broker", a.Broker, "request", a.Key, "code", a.Code)
 	}
 	offline := a.Unusable()
-	t.reportFailures(&a, offline)
+	if a.Key == kmsg.LeaderAndISR.Int16() {
+		t.reportReplicas(&a, offline)
+	}
 	for _, p := range a.Partitions {
 		if p.Failed() && !slices.Contains(offline, p) {
 			t.logger.Error("broker cannot do what the controller says of a partition",

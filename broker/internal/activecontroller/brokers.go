@@ -85,9 +85,7 @@ func (t *term) refreshBrokers(ctx context.Context) error {
 	for _, name := range append(busy, t.topicsOn(changed)...) {
 		w := t.addToBacklog(name)
 		w.left, w.reset = append(w.left, left...), append(w.reset, changed...)
-		for n, failed := range w.failed {
-			w.failed[n] = without(failed, changed)
-		}
+		maps.DeleteFunc(w.offline, func(r replicaID, _ bool) bool { return slices.Contains(changed, r.broker) })
 	}
 	t.events.Notify(backlogEvent)
 	return nil
@@ -160,5 +158,6 @@ func (t *term) announceBrokers(live *cluster.Snapshot) {
 	}
 	t.announcer.SetBrokers(brokers)
 	t.topics.AnnounceDeletions()
+	t.retryRemovals()
 	t.announced, t.withheld = live, withheld
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/cluster"
@@ -33,12 +34,16 @@ type Config struct {
 	Fence    *control.Fence
 	Dialer   peers.Dialer
 	Health   *liveness.Monitor
+	Settings func() *config.Server
+	// PrepareTransfer is called before a leader is moved by plan.
+	PrepareTransfer PrepareTransfer
 	// UncleanStart makes the first activation start new leader epochs, because this broker may have lost records.
 	UncleanStart bool
 	Logger       *slog.Logger
 }
 
-// Controller exists on every broker of a cluster and is active on one. It implements topics.Announcer.
+// Controller exists on every broker of a cluster and is active on one. It implements topics.Announcer and
+// topics.Assigner.
 type Controller struct {
 	nodeID   int32
 	tree     zookeeper.Tree
@@ -51,10 +56,15 @@ type Controller struct {
 	fence    *control.Fence
 	dialer   peers.Dialer
 	health   *liveness.Monitor
+	settings func() *config.Server
 	logger   *slog.Logger
+
+	prepareTransfer PrepareTransfer
 
 	term       atomic.Pointer[term] // nil unless active
 	bumpEpochs bool
+
+	elections, uncleanElections atomic.Uint64
 
 	// Anyone may send these requests, so their rejections must not be able to flood the log.
 	shutdownRejections, producerIDRejections, isrRejections loglimit.Limiter
@@ -65,7 +75,8 @@ func New(c Config) *Controller {
 	return &Controller{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events,
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), topics: c.Topics, cluster: c.Cluster, fence: c.Fence,
-		dialer: c.Dialer, health: c.Health, logger: c.Logger, bumpEpochs: c.UncleanStart,
+		dialer: c.Dialer, health: c.Health, settings: c.Settings, logger: c.Logger,
+		prepareTransfer: c.PrepareTransfer, bumpEpochs: c.UncleanStart,
 	}
 }
 
@@ -86,13 +97,16 @@ func (c *Controller) Epoch() (epoch int32, active bool) {
 	return 0, false
 }
 
-// backlogEvent asks for the topics in term.backlog to be reconciled.
-const backlogEvent = "controller backlog"
+// Events that are not paths.
+const (
+	backlogEvent = "controller backlog" // the topics in term.backlog are to be reconciled
+	recheckEvent = "controller recheck" // see Recheck
+)
 
 // Handle handles an event of the queue. It does nothing unless c is active.
 func (c *Controller) Handle(ctx context.Context, path string) error {
-	t := c.term.Load()
-	if t == nil || t.epoch != c.control.Epoch() {
+	t, err := c.activeTerm()
+	if err != nil {
 		return nil
 	}
 	switch path {
@@ -103,13 +117,15 @@ func (c *Controller) Handle(ctx context.Context, path string) error {
 	case meta.ReassignmentPath:
 		return t.handleReassignments(ctx)
 	case meta.PreferredElectionPath:
-		return t.removeNodes(ctx, path)
+		return t.handlePreferredElection(ctx)
 	case meta.ISRChangesPath:
 		return t.handleISRChanges(ctx)
 	case meta.LogDirEventsPath:
 		return t.handleLogDirEvents(ctx)
 	case backlogEvent:
 		return t.handleBacklog(ctx)
+	case recheckEvent:
+		return t.handleRecheck(ctx)
 	}
 	if strings.HasPrefix(path, meta.BrokersPath) {
 		return t.handleBrokers(ctx)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/broker/meta"
+	"gregor/log/logdir"
 )
 
 // Tools and brokers leave nodes for the controller, which handles and then removes them, as Kafka's does.
@@ -61,29 +62,6 @@ func (t *term) deleteMarked(ctx context.Context, marked []string) error {
 	return t.topics.DeleteLocked(ctx, names, byTool())
 }
 
-// handleReassignments serves kafka-reassign-partitions --zookeeper, within the limits of topics.Admin.Reassign.
-func (t *term) handleReassignments(ctx context.Context) error {
-	data, _, err := t.tree.Get(ctx, meta.ReassignmentPath)
-	if errors.Is(err, meta.ErrNoNode) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	wanted, err := meta.DecodeReassignment(data)
-	if err != nil {
-		t.logger.Error("reassignment of partitions is not carried out", "error", err)
-		return t.removeNodes(ctx, meta.ReassignmentPath)
-	}
-	for _, r := range wanted {
-		if err := t.topics.Reassign(r.Topic, r.Partition, r.Replicas); err != nil {
-			t.logger.Error("reassignment of a partition is not carried out",
-				"topic", r.Topic, "partition", r.Partition, "replicas", r.Replicas, "error", err)
-		}
-	}
-	return t.removeNodes(ctx, meta.ReassignmentPath)
-}
-
 // handleISRChanges reconciles the topics whose leaders have written a new ISR themselves.
 func (t *term) handleISRChanges(ctx context.Context) error {
 	return t.consume(ctx, meta.ISRChangesPath, func(path string, data []byte) {
@@ -92,7 +70,10 @@ func (t *term) handleISRChanges(ctx context.Context) error {
 			t.logger.Warn("notification of changed in-sync replicas cannot be read", "node", path, "error", err)
 		}
 		for _, p := range changed {
-			t.addToBacklog(p.Topic)
+			w := t.addToBacklog(p.Topic)
+			// A leader on this broker has updated the catalog, which then no longer shows what the others know.
+			known, _ := t.lookUp(logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}, nil)
+			w.announce = w.announce || known.state.Leader == t.nodeID
 		}
 	})
 }

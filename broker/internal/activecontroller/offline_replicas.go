@@ -6,21 +6,15 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
+	"gregor/log/logdir"
 )
 
-// A replica is offline if its broker is live but responds with KAFKA_STORAGE_ERROR, as after the failure of a log
-// directory (KIP-112). Its partition gets another leader or none, it leaves the ISR, and all brokers are told. It
-// counts again when its broker has restarted.
+// A replica is offline if its broker is live but responds to LeaderAndIsr with KAFKA_STORAGE_ERROR, as after the
+// failure of a log directory (KIP-112). Its partition gets another leader or none, it leaves the ISR, and all brokers
+// are told. It counts again when its broker has restarted, or accepts a later LeaderAndIsr for it.
 
 // offlineFunc returns the offline replicas of a partition.
 type offlineFunc func(topic *controller.Topic, partition int32) []int32
-
-// replicaFailure is a replica that a broker has reported under one of its registrations.
-type replicaFailure struct {
-	topic             string
-	partition, broker int32
-	brokerEpoch       int64
-}
 
 // offline is the offlineFunc of the catalog.
 func (t *term) offline(topic *controller.Topic, n int32) []int32 {
@@ -32,48 +26,75 @@ func (t *term) offline(topic *controller.Topic, n int32) []int32 {
 }
 
 // nextOffline is offline with the backlog applied, for the event goroutine only.
-func (t *term) nextOffline(topic *controller.Topic, n int32) []int32 {
-	if w := t.backlog[topic.Name]; w != nil {
-		return append(without(t.offline(topic, n), w.reset), w.failed[n]...)
+func (t *term) nextOffline(topic *controller.Topic, n int32) (ids []int32) {
+	before := t.offline(topic, n)
+	for _, id := range topic.Partitions[n].Replicas {
+		if t.backlog[topic.Name].isOffline(replicaID{n, id}, before) {
+			ids = append(ids, id)
+		}
 	}
-	return t.offline(topic, n)
+	return ids
 }
 
-func without(ids, removed []int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(removed, id) })
+// isOffline reports whether a replica is offline after w, which may be nil, given those that were before.
+func (w *work) isOffline(r replicaID, before []int32) bool {
+	if w == nil {
+		return slices.Contains(before, r.broker)
+	}
+	if offline, reported := w.offline[r]; reported {
+		return offline
+	}
+	return slices.Contains(before, r.broker) && !slices.Contains(w.reset, r.broker)
 }
 
-// reportFailures passes replicas from a broker's response to the event goroutine.
-func (t *term) reportFailures(a *peers.Answer, failed []peers.PartitionError) {
-	if len(failed) == 0 {
+// reportReplicas passes a broker's response to LeaderAndIsr on to the event goroutine.
+func (t *term) reportReplicas(a *peers.Answer, offline []peers.PartitionError) {
+	if len(offline) > 0 {
+		t.sawOffline.Store(true)
+	} else if !t.sawOffline.Load() {
+		return // no replica can have come back
+	}
+	t.post(func() {
+		if !isRegistered(t.live.Load(), a.Broker, a.Epoch) {
+			return // it is asked again when it is back
+		}
+		for _, p := range offline {
+			t.setOffline(logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}, a.Broker, true)
+		}
+		for _, p := range a.Partitions {
+			if p.Code == 0 {
+				t.setOffline(logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}, a.Broker, false)
+			}
+		}
+	})
+}
+
+// reportOwnReplica stands in for this broker's response to LeaderAndIsr. The only replica of a partition keeps its
+// leadership, so that consumers can read what was synced.
+func (t *term) reportOwnReplica(p *replica.Partition) {
+	l := p.Leadership()
+	offline := len(l.Replicas) > 1 && (p.Err != nil || p.Log != nil && p.Log.Err() != nil)
+	if offline {
+		t.sawOffline.Store(true)
+	}
+	if t.sawOffline.Load() && slices.Contains(l.Replicas, t.nodeID) && offline != slices.Contains(l.Offline, t.nodeID) {
+		t.post(func() { t.setOffline(p.ID(), t.nodeID, offline) })
+	}
+}
+
+// setOffline puts a replica into the backlog if it has gone offline or come back.
+func (t *term) setOffline(id logdir.TopicPartition, broker int32, offline bool) {
+	r := replicaID{id.Partition, broker}
+	p, ok := t.lookUp(id, nil)
+	if !ok || !slices.Contains(p.state.Replicas, broker) || t.backlog[id.Topic].isOffline(r, p.conditions.Offline) == offline {
 		return
 	}
-	t.mu.Lock()
-	for _, p := range failed {
-		t.failures = append(t.failures, replicaFailure{p.Topic, p.Partition, a.Broker, a.Epoch})
-	}
-	t.mu.Unlock()
-	t.events.Notify(backlogEvent)
-}
-
-// collectFailures moves the reported replicas that are not known to be offline yet into the backlog.
-func (t *term) collectFailures() {
-	t.mu.Lock()
-	failures := t.failures
-	t.failures = nil
-	t.mu.Unlock()
-	for _, f := range failures {
-		if !isRegistered(t.live.Load(), f.broker, f.brokerEpoch) {
-			continue // it is asked again when it is back
-		}
-		known := t.catalog.ByName(f.topic)
-		if known == nil || known.Partition(f.partition) == nil ||
-			slices.Contains(t.nextOffline(&controller.Topic{Name: f.topic}, f.partition), f.broker) {
-			continue
-		}
+	attrs := []any{"broker", broker, "topic", id.Topic, "partition", id.Partition}
+	if offline {
 		t.logger.Error("broker cannot use its replica of a partition, which has another leader or none until the broker "+
-			"starts again; look at its log", "broker", f.broker, "topic", f.topic, "partition", f.partition)
-		w := t.addToBacklog(f.topic)
-		w.failed[f.partition] = append(w.failed[f.partition], f.broker)
+			"has rebuilt it or starts again; look at its log", attrs...)
+	} else {
+		t.logger.Info("broker can use its replica of a partition again", attrs...)
 	}
+	t.addToBacklog(id.Topic).offline[r] = offline
 }

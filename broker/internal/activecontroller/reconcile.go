@@ -19,8 +19,10 @@ type work struct {
 	left []int32
 	// reset are brokers that have left or come. Their replicas no longer count as offline.
 	reset []int32
-	// failed are the newly reported offline replicas of each partition.
-	failed map[int32][]int32
+	// offline has the replicas that were reported offline (true) or usable again (false).
+	offline map[replicaID]bool
+	// requests wait for changes of partitions, in the order of their arrival.
+	requests map[int32][]*request
 	// announce asks to send the whole topic to the brokers even if it has not changed.
 	announce bool
 }
@@ -28,14 +30,14 @@ type work struct {
 // addToBacklog returns the entry of a topic, which it adds if needed.
 func (t *term) addToBacklog(name string) *work {
 	if t.backlog[name] == nil {
-		t.backlog[name] = &work{failed: map[int32][]int32{}}
+		t.backlog[name] = &work{offline: map[replicaID]bool{}, requests: map[int32][]*request{}}
 	}
 	return t.backlog[name]
 }
 
 // handleBacklog reconciles the topics of the backlog, and makes the live brokers known together with the new leaders.
 func (t *term) handleBacklog(ctx context.Context) error {
-	t.collectFailures()
+	t.runPosted()
 	names, unlock := t.replicas.Locks().TryLock(slices.Sorted(maps.Keys(t.backlog)), backlogEvent, t.events.Notify)
 	defer unlock()
 	return t.reconcile(ctx, names, t.live.Load())
@@ -70,11 +72,12 @@ func (t *term) reconcileFree(ctx context.Context, event string, names []string) 
 // election, so it also completes an earlier attempt that failed after its write.
 func (t *term) reconcile(ctx context.Context, names []string, brokers *cluster.Snapshot) error {
 	wanted := slices.DeleteFunc(slices.Clone(names), t.topics.Deleting)
-	stored, err := t.control.LoadTopics(ctx, wanted...)
-	if err != nil {
+	var stored []controller.Topic
+	err := retryConflicts(func() (err error) {
+		stored, err = t.loadAndElect(ctx, wanted)
 		return err
-	}
-	if err := t.elect(ctx, stored); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	if err := t.publishBrokers(ctx, brokers); err != nil {
@@ -84,6 +87,7 @@ func (t *term) reconcile(ctx context.Context, names []string, brokers *cluster.S
 	for i := range stored {
 		if change := t.difference(&stored[i]); change.Partitions != nil {
 			t.logIfNew(change.Topic)
+			t.noteRemovedReplicas(change.Topic)
 			changes = append(changes, change)
 		}
 	}
@@ -91,33 +95,46 @@ func (t *term) reconcile(ctx context.Context, names []string, brokers *cluster.S
 	if err := t.apply(ctx, updates(changes, t.nextOffline)); err != nil {
 		return err
 	}
-	for _, name := range names {
-		delete(t.backlog, name)
+	for i := range stored {
+		t.trackReassignments(stored[i].Name, stored[i].Partitions)
 	}
+	t.stopFollowing(wanted)
+	answered := t.takeFromBacklog(names)
 	t.announceBrokers(brokers)
 	t.announcer.Announce(news...)
+	t.deleteRemovedReplicas(names)
+	for _, r := range answered {
+		r.result <- r.err
+	}
+	t.completeReassignments(wanted)
 	return t.updateWatches(ctx, wanted, stored)
 }
 
-// elect writes the leaders that topics should have now.
-func (t *term) elect(ctx context.Context, stored []controller.Topic) error {
+// loadAndElect reads topics and writes the leaders that they should have now.
+func (t *term) loadAndElect(ctx context.Context, names []string) ([]controller.Topic, error) {
+	stored, err := t.control.LoadTopics(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
 	if t.namesDeadBroker(stored) { // it may be one that has just registered
 		if err := t.refreshBrokers(ctx); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	leftOrOffline := func(topic *controller.Topic, n int32) []int32 {
-		if w := t.backlog[topic.Name]; w != nil {
-			return slices.Concat(w.left, t.nextOffline(topic, n))
+	return stored, t.elect(ctx, stored, t.nextOffline)
+}
+
+// takeFromBacklog removes topics from the backlog and returns their requests.
+func (t *term) takeFromBacklog(names []string) (requests []*request) {
+	for _, name := range names {
+		if w := t.backlog[name]; w != nil {
+			for _, some := range w.requests {
+				requests = append(requests, some...)
+			}
+			delete(t.backlog, name)
 		}
-		return t.offline(topic, n)
 	}
-	live := t.live.Load().IDs()
-	if _, err := t.control.ElectLeaders(ctx, stored, live, leftOrOffline); err != nil {
-		return err
-	}
-	_, err := t.control.ElectLeaders(ctx, stored, live, t.nextOffline) // for brokers that have left and are back
-	return err
+	return requests
 }
 
 // namesDeadBroker reports whether a leader or ISR member is missing from the latest reading of the brokers.
@@ -155,7 +172,7 @@ func (t *term) difference(stored *controller.Topic) controller.Change {
 }
 
 func matches(l *replica.Leadership, p *controller.Partition, offline []int32) bool {
-	return l.Leader == p.Leader && l.Epoch == p.LeaderEpoch &&
+	return l.Leader == p.Leader && l.Epoch == p.LeaderEpoch && l.PartitionEpoch == p.Version &&
 		slices.Equal(l.Replicas, p.Replicas) && slices.Equal(l.ISR, p.ISR) && slices.Equal(l.Offline, offline)
 }
 
@@ -186,6 +203,13 @@ func (t *term) apply(ctx context.Context, updates []replica.Update) error {
 	failed, err := t.replicas.Apply(ctx, updates)
 	for tp, err := range failed {
 		t.logger.Error("partition is offline", "topic", tp.Topic, "partition", tp.Partition, "error", err)
+	}
+	for i := range updates {
+		if known := t.catalog.ByName(updates[i].Name); known != nil {
+			for _, p := range known.Partitions() {
+				t.reportOwnReplica(p)
+			}
+		}
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/log/logdir"
 )
 
 // term is the controller's state under one controller epoch.
@@ -24,22 +25,46 @@ type term struct {
 	// live is the latest reading of the brokers. Clients and brokers hear of it once the leaders follow it.
 	live atomic.Pointer[cluster.Snapshot]
 
-	// Only the event goroutine uses these.
-	announced *cluster.Snapshot
-	withheld  map[int32]bool   // brokers of announced that the announcer does not have yet
-	backlog   map[string]*work // by topic
+	// sawOffline says that a replica has been reported offline.
+	sawOffline atomic.Bool
 
-	mu       sync.Mutex
-	watches  map[string]func() // what stops the watch of each path; nil once the term has ended
-	failures []replicaFailure  // reported and not in the backlog yet
+	ctx     context.Context // ends with the term
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	// Only the event goroutine uses these.
+	announced  *cluster.Snapshot
+	withheld   map[int32]bool                 // brokers of announced that the announcer does not have yet
+	backlog    map[string]*work               // by topic
+	removed    map[string]map[replicaID]bool  // replicas that are still to be deleted, by topic
+	completing map[logdir.TopicPartition]bool // reassignments whose leader is being prepared for its move
+	toolJobs   map[string]*toolJob            // by path
+
+	mu          sync.Mutex
+	watches     map[string]func()                         // what stops the watch of each path; nil once the term has ended
+	posted      []func()                                  // for the event goroutine
+	stopping    map[int32]int64                           // the epochs under which brokers have asked for a controlled shutdown
+	reassigning map[string]map[int32]controller.Partition // only their assignments are current
+}
+
+func newTerm(c *Controller) *term {
+	t := &term{
+		Controller: c, epoch: c.control.Epoch(),
+		backlog: map[string]*work{}, removed: map[string]map[replicaID]bool{},
+		completing: map[logdir.TopicPartition]bool{}, toolJobs: map[string]*toolJob{},
+		watches: map[string]func(){}, stopping: map[int32]int64{}, reassigning: map[string]map[int32]controller.Partition{},
+	}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	return t
 }
 
 // Activate starts the controller's work after an election: it reads everything, elects leaders among the live brokers
 // and tells them all.
 func (c *Controller) Activate(ctx context.Context) (err error) {
 	defer c.replicas.Locks().LockAll()()
-	t := &term{Controller: c, epoch: c.control.Epoch(), backlog: map[string]*work{}, watches: map[string]func(){}}
+	t := newTerm(c)
 	if t.epoch < 0 {
+		t.end()
 		return controller.ErrNotController // it has resigned since the election
 	}
 	paths := []string{
@@ -56,6 +81,7 @@ func (c *Controller) Activate(ctx context.Context) (err error) {
 	for _, path := range paths {
 		c.events.Notify(path)
 	}
+	t.running.Go(t.balanceLeaders)
 	return nil
 }
 
@@ -72,21 +98,19 @@ func (t *term) start(ctx context.Context) error {
 		return err
 	}
 	t.live.Store(live)
-	stored, err := t.control.Load(ctx)
+	var stored []controller.Topic
+	err = retryConflicts(func() (err error) {
+		stored, err = t.loadAndElectAll(ctx)
+		return err
+	})
 	if err != nil {
-		return fmt.Errorf("reading the topics: %w", err)
-	}
-	if t.bumpEpochs {
-		if err := t.control.BumpLeaderEpochs(ctx, stored); err != nil {
-			return fmt.Errorf("beginning new leader epochs: %w", err)
-		}
-		t.bumpEpochs = false
-	}
-	if _, err := t.control.ElectLeaders(ctx, stored, live.IDs(), nil); err != nil {
 		return err
 	}
-	// No replica counts as offline: the brokers report their failed disks again.
-	noneOffline := func(*controller.Topic, int32) []int32 { return nil }
+	for i := range stored {
+		if !stored[i].Deleting || !t.topics.DeletionEnabled() {
+			t.trackReassignments(stored[i].Name, stored[i].Partitions)
+		}
+	}
 	t.announcer = peers.New(peers.Config{
 		ControllerID: t.nodeID, ControllerEpoch: t.epoch, Topics: announcements(wholeTopics(stored), noneOffline),
 		Dialer: t.dialer, Answered: t.handleResponse, Logger: t.logger,
@@ -100,6 +124,7 @@ func (t *term) start(ctx context.Context) error {
 		return err
 	}
 	t.announceBrokers(live) // after the deletions have started, so that no broker is told to lead those topics again
+	t.completeReassignments(topics.Names(stored))
 	if err := t.watchTopics(topics.Names(stored)); err != nil {
 		return err
 	}
@@ -108,8 +133,27 @@ func (t *term) start(ctx context.Context) error {
 	return nil
 }
 
+func (t *term) loadAndElectAll(ctx context.Context) ([]controller.Topic, error) {
+	stored, err := t.control.Load(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("reading the topics: %w", err)
+	}
+	if t.bumpEpochs {
+		if err := t.control.BumpLeaderEpochs(ctx, stored); err != nil {
+			return nil, fmt.Errorf("beginning new leader epochs: %w", err)
+		}
+		t.bumpEpochs = false
+	}
+	return stored, t.elect(ctx, stored, noneOffline)
+}
+
+// noneOffline is the offlineFunc of a new controller. The brokers report their failed disks again.
+func noneOffline(*controller.Topic, int32) []int32 { return nil }
+
 func (t *term) end() {
 	t.term.Store(nil)
+	t.cancel()
+	t.running.Wait()
 	t.mu.Lock()
 	for _, stop := range t.watches {
 		stop()
@@ -133,6 +177,7 @@ func (t *term) replaceCatalog(ctx context.Context, stored []controller.Topic) er
 			continue
 		}
 		t.logIfNew(topic)
+		t.noteRemovedReplicas(topic)
 		t.forgetIfWithoutID(topic.Name)
 		updates = append(updates, replica.UpdateOf(topic))
 	}

@@ -44,6 +44,7 @@ func (m *Member) elect(ctx context.Context) error {
 	if _, active := m.active.Epoch(); active {
 		return nil
 	}
+	defer m.events.Notify(removedReplicasEvent)
 	return m.active.Activate(ctx)
 }
 

@@ -64,7 +64,10 @@ func LogFailureReporter(events *treewatch.Queue) func() {
 
 // New returns a member that has not joined yet.
 func New(c Config) *Member {
-	c.Registration.Fence.OnFirstRequest(func() { c.Events.Notify(deletedTopicsEvent) })
+	c.Registration.Fence.OnFirstRequest(func() {
+		c.Events.Notify(deletedTopicsEvent)
+		c.Events.Notify(removedReplicasEvent)
+	})
 	return &Member{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events, active: c.Active,
 		replicas: c.Replicas, cluster: c.Cluster, registration: c.Registration, settings: c.Settings, logger: c.Logger,
@@ -146,6 +149,8 @@ func (m *Member) Handle(ctx context.Context, path string) error {
 		return err
 	case deletedTopicsEvent:
 		return m.dropDeletedTopics(ctx)
+	case removedReplicasEvent:
+		return m.deleteRemovedReplicas(ctx)
 	case logFailureEvent:
 		// The controller then asks about all replicas, as after the failure of a whole directory in Kafka.
 		return m.tree.Multi(ctx, meta.SequentialOp(meta.LogDirEventPrefix, meta.LogDirEvent{Broker: m.nodeID}.Encode()))

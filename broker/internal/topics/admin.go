@@ -73,6 +73,7 @@ type Admin struct {
 	policy    Policy
 	logger    *slog.Logger
 	announcer Announcer
+	assigner  Assigner // nil without a cluster
 
 	createFailures, brokerWaits loglimit.Limiter
 

@@ -1,66 +1,70 @@
 package topics
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/election"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
+	"gregor/log/logdir"
 )
 
-// ElectLeaders (key 43), versions 0 to 2, served by the controller only. A partition has one replica, which leads
-// whenever it can, so there is nothing to elect.
+// ElectLeaders (key 43), versions 0 to 2, served by the controller only.
 //
-//   - A partition with a leader gets ELECTION_NOT_NEEDED, or is left out if the request is for all topics.
-//   - An offline partition gets PREFERRED_LEADER_NOT_AVAILABLE, or ELIGIBLE_LEADERS_NOT_AVAILABLE for an unclean
-//     election.
+//   - A partition that needs no election gets ELECTION_NOT_NEEDED, or is left out if the request is for all topics.
+//   - One that no replica can take over gets PREFERRED_LEADER_NOT_AVAILABLE, or ELIGIBLE_LEADERS_NOT_AVAILABLE for an
+//     unclean election.
+//   - An error of the whole request is repeated for each partition, because v0 has no other place for it.
 
 // electUnclean is the election type that may lose records (KIP-460); 0 is the preferred leader.
 const electUnclean = 1
 
-func (a *Admin) handleElectLeaders(_ context.Context, _ api.Request, r *kmsg.ElectLeadersRequest) kmsg.Response {
+func (a *Admin) handleElectLeaders(ctx context.Context, _ api.Request, r *kmsg.ElectLeadersRequest) kmsg.Response {
+	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
+	defer cancel()
+	asked := r.Topics
+	if asked == nil {
+		asked = a.allPartitions()
+	}
+	var partitions []logdir.TopicPartition
+	for i := range asked {
+		for _, n := range asked[i].Partitions {
+			partitions = append(partitions, logdir.TopicPartition{Topic: asked[i].Topic, Partition: n})
+		}
+	}
+	errs, err := a.elect(ctx, r.ElectionType, api.Distinct(partitions))
+
 	resp := kmsg.NewPtrElectLeadersResponse()
-	resp.Topics = []kmsg.ElectLeadersResponseTopic{}
-	if r.ElectionType != 0 && r.ElectionType != electUnclean {
-		resp.ErrorCode = kerr.InvalidRequest.Code
-	}
-	add := func(topic string, results []kmsg.ElectLeadersResponseTopicPartition) {
+	resp.ErrorCode, resp.Topics = kafkaerr.Code(err), []kmsg.ElectLeadersResponseTopic{}
+	for i := range asked {
 		out := kmsg.NewElectLeadersResponseTopic()
-		out.Topic, out.Partitions = topic, results
+		out.Topic = asked[i].Topic
+		for _, n := range asked[i].Partitions {
+			result := cmp.Or(err, errs[logdir.TopicPartition{Topic: out.Topic, Partition: n}])
+			if r.Topics != nil || !errors.Is(result, kerr.ElectionNotNeeded) {
+				out.Partitions = append(out.Partitions, electionResult(n, result))
+			}
+		}
 		resp.Topics = append(resp.Topics, out)
-	}
-	if err := a.control.RequireActive(); err != nil {
-		resp.ErrorCode = kafkaerr.Code(err)
-		return resp
-	}
-	if r.Topics == nil && resp.ErrorCode == 0 {
-		for _, t := range a.catalog.All() {
-			add(t.Name, a.electAll(t, r.ElectionType))
-		}
-		return resp
-	}
-	for i := range r.Topics {
-		in := &r.Topics[i]
-		var results []kmsg.ElectLeadersResponseTopicPartition
-		for _, n := range in.Partitions {
-			results = append(results, electionResult(n, a.elect(in.Topic, n, r.ElectionType)))
-		}
-		add(in.Topic, results)
 	}
 	return resp
 }
 
-// electAll returns the results for one topic of a request for all topics.
-func (a *Admin) electAll(t *replica.Topic, kind int8) (results []kmsg.ElectLeadersResponseTopicPartition) {
-	for _, p := range t.Partitions() {
-		if err := a.electPartition(p, kind); kafkaerr.Code(err) != kerr.ElectionNotNeeded.Code {
-			results = append(results, electionResult(p.Index, err))
+func (a *Admin) allPartitions() (all []kmsg.ElectLeadersRequestTopic) {
+	for _, t := range a.catalog.All() {
+		topic := kmsg.ElectLeadersRequestTopic{Topic: t.Name}
+		for _, p := range t.Partitions() {
+			topic.Partitions = append(topic.Partitions, p.Index)
 		}
+		all = append(all, topic)
 	}
-	return results
+	return all
 }
 
 func electionResult(n int32, err error) kmsg.ElectLeadersResponseTopicPartition {
@@ -69,26 +73,46 @@ func electionResult(n int32, err error) kmsg.ElectLeadersResponseTopicPartition 
 	return out
 }
 
-func (a *Admin) elect(name string, n int32, kind int8) error {
+// elect returns the result of each partition, or an error for all.
+func (a *Admin) elect(
+	ctx context.Context, kind int8, partitions []logdir.TopicPartition,
+) (map[logdir.TopicPartition]error, error) {
+	if err := a.control.RequireActive(); err != nil {
+		return nil, err
+	}
 	if kind != 0 && kind != electUnclean {
-		return kafkaerr.New(kerr.InvalidRequest, "Unknown election type %d", kind)
+		return nil, kafkaerr.New(kerr.InvalidRequest, "Unknown election type %d", kind)
 	}
-	t := a.catalog.ByName(name)
-	if t == nil {
-		return kafkaerr.New(kerr.UnknownTopicOrPartition, "No such topic as %s", name)
+	results := make(map[logdir.TopicPartition]error, len(partitions))
+	var known []logdir.TopicPartition
+	for _, id := range partitions {
+		switch t := a.catalog.ByName(id.Topic); {
+		case t == nil:
+			results[id] = kafkaerr.New(kerr.UnknownTopicOrPartition, "No such topic as %s", id.Topic)
+		case t.Partition(id.Partition) == nil:
+			results[id] = kafkaerr.New(kerr.UnknownTopicOrPartition, "No such partition as %s", id)
+		case a.assigner == nil:
+			results[id] = a.electAlone(t.Partition(id.Partition), kind)
+		default:
+			known = append(known, id)
+		}
 	}
-	p := t.Partition(n)
-	if p == nil {
-		return kafkaerr.New(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", name, n)
+	if len(known) == 0 {
+		return results, nil
 	}
-	return a.electPartition(p, kind)
+	errs, err := a.assigner.Elect(ctx, kind == electUnclean, known)
+	for i := range errs {
+		results[known[i]] = errs[i]
+	}
+	return results, err
 }
 
-func (a *Admin) electPartition(p *replica.Partition, kind int8) error {
+// electAlone responds for a broker without a cluster, whose only replica leads whenever it can.
+func (a *Admin) electAlone(p *replica.Partition, kind int8) error {
 	led := p.Metadata(a.cluster.Snapshot()).Leader != replica.NoLeader
 	switch {
 	case led && (!p.Leadership().IsLeader || p.Log.Err() == nil):
-		return kafkaerr.New(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
+		return election.NotNeeded()
 	case kind == electUnclean:
 		return kerr.EligibleLeadersNotAvailable
 	}

@@ -9,16 +9,18 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/meta"
 )
 
 // AlterPartitionReassignments (key 45), versions 0 and 1, and ListPartitionReassignments (key 46), version 0.
-// Partitions do not move between brokers, so no reassignment is ever in progress.
+// Only the controller serves them (KIP-455). A reassignment is stored before the response and goes on after it.
 
 func (a *Admin) handleAlterReassignments(
-	_ context.Context, _ api.Request, r *kmsg.AlterPartitionAssignmentsRequest,
+	ctx context.Context, _ api.Request, r *kmsg.AlterPartitionAssignmentsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
-	if err := a.control.RequireActive(); err != nil {
+	errs, err := a.reassign(ctx, r)
+	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}
@@ -32,12 +34,9 @@ func (a *Admin) handleAlterReassignments(
 		out := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 		out.Topic = in.Topic
 		for j := range in.Partitions {
-			err := a.Reassign(in.Topic, in.Partitions[j].Partition, in.Partitions[j].Replicas)
+			err, errs = errs[0], errs[1:]
 			p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
-			p.Partition, p.ErrorCode = in.Partitions[j].Partition, kafkaerr.Code(err)
-			if err != kerr.NoReassignmentInProgress { // which Kafka gives without a text
-				p.ErrorMessage = kafkaerr.Message(err)
-			}
+			p.Partition, p.ErrorCode, p.ErrorMessage = in.Partitions[j].Partition, kafkaerr.Code(err), kafkaerr.Message(err)
 			out.Partitions = append(out.Partitions, p)
 		}
 		resp.Topics = append(resp.Topics, out)
@@ -45,8 +44,31 @@ func (a *Admin) handleAlterReassignments(
 	return resp
 }
 
-// Reassign accepts only the replicas that a partition has already. Nil replicas ask for a cancellation.
-func (a *Admin) Reassign(name string, n int32, replicas []int32) error {
+// reassign returns the result of each partition of a request, in order, or an error for all.
+func (a *Admin) reassign(ctx context.Context, r *kmsg.AlterPartitionAssignmentsRequest) ([]error, error) {
+	if err := a.control.RequireActive(); err != nil {
+		return nil, err
+	}
+	var wanted []meta.Reassignment
+	for i := range r.Topics {
+		for _, p := range r.Topics[i].Partitions {
+			wanted = append(wanted, meta.Reassignment{Topic: r.Topics[i].Topic, Partition: p.Partition, Replicas: p.Replicas})
+		}
+	}
+	if a.assigner != nil {
+		ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
+		defer cancel()
+		return a.assigner.Reassign(ctx, wanted, r.Version >= 1 && !r.AllowReplicationFactorChange)
+	}
+	errs := make([]error, len(wanted))
+	for i, w := range wanted {
+		errs[i] = a.reassignAlone(w.Topic, w.Partition, w.Replicas)
+	}
+	return errs, nil
+}
+
+// reassignAlone responds for a broker without a cluster, which accepts only the replicas that a partition has already.
+func (a *Admin) reassignAlone(name string, n int32, replicas []int32) error {
 	t := a.catalog.ByName(name)
 	if t == nil {
 		return kafkaerr.New(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
@@ -56,7 +78,7 @@ func (a *Admin) Reassign(name string, n int32, replicas []int32) error {
 		return kafkaerr.New(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name, n)
 	}
 	if replicas == nil {
-		return kerr.NoReassignmentInProgress
+		return kafkaerr.New(kerr.NoReassignmentInProgress, "")
 	}
 	if len(replicas) == 0 {
 		return kafkaerr.New(kerr.InvalidReplicaAssignment,
@@ -74,18 +96,41 @@ func (a *Admin) Reassign(name string, n int32, replicas []int32) error {
 	}
 	if have := p.Leadership().Replicas; !slices.Equal(have, replicas) {
 		return kafkaerr.New(kerr.InvalidReplicaAssignment,
-			"Partition %s-%d stays on %v: moving partitions between brokers is not built.", name, n, have)
+			"Partition %s-%d stays on %v: moving partitions needs a cluster. Set zookeeper.connect.", name, n, have)
 	}
 	return nil
 }
 
 func (a *Admin) handleListReassignments(
-	context.Context, api.Request, *kmsg.ListPartitionReassignmentsRequest,
+	_ context.Context, _ api.Request, r *kmsg.ListPartitionReassignmentsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
-	if err := a.control.RequireActive(); err != nil {
-		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+	var all []Reassignment
+	err := a.control.RequireActive()
+	if err == nil && a.assigner != nil {
+		all, err = a.assigner.Reassignments()
+	}
+	resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+
+	asked := map[meta.TopicPartition]bool{}
+	for i := range r.Topics {
+		for _, n := range r.Topics[i].Partitions {
+			asked[meta.TopicPartition{Topic: r.Topics[i].Topic, Partition: n}] = true
+		}
+	}
+	for _, moving := range all {
+		if r.Topics != nil && !asked[meta.TopicPartition{Topic: moving.Topic, Partition: moving.Partition}] {
+			continue
+		}
+		if n := len(resp.Topics); n == 0 || resp.Topics[n-1].Topic != moving.Topic {
+			resp.Topics = append(resp.Topics, kmsg.ListPartitionReassignmentsResponseTopic{Topic: moving.Topic})
+		}
+		topic := &resp.Topics[len(resp.Topics)-1]
+		topic.Partitions = append(topic.Partitions, kmsg.ListPartitionReassignmentsResponseTopicPartition{
+			Partition: moving.Partition, Replicas: moving.Replicas,
+			AddingReplicas: moving.Adding, RemovingReplicas: moving.Removing,
+		})
 	}
 	return resp
 }

@@ -1,0 +1,190 @@
+package activecontroller
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/election"
+	"gregor/broker/internal/liveness"
+	"gregor/broker/internal/replica"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+)
+
+// decision is a change of a partition with what the log says about it.
+type decision struct {
+	controller.PartitionChange
+	before  controller.Partition
+	reasons []string
+}
+
+// newDecision returns a decision that changes nothing yet.
+func newDecision(topic *controller.Topic, n int32) decision {
+	p := topic.Partitions[n]
+	return decision{PartitionChange: controller.PartitionChange{Topic: topic, Number: n, Next: p}, before: p}
+}
+
+// take adopts the next state, if it is a change.
+func (d *decision) take(next controller.Partition, reason string) {
+	if next.LeaderEpoch != d.Next.LeaderEpoch || !slices.Equal(next.Replicas, d.Next.Replicas) {
+		d.Next, d.reasons = next, append(d.reasons, reason)
+	}
+}
+
+// conflictAttempts limits how often a change is decided again at once. After that its event or request fails, and is
+// repeated later.
+const conflictAttempts = 10
+
+// retryConflicts repeats an attempt to read, decide and write while others write in between. Restarted brokers and the
+// leaders of old Kafkas write partition states themselves.
+func retryConflicts(attempt func() error) (err error) {
+	for range conflictAttempts {
+		if err = attempt(); !errors.Is(err, meta.ErrBadVersion) {
+			break
+		}
+	}
+	return err
+}
+
+// elect writes the leaders, ISRs and assignments that the stored topics should have now, in one batch.
+func (t *term) elect(ctx context.Context, stored []controller.Topic, offline offlineFunc) error {
+	brokers := t.statuses()
+	var decisions []decision
+	for i := range stored {
+		topic := &stored[i]
+		effective, err := replica.EffectiveConfig(t.settings(), topic.Config)
+		if err != nil {
+			return err
+		}
+		for n := range int32(len(topic.Partitions)) {
+			if d := t.decide(topic, n, conditions(brokers, &effective, offline(topic, n))); d.reasons != nil {
+				decisions = append(decisions, d)
+			}
+		}
+	}
+	return t.commit(ctx, decisions)
+}
+
+// decide handles failures first, so that requests see a state that fits the brokers.
+func (t *term) decide(topic *controller.Topic, n int32, c election.Conditions) decision {
+	d, w := newDecision(topic, n), t.backlog[topic.Name]
+	if w != nil && len(w.left) > 0 {
+		// These brokers may be back already, and then there is no need for an unclean election.
+		gone := c
+		gone.Offline, gone.Unclean = slices.Concat(w.left, c.Offline), false
+		d.take(election.Failover(d.Next, gone))
+	}
+	d.take(election.Failover(d.Next, c))
+	if w != nil {
+		for _, r := range w.requests[n] {
+			d.take(r.try(d.Next, c), r.reason)
+		}
+	}
+	// If the leader has to move, completeReassignments prepares that first.
+	if next, ok := election.Complete(d.Next, c); ok && next.Leader == d.Next.Leader {
+		d.take(next, reassignmentComplete)
+	}
+	return d
+}
+
+// commit writes decisions, applies them to their stored topics and logs them.
+func (t *term) commit(ctx context.Context, decisions []decision) error {
+	changes := make([]controller.PartitionChange, len(decisions))
+	for i := range decisions {
+		changes[i] = decisions[i].PartitionChange
+	}
+	if err := t.control.ChangePartitions(ctx, changes); err != nil {
+		return err
+	}
+	t.record(decisions)
+	return nil
+}
+
+// statuses returns the status of each registered broker.
+func (t *term) statuses() map[int32]election.Status {
+	live := t.live.Load()
+	statuses := make(map[int32]election.Status, len(live.Brokers))
+	for _, b := range live.Brokers {
+		switch state := t.health.State(b.ID); {
+		case state == liveness.Down:
+			statuses[b.ID] = election.Down
+		case t.isStopping(b.ID, b.Epoch):
+			statuses[b.ID] = election.Stopping
+		case state == liveness.Silent:
+			statuses[b.ID] = election.Silent
+		default:
+			statuses[b.ID] = election.Healthy
+		}
+	}
+	return statuses
+}
+
+func conditions(brokers map[int32]election.Status, topic *config.Topic, offline []int32) election.Conditions {
+	return election.Conditions{
+		Brokers: brokers, Offline: offline,
+		MinISR: int(topic.MinInsyncReplicas), Unclean: topic.UncleanElection, OldFormat: topic.Magic < 2,
+	}
+}
+
+// cached is a partition as the catalog has it. That is enough to tell whether there is work to do, but what is written
+// is always decided from the tree.
+type cached struct {
+	id         logdir.TopicPartition
+	state      controller.Partition
+	conditions election.Conditions
+}
+
+// cachedOf reports false for a partition that the controller has not applied yet.
+func (t *term) cachedOf(p *replica.Partition, brokers map[int32]election.Status) (cached, bool) {
+	l := p.Leadership()
+	state := controller.Partition{Replicas: l.Replicas, ISR: l.ISR, Leader: l.Leader, LeaderEpoch: l.Epoch}
+	t.mu.Lock()
+	moving := t.reassigning[p.Topic.Name][p.Index]
+	t.mu.Unlock()
+	state.Adding, state.Removing = moving.Adding, moving.Removing
+	return cached{p.ID(), state, conditions(brokers, p.Topic.Config(), l.Offline)}, len(l.Replicas) > 0
+}
+
+// cachedPartitions returns the partitions of topics from the catalog.
+func (t *term) cachedPartitions(topics ...*replica.Topic) (all []cached) {
+	brokers := t.statuses()
+	for _, topic := range topics {
+		for _, p := range topic.Partitions() {
+			if c, ok := t.cachedOf(p, brokers); ok {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
+// unsettled reports whether the controller would change the partition without being asked.
+func (c *cached) unsettled() bool {
+	_, reason := election.Failover(c.state, c.conditions)
+	_, completes := election.Complete(c.state, c.conditions)
+	return reason != "" || completes
+}
+
+// Recheck makes the controller look for partitions that need another leader or ISR, because the health of a broker or
+// a default setting has changed. It does not block.
+func (c *Controller) Recheck() { c.events.Notify(recheckEvent) }
+
+func (t *term) handleRecheck(ctx context.Context) error {
+	for _, p := range t.cachedPartitions(t.catalog.All()...) {
+		if p.unsettled() {
+			t.addToBacklog(p.id.Topic)
+		}
+	}
+	return t.handleBacklog(ctx)
+}
+
+// revisitIfUnsettled follows a change outside the event goroutine, which handleRecheck may have come too early to see.
+func (t *term) revisitIfUnsettled(name string) {
+	known := t.catalog.ByName(name)
+	if known != nil && slices.ContainsFunc(t.cachedPartitions(known), func(p cached) bool { return p.unsettled() }) {
+		t.post(func() { t.addToBacklog(name) })
+	}
+}

@@ -1,0 +1,82 @@
+package activecontroller
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/election"
+	"gregor/log/logdir"
+)
+
+// Elect implements topics.Assigner.
+func (c *Controller) Elect(ctx context.Context, unclean bool, partitions []logdir.TopicPartition) ([]error, error) {
+	t, err := c.activeTerm()
+	if err != nil {
+		return nil, err
+	}
+	if unclean {
+		return t.electLeaders(ctx, partitions, election.Unclean, "unclean election requested"), nil
+	}
+	return t.electLeaders(ctx, partitions, election.Preferred, "preferred election requested"), nil
+}
+
+// electLeaders returns a result for each partition. Those that need no election cost no reading of the tree.
+func (t *term) electLeaders(ctx context.Context, partitions []logdir.TopicPartition, elect rule, reason string) []error {
+	brokers := t.statuses()
+	errs := make([]error, len(partitions))
+	var requests []*request
+	var positions []int
+	for i, id := range partitions {
+		if p, ok := t.lookUp(id, brokers); ok {
+			if _, errs[i] = elect(p.state, p.conditions); errors.Is(errs[i], kerr.ElectionNotNeeded) {
+				continue
+			}
+		}
+		requests, positions = append(requests, &request{TopicPartition: id, reason: reason, rule: elect}), append(positions, i)
+	}
+	for i, err := range t.submitPlanned(ctx, requests, t.prepareTransfer) {
+		errs[positions[i]] = err
+	}
+	return errs
+}
+
+// firstBalanceCheck is how long a new controller waits before it checks the balance, as in Kafka.
+const firstBalanceCheck = 5 * time.Second
+
+// balanceLeaders carries out auto.leader.rebalance.enable until the term ends.
+func (t *term) balanceLeaders() {
+	settings := t.settings().Replication
+	if !settings.AutoLeaderRebalance {
+		return
+	}
+	for wait := min(firstBalanceCheck, settings.ImbalanceCheckInterval); ; wait = settings.ImbalanceCheckInterval {
+		select {
+		case <-t.ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		// A partition that fails is found again by the next check.
+		t.electLeaders(t.ctx, t.imbalanced(int(settings.ImbalancePercentage)), election.Preferred, "automatic leader balance")
+	}
+}
+
+// imbalanced returns the partitions that can go back to preferred leaders which lack more than a percentage of theirs.
+func (t *term) imbalanced(percentage int) (partitions []logdir.TopicPartition) {
+	all := t.cachedPartitions(t.catalog.All()...)
+	var balance election.Balance
+	for _, p := range all {
+		balance.Add(p.state)
+	}
+	for _, p := range all {
+		if election.Reassigning(p.state) || !balance.Exceeds(p.state.Replicas[0], percentage) {
+			continue
+		}
+		if _, err := election.Preferred(p.state, p.conditions); err == nil {
+			partitions = append(partitions, p.id)
+		}
+	}
+	return partitions
+}
