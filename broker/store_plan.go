@@ -18,7 +18,7 @@ type logPlan struct {
 	cluster  bool // other brokers may hold replicas
 
 	topics           []controller.Topic
-	replicas         []logdir.TopicPartition
+	replicas         []logdir.TopicPartition        // those that exist only on this broker
 	unreplicated     map[logdir.TopicPartition]bool // this broker has the only replica
 	ids              map[string][16]byte
 	configs          map[string]config.Topic
@@ -26,7 +26,7 @@ type logPlan struct {
 }
 
 func (p *logPlan) setTopics(topics []controller.Topic, nodeID int32) (err error) {
-	p.topics, p.replicas = topics, replicasOn(nodeID, topics)
+	p.topics = topics
 	p.ids, p.configs = map[string][16]byte{}, map[string]config.Topic{}
 	p.unreplicated = map[logdir.TopicPartition]bool{}
 	for _, t := range topics {
@@ -40,6 +40,8 @@ func (p *logPlan) setTopics(topics []controller.Topic, nodeID int32) (err error)
 			return err
 		}
 	}
+	// A missing replica that has others is copied from its leader, so it is no reason to wait for a disk.
+	p.replicas = slices.DeleteFunc(replicasOn(nodeID, topics), p.replicated)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
+	"gregor/broker/internal/repair"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/topics"
@@ -80,6 +81,15 @@ func (b *Broker) serveCluster(
 	admin.SetAssigner(active)
 	health.Subscribe(active.Recheck)
 	b.settings.OnChange(active.Recheck) // for the default of unclean.leader.election.enable
+	repairer := repair.New(repair.Config{
+		Tree:             session,
+		Metadata:         b.control,
+		Replicas:         b.replicas,
+		Dirs:             b.dir,
+		Cluster:          b.cluster,
+		NotifyController: membership.LogFailureReporter(events),
+		Logger:           b.logger,
+	})
 	member := membership.New(membership.Config{
 		Tree:     session,
 		Metadata: b.control,
@@ -91,6 +101,7 @@ func (b *Broker) serveCluster(
 		Registration: membership.Registration{
 			Endpoints:         b.listeners.Registered,
 			CheckNotMoved:     func(ctx context.Context) error { return checkMoved(ctx, session, b.Metadata()) },
+			Prepare:           repairer.Prepare,
 			Fence:             fence,
 			ConnectionTimeout: b.conf.ZooKeeper.ConnectionTimeout,
 		},
@@ -103,7 +114,7 @@ func (b *Broker) serveCluster(
 		},
 	})
 	follower.Topics = configs.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
-	b.stops = append(b.stops, member.Leave)
+	b.stops = append(b.stops, member.Leave, repairer.Stop)
 	return member, fence
 }
 

@@ -85,6 +85,9 @@ func (e *Entries) have(n int) error {
 }
 
 func (e *Entries) corrupt(err error) error {
+	if s := e.slice.seg; s != nil {
+		return s.corrupt(e.slice.Pos+e.from, err)
+	}
 	return &CorruptError{File: e.slice.path(), Pos: e.slice.Pos + e.from, Err: err}
 }
 

@@ -63,8 +63,9 @@ type Log struct {
 	// proving is held while a transaction index is compared with the log.
 	proving sync.Mutex
 
-	flush   flushState
-	waiters waiters
+	flush     flushState
+	waiters   waiters
+	suspicion suspicion
 }
 
 // offlineError is ErrOffline with its cause.

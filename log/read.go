@@ -216,7 +216,9 @@ func (s *segment) damaged(scan *scanner, err error) error {
 	case err == io.EOF:
 		return err
 	case isDamage(err):
-		return &CorruptError{File: s.path(logExt), Pos: scan.pos, Err: err}
+		return s.corrupt(scan.pos, err)
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		_ = s.corrupt(scan.pos, err) // the file is shorter than it was; CheckDamage tells whether truncation did that
 	}
 	return fmt.Errorf("reading %s: %w", s.path(logExt), err)
 }

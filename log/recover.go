@@ -390,25 +390,3 @@ func (r *recovery) take(s *segment, scan *scanner) error {
 	}
 	return nil
 }
-
-// note remembers the end of s so far, until that is past what consumers may have seen.
-func (r *recovery) note(s *segment) {
-	if r.high.offset < r.visible || r.high == (mark{}) {
-		r.high = mark{offset: r.end, segment: s.base, pos: s.size.Load()}
-	}
-}
-
-// publish makes the segments the log's.
-func (r *recovery) publish(start int64) {
-	s := r.list.active()
-	r.Log.list.Store(&r.list)
-	end := mark{offset: r.end, segment: s.base, pos: s.size.Load()}
-	r.Log.end.store(end)
-	r.start.Store(start)
-	if r.clean {
-		r.synced.Store(r.end)
-	} else {
-		r.synced.Store(min(r.point, r.end))
-	}
-	r.publishWatermarks(end)
-}

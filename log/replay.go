@@ -126,24 +126,3 @@ func (r *recovery) restore(offset, now int64) (bool, error) {
 	r.producers.Restore(entries, offset, r.idleSince(entries, offset, now))
 	return true, nil
 }
-
-// publishWatermarks sets the durable end and the high watermark of a log that ends at end.
-func (r *recovery) publishWatermarks(end mark) {
-	durable, start := r.high, r.StartOffset()
-	switch {
-	case r.clean || r.cfg.Load().FlushMessages > 1:
-		durable = end
-	case r.replicated && r.fast:
-		durable = r.list.unplaced(max(r.synced.Load(), start)) // a fast boot has not read the batches there
-	}
-	high := durable
-	if r.replicated {
-		r.flush.limit = max(min(r.committed, end.offset), start)
-		r.limited.Store(true)
-		if r.flush.limit < durable.offset {
-			high = r.list.unplaced(r.flush.limit)
-		}
-	}
-	r.setDurable(durable)
-	r.Log.high.store(high)
-}

@@ -74,7 +74,8 @@ type segment struct {
 	loaded    atomic.Bool
 	discarded bool // its files are not its own any more; guarded by loadMu
 
-	reported atomic.Bool // see reportUnreadable
+	reported atomic.Bool                  // see reportUnreadable
+	damage   atomic.Pointer[CorruptError] // confirmed by Log.CheckDamage
 
 	writer segmentWriter
 }

@@ -137,7 +137,7 @@ func (s *segment) recordSince(q *timeQuery, scan *scanner, file vfs.File) (Times
 	}
 	offset, ts, ok, err := q.batch.Search(b, q.ts, q.start)
 	if err != nil {
-		return TimestampOffset{}, false, &CorruptError{File: s.path(logExt), Pos: scan.at, Err: err}
+		return TimestampOffset{}, false, s.corrupt(scan.at, err)
 	}
 	if !ok || offset >= q.bound.offset {
 		return TimestampOffset{}, false, nil

@@ -91,6 +91,7 @@ func internalImports() map[string]internalRow {
 			"api cluster kafkaerr loglimit replica",
 			"broker/controller broker/meta broker/peers log/logdir wire",
 		},
+		"repair":    {"cluster loglimit replica zookeeper", "broker/controller broker/meta log log/logdir"},
 		"liveness":  {"cluster replica", "broker/peers"},
 		"transfer":  {"api cluster replica syncbarrier", "log/logdir wire"},
 		"treewatch": {"loglimit", "broker/meta"},

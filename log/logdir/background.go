@@ -136,6 +136,9 @@ func (d *Dir) collect(old checkpointSet) checkpointSet {
 		}
 		set[recoveryPoints][tp] = p.store.RecoveryPoint()
 		set[highWatermarks][tp] = p.store.HighWatermark()
+		if p.MissingRecords() > 0 {
+			set[highWatermarks][tp] = p.hw
+		}
 		if start := p.startToCheckpoint(); start > 0 {
 			set[logStarts][tp] = start
 		}

@@ -211,8 +211,8 @@ func (d *Dir) Delete(tps ...TopicPartition) error {
 	var errs []error
 	var renamed []string
 	for _, tp := range tps {
-		path, err := d.deleteOne(tp)
-		if err != nil {
+		path := filepath.Join(d.opts.Dir, deletedName(tp))
+		if err := d.retire(tp, path); err != nil {
 			errs = append(errs, err)
 			continue
 		}
@@ -229,8 +229,8 @@ func (d *Dir) Delete(tps ...TopicPartition) error {
 	return errors.Join(errs...)
 }
 
-// deleteOne renames the directory of a partition and gives up its log.
-func (d *Dir) deleteOne(tp TopicPartition) (path string, err error) {
+// retire renames the directory of a partition to path and gives up its log.
+func (d *Dir) retire(tp TopicPartition, path string) (err error) {
 	d.mu.Lock()
 	p, ok := d.mu.partitions[tp]
 	if ok {
@@ -239,9 +239,8 @@ func (d *Dir) deleteOne(tp TopicPartition) (path string, err error) {
 	}
 	d.mu.Unlock()
 	if !ok {
-		return "", fmt.Errorf("%w: %s in %s", ErrNotFound, tp, d.opts.Dir)
+		return fmt.Errorf("%w: %s in %s", ErrNotFound, tp, d.opts.Dir)
 	}
-	path = filepath.Join(d.opts.Dir, deletedName(tp))
 	if p.store != nil {
 		err = p.store.Rename(path)
 	} else {
@@ -255,7 +254,7 @@ func (d *Dir) deleteOne(tp TopicPartition) (path string, err error) {
 	delete(d.mu.busy, tp)
 	if err != nil {
 		d.mu.partitions[tp] = p
-		return "", fmt.Errorf("deleting %s: %w", tp, err)
+		return fmt.Errorf("deleting %s: %w", tp, err)
 	}
-	return path, nil
+	return nil
 }

@@ -271,7 +271,7 @@ func (d *Dir) list() ([]TopicPartition, error) {
 		case future:
 			d.futures = append(d.futures, futureDir{tp, path})
 		case stray:
-			d.opts.Logger.Warn("directory is left alone: its log is not assigned here", "dir", path)
+			d.opts.Logger.Warn("directory is left alone: its log was set aside; delete it if you do not need it", "dir", path)
 		default:
 			d.opts.Logger.Warn("directory is left alone: its name is not <topic>-<partition>", "dir", path)
 		}

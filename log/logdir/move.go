@@ -192,7 +192,8 @@ func (s *Set) promote(m *move) (dir string, err error) {
 	old := filepath.Join(m.from.opts.Dir, deletedName(m.id))
 	err = fsys.SyncDir(m.to.opts.Dir)
 	if err == nil {
-		m.to.enlist(&Partition{id: p.id, dir: dir, topicID: p.topicID, hw: p.hw, store: p.store})
+		m.to.enlist(&Partition{id: p.id, dir: dir, topicID: p.topicID, hw: p.hw, store: p.store,
+			lossAccepted: p.lossAccepted})
 		err = m.to.checkpoint() // the log start and the recovery point go with it
 	}
 	if err == nil {

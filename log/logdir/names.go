@@ -23,7 +23,7 @@ func (tp TopicPartition) String() string {
 const (
 	deleteSuffix = "-delete"
 	futureSuffix = "-future" // the copy of a log that moves between directories
-	straySuffix  = "-stray"  // not assigned to this broker
+	straySuffix  = "-stray"  // set aside as damaged, or by Kafka as not assigned to this broker
 )
 
 const (
@@ -102,9 +102,12 @@ func isHex(s string) bool {
 	return strings.Trim(s, "0123456789abcdefABCDEF") == ""
 }
 
-// deletedName is the name that tp's directory gets when it is deleted; the topic is cut so that it fits.
-func deletedName(tp TopicPartition) string {
-	tail := randomTail(tp, deleteSuffix)
+// deletedName is the name that tp's directory gets when it is deleted.
+func deletedName(tp TopicPartition) string { return retiredName(tp, deleteSuffix) }
+
+// retiredName is a name for a directory that no longer holds the log of tp; the topic is cut so that it fits.
+func retiredName(tp TopicPartition, suffix string) string {
+	tail := randomTail(tp, suffix)
 	return tp.Topic[:min(len(tp.Topic), maxName-len(tail))] + tail
 }
 

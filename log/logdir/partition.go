@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 
 	"gregor/log"
@@ -20,6 +21,8 @@ type Partition struct {
 	err     error
 	// storedStart is the checkpointed log start at Open, and openedStart the one that the segments gave.
 	storedStart, openedStart int64
+	// lossAccepted is set for a log that was opened with less than its checkpointed high watermark promised.
+	lossAccepted *atomic.Bool
 }
 
 // ID names the partition.
@@ -64,6 +67,9 @@ func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
 	}
 	if p.err == nil {
 		p.storedStart, p.openedStart = o.LogStart, p.store.StartOffset()
+	}
+	if l := p.Log(); l != nil && promisesHighWatermark(&o) && l.EndOffset() < p.hw {
+		p.lossAccepted = new(atomic.Bool)
 	}
 	if errors.Is(p.err, fs.ErrPermission) {
 		p.err = fmt.Errorf("%w; give %s to the broker's user (chown -R) and restart", p.err, p.dir)

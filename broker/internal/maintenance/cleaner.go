@@ -164,13 +164,14 @@ func (c *cleaner) available(p *replica.Partition) bool {
 	return !taken
 }
 
-// prune forgets partitions that may be compacted again, and those of deleted topics.
+// prune forgets partitions that may be compacted again, those of deleted topics, and replaced ones.
 func (c *cleaner) prune() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
 	maps.DeleteFunc(c.partitions, func(p *replica.Partition, s cleaningState) bool {
-		return !s.busy && (p.Topic.Deleted() || s.damage == nil && !now.Before(s.retry))
+		gone := p.Topic.Deleted() || p.Topic.Partition(p.Index) != p
+		return !s.busy && (gone || s.damage == nil && !now.Before(s.retry))
 	})
 }
 

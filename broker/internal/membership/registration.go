@@ -18,6 +18,8 @@ type Registration struct {
 	Endpoints func() []meta.Endpoint
 	// CheckNotMoved returns an error if the metadata has been moved elsewhere, or has not fully arrived.
 	CheckNotMoved func(context.Context) error
+	// Prepare runs before the first registration, once that of the broker's previous start is gone. It may be nil.
+	Prepare func(context.Context) error
 	// Fence gets the broker epoch of each registration.
 	Fence *control.Fence
 	// ConnectionTimeout is zookeeper.connection.timeout.ms.
@@ -48,7 +50,7 @@ func (m *Member) registerOnce(ctx context.Context) error {
 		return err
 	}
 	endpoints := m.registration.Endpoints()
-	if err := m.control.Register(ctx, endpoints); err != nil {
+	if err := m.createNode(ctx, endpoints); err != nil {
 		return err
 	}
 	path := meta.BrokerPath(m.nodeID)
@@ -64,6 +66,19 @@ func (m *Member) registerOnce(ctx context.Context) error {
 	}
 	m.registration.Fence.SetBrokerEpoch(epoch)
 	return m.updateEndpoints(ctx, endpoints)
+}
+
+// createNode prepares the broker, unless this process has been registered before, and registers it.
+func (m *Member) createNode(ctx context.Context, endpoints []meta.Endpoint) error {
+	prepare := m.registration.Prepare
+	if prepare == nil {
+		return m.control.Register(ctx, endpoints)
+	}
+	err := m.control.RegisterAfter(ctx, endpoints, func() error { return prepare(ctx) })
+	if err == nil {
+		m.registration.Prepare = nil
+	}
+	return err
 }
 
 // updateEndpoints registers a change of the listeners that came while the broker had no node to write it to.

@@ -13,7 +13,11 @@ import (
 var ErrOtherTopic = errors.New("another topic of the same name")
 
 // checkNotLost returns an error if a log that has existed may be in an offline directory. It must not start empty then.
+// Neither must the log of a suspended replica.
 func (m *Manager) checkNotLost(p *Partition, existed bool) error {
+	if err := m.checkNotSuspended(p.ID()); err != nil {
+		return err
+	}
 	if _, found := m.dirs.Get(p.ID()); found || !existed {
 		return nil
 	}

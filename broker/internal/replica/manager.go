@@ -50,6 +50,8 @@ type Manager struct {
 	dirs       *logdir.Set
 	readConfig ConfigReader
 
+	suspended sync.Map // from logdir.TopicPartition to the cause; see Suspend
+
 	mu sync.Mutex
 	// foreign has the topic ids of directories that an earlier topic of the same name has left behind.
 	foreign map[logdir.TopicPartition][16]byte
