@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math"
 	"path/filepath"
@@ -16,10 +17,14 @@ import (
 func (r *recovery) loadEpochs() error {
 	list := r.epoch
 	empty := r.list[0].base == r.end
-	if r.stored == nil && !r.fast && !empty {
+	if !r.fast && !empty && (r.stored == nil || r.lacksFirstEpoch()) {
 		list = nil
 		err := r.entries(r.list[0].base, func(scan *scanner, _ vfs.File) (bool, error) {
-			list, _ = list.assign(scan.entry.LeaderEpoch, scan.entry.BaseOffset)
+			if r.replicated {
+				list = list.follow(&scan.entry)
+			} else {
+				list, _ = list.assign(scan.entry.LeaderEpoch, scan.entry.BaseOffset)
+			}
 			return true, nil
 		})
 		if err != nil {
@@ -32,6 +37,24 @@ func (r *recovery) loadEpochs() error {
 		return nil
 	}
 	return r.writeEpochs(list)
+}
+
+// lacksFirstEpoch reports whether a replica's first batch is older than its epochs. Those below the log start are
+// dropped, and a crash during a truncation can lower the start again.
+func (r *recovery) lacksFirstEpoch() (lacks bool) {
+	start, known := r.start.Load(), int64(math.MaxInt64)
+	if len(r.epoch) > 0 {
+		known = r.epoch[0].Start
+	}
+	if !r.replicated || known <= start {
+		return false
+	}
+	// A batch that cannot be read is left to its first reader.
+	_ = r.entries(start, func(scan *scanner, _ vfs.File) (bool, error) {
+		lacks = scan.entry.LeaderEpoch >= 0 && scan.entry.LastOffset < known
+		return false, io.EOF // also ends the walk over the segments
+	})
+	return lacks
 }
 
 // entries visits the entries from offset from to the log end.
