@@ -1,6 +1,8 @@
 package activecontroller_test
 
 import (
+	"io"
+	"log/slog"
 	"slices"
 	"strconv"
 	"testing"
@@ -47,3 +49,5 @@ func awaitEvent(b *brokertest.Paused, path string) {
 func watchedTopics(b *brokertest.Paused) []string {
 	return brokertest.Part[*activecontroller.Controller](b.Broker).WatchedTopics()
 }
+
+func textLogger(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/meta"
 )
@@ -93,4 +94,48 @@ func leaders(b *brokertest.Broker) string {
 	}
 	slices.Sort(all)
 	return strings.Join(all, " ")
+}
+
+// Whichever calls fail during a reassignment, and even if another controller has to finish it, it ends with the records
+// on the target and nowhere else.
+func TestOutageDuringReassignment(t *testing.T) {
+	none := &outage{}
+	runReassignment(t, none, false)
+	const points = 12
+	for i := range int64(points) {
+		first := 1 + i*none.calls.Load()/points
+		o := &outage{first: first, end: first + 1 + i%3*4, responseLost: i%2 == 0}
+		resign := i%4 == 1
+		name := fmt.Sprintf("calls %d to %d responses lost %v resign %v", o.first, o.end-1, o.responseLost, resign)
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			runReassignment(t, o, resign)
+		})
+	}
+}
+
+func runReassignment(t *testing.T, o *outage, resign bool) {
+	c := testCluster{brokertest.NewCluster(t, 3)}
+	here := brokertest.StartPausedOn(t, c.ZooKeeper.Session(), broker.Config{}, c.Dirs[0])
+	c.Brokers[0] = here.Broker
+	for id := int32(1); id < 3; id++ {
+		c.Brokers[id] = brokertest.NewMember(t, c.ZooKeeper.Session(), broker.Config{}, c.Dirs[id],
+			"broker.id", fmt.Sprint(id), "controlled.shutdown.enable", "false").MustStart()
+	}
+	here.Until("all have joined", func() bool { return len(here.Cluster().Snapshot().Brokers) == 3 })
+	c.CreateTopic("a", []int32{0, 1})
+	c.produce("first")
+
+	here.Session.Intercept(func(call brokertest.Call) error { return o.intercept(here.Session, call) })
+	wanted := meta.EncodeReassignment([]meta.Reassignment{{Topic: "a", Replicas: []int32{2}}})
+	here.Change(meta.CreateOp(meta.ReassignmentPath, wanted, meta.Persistent))
+	here.Until("the partition has moved", func() bool {
+		if resign && o.calls.Load() >= o.first {
+			resign = false
+			here.Controller().Resign()
+			here.Events().Notify(meta.ControllerPath)
+		}
+		return c.isOnlyOn(2) && !here.Exists(meta.ReassignmentPath) && c.Brokers[2].Partition("a", 0).Leadership().IsLeader
+	})
+	c.waitForLeader(2, "first")
 }
