@@ -11,6 +11,16 @@ type Reloaded struct {
 	Applied []string // in effect now
 	Restart []string // in effect after the next start
 	Unknown []string // without effect in gregor
+	// Overridden has an entry for each dynamic setting that hides one of the keys, which is then not in Applied. The
+	// key takes effect when those settings are deleted.
+	Overridden []Override
+}
+
+// Override is a dynamic setting that takes precedence over a static key.
+type Override struct {
+	Key    string
+	By     string // the dynamic key: the same, or the same setting in another unit
+	Broker int32  // the ID that it is set for, or -1 for all brokers
 }
 
 // Reload replaces the static settings of a running broker with layers, the strongest first as in Config.Layers, and
@@ -18,5 +28,9 @@ type Reloaded struct {
 // them. An invalid value is an error, and then nothing changes.
 func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
 	r, err := b.settings.Reload(ctx, layers...)
-	return Reloaded(r), err
+	reloaded := Reloaded{Applied: r.Applied, Restart: r.Restart, Unknown: r.Unknown}
+	for _, o := range r.Overridden {
+		reloaded.Overridden = append(reloaded.Overridden, Override(o))
+	}
+	return reloaded, err
 }

@@ -85,7 +85,7 @@ func (o *reloadOptions) process() (int, error) {
 }
 
 func printReload(p *terminal.Page, r control.Result) {
-	if len(r.Applied)+len(r.NeedRestart) > 0 {
+	if len(r.Applied)+len(r.NeedRestart)+len(r.Overridden) > 0 {
 		p.Row("SETTING", "OLD", "NEW", "RESULT")
 	} else {
 		p.Linef("no settings changed")
@@ -95,6 +95,13 @@ func printReload(p *terminal.Page, r control.Result) {
 	}
 	for _, c := range r.NeedRestart {
 		p.Row(c.Key, c.Old, c.New, "needs a restart")
+	}
+	for _, c := range r.Overridden {
+		p.Row(c.Key, c.Old, c.New, "overridden")
+	}
+	for _, c := range r.Overridden {
+		p.Linef("%s is overridden by a dynamic setting; to use the file's value, run: %s",
+			c.Key, strings.Join(c.Fixes, " && "))
 	}
 	for _, key := range r.NoEffect {
 		p.Linef("no effect: %s (%s)", key, config.WithoutEffect(key))

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -66,13 +68,33 @@ func (r *reloader) reload(ctx context.Context, trigger string) (control.Result, 
 		NeedRestart: changedValues(keys.Restart, r.current, next),
 		NoEffect:    append([]string{}, keys.Unknown...),
 	}
-	for _, key := range keys.Applied {
+	fixes := unsetCommands(keys.Overridden)
+	overridden := slices.Sorted(maps.Keys(fixes))
+	for _, c := range changedValues(overridden, r.current, next) {
+		result.Overridden = append(result.Overridden, control.Overridden{Change: c, Fixes: fixes[c.Key]})
+		r.logger.Warn(trigger+": a dynamic setting overrides the new value",
+			"key", c.Key, "fix", strings.Join(fixes[c.Key], " && "))
+	}
+	for _, key := range slices.Concat(keys.Applied, overridden) {
 		delete(r.current, key)
 		if value, ok := next[key]; ok {
 			r.current[key] = value
 		}
 	}
 	return result, nil
+}
+
+// unsetCommands returns, for each overridden key, the commands that remove the dynamic settings in its way.
+func unsetCommands(overrides []broker.Override) map[string][]string {
+	commands := map[string][]string{}
+	for _, o := range overrides {
+		command := "gregor config set --unset " + o.By
+		if o.Broker >= 0 {
+			command += fmt.Sprint(" --broker ", o.Broker)
+		}
+		commands[o.Key] = append(commands[o.Key], command)
+	}
+	return commands
 }
 
 func changedValues(keys []string, old, next map[string]string) []control.Change {

@@ -46,6 +46,40 @@ func TestReloadReportsChanges(t *testing.T) {
 	}
 }
 
+func TestReloadReportsOverriddenKeys(t *testing.T) {
+	dir, data := t.TempDir(), t.TempDir()
+	file, addressFile := filepath.Join(dir, "server.properties"), filepath.Join(dir, "address")
+	write := func(settings string) {
+		if err := os.WriteFile(file, []byte("broker.id=7\n"+settings), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("log.retention.ms=1000")
+	defer startServe(t, nil, "-c", file, "-d", data, "-l", "0", "--address-file", addressFile).end(t, 0)
+	address, err := os.ReadFile(addressFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct{ configSet, settings, want string }{
+		{"log.retention.ms=86400000", "log.retention.ms=2000",
+			"1000 2000 overridden log.retention.ms is overridden by a dynamic setting; " +
+				"to use the file's value, run: gregor config set --unset log.retention.ms"},
+		{"log.retention.ms=5000 --broker 7", "log.retention.hours=1", "log.retention.hours - 1 overridden"},
+		{"--unset log.retention.ms", "log.retention.ms=3000", "--unset log.retention.ms --broker 7"},
+		{"--unset log.retention.ms --broker 7", "log.retention.ms=4000", "log.retention.ms 3000 4000 applied"},
+	} {
+		args := append(strings.Fields("config set "+step.configSet), "-b", strings.TrimSpace(string(address)))
+		if code, _, errs := call(nil, args...); code != 0 {
+			t.Fatal(errs)
+		}
+		write(step.settings)
+		_, out, errs := call(nil, "reload", "-d", data)
+		if got := strings.Join(strings.Fields(out+errs), " "); !strings.Contains(got, step.want) {
+			t.Errorf("%s: got %q, want %q", step.settings, got, step.want)
+		}
+	}
+}
+
 func TestStartUpLogAsJSON(t *testing.T) {
 	addressFile := filepath.Join(t.TempDir(), "address")
 	s := startServe(t, []string{"KAFKA_NUM_PARTITIONS=many", "KAFKA_HOME=/opt/kafka"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"gregor/broker/config"
@@ -15,6 +16,15 @@ type Reloaded struct {
 	Applied []string // in effect now
 	Restart []string // in effect after the next start
 	Unknown []string // without effect in gregor
+	// Overridden has an entry for each dynamic setting that hides one of the keys, which is then not in Applied.
+	Overridden []Override
+}
+
+// Override is a dynamic setting that takes precedence over a static key.
+type Override struct {
+	Key    string
+	By     string // the dynamic key: the same, or the same setting in another unit
+	Broker int32  // the ID that it is set for, or -1 for all brokers
 }
 
 // Reload replaces the static settings with layers, the strongest first. Keys that need a restart keep their old value.
@@ -48,11 +58,32 @@ func (m *Manager) Reload(ctx context.Context, layers ...config.Layer) (Reloaded,
 			now[key] = value
 		}
 	}
-	if err := m.replaceStatic(ctx, static); err != nil {
+	stored, err := m.replaceStatic(ctx, static)
+	if err != nil {
 		return Reloaded{}, err
 	}
+	r.Applied = slices.DeleteFunc(r.Applied, func(key string) bool {
+		overrides := m.overrides(stored, key)
+		r.Overridden = append(r.Overridden, overrides...)
+		return len(overrides) > 0
+	})
 	m.LogWarnings(report.Warnings)
 	return r, nil
+}
+
+// overrides returns the dynamic settings that hide a static key.
+func (m *Manager) overrides(stored dynamic, key string) []Override {
+	var found []Override
+	for scope, broker := range []int32{AllBrokers: -1, ThisBroker: m.nodeID} {
+		for _, by := range slices.Sorted(maps.Keys(stored[scope])) {
+			// Merge keeps only one of two keys that mean the same.
+			stronger, weaker := map[string]string{by: ""}, map[string]string{key: ""}
+			if len(config.Merge(config.Layer{Values: stronger}, config.Layer{Values: weaker})) == 1 {
+				found = append(found, Override{Key: key, By: by, Broker: broker})
+			}
+		}
+	}
+	return found
 }
 
 // checkRetentionTypo rejects a reload in which an unknown key takes the place of one that keeps records. A warning
@@ -71,17 +102,18 @@ func checkRetentionTypo(old, now map[string]string, notes []config.Note) error {
 	return nil
 }
 
-func (m *Manager) replaceStatic(ctx context.Context, static config.Layer) error {
+// replaceStatic returns the dynamic settings that it has combined the new static ones with.
+func (m *Manager) replaceStatic(ctx context.Context, static config.Layer) (dynamic, error) {
 	if len(m.listeners.Addrs()) == 0 {
-		return errors.New("the broker has not started; reload after Start has returned")
+		return dynamic{}, errors.New("the broker has not started; reload after Start has returned")
 	}
 	stored, err := m.readDynamic(ctx)
 	if err != nil {
-		return err
+		return dynamic{}, err
 	}
 	next, _, err := stored.over(static)
 	if err != nil {
-		return err
+		return dynamic{}, err
 	}
-	return m.switchTo(ctx, next, nothingToStore)
+	return stored, m.switchTo(ctx, next, nothingToStore)
 }

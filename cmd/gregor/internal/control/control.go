@@ -32,7 +32,14 @@ type Result struct {
 	Applied     []Change `json:"applied"`
 	NeedRestart []Change `json:"need_restart"`
 	// NoEffect has only keys, because the value of an unknown key may be a secret.
-	NoEffect []string `json:"no_effect"`
+	NoEffect   []string     `json:"no_effect"`
+	Overridden []Overridden `json:"overridden,omitempty"`
+}
+
+// Overridden is a change that dynamic settings hide, with the commands that remove them.
+type Overridden struct {
+	Change
+	Fixes []string `json:"fixes"`
 }
 
 type response struct {
