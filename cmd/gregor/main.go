@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/cmd/gregor/internal/cluster"
 	"gregor/cmd/gregor/internal/configs"
 	"gregor/cmd/gregor/internal/consume"
 	"gregor/cmd/gregor/internal/group"
@@ -72,7 +73,8 @@ func rootCommand(s streams) *cobra.Command {
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), partitions.Command(t))
 	addGroup(root, "Write and read records (any Kafka):", produce.Command(t), consume.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
-		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t))
+		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
+		cluster.Command(t), cluster.ReplicasCommand(t))
 	addGroup(root, "Work with data directories:",
 		segments.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s))
 	return root

@@ -6,11 +6,15 @@ func commandImports() map[string][]string {
 	return map[string][]string{
 		"cmd": {"broker", "cmd/gregor/internal"},
 
-		cli + "admin":        {cli + "connect", cli + "terminal"},
+		cli + "admin":        {cli + "connect", cli + "interrupt", cli + "terminal"},
 		cli + "clientconfig": {"broker/config", cli + "keystore", cli + "usage"},
 		cli + "clitest":      {"broker", "broker/config", cli + "terminal"},
-		cli + "configs":      {"broker/config", cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
-		cli + "connect":      {cli + "clientconfig", cli + "usage"},
+		cli + "cluster": {
+			cli + "admin", cli + "connect", cli + "inventory", cli + "placement", cli + "reassign", cli + "terminal",
+			cli + "topology", cli + "usage",
+		},
+		cli + "configs": {"broker/config", cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
+		cli + "connect": {cli + "clientconfig", cli + "usage"},
 		cli + "consume": {
 			cli + "connect", cli + "interrupt", cli + "position", cli + "recordio", cli + "terminal",
 			cli + "usage",
@@ -31,12 +35,14 @@ func commandImports() map[string][]string {
 			cli + "connect", cli + "consume", cli + "interrupt", cli + "position", cli + "produce", cli + "progress",
 			cli + "terminal", cli + "usage",
 		},
-		cli + "position": {"broker/config"},
+		cli + "placement": {},
+		cli + "position":  {"broker/config"},
 		cli + "produce": {
 			cli + "connect", cli + "interrupt", cli + "recordio", cli + "terminal", cli + "usage",
 			cli + "consume", // for its tests
 		},
 		cli + "progress": {cli + "terminal"},
+		cli + "reassign": {cli + "admin", cli + "placement", cli + "progress", cli + "terminal", cli + "topology"},
 		cli + "recordio": {cli + "terminal"},
 		cli + "segments": {"log", "log/batch", cli + "progress", cli + "recordio", cli + "terminal", cli + "usage"},
 		cli + "stats":    {cli + "admin", cli + "connect", cli + "inventory", cli + "terminal", cli + "usage"},
@@ -45,7 +51,8 @@ func commandImports() map[string][]string {
 			cli + "admin", cli + "configs", cli + "connect", cli + "inventory", cli + "position",
 			cli + "terminal", cli + "usage",
 		},
-		cli + "txn":   {cli + "admin", cli + "inventory", cli + "terminal", cli + "usage"},
-		cli + "usage": {},
+		cli + "topology": {cli + "admin", cli + "placement"},
+		cli + "txn":      {cli + "admin", cli + "inventory", cli + "terminal", cli + "usage"},
+		cli + "usage":    {},
 	}
 }

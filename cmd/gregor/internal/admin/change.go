@@ -17,6 +17,8 @@ type Change struct {
 	// Question is asked on a terminal. It is empty for a change that destroys nothing.
 	Question string
 	Apply    func(context.Context) error
+	// Long means that Apply limits each of its requests itself. Its context then ends at Ctrl-C, not after --timeout.
+	Long bool
 	// Done is printed after Apply has succeeded.
 	Done string
 }
@@ -64,6 +66,11 @@ func (s *Session) Execute(ctx context.Context, change Change) error {
 }
 
 func (s *Session) apply(ctx context.Context, change Change) error {
+	if change.Long {
+		ctx, stop := s.UntilInterrupted()
+		defer stop()
+		return change.Apply(ctx)
+	}
 	ctx, cancel := s.RenewTimeout(ctx)
 	defer cancel()
 	err := change.Apply(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/connect"
+	"gregor/cmd/gregor/internal/interrupt"
 	"gregor/cmd/gregor/internal/terminal"
 )
 
@@ -27,6 +28,7 @@ type Session struct {
 	Admin  *kadm.Client
 
 	dryRun, yes bool
+	command     context.Context // without the --timeout
 }
 
 // NewSession adds the connection flags and --format to c and its subcommands.
@@ -45,7 +47,7 @@ func (s *Session) Run(run func(ctx context.Context, args []string) error) func(*
 			return err
 		}
 		defer client.Close()
-		s.Client, s.Admin = client, kadm.NewClient(client)
+		s.Client, s.Admin, s.command = client, kadm.NewClient(client), c.Context()
 		s.Admin.SetTimeoutMillis(int32(min(s.Connection.Timeout.Milliseconds(), math.MaxInt32)))
 		ctx, cancel := s.RenewTimeout(c.Context())
 		defer cancel()
@@ -56,6 +58,18 @@ func (s *Session) Run(run func(ctx context.Context, args []string) error) func(*
 // RenewTimeout returns a context with the whole --timeout, for work that follows a wait.
 func (s *Session) RenewTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), s.Connection.Timeout)
+}
+
+// UntilInterrupted returns a context for work that may take hours. It has no deadline, and ends at Ctrl-C.
+func (s *Session) UntilInterrupted() (context.Context, context.CancelFunc) {
+	return interrupt.Context(s.command)
+}
+
+// Within makes a request that is part of such work, and limits it to --timeout.
+func Within[T any](ctx context.Context, s *Session, request func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Connection.Timeout)
+	defer cancel()
+	return request(ctx)
 }
 
 // BestEffort returns a context for details that a command can do without. It ends early enough to print the rest.
@@ -78,6 +92,14 @@ func (s *Session) Warnf(format string, args ...any) {
 func BrokerError(err error, message string) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok && message != "" {
 		return fmt.Errorf("%s (%s)", terminal.Escape(strings.TrimSuffix(message, ".")), code.Message)
+	}
+	return err
+}
+
+// Unsupported rewords the error for a request that the broker does not know, and returns other errors as they are.
+func Unsupported(err error, feature, since string) error {
+	if strings.Contains(err.Error(), "broker is too old") { // the client library does not export this error
+		return fmt.Errorf("the broker does not support %s, which came with Kafka %s", feature, since)
 	}
 	return err
 }

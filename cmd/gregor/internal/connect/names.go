@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -65,6 +66,11 @@ func (o *Options) CompleteGroups(c *cobra.Command, _ []string, prefix string) ([
 	return o.complete(c.Context(), prefix, groupNames), cobra.ShellCompDirectiveNoFileComp
 }
 
+// CompleteBrokers is a cobra.CompletionFunc for the IDs of running brokers.
+func (o *Options) CompleteBrokers(c *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return o.complete(c.Context(), prefix, brokerIDs), cobra.ShellCompDirectiveNoFileComp
+}
+
 // CompleteTopicFlag makes the flag --topic of c complete topic names.
 func (o *Options) CompleteTopicFlag(c *cobra.Command) {
 	_ = c.RegisterFlagCompletionFunc("topic", o.CompleteTopics) // fails only for a flag that does not exist
@@ -100,13 +106,22 @@ func specialInShell(r rune) bool {
 	return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("._-/@+", r)
 }
 
-// topicNames and groupNames serve suggestions, for which a failure only means fewer names.
+// topicNames, groupNames and brokerIDs serve suggestions, for which a failure only means fewer names.
 func topicNames(ctx context.Context, admin *kadm.Client) []string {
 	topics, _ := admin.ListTopics(ctx)
-	return topics.Names()
+	// The client's cache may add a name that it has just failed to find.
+	return slices.DeleteFunc(topics.Names(), func(name string) bool { return topics[name].Err != nil })
 }
 
 func groupNames(ctx context.Context, admin *kadm.Client) []string {
 	groups, _ := admin.ListGroups(ctx)
 	return groups.Groups()
+}
+
+func brokerIDs(ctx context.Context, admin *kadm.Client) (ids []string) {
+	brokers, _ := admin.ListBrokers(ctx)
+	for _, id := range brokers.NodeIDs() {
+		ids = append(ids, strconv.Itoa(int(id)))
+	}
+	return ids
 }

@@ -15,6 +15,7 @@ type Unit int
 const (
 	Bytes Unit = iota
 	Records
+	Partitions
 )
 
 // Bar is a progress bar for one goroutine at a time. It ignores write errors, which must not stop the work.

@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/admin"
+	"gregor/cmd/gregor/internal/placement"
+	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/usage"
+)
+
+func drainCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "drain ID...",
+		SuggestFor: []string{"remove", "decommission"},
+		Short:      "Move all replicas off brokers, to remove them for good",
+		Long: `Moves the replicas of the brokers to the others, and keeps the replication factor
+of every partition. The brokers may be down. A restart needs no drain.`,
+		Example: `  gregor cluster drain 3 --dry-run
+  gregor cluster drain 3 4 --throttle 50MB`,
+		ValidArgsFunction: s.Connection.CompleteBrokers,
+	}
+	m := newMover(c, s)
+	var ids []int32
+	c.Args = func(c *cobra.Command, args []string) error {
+		for _, arg := range args {
+			id, err := strconv.ParseUint(arg, 10, 31)
+			if err != nil {
+				return fmt.Errorf("%q is not the ID of a broker; gregor cluster status lists them", arg)
+			}
+			ids = append(ids, int32(id))
+		}
+		slices.Sort(ids)
+		ids = slices.Compact(ids)
+		return usage.Args(c, args)
+	}
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error { return m.drain(ctx, ids) })
+	return c
+}
+
+func (m *mover) drain(ctx context.Context, ids []int32) error {
+	if err := m.load(ctx, ids...); err != nil {
+		return err
+	}
+	var known []int32
+	for _, b := range m.cluster.Brokers {
+		known = append(known, b.ID)
+	}
+	for _, id := range ids {
+		if !slices.Contains(known, id) {
+			return fmt.Errorf("broker %d is not running and has no replicas; the brokers are %v", id, known)
+		}
+	}
+	moves, err := placement.Drain(m.brokers, m.partitions, ids)
+	if few, ok := errors.AsType[*placement.TooFewBrokersError](err); ok {
+		fix := "start another broker first"
+		if few.Brokers > 0 {
+			fix += fmt.Sprintf(", or lower the replication factor with gregor replicas %d %s", few.Brokers, few.Topic)
+		}
+		return fmt.Errorf("topic %q has %s, but only %s would be left; %s",
+			few.Topic, terminal.Count(few.Replicas, "replica"), terminal.Count(few.Brokers, "running broker"), fix)
+	}
+	if err != nil {
+		return err
+	}
+	done := "No replicas are left on broker " + list(ids) + "."
+	if slices.ContainsFunc(ids, m.cluster.IsUp) {
+		done += " Stop it now, or new topics will be placed on it."
+	}
+	change, err := m.change(ctx, moves, done)
+	if err != nil {
+		return err
+	}
+	return m.Execute(ctx, change)
+}
