@@ -1,5 +1,5 @@
 # `make help` lists the targets.
-.PHONY: run help build test check policy unit e2e race cross apidiff apidiff-record fuzz clean
+.PHONY: run cluster help build test check policy unit e2e race cross apidiff apidiff-record fuzz clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -8,6 +8,9 @@ API_MODULES = gregor gregor/compat gregor/compat/bench
 # The packages of compat that need nothing but Go.
 E2E = crash manual
 FUZZTIME ?= 10s
+BROKER_PORTS ?= 9092,9093,9094
+ZOOKEEPER_PORT ?= 2181
+CLUSTER_DIR ?= gregor-cluster
 
 # With an empty build cache, the compiler and the analyzers spend much of their time collecting garbage.
 check compat-check cross apidiff: export GOGC = 400
@@ -17,6 +20,10 @@ TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
 run: build ## Run the broker on 127.0.0.1:9092, with its data in ./gregor-data
 	./bin/gregor serve
+
+cluster: build ## Run ZooKeeper and three brokers on 127.0.0.1:9092 to 9094; needs Java
+	@go -C compat build -o ../bin/localcluster ./localcluster
+	@exec bin/localcluster -dir "$(CLUSTER_DIR)" -broker-ports "$(BROKER_PORTS)" -zookeeper-port "$(ZOOKEEPER_PORT)"
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"gregor/compat/harness"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func freePorts(t *testing.T, n int) []string {
+	var ports []string
+	for range n {
+		_, port, _ := strings.Cut(harness.FreeAddr(t), ":")
+		ports = append(ports, port)
+	}
+	return ports
+}
+
+// eventually waits until the text that get returns matches the pattern, and returns the submatches.
+func eventually(t *testing.T, pattern string, get func() string) []string {
+	t.Helper()
+	re := regexp.MustCompile(pattern)
+	for limit := time.Now().Add(5 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+		text := get()
+		if match := re.FindStringSubmatch(text); match != nil {
+			return match
+		}
+		if time.Now().After(limit) {
+			t.Fatalf("nothing matches %q in:\n%s", pattern, text)
+		}
+	}
+}
+
+// makeCluster runs the target in a process group of its own, as a shell would. ctrlC returns when it has ended.
+func makeCluster(t *testing.T, ports []string) (output func() string, ctrlC func()) {
+	dir := t.TempDir()
+	out, err := os.Create(filepath.Join(dir, "output"))
+	check(t, err)
+	defer out.Close()
+	cmd := exec.Command("make", "-C", filepath.Dir(harness.CompatDir(t)), "cluster", "CLUSTER_DIR="+dir,
+		"ZOOKEEPER_PORT="+ports[0], "BROKER_PORTS="+strings.Join(ports[1:], ","))
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, &syscall.SysProcAttr{Setpgid: true}
+	check(t, cmd.Start())
+	ctrlC = func() {
+		if cmd.ProcessState == nil {
+			_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGINT)
+			_ = cmd.Wait() // make ends by the signal
+		}
+	}
+	t.Cleanup(ctrlC)
+	return func() string {
+		text, _ := os.ReadFile(out.Name())
+		return string(text)
+	}, ctrlC
+}
+
+// TestMakeCluster follows a new user, and so also runs the cluster commands against real brokers.
+func TestMakeCluster(t *testing.T) {
+	ports := freePorts(t, 4)
+	output, ctrlC := makeCluster(t, ports)
+	if eventually(t, `Ctrl-C stops everything|\*\*\*`, output)[0] == "***" {
+		t.Fatal(output())
+	}
+	gregor := func(stdin, command string) string {
+		cmd := exec.CommandContext(t.Context(), harness.Binary(t),
+			append(strings.Fields(command), "--timeout", "1m", "-b", strings.Join(ports[1:], ","))...)
+		cmd.Stdin = strings.NewReader(stdin)
+		out, _ := cmd.CombinedOutput()
+		return strings.Join(strings.Fields(string(out)), " ")
+	}
+	prints := func(want, command string) {
+		t.Helper()
+		if got := gregor("", command); !strings.Contains(got, want) {
+			t.Fatalf("gregor %s: %q is missing from: %s", command, want, got)
+		}
+	}
+	status := func() string { return gregor("", "cluster status") }
+
+	prints("orders 6 3", "topic create orders -p 6")
+	gregor(strings.Repeat("record\n", 100), "produce orders")
+	eventually(t, `(up 2 6 .*){3}The cluster is healthy`, status)
+	prints("gregor replicas 2 orders", "cluster drain 3")
+	prints("has 2 replicas", "replicas 2")
+	prints("No replicas are left on broker 3", "cluster drain 3 --throttle 10MB")
+	prints("The cluster is balanced", "cluster balance")
+	eventually(t, `(up 2 4 \S+ \d \S+ - ){2}up 2 4 \S+ The cluster is healthy`, status)
+	prints("has 3 replicas", "replicas 3 orders")
+
+	victim := "3"
+	if eventually(t, `OFFLINE \S+ (\d)`, status)[1] == victim { // the controller's death takes a session timeout
+		victim = "2"
+	}
+	pid, err := strconv.Atoi(eventually(t, `broker `+victim+` .* pid (\d+)`, output)[1])
+	check(t, err)
+	check(t, syscall.Kill(pid, syscall.SIGKILL))
+	eventually(t, `(?s)has ended.*serve --config .*broker-`+victim, output)
+	eventually(t, `6 6 0 0 .*the cluster is degraded`, status)
+	gregor(strings.Repeat("record\n", 100), "produce orders")
+	if n := strings.Count(gregor("", "consume orders --to end"), "record"); n < 200 {
+		t.Errorf("read %d of 200 records", n)
+	}
+
+	ctrlC()
+	c := cluster{zooKeeperPort: ports[0], brokerPorts: ports[1:]}
+	if err := c.checkPorts(); err != nil {
+		t.Errorf("after Ctrl-C: %v\n%s", err, output())
+	}
+}
+
+func TestProblemsNameTheirFix(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	ports := freePorts(t, 4)
+	c := cluster{dir: t.TempDir(), zooKeeperPort: ports[0], brokerPorts: ports[1:]}
+	fails := func(want string) {
+		t.Helper()
+		if err := c.run(context.Background()); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	fails("ZooKeeper needs Java")
+
+	lock, err := c.lockDir()
+	check(t, err)
+	defer lock.Close()
+	fails("another cluster is running")
+
+	taken, err := net.Listen("tcp", address(ports[2]))
+	check(t, err)
+	defer taken.Close()
+	fails("port " + ports[2] + " is not free")
+}

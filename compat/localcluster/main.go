@@ -1,0 +1,173 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+func main() {
+	var c cluster
+	flag.StringVar(&c.gregor, "gregor", "bin/gregor", "the broker's executable")
+	flag.StringVar(&c.dir, "dir", "gregor-cluster", "the folder for settings, data and logs")
+	flag.StringVar(&c.zooKeeperPort, "zookeeper-port", "2181", "the port of ZooKeeper")
+	ports := flag.String("broker-ports", "9092,9093,9094", "one port for each broker")
+	flag.Parse()
+	c.brokerPorts = strings.Split(*ports, ",")
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	signal.Ignore(syscall.SIGPIPE) // Ctrl-C also ends a reader such as tee, and the servers must still be stopped
+	err := c.run(ctx)
+	interrupted := ctx.Err() != nil
+	stop()
+	if err != nil && !interrupted {
+		fmt.Fprintln(os.Stderr, "make cluster:", err)
+		os.Exit(1)
+	}
+}
+
+type cluster struct {
+	gregor, dir   string
+	zooKeeperPort string
+	brokerPorts   []string
+}
+
+func address(port string) string { return net.JoinHostPort("127.0.0.1", port) }
+
+func (c *cluster) run(ctx context.Context) error {
+	if err := c.checkPorts(); err != nil {
+		return err
+	}
+	lock, err := c.lockDir()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+
+	zooKeeper, err := c.startZooKeeper(ctx)
+	if err != nil {
+		return err
+	}
+	defer stopAll(zooKeeper)
+	if err := zooKeeper.await(ctx, zooKeeper.takesSessions); err != nil {
+		return err
+	}
+	var brokers []*server
+	defer func() { stopAll(brokers...) }() // before ZooKeeper, so that they can end their sessions
+	for i, port := range c.brokerPorts {
+		b, err := c.startBroker(i+1, port)
+		if err != nil {
+			return err
+		}
+		brokers = append(brokers, b)
+	}
+	for _, b := range brokers {
+		if err := b.await(ctx, func() bool { return c.seesAllBrokers(ctx, b) }); err != nil {
+			return err
+		}
+	}
+	c.welcome(zooKeeper, brokers)
+	return supervise(ctx, zooKeeper, brokers)
+}
+
+func (c *cluster) checkPorts() error {
+	if len(c.brokerPorts) < replicationFactor {
+		return fmt.Errorf("BROKER_PORTS=%s: give at least %d ports, such as 19092,19093,19094",
+			strings.Join(c.brokerPorts, ","), replicationFactor)
+	}
+	ports := append(slices.Clone(c.brokerPorts), c.zooKeeperPort)
+	for i, port := range ports {
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+			return fmt.Errorf("%q is not a port; use numbers from 1 to 65535", port)
+		}
+		if slices.Contains(ports[:i], port) {
+			return fmt.Errorf("port %s is given twice; each server needs its own", port)
+		}
+		listener, err := net.Listen("tcp", address(port))
+		if err != nil {
+			return fmt.Errorf("port %s is not free (%w); stop the program that uses it, or choose other ports:\n"+
+				"  make cluster BROKER_PORTS=19092,19093,19094 ZOOKEEPER_PORT=12181", port, errors.Unwrap(err))
+		}
+		listener.Close()
+	}
+	return nil
+}
+
+// lockDir keeps a second cluster out of the folder. ZooKeeper does not lock its data.
+func (c *cluster) lockDir() (*os.File, error) {
+	if c.dir == "" {
+		return nil, errors.New("CLUSTER_DIR is empty; name a folder for the data")
+	}
+	if err := os.MkdirAll(c.dir, 0o755); err != nil {
+		return nil, err
+	}
+	lock, err := os.Create(filepath.Join(c.dir, "lock"))
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		lock.Close()
+		return nil, fmt.Errorf("another cluster is running in %s (%w); stop it, or set CLUSTER_DIR", c.dir, err)
+	}
+	return lock, nil
+}
+
+func (c *cluster) welcome(zooKeeper *server, brokers []*server) {
+	fmt.Println()
+	var addresses []string
+	for _, s := range append([]*server{zooKeeper}, brokers...) {
+		fmt.Printf("  %-10s %s  pid %-7d  log %s\n", s.name, s.address, s.cmd.Process.Pid, s.log)
+		addresses = append(addresses, s.address)
+	}
+	bootstrap := ""
+	if c.brokerPorts[0] != "9092" {
+		bootstrap = " -b " + addresses[1]
+	}
+	fmt.Printf(`
+The cluster is ready. New topics get %[4]d replicas, of which %[5]d must be in sync.
+Try this in another terminal:
+
+  %[1]s topic create orders -p 6%[2]s
+  seq 1000 | %[1]s produce orders%[2]s
+  %[1]s cluster status%[2]s
+  kill -9 %[3]d
+  %[1]s cluster status%[2]s
+  %[1]s consume orders --to end%[2]s | wc -l
+
+Applications connect to %[6]s.
+Ctrl-C stops everything. The data stays in %[7]s; remove it to start afresh.
+`, c.gregor, bootstrap, brokers[len(brokers)-1].cmd.Process.Pid, replicationFactor, minISR,
+		strings.Join(addresses[1:], ","), c.dir)
+}
+
+// supervise reports brokers that end, and leaves them down: seeing the cluster cope is the point of killing one.
+func supervise(ctx context.Context, zooKeeper *server, brokers []*server) error {
+	ended := make(chan *server, len(brokers))
+	for _, b := range brokers {
+		go func() {
+			<-b.done
+			ended <- b
+		}()
+	}
+	for {
+		select {
+		case b := <-ended:
+			fmt.Printf("\n%s has ended (%v). To start it again, run this in another terminal:\n\n  %s\n",
+				b.name, b.cmd.ProcessState, strings.Join(b.cmd.Args, " "))
+		case <-zooKeeper.done:
+			return zooKeeper.failure("has ended")
+		case <-ctx.Done():
+			fmt.Println("\nStopping the cluster.")
+			return nil
+		}
+	}
+}
