@@ -18,7 +18,7 @@ import (
 //   - In v0 an empty list asks for all topics. From v1, null does, and an empty list asks for none.
 //   - A missing topic is created if auto.create.topics.enable and, from v4, the request allow it. The response waits
 //     for that and names the leader, because some clients give up on LEADER_NOT_AVAILABLE.
-//   - In v0, replicas that the client cannot reach are left out, and their partition has REPLICA_NOT_AVAILABLE.
+//   - In v0, replicas that the client cannot reach are left out.
 //   - From v12, topics can be requested by id.
 func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
@@ -166,7 +166,8 @@ func offlineFor(s *replica.PartitionMetadata, live *cluster.Snapshot, listener s
 }
 
 // hideUnreachable leaves out the replicas that are not among the brokers of the response, as Kafka does for version 0.
-// Clients of 0.8 and 0.9 look up every replica there, and some fail on one that is missing.
+// Clients of 0.8 and 0.9 look up every replica there, and some fail on one that is missing. Kafka also sets
+// REPLICA_NOT_AVAILABLE, on which some clients stop using a partition that works.
 func hideUnreachable(p *kmsg.MetadataResponseTopicPartition, live *cluster.Snapshot, listener string) {
 	hidden := func(id int32) bool { return !live.Reachable(id, listener) }
 	if !slices.ContainsFunc(p.Replicas, hidden) {
@@ -174,7 +175,4 @@ func hideUnreachable(p *kmsg.MetadataResponseTopicPartition, live *cluster.Snaps
 	}
 	p.Replicas = slices.DeleteFunc(slices.Clone(p.Replicas), hidden)
 	p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), hidden)
-	if p.ErrorCode == 0 {
-		p.ErrorCode = kerr.ReplicaNotAvailable.Code
-	}
 }

@@ -26,7 +26,8 @@ func TestReplicasInMetadata(t *testing.T) {
 	}
 	wantDescribed := func(want string) {
 		t.Helper()
-		resp := b.Call(0, kmsg.NewPtrDescribeTopicPartitionsRequest()).Response().(*kmsg.DescribeTopicPartitionsResponse)
+		r := kmsg.NewPtrDescribeTopicPartitionsRequest()
+		resp := b.Call(0, r).Response().(*kmsg.DescribeTopicPartitionsResponse)
 		p := resp.Topics[0].Partitions[0]
 		if got := fmt.Sprintf(format, p.ErrorCode, p.LeaderID, p.Replicas, p.ISR, p.OfflineReplicas); got != want {
 			t.Errorf("DescribeTopicPartitions: %s, want %s", got, want)
@@ -39,7 +40,7 @@ func TestReplicasInMetadata(t *testing.T) {
 	want(12, "error 0 leader 0 replicas [0 1 2] isr [0 2] offline [2]")
 
 	b.Cluster().Update(func(s *cluster.Snapshot) { s.Brokers = s.Brokers[:2] })
-	want(0, "error 9 leader 0 replicas [0 1] isr [0] offline []")
+	want(0, "error 0 leader 0 replicas [0 1] isr [0] offline []")
 	want(1, "error 0 leader 0 replicas [0 1 2] isr [0 2] offline []")
 	want(12, "error 0 leader 0 replicas [0 1 2] isr [0 2] offline [2]")
 	wantDescribed("error 0 leader 0 replicas [0 1 2] isr [0 2] offline [2]")
