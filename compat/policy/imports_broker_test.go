@@ -34,7 +34,7 @@ func internalImports() map[string]internalRow {
 		},
 		"fetch": {
 			"api cluster conversion isr kafkaerr leaderhint listeners replica syncbarrier throttle",
-			"broker/config broker/fetchsession broker/quota log log/batch wire",
+			"broker/config broker/fetchsession broker/quota log log/batch log/logdir wire",
 		},
 		"logoffsets":  {"api kafkaerr replica syncbarrier", "broker/controller log log/logdir wire"},
 		"leaderhint":  {"listeners replica", "wire"},

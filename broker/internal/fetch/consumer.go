@@ -31,8 +31,8 @@ func (f *fetch) readForConsumer(p *partitionFetch) error {
 }
 
 // checkReplica returns why this broker cannot serve the partition to the consumer. A follower serves those that know of
-// follower fetching (KIP-392). A replica that neither leads nor follows serves nobody, because it no longer hears of new
-// records or truncations.
+// follower fetching (KIP-392). A replica that neither leads nor follows serves nobody, because it no longer hears of
+// new records or truncations.
 func (f *fetch) checkReplica(p *partitionFetch) error {
 	if p.leadership.Follower != nil && (f.client.Version >= rackVersion || f.sender.replicaID == debuggerID) {
 		return p.checkEpoch()

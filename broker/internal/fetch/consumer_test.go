@@ -10,7 +10,6 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
-	"gregor/log/batch"
 )
 
 const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -99,7 +98,7 @@ func TestFollowerServesReadCommitted(t *testing.T) {
 	write("committed")
 	kafkatest.WantCode(t, "commit", p.End(true), nil)
 	write("open")
-	source.Produce("txn", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "later", kafkatest.NowMillis())))
+	source.Produce("txn", 0, oneRecord(t, "later"))
 
 	b := brokertest.StartReplicated(t, broker.Config{})
 	b.Elect(1, 2, 0, 1, 2)
@@ -122,7 +121,7 @@ func TestFetchLeaderHints(t *testing.T) {
 		resp := kafkatest.Do[*kmsg.FetchResponse](b.Dial(), version, r)
 		got := resp.Topics[0].Partitions[0]
 		if got.ErrorCode == 0 || got.CurrentLeader.LeaderID != leader || got.CurrentLeader.LeaderEpoch != epoch {
-			t.Errorf("%s: error %d with leader %+v, want %d and %d", what, got.ErrorCode, got.CurrentLeader, leader, epoch)
+			t.Errorf("%s: error %d, leader %+v, want %d/%d", what, got.ErrorCode, got.CurrentLeader, leader, epoch)
 		}
 		if version < 16 || leader < 0 {
 			if len(resp.Brokers) > 0 {

@@ -1,14 +1,19 @@
 // Package fetch serves Fetch, versions 0 to 18.
 //
-//   - A response consists of ranges of segment files, cut at the high watermark and at the limits of the request. The
-//     first partition with data returns at least one whole batch (KIP-74). Partitions are served in request order, or
-//     in session order.
+//   - A response consists of ranges of segment files, cut at the limits of the request. The first partition with data
+//     returns at least one whole batch (KIP-74). Partitions are served in request order, or in session order.
+//   - A consumer reads up to the high watermark. From version 11 a follower serves it too, and the leader may send it
+//     to one in its rack (KIP-392).
+//   - A follower reads up to the log end. Its fetch offset is its claim to have all records below, which moves the high
+//     watermark. A claim counts once per request, and only if the follower's log agrees with the leader's.
 //   - With too few bytes, the request watches its partitions until min_bytes are available, an error occurs, a
 //     partition reaches its own limit or the end of an older segment, or max_wait passes.
-//   - A fetch that reaches the end of a partition first waits for the sync of acknowledged records (package
-//     syncbarrier).
+//   - A new log start ends a follower's wait too. From version 18 it can ask the same for a new high watermark.
+//   - A fetch that reaches the end of a partition with one replica first waits for the sync of acknowledged records
+//     (package syncbarrier).
 //   - Versions 0 to 3 get older message formats. Version 7 adds sessions (KIP-227, package fetchsession), version 12
-//     detects diverging logs, and version 13 names topics by id.
+//     detects diverging logs and names the current leader with an error (KIP-951), and version 13 names topics by id.
 //
-// A fetch runs on its connection's goroutine. The package has no locks and starts no goroutines.
+// A fetch runs on its connection's goroutine. The package starts no goroutines. Its only lock,
+// repeats.mu, is a leaf.
 package fetch

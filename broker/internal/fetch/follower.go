@@ -134,8 +134,14 @@ func (f *fetch) heldBack(p *partitionFetch) bool {
 
 // noteReplicated accounts for records that go to a follower.
 func (f *fetch) noteReplicated(p *partitionFetch) {
+	now := time.Now()
 	if f.throttled(p) {
-		f.handler.throttle.Record(p.size(), time.Now())
+		f.handler.throttle.Record(p.size(), now)
+	}
+	// Sendfile does not look at the records. A follower that finds them damaged can only ask again.
+	to := destination{p.partition.ID(), f.sender.replicaID}
+	if f.handler.repeats.count(to, p.FetchOffset, now) == suspiciousRepeats {
+		p.partition.Log.Verify(p.FetchOffset, p.size()) //nolint:errcheck // the log reports damage for repair itself
 	}
 }
 

@@ -2,6 +2,8 @@ package fetch_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -22,6 +24,10 @@ import (
 )
 
 const topic = brokertest.ReplicatedTopic
+
+func oneRecord(t *testing.T, value string) []byte {
+	return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", value, kafkatest.NowMillis()))
+}
 
 // waiting makes a request wait for longer than any test runs.
 func waiting(r *kmsg.FetchRequest) *kmsg.FetchRequest {
@@ -92,7 +98,7 @@ func TestReplicaIDsOfConsumers(t *testing.T) {
 
 	c := brokertest.Start(t, t.TempDir()).Dial()
 	c.AutoCreate("single")
-	c.Produce("single", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "a", kafkatest.NowMillis())))
+	c.Produce("single", 0, oneRecord(t, "a"))
 	r := kafkatest.FetchRequest("single", 0, 0, 0)
 	r.ReplicaID = 9
 	wantRecords(t, kafkatest.Do[*kmsg.FetchResponse](c, 12, r).Topics[0].Partitions[0], "a", 1)
@@ -107,7 +113,7 @@ func TestFollowerIsWokenBeforeTheSync(t *testing.T) {
 	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
 
 	call := b.Call(12, waiting(b.FollowerFetch(12, 1, 1))).WantWaiting("at the log end")
-	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "b", kafkatest.NowMillis()))
+	records := oneRecord(t, "b")
 	b.Call(9, kafkatest.ProduceRequest(topic, 0, 1, records)).Response()
 	wantRecords(t, fetched(call), "b", 0)
 	// Neither a follower nor a consumer waits for the sync of what was acknowledged.
@@ -298,7 +304,7 @@ func TestIdlePartitionsAreNotRead(t *testing.T) {
 	b.ElectAll(partitions, 0, 2, 0, 1, 2)
 	r := waiting(b.FollowerFetch(12, 1, 0))
 	for n := int32(1); n < partitions; n++ {
-		records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
+		records := oneRecord(t, "v")
 		b.Call(9, kafkatest.ProduceRequest(topic, n, 1, records)).Response()
 		idle := *requested(r)
 		idle.Partition, idle.FetchOffset, idle.LastFetchedEpoch = n, 1, 2
@@ -314,4 +320,23 @@ func TestIdlePartitionsAreNotRead(t *testing.T) {
 	}
 	requested(r).Partition = 1
 	kafkatest.WantCode(t, "a read that needs the file", fetched(b.Call(12, r)).ErrorCode, kerr.KafkaStorageError)
+}
+
+func TestThirdFetchOfSameOffsetFindsDamage(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("intact", "damaged")
+	l := b.Partition().Log
+	segment, err := os.OpenFile(filepath.Join(l.Dir(), "00000000000000000000.log"), os.O_WRONLY, 0)
+	brokertest.Must(t, err)
+	_, err = segment.WriteAt([]byte("X"), l.Size()-3)
+	brokertest.Must(t, err, segment.Close())
+
+	b.Claim(0, 1, 2, 1, 2)
+	if damage := l.CheckDamage(); damage != nil {
+		t.Fatalf("after two fetches of each follower: %v", damage)
+	}
+	b.Claim(0, 1)
+	if l.CheckDamage() == nil {
+		t.Error("the third fetch has not found the damage")
+	}
 }

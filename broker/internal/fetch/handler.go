@@ -54,7 +54,8 @@ type Handler struct {
 	conversions  *conversion.Counter
 	sessions     *fetchsession.Cache
 	throttle     *throttle.Throttle // of what is sent to followers
-	maxBytes     int32              // fetch.max.bytes
+	repeats      repeats
+	maxBytes     int32 // fetch.max.bytes
 	rackAware    bool
 	countTraffic bool
 	scratch      sync.Pool // of *scratch

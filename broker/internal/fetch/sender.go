@@ -34,7 +34,7 @@ func senderOf(r *kmsg.FetchRequest) sender {
 // consumer.
 func (s sender) follows(l *replica.Leadership) bool { return s.replicaID >= 0 && l.Replicated() }
 
-// isBroker reports whether s is another live broker, whose sessions are privileged and to which no client quota applies.
+// isBroker reports whether s is another live broker. Its sessions are privileged, and it has no client quotas.
 func (h *Handler) isBroker(s sender) bool {
 	return s.replicaID >= 0 && s.replicaID != h.brokers.Self && h.cluster.Snapshot().IsLive(s.replicaID)
 }
