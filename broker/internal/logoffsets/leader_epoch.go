@@ -12,7 +12,7 @@ import (
 
 // OffsetForLeaderEpoch, versions 0 to 4, returns where an epoch ended, so that a client can detect truncation. An epoch
 // between two known ones resolves to the older (KIP-279), and one newer than all to epoch and offset -1. From version 2
-// on, the client's current leader epoch is checked. Followers and consumers get the same answer, and only from the leader.
+// on, the client's current leader epoch is checked. Only the leader answers, and the same to followers and consumers.
 
 func (h *Handler) handleOffsetForLeaderEpoch(
 	_ context.Context, _ api.Request, r *kmsg.OffsetForLeaderEpochRequest,

@@ -23,8 +23,8 @@ import (
 //   - Consumers see offsets below the high watermark, or with read_committed below the last stable offset. Brokers and
 //     debugging clients see the log end, and only the latter may ask a follower.
 //   - With one replica, a lookup that depends on the end waits for the sync of acknowledged records.
-//   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the start
-//     of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
+//   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the
+//     start of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
 //   - If nothing is found, offset, timestamp and epoch are -1 and there is no error.
 //   - There is no tiered storage: the earliest local offset is the log start, and the tiered offsets are -1.
 

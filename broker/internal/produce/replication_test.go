@@ -27,7 +27,9 @@ func write(b *brokertest.Replicated, version, acks int16, producerID int64) *bro
 	return b.Call(version, r)
 }
 
-func wantResult(t *testing.T, c *brokertest.Exchange, want *kerr.Error, offset int64) kmsg.ProduceResponseTopicPartition {
+func wantResult(
+	t *testing.T, c *brokertest.Exchange, want *kerr.Error, offset int64,
+) kmsg.ProduceResponseTopicPartition {
 	t.Helper()
 	got := c.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 	kafkatest.WantCode(t, "produce", got.ErrorCode, want)
@@ -89,7 +91,8 @@ func TestMinInsyncReplicas(t *testing.T) {
 	wantResult(t, call, kerr.NotEnoughReplicasAfterAppend, -1)
 
 	got := wantResult(t, write(b, 9, -1, -1), kerr.NotEnoughReplicas, -1)
-	if text := kafkatest.Text(got.ErrorMessage); got.LogStartOffset != 0 || !strings.Contains(text, "min.insync.replicas") {
+	text := kafkatest.Text(got.ErrorMessage)
+	if got.LogStartOffset != 0 || !strings.Contains(text, "min.insync.replicas") {
 		t.Errorf("log start is %d, message %q", got.LogStartOffset, text)
 	}
 	wantResult(t, write(b, 9, 1, -1), nil, 1)
