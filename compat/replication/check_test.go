@@ -26,7 +26,7 @@ func find(log []record, offset int64) (record, bool) {
 // the same key stands for an earlier one.
 func missing(records []record, p partition, log []record) (lost []record) {
 	newest := map[string]int64{}
-	if p.topic == compactedTopic {
+	if p.compacted() {
 		for _, r := range log {
 			newest[r.key] = r.offset
 		}

@@ -40,6 +40,10 @@ type partition struct {
 
 func (p partition) String() string { return fmt.Sprint(p.topic, "-", p.number) }
 
+func (p partition) compacted() bool {
+	return p.topic == compactedTopic || strings.HasPrefix(p.topic, "__")
+}
+
 // cluster is three brokers. Methods that take no context belong to the test's goroutine.
 type cluster struct {
 	t      *testing.T
@@ -67,6 +71,7 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 		"transaction.state.log.num.partitions=3", "transaction.state.log.replication.factor=3",
 		fmt.Sprint("transaction.state.log.min.isr=", minISR), "group.initial.rebalance.delay.ms=0",
 		"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",
+		"offsets.topic.segment.bytes=32768", "transaction.state.log.segment.bytes=32768",
 		"log.cleaner.backoff.ms=1000", "log.cleaner.dedupe.buffer.size=4194304",
 		"log.retention.check.interval.ms=2000", "log.segment.delete.delay.ms=1000",
 	}

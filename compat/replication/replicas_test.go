@@ -88,6 +88,14 @@ func (r replica) from(start int64) replica {
 	return r
 }
 
+// outsideTransactions drops transactional batches. The cleaner removes an aborted one although no record replaces it.
+func (r replica) outsideTransactions() replica {
+	const attributesAt, transactional = 21, 0x10
+	return slices.DeleteFunc(slices.Clone(r), func(b storedBatch) bool {
+		return binary.BigEndian.Uint16(b.data[attributesAt:])&transactional != 0
+	})
+}
+
 func (r replica) records() (all []record) {
 	var stored kmsg.FetchResponseTopicPartition
 	for _, b := range r {
@@ -103,10 +111,11 @@ func (r replica) records() (all []record) {
 // compare returns the first difference between two replicas of a partition. They must be equal byte for byte, unless
 // each is compacted in its own time: then neither may lack a record that it has no newer one for.
 func (r replica) compare(other replica, p partition) error {
-	if p.topic == compactedTopic {
-		ours, theirs := r.records(), other.records()
-		if differ := slices.Concat(missing(ours, p, theirs), missing(theirs, p, ours)); len(differ) > 0 {
-			return fmt.Errorf("only one has %v", differ[0])
+	if p.compacted() {
+		differ := missing(r.outsideTransactions().records(), p, other.records())
+		differ = append(differ, missing(other.outsideTransactions().records(), p, r.records())...)
+		if len(differ) > 0 {
+			return fmt.Errorf("only one has the record at offset %d with key %q", differ[0].offset, differ[0].key)
 		}
 		return nil
 	}
