@@ -97,35 +97,3 @@ func submit(
 	}
 	return accepted, nil
 }
-
-// Elect asks for an election in each partition, and returns an error if one of them does not get the leader.
-func Elect(ctx context.Context, s *admin.Session, how kadm.ElectLeadersHow, partitions []placement.ID) error {
-	var first error
-	failed := 0
-	for chunk := range slices.Chunk(partitions, partitionsPerRequest) {
-		var set kadm.TopicsSet
-		for _, id := range chunk {
-			set.Add(id.Topic, id.Partition)
-		}
-		results, err := admin.Within(ctx, s, func(ctx context.Context) (kadm.ElectLeadersResults, error) {
-			return s.Admin.ElectLeaders(ctx, how, set)
-		})
-		if err != nil {
-			return admin.Unsupported(err, "leader elections", "2.4")
-		}
-		for _, id := range chunk {
-			r := results[id.Topic][id.Partition]
-			if r.Err == nil || errors.Is(r.Err, kerr.ElectionNotNeeded) {
-				continue
-			}
-			if failed++; first == nil {
-				first = fmt.Errorf("%v: %w", id, admin.BrokerError(r.Err, r.ErrMessage))
-			}
-		}
-	}
-	if failed > 0 {
-		return fmt.Errorf("%d of %s failed, such as %w; see gregor cluster status, then run gregor cluster elect again",
-			failed, terminal.Count(len(partitions), "election"), first)
-	}
-	return nil
-}
