@@ -113,8 +113,8 @@ func (t *term) decideISRs(
 	return decisions, errs
 }
 
-// publishISRs applies and announces the changed partitions only. If the other partitions of their topics differ from the
-// catalog, that is how reconcile will know to announce them.
+// publishISRs applies and announces the changed partitions only. If the other partitions of their topics differ from
+// the catalog, that is how reconcile will know to announce them.
 func (t *term) publishISRs(ctx context.Context, decisions []decision) error {
 	var changes []controller.Change
 	index := make(map[*controller.Topic]int)

@@ -1,6 +1,7 @@
 package activecontroller_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -122,5 +123,8 @@ func (c testCluster) waitUntilGone(path string) {
 func (c testCluster) addStalledBroker() {
 	c.T.Helper()
 	c.change(brokertest.UnreachableBroker(9))
+	c.T.Cleanup(func() { // a controller that stops would wait for it
+		_ = c.ZooKeeper.Multi(context.Background(), meta.DeleteOp(meta.BrokerPath(9), meta.AnyVersion))
+	})
 	kafkatest.WaitFor(c.T, func() bool { return c.Controller().Cluster().Snapshot().IsLive(9) })
 }

@@ -83,8 +83,8 @@ func (t *term) decide(topic *controller.Topic, n int32, c election.Conditions) d
 			d.take(r.try(d.Next, c), r.reason)
 		}
 	}
-	// If the leader has to move, completeReassignments prepares that first.
-	if next, ok := election.Complete(d.Next, c); ok && next.Leader == d.Next.Leader {
+	// If the leader has to move, completeReassignments prepares that first. A deletion needs to know all replicas.
+	if next, ok := election.Complete(d.Next, c); ok && next.Leader == d.Next.Leader && !topic.Deleting {
 		d.take(next, reassignmentComplete)
 	}
 	return d

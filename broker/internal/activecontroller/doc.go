@@ -1,16 +1,17 @@
 // Package activecontroller does the controller's work while this broker has won the election of a ZooKeeper cluster. It
-// elects leaders when brokers or disks come and go, carries out what tools write to ZooKeeper, tells the other brokers,
-// and serves their AlterPartition, AllocateProducerIds and ControlledShutdown requests. Package broker/controller reads
-// and writes the tree for it.
+// moves leaders when brokers or disks fail, stop or return, carries out elections and reassignments, tells the other
+// brokers, and serves their AlterPartition, AllocateProducerIds and ControlledShutdown requests. Package election has
+// the rules, and package broker/controller reads and writes the tree.
 //
-// Nearly every event ends in reconcile: lock some topics, read them, elect their leaders, update the catalog and
-// announce the differences.
+// Nearly every event ends in reconcile: lock some topics, read them, decide, write the decisions in one batch, update
+// the catalog and announce the differences. What reading would not show, such as a broker that has restarted or a
+// request for an election, waits in the backlog until its topic has been reconciled.
 //
 // # What waits for what
 //
-// Requests run on their connections and wait only for changes of the topics that they name. An event skips topics that
-// are locked and returns to them when they are free; it waits for them only after five seconds of that. Two exclusions
-// remain:
+// AlterPartition runs on its connection and waits only for changes of the topics that it names. Elections,
+// reassignments and controlled shutdowns wait for the event goroutine. An event skips topics that are locked and
+// returns to them when they are free; it waits for them only after five seconds of that. Two exclusions remain:
 //   - Activate locks all topics over its metadata I/O. It replaces the state of every topic with one reading of the
 //     tree, which is also the first thing that the other brokers hear; a change in between would be lost to them.
 //   - Events are handled one at a time, as on Kafka's controller thread, because each election builds on the list of
@@ -21,6 +22,9 @@
 //   - the lock of topics.Admin, during Deleting
 //   - term.mu and the lock of peers.Announcer: leaves
 //
-// Activate, Deactivate and Handle run on the goroutine of the event queue. The peers.Announcer has a goroutine for each
-// other broker. Deactivate waits for those, so their callbacks take no topic lock.
+// Activate, Deactivate and Handle run on the goroutine of the event queue. Deactivate waits for these others, which
+// therefore take no topic lock and hand their results over with term.post:
+//   - one of the peers.Announcer for each other broker
+//   - one that checks the balance of leaders
+//   - one for each batch of planned moves that no request waits for, while it prepares their leaders
 package activecontroller

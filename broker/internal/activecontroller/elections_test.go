@@ -2,6 +2,7 @@ package activecontroller_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
+	"gregor/log/logdir"
 )
 
 func TestPreferredElection(t *testing.T) {
@@ -143,4 +145,18 @@ func TestRequestTimesOutWithoutZooKeeper(t *testing.T) {
 	kafkatest.WantCode(t, "reassignment", resp.Topics[0].Partitions[0].ErrorCode, kerr.RequestTimedOut)
 	c.Sessions[0].Intercept(nil)
 	c.reassign(kerr.NoReassignmentInProgress)
+}
+
+// The leader cannot be asked to have its acknowledged records replicated, so a planned move could lose them.
+func TestUnpreparedLeaderStays(t *testing.T) {
+	c := startCluster(t, 1, []int32{0})
+	c.addStalledBroker()
+	c.change(brokertest.ToolTopic("b", `"0":[9,0]`))
+	kafkatest.WaitFor(t, c.Brokers[0].Shows("b", "9:0:0"))
+	errs, err := c.active().Reassign(t.Context(), []meta.Reassignment{{Topic: "b", Replicas: []int32{0, 9}}}, true)
+	brokertest.Must(t, append(errs, err)...)
+	errs, err = c.active().Elect(t.Context(), false, []logdir.TopicPartition{{Topic: "b"}})
+	if err != nil || !errors.Is(errs[0], kerr.RequestTimedOut) || c.State("b", 0).Leader != 9 {
+		t.Errorf("%v, %v; state %+v", errs, err, c.State("b", 0))
+	}
 }

@@ -131,3 +131,22 @@ func TestControllerWithoutDirectory(t *testing.T) {
 		t.Errorf("when the directory is back: %v", got)
 	}
 }
+
+// The controller gets no response from its own broker, and must notice the failed replica all the same.
+func TestControllersOwnReplicaFails(t *testing.T) {
+	faults := faultfs.New(vfs.OS())
+	c := testCluster{brokertest.NewCluster(t, 2)}
+	c.Start(0, broker.Config{FS: faults})
+	c.Start(1, broker.Config{})
+	c.CreateTopic("a", []int32{0, 1})
+	c.produce("first")
+	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
+		faults.Add(faultfs.Rule{Kind: kind, Err: syscall.EIO})
+	}
+	c.Brokers[0].Dial().Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.Record{Value: "fails"}))
+	c.WaitForISR("a", 0, 1)
+	client := c.Brokers[1].Dial()
+	kafkatest.WaitFor(t, func() bool { return slices.Equal(offlineNow(client, "a"), []int32{0}) })
+	c.produce("second")
+	c.Brokers[0].Kill()
+}

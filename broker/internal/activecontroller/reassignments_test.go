@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 )
@@ -139,4 +140,19 @@ func TestReassignmentByTool(t *testing.T) {
 	c.reassign(nil)
 	c.waitUntilGone(meta.ReassignmentPath)
 	c.waitUntilOnlyOn(0)
+}
+
+// Like a Kafka, the neighbour does not look for removed replicas itself.
+func TestControllerRemembersRemovedReplica(t *testing.T) {
+	here, there := withNeighbour(t)
+	here.Change(brokertest.ToolTopic("a", `"0":[0,7]`))
+	hasLog := func() bool { return there.Partition("a", 0) != nil && there.Partition("a", 0).Log != nil }
+	here.Until("the neighbour has a replica", hasLog)
+	here.Change(meta.DeleteOp(meta.BrokerPath(brokertest.Neighbour), meta.AnyVersion))
+	here.Until("it has left", func() bool { return !here.Cluster().Snapshot().IsLive(brokertest.Neighbour) })
+	wanted := meta.EncodeReassignment([]meta.Reassignment{{Topic: "a", Replicas: []int32{0}}})
+	here.Change(meta.CreateOp(meta.ReassignmentPath, wanted, meta.Persistent))
+	here.Until("the reassignment is complete", func() bool { return !here.Exists(meta.ReassignmentPath) })
+	register(here, there)
+	here.Until("the replica is deleted", func() bool { return !hasLog() })
 }

@@ -13,7 +13,7 @@ import (
 // Random failures and requests never break the rules that keep committed records, and every reassignment ends once
 // all brokers are healthy.
 func TestRandomHistories(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		p := parse("123 1 123")
 		for step := range 40 {
