@@ -23,8 +23,8 @@ import (
 
 func (b *Broker) usesZooKeeper() bool { return b.conf.ZooKeeper.Connect != "" }
 
-// openZooKeeper starts the session and returns whom the log directories must belong to. The cluster id is empty for a
-// new cluster, and the node id is -1 if the directories decide.
+// openZooKeeper starts the session and returns whom the log directories must belong to. The cluster id is empty, and
+// the node id is -1, if the directories decide.
 func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID int32, err error) {
 	// A metadata file is not used, but it shows that an empty ZooKeeper is the wrong one.
 	b.metadataDir = metadatadir.First(b.fs, b.conf)
@@ -49,7 +49,10 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 		if err == nil {
 			nodeID, err = b.chooseNodeID(ctx)
 		}
-		return "", nodeID, err
+		if err == nil {
+			clusterID, err = b.foundCluster(ctx)
+		}
+		return clusterID, nodeID, err
 	}
 	if err == nil {
 		clusterID, err = meta.DecodeClusterID(data)
@@ -59,6 +62,21 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 	}
 	nodeID, err = b.chooseNodeID(ctx)
 	return clusterID, nodeID, err
+}
+
+// foundCluster creates the cluster's id in ZooKeeper, unless a log directory has one. It comes before the directories,
+// because new brokers that start together would each write an id of their own there.
+func (b *Broker) foundCluster(ctx context.Context) (clusterID string, err error) {
+	for _, dir := range b.conf.LogDirs {
+		if id, err := logdir.IdentityOf(b.fs, dir); err == nil && id.ClusterID != "" {
+			return "", nil
+		}
+	}
+	c, err := controller.Open(ctx, b.tree, controller.Config{Shared: true})
+	if err != nil {
+		return "", err
+	}
+	return c.ClusterID(), nil
 }
 
 // chooseNodeID returns broker.id, or -1 if a log directory has an id. Otherwise it generates the cluster's next id.
