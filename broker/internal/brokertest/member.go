@@ -19,11 +19,12 @@ func StartControlled(t *testing.T, c broker.Config, dir string, settings ...stri
 	return b.MustStart()
 }
 
-// NewMember returns a broker, not started yet, that joins the cluster in session. Its id is 0 unless settings say
-// otherwise.
+// NewMember returns a broker, not started yet, that joins the cluster in session. Unless settings say otherwise, its
+// id is 0 and it stops without a controlled shutdown, which would wait for brokers that a test has only registered.
 func NewMember(t *testing.T, session zookeeper.Tree, c broker.Config, dir string, settings ...string) *Broker {
 	t.Helper()
-	b := New(t, c, dir, append([]string{"broker.id", "0", "zookeeper.connect", "unused.invalid:2181"}, settings...)...)
+	defaults := []string{"broker.id", "0", "zookeeper.connect", "unused.invalid:2181", "controlled.shutdown.enable", "false"}
+	b := New(t, c, dir, append(defaults, settings...)...)
 	Replace(b, func(zookeeper.Tree) zookeeper.Tree { return session })
 	return b
 }
