@@ -91,9 +91,12 @@ func (c *Cluster) Heal() error {
 			return err
 		}
 	}
-	for _, b := range c.Brokers {
-		if _, err := b.Ready(time.Now(), whole); err != nil {
-			return err
+	// Each broker is first asked about itself, so that an error shows the log of the one that has failed to start.
+	for _, check := range []func(*raw.Conn) error{(*raw.Conn).Versions, whole} {
+		for _, b := range c.Brokers {
+			if _, err := b.Ready(time.Now(), check); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
