@@ -5,7 +5,10 @@ import (
 
 	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/follower"
 	"gregor/broker/internal/groups"
+	"gregor/broker/internal/liveness"
+	"gregor/broker/internal/membership"
 	"gregor/broker/internal/monitoring"
 	"gregor/broker/internal/transactions"
 )
@@ -44,6 +47,7 @@ func (b *Broker) requestObserver() func(int16, any, time.Duration) {
 // attachMonitor reports the broker as started.
 func (b *Broker) attachMonitor(
 	telemetry *clientmetrics.Receiver, consumerGroups *groups.Coordinator, txns *transactions.Coordinator,
+	member *membership.Member, fetchers *follower.Manager, health *liveness.Monitor,
 ) {
 	if b.monitor == nil {
 		return
@@ -58,6 +62,10 @@ func (b *Broker) attachMonitor(
 		Cleaner:      b.maintenance.CleanerStats,
 		Conversions:  b.conversions.Stats,
 		IsController: b.control.Seated,
+		Controller:   member.ControllerStats,
+		Following:    fetchers.Stats,
+		ISRChanges:   b.replicas.ISRChanges,
+		Liveness:     health,
 		Groups:       consumerGroups.ForEach,
 		Loading:      func() int { return consumerGroups.Loading() + txns.Loading() },
 	})

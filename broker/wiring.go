@@ -74,7 +74,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 			return err
 		}
 	}
-	b.attachMonitor(telemetry, consumerGroups, txns)
+	b.attachMonitor(telemetry, consumerGroups, txns, member, fetchers, health)
 	return nil
 }
 

@@ -117,7 +117,7 @@ func internalImports() map[string]internalRow {
 
 		// Monitoring.
 		"monitoring": {
-			"cluster conversion isr lag liveness maintenance replica",
+			"activecontroller cluster conversion follower isr lag liveness maintenance replica",
 			"broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},

@@ -34,6 +34,45 @@ groups:
           summary: "Some partitions have no leader."
           description: Find them with gregor topic describe, and start the broker that has their data.
 
+      - alert: GregorUnderMinISR
+        expr: gregor_partitions_under_min_isr > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects acks=all on {{ $value }} partitions."
+          description: Too few replicas are in sync. Find them with gregor topic describe, and start their brokers.
+
+      - alert: GregorUnderReplicated
+        expr: gregor_partitions_under_replicated > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} leads {{ $value }} partitions with a replica that is not in sync."
+          description: Find the replicas with gregor topic describe, and check their brokers, disks and network.
+
+      - alert: GregorISRFlapping
+        # A follower that has left and returned counts as both. One restart does that once for each partition.
+        expr: changes(gregor_isr_shrinks_total[30m]) > 5 and changes(gregor_isr_expands_total[30m]) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "Followers of {{ $labels.instance }} keep leaving the ISR."
+          description: Look for a slow disk or network. If brokers pause, raise gregor.broker.heartbeat.timeout.ms.
+
+      - alert: GregorUncleanElection
+        expr: increase(gregor_unclean_leader_elections_total[1h]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A replica that was not in sync has become a leader; acknowledged records may be lost."
+          description: The log of {{ $labels.instance }} names the partitions.
+
+      - alert: GregorBrokerUnreachable
+        expr: gregor_cluster_brokers_suspected > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach a broker that is registered in ZooKeeper."
+          description: Its log names the broker. Check the network and the address of the inter-broker listener.
+
       - alert: GregorControllerCount
         expr: sum by (job) (gregor_active_controller) != 1
         for: 2m

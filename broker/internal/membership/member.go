@@ -96,6 +96,14 @@ func (m *Member) Join(ctx context.Context) error {
 	return nil
 }
 
+// ControllerStats describes this broker's work as the controller. A nil Member has only zeros.
+func (m *Member) ControllerStats() activecontroller.Stats {
+	if m == nil {
+		return activecontroller.Stats{}
+	}
+	return m.active.Stats()
+}
+
 // Start starts to handle events after Join.
 func (m *Member) Start() { m.events.Start(m.Handle) }
 

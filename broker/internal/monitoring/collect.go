@@ -33,12 +33,18 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeConversions(p, src.Conversions())
 	writeCluster(p, topics, src.Cluster.Snapshot())
 	p.gauge("gregor_active_controller", "Whether this broker is the controller.").set(oneIf(src.IsController()))
+	writeController(p, src.Controller())
+	writeReplication(p, topics, src)
+	writeFollowing(p, src.Following())
+	followers := readReplicaLags(topics)
+	writeMaxReplicaLag(p, followers)
 
 	// The rest counts against the series limit, so what comes last is dropped first.
 	groups := readGroups(ctx, src, s.lag)
 	groups.writeSummaries(p)
 	writeTraffic(p, topics)
 	writeLogs(p, topics)
+	writeReplicaLags(p, followers)
 	writeTelemetry(p, src.Telemetry)
 	groups.writeOffsets(p)
 }

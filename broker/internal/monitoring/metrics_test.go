@@ -186,6 +186,9 @@ func TestDocsMatchMetrics(t *testing.T) {
 	b, c := startBusy(t, broker.Config{})
 	c.Fetch("a", 0, 99, 0)
 	text := b.Scrape()
+	leader := brokertest.StartReplicated(t, broker.Config{}, listenerKey, anyPort)
+	leader.Claim(0, 1)
+	text += leader.Scrape()
 	read := func(name string) string {
 		content, err := os.ReadFile("../../../docs/" + name)
 		if err != nil {

@@ -13,9 +13,12 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/follower"
 	"gregor/broker/internal/lag"
+	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replica"
 	"gregor/broker/telemetry"
@@ -36,6 +39,7 @@ type Sources struct {
 	Cluster   *cluster.Cache
 	Dirs      *logdir.Set
 	Telemetry *telemetry.Clients
+	Liveness  *liveness.Monitor // may be nil
 	// Peers is used to measure lag. It is not shared, so that scrapes delay no other request, and Detach closes it.
 	Peers cluster.Client
 
@@ -43,6 +47,9 @@ type Sources struct {
 	Cleaner      func() maintenance.CleanerStats
 	Conversions  func() []conversion.Stats
 	IsController func() bool
+	Following    func() follower.Stats
+	ISRChanges   func() (shrinks, expands int64)
+	Controller   func() activecontroller.Stats
 	// Groups visits the groups that this broker coordinates, each under its lock.
 	Groups func(visit func(*group.Group))
 	// Loading returns the number of partitions that the coordinators have not loaded yet.

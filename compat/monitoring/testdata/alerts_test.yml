@@ -18,9 +18,14 @@ tests:
       - {series: 'gregor_log_dir_capacity_bytes{dir="/full"}', values: 100+0x20}
       - {series: 'gregor_log_dir_free_bytes{dir="/empty"}', values: 90+0x20}
       - {series: 'gregor_log_dir_capacity_bytes{dir="/empty"}', values: 100+0x20}
+      - {series: 'gregor_isr_shrinks_total{instance="flapping"}', values: 0+1x20}
+      - {series: 'gregor_isr_expands_total{instance="flapping"}', values: 0+1x20}
+      - {series: 'gregor_isr_shrinks_total{instance="one restart"}', values: 0+0x4 500+0x15}
+      - {series: 'gregor_isr_expands_total{instance="one restart"}', values: 0+0x6 500+0x13}
     promql_expr_test:
       - expr: count by (alertname, group, dir) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="GregorGroupStalled",group="stuck"}', value: 1}
           - {labels: '{alertname="GregorDiskSpaceLow",dir="/full"}', value: 1}
+          - {labels: '{alertname="GregorISRFlapping"}', value: 1}
