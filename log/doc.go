@@ -9,12 +9,17 @@
 // crash Open cuts a torn tail at the last whole, valid batch above the recovery point; damage below it is a *CorruptError, never a silent loss.
 // Indexes, snapshots and checkpoints are hints, checked against the log and rebuilt when wrong.
 //
+// Replication. The high watermark is the smaller of the durable end and a limit, and only truncation lowers it. A log
+// has no limit until Lead or Follow is called, or it is opened as replicated. A leader sets the limit with
+// LimitHighWatermark and asks Committed about its writes. After Follow, only the Follower that it returns can write.
+//
 // Locks. Log.mu serialises writers (append, roll, truncate) and is held over pwrite, never over a sync or a wait; only truncation, which is
 // rare, syncs under it. Log.files serialises whoever deletes, replaces or renames files of segments, and is held over that I/O, which appends and
 // syncs do not wait for. Readers take no lock: they work on an immutable snapshot of the segment list and on
 // atomic offsets, and wait for the writer only when a read failed that a truncation may have crossed. Order: Log.proving (held
 // while a transaction index is compared with the log) > Log.files > (exclude) > Log.mu > flush > waiters.mu and
-// HandleCache.mu; segment.loadMu is held over reads and takes only flush and HandleCache.mu. No Waiter and no Committer is called under any.
+// HandleCache.mu; segment.loadMu is held over reads and takes only flush and HandleCache.mu. No Waiter and no
+// Committer.Dirty is called under any.
 // Besides the locks, a sync, a truncation and a close exclude each other (exclude, ready): whoever waits for that holds no lock.
 //
 // Compaction (clean*.go, package compact) reads and writes without a lock; its swap is a change of files like a deletion. It keeps offsets, so that

@@ -259,6 +259,17 @@ func TestTruncationEndsWhereRecoveryWould(t *testing.T) {
 	}
 }
 
+func TestTruncationDoesNotEndInAGapBetweenSegments(t *testing.T) {
+	l := mustOpen(t, options(newFS(t)))
+	defer l.Abandon()
+	f := l.Follow(0)
+	mustFollow(t, f, leaders(t, 0, 0, 1<<40))
+	must(t, f.Truncate(1<<40, noCheckpoints))
+	if l.EndOffset() != 3 {
+		t.Fatalf("the log ends at %d, want 3", l.EndOffset())
+	}
+}
+
 func TestCommittedRecordsAreSavedBeforeTruncation(t *testing.T) {
 	lines, clock := &logLines{}, newClock()
 	o := options(newFS(t))

@@ -178,8 +178,22 @@ func (l *Log) install(list segments, end mark) {
 // it. After compaction that can be well below offset, and it is where recovery would find the end.
 func (l *Log) cutPoint(offset int64) (mark, error) {
 	list := *l.list.Load()
-	s := list[max(list.find(offset), 0)]
-	cut := mark{offset: s.base, segment: s.base}
+	i := max(list.find(offset), 0)
+	cut, err := list[i].cutPoint(offset)
+	// The log must not end in a gap: a follower could not fetch its way to that end.
+	for ; err == nil && cut.pos == 0 && i > 0 && cut.offset > l.StartOffset(); i-- {
+		previous, err := list[i-1].cutPoint(cut.offset)
+		if err != nil || previous.offset == cut.offset {
+			return cut, err
+		}
+		cut = previous
+	}
+	return cut, err
+}
+
+// cutPoint returns the end of the last batch of s that lies wholly below offset, or the start of s.
+func (s *segment) cutPoint(offset int64) (mark, error) {
+	l, cut := s.log, mark{offset: s.base, segment: s.base}
 	if err := s.ensure(); err != nil {
 		return cut, err
 	}

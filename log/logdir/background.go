@@ -51,6 +51,9 @@ func (d *Dir) runCheckpoints() {
 			}
 		case <-d.highMoved.wake:
 			highDue = time.After(d.opts.HighWatermarkInterval)
+		case <-d.startMoved.wake:
+			d.startMoved.armed.Store(false)
+			err = d.checkpointOne(logStarts)
 		case <-allDue:
 			allDue, err = nil, d.checkpoint()
 		case <-highDue:

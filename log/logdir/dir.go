@@ -35,13 +35,14 @@ type Dir struct {
 	ownCommit *commit.Committer // nil if the committer was handed in
 	ownHandle *log.HandleCache  // nil if the cache was handed in
 
-	moved     trigger // something moved since the last checkpoint
-	highMoved trigger // the high watermark of a replicated log did
-	ceilings  ceilings
-	removal   removalQueue
-	futures   []futureDir // found by Open
-	stop      chan struct{}
-	running   sync.WaitGroup // the goroutines
+	moved      trigger // something moved since the last checkpoint
+	highMoved  trigger // the high watermark of a replicated log did
+	startMoved trigger // the log start of a follower did
+	ceilings   ceilings
+	removal    removalQueue
+	futures    []futureDir // found by Open
+	stop       chan struct{}
+	running    sync.WaitGroup // the two goroutines
 
 	checkpoints struct {
 		sync.Mutex
@@ -89,7 +90,9 @@ type futureDir struct {
 // claim takes the directory and reads whose it is and how it was left. It changes nothing in one that is there but the lock.
 func claim(opts Options) (*Dir, error) {
 	d := &Dir{opts: opts.withDefaults(), stop: make(chan struct{})}
-	d.moved.wake, d.highMoved.wake = make(chan struct{}, 1), make(chan struct{}, 1)
+	for _, t := range []*trigger{&d.moved, &d.highMoved, &d.startMoved} {
+		t.wake = make(chan struct{}, 1)
+	}
 	d.SetParallel(d.opts.Parallel)
 	d.removal.wake = make(chan struct{}, 1)
 	d.mu.partitions = make(map[TopicPartition]*Partition)

@@ -3,18 +3,20 @@
 //
 // Files. `.lock`; `meta.properties` (versions 0 and 1); `.kafka_cleanshutdown`; the checkpoints `recovery-point-offset-checkpoint`,
 // `replication-offset-checkpoint`, `log-start-offset-checkpoint` and `cleaner-offset-checkpoint`; a directory `<topic>-<partition>` for each log with
-// `partition.metadata` in it; `<topic>-<partition>.<32 hex>-delete` for what is being deleted. Everything else is left alone.
+// `partition.metadata` in it; `<topic>-<partition>.<32 hex>-delete` for what is being deleted. Everything else is left alone,
+// also what SetAside has renamed with the suffix `-stray`.
 //
 // Promise. A partition is durable when Create returns, and its deletion when Delete returns. A log that does not open keeps its
 // partition, offline with the error; the others are served. The marker of a clean stop is written last and only when all logs
 // closed well, and is durably gone before a log is touched again. Checkpoints are hints: one that does not parse is
-// ignored as a whole, and an entry never outlives the partition that it was written for.
+// ignored as a whole, and an entry never outlives the partition that it was written for. A follower truncates through
+// the Set, which keeps the checkpoints at or below the cut from before the first file changes until the last has.
 //
 // Goroutines. A Dir owns two: one writes checkpoints a while after something moved, one removes deleted directories. Both
 // sleep without a timer while there is nothing to do, and end with Close or Abandon. Create, Open and Close use up to
 // Options.Parallel more while they run.
 //
 // Locks. Dir.mu guards the set of partitions and is held over nothing. checkpoints.mu lets one goroutine write the files at a time
-// and is held over their syncs; nobody on the way of a request takes it. Set.placing is held by Set.Create. Order: Set.placing > checkpoints.mu >
-// Dir.mu.
+// and is held over their syncs; no append or read takes it. Set.placing is held by Set.Create. Order: Set.placing > the locks of a log > checkpoints.mu >
+// Dir.mu and ceilings.mu.
 package logdir

@@ -19,18 +19,18 @@ func (s *Set) StartOver(tp TopicPartition, f *log.Follower, offset int64) error 
 	return s.withCeiling(tp, func(prepare func(int64) error) error { return f.StartOver(offset, prepare) })
 }
 
-// FollowStart raises the log start offset of tp to the leader's, at most to the high watermark, and checkpoints it. It
-// does no I/O if the start stays. The next retention check deletes the segments below it.
+// FollowStart raises the log start offset of tp to the leader's, at most to the high watermark. The checkpoint is
+// written at once, but in the background: retention may move thousands of starts, and replication must not wait for a
+// sync for each. The next retention check deletes the segments below it.
 func (s *Set) FollowStart(tp TopicPartition, f *log.Follower, leadersStart int64) error {
-	if moved, err := f.MoveStart(leadersStart); !moved {
+	moved, err := f.MoveStart(leadersStart)
+	if !moved {
 		return err
 	}
-	_, d := s.find(tp)
-	if d == nil {
-		return fmt.Errorf("%w: %s", ErrNotFound, tp)
+	if _, d := s.find(tp); d != nil {
+		d.startMoved.set()
 	}
-	d.Touch() // tries again if the checkpoint fails now
-	return d.CheckpointStarts()
+	return nil
 }
 
 // withCeiling runs a truncation. The directory is looked up in prepare, when the log is locked and cannot be moved.

@@ -226,7 +226,7 @@ func TestTruncationDuringAMove(t *testing.T) {
 	f.verify(disk.CrashClone(rand.New(rand.NewPCG(1, 1)), crashfs.LoseAll()), 2)
 }
 
-func TestHighWatermarkIsCheckpointedWithoutAWrite(t *testing.T) {
+func TestOffsetsOfTheLeaderAreCheckpointedWithoutAWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := crashfs.New()
 		f := startFollower(t, disk, false)
@@ -238,7 +238,12 @@ func TestHighWatermarkIsCheckpointedWithoutAWrite(t *testing.T) {
 		<-time.After(DefaultHighWatermarkInterval)
 		synctest.Wait()
 		if got := readFile(t, disk, "/d1/replication-offset-checkpoint"); got != "0\n1\na 0 2\n" {
-			t.Fatalf("the checkpoint is %q", got)
+			t.Fatalf("the high watermarks are %q", got)
+		}
+		must(t, f.set.FollowStart(followed(), f.Follower, 3))
+		synctest.Wait()
+		if got := readFile(t, disk, "/d1/log-start-offset-checkpoint"); got != "0\n1\na 0 2\n" {
+			t.Fatalf("the log starts are %q", got)
 		}
 	})
 }
