@@ -1,0 +1,97 @@
+package repair_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/kafkatest"
+	"gregor/log/batch"
+)
+
+const topic = "t"
+
+// cluster has three brokers and one partition with two records.
+type cluster struct {
+	*brokertest.Cluster
+	replicas []int32
+}
+
+func startCluster(t *testing.T, replicas ...int32) cluster {
+	t.Parallel()
+	c := cluster{brokertest.StartCluster(t, 3, "controlled.shutdown.enable", "false"), replicas}
+	c.CreateTopic(topic, replicas)
+	c.produce("first")
+	c.produce("second")
+	return c
+}
+
+func (c cluster) produce(value string) {
+	c.T.Helper()
+	records := kafkatest.Batch(c.T, batch.None, kafkatest.NewRecord("key", value, kafkatest.NowMillis()))
+	if code := c.Leader(topic, 0).Dial().Produce(topic, 0, records).ErrorCode; code != 0 {
+		c.T.Fatalf("producing %q: error %d", value, code)
+	}
+}
+
+func (c cluster) dir(id int32) string { return filepath.Join(c.Dirs[id], topic+"-0") }
+
+func (c cluster) segment(id int32) string {
+	return filepath.Join(c.dir(id), "00000000000000000000.log")
+}
+
+func (c cluster) read(id int32) []byte {
+	c.T.Helper()
+	b, err := os.ReadFile(c.segment(id))
+	brokertest.Must(c.T, err)
+	return b
+}
+
+// killAll kills the brokers so that none of them reacts to the death of another.
+func (c cluster) killAll() {
+	for _, session := range c.Sessions {
+		session.Intercept(func(call brokertest.Call) error {
+			if call.Method == "Multi" {
+				return os.ErrDeadlineExceeded
+			}
+			return nil
+		})
+	}
+	for _, b := range c.Running() {
+		b.Kill()
+	}
+}
+
+// checkpoint writes the entry of the partition into a checkpoint of a broker that is not running.
+func (c cluster) checkpoint(id int32, name, offset string) {
+	path := filepath.Join(c.Dirs[id], name+"-offset-checkpoint")
+	brokertest.Must(c.T, os.WriteFile(path, []byte("0\n1\n"+topic+" 0 "+offset+"\n"), 0o644))
+}
+
+// flip changes a byte of a record in place.
+func (c cluster) flip(id int32, value string) {
+	c.T.Helper()
+	f, err := os.OpenFile(c.segment(id), os.O_WRONLY, 0)
+	brokertest.Must(c.T, err)
+	_, err = f.WriteAt([]byte{'?'}, int64(bytes.Index(c.read(id), []byte(value))))
+	brokertest.Must(c.T, err, f.Close())
+}
+
+func (c cluster) setAside(id int32) int {
+	dirs, _ := filepath.Glob(c.dir(id) + ".*-stray") // the pattern is valid
+	return len(dirs)
+}
+
+// wantRepaired waits for a full ISR and checks that every replica has these values.
+func (c cluster) wantRepaired(values ...string) {
+	c.T.Helper()
+	c.WaitForISR(topic, 0, c.replicas...)
+	for _, id := range c.replicas {
+		if got := kafkatest.Values(c.T, c.read(id), 0); !slices.Equal(got, values) {
+			c.T.Fatalf("broker %d has %q, want %q", id, got, values)
+		}
+	}
+}
