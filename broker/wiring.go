@@ -44,7 +44,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.router.Add(telemetry.Routes()...)
 	b.subscribe()
 
-	others := cluster.NewClient(b.cluster, b.conf.InterBrokerListener)
+	others := cluster.Concurrent(func() cluster.Client { return cluster.NewClient(b.cluster, b.conf.InterBrokerListener) })
 	testhook.Visit(ctx, &others)
 	b.stops = append(b.stops, func() { others.Close() })
 	admin := b.serveTopics(others)
@@ -166,6 +166,7 @@ func (b *Broker) startCoordinators(
 		Catalog:        b.replicas.Catalog(),
 		Logger:         b.logger,
 		Now:            b.now,
+		CommitTimeout:  b.conf.OffsetsCommitTimeout,
 		CreateTopic:    admin.Ensure,
 		PartitionCount: b.control.PartitionCount,
 	}

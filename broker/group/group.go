@@ -24,6 +24,7 @@ type Group struct {
 	since    int64 // when state began, in milliseconds since 1970; -1: an old record did not say
 
 	generation   int32
+	assigning    int32  // the generation whose assignment is being stored, or 0
 	reason       string // of the rebalance in progress
 	protocolType string // "" in a simple group, which only commits
 	protocol     string // chosen by the members; "" without members

@@ -25,7 +25,9 @@ func (g *Group) Sync(at Instant, w Waiter, r *kmsg.SyncGroupRequest) Effects {
 	m.answerSync(&s, syncFailed(kerr.RebalanceInProgress)) // one on a connection that nobody reads any more
 	m.syncWaiter = w
 	m.deadline = never
-	if m.id == g.leader {
+	// A leader that timed out asks again while its assignment is still being stored. A second one would be the last in
+	// the log, while the members got the first.
+	if m.id == g.leader && g.assigning != g.generation {
 		g.assign(&s, r.GroupAssignment)
 	}
 	return s.Effects
@@ -60,7 +62,11 @@ func (g *Group) assign(s *step, in []kmsg.SyncGroupRequestGroupAssignment) {
 		assignment[in[i].MemberID] = append([]byte{}, in[i].MemberAssignment...)
 	}
 	generation := g.generation
+	g.assigning = generation
 	g.writeGroupWith(s, assignment, func(s *step, err *kerr.Error) {
+		if g.assigning == generation {
+			g.assigning = 0
+		}
 		if g.state != CompletingRebalance || g.generation != generation {
 			return // another rebalance began; all were told
 		}

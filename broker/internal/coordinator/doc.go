@@ -5,8 +5,10 @@
 // this broker leads, and the shard has a [Slot] for each key, which holds a [Machine] behind a lock of its own.
 //
 // An event runs on the goroutine that brings it, usually a connection's. Its records are appended to the shard's [Log]
-// under the slot's lock, so the log has the order of the events. Nobody blocks on the sync: once the high watermark has
-// passed a write, the runtime tells the machine, which then responds.
+// under the slot's lock, so the log has the order of the events. Nobody blocks on the sync or on the followers: once a
+// write is committed under the leadership that made it, the runtime tells the machine, which then responds.
+//
+// A follower has no shard. It only stores the records, from which it loads the state if it becomes the leader.
 //
 // # Locks
 //

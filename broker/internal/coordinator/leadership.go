@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replica"
+	"gregor/log"
 )
 
 // Shards come and go with the leadership of their partitions.
@@ -14,6 +15,8 @@ import (
 //   - One goroutine works through the queues. It unloads first, which answers waiting requests, and checks for more to
 //     unload between two reads of a load. A load ends there if its partition has been lost.
 //   - A partition that is led again gets a new shard. It is loaded once the old one is empty and can no longer write.
+//   - A new leader's log may end in records that its predecessor has acknowledged, although the high watermark is not
+//     there yet. So a shard is loaded once its whole log is committed. Until then the other shards go first.
 
 // Observer returns the observer that keeps the shards in step with the catalog. Its functions do not block.
 func (r *Runtime[S]) Observer() replica.Observer {
@@ -97,7 +100,7 @@ func (r *Runtime[S]) shardAfterChange(old S, p *replica.Partition) S {
 	if !isLeader {
 		return none
 	}
-	l := &Log{Partition: p, loop: r.loop}
+	l := &Log{Partition: p, loop: r.loop, timeout: r.config.CommitTimeout}
 	next := r.newShard(l)
 	switch {
 	case p.Log == nil:
@@ -189,11 +192,13 @@ func (r *Runtime[S]) loadAll() {
 		l := p.StateLog()
 		n, err := p.Load(r.loop.ctx, func() bool {
 			r.unloadAll()
-			return r.loop.stopped() || l.state.Load() != stateLoading
+			_, lost := l.Epoch()
+			return r.loop.stopped() || lost != nil
 		})
-		switch {
+		switch _, lost := l.Epoch(); {
 		case r.loop.stopped():
 			return // the load may be incomplete
+		case lost != nil: // also incomplete, or failed because the log was truncated meanwhile
 		case err != nil && l.state.CompareAndSwap(stateLoading, stateFailed):
 			r.config.Logger.Error("state of a coordinator could not be loaded, its clients will wait",
 				"topic", r.topic.Name, "partition", l.Partition.Index, "error", err)
@@ -208,7 +213,7 @@ func (r *Runtime[S]) loadAll() {
 	}
 }
 
-// nextToLoad takes a shard from the queue, once nothing is left to unload.
+// nextToLoad takes a shard whose log is committed from the queue, once nothing is left to unload.
 func (r *Runtime[S]) nextToLoad() (p S, ok bool) {
 	for {
 		r.unloadAll()
@@ -219,10 +224,22 @@ func (r *Runtime[S]) nextToLoad() (p S, ok bool) {
 		r.mu.Unlock() // another partition was lost meanwhile
 	}
 	defer r.mu.Unlock()
-	if len(r.toLoad) == 0 || r.loop.stopped() {
+	r.toLoad = slices.DeleteFunc(r.toLoad, func(s S) bool { return s.StateLog().Resigned() })
+	i := slices.IndexFunc(r.toLoad, r.canLoad)
+	if i < 0 || r.loop.stopped() {
 		return p, false
 	}
-	p = r.toLoad[0]
-	r.toLoad = slices.Delete(r.toLoad, 0, 1)
+	p = r.toLoad[i]
+	r.toLoad = slices.Delete(r.toLoad, i, i+1)
 	return p, true
+}
+
+// canLoad reports whether a shard's log is committed, or has failed. If not, the loader is woken when that changes.
+func (r *Runtime[S]) canLoad(s S) bool {
+	stored := s.StateLog().Partition.Log
+	if stored.Watch(r.changes, stored.EndOffset(), log.ToHighWatermark) {
+		return true
+	}
+	r.CheckMinISR(s) // logs why the wait may be long
+	return false
 }

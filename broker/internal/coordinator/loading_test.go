@@ -160,11 +160,8 @@ func TestLoadWaitsForTheDisk(t *testing.T) {
 	if got := c.Receive(commit, c.CorrelationID).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode; got != kerr.NotCoordinator.Code {
 		t.Errorf("commit: error %d", got)
 	}
-	read := make(chan struct{}, 100)
-	faults.Add(faultfs.Rule{Kind: faultfs.Read, Path: replica.OffsetsTopic + "-0/", Entered: read})
 	b.SetLeader(replica.OffsetsTopic, 0, b.NodeID(), 2)
-	<-read
-	for range 100 { // the load takes no longer
+	for range 100 { // a load that did not wait would take no longer
 		if got := c.FetchOffset("a", "t"); got.ErrorCode != kerr.CoordinatorLoadInProgress.Code {
 			t.Fatalf("before the disk has it: offset %d, error %d", got.Offset, got.ErrorCode)
 		}

@@ -15,12 +15,12 @@ const (
 	loadChunk = 1 << 20
 	// entryPrefix is how many bytes batch.EntrySize needs.
 	entryPrefix = batch.OverheadSize + 5
-	// stopInterval is how often a wait for the disk checks whether it should stop.
+	// stopInterval is how often a wait for a commit checks whether it should stop.
 	stopInterval = 10 * time.Millisecond
 )
 
 // Replay passes each record to visit, until the end of the log or until stop reports true, and returns the bytes read.
-// It then waits until they are durable, because an earlier leadership may have left writes in flight.
+// It fails if the log has failed before they were all committed.
 func (l *Log) Replay(stop func() bool, visit func(*batch.Header, *batch.Record) error) (size int64, err error) {
 	p, r := l.Partition, replayer{visit: visit}
 	end := p.Log.EndOffset()
@@ -34,29 +34,26 @@ func (l *Log) Replay(stop func() bool, visit func(*batch.Header, *batch.Record) 
 		}
 		from = next
 	}
-	if !l.AwaitDurable(end, stop) && !stop() {
+	if !l.AwaitCommitted(end, stop) && !stop() {
 		return 0, cmp.Or(p.Log.Err(), log.ErrClosed)
 	}
 	return r.bytes, nil
 }
 
-// AwaitDurable blocks until the high watermark reaches offset. It reports false if it never will, or if stop says so.
-func (l *Log) AwaitDurable(offset int64, stop func() bool) bool {
+// AwaitCommitted blocks until IsCommitted(offset). It reports false if that never happens, or if stop says so.
+func (l *Log) AwaitCommitted(offset int64, stop func() bool) bool {
 	stored, w := l.Partition.Log, make(signal, 1)
-	for stored.HighWatermark() < offset {
-		if stop() {
+	defer stored.Unwatch(w)
+	for !stored.Watch(w, offset, log.ToHighWatermark) {
+		if _, lost := l.Epoch(); lost != nil || stop() {
 			return false
-		}
-		if stored.Watch(w, offset, log.ToHighWatermark) {
-			return stored.HighWatermark() >= offset
 		}
 		select {
 		case <-w:
 		case <-time.After(stopInterval):
-			stored.Unwatch(w)
 		}
 	}
-	return true
+	return l.IsCommitted(offset)
 }
 
 // replayer holds the buffers of one Replay.

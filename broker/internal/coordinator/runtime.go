@@ -11,7 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/replica"
+	"gregor/log"
 )
 
 // Config is what a Runtime needs.
@@ -20,6 +22,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// Now is the wall clock, for records. Timers do not use it.
 	Now func() time.Time
+	// CommitTimeout is how long a request waits for the followers of a partition.
+	CommitTimeout time.Duration
 	// CreateTopic creates a topic, here or through the controller. It succeeds if the topic exists.
 	CreateTopic func(context.Context, controller.NewTopic) error
 	// PartitionCount reads a topic's number of partitions from the metadata. It returns 0 if there is no such topic.
@@ -38,10 +42,11 @@ type Loadable interface {
 
 // Runtime keeps an S for each partition of an internal topic that this broker leads.
 type Runtime[S Loadable] struct {
-	config   Config
-	topic    controller.NewTopic
-	newShard func(*Log) S
-	loop     *loop
+	config      Config
+	topic       controller.NewTopic
+	newShard    func(*Log) S
+	loop        *loop
+	isrWarnings loglimit.Limiter
 
 	current atomic.Pointer[assignment[S]] // nil while the topic is not known
 
@@ -83,10 +88,17 @@ func (r *Runtime[S]) Stop() {
 // Go runs task on a new goroutine, unless the runtime has stopped. The task must return when its context ends.
 func (r *Runtime[S]) Go(task func(context.Context)) { r.loop.spawn(func() { task(r.loop.ctx) }) }
 
+// After runs f on the runtime's goroutine once d has passed, unless stop is called first. f must not block.
+func (r *Runtime[S]) After(d time.Duration, f func()) (stop func()) {
+	t := &timer{tick: f}
+	r.loop.schedule(t, time.Since(r.loop.start)+d)
+	return func() { r.loop.unschedule(t) }
+}
+
 // Track is like Log.Track, for a write to a partition of any other topic.
-func (r *Runtime[S]) Track(p *replica.Partition, w Waiter, last int64) {
+func (r *Runtime[S]) Track(p *replica.Partition, w Waiter, a log.Appended) {
 	l := &Log{Partition: p, loop: r.loop}
-	l.Track(w, 0, last, nil)
+	l.Track(w, 0, a, nil)
 }
 
 // Find returns the shard of a key, or nil and NOT_COORDINATOR if this broker does not lead it. A shard that cannot be
@@ -99,6 +111,30 @@ func (r *Runtime[S]) Find(key string) (S, *kerr.Error) {
 		}
 	}
 	return none, kerr.NotCoordinator
+}
+
+// FindForWrite is like Find, for a request that writes. It also fails if CheckMinISR does.
+func (r *Runtime[S]) FindForWrite(key string) (S, *kerr.Error) {
+	s, err := r.Find(key)
+	if err == nil {
+		err = r.CheckMinISR(s)
+	}
+	return s, err
+}
+
+// CheckMinISR returns COORDINATOR_NOT_AVAILABLE, as Kafka does, if too few replicas of a shard are in sync to commit a
+// write. That error has no message, so the reason is logged.
+//
+// Only requests are checked. What a machine writes by itself, such as tombstones, is appended and waits.
+func (r *Runtime[S]) CheckMinISR(s S) *kerr.Error {
+	err := s.StateLog().Partition.CheckMinISR()
+	if err == nil {
+		return nil
+	}
+	if r.isrWarnings.Allow() {
+		r.config.Logger.Warn("coordinator has too few in-sync replicas, its clients will wait", "error", err)
+	}
+	return kerr.CoordinatorNotAvailable
 }
 
 // ShardOf returns the shard that is stored in p, or nil.

@@ -3,18 +3,14 @@ package groups
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sort"
 	"strings"
-	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
-	"gregor/wire"
 )
 
 // describeNotFoundVersion is the first version of DescribeGroups that reports GROUP_ID_NOT_FOUND (KIP-1043). Before it,
@@ -97,64 +93,3 @@ func matchesFilter(filter []string, value string) bool {
 	}
 	return len(filter) == 0
 }
-
-func (c *Coordinator) handleDelete(_ context.Context, req api.Request) wire.Reply {
-	r := req.Body.(*kmsg.DeleteGroupsRequest)
-	d := &pendingDeleteGroups{wake: req.Wake, by: req.Sender(), resp: kmsg.NewPtrDeleteGroupsResponse()}
-	for _, id := range api.Distinct(r.Groups) {
-		one := kmsg.NewDeleteGroupsResponseGroup()
-		one.Group = id
-		d.resp.Groups = append(d.resp.Groups, one)
-	}
-	d.left.Store(int32(len(d.resp.Groups)) + 1)
-	for i := range d.resp.Groups {
-		one := &deleteResult{d, &d.resp.Groups[i]}
-		p, err := c.Find(one.out.Group)
-		if err != nil {
-			one.receive(group.Reply{Err: err})
-			continue
-		}
-		p.Event(one.out.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Delete(at, one) })
-	}
-	d.left.Add(-1)
-	return api.Await(d)
-}
-
-// pendingDeleteGroups is a DeleteGroups that waits for its tombstones to be durable.
-type pendingDeleteGroups struct {
-	wake func()
-	by   slog.Attr
-	resp *kmsg.DeleteGroupsResponse
-	left atomic.Int32 // groups without a result, and one for the handler
-}
-
-// deleteResult receives the result of one group.
-type deleteResult struct {
-	deletion *pendingDeleteGroups
-	out      *kmsg.DeleteGroupsResponseGroup
-}
-
-func (d *deleteResult) sender() slog.Attr { return d.deletion.by }
-
-func (d *deleteResult) receive(r group.Reply) {
-	if r.Err != nil {
-		d.out.ErrorCode = r.Err.Code
-	}
-	if d.deletion.left.Add(-1) == 0 {
-		d.deletion.wake()
-	}
-}
-
-// Poll implements wire.Pending.
-func (d *pendingDeleteGroups) Poll(time.Time) (wire.Reply, bool) {
-	if d.left.Load() > 0 {
-		return wire.Reply{}, false
-	}
-	return wire.Reply{Body: wire.Message(d.resp)}, true
-}
-
-// Deadline implements wire.Pending. There is none, because every write completes or fails.
-func (d *pendingDeleteGroups) Deadline() time.Time { return time.Time{} }
-
-// Cancel implements wire.Pending.
-func (d *pendingDeleteGroups) Cancel() {}

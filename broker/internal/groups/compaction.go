@@ -4,12 +4,14 @@ import (
 	"context"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/replica"
 )
 
 // The log cleaner compacts __consumer_offsets like any topic, but not its active segment of up to 100 MiB, which every
 // start would have to read for just a few groups. So when a partition has grown well beyond its live records, the
-// coordinator appends them again and, once they are durable, moves the log start up to them. That keeps the next load
-// short even before the segments below are deleted.
+// coordinator appends them again and, once they are committed, moves the log start up to them. That keeps the next load
+// short even before the segments below are deleted. Followers copy the rewrite and adopt the leader's log start.
 //
 // Every suffix of the log that includes such a rewrite yields the same groups, so it does no harm if a crash loses the
 // new log start. A partition with records of other group types, transactions or newer versions is left alone.
@@ -27,11 +29,14 @@ func (p *shard) requestCompaction() {
 	if p.foreign.Load() || p.grown.Load() < compactMin || !p.compacting.CompareAndSwap(false, true) {
 		return
 	}
-	select {
-	case p.c.toCompact <- p:
-	default:
-		p.compacting.Store(false) // another append will ask again
-	}
+	// Each shard has its own goroutine, because the wait for a partition's followers can be long.
+	p.c.Go(func(ctx context.Context) {
+		defer p.compacting.Store(false)
+		if err := p.compact(ctx); err != nil && !coordinator.HasMoved(err) {
+			p.c.config.Logger.Warn("partition of "+replica.OffsetsTopic+" was not compacted",
+				"partition", p.Partition.Index, "error", err)
+		}
+	})
 }
 
 // compact rewrites the live records and moves the log start to them.
@@ -41,26 +46,21 @@ func (p *shard) compact(ctx context.Context) error {
 	}
 	l := p.Partition.Log
 	start, size := l.EndOffset(), int64(0)
-	last := int64(-1)
 	for _, s := range p.Slots() {
-		n, end, err := p.rewrite(s)
+		n, err := p.rewrite(s)
 		if err != nil {
 			return err
 		}
 		size += n
-		last = max(last, end)
 	}
 	if p.foreign.Load() {
 		return nil // a transaction began meanwhile, and its offsets were not rewritten
 	}
-	if last >= 0 && !p.AwaitDurable(last+1, func() bool { return ctx.Err() != nil }) {
+	// The rewrite leaves out what has a tombstone in flight, so those must be committed too.
+	if !p.AwaitCommitted(l.EndOffset(), func() bool { return ctx.Err() != nil }) {
 		return l.Err()
 	}
-	if _, err := p.Epoch(); err != nil {
-		return err
-	}
-	// Without live records nothing was waited for, and the log start must not pass the high watermark.
-	if err := l.AdvanceStart(min(start, l.HighWatermark())); err != nil {
+	if err := l.AdvanceStart(start); err != nil {
 		return err
 	}
 	p.grown.Store(size)
@@ -68,16 +68,15 @@ func (p *shard) compact(ctx context.Context) error {
 	return nil
 }
 
-// rewrite appends a group's records again. It returns their size and the last offset, or -1 if there are none. The
-// group stays locked, so that no newer record can come before them in the log.
-func (p *shard) rewrite(s *slot) (size, last int64, err error) {
-	last = -1
+// rewrite appends a group's records again. It returns their size. The group stays locked, so that no newer record
+// can come before them in the log.
+func (p *shard) rewrite(s *slot) (size int64, err error) {
 	if !s.Acquire() {
-		return 0, last, nil
+		return 0, nil
 	}
 	defer s.Release()
 	if p.foreign.Load() { // the rewritten offsets would override those that a transaction has yet to commit
-		return 0, last, nil
+		return 0, nil
 	}
 	var records []group.Record
 	pending := 0
@@ -85,7 +84,7 @@ func (p *shard) rewrite(s *slot) (size, last int64, err error) {
 		if err != nil || len(records) == 0 {
 			return
 		}
-		if last, err = p.appendRecords(records); err == nil {
+		if _, err = p.appendRecords(records); err == nil {
 			size += int64(pending)
 		}
 		records, pending = records[:0], 0
@@ -97,5 +96,5 @@ func (p *shard) rewrite(s *slot) (size, last int64, err error) {
 		}
 	}
 	flush()
-	return size, last, err
+	return size, err
 }

@@ -27,15 +27,14 @@ type Config struct {
 // Coordinator is a broker's group coordinator.
 type Coordinator struct {
 	*coordinator.Runtime[*shard]
-	config    Config
-	limits    group.Config
-	toCompact chan *shard
-	resets    resetFilter
+	config Config
+	limits group.Config
+	resets resetFilter
 }
 
 // New returns a coordinator that is not started yet.
 func New(conf Config) *Coordinator {
-	c := &Coordinator{config: conf, limits: groupConfig(conf.Settings), toCompact: make(chan *shard, 64)}
+	c := &Coordinator{config: conf, limits: groupConfig(conf.Settings)}
 	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings), c.newShard)
 	return c
 }
@@ -67,7 +66,7 @@ func Topic(s *config.Server) controller.NewTopic {
 // Start begins to load the stored groups.
 func (c *Coordinator) Start() {
 	c.Runtime.Start()
-	c.Go(c.maintain)
+	c.Go(c.runExpiry)
 }
 
 // Routes returns the requests that the coordinator serves.
@@ -108,20 +107,14 @@ func (c *Coordinator) removeOffsets(topic string) {
 	}
 }
 
-// maintain expires offsets and compacts shards until ctx ends.
-func (c *Coordinator) maintain(ctx context.Context) {
+// runExpiry expires offsets until ctx ends.
+func (c *Coordinator) runExpiry(ctx context.Context) {
 	ticker := time.NewTicker(c.config.Settings.OffsetsRetentionCheck)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case p := <-c.toCompact:
-			if err := p.compact(ctx); err != nil {
-				c.config.Logger.Warn("partition of "+replica.OffsetsTopic+" was not compacted",
-					"partition", p.Partition.Index, "error", err)
-			}
-			p.compacting.Store(false)
 		case <-ticker.C:
 			c.expire()
 		}

@@ -2,7 +2,7 @@
 // stores them in __consumer_offsets, and serves the requests for membership, offsets and group administration.
 //
 // The rules of the protocol are in package group. This package finds the group, checks topics and partitions, and
-// translates between request versions. A change is acknowledged, and visible, only when it is durable.
+// translates between request versions. A change is acknowledged, and visible, only when it is committed.
 //
 // # Locks
 //
@@ -15,5 +15,5 @@
 //
 // # Goroutines
 //
-// Besides those of the runtime, one goroutine expires offsets and compacts partitions.
+// Besides those of the runtime, one goroutine expires offsets, and there is one for each partition being compacted.
 package groups

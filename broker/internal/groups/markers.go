@@ -37,12 +37,12 @@ func (c *Coordinator) AppendMarker(part *replica.Partition, m producer.Marker, w
 	}
 	appended, err := part.Log.AppendMarker(m, part.LeaderEpoch())
 	if err == nil {
-		p.Track(&txnEnd{p, m.ProducerID, m.Commit, w}, 0, appended.LastOffset, nil)
+		p.Track(&txnEnd{p, m.ProducerID, m.Commit, w}, 0, appended, nil)
 	}
 	return err
 }
 
-// txnEnd applies a durable marker to the groups of a shard, and then tells next.
+// txnEnd applies a committed marker to the groups of a shard, and then tells next.
 type txnEnd struct {
 	p        *shard
 	producer int64

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/coordinator"
 	"gregor/wire"
 )
 
@@ -20,14 +21,23 @@ import (
 
 func (c *Coordinator) handleJoinGroup(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.JoinGroupRequest)
-	p, err := c.findForMember(r.Group)
-	if err != nil {
+	find := c.findForMember
+	if r.InstanceID != nil && r.MemberID == "" { // a static member that replaces its predecessor is stored at once
+		find = c.findForChange
+	}
+	member := r.MemberID
+	reject := func(err *kerr.Error) kmsg.Response {
 		resp := kmsg.NewPtrJoinGroupResponse()
-		resp.ErrorCode, resp.Generation, resp.MemberID = err.Code, -1, r.MemberID
-		return wire.Reply{Body: wire.Message(resp)}
+		resp.ErrorCode, resp.Generation, resp.MemberID = err.Code, -1, member
+		return resp
+	}
+	p, err := find(r.Group)
+	if err != nil {
+		return wire.Reply{Body: wire.Message(reject(err))}
 	}
 	caller := group.Caller{ClientID: req.ClientID, Host: callerHost(req.Conn), Unique: newUUID()}
 	a := newPendingResponse(req, p, r.Group)
+	a.reject = reject
 	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Join(at, a, caller, r) })
 	return api.Await(a)
 }
@@ -36,13 +46,18 @@ func (c *Coordinator) handleSyncGroup(_ context.Context, req api.Request) wire.R
 	r := req.Body.(*kmsg.SyncGroupRequest)
 	p, err := c.findForMember(r.Group)
 	if err != nil {
-		resp := kmsg.NewPtrSyncGroupResponse()
-		resp.ErrorCode = err.Code
-		return wire.Reply{Body: wire.Message(resp)}
+		return wire.Reply{Body: wire.Message(rejectSync(err))}
 	}
 	a := newPendingResponse(req, p, r.Group)
+	a.reject = rejectSync
 	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Sync(at, a, r) })
 	return api.Await(a)
+}
+
+func rejectSync(err *kerr.Error) kmsg.Response {
+	resp := kmsg.NewPtrSyncGroupResponse()
+	resp.ErrorCode = err.Code
+	return resp
 }
 
 // handleHeartbeat reports no error while the group is loading: its members are alive and need not do anything.
@@ -82,6 +97,14 @@ func (c *Coordinator) findForMember(id string) (*shard, *kerr.Error) {
 	return c.Find(id)
 }
 
+// findForChange is findForMember for a request that writes.
+func (c *Coordinator) findForChange(id string) (*shard, *kerr.Error) {
+	if id == "" {
+		return nil, kerr.InvalidGroupID
+	}
+	return c.FindForWrite(id)
+}
+
 // callerHost returns the client's address as Kafka shows it.
 func callerHost(conn *wire.ConnInfo) string {
 	if conn.Remote == nil {
@@ -103,11 +126,18 @@ func newUUID() string {
 }
 
 // pendingResponse is a member's request that waits for the group's response.
+//
+// It may wait for other members for as long as the group's timers allow. But it gives up if the partition does not
+// commit its records within the commit timeout, because no rebalance can complete then.
 type pendingResponse struct {
 	wake  func()
 	p     *shard
 	group string
 	resp  atomic.Pointer[kmsg.Response]
+
+	reject   func(*kerr.Error) kmsg.Response // nil for a request that does not wait for a write
+	deadline time.Time                       // by when the records below end must be committed
+	end      int64
 }
 
 func newPendingResponse(req api.Request, p *shard, group string) *pendingResponse {
@@ -120,15 +150,23 @@ func (a *pendingResponse) receive(r group.Reply) {
 }
 
 // Poll implements wire.Pending.
-func (a *pendingResponse) Poll(time.Time) (wire.Reply, bool) {
+func (a *pendingResponse) Poll(now time.Time) (wire.Reply, bool) {
 	if resp := a.resp.Load(); resp != nil {
 		return wire.Reply{Body: wire.Message(*resp)}, true
+	}
+	expired := coordinator.Expired(a.deadline, now)
+	if expired && !a.p.IsCommitted(a.end) {
+		a.Cancel()
+		return wire.Reply{Body: wire.Message(a.reject(kerr.CoordinatorNotAvailable))}, true
+	}
+	if a.reject != nil && (expired || a.deadline.IsZero()) {
+		a.deadline, a.end = a.p.Deadline(now), a.p.Partition.Log.EndOffset()
 	}
 	return wire.Reply{}, false
 }
 
-// Deadline implements wire.Pending. The group's own timers end every wait.
-func (a *pendingResponse) Deadline() time.Time { return time.Time{} }
+// Deadline implements wire.Pending.
+func (a *pendingResponse) Deadline() time.Time { return a.deadline }
 
 // Cancel implements wire.Pending.
 func (a *pendingResponse) Cancel() {

@@ -18,7 +18,7 @@ import (
 // topicIDVersion is the first version of OffsetCommit and OffsetFetch that names topics by id.
 const topicIDVersion = 10
 
-// handleOffsetCommit responds when the offsets are durable. An unknown partition or oversized metadata fails only that
+// handleOffsetCommit responds when the offsets are committed. An unknown partition or oversized metadata fails only that
 // partition; an error of the group fails all.
 //
 // Version 0, for which Kafka stored offsets in ZooKeeper, commits as a consumer without membership. Version 1 can set
@@ -30,7 +30,7 @@ func (c *Coordinator) handleOffsetCommit(_ context.Context, req api.Request) wir
 		MemberID: r.MemberID, InstanceID: r.InstanceID, Generation: r.Generation, Version: r.Version,
 		Offsets: c.commitOffsets(r, w),
 	}
-	p, err := c.Find(r.Group)
+	p, err := c.FindForWrite(r.Group)
 	if err != nil {
 		w.receive(group.Reply{Err: err})
 	} else {

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/coordinator"
 	"gregor/wire"
 )
 
@@ -19,11 +20,12 @@ func (c *Coordinator) handleOffsetDelete(_ context.Context, req api.Request) wir
 	r := req.Body.(*kmsg.OffsetDeleteRequest)
 	d := &pendingOffsetDelete{wake: req.Wake, by: req.Sender(), resp: kmsg.NewPtrOffsetDeleteResponse()}
 	d.resp.Topics = []kmsg.OffsetDeleteResponseTopic{}
-	p, err := c.findForMember(r.Group)
+	p, err := c.findForChange(r.Group)
 	if err != nil {
 		d.resp.ErrorCode = err.Code
 		return wire.Reply{Body: wire.Message(d.resp)}
 	}
+	d.deadline = p.Deadline(time.Now())
 	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects {
 		if err := g.CheckOffsetDelete(); err != nil {
 			d.resp.ErrorCode = err.Code
@@ -64,10 +66,11 @@ func (c *Coordinator) deletableOffsets(
 
 // pendingOffsetDelete is an OffsetDelete that waits for its tombstones to be durable.
 type pendingOffsetDelete struct {
-	wake func()
-	by   slog.Attr
-	resp *kmsg.OffsetDeleteResponse
-	done atomic.Pointer[group.Reply]
+	wake     func()
+	by       slog.Attr
+	resp     *kmsg.OffsetDeleteResponse
+	deadline time.Time
+	done     atomic.Pointer[group.Reply]
 }
 
 func (d *pendingOffsetDelete) sender() slog.Attr { return d.by }
@@ -78,10 +81,13 @@ func (d *pendingOffsetDelete) receive(r group.Reply) {
 }
 
 // Poll implements wire.Pending.
-func (d *pendingOffsetDelete) Poll(time.Time) (wire.Reply, bool) {
+func (d *pendingOffsetDelete) Poll(now time.Time) (wire.Reply, bool) {
 	r := d.done.Load()
 	if r == nil {
-		return wire.Reply{}, false
+		if !coordinator.Expired(d.deadline, now) {
+			return wire.Reply{}, false
+		}
+		r = &group.Reply{Err: kerr.CoordinatorNotAvailable}
 	}
 	if r.Err != nil {
 		d.resp.ErrorCode = r.Err.Code
@@ -90,8 +96,8 @@ func (d *pendingOffsetDelete) Poll(time.Time) (wire.Reply, bool) {
 	return wire.Reply{Body: wire.Message(d.resp)}, true
 }
 
-// Deadline implements wire.Pending. There is none, because every write completes or fails.
-func (d *pendingOffsetDelete) Deadline() time.Time { return time.Time{} }
+// Deadline implements wire.Pending.
+func (d *pendingOffsetDelete) Deadline() time.Time { return d.deadline }
 
 // Cancel implements wire.Pending.
 func (d *pendingOffsetDelete) Cancel() {}

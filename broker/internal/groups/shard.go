@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -54,39 +55,39 @@ func (p *shard) apply(s *slot, e group.Effects) {
 		r.To.(receiver).receive(r)
 	}
 	for _, w := range e.Writes {
-		last, err := p.appendWrite(s.Key, w)
-		if err != nil {
+		appended, err := p.appendWrite(s.Key, w)
+		if err != nil && !coordinator.HasMoved(err) {
 			p.c.config.Logger.Warn("group could not be stored",
 				"group", s.Key, "partition", p.Partition.Index, "error", err)
 		}
-		p.Track(s, w.Seq, last, err)
+		p.Track(s, w.Seq, appended, err)
 	}
 }
 
 // appendWrite appends a write of the group id, as part of a transaction if it has a producer.
-func (p *shard) appendWrite(id string, w group.Write) (last int64, err error) {
+func (p *shard) appendWrite(id string, w group.Write) (a log.Appended, err error) {
 	if w.Producer == nil {
 		return p.appendRecords(w.Records)
 	}
 	p.foreign.Store(true)
 	sender := &batch.Producer{ID: w.Producer.ID, Epoch: w.Producer.Epoch} // sequence 0, as in Kafka
 	options := batch.Options{Codec: p.codec(), Producer: sender, Transactional: true}
-	if last, _, err = coordinator.Append(p.Log, options, w.Records); err != nil {
-		return 0, err
+	if a, _, err = coordinator.Append(p.Log, options, w.Records); err != nil {
+		return a, err
 	}
 	p.openMu.Lock()
 	defer p.openMu.Unlock()
 	p.open.add(sender.ID, id)
-	return last, nil
+	return a, nil
 }
 
 // appendRecords appends one batch outside any transaction.
-func (p *shard) appendRecords(records []group.Record) (last int64, err error) {
-	last, size, err := coordinator.Append(p.Log, batch.Options{Codec: p.codec()}, records)
+func (p *shard) appendRecords(records []group.Record) (log.Appended, error) {
+	a, size, err := coordinator.Append(p.Log, batch.Options{Codec: p.codec()}, records)
 	if err == nil && p.grown.Add(int64(size)) > p.compactAt.Load() {
 		p.requestCompaction()
 	}
-	return last, err
+	return a, err
 }
 
 func (p *shard) codec() batch.Codec { return batch.Codec(p.c.config.Settings.OffsetsTopicCodec) }

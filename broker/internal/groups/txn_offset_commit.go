@@ -86,7 +86,7 @@ func (c *Coordinator) collectTxnOffsets(w *pendingTxnCommit) {
 // guardTxnCommit sets the shard and the guard of w.
 func (c *Coordinator) guardTxnCommit(w *pendingTxnCommit) (err *kerr.Error) {
 	r := w.request
-	if w.shard, err = c.findForMember(r.Group); err != nil {
+	if w.shard, err = c.findForChange(r.Group); err != nil {
 		return err
 	}
 	w.guard, err = c.config.Transactions.Guard(transactions.Write{

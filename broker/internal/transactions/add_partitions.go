@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/wire"
@@ -39,35 +40,39 @@ func (c *Coordinator) handleAddPartitionsToTxn(_ context.Context, req api.Reques
 		all = []addRequestTxn{one}
 	}
 	a.resp.Transactions = make([]addResponseTxn, len(all))
-	a.left.Store(int32(len(all)) + 1)
 	for i := range all {
 		c.addPartitions(a, &all[i], &a.resp.Transactions[i])
 	}
-	a.left.Add(-1)
 	return api.Await(a)
 }
 
 // addPartitions handles one transaction of the request. If one of its partitions does not exist, none is added.
 func (c *Coordinator) addPartitions(a *pendingAdd, in *addRequestTxn, out *addResponseTxn) {
-	one := &addResult{a, out}
 	out.TransactionalID = in.TransactionalID
 	partitions, missing := c.resolvePartitions(in, out)
 	sender := txn.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
 	p, err := c.Find(in.TransactionalID)
+	if err == nil && !in.VerifyOnly {
+		err = c.CheckMinISR(p)
+	}
 	switch {
 	case in.TransactionalID == "":
-		one.receive(rejection(kerr.InvalidRequest))
+		a.expect(out).receive(rejection(kerr.InvalidRequest))
 	case missing:
-		a.left.Add(-1) // the response already has the errors
+		// The response already has the errors.
 	case err != nil:
-		one.receive(rejection(err))
+		a.expect(out).receive(rejection(err))
 	case in.VerifyOnly:
-		one.verify(p, sender)
+		a.verify(p, sender, out)
 	default:
 		version := int16(0)
 		if a.version >= addBatchedVersion {
 			version = 2
 		}
+		if a.deadline.IsZero() {
+			a.deadline = p.Deadline(time.Now())
+		}
+		one := a.expect(out)
 		p.Event(in.TransactionalID, func(t *txn.Txn, at txn.Instant) txn.Effects {
 			return t.Add(at, one, sender, partitions, version)
 		})
@@ -116,42 +121,57 @@ type pendingAdd struct {
 	wake    func()
 	version int16
 	resp    *kmsg.AddPartitionsToTxnResponse
-	left    atomic.Int32 // transactions without a result, and one for the handler
+
+	deadline time.Time
+	results  []*addResult
+	left     atomic.Int32 // results that have not been received
+}
+
+// expect returns a receiver whose result applies to all partitions of out.
+func (a *pendingAdd) expect(out *addResponseTxn) *addResult {
+	one := &addResult{pending: a, out: out}
+	a.results = append(a.results, one)
+	a.left.Add(1)
+	return one
 }
 
 // addResult receives the result of one transaction.
 type addResult struct {
 	pending *pendingAdd
 	out     *addResponseTxn
+	reply   atomic.Pointer[txn.Reply]
 }
 
 func (a *addResult) receive(r txn.Reply) {
-	eachPartition(a.out, func(_ txn.Partition, code *int16) {
-		*code = errorCode(r.Err, a.pending.version, addFencedVersion)
-	})
+	a.reply.Store(&r)
 	if a.pending.left.Add(-1) == 0 {
 		a.pending.wake()
 	}
 }
 
 // verify reports for each partition whether it is in the transaction.
-func (a *addResult) verify(p *shard, sender txn.Producer) {
-	known := p.Read(a.out.TransactionalID, func(t *txn.Txn) {
-		eachPartition(a.out, func(at txn.Partition, code *int16) {
-			*code = errorCode(t.Admit(sender, at), a.pending.version, addFencedVersion)
+func (a *pendingAdd) verify(p *shard, sender txn.Producer, out *addResponseTxn) {
+	known := p.Read(out.TransactionalID, func(t *txn.Txn) {
+		eachPartition(out, func(at txn.Partition, code *int16) {
+			*code = errorCode(t.Admit(sender, at), a.version, addFencedVersion)
 		})
 	})
-	if !known {
-		a.receive(rejection(p.missingIDError()))
-		return
+	if !known || p.Resigned() {
+		a.expect(out).receive(rejection(p.missingIDError()))
 	}
-	a.pending.left.Add(-1)
 }
 
 // Poll implements wire.Pending.
-func (a *pendingAdd) Poll(time.Time) (wire.Reply, bool) {
-	if a.left.Load() > 0 {
+func (a *pendingAdd) Poll(now time.Time) (wire.Reply, bool) {
+	if a.left.Load() > 0 && !coordinator.Expired(a.deadline, now) {
 		return wire.Reply{}, false
+	}
+	for _, one := range a.results {
+		err := kerr.CoordinatorNotAvailable
+		if r := one.reply.Load(); r != nil {
+			err = r.Err
+		}
+		eachPartition(one.out, func(_ txn.Partition, code *int16) { *code = errorCode(err, a.version, addFencedVersion) })
 	}
 	if a.version < addBatchedVersion {
 		for _, t := range a.resp.Transactions[0].Topics {
@@ -166,8 +186,8 @@ func (a *pendingAdd) Poll(time.Time) (wire.Reply, bool) {
 	return wire.Reply{Body: wire.Message(a.resp)}, true
 }
 
-// Deadline implements wire.Pending. As for pendingReply, there is none.
-func (a *pendingAdd) Deadline() time.Time { return time.Time{} }
+// Deadline implements wire.Pending.
+func (a *pendingAdd) Deadline() time.Time { return a.deadline }
 
 // Cancel implements wire.Pending.
 func (a *pendingAdd) Cancel() {}

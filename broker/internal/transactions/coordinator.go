@@ -3,7 +3,6 @@ package transactions
 import (
 	"context"
 	"strconv"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,9 +18,6 @@ import (
 	"gregor/broker/txn"
 	"gregor/log/producer"
 )
-
-// markerRetry is the delay before a failed marker is written again.
-const markerRetry = 200 * time.Millisecond
 
 // Config is what a Coordinator needs.
 type Config struct {
@@ -56,7 +52,7 @@ type Coordinator struct {
 // New returns a coordinator that is not started yet.
 func New(conf Config) *Coordinator {
 	c := &Coordinator{config: conf, limits: txnConfig(conf.Settings())}
-	c.markers.waiting, c.markers.busy = make(map[int32][]remoteMarker), make(map[int32]bool)
+	c.markers.brokers = make(map[int32]*brokerQueue)
 	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings()), c.newShard)
 	return c
 }
@@ -68,7 +64,6 @@ func txnConfig(s *config.Server) txn.Config {
 		ExpireAfter: s.TransactionIDExpiration,
 		ExpireEvery: s.TransactionIDCheck,
 		Patience:    s.TransactionPatience,
-		MarkerRetry: markerRetry,
 	}
 }
 

@@ -1,8 +1,9 @@
 // Package transactions is the transaction coordinator. It runs the state machines of package txn on the coordinator
 // runtime, stores them in __transaction_state, writes their markers and hands out producer ids.
 //
-// Once the decision to commit or abort is durable, markers are appended to the partitions that this broker leads and
-// sent to the leaders of the others. A marker in __consumer_offsets counts as written when its groups have applied it.
+// Once the decision to commit or abort is committed, markers are appended to the partitions that this broker leads and
+// sent to the leaders of the others. A marker counts as written when it is on all in-sync replicas, and in
+// __consumer_offsets when its groups have applied it too. Until then it is retried, at whichever broker leads.
 //
 // Produce and TxnOffsetCommit write under a [Guard], which ensures that no record follows its transaction's marker.
 //
@@ -13,12 +14,11 @@
 //   - the slot of a transactional id, held over the appends of its records, batches, offsets and markers
 //   - the replica.Verifications of a partition
 //   - the locks of package groups
-//   - markerQueue.mu
+//   - markerQueue.mu, under which the catalog is read
 //
 // producerIDs.mu is independent of these, and is held while the controller allocates a block.
 //
 // # Goroutines
 //
-// Besides those of the runtime, there is one for each broker that markers are being sent to, and one for each
-// verification at another broker.
+// Besides those of the runtime, there is one for each request to another broker, with markers or for verification.
 package transactions

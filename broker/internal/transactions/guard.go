@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -42,20 +43,28 @@ type Guard struct {
 	preparation *preparation
 }
 
-// preparation is the wait for the coordinator. Its results may be read once done is set.
+// preparation is the wait for the coordinator.
 type preparation struct {
 	wake          func()
-	verifications map[*replica.Partition]*replica.Verification
+	verifications map[*replica.Partition]verification
+	stopTimeout   func() // may be nil
 
-	done     atomic.Bool
-	err      *kerr.Error                   // from this broker's coordinator
-	rejected map[txn.Partition]*kerr.Error // by another broker's
+	reply    atomic.Pointer[txn.Reply]     // from this broker's coordinator; empty for another broker's
+	rejected map[txn.Partition]*kerr.Error // by another broker's; may be read once reply is set
 }
 
+// verification lasts no longer than the leader epoch in which it began. Under another leader, the partition may have
+// got the marker by replication, which replica.Verifications does not see.
+type verification struct {
+	*replica.Verification
+	leaderEpoch int32
+}
+
+// receive keeps the first reply, which may be the timeout.
 func (p *preparation) receive(r txn.Reply) {
-	p.err = r.Err
-	p.done.Store(true)
-	p.wake()
+	if p.reply.CompareAndSwap(nil, &r) {
+		p.wake()
+	}
 }
 
 // Verifies reports whether w must be checked against its transaction. transaction.partition.verification.enable
@@ -103,23 +112,32 @@ func (g *Guard) isOpenIn(p *replica.Partition) bool {
 
 // Prepare asks the coordinator without blocking. wake is the connection's wire.Request.Wake.
 func (g *Guard) Prepare(wake func()) {
-	g.preparation = &preparation{wake: wake}
+	prep := &preparation{wake: wake}
+	g.preparation = prep
 	if g.shard == nil {
-		g.prepareRemote(g.preparation)
+		g.prepareRemote(prep)
 		return
 	}
+	if err := g.c.CheckMinISR(g.shard); err != nil {
+		prep.receive(rejection(err))
+		return
+	}
+	if deadline := g.shard.Deadline(time.Now()); !deadline.IsZero() {
+		timeOut := func() { prep.receive(rejection(kerr.CoordinatorNotAvailable)) }
+		prep.stopTimeout = g.c.After(time.Until(deadline), timeOut)
+	}
 	g.shard.Event(g.write.TransactionalID, func(t *txn.Txn, at txn.Instant) txn.Effects {
-		return t.Add(at, g.preparation, g.write.Producer, g.write.Partitions, 2)
+		return t.Add(at, prep, g.write.Producer, g.write.Partitions, 2)
 	})
 }
 
 func (g *Guard) prepareRemote(prep *preparation) {
 	first := g.write
 	first.Partitions = nil
-	prep.verifications = make(map[*replica.Partition]*replica.Verification)
+	prep.verifications = make(map[*replica.Partition]verification)
 	for _, at := range g.write.Partitions {
-		if p := g.c.partitionAt(at); p != nil && prep.verifications[p] == nil && g.isFirstWrite(at) {
-			prep.verifications[p] = p.Verifications.Begin(first.Producer.ID)
+		if p := g.c.partitionAt(at); p != nil && prep.verifications[p].Verification == nil && g.isFirstWrite(at) {
+			prep.verifications[p] = verification{p.Verifications.Begin(first.Producer.ID), p.LeaderEpoch()}
 			first.Partitions = append(first.Partitions, at)
 		}
 	}
@@ -130,12 +148,12 @@ func (g *Guard) prepareRemote(prep *preparation) {
 }
 
 // Prepared reports whether Begin may be called. If the coordinator has rejected the write, Enter says so.
-func (g *Guard) Prepared() bool { return g.preparation == nil || g.preparation.done.Load() }
+func (g *Guard) Prepared() bool { return g.preparation == nil || g.preparation.reply.Load() != nil }
 
 // Begin locks the transactional id, if this broker is its coordinator.
 func (g *Guard) Begin() {
 	if g.preparation != nil {
-		g.err = g.preparation.err
+		g.err = g.preparation.reply.Load().Err
 	}
 	if g.shard == nil || g.err != nil {
 		return
@@ -154,20 +172,25 @@ func (g *Guard) Enter(p *replica.Partition, sender txn.Producer) *kerr.Error {
 	}
 	at := txn.Partition{Topic: p.Topic.Name, Number: p.Index}
 	if g.shard != nil {
+		if _, err := g.shard.Epoch(); err != nil {
+			return kerr.NotCoordinator // the next coordinator's markers do not wait for this lock
+		}
 		return g.locked.Machine().Admit(sender, at)
 	}
-	var verification *replica.Verification
+	var current *replica.Verification
 	if prep := g.preparation; prep != nil {
 		if err := prep.rejected[at]; err != nil {
 			return err
 		}
-		verification = prep.verifications[p]
+		if v := prep.verifications[p]; v.leaderEpoch == p.LeaderEpoch() {
+			current = v.Verification
+		}
 	}
-	if valid := p.Verifications.BlockMarkers(verification); valid || g.isOpenIn(p) {
+	if valid := p.Verifications.BlockMarkers(current); valid || g.isOpenIn(p) {
 		return nil
 	}
 	p.Verifications.UnblockMarkers()
-	return kerr.CoordinatorNotAvailable // a marker came first; the client's retry gets the coordinator's verdict
+	return kerr.CoordinatorNotAvailable // a marker may have come first; the client's retry gets the coordinator's verdict
 }
 
 // Leave ends the append that Enter admitted.
@@ -184,8 +207,11 @@ func (g *Guard) End() {
 		g.locked = nil
 	}
 	if prep := g.preparation; prep != nil {
-		for p, verification := range prep.verifications {
-			p.Verifications.End(verification)
+		if prep.stopTimeout != nil {
+			prep.stopTimeout()
+		}
+		for p, v := range prep.verifications {
+			p.Verifications.End(v.Verification)
 		}
 		prep.verifications = nil
 	}

@@ -68,6 +68,7 @@ func (c *Coordinator) requestCoordinator(
 	if to == live.Self {
 		return nil, fmt.Errorf("it is this broker now: %w", kerr.CoordinatorLoadInProgress)
 	}
+	c.cancelWhenMoved(ctx, cancel, id, to)
 	resp, err := c.config.Peers.Request(ctx, to, req)
 	if err != nil {
 		return nil, err
@@ -76,6 +77,21 @@ func (c *Coordinator) requestCoordinator(
 		return r, nil
 	}
 	return nil, fmt.Errorf("broker %d answers with a %T", to, resp)
+}
+
+// cancelWhenMoved cancels ctx if a transactional id gets another coordinator first. The old one may be paused, and the
+// producer's connection serves nothing else until the request ends.
+func (c *Coordinator) cancelWhenMoved(ctx context.Context, cancel context.CancelFunc, id string, from int32) {
+	c.After(leaderCheck, func() {
+		if ctx.Err() != nil {
+			return
+		}
+		if leader, _ := c.LeaderFor(id, c.config.Cluster.Snapshot()); leader != from {
+			cancel()
+			return
+		}
+		c.cancelWhenMoved(ctx, cancel, id, from)
+	})
 }
 
 func addRequest(w Write) *kmsg.AddPartitionsToTxnRequest {

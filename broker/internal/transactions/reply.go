@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/coordinator"
 	"gregor/broker/txn"
 	"gregor/wire"
 )
@@ -18,19 +19,21 @@ func (c *Coordinator) submit(
 	f func(*txn.Txn, txn.Instant, txn.Waiter) txn.Effects,
 ) wire.Reply {
 	a := &pendingReply{wake: req.Wake, respond: respond}
-	p, err := c.Find(id)
+	p, err := c.FindForWrite(id)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(respond(rejection(err)))}
 	}
+	a.deadline = p.Deadline(time.Now())
 	p.Event(id, func(t *txn.Txn, at txn.Instant) txn.Effects { return f(t, at, a) })
 	return api.Await(a)
 }
 
 // pendingReply is a request that waits for the reply of a transactional id.
 type pendingReply struct {
-	wake    func()
-	respond func(txn.Reply) kmsg.Response
-	result  atomic.Pointer[txn.Reply]
+	wake     func()
+	respond  func(txn.Reply) kmsg.Response
+	deadline time.Time
+	result   atomic.Pointer[txn.Reply]
 }
 
 func (a *pendingReply) receive(r txn.Reply) {
@@ -39,16 +42,19 @@ func (a *pendingReply) receive(r txn.Reply) {
 }
 
 // Poll implements wire.Pending.
-func (a *pendingReply) Poll(time.Time) (wire.Reply, bool) {
+func (a *pendingReply) Poll(now time.Time) (wire.Reply, bool) {
 	r := a.result.Load()
 	if r == nil {
-		return wire.Reply{}, false
+		if !coordinator.Expired(a.deadline, now) {
+			return wire.Reply{}, false
+		}
+		r = new(rejection(kerr.CoordinatorNotAvailable)) // a retry waits for the write, and then finds its result
 	}
 	return wire.Reply{Body: wire.Message(a.respond(*r))}, true
 }
 
-// Deadline implements wire.Pending. There is none: the id's timers or the outcome of a write end every wait.
-func (a *pendingReply) Deadline() time.Time { return time.Time{} }
+// Deadline implements wire.Pending.
+func (a *pendingReply) Deadline() time.Time { return a.deadline }
 
 // Cancel implements wire.Pending. The request takes effect anyway.
 func (a *pendingReply) Cancel() {}

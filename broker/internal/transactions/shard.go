@@ -37,12 +37,12 @@ func (p *shard) apply(s *slot, e txn.Effects) {
 		r.To.(receiver).receive(r)
 	}
 	for _, w := range e.Writes {
-		last, _, err := coordinator.Append(p.Log, batch.Options{}, w.Records)
-		if err != nil && p.c.warnings.Allow() {
+		appended, _, err := coordinator.Append(p.Log, batch.Options{}, w.Records)
+		if err != nil && !coordinator.HasMoved(err) && p.c.warnings.Allow() {
 			p.c.config.Logger.Warn("transaction could not be stored",
 				"transactional.id", s.Key, "partition", p.Partition.Index, "error", err)
 		}
-		p.Track(s, w.Seq, last, err)
+		p.Track(s, w.Seq, appended, err)
 	}
 	for i := range e.Markers {
 		p.writeMarkers(s, &e.Markers[i])

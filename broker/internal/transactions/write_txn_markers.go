@@ -2,6 +2,7 @@ package transactions
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,12 +16,17 @@ import (
 	"gregor/wire"
 )
 
-// markerTimeout bounds the wait for a marker's sync. It is Kafka's default request.timeout.ms.
-const markerTimeout = 30 * time.Second
+const (
+	// markerTimeout bounds the wait for a marker's sync. It is Kafka's default request.timeout.ms.
+	markerTimeout = 30 * time.Second
+	// markerPatience is how long a marker that waits for followers may delay the results of the others in its request.
+	markerPatience = 500 * time.Millisecond
+)
 
 // handleWriteTxnMarkers writes markers for another coordinator, or for an operator who ends a hanging transaction.
 //
-//   - Each partition has its own result, which is known when its marker is durable.
+//   - Each partition has its own result, which is known when its marker is committed. One that waits for its
+//     followers gets REQUEST_TIMED_OUT early if that frees the results of others, and is then sent again.
 //   - An epoch below the producer's is INVALID_PRODUCER_EPOCH. A coordinator epoch below that of the last marker is
 //     TRANSACTION_COORDINATOR_FENCED. A producer without an open transaction gets its marker too.
 //   - Apache Kafka's coordinators retry after only a few errors, such as NOT_LEADER_OR_FOLLOWER. After any other they
@@ -44,7 +50,7 @@ func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) 
 		}
 	}
 	now := time.Now()
-	p.deadline = now.Add(markerTimeout)
+	p.began, p.followerTimeout = now, c.config.CommitTimeout
 	if reply, ready := p.Poll(now); ready {
 		return reply
 	}
@@ -67,7 +73,7 @@ func (c *Coordinator) markTopic(
 			res.fail(err)
 			continue
 		}
-		w := &requestedMarker{res: res, wake: p.wake}
+		w := &requestedMarker{res: res, partition: part, wake: p.wake}
 		if err := c.appendMarker(part, m, w); err != nil {
 			res.fail(err)
 			continue
@@ -76,29 +82,52 @@ func (c *Coordinator) markTopic(
 	}
 }
 
-// pendingMarkers is a WriteTxnMarkers that waits until its markers are durable and groups have applied theirs. The
+// pendingMarkers is a WriteTxnMarkers that waits until its markers are committed and groups have applied theirs. The
 // producer may begin its next transaction after the response, and the marker must not commit the offsets of that one.
 type pendingMarkers struct {
-	wake     func()
-	resp     *kmsg.WriteTxnMarkersResponse
-	deadline time.Time
-	markers  []*requestedMarker
+	wake    func()
+	resp    *kmsg.WriteTxnMarkersResponse
+	markers []*requestedMarker // in flight
+
+	began           time.Time
+	followerTimeout time.Duration
+	firstSuccess    time.Time // zero until a marker is committed
+	deadline        time.Time // of the next Poll
 }
 
 // Poll implements wire.Pending.
 func (p *pendingMarkers) Poll(now time.Time) (wire.Reply, bool) {
-	for ; len(p.markers) > 0; p.markers = p.markers[1:] {
-		m := p.markers[0]
-		switch end := m.end.Load(); {
-		case end != nil:
-			m.res.fail(*end)
-		case now.Before(p.deadline):
-			return wire.Reply{}, false
-		default:
-			m.res.fail(kerr.RequestTimedOut)
+	p.markers = slices.DeleteFunc(p.markers, func(m *requestedMarker) bool {
+		done, err := p.outcome(m, now)
+		if done {
+			m.res.fail(err)
 		}
+		if done && err == nil && p.firstSuccess.IsZero() {
+			p.firstSuccess = now
+		}
+		return done
+	})
+	if len(p.markers) > 0 {
+		p.deadline = now.Add(markerPatience)
+		return wire.Reply{}, false
 	}
 	return wire.Reply{Body: wire.Message(p.resp)}, true
+}
+
+// outcome reports whether the request is done waiting for a marker, and with what result.
+func (p *pendingMarkers) outcome(m *requestedMarker, now time.Time) (done bool, err error) {
+	if end := m.end.Load(); end != nil {
+		return true, *end
+	}
+	waited := now.Sub(p.began)
+	if !m.partition.Leadership().Replicated() {
+		return waited >= markerTimeout, kerr.RequestTimedOut
+	}
+	if m.partition.CheckMinISR() != nil {
+		return true, kerr.NotEnoughReplicasAfterAppend
+	}
+	delaysOthers := !p.firstSuccess.IsZero() && now.Sub(p.firstSuccess) >= markerPatience
+	return delaysOthers || waited >= p.followerTimeout, kerr.RequestTimedOut
 }
 
 // Deadline implements wire.Pending.
@@ -109,9 +138,10 @@ func (p *pendingMarkers) Cancel() {}
 
 // requestedMarker receives the outcome of one marker of the request.
 type requestedMarker struct {
-	res  *markerResult
-	wake func()
-	end  atomic.Pointer[error] // nil while in flight
+	res       *markerResult
+	partition *replica.Partition
+	wake      func()
+	end       atomic.Pointer[error] // nil while in flight
 }
 
 // Stored implements coordinator.Waiter.
