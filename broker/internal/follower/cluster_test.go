@@ -43,7 +43,8 @@ func waitForReplicas(t *testing.T, c *brokertest.Cluster, start, end int64) {
 	for _, b := range c.Running() {
 		kafkatest.WaitFor(t, func() bool {
 			l := b.Partition("a", 0).Log
-			return l.StartOffset() == start && l.HighWatermark() == end && l.EndOffset() == end && slices.Equal(epochs(l), want)
+			return l.StartOffset() == start && l.HighWatermark() == end && l.EndOffset() == end &&
+				slices.Equal(epochs(l), want)
 		})
 	}
 }

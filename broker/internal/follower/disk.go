@@ -10,18 +10,32 @@ import (
 // jobsPerDisk bounds the truncations and changes of log starts that one fetcher runs at a time in a log directory.
 const jobsPerDisk = 8
 
-// awaitDisk pauses a partition until diskDone is called. The next fetch does not wait for a disk that was slow last
+// disk returns the log directory of the partition.
+func (p *partition) disk() string { return filepath.Dir(p.Log.Dir()) }
+
+// awaitDisk pauses a partition until an event from its disk. The next fetch does not wait for a disk that was slow last
 // time, or that disk would set the pace for all others.
 func (f *fetcher) awaitDisk(p *partition) {
 	f.pause(p)
-	p.waitsSince = time.Now()
-	if p.slowDisk {
+	now := time.Now()
+	if p.waitsSince.IsZero() { // a write and its sync count as one wait
+		p.waitsSince = now
+	}
+	if p.slowDisk || now.Sub(p.waitsSince) > diskPatience {
 		f.late[p] = struct{}{}
 	} else {
 		f.awaited[p] = struct{}{}
 	}
 }
 
+// endWait notes how long the disk took, if the partition has waited for it.
+func (p *partition) endWait() {
+	if !p.waitsSince.IsZero() {
+		p.slowDisk, p.waitsSince = time.Since(p.waitsSince) > diskPatience, time.Time{}
+	}
+}
+
+// diskDone continues after a sync or a truncation.
 func (f *fetcher) diskDone(ctx context.Context, p *partition, err error) {
 	switch {
 	case p.dropped:
@@ -29,14 +43,13 @@ func (f *fetcher) diskDone(ctx context.Context, p *partition, err error) {
 		p.agrees = false
 		f.fail(p, err)
 	default:
-		p.slowDisk = time.Since(p.waitsSince) > diskPatience
 		f.resume(ctx, p)
 	}
 }
 
 // inBackground runs a job that syncs files, and posts its result as an event.
 func (f *fetcher) inBackground(ctx context.Context, p *partition, kind eventKind, job func() error) {
-	disk := filepath.Dir(p.Log.Dir())
+	disk := p.disk()
 	if f.diskSlots[disk] == nil {
 		f.diskSlots[disk] = make(chan struct{}, jobsPerDisk)
 	}

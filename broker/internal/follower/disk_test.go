@@ -1,6 +1,7 @@
 package follower_test
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"path"
 	"syscall"
@@ -63,7 +64,35 @@ func TestStuckDiskStopsOnlyItsPartitions(t *testing.T) {
 		parked.timeOut()
 		h.expect("wait=500 a-0@2/5").reply(part{topic: "a", records: records(5, 2, 3)})
 		h.expect("wait=500 a-0@3/5")
-	})
+	}, twoDisks()...)
+}
+
+func twoDisks() []string { return []string{"log.dirs", "/disk1,/disk2"} }
+
+func TestBlockedWriteStopsOnlyItsDisk(t *testing.T) {
+	run(t, func(h *harness) {
+		parked := h.start("a", "b")
+		block := make(chan struct{})
+		h.faults.Add(faultfs.Rule{Kind: faultfs.Write, Path: h.log("a").Dir(), Block: block})
+		data := records(5, 0, 1)
+		parked.reply(part{topic: "a", high: 1, records: data}, part{topic: "b", records: data})
+
+		// This response must not overwrite the records that are still to be written.
+		h.expectAfter(100*ms, "wait=10 b-0@1/5 forget a[0]").reply(part{topic: "b", records: records(5, 1, 4)})
+		parked = h.expectAfter(0, "wait=10 b-0@4/5")
+		close(block)
+		parked.timeOut()
+		h.expect("wait=500 a-0@1/5")
+		h.wantOffsets("a", 0, 1, 1)
+
+		file, err := h.disk.OpenRead(path.Join(h.log("a").Dir(), "00000000000000000000.log"))
+		h.must(err)
+		defer file.Close()
+		stored := make([]byte, len(data))
+		if _, err := file.ReadAt(stored, 0); err != nil || !bytes.Equal(stored, data) {
+			h.t.Errorf("the log has %x, error %v; want %x", stored, err, data)
+		}
+	}, twoDisks()...)
 }
 
 func TestFullDiskIsReportedOnceAndRetried(t *testing.T) {
@@ -80,7 +109,7 @@ func TestFullDiskIsReportedOnceAndRetried(t *testing.T) {
 		makeRoom()
 		c.reply(part{topic: "a", high: 1, records: records(5, 0, 1)})
 		h.expect("wait=500 a-0@1/5")
-	})
+	}, twoDisks()...)
 }
 
 func TestFailedSyncIsNeverClaimed(t *testing.T) {
@@ -96,7 +125,7 @@ func TestFailedSyncIsNeverClaimed(t *testing.T) {
 			}
 			c.timeOut()
 		}
-	})
+	}, twoDisks()...)
 }
 
 func TestPowerCutLosesNothingThatWasClaimed(t *testing.T) {

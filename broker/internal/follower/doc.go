@@ -14,7 +14,7 @@
 //     log.Follower of that epoch.
 //   - No error stops another partition, or stops a partition for good. It leaves the session and returns after a
 //     backoff, which grows from 10 ms to replica.fetch.backoff.ms.
-//   - A partition whose sync or truncation takes more than 100 ms leaves the session until that is done.
+//   - A partition whose disk takes more than 100 ms leaves the session until the disk is done.
 //   - A partition never waits for a fetch that the leader has parked. The fetcher asks for a shorter wait when it knows
 //     that a partition will return, and closes the connection when a new one is added.
 //
@@ -29,5 +29,6 @@
 // # Goroutines
 //
 // Each fetcher has one, which ends with its last partition. Truncations and changes of the log start sync files, so
-// each gets a goroutine of its own. Manager.Stop waits for all of them.
+// each gets a goroutine of its own. With several log directories, so do the appends of one response to each of them.
+// Manager.Stop waits for all of them.
 package follower

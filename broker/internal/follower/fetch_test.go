@@ -84,7 +84,9 @@ func TestSessionNamesOnlyWhatChanged(t *testing.T) {
 }
 
 func TestLostSessionIsReplacedAtOnce(t *testing.T) {
-	for _, code := range []*kerr.Error{kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch, kerr.FetchSessionTopicIDError} {
+	for _, code := range []*kerr.Error{
+		kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch, kerr.FetchSessionTopicIDError,
+	} {
 		run(t, func(h *harness) {
 			h.start("a", "b").send(&kmsg.FetchResponse{ErrorCode: code.Code})
 			h.expectAfter(0, "full wait=500 a-0@0/-1 b-0@0/-1").send(&kmsg.FetchResponse{ErrorCode: code.Code})
@@ -276,7 +278,8 @@ func TestTopicIsFetchedByNameOnlyIfTheLeaderHasNoID(t *testing.T) {
 			}
 			c.reply(part{topic: "a", err: kerr.UnknownTopicID})
 			topic.Topic = new("a")
-			h.expect("metadata of a, create=false").send(&kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}})
+			resp := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{topic}}
+			h.expect("metadata of a, create=false").send(resp)
 		}
 		c := h.next()
 		if c.fetch().Version != 12 {

@@ -110,6 +110,8 @@ func (f *fetcher) handleEvents(ctx context.Context) {
 			f.resume(ctx, p)
 		case removed:
 			f.drop(p)
+		case written:
+			f.written(ctx, p, e.err)
 		case woken:
 			if p.watching { // a log may also wake a waiter that has stopped waiting
 				f.diskDone(ctx, p, nil)

@@ -114,7 +114,8 @@ func (h *harness) announce(ids ...int32) {
 	s := &cluster.Snapshot{Self: self}
 	for _, id := range ids {
 		endpoint := meta.Endpoint{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "leader", Port: id}
-		s.Brokers = append(s.Brokers, cluster.Broker{ID: id, Node: meta.BrokerNode{Endpoints: []meta.Endpoint{endpoint}}})
+		node := meta.BrokerNode{Endpoints: []meta.Endpoint{endpoint}}
+		s.Brokers = append(s.Brokers, cluster.Broker{ID: id, Node: node})
 	}
 	h.cluster.Set(s)
 }
@@ -194,7 +195,8 @@ func (h *harness) wantOffsets(topic string, start, high, end int64) {
 	h.t.Helper()
 	synctest.Wait()
 	l := h.log(topic)
-	if got, want := [3]int64{l.StartOffset(), l.HighWatermark(), l.EndOffset()}, [3]int64{start, high, end}; got != want {
+	got := [3]int64{l.StartOffset(), l.HighWatermark(), l.EndOffset()}
+	if want := [3]int64{start, high, end}; got != want {
 		h.t.Fatalf("start, high watermark and end of %s are %v, want %v", topic, got, want)
 	}
 }

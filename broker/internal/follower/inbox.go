@@ -15,6 +15,7 @@ type eventKind int8
 const (
 	added eventKind = iota
 	removed
+	written    // its part of a response is in the log
 	woken      // by its log, usually after a sync
 	truncated  // or started over
 	startMoved // the log start has followed the leader's

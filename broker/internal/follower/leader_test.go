@@ -240,7 +240,9 @@ func (l *leader) replyRange(start, end int64) {
 
 func (c *call) replyEpochEnd(code int16, epoch int32, end int64) {
 	c.send(&kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{{
-		Topic:      "a",
-		Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{{ErrorCode: code, LeaderEpoch: epoch, EndOffset: end}},
+		Topic: "a",
+		Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{
+			{ErrorCode: code, LeaderEpoch: epoch, EndOffset: end},
+		},
 	}}})
 }

@@ -69,6 +69,7 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 		p.watching = true
 		return
 	}
+	p.endWait()
 	lastEpoch := p.lastEpoch()
 	if err := p.checkClaim(end); err != nil {
 		f.fail(p, err)
@@ -131,6 +132,7 @@ func (f *fetcher) drop(p *partition) {
 // fail pauses a partition for its backoff.
 func (f *fetcher) fail(p *partition, err error) {
 	now := time.Now()
+	p.endWait()
 	p.confirmed = false
 	p.failed.Store(true)
 	f.delay(p, now.Add(p.retry.next(now, f.conf().FetchBackoff)))

@@ -7,7 +7,6 @@ import (
 
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/kafkatest"
-	"gregor/log/batch"
 )
 
 func TestTruncatesUntilTheEpochsAgree(t *testing.T) {
@@ -85,7 +84,7 @@ func TestOldLeaderIsAskedForEpochsFirst(t *testing.T) {
 
 func TestLogWithoutEpochsIsCutToItsHighWatermark(t *testing.T) {
 	run(t, func(h *harness) {
-		message := func(offset int64) []byte { return kafkatest.Message(1, byte(batch.None), offset, 0, nil, []byte("v")) }
+		message := func(offset int64) []byte { return kafkatest.Message(1, 0, offset, 0, nil, []byte("v")) }
 		h.fill(1, message(0), message(1))
 		h.follow("a", 1, 5)
 		h.expect("full wait=0 a-0@1/-1").reply(part{topic: "a", high: 1, records: message(1)})

@@ -1,0 +1,92 @@
+package follower
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/log/batch"
+)
+
+var errNoBatch = errors.New("the leader sent no whole batch")
+
+// write is the response for a partition whose log agrees with the leader's.
+type write struct {
+	partition *partition
+	records   []byte // in the fetcher's buffer
+	high      int64
+	first     bool // no earlier partition of the response has records
+}
+
+// writeAll applies the writes of a response. Even a write to the page cache can block on a stuck disk, so a broker with
+// several log directories appends to each on another goroutine.
+func (f *fetcher) writeAll(ctx context.Context, writes []write) {
+	severalDisks := len(f.Settings().LogDirs) > 1
+	byDisk := map[string][]write{}
+	for _, w := range writes {
+		p := w.partition
+		if len(w.records) > 0 {
+			p.servedIn = f.rounds
+			if f.throttled(p) {
+				f.throttle.Record(len(w.records), time.Now())
+			}
+			if severalDisks {
+				f.awaitDisk(p)
+				byDisk[p.disk()] = append(byDisk[p.disk()], w)
+				continue
+			}
+		}
+		f.written(ctx, p, f.apply(w))
+	}
+	for _, writes := range byDisk {
+		readers := f.buffer.lend(len(writes))
+		f.goroutines.Go(func() {
+			for _, w := range writes {
+				err := f.apply(w)
+				readers.Add(-1)
+				f.inbox.post(event{kind: written, partition: w.partition, err: err})
+			}
+		})
+	}
+}
+
+// written continues after a write.
+func (f *fetcher) written(ctx context.Context, p *partition, err error) {
+	switch {
+	case p.dropped:
+	case err != nil:
+		f.fail(p, err)
+	default:
+		p.agrees, p.confirmed, p.retry = true, true, backoff{}
+		p.failed.Store(false)
+		f.resume(ctx, p)
+	}
+}
+
+// apply changes the log. It may run on any goroutine.
+func (s *shared) apply(w write) error {
+	p := w.partition
+	if len(w.records) == 0 {
+		return p.follower.SetHighWatermark(w.high)
+	}
+	if start := p.Log.StartOffset(); start == p.Log.EndOffset() {
+		// DeleteRecords can put the leader's log start inside a batch, which is copied as a whole. The batch must be
+		// taken from this response, because the leader would reject a fetch of its first offset.
+		if e, err := batch.ReadEntry(w.records); err == nil && e.BaseOffset < start && e.LastOffset >= start {
+			if err := s.Dirs.StartOver(p.ID(), p.follower, e.BaseOffset); err != nil {
+				return fmt.Errorf("starting the log at the leader's first batch, offset %d: %w", e.BaseOffset, err)
+			}
+		}
+	}
+	taken, err := p.follower.Append(w.records)
+	s.DiskAlarm.NoteAppend(err)
+	s.fetchedBytes.Add(int64(taken))
+	switch {
+	case err != nil:
+		return err
+	case taken == 0 && w.first:
+		return errNoBatch // the limits may cut off later partitions, but asking for this one again would spin
+	}
+	return p.follower.SetHighWatermark(w.high)
+}
