@@ -182,15 +182,15 @@ func (c *campaign) awaitNoLeaks(before usage) {
 			if u.goroutines > before.goroutines || u.sockets > before.sockets || len(u.deleted) > 0 {
 				return fmt.Errorf("it has %+v, and had at most %+v under load", u, before)
 			}
-			return c.strayDirectory(ctx, n)
+			return c.leftoverDirectory(ctx, n)
 		})
 		c.note("%v has %d goroutines, %d sockets and %d MB of memory; under load at the start at most %d and %d",
 			n, u.goroutines, u.sockets, n.gregor.RSS(c.t)>>20, before.goroutines, before.sockets)
 	}
 }
 
-// strayDirectory finds a directory that is not that of a replica on the broker.
-func (c *campaign) strayDirectory(ctx context.Context, n *node) error {
+// leftoverDirectory finds a directory that is neither a replica of the broker nor a damaged one kept for the operator.
+func (c *campaign) leftoverDirectory(ctx context.Context, n *node) error {
 	s, err := c.describe(ctx, n)
 	if err != nil {
 		return err
@@ -202,7 +202,7 @@ func (c *campaign) strayDirectory(ctx context.Context, n *node) error {
 	}
 	entries, err := os.ReadDir(n.dir)
 	for _, entry := range entries {
-		if entry.IsDir() && !expected[entry.Name()] {
+		if entry.IsDir() && !expected[entry.Name()] && !strings.HasSuffix(entry.Name(), "-stray") {
 			return fmt.Errorf("it has the directory %s", entry.Name())
 		}
 	}
