@@ -35,6 +35,7 @@ func errorCodes() []errorCode {
 		{syscall.ENFILE, kerr.KafkaStorageError},
 		// A log is closed when its topic is deleted or the broker stops; either way the client must look again.
 		{log.ErrClosed, kerr.NotLeaderForPartition},
+		{log.ErrNotLeader, kerr.NotLeaderForPartition},
 		{batch.ErrTooLarge, kerr.MessageTooLarge},
 		{batch.ErrFormat, kerr.UnsupportedForMessageFormat},
 		{batch.ErrCodec, kerr.UnsupportedCompressionType},
