@@ -44,7 +44,7 @@ func internalImports() map[string]internalRow {
 		// Coordinators.
 		"groups": {
 			"api coordinator replica transactions",
-			"broker/config broker/controller broker/group broker/txn log/batch log/producer wire",
+			"broker/config broker/controller broker/group broker/txn log log/batch log/producer wire",
 		},
 		"transactions": {
 			"api cluster coordinator kafkaerr loglimit replica",

@@ -1,12 +1,15 @@
 package groups_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
+	"gregor/log/batch"
 )
 
 // startPair starts two brokers that replicate one partition of __consumer_offsets.
@@ -44,4 +47,22 @@ func TestCleanerCompactsOnFollowers(t *testing.T) {
 	}
 	stored := follower.Partition(replica.OffsetsTopic, 0).Log
 	kafkatest.WaitFor(t, func() bool { return stored.Size() < 5*300 && stored.EndOffset() == commits })
+}
+
+func TestDamagedCoordinatorMakesWayForAnotherReplica(t *testing.T) {
+	c := brokertest.StartCluster(t, 3, "offsets.topic.num.partitions", "1", "offsets.commit.timeout.ms", "600000")
+	c.CreateTopic(replica.OffsetsTopic, []int32{1, 2, 0})
+	c.CreateTopic("t", []int32{1})
+	client := c.Brokers[1].Dial()
+	kafkatest.WaitFor(t, func() bool { return client.CommitOffset("g", "t", 5) == 0 })
+
+	segment := filepath.Join(c.Dirs[2], replica.OffsetsTopic+"-0", "00000000000000000000.log")
+	f, err := os.OpenFile(segment, os.O_WRONLY, 0)
+	brokertest.Must(t, err)
+	_, err = f.WriteAt([]byte("damage"), batch.HeaderSize)
+	brokertest.Must(t, err, f.Close())
+	c.Brokers[1].Kill()
+
+	client = c.Brokers[0].Dial()
+	kafkatest.WaitFor(t, func() bool { return client.FetchOffset("g", "t").Offset == 5 })
 }
