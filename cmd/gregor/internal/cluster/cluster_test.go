@@ -61,7 +61,10 @@ func TestStatus(t *testing.T) {
 	contains(t, f.cluster.Output("status"), "fake 1 2 0 0 0", "up 1 2 2.0MiB", "The cluster is healthy.")
 
 	f.with(func() { f.listeners[3].Close() })
-	f.cluster.Fails("the cluster is degraded\nbroker 3 does not answer at", "status")
+	f.cluster.Fails("the cluster is unavailable\nbroker 3 does not answer at", "status")
+	f.cluster.Fails("still the leader of orders-1", "elect", "--unclean", "orders")
+	f.stop(3)
+	f.cluster.Fails("the cluster is degraded\nbroker 3 is down", "status")
 
 	f.addTopic("pair", "2", []int32{1, 3})
 	f.addTopic("alone", "2", []int32{3})
@@ -69,7 +72,7 @@ func TestStatus(t *testing.T) {
 	stdout, _, err := f.cluster.Run("status")
 	contains(t, stdout, "fake 1 4 2 1 1", "3 - - down 0 4 -",
 		"alone-0 offline -1 3 3 pair-0 under-min-isr 1 1,3 1 orders-0 under-replicated 1 1,2,3 1,2")
-	contains(t, err, "the cluster is unavailable", "gregor cluster drain 3", "no leader for 1 partition")
+	contains(t, err, "the cluster is unavailable", "gregor cluster drain 3", "no running leader for 1 partition")
 	stdout, _, _ = f.cluster.Run("status", "--format", "json")
 	contains(t, stdout, `"verdict":"unavailable"`,
 		`"offline_partitions":[{"topic":"alone","partition":0,"replicas":[3],"isr":[3],"leader":-1}]`)
@@ -120,7 +123,7 @@ func TestReplicas(t *testing.T) {
 	stdout, stderr, err := f.replicas.Run("3")
 	clitest.Check(t, err)
 	contains(t, stdout, "Every partition of 2 topics has 3 replicas.")
-	contains(t, stderr, "min.insync.replicas is 1 for __transaction_state, Orders",
+	contains(t, stderr, "min.insync.replicas is 1 for 2 topics (__transaction_state, Orders)",
 		"to raise it: gregor config set min.insync.replicas=2 ", "=2 --topic __transaction_state")
 	f.with(func() {
 		contains(t, f.submitted, "[__transaction_state | Orders |]")

@@ -119,7 +119,10 @@ func (e *elector) uncleanElections(c *topology.Cluster, partitions []topology.Pa
 	var hopeless []placement.ID
 	for _, p := range partitions {
 		switch i := slices.IndexFunc(p.Replicas, c.IsUp); {
+		case c.IsUp(p.Leader):
 		case p.Leader >= 0:
+			return nil, fmt.Errorf("broker %d does not answer, but is still the leader of %v; "+
+				"try again when its session has expired and gregor cluster status shows it as down", p.Leader, p.ID)
 		case i < 0:
 			hopeless = append(hopeless, p.ID)
 		default:

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -47,6 +48,12 @@ func addThrottleFlag(c *cobra.Command, rate *reassign.Rate) {
 
 // load reads a cluster in which nothing is moving. The excluded brokers will get no replicas.
 func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
+	if m.cluster, err = topology.Load(ctx, m.Session); err != nil {
+		return err
+	}
+	if m.cluster.Probe(ctx, m.Session); !m.cluster.IsUp(m.cluster.Controller) {
+		return errors.New("the cluster has no controller that answers; try again when gregor cluster status shows one")
+	}
 	running, err := topology.Reassignments(ctx, m.Session)
 	if err != nil {
 		return err
@@ -55,10 +62,6 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 		return fmt.Errorf("the cluster is still busy with %s; run gregor cluster wait or gregor cluster cancel first",
 			terminal.Count(len(running), "move"))
 	}
-	if m.cluster, err = topology.Load(ctx, m.Session); err != nil {
-		return err
-	}
-	m.cluster.Probe(ctx, m.Session)
 	var rackless []int32
 	for _, b := range m.cluster.Brokers {
 		switch {

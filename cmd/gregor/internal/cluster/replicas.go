@@ -104,7 +104,8 @@ func (m *mover) warnOfMinISR(n int, topics []string, settings map[string]topolog
 	if n < 2 || len(low) == 0 {
 		return
 	}
-	m.Warnf("%s is 1 for %s, so acks=all can be acknowledged by one broker alone", topology.MinISRKey, list(low))
+	m.Warnf("%s is 1 for %s (%s), so one broker alone can acknowledge a write with acks=all",
+		topology.MinISRKey, terminal.Count(len(low), "topic"), list(low))
 	if n == 2 {
 		m.Warnf("with 2 replicas, raising it stops writes whenever a broker is down; 3 replicas avoid that")
 	}

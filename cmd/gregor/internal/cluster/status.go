@@ -64,7 +64,8 @@ func statusCommand(s *admin.Session) *cobra.Command {
   healthy      every broker is up and every replica is in sync
   degraded     a broker, the controller or a replica is missing, but every
                partition takes writes
-  unavailable  a partition has no leader, or too few replicas for acks=all
+  unavailable  a partition has no running leader, or too few replicas for
+               acks=all
 
 Replicas that a move is still adding do not count as missing.`,
 		Example: `  gregor cluster status
@@ -135,7 +136,7 @@ func assess(
 	}
 	for _, p := range c.Partitions {
 		switch factor := cmp.Or(before[p.ID], len(p.Replicas)); {
-		case p.Leader < 0:
+		case !c.IsUp(p.Leader):
 			st.Offline = append(st.Offline, p)
 		case len(p.ISR) < min(settings[p.Topic].MinISR, factor):
 			st.UnderMinISR = append(st.UnderMinISR, p)
@@ -176,7 +177,7 @@ func (st *status) judge(c *topology.Cluster) {
 		}
 	}
 	if n := len(st.Offline); n > 0 {
-		problem("no leader for %s; start a broker that was in the ISR, or see gregor cluster elect --help",
+		problem("no running leader for %s; start a broker that was in the ISR, or see gregor cluster elect --help",
 			terminal.Count(n, "partition"))
 	}
 	if n := len(st.UnderMinISR); n > 0 {
@@ -233,7 +234,9 @@ func (st *status) showProblems(page *terminal.Page) {
 	}
 	var rows []row
 	add := func(problem string, partitions []topology.Partition) {
-		for _, p := range partitions {
+		// The internal topics are first in the list, and their many partitions would fill the table.
+		i := max(slices.IndexFunc(partitions, func(p topology.Partition) bool { return !p.Internal }), 0)
+		for _, p := range slices.Concat(partitions[i:], partitions[:i]) {
 			rows = append(rows, row{p, problem})
 		}
 	}

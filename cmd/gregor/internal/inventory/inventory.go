@@ -103,6 +103,7 @@ func warnOfFailedLogs(s *admin.Session, topics []Topic) {
 type figures struct {
 	starts, ends kadm.ListedOffsets
 	dirs         kadm.DescribedAllLogDirs
+	moves        kadm.ListPartitionReassignmentsResponses
 }
 
 // measure tolerates failures, because a topic with an offline partition is the one that people need to look at.
@@ -116,6 +117,7 @@ func measure(ctx context.Context, s *admin.Session, details kadm.TopicDetails) f
 	requests.Go(func() { f.ends, endErr = s.Admin.ListEndOffsets(ctx, details.Names()...) })
 	// Sizes need a permission on the cluster that many users lack, which is not worth a warning each time.
 	requests.Go(func() { f.dirs, _ = s.Admin.DescribeAllLogDirs(ctx, details.TopicsSet()) })
+	requests.Go(func() { f.moves, _ = s.Admin.ListPartitionReassignments(ctx, maybeMoving(details)) })
 	requests.Wait()
 	if err := cmp.Or(startErr, endErr, f.starts.Error(), f.ends.Error()); err != nil {
 		s.Warnf("some offsets are unknown: %v", s.Connection.Explain(err))
@@ -123,11 +125,22 @@ func measure(ctx context.Context, s *admin.Session, details kadm.TopicDetails) f
 	return f
 }
 
+// maybeMoving returns the first partitions, which give the replication factor, that may have replicas being added.
+// Usually there are none, and the controller is not asked.
+func maybeMoving(details kadm.TopicDetails) (set kadm.TopicsSet) {
+	for name, detail := range details {
+		if first := detail.Partitions[0]; len(first.ISR) < len(first.Replicas) {
+			set.Add(name, 0)
+		}
+	}
+	return set
+}
+
 func (f figures) topic(detail kadm.TopicDetail) Topic {
 	t := Topic{
 		Name: detail.Topic, Internal: detail.IsInternal,
-		PartitionCount: len(detail.Partitions), ReplicationFactor: len(detail.Partitions[0].Replicas),
-		Records: new(int64), Bytes: new(Size),
+		PartitionCount: len(detail.Partitions), Records: new(int64), Bytes: new(Size),
+		ReplicationFactor: len(detail.Partitions[0].Replicas) - len(f.moves[detail.Topic][0].AddingReplicas),
 	}
 	for _, d := range detail.Partitions.Sorted() {
 		p := Partition{

@@ -37,3 +37,16 @@ func TestFailedLogIsReported(t *testing.T) {
 		t.Errorf("got %q, want a warning about orders-1 only", got)
 	}
 }
+
+func TestReplicasBeingAddedDoNotRaiseTheReplicationFactor(t *testing.T) {
+	moving := kadm.TopicDetail{Topic: "orders", Partitions: kadm.PartitionDetails{
+		0: {Replicas: []int32{1, 3, 2}, ISR: []int32{1, 2}},
+	}}
+	if set := maybeMoving(kadm.TopicDetails{"orders": moving}); !set.Lookup("orders", 0) {
+		t.Errorf("the controller is asked about %v", set)
+	}
+	f := figures{moves: kadm.ListPartitionReassignmentsResponses{"orders": {0: {AddingReplicas: []int32{3}}}}}
+	if got := f.topic(moving).ReplicationFactor; got != 2 {
+		t.Errorf("replication factor %d, want 2", got)
+	}
+}
