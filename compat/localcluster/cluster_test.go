@@ -103,14 +103,10 @@ func TestMakeCluster(t *testing.T) {
 	eventually(t, `(up 2 4 \S+ \d \S+ - ){2}up 2 4 \S+ The cluster is healthy`, status)
 	prints("has 3 replicas", "replicas 3 orders")
 
-	victim := "3"
-	if eventually(t, `OFFLINE \S+ (\d)`, status)[1] == victim { // the controller's death takes a session timeout
-		victim = "2"
-	}
-	pid, err := strconv.Atoi(eventually(t, `broker `+victim+` .* pid (\d+)`, output)[1])
+	pid, err := strconv.Atoi(eventually(t, `kill -9 (\d+)`, output)[1])
 	check(t, err)
 	check(t, syscall.Kill(pid, syscall.SIGKILL))
-	eventually(t, `(?s)has ended.*serve --config .*broker-`+victim, output)
+	eventually(t, `(?s)has ended.*serve --config .*broker-[23]`, output)
 	eventually(t, `6 6 0 0 .*the cluster is degraded`, status)
 	gregor(strings.Repeat("record\n", 100), "produce orders")
 	if n := strings.Count(gregor("", "consume orders --to end"), "record"); n < 200 {

@@ -75,7 +75,7 @@ func (c *cluster) run(ctx context.Context) error {
 			return err
 		}
 	}
-	c.welcome(zooKeeper, brokers)
+	c.welcome(zooKeeper, brokers, c.victim(ctx, brokers))
 	return supervise(ctx, zooKeeper, brokers)
 }
 
@@ -121,7 +121,7 @@ func (c *cluster) lockDir() (*os.File, error) {
 	return lock, nil
 }
 
-func (c *cluster) welcome(zooKeeper *server, brokers []*server) {
+func (c *cluster) welcome(zooKeeper *server, brokers []*server, victim *server) {
 	fmt.Println()
 	var addresses []string
 	for _, s := range append([]*server{zooKeeper}, brokers...) {
@@ -140,12 +140,12 @@ Try this in another terminal:
   seq 1000 | %[1]s produce orders%[2]s
   %[1]s cluster status%[2]s
   kill -9 %[3]d
-  %[1]s cluster status%[2]s
   %[1]s consume orders --to end%[2]s | wc -l
+  %[1]s cluster status%[2]s
 
 Applications connect to %[6]s.
 Ctrl-C stops everything. The data stays in %[7]s; remove it to start afresh.
-`, c.gregor, bootstrap, brokers[len(brokers)-1].cmd.Process.Pid, replicationFactor, minISR,
+`, c.gregor, bootstrap, victim.cmd.Process.Pid, replicationFactor, minISR,
 		strings.Join(addresses[1:], ","), c.dir)
 }
 

@@ -159,6 +159,17 @@ func (c *cluster) seesAllBrokers(ctx context.Context, b *server) bool {
 	return json.Unmarshal(out, &health) == nil && health.Brokers >= len(c.brokerPorts)
 }
 
+// victim returns a broker for the user to kill. It is not the first, which the commands connect to, and not the
+// controller, whose successor has to wait for a ZooKeeper session to expire.
+func (c *cluster) victim(ctx context.Context, brokers []*server) *server {
+	out, _ := exec.CommandContext(ctx, c.gregor, "cluster", "status", "--format", "json", "-b", brokers[0].address).Output()
+	var status struct{ Controller int }
+	if json.Unmarshal(out, &status) == nil && status.Controller == len(brokers) {
+		return brokers[len(brokers)-2]
+	}
+	return brokers[len(brokers)-1]
+}
+
 // stopAll stops the servers one after the other, which lets each broker hand its leaders to one that still runs.
 func stopAll(servers ...*server) {
 	for _, s := range servers {
