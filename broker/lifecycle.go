@@ -49,8 +49,8 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 // Done is closed when the broker has stopped.
 func (b *Broker) Done() <-chan struct{} { return b.done }
 
-// Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other replicas, which it gives up
-// after a few seconds. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
+// Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
+// seconds at most. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
 // logs and marks them clean. ctx bounds the waits for the cluster and the connections; the logs are closed in any case.
 func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*logdir.Set).Close) }
 

@@ -71,7 +71,8 @@ func run(t *testing.T, first behaviour, test func(*fixture)) {
 
 func (f *fixture) register(epoch int64) {
 	node := meta.BrokerNode{Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "b", Port: 1}}}
-	f.cache.Set(&cluster.Snapshot{Self: 1, Brokers: []cluster.Broker{{ID: 1, Node: node}, {ID: other, Epoch: epoch, Node: node}}})
+	brokers := []cluster.Broker{{ID: 1, Node: node}, {ID: other, Epoch: epoch, Node: node}}
+	f.cache.Set(&cluster.Snapshot{Self: 1, Brokers: brokers})
 }
 
 func (f *fixture) become(b behaviour) {

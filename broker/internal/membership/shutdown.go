@@ -125,19 +125,30 @@ func (m *Member) askWithRetries(ctx context.Context) (remaining map[*replica.Par
 	defer cancel()
 	backoff := firstBackoff
 	for attempt := int32(1); ; attempt++ {
-		controller := m.cluster.Snapshot().Controller
+		// In a rolling restart the controller may just have stopped. The election must not use up the attempts.
+		controller := m.awaitController(ctx)
+		if controller < 0 {
+			return nil, errors.New("the cluster has no controller that responds")
+		}
 		remaining, err = m.ask(ctx, controller)
 		if err == nil && !m.hasSuccessor(remaining) || attempt == m.shutdown.Attempts || ctx.Err() != nil {
 			return remaining, err
 		}
 		waiting, cancel := context.WithTimeout(ctx, min(backoff, m.shutdown.MaxBackoff))
-		poll(waiting, func() bool {
-			next := m.cluster.Snapshot().Controller
-			return next != controller && next >= 0
-		})
+		poll(waiting, func() bool { return m.cluster.Snapshot().Controller != controller })
 		cancel()
 		backoff = min(2*backoff, askLimit)
 	}
+}
+
+// awaitController returns the controller once there is one that is not suspected, or -1 when ctx ends.
+func (m *Member) awaitController(ctx context.Context) int32 {
+	for ; ctx.Err() == nil; sleep(ctx, pollInterval) {
+		if id := m.cluster.Snapshot().Controller; id >= 0 && m.shutdown.Liveness.State(id) == liveness.Healthy {
+			return id
+		}
+	}
+	return -1
 }
 
 // ask sends one ControlledShutdown, and returns the partitions that this broker is to keep.
@@ -145,14 +156,9 @@ func (m *Member) ask(ctx context.Context, controller int32) (map[*replica.Partit
 	req := kmsg.NewPtrControlledShutdownRequest()
 	req.BrokerID, req.BrokerEpoch = m.nodeID, m.registration.Fence.BrokerEpoch()
 	var resp *kmsg.ControlledShutdownResponse
-	switch state := m.shutdown.Liveness.State(controller); {
-	case controller < 0:
-		return nil, errors.New("the cluster has no controller")
-	case state != liveness.Healthy:
-		return nil, fmt.Errorf("controller %d is %v", controller, state)
-	case controller == m.nodeID:
+	if controller == m.nodeID {
 		resp = m.active.ControlledShutdown(ctx, req)
-	default:
+	} else {
 		r, err := m.shutdown.Peers.Request(ctx, controller, req)
 		if err != nil {
 			return nil, err

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -121,6 +122,18 @@ func TestShutdownGivesUpWithoutZooKeeper(t *testing.T) {
 	s.leader.Stop()
 	s.Sessions[0].Intercept(func(brokertest.Call) error { return nil })
 	s.wantLogged("has failed")
+}
+
+func TestShutdownWaitsForTheNextController(t *testing.T) {
+	s := startStopping(t, 1, "controlled.shutdown.max.retries", "1").createTopic()
+	s.leader.Cluster().Update(func(v *cluster.Snapshot) { v.Controller = -1 })
+	p := s.leader.Partition("t", 0)
+	var stopped sync.WaitGroup
+	stopped.Go(s.leader.Stop)
+	kafkatest.WaitFor(t, func() bool { return !p.Acknowledge(0) })
+	s.leader.Cluster().Update(func(v *cluster.Snapshot) { v.Controller = 0 })
+	stopped.Wait()
+	s.wantLogged(`is complete" moved=1`)
 }
 
 func TestWholeClusterStopsAtOnce(t *testing.T) {

@@ -70,5 +70,6 @@ func TestGroupLagOnAFollower(t *testing.T) {
 	record := kafkatest.NewRecord("k", "v", kafkatest.NowMillis())
 	leader.Dial().Produce("a", 0, kafkatest.Batch(t, batch.None, record, record, record))
 	kafkatest.WantCode(t, "commit", client.CommitOffset("g", "a", 1), nil)
-	kafkatest.WaitFor(t, func() bool { return scrape(t, coordinator)[`gregor_group_lag{group="g",topic="a",partition="0"}`] == 2 })
+	const lag = `gregor_group_lag{group="g",topic="a",partition="0"}`
+	kafkatest.WaitFor(t, func() bool { return scrape(t, coordinator)[lag] == 2 })
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrBehind means that the followers did not get the acknowledged records within MaxWait.
-var ErrBehind = errors.New("the followers have not caught up; moving the leader now may lose records written with acks=1")
+var ErrBehind = errors.New("the followers have not caught up; a new leader may lack records written with acks=1")
 
 // Prepare returns when no acknowledged record of the partitions is on their leader alone, which may be this broker or
 // another. Partitions that the broker does not lead, or that have no other replica in sync, are not waited for. After
