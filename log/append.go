@@ -98,7 +98,8 @@ func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marke
 	// Readers look for bytes below end only after end is stored, so size goes first.
 	s.size.Store(end.pos)
 	l.end.store(end)
-	return Appended{BaseOffset: h.BaseOffset, LastOffset: entry.LastOffset, Timestamp: h.MaxTimestamp, term: l.role.term}, nil
+	return Appended{BaseOffset: h.BaseOffset, LastOffset: entry.LastOffset, Timestamp: h.MaxTimestamp,
+		term: l.role.term}, nil
 }
 
 // appended tells whoever waits for new bytes. end is the log end offset that the append made.

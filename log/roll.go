@@ -29,7 +29,8 @@ func (s *segment) rollDue(e *batch.Entry, now int64) bool {
 	if !s.fits(e.LastOffset) {
 		return true
 	}
-	return size > 0 && (s.writer.truncated || s.indexRoom(cfg.SegmentIndexBytes) <= 0 || s.writer.exceeds(cfg, size, e, now))
+	w := &s.writer
+	return size > 0 && (w.truncated || s.indexRoom(cfg.SegmentIndexBytes) <= 0 || w.exceeds(cfg, size, e, now))
 }
 
 // exceeds reports whether e would make a segment of size bytes too large or too old. Age is counted in record time, from

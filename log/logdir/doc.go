@@ -17,6 +17,6 @@
 // Options.Parallel more while they run.
 //
 // Locks. Dir.mu guards the set of partitions and is held over nothing. checkpoints.mu lets one goroutine write the files at a time
-// and is held over their syncs; no append or read takes it. Set.placing is held by Set.Create. Order: Set.placing > the locks of a log > checkpoints.mu >
-// Dir.mu and ceilings.mu.
+// and is held over their syncs; no append or read takes it. Set.placing is held by Set.Create.
+// Order: Set.placing > the locks of a log > checkpoints.mu > Dir.mu and ceilings.mu.
 package logdir

@@ -145,7 +145,8 @@ func TestLeaderEpochRisesBeforeTheRegistration(t *testing.T) {
 		return err
 	})
 	brokertest.NewMember(t, session, broker.Config{}, c.Dirs[1], "broker.id", "1").MustStart()
-	if s := registering; s.Leader != 1 || s.LeaderEpoch != before.LeaderEpoch+1 || s.ControllerEpoch != before.ControllerEpoch {
+	if s := registering; s.Leader != 1 || s.LeaderEpoch != before.LeaderEpoch+1 ||
+		s.ControllerEpoch != before.ControllerEpoch {
 		t.Errorf("state went from %+v to %+v", before, s)
 	}
 	if registeringSingle.LeaderEpoch != single.LeaderEpoch {
