@@ -35,7 +35,8 @@ func (c testCluster) produce(value string) {
 	kafkatest.WaitFor(c.T, func() bool {
 		client := c.Leader("a", 0).Dial()
 		defer client.Conn.Close()
-		return client.Produce("a", 0, kafkatest.Batch(c.T, batch.None, kafkatest.Record{Value: value})).ErrorCode == 0
+		record := kafkatest.NewRecord("", value, kafkatest.NowMillis())
+		return client.Produce("a", 0, kafkatest.Batch(c.T, batch.None, record)).ErrorCode == 0
 	})
 }
 
