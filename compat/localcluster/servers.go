@@ -51,7 +51,7 @@ func (c *cluster) startZooKeeper(ctx context.Context) (*server, error) {
 }
 
 func zooKeeperClassPath(ctx context.Context) (string, error) {
-	const install = "on Debian and Ubuntu, apt-get install zookeeper default-jre-headless"
+	const install = "on Debian and Ubuntu, apt-get install zookeeper"
 	if _, err := exec.LookPath("java"); err != nil {
 		return "", errors.New("ZooKeeper needs Java, and there is no java in PATH; " + install +
 			"; elsewhere install a JDK and Maven")

@@ -202,6 +202,23 @@ func TestCancel(t *testing.T) {
 	f.with(func() { contains(t, "<"+f.throttles()+">", "<>") })
 }
 
+func TestCancellationByAnotherCommandStopsThePlan(t *testing.T) {
+	f := startFake(t, 2)
+	f.addTopic("__consumer_offsets", "1", []int32{1})
+	f.addTopic("orders", "1", []int32{1})
+	f.with(func() {
+		f.onList = func() { f.partitions[placement.ID{Topic: "__consumer_offsets"}].target = nil }
+	})
+	// The command looks for the new assignment until its timeout.
+	f.replicas.Flags = slices.Concat(f.replicas.Flags, []string{"--timeout", "500ms"})
+	_, _, err := f.replicas.Run("2")
+	f.with(func() {
+		if err == nil || slices.Contains(f.submitted, "orders") {
+			t.Errorf("submitted %v, and returned %v", f.submitted, err)
+		}
+	})
+}
+
 func TestUncleanElection(t *testing.T) {
 	f := startFake(t, 3)
 	f.addTopic("orders", "1", []int32{3, 2}, []int32{3}, []int32{1, 2})

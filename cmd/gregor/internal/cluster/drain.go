@@ -69,9 +69,13 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 	if err != nil {
 		return err
 	}
-	done := "No replicas are left on broker " + list(ids) + "."
+	noun, pronoun := "broker", "it"
+	if len(ids) > 1 {
+		noun, pronoun = "brokers", "them"
+	}
+	done := fmt.Sprintf("No replicas are left on %s %s.", noun, list(ids))
 	if slices.ContainsFunc(ids, m.cluster.IsUp) {
-		done += " Stop it now, or new topics will be placed on it."
+		done += fmt.Sprintf(" Stop %s now, or new topics will be placed on %[1]s.", pronoun)
 	}
 	change, err := m.change(ctx, moves, done)
 	if err != nil {

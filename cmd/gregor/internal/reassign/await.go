@@ -144,8 +144,8 @@ func verify(ctx context.Context, s *admin.Session, moves []placement.Move) error
 		now := c.ByID()
 		for _, m := range moves {
 			if p, exists := now[m.ID]; exists && !slices.Equal(p.Replicas, m.To) {
-				mismatch = fmt.Errorf("%v has the replicas %v instead of %v, so its move was cancelled or replaced; "+
-					"run this command again if you still want it", m.ID, p.Replicas, m.To)
+				mismatch = fmt.Errorf("%v has the replicas %v instead of %v, so its move was cancelled or replaced",
+					m.ID, p.Replicas, m.To)
 				return false, nil
 			}
 		}

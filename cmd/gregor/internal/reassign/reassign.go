@@ -20,26 +20,38 @@ const partitionsPerRequest = 200
 // Run carries out the stages of a plan one after the other, and returns when the last has finished. If rate is not 0,
 // it throttles them. The error says what goes on in the cluster, also when ctx ends.
 func Run(ctx context.Context, s *admin.Session, rate Rate, stages ...[]placement.Move) error {
-	all := slices.Concat(stages...)
-	if err := Throttle(ctx, s, rate, all); err != nil {
-		return unfinished(ctx, s, err, rate, len(all))
-	}
-	unstarted := len(all)
+	unstarted := 0
 	for _, moves := range stages {
-		started, err := submit(ctx, s, moves, func(m placement.Move) []int32 { return m.To })
-		if unstarted -= started; err == nil {
-			err = await(ctx, s, moves)
-		}
-		if err != nil {
+		unstarted += len(moves)
+	}
+	for _, moves := range stages {
+		started, err := runStage(ctx, s, rate, moves)
+		if unstarted -= started; err != nil {
 			return unfinished(ctx, s, err, rate, unstarted)
 		}
 	}
-	if rate != 0 {
-		if _, err := Unthrottle(ctx, s); err != nil {
-			return err
-		}
+	if rate == 0 {
+		return nil
 	}
-	return verify(ctx, s, all)
+	_, err := Unthrottle(ctx, s)
+	return err
+}
+
+func runStage(ctx context.Context, s *admin.Session, rate Rate, moves []placement.Move) (started int, err error) {
+	if len(moves) == 0 {
+		return 0, nil
+	}
+	// Each stage sets its own throttle, because another command may remove it whenever nothing is moving.
+	if err := Throttle(ctx, s, rate, moves); err != nil {
+		return 0, err
+	}
+	if started, err = submit(ctx, s, moves, func(m placement.Move) []int32 { return m.To }); err != nil {
+		return started, err
+	}
+	if err := await(ctx, s, moves); err != nil {
+		return started, err
+	}
+	return started, verify(ctx, s, moves)
 }
 
 // Wait returns when the moves, which are in progress, have finished or were cancelled.
@@ -61,7 +73,7 @@ func unfinished(ctx context.Context, s *admin.Session, err error, rate Rate, uns
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
 	}
-	advice := "moves that have started go on in the cluster; gregor cluster wait follows them, " +
+	advice := "moves that are in progress go on in the cluster; gregor cluster wait follows them, " +
 		"and gregor cluster cancel takes them back"
 	if rate != 0 {
 		advice += "\nthe throttle stays until one of the two removes it"
