@@ -99,6 +99,16 @@ func TestBalance(t *testing.T) {
 	f.cluster.Fails("broker 3 is down and has 4 replicas; start it", "balance")
 }
 
+func TestPlansUseTheControllersMetadata(t *testing.T) {
+	f := startFake(t, 2)
+	f.addTopic("orders", "1", []int32{1})
+	f.with(func() {
+		f.lagging = true
+		f.replicas.Flags = []string{"-b", f.listeners[2].Addr().String(), "--timeout", "1m"}
+	})
+	f.replicas.Prints("orders-0 1 1,2", "2", "orders", "--dry-run")
+}
+
 func TestDrain(t *testing.T) {
 	f := startFake(t, 4)
 	f.addTopic("orders", "1", []int32{4, 1, 2}, []int32{1, 3, 4})

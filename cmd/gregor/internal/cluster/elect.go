@@ -62,7 +62,7 @@ returns. Use it only if no broker of the ISR can be brought back in time.`,
 }
 
 func (e *elector) run(ctx context.Context, names []string) error {
-	c, err := topology.Load(ctx, e.Session)
+	c, err := topology.LoadForPlan(ctx, e.Session)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,6 @@ func (e *elector) run(ctx context.Context, names []string) error {
 	if !e.unclean {
 		return e.Execute(ctx, electionChange(e.Session, kadm.ElectPreferredReplica, preferredElections(partitions)))
 	}
-	c.Probe(ctx, e.Session)
 	elections, err := e.uncleanElections(c, partitions)
 	if err != nil {
 		return err

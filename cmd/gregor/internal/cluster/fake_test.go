@@ -29,6 +29,7 @@ type fakeCluster struct {
 	partitions map[placement.ID]*fakePartition
 	configs    map[string]map[string]string // by topic name or broker ID
 	submitted  []string                     // the topic of each accepted move, and "|" wherever a client has waited
+	lagging    bool                         // only the controller knows the topics
 	// onList is called when a client lists moves that are in progress. At first it finishes them.
 	onList func()
 }
@@ -159,7 +160,11 @@ func (f *fakeCluster) serve(conn net.Conn, broker int32) {
 func (f *fakeCluster) handle(req kmsg.Request, broker int32) kmsg.Response {
 	switch req := req.(type) {
 	case *kmsg.MetadataRequest:
-		return f.metadata(req)
+		resp := f.metadata(req)
+		if f.lagging && broker != 1 {
+			resp.Topics = nil
+		}
+		return resp
 	case *kmsg.AlterPartitionAssignmentsRequest:
 		return f.reassign(req)
 	case *kmsg.ListPartitionReassignmentsRequest:
@@ -184,7 +189,7 @@ func (f *fakeCluster) handle(req kmsg.Request, broker int32) kmsg.Response {
 	return resp
 }
 
-func (f *fakeCluster) metadata(req *kmsg.MetadataRequest) kmsg.Response {
+func (f *fakeCluster) metadata(req *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	resp := &kmsg.MetadataResponse{ClusterID: new("fake"), ControllerID: 1}
 	for id, listener := range f.listeners {
 		resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -48,11 +47,8 @@ func addThrottleFlag(c *cobra.Command, rate *reassign.Rate) {
 
 // load reads a cluster in which nothing is moving. The excluded brokers will get no replicas.
 func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
-	if m.cluster, err = topology.Load(ctx, m.Session); err != nil {
+	if m.cluster, err = topology.LoadForPlan(ctx, m.Session); err != nil {
 		return err
-	}
-	if m.cluster.Probe(ctx, m.Session); !m.cluster.IsUp(m.cluster.Controller) {
-		return errors.New("the cluster has no controller that answers; try again when gregor cluster status shows one")
 	}
 	running, err := topology.Reassignments(ctx, m.Session)
 	if err != nil {

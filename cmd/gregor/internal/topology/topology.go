@@ -3,6 +3,8 @@ package topology
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -51,8 +53,35 @@ type Partition struct {
 }
 
 // Load reads the metadata of all topics. It takes every registered broker to be up; Probe checks that.
-func Load(ctx context.Context, s *admin.Session) (*Cluster, error) {
-	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, s.Client)
+func Load(ctx context.Context, s *admin.Session) (*Cluster, error) { return load(ctx, s.Client) }
+
+// LoadForPlan is Load and Probe with the controller's metadata. Another broker may not have heard of the latest
+// changes, such as a topic that a script has just created, and a plan that misses partitions is wrong.
+func LoadForPlan(ctx context.Context, s *admin.Session) (*Cluster, error) {
+	resp, err := brokersOnly().RequestWith(ctx, s.Client)
+	if err != nil {
+		return nil, err
+	}
+	if resp.ControllerID < 0 {
+		return nil, errors.New("the cluster has no controller; check ZooKeeper or the controller quorum")
+	}
+	c, err := load(ctx, s.Client.Broker(int(resp.ControllerID)))
+	if err != nil {
+		return nil, fmt.Errorf("asking the controller: %w", s.Connection.Explain(err))
+	}
+	c.Probe(ctx, s)
+	return c, nil
+}
+
+// brokersOnly returns a request for no topics; nil would mean all.
+func brokersOnly() *kmsg.MetadataRequest {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{}
+	return req
+}
+
+func load(ctx context.Context, broker kmsg.Requestor) (*Cluster, error) {
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err
 	}
@@ -111,9 +140,7 @@ func (c *Cluster) Probe(ctx context.Context, s *admin.Session) {
 	ctx, cancel := s.BestEffort(ctx)
 	defer cancel()
 	c.askBrokers(func(b *Broker) {
-		req := kmsg.NewPtrMetadataRequest()
-		req.Topics = []kmsg.MetadataRequestTopic{} // none; nil would mean all
-		if _, err := req.RequestWith(ctx, s.Client.Broker(int(b.ID))); err != nil {
+		if _, err := brokersOnly().RequestWith(ctx, s.Client.Broker(int(b.ID))); err != nil {
 			b.State = Unreachable
 		}
 	})
