@@ -10,6 +10,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -174,6 +176,21 @@ func (b *Broker) Remove() error {
 // Segment is the path of the first segment file of a partition; the directory layout is the same for both brokers.
 func (b *Broker) Segment(topic string, partition int) string {
 	return filepath.Join(b.Dir, "data", fmt.Sprintf("%s-%d", topic, partition), fmt.Sprintf("%020d.log", 0))
+}
+
+// Grep returns the lines of the broker's output that contain one of the words.
+func (b *Broker) Grep(words ...string) string {
+	text, err := os.ReadFile(filepath.Join(b.Dir, "out"))
+	if err != nil {
+		return err.Error() + "\n"
+	}
+	var found strings.Builder
+	for line := range strings.Lines(string(text)) {
+		if slices.ContainsFunc(words, func(word string) bool { return strings.Contains(line, word) }) {
+			found.WriteString(line)
+		}
+	}
+	return found.String()
 }
 
 func (b *Broker) tail() string {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,6 +38,11 @@ func fullLoad(e *Env) (v Values, err error) {
 		after, err := e.countedISRChanges()
 		v = throughput(FullLoad, u, ackRecord)
 		v[FullLoad+"/epochs"], v[FullLoad+"/isr"] = float64(seen.epochs), float64(max(seen.isr, after-before))
+		if v[FullLoad+"/epochs"]+v[FullLoad+"/isr"] > 0 {
+			for _, b := range e.Cluster.Brokers {
+				fmt.Fprintf(os.Stderr, "    %s:\n%s", b.Dir, b.Grep("ISR", "level=WARN", "level=ERROR", "responds again"))
+			}
+		}
 		return err
 	})
 	return v, err
