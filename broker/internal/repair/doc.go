@@ -1,8 +1,9 @@
 // Package repair keeps a replica that has lost committed records from being elected, and has it rebuilt from its
 // leader. It concerns only partitions with several replicas, and works under a controller of gregor or of Kafka.
 //
-// Before a restarted broker registers, Prepare rewrites the stored states of its partitions: it raises the leader epoch
-// where the broker is still the leader, and takes it out of the ISR where its log is missing, damaged or too short.
+// Before a restarted broker registers, Prepare rewrites the stored states of its partitions. Where the broker is still
+// the leader, it raises the leader epoch and hands over to a registered member of the ISR, if there is one. Where its
+// log is missing, damaged or too short, it takes the broker out of the ISR.
 //
 // Damage that shows while the broker runs is handled like a failed disk (KIP-112). The replica is suspended and the
 // controller is notified, which moves the leadership and shrinks the ISR. The replica then gets an empty log, and a

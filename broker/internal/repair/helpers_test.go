@@ -50,8 +50,8 @@ func (c cluster) read(id int32) []byte {
 	return b
 }
 
-// killAll kills the brokers so that none of them reacts to the death of another.
-func (c cluster) killAll() {
+// blockWrites keeps the running brokers from writing to ZooKeeper, so that none reacts to the death of another.
+func (c cluster) blockWrites() {
 	for _, session := range c.Sessions {
 		session.Intercept(func(call brokertest.Call) error {
 			if call.Method == "Multi" {
@@ -60,6 +60,11 @@ func (c cluster) killAll() {
 			return nil
 		})
 	}
+}
+
+// killAll kills the brokers as if at the same moment.
+func (c cluster) killAll() {
+	c.blockWrites()
 	for _, b := range c.Running() {
 		b.Kill()
 	}

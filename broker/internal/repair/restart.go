@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"gregor/broker/controller"
@@ -32,8 +33,13 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("reading the states of this broker's partitions: %w", err)
 	}
+	brokers, err := r.config.Metadata.Brokers(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the registered brokers: %w", err)
+	}
+	registered := slices.Collect(maps.Keys(brokers))
 	for chunk := range slices.Chunk(replicas, statesPerWrite) {
-		if err := r.writeStates(ctx, chunk); err != nil {
+		if err := r.writeStates(ctx, chunk, registered); err != nil {
 			return fmt.Errorf("updating the states of this broker's partitions: %w", err)
 		}
 	}
@@ -131,7 +137,7 @@ func (r *Repairer) findLoss(id logdir.TopicPartition, topicID [16]byte) *loss {
 
 // afterRestart returns the state that a partition must have before a restarted broker registers, and whether that is
 // a change. Each change raises the leader epoch, because brokers ignore a decision that does not.
-func afterRestart(p controller.Partition, self int32, lost bool) (controller.Partition, bool) {
+func afterRestart(p controller.Partition, self int32, lost bool, registered []int32) (controller.Partition, bool) {
 	leaves := lost && len(p.ISR) > 1 && slices.Contains(p.ISR, self)
 	if !leaves && p.Leader != self {
 		return p, false
@@ -142,21 +148,28 @@ func afterRestart(p controller.Partition, self int32, lost bool) (controller.Par
 	if leaves {
 		p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return id == self })
 	}
-	if lost && p.Leader == self {
+	// Not every loss shows: an older copy of the directory does not, nor an unsynced tail with flush.messages above 1.
+	// So a member that has kept running takes over, as it would under a controller that had seen this broker gone.
+	successor := slices.IndexFunc(p.ISR, func(id int32) bool { return id != self && slices.Contains(registered, id) })
+	switch {
+	case p.Leader != self:
+	case lost:
 		p.Leader = replica.NoLeader
+	case successor >= 0:
+		p.Leader = p.ISR[successor]
 	}
 	return p, true
 }
 
 // writeStates applies afterRestart in one transaction, and starts over if a controller or leader was quicker. It leaves
 // no notification: a controller reads these states when it handles this broker's departure or arrival.
-func (r *Repairer) writeStates(ctx context.Context, replicas []local) error {
+func (r *Repairer) writeStates(ctx context.Context, replicas []local, registered []int32) error {
 	for {
 		var ops []meta.Op
 		next := make([]controller.Partition, len(replicas))
 		for i, one := range replicas {
 			var changed bool
-			if next[i], changed = afterRestart(one.state, r.nodeID, one.loss != nil); changed {
+			if next[i], changed = afterRestart(one.state, r.nodeID, one.loss != nil, registered); changed {
 				ops = append(ops, meta.SetOp(statePath(one.id), encodeState(&next[i]), one.state.Version))
 			}
 		}

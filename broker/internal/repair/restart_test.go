@@ -204,3 +204,17 @@ func TestNothingIsWrittenBesideALiveBrokerOfTheSameID(t *testing.T) {
 		return p.Log != nil && p.Log.EndOffset() == 2
 	})
 }
+
+// The controller restarts from an older copy of its directory, which shows no loss, and is elected again. No controller
+// has seen it gone.
+func TestRestartedLeaderGivesWayToARegisteredReplica(t *testing.T) {
+	c := startCluster(t, 0, 1, 2)
+	c.blockWrites()
+	c.Brokers[0].Kill()
+	c.checkpoint(0, "recovery-point", "0")
+	c.checkpoint(0, "replication", "0")
+	c.flip(0, "second")
+	c.Start(0, broker.Config{}, "auto.leader.rebalance.enable", "false")
+	c.produce("third")
+	c.wantRepaired("first", "second", "third")
+}
