@@ -101,8 +101,9 @@ func (t *term) handleResponse(a peers.Answer) {
 	if a.Code != 0 {
 		t.logger.Error("broker refuses what the controller says", "broker", a.Broker, "request", a.Key, "code", a.Code)
 	}
-	offline := a.Unusable()
+	var offline []peers.PartitionError
 	if a.Key == kmsg.LeaderAndISR.Int16() {
+		offline = unusable(&a)
 		t.reportReplicas(&a, offline)
 	}
 	for _, p := range a.Partitions {

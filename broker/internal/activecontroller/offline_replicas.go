@@ -3,6 +3,8 @@ package activecontroller
 import (
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/controller"
 	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
@@ -47,6 +49,18 @@ func (w *work) isOffline(r replicaID, before []int32) bool {
 	return slices.Contains(before, r.broker) && !slices.Contains(w.reset, r.broker)
 }
 
+// unusable returns the offline replicas in a response to LeaderAndIsr. Unlike in Kafka, those include a replica whose
+// directory belongs to an earlier topic of the same name, which would otherwise stay the leader and serve nothing.
+func unusable(a *peers.Answer) []peers.PartitionError {
+	all := a.Unusable()
+	for _, p := range a.Partitions {
+		if p.Code == kerr.InconsistentTopicID.Code {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
 // reportReplicas passes a broker's response to LeaderAndIsr on to the event goroutine.
 func (t *term) reportReplicas(a *peers.Answer, offline []peers.PartitionError) {
 	if len(offline) > 0 {
@@ -62,7 +76,7 @@ func (t *term) reportReplicas(a *peers.Answer, offline []peers.PartitionError) {
 			t.setOffline(logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}, a.Broker, true)
 		}
 		for _, p := range a.Partitions {
-			if p.Code == 0 {
+			if !p.Failed() { // a stale epoch means that it has accepted the request before, and that response was lost
 				t.setOffline(logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}, a.Broker, false)
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
+	"gregor/broker/peers"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
@@ -149,4 +150,39 @@ func TestControllersOwnReplicaFails(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return slices.Equal(offlineNow(client, "a"), []int32{0}) })
 	c.produce("second")
 	c.Brokers[0].Kill()
+}
+
+// A directory that an earlier topic of the same name has left behind makes its replica unusable.
+func TestReplicaInTheDirectoryOfAnotherTopic(t *testing.T) {
+	c := startCluster(t, 3, []int32{1, 2})
+	c.Brokers[1].Stop()
+	brokertest.Must(t, os.Rename(filepath.Join(c.Dirs[1], "a-0"), filepath.Join(c.Dirs[1], "b-0")))
+	c.Start(1, broker.Config{})
+	topic := kafkatest.NewTopic("b", -1, -1)
+	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2}}}
+	created := kafkatest.Do[*kmsg.CreateTopicsResponse](c.Controller().Dial(), 7, kafkatest.CreateTopicsRequest(topic))
+	kafkatest.WantCode(t, "creation", created.Topics[0].ErrorCode, nil)
+	kafkatest.WaitFor(t, func() bool { return c.State("b", 0).Leader == 2 })
+	c.WaitForISR("b", 0, 2)
+}
+
+// The response that accepts a repaired replica is lost, and the repeated request has a stale epoch.
+func TestReplicaIsBackAfterALostResponse(t *testing.T) {
+	c := testCluster{brokertest.StartCluster(t, 1)}
+	b, other := c.Controller(), int32(brokertest.Neighbour)
+	b.Change(brokertest.UnreachableBroker(other))
+	kafkatest.WaitFor(t, func() bool { return b.Cluster().Snapshot().IsLive(other) })
+	c.CreateTopic("a", []int32{0, other})
+	epoch, err := c.Sessions[0].Born(t.Context(), meta.BrokerPath(other))
+	brokertest.Must(t, err)
+	respond := func(code *kerr.Error, offline ...int32) {
+		brokertest.Part[*activecontroller.Controller](b).HandleResponse(peers.Answer{
+			Broker: other, Epoch: epoch, Key: kmsg.LeaderAndISR.Int16(),
+			Partitions: []peers.PartitionError{{Topic: "a", Code: code.Code}},
+		})
+		kafkatest.WaitFor(t, func() bool { return slices.Equal(b.Partition("a", 0).Leadership().Offline, offline) })
+	}
+	respond(kerr.KafkaStorageError, other)
+	respond(kerr.StaleControllerEpoch)
+	b.Kill()
 }
