@@ -76,10 +76,12 @@ func followerKeys() []key {
 
 func throttleKeys() []key {
 	return []key{
-		{name: "leader.replication.throttled.rate", typ: Long, null: true, rule: atLeast(0), dynamic: true, hidden: true,
+		{name: "leader.replication.throttled.rate", typ: Long, null: true, rule: atLeast(0),
+			dynamic: true, hidden: true,
 			doc: "Bytes per second that this broker sends for the replicas in leader.replication.throttled.replicas. " +
 				"Followers that are in sync are not slowed down."},
-		{name: "follower.replication.throttled.rate", typ: Long, null: true, rule: atLeast(0), dynamic: true, hidden: true,
+		{name: "follower.replication.throttled.rate", typ: Long, null: true, rule: atLeast(0),
+			dynamic: true, hidden: true,
 			doc: "Bytes per second that this broker fetches for the replicas in " +
 				"follower.replication.throttled.replicas. Replicas that are in sync are not slowed down."},
 		{name: "replication.quota.window.num", typ: Int, def: "11", rule: atLeast(1),

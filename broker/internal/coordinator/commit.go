@@ -15,7 +15,7 @@ import (
 
 // Waiter waits for the outcome of a write.
 type Waiter interface {
-	// Stored reports that a write is committed, or why not. The runtime's goroutine calls it in the order of the writes.
+	// Stored reports that a write is committed, or why not. The runtime's goroutine calls it in write order.
 	Stored(seq uint64, err *kerr.Error)
 }
 

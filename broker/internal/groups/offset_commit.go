@@ -18,8 +18,8 @@ import (
 // topicIDVersion is the first version of OffsetCommit and OffsetFetch that names topics by id.
 const topicIDVersion = 10
 
-// handleOffsetCommit responds when the offsets are committed. An unknown partition or oversized metadata fails only that
-// partition; an error of the group fails all.
+// handleOffsetCommit responds when the offsets are committed. An unknown partition or oversized metadata fails only
+// that partition; an error of the group fails all.
 //
 // Version 0, for which Kafka stored offsets in ZooKeeper, commits as a consumer without membership. Version 1 can set
 // the commit time, and versions 2 to 4 a retention.

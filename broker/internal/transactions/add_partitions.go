@@ -171,7 +171,8 @@ func (a *pendingAdd) Poll(now time.Time) (wire.Reply, bool) {
 		if r := one.reply.Load(); r != nil {
 			err = r.Err
 		}
-		eachPartition(one.out, func(_ txn.Partition, code *int16) { *code = errorCode(err, a.version, addFencedVersion) })
+		result := errorCode(err, a.version, addFencedVersion)
+		eachPartition(one.out, func(_ txn.Partition, code *int16) { *code = result })
 	}
 	if a.version < addBatchedVersion {
 		for _, t := range a.resp.Transactions[0].Topics {

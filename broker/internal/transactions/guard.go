@@ -190,7 +190,7 @@ func (g *Guard) Enter(p *replica.Partition, sender txn.Producer) *kerr.Error {
 		return nil
 	}
 	p.Verifications.UnblockMarkers()
-	return kerr.CoordinatorNotAvailable // a marker may have come first; the client's retry gets the coordinator's verdict
+	return kerr.CoordinatorNotAvailable // a marker may have come first; the retry gets the coordinator's verdict
 }
 
 // Leave ends the append that Enter admitted.
