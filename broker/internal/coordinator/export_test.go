@@ -17,6 +17,16 @@ func (r *Runtime[S]) Stall(resume chan struct{}) {
 	r.loop.schedule(&timer{tick: func() { <-resume }}, 1)
 }
 
+// AwaitLoop waits until the loop has looked at every Log that was woken before. A task is started after such a look,
+// but the first may be started by a pass that had already looked.
+func (r *Runtime[S]) AwaitLoop() {
+	for range 2 {
+		started := make(chan struct{})
+		r.loop.spawn(func() { close(started) })
+		<-started
+	}
+}
+
 func (l *Log) SetLoading() { l.state.Store(stateLoading) }
 
 func (l *Log) InFlight() int {

@@ -147,6 +147,7 @@ func TestCommitThatTimedOutTakesEffectLater(t *testing.T) {
 	l.elect(offsets, partitionOfA, 0, 1, 0, 1, 2)
 	commit := l.startCommit("a", 2)
 	l.elect(offsets, partitionOfA, 0, 2, 0)
+	l.Groups().AwaitLoop()
 	l.want("commit before the ISR shrank", commit.Expire(), kerr.CoordinatorNotAvailable)
 
 	end := l.log(offsets, partitionOfA).EndOffset()
@@ -245,6 +246,7 @@ func TestDecisionThatTimedOutStands(t *testing.T) {
 	l.elect(txnLog, 0, 0, 1, 0, 1, 2)
 	commit := l.Call(4, endRequest(p, true))
 	l.elect(txnLog, 0, 0, 2, 0)
+	l.Transactions().AwaitLoop()
 	l.want("commit", commit.Expire(), kerr.CoordinatorNotAvailable)
 	l.want("abort with too few replicas", l.Call(4, endRequest(p, false)), kerr.CoordinatorNotAvailable)
 	l.elect(txnLog, 0, 0, 3, 0, 1)
