@@ -80,6 +80,22 @@ func (l *load) trim(ctx context.Context, random *rand.Rand) error {
 	return nil
 }
 
+// upgradeTransactions lets producers use the protocol of KIP-890, which no Kafka on ZooKeeper knows.
+func (c *cluster) upgradeTransactions() {
+	c.t.Helper()
+	const upgrade = 1
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: "transaction.version", MaxVersionLevel: 2, UpgradeType: upgrade}}
+	c.await("transaction.version 2", func(ctx context.Context) error {
+		resp, err := req.RequestWith(ctx, c.client)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
+}
+
 const recreatedTopic = "recreated"
 
 // incarnation is recreatedTopic between its creation and its deletion.

@@ -18,6 +18,7 @@ type campaignFlags struct {
 	seed     uint64
 	duration time.Duration
 	faults   string
+	keep     bool
 }
 
 // flags is set once, before the tests run.
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) {
 	flag.Uint64Var(&flags.seed, "seed", 0, "the seed of the campaign; 0 picks one")
 	flag.DurationVar(&flags.duration, "duration", 2*time.Minute, "how long the campaign begins new faults")
 	flag.StringVar(&flags.faults, "faults", "", "use only the faults whose name matches this regular expression")
+	flag.BoolVar(&flags.keep, "keep", false, "keep the logs and directories of the brokers also after a success")
 	m.Run()
 }
 
@@ -56,6 +58,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 	}})
 	defer cluster.close()
 	cluster.note("-seed %d -duration %v", seed, flags.duration)
+	cluster.upgradeTransactions()
 	c := &campaign{cluster: cluster, load: startLoad(cluster), random: rand.New(rand.NewPCG(seed, 0)), used: map[string]int{}}
 	c.selectFaults()
 	c.createIncarnation()

@@ -98,7 +98,7 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 
 // close keeps the logs and directories of a failed test, with the goroutines of each gregor at the end of its log.
 func (c *cluster) close() {
-	if !c.t.Failed() {
+	if !c.t.Failed() && !flags.keep {
 		return
 	}
 	for _, n := range c.nodes {

@@ -21,14 +21,15 @@ const (
 	failedCommits      = "offset commits that failed"
 )
 
-// startTransactions runs numbered transactions with one record for each partition, and aborts every fifth.
+// startTransactions runs numbered transactions with one record for each partition, and aborts every fifth. New
+// producers keep coming, because a producer chooses its protocol by what the brokers offer at the time.
 func (l *load) startTransactions() {
 	l.succeeded(transactionalID, time.Time{})
 	l.writers.run(func(ctx context.Context) {
-		for ctx.Err() == nil {
+		for producer := 0; ctx.Err() == nil; producer++ {
 			client := l.cluster.newClient(kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(patience),
-				kgo.ProducerLinger(0), kgo.MaxVersions(offsetsByName()))
-			for sleep(ctx, 100*time.Millisecond) && l.transact(client) {
+				kgo.ProducerLinger(0), kgo.MaxVersions(transactionVersions(producer%2 == 0)))
+			for i := 0; i < 7 && sleep(ctx, 100*time.Millisecond) && l.transact(client); i++ {
 			}
 			client.Close()
 		}
@@ -43,10 +44,14 @@ func (l *load) startTransactions() {
 	})
 }
 
-// offsetsByName keeps TxnOffsetCommit at a version that names its topics and follows AddOffsetsToTxn.
-func offsetsByName() *kversion.Versions {
+// transactionVersions keeps TxnOffsetCommit at a version that names its topics. Below version 5, the client does not
+// use transaction.version 2 (KIP-890) even if it is offered.
+func transactionVersions(newProtocol bool) *kversion.Versions {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.TxnOffsetCommit.Int16(), 3)
+	if newProtocol {
+		versions.SetMaxKeyVersion(kmsg.TxnOffsetCommit.Int16(), 5)
+	}
 	return versions
 }
 
