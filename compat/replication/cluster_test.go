@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/compat/harness"
 	"gregor/compat/internal/volume"
 )
 
@@ -64,6 +65,7 @@ type clusterConfig struct {
 // startCluster starts the brokers. The caller defers close, which must run before the test's cleanups stop them.
 func startCluster(t *testing.T, config clusterConfig) *cluster {
 	t.Helper()
+	harness.Binary(t) // is built now, and not while a broker is down
 	c := &cluster{t: t, store: config.store}
 	common := []string{
 		"auto.create.topics.enable=false", fmt.Sprint("min.insync.replicas=", minISR),
