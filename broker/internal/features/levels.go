@@ -30,6 +30,7 @@ const minLevel, maxLevel = 1, 2
 type Levels struct {
 	control *controller.Controller
 	logger  *slog.Logger
+	initial int16 // the level until one is stored
 
 	mu      sync.Mutex // serializes changes of current; readers do not take it
 	current atomic.Pointer[finalized]
@@ -41,8 +42,14 @@ type finalized struct {
 }
 
 // Load reads the levels. It fails on a level that this version does not support.
-func Load(ctx context.Context, control *controller.Controller, logger *slog.Logger) (*Levels, error) {
-	l := &Levels{control: control, logger: logger}
+//
+// On ZooKeeper, transaction.version starts at 1, because any other broker may be an Apache Kafka 3 now or after a
+// rollback. A client that hears of level 2 from one broker stops sending AddPartitionsToTxn to all of them.
+func Load(ctx context.Context, control *controller.Controller, onZooKeeper bool, logger *slog.Logger) (*Levels, error) {
+	l := &Levels{control: control, logger: logger, initial: maxLevel}
+	if onZooKeeper {
+		l.initial = minLevel
+	}
 	stored, err := l.read(ctx)
 	if err != nil {
 		return nil, err
@@ -54,7 +61,7 @@ func Load(ctx context.Context, control *controller.Controller, logger *slog.Logg
 // Refresh applies the levels that another broker has finalized. An unsupported level is an error and changes nothing.
 func (l *Levels) Refresh(ctx context.Context) error {
 	if err := l.control.SameCluster(ctx); err != nil {
-		return err // in an emptied tree the missing node would mean the highest level
+		return err // in an emptied tree the missing node would mean the initial level
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,11 +97,11 @@ func (l *Levels) read(ctx context.Context) (finalized, error) {
 	if err != nil {
 		return finalized{}, fmt.Errorf("reading the finalized features: %w", err)
 	}
-	return parse(keys)
+	return l.parse(keys)
 }
 
-func parse(keys map[string]string) (finalized, error) {
-	now := finalized{level: maxLevel}
+func (l *Levels) parse(keys map[string]string) (finalized, error) {
+	now := finalized{level: l.initial}
 	if text, ok := keys[transactionVersion]; ok {
 		level, err := strconv.ParseInt(text, 10, 16)
 		if err != nil || level < minLevel || level > maxLevel {

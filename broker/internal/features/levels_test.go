@@ -78,6 +78,20 @@ func TestFeatureLevels(t *testing.T) {
 	}
 }
 
+// A cluster on ZooKeeper may have Apache Kafkas, so it offers level 2 only after an upgrade.
+func TestFeatureLevelOnZooKeeper(t *testing.T) {
+	c := brokertest.StartCluster(t, 1).Controller().Dial()
+	if level, epoch := finalized(c, 4); level != 1 || epoch != 0 {
+		t.Errorf("at first: level %d of epoch %d", level, epoch)
+	}
+	r := kmsg.NewPtrUpdateFeaturesRequest()
+	r.FeatureUpdates = append(r.FeatureUpdates, kafkatest.FeatureUpdate(2, false, kafkatest.Upgrade))
+	code := kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, r).ErrorCode
+	if level, epoch := finalized(c, 4); code != 0 || level != 2 || epoch != 1 {
+		t.Errorf("after an upgrade with error %d: level %d of epoch %d", code, level, epoch)
+	}
+}
+
 // An unsupported level is not mistaken for another.
 func TestFeatureFromTheFuture(t *testing.T) {
 	dir := t.TempDir()

@@ -56,7 +56,7 @@ func (l *Levels) update(ctx context.Context, req api.Request, r *kmsg.UpdateFeat
 func (l *Levels) finalize(
 	req api.Request, r *kmsg.UpdateFeaturesRequest, stored map[string]string, store controller.StoreConfig,
 ) error {
-	now, err := parse(stored)
+	now, err := l.parse(stored)
 	if err != nil {
 		return err
 	}
