@@ -36,10 +36,23 @@ func migrate(t *testing.T, version string) {
 			c.moveLeaders()
 			c.note("  all partitions reassigned and their preferred leaders elected in %v", time.Since(began).Round(time.Millisecond))
 			l.awaitRecovery()
+			if software == gregor && n == c.others(controller)[0] {
+				l.replaceDisk(n)
+			}
 		}
 	}
 	l.finish()
 	l.requireNoFailures()
+}
+
+// replaceDisk has a gregor copy everything from Kafka leaders, under a Kafka controller.
+func (l *load) replaceDisk(n *node) {
+	l.cluster.t.Helper()
+	n.stop()
+	wipe(n)
+	n.start(gregor)
+	l.cluster.note("  wiped, and in sync again after %v", l.awaitRecovery())
+	l.cluster.awaitPreferredLeaders()
 }
 
 // requireNoFailures fails the test if a transaction or an offset commit failed. A failed record is always a violation.
