@@ -39,7 +39,8 @@ func (m *mover) balance(ctx context.Context, _ []string) error {
 	}
 	moves := placement.Balance(m.brokers, m.partitions)
 	if len(moves) == 0 {
-		return m.Execute(ctx, electionChange(m.Session, kadm.ElectPreferredReplica, preferredElections(m.cluster.Partitions)))
+		elections := preferredElections(m.cluster.Partitions)
+		return m.Execute(ctx, electionChange(m.Session, kadm.ElectPreferredReplica, elections))
 	}
 	change, err := m.change(ctx, moves, "The cluster is balanced.")
 	if err != nil {

@@ -106,7 +106,9 @@ func TestPlansUseTheControllersMetadata(t *testing.T) {
 		f.lagging = true
 		f.replicas.Flags = []string{"-b", f.listeners[2].Addr().String(), "--timeout", "1m"}
 	})
-	f.replicas.Prints("orders-0 1 1,2", "2", "orders", "--dry-run")
+	for range 10 { // a client that asks any broker may happen to ask the controller
+		f.replicas.Prints("orders-0 1 1,2", "2", "orders", "--dry-run")
+	}
 }
 
 func TestDrain(t *testing.T) {

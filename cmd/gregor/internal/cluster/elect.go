@@ -52,7 +52,7 @@ returns. Use it only if no broker of the ISR can be brought back in time.`,
 	c.Args = func(c *cobra.Command, args []string) error {
 		switch {
 		case e.unclean && len(args) == 0:
-			return errors.New("--unclean can lose records, so name the topics; gregor cluster status shows the offline ones")
+			return errors.New("--unclean can lose records, so name the topics; gregor cluster status shows them")
 		case len(e.partitions) > 0 && len(args) != 1:
 			return errors.New("--partitions needs exactly one topic")
 		}
