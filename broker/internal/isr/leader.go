@@ -74,9 +74,10 @@ type Follower struct {
 type follower struct {
 	Follower
 	brokerEpoch int64
-	// The time of the last fetch, and the leader's log end then.
-	fetchedAt time.Time
-	endThen   int64
+	fetchedAt   time.Time
+	// goal is the leader's log end at the time goalAt. It stays until the follower has reached it.
+	goal   int64
+	goalAt time.Time
 	// retryAt is when the follower may be proposed again, after the controller has refused it.
 	retryAt time.Time
 }
@@ -119,7 +120,7 @@ func (l *Leader) adopt(s State, newEpoch bool, now time.Time) {
 		if id == l.self {
 			continue
 		}
-		f := follower{Follower: Follower{ID: id, End: Unknown, LogStart: Unknown}, brokerEpoch: Unknown, endThen: NoLimit}
+		f := follower{Follower: Follower{ID: id, End: Unknown, LogStart: Unknown}, brokerEpoch: Unknown}
 		f.InSync = slices.Contains(s.ISR, id)
 		switch known := l.find(id); {
 		case known != nil && !newEpoch && (f.InSync || !known.InSync):
@@ -157,14 +158,18 @@ func (l *Leader) Fetched(claim Fetch, end int64, now time.Time) error {
 	case claim.Offset > end:
 		return ErrBeyondEnd
 	}
-	// Under constant load a follower never reaches the end. It is caught up if it trails by one request at most.
+	// Under constant load a follower never reaches the end. Kafka allows it to trail by one fetch, but pipelined
+	// produce requests keep this leader several ahead of a follower that is only moments behind.
+	if claim.Offset >= f.goal {
+		if f.goalAt.After(f.CaughtUp) {
+			f.CaughtUp = f.goalAt
+		}
+		f.goal, f.goalAt = end, now
+	}
 	if claim.Offset == end {
 		f.CaughtUp = now
-	} else if claim.Offset >= f.endThen && f.fetchedAt.After(f.CaughtUp) {
-		f.CaughtUp = f.fetchedAt
 	}
-	f.End, f.LogStart, f.brokerEpoch = claim.Offset, claim.LogStart, claim.BrokerEpoch
-	f.fetchedAt, f.endThen = now, end
+	f.End, f.LogStart, f.brokerEpoch, f.fetchedAt = claim.Offset, claim.LogStart, claim.BrokerEpoch, now
 	return nil
 }
 

@@ -47,12 +47,13 @@ func (s *script) want(when string, members ...int32) {
 	}
 }
 
-func TestFollowerThatTrailsByOneRequestStaysInSync(t *testing.T) {
+func TestFollowerThatTrailsSteadilyStaysInSync(t *testing.T) {
 	s := newScript(t, 2, 0, 1, 2)
+	s.End = 50
 	for range 100 {
 		s.Now, s.End = s.Now.Add(time.Second), s.End+10
 		s.fetch(1, s.End-10)
-		s.fetch(2, s.End-10)
+		s.fetch(2, s.End-50) // five fetches behind
 		s.want("under load")
 	}
 	for range 2 {
