@@ -61,7 +61,7 @@ func (b *Replicated) Elect(leader, epoch int32, isr ...int32) {
 func (b *Replicated) ElectAll(n, leader, epoch int32, isr ...int32) {
 	b.T.Helper()
 	u := replica.Update{
-		Name: ReplicatedTopic, ID: [16]byte{1}, Config: map[string]string{}, Lead: true,
+		Name: ReplicatedTopic, ID: [16]byte{1}, Config: map[string]string{}, Lead: true, Complete: true,
 		Partitions: map[int32]replica.PartitionUpdate{},
 	}
 	for i := range n {

@@ -23,7 +23,7 @@ func TestRequestsOnBadDisks(t *testing.T) {
 	faults := faultfs.New(vfs.OS())
 	b := brokertest.StartControlled(t, broker.Config{FS: faults}, t.TempDir())
 	o, c := b.Dial().AsController(), b.Dial()
-	kafkatest.WantCode(t, "tell", o.UpdateMetadata(8, "", [16]byte{}), nil)
+	kafkatest.WantCode(t, "tell", o.UpdateMetadata(8, "a", [16]byte{1}, kafkatest.PartitionState(0, 0, 3)), nil)
 	heal := faults.Add(faultfs.Rule{Kind: faultfs.MkdirAll, Path: "a-0", Err: syscall.EIO})
 	kafkatest.WantCode(t, "make", o.LeaderAndISR(7, "a", [16]byte{1}, kafkatest.SoleReplica(0, 0, 3)), kerr.KafkaStorageError)
 	if got := c.TopicMetadata("a"); got != "-1:3:5" {
@@ -63,6 +63,7 @@ func TestRequestWithOneBadPartition(t *testing.T) {
 		}
 		kafkatest.WantCode(t, fmt.Sprint("partition ", p.Partition), p.ErrorCode, want)
 	}
+	kafkatest.WantCode(t, "tell", o.UpdateMetadata(8, "way", [16]byte{1}, kafkatest.PartitionState(2, 0, 0)), nil)
 	if got := b.Dial().TopicMetadata("way"); got != "0:0:0 -1:0:5 0:0:0" {
 		t.Errorf("topic is %s", got)
 	}

@@ -142,7 +142,7 @@ func TestLeaderEpochs(t *testing.T) {
 	} {
 		kafkatest.WantCode(t, tc.name, o.LeaderAndISR(7, "a", tc.id, tc.order), tc.want)
 		if i == 0 {
-			kafkatest.WantCode(t, "tell", o.UpdateMetadata(8, "", id), nil)
+			kafkatest.WantCode(t, "tell", o.UpdateMetadata(8, "a", id, kafkatest.PartitionState(0, 0, 3)), nil)
 		}
 		if got := c.TopicMetadata("a"); got != tc.then {
 			t.Errorf("%s: topic is %s, want %s", tc.name, got, tc.then)
@@ -313,4 +313,25 @@ func produce(c *kafkatest.Client, topic string, partition int32) int16 {
 	c.T.Helper()
 	records := kafkatest.Batch(c.T, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
 	return c.Produce(topic, partition, records).ErrorCode
+}
+
+// A producer that saw only this broker's partitions would hash its keys over too few.
+func TestPartitionsAreHiddenUntilUpdateMetadata(t *testing.T) {
+	b := brokertest.StartControlled(t, broker.Config{}, t.TempDir())
+	o, c, id := b.Dial().AsController(), b.Dial(), [16]byte{1}
+	for _, step := range []struct {
+		own           int32
+		before, after string
+	}{
+		{0, "UNKNOWN_TOPIC_OR_PARTITION", "0:1:0 7:1:0"},
+		{2, "0:1:0 7:1:0", "0:1:0 7:1:0 0:1:0 7:1:0"},
+	} {
+		kafkatest.WantCode(t, "lead", o.LeaderAndISR(7, "a", id, kafkatest.SoleReplica(step.own, 0, 1)), nil)
+		before := c.TopicMetadata("a")
+		own, other := kafkatest.PartitionState(step.own, 0, 1), kafkatest.PartitionState(step.own+1, brokertest.Neighbour, 1)
+		kafkatest.WantCode(t, "tell", o.UpdateMetadata(8, "a", id, own, other), nil)
+		if after := c.TopicMetadata("a"); before != step.before || after != step.after {
+			t.Errorf("metadata is %q and then %q, want %q and %q", before, after, step.before, step.after)
+		}
+	}
 }

@@ -39,7 +39,7 @@ func (h *Handlers) handleDescribeTopicPartitions(
 			break
 		}
 		t := h.Catalog.ByName(name)
-		if t == nil {
+		if !announced(t) {
 			if len(r.Topics) > 0 {
 				resp.Topics = append(resp.Topics, failedDescription(req, name, missingTopicError(name)))
 			}
@@ -113,7 +113,7 @@ func (h *Handlers) describePartitions(
 	out = kmsg.NewDescribeTopicPartitionsResponseTopic()
 	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, t.Internal
 	out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(t.Name))
-	parts := t.Partitions()
+	parts := t.Announced()
 	live := h.Cluster.Snapshot()
 	from := min(first, len(parts))
 	to := min(from+limit, len(parts))

@@ -41,7 +41,9 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	}
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, t := range h.Catalog.All() {
-			resp.Topics = append(resp.Topics, h.describeTopic(req, r, t))
+			if announced(t) {
+				resp.Topics = append(resp.Topics, h.describeTopic(req, r, t))
+			}
 		}
 		return resp
 	}
@@ -104,7 +106,7 @@ func (h *Handlers) metadataTopic(
 ) kmsg.MetadataResponseTopic {
 	failure := func(err error) kmsg.MetadataResponseTopic { return failedTopic(req, r, in, err) }
 	if in.TopicID != [16]byte{} {
-		if t := h.Catalog.ByID(in.TopicID); t != nil {
+		if t := h.Catalog.ByID(in.TopicID); announced(t) {
 			return h.describeTopic(req, r, t)
 		}
 		return failure(kerr.UnknownTopicID)
@@ -114,12 +116,16 @@ func (h *Handlers) metadataTopic(
 		if err := h.AutoCreate(ctx, req, *in.Topic, r.Version < 4 || r.AllowAutoTopicCreation); err != nil {
 			return failure(err)
 		}
-		if t = h.Catalog.ByName(*in.Topic); t == nil {
-			return failure(kerr.UnknownTopicOrPartition) // deleted again meanwhile
-		}
+		t = h.Catalog.ByName(*in.Topic) // nil if it was deleted again meanwhile
+	}
+	if !announced(t) {
+		return failure(kerr.UnknownTopicOrPartition)
 	}
 	return h.describeTopic(req, r, t)
 }
+
+// announced reports whether clients may be told of a topic, which may be nil.
+func announced(t *replica.Topic) bool { return t != nil && len(t.Announced()) > 0 }
 
 // unreachable returns the error code for a partition whose leader has no endpoint on the client's listener.
 func unreachable(version int16) int16 {
@@ -136,7 +142,7 @@ func (h *Handlers) describeTopic(req api.Request, r *kmsg.MetadataRequest, t *re
 	if r.IncludeTopicAuthorizedOperations {
 		out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(t.Name))
 	}
-	parts, live := t.Partitions(), h.Cluster.Snapshot()
+	parts, live := t.Announced(), h.Cluster.Snapshot()
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(parts))
 	for _, p := range parts {
 		one := kmsg.NewMetadataResponseTopicPartition()

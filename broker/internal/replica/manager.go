@@ -96,6 +96,7 @@ func (m *Manager) Observe(o Observer) {
 type change struct {
 	topic      *Topic
 	complete   bool
+	announce   bool                       // clients may be told of all partitions
 	partitions []*Partition               // all of them
 	local      []*Partition               // the new ones that need a log
 	leaders    map[*Partition]*Leadership // for those that exist already
@@ -118,6 +119,9 @@ func (m *Manager) publish(c *change) {
 		p.takeFirstRole()
 	}
 	t.partitions.Store(&c.partitions)
+	if c.complete || c.announce {
+		t.announced.Store(int32(len(c.partitions)))
+	}
 	if added {
 		m.catalog.add(t)
 	}

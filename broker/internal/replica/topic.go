@@ -31,6 +31,8 @@ type Topic struct {
 	config atomic.Pointer[config.Topic]
 	// partitions is replaced as a whole when partitions are added; the index is the partition's number.
 	partitions atomic.Pointer[[]*Partition]
+	// announced is the number of partitions that clients are told of; stored after partitions.
+	announced atomic.Int32
 
 	// grown is the stored topic while its new partitions could not be opened; guarded by the topic's lock.
 	grown *controller.Topic
@@ -68,6 +70,14 @@ func (t *Topic) Config() *config.Topic { return t.config.Load() }
 
 // Partitions returns the partitions by index. The slice must not be modified.
 func (t *Topic) Partitions() []*Partition { return *t.partitions.Load() }
+
+// Announced returns the partitions that clients are told of. LeaderAndIsr names only this broker's replicas, and a
+// producer that took those for the whole topic would send keys to the wrong partitions. So partitions are left out
+// until UpdateMetadata has come, and a topic without any counts as unknown.
+func (t *Topic) Announced() []*Partition {
+	n := t.announced.Load()
+	return t.Partitions()[:n]
+}
 
 // Deleted reports whether the topic has been deleted. It is true before the logs are closed.
 func (t *Topic) Deleted() bool { return t.deleted.Load() }

@@ -122,7 +122,7 @@ func (m *Manager) topicFor(u *Update) (*Topic, error) {
 
 // plan computes the partitions that a topic has after an update.
 func (m *Manager) plan(t *Topic, u *Update) *change {
-	c := &change{topic: t, complete: u.Complete, partitions: slices.Clone(t.Partitions())}
+	c := &change{topic: t, complete: u.Complete, announce: !u.Lead, partitions: slices.Clone(t.Partitions())}
 	c.leaders = make(map[*Partition]*Leadership, len(u.Partitions))
 	for n, state := range u.Partitions {
 		for int(n) >= len(c.partitions) {
@@ -142,6 +142,8 @@ func (m *Manager) plan(t *Topic, u *Update) *change {
 			next := m.newPartition(t, n, l)
 			next.Err = m.checkNotLost(next, state.Existed || p.Err != nil)
 			c.partitions[n], c.local = next, append(c.local, next)
+		case l.Replicated() && l.Epoch < l.AppliedEpoch && u.ID != [16]byte{}:
+			// A controller that does not know yet that it was replaced has read this from a lagging server.
 		default:
 			if p.Err == nil {
 				l.AppliedEpoch = l.Epoch
