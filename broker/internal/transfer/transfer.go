@@ -24,7 +24,7 @@ const (
 var ErrBehind = errors.New("the followers have not caught up; a new leader may lack records written with acks=1")
 
 // Prepare returns when no acknowledged record of the partitions is on their leader alone, which may be this broker or
-// another. Partitions that the broker does not lead, or that have no other replica in sync, are not waited for. After
+// another. Partitions that the broker does not lead, or that no other replica can take over, do not delay it. After
 // an error the leaders can still be moved, with the guarantees that Kafka gives.
 func Prepare(
 	ctx context.Context, client cluster.Client, catalog *replica.Catalog, leader int32,
@@ -75,12 +75,11 @@ func led(catalog *replica.Catalog, id logdir.TopicPartition) *replica.Partition 
 // begin begins the transfers and returns what to wait for. The waits call behind for each partition that they give up.
 func begin(partitions []*replica.Partition, behind func(*replica.Partition)) (waits []syncbarrier.Wait) {
 	for _, p := range partitions {
-		l := p.Leadership()
-		if p.CheckLeader() != nil || !l.Replicated() {
+		if p.CheckLeader() != nil || !p.Leadership().Replicated() {
 			continue
 		}
 		end := p.BeginTransfer(MaxWait + Window)
-		if len(l.ISR) < 2 {
+		if isStranded(p) {
 			continue
 		}
 		waits = append(waits, syncbarrier.Wait{Partition: p, End: end, Done: func(err error) {
@@ -90,4 +89,11 @@ func begin(partitions []*replica.Partition, behind func(*replica.Partition)) (wa
 		}})
 	}
 	return waits
+}
+
+// isStranded reports whether a leader has no successor and its high watermark stands still, so that waiting is of no
+// use. A follower that is only proposed for the ISR is a successor: the controller may have stored the change already.
+func isStranded(p *replica.Partition) bool {
+	// The proposal is read first, because it ends when the ISR grows.
+	return p.Proposal() == nil && len(p.Leadership().ISR) < 2 && p.CheckMinISR() != nil
 }

@@ -103,9 +103,25 @@ func TestLocalLeader(t *testing.T) {
 }
 
 func TestLeaderWithoutFollowersInSyncDoesNotWait(t *testing.T) {
-	b := startAhead(t)
+	b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", "2")
+	b.Write("acknowledged")
 	b.Elect(0, 2, 0)
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	brokertest.Must(t, transfer.PrepareLocal(ended, []*replica.Partition{b.Partition()}))
+}
+
+// The controller ends a reassignment as soon as it has stored the larger ISR, which may be before the leader hears that.
+func TestLeaderWaitsForAFollowerThatIsJoining(t *testing.T) {
+	for _, minISR := range []string{"1", "2"} {
+		b := brokertest.StartReplicated(t, broker.Config{}, "min.insync.replicas", minISR)
+		b.Elect(0, 2, 0)
+		b.Claim(0, 1)
+		b.Write("acknowledged")
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := transfer.PrepareLocal(ended, []*replica.Partition{b.Partition()}); !errors.Is(err, transfer.ErrBehind) {
+			t.Errorf("min.insync.replicas=%s: got %v, want ErrBehind", minISR, err)
+		}
+	}
 }
