@@ -10,7 +10,8 @@
 // second notification makes the controller start it again.
 //
 // One rule makes a crash safe at any point: the evidence of a loss stays on the disk until the stored ISR no longer has
-// this broker. So the last member of an ISR stays suspended until an unclean election, or until its files are restored.
+// this broker. So the last member of an ISR stays suspended until an unclean election, or until an operator restores its
+// files or lowers its checkpoints.
 //
 // Locks, outermost first:
 //   - the topic locks of replica.Manager, one at a time

@@ -3,6 +3,8 @@ package repair_test
 import (
 	"log/slog"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -69,7 +71,7 @@ func TestLossOfTheOnlyInSyncReplica(t *testing.T) {
 					c.Start(id, broker.Config{Logger: slog.New(slog.NewTextHandler(&lines, nil))})
 				}
 				awaitOffline(c, only)
-				if !strings.Contains(lines.String(), "unclean election") {
+				if !strings.Contains(lines.String(), "gregor cluster elect --unclean t -p 0") {
 					t.Fatalf("the log does not name the way out:\n%s", lines.String())
 				}
 				electUncleanly(c)
@@ -112,6 +114,37 @@ func TestRestoredDirectoryLeadsAgain(t *testing.T) {
 	brokertest.Must(t, os.Rename(elsewhere, c.dir(2)))
 	c.Start(2, broker.Config{})
 	c.wantRepaired("first", "second", "third")
+}
+
+// These are the steps of docs/data-directories.md.
+func TestOperatorKeepsWhatTheOnlyInSyncReplicaHas(t *testing.T) {
+	for _, name := range []string{"short", "damaged"} {
+		t.Run(name, func(t *testing.T) {
+			c := startCluster(t, 2, 1)
+			c.Brokers[1].Kill()
+			c.WaitForISR(topic, 0, 2)
+			c.produce("third")
+			c.Brokers[2].Kill()
+			c.checkpoint(2, "replication", "3")
+			c.checkpoint(2, "recovery-point", map[string]string{"short": "0", "damaged": "3"}[name])
+			brokertest.Must(t, os.Truncate(c.segment(2), int64(len(c.read(2))-1)))
+			c.Start(2, broker.Config{})
+			awaitOffline(c, 2)
+
+			c.Brokers[2].Stop()
+			brokertest.Must(t, os.RemoveAll(filepath.Join(c.Dirs[2], ".kafka_cleanshutdown")))
+			for _, file := range []string{"recovery-point-offset-checkpoint", "replication-offset-checkpoint"} {
+				path := filepath.Join(c.Dirs[2], file)
+				text, err := os.ReadFile(path)
+				brokertest.Must(t, err)
+				text = regexp.MustCompile(`(?m)^t 0 .*`).ReplaceAll(text, []byte("t 0 0"))
+				brokertest.Must(t, os.WriteFile(path, text, 0o644))
+			}
+			c.Start(2, broker.Config{})
+			c.Start(1, broker.Config{})
+			c.wantRepaired("first", "second")
+		})
+	}
 }
 
 func TestTopicWithASuspendedReplicaCanBeDeleted(t *testing.T) {
