@@ -104,3 +104,17 @@ func TestTornEpochs(t *testing.T) {
 		}
 	}
 }
+
+// Kafka leaves an empty checkpoint on a follower without records, which is no reason for a warning.
+func TestEmptyEpochCheckpoint(t *testing.T) {
+	var lines logLines
+	o := options(newFS(t))
+	o.Logger = lines.logger()
+	l := mustOpen(t, o)
+	must(t, l.replaceFile(epochFile, nil))
+	must(t, l.Close())
+	must(t, mustOpen(t, reopened(o, l, true)).Close())
+	if lines.has("not usable") {
+		t.Error("an empty checkpoint is reported as not usable")
+	}
+}

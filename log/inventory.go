@@ -125,6 +125,9 @@ func (l *Log) readEpochs(inv *inventory) (epochList, error) {
 	}
 	path := filepath.Join(l.Dir(), epochFile)
 	b, err := vfs.ReadFile(l.fs, path, maxEpochFile)
+	if err == nil && len(b) == 0 {
+		return nil, nil // Kafka leaves it so on a follower that has no records
+	}
 	if err == nil {
 		var list epochList
 		if list, err = decodeEpochs(b); err == nil {
