@@ -20,14 +20,17 @@ func TestChecksFindUnsyncedRecords(t *testing.T) {
 				t.Skip("starts Kafka six times; set GREGOR_COMPAT_LONG=1")
 			}
 			c := startCluster(t, clusterConfig{software: software, store: startZooKeeper(t, 4*time.Second), disks: true,
-				settings: []string{"log.flush.interval.messages=9223372036854775807"}})
+				settings: []string{"log.flush.interval.messages=9223372036854775807",
+					"replica.high.watermark.checkpoint.interval.ms=500"}})
 			defer c.close()
 			if !c.hasDisks() {
 				t.Skip("a power cut needs disks of the test's own")
 			}
 			l := startLoad(c)
+			time.Sleep(time.Second) // for a checkpoint of the high watermarks, which the logs will then fall short of
 			l.awaitProgress("")
 			l.powerCut(nil)
+			c.note("power cut")
 			l.close()
 			for _, n := range c.nodes {
 				n.start(software)
@@ -44,7 +47,7 @@ func TestChecksFindUnsyncedRecords(t *testing.T) {
 			for p := range f.starts {
 				lost, acknowledged = lost+len(missing(l.acknowledged[p], p, f.logs[p])), acknowledged+len(l.acknowledged[p])
 			}
-			t.Logf("%d of %d acknowledged records of %s are lost", lost, acknowledged, plainTopic)
+			c.note("%d of %d acknowledged records of %s are lost", lost, acknowledged, plainTopic)
 			if lost == 0 || len(l.violations[ruleSynced]) == 0 {
 				t.Errorf("the checks found %d lost records and %d unsynced partitions", lost, len(l.violations[ruleSynced]))
 			}
