@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -75,7 +76,7 @@ func (l *load) transact(client *kgo.Client) bool {
 	switch {
 	case err != nil:
 		l.count(failedTransactions, 1)
-		l.cluster.t.Logf("%s transaction %d: %v", time.Now().Format("15:04:05.000"), number, err)
+		l.failed(transactionalID, err)
 		return false
 	case commit:
 		conclude(committed)
@@ -164,7 +165,9 @@ func (l *load) startGroup(group string) {
 			kgo.WithContext(l.aborting))
 		defer m.client.Close()
 		for sleep(ctx, 200*time.Millisecond) {
-			for r := range m.client.PollFetches(ctx).RecordsAll() {
+			fetches := m.client.PollFetches(ctx)
+			fetches.EachError(func(_ string, _ int32, err error) { l.failed(group, err) })
+			for r := range fetches.RecordsAll() {
 				if newest := m.newest[r.Partition]; newest == nil || r.Offset > newest.Offset {
 					m.newest[r.Partition] = r
 				}
@@ -186,6 +189,7 @@ func (m *member) commit(r *kgo.Record) {
 	}
 	if err != nil {
 		m.count(failedCommits, 1)
+		m.failed(m.group, fmt.Errorf("committing: %w", err))
 		return
 	}
 	m.confirmed[r.Partition] = r.Offset + 1
@@ -196,7 +200,8 @@ func (m *member) commit(r *kgo.Record) {
 // readBack checks the committed offsets, and reports whether the coordinator responded.
 func (m *member) readBack(ctx context.Context) bool {
 	offsets, err := m.cluster.admin.FetchOffsets(ctx, m.group)
-	if err != nil || offsets.Error() != nil {
+	if err = errors.Join(err, offsets.Error()); err != nil {
+		m.failed(m.group, fmt.Errorf("fetching the offsets: %w", err))
 		return false
 	}
 	for number, want := range m.confirmed {

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -61,6 +62,7 @@ type history struct {
 	logStarts     map[partition]bounds
 	leaders       map[leadership]int32
 	progress      map[string]time.Time // when each client began the latest thing that succeeded
+	lastErrors    map[string]string    // by client
 	counts        map[string]int
 	violations    map[rule][]string
 }
@@ -78,7 +80,7 @@ func newHistory() *history {
 		acknowledged: map[partition][]record{}, acksOne: map[partition][]record{},
 		read: map[partition][]record{}, readCommitted: map[partition][]record{},
 		logStarts: map[partition]bounds{}, leaders: map[leadership]int32{}, progress: map[string]time.Time{},
-		counts: map[string]int{}, violations: map[rule][]string{},
+		lastErrors: map[string]string{}, counts: map[string]int{}, violations: map[rule][]string{},
 	}
 }
 
@@ -93,6 +95,11 @@ func (h *history) count(what string, n int) { h.update(func() { h.counts[what] +
 
 func (h *history) succeeded(client string, began time.Time) {
 	h.update(func() { h.progress[client] = began })
+}
+
+// failed keeps an error that breaks no rule, to explain a client that is stuck.
+func (h *history) failed(client string, err error) {
+	h.update(func() { h.lastErrors[client] = time.Now().Format("15:04:05.000 ") + err.Error() })
 }
 
 func (h *history) sawLeader(p partition, epoch, leader int32) {
@@ -117,7 +124,7 @@ func (h *history) progressSince(since time.Time, prefix string) error {
 	h.update(func() {
 		for client, began := range h.progress {
 			if strings.HasPrefix(client, prefix) && began.Before(since) {
-				stuck = append(stuck, client)
+				stuck = append(stuck, fmt.Sprintf("%s (last error: %s)", client, cmp.Or(h.lastErrors[client], "none")))
 			}
 		}
 	})

@@ -60,7 +60,7 @@ func (l *load) requireNoFailures() {
 	l.cluster.t.Helper()
 	for _, what := range []string{failedTransactions, failedCommits} {
 		if n := l.counts[what]; n > 0 {
-			l.cluster.t.Errorf("%s: %d", what, n)
+			l.cluster.t.Errorf("%s: %d; the last errors: %q", what, n, l.lastErrors)
 		}
 	}
 }
