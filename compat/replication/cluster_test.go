@@ -93,7 +93,8 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 	c.client = c.newClient()
 	t.Cleanup(c.client.Close)
 	c.admin = kadm.NewClient(c.client)
-	c.admin.SetTimeoutMillis(int32(requestTimeout.Milliseconds()))
+	// A busy Kafka controller never finishes if its requests are given up and sent again.
+	c.admin.SetTimeoutMillis(int32(patience.Milliseconds()))
 	c.awaitHealthy()
 	return c
 }
@@ -171,7 +172,7 @@ func (c *cluster) await(what string, try func(context.Context) error) time.Durat
 	c.t.Helper()
 	began := time.Now()
 	for {
-		ctx, cancel := context.WithTimeout(c.t.Context(), 5*requestTimeout)
+		ctx, cancel := context.WithTimeout(c.t.Context(), patience/2)
 		err := try(ctx)
 		cancel()
 		if err == nil {
