@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/volume"
@@ -90,7 +91,10 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 	for _, n := range c.nodes {
 		n.start(config.software)
 	}
-	c.client = c.newClient()
+	// OffsetFetch v10 names topics by id, which the client would then look up at any broker. Kafka 2.8 cannot do that.
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 9)
+	c.client = c.newClient(kgo.MaxVersions(versions))
 	t.Cleanup(c.client.Close)
 	c.admin = kadm.NewClient(c.client)
 	// A busy Kafka controller never finishes if its requests are given up and sent again.
