@@ -3,9 +3,11 @@ package isrchange
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
@@ -35,11 +37,7 @@ type storedState struct {
 
 func (s *Sender) visitTree(ctx context.Context, visits []visit) error {
 	for chunk := range slices.Chunk(visits, partitionsPerWrite) {
-		states := make([]storedState, len(chunk))
-		err := controller.InParallel(len(chunk), func(i int) (err error) {
-			states[i], err = s.read(ctx, chunk[i].change)
-			return err
-		})
+		states, err := s.read(ctx, chunk)
 		if err == nil {
 			err = s.write(ctx, chunk, states)
 		}
@@ -57,29 +55,55 @@ func (c change) path() string {
 	return meta.PartitionStatePath(c.partition.Topic.Name, c.partition.Index)
 }
 
-// read returns the stored state of a partition, unless its topic is gone or has been created again.
-func (s *Sender) read(ctx context.Context, c change) (stored storedState, err error) {
-	data, version, err := s.config.Tree.Get(ctx, c.path())
-	if err == nil {
-		stored.PartitionState, err = meta.DecodePartitionState(data)
+// read returns the stored states of the partitions. Those of a topic that is gone or has been created again are not
+// found.
+func (s *Sender) read(ctx context.Context, visits []visit) ([]storedState, error) {
+	states := make([]storedState, len(visits))
+	err := controller.InParallel(len(visits), func(i int) (err error) {
+		states[i], err = s.readState(ctx, visits[i].change)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		stored.version = version
-		stored.found, err = s.topicExists(ctx, c)
+	// A topic's node lists all its partitions, so it is read only once. That comes last, to prove whose states they are.
+	byTopic := map[*replica.Topic][]*storedState{}
+	for i, v := range visits {
+		byTopic[v.partition.Topic] = append(byTopic[v.partition.Topic], &states[i])
 	}
-	if errors.Is(err, meta.ErrNoNode) {
-		err = nil
-	}
-	return stored, err
+	topics := slices.Collect(maps.Keys(byTopic))
+	return states, controller.InParallel(len(topics), func(i int) error {
+		exists, err := s.topicExists(ctx, topics[i])
+		for _, stored := range byTopic[topics[i]] {
+			stored.found = stored.found && exists
+		}
+		return err
+	})
 }
 
-func (s *Sender) topicExists(ctx context.Context, c change) (bool, error) {
-	data, _, err := s.config.Tree.Get(ctx, meta.TopicPath(c.partition.Topic.Name))
+func (s *Sender) readState(ctx context.Context, c change) (storedState, error) {
+	data, version, err := s.config.Tree.Get(ctx, c.path())
 	if err != nil {
-		return false, err
+		return storedState{}, unlessMissing(err)
+	}
+	state, err := meta.DecodePartitionState(data)
+	return storedState{PartitionState: state, version: version, found: err == nil}, err
+}
+
+func (s *Sender) topicExists(ctx context.Context, t *replica.Topic) (bool, error) {
+	data, _, err := s.config.Tree.Get(ctx, meta.TopicPath(t.Name))
+	if err != nil {
+		return false, unlessMissing(err)
 	}
 	node, err := meta.DecodeTopic(data)
-	return err == nil && c.partition.Topic.CheckID(node.ID) == nil, err
+	return err == nil && t.CheckID(node.ID) == nil, err
+}
+
+func unlessMissing(err error) error {
+	if errors.Is(err, meta.ErrNoNode) {
+		return nil
+	}
+	return err
 }
 
 // write carries out the actions in one transaction, and updates states.
