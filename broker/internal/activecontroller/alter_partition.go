@@ -87,12 +87,12 @@ func (c *Controller) alterPartitions(
 func (t *term) decideISRs(
 	r *kmsg.AlterPartitionRequest, stored []controller.Topic,
 ) (decisions []decision, errs map[*kmsg.AlterPartitionRequestTopicPartition]error) {
-	brokers := t.statuses()
+	brokers, topics := t.statuses(), indexTopics(stored)
 	errs = make(map[*kmsg.AlterPartitionRequestTopicPartition]error)
 	changed := make(map[*controller.Partition]bool)
 	for i := range r.Topics {
 		in := &r.Topics[i]
-		topic := topicIn(stored, in)
+		topic := topics.find(in)
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
 			next, err := t.nextISR(r, topic, p, brokers)
@@ -171,15 +171,27 @@ func (c *Controller) namesIn(r *kmsg.AlterPartitionRequest) (names []string) {
 	return names
 }
 
-// topicIn finds a request's topic among those that were read, nil when it is not there.
-func topicIn(known []controller.Topic, in *kmsg.AlterPartitionRequestTopic) *controller.Topic {
-	i := slices.IndexFunc(known, func(t controller.Topic) bool {
-		return t.Name == in.Topic || in.Topic == "" && t.ID == in.TopicID
-	})
-	if i < 0 {
-		return nil
+// topicIndex finds the topics of a request among those that were read.
+type topicIndex struct {
+	byName map[string]*controller.Topic
+	byID   map[[16]byte]*controller.Topic
+}
+
+func indexTopics(known []controller.Topic) topicIndex {
+	index := topicIndex{map[string]*controller.Topic{}, map[[16]byte]*controller.Topic{}}
+	for i := range known {
+		t := &known[i]
+		index.byName[t.Name], index.byID[t.ID] = t, t
 	}
-	return &known[i]
+	return index
+}
+
+// find returns nil for a topic that is not there.
+func (x topicIndex) find(in *kmsg.AlterPartitionRequestTopic) *controller.Topic {
+	if in.Topic != "" {
+		return x.byName[in.Topic]
+	}
+	return x.byID[in.TopicID]
 }
 
 // nextISR returns the new ISR of a partition, or nil if it does not change.
@@ -254,11 +266,12 @@ func alterPartitionResults(
 	r *kmsg.AlterPartitionRequest, known []controller.Topic,
 	errs map[*kmsg.AlterPartitionRequestTopicPartition]error,
 ) (out []kmsg.AlterPartitionResponseTopic) {
+	topics := indexTopics(known)
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		topic := kmsg.NewAlterPartitionResponseTopic()
 		topic.Topic, topic.TopidID = in.Topic, in.TopicID
-		t := topicIn(known, in)
+		t := topics.find(in)
 		for j := range in.Partitions {
 			asked := &in.Partitions[j]
 			p := kmsg.NewAlterPartitionResponseTopicPartition()
