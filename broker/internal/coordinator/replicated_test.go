@@ -2,6 +2,7 @@ package coordinator_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,7 +62,8 @@ func (l *leader) replicate(topic string, n int32) {
 	p := l.Topic(topic).Partition(n)
 	end := p.Log.EndOffset()
 	for _, id := range p.Leadership().ISR[1:] {
-		brokertest.Must(l.t, p.NoteFetch(isr.Fetch{Replica: id, BrokerEpoch: -1, LeaderEpoch: p.LeaderEpoch(), Offset: end}))
+		claim := isr.Fetch{Replica: id, BrokerEpoch: -1, LeaderEpoch: p.LeaderEpoch(), Offset: end}
+		brokertest.Must(l.t, p.NoteFetch(claim, time.Now()))
 	}
 	kafkatest.WaitFor(l.t, func() bool { return p.Log.HighWatermark() >= end })
 }

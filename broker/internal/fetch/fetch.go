@@ -26,6 +26,7 @@ type fetch struct {
 	user     string
 	client   conversion.Client
 	done     <-chan struct{} // closed when the client hangs up or the broker stops
+	arrived  time.Time
 	deadline time.Time
 	minBytes int
 	maxBytes int
@@ -40,12 +41,12 @@ type fetch struct {
 	bytesKept int // converted and held in memory
 }
 
-// read reads every partition again, in order, within the limits.
+// read reads every partition that is not current, in order, within the limits.
 func (f *fetch) read() {
 	f.bytesRead, f.bytesOver, f.bytesKept, f.urgent = 0, 0, 0, false
 	for i := range f.parts {
 		p := &f.parts[i]
-		if p.partition != nil {
+		if p.partition != nil && !p.current {
 			f.readPart(i)
 		}
 		f.bytesRead += p.size()

@@ -106,7 +106,7 @@ func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
 		err := p.partition.NoteFetch(isr.Fetch{
 			Replica: f.sender.replicaID, BrokerEpoch: f.sender.brokerEpoch, LeaderEpoch: p.leadership.Epoch,
 			Offset: p.FetchOffset, LogStart: p.LogStartOffset,
-		})
+		}, f.arrived)
 		if err != nil {
 			return err
 		}
@@ -143,6 +143,13 @@ func (f *fetch) noteReplicated(p *partitionFetch) {
 	if f.handler.repeats.count(to, p.FetchOffset, now) == suspiciousRepeats {
 		p.partition.Log.Verify(p.FetchOffset, p.size()) //nolint:errcheck // the log reports damage for repair itself
 	}
+}
+
+// idleForFollower reports whether the last read found that the follower has the whole log and that all of it is
+// committed. The high watermark then cannot move without an append.
+func (p *partitionFetch) idleForFollower() bool {
+	return p.forFollower() && p.errorCode == 0 && !p.diverging && p.size() == 0 &&
+		p.FetchOffset == p.readable && p.highWatermark == p.readable
 }
 
 // changedForFollower reports whether the i-th partition may have a log start or a high watermark that ends the wait.

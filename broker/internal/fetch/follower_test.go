@@ -189,6 +189,36 @@ func TestClaimOncePerRequest(t *testing.T) {
 	}
 }
 
+func TestIdleFollowerStaysCaughtUp(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("a")
+	b.Commit(1)
+	r := b.FollowerFetch(12, 1, 1)
+	r.SessionEpoch = 0
+	session := b.Call(12, r).Response().(*kmsg.FetchResponse).SessionID
+	before := follower(b, 1).CaughtUp
+	kafkatest.WaitFor(t, func() bool {
+		r = incremental(r, session)
+		b.Call(12, r).Response()
+		return follower(b, 1).CaughtUp.After(before)
+	})
+}
+
+func TestWaitEndsWithTheLatestHighWatermark(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{})
+	b.Write("a")
+	call := b.Call(12, waiting(b.FollowerFetch(12, 1, 1))).WantWaiting("at the log end")
+	b.Commit(1)
+	wantRecords(t, fetched(call.Expire()), "", 1)
+
+	call = b.Call(12, waiting(b.FollowerFetch(12, 1, 1))).WantWaiting("with everything committed")
+	wantRecords(t, fetched(call.Expire()), "", 1)
+
+	call = b.Call(12, waiting(b.FollowerFetch(12, 1, 1))).WantWaiting("with everything committed")
+	b.Write("b")
+	wantRecords(t, fetched(call), "b", 1)
+}
+
 func TestWaitingFollowerHearsOfElections(t *testing.T) {
 	b := brokertest.StartReplicated(t, broker.Config{})
 	for epoch, leader := range []int32{0, 2} {

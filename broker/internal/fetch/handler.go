@@ -131,6 +131,7 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		metered:  !fromBroker,
 		user:     req.Principal.Name,
 		client:   conversion.ClientOf(req),
+		arrived:  now,
 		deadline: now.Add(time.Duration(max(r.MaxWaitMillis, 0)) * time.Millisecond),
 		maxBytes: int(min(r.MaxBytes, h.maxBytes)),
 		limit:    log.ToHighWatermark,

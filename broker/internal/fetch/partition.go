@@ -22,6 +22,8 @@ type partitionFetch struct {
 	errorCode  int16
 	// hinted is set when the error comes with the current leader (KIP-951).
 	hinted bool
+	// current is set when the result of the last read still holds, so that the next can skip the partition.
+	current bool
 	// redirected is set when the consumer is to read from the replica preferred instead (KIP-392).
 	redirected    bool
 	preferred     int32

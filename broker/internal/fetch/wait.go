@@ -58,10 +58,10 @@ func (f *fetch) changed() bool {
 			continue
 		}
 		// The watches come first, so that a change other than of offsets is either seen here or wakes them.
-		if p.watch.fires(p.partition.Log, p.readable+1, p.limit) || p.forFollower() && f.changedForFollower(i) ||
-			p.partition.Leadership() != p.leadership {
-			changed = true
-		}
+		news := p.watch.fires(p.partition.Log, p.readable+1, p.limit) || p.forFollower() && f.changedForFollower(i) ||
+			p.partition.Leadership() != p.leadership
+		p.current = !news && p.idleForFollower()
+		changed = changed || news
 	}
 	return changed
 }

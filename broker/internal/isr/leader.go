@@ -173,6 +173,13 @@ func (l *Leader) Fetched(claim Fetch, end int64, now time.Time) error {
 	return nil
 }
 
+// Idle reports whether the claim repeats that of a member of the ISR which has the whole log, up to end. It is a sign of
+// life for Fetched, but no reason to call Limit or Propose.
+func (l *Leader) Idle(claim Fetch, end int64) bool {
+	f := l.find(claim.Replica)
+	return f != nil && f.InSync && f.End == end && claim.Offset == end
+}
+
 // Limit returns the offset that the high watermark must not pass. It may be below the high watermark, which then stays.
 // The leader's own log bounds the high watermark too, by what it has synced.
 func (l *Leader) Limit(c Conditions) int64 {

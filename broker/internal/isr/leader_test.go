@@ -47,6 +47,26 @@ func (s *script) want(when string, members ...int32) {
 	}
 }
 
+func TestOnlyARepeatedClaimOfTheWholeLogIsIdle(t *testing.T) {
+	s := newScript(t, 1, 0, 1)
+	want := func(when string, idle bool, id int32, offset int64) {
+		t.Helper()
+		if got := s.Idle(isr.Fetch{Replica: id, LeaderEpoch: 4, Offset: offset}, s.End); got != idle {
+			t.Errorf("%s: idle is %v", when, got)
+		}
+	}
+	want("first claim", false, 1, 10)
+	s.fetch(1, 10)
+	s.fetch(2, 10)
+	want("repeated claim", true, 1, 10)
+	want("lower claim", false, 1, 9)
+	want("outside the ISR", false, 2, 10)
+	want("no replica", false, 3, 10)
+	s.End++
+	want("behind", false, 1, 10)
+	want("caught up again", false, 1, 11)
+}
+
 func TestFollowerThatTrailsSteadilyStaysInSync(t *testing.T) {
 	s := newScript(t, 2, 0, 1, 2)
 	s.End = 50

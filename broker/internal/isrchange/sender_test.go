@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -111,7 +112,8 @@ func (l *leader) append() log.Appended {
 }
 
 func (l *leader) fetch(follower int32, offset int64) {
-	brokertest.Must(l.t, l.NoteFetch(isr.Fetch{Replica: follower, BrokerEpoch: 50, LeaderEpoch: 4, Offset: offset}))
+	claim := isr.Fetch{Replica: follower, BrokerEpoch: 50, LeaderEpoch: 4, Offset: offset}
+	brokertest.Must(l.t, l.NoteFetch(claim, time.Now()))
 }
 
 // expect waits for a request and checks the ISR that it asks for, given as broker@epoch.

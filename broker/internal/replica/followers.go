@@ -50,8 +50,9 @@ func (p *Partition) Committed(a log.Appended) (bool, error) {
 }
 
 // NoteFetch takes a follower's fetch as its claim to have all records below the fetch offset. The caller has checked,
-// under f.LeaderEpoch, that the follower's log does not diverge.
-func (p *Partition) NoteFetch(f isr.Fetch) error {
+// under f.LeaderEpoch, that the follower's log does not diverge. One request names many partitions, so the caller
+// reads the clock.
+func (p *Partition) NoteFetch(f isr.Fetch, now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.CheckLeader(); err != nil {
@@ -63,11 +64,14 @@ func (p *Partition) NoteFetch(f isr.Fetch) error {
 	if f.LeaderEpoch == NoEpoch {
 		f.LeaderEpoch = p.LeaderEpoch()
 	}
-	c := p.conditions()
-	if err := p.followers.Fetched(f, c.End, c.Now); err != nil {
+	end := p.Log.EndOffset()
+	idle := p.followers.Idle(f, end)
+	if err := p.followers.Fetched(f, end, now); err != nil {
 		return p.claimError(f, err)
 	}
-	p.evaluate(c)
+	if !idle {
+		p.evaluate(p.conditions())
+	}
 	return nil
 }
 
