@@ -20,7 +20,7 @@ import (
 
 const (
 	checkInterval = 250 * time.Millisecond
-	// suspectInterval replaces checkInterval while producers may be waiting for a broker that does not respond.
+	// suspectInterval applies to the partitions in which producers may be waiting for a broker that does not respond.
 	suspectInterval        = 25 * time.Millisecond
 	minBackoff, maxBackoff = 10 * time.Millisecond, 500 * time.Millisecond
 )
@@ -132,29 +132,49 @@ func (s *Sender) topicRemoved(t *replica.Topic, _ bool) {
 
 // checkFollowers has no timer while this broker leads no replicated partition.
 func (s *Sender) checkFollowers(ctx context.Context) {
-	var led []*replica.Partition
-	var next <-chan time.Time
+	var withSuspects []*replica.Partition
+	var nextAll, nextSuspects <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.checkNow:
-		case <-next:
+			withSuspects, nextAll = s.checkAll(withSuspects)
+		case <-nextAll:
+			withSuspects, nextAll = s.checkAll(withSuspects)
+		case <-nextSuspects:
+			checkUncommitted(withSuspects)
 		}
-		s.mu.Lock()
-		led = slices.AppendSeq(led[:0], maps.Keys(s.led))
-		s.mu.Unlock()
-		interval := checkInterval
-		for _, p := range led {
+		if nextSuspects = nil; len(withSuspects) > 0 {
+			nextSuspects = time.After(suspectInterval)
+		}
+	}
+}
+
+// checkAll checks every partition that this broker leads. It returns those with a suspected broker in their ISR, in the
+// memory of spare, and the timer for the next check.
+func (s *Sender) checkAll(spare []*replica.Partition) (withSuspects []*replica.Partition, next <-chan time.Time) {
+	clear(spare)
+	s.mu.Lock()
+	led := slices.AppendSeq(spare[:0], maps.Keys(s.led))
+	s.mu.Unlock()
+	for _, p := range led {
+		p.CheckFollowers()
+	}
+	if len(led) > 0 {
+		next = time.After(checkInterval)
+	}
+	return slices.DeleteFunc(led, func(p *replica.Partition) bool {
+		return !slices.ContainsFunc(p.Leadership().ISR, s.suspected)
+	}), next
+}
+
+// checkUncommitted checks the partitions in which a producer may be waiting.
+func checkUncommitted(partitions []*replica.Partition) {
+	for _, p := range partitions {
+		if p.Log != nil && p.Log.HighWatermark() < p.Log.EndOffset() {
 			p.CheckFollowers()
-			if slices.ContainsFunc(p.Leadership().ISR, s.suspected) {
-				interval = suspectInterval
-			}
 		}
-		if next = nil; len(led) > 0 {
-			next = time.After(interval)
-		}
-		clear(led)
 	}
 }
 
