@@ -153,6 +153,7 @@ type member struct {
 	newest    map[int32]*kgo.Record // the highest record consumed, by partition
 	confirmed map[int32]int64
 	late      map[[2]int64]bool // partition and offset of commits that timed out, and may overtake a later one
+	oldSince  time.Time         // since when the coordinator has returned offsets below the confirmed ones
 }
 
 func (l *load) startGroup(group string) {
@@ -197,7 +198,9 @@ func (m *member) commit(r *kgo.Record) {
 	m.succeeded(m.group, began)
 }
 
-// readBack checks the committed offsets, and reports whether the coordinator responded.
+// readBack checks the committed offsets, and reports whether it has reached a verdict. As in Kafka, a coordinator that
+// has not heard yet that it was replaced returns old offsets. A commit that is lost stays lost, because the member
+// commits nothing meanwhile.
 func (m *member) readBack(ctx context.Context) bool {
 	offsets, err := m.cluster.admin.FetchOffsets(ctx, m.group)
 	if err = errors.Join(err, offsets.Error()); err != nil {
@@ -206,8 +209,16 @@ func (m *member) readBack(ctx context.Context) bool {
 	}
 	for number, want := range m.confirmed {
 		if got, _ := offsets.Lookup(plainTopic, number); got.At < want && !m.late[[2]int64{int64(number), got.At}] {
+			if m.oldSince.IsZero() {
+				m.oldSince = time.Now()
+				m.count("reads of old offsets from a replaced coordinator", 1)
+			}
+			if time.Since(m.oldSince) < patience/2 {
+				return false
+			}
 			m.violate(ruleCommit, "%s committed %d for partition %d and was then told %d", m.group, want, number, got.At)
 		}
 	}
+	m.oldSince = time.Time{}
 	return true
 }
