@@ -309,7 +309,7 @@ func (c *cluster) awaitPreferredLeaders() {
 		}
 		return c.each(ctx, func(name partition, p kmsg.MetadataResponseTopicPartition) error {
 			if p.Leader != p.Replicas[0] {
-				return fmt.Errorf("%v has leader %d and replicas %v", name, p.Leader, p.Replicas)
+				return fmt.Errorf("%v has leader %d, epoch %d, replicas %v, ISR %v", name, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR)
 			}
 			return nil
 		})
