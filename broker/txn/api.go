@@ -18,6 +18,9 @@ type Config struct {
 	Patience time.Duration
 	// MarkerRetry is how long after a failure a marker is tried again.
 	MarkerRetry time.Duration
+	// PreferVersion0 writes records in the format that Kafka 2.8 reads, unless a transaction needs the newer one. That
+	// Kafka stops loading a partition at the first newer record, and then serves it as if the rest were not there.
+	PreferVersion0 bool
 }
 
 // Instant is the time of an event on both clocks.

@@ -11,7 +11,7 @@ func FuzzRecords(f *testing.F) {
 		m := meta{producer: Producer{5, 3}, lastEpoch: -1, previousID: 4, nextID: 9, timeout: 1000, state: s, started: 7, updated: 8, client: 2,
 			partitions: []Partition{{"a", 0}, {"a", 3}, {"b", 1}}}
 		for _, m.nextEpoch = range []int16{-1, 4} {
-			f.Add(keyOf("t"), valueOf(&m))
+			f.Add(keyOf("t"), valueOf(&m, valueVersion))
 		}
 	}
 	f.Add([]byte{}, []byte{0, 9})
@@ -25,10 +25,10 @@ func FuzzRecords(f *testing.F) {
 			return
 		}
 		again := New("t", &Config{})
-		if err := again.Replay(valueOf(&x.meta)); err != nil {
+		if err := again.Replay(valueOf(&x.meta, valueVersion)); err != nil {
 			t.Fatal(err)
 		}
-		if a, b := valueOf(&x.meta), valueOf(&again.meta); !bytes.Equal(a, b) {
+		if a, b := valueOf(&x.meta, valueVersion), valueOf(&again.meta, valueVersion); !bytes.Equal(a, b) {
 			t.Fatalf("%x becomes %x", a, b)
 		}
 		x.Loaded(Instant{})

@@ -62,6 +62,6 @@ func (t *Txn) complete(s *step) {
 	m.producer, m.previousID, m.nextID, m.nextEpoch, m.partitions = t.meta.after(), t.meta.clientID(), -1, -1, nil
 	t.retryAt = never
 	t.seq++
-	s.Writes = append(s.Writes, Write{Seq: t.seq, Records: []Record{{keyOf(t.id), valueOf(&m)}}})
+	s.Writes = append(s.Writes, Write{Seq: t.seq, Records: []Record{t.record(&m)}})
 	t.enter(s, m)
 }

@@ -141,7 +141,7 @@ func newWorld(seed uint64) *world {
 	}
 	if w.r.IntN(3) == 0 { // the epochs come to their end
 		m := meta{producer: Producer{0, int16(maxEpoch - w.r.IntN(6))}, lastEpoch: -1, previousID: 0, nextID: -1, nextEpoch: -1, timeout: 1000, state: Empty, started: -1, updated: w.now.Wall}
-		w.log = append(w.log, Record{keyOf("t"), valueOf(&m)})
+		w.log = append(w.log, Record{keyOf("t"), valueOf(&m, valueVersion)})
 		w.x.meta = m
 	}
 	w.spawn()

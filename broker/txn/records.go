@@ -38,9 +38,18 @@ func keyOf(id string) []byte {
 	return k.AppendTo(make([]byte, 0, 4+len(id)))
 }
 
-func valueOf(m *meta) []byte {
+// record returns what stores m. Only KIP-890 and KIP-939 need the fields of value version 1.
+func (t *Txn) record(m *meta) Record {
+	version := int16(valueVersion)
+	if t.conf.PreferVersion0 && m.client < 2 && m.nextID < 0 {
+		version = 0
+	}
+	return Record{keyOf(t.id), valueOf(m, version)}
+}
+
+func valueOf(m *meta, version int16) []byte {
 	v := kmsg.NewTxnMetadataValue()
-	v.Version, v.ProducerID, v.ProducerEpoch, v.TimeoutMillis = valueVersion, m.producer.ID, m.producer.Epoch, m.timeout
+	v.Version, v.ProducerID, v.ProducerEpoch, v.TimeoutMillis = version, m.producer.ID, m.producer.Epoch, m.timeout
 	v.State, v.LastUpdateTimestamp, v.StartTimestamp = kmsg.TransactionState(m.state), m.updated, m.started
 	v.PreviousProducerID, v.NextProducerID, v.NextProducerEpoch, v.ClientTransactionVersion = m.previousID, m.nextID, m.nextEpoch, m.client
 	if m.state != Empty {

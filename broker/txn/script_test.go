@@ -202,7 +202,7 @@ func (p *player) playMore(verb string, a args, plain []string) {
 		m := meta{producer: a.producer(p.t, "as"), lastEpoch: -1, previousID: -1, nextID: -1, nextEpoch: -1, timeout: 60_000, started: p.now.Wall, updated: p.now.Wall}
 		m.partitions, m.client = union(nil, partitionsOf(p.t, plain)), int16(a.number(p.t, "tv", 0))
 		m.state = State(slices.IndexFunc(States(), func(s State) bool { return s.String() == a["state"] }))
-		p.log = append(p.log, Record{keyOf("t"), valueOf(&m)})
+		p.log = append(p.log, Record{keyOf("t"), valueOf(&m, valueVersion)})
 	default:
 		p.t.Fatalf("unknown word %q", verb)
 	}

@@ -152,7 +152,7 @@ func (t *Txn) unpark(s *step) {
 func (t *Txn) store(s *step, to meta, stored func(*step, *kerr.Error)) {
 	t.seq++
 	t.next = &transition{seq: t.seq, to: to, stored: stored}
-	s.Writes = append(s.Writes, Write{Seq: t.seq, Records: []Record{{keyOf(t.id), valueOf(&to)}}})
+	s.Writes = append(s.Writes, Write{Seq: t.seq, Records: []Record{t.record(&to)}})
 }
 
 // Stored says that a write is durable, or with an error that it is not. Writes are reported in their order.

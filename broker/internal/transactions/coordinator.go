@@ -64,6 +64,8 @@ func txnConfig(s *config.Server) txn.Config {
 		ExpireAfter: s.TransactionIDExpiration,
 		ExpireEvery: s.TransactionIDCheck,
 		Patience:    s.TransactionPatience,
+
+		PreferVersion0: s.ZooKeeper.Connect != "", // the next coordinator may be an old Kafka
 	}
 }
 
