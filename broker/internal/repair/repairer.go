@@ -96,7 +96,7 @@ type kind int8
 
 const (
 	missing      kind = iota // there is no log
-	foreign                  // the directory is that of another topic, and the operator has to move it
+	foreign                  // the directory is that of an earlier topic of the same name
 	short                    // the log is valid, but ends too early
 	unreadable               // the log is damaged and did not open
 	damagedInUse             // the log is damaged, but the rest of it can be served
@@ -110,7 +110,7 @@ func (r *Repairer) release(l *loss) error {
 	case !found:
 	case l.kind == short:
 		dir.AcceptLoss()
-	case l.kind == unreadable, l.kind == damagedInUse:
+	case l.kind != missing:
 		path, err := r.config.Dirs.SetAside(l.id)
 		if err != nil {
 			return err

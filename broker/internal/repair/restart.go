@@ -45,7 +45,7 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 	}
 	var rebuilt []*loss
 	for _, one := range replicas {
-		if one.loss != nil && one.loss.kind != foreign && r.settle(one) {
+		if one.loss != nil && r.settle(one) {
 			rebuilt = append(rebuilt, one.loss)
 		}
 	}

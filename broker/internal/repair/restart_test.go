@@ -27,6 +27,10 @@ func losses() map[string]func(c cluster, id int32) {
 			c.checkpoint(id, "recovery-point", "2")
 			brokertest.Must(c.T, os.Truncate(c.segment(id), 100))
 		},
+		"earlier topic": func(c cluster, id int32) { // as in a backup from before the topic was created again
+			otherID := []byte("version: 0\ntopic_id: AQAAAAAAAAAAAAAAAAAAAQ")
+			brokertest.Must(c.T, os.WriteFile(c.dir(id)+"/partition.metadata", otherID, 0o600))
+		},
 		"short": func(c cluster, id int32) {
 			c.checkpoint(id, "recovery-point", "0")
 			c.checkpoint(id, "replication", "2")
@@ -50,7 +54,7 @@ func TestLossWhileAllBrokersAreDown(t *testing.T) {
 			c.Start(1, broker.Config{})
 			c.Start(2, broker.Config{})
 			c.wantRepaired("first", "second")
-			if got := c.setAside(0); (got == 1) != (name == "damaged") {
+			if got := c.setAside(0); (got == 1) != (name == "damaged" || name == "earlier topic") {
 				t.Errorf("%d directories are set aside", got)
 			}
 		})
