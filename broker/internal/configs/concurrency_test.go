@@ -21,6 +21,7 @@ import (
 // Each change reaches its write while all other writes are stalled, so none holds a lock that another needs.
 func TestStalledChangesDoNotBlockOthers(t *testing.T) {
 	b, session := startMember(t, brokertest.NewZooKeeper(t))
+	upgradeTransactions(b)
 	changes := map[string]func(*kafkatest.Client){
 		"/config/brokers/0": alter(kafkatest.BrokerResource, "0", kafkatest.Set("log.roll.ms", "60000")),
 		features.Path:       (*kafkatest.Client).DowngradeTransactions,

@@ -38,6 +38,11 @@ func alter(
 	return func(c *kafkatest.Client) { c.MustAlter(kind, name, op) }
 }
 
+// upgradeTransactions gives DowngradeTransactions something to write.
+func upgradeTransactions(b *brokertest.Broker) {
+	b.StoreConfig(features.Path, map[string]string{kafkatest.TransactionVersion: "2", "epoch": "1"})
+}
+
 func TestUpdateOfAnotherBrokerIsKept(t *testing.T) {
 	type keys = map[string]string
 	setScram := func(c *kafkatest.Client) { c.SetScram("u") }
@@ -77,6 +82,7 @@ func TestUpdateOfAnotherBrokerIsKept(t *testing.T) {
 			t.Run(tc.name+" "+when+" the request", func(t *testing.T) {
 				b, session := startMember(t, brokertest.NewZooKeeper(t))
 				b.Dial().CreateTopic("a", 1)
+				upgradeTransactions(b)
 				if rival := func() { b.StoreConfig(tc.path, tc.theirs) }; when == "before" {
 					rival()
 				} else {
