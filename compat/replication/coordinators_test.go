@@ -27,10 +27,16 @@ const (
 func (l *load) startTransactions() {
 	l.succeeded(transactionalID, time.Time{})
 	l.writers.run(func(ctx context.Context) {
+		// The client chooses no version for a request that is built by hand, so those go through one of their own.
+		offsets := l.cluster.newClient(oldProtocol())
+		defer offsets.Close()
 		for producer := 0; ctx.Err() == nil; producer++ {
-			client := l.cluster.newClient(kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(patience),
-				kgo.ProducerLinger(0), kgo.MaxVersions(transactionVersions(producer%2 == 0)))
-			for i := 0; i < 7 && sleep(ctx, 100*time.Millisecond) && l.transact(client); i++ {
+			opts := []kgo.Opt{kgo.TransactionalID(transactionalID), kgo.TransactionTimeout(patience), kgo.ProducerLinger(0)}
+			if producer%2 == 1 {
+				opts = append(opts, oldProtocol())
+			}
+			client := l.cluster.newClient(opts...)
+			for i := 0; i < 7 && sleep(ctx, 100*time.Millisecond) && l.transact(client, offsets); i++ {
 			}
 			client.Close()
 		}
@@ -45,20 +51,16 @@ func (l *load) startTransactions() {
 	})
 }
 
-// transactionVersions keeps TxnOffsetCommit at a version that names its topics. Below version 5, the client does not
-// use transaction.version 2 (KIP-890) even if it is offered.
-func transactionVersions(newProtocol bool) *kversion.Versions {
+// oldProtocol keeps a client from using transaction.version 2 (KIP-890), even if that is offered.
+func oldProtocol() kgo.Opt {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.TxnOffsetCommit.Int16(), 3)
-	if newProtocol {
-		versions.SetMaxKeyVersion(kmsg.TxnOffsetCommit.Int16(), 5)
-	}
-	return versions
+	return kgo.MaxVersions(versions)
 }
 
 // transact runs one transaction and reports whether its producer can be used again. It cannot after a timeout either:
 // before KIP-890, a request that arrives late becomes part of the next transaction unless a new epoch fences it.
-func (l *load) transact(client *kgo.Client) bool {
+func (l *load) transact(client, offsets *kgo.Client) bool {
 	ctx, cancel := context.WithTimeout(l.aborting, patience)
 	defer cancel()
 	var number int
@@ -66,7 +68,7 @@ func (l *load) transact(client *kgo.Client) bool {
 	conclude := func(o outcome) { l.update(func() { l.transactions[number] = o }) }
 	began, commit := time.Now(), number%5 != 4
 
-	err := writeTransaction(ctx, client, number)
+	err := writeTransaction(ctx, client, offsets, number)
 	if err == nil {
 		if commit {
 			conclude(inDoubt)
@@ -88,7 +90,7 @@ func (l *load) transact(client *kgo.Client) bool {
 	return time.Since(began) < requestTimeout
 }
 
-func writeTransaction(ctx context.Context, client *kgo.Client, number int) error {
+func writeTransaction(ctx context.Context, client, offsets *kgo.Client, number int) error {
 	if err := client.BeginTransaction(); err != nil {
 		return err
 	}
@@ -109,7 +111,7 @@ func writeTransaction(ctx context.Context, client *kgo.Client, number int) error
 		}
 	}
 	for {
-		err := commitInTransaction(ctx, client, int64(number))
+		err := commitInTransaction(ctx, client, offsets, int64(number))
 		if retry := kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions); !retry {
 			return err
 		}
@@ -117,7 +119,7 @@ func writeTransaction(ctx context.Context, client *kgo.Client, number int) error
 	}
 }
 
-func commitInTransaction(ctx context.Context, client *kgo.Client, offset int64) error {
+func commitInTransaction(ctx context.Context, client, offsets *kgo.Client, offset int64) error {
 	id, epoch, err := client.ProducerID(ctx)
 	if err != nil {
 		return err
@@ -137,7 +139,7 @@ func commitInTransaction(ctx context.Context, client *kgo.Client, offset int64) 
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = transactionalID, id, epoch, transactionGroup
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{
 		{Topic: transactionTopic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{p}}}
-	resp, err := req.RequestWith(ctx, client)
+	resp, err := req.RequestWith(ctx, offsets)
 	if err != nil {
 		return err
 	}
