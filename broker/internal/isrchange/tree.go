@@ -140,7 +140,7 @@ func (s *Sender) adopt(c change, stored *storedState) {
 	case stored.LeaderEpoch > c.LeaderEpoch:
 		defer replicas.Locks().Lock(p.Topic.Name)()
 		if l := p.Leadership(); l.IsLeader && l.Epoch < stored.LeaderEpoch {
-			replicas.StopLeading(p)
+			replicas.Deactivate(p)
 		}
 	}
 }

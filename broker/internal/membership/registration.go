@@ -159,7 +159,7 @@ func (m *Member) resign() {
 	defer m.replicas.Locks().LockAll()()
 	for _, t := range m.replicas.Catalog().All() {
 		for _, p := range t.Partitions() {
-			m.replicas.StopLeading(p)
+			m.replicas.Deactivate(p)
 		}
 	}
 }

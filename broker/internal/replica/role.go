@@ -20,8 +20,8 @@ func (m *Manager) SetLeadership(p *Partition, l *Leadership) {
 	m.roleChanged(p, before, l)
 }
 
-// StopLeading stops the local replica of a partition, whether it leads or follows.
-func (m *Manager) StopLeading(p *Partition) {
+// Deactivate stops the local replica of a partition, whether it leads or follows.
+func (m *Manager) Deactivate(p *Partition) {
 	l := *p.Leadership()
 	l.IsLeader, l.follow = false, false
 	m.SetLeadership(p, &l)

@@ -35,7 +35,7 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 			if s.Epoch == EpochDeleting {
 				p.Topic.deleted.Store(true)
 			}
-			m.StopLeading(p)
+			m.Deactivate(p)
 		}
 		if s.Delete && m.hasOwnDirectory(s.TopicPartition) {
 			logs = append(logs, s.TopicPartition)

@@ -34,7 +34,7 @@ func (m *Manager) replaceReplica(tp logdir.TopicPartition, err error) {
 		return
 	}
 	p := t.Partition(tp.Partition)
-	m.StopLeading(p)
+	m.Deactivate(p)
 	l := *p.Leadership()
 	l.AppliedEpoch = NoEpoch // the controller may repeat its last decision
 	next := m.newPartition(t, p.Index, &l)
