@@ -38,6 +38,7 @@ type options struct {
 	pattern *regexp.Regexp
 	rounds  int
 	quick   bool
+	noFill  bool
 	dir     string
 	cache   string
 	repo    string
@@ -59,6 +60,7 @@ func parse(args []string) (*options, error) {
 	fs.IntVar(&o.rounds, "rounds", 0, "rounds of each workload (default 3; 1 with -quick, and on a cluster)")
 	fs.DurationVar(&o.duration, "duration", 0, "how long the workload "+work.FullLoad+" lasts; without this flag it is left out")
 	fs.BoolVar(&o.quick, "quick", false, "one round of half the length: a look, not a measurement")
+	fs.BoolVar(&o.noFill, "no-fill", false, "do not fill the page cache first; for machines that take unused memory back")
 	fs.StringVar(&o.dir, "dir", "", "folder on a disk for the brokers' data (default: in the cache folder)")
 	fs.StringVar(&o.cache, "cache", "", "folder for Kafka's jars and the built broker (default: gregor-bench in the user's cache folder)")
 	fs.StringVar(&o.repo, "repo", "../..", "the repository whose gregor is built")

@@ -40,7 +40,7 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	fmt.Println(about)
-	if !o.quick {
+	if !o.quick && !o.noFill {
 		fmt.Fprintln(os.Stderr, "filling the page cache, so that all memory is backed")
 		remove, err := target.BackMemory(o.dir)
 		if err != nil {
