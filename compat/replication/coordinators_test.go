@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,6 +22,15 @@ const (
 	failedTransactions = "transactions that failed"
 	failedCommits      = "offset commits that failed"
 )
+
+// countFailure counts apart what failed only because a stopped broker refused a connection. franz-go does not retry
+// that for every kind of request, and leaves it to the application.
+func (l *load) countFailure(what string, err error) {
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		what += " at a stopped broker"
+	}
+	l.count(what, 1)
+}
 
 // startTransactions runs numbered transactions with one record for each partition, and aborts every fifth. New
 // producers keep coming, because a producer chooses its protocol by what the brokers offer at the time.
@@ -77,7 +87,7 @@ func (l *load) transact(client, offsets *kgo.Client) bool {
 	}
 	switch {
 	case err != nil:
-		l.count(failedTransactions, 1)
+		l.countFailure(failedTransactions, err)
 		l.failed(transactionalID, err)
 		return false
 	case commit:
@@ -191,7 +201,7 @@ func (m *member) commit(r *kgo.Record) {
 		m.late[[2]int64{int64(r.Partition), r.Offset + 1}] = true
 	}
 	if err != nil {
-		m.count(failedCommits, 1)
+		m.countFailure(failedCommits, err)
 		m.failed(m.group, fmt.Errorf("committing: %w", err))
 		return
 	}
