@@ -27,8 +27,9 @@ type Config struct {
 	Endpoints []Endpoint
 	// Rack is broker.rack, "" for none.
 	Rack string
-	// Partitions and Replication are for topics that ask for the default (num.partitions, default.replication.factor); 0 means 1. Unless the
-	// tree is Shared, a default of more replicas than there are brokers means as many as there are.
+	// Partitions and Replication are for topics that ask for the default (num.partitions, default.replication.factor);
+	// 0 means 1. Unless the tree is Shared, a default of more replicas than there are brokers means as many as there
+	// are.
 	Partitions  int32
 	Replication int16
 	// MaxReplication is how many replicas a new partition may have, 0 for as many as there are brokers.

@@ -2,8 +2,8 @@ package quota
 
 import "time"
 
-// bucket holds tokens that come at a rate, up to what the windows hold; each change of a partition takes one (KIP-599). It may go below zero:
-// who took the last ones waits until they are back.
+// bucket holds tokens that come at a rate, up to what the windows hold; each change of a partition takes one (KIP-599).
+// It may go below zero: who took the last ones waits until they are back.
 type bucket struct {
 	tokens float64
 	last   time.Time // zero: full

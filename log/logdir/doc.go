@@ -3,8 +3,8 @@
 //
 // Files. `.lock`; `meta.properties` (versions 0 and 1); `.kafka_cleanshutdown`; the checkpoints `recovery-point-offset-checkpoint`,
 // `replication-offset-checkpoint`, `log-start-offset-checkpoint` and `cleaner-offset-checkpoint`; a directory `<topic>-<partition>` for each log with
-// `partition.metadata` in it; `<topic>-<partition>.<32 hex>-delete` for what is being deleted. Everything else is left alone,
-// also what SetAside has renamed with the suffix `-stray`.
+// `partition.metadata` in it; `<topic>-<partition>.<32 hex>-delete` for what is being deleted. Everything else is left
+// alone, also what SetAside has renamed with the suffix `-stray`.
 //
 // Promise. A partition is durable when Create returns, and its deletion when Delete returns. A log that does not open keeps its
 // partition, offline with the error; the others are served. The marker of a clean stop is written last and only when all logs
