@@ -3,57 +3,92 @@ package api
 import (
 	"math"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Principal is the identity of a client, such as User:alice.
-type Principal struct {
-	Type, Name string
-}
-
-// Anonymous returns the principal of a client that has not authenticated.
-func Anonymous() Principal { return Principal{Type: "User", Name: "ANONYMOUS"} }
-
-// String returns the principal as Kafka's ACLs spell it.
-func (p Principal) String() string { return p.Type + ":" + p.Name }
-
-// Resource is what an operation acts on.
-type Resource struct {
-	Type kmsg.ACLResourceType
-	Name string
-}
-
-// Cluster returns the resource that stands for the cluster as a whole.
-func Cluster() Resource { return Resource{kmsg.ACLResourceTypeCluster, "kafka-cluster"} }
-
-// Topic returns the resource of a topic.
-func Topic(name string) Resource { return Resource{kmsg.ACLResourceTypeTopic, name} }
-
-// Group returns the resource of a consumer group.
-func Group(id string) Resource { return Resource{kmsg.ACLResourceTypeGroup, id} }
-
-// Authorizer decides what the sender of a request may do. It must be safe for concurrent use.
+// Authorizer decides what the sender of a request may do. It must be safe for concurrent use, and must not allocate
+// when it allows. It may read everything of the request except Body, which is nil in a request that has been waiting.
 type Authorizer interface {
+	// Authorize decides on an operation that the client has asked for. A denial belongs in the audit log.
 	Authorize(req Request, op kmsg.ACLOperation, on Resource) bool
+	// Permits gives the same answer, but a denial is no event: the handler only filters a list, fills a bit field or
+	// tries the first of two rights.
+	Permits(req Request, op kmsg.ACLOperation, on Resource) bool
+	// PermitsSome reports whether op is allowed on at least one resource of a type (KIP-679). A denial is no event.
+	PermitsSome(req Request, op kmsg.ACLOperation, t kmsg.ACLResourceType) bool
+}
+
+// Check returns nil if the sender may perform op on a resource, and otherwise a [*Denial]. Without an authorizer,
+// everyone may do everything. Handlers check before they look whether the resource exists.
+func (r Request) Check(op kmsg.ACLOperation, on Resource) error {
+	if r.authorizer == nil {
+		return nil
+	}
+	return r.check(op, on)
+}
+
+// check is separate from Check so that the case without an authorizer is inlined.
+func (r Request) check(op kmsg.ACLOperation, on Resource) error {
+	if r.authorizer.Authorize(r, op, on) {
+		return nil
+	}
+	return &Denial{r.Principal, op, on}
+}
+
+// May is like Check but leaves no trace in the audit log. It is for hiding entries from a list, and for a right that
+// makes another one unnecessary.
+func (r Request) May(op kmsg.ACLOperation, on Resource) bool {
+	return r.authorizer == nil || r.authorizer.Permits(r, op, on)
+}
+
+// MayWriteSomeTopic reports whether the sender may write to at least one topic, whether or not that topic exists.
+func (r Request) MayWriteSomeTopic() bool {
+	return r.authorizer == nil || r.authorizer.PermitsSome(r, Write, kmsg.ACLResourceTypeTopic)
 }
 
 // OperationsNotRequested is the value of an authorized operations field that the client did not ask for.
 const OperationsNotRequested = math.MinInt32
 
-// operationsOn returns the operations that apply to a type of resource, one bit for each.
-func operationsOn(t kmsg.ACLResourceType) int32 {
-	const (
-		common         = 1<<kmsg.ACLOperationDescribe | 1<<kmsg.ACLOperationDescribeConfigs | 1<<kmsg.ACLOperationAlterConfigs
-		createAndAlter = 1<<kmsg.ACLOperationCreate | 1<<kmsg.ACLOperationAlter
-		readAndDelete  = 1<<kmsg.ACLOperationRead | 1<<kmsg.ACLOperationDelete
-	)
-	switch t {
-	case kmsg.ACLResourceTypeCluster:
-		return common | createAndAlter | 1<<kmsg.ACLOperationClusterAction | 1<<kmsg.ACLOperationIdempotentWrite
-	case kmsg.ACLResourceTypeTopic:
-		return common | createAndAlter | readAndDelete | 1<<kmsg.ACLOperationWrite
-	case kmsg.ACLResourceTypeGroup:
-		return common | readAndDelete
+// AuthorizedOperations returns what the sender may do with a resource, as the bit field of KIP-430.
+func (r Request) AuthorizedOperations(on Resource) int32 {
+	bits := operationsOn(on.Type)
+	for op := kmsg.ACLOperation(0); bits>>op != 0; op++ {
+		if bits&(1<<op) != 0 && !r.May(op, on) {
+			bits &^= 1 << op
+		}
 	}
-	return 0
+	return bits
+}
+
+// Denial is the error of a failed check. It wraps Kafka's error for the type of the resource, so package kafkaerr
+// finds its code and message.
+type Denial struct {
+	Principal Principal
+	Operation kmsg.ACLOperation
+	Resource  Resource
+}
+
+// Error names the missing right. It tells neither which rules exist nor whether the resource does.
+func (d *Denial) Error() string {
+	text := d.Principal.String() + " needs " + OperationName(d.Operation) + " on " + d.Resource.String()
+	if d.Principal == Anonymous() {
+		text += "; this client has not authenticated"
+	}
+	return text
+}
+
+// Unwrap returns Kafka's error for the type of the resource.
+func (d *Denial) Unwrap() error {
+	switch d.Resource.Type {
+	case kmsg.ACLResourceTypeTopic:
+		return kerr.TopicAuthorizationFailed
+	case kmsg.ACLResourceTypeGroup:
+		return kerr.GroupAuthorizationFailed
+	case kmsg.ACLResourceTypeTransactionalId:
+		return kerr.TransactionalIDAuthorizationFailed
+	case kmsg.ACLResourceTypeDelegationToken, kmsg.ACLResourceTypeUser:
+		return kerr.DelegationTokenAuthorizationFailed
+	}
+	return kerr.ClusterAuthorizationFailed
 }

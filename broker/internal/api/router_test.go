@@ -15,8 +15,16 @@ import (
 // readOnly allows reading the topic "public" and nothing else.
 type readOnly struct{}
 
-func (readOnly) Authorize(_ Request, op kmsg.ACLOperation, on Resource) bool {
-	return op == kmsg.ACLOperationRead && on == Topic("public")
+func (readOnly) Permits(_ Request, op kmsg.ACLOperation, on Resource) bool {
+	return op == Read && on == Topic("public")
+}
+
+func (a readOnly) Authorize(req Request, op kmsg.ACLOperation, on Resource) bool {
+	return a.Permits(req, op, on)
+}
+
+func (readOnly) PermitsSome(_ Request, op kmsg.ACLOperation, t kmsg.ACLResourceType) bool {
+	return op == Read && t == kmsg.ACLResourceTypeTopic
 }
 
 func routerTo(authorizer Authorizer, got *Request) *Router {

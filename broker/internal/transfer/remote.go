@@ -68,7 +68,7 @@ func Serve(catalog *replica.Catalog, routes []api.Route) []api.Route {
 		}
 		routes[i].Handle = func(ctx context.Context, req api.Request) wire.Reply {
 			r := req.Body.(*kmsg.OffsetForLeaderEpochRequest)
-			if isPrepare(r) && req.Authorized(kmsg.ACLOperationClusterAction, api.Cluster()) {
+			if isPrepare(r) && req.Check(api.ClusterAction, api.Cluster()) == nil {
 				return handlePrepare(ctx, catalog, req, r)
 			}
 			return route.Handle(ctx, req)
