@@ -12,6 +12,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/audit"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/listeners"
@@ -55,6 +56,7 @@ type Broker struct {
 	listeners   *listeners.Set
 	quotas      *quota.Manager
 	router      *api.Router
+	audit       *audit.Log
 	cluster     *cluster.Cache
 	replicas    *replica.Manager
 	maintenance *maintenance.Manager
@@ -71,6 +73,11 @@ type Broker struct {
 	stops       []func()              // of the parts that run between the server and the logs, in the order of their start
 	handOver    func(context.Context) // the controlled shutdown; nil outside a cluster
 
+	lifecycle
+}
+
+// lifecycle lets a broker start once and stop once.
+type lifecycle struct {
 	started atomic.Bool
 	stop    sync.Once
 	done    chan struct{}
@@ -90,8 +97,8 @@ func New(c Config) (*Broker, error) {
 		now:     c.Now,
 		quotas:  newQuotas(conf),
 		cluster: new(cluster.Cache),
-		done:    make(chan struct{}),
 	}
+	b.done = make(chan struct{})
 	if b.fs == nil {
 		b.fs = vfs.OS()
 	}
@@ -99,6 +106,7 @@ func New(c Config) (*Broker, error) {
 		b.now = time.Now
 	}
 	b.logger = b.levels.Logger(logOfBroker)
+	b.audit = audit.New(b.levels.Logger(logOfAudit), b.now)
 	b.listeners = listeners.New(conf, func() *config.Server { return b.settings.Current() }, b.cluster, b.logger)
 	b.settings = settings.New(conf, b.listeners, b.logger)
 	b.router = api.NewRouter(b.quotas, nil)

@@ -12,11 +12,12 @@ const (
 	logOfWire       = "gregor.wire"       // connections and frames
 	logOfStore      = "gregor.log"        // log directories, logs, recovery
 	logOfController = "gregor.controller" // the metadata tree
+	logOfAudit      = "gregor.audit"      // logins, denials, and changes of users and ACLs
 )
 
 func newLevels(given *slog.Logger) *loglevel.Levels {
 	if given == nil {
 		given = slog.New(slog.DiscardHandler)
 	}
-	return loglevel.New(given.Handler(), logOfBroker, logOfWire, logOfStore, logOfController)
+	return loglevel.New(given.Handler(), logOfBroker, logOfWire, logOfStore, logOfController, logOfAudit)
 }

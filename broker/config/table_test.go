@@ -83,8 +83,8 @@ the closest known name.
 
 ## Loggers
 
-The loggers are root, gregor.broker, gregor.controller, gregor.log, gregor.wire. Their levels are TRACE, DEBUG, INFO,
-WARN, ERROR and FATAL. A level that is set at run time lasts until the broker stops.
+The loggers are root, gregor.audit, gregor.broker, gregor.controller, gregor.log, gregor.wire.
+Their levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL. A level that is set at run time lasts until the broker stops.
 
 ## Keys with a prefix
 

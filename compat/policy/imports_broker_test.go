@@ -134,6 +134,7 @@ func internalImports() map[string]internalRow {
 		"api":      {"", "broker/quota wire"},
 		"kafkaerr": {"", "broker/controller broker/meta log log/batch log/logdir log/producer"},
 		"loglimit": {"", ""},
+		"audit":    {"", ""},
 		"throttle": {"", ""},
 
 		// Tests.

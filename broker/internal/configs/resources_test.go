@@ -203,7 +203,7 @@ func TestLoggers(t *testing.T) {
 	null := kafkatest.Set("root", "")
 	null.Value = nil
 	got, want := c.Configs(logger, "0"),
-		"gregor.broker=INFO 6\ngregor.controller=INFO 6\ngregor.log=INFO 6\ngregor.wire=INFO "+
+		"gregor.audit=INFO 6\ngregor.broker=INFO 6\ngregor.controller=INFO 6\ngregor.log=INFO 6\ngregor.wire=INFO "+
 			"6\nroot=INFO 6"
 	if got != want {
 		t.Errorf("got %s", got)
