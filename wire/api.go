@@ -46,6 +46,8 @@ type ConnInfo struct {
 	// Software is what the client said of itself in ApiVersions v3+, "" before.
 	SoftwareName    string
 	SoftwareVersion string
+	// Session is the state of the connection's login. It is nil on a listener without Protection.
+	Session Session
 }
 
 // Reply is what became of a request. The zero Reply is an error of the handler and closes the connection.

@@ -22,7 +22,7 @@ const (
 	noThrottle     = "one move between log directories runs at a time"
 	perTopic       = "set the topic's own key instead"
 	noPlugins      = "Java plugins cannot be loaded"
-	noListenerKey  = "a listener has only max.connections and max.connection.creation.rate of its own"
+	noListenerKey  = "a listener has only its connection limits and its TLS and SASL settings of its own"
 	noControlPlane = "as the controller, gregor uses the inter-broker listener"
 	noEligible     = "eligible leader replicas (KIP-966) are not supported; leaders are elected from the ISR"
 	noLagCount     = "lag is measured in time; set replica.lag.time.max.ms instead"

@@ -99,6 +99,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 			b.note(name, "is given more than once; the last value counts", false)
 		}
 	}
+	b.server.origins = b.origin
 	b.resolveReferences()
 	b.controllers = listItems(strings.ToUpper(b.static.Values["controller.listener.names"]))
 	b.readStatic()
@@ -117,6 +118,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.cleaner()
 	b.connections()
 	b.listenerLimits()
+	b.listenerSecurity()
 	b.zookeeper()
 	b.replication()
 	sort.SliceStable(b.notes, func(i, j int) bool { return b.notes[i].Key < b.notes[j].Key })
@@ -169,6 +171,9 @@ func (b *builder) readStatic() {
 			continue
 		}
 		if !ok {
+			k = securityKeyOf(name)
+		}
+		if k == nil {
 			b.unused(name)
 			delete(b.static.Values, name)
 			continue

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -28,6 +29,8 @@ func CheckValue(name, value string) error {
 	k := brokerCatalog().byName[name]
 	if _, key, ok := isListenerLimit(name); ok {
 		k = brokerCatalog().byName[key]
+	} else if k == nil {
+		k = securityKeyOf(name)
 	}
 	if k == nil {
 		return nil
@@ -70,7 +73,7 @@ func IsSecret(name string) bool {
 
 // WithoutEffect says why a broker key has no effect, "" if it has one.
 func WithoutEffect(name string) string {
-	if k := brokerCatalog().byName[name]; k != nil {
+	if k := cmp.Or(brokerCatalog().byName[name], securityKeyOf(name)); k != nil {
 		return k.idle
 	}
 	if _, _, ok := isListenerLimit(name); ok || isProviderKey(name) {

@@ -91,7 +91,7 @@ func (s *Server) describeUnknown(names []string) []Entry {
 		e := found[name]
 		if k := brokerCatalog().byName[ofListener(name)]; k != nil && k.typ != Password {
 			e.Type, e.Documentation = k.typ, "No effect: "+noListenerKey+"."
-			if _, _, ok := isListenerLimit(name); ok {
+			if _, _, ok := isListenerLimit(name); ok || securityKeyOf(name) != nil {
 				e.Documentation = k.doc + " For one listener."
 			}
 			e.Synonyms = append(e.Synonyms, s.synonyms(k.name)...)

@@ -15,6 +15,7 @@ func (b *builder) listeners() {
 		b.fail("listener.security.protocol.map", err.Error())
 		return
 	}
+	s.protocols = protocols
 	controllers := b.controllers
 	s.Listeners, err = listenerSet(s.list("listeners"), protocols, controllers)
 	switch {

@@ -40,7 +40,7 @@ func parseListener(text string) (Listener, error) {
 }
 
 // listenerSet checks a list of listeners. Names that are in skip are left out.
-func listenerSet(items []string, protocols map[string]string, skip []string) ([]Listener, error) {
+func listenerSet(items []string, protocols map[string]SecurityProtocol, skip []string) ([]Listener, error) {
 	var set []Listener
 	for _, item := range items {
 		l, err := parseListener(item)
@@ -53,7 +53,7 @@ func listenerSet(items []string, protocols map[string]string, skip []string) ([]
 		switch p, known := protocols[l.Name]; {
 		case !known:
 			return nil, fmt.Errorf("listener %s has no security protocol; add %s:PLAINTEXT to listener.security.protocol.map", l.Name, l.Name)
-		case p != "PLAINTEXT":
+		case p != ProtocolPlaintext:
 			return nil, fmt.Errorf("listener %s is %s, which is not built yet; only PLAINTEXT is", l.Name, p)
 		}
 		if hasListener(set, l.Name) {
@@ -65,18 +65,15 @@ func listenerSet(items []string, protocols map[string]string, skip []string) ([]
 }
 
 // protocolMap reads NAME:PROTOCOL pairs.
-func protocolMap(text string) (map[string]string, error) {
-	protocols := map[string]string{}
+func protocolMap(text string) (map[string]SecurityProtocol, error) {
+	protocols := map[string]SecurityProtocol{}
 	for _, pair := range listItems(text) {
 		name, protocol, ok := strings.Cut(pair, ":")
 		name, protocol = strings.ToUpper(strings.TrimSpace(name)), strings.ToUpper(strings.TrimSpace(protocol))
 		if !ok || name == "" {
 			return nil, fmt.Errorf("%q is not of the form NAME:PROTOCOL", pair)
 		}
-		switch protocol {
-		case "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL":
-			protocols[name] = protocol
-		default:
+		if protocols[name], ok = ParseSecurityProtocol(protocol); !ok {
 			return nil, fmt.Errorf("%q is not a security protocol; allowed: PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL", protocol)
 		}
 	}

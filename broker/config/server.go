@@ -118,6 +118,10 @@ type Server struct {
 	layers []Layer
 	// static has all static settings, unknown keys too.
 	static Layer
+	// origins says where each static setting was given.
+	origins map[string]string
+	// protocols is listener.security.protocol.map.
+	protocols map[string]SecurityProtocol
 }
 
 // Static returns the static settings as one layer, with references to config providers resolved. A Server that is built

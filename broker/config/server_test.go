@@ -93,7 +93,7 @@ func TestEveryWrongKeyIsReported(t *testing.T) {
 func TestNotes(t *testing.T) {
 	_, report, err := NewServer(Layer{Origin: "f", Repeated: []string{"num.partitions"}, Values: map[string]string{
 		"num.partitions": "2", "log.retention.hour": "1", "zookeeper.sync.time.ms": "2001", "retention.ms": "5", "offsets.topic.replication.factor": "2", "transaction.state.log.min.isr": "1",
-		"group.initial.rebalance.delay.ms": "3000", "listener.name.internal.ssl.keystore.location": "k", "frobnicate": "1",
+		"group.initial.rebalance.delay.ms": "3000", "listener.name.internal.num.network.threads": "k", "frobnicate": "1",
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +103,7 @@ func TestNotes(t *testing.T) {
 		lines = append(lines, n.String())
 	}
 	want := `frobnicate: is not a key of Kafka or gregor and is ignored
-listener.name.internal.ssl.keystore.location: has no effect: ` + noListenerKey + `
+listener.name.internal.num.network.threads: has no effect: ` + noListenerKey + `
 log.retention.hour: is not a key of Kafka or gregor and is ignored; did you mean log.retention.hours?
 num.partitions: is given more than once; the last value counts
 retention.ms: is a topic's key and is ignored here; the broker's default for it is log.retention.ms

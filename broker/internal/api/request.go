@@ -10,6 +10,8 @@ import (
 type Request struct {
 	*wire.Request
 	Principal Principal
+	// Authenticated reports whether the sender proved its identity, by SASL or with a certificate.
+	Authenticated bool
 
 	authorizer Authorizer
 }

@@ -77,6 +77,7 @@ func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
 		return wire.Reply{Close: "no handler for this key"}
 	}
 	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}
+	req.identify()
 	var began time.Time
 	if r.quotas.Any(quota.Request) && (route.Exempt == nil || !route.Exempt(req)) {
 		began = time.Now()
