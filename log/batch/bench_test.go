@@ -7,8 +7,8 @@ import (
 )
 
 // benchBatch is a batch of about 64 KiB before compression, with text that compresses like text does.
-func benchBatch(b *testing.B, codec Codec, size int) ([]byte, int) {
-	rnd := rand.New(rand.NewPCG(1, 2))
+func benchBatch(b *testing.B, codec Codec, size int, seed uint64) ([]byte, int) {
+	rnd := rand.New(rand.NewPCG(seed, 2))
 	words := make([][]byte, 500)
 	for i := range words {
 		words[i] = fmt.Appendf(nil, "%x ", rnd.Uint64()>>(rnd.UintN(50)))
@@ -33,16 +33,18 @@ func BenchmarkCheck(b *testing.B) {
 	for _, codec := range codecs {
 		for _, size := range []int{1024, 100} {
 			b.Run(fmt.Sprintf("codec%d/%dB", codec, size), func(b *testing.B) {
-				in, inflated := benchBatch(b, codec, size)
+				// The CPU learns the branches of a single batch, which makes a decompressor look faster than it is.
+				var batches [16][]byte
+				var inflated int
+				for i := range batches {
+					batches[i], inflated = benchBatch(b, codec, size, uint64(i))
+				}
 				var c Checker
 				r := anyTime()
-				if _, err := c.Check(in, r); err != nil {
-					b.Fatal(err)
-				}
 				b.SetBytes(int64(inflated))
 				b.ReportAllocs()
-				for b.Loop() {
-					if _, err := c.Check(in, r); err != nil {
+				for i := 0; b.Loop(); i++ {
+					if _, err := c.Check(batches[i%len(batches)], r); err != nil {
 						b.Fatal(err)
 					}
 				}
@@ -54,7 +56,7 @@ func BenchmarkCheck(b *testing.B) {
 func BenchmarkRead(b *testing.B) {
 	for _, codec := range codecs {
 		b.Run(fmt.Sprintf("codec%d/100B", codec), func(b *testing.B) {
-			in, inflated := benchBatch(b, codec, 100)
+			in, inflated := benchBatch(b, codec, 100, 1)
 			var r Reader
 			var rec Record
 			b.SetBytes(int64(inflated))
@@ -78,7 +80,7 @@ func BenchmarkDowngrade(b *testing.B) {
 	for _, size := range []int{100, 1000} {
 		for _, codec := range []Codec{None, Gzip, Snappy, LZ4} {
 			b.Run(fmt.Sprintf("%d bytes/codec %d", size, codec), func(b *testing.B) {
-				data, n := benchBatch(b, codec, size)
+				data, n := benchBatch(b, codec, size, 1)
 				var d Downgrader
 				var out []byte
 				b.SetBytes(int64(n))

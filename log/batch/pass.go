@@ -19,46 +19,68 @@ type pass struct {
 
 // plain walks over records that are not compressed.
 func (p *pass) plain(body []byte, count int) error {
-	at := 0
-	for range count {
-		size, i := varint(body, at)
-		if i < 0 || size < 0 || size > int64(len(body)-i) {
-			return fmt.Errorf("%w: record %d has length %d, %d bytes are left", ErrInvalid, p.next, size, len(body)-at)
-		}
-		at = i + int(size)
-		if err := p.record(body[i:at]); err != nil {
-			return err
-		}
-	}
-	if at != len(body) {
+	at, err := p.whole(body, count)
+	switch {
+	case err != nil:
+		return err
+	case p.next < int64(count):
+		size, _ := varint(body, at)
+		return fmt.Errorf("%w: record %d has length %d, %d bytes are left", ErrInvalid, p.next, size, len(body)-at)
+	case at != len(body):
 		return fmt.Errorf("%w: %d bytes follow the last record", ErrInvalid, len(body)-at)
 	}
 	return nil
 }
 
+// whole checks the records that lie entirely within b, until the batch's count is reached, and returns where they end.
+func (p *pass) whole(b []byte, count int) (int, error) {
+	at := 0
+	for p.next < int64(count) {
+		size, i := shortVarint(b, at)
+		if i < 0 {
+			size, i = varint(b, at)
+		}
+		if i < 0 || size < 0 || size > int64(len(b)-i) {
+			break
+		}
+		at = i + int(size)
+		if err := p.record(b[i:at]); err != nil {
+			return at, err
+		}
+	}
+	return at, nil
+}
+
 // record checks one record, without its length.
 func (p *pass) record(rec []byte) error {
-	ts, i := varlong(rec, 1)
-	delta, i := varint(rec, i)
-	key, i := varint(rec, i)
+	ts, i := shortVarint(rec, 1)
+	delta, i := shortVarint(rec, i)
+	key, i := shortVarint(rec, i)
+	if i < 0 {
+		ts, i = varlong(rec, 1)
+		delta, i = varint(rec, i)
+		key, i = varint(rec, i)
+	}
 	if i < 0 || key < -1 || key > int64(len(rec)-i) {
 		return p.malformed("key")
 	}
 	i += int(max(key, 0))
-	value, i := varint(rec, i)
-	if i < 0 || value < -1 || value > int64(len(rec)-i) {
+	value, v := shortVarint(rec, i)
+	if v < 0 {
+		value, v = varint(rec, i)
+	}
+	if v < 0 || value < -1 || value > int64(len(rec)-v) {
 		return p.malformed("value")
 	}
-	i += int(max(value, 0))
-	headers, i := varint(rec, i)
-	if i < 0 || headers < 0 {
-		return p.malformed("header count")
-	}
-	if headers > 0 {
-		i = skipHeaders(rec, i, headers)
-	}
-	if i != len(rec) {
-		return p.malformed("length or headers")
+	i = v + int(max(value, 0))
+	if noHeaders := i == len(rec)-1 && rec[i] == 0; !noHeaders {
+		headers, i := varint(rec, i)
+		if i < 0 || headers < 0 {
+			return p.malformed("header count")
+		}
+		if skipHeaders(rec, i, headers) != len(rec) {
+			return p.malformed("length or headers")
+		}
 	}
 	return p.note(ts, delta, key < 0)
 }
@@ -156,28 +178,15 @@ func (p *pass) refusal() error {
 
 // inflated walks over records as they are inflated.
 func (p *pass) inflated(w *window, count int) error {
-	for range count {
-		size, _, err := w.varint(5)
+	for p.next < int64(count) {
+		if err := p.refill(w); err != nil {
+			return err
+		}
+		n, err := p.whole(w.buf[w.pos:w.end], count)
 		if err != nil {
 			return err
 		}
-		if size < 0 {
-			return p.malformed("length")
-		}
-		if size <= windowSize {
-			rec, err := w.take(int(size))
-			if err != nil {
-				return err
-			}
-			err = p.record(rec)
-			if err != nil {
-				return err
-			}
-			continue
-		}
-		if err := p.large(w, size); err != nil {
-			return err
-		}
+		w.pos += n
 	}
 	end, err := w.atEnd()
 	if err != nil {
@@ -187,6 +196,24 @@ func (p *pass) inflated(w *window, count int) error {
 		return fmt.Errorf("%w: data follows the last record", ErrInvalid)
 	}
 	return nil
+}
+
+// refill checks the next record, for which the window has to be filled.
+func (p *pass) refill(w *window) error {
+	size, _, err := w.varint(5)
+	switch {
+	case err != nil:
+		return err
+	case size < 0:
+		return p.malformed("length")
+	case size > windowSize:
+		return p.large(w, size)
+	}
+	rec, err := w.take(int(size))
+	if err != nil {
+		return err
+	}
+	return p.record(rec)
 }
 
 // large checks a record of size bytes that is larger than the window, field by field.

@@ -8,30 +8,34 @@ import "math"
 
 // varlong reads a 64-bit value.
 func varlong(b []byte, i int) (int64, int) {
-	if i >= 0 && i < len(b)-1 {
-		c, d := uint64(b[i]), uint64(b[i+1])
-		if c < 0x80 {
-			return unzigzag(c), i + 1
-		}
-		if d < 0x80 {
-			return unzigzag(c&0x7f | d<<7), i + 2
-		}
+	if v, next := shortVarint(b, i); next >= 0 {
+		return v, next
 	}
 	return slowVarint(b, i, 10)
 }
 
 // varint reads a 32-bit value.
 func varint(b []byte, i int) (int64, int) {
-	if i >= 0 && i < len(b)-1 {
-		c, d := uint64(b[i]), uint64(b[i+1])
-		if c < 0x80 {
-			return unzigzag(c), i + 1
-		}
-		if d < 0x80 {
-			return unzigzag(c&0x7f | d<<7), i + 2
-		}
+	if v, next := shortVarint(b, i); next >= 0 {
+		return v, next
 	}
 	return slowVarint(b, i, 5)
+}
+
+// shortVarint reads a value of one or two bytes that is not at the very end of b, and fails on any other. Unlike varint it
+// is inlined, so the check of a record tries it first.
+func shortVarint(b []byte, i int) (int64, int) {
+	if i < 0 || i >= len(b)-1 {
+		return 0, -1
+	}
+	u := int64(b[i])
+	if u >= 0x80 {
+		i++
+		if u += int64(b[i])<<7 - 0x80; u >= 1<<14 {
+			return 0, -1
+		}
+	}
+	return u>>1 ^ -(u & 1), i + 1
 }
 
 func unzigzag(u uint64) int64 { return int64(u>>1) ^ -int64(u&1) }
