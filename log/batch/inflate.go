@@ -19,28 +19,21 @@ const (
 // inflater holds the decompressors of all codecs, made when first needed and reused after that.
 type inflater struct {
 	src    bytes.Reader
-	stream source
 	gzip   *gzip.Reader
 	zstd   *zstd.Decoder
 	snappy snappyReader
 	lz4    lz4Reader
 }
 
-// source hides all but what decompressors need, so that none takes a short cut that inflates everything at once.
-type source struct{ r *bytes.Reader }
-
-func (s *source) Read(p []byte) (int, error) { return s.r.Read(p) }
-func (s *source) ReadByte() (byte, error)    { return s.r.ReadByte() }
-
 // open returns the inflated body, valid until the next open. magic is that of the entry.
 func (f *inflater) open(codec Codec, body []byte, magic int8) (io.Reader, error) {
+	// The source must be a bytes.Reader: gzip has a faster loop for it, and zstd would inflate a bytes.Buffer all at once.
 	f.src.Reset(body)
-	f.stream.r = &f.src
 	var r io.Reader
 	var err error
 	switch codec {
 	case None:
-		return &f.stream, nil
+		return &f.src, nil
 	case Gzip:
 		r, err = f.openGzip()
 	case Snappy:
@@ -62,7 +55,7 @@ func (f *inflater) openGzip() (io.Reader, error) {
 	if f.gzip == nil {
 		f.gzip = new(gzip.Reader)
 	}
-	if err := f.gzip.Reset(&f.stream); err != nil {
+	if err := f.gzip.Reset(&f.src); err != nil {
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}
@@ -82,14 +75,14 @@ func (f *inflater) openZstd(body []byte) (io.Reader, error) {
 		window = h.FrameContentSize
 	}
 	if window > zstdKeep {
-		return newZstd(&f.stream, zstdMax)
+		return newZstd(&f.src, zstdMax)
 	}
 	if f.zstd == nil {
 		var err error
-		f.zstd, err = newZstd(&f.stream, zstdKeep)
+		f.zstd, err = newZstd(&f.src, zstdKeep)
 		return f.zstd, err
 	}
-	return f.zstd, f.zstd.Reset(&f.stream)
+	return f.zstd, f.zstd.Reset(&f.src)
 }
 
 // newZstd makes a decoder that runs on the goroutine of its reader.

@@ -303,3 +303,14 @@ func xerial(dst, body []byte) []byte {
 	}
 	return dst
 }
+
+// S2, an extension of snappy, gives a meaning to a copy at offset 0. Consumers cannot read such a block.
+func TestSnappyRejectsExtensions(t *testing.T) {
+	const literalAndCopy = "\x0c" + "\x0cabcd" + "\x01\x04" // 12 bytes in all: "abcd", then 4 bytes from 4 back
+	if out, err := Inflate(Snappy, []byte(literalAndCopy+"\x01\x04"), 100); err != nil || string(out) != "abcdabcdabcd" {
+		t.Errorf("standard block: %q, %v", out, err)
+	}
+	if out, err := Inflate(Snappy, []byte(literalAndCopy+"\x01\x00"), 100); !errors.Is(err, ErrInvalid) {
+		t.Errorf("copy at offset 0: %q, %v, want ErrInvalid", out, err)
+	}
+}

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/klauspost/compress/snappy"
+	"github.com/golang/snappy"
 )
 
 // The stream that snappy-java writes (called xerial): 8 magic bytes, int32 version, int32 oldest compatible version, then blocks of int32
@@ -104,6 +104,6 @@ func (z *snappyReader) inflate(block []byte) error {
 	if cap(z.block) < n {
 		z.block = make([]byte, n)
 	}
-	z.out, err = snappy.DecodeStrict(z.block[:n], block)
+	z.out, err = snappy.Decode(z.block[:n], block)
 	return err
 }
