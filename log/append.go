@@ -46,6 +46,7 @@ func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, may check
 	if err == nil && !out.Duplicate {
 		l.appended(out.LastOffset + 1)
 	}
+	l.keepFileLimit()
 	return out, err
 }
 

@@ -21,6 +21,7 @@ func (l *Log) AppendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 	if err == nil {
 		l.appended(out.LastOffset + 1)
 	}
+	l.keepFileLimit()
 	return out, err
 }
 

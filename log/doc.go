@@ -22,6 +22,9 @@
 // Committer.Dirty is called under any.
 // Besides the locks, a sync, a truncation and a close exclude each other (exclude, ready): whoever waits for that holds no lock.
 //
+// Open files. Logs that share a HandleCache with limits close each other's active segments once those are synced
+// (writers.go). The evicting goroutine only tries Log.mu, and waits for syncs with no lock of a log held.
+//
 // Compaction (clean*.go, package compact) reads and writes without a lock; its swap is a change of files like a deletion. It keeps offsets, so that
 // there are gaps between batches and at the ends of segments.
 //

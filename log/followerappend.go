@@ -20,6 +20,7 @@ const wideGap = 1 << 30
 // wrong checksum or header, ErrOverlap, ErrNewerEpoch, ErrNotFollower, ErrNoSpace, ErrOffline and ErrClosed.
 func (f *Follower) Append(records []byte) (int, error) {
 	l := f.log
+	defer l.keepFileLimit()
 	valid, rejected := f.verify(records) // without the lock, since it reads every byte
 	for taken := 0; ; {
 		n, err := f.appendRun(records[taken:valid])
@@ -93,6 +94,8 @@ func (f *Follower) appendRun(b []byte) (int, error) {
 		s, err = l.rollAt(s, first.BaseOffset)
 	} else if s.rollDue(&first, now) {
 		s, err = l.roll(s)
+	} else {
+		err = s.openForWrite()
 	}
 	if err != nil {
 		return 0, err

@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"io/fs"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -15,9 +16,9 @@ const (
 	chunkBytes = 256 << 10
 )
 
-// HandleCache keeps read handles of sealed segments and their indexes open for all logs of one file system, since opening costs
-// more than a read. It bounds the handles that nobody is using; one in use is never closed. The logs share scan buffers
-// through it, too.
+// HandleCache keeps the segments and indexes of many logs open, since opening costs more than a read. It bounds the
+// handles that nobody is using and, after SetLimits, those that are open for writing. One that is being read or has
+// unsynced writes is never closed. The logs share scan buffers through it, too.
 //
 // HandleCache.mu is a leaf and not held over opening or closing.
 type HandleCache struct {
@@ -29,17 +30,37 @@ type HandleCache struct {
 
 	reclaiming sync.Mutex // held by closeIdle, before mu
 
-	mu   sync.Mutex
-	idle sharedFile // ring of files with open handles and no user, the most recently used first
-	n    int        // files in the ring
+	writers writers
+	crowded atomic.Bool // readers use maxReading files or more; stored under mu
+
+	mu         sync.Mutex
+	idle       sharedFile // ring of files with open handles and no user, the most recently used first
+	n          int        // files in the ring
+	reading    int        // open files that no writer holds, including those in the ring
+	maxReading int
 }
 
 // NewHandleCache returns a cache of at most max idle handles.
 func NewHandleCache(fsys vfs.FS, max int) *HandleCache {
 	c := &HandleCache{fsys: fsys, max: max, blocks: buffers{size: blockBytes}, chunks: buffers{size: chunkBytes}}
 	c.idle.prev, c.idle.next = &c.idle, &c.idle
+	c.maxReading = math.MaxInt
+	c.writers.init()
 	return c
 }
+
+// SetLimits lets any number of logs share a fixed number of file descriptors. Call it before a log uses the cache.
+//
+// About writing segments stay open for appends. An append that opens one more closes another, and waits for the logs'
+// committers if all have unsynced writes. Other files, idle or not, are kept to about reading, provided that whoever
+// holds many slices at a time heeds [Log.ShortOfFiles].
+func (c *HandleCache) SetLimits(writing, reading int) {
+	c.writers.limit, c.maxReading = max(writing, 1), max(reading, 1)
+}
+
+// ShortOfFiles reports whether slices hold as many files open as the limits of the log's HandleCache allow. Read still
+// works, but a caller that has slices should release them before it asks for more.
+func (l *Log) ShortOfFiles() bool { return l.handles.crowded.Load() }
 
 // Close closes the idle handles; one in use is closed by its last user. The cache keeps none from then on.
 func (c *HandleCache) Close() {
@@ -58,6 +79,7 @@ type sharedFile struct {
 
 	// Guarded by HandleCache.mu.
 	gone       bool        // the segment was deleted: close instead of keeping
+	counted    bool        // in HandleCache.reading
 	prev, next *sharedFile // in the ring; nil outside
 }
 
@@ -70,7 +92,7 @@ func (s *sharedFile) adopt(file vfs.File) {
 // acquire returns the handle of s, opening it by name when needed. The caller releases it. It fails with fs.ErrNotExist
 // after drop.
 func (c *HandleCache) acquire(s *sharedFile, seg *segment, ext string) (vfs.File, error) {
-	// The handle of an active segment always has a user, its writer: then no lock is needed.
+	// A segment that is being written to has a user, its writer: then no lock is needed.
 	for n := s.users.Load(); n > 0; n = s.users.Load() {
 		if s.users.CompareAndSwap(n, n+1) {
 			return s.file, nil
@@ -79,7 +101,7 @@ func (c *HandleCache) acquire(s *sharedFile, seg *segment, ext string) (vfs.File
 	if file, err := c.reuse(s); file != nil || err != nil {
 		return file, err
 	}
-	file, err := seg.log.openRead(seg.name(ext))
+	file, err := seg.open(ext)
 	if err != nil {
 		c.mu.Lock()
 		wanted := !s.gone && ext == logExt
@@ -99,12 +121,41 @@ func (c *HandleCache) acquire(s *sharedFile, seg *segment, ext string) (vfs.File
 	default:
 		s.file, mine = file, nil
 		s.users.Store(1)
+		c.count(s, true)
 	}
+	victims := c.evict(nil)
 	c.mu.Unlock()
+	closeAll(victims)
 	if mine != nil {
-		_ = mine.Close() // only read
+		_ = mine.Close() // not used
 	}
 	return file, err
+}
+
+// setWriter says whether a writer is among the users of s, which is open.
+func (c *HandleCache) setWriter(s *sharedFile, held bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.count(s, !held)
+	c.noteCrowding()
+}
+
+// count puts s into c.reading or takes it out. c.mu must be held.
+func (c *HandleCache) count(s *sharedFile, counted bool) {
+	switch {
+	case counted && !s.counted:
+		c.reading++
+	case !counted && s.counted:
+		c.reading--
+	}
+	s.counted = counted
+}
+
+// noteCrowding publishes whether readers use all that they may. c.mu must be held.
+func (c *HandleCache) noteCrowding() {
+	if crowded := c.reading-c.n >= c.maxReading; crowded != c.crowded.Load() {
+		c.crowded.Store(crowded)
+	}
 }
 
 // reuse returns the open handle of s, nil if there is none.
@@ -124,6 +175,7 @@ func (c *HandleCache) reuse(s *sharedFile) (vfs.File, error) {
 func (c *HandleCache) use(s *sharedFile) vfs.File {
 	s.users.Add(1)
 	c.unlink(s)
+	c.noteCrowding()
 	return s.file
 }
 
@@ -138,6 +190,7 @@ func (c *HandleCache) release(s *sharedFile) {
 		c.mu.Unlock()
 		return
 	}
+	c.count(s, true)
 	c.link(s)
 	var victims []vfs.File
 	if s.gone {
@@ -160,17 +213,19 @@ func (c *HandleCache) drop(s *sharedFile) {
 	closeAll(victims)
 }
 
-// evict shuts the longest unused files beyond the limit. c.mu must be held.
+// evict shuts the longest unused files beyond the limits. c.mu must be held.
 func (c *HandleCache) evict(victims []vfs.File) []vfs.File {
-	for c.n > c.max {
+	for c.n > c.max || c.n > 0 && c.reading > c.maxReading {
 		victims = append(victims, c.shut(c.idle.prev))
 	}
+	c.noteCrowding()
 	return victims
 }
 
 // shut takes an idle file out of the ring; the caller closes the handle. c.mu must be held.
 func (c *HandleCache) shut(s *sharedFile) vfs.File {
 	c.unlink(s)
+	c.count(s, false)
 	file := s.file
 	s.file = nil
 	return file

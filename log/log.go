@@ -28,6 +28,8 @@ type Log struct {
 	epochsNow atomic.Pointer[epochList]
 	failure   atomic.Pointer[offlineError] // why the log is offline
 	closed    atomic.Bool
+	// recovered says that Open has finished, and openedFile that keepFileLimit has something to do.
+	recovered, openedFile atomic.Bool
 	// toldFuture says that a timestamp in the future was told of.
 	toldFuture atomic.Bool
 
@@ -186,10 +188,13 @@ func (l *Log) SetConfig(c Config) {
 	}
 }
 
-func (l *Log) openRead(name string) (vfs.File, error) {
+func (l *Log) openRead(name string) (vfs.File, error) { return l.openWith(l.fs.OpenRead, name) }
+
+// openWith opens a file in the log's directory, which may be renamed meanwhile.
+func (l *Log) openWith(open func(path string) (vfs.File, error), name string) (vfs.File, error) {
 	for {
 		dir := l.dir.Load()
-		f, err := l.fs.OpenRead(filepath.Join(*dir, name))
+		f, err := open(filepath.Join(*dir, name))
 		// A rename in between moved the file, and only then is another try worth it.
 		if err == nil || l.dir.Load() == dir {
 			return f, err

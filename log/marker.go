@@ -22,6 +22,7 @@ func (l *Log) AppendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 	if err == nil {
 		l.appended(out.LastOffset + 1)
 	}
+	l.keepFileLimit()
 	return out, err
 }
 

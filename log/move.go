@@ -255,6 +255,7 @@ func (m *Move) copyFile(name string) error {
 func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Source) }, promote func() (dir string, err error)) error {
 	m.rate = nil
 	l := m.log
+	defer l.keepFileLimit()
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.exclude()

@@ -62,10 +62,11 @@ type Options struct {
 	FS     vfs.FS
 	Dir    string // of the partition; made when missing
 	Config Config
-	// Handles caches the read handles of sealed segments of all logs on one file system; nil: one of the log's own.
+	// Handles holds the open files of all logs that share it; nil: one of the log's own.
 	Handles *HandleCache
 	// Committer is told when there are bytes to sync; nil: the caller uses Flush. If it has a method
-	// HighWatermarkMoved(), that is called when a limited high watermark rises, with locks held.
+	// HighWatermarkMoved(), that is called when a limited high watermark rises, with locks held. If it has a
+	// method Hurry(), that is called when a writer waits for a sync in order to close a file.
 	Committer interface{ Dirty(commit.Source) }
 	Logger    *slog.Logger     // nil: discard
 	Now       func() time.Time // nil: time.Now

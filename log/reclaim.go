@@ -22,6 +22,7 @@ func (c *HandleCache) Reclaiming(fsys vfs.FS) vfs.FS {
 func (c *HandleCache) closeIdle() {
 	c.reclaiming.Lock()
 	defer c.reclaiming.Unlock()
+	c.writers.evictOne()
 	var victims []vfs.File
 	c.mu.Lock()
 	for c.n > 0 {

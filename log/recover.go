@@ -39,6 +39,8 @@ func Open(o Options) (*Log, error) {
 	if unsynced {
 		l.markDirty()
 	}
+	l.recovered.Store(true)
+	l.keepFileLimit()
 	return l, nil
 }
 
@@ -267,6 +269,7 @@ func (r *recovery) sealRecovered(s *segment) error {
 	} else if err != nil {
 		return err
 	}
+	s.appendable.Store(false)
 	s.unpin()
 	for _, ext := range append(s.indexes(), logExt) {
 		r.needSync(&fileSync{r.Log, s.name(ext)})

@@ -124,6 +124,7 @@ func (q *retaining) start() (int64, error) {
 	if q.gone < len(*q.list) {
 		return (*q.list)[q.gone].base, nil
 	}
+	defer l.keepFileLimit()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	active := (*q.list)[q.gone-1]

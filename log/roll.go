@@ -20,7 +20,7 @@ func (l *Log) rollIfDue(h *batch.Header, now int64) (*segment, error) {
 	if e := headerEntry(h); s.rollDue(&e, now) {
 		return l.roll(s)
 	}
-	return s, nil
+	return s, s.openForWrite()
 }
 
 // rollDue reports whether e has to go into a new segment rather than into s, the active one.
@@ -49,6 +49,9 @@ func (l *Log) roll(old *segment) (*segment, error) { return l.rollAt(old, l.EndO
 
 // rollAt is roll with the base offset of the new segment, which becomes the log end.
 func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
+	if err := old.openForWrite(); err != nil {
+		return nil, err
+	}
 	if err := l.sealForRoll(old, base); err != nil {
 		return nil, l.storageFailed(err)
 	}
@@ -56,6 +59,7 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	if err != nil {
 		return nil, l.storageFailed(fmt.Errorf("rolling the log: %w", err))
 	}
+	old.appendable.Store(false)
 	// What is synced before the new segment's first byte counts as durable: first the old one's files, then the directory.
 	l.needSync(&segmentSync{old})
 	for _, ext := range old.indexes() {
@@ -75,6 +79,9 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 func (l *Log) sealForRoll(s *segment, end int64) error {
 	if l.cfg.Load().Preallocate {
 		// Blocks reserved beyond the end go back.
+		if err := s.openForWrite(); err != nil {
+			return err
+		}
 		if err := s.data.file.Truncate(s.size.Load()); err != nil {
 			return fmt.Errorf("trimming %s: %w", s.path(logExt), err)
 		}

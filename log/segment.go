@@ -1,6 +1,7 @@
 package log
 
 import (
+	"container/list"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -77,12 +79,17 @@ type segment struct {
 	reported atomic.Bool                  // see reportUnreadable
 	damage   atomic.Pointer[CorruptError] // confirmed by Log.CheckDamage
 
+	// appendable is set while the segment is the active one, whose writer may take over a reader's handle.
+	appendable atomic.Bool
+	queued     *list.Element // its place among the cache's writers; guarded by writers.mu
+
 	writer segmentWriter
 }
 
 // segmentWriter is what only the writer of an active segment needs. Guarded by Log.mu.
 type segmentWriter struct {
-	pinned        bool  // the handle has a use for the writer: active, or sealed and not synced yet
+	pinned        bool  // the writer holds the handle: active and not evicted, or sealed and not synced yet
+	written       bool  // since the last try to evict it
 	created       int64 // broker clock, milliseconds
 	jitter        int64 // taken off segment.ms
 	firstTime     int64 // max timestamp of the first batch; noTime while there is none
@@ -121,10 +128,24 @@ func (s *segment) reportUnreadable(err error) {
 	}
 }
 
+// open opens a file of s for the handle that all share.
+func (s *segment) open(ext string) (vfs.File, error) {
+	l := s.log
+	if ext == logExt && s.appendable.Load() && l.Err() == nil {
+		f, err := l.openWith(l.fs.Open, s.name(ext))
+		if !errors.Is(err, syscall.EROFS) && !errors.Is(err, fs.ErrPermission) {
+			return f, err
+		}
+		_ = l.setOffline(err) // but its records can still be read
+	}
+	return l.openRead(s.name(ext))
+}
+
 // pin makes s a segment that is written to through f, the handle that readers share.
 func (s *segment) pin(f vfs.File) {
 	s.data.adopt(f)
-	s.writer.pinned = true
+	s.appendable.Store(true)
+	s.hold()
 	s.loaded.Store(true)
 }
 
@@ -132,6 +153,8 @@ func (s *segment) pin(f vfs.File) {
 func (s *segment) unpin() {
 	if s.writer.pinned {
 		s.writer.pinned = false
+		s.log.handles.writers.remove(s)
+		s.log.handles.setWriter(&s.data, false)
 		s.log.handles.release(&s.data)
 	}
 }

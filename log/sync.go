@@ -248,6 +248,9 @@ func (l *Log) ready() {
 	f.refused = false
 	f.idle.Broadcast()
 	f.Unlock()
+	if l.EndOffset() == l.synced.Load() {
+		l.handles.writers.noteClean()
+	}
 	if again {
 		l.markDirty()
 	}

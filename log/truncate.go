@@ -77,6 +77,7 @@ func (l *Log) removeSynced(list segments) error {
 // change runs f, which rewrites the files, alone: everything is synced first, and no sync or append runs beside it.
 // allowed is checked under Log.mu. If f leaves the files in doubt, it takes the log offline.
 func (l *Log) change(allowed, f func() error) error {
+	defer l.keepFileLimit()
 	l.files.Lock()
 	defer l.files.Unlock()
 	l.exclude()

@@ -216,9 +216,9 @@ func TestHandleCacheFollowsFileLimit(t *testing.T) {
 	var limit syscall.Rlimit
 	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: 1024, Max: limit.Max}))
-	got := idleHandles()
+	got := Options{}.withDefaults().FileLimit
 	must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
-	if got != 256 {
-		t.Errorf("%d idle handles with a limit of 1024", got)
+	if got != 1024 {
+		t.Errorf("FileLimit is %d under a limit of 1024", got)
 	}
 }

@@ -98,14 +98,12 @@ func (d *Dir) forget(specs []Spec) error {
 	return d.writeCheckpoints(fresh)
 }
 
-// createBatch limits the new partitions that wait for one sync, because each holds a second file open until then.
-const createBatch = 1000
-
 // makeAll makes the directories and logs and syncs them; after an error nothing is left of them.
 func (d *Dir) makeAll(specs []Spec, made []*Partition) error {
 	var err error
-	for from := 0; from < len(specs) && err == nil; from += createBatch {
-		to := min(from+createBatch, len(specs))
+	batch := d.opts.createBatch()
+	for from := 0; from < len(specs) && err == nil; from += batch {
+		to := min(from+batch, len(specs))
 		err = d.makeBatch(specs[from:to], made[from:to])
 	}
 	if err == nil {

@@ -33,8 +33,8 @@ func checkpointNames() [checkpointFiles]string {
 	}
 }
 
-// maxCheckpointSize allows 60,000 partitions with the longest names.
-const maxCheckpointSize = 16 << 20
+// maxCheckpointSize allows 950,000 partitions with the longest names.
+const maxCheckpointSize = 256 << 20
 
 // offsets is the content of a checkpoint file.
 type offsets map[TopicPartition]int64

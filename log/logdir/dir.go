@@ -217,7 +217,7 @@ func (d *Dir) openLogs() error {
 func (d *Dir) share() {
 	d.handles, d.committer = d.opts.Handles, d.opts.Committer
 	if d.handles == nil {
-		d.ownHandle = log.NewHandleCache(d.opts.FS, idleHandles())
+		d.ownHandle = d.opts.newHandleCache()
 		d.handles = d.ownHandle
 	}
 	if d.committer == nil {

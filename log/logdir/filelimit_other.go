@@ -2,4 +2,4 @@
 
 package logdir
 
-func idleHandles() int { return DefaultIdleHandles }
+func processFileLimit() int { return noFileLimit }

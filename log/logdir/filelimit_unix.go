@@ -4,12 +4,10 @@ package logdir
 
 import "syscall"
 
-// idleHandles is the size of a handle cache. It leaves three quarters of the process's open files to connections and
-// active segments.
-func idleHandles() int {
+func processFileLimit() int {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return DefaultIdleHandles
+		return noFileLimit
 	}
-	return int(min(limit.Cur/4, DefaultIdleHandles))
+	return int(min(limit.Cur, noFileLimit))
 }

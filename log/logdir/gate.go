@@ -29,6 +29,13 @@ func (g *gate) Dirty(s commit.Source) {
 // HighWatermarkMoved schedules a checkpoint of the high watermarks.
 func (g *gate) HighWatermarkMoved() { g.dir.highMoved.set() }
 
+// Hurry opens the gate early, because the logs behind it have used up the files that may be open with unsynced writes.
+func (g *gate) Hurry() {
+	if !g.open.Load() {
+		g.release()
+	}
+}
+
 // hold keeps s for release; false if that was already.
 func (g *gate) hold(s commit.Source) bool {
 	g.mu.Lock()

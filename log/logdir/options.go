@@ -64,6 +64,10 @@ type Options struct {
 	Parallel int              // logs opened, made or closed at once; 0: twice the cores
 	FastBoot bool             // gregor.fast.boot: logs are not validated
 
+	// FileLimit is the number of files that the process may have open, of which the logs take about half, however many
+	// they are. 0: the limit of the operating system.
+	FileLimit int
+
 	FileDeleteDelay    time.Duration // file.delete.delay.ms, from Delete to the removal of the files; 0: the default; below 0: none
 	CheckpointInterval time.Duration // log.flush.offset.checkpoint.interval.ms; 0: the default
 	// HighWatermarkInterval is replica.high.watermark.checkpoint.interval.ms, for replicated logs; 0: the default.
@@ -108,6 +112,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Parallel <= 0 {
 		o.Parallel = 2 * runtime.GOMAXPROCS(0)
+	}
+	if o.FileLimit <= 0 {
+		o.FileLimit = processFileLimit()
 	}
 	if o.Config == nil {
 		o.Config = func(string) log.Config { return log.Config{} }

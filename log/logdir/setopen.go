@@ -8,7 +8,6 @@ import (
 	"sync"
 	"syscall"
 
-	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/vfs"
 )
@@ -170,9 +169,9 @@ func (s *Set) missing() (missing []TopicPartition) {
 	return missing
 }
 
-// share makes what directories share: read handles, and a committer for each device.
+// share makes what directories share: open files, and a committer for each device.
 func (s *Set) share() {
-	s.handles = log.NewHandleCache(s.opts.FS, idleHandles())
+	s.handles = s.opts.newHandleCache()
 	byDevice := make(map[uint64]*commit.Committer)
 	for _, d := range s.live() {
 		d.opts.Handles, d.siblings = s.handles, s.live()

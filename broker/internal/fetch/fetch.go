@@ -85,6 +85,11 @@ func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 	default:
 		p.readable = l.HighWatermark()
 	}
+	// A slice keeps its file open until it is sent. When descriptors are short, the response counts as full.
+	if f.bytesRead > 0 && l.ShortOfFiles() && l.StartOffset() <= p.FetchOffset && p.FetchOffset < p.readable {
+		f.urgent = true
+		return nil
+	}
 	slice, err := f.slice(p, l, max(min(f.maxBytes-f.bytesRead, maxBytes), 0))
 	p.slice = slice
 	if failed := l.Err(); err == nil && failed != nil {
