@@ -59,19 +59,25 @@ func (c *Cache) Stats() Stats {
 // Begin starts a request of any version; below v7 there are no sessions. Follower says that another broker asks, whose session is worth more
 // than a consumer's. The error is an *Error. The request's topic names are kept, nothing else of it.
 func (c *Cache) Begin(req *kmsg.FetchRequest, follower bool, now time.Time) (*Context, error) {
+	return c.BeginAs("", req, follower, now)
+}
+
+// BeginAs is like Begin for a request of a user. The sessions of other users do not exist for it: it can neither
+// continue nor close them.
+func (c *Cache) BeginAs(user string, req *kmsg.FetchRequest, follower bool, now time.Time) (*Context, error) {
 	id, epoch := req.SessionID, req.SessionEpoch
 	if req.Version < 7 {
 		id, epoch = 0, epochNone
 	}
 	switch epoch {
 	case epochNew:
-		c.close(id)
-		return c.create(req, follower, now), nil
+		c.close(user, id)
+		return c.create(user, req, follower, now), nil
 	case epochNone:
-		c.close(id)
+		c.close(user, id)
 		return c.sessionless(req), nil
 	}
-	return c.resume(req, now)
+	return c.resume(user, req, now)
 }
 
 func (c *Cache) sessionless(req *kmsg.FetchRequest) *Context {
@@ -81,12 +87,12 @@ func (c *Cache) sessionless(req *kmsg.FetchRequest) *Context {
 }
 
 // create makes a session when there is room for one.
-func (c *Cache) create(req *kmsg.FetchRequest, follower bool, now time.Time) *Context {
+func (c *Cache) create(user string, req *kmsg.FetchRequest, follower bool, now time.Time) *Context {
 	n := 0
 	for i := range req.Topics {
 		n += len(req.Topics[i].Partitions)
 	}
-	s := &session{follower: follower, usesIDs: req.Version >= 13, epoch: 1, busy: true, used: now, size: n}
+	s := &session{owner: user, follower: follower, usesIDs: req.Version >= 13, epoch: 1, busy: true, used: now, size: n}
 	if n == 0 || !c.insert(s, now) {
 		return c.sessionless(req)
 	}
@@ -97,8 +103,8 @@ func (c *Cache) create(req *kmsg.FetchRequest, follower bool, now time.Time) *Co
 }
 
 // resume takes the next incremental request of a session.
-func (c *Cache) resume(req *kmsg.FetchRequest, now time.Time) (*Context, error) {
-	s, err := c.acquire(req, now)
+func (c *Cache) resume(user string, req *kmsg.FetchRequest, now time.Time) (*Context, error) {
+	s, err := c.acquire(user, req, now)
 	if err != nil {
 		return nil, err
 	}
@@ -118,12 +124,12 @@ func (c *Cache) resume(req *kmsg.FetchRequest, now time.Time) (*Context, error) 
 }
 
 // acquire finds the session of an incremental request and moves its epoch on.
-func (c *Cache) acquire(req *kmsg.FetchRequest, now time.Time) (*session, error) {
+func (c *Cache) acquire(user string, req *kmsg.FetchRequest, now time.Time) (*session, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.sessions[req.SessionID]
 	switch {
-	case s == nil:
+	case s == nil || s.owner != user:
 		return nil, ErrUnknownID
 	case s.epoch != req.SessionEpoch || s.busy:
 		return nil, ErrEpoch
@@ -147,11 +153,11 @@ func (c *Cache) release(s *session, remove bool) {
 	}
 }
 
-// close removes a session by id, if it is there.
-func (c *Cache) close(id int32) {
+// close removes a session of a user by id, if it is there.
+func (c *Cache) close(user string, id int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.sessions[id]; s != nil {
+	if s := c.sessions[id]; s != nil && s.owner == user {
 		c.removeLocked(s)
 	}
 }

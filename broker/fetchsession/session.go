@@ -9,6 +9,7 @@ import (
 // session is what is remembered for one client.
 type session struct {
 	id       int32
+	owner    string
 	follower bool
 	usesIDs  bool
 

@@ -43,7 +43,7 @@ func internalImports() map[string]internalRow {
 
 		// Coordinators.
 		"groups": {
-			"api coordinator replica transactions",
+			"api coordinator kafkaerr replica transactions",
 			"broker/config broker/controller broker/group broker/txn log log/batch log/producer wire",
 		},
 		"transactions": {

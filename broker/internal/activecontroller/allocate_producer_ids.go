@@ -16,9 +16,13 @@ import (
 // from inter.broker.protocol.version 3.0 on. Older ones, and gregor, take their blocks from the tree.
 
 func (c *Controller) handleAllocateProducerIDs(
-	ctx context.Context, _ api.Request, r *kmsg.AllocateProducerIDsRequest,
+	ctx context.Context, req api.Request, r *kmsg.AllocateProducerIDsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrAllocateProducerIDsResponse()
+	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+		resp.ErrorCode = kafkaerr.Code(err)
+		return resp
+	}
 	err := c.checkSender(r.BrokerID, r.BrokerEpoch)
 	var first, count int64
 	if err == nil {

@@ -23,8 +23,13 @@ import (
 // repeats it.
 
 func (c *Controller) handleAlterPartition(
-	ctx context.Context, _ api.Request, r *kmsg.AlterPartitionRequest,
+	ctx context.Context, req api.Request, r *kmsg.AlterPartitionRequest,
 ) kmsg.Response {
+	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+		resp := kmsg.NewPtrAlterPartitionResponse()
+		resp.ErrorCode = kafkaerr.Code(err)
+		return resp
+	}
 	return c.AlterPartition(ctx, r)
 }
 

@@ -23,8 +23,13 @@ import (
 // them. The broker leaves the ISRs and stops following. Until its registration ends it may not join an ISR again.
 
 func (c *Controller) handleControlledShutdown(
-	ctx context.Context, _ api.Request, r *kmsg.ControlledShutdownRequest,
+	ctx context.Context, req api.Request, r *kmsg.ControlledShutdownRequest,
 ) kmsg.Response {
+	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+		resp := kmsg.NewPtrControlledShutdownResponse()
+		resp.ErrorCode = kafkaerr.Code(err)
+		return resp
+	}
 	return c.ControlledShutdown(ctx, r)
 }
 

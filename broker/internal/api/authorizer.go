@@ -1,14 +1,16 @@
 package api
 
 import (
+	"encoding/base64"
 	"math"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Authorizer decides what the sender of a request may do. It must be safe for concurrent use, and must not allocate
-// when it allows. It may read everything of the request except Body, which is nil in a request that has been waiting.
+// when it allows.
 type Authorizer interface {
 	// Authorize decides on an operation that the client has asked for. A denial belongs in the audit log.
 	Authorize(req Request, op kmsg.ACLOperation, on Resource) bool
@@ -36,6 +38,25 @@ func (r Request) check(op kmsg.ACLOperation, on Resource) error {
 	return &Denial{r.Principal, op, on}
 }
 
+// CheckTopicID is Check for a topic that the client has named by its id. The denial does not give the name away.
+func (r Request) CheckTopicID(op kmsg.ACLOperation, name string, id [16]byte) error {
+	if r.Check(op, Topic(name)) == nil {
+		return nil
+	}
+	return &Denial{r.Principal, op, Topic("with id " + base64.RawURLEncoding.EncodeToString(id[:]))}
+}
+
+// CheckTopicOrCluster is Check for an operation on a topic that the same right on the cluster allows too.
+func (r Request) CheckTopicOrCluster(op kmsg.ACLOperation, name string) error {
+	if r.May(op, Cluster()) {
+		return nil
+	}
+	return r.Check(op, Topic(name))
+}
+
+// Unrestricted reports whether there is no authorizer, so that a loop of checks can be skipped.
+func (r Request) Unrestricted() bool { return r.authorizer == nil }
+
 // May is like Check but leaves no trace in the audit log. It is for hiding entries from a list, and for a right that
 // makes another one unnecessary.
 func (r Request) May(op kmsg.ACLOperation, on Resource) bool {
@@ -50,8 +71,12 @@ func (r Request) MayWriteSomeTopic() bool {
 // OperationsNotRequested is the value of an authorized operations field that the client did not ask for.
 const OperationsNotRequested = math.MinInt32
 
-// AuthorizedOperations returns what the sender may do with a resource, as the bit field of KIP-430.
+// AuthorizedOperations returns what the sender may do with a resource, as the bit field of KIP-430. As in Kafka,
+// the rights on the cluster are told only to those who may describe it.
 func (r Request) AuthorizedOperations(on Resource) int32 {
+	if on == Cluster() && !r.May(Describe, on) {
+		return 0
+	}
 	bits := operationsOn(on.Type)
 	for op := kmsg.ACLOperation(0); bits>>op != 0; op++ {
 		if bits&(1<<op) != 0 && !r.May(op, on) {
@@ -69,9 +94,17 @@ type Denial struct {
 	Resource  Resource
 }
 
+// maxNameInDenial limits the message of a denial, which a response may repeat for each partition. Every valid topic
+// name fits.
+const maxNameInDenial = 255
+
 // Error names the missing right. It tells neither which rules exist nor whether the resource does.
 func (d *Denial) Error() string {
-	text := d.Principal.String() + " needs " + OperationName(d.Operation) + " on " + d.Resource.String()
+	on := d.Resource
+	if len(on.Name) > maxNameInDenial {
+		on.Name = strings.ToValidUTF8(on.Name[:maxNameInDenial], "") + "..."
+	}
+	text := d.Principal.String() + " needs " + OperationName(d.Operation) + " on " + on.String()
 	if d.Principal == Anonymous() {
 		text += "; this client has not authenticated"
 	}

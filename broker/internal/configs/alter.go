@@ -27,8 +27,12 @@ func (h *Handlers) handleAlter(ctx context.Context, req api.Request, r *kmsg.Alt
 		return resource{in.ResourceType, in.ResourceName}
 	})
 	for _, in := range r.Resources {
-		err := duplicateResource()
-		if res := (resource{in.ResourceType, in.ResourceName}); !twice[res] {
+		res := resource{in.ResourceType, in.ResourceName}
+		err := res.authorize(req, api.AlterConfigs)
+		switch {
+		case twice[res]:
+			err = duplicateResource()
+		case err == nil:
 			replace := func(configsync.Keys, describeKey) (configsync.Keys, error) { return replacement(in.Configs) }
 			err = h.alterAndLog(ctx, req, res, r.ValidateOnly, replace)
 		}
@@ -48,10 +52,12 @@ func (h *Handlers) handleIncrementalAlter(
 		return resource{in.ResourceType, in.ResourceName}
 	})
 	for _, in := range r.Resources {
-		var err error
-		switch res := (resource{in.ResourceType, in.ResourceName}); {
+		res := resource{in.ResourceType, in.ResourceName}
+		err := res.authorize(req, api.AlterConfigs)
+		switch {
 		case twice[res]:
 			err = duplicateResource()
+		case err != nil:
 		case res.kind == kmsg.ConfigResourceTypeBrokerLogger:
 			err = h.alterLoggers(ctx, req, res.name, in.Configs, r.ValidateOnly)
 		default:

@@ -24,7 +24,7 @@ import (
 //   - v1 has sources and synonyms instead of is_default, and v3 has types and documentation. Synonyms and
 //     documentation are sent on request.
 
-func (h *Handlers) handleDescribe(ctx context.Context, _ api.Request, r *kmsg.DescribeConfigsRequest) kmsg.Response {
+func (h *Handlers) handleDescribe(ctx context.Context, req api.Request, r *kmsg.DescribeConfigsRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	seen := make(map[resource]bool, len(r.Resources))
 	for i := range r.Resources {
@@ -35,6 +35,9 @@ func (h *Handlers) handleDescribe(ctx context.Context, _ api.Request, r *kmsg.De
 		err := duplicateResource()
 		if res := (resource{in.ResourceType, in.ResourceName}); !seen[res] {
 			seen[res] = true
+			err = res.authorize(req, api.DescribeConfigs)
+		}
+		if err == nil {
 			entries, err = h.describeResource(ctx, in)
 		}
 		out.ErrorCode = kafkaerr.Code(err)

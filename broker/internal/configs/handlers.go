@@ -46,6 +46,17 @@ type resource struct {
 	name string
 }
 
+// authorize checks the right to perform op on the configuration. Unknown types of resources count as the cluster's.
+func (res resource) authorize(req api.Request, op kmsg.ACLOperation) error {
+	switch res.kind {
+	case kmsg.ConfigResourceTypeTopic:
+		return req.Check(op, api.Topic(res.name))
+	case kmsg.ConfigResourceTypeGroupConfig:
+		return req.Check(op, api.Group(res.name))
+	}
+	return req.Check(op, api.Cluster())
+}
+
 func duplicateResource() error {
 	return kafkaerr.New(kerr.InvalidRequest, "Each resource must appear at most once.")
 }

@@ -9,14 +9,19 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 )
 
 // ListConfigResources (key 74), versions 0 and 1, lists the resources whose configuration can be described. v0 lists
 // only client metrics subscriptions (KIP-714). v1 names the types, and none means all (KIP-1142).
 
-func (h *Handlers) handleList(_ context.Context, _ api.Request, r *kmsg.ListConfigResourcesRequest) kmsg.Response {
+func (h *Handlers) handleList(_ context.Context, req api.Request, r *kmsg.ListConfigResourcesRequest) kmsg.Response {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	resp.ConfigResources = []kmsg.ListConfigResourcesResponseConfigResource{}
+	if err := req.Check(api.DescribeConfigs, api.Cluster()); err != nil {
+		resp.ErrorCode = kafkaerr.Code(err)
+		return resp
+	}
 	known := []int8{
 		int8(kmsg.ConfigResourceTypeTopic), int8(kmsg.ConfigResourceTypeBroker),
 		int8(kmsg.ConfigResourceTypeBrokerLogger),

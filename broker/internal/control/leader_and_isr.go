@@ -29,22 +29,19 @@ import (
 //     removed.
 
 func (h *handler) handleLeaderAndISR(
-	ctx context.Context, _ api.Request, r *kmsg.LeaderAndISRRequest,
+	ctx context.Context, req api.Request, r *kmsg.LeaderAndISRRequest,
 ) (kmsg.Response, error) {
 	topics := topicStates(r)
+	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+		return rejectLeaderAndISR(r.Version, topics, err), nil
+	}
 	names := make([]string, len(topics))
 	for i := range topics {
 		names[i] = topics[i].Topic
 	}
 	defer h.replicas.Locks().Lock(names...)()
 	if err := h.admit("LeaderAndIsr", r.ControllerID, r.ControllerEpoch, r.BrokerEpoch); err != nil {
-		all := make(replica.Failures)
-		for i := range topics {
-			for _, s := range topics[i].PartitionStates {
-				all[logdir.TopicPartition{Topic: topics[i].Topic, Partition: s.Partition}] = err
-			}
-		}
-		return leaderAndISRResponse(r.Version, topics, all, kafkaerr.Code(err)), nil
+		return rejectLeaderAndISR(r.Version, topics, err), nil
 	}
 	failed := make(replica.Failures)
 	accepted := updates{lead: true}
@@ -177,6 +174,17 @@ func partitionCode(err error) int16 {
 		return kerr.InconsistentTopicID.Code
 	}
 	return kafkaerr.Code(err)
+}
+
+// rejectLeaderAndISR returns err for a request and for each of its partitions.
+func rejectLeaderAndISR(version int16, topics []kmsg.LeaderAndISRRequestTopicState, err error) kmsg.Response {
+	all := make(replica.Failures)
+	for i := range topics {
+		for _, s := range topics[i].PartitionStates {
+			all[logdir.TopicPartition{Topic: topics[i].Topic, Partition: s.Partition}] = err
+		}
+	}
+	return leaderAndISRResponse(version, topics, all, kafkaerr.Code(err))
 }
 
 // leaderAndISRResponse returns a result for every partition of a request.

@@ -22,7 +22,7 @@ type handler struct {
 	fence    *Fence
 	logger   *slog.Logger
 
-	// Anyone may send these requests, so they must not be able to flood the log.
+	// Without an authorizer anyone may send these requests, so they must not be able to flood the log.
 	rejections, strays loglimit.Limiter
 }
 

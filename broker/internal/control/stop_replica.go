@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -20,27 +21,35 @@ import (
 //     not have the partition. Without it, the broker only stops leading or following.
 //   - A missing replica is not an error. One in an offline directory is KAFKA_STORAGE_ERROR.
 
-func (h *handler) handleStopReplica(_ context.Context, _ api.Request, body kmsg.Request) kmsg.Response {
+func (h *handler) handleStopReplica(_ context.Context, req api.Request, body kmsg.Request) kmsg.Response {
 	r, ok := body.(*kmsg.StopReplicaRequest)
 	if !ok {
 		r = &body.(*peers.StopReplicaRequest).StopReplicaRequest // version 4
 	}
-	resp := kmsg.NewPtrStopReplicaResponse()
 	stops := stopsOf(r)
+	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+		return rejectStopReplica(stops, err)
+	}
 	names := make([]string, len(stops))
 	for i := range stops {
 		names[i] = stops[i].Topic
 	}
 	defer h.replicas.Locks().Lock(names...)()
-	errs := make([]error, len(stops))
 	if err := h.admit("StopReplica", r.ControllerID, r.ControllerEpoch, r.BrokerEpoch); err != nil {
-		resp.ErrorCode = kafkaerr.Code(err)
-		for i := range errs {
-			errs[i] = err
-		}
-	} else {
-		errs = h.replicas.StopReplicas(stops)
+		return rejectStopReplica(stops, err)
 	}
+	return stopReplicaResponse(stops, h.replicas.StopReplicas(stops))
+}
+
+// rejectStopReplica returns err for a request and for each of its partitions.
+func rejectStopReplica(stops []replica.Stop, err error) kmsg.Response {
+	resp := stopReplicaResponse(stops, slices.Repeat([]error{err}, len(stops)))
+	resp.ErrorCode = kafkaerr.Code(err)
+	return resp
+}
+
+func stopReplicaResponse(stops []replica.Stop, errs []error) *kmsg.StopReplicaResponse {
+	resp := kmsg.NewPtrStopReplicaResponse()
 	for i := range stops {
 		p := kmsg.NewStopReplicaResponsePartition()
 		p.Topic, p.Partition, p.ErrorCode = stops[i].Topic, stops[i].Partition, kafkaerr.Code(errs[i])

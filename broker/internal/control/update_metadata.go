@@ -26,9 +26,13 @@ import (
 //   - Only LeaderAndIsr makes this broker a leader. This request can end that, with a newer leader epoch.
 
 func (h *handler) handleUpdateMetadata(
-	ctx context.Context, _ api.Request, r *kmsg.UpdateMetadataRequest,
+	ctx context.Context, req api.Request, r *kmsg.UpdateMetadataRequest,
 ) (kmsg.Response, error) {
 	resp := kmsg.NewPtrUpdateMetadataResponse()
+	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+		resp.ErrorCode = kafkaerr.Code(err)
+		return resp, nil
+	}
 	changed, deleted := h.partitionsOf(r)
 	names := slices.Collect(maps.Keys(deleted))
 	for i := range changed {

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"log/slog"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,18 +53,24 @@ func (f *Finder) handle(ctx context.Context, req api.Request, r *kmsg.FindCoordi
 	if r.Version < batchedFindVersion {
 		keys, success = []string{r.CoordinatorKey}, "NONE"
 	}
-	locator, unavailable := f.prepare(ctx, r.CoordinatorType)
+	// Only a client that may ask for one of its keys has the internal topic created.
+	prepare := sync.OnceValues(func() (Locator, error) { return f.prepare(ctx, r.CoordinatorType) })
 	found := make([]kmsg.FindCoordinatorResponseCoordinator, len(keys))
 	for i, key := range keys {
-		out, err := &found[i], unavailable
+		out := &found[i]
 		out.Key, out.ErrorMessage = key, &success
+		if err := authorize(req, r.CoordinatorType, key); err != nil {
+			setError(out, err)
+			continue
+		}
+		locator, err := prepare()
 		if err == nil {
 			out.NodeID, out.Host, out.Port, err = f.locate(locator, key, req.Conn)
 		}
 		if err == nil {
 			continue
 		}
-		out.NodeID, out.Port, out.ErrorCode, out.ErrorMessage = -1, -1, kafkaerr.Code(err), kafkaerr.Message(err)
+		setError(out, err)
 		if kafkaerr.Of(err) != kerr.InvalidRequest && f.warnings.Allow() {
 			f.Logger.Warn("no coordinator", "type", r.CoordinatorType, "key", key, "error", err)
 		}
@@ -77,6 +84,21 @@ func (f *Finder) handle(ctx context.Context, req api.Request, r *kmsg.FindCoordi
 	resp.NodeID, resp.Host, resp.Port = only.NodeID, only.Host, only.Port
 	resp.ErrorCode, resp.ErrorMessage = only.ErrorCode, only.ErrorMessage
 	return resp
+}
+
+// authorize checks the right to describe what a key stands for. Other types of keys are rejected later.
+func authorize(req api.Request, keyType int8, key string) error {
+	switch keyType {
+	case GroupKey:
+		return req.Check(api.Describe, api.Group(key))
+	case TransactionKey:
+		return req.Check(api.Describe, api.TransactionalID(key))
+	}
+	return nil
+}
+
+func setError(out *kmsg.FindCoordinatorResponseCoordinator, err error) {
+	out.NodeID, out.Port, out.ErrorCode, out.ErrorMessage = -1, -1, kafkaerr.Code(err), kafkaerr.Message(err)
 }
 
 // prepare returns the locator of a key type. It creates a missing topic before the response is sent, because a client

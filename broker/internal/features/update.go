@@ -42,6 +42,9 @@ func (l *Levels) handleUpdate(ctx context.Context, req api.Request, r *kmsg.Upda
 }
 
 func (l *Levels) update(ctx context.Context, req api.Request, r *kmsg.UpdateFeaturesRequest) error {
+	if err := req.Check(api.Alter, api.Cluster()); err != nil {
+		return err
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.control.Seated() {

@@ -62,6 +62,6 @@ func (f *fetch) followerInRack(p *partitionFetch) (id int32, found bool) {
 
 // inRack reports whether a broker is in the consumer's rack, and has a listener for it.
 func (f *fetch) inRack(id int32) bool {
-	node, ok := f.handler.brokers.Node(f.conn, id)
+	node, ok := f.handler.brokers.Node(f.req.Conn, id)
 	return ok && node.Rack != nil && *node.Rack == f.rack
 }

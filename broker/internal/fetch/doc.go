@@ -12,6 +12,8 @@
 //   - A new log start ends a follower's wait too. From version 18 it can ask the same for a new high watermark.
 //   - A fetch that reaches the end of a partition with one replica first waits for the sync of acknowledged records
 //     (package syncbarrier).
+//   - A consumer needs READ on each topic, and a follower CLUSTER_ACTION. Rights are checked for every request of a
+//     session and again after a wait. A session belongs to the user who opened it.
 //   - Versions 0 to 3 get older message formats. Version 7 adds sessions (KIP-227, package fetchsession), version 12
 //     detects diverging logs and names the current leader with an error (KIP-951), and version 13 names topics by id.
 //

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/fetchsession"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/syncbarrier"
@@ -20,10 +21,9 @@ type fetch struct {
 	parts    []partitionFetch
 	followed []followerState // by index of parts; nil until one of them is read for a follower
 	sender   sender
-	conn     *wire.ConnInfo
-	rack     string // of a consumer that may be sent to a follower
+	req      api.Request // valid until the last Poll or Cancel
+	rack     string      // of a consumer that may be sent to a follower
 	wake     func()
-	user     string
 	client   conversion.Client
 	done     <-chan struct{} // closed when the client hangs up or the broker stops
 	arrived  time.Time
@@ -137,7 +137,7 @@ func (f *fetch) finish() *response {
 		committed: f.limit == log.ToLastStable,
 		parts:     make([]*partitionFetch, 0, len(f.parts)),
 	}
-	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.conn}
+	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.req.Conn}
 	for i := range f.parts {
 		p := &f.parts[i]
 		if body.committed && !p.forFollower() {
@@ -190,9 +190,9 @@ func (f *fetch) releaseAll() {
 // reply responds with the last read, or without records if they would exceed the client's quota.
 func (f *fetch) reply() wire.Reply {
 	if f.metered && f.bytesRead > 0 && f.handler.quotas.Any(quota.Consume) {
-		now, quotas := time.Now(), f.handler.quotas
-		if delay := quotas.Use(quota.Consume, f.user, f.client.ID, float64(f.bytesRead), now); delay > 0 {
-			quotas.Undo(quota.Consume, f.user, f.client.ID, float64(f.bytesRead), now)
+		now, quotas, user := time.Now(), f.handler.quotas, f.req.Principal.Name
+		if delay := quotas.Use(quota.Consume, user, f.client.ID, float64(f.bytesRead), now); delay > 0 {
+			quotas.Undo(quota.Consume, user, f.client.ID, float64(f.bytesRead), now)
 			f.releaseAll()
 			return wire.Reply{Body: &response{sessionID: f.session.Throttle()}, Mute: delay}
 		}

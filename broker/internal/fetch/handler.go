@@ -82,7 +82,7 @@ func New(c Config) *Handler {
 
 // Routes returns the route of Fetch.
 func (h *Handler) Routes() []api.Route {
-	fromBroker := func(req api.Request) bool { return h.isBroker(senderOf(req.Body.(*kmsg.FetchRequest))) }
+	fromBroker := func(req api.Request) bool { return h.isBroker(req, senderOf(req.Body.(*kmsg.FetchRequest))) }
 	return []api.Route{{Key: kmsg.Fetch, MaxVersion: 18, Handle: h.handle, Exempt: fromBroker}}
 }
 
@@ -117,8 +117,8 @@ func (h *Handler) handle(ctx context.Context, req api.Request) wire.Reply {
 // newFetch turns a request, with its session, into the partitions to read.
 func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error) {
 	now, from := time.Now(), senderOf(r)
-	fromBroker := h.isBroker(from)
-	session, err := h.sessions.Begin(r, fromBroker, now)
+	fromBroker := h.isBroker(req, from)
+	session, err := h.sessions.BeginAs(req.Principal.Name, r, fromBroker, now)
 	if err != nil {
 		return nil, err
 	}
@@ -126,10 +126,9 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		handler:  h,
 		session:  session,
 		sender:   from,
-		conn:     req.Conn,
+		req:      req,
 		wake:     req.Wake,
 		metered:  !fromBroker,
-		user:     req.Principal.Name,
 		client:   conversion.ClientOf(req),
 		arrived:  now,
 		deadline: now.Add(time.Duration(max(r.MaxWaitMillis, 0)) * time.Millisecond),
@@ -159,13 +158,14 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		default:
 			t = h.catalog.ByName(p.Topic)
 		}
-		if t != nil {
+		if p.topic = t; t != nil {
 			p.partition = t.Partition(p.Partition.Partition)
 		}
 		if p.partition == nil {
 			p.fail(unknownTopic(r.Version, t))
 		}
 	}
+	f.authorize()
 	return f, nil
 }
 

@@ -16,7 +16,8 @@ import (
 type partitionFetch struct {
 	// Partition is a copy, because the next request of the session may arrive before the response is encoded.
 	fetchsession.Partition
-	partition  *replica.Partition  // nil if it does not exist
+	topic      *replica.Topic      // nil if it does not exist
+	partition  *replica.Partition  // nil if it does not exist or may not be read
 	leadership *replica.Leadership // under which it was read last
 	limit      log.ReadLimit       // of the last read
 	errorCode  int16

@@ -152,8 +152,9 @@ func (e *encoder) part(f *partitionFetch) {
 func (e *encoder) appendAborted(b []byte, f *partitionFetch) []byte {
 	list, null := f.aborted, !e.committed || f.diverging
 	if f.errorCode != 0 {
-		// At either isolation level Kafka sends an empty list for an unknown partition, and null with other errors.
-		null = f.errorCode != kerr.UnknownTopicOrPartition.Code && f.errorCode != kerr.UnknownTopicID.Code
+		// At either isolation level Kafka sends an empty list for an unknown or denied partition, and otherwise null.
+		null = f.errorCode != kerr.UnknownTopicOrPartition.Code && f.errorCode != kerr.UnknownTopicID.Code &&
+			f.errorCode != kerr.TopicAuthorizationFailed.Code
 	}
 	if e.flexible {
 		b = kbin.AppendCompactNullableArrayLen(b, len(list), null)

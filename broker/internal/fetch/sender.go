@@ -3,6 +3,7 @@ package fetch
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/replica"
 )
 
@@ -35,6 +36,7 @@ func senderOf(r *kmsg.FetchRequest) sender {
 func (s sender) follows(l *replica.Leadership) bool { return s.replicaID >= 0 && l.Replicated() }
 
 // isBroker reports whether s is another live broker. Its sessions are privileged, and it has no client quotas.
-func (h *Handler) isBroker(s sender) bool {
-	return s.replicaID >= 0 && s.replicaID != h.brokers.Self && h.cluster.Snapshot().IsLive(s.replicaID)
+func (h *Handler) isBroker(req api.Request, s sender) bool {
+	return s.replicaID >= 0 && s.replicaID != h.brokers.Self && h.cluster.Snapshot().IsLive(s.replicaID) &&
+		req.May(api.ClusterAction, api.Cluster())
 }

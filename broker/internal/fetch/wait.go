@@ -29,6 +29,7 @@ func (f *fetch) Poll(now time.Time) (wire.Reply, bool) {
 	late := f.expired(now)
 	for unread || f.changed() || late {
 		unread = false
+		f.authorize()
 		f.read()
 		if f.satisfied() || late {
 			f.unwatch()
@@ -77,14 +78,18 @@ func (f *fetch) Cancel() {
 
 func (f *fetch) unwatch() {
 	for i := range f.parts {
-		p := &f.parts[i]
-		if p.partition == nil {
-			continue
-		}
-		p.watch.cancel(p.partition.Log)
-		if f.followed != nil {
-			f.followed[i].highWatch.cancel(p.partition.Log)
-		}
+		f.unwatchPart(i)
+	}
+}
+
+func (f *fetch) unwatchPart(i int) {
+	p := &f.parts[i]
+	if p.partition == nil {
+		return
+	}
+	p.watch.cancel(p.partition.Log)
+	if f.followed != nil {
+		f.followed[i].highWatch.cancel(p.partition.Log)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 )
 
 // describeNotFoundVersion is the first version of DescribeGroups that reports GROUP_ID_NOT_FOUND (KIP-1043). Before it,
@@ -21,7 +22,12 @@ func (c *Coordinator) handleDescribe(_ context.Context, req api.Request, r *kmsg
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	resp.Groups = make([]kmsg.DescribeGroupsResponseGroup, 0, len(r.Groups))
 	for _, id := range api.Distinct(r.Groups) {
-		out := c.describeGroup(id, r.Version)
+		out := kmsg.NewDescribeGroupsResponseGroup()
+		if err := req.Check(api.Describe, api.Group(id)); err != nil {
+			out.Group, out.ErrorCode, out.ErrorMessage = id, kafkaerr.Code(err), kafkaerr.Message(err)
+		} else {
+			out = c.describeGroup(id, r.Version)
+		}
 		out.AuthorizedOperations = api.OperationsNotRequested
 		if r.IncludeAuthorizedOperations && out.ErrorCode == 0 {
 			out.AuthorizedOperations = req.AuthorizedOperations(api.Group(id))
@@ -57,9 +63,11 @@ func (c *Coordinator) describeGroup(id string, version int16) kmsg.DescribeGroup
 // classicType is the type of all groups here, as ListGroups names it.
 const classicType = "classic"
 
-func (c *Coordinator) handleList(_ context.Context, _ api.Request, r *kmsg.ListGroupsRequest) kmsg.Response {
+// handleList lists all groups for a client that may describe the cluster, and otherwise those that it may describe.
+func (c *Coordinator) handleList(_ context.Context, req api.Request, r *kmsg.ListGroupsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListGroupsResponse()
 	resp.Groups = []kmsg.ListGroupsResponseGroup{}
+	seesAll := req.May(api.Describe, api.Cluster())
 	for _, p := range c.Shards() {
 		if err := p.Err(); err != nil {
 			// A list without the groups of that partition would look complete.
@@ -70,6 +78,9 @@ func (c *Coordinator) handleList(_ context.Context, _ api.Request, r *kmsg.ListG
 			return resp
 		}
 		for _, s := range p.Slots() {
+			if !seesAll && !req.May(api.Describe, api.Group(s.Key)) {
+				continue
+			}
 			one := kmsg.NewListGroupsResponseGroup()
 			one.Group, one.GroupType = s.Key, classicType
 			ok := s.Read(func(g *group.Group) {

@@ -22,7 +22,7 @@ func (c *Coordinator) handleDelete(_ context.Context, req api.Request) wire.Repl
 		one := &deleteResult{deletion: d, group: id}
 		d.results = append(d.results, one)
 		d.left.Add(1)
-		p, err := c.FindForWrite(id)
+		p, err := findAuthorized(req, api.Delete, id, c.FindForWrite)
 		if err != nil {
 			one.receive(group.Reply{Err: err})
 			continue

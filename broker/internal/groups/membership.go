@@ -31,7 +31,10 @@ func (c *Coordinator) handleJoinGroup(_ context.Context, req api.Request) wire.R
 		resp.ErrorCode, resp.Generation, resp.MemberID = err.Code, -1, member
 		return resp
 	}
-	p, err := find(r.Group)
+	p, err := findAuthorized(req, api.Read, r.Group, find)
+	if err == kerr.GroupAuthorizationFailed {
+		member = ""
+	}
 	if err != nil {
 		return wire.Reply{Body: wire.Message(reject(err))}
 	}
@@ -44,7 +47,7 @@ func (c *Coordinator) handleJoinGroup(_ context.Context, req api.Request) wire.R
 
 func (c *Coordinator) handleSyncGroup(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.SyncGroupRequest)
-	p, err := c.findForMember(r.Group)
+	p, err := findAuthorized(req, api.Read, r.Group, c.findForMember)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(rejectSync(err))}
 	}
@@ -63,7 +66,7 @@ func rejectSync(err *kerr.Error) kmsg.Response {
 // handleHeartbeat reports no error while the group is loading: its members are alive and need not do anything.
 func (c *Coordinator) handleHeartbeat(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.HeartbeatRequest)
-	p, err := c.findForMember(r.Group)
+	p, err := findAuthorized(req, api.Read, r.Group, c.findForMember)
 	if err != nil {
 		resp := kmsg.NewPtrHeartbeatResponse()
 		if err != kerr.CoordinatorLoadInProgress {
@@ -78,7 +81,7 @@ func (c *Coordinator) handleHeartbeat(_ context.Context, req api.Request) wire.R
 
 func (c *Coordinator) handleLeaveGroup(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.LeaveGroupRequest)
-	p, err := c.findForMember(r.Group)
+	p, err := findAuthorized(req, api.Read, r.Group, c.findForMember)
 	if err != nil {
 		resp := kmsg.NewPtrLeaveGroupResponse()
 		resp.ErrorCode = err.Code

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/wire"
 )
@@ -26,9 +27,13 @@ const topicIDVersion = 10
 func (c *Coordinator) handleOffsetCommit(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.OffsetCommitRequest)
 	w := &pendingCommit{wake: req.Wake, resp: kmsg.NewPtrOffsetCommitResponse()}
+	if denied := kafkaerr.Of(req.Check(api.Read, api.Group(r.Group))); denied != nil {
+		c.commitOffsets(req, w, denied)
+		return wire.Reply{Body: wire.Message(w.resp)}
+	}
 	commit := &group.Commit{
 		MemberID: r.MemberID, InstanceID: r.InstanceID, Generation: r.Generation, Version: r.Version,
-		Offsets: c.commitOffsets(r, w),
+		Offsets: c.commitOffsets(req, w, nil),
 	}
 	p, err := c.FindForWrite(r.Group)
 	if err != nil {
@@ -46,11 +51,11 @@ func (c *Coordinator) handleOffsetCommit(_ context.Context, req api.Request) wir
 	return wire.Reply{Pending: w, Pipeline: true}
 }
 
-// checkOffset returns why a partition's offset cannot be committed, or nil. unknown is the error if t is nil.
-func (c *Coordinator) checkOffset(t *replica.Topic, unknown *kerr.Error, index int32, metadata *string) *kerr.Error {
+// checkOffset returns why a partition's offset cannot be committed, or nil. topicErr is the error if t is nil.
+func (c *Coordinator) checkOffset(t *replica.Topic, topicErr *kerr.Error, index int32, metadata *string) *kerr.Error {
 	switch {
 	case t == nil:
-		return unknown
+		return topicErr
 	case t.Partition(index) == nil:
 		return kerr.UnknownTopicOrPartition
 	case metadata != nil && tooLong(*metadata, int(c.config.Settings.OffsetMetadataMax)):
@@ -60,7 +65,9 @@ func (c *Coordinator) checkOffset(t *replica.Topic, unknown *kerr.Error, index i
 }
 
 // commitOffsets prepares the response with the errors of single partitions, and returns the offsets of the others.
-func (c *Coordinator) commitOffsets(r *kmsg.OffsetCommitRequest, w *pendingCommit) []group.PartitionOffset {
+// If denied is not nil, it is the error of every partition.
+func (c *Coordinator) commitOffsets(req api.Request, w *pendingCommit, denied *kerr.Error) []group.PartitionOffset {
+	r := req.Body.(*kmsg.OffsetCommitRequest)
 	var offsets []group.PartitionOffset
 	now := c.config.Now().UnixMilli()
 	w.resp.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
@@ -68,11 +75,15 @@ func (c *Coordinator) commitOffsets(r *kmsg.OffsetCommitRequest, w *pendingCommi
 		in, out := &r.Topics[i], &w.resp.Topics[i]
 		out.Topic, out.TopicID = in.Topic, in.TopicID
 		out.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(in.Partitions))
-		t, unknown := c.topicOf(r.Version >= topicIDVersion, in.Topic, in.TopicID)
+		var t *replica.Topic
+		topicErr := denied
+		if denied == nil {
+			t, topicErr = c.readableTopic(req, r.Version >= topicIDVersion, in.Topic, in.TopicID)
+		}
 		for j := range in.Partitions {
 			p, res := &in.Partitions[j], &out.Partitions[j]
 			res.Partition = p.Partition
-			if rejected := c.checkOffset(t, unknown, p.Partition, p.Metadata); rejected != nil {
+			if rejected := c.checkOffset(t, topicErr, p.Partition, p.Metadata); rejected != nil {
 				res.ErrorCode = rejected.Code
 				if rejected == kerr.OffsetMetadataTooLarge {
 					w.rejected = append(w.rejected, res)
@@ -87,14 +98,6 @@ func (c *Coordinator) commitOffsets(r *kmsg.OffsetCommitRequest, w *pendingCommi
 		}
 	}
 	return offsets
-}
-
-// topicOf finds a topic by id or by name. It also returns the error that applies if the topic is nil.
-func (c *Coordinator) topicOf(byID bool, name string, id [16]byte) (*replica.Topic, *kerr.Error) {
-	if byID {
-		return c.config.Catalog.ByID(id), kerr.UnknownTopicID
-	}
-	return c.config.Catalog.ByName(name), kerr.UnknownTopicOrPartition
 }
 
 func commitOffset(r *kmsg.OffsetCommitRequest, p *kmsg.OffsetCommitRequestTopicPartition, now int64) group.Offset {

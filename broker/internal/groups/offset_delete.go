@@ -20,46 +20,52 @@ func (c *Coordinator) handleOffsetDelete(_ context.Context, req api.Request) wir
 	r := req.Body.(*kmsg.OffsetDeleteRequest)
 	d := &pendingOffsetDelete{wake: req.Wake, by: req.Sender(), resp: kmsg.NewPtrOffsetDeleteResponse()}
 	d.resp.Topics = []kmsg.OffsetDeleteResponseTopic{}
-	p, err := c.findForChange(r.Group)
+	p, err := findAuthorized(req, api.Delete, r.Group, c.findForChange)
 	if err != nil {
 		d.resp.ErrorCode = err.Code
 		return wire.Reply{Body: wire.Message(d.resp)}
 	}
+	c.checkOffsetDelete(req, r, d.resp)
 	d.deadline = p.Deadline(time.Now())
 	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects {
 		if err := g.CheckOffsetDelete(); err != nil {
-			d.resp.ErrorCode = err.Code
-			return group.Effects{Replies: []group.Reply{{To: d}}}
+			return group.Effects{Replies: []group.Reply{{To: d, Err: err}}}
 		}
-		return g.DeleteOffsets(at, d, c.deletableOffsets(g, r, d))
+		return g.DeleteOffsets(at, d, deletableOffsets(g, d.resp))
 	})
 	return api.Await(d)
 }
 
-// deletableOffsets fills in the response and returns the partitions whose offsets are to be deleted.
-func (c *Coordinator) deletableOffsets(
-	g *group.Group, r *kmsg.OffsetDeleteRequest, d *pendingOffsetDelete,
-) []group.Partition {
-	var all []group.Partition
-	for i := range r.Topics {
-		in := &r.Topics[i]
+// checkOffsetDelete fills in the response, with the errors that do not depend on the group.
+func (c *Coordinator) checkOffsetDelete(req api.Request, r *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteResponse) {
+	for _, in := range r.Topics {
 		out := kmsg.NewOffsetDeleteResponseTopic()
 		out.Topic = in.Topic
-		t := c.config.Catalog.ByName(in.Topic)
-		for j := range in.Partitions {
+		t, topicErr := c.readableTopic(req, false, in.Topic, [16]byte{})
+		for _, p := range in.Partitions {
 			res := kmsg.NewOffsetDeleteResponseTopicPartition()
-			res.Partition = in.Partitions[j].Partition
-			switch {
-			case t == nil || t.Partition(res.Partition) == nil:
-				res.ErrorCode = kerr.UnknownTopicOrPartition.Code
-			case g.Subscribed(in.Topic):
-				res.ErrorCode = kerr.GroupSubscribedToTopic.Code
-			default:
-				all = append(all, group.Partition{Topic: in.Topic, Number: res.Partition})
+			res.Partition = p.Partition
+			if err := c.checkOffset(t, topicErr, p.Partition, nil); err != nil {
+				res.ErrorCode = err.Code
 			}
 			out.Partitions = append(out.Partitions, res)
 		}
-		d.resp.Topics = append(d.resp.Topics, out)
+		resp.Topics = append(resp.Topics, out)
+	}
+}
+
+// deletableOffsets rejects the partitions that members subscribe to, and returns those that are left without an error.
+func deletableOffsets(g *group.Group, resp *kmsg.OffsetDeleteResponse) (all []group.Partition) {
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			switch res := &t.Partitions[i]; {
+			case res.ErrorCode != 0:
+			case g.Subscribed(t.Topic):
+				res.ErrorCode = kerr.GroupSubscribedToTopic.Code
+			default:
+				all = append(all, group.Partition{Topic: t.Topic, Number: res.Partition})
+			}
+		}
 	}
 	return all
 }

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 )
 
 // The first versions of OffsetFetch with a feature.
@@ -22,11 +23,11 @@ const (
 type fetchedOffset = kmsg.OffsetFetchResponseGroupTopicPartition
 
 // handleOffsetFetch reports offset -1 without an error for whatever was never committed, even if the group, topic or
-// partition is unknown.
-func (c *Coordinator) handleOffsetFetch(_ context.Context, _ api.Request, r *kmsg.OffsetFetchRequest) kmsg.Response {
+// partition is unknown. It needs DESCRIBE on the group and the topics; a request for all topics leaves out the others.
+func (c *Coordinator) handleOffsetFetch(_ context.Context, req api.Request, r *kmsg.OffsetFetchRequest) kmsg.Response {
 	resp := kmsg.NewPtrOffsetFetchResponse()
 	if r.Version < fetchBatchedVersion {
-		c.fetchOneGroup(r, resp)
+		c.fetchOneGroup(req, r, resp)
 		return resp
 	}
 	resp.Groups = make([]kmsg.OffsetFetchResponseGroup, 0, len(r.Groups))
@@ -36,25 +37,25 @@ func (c *Coordinator) handleOffsetFetch(_ context.Context, _ api.Request, r *kms
 			continue
 		}
 		seen[r.Groups[i].Group] = true
-		resp.Groups = append(resp.Groups, c.fetchGroup(&r.Groups[i], r))
+		resp.Groups = append(resp.Groups, c.fetchGroup(req, &r.Groups[i], r))
 	}
 	return resp
 }
 
 // fetchGroup returns the result for one group, for version 8 and later.
 func (c *Coordinator) fetchGroup(
-	in *kmsg.OffsetFetchRequestGroup, r *kmsg.OffsetFetchRequest,
+	req api.Request, in *kmsg.OffsetFetchRequestGroup, r *kmsg.OffsetFetchRequest,
 ) kmsg.OffsetFetchResponseGroup {
 	out := kmsg.NewOffsetFetchResponseGroup()
 	out.Group = in.Group
 	out.Topics = []kmsg.OffsetFetchResponseGroupTopic{}
 	byID := r.Version >= topicIDVersion
-	p, err := c.Find(in.Group)
+	p, err := findAuthorized(req, api.Describe, in.Group, c.Find)
 	if err != nil {
 		out.ErrorCode = err.Code
 		return out
 	}
-	q := offsetQuery{p, in.Group, r.RequireStable}
+	q := offsetQuery{req, p, in.Group, r.RequireStable}
 	if in.Topics == nil {
 		for _, t := range c.allOffsets(q) {
 			if t.id == ([16]byte{}) && byID {
@@ -81,20 +82,20 @@ func (c *Coordinator) fetchGroup(
 		out.Topics = append(out.Topics, one)
 	}
 	if p.Resigned() {
-		return c.fetchGroup(in, r) // offsets that were unloaded meanwhile would look as if never committed
+		return c.fetchGroup(req, in, r) // offsets that were unloaded meanwhile would look as if never committed
 	}
 	return out
 }
 
 // fetchOneGroup fills in the response for versions 0 to 7.
-func (c *Coordinator) fetchOneGroup(r *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
+func (c *Coordinator) fetchOneGroup(req api.Request, r *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 	resp.Topics = []kmsg.OffsetFetchResponseTopic{}
-	p, err := c.Find(r.Group)
+	p, err := findAuthorized(req, api.Describe, r.Group, c.Find)
 	if err != nil && r.Version >= fetchTopLevelErrorVersion {
 		resp.ErrorCode = err.Code
 		return
 	}
-	q := offsetQuery{p, r.Group, r.RequireStable}
+	q := offsetQuery{req, p, r.Group, r.RequireStable}
 	if r.Topics == nil && r.Version >= fetchTopLevelErrorVersion {
 		for _, t := range c.allOffsets(q) {
 			resp.Topics = append(resp.Topics, unbatchedTopic(t.name, t.parts))
@@ -107,13 +108,14 @@ func (c *Coordinator) fetchOneGroup(r *kmsg.OffsetFetchRequest, resp *kmsg.Offse
 		resp.Topics = append(resp.Topics, unbatchedTopic(t.Topic, offsets))
 	}
 	if err == nil && p.Resigned() {
-		c.fetchOneGroup(r, resp) // as in fetchGroup
+		c.fetchOneGroup(req, r, resp) // as in fetchGroup
 	}
 }
 
 // offsetQuery reads the offsets of one group. With stable (version 7, KIP-447), an offset that an open transaction may
 // change is reported as UNSTABLE_OFFSET_COMMIT.
 type offsetQuery struct {
+	req    api.Request
 	p      *shard
 	id     string
 	stable bool
@@ -121,6 +123,9 @@ type offsetQuery struct {
 
 // partitions returns the offsets of some partitions of a topic, or err for each if that is not nil.
 func (q offsetQuery) partitions(topic string, partitions []int32, err *kerr.Error) []fetchedOffset {
+	if err == nil {
+		err = kafkaerr.Of(q.req.Check(api.Describe, api.Topic(topic)))
+	}
 	out := make([]fetchedOffset, len(partitions))
 	for i, n := range partitions {
 		out[i] = noOffset(n)
@@ -176,7 +181,7 @@ type topicOffsets struct {
 	parts []fetchedOffset
 }
 
-// allOffsets returns all offsets of a group, sorted by topic and partition.
+// allOffsets returns all offsets of a group that the sender may see, sorted by topic and partition.
 func (c *Coordinator) allOffsets(q offsetQuery) []topicOffsets {
 	byTopic := make(map[string][]fetchedOffset)
 	q.p.Read(q.id, func(g *group.Group) {
@@ -186,6 +191,9 @@ func (c *Coordinator) allOffsets(q offsetQuery) []topicOffsets {
 	})
 	all := make([]topicOffsets, 0, len(byTopic))
 	for name, parts := range byTopic {
+		if !q.req.May(api.Describe, api.Topic(name)) {
+			continue
+		}
 		sort.Slice(parts, func(i, j int) bool { return parts[i].Partition < parts[j].Partition })
 		t := topicOffsets{name: name, parts: parts}
 		if known := c.config.Catalog.ByName(name); known != nil {

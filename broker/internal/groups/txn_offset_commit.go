@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/transactions"
 	"gregor/broker/txn"
@@ -30,7 +31,14 @@ const (
 func (c *Coordinator) handleTxnOffsetCommit(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.TxnOffsetCommitRequest)
 	w := &pendingTxnCommit{request: r, wake: req.Wake, resp: kmsg.NewPtrTxnOffsetCommitResponse()}
-	c.collectTxnOffsets(w)
+	denied := req.Check(api.Write, api.TransactionalID(r.TransactionalID))
+	if denied == nil {
+		denied = req.Check(api.Read, api.Group(r.Group))
+	}
+	c.collectTxnOffsets(req, w, kafkaerr.Of(denied))
+	if denied != nil {
+		return wire.Reply{Body: wire.Message(w.resp)}
+	}
 	if err := c.guardTxnCommit(w); err != nil {
 		w.setError(err)
 		return wire.Reply{Body: wire.Message(w.resp)}
@@ -56,7 +64,8 @@ type pendingTxnCommit struct {
 }
 
 // collectTxnOffsets prepares the response with the errors of single partitions, and keeps the offsets of the others.
-func (c *Coordinator) collectTxnOffsets(w *pendingTxnCommit) {
+// If denied is not nil, it is the error of every partition.
+func (c *Coordinator) collectTxnOffsets(req api.Request, w *pendingTxnCommit, denied *kerr.Error) {
 	r := w.request
 	now := c.config.Now().UnixMilli()
 	w.resp.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(r.Topics))
@@ -64,11 +73,15 @@ func (c *Coordinator) collectTxnOffsets(w *pendingTxnCommit) {
 		in, out := &r.Topics[i], &w.resp.Topics[i]
 		out.Topic, out.TopicID = in.Topic, in.TopicID
 		out.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(in.Partitions))
-		t, unknown := c.topicOf(r.Version >= txnTopicIDVersion, in.Topic, in.TopicID)
+		var t *replica.Topic
+		topicErr := denied
+		if denied == nil {
+			t, topicErr = c.readableTopic(req, r.Version >= txnTopicIDVersion, in.Topic, in.TopicID)
+		}
 		for j := range in.Partitions {
 			p, res := &in.Partitions[j], &out.Partitions[j]
 			res.Partition = p.Partition
-			if rejected := c.checkOffset(t, unknown, p.Partition, p.Metadata); rejected != nil {
+			if rejected := c.checkOffset(t, topicErr, p.Partition, p.Metadata); rejected != nil {
 				res.ErrorCode = rejected.Code
 				continue
 			}

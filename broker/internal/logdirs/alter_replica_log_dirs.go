@@ -16,11 +16,12 @@ import (
 // The response is sent when the copy has started; DescribeLogDirs shows its progress.
 
 func (h *handler) handleAlterReplicaLogDirs(
-	_ context.Context, _ api.Request, r *kmsg.AlterReplicaLogDirsRequest,
+	_ context.Context, req api.Request, r *kmsg.AlterReplicaLogDirsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	at := make(map[string]int) // of a topic in the response
 	last := lastDirs(r)
+	denied := req.Check(api.Alter, api.Cluster())
 	for i := range r.Dirs {
 		for j := range r.Dirs[i].Topics {
 			in := &r.Dirs[i].Topics[j]
@@ -36,8 +37,12 @@ func (h *handler) handleAlterReplicaLogDirs(
 				if last[logdir.TopicPartition{Topic: in.Topic, Partition: p}] != i {
 					continue
 				}
+				err := denied
+				if err == nil {
+					err = h.moveReplica(in.Topic, p, r.Dirs[i].Dir)
+				}
 				one := kmsg.NewAlterReplicaLogDirsResponseTopicPartition()
-				one.Partition, one.ErrorCode = p, kafkaerr.Code(h.moveReplica(in.Topic, p, r.Dirs[i].Dir))
+				one.Partition, one.ErrorCode = p, kafkaerr.Code(err)
 				resp.Topics[n].Partitions = append(resp.Topics[n].Partitions, one)
 			}
 		}

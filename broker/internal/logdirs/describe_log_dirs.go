@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/log/logdir"
 )
 
@@ -18,9 +19,13 @@ import (
 //   - v4 adds the disk space (KIP-827), v5 whether a directory is cordoned.
 
 func (h *handler) handleDescribeLogDirs(
-	_ context.Context, _ api.Request, r *kmsg.DescribeLogDirsRequest,
+	_ context.Context, req api.Request, r *kmsg.DescribeLogDirsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrDescribeLogDirsResponse()
+	if err := req.Check(api.Describe, api.Cluster()); err != nil {
+		resp.ErrorCode = kafkaerr.Code(err) // before v3 the client gets only the empty list
+		return resp
+	}
 	wanted := wantedPartitions(r)
 	for _, st := range h.dirs.Status() {
 		out := kmsg.NewDescribeLogDirsResponseDir()

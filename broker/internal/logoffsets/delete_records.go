@@ -45,6 +45,7 @@ func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire
 		for j := range in.Partitions {
 			last[in.Partitions[j].Partition] = j
 		}
+		denied := req.Check(api.Delete, api.Topic(in.Topic))
 		for j, p := range in.Partitions {
 			if last[p.Partition] != j {
 				continue
@@ -52,6 +53,10 @@ func (h *Handler) handleDeleteRecords(ctx context.Context, req api.Request) wire
 			out.Partitions = append(out.Partitions, kmsg.NewDeleteRecordsResponseTopicPartition())
 			one := &out.Partitions[len(out.Partitions)-1]
 			one.Partition, one.LowWatermark = p.Partition, -1
+			if denied != nil {
+				one.ErrorCode = kafkaerr.Code(denied)
+				continue
+			}
 			part, start, err := h.newLogStart(in.Topic, p.Partition, p.Offset)
 			if err != nil {
 				one.ErrorCode = kafkaerr.Code(err)

@@ -1,6 +1,7 @@
 package logoffsets
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -18,7 +19,7 @@ import (
 // too, so that the state of the replicas can be compared.
 
 func (h *Handler) handleDescribeProducers(
-	_ context.Context, _ api.Request, r *kmsg.DescribeProducersRequest,
+	_ context.Context, req api.Request, r *kmsg.DescribeProducersRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	seen := api.SeenPartitions{}
@@ -26,7 +27,7 @@ func (h *Handler) handleDescribeProducers(
 		in := &r.Topics[i]
 		out := kmsg.NewDescribeProducersResponseTopic()
 		out.Topic = in.Topic
-		err := controller.CheckName(in.Topic)
+		err := cmp.Or(controller.CheckName(in.Topic), req.Check(api.Read, api.Topic(in.Topic)))
 		t := h.catalog.ByName(in.Topic)
 		if err == nil && t == nil {
 			err = kerr.UnknownTopicOrPartition

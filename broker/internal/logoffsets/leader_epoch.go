@@ -1,6 +1,7 @@
 package logoffsets
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,21 +16,25 @@ import (
 // on, the client's current leader epoch is checked. Only the leader answers, and the same to followers and consumers.
 
 func (h *Handler) handleOffsetForLeaderEpoch(
-	_ context.Context, _ api.Request, r *kmsg.OffsetForLeaderEpochRequest,
+	_ context.Context, req api.Request, r *kmsg.OffsetForLeaderEpochRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	fromBroker := req.May(api.ClusterAction, api.Cluster())
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		out := kmsg.NewOffsetForLeaderEpochResponseTopic()
 		out.Topic = in.Topic
+		var denied error
+		if !fromBroker {
+			denied = req.Check(api.Describe, api.Topic(in.Topic))
+		}
 		t := h.catalog.ByName(in.Topic)
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
 			one := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 			one.Partition = p.Partition
 			leader, err := findLeader(t, p.Partition, p.CurrentLeaderEpoch)
-			one.ErrorCode = kafkaerr.Code(err)
-			if err == nil {
+			if one.ErrorCode = kafkaerr.Code(cmp.Or(denied, err)); one.ErrorCode == 0 {
 				one.LeaderEpoch, one.EndOffset = endOfEpoch(leader, p.LeaderEpoch)
 			}
 			out.Partitions = append(out.Partitions, one)

@@ -64,10 +64,15 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 		in := &r.Topics[i]
 		out := kmsg.NewListOffsetsResponseTopic()
 		out.Topic = in.Topic
+		denied := req.Check(api.Describe, api.Topic(in.Topic))
 		t := h.catalog.ByName(in.Topic)
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
 			if r.Version == 0 && len(seen.Unseen(in.Topic, []int32{p.Partition})) == 0 {
+				continue
+			}
+			if denied != nil {
+				out.Partitions = append(out.Partitions, emptyResult(p, denied))
 				continue
 			}
 			if duplicates[topicPartition{in.Topic, p.Partition}] {

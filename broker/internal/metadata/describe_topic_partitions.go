@@ -28,6 +28,7 @@ func (h *Handlers) handleDescribeTopicPartitions(
 		}
 		return resp
 	}
+	names, denied := describable(req, names, len(r.Topics) > 0)
 	left := int(max(min(r.ResponsePartitionLimit, h.MaxPartitionsPerPage), 1))
 	for _, name := range names {
 		first := 0
@@ -53,7 +54,25 @@ func (h *Handlers) handleDescribeTopicPartitions(
 		}
 		left -= len(described.Partitions)
 	}
+	resp.Topics = append(resp.Topics, denied...)
 	return resp
+}
+
+// describable returns the topics that the sender may describe. If it has named the others, it also returns their errors.
+func describable(
+	req api.Request, names []string, named bool,
+) (allowed []string, denied []kmsg.DescribeTopicPartitionsResponseTopic) {
+	allowed = slices.DeleteFunc(names, func(name string) bool {
+		if !named {
+			return !req.May(api.Describe, api.Topic(name))
+		}
+		err := req.Check(api.Describe, api.Topic(name))
+		if err != nil {
+			denied = append(denied, failedDescription(req, name, err))
+		}
+		return err != nil
+	})
+	return allowed, denied
 }
 
 // namesFromCursor returns the sorted names of the requested topics, starting at the cursor.
@@ -100,7 +119,7 @@ func failedDescription(req api.Request, name string, err error) kmsg.DescribeTop
 	out.Topic, out.ErrorCode = &name, kafkaerr.Code(err)
 	out.IsInternal = controller.IsInternal(name)
 	out.Partitions = []kmsg.DescribeTopicPartitionsResponseTopicPartition{}
-	if err := kafkaerr.Of(err); err != kerr.InvalidRequest {
+	if err := kafkaerr.Of(err); err != kerr.InvalidRequest && err != kerr.TopicAuthorizationFailed {
 		out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(name))
 	}
 	return out

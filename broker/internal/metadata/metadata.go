@@ -20,6 +20,7 @@ import (
 //     for that and names the leader, because some clients give up on LEADER_NOT_AVAILABLE.
 //   - In v0, replicas that the client cannot reach are left out.
 //   - From v12, topics can be requested by id.
+//   - A topic that the client may not describe is left out of all topics, and otherwise denied whether or not it exists.
 func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
 	if err := validate(r); err != nil {
@@ -41,7 +42,7 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	}
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, t := range h.Catalog.All() {
-			if announced(t) {
+			if announced(t) && req.May(api.Describe, api.Topic(t.Name)) {
 				resp.Topics = append(resp.Topics, h.describeTopic(req, r, t))
 			}
 		}
@@ -94,7 +95,7 @@ func failedTopic(
 	}
 	out.ErrorCode = kafkaerr.Code(err)
 	out.Partitions = []kmsg.MetadataResponseTopicPartition{}
-	if r.IncludeTopicAuthorizedOperations && in.Topic != nil {
+	if r.IncludeTopicAuthorizedOperations && in.Topic != nil && out.ErrorCode != kerr.TopicAuthorizationFailed.Code {
 		out.AuthorizedOperations = req.AuthorizedOperations(api.Topic(*in.Topic))
 	}
 	return out
@@ -106,10 +107,17 @@ func (h *Handlers) metadataTopic(
 ) kmsg.MetadataResponseTopic {
 	failure := func(err error) kmsg.MetadataResponseTopic { return failedTopic(req, r, in, err) }
 	if in.TopicID != [16]byte{} {
-		if t := h.Catalog.ByID(in.TopicID); announced(t) {
-			return h.describeTopic(req, r, t)
+		t := h.Catalog.ByID(in.TopicID)
+		if !announced(t) {
+			return failure(kerr.UnknownTopicID)
 		}
-		return failure(kerr.UnknownTopicID)
+		if err := req.CheckTopicID(api.Describe, t.Name, t.ID); err != nil {
+			return failure(err)
+		}
+		return h.describeTopic(req, r, t)
+	}
+	if err := req.Check(api.Describe, api.Topic(*in.Topic)); err != nil {
+		return failure(err)
 	}
 	t := h.Catalog.ByName(*in.Topic)
 	if t == nil {

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,13 +13,16 @@ import (
 
 // handleUnregisterBroker always fails (KIP-631). As in Kafka with ZooKeeper, a broker is registered exactly as long as
 // it runs, so there is never a registration to remove.
-func (h *Handlers) handleUnregisterBroker(_ context.Context, _ api.Request, r *kmsg.UnregisterBrokerRequest) kmsg.Response {
+func (h *Handlers) handleUnregisterBroker(
+	_ context.Context, req api.Request, r *kmsg.UnregisterBrokerRequest,
+) kmsg.Response {
 	resp := kmsg.NewPtrUnregisterBrokerResponse()
 	err := kafkaerr.New(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", r.BrokerID)
 	if h.Cluster.Snapshot().IsLive(r.BrokerID) {
 		err = kafkaerr.New(kerr.InvalidRequest,
 			"Broker ID %d is running; stop it, then it is not registered any more", r.BrokerID)
 	}
+	err = cmp.Or(req.Check(api.Alter, api.Cluster()), err)
 	resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	return resp
 }

@@ -77,7 +77,7 @@ type request struct {
 
 func (h *Handler) handle(ctx context.Context, in api.Request) wire.Reply {
 	body := in.Body.(*kmsg.ProduceRequest)
-	req := request{Request: in, body: body, txn: h.transactionOf(body), stopping: ctx.Done()}
+	req := request{Request: in, body: body, txn: h.transactionOf(in, body), stopping: ctx.Done()}
 	if guard := req.txn.guard; guard != nil && guard.NeedsPrepare() {
 		return h.produceWhenPrepared(req)
 	}
@@ -144,10 +144,13 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 // findTopic returns the topic of one entry, after the checks that apply to all its partitions.
 func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replica.Topic, error) {
 	r := req.body
+	t, unknown := h.lookup(r.Version, in.Topic, in.TopicID)
+	if err := req.authorize(in, t); err != nil {
+		return nil, err
+	}
 	if r.Acks < -1 || r.Acks > 1 {
 		return nil, fmt.Errorf("acks is %d, allowed are -1, 0 and 1: %w", r.Acks, kerr.InvalidRequiredAcks)
 	}
-	t, unknown := h.lookup(r.Version, in.Topic, in.TopicID)
 	if t == nil {
 		return nil, unknown
 	}
@@ -155,6 +158,21 @@ func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replic
 		return nil, fmt.Errorf("topic %s is internal: %w", t.Name, kerr.InvalidTopicException)
 	}
 	return t, nil
+}
+
+// authorize checks the right to write to the topic of one entry. t is nil if that does not exist.
+func (req *request) authorize(in *kmsg.ProduceRequestTopic, t *replica.Topic) error {
+	switch {
+	case req.Unrestricted():
+		return nil
+	case req.txn.denied != nil:
+		return req.txn.denied
+	case req.Version < topicIDVersion:
+		return req.Check(api.Write, api.Topic(in.Topic))
+	case t == nil:
+		return nil // an unknown id has no name that a rule could apply to
+	}
+	return req.CheckTopicID(api.Write, t.Name, t.ID)
 }
 
 // lookup finds a topic by id or by name. It also returns the error that applies if the topic is nil.

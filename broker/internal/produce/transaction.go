@@ -21,13 +21,19 @@ type transaction struct {
 	version int16               // of the request
 	guard   *transactions.Guard // nil if err is set or verification is off
 	err     error               // rejects every transactional batch
+	denied  error               // rejects the whole request, because the sender may not use the transactional id
 }
 
 // transactionOf returns the transaction of a request. Without transactional batches it allocates nothing.
-func (h *Handler) transactionOf(r *kmsg.ProduceRequest) transaction {
-	w, found, err := h.transactionalWrite(r)
+func (h *Handler) transactionOf(req api.Request, r *kmsg.ProduceRequest) transaction {
+	w, found, err := h.transactionalWrite(req, r)
 	t := transaction{version: r.Version, err: err}
+	if found && w.TransactionalID != "" {
+		t.denied = req.Check(api.Write, api.TransactionalID(w.TransactionalID))
+	}
 	switch {
+	case t.denied != nil:
+		t.err = t.denied
 	case err != nil:
 	case !found || w.TransactionalID == "":
 		t.err = kerr.TransactionalIDAuthorizationFailed
@@ -38,8 +44,11 @@ func (h *Handler) transactionOf(r *kmsg.ProduceRequest) transaction {
 	return t
 }
 
-// transactionalWrite describes the transactional batches of a request, and reports whether there are any.
-func (h *Handler) transactionalWrite(r *kmsg.ProduceRequest) (w transactions.Write, found bool, err error) {
+// transactionalWrite describes the transactional batches of a request, and reports whether there are any. It leaves
+// out the topics that the sender may not write to, because this broker would add them to the transaction in its own name.
+func (h *Handler) transactionalWrite(
+	req api.Request, r *kmsg.ProduceRequest,
+) (w transactions.Write, found bool, err error) {
 	w.AddPartitions = r.Version >= addPartitionsVersion
 	if r.TransactionID != nil {
 		w.TransactionalID = *r.TransactionID
@@ -62,7 +71,8 @@ func (h *Handler) transactionalWrite(r *kmsg.ProduceRequest) (w transactions.Wri
 					kerr.InvalidProducerIDMapping)
 			}
 			w.Producer = sender
-			if t, _ := h.lookup(r.Version, in.Topic, in.TopicID); t != nil && t.Partition(p.Partition) != nil {
+			t, _ := h.lookup(r.Version, in.Topic, in.TopicID)
+			if t != nil && t.Partition(p.Partition) != nil && req.May(api.Write, api.Topic(t.Name)) {
 				w.Partitions = append(w.Partitions, txn.Partition{Topic: t.Name, Number: p.Partition})
 			}
 		}

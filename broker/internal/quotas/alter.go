@@ -20,6 +20,7 @@ import (
 func (s *Store) handleAlter(ctx context.Context, req api.Request, r *kmsg.AlterClientQuotasRequest) kmsg.Response {
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
 	resp.Entries = make([]kmsg.AlterClientQuotasResponseEntry, 0, len(r.Entries))
+	denied := req.Check(api.AlterConfigs, api.Cluster())
 	count := make(map[string]int, len(r.Entries))
 	for i := range r.Entries {
 		count[formatEntity(r.Entries[i].Entity)]++
@@ -31,6 +32,8 @@ func (s *Store) handleAlter(ctx context.Context, req api.Request, r *kmsg.AlterC
 		switch times := count[name]; {
 		case times == 0: // answered already
 			continue
+		case denied != nil:
+			err = denied
 		case times > 1 || len(api.Duplicates(in.Ops, opKey)) > 0:
 			err = kafkaerr.New(kerr.InvalidRequest, "Ignoring duplicate entity ClientQuotaEntity(entries=%s)", name)
 		default:

@@ -1,6 +1,7 @@
 package quotas
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -15,10 +16,10 @@ import (
 
 // DescribeClientQuotas (key 48), versions 0 and 1.
 
-func (s *Store) handleDescribe(_ context.Context, _ api.Request, r *kmsg.DescribeClientQuotasRequest) kmsg.Response {
+func (s *Store) handleDescribe(_ context.Context, req api.Request, r *kmsg.DescribeClientQuotasRequest) kmsg.Response {
 	resp := kmsg.NewPtrDescribeClientQuotasResponse()
 	filter, err := newEntityFilter(r)
-	if err != nil {
+	if err = cmp.Or(req.Check(api.DescribeConfigs, api.Cluster()), err); err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
 	}

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,12 +18,14 @@ import (
 )
 
 // AutoCreate creates a topic that a client has asked for by name, if both the client and the settings allow that.
+// The client's right is checked here, because the controller sees only this broker.
 func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, allowed bool) error {
-	if err := controller.CheckName(name); err != nil {
-		return err
-	}
+	invalid := controller.CheckName(name)
 	if !allowed || !a.policy.AutoCreate {
-		return kerr.UnknownTopicOrPartition
+		return cmp.Or(invalid, error(kerr.UnknownTopicOrPartition))
+	}
+	if err := cmp.Or(req.CheckTopicOrCluster(api.Create, name), invalid); err != nil {
+		return err
 	}
 	isNamed := func(t controller.NewTopic) bool { return t.Name == name }
 	var err error

@@ -39,8 +39,8 @@ func (a *Admin) handleCreatePartitions(
 		for _, p := range t.Assignment {
 			assignment = append(assignment, p.Replicas)
 		}
-		var err error
-		if !r.ValidateOnly && quota.limited() {
+		err := req.Check(api.Alter, api.Topic(t.Topic))
+		if err == nil && !r.ValidateOnly && quota.limited() {
 			err = a.chargePartitions(ctx, &quota, t, assignment)
 		}
 		if err == nil {

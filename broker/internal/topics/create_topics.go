@@ -17,6 +17,7 @@ import (
 //   - The timeout is not used: the response is sent when the topics can be written to.
 //   - v1 adds validate_only and messages, v5 the counts and the effective configuration, v7 the topic id. Topics get an
 //     id at every version.
+//   - Creating needs CREATE on the topic or the cluster, and seeing the counts and the configuration DESCRIBE_CONFIGS.
 
 func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg.CreateTopicsRequest) kmsg.Response {
 	resp := kmsg.NewPtrCreateTopicsResponse()
@@ -24,9 +25,15 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 	twice := api.Duplicates(r.Topics, func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic })
 	var wanted []controller.NewTopic
 	for i := range r.Topics {
-		if !twice[r.Topics[i].Topic] {
-			wanted = append(wanted, newTopicOf(&r.Topics[i]))
+		name := r.Topics[i].Topic
+		if twice[name] {
+			continue
 		}
+		if err := req.CheckTopicOrCluster(api.Create, name); err != nil {
+			resp.Topics = append(resp.Topics, failedCreation(name, err))
+			continue
+		}
+		wanted = append(wanted, newTopicOf(&r.Topics[i]))
 	}
 	if !r.ValidateOnly && quota.limited() {
 		wanted = a.chargeTopics(ctx, &quota, wanted, resp)
@@ -37,11 +44,10 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 		if err == nil {
 			res = results[i]
 		}
-		resp.Topics = append(resp.Topics, a.createdTopic(wanted[i].Name, &res))
+		resp.Topics = append(resp.Topics, a.createdTopic(req, wanted[i].Name, &res))
 	}
 	for name := range twice {
-		res := controller.CreateResult{Err: kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")}
-		resp.Topics = append(resp.Topics, a.createdTopic(name, &res))
+		resp.Topics = append(resp.Topics, failedCreation(name, kafkaerr.New(kerr.InvalidRequest, "Duplicate topic name.")))
 	}
 	resp.ThrottleMillis = quota.millis()
 	return resp
@@ -62,7 +68,7 @@ func (a *Admin) chargeTopics(
 			err = quota.take(len(planned[i].Topic.Partitions))
 		}
 		if err != nil {
-			resp.Topics = append(resp.Topics, a.createdTopic(wanted[i].Name, &controller.CreateResult{Err: err}))
+			resp.Topics = append(resp.Topics, failedCreation(wanted[i].Name, err))
 			continue
 		}
 		left = append(left, wanted[i])
@@ -82,16 +88,24 @@ func newTopicOf(in *kmsg.CreateTopicsRequestTopic) controller.NewTopic {
 	return n
 }
 
-func (a *Admin) createdTopic(name string, res *controller.CreateResult) kmsg.CreateTopicsResponseTopic {
+func failedCreation(name string, err error) kmsg.CreateTopicsResponseTopic {
 	out := kmsg.NewCreateTopicsResponseTopic()
-	out.Topic = name
-	out.ErrorCode, out.ErrorMessage = kafkaerr.Code(res.Err), kafkaerr.Message(res.Err)
+	out.Topic, out.ErrorCode, out.ErrorMessage = name, kafkaerr.Code(err), kafkaerr.Message(err)
 	out.Configs = []kmsg.CreateTopicsResponseTopicConfig{}
+	return out
+}
+
+func (a *Admin) createdTopic(req api.Request, name string, res *controller.CreateResult) kmsg.CreateTopicsResponseTopic {
 	if res.Err != nil {
-		return out
+		return failedCreation(name, res.Err)
 	}
 	t := &res.Topic
-	out.TopicID = t.ID
+	out := kmsg.NewCreateTopicsResponseTopic()
+	out.Topic, out.TopicID, out.Configs = name, t.ID, []kmsg.CreateTopicsResponseTopicConfig{}
+	if !req.May(api.DescribeConfigs, api.Topic(name)) {
+		out.ConfigErrorCode = kerr.TopicAuthorizationFailed.Code
+		return out
+	}
 	out.NumPartitions = int32(len(t.Partitions))
 	out.ReplicationFactor = int16(len(t.Partitions[0].Replicas))
 	for _, e := range a.settings().DescribeTopic(t.Config, nil) {

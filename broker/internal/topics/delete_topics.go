@@ -1,8 +1,8 @@
 package topics
 
 import (
+	"cmp"
 	"context"
-	"log/slog"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,6 +19,8 @@ import (
 //     same name can be created at once.
 //   - v5 adds messages, and v6 can name a topic by its id.
 //   - delete.topic.enable=false rejects all with TOPIC_DELETION_DISABLED, up to v2 with INVALID_REQUEST.
+//   - Deleting needs DELETE on the topic or the cluster. A client that may describe a topic learns that it is missing,
+//     or the name behind its id.
 
 func (a *Admin) handleDeleteTopics(ctx context.Context, req api.Request, r *kmsg.DeleteTopicsRequest) kmsg.Response {
 	wanted := r.Topics
@@ -30,7 +32,7 @@ func (a *Admin) handleDeleteTopics(ctx context.Context, req api.Request, r *kmsg
 	}
 	quota := &mutationQuota{quotas: a.quotas, req: req, strict: r.Version >= 5}
 	d := deleteRequest{
-		admin: a, quota: quota, resp: kmsg.NewPtrDeleteTopicsResponse(),
+		admin: a, req: req, quota: quota, resp: kmsg.NewPtrDeleteTopicsResponse(),
 		position: map[*replica.Topic]int{}, rejected: map[deleteKey]bool{},
 	}
 	if !a.policy.Delete {
@@ -54,7 +56,7 @@ func (a *Admin) handleDeleteTopics(ctx context.Context, req api.Request, r *kmsg
 			d.add(t)
 		}
 	}
-	d.run(ctx, req.Sender())
+	d.run(ctx)
 	d.resp.ThrottleMillis = quota.millis()
 	return d.resp
 }
@@ -69,6 +71,7 @@ func nameOf(t *kmsg.DeleteTopicsRequestTopic) string {
 // deleteRequest collects the topics and results of one request.
 type deleteRequest struct {
 	admin    *Admin
+	req      api.Request
 	quota    *mutationQuota
 	resp     *kmsg.DeleteTopicsResponse
 	topics   []*replica.Topic
@@ -84,14 +87,17 @@ type deleteKey struct {
 
 // add looks up a topic and puts it on the list, with a result that run may turn into an error.
 func (d *deleteRequest) add(in *kmsg.DeleteTopicsRequestTopic) {
-	var t *replica.Topic
+	find := d.findByID
 	if in.Topic != nil {
-		if t = d.admin.catalog.ByName(*in.Topic); t == nil {
-			d.respond(in, kafkaerr.UnknownTopic())
-			return
-		}
-	} else if t = d.admin.catalog.ByID(in.TopicID); t == nil {
-		d.respond(in, kafkaerr.New(kerr.UnknownTopicID, "This server does not host this topic ID."))
+		find = d.findByName
+	}
+	t, err := find(in)
+	if err != nil {
+		d.respond(in, err)
+		return
+	}
+	if err := d.req.CheckTopicOrCluster(api.Delete, t.Name); err != nil {
+		d.respond(&kmsg.DeleteTopicsRequestTopic{Topic: &t.Name, TopicID: in.TopicID}, err)
 		return
 	}
 	if at, ok := d.position[t]; ok {
@@ -109,12 +115,41 @@ func (d *deleteRequest) add(in *kmsg.DeleteTopicsRequestTopic) {
 	d.respond(&kmsg.DeleteTopicsRequestTopic{Topic: &t.Name, TopicID: t.ID}, nil)
 }
 
+// findByName returns a topic that the sender may know of.
+func (d *deleteRequest) findByName(in *kmsg.DeleteTopicsRequestTopic) (*replica.Topic, error) {
+	if topic := api.Topic(*in.Topic); d.hidden(topic) {
+		if err := cmp.Or(d.req.Check(api.Delete, topic), d.req.Check(api.Describe, topic)); err != nil {
+			return nil, err
+		}
+	}
+	if t := d.admin.catalog.ByName(*in.Topic); t != nil {
+		return t, nil
+	}
+	return nil, kafkaerr.UnknownTopic()
+}
+
+// findByID returns a topic whose name the sender may know.
+func (d *deleteRequest) findByID(in *kmsg.DeleteTopicsRequestTopic) (*replica.Topic, error) {
+	t := d.admin.catalog.ByID(in.TopicID)
+	switch {
+	case t == nil:
+		return nil, kafkaerr.New(kerr.UnknownTopicID, "This server does not host this topic ID.")
+	case d.hidden(api.Topic(t.Name)):
+		return t, d.req.CheckTopicID(api.Delete, t.Name, t.ID)
+	}
+	return t, nil
+}
+
+func (d *deleteRequest) hidden(topic api.Resource) bool {
+	return !d.req.May(api.Describe, topic) && !d.req.May(api.Delete, api.Cluster())
+}
+
 // run deletes what is on the list.
-func (d *deleteRequest) run(ctx context.Context, by slog.Attr) {
+func (d *deleteRequest) run(ctx context.Context) {
 	if len(d.topics) == 0 {
 		return
 	}
-	err := d.admin.delete(ctx, d.topics, by)
+	err := d.admin.delete(ctx, d.topics, d.req.Sender())
 	for _, t := range d.topics {
 		out := &d.resp.Topics[d.position[t]]
 		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)

@@ -25,11 +25,11 @@ import (
 // electUnclean is the election type that may lose records (KIP-460); 0 is the preferred leader.
 const electUnclean = 1
 
-func (a *Admin) handleElectLeaders(ctx context.Context, _ api.Request, r *kmsg.ElectLeadersRequest) kmsg.Response {
+func (a *Admin) handleElectLeaders(ctx context.Context, req api.Request, r *kmsg.ElectLeadersRequest) kmsg.Response {
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
 	defer cancel()
-	asked := r.Topics
-	if asked == nil {
+	asked, err := r.Topics, req.Check(api.Alter, api.Cluster())
+	if asked == nil && err == nil {
 		asked = a.allPartitions()
 	}
 	var partitions []logdir.TopicPartition
@@ -38,7 +38,10 @@ func (a *Admin) handleElectLeaders(ctx context.Context, _ api.Request, r *kmsg.E
 			partitions = append(partitions, logdir.TopicPartition{Topic: asked[i].Topic, Partition: n})
 		}
 	}
-	errs, err := a.elect(ctx, r.ElectionType, api.Distinct(partitions))
+	var errs map[logdir.TopicPartition]error
+	if err == nil {
+		errs, err = a.elect(ctx, r.ElectionType, api.Distinct(partitions))
+	}
 
 	resp := kmsg.NewPtrElectLeadersResponse()
 	resp.ErrorCode, resp.Topics = kafkaerr.Code(err), []kmsg.ElectLeadersResponseTopic{}

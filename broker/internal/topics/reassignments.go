@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -16,9 +17,14 @@ import (
 // Only the controller serves them (KIP-455). A reassignment is stored before the response and goes on after it.
 
 func (a *Admin) handleAlterReassignments(
-	ctx context.Context, _ api.Request, r *kmsg.AlterPartitionAssignmentsRequest,
+	ctx context.Context, req api.Request, r *kmsg.AlterPartitionAssignmentsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
+	if err := req.Check(api.Alter, api.Cluster()); err != nil {
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+		resp.Topics = reassignmentResults(r, func(int) error { return err })
+		return resp
+	}
 	errs, err := a.reassign(ctx, r)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
@@ -28,20 +34,29 @@ func (a *Admin) handleAlterReassignments(
 	if len(r.Topics) == 0 {
 		resp.ErrorMessage = new(string) // empty, not null, in Kafka's answer too
 	}
-	resp.Topics = make([]kmsg.AlterPartitionAssignmentsResponseTopic, 0, len(r.Topics))
+	resp.Topics = reassignmentResults(r, func(n int) error { return errs[n] })
+	return resp
+}
+
+// reassignmentResults lists the partitions of a request, the n-th of them with the error result(n).
+func reassignmentResults(
+	r *kmsg.AlterPartitionAssignmentsRequest, result func(n int) error,
+) []kmsg.AlterPartitionAssignmentsResponseTopic {
+	topics, n := make([]kmsg.AlterPartitionAssignmentsResponseTopic, 0, len(r.Topics)), 0
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		out := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 		out.Topic = in.Topic
 		for j := range in.Partitions {
-			err, errs = errs[0], errs[1:]
+			err := result(n)
+			n++
 			p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			p.Partition, p.ErrorCode, p.ErrorMessage = in.Partitions[j].Partition, kafkaerr.Code(err), kafkaerr.Message(err)
 			out.Partitions = append(out.Partitions, p)
 		}
-		resp.Topics = append(resp.Topics, out)
+		topics = append(topics, out)
 	}
-	return resp
+	return topics
 }
 
 // reassign returns the result of each partition of a request, in order, or an error for all.
@@ -102,12 +117,12 @@ func (a *Admin) reassignAlone(name string, n int32, replicas []int32) error {
 }
 
 func (a *Admin) handleListReassignments(
-	_ context.Context, _ api.Request, r *kmsg.ListPartitionReassignmentsRequest,
+	_ context.Context, req api.Request, r *kmsg.ListPartitionReassignmentsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
 	resp.Topics = []kmsg.ListPartitionReassignmentsResponseTopic{}
 	var all []Reassignment
-	err := a.control.RequireActive()
+	err := cmp.Or(req.Check(api.Describe, api.Cluster()), a.control.RequireActive())
 	if err == nil && a.assigner != nil {
 		all, err = a.assigner.Reassignments()
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/wire"
@@ -38,27 +39,35 @@ func (c *Coordinator) handleAddPartitionsToTxn(_ context.Context, req api.Reques
 				kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: t.Topic, Partitions: t.Partitions})
 		}
 		all = []addRequestTxn{one}
+	} else if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+		a.resp.ErrorCode = kafkaerr.Code(err)
+		return wire.Reply{Body: wire.Message(a.resp)}
 	}
 	a.resp.Transactions = make([]addResponseTxn, len(all))
 	for i := range all {
-		c.addPartitions(a, &all[i], &a.resp.Transactions[i])
+		c.addPartitions(req, a, &all[i], &a.resp.Transactions[i])
 	}
 	return api.Await(a)
 }
 
-// addPartitions handles one transaction of the request. If one of its partitions does not exist, none is added.
-func (c *Coordinator) addPartitions(a *pendingAdd, in *addRequestTxn, out *addResponseTxn) {
+// addPartitions handles one transaction of the request. If one of its partitions is denied or does not exist, none is
+// added.
+func (c *Coordinator) addPartitions(req api.Request, a *pendingAdd, in *addRequestTxn, out *addResponseTxn) {
 	out.TransactionalID = in.TransactionalID
-	partitions, missing := c.resolvePartitions(in, out)
+	var denied *kerr.Error
+	if a.version < addBatchedVersion {
+		denied = authorizeProducer(req, in.TransactionalID)
+	}
+	partitions, failed := c.resolvePartitions(req, in, out, denied)
 	sender := txn.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}
 	p, err := c.Find(in.TransactionalID)
 	if err == nil && !in.VerifyOnly {
 		err = c.CheckMinISR(p)
 	}
 	switch {
-	case in.TransactionalID == "":
+	case in.TransactionalID == "" && denied == nil:
 		a.expect(out).receive(rejection(kerr.InvalidRequest))
-	case missing:
+	case failed || denied != nil:
 		// The response already has the errors.
 	case err != nil:
 		a.expect(out).receive(rejection(err))
@@ -79,32 +88,39 @@ func (c *Coordinator) addPartitions(a *pendingAdd, in *addRequestTxn, out *addRe
 	}
 }
 
-// resolvePartitions prepares the response for one transaction, and reports whether any of its partitions is missing.
-func (c *Coordinator) resolvePartitions(in *addRequestTxn, out *addResponseTxn) (all []txn.Partition, missing bool) {
+// resolvePartitions prepares the response for one transaction, and reports whether any of its partitions has an
+// error. If denied is not nil, it is the error of every partition.
+func (c *Coordinator) resolvePartitions(
+	req api.Request, in *addRequestTxn, out *addResponseTxn, denied *kerr.Error,
+) (all []txn.Partition, failed bool) {
 	out.Topics = make([]kmsg.AddPartitionsToTxnResponseTransactionTopic, len(in.Topics))
 	for i := range in.Topics {
 		name := in.Topics[i].Topic
 		out.Topics[i].Topic = name
-		t := c.config.Catalog.ByName(name)
+		t, topicErr := c.config.Catalog.ByName(name), denied
+		if denied == nil && req.Version < addBatchedVersion {
+			topicErr = authorizeTopic(req, name)
+		}
 		for _, n := range in.Topics[i].Partitions {
 			res := kmsg.NewAddPartitionsToTxnResponseTransactionTopicPartition()
 			res.Partition = n
-			if t == nil || t.Partition(n) == nil {
-				missing = true
-				res.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			if topicErr != nil {
+				failed, res.ErrorCode = true, topicErr.Code
+			} else if t == nil || t.Partition(n) == nil {
+				failed, res.ErrorCode = true, kerr.UnknownTopicOrPartition.Code
 			}
 			out.Topics[i].Partitions = append(out.Topics[i].Partitions, res)
 			all = append(all, txn.Partition{Topic: name, Number: n})
 		}
 	}
-	if missing {
+	if failed {
 		eachPartition(out, func(_ txn.Partition, code *int16) {
 			if *code == 0 {
 				*code = kerr.OperationNotAttempted.Code
 			}
 		})
 	}
-	return all, missing
+	return all, failed
 }
 
 func eachPartition(out *addResponseTxn, f func(at txn.Partition, code *int16)) {
@@ -199,6 +215,12 @@ func (c *Coordinator) handleAddOffsetsToTxn(ctx context.Context, req api.Request
 		resp := kmsg.NewPtrAddOffsetsToTxnResponse()
 		resp.ErrorCode = errorCode(reply.Err, r.Version, addFencedVersion)
 		return resp
+	}
+	if err := authorizeProducer(req, r.TransactionalID); err != nil {
+		return wire.Reply{Body: wire.Message(respond(rejection(err)))}
+	}
+	if err := kafkaerr.Of(req.Check(api.Read, api.Group(r.Group))); err != nil {
+		return wire.Reply{Body: wire.Message(respond(rejection(err)))}
 	}
 	if r.TransactionalID == "" {
 		return wire.Reply{Body: wire.Message(respond(rejection(kerr.InvalidRequest)))}

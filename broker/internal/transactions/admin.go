@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/txn"
 )
 
 func (c *Coordinator) handleDescribe(
-	_ context.Context, _ api.Request, r *kmsg.DescribeTransactionsRequest,
+	_ context.Context, req api.Request, r *kmsg.DescribeTransactionsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
 	resp.TransactionStates = make([]kmsg.DescribeTransactionsResponseTransactionState, 0, len(r.TransactionalIDs))
@@ -23,7 +24,9 @@ func (c *Coordinator) handleDescribe(
 		out.TransactionalID = id
 		out.Topics = []kmsg.DescribeTransactionsResponseTransactionStateTopic{}
 		p, err := c.Find(id)
-		switch {
+		switch denied := req.Check(api.Describe, api.TransactionalID(id)); {
+		case denied != nil:
+			out.ErrorCode = kafkaerr.Code(denied)
 		case id == "":
 			out.ErrorCode = kerr.InvalidRequest.Code
 		case err != nil:
@@ -35,13 +38,16 @@ func (c *Coordinator) handleDescribe(
 			}
 			out.Topics = []kmsg.DescribeTransactionsResponseTransactionStateTopic{}
 		}
+		out.Topics = slices.DeleteFunc(out.Topics, func(t kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
+			return !req.May(api.Describe, api.Topic(t.Topic))
+		})
 		resp.TransactionStates = append(resp.TransactionStates, out)
 	}
 	return resp
 }
 
 // handleList serves ListTransactions, which filters by state, producer, age (version 1) and id pattern (version 2).
-func (c *Coordinator) handleList(_ context.Context, _ api.Request, r *kmsg.ListTransactionsRequest) kmsg.Response {
+func (c *Coordinator) handleList(_ context.Context, req api.Request, r *kmsg.ListTransactionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListTransactionsResponse()
 	resp.UnknownStateFilters = []string{}
 	resp.TransactionStates = []kmsg.ListTransactionsResponseTransactionState{}
@@ -59,6 +65,9 @@ func (c *Coordinator) handleList(_ context.Context, _ api.Request, r *kmsg.ListT
 			return resp
 		}
 		for _, s := range p.Slots() {
+			if !req.May(api.Describe, api.TransactionalID(s.Key)) {
+				continue
+			}
 			s.Read(func(t *txn.Txn) {
 				if f.matches(t) {
 					one := kmsg.NewListTransactionsResponseTransactionState()

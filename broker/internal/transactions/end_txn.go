@@ -26,6 +26,9 @@ func (c *Coordinator) handleEndTxn(ctx context.Context, req api.Request) wire.Re
 		resp.ProducerID, resp.ProducerEpoch = reply.Producer.ID, reply.Producer.Epoch
 		return resp
 	}
+	if err := authorizeProducer(req, r.TransactionalID); err != nil {
+		return wire.Reply{Body: wire.Message(respond(rejection(err)))}
+	}
 	if r.TransactionalID == "" {
 		return wire.Reply{Body: wire.Message(respond(rejection(kerr.InvalidRequest)))}
 	}

@@ -28,6 +28,9 @@ func (c *Coordinator) handleInitProducerID(ctx context.Context, req api.Request)
 	r := twophase.Of(req.Body)
 	respond := func(reply txn.Reply) kmsg.Response { return initResponse(r.Version, reply) }
 	reject := func(err *kerr.Error) wire.Reply { return wire.Reply{Body: wire.Message(respond(rejection(err)))} }
+	if err := authorizeInit(req, r); err != nil {
+		return reject(err)
+	}
 	init := txn.Init{
 		Timeout:  r.TransactionTimeoutMillis,
 		Expected: txn.Producer{ID: -1, Epoch: -1},

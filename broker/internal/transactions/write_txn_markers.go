@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -36,6 +37,7 @@ func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) 
 	r := req.Body.(*kmsg.WriteTxnMarkersRequest)
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
 	p := &pendingMarkers{wake: req.Wake, resp: resp}
+	denied := authorizeMarkers(req)
 	resp.Markers = make([]kmsg.WriteTxnMarkersResponseMarker, len(r.Markers))
 	for i := range r.Markers {
 		in, out := &r.Markers[i], &resp.Markers[i]
@@ -46,7 +48,7 @@ func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) 
 			Commit: in.Committed, Version: int16(in.TransactionVersion),
 		}
 		for j := range in.Topics {
-			c.markTopic(m, &in.Topics[j], &out.Topics[j], p)
+			c.markTopic(m, &in.Topics[j], &out.Topics[j], p, denied)
 		}
 	}
 	now := time.Now()
@@ -57,10 +59,10 @@ func (c *Coordinator) handleWriteTxnMarkers(_ context.Context, req api.Request) 
 	return wire.Reply{Pending: p, Pipeline: true}
 }
 
-// markTopic writes a marker to the requested partitions of one topic.
+// markTopic writes a marker to the requested partitions of one topic, unless the request is denied.
 func (c *Coordinator) markTopic(
 	m producer.Marker, in *kmsg.WriteTxnMarkersRequestMarkerTopic, out *kmsg.WriteTxnMarkersResponseMarkerTopic,
-	p *pendingMarkers,
+	p *pendingMarkers, denied error,
 ) {
 	out.Topic = in.Topic
 	out.Partitions = make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(in.Partitions))
@@ -69,7 +71,7 @@ func (c *Coordinator) markTopic(
 		res := (*markerResult)(&out.Partitions[i])
 		res.Partition = number
 		part, err := replica.Leader(t, number, -1)
-		if err != nil {
+		if err = cmp.Or(denied, err); err != nil {
 			res.fail(err)
 			continue
 		}

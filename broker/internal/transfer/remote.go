@@ -36,8 +36,12 @@ func prepareRemote(ctx context.Context, client cluster.Client, leader int32, par
 	}
 	for _, t := range resp.(*kmsg.OffsetForLeaderEpochResponse).Topics {
 		for _, p := range t.Partitions {
-			if p.ErrorCode == kerr.RequestTimedOut.Code {
+			switch p.ErrorCode {
+			case kerr.RequestTimedOut.Code:
 				return fmt.Errorf("%s-%d on broker %d: %w", t.Topic, p.Partition, leader, ErrBehind)
+			case kerr.ClusterAuthorizationFailed.Code:
+				return fmt.Errorf("broker %d denies the transfer of leadership; add this broker's user to super.users: %w",
+					leader, kerr.ClusterAuthorizationFailed)
 			}
 		}
 	}
@@ -68,10 +72,13 @@ func Serve(catalog *replica.Catalog, routes []api.Route) []api.Route {
 		}
 		routes[i].Handle = func(ctx context.Context, req api.Request) wire.Reply {
 			r := req.Body.(*kmsg.OffsetForLeaderEpochRequest)
-			if isPrepare(r) && req.Check(api.ClusterAction, api.Cluster()) == nil {
-				return handlePrepare(ctx, catalog, req, r)
+			switch {
+			case !isPrepare(r):
+				return route.Handle(ctx, req)
+			case req.Check(api.ClusterAction, api.Cluster()) != nil:
+				return wire.Reply{Body: wire.Message(denyPrepare(r))}
 			}
-			return route.Handle(ctx, req)
+			return handlePrepare(ctx, catalog, req, r)
 		}
 	}
 	return routes
@@ -80,6 +87,20 @@ func Serve(catalog *replica.Catalog, routes []api.Route) []api.Route {
 func isPrepare(r *kmsg.OffsetForLeaderEpochRequest) (found bool) {
 	r.UnknownTags.Each(func(tag uint32, _ []byte) { found = found || tag == prepareTag })
 	return found
+}
+
+func denyPrepare(r *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
+	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	for _, t := range r.Topics {
+		out := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
+		for _, asked := range t.Partitions {
+			p := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
+			p.Partition, p.ErrorCode = asked.Partition, kerr.ClusterAuthorizationFailed.Code
+			out.Partitions = append(out.Partitions, p)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	return resp
 }
 
 // handlePrepare responds once the partitions are prepared. It lists only those that are not, with REQUEST_TIMED_OUT.
