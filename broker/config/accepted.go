@@ -10,7 +10,7 @@ import (
 const (
 	noZooKeeper    = "gregor's ZooKeeper client has no such setting"
 	noQuorum       = "there is no KRaft quorum; metadata is in the data directory or in ZooKeeper"
-	noTLS          = "TLS is not supported; listeners are PLAINTEXT"
+	noTLS          = "gregor uses Go's cryptography, not Java's"
 	noSASL         = "authentication is not supported; any client can connect"
 	noACL          = "ACLs are not supported; every request is allowed"
 	noQuotas       = "only client quotas and throttled replication are sampled"

@@ -119,6 +119,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.connections()
 	b.listenerLimits()
 	b.listenerSecurity()
+	b.unusedTLS()
 	b.zookeeper()
 	b.replication()
 	sort.SliceStable(b.notes, func(i, j int) bool { return b.notes[i].Key < b.notes[j].Key })

@@ -57,7 +57,7 @@ func TestProviders(t *testing.T) {
 	if err != nil || len(report.Notes) > 0 || s.NumPartitions != 3 || s.ZooKeeper.Digest != "u:${a:b}" {
 		t.Errorf("got %d partitions, digest %q, %v, %v", s.NumPartitions, s.ZooKeeper.Digest, report.Notes, err)
 	}
-	fromValidFile(t, declared+"ssl.key.password=${vault:unused:key}")
+	fromValidFile(t, declared+"metric.reporters=${vault:unused:key}")
 }
 
 func TestProviderErrors(t *testing.T) {

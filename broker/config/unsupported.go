@@ -31,7 +31,7 @@ func guardOf(name string) *guard {
 		"sasl.login.class":
 		return anyClass("gregor has no SASL, so every client is let in")
 	case "ssl.engine.factory.class":
-		return anyClass("gregor has no TLS, so connections are not encrypted")
+		return anyClass(noPlugins + ", so TLS follows only the other ssl.* keys")
 	case "create.topic.policy.class.name", "alter.config.policy.class.name", "client.quota.callback.class":
 		return anyClass(noPlugins + ", so the rules of this class are not enforced")
 	case "security.inter.broker.protocol":

@@ -26,7 +26,7 @@ type ZooKeeper struct {
 	TLS *ZooKeeperTLS
 }
 
-// ZooKeeperTLS are the keys zookeeper.ssl.*. The files are PEM and not read yet.
+// ZooKeeperTLS are the keys zookeeper.ssl.*. The stores have not been read yet.
 type ZooKeeperTLS struct {
 	// Keystore has the broker's private key and certificates; empty for none.
 	Keystore string
@@ -34,7 +34,7 @@ type ZooKeeperTLS struct {
 	Truststore string
 	// Protocols are TLSv1.2, TLSv1.3 or both.
 	Protocols []string
-	// CipherSuites by their IANA names limit those of TLS 1.2; empty takes the library's.
+	// CipherSuites by their IANA names; empty takes the library's.
 	CipherSuites []string
 	// CheckHost compares the server's certificate with the name in Connect.
 	CheckHost bool
@@ -56,15 +56,15 @@ func zookeeperKeys() []key {
 		{name: "gregor.zookeeper.digest", typ: Password, null: true,
 			doc: "user:password for ZooKeeper's digest authentication. SASL and JAAS files are not supported."},
 		{name: "zookeeper.ssl.client.enable", typ: Boolean, def: "false", doc: "Connect to ZooKeeper with TLS."},
-		{name: "zookeeper.ssl.keystore.location", typ: String, null: true, doc: "PEM file with the client certificate chain and its unencrypted private key."},
-		{name: "zookeeper.ssl.keystore.type", typ: String, null: true, doc: "Must be PEM; Java key stores are not supported. Defaults to the file's extension."},
-		{name: "zookeeper.ssl.keystore.password", typ: Password, null: true, doc: "Not used: a PEM file's key must not be encrypted."},
-		{name: "zookeeper.ssl.truststore.location", typ: String, null: true, doc: "PEM file with the trusted CA certificates. Defaults to those of the system."},
-		{name: "zookeeper.ssl.truststore.type", typ: String, null: true, doc: "Must be PEM, as zookeeper.ssl.keystore.type."},
-		{name: "zookeeper.ssl.truststore.password", typ: Password, null: true, doc: "Not used: certificates in PEM files are not encrypted."},
+		{name: "zookeeper.ssl.keystore.location", typ: String, null: true, doc: "PEM, PKCS12 or JKS file with the client certificate and its private key."},
+		{name: "zookeeper.ssl.keystore.type", typ: String, null: true, doc: "JKS, PKCS12 or PEM. The content of the store decides among them."},
+		{name: "zookeeper.ssl.keystore.password", typ: Password, null: true, doc: "Password of the key store and of its private key."},
+		{name: "zookeeper.ssl.truststore.location", typ: String, null: true, doc: "PEM, PKCS12 or JKS file with the trusted CA certificates. Defaults to those of the system."},
+		{name: "zookeeper.ssl.truststore.type", typ: String, null: true, doc: "JKS, PKCS12 or PEM. The content of the store decides among them."},
+		{name: "zookeeper.ssl.truststore.password", typ: Password, null: true, doc: "Password of a PKCS12 or JKS trust store."},
 		{name: "zookeeper.ssl.protocol", typ: String, def: "TLSv1.2", rule: oneOf{"TLSv1.2", "TLSv1.3", "TLS"}, doc: "TLS version, when zookeeper.ssl.enabled.protocols is not set; TLS is any."},
 		{name: "zookeeper.ssl.enabled.protocols", typ: List, null: true, rule: oneOf{"TLSv1.2", "TLSv1.3"}, doc: "TLS versions that may be used."},
-		{name: "zookeeper.ssl.cipher.suites", typ: List, null: true, doc: "Cipher suites of TLS 1.2 that may be used, by their IANA names; those of TLS 1.3 are fixed."},
+		{name: "zookeeper.ssl.cipher.suites", typ: List, null: true, doc: "Cipher suites that may be used, by their IANA names."},
 		{name: "zookeeper.ssl.endpoint.identification.algorithm", typ: String, def: "HTTPS", doc: "HTTPS compares the host name with ZooKeeper's certificate, empty does not."},
 		{name: "zookeeper.ssl.crl.enable", typ: Boolean, def: "false", rule: notBuilt{}, doc: "Must be false: revocation lists are not supported."},
 		{name: "zookeeper.ssl.ocsp.enable", typ: Boolean, def: "false", rule: notBuilt{}, doc: "Must be false: OCSP is not supported."},
@@ -113,8 +113,8 @@ func (b *builder) zookeeper() {
 
 func (b *builder) zookeeperTLS() *ZooKeeperTLS {
 	s := b.server
-	t := &ZooKeeperTLS{Keystore: b.pemFile("keystore"), Truststore: b.pemFile("truststore"), CipherSuites: s.list("zookeeper.ssl.cipher.suites"),
-		Protocols: s.list("zookeeper.ssl.enabled.protocols")}
+	t := &ZooKeeperTLS{Keystore: s.text("zookeeper.ssl.keystore.location"), Truststore: s.text("zookeeper.ssl.truststore.location"),
+		CipherSuites: s.list("zookeeper.ssl.cipher.suites"), Protocols: s.list("zookeeper.ssl.enabled.protocols")}
 	if len(t.Protocols) == 0 {
 		t.Protocols = []string{s.text("zookeeper.ssl.protocol")}
 		if slices.Contains(t.Protocols, "TLS") {
@@ -129,20 +129,4 @@ func (b *builder) zookeeperTLS() *ZooKeeperTLS {
 		b.fail("zookeeper.ssl.endpoint.identification.algorithm", "is not known; allowed: HTTPS, or empty for none")
 	}
 	return t
-}
-
-// pemFile is the location of one of the stores. Java's own formats are refused with what to do.
-func (b *builder) pemFile(store string) string {
-	prefix := "zookeeper.ssl." + store
-	location, kind := b.server.text(prefix+".location"), strings.ToUpper(b.server.text(prefix+".type"))
-	switch {
-	case location == "" || kind == "PEM" || kind == "" && strings.HasSuffix(strings.ToLower(location), ".pem"):
-		return location
-	case kind == "":
-		b.fail(prefix+".location", "is not a .pem file, and Java's formats cannot be read; make a PEM file of it with keytool -importkeystore -deststoretype PKCS12 and "+
-			"openssl pkcs12 -nodes, or set "+prefix+".type=PEM if it is one")
-	default:
-		b.fail(prefix+".type", "cannot be read; make a PEM file of it with keytool -importkeystore -deststoretype PKCS12 and openssl pkcs12 -nodes, and set "+prefix+".type=PEM")
-	}
-	return location
 }

@@ -71,8 +71,6 @@ func TestZooKeeperRefused(t *testing.T) {
 		{map[string]string{"session.timeout.ms": "0"}, "zookeeper.session.timeout.ms=0: value must be at least 1"},
 		{map[string]string{"set.acl": "true"}, "set gregor.zookeeper.digest"},
 		{map[string]string{"gregor.zookeeper.digest": "secret"}, "gregor.zookeeper.digest=[hidden]: is not user:password"},
-		{map[string]string{"ssl.client.enable": "true", "ssl.keystore.location": "/a.jks"}, "zookeeper.ssl.keystore.location=/a.jks: is not a .pem file"},
-		{map[string]string{"ssl.client.enable": "true", "ssl.truststore.location": "/a", "ssl.truststore.type": "JKS"}, "zookeeper.ssl.truststore.type=JKS: cannot be read; make a PEM file"},
 		{map[string]string{"ssl.client.enable": "true", "ssl.endpoint.identification.algorithm": "LDAPS"}, "is not known; allowed: HTTPS"},
 		{map[string]string{"ssl.enabled.protocols": "SSLv3"}, "allowed: TLSv1.2, TLSv1.3"},
 		{map[string]string{"ssl.ocsp.enable": "true"}, "revoked certificates are not looked for; allowed: false"},

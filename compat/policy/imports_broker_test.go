@@ -95,7 +95,7 @@ func internalImports() map[string]internalRow {
 		"liveness":  {"cluster replica", "broker/peers"},
 		"transfer":  {"api cluster replica syncbarrier", "log/logdir wire"},
 		"treewatch": {"loglimit", "broker/meta"},
-		"zookeeper": {"textfile", "broker/config broker/meta broker/meta/zk"},
+		"zookeeper": {"tlsconfig", "broker/config broker/meta broker/meta/zk"},
 		"cluster":   {"", "broker/meta broker/peers"},
 
 		// Configuration.
@@ -114,6 +114,12 @@ func internalImports() map[string]internalRow {
 		"access":     {"api configsync kafkaerr", "broker/controller broker/quota"},
 		"configsync": {"keylock", "broker/controller broker/meta broker/quota"},
 		"keylock":    {"", ""},
+
+		// TLS.
+		"tlsconfig": {"certname keystore", "broker/config"},
+		"keystore":  {"", ""},
+		"certname":  {"", ""},
+		"certtest":  {"", ""},
 
 		// Monitoring.
 		"monitoring": {
@@ -159,6 +165,8 @@ func brokerForbiddenImports() map[string][]string {
 		"broker/internal/listeners":     {"net/http", "os/exec"},
 		"broker/internal/liveness":      {"net/http", "os/exec"},
 		"broker/internal/clientmetrics": {"net/http", "os/exec"},
+		"broker/internal/tlsconfig":     {"net/http", "os/exec"},
+		"broker/internal/certtest":      {"net/http", "os/exec"},
 		"broker/internal/monitoring":    {"os/exec"},
 		"broker/internal/brokertest":    {"os/exec"},
 		"broker/internal/kafkatest":     {"net/http", "os/exec"},

@@ -7,7 +7,7 @@ func commandImports() map[string][]string {
 		"cmd": {"broker", "cmd/gregor/internal"},
 
 		cli + "admin":        {cli + "connect", cli + "interrupt", cli + "terminal"},
-		cli + "clientconfig": {"broker/config", cli + "keystore", cli + "usage"},
+		cli + "clientconfig": {"broker", "broker/config", cli + "usage"},
 		cli + "clitest":      {"broker", "broker/config", cli + "terminal"},
 		cli + "cluster": {
 			cli + "admin", cli + "connect", cli + "inventory", cli + "placement", cli + "reassign", cli + "terminal",
@@ -29,7 +29,6 @@ func commandImports() map[string][]string {
 		cli + "interrupt":  {},
 		cli + "inventory":  {cli + "admin", cli + "connect", cli + "position", cli + "terminal"},
 		cli + "kafkaenv":   {"broker/config"},
-		cli + "keystore":   {},
 		cli + "partitions": {"broker/config", cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
 		cli + "perf": {
 			cli + "connect", cli + "consume", cli + "interrupt", cli + "position", cli + "produce", cli + "progress",

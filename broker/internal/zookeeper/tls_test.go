@@ -36,7 +36,14 @@ func TestPEMFilesSavedOnWindows(t *testing.T) {
 		if err := os.WriteFile(path, saved, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := loadTLS(&config.ZooKeeperTLS{Keystore: path, Truststore: path}); err != nil {
+		conf, _, err := config.NewServer(config.Layer{Values: map[string]string{
+			"zookeeper.connect": "localhost:2181", "zookeeper.ssl.client.enable": "true",
+			"zookeeper.ssl.keystore.location": path, "zookeeper.ssl.truststore.location": path,
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := loadTLS(conf); err != nil {
 			t.Errorf("%v: %v", e, err)
 		}
 	}

@@ -28,7 +28,7 @@ type Tree interface {
 // Open starts a session. With createChroot, it creates the path at the end of zookeeper.connect if that is missing.
 func Open(ctx context.Context, conf *config.Server, logger *slog.Logger, createChroot bool) (*zk.Tree, error) {
 	z := &conf.ZooKeeper
-	secure, err := loadTLS(z.TLS)
+	secure, err := loadTLS(conf)
 	if err != nil {
 		return nil, err
 	}

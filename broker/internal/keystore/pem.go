@@ -16,6 +16,8 @@ const pemBegin = "-----BEGIN "
 // properties file has lost its line breaks.
 func parsePEM(data []byte) (*Store, error) {
 	text := strings.ReplaceAll(string(data), "\x00", "") // PEM is ASCII, so this decodes UTF-16
+	// An environment variable keeps the escapes that a properties file would have resolved.
+	text = strings.NewReplacer(`\n`, " ", `\r`, " ").Replace(text)
 	store := &Store{}
 	for i, block := range strings.Split(text, pemBegin)[1:] {
 		label, rest, _ := strings.Cut(block, "-----")
@@ -45,6 +47,8 @@ func parseKey(label string, der []byte, password string) (any, error) {
 		return x509.ParsePKCS1PrivateKey(der)
 	case "EC PRIVATE KEY":
 		return x509.ParseECPrivateKey(der)
+	case "DSA PRIVATE KEY":
+		return nil, errDSA
 	case "ENCRYPTED PRIVATE KEY":
 		return decryptKey(der, password)
 	default:

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"strings"
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 	"golang.org/x/text/encoding/charmap"
@@ -21,11 +22,28 @@ func parsePKCS12(data []byte, password string) (*Store, error) {
 	}
 	key, leaf, others, err := pkcs12.DecodeChain(data, password)
 	if err != nil {
-		return nil, fmt.Errorf("neither a PKCS12 trust store as keytool -importcert writes it nor one with a single key: %w", err)
+		return nil, explainPKCS12(err)
 	}
 	store := &Store{certificates: append([]*x509.Certificate{leaf}, others...)}
 	store.keys = append(store.keys, func(string) (any, error) { return key, nil })
 	return store, nil
+}
+
+// explainPKCS12 adds the fix to an error of the library, which can only be told apart by its text.
+func explainPKCS12(err error) error {
+	switch text := err.Error(); {
+	case strings.Contains(text, "exactly one key bag"):
+		return errSeveralKeys
+	case strings.Contains(text, "private key missing"):
+		return errors.New("the PKCS12 file has neither a key nor certificates that are marked as trusted; " +
+			"make a trust store with keytool -importcert, or use the PEM file of the certificates")
+	case strings.Contains(text, "no MAC in data"):
+		return fmt.Errorf("%w: it was made without a password, so set none", ErrStorePassword)
+	case strings.Contains(text, oidDSA):
+		return errDSA
+	}
+	return fmt.Errorf("not a complete PKCS12 file that gregor can read (%w); copy it again, or convert it with "+
+		"keytool -importkeystore -deststoretype PKCS12", err)
 }
 
 // jksDigestMismatch is the text of the error that the library returns after it has loaded every entry.
@@ -36,7 +54,7 @@ func parseJKS(data []byte, password string) (*Store, error) {
 	switch err := entries.Load(bytes.NewReader(data), jksPassword(password)); {
 	case err == nil:
 	case err.Error() != jksDigestMismatch:
-		return nil, fmt.Errorf("the JKS file is damaged: %w", err)
+		return nil, fmt.Errorf("the JKS file is cut short or damaged (%w); copy it again", err)
 	case password != "": // without a password, Java does not check the digest either
 		return nil, ErrStorePassword
 	}

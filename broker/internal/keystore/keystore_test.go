@@ -11,39 +11,47 @@ import (
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/cmd/gregor/internal/clitest"
+	"gregor/broker/internal/certtest"
 )
 
 const storePassword, keyPassword = "störe-secret", "key-secret"
 
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // stores returns one identity and its authority in every format.
 func stores(t testing.TB) map[string]string {
 	must := func(data []byte, err error) []byte {
-		clitest.Check(t, err)
+		check(t, err)
 		return data
 	}
-	ca, other := clitest.NewIdentity(t, "ca", nil), clitest.NewIdentity(t, "other", nil)
-	id := clitest.NewIdentity(t, "client", ca)
+	ca, other := certtest.NewAuthority(t, "ca"), certtest.NewAuthority(t, "other")
+	id := ca.Issue(t, "client")
 	chain := other.CertificatePEM + ca.CertificatePEM + id.CertificatePEM
 
 	java := jks.New()
 	var javaFile strings.Builder
-	clitest.Check(t, java.SetTrustedCertificateEntry("ca", jks.TrustedCertificateEntry{
+	check(t, java.SetTrustedCertificateEntry("ca", jks.TrustedCertificateEntry{
 		Certificate: jks.Certificate{Type: "X.509", Content: ca.Certificate.Raw},
 	}))
-	clitest.Check(t, java.SetPrivateKeyEntry("client", jks.PrivateKeyEntry{
+	check(t, java.SetPrivateKeyEntry("client", jks.PrivateKeyEntry{
 		PrivateKey:       must(x509.MarshalPKCS8PrivateKey(id.Key)),
 		CertificateChain: []jks.Certificate{{Type: "X.509", Content: id.Certificate.Raw}},
 	}, []byte(keyPassword)))
-	clitest.Check(t, java.Store(&javaFile, []byte("st\xf6re-secret")))
+	check(t, java.Store(&javaFile, []byte("st\xf6re-secret")))
 	encrypted := must(pkcs8.MarshalPrivateKey(id.Key, []byte(keyPassword), nil))
 	authorities := []*x509.Certificate{ca.Certificate}
 	return map[string]string{
 		"PEM":       chain + id.KeyPEM,
 		"one line":  strings.ReplaceAll(id.KeyPEM+chain, "\n", " "),
+		"escaped":   strings.ReplaceAll(id.KeyPEM+chain, "\n", `\n`),
 		"UTF-16":    "\xff\xfe" + strings.Join(strings.Split(id.KeyPEM+chain, ""), "\x00") + "\x00",
-		"SEC 1":     chain + clitest.PEM("EC PRIVATE KEY", must(x509.MarshalECPrivateKey(id.Key))),
-		"encrypted": chain + clitest.PEM("ENCRYPTED PRIVATE KEY", encrypted),
+		"SEC 1":     chain + certtest.PEM("EC PRIVATE KEY", must(x509.MarshalECPrivateKey(id.Key))),
+		"encrypted": chain + certtest.PEM("ENCRYPTED PRIVATE KEY", encrypted),
 		"JKS":       javaFile.String(),
 		"PKCS12":    string(must(pkcs12.Modern.Encode(id.Key, id.Certificate, authorities, storePassword))),
 	}
@@ -85,6 +93,26 @@ func TestPasswords(t *testing.T) {
 	} {
 		if _, err := open(all[tc.format], tc.store, tc.key); !errors.Is(err, tc.want) {
 			t.Errorf("%v: got %v", tc, err)
+		}
+	}
+}
+
+func TestErrorsNameTheFix(t *testing.T) {
+	a, b := certtest.NewAuthority(t, "a"), certtest.NewAuthority(t, "b")
+	unprotected, err := pkcs12.Passwordless.Encode(a.Key, a.Certificate, nil, "")
+	check(t, err)
+	for want, data := range map[string]string{
+		"-srcalias":              a.CertificatePEM + a.KeyPEM + b.KeyPEM,
+		"no private key":         a.CertificatePEM,
+		"no certificate found":   a.KeyPEM,
+		"no certificate matches": a.CertificatePEM + b.KeyPEM,
+		"-keyalg RSA":            a.CertificatePEM + certtest.PEM("DSA PRIVATE KEY", []byte("key")),
+		"-inform DER":            string(a.Certificate.Raw),
+		"-deststoretype PKCS12":  jceksMagic,
+		"set none":               string(unprotected),
+	} {
+		if _, err := open(data, storePassword, keyPassword); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}
 }

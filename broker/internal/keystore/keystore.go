@@ -3,6 +3,7 @@ package keystore
 import (
 	"bytes"
 	"crypto"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 )
 
 // maxSize is twenty times the size of a system's bundle of certificate authorities.
@@ -26,6 +28,17 @@ const (
 var (
 	ErrStorePassword = errors.New("the password is wrong or the store is damaged")
 	ErrKeyPassword   = errors.New("the private key cannot be decrypted")
+)
+
+// oidDSA appears in the error of crypto/x509 for a DSA key, which keytool used to generate by default.
+const oidDSA = "1.2.840.10040.4.1"
+
+const minRSABits = 1024
+
+var (
+	errDSA         = errors.New("DSA keys are not supported; generate an RSA or EC key (keytool -genkeypair -keyalg RSA)")
+	errSeveralKeys = errors.New("the store has several private keys; keep only one, for example with " +
+		"keytool -importkeystore -srcalias ALIAS -srckeystore OLD -destkeystore NEW")
 )
 
 // Store holds certificates and, if it is a key store, a private key.
@@ -58,6 +71,8 @@ func Parse(data []byte, password string) (store *Store, err error) {
 		store, err = parseJKS(data, password)
 	case bytes.HasPrefix(data, []byte(jceksMagic)):
 		err = errors.New("JCEKS is not supported; convert it with keytool -importkeystore -deststoretype PKCS12")
+	case isCertificate(data):
+		err = errors.New("this is a single certificate in DER; convert it to PEM with openssl x509 -inform DER")
 	case bytes.HasPrefix(data, []byte(asn1Sequence)) && !bytes.Contains(data, []byte(pemBegin)):
 		store, err = parsePKCS12(data, password)
 	default:
@@ -67,6 +82,11 @@ func Parse(data []byte, password string) (store *Store, err error) {
 		return nil, errors.New("no certificate found; expected PEM, PKCS12 or JKS with at least one")
 	}
 	return store, err
+}
+
+func isCertificate(der []byte) bool {
+	_, err := x509.ParseCertificate(der)
+	return err == nil
 }
 
 // Pool returns the certificates as the roots to trust.
@@ -80,10 +100,7 @@ func (s *Store) Pool() *x509.CertPool {
 
 // Identity returns the store's private key with its certificate chain.
 func (s *Store) Identity(keyPassword string) (tls.Certificate, error) {
-	if len(s.keys) != 1 {
-		return tls.Certificate{}, fmt.Errorf("found %d private keys; use a key store with exactly one", len(s.keys))
-	}
-	key, err := s.keys[0](keyPassword)
+	key, err := s.privateKey(keyPassword)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -102,6 +119,23 @@ func (s *Store) Identity(keyPassword string) (tls.Certificate, error) {
 		delete(issuers, string(c.RawSubject))
 	}
 	return identity, nil
+}
+
+func (s *Store) privateKey(password string) (any, error) {
+	switch {
+	case len(s.keys) == 0:
+		return nil, errors.New("no private key found; a key store needs the key together with its certificate")
+	case len(s.keys) > 1:
+		return nil, errSeveralKeys
+	}
+	key, err := s.keys[0](password)
+	if err != nil && strings.Contains(err.Error(), oidDSA) {
+		return nil, errDSA
+	}
+	if key, ok := key.(*rsa.PrivateKey); ok && err == nil && key.N.BitLen() < minRSABits {
+		return nil, fmt.Errorf("the RSA key has only %d bits; generate one with 2048 or more", key.N.BitLen())
+	}
+	return key, err
 }
 
 func certifies(certificate *x509.Certificate, key any) bool {

@@ -1,0 +1,99 @@
+package certtest
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"net"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+)
+
+const year = 365 * 24 * time.Hour
+
+// Identity is a certificate with its private key.
+type Identity struct {
+	Certificate *x509.Certificate
+	Key         *ecdsa.PrivateKey
+
+	CertificatePEM, KeyPEM string
+}
+
+// NewAuthority returns a certificate authority with the subject CN=name.
+func NewAuthority(t testing.TB, name string) *Identity {
+	t.Helper()
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(10 * year),
+		IsCA: true, BasicConstraintsValid: true,
+	}
+	return create(t, template, nil)
+}
+
+// Issue returns an identity with the subject CN=name that is valid for a year, for clients and for servers on localhost
+// and 127.0.0.1. The edits can change that before it is signed.
+func (ca *Identity) Issue(t testing.TB, name string, edits ...func(*x509.Certificate)) *Identity {
+	t.Helper()
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, NotAfter: time.Now().Add(year),
+		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+	}
+	for _, edit := range edits {
+		edit(template)
+	}
+	return create(t, template, ca)
+}
+
+func create(t testing.TB, template *x509.Certificate, issuer *Identity) *Identity {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	check(t, err)
+	if issuer == nil {
+		issuer = &Identity{Certificate: template, Key: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, issuer.Certificate, key.Public(), issuer.Key)
+	check(t, err)
+	certificate, err := x509.ParseCertificate(der)
+	check(t, err)
+	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
+	check(t, err)
+	return &Identity{certificate, key, PEM("CERTIFICATE", der), PEM("PRIVATE KEY", keyDER)}
+}
+
+// KeyStore returns the key and the certificate as the content of a PEM key store.
+func (id *Identity) KeyStore() string { return id.KeyPEM + id.CertificatePEM }
+
+// Client returns the configuration of a client that trusts ca and presents id, which may be nil.
+func (ca *Identity) Client(id *Identity) *tls.Config {
+	c := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	c.RootCAs.AddCert(ca.Certificate)
+	if id != nil {
+		c.Certificates = []tls.Certificate{{Certificate: [][]byte{id.Certificate.Raw}, PrivateKey: id.Key}}
+	}
+	return c
+}
+
+// PEM encodes one block.
+func PEM(label string, der []byte) string {
+	return string(pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der}))
+}
+
+// File writes a store to a new temporary file and returns its path.
+func File(t testing.TB, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "store.pem")
+	check(t, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,16 @@
+// Package tlsconfig turns Kafka's ssl.* settings into configurations for crypto/tls.
+//
+// A Set has a Listener for each listener with TLS. Set.Prepare reads the stores that a configuration names and changes
+// nothing, so it also serves as a check; Update.Commit puts the result into effect. From then on the Set watches the
+// files, and new connections get renewed stores once they are complete. Open connections are never affected.
+//
+// Client does the same once, without watching, for the commands and for the connection to ZooKeeper.
+//
+// A setting is either applied or refused with a *config.ValueError. Errors and log lines never contain a secret.
+//
+// Lock order:
+//
+//   - Set.mu, held while stores are reloaded or replaced. Handshakes and Set.Stats never take it.
+//
+// A Set starts one goroutine when it gets its first Listener, and Set.Close ends it.
+package tlsconfig

@@ -1,0 +1,122 @@
+package tlsconfig
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/config"
+)
+
+// Set holds the listeners of a broker that use TLS.
+type Set struct {
+	logger    *slog.Logger
+	listeners atomic.Pointer[map[string]*Listener] // replaced as a whole, under mu
+	watching  sync.WaitGroup
+
+	mu   sync.Mutex
+	stop func() // nil until the files are being watched, or the Set is closed
+}
+
+// NewSet returns an empty Set.
+func NewSet(logger *slog.Logger) *Set {
+	s := &Set{logger: logger}
+	s.listeners.Store(new(map[string]*Listener))
+	return s
+}
+
+// Listener returns the listener of that name, or nil if it does not use TLS.
+func (s *Set) Listener(name string) *Listener { return (*s.listeners.Load())[name] }
+
+// Update is a configuration whose stores have been read. It needs no cleanup if it is not committed.
+type Update struct {
+	set       *Set
+	listeners map[string]*Listener
+	changed   map[*Listener]*state
+}
+
+// Prepare reads the stores of the listeners that are new or have new settings. The other listeners cannot make it
+// fail, so a renewal that is half done does not get in the way of an unrelated change. The caller must not let two
+// pairs of Prepare and Commit overlap.
+func (s *Set) Prepare(conf *config.Server) (*Update, error) {
+	u := &Update{set: s, listeners: map[string]*Listener{}, changed: map[*Listener]*state{}}
+	for _, listener := range conf.Listeners {
+		if !conf.Protocol(listener.Name).TLS() {
+			continue
+		}
+		l, wanted := s.Listener(listener.Name), settingsOf(conf, listener)
+		if l == nil || !l.current.Load().equal(wanted) {
+			next, err := load(wanted)
+			if err != nil {
+				return nil, err
+			}
+			if l == nil {
+				l = newListener(next)
+			} else if err := checkChange(l.current.Load(), next); err != nil {
+				return nil, err
+			}
+			u.changed[l] = next
+		}
+		u.listeners[listener.Name] = l
+	}
+	return u, nil
+}
+
+// Listener is like Set.Listener after Commit, except that a listener that exists already still has its old settings.
+func (u *Update) Listener(name string) *Listener { return u.listeners[name] }
+
+// Commit puts the update into effect. Listeners whose settings are the same take renewed files at once, which is how
+// Kafka's users ask for a reload.
+func (u *Update) Commit() {
+	s := u.set
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range u.listeners {
+		if next := u.changed[l]; next != nil {
+			l.replace(next, s.logger)
+		} else {
+			l.reload(stampFiles(l.current.Load().settings), s.logger)
+		}
+	}
+	s.listeners.Store(&u.listeners)
+	if len(u.listeners) > 0 && s.stop == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		s.stop = cancel
+		s.watching.Go(func() { s.watch(ctx) })
+	}
+}
+
+// Close stops watching the files. The listeners keep working.
+func (s *Set) Close() {
+	s.mu.Lock()
+	if s.stop == nil {
+		s.stop = func() {}
+	}
+	s.stop()
+	s.mu.Unlock()
+	s.watching.Wait()
+}
+
+// Stats describes one listener.
+type Stats struct {
+	Listener string
+	// Expires is the end of the validity of its certificate.
+	Expires time.Time
+	// Reloads counts the renewed files that were taken, and ReloadFailures those that were not.
+	Reloads, ReloadFailures int64
+}
+
+// Stats describes all listeners, sorted by name.
+func (s *Set) Stats() []Stats {
+	listeners := *s.listeners.Load()
+	var all []Stats
+	for _, name := range slices.Sorted(maps.Keys(listeners)) {
+		l := listeners[name]
+		all = append(all, Stats{name, l.Chain()[0].NotAfter, l.reloads.Load(), l.failures.Load()})
+	}
+	return all
+}
