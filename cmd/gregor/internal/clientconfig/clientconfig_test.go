@@ -126,16 +126,3 @@ func handshake(t *testing.T, client *tls.Config, server *clitest.Identity) strin
 	clitest.Check(t, <-served)
 	return tls.VersionName(conn.ConnectionState().Version)
 }
-
-func FuzzParseJAAS(f *testing.F) {
-	f.Add(`M required a="b\"" /* c */ d='\7';`)
-	f.Fuzz(func(t *testing.T, text string) {
-		if module, _, err := parseJAAS(text); err == nil && module == "" {
-			t.Errorf("%q is accepted without a module", text)
-		}
-		quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text)
-		if _, options, err := parseJAAS(`M required password="` + quoted + `";`); err != nil || options["password"] != text {
-			t.Errorf("the password %q is read as %q, %v", text, options["password"], err)
-		}
-	})
-}

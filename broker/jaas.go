@@ -1,0 +1,10 @@
+package broker
+
+import "gregor/broker/internal/jaas"
+
+// ParseJAAS reads the value of sasl.jaas.config, and returns the class of the login module with its options. The error
+// names the place of a mistake and holds no secret.
+func ParseJAAS(line string) (module string, options map[string]string, err error) {
+	m, err := jaas.ParseLine(line)
+	return m.Class, m.Options, err
+}
