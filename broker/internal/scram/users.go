@@ -1,0 +1,117 @@
+package scram
+
+import (
+	"cmp"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Users holds the credentials of all users in memory. The zero value is empty and ready to use.
+type Users struct {
+	mu          sync.RWMutex
+	credentials map[account]Credential
+	shapes      map[shape]int // how many credentials have each
+}
+
+type account struct {
+	user      string
+	mechanism Mechanism
+}
+
+// shape is what a client learns about a credential without knowing the password.
+type shape struct {
+	mechanism  Mechanism
+	iterations int32
+	saltBytes  int // 0 for a salt that textSalt could have made
+}
+
+// maxDecoySalt bounds the salt of a decoy, whatever the stored credentials have.
+const maxDecoySalt = 1024
+
+func shapeOf(m Mechanism, c Credential) shape {
+	s := shape{mechanism: m, iterations: c.Iterations}
+	if strings.Trim(string(c.Salt), "0123456789abcdefghijklmnopqrstuvwxyz") != "" {
+		s.saltBytes = min(len(c.Salt), maxDecoySalt)
+	}
+	return s
+}
+
+// Set replaces the credentials of a user with those in the user's configuration. A credential that cannot be used is
+// removed, and named in the error.
+func (u *Users) Set(user string, config map[string]string) (err error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, m := range Mechanisms() {
+		u.remove(account{user, m})
+		text, ok := config[m.String()]
+		if !ok {
+			continue
+		}
+		switch c, problem := Decode(text); {
+		case problem != nil:
+			err = errors.Join(err, fmt.Errorf("%s %w", m, problem))
+		case c.Iterations < MinIterations:
+			err = errors.Join(err, fmt.Errorf("%s credential has fewer than %d iterations", m, MinIterations))
+		default:
+			u.add(account{user, m}, c)
+		}
+	}
+	return err
+}
+
+func (u *Users) add(a account, c Credential) {
+	if u.credentials == nil {
+		u.credentials, u.shapes = map[account]Credential{}, map[shape]int{}
+	}
+	u.credentials[a] = c
+	u.shapes[shapeOf(a.mechanism, c)]++
+}
+
+func (u *Users) remove(a account) {
+	c, ok := u.credentials[a]
+	if !ok {
+		return
+	}
+	delete(u.credentials, a)
+	s := shapeOf(a.mechanism, c)
+	if u.shapes[s]--; u.shapes[s] == 0 {
+		delete(u.shapes, s)
+	}
+}
+
+// Get returns the credential of a user, which must not be modified.
+func (u *Users) Get(user string, m Mechanism) (Credential, bool) {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	c, ok := u.credentials[account{user, m}]
+	return c, ok
+}
+
+// Decoy returns a credential for a user who has none, so that the login can go on and fail like one with a wrong
+// password. No proof matches it. It looks like most stored credentials, and its salt depends only on key and user.
+func (u *Users) Decoy(key []byte, user string, m Mechanism) Credential {
+	s := u.commonShape(m)
+	salt, _ := hkdf.Key(sha256.New, key, nil, m.String()+user, cmp.Or(s.saltBytes, textSaltBytes)) // the length is valid
+	if s.saltBytes == 0 {
+		salt = textSalt(salt)
+	}
+	return Credential{Salt: salt, Iterations: s.iterations}
+}
+
+func (u *Users) commonShape(m Mechanism) shape {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	shapes := slices.DeleteFunc(slices.Collect(maps.Keys(u.shapes)), func(s shape) bool { return s.mechanism != m })
+	if len(shapes) == 0 {
+		return shape{iterations: MinIterations}
+	}
+	return slices.MaxFunc(shapes, func(a, b shape) int { // every broker must break a tie in the same way
+		return cmp.Or(u.shapes[a]-u.shapes[b], int(b.iterations-a.iterations), b.saltBytes-a.saltBytes)
+	})
+}
