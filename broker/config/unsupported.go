@@ -27,9 +27,6 @@ func guardOf(name string) *guard {
 		return anyClass("gregor has no access control, so every client can read and delete everything")
 	case "principal.builder.class":
 		return &guard{"a custom class", isCustomPrincipalBuilder, "every client is let in as User:ANONYMOUS"}
-	case "sasl.server.callback.handler.class", "sasl.client.callback.handler.class", "sasl.login.callback.handler.class",
-		"sasl.login.class":
-		return anyClass("gregor has no SASL, so every client is let in")
 	case "ssl.engine.factory.class":
 		return anyClass(noPlugins + ", so TLS follows only the other ssl.* keys")
 	case "create.topic.policy.class.name", "alter.config.policy.class.name", "client.quota.callback.class":

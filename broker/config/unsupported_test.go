@@ -7,8 +7,6 @@ func TestUnsupportedSettings(t *testing.T) {
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"principal.builder.class=example.Builder",
 		"listener.name.plaintext.principal.builder.class=example.Builder",
-		"sasl.server.callback.handler.class=example.Handler",
-		"listener.name.external.scram-sha-512.sasl.server.callback.handler.class=example.Handler",
 		"ssl.engine.factory.class=example.Engine",
 		"create.topic.policy.class.name=example.Policy",
 		"alter.config.policy.class.name=example.Policy",

@@ -121,6 +121,13 @@ func internalImports() map[string]internalRow {
 		"certname":  {"", ""},
 		"certtest":  {"", ""},
 
+		// SASL.
+		"sasl":   {"jaas keystore oauth scram", "broker/config"},
+		"jaas":   {"textfile", ""},
+		"oauth":  {"textfile", ""},
+		"scram":  {"", ""},
+		"tokens": {"scram treewatch", "broker/config broker/meta broker/quota"},
+
 		// Monitoring.
 		"monitoring": {
 			"activecontroller cluster conversion follower isr lag liveness maintenance replica",

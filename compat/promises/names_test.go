@@ -34,10 +34,6 @@ func intendedChanges() map[string]string {
 		"broker create.topic.policy.class.name: accepted":      plugin,
 		"broker principal.builder.class: accepted":             plugin,
 		"broker process.roles: accepted":                       kraft,
-		"broker sasl.client.callback.handler.class: accepted":  plugin,
-		"broker sasl.login.callback.handler.class: accepted":   plugin,
-		"broker sasl.login.class: accepted":                    plugin,
-		"broker sasl.server.callback.handler.class: accepted":  plugin,
 		"broker ssl.engine.factory.class: accepted":            plugin,
 	}
 }

@@ -1,0 +1,63 @@
+package config
+
+// saslKeys are the keys of the SASL mechanisms. Package sasl checks them for the listeners that use them.
+func saslKeys() []key {
+	const own = " Only Kafka's own classes are accepted."
+	return []key{
+		{name: "sasl.enabled.mechanisms", typ: List, def: "GSSAPI", dynamic: true,
+			doc: "Mechanisms of a SASL listener: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. GSSAPI is refused."},
+		{name: "sasl.mechanism.inter.broker.protocol", typ: String, def: "GSSAPI", dynamic: true,
+			doc: "Mechanism with which this broker logs in at the others, if the inter-broker listener uses SASL."},
+		{name: "sasl.jaas.config", typ: Password, null: true, dynamic: true,
+			doc: "Login module with the users of PLAIN and the broker's own login. Counts only with the prefix " +
+				"listener.name.NAME.MECHANISM."},
+		{name: "gregor.jaas.config.file", typ: String, null: true, hidden: true,
+			doc: "JAAS file for the mechanisms without sasl.jaas.config; a reload reads it again. Defaults to " +
+				"java.security.auth.login.config in KAFKA_OPTS."},
+		{name: "sasl.server.callback.handler.class", typ: Class, null: true,
+			doc: "OAuthBearerValidatorCallbackHandler requires signed tokens." + own},
+		{name: "sasl.login.callback.handler.class", typ: Class, null: true,
+			doc: "OAuthBearerLoginCallbackHandler gets the broker's token from the token endpoint." + own},
+		{name: "sasl.client.callback.handler.class", typ: Class, null: true, doc: "Java plugin for logins." + own},
+		{name: "sasl.login.class", typ: Class, null: true, doc: "Java plugin for logins." + own},
+	}
+}
+
+func oauthKeys() []key {
+	const (
+		prefix  = "sasl.oauthbearer."
+		classes = "org.apache.kafka.common.security.oauthbearer."
+	)
+	return []key{
+		{name: prefix + "jwks.endpoint.url", typ: String, null: true,
+			doc: "The identity provider's public keys, at an https, http or file URL. With it, tokens must be signed."},
+		{name: prefix + "jwks.endpoint.refresh.ms", typ: Long, def: "3600000",
+			doc: "Age at which a login fetches the provider's keys again."},
+		{name: prefix + "jwks.endpoint.retry.backoff.ms", typ: Long, def: "100",
+			doc: "Pause after a failed fetch of the keys; it doubles with each failure."},
+		{name: prefix + "jwks.endpoint.retry.backoff.max.ms", typ: Long, def: "10000",
+			doc: "Longest pause after a failed fetch, and the pause between fetches for unknown key ids."},
+		{name: prefix + "expected.audience", typ: List, doc: "Audiences, one of which a signed token must name."},
+		{name: prefix + "expected.issuer", typ: String, null: true, doc: "Issuer that a signed token must name."},
+		{name: prefix + "allow.unverified.audience", typ: Boolean, def: "false",
+			doc: "Start without an expected audience, and accept any."},
+		{name: prefix + "allow.unverified.issuer", typ: Boolean, def: "false",
+			doc: "Start without an expected issuer, and accept any."},
+		{name: prefix + "clock.skew.seconds", typ: Int, def: "30", doc: "Tolerance for the times in a signed token."},
+		{name: prefix + "sub.claim.name", typ: String, def: "sub", doc: "Claim of a signed token that names the user."},
+		{name: prefix + "jwt.validator.class", typ: Class, def: classes + "DefaultJwtValidator",
+			doc: "If set, tokens must be signed. Only DefaultJwtValidator and BrokerJwtValidator are accepted."},
+		{name: "gregor." + prefix + "allow.unsecured", typ: Boolean, def: "false", hidden: true,
+			doc: "Accept tokens without a signature beyond loopback, so that anyone can be any user. For tests."},
+		{name: prefix + "token.endpoint.url", typ: String, null: true,
+			doc: "Where this broker gets its own token for other brokers: an https or http URL, or a file with a token."},
+		{name: prefix + "client.credentials.client.id", typ: String, null: true,
+			doc: "Client id for the token endpoint. Defaults to the login module's clientId."},
+		{name: prefix + "client.credentials.client.secret", typ: Password, null: true,
+			doc: "Client secret for the token endpoint. Defaults to the login module's clientSecret."},
+		{name: prefix + "scope", typ: String, null: true,
+			doc: "Scope to ask the token endpoint for. Defaults to the login module's scope."},
+		{name: prefix + "jwt.retriever.class", typ: Class, def: classes + "DefaultJwtRetriever",
+			doc: "Only Kafka's retrievers for client credentials and for files are accepted."},
+	}
+}

@@ -1,0 +1,86 @@
+package oauth
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"gregor/broker/internal/textfile"
+)
+
+const (
+	// maxDocumentSize bounds a key set, and the response of a token endpoint.
+	maxDocumentSize = 1 << 20
+	// requestTimeout is short enough for the login that waits to end within its own deadline.
+	requestTimeout = 5 * time.Second
+	maxRedirects   = 5
+)
+
+// Endpoint is a document of the identity provider: at an https or http URL, or in a file.
+type Endpoint struct {
+	url *url.URL
+	tls *tls.Config
+}
+
+// NewEndpoint checks a URL. A nil TLS configuration trusts the certificate authorities of the system.
+func NewEndpoint(address string, trust *tls.Config) (Endpoint, error) {
+	u, err := url.Parse(address)
+	if err == nil {
+		switch {
+		case (u.Scheme == "https" || u.Scheme == "http") && u.Host != "",
+			u.Scheme == "file" && u.Path != "" && (u.Host == "" || u.Host == "localhost"):
+			return Endpoint{u, trust}, nil
+		}
+	}
+	return Endpoint{}, errors.New("must have the form https://HOST/PATH, http://HOST/PATH or file:/PATH")
+}
+
+// read returns the document. If prepare is not nil, it may change the HTTP request. Errors never quote the document.
+func (e Endpoint) read(ctx context.Context, prepare func(*http.Request)) ([]byte, error) {
+	if e.url.Scheme == "file" {
+		text, err := textfile.ReadFile(e.url.Path, maxDocumentSize)
+		return []byte(text), err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, e.url.String(), nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Header.Set("Accept", "application/json")
+	if prepare != nil {
+		prepare(req)
+	}
+	client := &http.Client{
+		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: e.tls, DisableKeepAlives: true},
+		CheckRedirect: checkRedirect,
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the server answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+	}
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxDocumentSize+1))
+	if len(body) > maxDocumentSize {
+		return nil, fmt.Errorf("the response is larger than %d bytes", maxDocumentSize)
+	}
+	return body, err
+}
+
+func checkRedirect(next *http.Request, earlier []*http.Request) error {
+	switch {
+	case len(earlier) > maxRedirects:
+		return errors.New("too many redirects")
+	case next.URL.Scheme != "https" && earlier[len(earlier)-1].URL.Scheme == "https":
+		return errors.New("redirect from https to an unencrypted address")
+	}
+	return nil
+}
