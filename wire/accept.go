@@ -81,7 +81,7 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 		nc.Close() //nolint:errcheck // the server stops
 		return false
 	}
-	c := newConn(s, nc, l.name)
+	c := newConn(s, nc, l)
 	s.mu.Lock()
 	if s.stopping.Load() || !slices.Contains(s.listeners, l) {
 		s.mu.Unlock()

@@ -231,12 +231,17 @@ func checked(r Reply) Reply {
 	return r
 }
 
-// encode adds frame, header and body to out.
-func (c *conn) encode(s *slot) *ending {
+// startOut gives out a buffer if it has none.
+func (c *conn) startOut() {
 	if c.outBuf == nil {
 		c.outBuf = c.srv.buffers.get(chunkSize)
 		c.out.Buf = c.outBuf.b[:0]
 	}
+}
+
+// encode adds frame, header and body to out.
+func (c *conn) encode(s *slot) *ending {
+	c.startOut()
 	start, sections := len(c.out.Buf), len(c.out.sections)
 	c.out.Buf = append(c.out.Buf, 0, 0, 0, 0)
 	c.out.Buf = binary.BigEndian.AppendUint32(c.out.Buf, uint32(s.correlation))

@@ -46,6 +46,8 @@ type ConnInfo struct {
 	// Software is what the client said of itself in ApiVersions v3+, "" before.
 	SoftwareName    string
 	SoftwareVersion string
+	// ServerName is the host name that a TLS client has asked for, if any.
+	ServerName string
 	// Session is the state of the connection's login. It is nil on a listener without Protection.
 	Session Session
 }

@@ -37,7 +37,7 @@ func bubble(t *testing.T, cfg Config, stall time.Duration, test func(t *testing.
 	synctest.Test(t, func(t *testing.T) {
 		p := &pipes{conns: make(chan net.Conn), ended: make(chan struct{})}
 		s := prepared(t, cfg, stall)
-		s.listeners = append(s.listeners, listener{"PLAINTEXT", p})
+		s.listeners = append(s.listeners, listener{name: "PLAINTEXT", Listener: p})
 		s.Serve()
 		test(t, s, func() client {
 			near, far := net.Pipe()

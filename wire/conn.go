@@ -15,7 +15,10 @@ import (
 type conn struct {
 	srv    *Server
 	nc     net.Conn
-	sock   sock // how to read without blocking and notice a hangup; see read_linux.go
+	sock   sock       // how to read without blocking and notice a hangup; see read_linux.go
+	guard  *guard     // nil on a listener without Protection
+	tls    *transport // nil without TLS
+	budget *budget    // the server's, or the one for clients that have not logged in
 	info   ConnInfo
 	ctx    context.Context // of the requests being handled; renewed when pending answers are asked for the last time
 	cancel context.CancelFunc
@@ -57,6 +60,7 @@ type frameState struct {
 	size     int  // 0: not known yet
 	checked  bool // the start of its header is there and allowed
 	fallback bool // ApiVersions at an unknown version
+	token    bool // a SASL token without a header
 	key      int16
 	short    int64 // what it lacks of the budget to go on
 	waiting  bool  // for that
@@ -66,9 +70,12 @@ type frameState struct {
 	received int       // bytes since window
 }
 
-func newConn(s *Server, nc net.Conn, name string) *conn {
-	c := &conn{srv: s, nc: nc, first: true, lastActive: time.Now()}
-	c.info = ConnInfo{ID: s.nextID.Add(1), Listener: name, Local: nc.LocalAddr(), Remote: nc.RemoteAddr()}
+func newConn(s *Server, nc net.Conn, l listener) *conn {
+	c := &conn{srv: s, nc: nc, budget: &s.budget, first: true, lastActive: time.Now()}
+	if l.protection != nil {
+		c.guard = &guard{Protection: l.protection}
+	}
+	c.info = ConnInfo{ID: s.nextID.Add(1), Listener: l.name, Local: nc.LocalAddr(), Remote: nc.RemoteAddr()}
 	c.setBuffers()
 	c.wakeFn = c.wake
 	c.frame.waiter.wake = c.wakeFn
@@ -103,6 +110,11 @@ func (c *conn) serve() {
 			e = end(reasonPanic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
 		}
 	}()
+	if c.guard != nil {
+		if e = c.establish(); e != nil {
+			return
+		}
+	}
 	e = c.run()
 }
 
@@ -135,7 +147,11 @@ func (c *conn) run() *ending {
 			c.drop()
 		}
 		if c.last == nil && c.frameReady() {
-			c.handle()
+			if c.info.Session != nil {
+				c.handleInSession()
+			} else {
+				c.handle()
+			}
 			continue
 		}
 		if e := c.wait(); e != nil {
@@ -213,7 +229,11 @@ func (c *conn) frameSize(b []byte) *ending {
 			return e
 		}
 	}
-	if size := int32(binary.BigEndian.Uint32(b)); size < minFrame || size > c.srv.cfg.MaxFrame {
+	size := int32(binary.BigEndian.Uint32(b))
+	if c.guard != nil && c.guard.phase != LoggedIn {
+		return c.loginFrameSize(size)
+	}
+	if size < minFrame || size > c.srv.cfg.MaxFrame {
 		return end(reasonBadFrame, fmt.Sprintf("length %d, allowed are %d to %d (socket.request.max.bytes)", size, minFrame, c.srv.cfg.MaxFrame))
 	}
 	return nil
@@ -222,7 +242,7 @@ func (c *conn) frameSize(b []byte) *ending {
 // otherProtocol recognizes what else is often spoken to the port. b has at least four bytes.
 func otherProtocol(b []byte) *ending {
 	if b[0] == 0x16 && b[1] == 0x03 {
-		return end(reasonTLS, "TLS ClientHello: the client must use security.protocol=PLAINTEXT here")
+		return end(reasonTLS, "TLS ClientHello: the client must use security.protocol=PLAINTEXT here, or SASL_PLAINTEXT if the listener has SASL")
 	}
 	switch string(b[:4]) {
 	case "GET ", "POST", "PUT ", "HEAD", "OPTI", "DELE", "CONN", "PATC", "TRAC", "PRI ":
@@ -233,6 +253,9 @@ func otherProtocol(b []byte) *ending {
 
 // checkFrame judges key, version and their size limit.
 func (c *conn) checkFrame() *ending {
+	if e := c.admit(); e != nil {
+		return e
+	}
 	f := &c.frame
 	h := peekHeader(c.in.buf.b[c.in.r+4:])
 	f.key, f.fallback = h.key, false
@@ -296,7 +319,7 @@ func (c *conn) consume() {
 			c.srv.buffers.put(in.buf)
 			in.buf = nil
 		}
-	case len(in.buf.b) > chunkSize && (c.srv.budget.waiting.Load() > 0 || !c.quietUntil.IsZero()), c.frame.waiter.favored:
+	case len(in.buf.b) > chunkSize && (c.budget.waiting.Load() > 0 || !c.quietUntil.IsZero()), c.frame.waiter.favored:
 		c.vacate()
 	}
 	c.lower()
@@ -313,7 +336,14 @@ func (c *conn) finish(e *ending) {
 		c.in.buf = nil
 	}
 	c.drop()
+	if c.guard != nil {
+		e = c.guard.close(e)
+	}
+	if c.tls != nil {
+		c.tls.release()
+	}
 	c.srv.count.closed[e.reason].Add(1)
+	c.farewell(e)
 	c.nc.Close() //nolint:errcheck // it ends either way
 	attrs := []slog.Attr{
 		slog.String("peer", c.info.Remote.String()), slog.String("listener", c.info.Listener),

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/binary"
@@ -142,6 +143,9 @@ func TestBadInputEndsTheConnection(t *testing.T) {
 			s, addr := running(t, Config{Logger: log.logger(), Handler: handlerFunc(echo)})
 			c := dial(t, addr)
 			c.send(tc.bytes)
+			if tc.reason == reasonTLS {
+				bufio.NewReader(c).ReadString('\n') // see TestTLSClientOfPlaintextListenerIsTold
+			}
 			c.closed()
 			line := log.next(t)
 			for _, want := range []string{tc.reason.String(), tc.detail, c.LocalAddr().String()} {

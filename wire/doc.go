@@ -19,7 +19,12 @@
 // and by a pooled copy elsewhere or when they are small. A section may also be a Stream, whose bytes are made on the connection's goroutine
 // while they are sent: it holds one piece at a time.
 //
-// Goroutines: Server owns one per listener and one per connection; Shutdown ends and awaits all.
+// Protection: a listener may have TLS, a login or both (see [Protection]). The package knows no SASL mechanism and no
+// principal. It asks the connection's [Session] before it parses a request, and limits the time, the frames and the
+// memory of clients that have not logged in. Under TLS, sections are copied through pooled buffers, and many records
+// share one system call.
+//
+// Goroutines: Server owns one per listener, one per connection and one per TLS handshake in progress; Shutdown ends and awaits all.
 //
 // Locks: Server.mu guards the sets of listeners and connections, budget.mu the queue for request memory, limiter.mu the log windows. None is held
 // while another is taken, none over a read, a write or a call of the Handler.

@@ -158,7 +158,7 @@ func FuzzConnection(f *testing.F) {
 			near.Write(b)
 			near.Close()
 		}()
-		c := newConn(s, far, "FUZZ")
+		c := newConn(s, far, listener{name: "FUZZ"})
 		c.serve()
 		<-answers
 		if q := s.budget.used.Load(); q != 0 {

@@ -31,6 +31,12 @@ func (e *ListenError) Unwrap() error { return e.Err }
 // Nothing is accepted before Serve; after it at once. The error is a *ListenError, which names the address, the cause and the fix. TCP keepalive and
 // no-delay are on for accepted connections, as Go has them.
 func (s *Server) Listen(name, addr string) (net.Addr, error) {
+	return s.ListenProtected(name, addr, nil)
+}
+
+// ListenProtected is Listen with TLS, a login or both. The protection belongs to the socket from before its first
+// connection until it is closed, and must not be modified. Nil is no protection.
+func (s *Server) ListenProtected(name, addr string, protection *Protection) (net.Addr, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.stopping.Load() {
@@ -40,7 +46,7 @@ func (s *Server) Listen(name, addr string) (net.Addr, error) {
 	if err != nil {
 		return nil, &ListenError{name, addr, listenFix(err), err}
 	}
-	bound := listener{name, l}
+	bound := listener{name, protection, l}
 	s.listeners = append(s.listeners, bound)
 	if s.serving {
 		s.running.Add(1)

@@ -253,7 +253,7 @@ func TestAcceptBacksOff(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := &failing{}
-		s.listeners = append(s.listeners, listener{"PLAINTEXT", f})
+		s.listeners = append(s.listeners, listener{name: "PLAINTEXT", Listener: f})
 		s.Serve()
 		<-time.After(10 * time.Second) // in the bubble
 		if err := s.Shutdown(context.Background()); err != nil {

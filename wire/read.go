@@ -84,6 +84,14 @@ func (c *conn) vacate() {
 	}
 }
 
+// read blocks until there are bytes of requests.
+func (c *conn) read(dst []byte) (int, error) {
+	if c.tls != nil {
+		return c.tls.conn.Read(dst)
+	}
+	return c.nc.Read(dst)
+}
+
 // receivePlain reads where there is no way to try without blocking.
 func (c *conn) receivePlain(block bool) (int, error) {
 	if !block {
@@ -93,7 +101,7 @@ func (c *conn) receivePlain(block bool) (int, error) {
 	if dst == nil {
 		return 0, nil
 	}
-	n, err := c.nc.Read(dst)
+	n, err := c.read(dst)
 	c.in.full = n == len(dst)
 	return n, err
 }
@@ -104,7 +112,7 @@ func (c *conn) holdPlain() (int, error) {
 	have := c.in.w - c.in.r
 	if have < 4 && c.last == nil && !c.hangup {
 		c.rebuffer(1 << 10)
-		return c.nc.Read(c.in.buf.b[have:4])
+		return c.read(c.in.buf.b[have:4])
 	}
 	c.vacate()
 	t := time.NewTimer(time.Until(c.armed))

@@ -32,6 +32,9 @@ func (c *conn) attach(nc net.Conn) bool {
 		return false
 	}
 	c.sock.raw, c.sock.readFn, c.sock.holdFn = raw, c.tryRead, c.tryHold
+	if c.guard != nil && c.guard.TLS != nil {
+		c.sock.readFn = c.tryReadRecords
+	}
 	return true
 }
 
@@ -40,6 +43,9 @@ func (c *conn) receive(block bool) (int, error) {
 	s := &c.sock
 	if s.raw == nil {
 		return c.receivePlain(block)
+	}
+	if c.tls != nil {
+		return c.receiveTLS(block)
 	}
 	s.block, s.n, s.err = block, 0, nil
 	if err := s.raw.Read(s.readFn); err != nil {

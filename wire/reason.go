@@ -22,6 +22,11 @@ const (
 	reasonShutdown
 	reasonPerIP
 	reasonRate
+	reasonPlaintext
+	reasonHandshake
+	reasonLoginFailed
+	reasonLoginTimeout
+	reasonNotAdmitted
 	reasonMaxConns // nothing ends by it; it limits a log line
 	reasonCount
 )
@@ -61,16 +66,26 @@ func (r reason) String() string {
 		return "too many connections from one address"
 	case reasonRate:
 		return "too many new connections from one address"
+	case reasonPlaintext:
+		return "plaintext on a TLS port"
+	case reasonHandshake:
+		return "TLS handshake failed"
+	case reasonLoginFailed:
+		return "login failed"
+	case reasonLoginTimeout:
+		return "login took too long"
+	case reasonNotAdmitted:
+		return "not logged in"
 	case reasonMaxConns:
 		return "connection limit"
 	}
 	return fmt.Sprintf("reason %d", uint8(r))
 }
 
-// quiet says that the end is part of normal life and goes to the log at debug level only.
+// quiet says that the end goes to the log at debug level only: it is part of normal life, or Protection reports it.
 func (r reason) quiet() bool {
 	switch r {
-	case reasonPeerClosed, reasonConnError, reasonIdle, reasonShutdown:
+	case reasonPeerClosed, reasonConnError, reasonIdle, reasonShutdown, reasonHandshake, reasonLoginFailed:
 		return true
 	}
 	return false

@@ -40,7 +40,7 @@ func (c *conn) wanted(need int) int {
 // resize moves what was received to a buffer of size bytes if the budget has room for it. Otherwise it remembers what is short.
 func (c *conn) resize(size int) bool {
 	if more := charge(size) - c.held; more > 0 {
-		if !c.srv.budget.try(&c.frame.waiter, more) {
+		if !c.budget.try(&c.frame.waiter, more) {
 			c.frame.short = more
 			return false
 		}
@@ -54,14 +54,14 @@ func (c *conn) resize(size int) bool {
 func (c *conn) lower() {
 	if extra := c.held - charge(c.bufferSize()); extra > 0 {
 		c.held -= extra
-		c.srv.budget.release(extra)
+		c.budget.release(extra)
 	}
 }
 
 // reserve asks the budget for what room found short, and for what handling the frame takes beyond its buffer, or looks whether that was granted.
 func (c *conn) reserve() {
 	f := &c.frame
-	budget := &c.srv.budget
+	budget := c.budget
 	if f.waiting {
 		if !budget.granted(&f.waiter) {
 			return
@@ -125,7 +125,7 @@ func (c *conn) enough() int {
 // leaveBudget lets go of the frame's place in the budget. What its buffer holds stays charged.
 func (c *conn) leaveBudget() {
 	if f := &c.frame; f.waiting || f.waiter.favored {
-		c.srv.budget.leave(&f.waiter)
+		c.budget.leave(&f.waiter)
 		f.waiting, f.short = false, 0
 	}
 }

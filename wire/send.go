@@ -63,13 +63,15 @@ func (c *conn) send() error {
 	if len(c.out.sections) == 0 {
 		return c.write(c.out.Buf)
 	}
-	if n := c.out.sectionBytes(); n <= copyLimit {
+	switch n := c.out.sectionBytes(); {
+	case c.tls != nil:
+		return c.sendPacked(n)
+	case n <= copyLimit:
 		return c.sendGathered(n)
-	}
-	if c.sendsFiles() {
+	case c.sendsFiles():
 		return c.sendBurst()
 	}
-	return c.sendParts(c.copySection)
+	return c.sendParts(c.write, c.copySection)
 }
 
 // sendGathered copies the sections, n bytes in all, between the bytes of Buf and writes everything at once.
@@ -100,17 +102,17 @@ func (c *conn) sendGathered(n int) error {
 }
 
 // sendParts writes Buf and sections in order.
-func (c *conn) sendParts(section func(*Section) error) error {
+func (c *conn) sendParts(write func([]byte) error, section func(*Section) error) error {
 	from := 0
 	for i := range c.out.sections {
 		s := &c.out.sections[i]
-		if err := c.write(c.out.Buf[from:s.at]); err != nil {
+		if err := write(c.out.Buf[from:s.at]); err != nil {
 			return err
 		}
 		from = s.at
 		var err error
 		if s.Stream != nil {
-			err = s.pieces(c.write)
+			err = s.pieces(write)
 		} else {
 			err = section(&s.Section)
 		}
@@ -118,7 +120,7 @@ func (c *conn) sendParts(section func(*Section) error) error {
 			return err
 		}
 	}
-	return c.write(c.out.Buf[from:])
+	return write(c.out.Buf[from:])
 }
 
 // pieces gives use all bytes of a section that has a Stream.
@@ -172,8 +174,16 @@ func readSection(s *Section, b []byte, done int) error {
 	return fmt.Errorf("read section at offset %d: %w", s.Off+int64(done+n), err)
 }
 
-// write sends b. The write deadline is not touched as long as writes do not block for long.
+// write sends b, encrypted if the connection has TLS.
 func (c *conn) write(b []byte) error {
+	if c.tls != nil {
+		return c.tls.encrypt(b)
+	}
+	return c.writeSocket(b)
+}
+
+// writeSocket sends b as it is. The write deadline is not touched as long as writes do not block for long.
+func (c *conn) writeSocket(b []byte) error {
 	var since time.Time
 	for len(b) > 0 {
 		n, err := c.nc.Write(b)

@@ -43,7 +43,7 @@ func pair(b *testing.B) *conn {
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { nc.Close(); <-done })
-	return newConn(s, nc, "BENCH")
+	return newConn(s, nc, listener{name: "BENCH"})
 }
 
 // BenchmarkSection compares copying with sendfile for an answer of one section; copyLimit is where they cross.

@@ -41,7 +41,7 @@ func (c *conn) sendsFiles() bool {
 // sendBurst sends headers and sections under TCP_CORK: only full segments leave before the end.
 func (c *conn) sendBurst() error {
 	c.cork(1)
-	err := c.sendParts(c.sendSection)
+	err := c.sendParts(c.write, c.sendSection)
 	c.cork(0)
 	return err
 }

@@ -7,4 +7,4 @@ type transfer struct{}
 
 func (c *conn) sendsFiles() bool { return false }
 
-func (c *conn) sendBurst() error { return c.sendParts(c.copySection) }
+func (c *conn) sendBurst() error { return c.sendParts(c.write, c.copySection) }

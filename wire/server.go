@@ -41,6 +41,9 @@ type Server struct {
 	stall   time.Duration // stallWindow; tests shorten it
 	plain   bool          // no raw sides, as on systems without; for tests
 
+	loginBudget                    budget        // for clients that have not logged in
+	handshakeTimeout, loginTimeout time.Duration // the constants; tests shorten them
+
 	base   context.Context // parent of the connections' contexts, ended by Shutdown
 	cancel context.CancelFunc
 
@@ -63,7 +66,8 @@ type Server struct {
 
 // listener is a bound listener and its name.
 type listener struct {
-	name string
+	name       string
+	protection *Protection // nil for none
 	net.Listener
 }
 
@@ -73,11 +77,11 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		cfg: cfg, log: cfg.Logger, stall: stallWindow,
+		cfg: cfg, log: cfg.Logger, stall: stallWindow, handshakeTimeout: handshakeTimeout, loginTimeout: loginTimeout,
 		quit: make(chan struct{}), conns: map[*conn]listener{}, perIP: map[netip.Addr]int{}, openOn: map[string]int{},
 	}
 	s.quiet.log = cfg.Logger
-	s.budget.limit = cfg.QueuedBytes
+	s.budget.limit, s.loginBudget.limit = cfg.QueuedBytes, loginBytes
 	s.base, s.cancel = context.WithCancel(context.Background())
 	s.limits = cfg.Limits
 	return s, nil

@@ -8,7 +8,7 @@ type Stats struct {
 	Accepted      int64            // connections accepted
 	Closed        map[string]int64 // connections ended, by reason
 	Requests      map[int16]int64  // requests handed to the Handler, by key
-	BytesIn       int64            // bytes read from sockets
+	BytesIn       int64            // bytes of requests that were read
 	BytesOut      int64            // bytes written to sockets, SendfileBytes included
 	SendfileBytes int64            // bytes that went out by sendfile
 	QueuedBytes   int64            // bytes of request buffers that count for Config.QueuedBytes now
@@ -36,7 +36,7 @@ func (s *Server) Stats() Stats {
 		Connections: c.connections.Load(), Accepted: c.accepted.Load(),
 		Closed: map[string]int64{}, Requests: map[int16]int64{},
 		BytesIn: c.bytesIn.Load(), BytesOut: c.bytesOut.Load(), SendfileBytes: c.direct.Load(),
-		QueuedBytes: s.budget.used.Load(),
+		QueuedBytes: s.budget.used.Load() + s.loginBudget.used.Load(),
 	}
 	for r := range reasonCount {
 		if n := c.closed[r].Load(); n > 0 {

@@ -161,7 +161,7 @@ func (c *conn) expired(now time.Time) *ending {
 	if !c.mayReceive() || !c.takesMemory() || now.Sub(f.window) < c.srv.stall {
 		return nil
 	}
-	if f.received < c.enough() && c.srv.budget.waiting.Load() > 0 {
+	if f.received < c.enough() && c.budget.waiting.Load() > 0 {
 		return end(reasonStalled, fmt.Sprintf("%d of %d bytes of a frame in %v while others wait for memory (queued.max.request.bytes)",
 			f.received, f.size, c.srv.stall))
 	}
