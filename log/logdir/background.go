@@ -112,7 +112,7 @@ func (d *Dir) writeCheckpoints(set checkpointSet) error {
 	}
 	written, err := set.write(d.opts.FS, d.opts.Dir, old)
 	for i := range set {
-		if c.unsure[i] = !maps.Equal(written[i], set[i]); !c.unsure[i] {
+		if c.unsure[i] = !written[i].equal(set[i]); !c.unsure[i] {
 			c.onDisk[i] = set[i]
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -93,6 +94,11 @@ func cutByte(s string, sep byte) (before, after string, ok bool) {
 	return s, "", false
 }
 
+// equal takes no time for a map that is compared with itself, as most are when a partition is created or truncated.
+func (o offsets) equal(other offsets) bool {
+	return reflect.ValueOf(o).Pointer() == reflect.ValueOf(other).Pointer() || maps.Equal(o, other)
+}
+
 func (o offsets) format() []byte {
 	b := fmt.Appendf(nil, "0\n%d\n", len(o))
 	for _, tp := range slices.SortedFunc(maps.Keys(o), compareNames) {
@@ -138,7 +144,7 @@ func (set checkpointSet) write(fsys vfs.FS, dir string, old checkpointSet) (chec
 	var errs []error
 	wrote := false
 	for i, name := range checkpointNames() {
-		if maps.Equal(set[i], old[i]) {
+		if set[i].equal(old[i]) {
 			continue
 		}
 		if err := replaceFile(fsys, dir, name, set[i].format()); err != nil {

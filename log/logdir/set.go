@@ -304,7 +304,9 @@ func place(targets []*Dir, made []*Partition, failed map[*Dir]error) map[*Dir][]
 	for _, d := range targets {
 		if failed[d] == nil {
 			c := &choice{dir: d}
-			c.number, c.sick = d.count()
+			if len(targets) > 1 { // counting takes time for every partition
+				c.number, c.sick = d.count()
+			}
 			c.sick = min(c.sick, 1)
 			choices = append(choices, c)
 		}
