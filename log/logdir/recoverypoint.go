@@ -17,6 +17,17 @@ func (d *Dir) lostRecoveryPoint(tp TopicPartition) bool {
 	return !has(d) && (d.clean || d.read[recoveryPoints] == nil || slices.ContainsFunc(d.siblings, has))
 }
 
+// CheckpointedRecoveryPoint is the offset from which a start after a crash would check the log of tp, 0 if unknown.
+func (s *Set) CheckpointedRecoveryPoint(tp TopicPartition) int64 {
+	_, d := s.find(tp)
+	if d == nil {
+		return 0
+	}
+	d.checkpoints.Lock()
+	defer d.checkpoints.Unlock()
+	return d.checkpoints.onDisk[recoveryPoints][tp]
+}
+
 // restoreRecoveryPoints checkpoints such partitions at once, because after a crash they could look new.
 func (d *Dir) restoreRecoveryPoints() {
 	lost := func(p *Partition) bool { return p.store != nil && d.lostRecoveryPoint(p.id) }

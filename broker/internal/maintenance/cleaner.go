@@ -1,11 +1,13 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"maps"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -101,9 +103,7 @@ func (c *cleaner) work(ctx context.Context, conf config.Cleaner) {
 	timer := time.NewTimer(conf.Backoff)
 	defer timer.Stop()
 	for {
-		if p := c.claimDirtiest(ctx); p != nil {
-			c.clean(ctx, p, conf)
-			c.release(p)
+		if c.cleanSome(ctx, conf) {
 			continue
 		}
 		timer.Reset(conf.Backoff)
@@ -115,12 +115,34 @@ func (c *cleaner) work(ctx context.Context, conf config.Cleaner) {
 	}
 }
 
-// claimDirtiest finds the log that needs compaction most and marks it busy. It returns nil if there is none.
-func (c *cleaner) claimDirtiest(ctx context.Context) *replica.Partition {
+// cleanSome compacts the dirtiest logs, and reports whether there were any.
+func (c *cleaner) cleanSome(ctx context.Context, conf config.Cleaner) bool {
+	claimed := c.claimDirtiest(ctx)
+	if len(claimed) == 0 {
+		return false
+	}
+	c.cleanAll(ctx, claimed, conf)
+	for _, p := range claimed {
+		c.release(p)
+	}
+	return true
+}
+
+// logsPerClaim is the number of logs on the broker for each further one that a worker claims at once. Choosing and
+// checkpointing take time for every log there is, so doing both for each compaction would cost quadratic time.
+const logsPerClaim = 1000
+
+// claimDirtiest finds the logs that need compaction most, the dirtiest first, and marks them busy.
+func (c *cleaner) claimDirtiest(ctx context.Context) (claimed []*replica.Partition) {
+	type candidate struct {
+		partition *replica.Partition
+		ratio     float64
+	}
 	c.prune()
-	var dirtiest *replica.Partition
-	most := -1.0
+	var dirty []candidate
+	logs := 0
 	forEachLog(ctx, c.catalog, func(p *replica.Partition) {
+		logs++
 		conf := c.policies.of(p.Topic)
 		if !conf.CleanupPolicy.Compact || !c.available(p) {
 			return
@@ -128,22 +150,23 @@ func (c *cleaner) claimDirtiest(ctx context.Context) *replica.Partition {
 		found, err := p.Log.Cleanable(conf.MinCompactionLagMs, conf.MaxCompactionLagMs < math.MaxInt64)
 		if err != nil {
 			c.failed(p, err)
-			return
-		}
-		if ratio := found.Ratio(); ratio > most && c.needsCleaning(found, conf) {
-			dirtiest, most = p, ratio
+		} else if c.needsCleaning(found, conf) {
+			dirty = append(dirty, candidate{p, found.Ratio()})
 		}
 	})
-	if dirtiest == nil || ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return nil
 	}
+	slices.SortStableFunc(dirty, func(a, b candidate) int { return cmp.Compare(b.ratio, a.ratio) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, taken := c.partitions[dirtiest]; taken {
-		return nil // another worker was faster
+	for _, d := range dirty[:min(len(dirty), 1+logs/logsPerClaim)] {
+		if _, taken := c.partitions[d.partition]; !taken { // else another worker was faster
+			c.partitions[d.partition] = cleaningState{busy: true}
+			claimed = append(claimed, d.partition)
+		}
 	}
-	c.partitions[dirtiest] = cleaningState{busy: true}
-	return dirtiest
+	return claimed
 }
 
 // needsCleaning reports whether a log is dirty enough, or has a record that has waited too long.
@@ -183,14 +206,51 @@ func (c *cleaner) release(p *replica.Partition) {
 	c.mu.Unlock()
 }
 
-// clean compacts one log.
-func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.Cleaner) {
+// cleanAll compacts logs, with one checkpoint of their recovery points before and one of their progress after.
+func (c *cleaner) cleanAll(ctx context.Context, claimed []*replica.Partition, conf config.Cleaner) {
+	var synced []*replica.Partition
+	for _, p := range claimed {
+		if p.Log.RecoveryPoint() < p.Log.HighWatermark() { // flush.messages is not 1
+			if err := p.Log.Flush(); err != nil {
+				c.failed(p, err)
+				continue
+			}
+		}
+		synced = append(synced, p)
+	}
+	if err := c.dirs.Checkpoint(); err != nil {
+		for _, p := range synced {
+			c.failed(p, err)
+		}
+		return
+	}
+	rounds := int64(0)
+	for _, p := range synced {
+		if ctx.Err() == nil && c.clean(ctx, p, conf) {
+			rounds++
+		}
+	}
+	if rounds == 0 {
+		return
+	}
+	if err := c.dirs.Checkpoint(); err != nil {
+		c.logger.Warn("how far logs are compacted was not written, they are compacted again after a restart",
+			"logs", rounds, "error", err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stats.Rounds += rounds
+}
+
+// clean compacts one log below its checkpointed recovery point, and reports whether it did.
+func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.Cleaner) bool {
 	topic := c.policies.of(p.Topic)
 	if !topic.CleanupPolicy.Compact {
-		return // paused or reconfigured since it was chosen
+		return false // paused or reconfigured since it was chosen
 	}
 	began := time.Now()
-	done, err := c.cleanDurably(ctx, p, log.CleanOptions{
+	done, err := p.Log.Clean(ctx, log.CleanOptions{
+		Bound:             min(p.Log.RecoveryPoint(), c.dirs.CheckpointedRecoveryPoint(p.ID())),
 		MinLagMs:          topic.MinCompactionLagMs,
 		DeleteRetentionMs: topic.DeleteRetentionMs,
 		Index:             compact.Limits{Bytes: conf.DedupeBytes / int64(conf.Threads), Load: conf.LoadFactor},
@@ -198,47 +258,23 @@ func (c *cleaner) clean(ctx context.Context, p *replica.Partition, conf config.C
 		Pace:              func(bytes int) error { return c.throttler.wait(ctx, bytes) },
 	})
 	took := time.Since(began)
-	c.count(done, err == nil, took)
+	c.count(done, took)
 	if err != nil {
 		c.failed(p, err)
-		return
+		return false
 	}
 	f := &done.Filter
 	c.logger.Info("log is compacted", "topic", p.Topic.Name, "partition", p.Index, "clean_below", done.Next,
 		"records", f.RecordsRead, "kept", f.RecordsKept, "bytes", f.BytesRead, "bytes_kept", f.BytesKept,
 		"segments", done.SegmentsOld, "segments_now", done.SegmentsNew,
 		"index_bytes", done.IndexBytes, "index_full", done.Full, "took", took)
+	return true
 }
 
-// cleanDurably compacts only below a checkpointed recovery point, and then checkpoints its progress.
-func (c *cleaner) cleanDurably(ctx context.Context, p *replica.Partition, o log.CleanOptions) (log.Cleaned, error) {
-	if p.Log.RecoveryPoint() < p.Log.HighWatermark() { // flush.messages is not 1
-		if err := p.Log.Flush(); err != nil {
-			return log.Cleaned{}, err
-		}
-	}
-	o.Bound = p.Log.RecoveryPoint()
-	if err := c.dirs.Checkpoint(); err != nil {
-		return log.Cleaned{}, err
-	}
-	done, err := p.Log.Clean(ctx, o)
-	if err != nil {
-		return done, err
-	}
-	if err := c.dirs.Checkpoint(); err != nil {
-		c.logger.Warn("how far a log is compacted was not written, it is compacted again after a restart",
-			"topic", p.Topic.Name, "partition", p.Index, "error", err)
-	}
-	return done, nil
-}
-
-func (c *cleaner) count(done log.Cleaned, ok bool, took time.Duration) {
+func (c *cleaner) count(done log.Cleaned, took time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := &c.stats
-	if ok {
-		s.Rounds++
-	}
 	s.Seconds += took.Seconds()
 	s.BytesRead += done.IndexedBytes + done.Filter.BytesRead
 	s.BytesWritten += done.Filter.BytesKept

@@ -139,3 +139,24 @@ func TestCleanerNeeds(t *testing.T) {
 	for len(strings.Fields(read(t, c, "lag"))) > 6 {
 	}
 }
+
+// With a thousand logs, a worker claims several at a time.
+func TestCleanerAmongManyLogs(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir(), "log.cleaner.backoff.ms", "3600000")
+	c := b.Dial()
+	c.CreateTopic("idle", 1000)
+	rewritten(t, c, "a")
+	rewritten(t, c, "b", "flush.messages", "1000")
+	rewritten(t, c, "c")
+	for _, rounds := range []int64{2, 3, 3} {
+		manager(b).CleanOnce(t.Context())
+		if s := manager(b).CleanerStats(); s.Rounds != rounds || s.Failures != 0 {
+			t.Fatalf("counters %+v, want %d rounds", s, rounds)
+		}
+	}
+	for _, topic := range []string{"a", "b", "c"} {
+		if kept := read(t, c, topic); len(strings.Fields(kept)) > 5 {
+			t.Errorf("%s kept %s", topic, kept)
+		}
+	}
+}

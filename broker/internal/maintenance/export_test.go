@@ -10,7 +10,11 @@ import (
 
 func (m *Manager) Retain(ctx context.Context)                        { m.retain(ctx) }
 func (m *Manager) Sweep(ctx context.Context) time.Time               { return m.sweep(ctx) }
-func (m *Manager) Tick()                                             { m.tick() }
-func (m *Manager) TickInterval() time.Duration                       { return m.tickInterval() }
+func (m *Manager) Tick()                                             { tick(m.catalog.All()) }
+func (m *Manager) TickInterval() time.Duration                       { return m.planTicks().every }
 func (m *Manager) Settings() *config.Server                          { return m.settings() }
 func (m *Manager) LogRetentionError(p *replica.Partition, err error) { m.logRetentionError(p, err) }
+
+func (m *Manager) CleanOnce(ctx context.Context) { m.cleaner.cleanSome(ctx, m.settings().Cleaner) }
+
+func (m *Manager) TimedTopics() []*replica.Topic { return m.planTicks().timed }
