@@ -24,6 +24,8 @@ type Config struct {
 	Listen string   // host:port; empty: a free port of 127.0.0.1 below the ephemeral range
 	Set    []string // key=value, each handed over by --set
 	File   string   // a server.properties, which then gives directory and listeners in place of Dir and Listen
+	// FileLimit is the soft and hard limit of open files; 0: that of the test.
+	FileLimit int
 }
 
 // Broker is one gregor that outlives its processes: it keeps directory, address and log over Kill and Up.

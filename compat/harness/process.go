@@ -32,6 +32,10 @@ func (c Config) args() []string {
 
 func launch(bin string, cfg Config, log *os.File) (*process, error) {
 	cmd := exec.Command(bin, cfg.args()...)
+	if cfg.FileLimit > 0 {
+		limited := fmt.Sprintf(`ulimit -n %d && exec "$@"`, cfg.FileLimit)
+		cmd = exec.Command("sh", append([]string{"-c", limited, "sh"}, cmd.Args...)...)
+	}
 	cmd.Stderr = log
 	cmd.Env = environment()
 	stdout, err := cmd.StdoutPipe()
