@@ -1,10 +1,17 @@
 # gregor beside Apache Kafka on this machine, see compat/bench/README.md. The root Makefile includes this file.
 # BENCH holds flags, for example: make bench BENCH="-quick -target gregor -run produce"
-.PHONY: bench bench-test
+.PHONY: bench bench-quick bench-summary bench-test
 BENCH ?=
+RUN_BENCH = cd compat/bench && go build -o ../../bin/bench . && ../../bin/bench
 
 bench: ## Benchmark gregor beside Apache Kafka
-	cd compat/bench && go build -o ../../bin/bench . && ../../bin/bench $(BENCH)
+	$(RUN_BENCH) $(BENCH)
+
+bench-quick: ## Benchmark the headline rows in under ten minutes
+	$(RUN_BENCH) -quick -suite headline $(BENCH)
+
+bench-summary: ## Measure the table and the chart of docs/benchmarks.md, into bin/
+	$(RUN_BENCH) -suite summary -save ../../bin/benchmark.json -summary ../../bin $(BENCH)
 
 # The benchmark's own parts: batches, answers, quantiles, table.
 bench-test: ## Test the benchmark's own code

@@ -48,6 +48,13 @@ type options struct {
 	set     []string
 	keeper  string // folder of the Kafka whose ZooKeeper is used
 
+	suite   []string      // names of workloads; nil: all
+	warm    time.Duration // bound of a JVM's warm-up
+	window  time.Duration
+	save    string
+	from    string
+	summary string
+
 	clusterRounds int
 	duration      time.Duration // of work.FullLoad; 0 leaves it out
 }
@@ -67,6 +74,15 @@ func parse(args []string) (*options, error) {
 	fs.StringVar(&o.binary, "gregor", "", "measure this binary; do not build")
 	fs.StringVar(&o.out, "out", "", "also write the table as Markdown to this file")
 	fs.StringVar(&o.perf, "perf", "", "write a `perf record -g` profile of the broker for each run into this folder")
+	fs.DurationVar(&o.warm, "warm", 0, "longest warm-up of a JVM with small requests, and half of that with large ones (default 40s; 10s with -quick)")
+	fs.DurationVar(&o.window, "window", 0, "how long each load is measured (default 5s; 2s with -quick)")
+	fs.StringVar(&o.save, "save", "", "write the results to this JSON file after each run")
+	fs.StringVar(&o.from, "from", "", "measure nothing; report the results in this file, which -save wrote")
+	fs.StringVar(&o.summary, "summary", "", "write the headline rows to benchmark.md and benchmark.svg in this folder")
+	fs.Func("suite", "only the workloads of headline or summary, in one round on gregor and kafka unless flags say otherwise", func(name string) (err error) {
+		o.suite, err = suite(name)
+		return err
+	})
 	fs.Func("set", "key=value for gregor's --set; may be repeated", func(kv string) error {
 		if !strings.Contains(kv, "=") {
 			return errors.New("want key=value")
@@ -85,20 +101,59 @@ func parse(args []string) (*options, error) {
 		return nil, fmt.Errorf("-run: %w", err)
 	}
 	o.targets = strings.Split(*targets, ",")
+	o.fillDefaults(fs)
 	o.clusterRounds = max(o.rounds, 1)
 	if o.rounds == 0 {
 		o.rounds = 3
-		if o.quick {
+		if o.quick || o.suite != nil {
 			o.rounds = 1
 		}
 	}
+	if o.from != "" {
+		return o, nil
+	}
 	return o, o.folders()
+}
+
+// fillDefaults sets the defaults that depend on other flags.
+func (o *options) fillDefaults(fs *flag.FlagSet) {
+	given := map[string]bool{}
+	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	if o.suite != nil && !given["target"] {
+		o.targets = []string{report.Gregor, report.KafkaDefault}
+	}
+	warm, window := 40*time.Second, 5*time.Second
+	if o.quick {
+		warm, window = 10*time.Second, 2*time.Second
+	}
+	if !given["warm"] {
+		o.warm = warm
+	}
+	if o.window <= 0 {
+		o.window = window
+	}
+}
+
+// suite returns the workloads of a named selection.
+func suite(name string) ([]string, error) {
+	headline := strings.Fields(`produce-1k produce-100b produce-lz4 produce-snappy produce-zstd produce-gzip tail-10 backlog
+		beside-writer beside-unsynced beside-compaction beside-move beside-writer-1000
+		fs-ext4-nojournal fs-xfs fs-ext4-journal tls-produce tls-fetch tls-idle acls-100000 file-limit`)
+	switch name {
+	case "headline":
+		return headline, nil
+	case "summary":
+		return append(headline, strings.Fields(`raw-produce-1x1k ack end-to-end raw-fetch start-empty
+			beside-unsynced-1000 beside-compaction-1000 beside-move-1000`)...), nil
+	}
+	return nil, errors.New("want headline or summary")
 }
 
 // workloads returns the workloads of a stage that were asked for.
 func (o *options) workloads(stage work.Stage) []work.Workload {
 	return slices.DeleteFunc(work.All(), func(w work.Workload) bool {
-		return w.Stage != stage || !o.pattern.MatchString(w.Name) || w.Name == work.FullLoad && o.duration <= 0
+		return w.Stage != stage || !o.pattern.MatchString(w.Name) || w.Name == work.FullLoad && o.duration <= 0 ||
+			o.suite != nil && !slices.Contains(o.suite, w.Name)
 	})
 }
 
@@ -135,8 +190,8 @@ func (o *options) folders() error {
 // kinds brings the brokers that were asked for.
 func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 	var kinds []*target.Kind
-	if o.pattern.MatchString("zookeeper-start-2000") || o.pattern.MatchString("zookeeper-create-1000") ||
-		len(o.workloads(work.Cluster)) > 0 {
+	onZooKeeper := func(w work.Workload) bool { return strings.HasPrefix(w.Name, "zookeeper-") }
+	if slices.ContainsFunc(o.workloads(work.Start), onZooKeeper) || len(o.workloads(work.Cluster)) > 0 {
 		var err error
 		if o.keeper, err = target.FetchKafka(ctx, o.cache, target.KafkaOld); err != nil {
 			return nil, err

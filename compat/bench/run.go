@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -11,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/compat/bench/internal/disk"
 	"gregor/compat/bench/report"
 	"gregor/compat/bench/target"
 	"gregor/compat/bench/work"
@@ -20,8 +23,7 @@ import (
 type sitting struct {
 	options *options
 	kinds   []*target.Kind
-	results report.Results
-	failed  []string
+	record
 }
 
 func run(ctx context.Context, args []string) error {
@@ -29,17 +31,27 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	if o.from != "" {
+		r, err := load(o.from)
+		if err != nil {
+			return err
+		}
+		return r.print(o)
+	}
 	debug.SetGCPercent(400) // the load generator shares the processors with the broker
 	kinds, err := o.kinds(ctx)
 	if err != nil {
 		return err
 	}
-	s := &sitting{options: o, kinds: kinds, results: report.Results{}}
 	about, err := machine(o)
 	if err != nil {
 		return err
 	}
 	fmt.Println(about)
+	s := &sitting{options: o, kinds: kinds, record: record{About: about, Targets: o.targets, Results: report.Results{}}}
+	if err := s.checkpoint(); err != nil {
+		return err
+	}
 	if !o.quick && !o.noFill {
 		fmt.Fprintln(os.Stderr, "filling the page cache, so that all memory is backed")
 		remove, err := target.BackMemory(o.dir)
@@ -49,17 +61,32 @@ func run(ctx context.Context, args []string) error {
 		defer func() { _ = remove() }()
 	}
 	began := time.Now()
-	for _, stage := range []work.Stage{work.Stream, work.Partitions, work.Start} {
-		if err := s.stage(ctx, stage); err != nil {
-			return err
-		}
+	for _, stage := range []work.Stage{work.Stream, work.Shared, work.Secure, work.Partitions, work.Start} {
+		s.stage(ctx, stage)
 	}
 	if err := s.clusterStage(ctx); err != nil {
-		s.failed = append(s.failed, err.Error())
+		s.fail(err)
 	}
-	about += fmt.Sprintf("\nMedians of %d round(s) on one broker and %d on three, %v in all.",
+	s.About += fmt.Sprintf("\nMedians of %d round(s) on one broker and %d on three, %v in all.",
 		o.rounds, o.clusterRounds, time.Since(began).Round(time.Second))
-	return s.print(about)
+	err = errors.Join(s.checkpoint(), s.print(o), ctx.Err())
+	if len(s.Failed) > 0 {
+		err = errors.Join(err, fmt.Errorf("%d runs failed", len(s.Failed)))
+	}
+	return err
+}
+
+// checkpoint saves the results so far, if -save asks for it.
+func (s *sitting) checkpoint() error {
+	if s.options.save == "" {
+		return nil
+	}
+	return s.save(s.options.save)
+}
+
+func (s *sitting) fail(err error) {
+	s.Failed = append(s.Failed, err.Error())
+	fmt.Fprintln(os.Stderr, "FAILED", err)
 }
 
 // machine says what the figures were measured on.
@@ -69,134 +96,117 @@ func machine(o *options) (string, error) {
 		return "", err
 	}
 	release, _ := os.ReadFile("/proc/sys/kernel/osrelease")
-	return fmt.Sprintf("%s: %d processors, Linux %s; disk under the data: %.0f MB/s written and synced, %v for a synced append of 4 KiB.",
-		time.Now().Format(time.DateTime), runtime.NumCPU(), strings.TrimSpace(string(release)), speed, sync.Round(time.Microsecond)), nil
+	return fmt.Sprintf("%s: %d processors, Linux %s; disk under the data: %s, %.0f MB/s written and synced, %v for a synced append of 4 KiB.",
+		time.Now().Format(time.DateTime), runtime.NumCPU(), strings.TrimSpace(string(release)), disk.Describe(o.dir),
+		speed, sync.Round(time.Microsecond)), nil
 }
 
-func (s *sitting) print(about string) error {
-	rows := report.Table(s.results, s.options.targets)
-	fmt.Printf("\n%s\n%s", report.Text(rows), about)
-	fmt.Println()
-	for _, f := range s.failed {
-		fmt.Println("FAILED", f)
-	}
-	if s.options.out != "" {
-		text := "# Benchmark\n\n" + report.Markdown(rows) + "\n" + about + "\n"
-		for _, f := range s.failed {
-			text += "\nFailed: " + strings.ReplaceAll(f, "\n", " ") + "\n"
-		}
-		if err := os.WriteFile(s.options.out, []byte(text), 0o644); err != nil {
-			return err
-		}
-	}
-	if len(s.failed) > 0 {
-		return fmt.Errorf("%d runs failed", len(s.failed))
-	}
-	return nil
-}
-
-// stage runs the workloads of a stage: each of them round by round, in each round one broker after another.
-func (s *sitting) stage(ctx context.Context, stage work.Stage) error {
-	workloads := s.options.workloads(stage)
-	if len(workloads) == 0 {
-		return nil
-	}
+// stage runs the workloads of a stage: each of them round by round, in each round one broker after another. A failure is
+// recorded and costs only its own run.
+func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 	brokers := make([]*target.Broker, len(s.kinds))
-	defer func() {
-		for _, b := range brokers {
-			if b != nil {
-				_ = b.Remove()
-			}
-		}
-	}()
-	if stage != work.Start {
-		for i, k := range s.kinds {
-			if !slices.ContainsFunc(workloads, func(w work.Workload) bool { return runsOn(w, k.Name) }) {
-				continue
-			}
-			var err error
-			if brokers[i], err = s.start(ctx, k); err != nil {
-				return err
-			}
+	remove := func(i int) {
+		if brokers[i] != nil {
+			_ = brokers[i].Remove()
+			brokers[i] = nil
 		}
 	}
-	for _, w := range workloads {
+	for i := range brokers {
+		defer remove(i)
+	}
+	for _, w := range s.options.workloads(stage) {
 		for round := range s.options.rounds {
 			for i, k := range s.kinds {
-				if err := ctx.Err(); err != nil {
-					return err
-				}
-				if !runsOn(w, k.Name) {
+				if ctx.Err() != nil || !runsOn(w, k.Name) {
 					continue
 				}
-				if err := s.one(w, round, k, brokers[i]); err != nil {
-					return err
+				if stage != work.Start && brokers[i] == nil {
+					var err error
+					if brokers[i], err = s.start(ctx, stage, k); err != nil {
+						s.fail(fmt.Errorf("%s round %d: start of %s: %w", w.Name, round+1, k.Name, err))
+						continue
+					}
+				}
+				if !s.one(w, round, k, brokers[i]) {
+					remove(i) // it may be dead, or hold the topics of the failed run
 				}
 			}
 		}
 	}
-	return nil
 }
 
 // runsOn reports if a workload is for a broker: one about old clients is for the Kafka that serves them, and the others are for the newest.
 func runsOn(w work.Workload, broker string) bool {
-	return broker == report.Gregor || w.Old == (broker == report.KafkaOld)
+	return broker == report.Gregor || !w.Alone && w.Old == (broker == report.KafkaOld)
 }
 
-// start brings up a broker that lives through a stage, paused.
-func (s *sitting) start(ctx context.Context, k *target.Kind) (*target.Broker, error) {
+// start brings up a broker that lives through a stage, warm and paused.
+func (s *sitting) start(ctx context.Context, stage work.Stage, k *target.Kind) (*target.Broker, error) {
+	k, err := stage.Kind(k)
+	if err != nil {
+		return nil, err
+	}
 	b, err := k.New(ctx, filepath.Join(s.options.dir, k.Name), true)
 	if err != nil {
 		return nil, err
 	}
-	if err := b.Start(); err != nil {
-		return nil, err
+	e := s.env(work.Workload{Name: "stage"}, 0, k)
+	e.Broker = b
+	if err = b.Start(); err == nil {
+		err = errors.Join(e.WarmUp(stage == work.Stream || stage == work.Secure), b.Pause())
 	}
-	return b, b.Pause()
+	if err != nil {
+		return nil, errors.Join(err, b.Remove())
+	}
+	return b, nil
 }
 
-// one is one run of one workload on one broker. A run that fails is reported and leaves the others alone.
-func (s *sitting) one(w work.Workload, round int, k *target.Kind, b *target.Broker) error {
-	if err := target.Settle(s.options.dir); err != nil {
-		return err
-	}
+// one is one run of one workload on one broker. It reports whether the run succeeded.
+func (s *sitting) one(w work.Workload, round int, k *target.Kind, b *target.Broker) bool {
 	e := s.env(w, round, k)
-	e.Broker = b
+	err := target.Settle(s.options.dir)
 	if b != nil {
-		if err := b.Resume(); err != nil {
-			return err
-		}
+		e.Broker, e.Kind = b, b.Kind
+		err = errors.Join(err, b.Resume())
 		defer func() { _ = b.Pause() }()
 	}
-	s.measure(w, round, e)
-	return nil
+	if err != nil {
+		s.fail(fmt.Errorf("%s: %w", e.Name, err))
+		return false
+	}
+	return s.measure(w, round, e)
 }
 
 func (s *sitting) env(w work.Workload, round int, k *target.Kind) *work.Env {
 	o := s.options
-	e := &work.Env{
-		Kind: k, Dir: o.dir, Warm: 2 * time.Second, Window: 5 * time.Second, Duration: o.duration,
+	return &work.Env{
+		Kind: k, Dir: o.dir, Warm: min(o.window/2, 2*time.Second), Window: o.window, WarmLimit: o.warm, Duration: o.duration,
 		Quick: o.quick, Perf: o.perf, Name: fmt.Sprintf("%s-%s-%d", w.Name, k.Name, round+1), Keeper: o.keeper,
 	}
-	if e.Quick {
-		e.Warm, e.Window = time.Second, 2*time.Second
-	}
-	return e
 }
 
-// measure runs a workload and records its figures or its failure.
-func (s *sitting) measure(w work.Workload, round int, e *work.Env) {
-	k := e.Kind
+// measure runs a workload and records its figures or its failure. It reports whether the run succeeded.
+func (s *sitting) measure(w work.Workload, round int, e *work.Env) bool {
+	broker, start := e.Kind.Name, time.Now()
 	values, err := w.Run(e)
-	if err != nil {
-		s.failed = append(s.failed, fmt.Sprintf("%s round %d on %s: %v", w.Name, round+1, k.Name, err))
-		fmt.Fprintln(os.Stderr, "FAILED", s.failed[len(s.failed)-1])
-		return
+	switch {
+	case errors.Is(err, work.ErrSkipped):
+		s.Skipped = append(s.Skipped, fmt.Sprintf("%s on %s: %v", w.Name, broker, err))
+		fmt.Fprintln(os.Stderr, s.Skipped[len(s.Skipped)-1])
+	case err != nil:
+		s.fail(fmt.Errorf("%s round %d on %s: %w", w.Name, round+1, broker, err))
+	default:
+		for key, v := range values {
+			if !math.IsNaN(v) && !math.IsInf(v, 0) { // JSON has neither
+				s.Results.Add(key, broker, v)
+			}
+		}
+		fmt.Fprintf(os.Stderr, "%s (%v)\n", progress(w.Name, round, broker, values, e.Used()), time.Since(start).Round(time.Second))
 	}
-	for key, v := range values {
-		s.results.Add(key, k.Name, v)
+	if err := s.checkpoint(); err != nil {
+		fmt.Fprintln(os.Stderr, "results not saved:", err)
 	}
-	fmt.Fprintln(os.Stderr, progress(w.Name, round, k.Name, values, e.Used()))
+	return err == nil
 }
 
 // progress is one line on a run; "other" is what the machine did besides, in processors: above a few hundredths plus

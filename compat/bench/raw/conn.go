@@ -1,6 +1,7 @@
 package raw
 
 import (
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ type Conn struct {
 	buf  []byte
 	r, w int // unread bytes are buf[r:w]
 	corr int32
+	tls  *tls.Conn // nil on plain TCP
 }
 
 // Dial connects to host:port.
@@ -59,6 +61,14 @@ func (c *Conn) Close() error { return c.file.Close() }
 
 // Write sends all of p.
 func (c *Conn) Write(p []byte) error {
+	if c.tls == nil {
+		return c.writeSocket(p)
+	}
+	_, err := c.tls.Write(p)
+	return err
+}
+
+func (c *Conn) writeSocket(p []byte) error {
 	for len(p) > 0 {
 		n, err := unix.Write(c.fd, p)
 		if err == unix.EINTR {
@@ -98,6 +108,13 @@ func (c *Conn) need(n int) error {
 }
 
 func (c *Conn) recv(p []byte, flags int) (int, error) {
+	if c.tls != nil {
+		return c.tls.Read(p)
+	}
+	return c.recvSocket(p, flags)
+}
+
+func (c *Conn) recvSocket(p []byte, flags int) (int, error) {
 	for {
 		n, _, errno := syscall.Syscall6(unix.SYS_RECVFROM, uintptr(c.fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), uintptr(flags), 0, 0)
 		switch {

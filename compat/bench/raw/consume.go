@@ -104,7 +104,15 @@ func (r *Reader) expect(p position) int {
 }
 
 // Run fetches until stop is set.
-func (r *Reader) Run(stop *atomic.Bool) error {
+func (r *Reader) Run(stop *atomic.Bool) error { return r.run(stop.Load) }
+
+// RunOnce fetches each partition once. The responses to the requests that were sent ahead stay unread.
+func (r *Reader) RunOnce() error {
+	end := r.Bytes.Load() + int64(len(r.Partitions)*r.BatchSize)*(r.End/int64(r.BatchCount))
+	return r.run(func() bool { return r.Bytes.Load() >= end })
+}
+
+func (r *Reader) run(done func() bool) error {
 	requests := make([]*FetchRequest, len(r.Partitions))
 	for i, p := range r.Partitions {
 		var err error
@@ -120,7 +128,7 @@ func (r *Reader) Run(stop *atomic.Bool) error {
 		}
 		send = r.after(send)
 	}
-	for !stop.Load() {
+	for !done() {
 		if err := r.receive(r.expect(want), scratch); err != nil {
 			return err
 		}

@@ -1,6 +1,9 @@
 package report
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Names of the brokers that the table compares.
 const (
@@ -16,7 +19,11 @@ type Goal struct {
 	Least    bool   // at least Limit; else at most
 	Absolute bool   // of the figure itself; else of its ratio to another broker's
 	Against  string // that broker; empty: Kafka with its default
+	Plus     string // key of the time of one sync, of which syncsAllowed are added to that broker's figure
+	Or       string // key of a metric whose goal may be met instead
 }
+
+const syncsAllowed = 1.5
 
 // Metric is one row of the table.
 type Metric struct {
@@ -41,16 +48,39 @@ func (g *Goal) String() string {
 	if g.Absolute {
 		unit = ""
 	}
+	if g.Plus != "" {
+		return fmt.Sprintf("%s Kafka + %v syncs", sign, syncsAllowed)
+	}
+	if g.Or != "" {
+		unit += " or " + format(metric(g.Or).Goal.Limit) + " of bare"
+	}
 	return sign + " " + format(g.Limit) + unit
 }
 
 // Metrics are all rows in the order of the table.
 func Metrics() []Metric {
+	return slices.Concat(produceMetrics(), singleMetrics(), besideMetrics(), loadMetrics(), securityMetrics(), clusterMetrics())
+}
+
+func produceMetrics() []Metric {
+	var m []Metric
+	for _, p := range []struct {
+		name, size string
+		cpu        *Goal
+	}{{"produce-1k", "1 KiB", most(0.5)}, {"produce-100b", "100 B", nil}} {
+		goal := &Goal{Limit: 2, Least: true, Or: p.name + "/share"}
+		m = append(m,
+			Metric{p.name + "/mb", "produce " + p.size + ", franz-go, 6 partitions", "MB/s", goal},
+			Metric{p.name + "/cpu", "… broker CPU", "s/GB", p.cpu},
+			Metric{p.name + "/bare", "… bare write+fdatasync loop", "MB/s", nil},
+			Metric{p.name + "/share", "… share of the bare loop", "", atLeast(0.8)},
+		)
+	}
+	return m
+}
+
+func singleMetrics() []Metric {
 	m := []Metric{
-		{"produce-1k/mb", "produce 1 KiB, franz-go, 6 partitions", "MB/s", least(1)},
-		{"produce-1k/cpu", "… broker CPU", "s/GB", most(0.5)},
-		{"produce-100b/mb", "produce 100 B, franz-go, 6 partitions", "MB/s", nil},
-		{"produce-100b/cpu", "… broker CPU", "s/GB", nil},
 		{"raw-produce-8x64k/mb", "prebuilt requests of 8 × 64 KiB", "MB/s", least(1.5)},
 		{"raw-produce-8x64k/cpu", "… broker CPU", "s/GB", nil},
 		{"raw-produce-1x1k/mb", "prebuilt requests of 1 × 1 KiB", "MB/s", least(1.5)},
@@ -121,7 +151,7 @@ func Metrics() []Metric {
 		Metric{"idle/cpu", "idle CPU", "% of a core", lessThan(0.1)},
 		Metric{"idle/connection", "memory of an idle connection, of 2,000", "kB", lessThan(20)},
 	)
-	return append(m, clusterMetrics()...)
+	return m
 }
 
 // clusterMetrics are the rows about three brokers, with three replicas and min.insync.replicas=2.

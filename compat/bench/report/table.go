@@ -75,9 +75,15 @@ func verdict(r Results, m Metric) []string {
 		if against == "" {
 			against = KafkaDefault
 		}
-		v /= r.median(m.Key, against)
+		bound := r.median(m.Key, against)
+		if m.Goal.Plus != "" {
+			bound += syncsAllowed * r.median(m.Goal.Plus, Gregor)
+		}
+		v /= bound
 	}
 	switch {
+	case m.Goal.Or != "" && metric(m.Goal.Or).Goal.met(r.median(m.Goal.Or, Gregor)):
+		return []string{m.Goal.String(), "met"}
 	case math.IsNaN(v) || math.IsInf(v, 0):
 		return []string{m.Goal.String(), "?"}
 	case m.Goal.met(v):

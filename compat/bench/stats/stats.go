@@ -53,3 +53,15 @@ func Median(values []float64) float64 {
 	}
 	return (v[mid-1] + v[mid]) / 2
 }
+
+// MedianError estimates the standard error of the median of values from their median absolute deviation, which a few
+// outliers do not move.
+func MedianError(values []float64) float64 {
+	median := Median(values)
+	deviations := make([]float64, len(values))
+	for i, v := range values {
+		deviations[i] = math.Abs(v - median)
+	}
+	const normal = 1.4826 * 1.2533 // from that deviation to σ, and from the error of a mean to that of a median
+	return normal * Median(deviations) / math.Sqrt(float64(len(values)))
+}

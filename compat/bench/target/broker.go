@@ -2,6 +2,7 @@ package target
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -32,6 +33,9 @@ type Kind struct {
 	keepKafka func(dir, addr string, set []string) error
 	// formatVoter prepares a Kafka for a KRaft quorum of several nodes; nil for gregor.
 	formatVoter func(ctx context.Context, dir, addr, clusterID string, set []string) error
+
+	tlsAddr   string // of the SSL listener; see WithTLS
+	tlsClient *tls.Config
 }
 
 // Broker is one data directory and address, and the process that serves them while it runs.
@@ -175,7 +179,12 @@ func (b *Broker) Remove() error {
 
 // Segment is the path of the first segment file of a partition; the directory layout is the same for both brokers.
 func (b *Broker) Segment(topic string, partition int) string {
-	return filepath.Join(b.Dir, "data", fmt.Sprintf("%s-%d", topic, partition), fmt.Sprintf("%020d.log", 0))
+	name := fmt.Sprintf("%s-%d", topic, partition)
+	dir := filepath.Join(b.Dir, secondDir, name)
+	if _, err := os.Stat(dir); err != nil {
+		dir = filepath.Join(b.Dir, "data", name)
+	}
+	return filepath.Join(dir, fmt.Sprintf("%020d.log", 0))
 }
 
 // Grep returns the lines of the broker's output that contain one of the words.

@@ -65,11 +65,7 @@ func Kafka(name, lib string, set []string) *Kind {
 	return &Kind{
 		Name: name,
 		prepare: func(ctx context.Context, dir, addr string, pausable bool) error {
-			all := set
-			if pausable { // or its controller would take the pause for a dead broker
-				all = append(slices.Clone(set), "broker.session.timeout.ms=86400000")
-			}
-			return formatKafka(ctx, lib, dir, addr, newClusterID(), all)
+			return formatKafka(ctx, lib, dir, addr, newClusterID(), slices.Concat(set, pauseSettings(pausable)))
 		},
 		formatVoter: func(ctx context.Context, dir, addr, clusterID string, more []string) error {
 			return formatKafka(ctx, lib, dir, addr, clusterID, append(slices.Clone(set), more...))

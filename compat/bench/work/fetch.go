@@ -79,7 +79,7 @@ func (e *Env) fetchFrom(conns int, end int64) (Usage, error) {
 	var bytes atomic.Int64
 	var loads []func(*atomic.Bool) error
 	for i := range conns {
-		c, err := raw.Dial(e.Broker.Addr)
+		c, err := e.Broker.Dial()
 		if err != nil {
 			return Usage{}, err
 		}

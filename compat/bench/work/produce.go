@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/compat/bench/internal/disk"
 	"gregor/compat/bench/raw"
 )
 
@@ -23,10 +24,20 @@ const (
 func produce1k(e *Env) (Values, error)   { return produce(e, "produce-1k", 1024) }
 func produce100b(e *Env) (Values, error) { return produce(e, "produce-100b", 100) }
 
+// produce also measures a bare loop that writes and syncs as much at once as a full batch for each partition.
 func produce(e *Env, name string, size int) (Values, error) {
-	return e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) {
+	v, err := e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) {
 		u, err := e.saturate(e.topic(), size)
 		return throughput(name, u, size), err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return v, e.baseline(func() error {
+		rate, err := disk.BulkAppends(e.Dir, producePartitions*1_000_000, e.Window)
+		v[name+"/bare"] = rate / 1e6
+		v[name+"/share"] = v[name+"/mb"] / v[name+"/bare"]
+		return err
 	})
 }
 

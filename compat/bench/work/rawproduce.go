@@ -20,44 +20,58 @@ const (
 
 // rawProduce8x64k: one request is 8 partitions with one batch of 64 KiB each.
 func rawProduce8x64k(e *Env) (Values, error) {
-	batch, err := raw.AppendBatchOfSize(nil, largeBatch, largeRecords, time.Now().UnixMilli(), 1)
-	if err != nil {
-		return nil, err
-	}
 	return e.withTopic(e.topic(), largePerQuest, func(*raw.Conn) (Values, error) {
-		cycle := raw.NewCycle(inFlight, raw.ProduceRequest(e.topic(), sequence(largePerQuest), batch))
-		u, err := e.flood(slices.Repeat([]*raw.Cycle{cycle}, largeConns), largePerQuest)
-		bytes := u.Count * largePerQuest * largeBatch
-		return Values{
-			"raw-produce-8x64k/mb":  perSecond(bytes, u.Wall) / 1e6,
-			"raw-produce-8x64k/cpu": perGB(u.Broker, bytes),
-		}, err
+		u, err := e.floodLarge()
+		return throughput("raw-produce-8x64k", u, largePerQuest*largeBatch), err
 	})
+}
+
+// largeRequest has a batch of 64 KiB for each partition.
+func (e *Env) largeRequest(partitions int) ([]byte, error) {
+	batch, err := raw.AppendBatchOfSize(nil, largeBatch, largeRecords, time.Now().UnixMilli(), 1)
+	return raw.ProduceRequest(e.topic(), sequence(partitions), batch), err
+}
+
+func (e *Env) floodLarge() (Usage, error) {
+	request, err := e.largeRequest(largePerQuest)
+	if err != nil {
+		return Usage{}, err
+	}
+	return e.flood(slices.Repeat([]*raw.Cycle{raw.NewCycle(inFlight, request)}, largeConns), largePerQuest)
+}
+
+// fillLarge spreads so many bytes over the partitions, in batches of 64 KiB.
+func (e *Env) fillLarge(partitions int, bytes int64) error {
+	request, err := e.largeRequest(partitions)
+	if err != nil {
+		return err
+	}
+	return fill(e.Broker.Addr, request, partitions, int(bytes/largeBatch)/partitions)
 }
 
 // rawProduce1x1k: one request is one record of 1 KiB; each connection has a partition of its own.
 func rawProduce1x1k(e *Env) (Values, error) {
-	batch := raw.AppendBatch(nil, raw.Batch{Records: 1, ValueSize: 1024, Timestamp: time.Now().UnixMilli(), Seed: 1})
 	return e.withTopic(e.topic(), smallConns, func(*raw.Conn) (Values, error) {
-		cycles := make([]*raw.Cycle, smallConns)
-		for i := range cycles {
-			cycles[i] = raw.NewCycle(inFlight, raw.ProduceRequest(e.topic(), []int32{int32(i)}, batch))
-		}
-		u, err := e.flood(cycles, 1)
-		bytes := u.Count * 1024
-		return Values{
-			"raw-produce-1x1k/mb":  perSecond(bytes, u.Wall) / 1e6,
-			"raw-produce-1x1k/cpu": perGB(u.Broker, bytes),
-		}, err
+		u, err := e.flood(e.smallCycles(1024), 1)
+		return throughput("raw-produce-1x1k", u, 1024), err
 	})
 }
 
-// flood sends the requests of cycle i over and over on connection i and counts answers.
-func (e *Env) flood(cycles []*raw.Cycle, partitions int) (Usage, error) {
+// smallCycles are requests of one record, for connections that each have a partition of their own.
+func (e *Env) smallCycles(size int) []*raw.Cycle {
+	batch := raw.AppendBatch(nil, raw.Batch{Records: 1, ValueSize: size, Timestamp: time.Now().UnixMilli(), Seed: 1})
+	cycles := make([]*raw.Cycle, smallConns)
+	for i := range cycles {
+		cycles[i] = raw.NewCycle(inFlight, raw.ProduceRequest(e.topic(), []int32{int32(i)}, batch))
+	}
+	return cycles
+}
+
+// flood sends the requests of cycle i over and over on connection i, beside any other loads, and counts answers.
+func (e *Env) flood(cycles []*raw.Cycle, partitions int, loads ...func(*atomic.Bool) error) (Usage, error) {
 	var answers atomic.Int64
-	var loads []func(*atomic.Bool) error
 	for _, cycle := range cycles {
-		c, err := raw.Dial(e.Broker.Addr)
+		c, err := e.Broker.Dial()
 		if err != nil {
 			return Usage{}, err
 		}

@@ -2,6 +2,7 @@ package work
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -18,17 +19,14 @@ const (
 )
 
 // onBroker prepares a broker of the run's own and removes it afterwards.
-func (e *Env) onBroker(f func(b *target.Broker) (Values, error)) (Values, error) {
+func (e *Env) onBroker(f func(b *target.Broker) (Values, error)) (v Values, err error) {
 	b, err := e.Kind.New(context.Background(), filepath.Join(e.Dir, e.Name), false)
 	if err != nil {
 		return nil, err
 	}
 	e.Broker = b
-	v, err := f(b)
-	if removed := b.Remove(); err == nil {
-		err = removed
-	}
-	return v, err
+	defer func() { err = errors.Join(err, b.Remove()) }()
+	return f(b)
 }
 
 // startEmpty times the start on an empty directory and then looks at the idle broker.
@@ -42,7 +40,7 @@ func startEmpty(e *Env) (Values, error) {
 		if err := e.idle(b, v); err != nil {
 			return nil, err
 		}
-		if err := idleConnections(b, v); err != nil {
+		if err := idleConnections(b, "idle/connection", v); err != nil {
 			return nil, err
 		}
 		return v, b.Stop()
@@ -82,13 +80,13 @@ func (e *Env) idle(b *target.Broker, v Values) error {
 }
 
 // idleConnections opens connections that have each asked ApiVersions and then say nothing more.
-func idleConnections(b *target.Broker, v Values) error {
+func idleConnections(b *target.Broker, key string, v Values) error {
 	before, err := target.RSS(b.PID())
 	if err != nil {
 		return err
 	}
 	for range idleConns {
-		c, err := raw.Dial(b.Addr)
+		c, err := b.Dial()
 		if err != nil {
 			return fmt.Errorf("idle connections (see ulimit -n): %w", err)
 		}
@@ -99,7 +97,7 @@ func idleConnections(b *target.Broker, v Values) error {
 	}
 	time.Sleep(time.Second)
 	after, err := target.RSS(b.PID())
-	v["idle/connection"] = max(float64(after-before), 0) / 1e3 / idleConns
+	v[key] = max(float64(after-before), 0) / 1e3 / idleConns
 	return err
 }
 

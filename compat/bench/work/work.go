@@ -1,6 +1,7 @@
 package work
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -10,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/target"
@@ -21,13 +24,26 @@ type Values map[string]float64
 // Stage says what a workload runs on.
 type Stage int
 
-// The stages, in the order in which they run.
+// The stages.
 const (
 	Stream     Stage = iota // brokers that live through all workloads of the stage
 	Partitions              // the same, on fresh brokers, with 1,000 partitions
 	Start                   // the workload starts brokers itself
 	Cluster                 // three brokers that live through all workloads of the stage
+	Shared                  // as Stream, with two log directories and a cleaner that starts at once
+	Secure                  // as Stream, with the load on a TLS listener
 )
+
+// Kind returns the kind of broker that lives through the stage.
+func (s Stage) Kind(k *target.Kind) (*target.Kind, error) {
+	switch s {
+	case Shared:
+		return k.WithTwoDirs().With("log.cleaner.backoff.ms=200"), nil
+	case Secure:
+		return k.WithTLS()
+	}
+	return k, nil
+}
 
 // Workload is one of the measurements.
 type Workload struct {
@@ -35,18 +51,25 @@ type Workload struct {
 	Stage Stage
 	Run   func(*Env) (Values, error)
 	Old   bool // about requests that the newest Kafka does not serve
+	Alone bool // runs on gregor only
 }
 
-// All returns the workloads in the order in which they run.
+// All returns the workloads in the order in which they run within their stages.
 func All() []Workload {
 	single := []Workload{
 		{Name: "produce-1k", Stage: Stream, Run: produce1k},
 		{Name: "produce-100b", Stage: Stream, Run: produce100b},
+		compressedWorkload("produce-lz4", kgo.Lz4Compression()),
+		compressedWorkload("produce-snappy", kgo.SnappyCompression()),
+		compressedWorkload("produce-zstd", kgo.ZstdCompression()),
+		compressedWorkload("produce-gzip", kgo.GzipCompression()),
 		{Name: "raw-produce-8x64k", Stage: Stream, Run: rawProduce8x64k},
 		{Name: "raw-produce-1x1k", Stage: Stream, Run: rawProduce1x1k},
 		{Name: "ack", Stage: Stream, Run: ack},
 		{Name: "end-to-end", Stage: Stream, Run: endToEnd},
 		{Name: "raw-fetch", Stage: Stream, Run: rawFetch},
+		{Name: "tail-10", Stage: Stream, Run: tail10},
+		{Name: "backlog", Stage: Stream, Run: coldBacklog},
 		{Name: "fetch-v2", Stage: Stream, Run: fetchV2, Old: true},
 		{Name: "groups-1000", Stage: Stream, Run: groups1000},
 		{Name: "transactions", Stage: Stream, Run: transactions},
@@ -58,7 +81,12 @@ func All() []Workload {
 		{Name: "zookeeper-start-2000", Stage: Start, Run: zookeeperStart, Old: true},
 		{Name: "zookeeper-create-1000", Stage: Start, Run: zookeeperCreate, Old: true},
 	}
-	return slices.Concat(single, []Workload{
+	return slices.Concat(single, besideWorkloads(), filesystemWorkloads(), []Workload{
+		{Name: "tls-produce", Stage: Secure, Run: tlsProduce},
+		{Name: "tls-fetch", Stage: Secure, Run: tlsFetch},
+		{Name: "tls-idle", Stage: Start, Run: tlsIdle},
+		{Name: "acls-100000", Stage: Start, Run: acls100000, Alone: true},
+		{Name: "file-limit", Stage: Start, Run: fileLimit, Alone: true},
 		{Name: "replication-produce", Stage: Cluster, Run: replicationProduce},
 		{Name: "replication-ack", Stage: Cluster, Run: replicationAck},
 		{Name: FullLoad, Stage: Cluster, Run: fullLoad},
@@ -80,7 +108,28 @@ type Env struct {
 	Cluster  *target.Cluster // in stage Cluster, where Broker is one of its brokers
 	Duration time.Duration   // of FullLoad
 
+	WarmLimit time.Duration // bounds the warm-up of a JVM; 0: none
+
 	used Usage
+}
+
+// sub returns a copy with a name, and so a topic, of its own.
+func (e *Env) sub(name string) *Env {
+	sub := *e
+	sub.Name += "-" + name
+	return &sub
+}
+
+// baseline runs a measurement that needs no broker, with the broker paused and nothing dirty. Only gregor's goals refer to
+// baselines, so Kafka's runs leave them out.
+func (e *Env) baseline(measure func() error) error {
+	if e.Kind.JVM() {
+		return nil
+	}
+	if err := errors.Join(e.Broker.Pause(), target.Settle(e.Dir)); err != nil {
+		return err
+	}
+	return errors.Join(measure(), e.Broker.Resume())
 }
 
 // Usage is what a measured window cost.
@@ -169,6 +218,7 @@ func (e *Env) window(count *atomic.Int64, ended <-chan error, running int) (Usag
 		return early(err)
 	case <-time.After(e.Warm):
 	}
+	e.warmLonger(count)
 	from, err := e.snapshot()
 	if err != nil {
 		return Usage{}, running, err

@@ -1,0 +1,36 @@
+package work
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/bench/internal/events"
+	"gregor/compat/bench/raw"
+)
+
+// compressedWorkload floods the broker with prebuilt batches, so that the client's compression takes no CPU from it.
+// Bytes are counted before compression.
+func compressedWorkload(name string, codec kgo.CompressionCodec) Workload {
+	const distinct = 32 // so that the processor cannot learn one batch's branches
+	return Workload{Name: name, Stage: Stream, Run: func(e *Env) (Values, error) {
+		var requests [][]byte
+		var uncompressed, compressed int64
+		for seed := range uint64(distinct) {
+			batch, size, err := events.Batch(codec, largeRecords, seed)
+			if err != nil {
+				return nil, err
+			}
+			requests = append(requests, raw.ProduceRequest(e.topic(), sequence(producePartitions), batch))
+			uncompressed += int64(size)
+			compressed += int64(len(batch))
+		}
+		return e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) {
+			cycle := raw.NewCycle(inFlight, requests...)
+			u, err := e.flood(slices.Repeat([]*raw.Cycle{cycle}, largeConns), producePartitions)
+			v := throughput(name, u, int(producePartitions*uncompressed/distinct))
+			v[name+"/factor"] = float64(uncompressed) / float64(compressed)
+			return v, err
+		})
+	}}
+}
