@@ -1,6 +1,7 @@
 package commit
 
-// Source is something with unsynced bytes, in practice a log. The committer calls it from its own goroutine.
+// Source is something with unsynced bytes, in practice a log. The committer calls it from its own goroutines,
+// and begins no sync of a source before its last one has ended.
 type Source interface {
 	// BeginSync says what a sync that starts now would cover. The returned value is handed back to EndSync. An ok of false
 	// means that there is nothing to sync any more.
@@ -19,9 +20,19 @@ type Target struct {
 	Offset   int64
 	Segment  int64
 	Position int64
+	// Bytes is how much was written since the last sync, 0 if that is not known.
+	Bytes int64
+	// Awaited says that clients wait for this sync, so bulk writers should leave room for the next.
+	Awaited bool
 }
 
 // Syncer is a file as the committer sees it.
 type Syncer interface {
 	Sync() error
+}
+
+// WritebackStarter is a Syncer that can send its data to the disk without waiting for it. The committer does so for all
+// files of a round before it syncs the first, so that they share a journal commit and a flush of the disk's cache.
+type WritebackStarter interface {
+	StartWriteback()
 }

@@ -13,14 +13,17 @@ import (
 	"gregor/log/vfs"
 )
 
-// fakeFS has only SyncAll, which takes a while of fake time.
+// fakeFS has only SyncAll, which takes a while of fake time, and DirtyBytes.
 type fakeFS struct {
 	vfs.FS
 	took  time.Duration
 	err   error
 	calls int
 	block chan struct{}
+	dirty int64
 }
+
+func (f *fakeFS) DirtyBytes(string) (int64, error) { return f.dirty, nil }
 
 func (f *fakeFS) SyncAll(string) error {
 	f.calls++
@@ -56,6 +59,7 @@ func (f *fakeFile) Sync() error {
 type fakeSource struct {
 	mu      sync.Mutex
 	files   []Syncer
+	bytes   int64
 	written int64
 	durable int64
 	errs    []error
@@ -72,7 +76,7 @@ func (s *fakeSource) write(c *Committer) {
 func (s *fakeSource) BeginSync() (Target, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return Target{Files: s.files, Offset: s.written}, s.written > s.durable
+	return Target{Files: s.files, Offset: s.written, Bytes: s.bytes, Awaited: true}, s.written > s.durable
 }
 
 func (s *fakeSource) EndSync(t Target, err error) {
@@ -116,6 +120,7 @@ func TestKindOfSync(t *testing.T) {
 		wantFiles uint64
 	}{
 		{"one file", 1, nil, 0, 1},
+		{"below the threshold", syncAllFrom - 1, nil, 0, syncAllFrom - 1},
 		{"at the threshold", syncAllFrom, nil, 1, 0},
 		{"many", 1000, nil, 1, 0},
 		{"no syncfs", 1000, vfs.ErrUnsupported, 1, 1000},
@@ -188,7 +193,7 @@ func TestSyncAllErrorReachesEverySourceAndEndsSyncfs(t *testing.T) {
 	fsys := &fakeFS{err: syscall.EIO}
 	c := New(fsys, "d", nil)
 	defer c.Close()
-	all := sources(5, func(int) *fakeFile { return &fakeFile{} })
+	all := sources(10, func(int) *fakeFile { return &fakeFile{} })
 	markTogether(c, all)
 	flush(t, c)
 	for i, s := range all {
@@ -199,7 +204,7 @@ func TestSyncAllErrorReachesEverySourceAndEndsSyncfs(t *testing.T) {
 	fsys.err = nil
 	markTogether(c, all)
 	flush(t, c)
-	if st := c.Stats(); fsys.calls != 1 || st.File.Count != 5 || st.All.Errors != 1 {
+	if st := c.Stats(); fsys.calls != 1 || st.File.Count != 10 || st.All.Errors != 1 {
 		t.Errorf("syncfs was trusted again: %d calls, %+v", fsys.calls, st)
 	}
 }
@@ -243,12 +248,12 @@ func TestParallelFileSyncsAreBounded(t *testing.T) {
 	})
 }
 
-func TestForeignWriterMakesSyncfsPause(t *testing.T) {
+func TestSlowSyncfsIsNotRepeatedSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &fakeFS{took: 100 * time.Millisecond}
 		c := New(fsys, "d", nil)
 		defer c.Close()
-		all := sources(3, func(int) *fakeFile { return &fakeFile{took: 150 * time.Microsecond} })
+		all := sources(10, func(int) *fakeFile { return &fakeFile{took: 150 * time.Microsecond} })
 		rounds := func(n int) {
 			for range n {
 				markTogether(c, all)
@@ -256,7 +261,7 @@ func TestForeignWriterMakesSyncfsPause(t *testing.T) {
 			}
 		}
 		rounds(10)
-		if st := c.Stats(); fsys.calls != 1 || st.Avoided != 1 || st.File.Count != 27 {
+		if st := c.Stats(); fsys.calls != 1 || st.Avoided != 9 || st.File.Count != 90 {
 			t.Fatalf("%d syncfs calls, %+v; want 1, then only files", fsys.calls, st)
 		}
 		many := sources(4000, func(int) *fakeFile { return &fakeFile{took: 150 * time.Microsecond} })

@@ -10,7 +10,7 @@ type Stats struct {
 	Rounds  uint64 // times that dirty sources were taken together
 	Sources uint64 // sources in all rounds; Sources/Rounds is how well syncs are shared
 	Files   uint64 // files in all rounds
-	// Avoided counts the times that syncfs was given up for a while because another writer made it slow.
+	// Avoided counts the rounds with enough files for syncfs that did without it, because it might have been slow.
 	Avoided uint64
 	File    Kind // fdatasync calls
 	All     Kind // syncfs calls

@@ -20,7 +20,7 @@ const (
 )
 
 // OS returns the real file system. A value keeps one descriptor open for each directory given to SyncAll or
-// PrepareSyncAll, until it is garbage.
+// PrepareSyncAll, and one for DirtyBytes, until it is garbage.
 func OS() FS { return &osFS{} }
 
 // SetModTime implements ModTimeSetter.
@@ -30,6 +30,8 @@ type osFS struct {
 	// syncfsReports answers once whether syncfs(2) of this kernel can be trusted.
 	syncfsReports sync.Once
 	syncfsOK      bool
+
+	dirty dirtyCounter
 
 	mu struct {
 		sync.Mutex
@@ -131,6 +133,9 @@ func (o *osFS) SyncAll(dir string) error {
 	return root.sync()
 }
 
+// DirtyBytes implements DirtyTeller with the kernel's count for all file systems.
+func (o *osFS) DirtyBytes(string) (int64, error) { return o.dirty.read() }
+
 // root returns what syncs the file system of dir.
 func (o *osFS) root(dir string) (*syncRoot, error) {
 	o.syncfsReports.Do(func() { o.syncfsOK = kernelReportsSyncfs() })
@@ -185,7 +190,9 @@ type osFile struct {
 var (
 	_ File            = (*osFile)(nil)
 	_ Descriptor      = (*osFile)(nil)
+	_ Writeback       = (*osFile)(nil)
 	_ SyncAllPreparer = (*osFS)(nil)
+	_ DirtyTeller     = (*osFS)(nil)
 )
 
 func (f *osFile) ReadAt(p []byte, off int64) (int, error) { return f.f.ReadAt(p, off) }
@@ -207,5 +214,9 @@ func (f *osFile) Size() (int64, error) {
 func (f *osFile) Sync() error { return datasync(f.f, f.raw) }
 
 func (f *osFile) Preallocate(size int64) error { return preallocate(f.f, f.raw, size) }
+
+func (f *osFile) StartWriteback(off, length int64) error { return f.writeback(off, length, false) }
+
+func (f *osFile) AwaitWriteback(off, length int64) error { return f.writeback(off, length, true) }
 
 func (f *osFile) SyscallConn() (syscall.RawConn, error) { return f.raw, nil }

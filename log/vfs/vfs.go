@@ -37,6 +37,16 @@ type Descriptor interface {
 	SyscallConn() (syscall.RawConn, error)
 }
 
+// Writeback is implemented by files whose dirty pages can be sent to the disk ahead of a sync (sync_file_range).
+// Neither method makes anything durable. A length of 0 reaches to the end of the file. ErrUnsupported is harmless.
+type Writeback interface {
+	// StartWriteback starts to write the range. A write that fails is reported by the next Sync.
+	StartWriteback(off, length int64) error
+	// AwaitWriteback writes the range and waits for it. It takes over the report of a failed write from the next Sync
+	// of this handle, so its error is as final as that of Sync.
+	AwaitWriteback(off, length int64) error
+}
+
 // Usage is the space of the file system that holds a directory, in bytes, as an unprivileged writer sees it.
 type Usage struct {
 	Total int64
@@ -81,6 +91,13 @@ type FS interface {
 type SyncAllPreparer interface {
 	// PrepareSyncAll does no I/O worth mentioning; ErrUnsupported says what SyncAll would say.
 	PrepareSyncAll(dir string) error
+}
+
+// DirtyTeller is implemented by file systems that can tell beforehand how much work SyncAll would be.
+type DirtyTeller interface {
+	// DirtyBytes is an upper estimate of what SyncAll(dir) would write or wait for, whoever wrote it. It may include
+	// other file systems. It does no I/O.
+	DirtyBytes(dir string) (int64, error)
 }
 
 // DeviceTeller is implemented by file systems that can tell which directories lie on one device.

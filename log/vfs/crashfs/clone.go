@@ -117,6 +117,12 @@ func (n *inode) partly(rng *rand.Rand) content {
 	out := n.synced.clone()
 	if n.minSize < n.synced.size {
 		if rng.IntN(2) == 0 {
+			// The old size stays, but pages below the cut may have been overwritten in place.
+			for i := range int(n.minSize / pageSize) {
+				if _, ok := n.dirty[i]; ok && rng.IntN(2) == 0 {
+					out.pages[i] = n.now.pages[i].share()
+				}
+			}
 			return out
 		}
 		out.resize(n.minSize)
@@ -135,12 +141,15 @@ func (n *inode) partly(rng *rand.Rand) content {
 	return out
 }
 
-// overlay grows out to the present size and takes the dirty pages that keep approves, in order of position.
+// overlay grows out to the present size and takes the dirty pages that keep approves, in order of position. Of
+// the others it takes what was written back early.
 func (n *inode) overlay(out *content, keep func(page int) bool) {
 	out.resize(n.now.size)
 	for i := range n.now.pages {
 		if _, ok := n.dirty[i]; ok && keep(i) {
 			out.pages[i] = n.now.pages[i].share()
+		} else if early, ok := n.early[i]; ok {
+			out.pages[i] = early
 		}
 	}
 }

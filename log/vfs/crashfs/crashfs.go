@@ -292,6 +292,13 @@ func (f *FS) syncTree(n *inode) {
 	}
 }
 
+// DirtyBytes implements vfs.DirtyTeller.
+func (f *FS) DirtyBytes(string) (int64, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.mu.root.dirtyBytes(), nil
+}
+
 // SetModTime implements vfs.ModTimeSetter.
 func (f *FS) SetModTime(name string, at time.Time) error {
 	f.mu.Lock()

@@ -16,7 +16,10 @@ type handle struct {
 	closed bool
 }
 
-var _ vfs.File = (*handle)(nil)
+var (
+	_ vfs.File      = (*handle)(nil)
+	_ vfs.Writeback = (*handle)(nil)
+)
 
 func (f *FS) handle(n *inode, name string, write bool) *handle {
 	h := &handle{fs: f, node: n, name: name, write: write}
@@ -103,6 +106,19 @@ func (h *handle) Preallocate(int64) error {
 	h.fs.mu.Unlock()
 	return nil
 }
+
+// StartWriteback makes nothing durable, but a power cut may leave the pages as they are now.
+func (h *handle) StartWriteback(off, length int64) error {
+	if err := h.begin("sync_file_range", false); err != nil {
+		return err
+	}
+	defer h.fs.mu.Unlock()
+	h.node.writeBack(off, length)
+	return nil
+}
+
+// AwaitWriteback promises no more than StartWriteback, since the disk's cache is not flushed.
+func (h *handle) AwaitWriteback(off, length int64) error { return h.StartWriteback(off, length) }
 
 func (h *handle) Close() error {
 	if err := h.begin("close", false); err != nil {

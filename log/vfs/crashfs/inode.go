@@ -15,6 +15,8 @@ type inode struct {
 	dirty       map[int]struct{}
 	minSize     int64
 	changed     bool
+	// early are the dirty pages as they were when their writeback was started.
+	early map[int]*page
 }
 
 func newFile() *inode { return &inode{mtime: time.Now(), dirty: make(map[int]struct{})} }
@@ -39,11 +41,36 @@ func (n *inode) writeAt(p []byte, off int64) {
 func (n *inode) truncate(size int64) {
 	n.now.resize(size)
 	n.minSize = min(n.minSize, size)
+	n.early = nil
 	if size%pageSize != 0 {
 		n.dirty[pagesFor(size)-1] = struct{}{}
 	}
 	n.changed = true
 	n.mtime = time.Now()
+}
+
+func (n *inode) writeBack(off, length int64) {
+	end := len(n.now.pages)
+	if length > 0 {
+		end = min(end, pagesFor(off+length))
+	}
+	if n.early == nil {
+		n.early = make(map[int]*page)
+	}
+	for i := range n.dirty {
+		if i >= int(off/pageSize) && i < end {
+			n.early[i] = n.now.pages[i].share()
+		}
+	}
+}
+
+// dirtyBytes is the size of the unsynced pages in and below n.
+func (n *inode) dirtyBytes() int64 {
+	sum := int64(len(n.dirty)) * pageSize
+	for _, child := range n.entries {
+		sum += child.dirtyBytes()
+	}
+	return sum
 }
 
 // sync makes the content durable, at the cost of the pages written since the last time.
@@ -61,6 +88,7 @@ func (n *inode) sync() {
 		}
 	}
 	clear(n.dirty)
+	n.early = nil
 	n.minSize = n.now.size
 	n.changed = false
 }

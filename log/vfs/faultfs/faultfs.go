@@ -168,6 +168,14 @@ func (f *FS) PrepareSyncAll(dir string) error {
 	return nil
 }
 
+// DirtyBytes is passed on.
+func (f *FS) DirtyBytes(dir string) (int64, error) {
+	if d, ok := f.inner.(vfs.DirtyTeller); ok {
+		return d.DirtyBytes(dir)
+	}
+	return 0, vfs.ErrUnsupported
+}
+
 // Device is passed on.
 func (f *FS) Device(dir string) (uint64, error) {
 	if d, ok := f.inner.(vfs.DeviceTeller); ok {

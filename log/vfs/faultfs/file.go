@@ -80,6 +80,25 @@ func (f *file) Preallocate(size int64) error {
 	return f.inner.Preallocate(size)
 }
 
+func (f *file) StartWriteback(off, length int64) error {
+	return f.writeback(StartWriteback, off, length, vfs.Writeback.StartWriteback)
+}
+
+func (f *file) AwaitWriteback(off, length int64) error {
+	return f.writeback(AwaitWriteback, off, length, vfs.Writeback.AwaitWriteback)
+}
+
+func (f *file) writeback(k Kind, off, length int64, call func(vfs.Writeback, int64, int64) error) error {
+	inner, ok := f.inner.(vfs.Writeback)
+	if !ok {
+		return vfs.ErrUnsupported
+	}
+	if err := f.fs.check(Op{Kind: k, Name: f.name, Off: off, Len: int(length)}); err != nil {
+		return err
+	}
+	return call(inner, off, length)
+}
+
 // Close closes the wrapped file even when a rule makes it fail, as close(2) does.
 func (f *file) Close() error {
 	failed := f.fs.check(Op{Kind: Close, Name: f.name})

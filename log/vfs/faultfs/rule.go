@@ -34,10 +34,17 @@ const (
 	Close       Kind = "close"
 )
 
+// The calls of vfs.Writeback.
+const (
+	StartWriteback Kind = "startwriteback"
+	AwaitWriteback Kind = "awaitwriteback"
+)
+
 // Changes reports whether a successful call of this kind changes what a crash can leave.
 func (k Kind) Changes() bool {
 	switch k {
-	case Create, Remove, RemoveAll, Rename, MkdirAll, SyncDir, SyncAll, Lock, Write, Truncate, Sync:
+	case Create, Remove, RemoveAll, Rename, MkdirAll, SyncDir, SyncAll, Lock, Write, Truncate, Sync,
+		StartWriteback, AwaitWriteback:
 		return true
 	}
 	return false
@@ -48,8 +55,8 @@ type Op struct {
 	Kind Kind
 	Name string
 	To   string // new name, of Rename
-	Off  int64  // position of Read and Write; size of Truncate and Preallocate
-	Len  int    // bytes of Read and Write
+	Off  int64  // position of Read, Write and writeback; size of Truncate and Preallocate
+	Len  int    // bytes of Read, Write and writeback
 }
 
 // String is the line in a transcript, with slashes on every system.
@@ -58,7 +65,7 @@ func (o Op) String() string {
 	switch o.Kind {
 	case Rename:
 		return fmt.Sprintf("%s %s %s", o.Kind, name, filepath.ToSlash(o.To))
-	case Read, Write:
+	case Read, Write, StartWriteback, AwaitWriteback:
 		return fmt.Sprintf("%s %s %d+%d", o.Kind, name, o.Off, o.Len)
 	case Truncate, Preallocate:
 		return fmt.Sprintf("%s %s %d", o.Kind, name, o.Off)
