@@ -25,9 +25,9 @@ func (f *busyFS) SyncAll(string) error {
 
 func TestNoRoundWaitsForForeignData(t *testing.T) {
 	for name, fsys := range map[string]vfs.FS{
-		"counted":        &busyFS{dirty: 400 << 20},
+		"counted":     &busyFS{dirty: 400 << 20},
 		"count fails": &busyFS{err: vfs.ErrUnsupported},
-		"no count":       struct{ vfs.FS }{&busyFS{}},
+		"no count":    struct{ vfs.FS }{&busyFS{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
