@@ -11,7 +11,7 @@ import (
 const (
 	// syncAllFrom is the number of dirty files from which one syncfs can pay. Up to six files, concurrent syncs are
 	// about as fast; docs/design/storage.md has the measurements.
-	syncAllFrom = 8
+	syncAllFrom = 7
 	// fileCost is about what each file adds to a round without syncfs, and fileBytes what a disk writes in that time.
 	fileCost  = 70 * time.Microsecond
 	fileBytes = 32 << 10
