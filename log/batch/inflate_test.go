@@ -314,3 +314,35 @@ func TestSnappyRejectsExtensions(t *testing.T) {
 		t.Errorf("copy at offset 0: %q, %v, want ErrInvalid", out, err)
 	}
 }
+
+// franz-go declares blocks of 4 MiB in every frame, however small the batch is.
+func TestLZ4WithLargeBlocksReusesItsBuffer(t *testing.T) {
+	for _, size := range []int{100, 64 << 10, 300 << 10, keepScratch, 3 << 20} {
+		body := make([]byte, 0, size+16)
+		for i := 0; len(body) < size; i++ {
+			body = fmt.Appendf(body, "record %d,", i*i)
+		}
+		body = body[:size]
+		var frame bytes.Buffer
+		w := lz4.NewWriter(&frame)
+		if err := w.Apply(lz4.BlockSizeOption(lz4.Block4Mb)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := w.Write(body); err != nil || w.Close() != nil {
+			t.Fatal(err)
+		}
+		var z lz4Reader
+		out := make([]byte, size)
+		allocs := testing.AllocsPerRun(3, func() {
+			if err := z.reset(frame.Bytes(), false); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := io.ReadFull(&z, out); err != nil || !bytes.Equal(out, body) {
+				t.Fatalf("%d bytes were not inflated as written: %v", size, err)
+			}
+		})
+		if allocs > 0 && size <= keepScratch {
+			t.Errorf("%v allocations for each batch of %d bytes", allocs, size)
+		}
+	}
+}

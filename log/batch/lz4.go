@@ -146,15 +146,23 @@ func (z *lz4Reader) verify(present bool, sum func() uint32) error {
 	return nil
 }
 
+// inflate decodes a block. Its size is not known beforehand, and some clients declare 4 MiB for every batch, so a buffer
+// that can be kept for the next batch is tried first.
 func (z *lz4Reader) inflate(block []byte) ([]byte, error) {
 	// A byte inflates to at most 255: small input needs no large buffer.
-	room := min(z.max, 255*len(block)+16)
-	if cap(z.block) < room {
-		z.block = make([]byte, room)
+	most := min(z.max, 255*len(block)+16)
+	room := min(most, max(cap(z.block), keepScratch))
+	for {
+		if cap(z.block) < room {
+			z.block = make([]byte, room)
+		}
+		n, err := lz4.UncompressBlock(block, z.block[:room])
+		if err == nil {
+			return z.block[:n], nil
+		}
+		if room == most {
+			return nil, err
+		}
+		room = most
 	}
-	n, err := lz4.UncompressBlock(block, z.block[:room])
-	if err != nil {
-		return nil, err
-	}
-	return z.block[:n], nil
 }
