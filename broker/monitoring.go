@@ -3,6 +3,7 @@ package broker
 import (
 	"time"
 
+	"gregor/broker/internal/authorizer"
 	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/follower"
@@ -47,7 +48,7 @@ func (b *Broker) requestObserver() func(int16, any, time.Duration) {
 // attachMonitor reports the broker as started.
 func (b *Broker) attachMonitor(
 	telemetry *clientmetrics.Receiver, consumerGroups *groups.Coordinator, txns *transactions.Coordinator,
-	member *membership.Member, fetchers *follower.Manager, health *liveness.Monitor,
+	member *membership.Member, fetchers *follower.Manager, health *liveness.Monitor, acls *authorizer.Authorizer,
 ) {
 	if b.monitor == nil {
 		return
@@ -65,6 +66,8 @@ func (b *Broker) attachMonitor(
 		Controller:   member.ControllerStats,
 		Following:    fetchers.Stats,
 		ISRChanges:   b.replicas.ISRChanges,
+		ACLs:         acls.Len,
+		Denials:      b.audit.DenialCounts,
 		Liveness:     health,
 		Groups:       consumerGroups.ForEach,
 		Loading:      func() int { return consumerGroups.Loading() + txns.Loading() },

@@ -64,7 +64,11 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	health := b.watchBrokers()
 	member, fence := b.serveCluster(ctx, events, admin, follower, levels, health)
 	fetchers := b.startFetchers(fence, diskAlarm)
-	testhook.Visit(ctx, &levels, &telemetry, &admin, &follower, &consumerGroups, &txns, &member, &fetchers)
+	acls, err := b.serveACLs(ctx)
+	if err != nil {
+		return err
+	}
+	testhook.Visit(ctx, &acls, &levels, &telemetry, &admin, &follower, &consumerGroups, &txns, &member, &fetchers)
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
 		return err
@@ -74,7 +78,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 			return err
 		}
 	}
-	b.attachMonitor(telemetry, consumerGroups, txns, member, fetchers, health)
+	b.attachMonitor(telemetry, consumerGroups, txns, member, fetchers, health, acls)
 	return nil
 }
 

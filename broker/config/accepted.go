@@ -12,7 +12,6 @@ const (
 	noQuorum       = "there is no KRaft quorum; metadata is in the data directory or in ZooKeeper"
 	noTLS          = "gregor uses Go's cryptography, not Java's"
 	noSASL         = "authentication is not supported; any client can connect"
-	noACL          = "ACLs are not supported; every request is allowed"
 	noQuotas       = "only client quotas and throttled replication are sampled"
 	noShare        = "share groups are not supported"
 	noStreams      = "streams groups are not supported"
@@ -36,7 +35,7 @@ const (
 // reasonOf is what a section of accepted.txt stands for.
 func reasonOf(section string) string {
 	return map[string]string{
-		"noZooKeeper": noZooKeeper, "noQuorum": noQuorum, "noTLS": noTLS, "noSASL": noSASL, "noACL": noACL,
+		"noZooKeeper": noZooKeeper, "noQuorum": noQuorum, "noTLS": noTLS, "noSASL": noSASL,
 		"noQuotas": noQuotas, "noShare": noShare, "noStreams": noStreams, "noGroups": noGroups, "noTxns": noTxns, "notTiered": notTiered,
 		"noThreads": noThreads, "noSockets": noSockets, "noMetrics": noMetrics, "noThrottle": noThrottle,
 		"perTopic": perTopic, "noPlugins": noPlugins, "noUse": noUse, "noControlPlane": noControlPlane,

@@ -28,7 +28,7 @@ func serverKeys() []key {
 		{name: "config.providers", typ: List, dynamic: true,
 			doc: "Names of the providers that resolve ${NAME:PATH:KEY} in the file, the environment and flags. Kafka's environment, file and directory providers are built in."},
 		{name: allowUnsupported, typ: Boolean, def: "false",
-			doc: "Start although settings ask for an authorizer, another security plugin or a KRaft cluster. They are then ignored with a warning."},
+			doc: "Start although settings ask for a custom authorizer, another security plugin or a KRaft cluster. They are then ignored with a warning."},
 		{name: "gregor.fast.boot", typ: Boolean, def: "false",
 			doc: "Open logs after a crash without checking their ends. Faster, and unsafe after a power cut."},
 		{name: "gregor.metrics.listener", typ: String, null: true, rule: hostPort{},
@@ -237,7 +237,6 @@ func transactionKeys() []key {
 // idleKeys are those that tools look for in DescribeConfigs although nothing depends on them yet.
 func idleKeys() []key {
 	return []key{
-		{name: "authorizer.class.name", typ: String, def: "", idle: noACL, doc: "Class of the authorizer; empty is none."},
 		{name: "inter.broker.protocol.version", typ: String, def: "3.9-IV0", idle: noProtocolPin, doc: "Version of the requests between brokers."},
 		{name: "log.local.retention.ms", typ: Long, def: "-2", rule: atLeast(-2), dynamic: true, idle: notTiered, doc: "Default of local.retention.ms."},
 		{name: "log.local.retention.bytes", typ: Long, def: "-2", rule: atLeast(-2), dynamic: true, idle: notTiered, doc: "Default of local.retention.bytes."},

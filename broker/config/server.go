@@ -103,6 +103,9 @@ type Server struct {
 	// OffsetsTopicReplicationSet and TransactionReplicationSet report whether the user chose the replication factor.
 	OffsetsTopicReplicationSet, TransactionReplicationSet bool
 
+	// Authorization is how ACLs are enforced.
+	Authorization Authorization
+
 	// Replication is how partitions are copied between the brokers of a cluster.
 	Replication Replication
 

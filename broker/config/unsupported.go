@@ -23,8 +23,10 @@ type guard struct {
 func guardOf(name string) *guard {
 	const alone = "gregor cannot join a KRaft cluster, so this broker runs on its own (a cluster needs zookeeper.connect)"
 	switch name {
-	case "authorizer.class.name":
-		return anyClass("gregor has no access control, so every client can read and delete everything")
+	case authorizerClass:
+		custom := func(class string) bool { return !isKafkaAuthorizer(class) }
+		return &guard{"a custom class", custom, noPlugins + ", so every client can read and delete everything " +
+			"(for ACLs, set it to " + StandardAuthorizer + ")"}
 	case "principal.builder.class":
 		return &guard{"a custom class", isCustomPrincipalBuilder, "every client is let in as User:ANONYMOUS"}
 	case "ssl.engine.factory.class":

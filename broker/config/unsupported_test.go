@@ -4,7 +4,7 @@ import "testing"
 
 func TestUnsupportedSettings(t *testing.T) {
 	for _, line := range []string{
-		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"authorizer.class.name=org.apache.ranger.authorization.kafka.authorizer.RangerKafkaAuthorizer",
 		"principal.builder.class=example.Builder",
 		"listener.name.plaintext.principal.builder.class=example.Builder",
 		"ssl.engine.factory.class=example.Engine",

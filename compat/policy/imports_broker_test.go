@@ -128,9 +128,17 @@ func internalImports() map[string]internalRow {
 		"scram":  {"", ""},
 		"tokens": {"scram treewatch", "broker/config broker/meta broker/quota"},
 
+		// Authorization.
+		"acl":      {"", ""},
+		"aclstore": {"acl", "broker/controller broker/meta"},
+		"authorizer": {
+			"acl aclstore api audit kafkaerr treewatch zookeeper",
+			"broker/config broker/controller broker/meta",
+		},
+
 		// Monitoring.
 		"monitoring": {
-			"activecontroller cluster conversion follower isr lag liveness maintenance replica",
+			"acl activecontroller cluster conversion follower isr lag liveness maintenance replica",
 			"broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},
@@ -147,7 +155,7 @@ func internalImports() map[string]internalRow {
 		"api":      {"", "broker/quota wire"},
 		"kafkaerr": {"", "broker/controller broker/meta log log/batch log/logdir log/producer"},
 		"loglimit": {"", ""},
-		"audit":    {"", ""},
+		"audit":    {"acl", ""},
 		"throttle": {"", ""},
 
 		// Tests.

@@ -23,9 +23,6 @@ func Routes(control *controller.Controller, users *configsync.Mirror, logger *sl
 	return []api.Route{
 		{Key: kmsg.SASLHandshake, MaxVersion: 1, Handle: api.Respond(handleSASLHandshake)},
 		{Key: kmsg.SASLAuthenticate, MaxVersion: 2, Handle: api.Respond(handleSASLAuthenticate)},
-		{Key: kmsg.DescribeACLs, MaxVersion: 3, Handle: api.Respond(handleDescribeACLs)},
-		{Key: kmsg.CreateACLs, MaxVersion: 3, Handle: api.Respond(handleCreateACLs)},
-		{Key: kmsg.DeleteACLs, MaxVersion: 3, Handle: api.Respond(handleDeleteACLs)},
 		{Key: kmsg.CreateDelegationToken, MaxVersion: 3, Handle: api.Respond(handleCreateToken)},
 		{Key: kmsg.RenewDelegationToken, MaxVersion: 2, Handle: api.Respond(handleRenewToken)},
 		{Key: kmsg.ExpireDelegationToken, MaxVersion: 2, Handle: api.Respond(handleExpireToken)},

@@ -49,6 +49,9 @@ func NewRouter(quotas *quota.Manager, authorizer Authorizer) *Router {
 	return &Router{quotas: quotas, authorizer: authorizer}
 }
 
+// SetAuthorizer replaces the authorizer. It must not be called once requests are being served.
+func (r *Router) SetAuthorizer(authorizer Authorizer) { r.authorizer = authorizer }
+
 // Add adds routes. It must not be called once requests are being served.
 func (r *Router) Add(routes ...Route) {
 	for _, route := range routes {

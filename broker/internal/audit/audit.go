@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/acl"
 )
 
 // Log is the audit log of one broker. It is safe for concurrent use.
@@ -112,9 +114,9 @@ func (l *Log) Denied(d Denial) {
 		return
 	}
 	level := slog.LevelInfo
-	attrs := []any{"principal", d.Principal, "operation", d.Operation.String(), "resource", d.ResourceType.String(),
-		"name", d.ResourceName, "request", d.Request.Name(), "listener", d.Client.Listener, "host", key.host,
-		"client", d.Client.ID, "reason", d.Reason}
+	attrs := []any{"principal", d.Principal, "operation", acl.OperationName(d.Operation),
+		"resource", d.ResourceType.String(), "name", d.ResourceName, "request", d.Request.Name(),
+		"listener", d.Client.Listener, "host", key.host, "client", d.Client.ID, "reason", d.Reason}
 	if d.Operation == kmsg.ACLOperationClusterAction { // a cluster cannot work if its brokers are denied this
 		level = slog.LevelError
 		attrs = append(attrs, "fix", "if this is a broker, add its principal to super.users")

@@ -36,6 +36,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeController(p, src.Controller())
 	writeReplication(p, topics, src)
 	writeFollowing(p, src.Following())
+	writeAuthorization(p, src)
 	followers := readReplicaLags(topics)
 	writeMaxReplicaLag(p, followers)
 

@@ -12,6 +12,8 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/group"
 	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/cluster"
@@ -50,6 +52,8 @@ type Sources struct {
 	Following    func() follower.Stats
 	ISRChanges   func() (shrinks, expands int64)
 	Controller   func() activecontroller.Stats
+	ACLs         func() int
+	Denials      func(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, int64))
 	// Groups visits the groups that this broker coordinates, each under its lock.
 	Groups func(visit func(*group.Group))
 	// Loading returns the number of partitions that the coordinators have not loaded yet.
