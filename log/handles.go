@@ -59,7 +59,7 @@ func (c *HandleCache) SetLimits(writing, reading int) {
 }
 
 // ShortOfFiles reports whether slices hold as many files open as the limits of the log's HandleCache allow. Read still
-// works, but a caller that has slices should release them before it asks for more.
+// works, but a caller that has slices should release or detach any further ones.
 func (l *Log) ShortOfFiles() bool { return l.handles.crowded.Load() }
 
 // Close closes the idle handles; one in use is closed by its last user. The cache keeps none from then on.

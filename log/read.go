@@ -34,6 +34,18 @@ func (s *Slice) Release() {
 	}
 }
 
+// Detach returns the bytes of the slice and lets its file go, also after an error. File is nil afterwards; the slice
+// still serves for Log.AbortedFor, and needs no Release.
+func (s *Slice) Detach() ([]byte, error) {
+	if s.file == nil {
+		return nil, nil
+	}
+	b, err := readAt(s.File, s.Pos, s.Size)
+	s.handles.release(s.file)
+	s.File, s.file = nil, nil
+	return b, err
+}
+
 // Read finds the batches from the one that holds offset on, up to limit, in one segment. ErrOffsetOutOfRange is an offset outside
 // [StartOffset, EndOffset]; at the limit or above the slice is empty. With minOne the first batch is whole even if it is larger
 // than maxBytes; otherwise the slice may end inside a batch, the first one too.

@@ -2,7 +2,8 @@
 //
 //   - A response consists of ranges of segment files, cut at the limits of the request. The first partition with data
 //     returns at least one whole batch (KIP-74). Partitions are served in request order, or in session order.
-//   - A response ends early when the responses in flight hold as many files open as the limit of descriptors allows.
+//   - When the responses in flight hold as many files open as they may, a response copies small ranges into memory
+//     and ends at the first large one.
 //   - A consumer reads up to the high watermark. From version 11 a follower serves it too, and the leader may send it
 //     to one in its rack (KIP-392).
 //   - A follower reads up to the log end. Its fetch offset is its claim to have all records below, which moves the high

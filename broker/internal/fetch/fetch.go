@@ -39,11 +39,15 @@ type fetch struct {
 	bytesRead int // by the last read
 	bytesOver int // available, but beyond the limits of the response
 	bytesKept int // converted and held in memory
+
+	bytesCopied int  // into memory, to free their files
+	outOfFiles  bool // the response takes no more records while files are short
 }
 
 // read reads every partition that is not current, in order, within the limits.
 func (f *fetch) read() {
 	f.bytesRead, f.bytesOver, f.bytesKept, f.urgent = 0, 0, 0, false
+	f.bytesCopied, f.outOfFiles = 0, false
 	for i := range f.parts {
 		p := &f.parts[i]
 		if p.partition != nil && !p.current {
@@ -85,13 +89,15 @@ func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 	default:
 		p.readable = l.HighWatermark()
 	}
-	// A slice keeps its file open until it is sent. When descriptors are short, the response counts as full.
-	if f.bytesRead > 0 && l.ShortOfFiles() && l.StartOffset() <= p.FetchOffset && p.FetchOffset < p.readable {
-		f.urgent = true
+	short := f.bytesRead > 0 && l.ShortOfFiles() && l.StartOffset() <= p.FetchOffset && p.FetchOffset < p.readable
+	if short && f.outOfFiles {
 		return nil
 	}
 	slice, err := f.slice(p, l, max(min(f.maxBytes-f.bytesRead, maxBytes), 0))
 	p.slice = slice
+	if short && err == nil {
+		f.giveUpFile(p)
+	}
 	if failed := l.Err(); err == nil && failed != nil {
 		f.urgent = true // a log whose disk has failed gets no more records
 		if p.size() == 0 {

@@ -38,6 +38,7 @@ type partitionFetch struct {
 	endEpoch  int32
 	endOffset int64
 	slice     log.Slice
+	copied    []byte           // the records of slice, if it has given up its file
 	aborted   []log.AbortedTxn // the aborted transactions that overlap slice
 	// converted replaces slice for a client of an older format. There are no records for that client below resume.
 	converted *downConversion
@@ -109,7 +110,7 @@ func (p *partitionFetch) release() {
 	if p.slice.Size > 0 {
 		p.slice.Release()
 	}
-	p.slice = log.Slice{}
+	p.slice, p.copied = log.Slice{}, nil
 	if p.converted != nil {
 		p.converted.release()
 		p.converted = nil

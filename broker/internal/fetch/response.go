@@ -141,6 +141,8 @@ func (e *encoder) part(f *partitionFetch) {
 	switch {
 	case f.converted != nil:
 		e.p.Add(wire.Section{Stream: f.converted, Len: f.converted.size, Release: f.converted.release})
+	case f.copied != nil:
+		e.p.Buf = append(e.p.Buf, f.copied...)
 	case f.slice.Size > 0:
 		e.p.Add(wire.Section{Source: f.slice.File, Off: f.slice.Pos, Len: f.slice.Size, Release: f.slice.Release})
 	}
