@@ -107,7 +107,10 @@ func New(c Config) (*Broker, error) {
 	}
 	b.logger = b.levels.Logger(logOfBroker)
 	b.audit = audit.New(b.levels.Logger(logOfAudit), b.now)
-	b.listeners = listeners.New(conf, func() *config.Server { return b.settings.Current() }, b.cluster, b.logger)
+	b.listeners = listeners.New(listeners.Config{
+		Initial: conf, Settings: func() *config.Server { return b.settings.Current() },
+		Cluster: b.cluster, Audit: b.audit, Logger: b.logger, Now: b.now,
+	})
 	b.settings = settings.New(conf, b.listeners, b.logger)
 	b.router = api.NewRouter(b.quotas, nil)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)

@@ -95,6 +95,7 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 		b.monitor.Detach()
 		defer b.monitor.Close()
 	}
+	b.listeners.Close()
 	if b.server != nil {
 		keep("closing connections", b.server.Shutdown(ctx))
 	}

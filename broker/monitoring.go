@@ -60,6 +60,7 @@ func (b *Broker) attachMonitor(
 		Telemetry:    telemetry.Clients,
 		Peers:        cluster.NewClient(b.cluster, b.conf.InterBrokerListener),
 		Network:      b.server.Stats,
+		Listeners:    b.listeners.Stats,
 		Cleaner:      b.maintenance.CleanerStats,
 		Conversions:  b.conversions.Stats,
 		IsController: b.control.Seated,

@@ -6,6 +6,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/access"
+	"gregor/broker/internal/authn"
 	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/configs"
@@ -40,6 +41,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	if err != nil {
 		return err
 	}
+	b.router.Add(authn.Routes()...)
 	b.router.Add(levels.Routes()...)
 	b.router.Add(telemetry.Routes()...)
 	b.subscribe()

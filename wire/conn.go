@@ -339,6 +339,9 @@ func (c *conn) finish(e *ending) {
 	if c.guard != nil {
 		e = c.guard.close(e)
 	}
+	if c.info.Session != nil {
+		c.info.Session.Close()
+	}
 	if c.tls != nil {
 		c.tls.release()
 	}

@@ -59,6 +59,8 @@ type Session interface {
 	// Token answers a frame without a header. The token is valid until Token returns. Nothing is sent if the
 	// session is Rejected afterwards.
 	Token(token []byte) (response []byte)
+	// Close is called when the connection has ended.
+	Close()
 }
 
 // guard is the part of a connection that only protected listeners have.

@@ -21,6 +21,8 @@ const defaultMaxLoginFrame = 512 << 10
 
 func (p *password) MaxLoginFrame() int32 { return defaultMaxLoginFrame }
 
+func (p *password) Close() {}
+
 func (p *password) Admit(key int16) error {
 	if p.phase != LoggedIn && key != keyAPIVersions && key != kmsg.SASLHandshake.Int16() {
 		return errors.New("log in first")

@@ -56,7 +56,7 @@ func socketKeys() []key {
 		{name: "advertised.listeners", typ: List, null: true, dynamic: true,
 			doc: "Addresses that clients are told to connect to. Unless set, each client is told the address that it came in on."},
 		{name: "listener.security.protocol.map", typ: String, dynamic: true, def: "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL",
-			doc: "Security protocol of each listener name. Only PLAINTEXT is supported."},
+			doc: "Security protocol of each listener name: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL. That of an open listener cannot change."},
 		{name: "inter.broker.listener.name", typ: String, null: true,
 			doc: "Listener that brokers use to reach each other. Unless set, it is the one named after security.inter.broker.protocol, or else the first."},
 		{name: "security.inter.broker.protocol", typ: String, def: "PLAINTEXT",

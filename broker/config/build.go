@@ -119,6 +119,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.connections()
 	b.listenerLimits()
 	b.listenerSecurity()
+	b.protection()
 	b.unusedTLS()
 	b.zookeeper()
 	b.authorization()

@@ -50,11 +50,9 @@ func listenerSet(items []string, protocols map[string]SecurityProtocol, skip []s
 		if oneOf(skip).has(l.Name) {
 			continue
 		}
-		switch p, known := protocols[l.Name]; {
-		case !known:
-			return nil, fmt.Errorf("listener %s has no security protocol; add %s:PLAINTEXT to listener.security.protocol.map", l.Name, l.Name)
-		case p != ProtocolPlaintext:
-			return nil, fmt.Errorf("listener %s is %s, which is not built yet; only PLAINTEXT is", l.Name, p)
+		if _, known := protocols[l.Name]; !known {
+			return nil, fmt.Errorf("listener %s has no security protocol; add %[1]s:PLAINTEXT to listener.security.protocol.map, "+
+				"or %[1]s:SSL, %[1]s:SASL_PLAINTEXT or %[1]s:SASL_SSL", l.Name)
 		}
 		if hasListener(set, l.Name) {
 			return nil, fmt.Errorf("listener %s is named twice; each needs a name of its own", l.Name)

@@ -62,7 +62,7 @@ func TestTables(t *testing.T) {
 func TestEveryWrongKeyIsReported(t *testing.T) {
 	_, report, err := NewServer(
 		Layer{Origin: "server.properties", Lines: map[string]int{"num.partitions": 3, "log.segment.bytes": 9}, Values: map[string]string{
-			"num.partitions": "0", "log.segment.bytes": "12x", "delete.topic.enable": "yes", "log.dirs": "/a,/a", "listeners": "SSL://:9093",
+			"num.partitions": "0", "log.segment.bytes": "12x", "delete.topic.enable": "yes", "log.dirs": "/a,/a", "listeners": "TLS://:9093",
 			"node.id": "1", "broker.id": "2", "log.cleaner.min.compaction.lag.ms": "5", "log.cleaner.max.compaction.lag.ms": "4", "num.io.threads": "9",
 		}})
 	if err == nil {
@@ -73,7 +73,8 @@ func TestEveryWrongKeyIsReported(t *testing.T) {
 		"log.segment.bytes=12x (server.properties line 9): not a number of type INT; allowed: a number of at least 14",
 		"delete.topic.enable=yes (server.properties): expected value to be either true or false",
 		"log.dirs=/a,/a (server.properties): has /a twice",
-		"listeners=SSL://:9093 (server.properties): listener SSL is SSL, which is not built yet; only PLAINTEXT is",
+		"listeners=TLS://:9093 (server.properties): listener TLS has no security protocol; add TLS:PLAINTEXT to " +
+			"listener.security.protocol.map, or TLS:SSL, TLS:SASL_PLAINTEXT or TLS:SASL_SSL",
 		"node.id=1 (server.properties): must be the same as broker.id, which is 2",
 		"log.cleaner.min.compaction.lag.ms=5 (server.properties): is greater than log.cleaner.max.compaction.lag.ms, which is 4",
 	} {
@@ -183,7 +184,6 @@ func TestListeners(t *testing.T) {
 		{"PLAINTEXT://h:70000", "", "", "", "0 to 65535"},
 		{"PLAINTEXT://h", "", "", "", "not of the form"},
 		{"OTHER://h:1", "", "", "", "OTHER:PLAINTEXT"},
-		{"SASL_SSL://h:1", "", "", "", "not built yet"},
 		{"PLAINTEXT://a:1,PLAINTEXT://a:2", "", "", "", "twice"},
 		{"A://a:1,B://a:1", "", "A:PLAINTEXT,B:PLAINTEXT", "", "same address"},
 		{"", "", "", "", "no address"},

@@ -133,7 +133,7 @@ func TestKafkaEnvironment(t *testing.T) {
 		"KAFKA_DATA_DIR=/a":                                  "[/a]",
 		"KAFKA_DATA_DIR=/a KAFKA_LOG_DIR=/b":                 "[/b]",
 		"KAFKA_LISTENER_NAME_A__B___C_MAX_CONNECTIONS=3":     "A_B-C:{3 0}",
-		"KAFKA_ADVERTISED_LISTENERS=SASL_SSL://kafka:7":      "is SASL_SSL",
+		"KAFKA_ADVERTISED_LISTENERS=SASL_SSL://kafka:7":      "[SASL_SSL://:7]",
 		"KAFKA_AUTHORIZER_CLASS_NAME=Authorizer":             "is not supported",
 		"KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:7,2@b:7":         "is not supported",
 		zooKeeper + "KAFKA_ZOOKEEPER_PROTOCOL=SSL":           "is not supported",

@@ -104,7 +104,7 @@ func internalImports() map[string]internalRow {
 			"broker/config broker/controller broker/loglevel broker/meta",
 		},
 		"settings":  {"configsync kafkaerr listeners", "broker/config broker/controller"},
-		"listeners": {"cluster kafkaerr", "broker/config broker/controller broker/meta broker/peers wire"},
+		"listeners": {"audit authn cluster kafkaerr sasl tlsconfig", "broker/config broker/controller broker/meta broker/peers wire"},
 		"quotas":    {"api configsync kafkaerr", "broker/controller broker/quota"},
 		"features":  {"api kafkaerr", "broker/controller"},
 		"clientmetrics": {
@@ -116,6 +116,7 @@ func internalImports() map[string]internalRow {
 		"keylock":    {"", ""},
 
 		// TLS.
+		"authn":     {"api audit sasl", "broker/config wire"},
 		"tlsconfig": {"certname keystore", "broker/config"},
 		"keystore":  {"", ""},
 		"certname":  {"", ""},
@@ -138,8 +139,8 @@ func internalImports() map[string]internalRow {
 
 		// Monitoring.
 		"monitoring": {
-			"acl activecontroller cluster conversion follower isr lag liveness maintenance replica",
-			"broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
+			"acl activecontroller cluster conversion follower isr lag listeners liveness maintenance replica",
+			"broker/config broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},
 

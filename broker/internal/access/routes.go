@@ -21,8 +21,6 @@ type credentialStore struct {
 func Routes(control *controller.Controller, users *configsync.Mirror, logger *slog.Logger) []api.Route {
 	scram := &credentialStore{control: control, users: users, logger: logger}
 	return []api.Route{
-		{Key: kmsg.SASLHandshake, MaxVersion: 1, Handle: api.Respond(handleSASLHandshake)},
-		{Key: kmsg.SASLAuthenticate, MaxVersion: 2, Handle: api.Respond(handleSASLAuthenticate)},
 		{Key: kmsg.CreateDelegationToken, MaxVersion: 3, Handle: api.Respond(handleCreateToken)},
 		{Key: kmsg.RenewDelegationToken, MaxVersion: 2, Handle: api.Respond(handleRenewToken)},
 		{Key: kmsg.ExpireDelegationToken, MaxVersion: 2, Handle: api.Respond(handleExpireToken)},

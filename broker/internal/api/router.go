@@ -82,7 +82,7 @@ func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
 	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}
 	req.identify()
 	var began time.Time
-	if r.quotas.Any(quota.Request) && (route.Exempt == nil || !route.Exempt(req)) {
+	if r.quotas.Any(quota.Request) && !req.loggingIn() && (route.Exempt == nil || !route.Exempt(req)) {
 		began = time.Now()
 	}
 	return r.throttle(req, route.Handle(ctx, req), began)

@@ -1,7 +1,10 @@
 package listeners
 
 import (
+	"cmp"
+	"crypto/x509"
 	"net"
+	"os"
 	"strconv"
 
 	"gregor/broker/internal/cluster"
@@ -63,12 +66,29 @@ func (s *Set) advertised(conn *wire.ConnInfo) (host string, port int32) {
 			return l.Host, l.Port
 		}
 	}
-	for _, l := range *s.bound.Load() {
-		if l.Name == conn.Listener && l.ipv6 != nil {
-			return splitAddr(l.addr)
+	l, _ := named(*s.bound.Load(), conn.Listener)
+	if host, port = splitAddr(conn.Local); l.ipv6 != nil {
+		host, port = splitAddr(l.addr)
+	}
+	if secure := s.tls.Listener(conn.Listener); secure != nil {
+		host = cmp.Or(conn.ServerName, certifiedHost(secure.Chain()[0], l.Host, host))
+	}
+	return host, port
+}
+
+// certifiedHost returns a name of this broker that a client will find in its certificate, or else the local address.
+// It is for clients that have not said which name they used, as Java's do not for a name without a dot.
+func certifiedHost(certificate *x509.Certificate, configured, local string) string {
+	machine := "localhost"
+	if !net.ParseIP(local).IsLoopback() {
+		machine, _ = os.Hostname() // no certificate has the empty name
+	}
+	for _, host := range []string{configured, local, machine} {
+		if !net.ParseIP(host).IsUnspecified() && certificate.VerifyHostname(host) == nil {
+			return host
 		}
 	}
-	return splitAddr(conn.Local)
+	return local
 }
 
 // splitAddr returns port 0 for an address without a port number, such as that of a pipe.

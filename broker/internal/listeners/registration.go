@@ -26,7 +26,11 @@ func endpoints(conf *config.Server, bound []listener) []meta.Endpoint {
 	}
 	out := make([]meta.Endpoint, len(all))
 	for i, l := range all {
-		out[i] = meta.Endpoint{Listener: l.Name, Host: l.Host, Port: l.Port}
+		protocol := conf.Protocol(l.Name)
+		if b, ok := named(bound, l.Name); ok {
+			protocol = b.protocol
+		}
+		out[i] = meta.Endpoint{Listener: l.Name, Protocol: protocol.String(), Host: l.Host, Port: l.Port}
 	}
 	return out
 }

@@ -9,22 +9,42 @@ import (
 	"strconv"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/audit"
+	"gregor/broker/internal/authn"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/sasl"
+	"gregor/broker/internal/tlsconfig"
+	"gregor/broker/meta"
 	"gregor/wire"
 )
 
+// Config has what a Set needs.
+type Config struct {
+	Initial  *config.Server        // the static settings at the start
+	Settings func() *config.Server // those in effect
+	Cluster  *cluster.Cache
+	Audit    *audit.Log
+	Logger   *slog.Logger
+	Now      func() time.Time
+}
+
 // Set is the listeners of one broker.
 type Set struct {
-	initial  *config.Server // the static settings at the start
+	initial  *config.Server
 	settings func() *config.Server
 	cluster  *cluster.Cache
+	audit    *audit.Log
 	logger   *slog.Logger
+	now      func() time.Time
+	tls      *tlsconfig.Set
+	sasl     *sasl.Set
 
 	// Set by Open.
 	server    *wire.Server
@@ -37,35 +57,54 @@ type Set struct {
 // listener is a configured listener and the addresses that it is bound to.
 type listener struct {
 	config.Listener
-	addr net.Addr
-	ipv6 net.Addr // ::1 beside 127.0.0.1, or nil
+	protocol   config.SecurityProtocol
+	authn      *authn.Listener  // nil for PLAINTEXT
+	protection *wire.Protection // nil for PLAINTEXT
+	addr       net.Addr
+	ipv6       net.Addr // ::1 beside 127.0.0.1, or nil
 }
 
-// New returns a Set with nothing bound. Initial has the static settings and settings returns the current ones.
-func New(initial *config.Server, settings func() *config.Server, cache *cluster.Cache, logger *slog.Logger) *Set {
-	s := &Set{initial: initial, settings: settings, cluster: cache, logger: logger}
+// New returns a Set with nothing bound.
+func New(c Config) *Set {
+	s := &Set{
+		initial: c.Initial, settings: c.Settings, cluster: c.Cluster, audit: c.Audit, logger: c.Logger, now: c.Now,
+		tls: tlsconfig.NewSet(c.Logger), sasl: sasl.NewSet(c.Logger, c.Now),
+	}
 	s.bound.Store(new([]listener))
 	return s
 }
 
 // Open binds the configured listeners. If dynamic listeners cannot be bound, it uses the static ones, because nobody
-// could connect to correct them otherwise. A clustered broker is one that shares its metadata with others.
+// could connect to correct them otherwise. It does not do so if that could drop any protection. A clustered broker is
+// one that shares its metadata with others.
 func (s *Set) Open(ctx context.Context, server *wire.Server, control *controller.Controller, clustered bool) error {
 	s.server, s.control, s.clustered = server, control, clustered
-	wanted := s.settings().Listeners
-	bound, err := s.bind(wanted)
-	if err != nil && !slices.Equal(wanted, s.initial.Listeners) {
+	wanted := s.settings()
+	protected := func(l config.Listener) bool { return wanted.Protocol(l.Name) != config.ProtocolPlaintext }
+	err := s.open(wanted)
+	if err != nil && !slices.Equal(wanted.Listeners, s.initial.Listeners) && !slices.ContainsFunc(wanted.Listeners, protected) {
 		s.logger.Error("listeners that were set at run time cannot be bound, those of the file are used", "error", err)
-		bound, err = s.bind(s.initial.Listeners)
+		err = s.open(s.initial)
 	}
+	if err != nil || clustered { // a clustered broker registers when it joins the cluster
+		return err
+	}
+	return s.updateRegistration(ctx)
+}
+
+func (s *Set) open(conf *config.Server) error {
+	p, err := s.prepare(conf)
 	if err != nil {
 		return err
 	}
-	s.bound.Store(&bound)
-	if clustered {
-		return nil // it registers when it joins the cluster
+	bound, err := s.bind(p, conf.Listeners)
+	if err != nil {
+		return err
 	}
-	return s.updateRegistration(ctx)
+	p.commit()
+	s.bound.Store(&bound)
+	s.warnOfOpen(bound, conf)
+	return nil
 }
 
 // Addrs returns the addresses that the listeners are bound to, in the order of the configuration.
@@ -76,12 +115,16 @@ func (s *Set) Addrs() (addrs []net.Addr) {
 	return addrs
 }
 
-// Change moves to the wanted listeners. It binds the new ones, calls commit, and then closes the old ones and updates
-// the broker's registration. If binding or commit fails, nothing has changed. Calls must not overlap.
-func (s *Set) Change(ctx context.Context, wanted []config.Listener, commit func() error) error {
-	old := *s.bound.Load()
+// Change moves to the listeners of conf, with its key stores and users. It binds the new ones, calls commit, and then
+// closes the old ones and updates the broker's registration. After an error nothing has changed. Calls must not overlap.
+func (s *Set) Change(ctx context.Context, conf *config.Server, commit func() error) error {
+	p, err := s.prepareChange(conf)
+	if err != nil {
+		return err
+	}
+	old, wanted := *s.bound.Load(), conf.Listeners
 	missing := slices.DeleteFunc(slices.Clone(wanted), func(l config.Listener) bool { return index(old, l) >= 0 })
-	added, err := s.bind(missing)
+	added, err := s.bind(p, missing)
 	if err != nil {
 		return kafkaerr.New(kerr.InvalidRequest, "%s", err)
 	}
@@ -89,6 +132,8 @@ func (s *Set) Change(ctx context.Context, wanted []config.Listener, commit func(
 		s.unbind(added)
 		return err
 	}
+	p.commit()
+	s.warnOfOpen(added, conf)
 	both := slices.Concat(old, added)
 	next := make([]listener, len(wanted))
 	for i, l := range wanted {
@@ -96,7 +141,8 @@ func (s *Set) Change(ctx context.Context, wanted []config.Listener, commit func(
 	}
 	s.bound.Store(&next)
 	s.unbind(slices.DeleteFunc(both, func(l listener) bool { return slices.Contains(next, l) }))
-	if err := s.updateRegistration(ctx); err != nil && !errors.Is(err, context.Canceled) {
+	// A broker that has lost its registration writes the new addresses when it registers again.
+	if err := s.updateRegistration(ctx); err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, meta.ErrNoNode) {
 		s.logger.Error("new addresses are in force but could not be made known", "error", err)
 	}
 	return nil
@@ -106,16 +152,25 @@ func index(bound []listener, l config.Listener) int {
 	return slices.IndexFunc(bound, func(b listener) bool { return b.Listener == l })
 }
 
+func named(bound []listener, name string) (listener, bool) {
+	if i := slices.IndexFunc(bound, func(b listener) bool { return b.Name == name }); i >= 0 {
+		return bound[i], true
+	}
+	return listener{}, false
+}
+
 // bind binds all the wanted listeners or none.
-func (s *Set) bind(wanted []config.Listener) ([]listener, error) {
+func (s *Set) bind(p plan, wanted []config.Listener) ([]listener, error) {
 	var bound []listener
-	for _, l := range wanted {
-		addr, err := s.server.Listen(l.Name, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))))
+	for _, address := range wanted {
+		l := s.newListener(p, address)
+		addr, err := s.server.ListenProtected(l.Name, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port))), l.protection)
 		if err != nil {
 			s.unbind(bound)
 			return nil, err
 		}
-		bound = append(bound, listener{Listener: l, addr: addr})
+		l.addr = addr
+		bound = append(bound, l)
 	}
 	for i := range bound { // last, because one of the listeners may ask for ::1 itself
 		bound[i].ipv6 = s.bindIPv6Loopback(bound[i])
@@ -131,7 +186,7 @@ func (s *Set) bindIPv6Loopback(l listener) net.Addr {
 		return nil
 	}
 	ipv6 := net.JoinHostPort("::1", port)
-	addr, err := s.server.Listen(l.Name, ipv6)
+	addr, err := s.server.ListenProtected(l.Name, ipv6, l.protection)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		s.logger.Warn("the IPv6 loopback address is in use, so clients of localhost may miss this listener; "+
 			"give them 127.0.0.1", "listener", l.Name, "address", ipv6)

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/lag"
+	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replica"
@@ -46,6 +47,7 @@ type Sources struct {
 	Peers cluster.Client
 
 	Network      func() wire.Stats
+	Listeners    func() []listeners.Stats
 	Cleaner      func() maintenance.CleanerStats
 	Conversions  func() []conversion.Stats
 	IsController func() bool

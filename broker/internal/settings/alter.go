@@ -45,8 +45,11 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly bool, edi
 		if err != nil {
 			return invalidValue(err, edited)
 		}
-		if err := m.listeners.CheckChange(next); err != nil || validateOnly {
+		if err := m.listeners.CheckChange(next); err != nil {
 			return err
+		}
+		if validateOnly {
+			return m.listeners.Validate(next)
 		}
 		if err := m.switchTo(ctx, next, func() error { return store(edited) }); err != nil {
 			return err

@@ -100,7 +100,7 @@ func (m *Manager) RefreshAll(ctx context.Context) error {
 
 // switchTo stores and applies the settings of a running broker. New listeners are bound first, because that can fail.
 func (m *Manager) switchTo(ctx context.Context, next *config.Server, store func() error) error {
-	return m.listeners.Change(ctx, next.Listeners, func() error {
+	return m.listeners.Change(ctx, next, func() error {
 		err := store()
 		if err == nil {
 			m.apply(next)
