@@ -177,6 +177,9 @@ func (s *segment) seek(file vfs.File, offset, end int64) (place, error) {
 	if err := s.ensure(); err != nil {
 		return place{}, err
 	}
+	if at, ok := s.lastSeek.get(offset, end); ok {
+		return at, nil
+	}
 	blocks := &s.log.handles.blocks
 	buf := blocks.get()
 	defer blocks.put(buf)
@@ -188,7 +191,9 @@ func (s *segment) seek(file vfs.File, offset, end int64) (place, error) {
 	if err != nil {
 		return place{}, s.damaged(&scan, err)
 	}
-	return place{pos: scan.at, size: scan.entry.Size, offset: scan.entry.BaseOffset}, nil
+	at := place{pos: scan.at, size: scan.entry.Size, offset: scan.entry.BaseOffset}
+	s.lastSeek.set(offset, at)
+	return at, nil
 }
 
 // startScan reads the first entry for a scan that looks for offset, where the index says. An index whose ends are right may still

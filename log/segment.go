@@ -70,6 +70,7 @@ type segment struct {
 	maxTime atomic.Int64 // the largest timestamp, noTime if none; of a sealed segment only when loaded
 	// recovered is when the segment was read after an unclean stop, in milliseconds; 0 if it was not.
 	recovered int64
+	lastSeek  lastSeek
 
 	// A sealed segment that was found at Open is looked at when it is first needed (ensure).
 	loadMu    sync.Mutex

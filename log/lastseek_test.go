@@ -1,0 +1,33 @@
+package log
+
+import (
+	"testing"
+
+	"gregor/log/vfs/faultfs"
+)
+
+func TestReadersOfOneOffsetShareTheLookup(t *testing.T) {
+	o, _ := hintLog(t, true)
+	seam := faultfs.New(o.FS)
+	o.FS = seam
+	l := mustOpen(t, o)
+	defer func() { must(t, l.Close()) }()
+	reads := 0
+	seam.Observe(func(op faultfs.Op) {
+		if op.Kind == faultfs.Read {
+			reads++
+		}
+	})
+	for offset := l.StartOffset(); offset < l.EndOffset(); offset++ {
+		first, err := l.Read(offset, 1, ToLogEnd, true)
+		must(t, err)
+		reads = 0
+		second, err := l.Read(offset, 1, ToLogEnd, true)
+		must(t, err)
+		if second != first || first.Size == 0 || first.Offset > offset || reads > 0 {
+			t.Fatalf("offset %d: read %+v, then %+v with %d reads of the file", offset, first, second, reads)
+		}
+		first.Release()
+		second.Release()
+	}
+}
