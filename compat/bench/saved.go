@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ func load(file string) (*record, error) {
 		return nil, err
 	}
 	var r record
-	if err := json.Unmarshal(text, &r); err != nil {
+	if err := json.Unmarshal(bytes.TrimPrefix(text, []byte("\ufeff")), &r); err != nil {
 		return nil, fmt.Errorf("%s is not a file written by -save: %w", file, err)
 	}
 	if len(r.Targets) == 0 {

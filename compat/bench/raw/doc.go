@@ -6,5 +6,7 @@
 // run. One goroutine may write while another reads; nothing else is concurrent. Pipeline and OpenLoop start one
 // goroutine for writing that has ended when Run returns. BareServer owns one goroutine per connection; Close ends them.
 //
+// A Conn of DialTLS works the same, but decrypts what it discards.
+//
 // Formats: record batches of magic 2 (KIP-98), Produce v7, Fetch v12, all as Apache Kafka's message definitions have them.
 package raw

@@ -30,15 +30,13 @@ func (k *Kind) WithTLS() (*Kind, error) {
 	}
 	storeFile := func(dir string) string { return filepath.Join(dir, "keystore.pem") }
 	secure := k.withSettings(func(dir, addr string) []string {
-		advertised := "PLAINTEXT://" + addr + ",SSL://" + tlsAddr
-		listeners := advertised
+		listeners := "PLAINTEXT://" + addr + ",SSL://" + tlsAddr
+		set := []string{"advertised.listeners=" + listeners, "ssl.keystore.type=PEM", "ssl.keystore.location=" + storeFile(dir)}
 		if k.JVM() {
 			listeners += ",CONTROLLER://" + nextPort(addr)
+			set = append(set, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT")
 		}
-		return []string{
-			"listeners=" + listeners, "advertised.listeners=" + advertised,
-			"ssl.keystore.type=PEM", "ssl.keystore.location=" + storeFile(dir),
-		}
+		return append(set, "listeners="+listeners)
 	})
 	prepare := secure.prepare
 	secure.prepare = func(ctx context.Context, dir, addr string, pausable bool) error {

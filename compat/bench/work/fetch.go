@@ -117,5 +117,7 @@ func (e *Env) bare(conns int) (Usage, error) {
 		defer c.Close()
 		loads = append(loads, func(stop *atomic.Bool) error { return raw.Drain(c, fetchAtOnce, stop, &bytes) })
 	}
-	return e.steady(&bytes, loads...)
+	bare := e.sub("bare")
+	bare.WarmLimit = 0 // no JVM takes part
+	return bare.steady(&bytes, loads...)
 }
