@@ -10,7 +10,8 @@ func (r *recovery) note(s *segment) {
 // publish makes the segments the log's.
 func (r *recovery) publish(start int64) {
 	s := r.list.active()
-	r.Log.list.Store(&r.list)
+	list := r.list // a pointer into r would keep it and its inventory for the life of the log
+	r.Log.list.Store(&list)
 	end := mark{offset: r.end, segment: s.base, pos: s.size.Load()}
 	r.Log.end.store(end)
 	r.start.Store(start)
