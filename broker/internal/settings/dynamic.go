@@ -2,6 +2,7 @@ package settings
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"gregor/broker/config"
@@ -80,4 +81,21 @@ func (m *Manager) withUsable(d dynamic) (*config.Server, error) {
 		}
 	}
 	return m.with(usable)
+}
+
+// checkNotOpened returns an error if leaving out unusable keys has brought back a listener without authentication, on a
+// broker whose dynamic settings ask for a protected one.
+func (m *Manager) checkNotOpened(usable *config.Server, d dynamic) error {
+	wanted, _, err := d.over(m.Current().Static())
+	protected := func(l config.Listener) bool { return wanted.Protocol(l.Name) != config.ProtocolPlaintext }
+	if err == nil || !slices.ContainsFunc(wanted.Listeners, protected) {
+		return nil
+	}
+	for _, l := range usable.Listeners {
+		if !usable.Authenticates(l.Name) && (wanted.Authenticates(l.Name) || !slices.Contains(wanted.Listeners, l)) {
+			return fmt.Errorf("the listeners that were set at run time do not go with the file, and without them %s "+
+				"would be open; correct the file: %w", l, err)
+		}
+	}
+	return nil
 }

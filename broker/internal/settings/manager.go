@@ -61,6 +61,9 @@ func (m *Manager) Load(ctx context.Context, control *controller.Controller, node
 	}
 	next, err := m.withUsable(stored)
 	if err == nil {
+		err = m.checkNotOpened(next, stored)
+	}
+	if err == nil {
 		m.logged = stored
 		m.apply(next)
 	}
