@@ -78,8 +78,8 @@ func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marke
 	}
 	batch.Stamp(b, h.BaseOffset, h.LeaderEpoch)
 	pos := s.size.Load()
-	if n, err := s.data.file.WriteAt(b, pos); err != nil || n < len(b) {
-		return Appended{}, l.writeFailed(s, err)
+	if err := l.writeAtEnd(s, b); err != nil {
+		return Appended{}, err
 	}
 	if err := l.assignEpoch(h.LeaderEpoch, h.BaseOffset); err != nil {
 		return Appended{}, l.takeBack(s, err)
@@ -113,6 +113,7 @@ func (l *Log) appended(end int64) {
 		l.markDirty()
 	}
 	l.waiters.wake(atEnd, end)
+	l.writeBehind(cfg.FlushMessages == 1)
 }
 
 // writeFailed handles a write that did not succeed, with Log.mu held. Whatever of it reached the file is cut off before anything
@@ -129,6 +130,7 @@ func (l *Log) takeBack(s *segment, err error) error {
 	if cutErr := s.data.file.Truncate(s.size.Load()); cutErr != nil {
 		return l.setOffline(fmt.Errorf("cutting a failed write off %s: %w", s.path(logExt), errors.Join(cutErr, err)))
 	}
+	s.noteTrimmed()
 	return err
 }
 

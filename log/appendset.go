@@ -44,8 +44,8 @@ func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 		return Appended{}, err
 	}
 	pos := s.size.Load()
-	if n, err := s.data.file.WriteAt(b, pos); err != nil || n < len(b) {
-		return Appended{}, l.writeFailed(s, err)
+	if err := l.writeAtEnd(s, b); err != nil {
+		return Appended{}, err
 	}
 	if err := l.assignEpoch(leaderEpoch, base); err != nil {
 		return Appended{}, l.takeBack(s, err)

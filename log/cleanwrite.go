@@ -23,6 +23,8 @@ type output struct {
 	file vfs.File
 	buf  []byte // what is not written yet
 	end  int64  // of the entries, written or not
+
+	trickle trickle
 }
 
 // newOutput makes the file. One that is there is left from a clean that failed.
@@ -154,7 +156,7 @@ func (out *output) write() error {
 		return err
 	}
 	out.buf = out.buf[:0]
-	return nil
+	return out.trickle.wrote(out.file, out.end)
 }
 
 // finish writes the indexes and makes all files durable, entries of the directory too.

@@ -101,8 +101,8 @@ func (f *Follower) appendRun(b []byte) (int, error) {
 		return 0, err
 	}
 	size, epochs := s.planRun(b, l.epochs(), now)
-	if n, err := s.data.file.WriteAt(b[:size], s.size.Load()); err != nil || n < size {
-		return 0, l.writeFailed(s, err)
+	if err := l.writeAtEnd(s, b[:size]); err != nil {
+		return 0, err
 	}
 	if err := l.setEpochs(epochs); err != nil {
 		return 0, l.takeBack(s, err)

@@ -22,6 +22,9 @@ func (l *Log) Close() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if err := l.list.Load().active().trimDurably(); err != nil {
+		return err
+	}
 	if !l.changed || l.EndOffset() == (*l.list.Load())[0].base {
 		return nil
 	}

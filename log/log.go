@@ -48,6 +48,9 @@ type Log struct {
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
 
+	// written counts the bytes appended since Open, and syncs the syncs that clients waited for.
+	written, syncs atomic.Int64
+
 	// files serialises whoever deletes, replaces or renames files of segments. It is held over that I/O.
 	files    sync.Mutex
 	discards discards
@@ -61,6 +64,7 @@ type Log struct {
 	epochsAhead bool
 	role        role
 	firstTerm   term
+	judged      activity // when hot was last called
 
 	// proving is held while a transaction index is compared with the log.
 	proving sync.Mutex
@@ -98,6 +102,7 @@ func newLog(o Options) *Log {
 	l.firstOpen.Store(math.MaxInt64)
 	l.cleanBelow.Store(o.CleanBelow)
 	l.producers = producer.New(cfg.ProducerExpiryMs)
+	l.judged.ms = l.now().UnixMilli()
 	l.flush.limit = NoLimit
 	l.flush.idle.L = &l.flush
 	l.flush.source = newSource(l, o.Committer)

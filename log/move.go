@@ -175,6 +175,7 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 	}
 	buf := m.log.handles.chunks.get()
 	defer m.log.handles.chunks.put(buf)
+	behind := trickle{awaited: c.bytes, started: c.bytes}
 	for err == nil && c.bytes < size {
 		b := buf.b[:min(int64(len(buf.b)), size-c.bytes)]
 		if err = m.pace(ctx, len(b)); err != nil {
@@ -187,6 +188,7 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 		if _, err = to.WriteAt(b, c.bytes); err == nil {
 			c.bytes += int64(len(b))
 			m.bytes.Add(int64(len(b)))
+			err = behind.wrote(to, c.bytes)
 		}
 	}
 	if err == nil {

@@ -155,6 +155,7 @@ func (l *Log) Tick() error {
 	due := false
 	if err == nil {
 		due = l.flushDue(now)
+		due = l.trimIfCold(now.UnixMilli()) || due
 		l.producers.Expire(now.UnixMilli())
 		l.snapshotIfDue()
 	}

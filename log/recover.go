@@ -107,6 +107,9 @@ func (r *recovery) loadAll(logStart int64) error {
 	if len(r.inv.bases) == 0 {
 		return r.startEmpty(logStart)
 	}
+	if r.fast && !r.clean && r.endsInPadding() {
+		r.trust = false // a write that was torn within padding has left its header and the file's size intact
+	}
 	err := r.loadSegments()
 	if errors.Is(err, errNotClean) {
 		r.logger.Warn("log is not as a clean stop leaves it, checking it as after a crash", "dir", r.Dir(), "reason", err)
@@ -273,37 +276,6 @@ func (r *recovery) sealRecovered(s *segment) error {
 	s.unpin()
 	for _, ext := range append(s.indexes(), logExt) {
 		r.needSync(&fileSync{r.Log, s.name(ext)})
-	}
-	return nil
-}
-
-// cutTail cuts what is not a whole valid entry off the end of s.
-func (r *recovery) cutTail(s *segment, damage error) error {
-	keep := s.size.Load()
-	size, err := s.data.file.Size()
-	if err != nil {
-		return err
-	}
-	r.logger.Warn("cutting a torn tail off the log", "file", s.path(logExt), "position", keep, "bytes", size-keep, "offset", r.end, "reason", damage)
-	r.cut = true
-	if err := r.cutIndexes(s); err != nil {
-		return err
-	}
-	if err := s.data.file.Truncate(keep); err != nil {
-		return err
-	}
-	return s.data.file.Sync()
-}
-
-// cutIndexes makes the index files of s hold what was kept of them, before the log is cut, for the reason of segment.cutIndexes.
-func (r *recovery) cutIndexes(s *segment) error {
-	for _, x := range []*sparse{&s.offsets, &s.times} {
-		if _, ok := r.inv.files[fileKey{s.base, x.ext}]; !ok {
-			continue
-		}
-		if err := x.cut(x.entries()); err != nil {
-			return err
-		}
 	}
 	return nil
 }

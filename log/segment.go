@@ -68,6 +68,8 @@ type segment struct {
 	// size is the end of the last whole entry. It is stored after the bytes are written, so that reads below it find them.
 	size    atomic.Int64
 	maxTime atomic.Int64 // the largest timestamp, noTime if none; of a sealed segment only when loaded
+	// writebackSeen is the size at which writeBehind last looked, and writebackTo how far it has sent the file to the disk.
+	writebackSeen, writebackTo atomic.Int64
 	// recovered is when the segment was read after an unclean stop, in milliseconds; 0 if it was not.
 	recovered int64
 	lastSeek  lastSeek
@@ -101,6 +103,9 @@ type segmentWriter struct {
 	// truncated ends the segment: slices and socket buffers may still refer to the bytes that were cut off, and must
 	// not find other records there.
 	truncated bool
+
+	paddedTo int64 // where the zeros end that were written ahead; 0 if none were since the last trim
+	trimmed  bool  // padding was cut off at some time
 }
 
 func newSegment(l *Log, base int64) *segment {
@@ -165,6 +170,7 @@ func (s *segment) retire() {
 	for _, f := range []*sharedFile{&s.data, &s.offsets.file, &s.times.file, &s.aborted.file} {
 		s.log.handles.drop(f)
 	}
+	s.log.handles.padded.remove(s)
 	s.unpin()
 }
 

@@ -40,7 +40,8 @@ type flushState struct {
 	seenSynced int64
 	seenAt     time.Time
 
-	files []commit.Syncer // memory of Target.Files
+	files     []commit.Syncer // memory of Target.Files
+	collected int64           // Log.written when the last sync began
 
 	watermarks
 }
@@ -184,7 +185,13 @@ func (l *Log) collect() (commit.Target, bool) {
 		list := *l.list.Load()
 		f.files = append(f.files, list[list.find(end.segment)])
 	}
-	return commit.Target{Files: f.files, Offset: end.offset, Segment: end.segment, Position: end.pos}, true
+	t := commit.Target{Files: f.files, Offset: end.offset, Segment: end.segment, Position: end.pos,
+		Bytes: l.written.Load() - f.collected, Awaited: end.offset > synced && l.cfg.Load().FlushMessages == 1}
+	f.collected += t.Bytes
+	if t.Awaited {
+		l.syncs.Add(1)
+	}
+	return t, true
 }
 
 // Sync implements commit.Syncer for the bytes of an active segment.

@@ -81,6 +81,9 @@ func (in *inspection) readPartition(p *Partition, tp logdir.TopicPartition, s *l
 	if err != nil {
 		return err
 	}
+	if newest := &segments[len(segments)-1]; !s.Clean {
+		newest.size = in.unpadded(*newest)
+	}
 	p.Segments, p.Start = len(segments), segments[0].base
 	if start, ok := s.LogStarts[tp]; ok {
 		if start < p.Start && start >= 0 && len(segments) > 0 && segments[0].base > start {
@@ -104,6 +107,16 @@ func (in *inspection) readPartition(p *Partition, tp logdir.TopicPartition, s *l
 		}
 	}
 	return nil
+}
+
+// unpadded is the size of seg without the zeros that a killed gregor had written ahead of its records.
+func (in *inspection) unpadded(seg segment) int64 {
+	f, err := in.FS.OpenRead(seg.name)
+	if err != nil {
+		return seg.size // readSegment reports it
+	}
+	defer f.Close()
+	return log.SurveySize(f, seg.size)
 }
 
 // list finds the segments, of which there is one at least, and the producer snapshots of a partition.

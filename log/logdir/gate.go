@@ -36,6 +36,14 @@ func (g *gate) Hurry() {
 	}
 }
 
+// Pacer returns the pacer of the directory's committer, or nil if it has none.
+func (g *gate) Pacer() *commit.Pacer {
+	if c, ok := g.dir.committer.(*commit.Committer); ok {
+		return c.Pacer()
+	}
+	return nil
+}
+
 // hold keeps s for release; false if that was already.
 func (g *gate) hold(s commit.Source) bool {
 	g.mu.Lock()

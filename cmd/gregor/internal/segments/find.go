@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"gregor/log"
 )
 
 // maxDepth reaches the segments from the parent of several data directories, and ends loops of symbolic links.
@@ -32,7 +34,7 @@ func find(paths []string) (found []segment, err error) {
 				return nil, fmt.Errorf("%s is not a segment; name a .log file or its directory", path)
 			}
 			base, _ := baseOffset(info.Name())
-			found = append(found, segment{path: path, size: info.Size(), base: base})
+			found = append(found, segment{path: path, size: unpadded(path, info.Size()), base: base})
 			continue
 		}
 		inside, err := findIn(path, maxDepth)
@@ -73,7 +75,21 @@ func findIn(dir string, depth int) ([]segment, error) {
 			below = append(below, inside...)
 		}
 	}
+	if len(own) > 0 {
+		newest := &own[len(own)-1]
+		newest.size = unpadded(newest.path, newest.size)
+	}
 	return append(own, below...), nil
+}
+
+// unpadded is the size of a segment without the zeros that a broker writes ahead of its newest records.
+func unpadded(path string, size int64) int64 {
+	file, err := os.Open(path)
+	if err != nil {
+		return size // the scan reports it
+	}
+	defer file.Close()
+	return log.SurveySize(file, size)
 }
 
 func baseOffset(name string) (int64, bool) {

@@ -1,0 +1,125 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+
+	"gregor/log/commit"
+	"gregor/log/vfs"
+)
+
+const (
+	// writebackBytes is how much a bulk writer gathers before it sends it to the disk.
+	writebackBytes = 256 << 10
+	// writebackAlign keeps the last page back, which the next append changes again.
+	writebackAlign = 4 << 10
+	// catchUpBytes is how much of a backlog of dirty data an append sends in addition to its own.
+	catchUpBytes = 1 << 20
+)
+
+// pacedCommitter is a committer that paces the bulk writers of its file system. The pacer may be nil.
+type pacedCommitter interface{ Pacer() *commit.Pacer }
+
+// StartWriteback implements commit.WritebackStarter for the bytes of an active segment.
+func (s *segment) StartWriteback() { startWriteback(s.data.file, 0, 0) }
+
+// startWriteback reports whether file has taken the request. A write that fails is left to the next sync.
+func startWriteback(file vfs.File, off, length int64) bool {
+	w, ok := file.(vfs.Writeback)
+	return ok && w.StartWriteback(off, length) == nil
+}
+
+// writeBehind sends bulk appends to the disk before a sync asks for them. No lock may be held.
+//
+// In a log that syncs every append, that keeps the disk busy while the batch waits for its sync. A log that does not
+// would pile up dirty data, which rules syncfs out and fills the disk's queue when it is written at last. So while
+// clients wait for the syncs of other logs, its appends slow down to the pace of the disk.
+func (l *Log) writeBehind(synced bool) {
+	s := l.list.Load().active()
+	end := s.size.Load() &^ (writebackAlign - 1)
+	seen := s.writebackSeen.Load()
+	if end-seen < writebackBytes || !s.writebackSeen.CompareAndSwap(seen, end) {
+		return
+	}
+	if synced {
+		s.writebackTo.Store(end)
+		s.sendToDisk(seen, end-seen)
+		return
+	}
+	pacer := l.pacer()
+	if pacer == nil || !pacer.Contended() {
+		return
+	}
+	from := s.writebackTo.Load()
+	to := min(end, from+end-seen+catchUpBytes)
+	if to > from && s.writebackTo.CompareAndSwap(from, to) && s.sendToDisk(from, to-from) {
+		pacer.Started(to-from, func() { s.awaitWriteback(from, to-from) })
+	}
+}
+
+func (l *Log) pacer() *commit.Pacer {
+	l.flush.Lock()
+	to := l.flush.source
+	l.flush.Unlock()
+	if to != nil {
+		if c, ok := to.committer.(pacedCommitter); ok {
+			return c.Pacer()
+		}
+	}
+	return nil
+}
+
+func (s *segment) sendToDisk(off, length int64) bool {
+	file, err := s.log.handles.acquire(&s.data, s, logExt)
+	if err != nil {
+		return false
+	}
+	defer s.log.handles.release(&s.data)
+	return startWriteback(file, off, length)
+}
+
+// awaitWriteback uses a descriptor of its own. On the writer's, it would take the report of a failed write from a
+// concurrent sync, which would then succeed.
+func (s *segment) awaitWriteback(off, length int64) {
+	l := s.log
+	if l.closed.Load() {
+		return
+	}
+	file, err := l.openRead(s.name(logExt))
+	if err != nil {
+		return // deleted meanwhile, or out of descriptors
+	}
+	defer file.Close()
+	if err := awaitWriteback(file, off, length); err != nil {
+		_ = l.setOffline(fmt.Errorf("writing %s to the disk: %w", s.path(logExt), err))
+	}
+}
+
+// awaitWriteback returns an error that is as final as that of a sync.
+func awaitWriteback(file vfs.File, off, length int64) error {
+	if w, ok := file.(vfs.Writeback); ok {
+		if err := w.AwaitWriteback(off, length); !errors.Is(err, vfs.ErrUnsupported) {
+			return err
+		}
+	}
+	return nil
+}
+
+// trickle sends a file that one goroutine writes in order and syncs at the end to the disk as it grows. At most two
+// pieces are dirty or in the disk's queue, so neither the writes nor that sync hold up the syncs of appends.
+type trickle struct{ awaited, started int64 }
+
+// wrote says that file now ends at end. After an error the file must be given up.
+func (t *trickle) wrote(file vfs.File, end int64) error {
+	end &^= writebackAlign - 1
+	if end-t.started < writebackBytes {
+		return nil
+	}
+	startWriteback(file, t.started, end-t.started)
+	previous := *t
+	*t = trickle{awaited: t.started, started: end}
+	if previous.started == previous.awaited {
+		return nil
+	}
+	return awaitWriteback(file, previous.awaited, previous.started-previous.awaited)
+}
