@@ -16,6 +16,7 @@ const deletedExt = ".deleted"
 type discards struct {
 	segments []*segment  // not in the list any more, whose files have their names yet, in the order in which they go
 	files    []discarded // renamed
+	renamed  bool        // a segment has been, at any time; the directory may not have been synced since
 }
 
 // discarded is a file with deletedExt.
@@ -38,9 +39,9 @@ func (l *Log) discard(list []*segment) error {
 	}
 	l.mu.Unlock()
 	l.discards.segments = append(l.discards.segments, list...)
-	for renamed := false; len(l.discards.segments) > 0; renamed = true {
+	for ; len(l.discards.segments) > 0; l.discards.renamed = true {
 		var err error
-		if renamed {
+		if l.discards.renamed {
 			err = l.fs.SyncDir(l.Dir())
 		}
 		if err == nil {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gregor/log/batch"
+	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -33,4 +34,18 @@ func TestDeleteWhatWasSealedMeanwhile(t *testing.T) {
 		t.Errorf("%d segments are left", n)
 	}
 	must(t, l.Close())
+}
+
+func TestSuccessiveDeletionsLeaveNoHole(t *testing.T) {
+	p := newPaddedLog(t, func(o *Options) { o.Config.SegmentBytes = 200 })
+	p.run(4, 100, 0)
+	must(t, p.AdvanceStart(1))
+	must(t, p.AdvanceStart(2))
+	for seed := range uint64(20) {
+		o := p.o
+		o.FS, o.RecoveryPoint = p.mem.CrashClone(rng(seed), crashfs.Random()), p.RecoveryPoint()
+		l := mustOpen(t, o)
+		sameBatches(t, readAll(t, l, l.StartOffset(), ToLogEnd), p.written, l.StartOffset(), p.EndOffset())
+		l.Abandon()
+	}
 }
