@@ -111,11 +111,11 @@ func Summary(r Results) string {
 
 // The chart's measures, in pixels.
 const (
-	chartWidth = 900
+	chartWidth = 920
 	chartTop   = 56
 	rowHeight  = 20
 	labelEnd   = 320
-	axis       = 510 // where gregor equals Kafka
+	axis       = 530 // where gregor equals Kafka
 	doubling   = 28
 	longestBar = 5 * doubling
 )
