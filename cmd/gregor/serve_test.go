@@ -138,7 +138,7 @@ func TestKafkaEnvironment(t *testing.T) {
 		"KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:7,2@b:7":         "is not supported",
 		zooKeeper + "KAFKA_ZOOKEEPER_PROTOCOL=SSL":           "is not supported",
 
-		zooKeeper + "KAFKA_OPTS=-Djava.security.auth.login.config=jaas.conf": "is not supported",
+		zooKeeper + "KAFKA_OPTS=-Dzookeeper.client.secure=true": "is not supported",
 	} {
 		o := options{kafkaEnv: true}
 		layers, err := o.layers(strings.Fields(environ), slog.New(slog.DiscardHandler))

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"strconv"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -67,6 +68,9 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 			return nil, err
 		}
 		layers = append(layers, file)
+	}
+	if jaas, ok := kafkaenv.JAASFile(environ, config.Merge(layers...)); ok {
+		layers = slices.Insert(layers, 0, jaas)
 	}
 	if !o.kafkaEnv {
 		return layers, nil

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"gregor/broker/internal/textfile"
 )
@@ -55,6 +56,11 @@ func ReadFile(path string) (File, error) {
 }
 
 func parseFile(text string) (File, error) {
+	for i, r := range text {
+		if r == utf8.RuneError { // no client could send such a password
+			return nil, errorAt(text, i, "is not UTF-8; save the file in that encoding")
+		}
+	}
 	tokens, err := scan(text)
 	if err != nil {
 		return nil, err

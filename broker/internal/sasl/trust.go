@@ -5,19 +5,46 @@ import (
 	"strings"
 
 	"gregor/broker/internal/jaas"
+	"gregor/broker/internal/keystore"
 )
 
-// trustOptions say whom to trust as the identity provider. Kafka takes them from the options of the login module.
-type trustOptions struct{}
+// trustOptions say who may sign the identity provider's certificate. Kafka takes them from the login module.
+type trustOptions struct{ location, password, certificates string }
 
-func trustOptionsOf(s *site) (trustOptions, error) {
-	for name := range s.options(jaas.OAuthBearerModule) {
-		if strings.HasPrefix(name, "ssl.") {
-			return trustOptions{}, s.source.Errorf("the option %s is not supported", name)
+func trustOptionsOf(s *site) (t trustOptions, err error) {
+	for name, value := range s.options(jaas.OAuthBearerModule) {
+		switch name {
+		case "ssl.truststore.location":
+			t.location = value
+		case "ssl.truststore.password":
+			t.password = value
+		case "ssl.truststore.certificates":
+			t.certificates = value
+		case "ssl.truststore.type", "ssl.protocol": // the content tells the type, and the version is at least TLS 1.2
+		default:
+			if strings.HasPrefix(name, "ssl.") {
+				return t, s.source.Errorf("the option %s is not supported; only ssl.truststore.* apply to "+
+					"the identity provider", name)
+			}
 		}
 	}
-	return trustOptions{}, nil
+	return t, nil
 }
 
 // load returns nil for the certificate authorities of the system.
-func (trustOptions) load() (*tls.Config, error) { return nil, nil }
+func (t trustOptions) load() (*tls.Config, error) {
+	var store *keystore.Store
+	var err error
+	switch {
+	case t.certificates != "":
+		store, err = keystore.Parse([]byte(t.certificates), "")
+	case t.location != "":
+		store, err = keystore.ReadFile(t.location, t.password)
+	default:
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &tls.Config{RootCAs: store.Pool()}, nil
+}

@@ -70,10 +70,8 @@ func checkZooKeeperSecurity(environ []string, settings map[string]string) error 
 	if p := lookup(environ, "KAFKA_ZOOKEEPER_PROTOCOL"); p != "" && !strings.EqualFold(p, "PLAINTEXT") {
 		return fmt.Errorf("KAFKA_ZOOKEEPER_PROTOCOL=%s is not supported; %s", p, fix)
 	}
-	for _, option := range []string{"-Djava.security.auth.login.config", "-Dzookeeper.client.secure=true"} {
-		if strings.Contains(lookup(environ, "KAFKA_OPTS"), option) {
-			return fmt.Errorf("%s in KAFKA_OPTS is not supported; %s", option, fix)
-		}
+	if option := "-Dzookeeper.client.secure=true"; strings.Contains(lookup(environ, "KAFKA_OPTS"), option) {
+		return fmt.Errorf("%s in KAFKA_OPTS is not supported; %s", option, fix)
 	}
 	return nil
 }
