@@ -37,6 +37,9 @@ func CheckValue(name, value string) error {
 	}
 	if k.idle == "" && reference().MatchString(value) {
 		// Any client may set and describe these keys, and could read the broker's files and environment that way.
+		if IsSecret(name) {
+			value = "[hidden]"
+		}
 		return &ValueError{Key: name, Value: value, Problem: "Config providers are not used for dynamic values; give the value itself"}
 	}
 	if _, shown, problem := k.parse(value); problem != "" {
@@ -61,10 +64,10 @@ func IsOfListener(name string) bool {
 	return k != nil && k.dynamic && (strings.HasPrefix(name, "ssl.keystore.") || strings.HasPrefix(name, "ssl.truststore.") || name == "ssl.key.password")
 }
 
-// IsSecret says that a key, or the one of a listener, is a password.
+// IsSecret says that a key is a password, whatever its prefix and its case.
 func IsSecret(name string) bool {
-	for _, n := range []string{name, ofListener(name)} {
-		if k := brokerCatalog().byName[n]; k != nil && k.typ == Password {
+	for rest, more := strings.ToLower(name), true; more; _, rest, more = strings.Cut(rest, ".") {
+		if k := brokerCatalog().byName[rest]; k != nil && k.typ == Password {
 			return true
 		}
 	}

@@ -172,10 +172,8 @@ func TestAlterRefusals(t *testing.T) {
 		{kafkatest.BrokerResource, id, "ssl.keystore.location", "/x",
 			"42 These security configs can be dynamically updated only per-listener using the " +
 				"listener prefix: [ssl.keystore.location]"},
-		{kafkatest.BrokerResource, id, "listener.name.plaintext.ssl.key.password", "x",
-			"42 These configs are not supported, because TLS and authentication are not built yet: "},
-		{kafkatest.BrokerResource, id, "listener.name.plaintext.scram-sha-256.sasl.jaas.config", "x",
-			"42 These configs are not supported, because TLS and authentication are not built yet: "},
+		{kafkatest.BrokerResource, id, "listener.name.plaintext.plain.sasl.jaas.config", "${file:/x:y}",
+			"42 Invalid value [hidden] for configuration listener.name.plaintext.plain.sasl.jaas.config: "},
 		{kafkatest.BrokerResource, id, "max.connections.per.ip.overrides", "127.0.0.1",
 			"42 Invalid value 127.0.0.1 for configuration max.connections.per.ip.overrides: "},
 		{kafkatest.BrokerResource, id, "max.connections.per.ip", "0",

@@ -23,11 +23,14 @@ type Edit func(stored configsync.Keys, effective *config.Server) (configsync.Key
 func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly bool, edit Edit) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	d, err := m.readDynamic(ctx)
-	if err != nil {
+	var d dynamic
+	other := ThisBroker - scope
+	var err error
+	if d[other], err = m.readScope(ctx, other); err != nil {
 		return err
 	}
 	return m.control.UpdateConfig(ctx, m.path(scope), func(stored configsync.Keys, store controller.StoreConfig) error {
+		stored, _, _ = m.decrypt(stored) // what it cannot decrypt, the request may replace or delete
 		d[scope] = stored
 		effective, err := m.with(d)
 		if err != nil {
@@ -38,6 +41,10 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly bool, edi
 			return err
 		}
 		if err := checkKeys(edited, scope); err != nil {
+			return err
+		}
+		encrypted, err := m.encrypt(edited)
+		if err != nil {
 			return err
 		}
 		d[scope] = edited
@@ -51,7 +58,7 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly bool, edi
 		if validateOnly {
 			return m.listeners.Validate(next)
 		}
-		if err := m.switchTo(ctx, next, func() error { return store(edited) }); err != nil {
+		if err := m.switchTo(ctx, next, func() error { return store(encrypted) }); err != nil {
 			return err
 		}
 		m.logged[scope] = edited // by the caller, who knows the sender
@@ -79,7 +86,6 @@ func checkKeys(keys map[string]string, scope Scope) error {
 		{config.IsFixed, "Cannot update these configs dynamically: [%s]"},
 		{config.IsOfListener, "These security configs can be dynamically updated only per-listener " +
 			"using the listener prefix: [%s]"},
-		{config.IsSecret, "These configs are not supported, because TLS and authentication are not built yet: [%s]"},
 	} {
 		if found := filter(names, group.has); len(found) > 0 {
 			return kafkaerr.New(kerr.InvalidRequest, group.text, strings.Join(found, ", "))
@@ -109,7 +115,7 @@ func invalidValue(err error, set map[string]string) error {
 		return err
 	}
 	value, ok := set[wrong.Key]
-	if !ok {
+	if !ok || config.IsSecret(wrong.Key) {
 		value = wrong.Value
 	}
 	return kafkaerr.New(kerr.InvalidRequest,

@@ -30,7 +30,8 @@ func (d dynamic) over(static config.Layer) (*config.Server, config.Report, error
 		static)
 }
 
-// Stored reads the dynamic settings of a scope from the metadata. It must not be called before Load.
+// Stored reads the dynamic settings of a scope from the metadata, without decrypting secrets. It must not be called
+// before Load.
 func (m *Manager) Stored(ctx context.Context, scope Scope) (configsync.Keys, error) {
 	return m.control.EntityConfig(ctx, m.path(scope))
 }
@@ -43,8 +44,8 @@ func (m *Manager) path(scope Scope) string {
 }
 
 func (m *Manager) readDynamic(ctx context.Context) (d dynamic, err error) {
-	if d[ThisBroker], err = m.Stored(ctx, ThisBroker); err == nil {
-		d[AllBrokers], err = m.Stored(ctx, AllBrokers)
+	if d[ThisBroker], err = m.readScope(ctx, ThisBroker); err == nil {
+		d[AllBrokers], err = m.readScope(ctx, AllBrokers)
 	}
 	return d, err
 }

@@ -55,6 +55,9 @@ func (m *Manager) Load(ctx context.Context, control *controller.Controller, node
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.control, m.nodeID = control, nodeID
+	if err := m.reencrypt(ctx); err != nil {
+		return err
+	}
 	stored, err := m.readDynamic(ctx)
 	if err != nil {
 		return err

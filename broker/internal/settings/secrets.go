@@ -1,0 +1,114 @@
+package settings
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/passwordencoder"
+	"gregor/broker/meta"
+)
+
+// Dynamic secrets are stored encrypted if password.encoder.secret is set. On ZooKeeper it has to be, as in Kafka. The
+// embedded metadata, which only the broker's own user can read, may hold them as they are, like Kafka's KRaft log.
+
+const (
+	secretKey    = "password.encoder.secret"
+	oldSecretKey = "password.encoder.old.secret"
+	consentKey   = "gregor.allow.unsupported.settings"
+)
+
+func (m *Manager) encoderSetting(key string) config.Setting { return m.Current().Lookup("", "", key) }
+
+// readScope reads and decrypts the dynamic settings of a scope. To go on without a secret would bring back the static
+// one, which may have been withdrawn, so that takes the user's consent.
+func (m *Manager) readScope(ctx context.Context, scope Scope) (configsync.Keys, error) {
+	stored, err := m.Stored(ctx, scope)
+	if err != nil {
+		return nil, err
+	}
+	keys, _, err := m.decrypt(stored)
+	if err == nil || !m.encoderSetting(consentKey).Bool() {
+		return keys, err
+	}
+	m.logger.Error("dynamic settings are ignored because "+consentKey+"=true", "error", err)
+	maps.DeleteFunc(keys, func(key, value string) bool { return config.IsSecret(key) && passwordencoder.IsEncoded(value) })
+	return keys, nil
+}
+
+// decrypt returns stored keys with their secrets in the clear, and whether one of them needed the old secret. Those
+// that it cannot decrypt stay as they are, and are named in the error.
+func (m *Manager) decrypt(stored configsync.Keys) (keys configsync.Keys, usedOld bool, err error) {
+	keys = maps.Clone(stored)
+	for _, key := range slices.Sorted(maps.Keys(stored)) {
+		if !config.IsSecret(key) || !passwordencoder.IsEncoded(stored[key]) {
+			continue
+		}
+		value, problem := passwordencoder.Decode(m.encoderSetting(secretKey).Value, stored[key])
+		if old := m.encoderSetting(oldSecretKey).Value; old != "" && errors.Is(problem, passwordencoder.ErrWrongSecret) {
+			value, problem = passwordencoder.Decode(old, stored[key])
+			usedOld = true
+		}
+		if problem != nil {
+			err = errors.Join(err, fmt.Errorf("%w: cannot decrypt the dynamic setting %s: %v; set %s, or %s, to the "+
+				"secret that it was stored with; if that is lost, start with %s=true and set the key again",
+				meta.ErrBadNode, key, problem, secretKey, oldSecretKey, consentKey))
+			continue
+		}
+		keys[key] = value
+	}
+	return keys, usedOld, err
+}
+
+// encrypt returns keys as they are to be stored.
+func (m *Manager) encrypt(keys configsync.Keys) (configsync.Keys, error) {
+	secret := m.encoderSetting(secretKey).Value
+	parameters := passwordencoder.Parameters{
+		KeyFactory: cmp.Or(m.encoderSetting("password.encoder.keyfactory.algorithm").Value, "PBKDF2WithHmacSHA512"),
+		Cipher:     m.encoderSetting("password.encoder.cipher.algorithm").Value,
+		KeyBits:    int(m.encoderSetting("password.encoder.key.length").Int()),
+		Iterations: int(m.encoderSetting("password.encoder.iterations").Int()),
+	}
+	stored := maps.Clone(keys)
+	for _, key := range filter(slices.Sorted(maps.Keys(keys)), config.IsSecret) {
+		var err error
+		switch {
+		case passwordencoder.IsEncoded(keys[key]):
+			err = errors.New("its value is encrypted with an unknown secret; set it again, or delete it")
+		case secret != "":
+			stored[key], err = parameters.Encode(secret, keys[key])
+		case m.Current().ZooKeeper.Connect != "":
+			err = errors.New("secrets in ZooKeeper are encrypted; set " + secretKey + " and restart the broker")
+		}
+		if err != nil {
+			return nil, kafkaerr.New(kerr.InvalidRequest, "Cannot store %s: %v", key, err)
+		}
+	}
+	return stored, nil
+}
+
+// reencrypt replaces the old secret with the current one, so that the old one can be removed after this start.
+func (m *Manager) reencrypt(ctx context.Context) error {
+	if m.encoderSetting(oldSecretKey).Value == "" || m.encoderSetting(secretKey).Value == "" {
+		return nil
+	}
+	return m.control.UpdateConfig(ctx, m.path(ThisBroker), func(stored configsync.Keys, store controller.StoreConfig) error {
+		keys, usedOld, err := m.decrypt(stored)
+		if err != nil || !usedOld {
+			return nil // readScope reports the error
+		}
+		if stored, err = m.encrypt(keys); err != nil {
+			return err
+		}
+		return store(stored)
+	})
+}
