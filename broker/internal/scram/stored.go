@@ -1,0 +1,148 @@
+package scram
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path"
+
+	"gregor/broker/meta"
+	"gregor/broker/quota"
+)
+
+const (
+	usersPath = "/config/users"
+	// DecoyKeyPath has the secret of Users.Decoy. Salts that changed with a restart, or from broker to broker, would
+	// tell that a user does not exist.
+	DecoyKeyPath = "/gregor/scram-decoy-key"
+)
+
+// UserAt returns the user whose credentials the configuration node at path holds. It reports false for other nodes.
+func UserAt(path string) (user string, ok bool) {
+	entity, err := quota.EntityAt(path)
+	return entity.User, err == nil && entity.User != "" && entity.Client == ""
+}
+
+// DecoyKey returns the cluster's secret for Users.Decoy, and creates it if there is none.
+func DecoyKey(ctx context.Context, tree meta.Tree) ([]byte, error) {
+	if err := createIfMissing(ctx, tree, DecoyKeyPath, []byte(rand.Text())); err != nil {
+		return nil, err
+	}
+	key, _, err := tree.Get(ctx, DecoyKeyPath)
+	return key, err
+}
+
+// createIfMissing also creates the nodes above.
+func createIfMissing(ctx context.Context, tree meta.Tree, node string, data []byte) error {
+	if node == "/" {
+		return nil
+	}
+	_, _, err := tree.Get(ctx, node)
+	if !errors.Is(err, meta.ErrNoNode) {
+		return err
+	}
+	if err := createIfMissing(ctx, tree, path.Dir(node), nil); err != nil {
+		return err
+	}
+	if err := tree.Multi(ctx, meta.CreateOp(node, data, meta.Persistent)); !errors.Is(err, meta.ErrNodeExists) {
+		return err
+	}
+	return nil
+}
+
+// Offline reads and changes users directly in a tree, which no broker need have used yet.
+type Offline struct {
+	Tree meta.Tree
+	// Shared says that brokers may be running on the tree, and have to be notified.
+	Shared bool
+}
+
+// List returns the names of the mechanisms for which each user has a credential.
+func (o Offline) List(ctx context.Context) (map[string][]string, error) {
+	nodes, err := o.Tree.Children(ctx, usersPath)
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return nil, err
+	}
+	users := map[string][]string{}
+	for _, node := range nodes {
+		config, _, err := o.read(ctx, usersPath+"/"+node)
+		if err != nil {
+			return nil, err
+		}
+		user, ok := UserAt(usersPath + "/" + node)
+		for _, m := range Mechanisms() {
+			if ok && config[m.String()] != "" {
+				users[user] = append(users[user], m.String())
+			}
+		}
+	}
+	return users, nil
+}
+
+// Set replaces all credentials of a user with those of a password, one for each of the mechanisms, so that an earlier
+// password stops working. The user's quotas stay.
+func (o Offline) Set(ctx context.Context, user, password string, mechanisms []Mechanism) error {
+	credentials := map[Mechanism]string{}
+	for _, m := range mechanisms {
+		c, err := m.Derive(password, NewSalt(), MinIterations)
+		if err != nil {
+			return err
+		}
+		credentials[m] = c.Encode()
+	}
+	if err := createIfMissing(ctx, o.Tree, quota.Entity{User: user}.Path(), meta.EncodeConfig(nil)); err != nil {
+		return err
+	}
+	_, err := o.replace(ctx, user, credentials)
+	return err
+}
+
+// Delete removes the credentials of a user, and reports whether there were any.
+func (o Offline) Delete(ctx context.Context, user string) (existed bool, err error) {
+	return o.replace(ctx, user, nil)
+}
+
+func (o Offline) replace(ctx context.Context, user string, credentials map[Mechanism]string) (existed bool, err error) {
+	node := quota.Entity{User: user}.Path()
+	config, version, err := o.read(ctx, node)
+	if err != nil {
+		return false, err
+	}
+	for _, m := range Mechanisms() {
+		existed = existed || config[m.String()] != ""
+		delete(config, m.String())
+		if text, ok := credentials[m]; ok {
+			config[m.String()] = text
+		}
+	}
+	if !existed && len(credentials) == 0 {
+		return false, nil
+	}
+	ops := []meta.Op{meta.SetOp(node, meta.EncodeConfig(config), version)}
+	if o.Shared {
+		if err := createIfMissing(ctx, o.Tree, meta.ConfigChangesPath, nil); err != nil {
+			return false, err
+		}
+		change := meta.ConfigChange{Entity: "users/" + path.Base(node)}
+		ops = append(ops, meta.SequentialOp(meta.ConfigChangePrefix, change.Encode()))
+	}
+	if err = o.Tree.Multi(ctx, ops...); errors.Is(err, meta.ErrBadVersion) {
+		err = fmt.Errorf("someone else has just changed the user %s; try again", user)
+	}
+	return existed, err
+}
+
+func (o Offline) read(ctx context.Context, node string) (config map[string]string, version int32, err error) {
+	data, version, err := o.Tree.Get(ctx, node)
+	if errors.Is(err, meta.ErrNoNode) || err == nil && len(data) == 0 {
+		return map[string]string{}, version, nil
+	}
+	if err == nil {
+		config, err = meta.DecodeConfig(data)
+	}
+	if err != nil {
+		return nil, 0, fmt.Errorf("reading %s: %w", node, err)
+	}
+	return config, version, nil
+}

@@ -1,0 +1,94 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+
+	"gregor/broker/adopt"
+	"gregor/broker/config"
+	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/scram"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+)
+
+// Users returns the SCRAM users, each with the names of its mechanisms.
+func (m *MetadataTools) Users(ctx context.Context) (users map[string][]string, err error) {
+	err = m.withUsers(ctx, false, func(stored scram.Offline) (err error) {
+		users, err = stored.List(ctx)
+		return err
+	})
+	return users, err
+}
+
+// SetUser creates a SCRAM user or replaces all its credentials, for the mechanisms named or else for SCRAM-SHA-256 and
+// SCRAM-SHA-512. It also works before the broker's first start. On ZooKeeper, brokers may be running.
+func (m *MetadataTools) SetUser(ctx context.Context, name, password string, mechanisms ...string) error {
+	if name == "" || password == "" {
+		return errors.New("a user needs a name and a password")
+	}
+	var chosen []scram.Mechanism
+	for _, text := range mechanisms {
+		mechanism, ok := scram.Named(text)
+		if !ok {
+			return fmt.Errorf("%q is not a SCRAM mechanism; use SCRAM-SHA-256 or SCRAM-SHA-512", text)
+		}
+		chosen = append(chosen, mechanism)
+	}
+	if chosen == nil {
+		chosen = scram.Mechanisms()
+	}
+	return m.withUsers(ctx, true, func(stored scram.Offline) error { return stored.Set(ctx, name, password, chosen) })
+}
+
+// DeleteUser removes the SCRAM credentials of a user, and reports whether there were any.
+func (m *MetadataTools) DeleteUser(ctx context.Context, name string) (existed bool, err error) {
+	err = m.withUsers(ctx, false, func(stored scram.Offline) (err error) {
+		existed, err = stored.Delete(ctx, name)
+		return err
+	})
+	return existed, err
+}
+
+func (m *MetadataTools) withUsers(ctx context.Context, mayMake bool, do func(scram.Offline) error) error {
+	conf, err := m.settings()
+	if err != nil {
+		return err
+	}
+	shared := conf.ZooKeeper.Connect != ""
+	use := func(tree meta.Tree) error {
+		if err := checkMoved(ctx, tree, "this configuration's store"); err != nil {
+			return err
+		}
+		return do(scram.Offline{Tree: tree, Shared: shared})
+	}
+	if shared {
+		return m.shared(ctx, conf, mayMake, use)
+	}
+	if mayMake {
+		if err := prepareMetadataDir(conf); err != nil {
+			return err
+		}
+	}
+	return m.embedded(conf, mayMake, use)
+}
+
+// prepareMetadataDir creates the directory of a broker that has never started. It refuses those of Apache Kafka, which
+// could not be imported once they have metadata.
+func prepareMetadataDir(conf *config.Server) error {
+	location, err := metadatadir.ForStart(vfs.OS(), conf, slog.New(slog.DiscardHandler))
+	if err != nil || location.Exists {
+		return err
+	}
+	empty, err := adopt.Empty(adopt.Options{FS: vfs.OS(), Dirs: location.Searched})
+	if err != nil {
+		return err
+	}
+	if !empty {
+		return fmt.Errorf("the log directories have data but no %s; run gregor import first", meta.FileName)
+	}
+	return os.MkdirAll(location.Dir, 0o755)
+}
