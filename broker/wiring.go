@@ -5,7 +5,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/access"
 	"gregor/broker/internal/authn"
 	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/cluster"
@@ -151,7 +150,9 @@ func (b *Broker) serveConfigs(
 	}
 	b.router.Add(handlers.Routes()...)
 	b.router.Add(clientQuotas.Routes()...)
-	b.router.Add(access.Routes(b.control, clientQuotas.Entities, b.logger)...)
+	if err := b.serveCredentials(ctx, clientQuotas.Entities); err != nil {
+		return nil, err
+	}
 	return &configs.Follower{
 		Tree:          b.tree,
 		Controller:    b.control,

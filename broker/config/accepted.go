@@ -11,7 +11,7 @@ const (
 	noZooKeeper    = "gregor's ZooKeeper client has no such setting"
 	noQuorum       = "there is no KRaft quorum; metadata is in the data directory or in ZooKeeper"
 	noTLS          = "gregor uses Go's cryptography, not Java's"
-	noSASL         = "authentication is not supported; any client can connect"
+	noSASL         = "gregor's SASL has no such setting; it has no Kerberos, and renews its own token when a login needs one"
 	noQuotas       = "only client quotas and throttled replication are sampled"
 	noShare        = "share groups are not supported"
 	noStreams      = "streams groups are not supported"

@@ -67,7 +67,7 @@ var (
 		return newCatalog(topicLogKeys(), topicCleanKeys(), topicMessageKeys(), topicReplicaKeys(), topicRemoteKeys(), topicLegacyKeys(), topicOwnKeys())
 	})
 	brokerCatalog = sync.OnceValue(func() catalog {
-		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(),
+		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
 			authorizationKeys(), loginKeys(),
 			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), acceptedKeys())

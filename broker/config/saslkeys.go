@@ -61,3 +61,34 @@ func oauthKeys() []key {
 			doc: "Only Kafka's retrievers for client credentials and for files are accepted."},
 	}
 }
+
+func tokenKeys() []key {
+	return []key{
+		{name: "delegation.token.secret.key", typ: Password, null: true,
+			doc: "Turns delegation tokens on. It must be the same on all brokers; a change invalidates all tokens."},
+		{name: "delegation.token.master.key", typ: Password, null: true, doc: "Older name of delegation.token.secret.key."},
+		{name: "delegation.token.expiry.time.ms", typ: Long, def: "86400000", rule: atLeast(1),
+			doc: "How long a delegation token is valid unless it is renewed."},
+		{name: "delegation.token.max.lifetime.ms", typ: Long, def: "604800000", rule: atLeast(1),
+			doc: "Age beyond which a delegation token cannot be renewed."},
+		{name: "delegation.token.expiry.check.interval.ms", typ: Long, def: "3600000", rule: atLeast(1),
+			doc: "How often expired delegation tokens are deleted."},
+	}
+}
+
+func passwordEncoderKeys() []key {
+	return []key{
+		{name: "password.encoder.secret", typ: Password, null: true,
+			doc: "Encrypts the passwords and JAAS lines that are set at run time. On ZooKeeper they need it."},
+		{name: "password.encoder.old.secret", typ: Password, null: true,
+			doc: "The previous password.encoder.secret. The next start encrypts the stored values with the new one."},
+		{name: "password.encoder.cipher.algorithm", typ: String, def: "AES/CBC/PKCS5Padding",
+			doc: "Cipher for secrets that are set at run time: AES/CBC/PKCS5Padding or AES/GCM/NoPadding."},
+		{name: "password.encoder.keyfactory.algorithm", typ: String, null: true,
+			doc: "Derives the cipher's key: PBKDF2WithHmacSHA512 if not set, or the same with SHA1, SHA256 or SHA384."},
+		{name: "password.encoder.key.length", typ: Int, def: "128", rule: atLeast(8),
+			doc: "Bits of the cipher's key: 128, 192 or 256."},
+		{name: "password.encoder.iterations", typ: Int, def: "4096", rule: atLeast(1024),
+			doc: "Iterations that derive the cipher's key."},
+	}
+}

@@ -28,7 +28,7 @@ func guardOf(name string) *guard {
 		return &guard{"a custom class", custom, noPlugins + ", so every client can read and delete everything " +
 			"(for ACLs, set it to " + StandardAuthorizer + ")"}
 	case "principal.builder.class":
-		return &guard{"a custom class", isCustomPrincipalBuilder, "every client is let in as User:ANONYMOUS"}
+		return &guard{"a custom class", isCustomPrincipalBuilder, noPlugins + ", so users get the names that Kafka's own class gives them"}
 	case "ssl.engine.factory.class":
 		return anyClass(noPlugins + ", so TLS follows only the other ssl.* keys")
 	case "create.topic.policy.class.name", "alter.config.policy.class.name", "client.quota.callback.class":

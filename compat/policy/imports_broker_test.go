@@ -103,7 +103,7 @@ func internalImports() map[string]internalRow {
 			"api configsync kafkaerr replica settings",
 			"broker/config broker/controller broker/loglevel broker/meta",
 		},
-		"settings":  {"configsync kafkaerr listeners", "broker/config broker/controller"},
+		"settings":  {"configsync kafkaerr listeners passwordencoder", "broker/config broker/controller broker/meta"},
 		"listeners": {"audit authn cluster kafkaerr sasl tlsconfig", "broker/config broker/controller broker/meta broker/peers wire"},
 		"quotas":    {"api configsync kafkaerr", "broker/controller broker/quota"},
 		"features":  {"api kafkaerr", "broker/controller"},
@@ -111,7 +111,7 @@ func internalImports() map[string]internalRow {
 			"api configsync kafkaerr",
 			"broker/config broker/controller broker/telemetry log/batch",
 		},
-		"access":     {"api configsync kafkaerr", "broker/controller broker/quota"},
+		"access":     {"api audit configsync kafkaerr loglimit scram tokens", "broker/controller broker/quota"},
 		"configsync": {"keylock", "broker/controller broker/meta broker/quota"},
 		"keylock":    {"", ""},
 
@@ -126,8 +126,10 @@ func internalImports() map[string]internalRow {
 		"sasl":   {"jaas keystore oauth scram", "broker/config"},
 		"jaas":   {"textfile", ""},
 		"oauth":  {"textfile", ""},
-		"scram":  {"", ""},
-		"tokens": {"scram treewatch", "broker/config broker/meta broker/quota"},
+		"scram":  {"", "broker/meta broker/quota"},
+		"tokens": {"scram", "broker/controller broker/meta broker/quota"},
+
+		"passwordencoder": {"", ""},
 
 		// Authorization.
 		"acl":      {"", ""},

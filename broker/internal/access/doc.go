@@ -1,6 +1,5 @@
-// Package access serves the requests for SASL, ACLs, delegation tokens and SCRAM credentials. No listener
-// authenticates, so the responses are those of Apache Kafka on a PLAINTEXT listener without an authorizer. SCRAM
-// credentials are stored all the same, with the user's quotas and in Kafka's format.
+// Package access serves the requests for SCRAM credentials and delegation tokens. Credentials are stored in Kafka's
+// format, in the same node as the user's quotas.
 //
 // The package has no locks and no goroutines.
 package access

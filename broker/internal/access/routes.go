@@ -7,25 +7,33 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/audit"
 	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/tokens"
 )
 
-// credentialStore has the SCRAM credentials.
-type credentialStore struct {
-	control *controller.Controller
-	users   *configsync.Mirror
-	logger  *slog.Logger
+// Handlers serves the requests. Its exported fields must be set, and do not change.
+type Handlers struct {
+	Controller *controller.Controller
+	// Users mirrors the configuration nodes of users.
+	Users *configsync.Mirror
+	// Tokens is nil if delegation tokens are turned off.
+	Tokens *tokens.Store
+	Audit  *audit.Log
+	Logger *slog.Logger
+
+	tokenFailures loglimit.Limiter
 }
 
-// Routes returns the routes of the requests. Users mirrors the configuration nodes of users.
-func Routes(control *controller.Controller, users *configsync.Mirror, logger *slog.Logger) []api.Route {
-	scram := &credentialStore{control: control, users: users, logger: logger}
+// Routes returns the routes of the requests.
+func (h *Handlers) Routes() []api.Route {
 	return []api.Route{
-		{Key: kmsg.CreateDelegationToken, MaxVersion: 3, Handle: api.Respond(handleCreateToken)},
-		{Key: kmsg.RenewDelegationToken, MaxVersion: 2, Handle: api.Respond(handleRenewToken)},
-		{Key: kmsg.ExpireDelegationToken, MaxVersion: 2, Handle: api.Respond(handleExpireToken)},
-		{Key: kmsg.DescribeDelegationToken, MaxVersion: 3, Handle: api.Respond(handleDescribeTokens)},
-		{Key: kmsg.DescribeUserSCRAMCredentials, Handle: api.Respond(scram.handleDescribe)},
-		{Key: kmsg.AlterUserSCRAMCredentials, Handle: api.Respond(scram.handleAlter)},
+		{Key: kmsg.CreateDelegationToken, MaxVersion: 3, Handle: api.Respond(h.handleCreateToken)},
+		{Key: kmsg.RenewDelegationToken, MaxVersion: 2, Handle: api.Respond(h.handleRenewToken)},
+		{Key: kmsg.ExpireDelegationToken, MaxVersion: 2, Handle: api.Respond(h.handleExpireToken)},
+		{Key: kmsg.DescribeDelegationToken, MaxVersion: 3, Handle: api.Respond(h.handleDescribeTokens)},
+		{Key: kmsg.DescribeUserSCRAMCredentials, Handle: api.Respond(h.handleDescribeSCRAM)},
+		{Key: kmsg.AlterUserSCRAMCredentials, Handle: api.Respond(h.handleAlterSCRAM)},
 	}
 }

@@ -1,8 +1,10 @@
 package access
 
 import (
+	"cmp"
 	"context"
-	"log/slog"
+	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -11,24 +13,26 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/scram"
 	"gregor/broker/quota"
 )
 
 // AlterUserScramCredentials (key 51), version 0 (KIP-554). Only the controller accepts it. One invalid change fails all
 // changes of that user, and none of the other users.
 
-func (c *credentialStore) handleAlter(
+func (h *Handlers) handleAlterSCRAM(
 	ctx context.Context, req api.Request, r *kmsg.AlterUserSCRAMCredentialsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
+	denied := req.Check(api.Alter, api.Cluster())
 	users := newScramChanges(r)
 	for _, name := range users.order {
 		err := users.failed[name]
-		if !c.control.Seated() {
+		if !h.Controller.Seated() {
 			err = controller.ErrNotController // takes precedence, as in Kafka
 		}
-		if err == nil {
-			err = c.alter(ctx, req, name, users.changes[name])
+		if err = cmp.Or(denied, err); err == nil {
+			err = h.alterSCRAM(ctx, req, name, users.changes[name])
 		}
 		out := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
 		out.User, out.ErrorCode, out.ErrorMessage = name, kafkaerr.Code(err), kafkaerr.Message(err)
@@ -37,7 +41,7 @@ func (c *credentialStore) handleAlter(
 	return resp
 }
 
-func (c *credentialStore) alter(ctx context.Context, req api.Request, user string, change map[string]*string) error {
+func (h *Handlers) alterSCRAM(ctx context.Context, req api.Request, user string, change map[string]*string) error {
 	path := quota.Entity{User: user}.Path()
 	edit := func(stored configsync.Keys) (configsync.Keys, error) {
 		for mechanism, value := range change {
@@ -53,11 +57,18 @@ func (c *credentialStore) alter(ctx context.Context, req api.Request, user strin
 		}
 		return stored, nil
 	}
-	var made configsync.Change
-	if err := c.users.Update(ctx, path, false, made.Record(edit)); err != nil {
+	if err := h.Users.Update(ctx, path, false, edit); err != nil {
 		return err
 	}
-	made.Log(c.logger, "SCRAM credentials changed", slog.String("user", user), req.Sender())
+	attrs := []any{"user", user}
+	for _, mechanism := range slices.Sorted(maps.Keys(change)) {
+		if change[mechanism] == nil {
+			attrs = append(attrs, mechanism, "removed")
+		} else {
+			attrs = append(attrs, mechanism, "set")
+		}
+	}
+	h.Audit.Changed("SCRAM credentials changed", req.Sender(), attrs...)
 	return nil
 }
 
@@ -73,32 +84,32 @@ func newScramChanges(r *kmsg.AlterUserSCRAMCredentialsRequest) *scramChanges {
 	for i := range r.Deletions {
 		d := &r.Deletions[i]
 		m, err := s.check(d.Name, d.Mechanism)
-		s.add(d.Name, m.name, nil, err)
+		s.add(d.Name, m.String(), nil, err)
 	}
 	for i := range r.Upsertions {
 		u := &r.Upsertions[i]
 		m, err := s.check(u.Name, u.Mechanism)
 		switch {
 		case err != nil:
-			s.add(u.Name, m.name, nil, err)
+			s.add(u.Name, m.String(), nil, err)
 			continue
-		case u.Iterations < minIterations:
+		case u.Iterations < scram.MinIterations:
 			err = kafkaerr.New(kerr.UnacceptableCredential, "Too few iterations")
-		case u.Iterations > maxIterations:
+		case u.Iterations > scram.MaxIterations:
 			err = kafkaerr.New(kerr.UnacceptableCredential, "Too many iterations")
 		}
-		text := m.encode(u)
-		s.add(u.Name, m.name, &text, err)
+		text := m.FromSalted(u.SaltedPassword, u.Salt, u.Iterations).Encode()
+		s.add(u.Name, m.String(), &text, err)
 	}
 	return s
 }
 
-func (s *scramChanges) check(user string, mechanism int8) (scramMechanism, error) {
-	m, ok := scramMechanismOf(mechanism)
+func (s *scramChanges) check(user string, mechanism int8) (scram.Mechanism, error) {
+	m := scram.Mechanism(mechanism)
 	switch {
 	case user == "":
 		return m, kafkaerr.New(kerr.UnacceptableCredential, "Username must not be empty")
-	case !ok:
+	case !m.Valid():
 		return m, kafkaerr.New(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
 	}
 	return m, nil

@@ -7,22 +7,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/controller"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
-	"gregor/broker/quota"
+	"gregor/broker/internal/scram"
 )
 
 // DescribeUserScramCredentials (key 50), version 0 (KIP-554). Every broker serves it.
 
 type credentialInfo = kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo
 
-func (c *credentialStore) handleDescribe(
-	ctx context.Context, _ api.Request, r *kmsg.DescribeUserSCRAMCredentialsRequest,
+func (h *Handlers) handleDescribeSCRAM(
+	ctx context.Context, req api.Request, r *kmsg.DescribeUserSCRAMCredentialsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
 	resp.ErrorMessage = new(string) // Kafka sends empty messages, not null
-	all, err := c.readAll(ctx)
+	if err := req.Check(api.Describe, api.Cluster()); err != nil {
+		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+		for _, u := range r.Users {
+			resp.Results = append(resp.Results, kmsg.DescribeUserSCRAMCredentialsResponseResult{
+				User: u.Name, ErrorCode: resp.ErrorCode, ErrorMessage: resp.ErrorMessage,
+			})
+		}
+		return resp
+	}
+	all, err := h.readCredentials(ctx)
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 		return resp
@@ -65,33 +73,20 @@ func (c *credentialStore) handleDescribe(
 	return resp
 }
 
-// readAll returns the credentials by user.
-func (c *credentialStore) readAll(ctx context.Context) (map[string][]credentialInfo, error) {
-	entities, err := c.control.Entities(ctx)
+// readCredentials returns the credentials by user.
+func (h *Handlers) readCredentials(ctx context.Context) (map[string][]credentialInfo, error) {
+	entities, err := h.Controller.Entities(ctx)
 	if err != nil {
 		return nil, err
 	}
 	users := make(map[string][]credentialInfo)
 	for _, e := range entities {
-		at, err := quota.EntityAt(e.Path)
-		if err != nil || at.User == "" || at.Client != "" {
-			continue
-		}
-		if infos := credentialsOf(e); len(infos) > 0 {
-			users[at.User] = infos
+		user, isUser := scram.UserAt(e.Path)
+		for _, m := range scram.Mechanisms() {
+			if c, err := scram.Decode(e.Keys[m.String()]); isUser && err == nil {
+				users[user] = append(users[user], credentialInfo{Mechanism: int8(m), Iterations: c.Iterations})
+			}
 		}
 	}
 	return users, nil
-}
-
-func credentialsOf(e controller.Entity) (infos []credentialInfo) {
-	for n := int8(1); ; n++ {
-		m, ok := scramMechanismOf(n)
-		if !ok {
-			return infos
-		}
-		if iterations, ok := scramIterations(e.Keys[m.name]); ok {
-			infos = append(infos, credentialInfo{Mechanism: n, Iterations: iterations})
-		}
-	}
 }

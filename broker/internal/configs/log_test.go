@@ -40,8 +40,6 @@ func TestChangesAreLogged(t *testing.T) {
 			`"client metrics subscription changed" subscription=m set.metrics=*`},
 		{func(c *kafkatest.Client) { c.SetQuota("c", quota.Produce, 5) },
 			`"quotas changed" entity="client id c" set.producer_byte_rate=5`},
-		{func(c *kafkatest.Client) { c.SetScram("u") },
-			`"SCRAM credentials changed" user=u set.SCRAM-SHA-256=[hidden]`},
 		{(*kafkatest.Client).DowngradeTransactions, `"feature has another level" feature=transaction.version level=1`},
 		{alter(logger, "0", set("gregor.broker", "ERROR")), `"log levels changed" broker=0 set.gregor.broker=ERROR`},
 		{alter(logger, "0", kafkatest.Delete("gregor.broker")), `"log levels changed" broker=0 removed=gregor.broker`},

@@ -47,6 +47,20 @@ func Load(
 	return m, nil
 }
 
+// Observe calls also for each node that is applied, and from then on with each change.
+func (m *Mirror) Observe(also Apply) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	first := m.apply
+	m.apply = func(path string, keys Keys) {
+		first(path, keys)
+		also(path, keys)
+	}
+	for path, keys := range m.applied {
+		also(path, keys)
+	}
+}
+
 // Update edits a node. If it succeeds, and validateOnly is false, the new keys are durable and applied.
 func (m *Mirror) Update(ctx context.Context, path string, validateOnly bool, edit Edit) error {
 	unlock, err := m.nodes.Lock(ctx, path)

@@ -37,6 +37,8 @@ func (t *Token) Involves(principal string) bool {
 	return principal == t.Owner || principal == t.Requester || slices.Contains(t.Renewers, principal)
 }
 
+func (t *Token) expired(nowMs int64) bool { return nowMs > min(t.ExpiryMs, t.MaxMs) }
+
 type node struct {
 	Version   int      `json:"version"`
 	Owner     string   `json:"owner"`

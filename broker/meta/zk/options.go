@@ -84,7 +84,7 @@ func (o *Options) acl(path string) []zk.ACL {
 		return zk.WorldACL(zk.PermAll)
 	}
 	acl := zk.AuthACL(zk.PermAll)
-	for _, secret := range [...]string{"/config/users", "/config/brokers", "/delegation_token/tokens"} {
+	for _, secret := range [...]string{"/config/users", "/config/brokers", "/delegation_token/tokens", "/gregor/scram-decoy-key"} {
 		if strings.HasPrefix(path, secret) {
 			return acl
 		}

@@ -1,0 +1,78 @@
+package broker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/access"
+	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/scram"
+	"gregor/broker/internal/tokens"
+	"gregor/broker/internal/zookeeper"
+)
+
+// serveCredentials gives the SASL mechanisms the users and tokens of the metadata, and serves the requests for them.
+func (b *Broker) serveCredentials(ctx context.Context, entities *configsync.Mirror) (err error) {
+	logins := b.listeners.SASL()
+	entities.Observe(func(path string, keys configsync.Keys) {
+		if user, ok := scram.UserAt(path); ok {
+			if err := logins.Users().Set(user, keys); err != nil {
+				b.logger.Warn("user cannot log in until the password is set again", "user", user, "error", err)
+			}
+		}
+	})
+	b.loadDecoyKey(ctx)
+	handlers := &access.Handlers{Controller: b.control, Users: entities, Audit: b.audit, Logger: b.logger}
+	if handlers.Tokens, err = b.openTokens(ctx); err != nil {
+		return fmt.Errorf("reading the delegation tokens: %w", err)
+	}
+	if handlers.Tokens != nil {
+		logins.SetTokens(handlers.Tokens)
+		b.stops = append(b.stops, handlers.Tokens.Close)
+	}
+	b.router.Add(handlers.Routes()...)
+	return nil
+}
+
+// loadDecoyKey waits until a listener uses SASL, so that the metadata of other brokers does not get the key.
+func (b *Broker) loadDecoyKey(ctx context.Context) {
+	loaded := false
+	b.settings.Subscribe(func(s *config.Server) {
+		if loaded || !slices.ContainsFunc(s.Listeners, func(l config.Listener) bool { return s.Protocol(l.Name).SASL() }) {
+			return
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+		defer cancel()
+		key, err := scram.DecoyKey(ctx, b.tree)
+		if loaded = err == nil; loaded {
+			b.listeners.SASL().SetDecoyKey(key)
+		} else {
+			b.logger.Warn("cannot store a key; until it is stored, SCRAM may tell which users exist", "error", err)
+		}
+	})
+}
+
+// openTokens returns nil if delegation tokens are turned off.
+func (b *Broker) openTokens(ctx context.Context) (*tokens.Store, error) {
+	setting := func(name string) config.Setting { return b.conf.Lookup("", "", "delegation.token."+name) }
+	c := tokens.Config{
+		Tree:          b.tree,
+		Secret:        cmp.Or(setting("secret.key").Value, setting("master.key").Value),
+		RenewalMs:     setting("expiry.time.ms").Int(),
+		LifetimeMs:    setting("max.lifetime.ms").Int(),
+		SweepInterval: setting("expiry.check.interval.ms").Duration(),
+		Now:           b.now,
+		Logger:        b.logger,
+	}
+	if c.Secret == "" {
+		return nil, nil
+	}
+	if session, shared := b.tree.(zookeeper.Tree); shared {
+		c.SessionEnd = session.Expired
+	}
+	return tokens.Open(ctx, c)
+}
