@@ -5,7 +5,6 @@ import (
 
 	"gregor/broker/internal/authorizer"
 	"gregor/broker/internal/clientmetrics"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/liveness"
@@ -58,9 +57,10 @@ func (b *Broker) attachMonitor(
 		Cluster:      b.cluster,
 		Dirs:         b.dir,
 		Telemetry:    telemetry.Clients,
-		Peers:        cluster.NewClient(b.cluster, b.conf.InterBrokerListener),
+		Peers:        b.newPeerClient(),
 		Network:      b.server.Stats,
 		Listeners:    b.listeners.Stats,
+		Certificates: b.listeners.TLS().Stats,
 		Cleaner:      b.maintenance.CleanerStats,
 		Conversions:  b.conversions.Stats,
 		IsController: b.control.Seated,

@@ -45,7 +45,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.router.Add(telemetry.Routes()...)
 	b.subscribe()
 
-	others := cluster.Concurrent(func() cluster.Client { return cluster.NewClient(b.cluster, b.conf.InterBrokerListener) })
+	others := cluster.Concurrent(b.newPeerClient)
 	testhook.Visit(ctx, &others)
 	b.stops = append(b.stops, func() { others.Close() })
 	admin := b.serveTopics(others)

@@ -18,18 +18,24 @@ import (
 	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
 	"gregor/broker/internal/zookeeper"
-	"gregor/broker/peers"
 	"gregor/log/logdir"
 )
+
+// newPeerClient returns a client with connections of its own to the other brokers.
+func (b *Broker) newPeerClient() cluster.Client {
+	return cluster.NewClient(b.cluster, b.listeners.Dialer("gregor"))
+}
 
 // watchBrokers starts the heartbeats to the other brokers. It returns nil if there can be none, or they are turned off.
 func (b *Broker) watchBrokers() *liveness.Monitor {
 	if !b.usesZooKeeper() {
 		return nil
 	}
+	dialer := b.listeners.Dialer("")
 	health := liveness.New(liveness.Config{
 		Cluster:  b.cluster,
-		Listener: b.conf.InterBrokerListener,
+		Listener: dialer.Listener,
+		Security: dialer.Security,
 		Timeout:  b.conf.Replication.HeartbeatTimeout,
 		Needed:   func() bool { return liveness.AnyReplicated(b.replicas.Catalog()) },
 		Logger:   b.logger,
@@ -63,7 +69,7 @@ func (b *Broker) serveCluster(
 		Topics:          admin,
 		Cluster:         b.cluster,
 		Fence:           fence,
-		Dialer:          peers.Dialer{Listener: b.conf.InterBrokerListener, ClientID: strconv.Itoa(int(b.nodeID))},
+		Dialer:          b.listeners.Dialer(strconv.Itoa(int(b.nodeID))),
 		Health:          health,
 		Settings:        b.settings.Current,
 		PrepareTransfer: b.transferPreparer(),
@@ -120,7 +126,7 @@ func (b *Broker) serveCluster(
 
 // transferPreparer has connections of its own, because its requests wait for followers.
 func (b *Broker) transferPreparer() activecontroller.PrepareTransfer {
-	client := cluster.NewClient(b.cluster, b.conf.InterBrokerListener)
+	client := b.newPeerClient()
 	b.stops = append(b.stops, func() { client.Close() })
 	return func(ctx context.Context, leader int32, partitions []logdir.TopicPartition) error {
 		return transfer.Prepare(ctx, client, b.replicas.Catalog(), leader, partitions)
@@ -128,7 +134,7 @@ func (b *Broker) transferPreparer() activecontroller.PrepareTransfer {
 }
 
 func (b *Broker) controlledShutdown(health *liveness.Monitor) membership.Shutdown {
-	s := membership.Shutdown{Peers: cluster.NewClient(b.cluster, b.conf.InterBrokerListener), Liveness: health}
+	s := membership.Shutdown{Peers: b.newPeerClient(), Liveness: health}
 	if r := &b.conf.Replication; r.ControlledShutdown {
 		s.Attempts, s.MaxBackoff = r.ControlledShutdownRetries, r.ControlledShutdownBackoff
 	}

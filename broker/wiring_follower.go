@@ -6,7 +6,6 @@ import (
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/replica"
-	"gregor/broker/peers"
 )
 
 // startFetchers lets the replicas on this broker follow their leaders. It returns nil for a broker without ZooKeeper.
@@ -19,7 +18,7 @@ func (b *Broker) startFetchers(fence *control.Fence, diskAlarm *replica.DiskAlar
 		NodeID:      b.nodeID,
 		BrokerEpoch: fence.BrokerEpoch,
 		Cluster:     b.cluster,
-		Dialer:      peers.Dialer{Listener: b.conf.InterBrokerListener, ClientID: clientID},
+		Dialer:      b.listeners.Dialer(clientID),
 		Dirs:        b.dir,
 		DiskAlarm:   diskAlarm,
 		Settings:    b.settings.Current,

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"gregor/broker/internal/activecontroller"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/isrchange"
 	"gregor/broker/internal/liveness"
@@ -16,7 +15,7 @@ func (b *Broker) startISRChanges(active *activecontroller.Controller, fence *con
 		Cluster:     b.cluster,
 		Liveness:    health,
 		Tree:        b.tree,
-		Peers:       cluster.NewClient(b.cluster, b.conf.InterBrokerListener),
+		Peers:       b.newPeerClient(),
 		Local:       active.AlterPartition,
 		BrokerEpoch: fence.BrokerEpoch,
 		Logger:      b.logger,

@@ -60,7 +60,7 @@ func socketKeys() []key {
 		{name: "inter.broker.listener.name", typ: String, null: true,
 			doc: "Listener that brokers use to reach each other. Unless set, it is the one named after security.inter.broker.protocol, or else the first."},
 		{name: "security.inter.broker.protocol", typ: String, def: "PLAINTEXT",
-			doc: "Security protocol between brokers, when inter.broker.listener.name is not set. Only PLAINTEXT is supported."},
+			doc: "Security protocol between brokers, and the name of their listener when inter.broker.listener.name is not set."},
 		{name: "socket.request.max.bytes", typ: Int, def: "104857600", rule: atLeast(1), doc: "Largest request in bytes."},
 		{name: "queued.max.request.bytes", typ: Long, def: "-1", rule: atLeast(-1),
 			doc: "Memory for requests, over all connections. Large requests wait while it is used up. -1 is 256 MiB."},

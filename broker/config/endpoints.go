@@ -35,6 +35,7 @@ func (b *builder) listeners() {
 	}
 	b.advertised(b.legacyAdvertised())
 	b.interBrokerListener()
+	b.interBrokerSecurity()
 }
 
 func (b *builder) distinctAddresses() {

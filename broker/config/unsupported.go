@@ -33,9 +33,6 @@ func guardOf(name string) *guard {
 		return anyClass(noPlugins + ", so TLS follows only the other ssl.* keys")
 	case "create.topic.policy.class.name", "alter.config.policy.class.name", "client.quota.callback.class":
 		return anyClass(noPlugins + ", so the rules of this class are not enforced")
-	case "security.inter.broker.protocol":
-		secure := func(value string) bool { return !strings.EqualFold(value, "PLAINTEXT") }
-		return &guard{"anything but PLAINTEXT", secure, "brokers talk without encryption or authentication"}
 	case "controller.quorum.voters", "controller.quorum.bootstrap.servers":
 		return &guard{"more than one entry", func(value string) bool { return len(listItems(value)) > 1 }, alone}
 	case "process.roles":

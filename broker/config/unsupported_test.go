@@ -11,7 +11,6 @@ func TestUnsupportedSettings(t *testing.T) {
 		"create.topic.policy.class.name=example.Policy",
 		"alter.config.policy.class.name=example.Policy",
 		"client.quota.callback.class=example.Quotas",
-		"security.inter.broker.protocol=SSL",
 		"controller.quorum.voters=1@a:9093,2@b:9093",
 		"controller.quorum.bootstrap.servers=a:9093,b:9093",
 		"process.roles=broker",

@@ -71,7 +71,7 @@ func (s *sender) oneLeaderAndISR(version int16, leaders map[place]leading) *kmsg
 		t.PartitionStates = append(t.PartitionStates, p)
 	}
 	for _, b := range s.live {
-		if e, err := Endpoint(s.listener, b.Endpoints); err == nil && named[b.ID] {
+		if e, ok := findEndpoint(s.listener, "PLAINTEXT", b.Endpoints); ok && named[b.ID] {
 			req.LiveLeaders = append(req.LiveLeaders, kmsg.LeaderAndISRRequestLiveLeader{BrokerID: b.ID, Host: e.Host, Port: e.Port})
 		}
 	}

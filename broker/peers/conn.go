@@ -33,7 +33,7 @@ var errNotSent = errors.New("nothing was sent")
 
 // Dialer makes connections. The zero value works.
 type Dialer struct {
-	// Listener is inter.broker.listener.name, "" for any PLAINTEXT one (Endpoint).
+	// Listener is inter.broker.listener.name, "" for any with the protocol of Security.
 	Listener string
 	// ClientID is sent with each request; Kafka's controllers send their broker id.
 	ClientID string
@@ -45,6 +45,8 @@ type Dialer struct {
 	Highest map[int16]int16
 	// DialContext opens the connection, nil for a net.Dialer's.
 	DialContext func(ctx context.Context, network, address string) (net.Conn, error)
+	// Security must have the protocol of the listener; nil is PLAINTEXT.
+	Security *Security
 }
 
 func (d *Dialer) timeout() time.Duration { return cmp.Or(d.Timeout, defaultTimeout) }
@@ -56,6 +58,7 @@ type Conn struct {
 	r        *bufio.Reader
 	address  string
 	clientID string
+	security *Security
 	timeout  time.Duration
 	limit    int
 	versions map[int16]span
@@ -67,11 +70,14 @@ type Conn struct {
 	correlation int32
 	buf         []byte
 	used        time.Time // when it was used last
+	served      bool      // a caller has had a response
+	renewAt     time.Time // of the SASL session; zero if it has no end
 }
 
-// Dial connects and asks for the broker's versions. Errors say where to, and wrap ErrNoListener, ErrProtocol or those of package net.
+// Dial connects, authenticates and asks for the broker's versions. Errors say where to, and wrap ErrNoListener,
+// ErrAuthentication, ErrProtocol or those of package net.
 func (d *Dialer) Dial(ctx context.Context, endpoints []meta.Endpoint) (*Conn, error) {
-	e, err := Endpoint(d.Listener, endpoints)
+	e, err := d.Endpoint(endpoints)
 	if err != nil {
 		return nil, err
 	}
@@ -86,14 +92,35 @@ func (d *Dialer) Dial(ctx context.Context, endpoints []meta.Endpoint) (*Conn, er
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", e, err)
 	}
-	c := &Conn{conn: conn, r: bufio.NewReader(conn), address: address, clientID: d.ClientID, timeout: d.timeout(), highest: d.Highest, turn: make(chan struct{}, 1)}
-	c.limit = cmp.Or(d.MaxAnswer, defaultMaxAnswer)
-	c.turn <- struct{}{}
-	if err := c.askVersions(ctx); err != nil {
-		_ = c.Close()
-		return nil, fmt.Errorf("asking %s for its versions: %w", e, err)
+	c, err := d.open(ctx, conn, address)
+	if err != nil {
+		return nil, fmt.Errorf("connecting to %s: %w", e, err)
 	}
 	return c, nil
+}
+
+// open secures a new connection and asks for the broker's versions. After an error, plain is closed.
+func (d *Dialer) open(ctx context.Context, plain net.Conn, address string) (c *Conn, err error) {
+	defer func() {
+		if err != nil {
+			_ = plain.Close()
+			d.Security.report(address, err)
+		}
+	}()
+	conn, err := d.Security.handshake(ctx, plain, address)
+	if err != nil {
+		return nil, err
+	}
+	c = &Conn{
+		conn: conn, r: bufio.NewReader(conn), address: address, clientID: d.ClientID, security: d.Security,
+		timeout: d.timeout(), limit: cmp.Or(d.MaxAnswer, defaultMaxAnswer), highest: d.Highest, turn: make(chan struct{}, 1),
+	}
+	c.turn <- struct{}{}
+	if err := c.askVersions(ctx); err != nil {
+		return nil, fmt.Errorf("asking for its versions: %w", err)
+	}
+	c.served = false
+	return c, c.login(ctx)
 }
 
 // askVersions asks with version 3, and with 0 when the broker is older than that (KIP-511).
@@ -103,6 +130,9 @@ func (c *Conn) askVersions(ctx context.Context) error {
 		req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", "1"
 		req.SetVersion(version)
 		kresp, err := c.Do(ctx, req)
+		if err != nil && c.security != nil {
+			return explainFirstResponse(err)
+		}
 		if errors.Is(err, io.EOF) {
 			return fmt.Errorf("%w (Apache Kafka before 0.10 ends connections that ask)", err)
 		}
@@ -176,6 +206,9 @@ func (c *Conn) Poll(ctx, abandon context.Context, req kmsg.Request, buf *[]byte)
 	if c.Broken() {
 		return nil, fmt.Errorf("connection to %s: %w: %w", c.address, errNotSent, net.ErrClosed)
 	}
+	if err := c.renewSession(ctx); err != nil {
+		return nil, err
+	}
 	resp, err := c.roundTrip(ctx, abandon, req, buf)
 	if err != nil {
 		if cause := ctx.Err(); cause != nil { // what it did to the connection says less
@@ -184,7 +217,7 @@ func (c *Conn) Poll(ctx, abandon context.Context, req kmsg.Request, buf *[]byte)
 		_ = c.Close() // the context may have done so
 		return nil, fmt.Errorf("%s %d to %s: %w", kmsg.NameForKey(req.Key()), req.GetVersion(), c.address, err)
 	}
-	c.used = time.Now()
+	c.used, c.served = time.Now(), true
 	return resp, nil
 }
 

@@ -156,7 +156,7 @@ func TestDialFails(t *testing.T) {
 			return ours, nil
 		}}
 		_, err := dialer.Dial(t.Context(), []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "h", Port: 1}})
-		if !errors.Is(err, c.is) || !strings.HasPrefix(err.Error(), "asking PLAINTEXT://h:1 for its versions: ") {
+		if !errors.Is(err, c.is) || !strings.HasPrefix(err.Error(), "connecting to PLAINTEXT://h:1: asking for its versions: ") {
 			t.Errorf("%s: %v, want %v", name, err, c.is)
 		}
 	}

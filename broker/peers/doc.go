@@ -1,6 +1,6 @@
 // Package peers is how a broker of a ZooKeeper cluster talks to the others: connections and requests (Dialer, Conn, Pool), and, for the
 // controller, what each other broker has to hear and has not answered yet (Announcer). Behaviour is that of Kafka 3.9's ControllerChannelManager
-// and ControllerBrokerRequestBatch. PLAINTEXT only.
+// and ControllerBrokerRequestBatch.
 //
 // # Announcer
 //
@@ -29,6 +29,9 @@
 // Conn.Request takes the highest version that both sides know (ApiVersions), within Versions and Dialer.Highest. Every message is kmsg's, except for two that kmsg
 // has wrong: StopReplica 4 (StopReplicaRequest here) and the header of ControlledShutdown 0. An answer's size is limited before it is read, and memory grows
 // with the bytes that came. A connection that the broker ended while it was idle is found out before it is used again.
+//
+// With Dialer.Security, a connection begins with a TLS handshake, a SASL login or both. A SASL session that is about to
+// end is renewed before the next request, on the same connection.
 //
 // Locks. Announcer.mu and Pool.mu are leaves, held for map operations and never over I/O or a callback. A Conn lets one request through at a time.
 //

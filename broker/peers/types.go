@@ -112,7 +112,7 @@ var (
 	// ErrClosed is what is left undone by Close.
 	ErrClosed = errors.New("closed")
 	// ErrNoListener is a broker without a listener that we can use.
-	ErrNoListener = errors.New("no usable PLAINTEXT listener")
+	ErrNoListener = errors.New("no usable listener")
 	// ErrUnsupported is a request that has no version which both sides know.
 	ErrUnsupported = errors.New("no common version of the request")
 	// ErrProtocol is an answer that does not follow the protocol.

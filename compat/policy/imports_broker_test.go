@@ -95,7 +95,7 @@ func internalImports() map[string]internalRow {
 		"liveness":  {"cluster replica", "broker/peers"},
 		"transfer":  {"api cluster replica syncbarrier", "log/logdir wire"},
 		"treewatch": {"loglimit", "broker/meta"},
-		"zookeeper": {"tlsconfig", "broker/config broker/meta broker/meta/zk"},
+		"zookeeper": {"jaas tlsconfig", "broker/config broker/meta broker/meta/zk"},
 		"cluster":   {"", "broker/meta broker/peers"},
 
 		// Configuration.
@@ -141,7 +141,7 @@ func internalImports() map[string]internalRow {
 
 		// Monitoring.
 		"monitoring": {
-			"acl activecontroller cluster conversion follower isr lag listeners liveness maintenance replica",
+			"acl activecontroller cluster conversion follower isr lag listeners liveness maintenance replica tlsconfig",
 			"broker/config broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},

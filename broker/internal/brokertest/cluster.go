@@ -52,9 +52,7 @@ func NewCluster(t *testing.T, n int, settings ...string) *Cluster {
 // running brokers know each other.
 func (c *Cluster) Start(id int32, config broker.Config, settings ...string) *Broker {
 	c.T.Helper()
-	c.Sessions[id] = c.ZooKeeper.Session()
-	settings = slices.Concat([]string{"broker.id", strconv.Itoa(int(id))}, c.settings, settings)
-	c.Brokers[id] = NewMember(c.T, c.Sessions[id], config, c.Dirs[id], settings...).MustStart()
+	c.Launch(id, config, settings...)
 	running := c.Running()
 	for _, b := range running {
 		kafkatest.WaitFor(c.T, func() bool {
@@ -66,6 +64,14 @@ func (c *Cluster) Start(id int32, config broker.Config, settings ...string) *Bro
 		})
 	}
 	return c.Brokers[id]
+}
+
+// Launch is Start without the wait, for a broker that the others may never reach.
+func (c *Cluster) Launch(id int32, config broker.Config, settings ...string) {
+	c.T.Helper()
+	c.Sessions[id] = c.ZooKeeper.Session()
+	settings = slices.Concat([]string{"broker.id", strconv.Itoa(int(id))}, c.settings, settings)
+	c.Brokers[id] = NewMember(c.T, c.Sessions[id], config, c.Dirs[id], settings...).MustStart()
 }
 
 // Running returns the brokers that have been started and not stopped.

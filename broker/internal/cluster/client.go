@@ -21,9 +21,9 @@ type Client interface {
 // RequestTimeout bounds how long a client's request waits for the response of another broker.
 const RequestTimeout = 10 * time.Second
 
-// NewClient returns a Client that connects, on first use, to the named listener of the brokers in cache.
-func NewClient(cache *Cache, listener string) Client {
-	return peers.NewPool(peers.Dialer{Listener: listener, ClientID: "gregor"}, func(id int32) (peers.Broker, bool) {
+// NewClient returns a Client that connects, on first use, to the brokers in cache.
+func NewClient(cache *Cache, dialer peers.Dialer) Client {
+	return peers.NewPool(dialer, func(id int32) (peers.Broker, bool) {
 		s := cache.Snapshot()
 		i, live := s.Find(id)
 		if !live || id == s.Self {

@@ -3,6 +3,7 @@ package listeners
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,10 +31,15 @@ const (
 const redialInterval = time.Second
 
 // CheckPeers reports an error unless this broker and each live broker have the listeners on which they
-// will dial each other. It must pass before the broker registers: Apache Kafka cannot become the controller while any
-// registration lacks its inter-broker listener. It is not repeated after a lost session, so that a misconfigured
-// newcomer cannot keep a running broker out.
+// will dial each other, with the same security protocols, and this broker has a login if it needs one. It must pass
+// before the broker registers: Apache Kafka cannot become the controller while any registration lacks its inter-broker
+// listener. It is not repeated after a lost session, so that a misconfigured newcomer cannot keep a running broker out.
 func (s *Set) CheckPeers(ctx context.Context) error {
+	if s.peerSecurity != nil && s.peerSecurity.SASL != nil {
+		if _, err := s.peerLogin(); err != nil {
+			return err
+		}
+	}
 	live, err := s.control.Brokers(ctx)
 	if err != nil {
 		return err
@@ -53,11 +59,13 @@ func (s *Set) CheckPeers(ctx context.Context) error {
 }
 
 func (s *Set) checkPeer(ctx context.Context, other *cluster.Broker) error {
-	if err := checkDialable(other, s.initial.InterBrokerListener); err != nil {
+	if err := s.checkDialable(other, s.initial.InterBrokerListener); err != nil {
 		return err
 	}
 	self := cluster.Broker{Node: meta.BrokerNode{Endpoints: s.Registered()}}
-	unserved := func(e meta.Endpoint) bool { return self.Endpoint(e.Listener) == nil || e.Protocol != "PLAINTEXT" }
+	unserved := func(e meta.Endpoint) bool {
+		return self.Endpoint(e.Listener) == nil || e.Protocol != s.settings().Protocol(e.Listener).String()
+	}
 	if !slices.ContainsFunc(other.Node.Endpoints, unserved) {
 		return nil // whichever listener it dials, this broker has it
 	}
@@ -73,27 +81,27 @@ func (s *Set) checkPeer(ctx context.Context, other *cluster.Broker) error {
 		if e == nil || !unserved(*e) {
 			continue
 		}
-		if err := checkDialable(other, e.Listener); err != nil {
-			return err
+		if self.Endpoint(e.Listener) != nil {
+			return s.checkDialable(other, e.Listener)
 		}
 		return fmt.Errorf("broker %d reaches other brokers on listener %s, and this broker has only %v; "+
-			"add %[2]s://HOST:PORT to listeners (and to advertised.listeners, if set), add %[2]s:PLAINTEXT to "+
-			"listener.security.protocol.map, and set %[4]s=%[2]s", other.ID, e.Listener, self.Node.Endpoints, key)
+			"add %[2]s://HOST:PORT to listeners (and to advertised.listeners, if set), add %[2]s:%[5]s to "+
+			"listener.security.protocol.map, and set %[4]s=%[2]s",
+			other.ID, e.Listener, self.Node.Endpoints, key, e.Protocol)
 	}
 	return nil
 }
 
-// checkDialable reports an error unless another broker has the listener, with a protocol that this broker speaks.
-func checkDialable(other *cluster.Broker, listener string) error {
-	switch e := other.Endpoint(listener); {
+// checkDialable reports an error unless another broker has the listener, with the protocol that it has here.
+func (s *Set) checkDialable(other *cluster.Broker, listener string) error {
+	switch e, protocol := other.Endpoint(listener), s.settings().Protocol(listener); {
 	case e == nil:
 		return fmt.Errorf("this broker's inter-broker listener is %s, and broker %d has only %v; set %s to the "+
 			"listener that the cluster uses between brokers, and add that listener to listeners (and to "+
 			"advertised.listeners, if set)", listener, other.ID, other.Node.Endpoints, interBrokerListenerKey)
-	case e.Protocol != "PLAINTEXT":
-		return fmt.Errorf("listener %s of broker %d uses %s, and gregor supports only PLAINTEXT between brokers; "+
-			"name a PLAINTEXT listener in %s (and in %s, if set) on every broker",
-			listener, other.ID, e.Protocol, interBrokerListenerKey, controlPlaneListenerKey)
+	case e.Protocol != protocol.String():
+		return fmt.Errorf("listener %s of broker %d uses %s, and here %s; give it the same protocol in "+
+			"listener.security.protocol.map", listener, other.ID, e.Protocol, protocol)
 	}
 	return nil
 }
@@ -137,11 +145,11 @@ func (s *Set) dialedListeners(ctx context.Context, other *cluster.Broker) (map[s
 // dialWhenReady tries to connect until the context ends, because Apache Kafka registers before it opens its ports.
 func (s *Set) dialWhenReady(ctx context.Context, other *cluster.Broker) (*peers.Conn, error) {
 	self := controller.BrokerName(s.cluster.Snapshot().Self)
-	dialer := peers.Dialer{Listener: s.initial.InterBrokerListener, ClientID: self}
+	dialer := s.Dialer(self)
 	for {
 		conn, err := dialer.Dial(ctx, other.Node.Endpoints)
-		if err == nil {
-			return conn, nil
+		if err == nil || errors.Is(err, peers.ErrAuthentication) {
+			return conn, err
 		}
 		select {
 		case <-time.After(redialInterval):

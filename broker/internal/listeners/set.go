@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/sasl"
 	"gregor/broker/internal/tlsconfig"
 	"gregor/broker/meta"
+	"gregor/broker/peers"
 	"gregor/wire"
 )
 
@@ -37,14 +38,15 @@ type Config struct {
 
 // Set is the listeners of one broker.
 type Set struct {
-	initial  *config.Server
-	settings func() *config.Server
-	cluster  *cluster.Cache
-	audit    *audit.Log
-	logger   *slog.Logger
-	now      func() time.Time
-	tls      *tlsconfig.Set
-	sasl     *sasl.Set
+	initial      *config.Server
+	settings     func() *config.Server
+	cluster      *cluster.Cache
+	audit        *audit.Log
+	logger       *slog.Logger
+	now          func() time.Time
+	tls          *tlsconfig.Set
+	sasl         *sasl.Set
+	peerSecurity *peers.Security // nil for PLAINTEXT
 
 	// Set by Open.
 	server    *wire.Server
@@ -70,6 +72,7 @@ func New(c Config) *Set {
 		initial: c.Initial, settings: c.Settings, cluster: c.Cluster, audit: c.Audit, logger: c.Logger, now: c.Now,
 		tls: tlsconfig.NewSet(c.Logger), sasl: sasl.NewSet(c.Logger, c.Now),
 	}
+	s.peerSecurity = s.newPeerSecurity()
 	s.bound.Store(new([]listener))
 	return s
 }

@@ -5,6 +5,9 @@
 // heartbeat, which Apache Kafka answers too and which needs neither a disk nor ZooKeeper. Its verdict is only a
 // suspicion: a broker may be cut off from this one and serve others. Safety must rest on epochs, never on a State.
 //
+// On a secured listener, the heartbeats follow a handshake and a login. A broker that refuses those is running, and is
+// not suspected: one wrong password must not move every leader.
+//
 // Silence is counted in ticks that the monitor has seen itself, not read from a clock. A monitor whose own process was
 // paused or starved therefore does not blame the others for the time that it has missed.
 //

@@ -41,6 +41,8 @@ type Config struct {
 	Cluster *cluster.Cache
 	// Listener is inter.broker.listener.name.
 	Listener string
+	// Security is that of the listener; nil is PLAINTEXT.
+	Security *peers.Security
 	// Timeout is gregor.broker.heartbeat.timeout.ms.
 	Timeout time.Duration
 	// Needed reports whether any partition has several replicas. Otherwise nobody could take over from a failed broker,
@@ -224,8 +226,9 @@ func (m *Monitor) registrations(s *cluster.Snapshot) (found []registration) {
 	if s == nil {
 		return nil
 	}
+	dialer := peers.Dialer{Listener: m.conf.Listener, Security: m.conf.Security}
 	for _, b := range s.Brokers {
-		if e, err := peers.Endpoint(m.conf.Listener, b.Node.Endpoints); err == nil && b.ID != s.Self {
+		if e, err := dialer.Endpoint(b.Node.Endpoints); err == nil && b.ID != s.Self {
 			found = append(found, registration{b.ID, b.Epoch, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))})
 		}
 	}

@@ -3,6 +3,7 @@ package liveness
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"io"
 	"log/slog"
@@ -19,6 +20,7 @@ import (
 
 	"gregor/broker/internal/cluster"
 	"gregor/broker/meta"
+	"gregor/broker/peers"
 )
 
 const (
@@ -185,6 +187,30 @@ func TestRunningBrokerIsNotSuspected(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFailedHandshakeIsASignOfLife(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fixture{t: t, changed: make(chan struct{})}
+		node := meta.BrokerNode{Endpoints: []meta.Endpoint{{Listener: "SSL", Protocol: "SSL", Host: "b", Port: 1}}}
+		f.cache.Set(&cluster.Snapshot{Self: 1, Brokers: []cluster.Broker{{ID: other, Node: node}}})
+		logger := slog.New(slog.NewTextHandler(&f.log, nil))
+		// Even a cause that reads like a dead broker is none: the connection has been accepted.
+		refuse := func(string) (*tls.Config, error) { return nil, syscall.ECONNREFUSED }
+		f.Monitor = New(Config{
+			Cluster: &f.cache, Timeout: timeout, Needed: func() bool { return true }, Dial: f.dial, Logger: logger,
+			Security: &peers.Security{TLS: refuse, Logger: logger},
+		})
+		f.Subscribe(func() { f.changes.Add(1) })
+		f.Start()
+		defer f.Stop()
+		f.after(25*time.Second, Healthy, 0)
+		if lines, dials := strings.Count(f.log.String(), "\n"), f.dials.Load(); lines != 1 || dials > 15 {
+			t.Errorf("%d connections, and the log has:\n%s", dials, &f.log)
+		}
+		f.become(killed)
+		f.after(loginBackoff, Down, 1)
+	})
 }
 
 func TestStartingBrokerGetsGrace(t *testing.T) {

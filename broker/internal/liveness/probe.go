@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/peers"
 )
 
 const (
@@ -22,6 +24,8 @@ const (
 	maxResponseBytes = 64 << 10
 	// firstBackoff is short because a dying process may close its listener just after its connections.
 	firstBackoff = 2 * time.Millisecond
+	// loginBackoff keeps a wrong password from costing both brokers several logins a second.
+	loginBackoff = 2 * time.Second
 	// timeoutsPerConnection limits the wait on one connection. After a long cut, a new one gets through sooner than TCP's
 	// next retransmission.
 	timeoutsPerConnection = 3
@@ -67,6 +71,9 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 		switch {
 		case ctx.Err() != nil:
 			return
+		case errors.Is(err, peers.ErrAuthentication): // only a running broker can refuse a login
+			backoff = loginBackoff
+			m.heardFrom(w, backoff)
 		case responded:
 			backoff = firstBackoff
 		case errors.Is(err, syscall.ECONNREFUSED):
@@ -89,8 +96,12 @@ func (m *Monitor) probe(ctx context.Context, w *watch) {
 func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err error) {
 	limit := timeoutsPerConnection * m.conf.Timeout
 	dialing, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	conn, err := m.conf.Dial(dialing, "tcp", w.address)
-	cancel()
+	if err != nil {
+		return false, err
+	}
+	conn, renewAt, err := m.conf.Security.Secure(dialing, conn, w.address, clientID)
 	if err != nil {
 		return false, err
 	}
@@ -105,13 +116,23 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 		if err != nil {
 			return responded, err
 		}
-		responded, w.responded = true, true
-		w.patience.Store(int64(m.conf.Timeout + throttle)) // a quota mutes the connection for that long
-		m.setState(w, Healthy)
+		responded = true
+		m.heardFrom(w, throttle) // a quota mutes the connection for that long
 		if err := idle(conn, m.conf.Timeout/heartbeatsPerTimeout+throttle); err != nil {
 			return responded, err
 		}
+		if !renewAt.IsZero() && time.Now().After(renewAt) {
+			w.allow(limit) // the time that the next login takes is not the broker's silence
+			return true, nil
+		}
 	}
+}
+
+// heardFrom records a sign of life, after which the next is not expected before the pause has passed.
+func (m *Monitor) heardFrom(w *watch, pause time.Duration) {
+	w.responded = true
+	w.patience.Store(int64(m.conf.Timeout + pause))
+	m.setState(w, Healthy)
 }
 
 // exchange sends one heartbeat and returns the throttle time of the response. An error code is a sign of life too.

@@ -27,6 +27,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	topics := src.Catalog.All()
 	writeNetwork(p, src.Network())
 	writeListeners(p, src.Listeners())
+	writeCertificates(p, src.Certificates())
 	s.requests.write(p)
 	writeSyncs(p, src.Dirs.CommitStats(), s.syncs)
 	writeLogDirs(p, src.Dirs.Status())

@@ -24,6 +24,7 @@ import (
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/tlsconfig"
 	"gregor/broker/telemetry"
 	"gregor/log/logdir"
 	"gregor/wire"
@@ -48,6 +49,7 @@ type Sources struct {
 
 	Network      func() wire.Stats
 	Listeners    func() []listeners.Stats
+	Certificates func() []tlsconfig.Stats
 	Cleaner      func() maintenance.CleanerStats
 	Conversions  func() []conversion.Stats
 	IsController func() bool

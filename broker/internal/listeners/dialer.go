@@ -1,0 +1,58 @@
+package listeners
+
+import (
+	"crypto/tls"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	"gregor/broker/peers"
+)
+
+const interBrokerMechanismKey = "sasl.mechanism.inter.broker.protocol"
+
+// Dialer returns a dialer for the inter-broker listener of other brokers. It uses the certificate and the login that
+// this broker's own listener of that name has at the time.
+func (s *Set) Dialer(clientID string) peers.Dialer {
+	return peers.Dialer{Listener: s.initial.InterBrokerListener, ClientID: clientID, Security: s.peerSecurity}
+}
+
+// newPeerSecurity returns nil for PLAINTEXT.
+func (s *Set) newPeerSecurity() *peers.Security {
+	protocol := s.initial.Protocol(s.initial.InterBrokerListener)
+	if !protocol.TLS() && !protocol.SASL() {
+		return nil
+	}
+	security := &peers.Security{Logger: s.logger}
+	if protocol.TLS() {
+		security.TLS = s.peerTLS
+	}
+	if protocol.SASL() {
+		security.SASL = s.peerLogin
+	}
+	return security
+}
+
+func (s *Set) peerTLS(host string) (*tls.Config, error) {
+	if l := s.TLS().Listener(s.initial.InterBrokerListener); l != nil {
+		if c := l.ClientConfig(host); c != nil {
+			return c, nil
+		}
+	}
+	return nil, s.errNoPeerListener()
+}
+
+func (s *Set) peerLogin() (sasl.Mechanism, error) {
+	l := s.SASL().Listener(s.initial.InterBrokerListener)
+	if l == nil {
+		return nil, s.errNoPeerListener()
+	}
+	return l.Client(strings.ToUpper(s.settings().Lookup(s.initial.InterBrokerListener, "", interBrokerMechanismKey).Value))
+}
+
+func (s *Set) errNoPeerListener() error {
+	name := s.initial.InterBrokerListener
+	return fmt.Errorf("this broker has no listener %s with %s to take its credentials from; add it to listeners",
+		name, s.initial.Protocol(name))
+}
