@@ -52,9 +52,9 @@ func zookeeperKeys() []key {
 			doc: "With zookeeper.connect: a broker without broker.id gets the next free one above reserved.broker.max.id, and keeps it in its log directories."},
 		{name: "reserved.broker.max.id", typ: Int, def: "1000", rule: atLeast(0), doc: "With zookeeper.connect: the largest broker.id that may be given, since those above are generated."},
 		{name: "zookeeper.set.acl", typ: Boolean, def: "false",
-			doc: "Restrict writes to new nodes, and reads of secrets, to this user. Needs gregor.zookeeper.digest or a keystore."},
+			doc: "Restrict writes to new nodes, and reads of secrets, to this user. Needs a JAAS Client section, gregor.zookeeper.digest or a key store."},
 		{name: "gregor.zookeeper.digest", typ: Password, null: true,
-			doc: "user:password for ZooKeeper's digest authentication. SASL and JAAS files are not supported."},
+			doc: "user:password for ZooKeeper's digest authentication. For SASL, use the Client section of the JAAS file."},
 		{name: "zookeeper.ssl.client.enable", typ: Boolean, def: "false", doc: "Connect to ZooKeeper with TLS."},
 		{name: "zookeeper.ssl.keystore.location", typ: String, null: true, doc: "PEM, PKCS12 or JKS file with the client certificate and its private key."},
 		{name: "zookeeper.ssl.keystore.type", typ: String, null: true, doc: "JKS, PKCS12 or PEM. The content of the store decides among them."},
@@ -106,9 +106,21 @@ func (b *builder) zookeeper() {
 	if user, _, ok := strings.Cut(z.Digest, ":"); z.Digest != "" && (!ok || user == "") {
 		b.fail("gregor.zookeeper.digest", "is not user:password")
 	}
-	if z.SetACL && z.Digest == "" && (z.TLS == nil || z.TLS.Keystore == "") {
-		b.fail("zookeeper.set.acl", "needs a user, or nobody could change what is made; set gregor.zookeeper.digest=user:password, or zookeeper.ssl.keystore.location")
+	if z.SetACL && z.Digest == "" && s.text("gregor.jaas.config.file") == "" && (z.TLS == nil || z.TLS.Keystore == "") {
+		b.fail("zookeeper.set.acl", "needs a user, or nobody could change what is made; set gregor.zookeeper.digest=user:password, or zookeeper.ssl.keystore.location, "+
+			"or gregor.jaas.config.file with a Client section")
 	}
+	if !z.SetACL && s.storesAccessRules() {
+		b.warn("zookeeper.set.acl", "lets anyone who can reach ZooKeeper read SCRAM credentials and change them and the "+
+			"ACLs; set it to true, or keep ZooKeeper on a network that only the brokers can reach")
+	}
+}
+
+// storesAccessRules reports whether the metadata decides who may log in, or what they may do.
+func (s *Server) storesAccessRules() bool {
+	return s.text("authorizer.class.name") != "" || slices.ContainsFunc(s.Listeners, func(l Listener) bool {
+		return s.Protocol(l.Name).SASL() && strings.Contains(s.Lookup(l.Name, "", "sasl.enabled.mechanisms").Value, "SCRAM")
+	})
 }
 
 func (b *builder) zookeeperTLS() *ZooKeeperTLS {

@@ -32,9 +32,13 @@ func Open(ctx context.Context, conf *config.Server, logger *slog.Logger, createC
 	if err != nil {
 		return nil, err
 	}
+	login, err := loadLogin(conf)
+	if err != nil {
+		return nil, err
+	}
 	return zk.Open(ctx, zk.Options{
 		Connect: z.Connect, SessionTimeout: z.SessionTimeout, ConnectTimeout: z.ConnectionTimeout,
-		SetACL: z.SetACL, Digest: z.Digest, TLS: secure, Logger: logger,
+		SetACL: z.SetACL, Digest: z.Digest, SASL: login, TLS: secure, Logger: logger,
 		NoChroot: !createChroot,
 	})
 }

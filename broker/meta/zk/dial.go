@@ -1,11 +1,13 @@
 package zk
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -27,6 +29,8 @@ type dialer struct {
 	ctx         context.Context // ended by close
 	cancel      context.CancelFunc
 	tried       map[string]int // how many addresses of each server were tried; only the library's goroutine uses it
+	login       *Login
+	refused     chan error // has room for one failed login, which ends Open
 
 	mu             sync.Mutex    // a leaf
 	greeting       time.Duration // limit of the next wait for a TLS handshake or a first response
@@ -49,6 +53,7 @@ func newDialer(sessionTimeout time.Duration, servers int, conf *tls.Config) *dia
 		connect:        new(net.Dialer).DialContext,
 		ctx:            ctx,
 		cancel:         cancel,
+		refused:        make(chan error, 1),
 		tried:          map[string]int{},
 		greeting:       firstGreeting,
 		sessionTimeout: sessionTimeout,
@@ -112,6 +117,19 @@ func (d *dialer) greetingFailed(err error) {
 	}
 }
 
+// loginFailed keeps the reason, which the library would not pass on.
+func (d *dialer) loginFailed(err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.problem = err
+	if errors.Is(err, errLogin) {
+		select {
+		case d.refused <- err:
+		default:
+		}
+	}
+}
+
 // greeted records the session timeout in a server's first response, which is 0 if the session has expired.
 func (d *dialer) greeted(sessionTimeout time.Duration) {
 	d.mu.Lock()
@@ -165,13 +183,30 @@ type conn struct {
 
 	// Set by the goroutine that reads.
 	waits  int
-	head   [12]byte // of the first response: length, protocol version, session timeout in milliseconds
-	filled int      // bytes of head
+	head   [12]byte  // of the first response: length, protocol version, session timeout in milliseconds
+	filled int       // bytes of head
+	source io.Reader // nil before the first Read
+}
+
+// read holds the first response back until the login, if there is one, has succeeded.
+func (c *conn) read(p []byte) (int, error) {
+	if c.source == nil {
+		c.source = c.Conn
+		if login := c.dialer.login; login != nil {
+			first, err := login.greet(c.Conn)
+			if err != nil {
+				c.dialer.loginFailed(err)
+				return 0, err
+			}
+			c.source = io.MultiReader(bytes.NewReader(first), c.Conn)
+		}
+	}
+	return c.source.Read(p)
 }
 
 // Read takes the negotiated session timeout from the first response, because the library does not expose it.
 func (c *conn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
+	n, err := c.read(p)
 	if c.filled == len(c.head) {
 		return n, err
 	}

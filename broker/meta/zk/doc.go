@@ -7,6 +7,8 @@
 // that who reads after an event, or after Watch, misses nothing; a session that expires counts as a change of everything that is watched. Ephemeral
 // nodes end with the session: Expired tells.
 //
+// With Options.SASL, every connection logs in before its first request. A refused login ends Open at once.
+//
 // Goroutines: one for each watch, ended by its context or by Close, one for each call, which ends with the answer or the connection also when the caller
 // waits no longer, one for each DNS lookup, those of the library, and one that follows its events; Close waits for
 // ours.

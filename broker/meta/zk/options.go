@@ -28,6 +28,8 @@ type Options struct {
 	TLS *tls.Config
 	// Digest is user:password for ZooKeeper's digest authentication; empty is none.
 	Digest string
+	// SASL is the user that logs in on each connection, or nil.
+	SASL   *Login
 	Logger *slog.Logger // nil: discard
 }
 
@@ -96,8 +98,9 @@ func (o *Options) check() error {
 	if o.SessionTimeout <= 0 || o.ConnectTimeout <= 0 {
 		return errors.New("timeouts of ZooKeeper must be positive")
 	}
-	if o.SetACL && o.Digest == "" && (o.TLS == nil || len(o.TLS.Certificates) == 0) {
-		return errors.New("zookeeper.set.acl needs a user: without authentication nobody could change what is made")
+	if o.SetACL && o.Digest == "" && o.SASL == nil && (o.TLS == nil || len(o.TLS.Certificates) == 0) {
+		return errors.New("zookeeper.set.acl needs a user: without authentication nobody could change what is made; " +
+			"add a Client section to the JAAS file")
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func openWith(ctx context.Context, o Options, at target, d *dialer) (*Tree, erro
 	if t.logger == nil {
 		t.logger = slog.New(slog.DiscardHandler)
 	}
-	t.dialer = d
+	t.dialer, d.login = d, o.SASL
 	conn, events, err := zk.Connect(at.servers, o.SessionTimeout, zk.WithDialer(t.dialer.dial), zk.WithHostProvider(&hosts{}), zk.WithLogger(printer{t.logger}), zk.WithLogInfo(false),
 		zk.WithEventCallback(t.change)) // the channel drops what it has no room for
 	if err != nil {
@@ -93,6 +93,8 @@ func (t *Tree) begin(ctx context.Context) error {
 	t.mu.Unlock()
 	select {
 	case <-up:
+	case err := <-t.dialer.refused:
+		return err
 	case <-waiting.Done():
 		if err := ctx.Err(); err != nil {
 			return err
@@ -333,7 +335,7 @@ func (t *Tree) Children(ctx context.Context, path string) ([]string, error) {
 }
 
 // errNotAllowed is zk.ErrNoAuth, and what to do.
-var errNotAllowed = fmt.Errorf("%w: ZooKeeper allows it only to who made the node; set gregor.zookeeper.digest, or zookeeper.ssl.keystore.location, to the user that made it", zk.ErrNoAuth)
+var errNotAllowed = fmt.Errorf("%w: ZooKeeper allows it only to who made the node; log in as that user with the Client section of the JAAS file, gregor.zookeeper.digest or zookeeper.ssl.keystore.location", zk.ErrNoAuth)
 
 // known makes one of package meta's errors of one of the library's that says the same.
 func known(err error) error {
