@@ -74,6 +74,9 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
 		return err
 	}
+	if err := acls.CheckSuperUsers(b.listeners.SASL().MayLogIn); err != nil {
+		return err
+	}
 	if member != nil {
 		if err := b.joinCluster(ctx, member); err != nil {
 			return err

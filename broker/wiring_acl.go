@@ -12,7 +12,6 @@ func (b *Broker) serveACLs(ctx context.Context) (*authorizer.Authorizer, error) 
 		Settings:    b.settings.Current(),
 		Tree:        b.tree,
 		SameCluster: b.control.SameCluster,
-		MayLogIn:    func(string) bool { return true },
 		Audit:       b.audit,
 		Logger:      b.logger,
 		Now:         b.now,

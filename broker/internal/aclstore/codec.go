@@ -82,10 +82,10 @@ type storedNode struct {
 }
 
 type storedEntry struct {
-	Principal  string `json:"principal"`
-	Permission string `json:"permissionType"`
-	Operation  string `json:"operation"`
-	Host       string `json:"host"`
+	Principal  string  `json:"principal"`
+	Permission string  `json:"permissionType"`
+	Operation  string  `json:"operation"`
+	Host       *string `json:"host"`
 }
 
 // Encode returns the data of a node with these entries.
@@ -93,7 +93,7 @@ func Encode(entries []acl.Entry) []byte {
 	node := storedNode{Version: 1, ACLs: make([]storedEntry, len(entries))}
 	for i, e := range entries {
 		node.ACLs[i] = storedEntry{
-			e.Principal, pascalCase(e.Permission.String()), pascalCase(acl.OperationName(e.Operation)), e.Host,
+			e.Principal, pascalCase(e.Permission.String()), pascalCase(acl.OperationName(e.Operation)), &e.Host,
 		}
 	}
 	data, _ := json.Marshal(node) // strings and numbers cannot fail
@@ -115,13 +115,13 @@ func decode(p acl.Pattern, data []byte) ([]acl.Entry, error) {
 	entries := make([]acl.Entry, 0, len(node.ACLs))
 	seen := make(map[acl.Entry]bool, len(node.ACLs))
 	for i, stored := range node.ACLs {
-		e := acl.Entry{Principal: stored.Principal, Host: stored.Host, Operation: parseOperation(stored.Operation)}
+		if stored.Host == nil {
+			return nil, fmt.Errorf("entry %d has no host", i+1)
+		}
+		e := acl.Entry{Principal: stored.Principal, Host: *stored.Host, Operation: parseOperation(stored.Operation)}
 		e.Permission, _ = kmsg.ParseACLPermissionType(stored.Permission) // CheckForm rejects UNKNOWN
 		if err := (acl.Rule{Pattern: p, Entry: e}).CheckForm(); err != nil {
 			return nil, fmt.Errorf("entry %d: %w", i+1, err)
-		}
-		if e.Host == "" {
-			return nil, fmt.Errorf("entry %d has no host", i+1)
 		}
 		if !seen[e] {
 			seen[e], entries = true, append(entries, e)

@@ -28,11 +28,9 @@ type Config struct {
 	Tree meta.Tree
 	// SameCluster returns an error if the tree has been emptied or replaced, which would look as if there were no ACLs.
 	SameCluster func(context.Context) error
-	// MayLogIn reports whether a SASL listener might accept a user.
-	MayLogIn func(user string) bool
-	Audit    *audit.Log
-	Logger   *slog.Logger
-	Now      func() time.Time
+	Audit       *audit.Log
+	Logger      *slog.Logger
+	Now         func() time.Time
 }
 
 // Authorizer implements api.Authorizer.
@@ -63,11 +61,7 @@ func Start(ctx context.Context, c Config) (*Authorizer, error) {
 		a.policy.SuperUsers[principal] = true
 	}
 	a.session, _ = c.Tree.(zookeeper.Tree)
-	err := a.load(ctx)
-	if err == nil {
-		err = a.checkSuperUsers()
-	}
-	if err != nil {
+	if err := a.load(ctx); err != nil {
 		a.Close()
 		return nil, err
 	}

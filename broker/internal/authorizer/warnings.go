@@ -23,9 +23,13 @@ func warnIfUnenforced(ctx context.Context, c Config) error {
 	return ctx.Err()
 }
 
-// checkSuperUsers returns an error if nobody could ever do anything, not even add the first ACL. A broker on which
+// CheckSuperUsers returns an error if nobody could ever do anything, not even add the first ACL. A broker on which
 // ACLs or allow.everyone.if.no.acl.found may let someone in starts with a warning, since it would work in Kafka.
-func (a *Authorizer) checkSuperUsers() error {
+// mayLogIn reports whether a SASL listener might accept a user. The authorizer may be nil.
+func (a *Authorizer) CheckSuperUsers(mayLogIn func(user string) bool) error {
+	if a == nil {
+		return nil
+	}
 	var anonymous, certificates, logins bool
 	for _, l := range a.config.Settings.Listeners {
 		protocol := a.config.Settings.Protocol(l.Name)
@@ -42,7 +46,7 @@ func (a *Authorizer) checkSuperUsers() error {
 		}
 	}
 	for p := range a.policy.SuperUsers {
-		named := p.Type == "User" && (certificates || logins && a.config.MayLogIn(p.Name))
+		named := p.Type == "User" && (certificates || logins && mayLogIn(p.Name))
 		if named || anonymous && p.String() == api.Anonymous().String() {
 			return nil
 		}
