@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
 )
 
 // Fixed paths of Kafka's schema.
@@ -60,6 +61,12 @@ const DefaultBrokerConfigPath = "/config/brokers/<default>"
 
 // DeleteTopicPath marks a topic that is to be deleted.
 func DeleteTopicPath(topic string) string { return DeleteTopicsPath + "/" + topic }
+
+// MayHoldSecrets reports whether a node may hold passwords or SCRAM keys, so that its data must not be shown.
+func MayHoldSecrets(path string) bool {
+	return strings.HasPrefix(path, "/config/users/") || strings.HasPrefix(path, "/config/brokers/") ||
+		path == "/gregor/scram-decoy-key"
+}
 
 // rootPaths are the persistent nodes that Kafka makes at its start, parents first.
 func rootPaths() []string {

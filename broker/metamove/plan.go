@@ -112,6 +112,8 @@ func (p *Plan) compare(ctx context.Context, target meta.Tree) error {
 			p.Same++
 		case p.Resumed: // it was empty or the same before that run, and the source has gone on
 			p.Set = append(p.Set, n)
+		case meta.MayHoldSecrets(n.Path):
+			conflicts = append(conflicts, n.Path+" differs")
 		default:
 			conflicts = append(conflicts, fmt.Sprintf("%s is %.100q and would be %.100q", n.Path, there[i].Data, n.Data))
 		}

@@ -47,7 +47,7 @@ func metaCommand(s streams) *cobra.Command {
 			RunE:    func(c *cobra.Command, args []string) error { return o.list(c.Context(), s, args[0]) },
 		},
 		&cobra.Command{
-			Use: "get PATH", Short: "Print what a node holds", Args: cobra.ExactArgs(1),
+			Use: "get PATH", Short: "Print what a node holds, without secrets", Args: cobra.ExactArgs(1),
 			Example: "  gregor meta get /config/topics/orders",
 			RunE:    func(c *cobra.Command, args []string) error { return o.get(c.Context(), s, args[0]) },
 		},
@@ -116,7 +116,7 @@ func (o *metaOptions) get(ctx context.Context, s streams, path string) error {
 	return o.view(ctx, s, path, func(tree meta.Tree) error {
 		data, _, err := tree.Get(ctx, path)
 		if err == nil {
-			_, err = fmt.Fprintln(s.out, string(data))
+			_, err = fmt.Fprintln(s.out, string(hideSecrets(path, data)))
 		}
 		return err
 	})
