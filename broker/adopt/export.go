@@ -124,6 +124,7 @@ func (l *Leave) ToKRaft(ctx context.Context) (Left, error) {
 		return Left{}, err
 	}
 	left.Records = done.Records
+	left.noteSecurity(done)
 	for _, s := range surveys {
 		if s.BrokerEpoch == done.BrokerEpoch || !s.Clean {
 			continue
@@ -202,6 +203,9 @@ func (l *Leave) want(ctx context.Context, w *kraft.Wanted, homes map[logdir.Topi
 		w.BrokerConfigs[scope.name] = l.fitConfig("broker", "log.segment.bytes", keys, left)
 	}
 	if w.Quotas, err = quotasOf(ctx, l.Tree); err != nil {
+		return err
+	}
+	if err := l.wantSecurity(ctx, w, left); err != nil {
 		return err
 	}
 	block, err := lastBlock(ctx, l.Tree)
@@ -307,6 +311,9 @@ func (l *Leave) script(ctx context.Context, left *Left) (string, error) {
 		return "", err
 	}
 	if err := l.entityNodes(ctx, put); err != nil {
+		return "", err
+	}
+	if err := l.securityNodes(ctx, put, left); err != nil {
 		return "", err
 	}
 	return b.String(), nil

@@ -233,25 +233,11 @@ func (in *inspection) readMetadata() error {
 		}
 		in.image, p.KRaft, p.MetadataVersion = st.Image, true, st.Image.Features["metadata.version"]
 		in.planQuotas(st.Image.Quotas())
-		in.lostSecurity(st.Image)
+		in.planSecurity(st.Image.Security())
 	}
 	if in.image == nil && slices.ContainsFunc(in.surveys, isKRaft) {
 		p.block("this is a broker of Kafka in KRaft mode, but " + kraft.DirName + " is in none of the directories; name the one of metadata.log.dir too")
 	}
+	in.noteSecurity()
 	return nil
-}
-
-// lostSecurity names what the metadata has and this broker does not take.
-func (in *inspection) lostSecurity(m *kraft.Image) {
-	for _, l := range []struct {
-		n    int
-		what string
-	}{
-		{m.ACLs(), "ACLs"}, {m.Credentials(), "SCRAM credentials"}, {m.Tokens(), "delegation tokens"},
-	} {
-		if l.n > 0 {
-			in.plan.Lost = append(in.plan.Lost, fmt.Sprintf("%d %s: they stay in Kafka's metadata and are in force there again, not here", l.n, l.what))
-		}
-	}
-	slices.Sort(in.plan.Lost)
 }

@@ -44,12 +44,12 @@ func TestInspectKRaft(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 	lost := strings.Join(p.Lost, "\n")
-	for _, text := range []string{"1 ACLs", "1 SCRAM credentials", "broker setting log.cleaner.threads"} {
+	for _, text := range []string{"broker setting log.cleaner.threads"} {
 		if !strings.Contains(lost, text) {
 			t.Errorf("%q is not in %q", text, lost)
 		}
 	}
-	if len(p.Lost) != 3 || p.NextProducerID != 1000 {
+	if len(p.Lost) != 1 || len(p.security.ACLs) != 1 || len(p.security.Credentials) != 1 || p.NextProducerID != 1000 {
 		t.Errorf("lost %q, next producer id %d", p.Lost, p.NextProducerID)
 	}
 	if len(p.Quotas) != 1 || p.Quotas[0].Path != "/config/users/u1" || p.Quotas[0].Keys["producer_byte_rate"] != "1024" {

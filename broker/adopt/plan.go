@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/kraft"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -59,6 +60,7 @@ type Plan struct {
 	Notes []string
 
 	brokerSettings []controller.Entity // dynamic settings of this broker and of all brokers
+	security       kraft.Security
 }
 
 // Dir is one log directory.
@@ -140,7 +142,10 @@ func (p *Plan) Err() error {
 
 // Adoption is the plan as the controller takes it. Partitions begin a new leader epoch.
 func (p *Plan) Adoption() controller.Adoption {
-	a := controller.Adoption{ClusterID: p.ClusterID, NextProducerID: p.NextProducerID, Entities: slices.Concat(p.Quotas, p.brokerSettings)}
+	a := controller.Adoption{
+		ClusterID: p.ClusterID, NextProducerID: p.NextProducerID,
+		Entities: slices.Concat(p.entities(), p.brokerSettings), More: p.securityNodes(),
+	}
 	for i := range p.Topics {
 		t := controller.Topic{Name: p.Topics[i].Name, ID: p.Topics[i].ID, Config: p.Topics[i].Config}
 		for _, part := range p.Topics[i].Partitions {

@@ -37,6 +37,10 @@ func (p *Plan) Print(w io.Writer) error {
 	if len(p.Quotas) > 0 {
 		fmt.Fprintf(&b, "client quotas: of %d users, client ids and addresses\n", len(p.Quotas))
 	}
+	if s := p.security; len(s.ACLs)+len(s.Credentials)+len(s.Tokens) > 0 {
+		fmt.Fprintf(&b, "ACLs: %d, SCRAM credentials: %d, delegation tokens: %d\n",
+			len(s.ACLs), len(s.Credentials), len(s.Tokens))
+	}
 	section(&b, "notes", p.Notes)
 	section(&b, "not carried", p.Lost)
 	section(&b, "in the way", p.Blockers)

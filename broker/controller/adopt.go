@@ -22,6 +22,8 @@ type Adoption struct {
 	Entities []Entity
 	// NextProducerID is the first producer id that was never given out.
 	NextProducerID int64
+	// More creates further nodes, such as those of ACLs, parents first.
+	More []meta.Op
 }
 
 // IsNew reports if nothing was ever written to the tree: Start makes the root paths then, or Adopt.
@@ -50,7 +52,7 @@ func Adopt(ctx context.Context, tree meta.Tree, broker int32, a Adoption) error 
 			meta.CreateOp(meta.PartitionsPath(t.Name), nil, meta.Persistent))
 		ops = c.appendPartitions(ops, &t, 0)
 	}
-	ops = append(ops, entityOps(a.Entities)...)
+	ops = slices.Concat(ops, entityOps(a.Entities), a.More)
 	if a.NextProducerID > math.MaxInt64-producerIDBlock {
 		return fmt.Errorf("producer ids are used up: the next one is %d", a.NextProducerID)
 	}

@@ -56,10 +56,10 @@ type Image struct {
 	NextProducerID int64
 
 	names     map[string][16]byte
-	acls      map[[16]byte]struct{}
+	acls      map[[16]byte]ACL
 	quotas    map[string]*Quota
-	scram     map[string]struct{}
-	tokens    map[string]struct{}
+	scram     map[account]Credential
+	tokens    map[string]Token
 	unknown   map[kind]int
 	inTxn     bool
 	suspended [][]byte // records of a transaction that has no end yet
@@ -69,8 +69,8 @@ type Image struct {
 func NewImage() *Image {
 	return &Image{
 		Topics: map[[16]byte]*Topic{}, Configs: map[Resource]map[string]string{}, Features: map[string]int16{}, Brokers: map[int32]Broker{},
-		names: map[string][16]byte{}, acls: map[[16]byte]struct{}{}, quotas: map[string]*Quota{}, scram: map[string]struct{}{},
-		tokens: map[string]struct{}{}, unknown: map[kind]int{},
+		names: map[string][16]byte{}, acls: map[[16]byte]ACL{}, quotas: map[string]*Quota{}, scram: map[account]Credential{},
+		tokens: map[string]Token{}, unknown: map[kind]int{},
 	}
 }
 
@@ -178,6 +178,8 @@ func (m *Image) apply(k kind, version uint32, r *kbin.Reader) error {
 		m.producerIDs(r)
 	case registerBroker, unregisterBroker, brokerRegistrationChange:
 		m.broker(k, version, r)
+	case clientQuota:
+		m.quota(r)
 	default:
 		m.security(k, r)
 	}

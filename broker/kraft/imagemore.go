@@ -112,34 +112,6 @@ func registration(version uint32, r *kbin.Reader) (epoch int64, dirs [][16]byte)
 	return epoch, dirs
 }
 
-// security counts what is about principals: it is not carried, but must be named.
-func (m *Image) security(k kind, r *kbin.Reader) {
-	switch k {
-	case accessControl, removeAccessControl:
-		mark(m.acls, r.Uuid(), k == accessControl && r.Ok())
-	case scramCredential, removeScramCredential:
-		name := r.CompactString()
-		mark(m.scram, name+"/"+strconv.Itoa(int(r.Int8())), k == scramCredential && r.Ok())
-	case delegationToken:
-		r.CompactString() // owner
-		r.CompactString() // requester
-		for n := count(r, 1); n > 0 && r.Ok(); n-- {
-			r.CompactString()
-		}
-		r.Int64()
-		r.Int64()
-		r.Int64()
-		mark(m.tokens, r.CompactString(), r.Ok())
-	case removeDelegationToken:
-		mark(m.tokens, r.CompactString(), false)
-	case clientQuota:
-		m.quota(r)
-	}
-	if r.Ok() {
-		r.Span(len(r.Src)) // the rest does not matter
-	}
-}
-
 func (m *Image) quota(r *kbin.Reader) {
 	entity := map[string]*string{}
 	for n := count(r, 1); n > 0 && r.Ok(); n-- {
@@ -148,6 +120,7 @@ func (m *Image) quota(r *kbin.Reader) {
 		noTags(r)
 	}
 	key, value, remove := r.CompactString(), r.Float64(), r.Bool()
+	noTags(r)
 	if !r.Ok() {
 		return
 	}
@@ -176,12 +149,4 @@ func entityKey(entity map[string]*string) string {
 		b = append(b, ' ')
 	}
 	return string(b)
-}
-
-func mark[K comparable](set map[K]struct{}, key K, there bool) {
-	if there {
-		set[key] = struct{}{}
-	} else {
-		delete(set, key)
-	}
 }

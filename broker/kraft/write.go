@@ -1,6 +1,7 @@
 package kraft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -36,6 +37,10 @@ type Wanted struct {
 	MetadataDir [16]byte
 	// BrokerConfigs are dynamic broker settings by Resource.Name. Keys that are not here keep their values.
 	BrokerConfigs map[string]map[string]string
+	// Security has all ACLs, SCRAM credentials and delegation tokens. Nil leaves those that are there.
+	Security *Security
+	// KeepSecurity also keeps those that Security lacks.
+	KeepSecurity bool
 }
 
 // Written says what Write did.
@@ -44,6 +49,9 @@ type Written struct {
 	Records int
 	// BrokerEpoch is that of the broker's registration. A marker of a clean stop with another epoch makes Kafka take the stop for an unclean one.
 	BrokerEpoch int64
+	// SecurityKept counts what Wanted.KeepSecurity has kept, and SecurityLeftOut the credentials and tokens that the
+	// metadata version is too old for.
+	SecurityKept, SecurityLeftOut int
 }
 
 // metadataVersion is the feature that says which record versions may be written.
@@ -68,13 +76,24 @@ func Write(fsys vfs.FS, dir string, w *Wanted) (Written, error) {
 		return Written{}, err
 	}
 	records, epoch := delta(st, w)
-	if len(records) == 0 {
-		return Written{BrokerEpoch: epoch}, nil
+	done := Written{BrokerEpoch: epoch}
+	if w.Security != nil {
+		level := cmp.Or(st.Image.Features[metadataVersion], w.Features[metadataVersion])
+		change := securityDelta(st.Image, w.Security, level)
+		records, done.SecurityLeftOut = append(records, change.additions...), change.leftOut
+		if w.KeepSecurity {
+			done.SecurityKept = len(change.removals)
+		} else {
+			records = append(records, change.removals...)
+		}
+	}
+	if done.Records = len(records); done.Records == 0 {
+		return done, nil
 	}
 	if err := appendSegment(fsys, dir, st, records, w.NowMs); err != nil {
 		return Written{}, fmt.Errorf("appending to the metadata in %s: %w", dir, err)
 	}
-	return Written{len(records), epoch}, nil
+	return done, nil
 }
 
 // delta is what must be appended, and the epoch of the broker's registration then.

@@ -33,7 +33,7 @@ func exportKRaftCommand(s streams) *cobra.Command {
 		Use:   "export-kraft --data-dir DIR",
 		Short: "Make a data directory ready for Apache Kafka in KRaft mode",
 		Long: "Writes what an Apache Kafka in KRaft mode must find to know the topics of a stopped gregor: __cluster_metadata, meta.properties. Then start Kafka\n" +
-			"with process.roles=broker,controller, the same node.id and log.dirs, and one voter. What Kafka had in its metadata before, such as ACLs, stays.",
+			"with process.roles=broker,controller, the same node.id and log.dirs, and one voter. ACLs, SCRAM users and delegation tokens go along.",
 		Example: "  gregor export-kraft --data-dir /var/lib/gregor",
 		Args:    noStrayDirs,
 		RunE:    func(c *cobra.Command, _ []string) error { return exportKRaft(c.Context(), &o, s.out) },
@@ -87,7 +87,7 @@ func exportZooKeeper(ctx context.Context, o *exportOptions, s streams) (err erro
 	}
 	script := s.out
 	if o.file != "-" {
-		f, err := os.Create(o.file)
+		f, err := os.OpenFile(o.file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) // it has the users' SCRAM keys
 		if err != nil {
 			return err
 		}
