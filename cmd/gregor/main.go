@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/cmd/gregor/internal/acl"
 	"gregor/cmd/gregor/internal/cluster"
 	"gregor/cmd/gregor/internal/configs"
 	"gregor/cmd/gregor/internal/consume"
@@ -74,7 +75,7 @@ func rootCommand(s streams) *cobra.Command {
 	addGroup(root, "Write and read records (any Kafka):", produce.Command(t), consume.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
-		cluster.Command(t), cluster.ReplicasCommand(t))
+		cluster.Command(t), cluster.ReplicasCommand(t), acl.Command(t))
 	addGroup(root, "Work with data directories:",
 		segments.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s))
 	return root

@@ -6,6 +6,7 @@ func commandImports() map[string][]string {
 	return map[string][]string{
 		"cmd": {"broker", "cmd/gregor/internal"},
 
+		cli + "acl":          {cli + "admin", cli + "terminal", cli + "usage"},
 		cli + "admin":        {cli + "connect", cli + "interrupt", cli + "terminal"},
 		cli + "clientconfig": {"broker", "broker/config", cli + "usage"},
 		cli + "clitest":      {"broker", "broker/config", cli + "terminal"},
