@@ -185,6 +185,7 @@ func brokerForbiddenImports() map[string][]string {
 		"broker/internal/clientmetrics": {"net/http", "os/exec"},
 		"broker/internal/tlsconfig":     {"net/http", "os/exec"},
 		"broker/internal/certtest":      {"net/http", "os/exec"},
+		"broker/internal/oauth":         {"os/exec"},
 		"broker/internal/monitoring":    {"os/exec"},
 		"broker/internal/brokertest":    {"os/exec"},
 		"broker/internal/kafkatest":     {"net/http", "os/exec"},
