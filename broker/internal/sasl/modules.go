@@ -31,8 +31,11 @@ func (b *builder) findModules(s *site) error {
 		}
 		s.modules, s.source = []jaas.Module{module}, line
 	case path.Value != "":
-		if err := b.readFile(path); err != nil {
-			return err
+		if b.file == nil {
+			var err error
+			if b.file, err = jaas.ReadFile(path.Value); err != nil {
+				return path.Errorf("%v", err)
+			}
 		}
 		s.modules, s.source = b.file[serverSection], path
 		for _, name := range slices.Sorted(maps.Keys(b.file)) { // lower case comes last, and so counts
@@ -50,29 +53,6 @@ func (b *builder) findModules(s *site) error {
 		}
 	}
 	return nil
-}
-
-func (b *builder) readFile(path config.Setting) (err error) {
-	if b.file == nil {
-		if b.file, err = jaas.ReadFile(path.Value); err != nil {
-			return path.Errorf("%v", err)
-		}
-	}
-	return nil
-}
-
-// checkZooKeeperLogin refuses a file with whose section Client Kafka would log in at ZooKeeper, unless the broker has
-// another identity there.
-func (b *builder) checkZooKeeperLogin() error {
-	path, z := b.conf.Lookup("", "", fileKey), &b.conf.ZooKeeper
-	if path.Value == "" || z.Connect == "" || z.Digest != "" {
-		return nil
-	}
-	if err := b.readFile(path); err != nil || b.file["Client"] == nil {
-		return err
-	}
-	return path.Errorf("its section Client asks for SASL with ZooKeeper, which is not supported; remove the section, " +
-		"and secure the connection with zookeeper.ssl.* or gregor.zookeeper.digest")
 }
 
 func (s *site) hasModule(class string) bool {

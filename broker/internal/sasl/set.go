@@ -62,9 +62,6 @@ func (s *Set) SetDecoyKey(key []byte) { s.decoyKey.Store(&key) }
 func (s *Set) Prepare(conf *config.Server) (commit func(), err error) {
 	b := &builder{set: s, conf: conf}
 	b.next = generation{listeners: map[string]*Listener{}, keys: map[keySource]*oauth.Keys{}}
-	if err := b.checkZooKeeperLogin(); err != nil {
-		return nil, err
-	}
 	for _, address := range conf.Listeners {
 		if !conf.Protocol(address.Name).SASL() {
 			continue

@@ -118,7 +118,6 @@ func TestRefusals(t *testing.T) {
 		"=[hidden] (test): at character 79":     {enable + "PLAIN", plainLine + "user_a=SECRET"},
 		"login module M is not supported":       {enable + "PLAIN", "listener.name.a.plain.sasl.jaas.config=M required a=SECRET;"},
 		"in the section a.KafkaServer":          {enable + "PLAIN", file},
-		"section Client asks for SASL":          {enable + "SCRAM-SHA-256", file, "zookeeper.connect=zookeeper:2181"},
 		"no such file":                          {enable + "SCRAM-SHA-256", fileKey + "=/nonexistent"},
 		"by other rules":                        {bearer, "listener.name.a.oauthbearer." + serverHandlerKey + "=my." + signedValidator},
 		"replace Strimzi's options":             {bearer, serverHandlerKey + "=io.strimzi.kafka.oauth.server.Handler"},
