@@ -56,16 +56,16 @@ func ReadFile(path string) (File, error) {
 }
 
 func parseFile(text string) (File, error) {
-	for i, r := range text {
-		if r == utf8.RuneError { // no client could send such a password
-			return nil, errorAt(text, i, "is not UTF-8; save the file in that encoding")
-		}
-	}
 	tokens, err := scan(text)
 	if err != nil {
 		return nil, err
 	}
 	p := &parser{text: text, tokens: tokens, inFile: true}
+	for _, t := range tokens {
+		if !utf8.ValidString(t.text) { // no client could send such a name or password
+			return nil, p.fail(t, "is not UTF-8; save the file in that encoding")
+		}
+	}
 	file := File{}
 	for p.peek().kind != endOfText {
 		name := p.next()

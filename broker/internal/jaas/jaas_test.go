@@ -64,11 +64,12 @@ func TestFileAsEditorsSaveIt(t *testing.T) {
 		utf16 = append(utf16, byte(r), 0)
 	}
 	for name, text := range map[string]string{
-		"clean":     sample,
-		"CRLF, BOM": "\ufeff" + strings.ReplaceAll(sample, "\n", "\r\n"),
-		"CR":        strings.ReplaceAll(sample, "\n", "\r"),
-		"UTF-16":    string(utf16),
-		"Latin-1":   strings.ReplaceAll(sample, "ü", "\xfc"),
+		"clean":           sample,
+		"CRLF, BOM":       "\ufeff" + strings.ReplaceAll(sample, "\n", "\r\n"),
+		"Latin-1 comment": "// \xfc\n" + sample,
+		"CR":              strings.ReplaceAll(sample, "\n", "\r"),
+		"UTF-16":          string(utf16),
+		"Latin-1":         strings.ReplaceAll(sample, "ü", "\xfc"),
 	} {
 		path := filepath.Join(t.TempDir(), "jaas.conf")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -77,7 +78,7 @@ func TestFileAsEditorsSaveIt(t *testing.T) {
 		file, err := ReadFile(path)
 		want := "map[KafkaServer:[{a.PlainLoginModule map[user_müller:x]} {a.ScramLoginModule map[]}] inside.KafkaServer:[]]<nil>"
 		if name == "Latin-1" {
-			want = "line 4, column 11: is not UTF-8"
+			want = "line 4, column 5: is not UTF-8"
 		}
 		if got := fmt.Sprintf("%v%v", file, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s", name, got)
