@@ -69,6 +69,9 @@ func (p *Properties) add(logical string, line int) error {
 	if err != nil {
 		return fmt.Errorf("line %d: %w", line, err)
 	}
+	if key == "-----END" { // the lines before it, a private key perhaps, would be logged as unknown keys
+		return fmt.Errorf("line %d: PEM text must be one value; end each of its lines but the last with a backslash", line)
+	}
 	value, err := unescape(rawValue)
 	if err != nil {
 		if IsSecret(key) {

@@ -137,3 +137,15 @@ func escape(s string) string {
 	}
 	return b.String()
 }
+
+func TestMistakesDoNotShowSecrets(t *testing.T) {
+	for text, want := range map[string]string{
+		"ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nSECRET\n-----END PRIVATE KEY-----\n": "line 3: PEM text",
+		`ssl.key.password=a\uSECRET`: "line 1: value of ssl.key.password",
+	} {
+		_, err := ParseProperties(strings.NewReader(text))
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "SECR") {
+			t.Errorf("%q: got %v, want %s", text, err, want)
+		}
+	}
+}
