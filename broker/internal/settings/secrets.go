@@ -45,18 +45,19 @@ func (m *Manager) readScope(ctx context.Context, scope Scope) (configsync.Keys, 
 	return keys, nil
 }
 
-// decrypt returns stored keys with their secrets in the clear, and whether one of them needed the old secret. Those
-// that it cannot decrypt stay as they are, and are named in the error.
-func (m *Manager) decrypt(stored configsync.Keys) (keys configsync.Keys, usedOld bool, err error) {
+// decrypt returns stored keys with their secrets in the clear, and whether one of them is not encrypted with the
+// current secret. Those that it cannot decrypt stay as they are, and are named in the error.
+func (m *Manager) decrypt(stored configsync.Keys) (keys configsync.Keys, outdated bool, err error) {
 	keys = maps.Clone(stored)
-	for _, key := range slices.Sorted(maps.Keys(stored)) {
-		if !config.IsSecret(key) || !passwordencoder.IsEncoded(stored[key]) {
+	for _, key := range filter(slices.Sorted(maps.Keys(stored)), config.IsSecret) {
+		if !passwordencoder.IsEncoded(stored[key]) {
+			outdated = true
 			continue
 		}
 		value, problem := passwordencoder.Decode(m.encoderSetting(secretKey).Value, stored[key])
 		if old := m.encoderSetting(oldSecretKey).Value; old != "" && errors.Is(problem, passwordencoder.ErrWrongSecret) {
 			value, problem = passwordencoder.Decode(old, stored[key])
-			usedOld = true
+			outdated = true
 		}
 		if problem != nil {
 			err = errors.Join(err, fmt.Errorf("%w: cannot decrypt the dynamic setting %s: %v; set %s, or %s, to the "+
@@ -66,7 +67,7 @@ func (m *Manager) decrypt(stored configsync.Keys) (keys configsync.Keys, usedOld
 		}
 		keys[key] = value
 	}
-	return keys, usedOld, err
+	return keys, outdated, err
 }
 
 // encrypt returns keys as they are to be stored.
@@ -96,14 +97,16 @@ func (m *Manager) encrypt(keys configsync.Keys) (configsync.Keys, error) {
 	return stored, nil
 }
 
-// reencrypt replaces the old secret with the current one, so that the old one can be removed after this start.
+// reencrypt applies the current secret to values that are stored with the old one, or with none. The old one can be
+// removed after this start.
 func (m *Manager) reencrypt(ctx context.Context) error {
-	if m.encoderSetting(oldSecretKey).Value == "" || m.encoderSetting(secretKey).Value == "" {
+	if m.encoderSetting(secretKey).Value == "" {
 		return nil
 	}
-	return m.control.UpdateConfig(ctx, m.path(ThisBroker), func(stored configsync.Keys, store controller.StoreConfig) error {
-		keys, usedOld, err := m.decrypt(stored)
-		if err != nil || !usedOld {
+	path := m.path(ThisBroker)
+	return m.control.UpdateConfig(ctx, path, func(stored configsync.Keys, store controller.StoreConfig) error {
+		keys, outdated, err := m.decrypt(stored)
+		if err != nil || !outdated {
 			return nil // readScope reports the error
 		}
 		if stored, err = m.encrypt(keys); err != nil {

@@ -63,8 +63,10 @@ func TestUsersChangeAtRunTimeAndNoPasswordShows(t *testing.T) {
 func TestStoredSecretsAreEncrypted(t *testing.T) {
 	const secret, old = "password.encoder.secret", "password.encoder.old.secret"
 	dir := t.TempDir()
-	b := brokertest.Start(t, dir, withAdmin(secret, "one")...)
+	b := brokertest.Start(t, dir, withAdmin()...)
 	setUsers(b.DialAs("admin"), brokertest.PlainUsers("alice"))
+	b.Stop()
+	b = brokertest.Start(t, dir, withAdmin(secret, "one")...)
 	if stored := b.StoredConfig(node)[usersKey]; !strings.Contains(stored, "encryptedPassword:") {
 		t.Fatalf("stored as %q", stored)
 	}
@@ -80,9 +82,10 @@ func TestStoredSecretsAreEncrypted(t *testing.T) {
 		b.Stop()
 	}
 
-	b = brokertest.Start(t, dir, withAdmin("gregor.allow.unsupported.settings", "true")...)
-	if got := setUsers(b.DialAs("admin"), brokertest.PlainUsers("bob")); got != kafkatest.Altered {
-		t.Errorf("after the secret was lost: %s", got)
+	b = brokertest.Start(t, dir, withAdmin(secret, "three", "gregor.allow.unsupported.settings", "true")...)
+	got := setUsers(b.DialAs("admin"), brokertest.PlainUsers("bob"))
+	if got != kafkatest.Altered || strings.Contains(b.StoredConfig(node)[usersKey], "bob-secret") {
+		t.Errorf("after the secret was lost: %s, and stored %v", got, b.StoredConfig(node))
 	}
 }
 
