@@ -44,11 +44,19 @@ func (b *Broker) requestObserver() func(int16, any, time.Duration) {
 	return b.monitor.ObserveRequest
 }
 
+// monitored are the parts with metrics that a Broker does not keep.
+type monitored struct {
+	telemetry      *clientmetrics.Receiver
+	consumerGroups *groups.Coordinator
+	txns           *transactions.Coordinator
+	member         *membership.Member
+	fetchers       *follower.Manager
+	health         *liveness.Monitor
+	acls           *authorizer.Authorizer
+}
+
 // attachMonitor reports the broker as started.
-func (b *Broker) attachMonitor(
-	telemetry *clientmetrics.Receiver, consumerGroups *groups.Coordinator, txns *transactions.Coordinator,
-	member *membership.Member, fetchers *follower.Manager, health *liveness.Monitor, acls *authorizer.Authorizer,
-) {
+func (b *Broker) attachMonitor(m monitored) {
 	if b.monitor == nil {
 		return
 	}
@@ -56,7 +64,7 @@ func (b *Broker) attachMonitor(
 		Catalog:      b.replicas.Catalog(),
 		Cluster:      b.cluster,
 		Dirs:         b.dir,
-		Telemetry:    telemetry.Clients,
+		Telemetry:    m.telemetry.Clients,
 		Peers:        b.newPeerClient(),
 		Network:      b.server.Stats,
 		Listeners:    b.listeners.Stats,
@@ -64,13 +72,13 @@ func (b *Broker) attachMonitor(
 		Cleaner:      b.maintenance.CleanerStats,
 		Conversions:  b.conversions.Stats,
 		IsController: b.control.Seated,
-		Controller:   member.ControllerStats,
-		Following:    fetchers.Stats,
+		Controller:   m.member.ControllerStats,
+		Following:    m.fetchers.Stats,
 		ISRChanges:   b.replicas.ISRChanges,
-		ACLs:         acls.Len,
+		ACLs:         m.acls.Len,
 		Denials:      b.audit.DenialCounts,
-		Liveness:     health,
-		Groups:       consumerGroups.ForEach,
-		Loading:      func() int { return consumerGroups.Loading() + txns.Loading() },
+		Liveness:     m.health,
+		Groups:       m.consumerGroups.ForEach,
+		Loading:      func() int { return m.consumerGroups.Loading() + m.txns.Loading() },
 	})
 }

@@ -82,7 +82,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 			return err
 		}
 	}
-	b.attachMonitor(telemetry, consumerGroups, txns, member, fetchers, health, acls)
+	b.attachMonitor(monitored{telemetry, consumerGroups, txns, member, fetchers, health, acls})
 	return nil
 }
 

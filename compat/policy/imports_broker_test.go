@@ -178,6 +178,8 @@ func brokerForbiddenImports() map[string][]string {
 		// These open connections or handle their addresses.
 		"broker/peers":                  {"net/http", "os/exec"},
 		"broker/meta/zk":                {"net/http", "os/exec"},
+		"broker/internal/audit":         {"net/http", "os/exec"},
+		"broker/internal/authorizer":    {"net/http", "os/exec"},
 		"broker/internal/conversion":    {"net/http", "os/exec"},
 		"broker/internal/groups":        {"net/http", "os/exec"},
 		"broker/internal/listeners":     {"net/http", "os/exec"},
