@@ -24,7 +24,8 @@
 // memory of clients that have not logged in. Under TLS, sections are copied through pooled buffers, and many records
 // share one system call.
 //
-// Goroutines: Server owns one per listener, one per connection and one per TLS handshake in progress; Shutdown ends and awaits all.
+// Goroutines: Server owns one per listener, one per connection and one per TLS handshake in progress;
+// Shutdown ends and awaits all.
 //
 // Locks: Server.mu guards the sets of listeners and connections, budget.mu the queue for request memory, limiter.mu the log windows. None is held
 // while another is taken, none over a read, a write or a call of the Handler.

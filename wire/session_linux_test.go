@@ -21,6 +21,12 @@ func liveBytes() int64 {
 	return int64(m.HeapAlloc + m.StackInuse)
 }
 
+func skipWeighingUnderRace(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the race detector makes stacks larger")
+	}
+}
+
 // descriptor is a socket that costs this process no memory once its client is dropped.
 type descriptor struct {
 	net.Conn
@@ -48,6 +54,7 @@ func (d descriptor) Read(b []byte) (int, error) {
 
 // crypto/tls keeps a buffer for the largest record that a connection has received, which is 18 kB for a full one.
 func TestIdleTLSConnectionsAreSmall(t *testing.T) {
+	skipWeighingUnderRace(t)
 	const count = 200
 	for name, tc := range map[string]struct{ records, limit int }{"consumer": {200, 18_000}, "producer": {100_000, 34_000}} {
 		t.Run(name, func(t *testing.T) {
@@ -63,7 +70,7 @@ func TestIdleTLSConnectionsAreSmall(t *testing.T) {
 			}
 			each := (liveBytes() - before) / count
 			t.Logf("%d bytes of heap and stack each", each)
-			if each > int64(tc.limit) && !raceEnabled {
+			if each > int64(tc.limit) {
 				t.Errorf("an idle connection takes %d bytes, want at most %d", each, tc.limit)
 			}
 		})
@@ -72,6 +79,7 @@ func TestIdleTLSConnectionsAreSmall(t *testing.T) {
 
 // Each client announces the largest frame that is allowed, and sends a part of it.
 func TestMemoryBeforeTheLoginIsBounded(t *testing.T) {
+	skipWeighingUnderRace(t)
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil || limit.Cur < 2200 {
 		t.Skipf("only %d open files are allowed", limit.Cur)
@@ -99,7 +107,7 @@ func TestMemoryBeforeTheLoginIsBounded(t *testing.T) {
 			}
 			each := (liveBytes() - before) / count
 			t.Logf("%d bytes of heap and stack each", each)
-			if each > int64(tc.limit) && !raceEnabled {
+			if each > int64(tc.limit) {
 				t.Errorf("a connection takes %d bytes, want at most %d", each, tc.limit)
 			}
 			if n := s.budget.used.Load(); n != 0 {

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"encoding/binary"
 	"errors"
 	"io"
+	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -118,4 +121,48 @@ func TestRejectionIsDelayed(t *testing.T) {
 	if took := time.Since(began); took < p.FailureDelay {
 		t.Errorf("rejected after %v", took)
 	}
+}
+
+// Whatever a client sends, no request but those of the login reaches the handler before the right token.
+func FuzzLogin(f *testing.F) {
+	handshake, metadata := frame(kmsg.NewPtrSASLHandshakeRequest(), 1), frame(kmsg.NewPtrMetadataRequest(), 2)
+	f.Add(slices.Concat(handshake, rawFrame([]byte("pw")), metadata))
+	f.Add(slices.Concat(frame(versioned(kmsg.NewPtrApiVersionsRequest(), 3), 1), handshake, rawFrame([]byte("no")), metadata))
+	f.Fuzz(func(t *testing.T, input []byte) {
+		s, p := passwordServer(t)
+		near, far := net.Pipe()
+		go io.Copy(io.Discard, near)
+		go func() {
+			near.Write(input)
+			near.Close()
+		}()
+		c := newConn(s, far, listener{protection: p})
+		c.serve()
+		stats := s.Stats()
+		delete(stats.Requests, keyAPIVersions)
+		delete(stats.Requests, kmsg.SASLHandshake.Int16())
+		if len(stats.Requests) > 0 && !bytes.Contains(input, []byte("pw")) || stats.Closed[reasonPanic.String()] > 0 {
+			t.Errorf("got %+v", stats)
+		}
+	})
+}
+
+func FuzzRecordBoundaries(f *testing.F) {
+	f.Add([]byte{23, 3, 3, 0, 2, 1, 2, 23, 3, 3, 0, 0, 23, 3, 3, 1, 0, 9}, uint8(3))
+	f.Fuzz(func(t *testing.T, stream []byte, step uint8) {
+		var tr transport
+		for at, end := 0, 0; at < len(stream); {
+			if at == end {
+				if end = at + recordHeader; end <= len(stream) {
+					end += int(binary.BigEndian.Uint16(stream[at+3:]))
+				}
+			}
+			offered := stream[at:min(len(stream), at+1+int(step))]
+			n := tr.restOfRecord(offered)
+			if want := min(len(offered), end-at); n != want {
+				t.Fatalf("%d bytes at offset %d, want %d", n, at, want)
+			}
+			at += n
+		}
+	})
 }

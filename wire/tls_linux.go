@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// receiveTLS is receive for a connection with TLS. It waits for the socket outside of tls.Conn, and so without a buffer.
+// receiveTLS is receive for a connection with TLS. It waits for the socket outside tls.Conn, without a buffer.
 func (c *conn) receiveTLS(block bool) (int, error) {
 	t, s := c.tls, &c.sock
 	for {

@@ -119,7 +119,8 @@ func (s *Set) Addrs() (addrs []net.Addr) {
 }
 
 // Change moves to the listeners of conf, with its key stores and users. It binds the new ones, calls commit, and then
-// closes the old ones and updates the broker's registration. After an error nothing has changed. Calls must not overlap.
+// closes the old ones and updates the broker's registration. After an error nothing has changed.
+// Calls must not overlap.
 func (s *Set) Change(ctx context.Context, conf *config.Server, commit func() error) error {
 	p, err := s.prepareChange(conf)
 	if err != nil {
