@@ -64,7 +64,9 @@ func TestIdleTLSConnectionsAreSmall(t *testing.T) {
 			req := frame(produceRequest(7, -1, tc.records), 1)
 			before := liveBytes()
 			for range count {
-				c := client{t, tls.Client(descriptor{fd: rawDial(t, addr)}, trusting)}
+				fd := rawDial(t, addr)
+				unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_NODELAY, 1) // or each request waits for a delayed ACK
+				c := client{t, tls.Client(descriptor{fd: fd}, trusting)}
 				c.send(req)
 				c.recvIDs(1)
 			}
