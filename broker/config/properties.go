@@ -75,7 +75,7 @@ func (p *Properties) add(logical string, line int) error {
 	value, err := unescape(rawValue)
 	if err != nil {
 		if IsSecret(key) {
-			err = errors.New(`\u must be followed by four hexadecimal digits; write \\ for a backslash`)
+			err = errors.New(`malformed \u escape; write \\ for a backslash`)
 		}
 		return fmt.Errorf("line %d: value of %s: %w", line, key, err)
 	}
