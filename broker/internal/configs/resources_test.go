@@ -262,7 +262,8 @@ func TestLoggersAreDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	levels := brokertest.Part[*loglevel.Levels](brokertest.Start(t, t.TempDir()))
-	if names := strings.Join(levels.Names()[:4], ", "); !strings.Contains(string(page), "root, "+names+".") {
+	all := levels.Names() // root is the last
+	if names := strings.Join(all[:len(all)-1], ", "); !strings.Contains(string(page), "root, "+names+".") {
 		t.Errorf("the reference does not name %s", names)
 	}
 }
