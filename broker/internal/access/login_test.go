@@ -16,6 +16,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
+	credentials "gregor/broker/internal/scram"
 )
 
 func withSCRAM(settings ...string) []string {
@@ -150,4 +151,8 @@ func TestUsersAndTokensReachAllBrokers(t *testing.T) {
 	upsertions := []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{kafkatest.ScramUpsertion("u", 2, 8192)}
 	kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](admin, 0, &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: upsertions})
 	kafkatest.WaitFor(t, func() bool { return saltOf(other, "u") != decoy })
+
+	tool := credentials.Offline{Tree: cluster.ZooKeeper, Shared: true}
+	brokertest.Must(t, tool.Set(t.Context(), "u", "new", credentials.Mechanisms()))
+	kafkatest.WaitFor(t, func() bool { return tryLogin(other, scram.Auth{User: "u", Pass: "new"}) != nil })
 }
