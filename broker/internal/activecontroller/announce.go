@@ -98,6 +98,11 @@ func (t *term) handleResponse(a peers.Answer) {
 		t.events.Notify(meta.ControllerPath)
 		return
 	}
+	if a.Code == kerr.ClusterAuthorizationFailed.Code {
+		t.logger.Error("another broker denies the controller CLUSTER_ACTION; add this broker's user to super.users there",
+			"broker", a.Broker, "request", kmsg.NameForKey(a.Key))
+		return
+	}
 	if a.Code != 0 {
 		t.logger.Error("broker refuses what the controller says", "broker", a.Broker, "request", a.Key, "code", a.Code)
 	}

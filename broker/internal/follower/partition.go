@@ -139,7 +139,11 @@ func (f *fetcher) fail(p *partition, err error) {
 	switch {
 	case errors.Is(err, log.ErrNoSpace), errors.Is(err, log.ErrOffline): // the disk alarm and the log report these
 	case transient(err) && !p.retry.persistent(now):
-	case f.partitionLog.Allow():
+	case !f.partitionLog.Allow():
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		f.logger.Error("the leader denies this follower CLUSTER_ACTION or DESCRIBE; add this broker's user to super.users there",
+			"partition", p.ID())
+	default:
 		f.logger.Warn("cannot replicate the partition, retrying", "partition", p.ID(), "leader_epoch", p.epoch,
 			"offset", p.Log.EndOffset(), "error", err)
 	}

@@ -29,6 +29,10 @@ func (c *Coordinator) verifyRemote(ctx context.Context, w Write) map[txn.Partiti
 		}
 	case resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code:
 		rest = kerr.InvalidTxnState
+		if c.warnings.Allow() {
+			c.config.Logger.Error("the transaction coordinator denies this broker CLUSTER_ACTION; "+
+				"add this broker's user to super.users there", "transactional.id", w.TransactionalID)
+		}
 	case resp.ErrorCode != 0:
 		rest = kerr.TypedErrorForCode(resp.ErrorCode)
 	}
