@@ -34,7 +34,7 @@ func (a *adminAnswer) title() string { return fmt.Sprintf("%s v%d: %s", a.step, 
 // nothing needs fails.
 func TestAdminAsKafka(t *testing.T) {
 	scripts := adminScripts(t)
-	allowed := readDifferences(t)
+	allowed := readDifferences(t, adminFolder)
 	folders, err := filepath.Glob(adminFolder + "/kafka-*")
 	if err != nil || len(folders) != 3 {
 		t.Fatalf("folders with answers: %v, %v", folders, err)

@@ -67,7 +67,7 @@ func adminScripts(t *testing.T) []adminScript {
 }
 
 func (s *adminScript) parse(text string) error {
-	key := regexp.MustCompile(`([{,]\s*)([A-Z]\w*):`)
+	key := regexp.MustCompile(`((?:^|[{,])\s*)([A-Z]\w*):`)
 	for i, line := range strings.Split(text, "\n") {
 		switch {
 		case strings.TrimSpace(line) == "" || line[0] == '#':

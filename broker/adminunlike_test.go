@@ -96,7 +96,7 @@ func keysOf(maps ...map[string]any) (keys []string) {
 	return keys
 }
 
-// difference is one line of testdata/admin/differences: version, script, step, place and kind, in which * stands for anything, and the reason.
+// difference is one line of a file of differences: version, script, step, place and kind, in which * stands for anything, and the reason.
 type difference struct {
 	line  int
 	text  string
@@ -104,9 +104,9 @@ type difference struct {
 	used  bool
 }
 
-func readDifferences(t *testing.T) (out []*difference) {
+func readDifferences(t *testing.T, folder string) (out []*difference) {
 	t.Helper()
-	text, err := os.ReadFile(adminFolder + "/differences")
+	text, err := os.ReadFile(folder + "/differences")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,6 +121,9 @@ func readDifferences(t *testing.T) (out []*difference) {
 		d := &difference{line: i + 1, text: line}
 		for j := range d.parts {
 			glob := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(fields[j])), `\*`, ".*")
+			if j == 0 {
+				glob = strings.ReplaceAll(glob, " ", "|") // several versions
+			}
 			d.parts[j] = regexp.MustCompile("^(?:" + glob + ")$")
 		}
 		out = append(out, d)

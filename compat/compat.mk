@@ -24,7 +24,7 @@ compat: compat-deps ## Test with other clients, Apache Kafka and the packages; i
 
 # Asks Apache Kafka 2.8.2, 3.9.1 and 4.4.0 again what the broker's tests compare with (broker/testdata); see what changed with git diff.
 record: ## Record Apache Kafka's responses again
-	cd compat && go test -count=1 -timeout 15m -v ./record -recording
+	cd compat && go test -count=1 -timeout 25m -v ./record -recording
 
 # make compat-long CAMPAIGN='-duration 2h -seed 7' runs another fault campaign.
 CAMPAIGN ?= -duration 30m

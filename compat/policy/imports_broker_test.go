@@ -155,7 +155,7 @@ func internalImports() map[string]internalRow {
 		"textfile": {"", ""},
 
 		// Shared by handlers.
-		"api":      {"", "broker/quota wire"},
+		"api":      {"acl", "broker/quota wire"},
 		"kafkaerr": {"", "broker/controller broker/meta log log/batch log/logdir log/producer"},
 		"loglimit": {"", ""},
 		"audit":    {"acl", ""},

@@ -21,8 +21,23 @@ func recordings() []recording {
 		{"TestRecordTransactions", all, quick},
 		{"TestRecordCluster", all, nil},
 		{"TestRecordAdmin", all, nil},
+		{"TestRecordAccess", []string{"2.8.2", "3.9.1"}, secured("kafka.security.authorizer.AclAuthorizer")},
+		{"TestRecordAccess", []string{"4.4.0"}, secured("org.apache.kafka.metadata.authorizer.StandardAuthorizer")},
 		{"TestRecordRecords", []string{"4.4.0"}, quick},
 		{"TestRecordOld", []string{"3.9.1"}, []string{"inter.broker.protocol.version=2.8"}}, // so that there is message.format.version
+	}
+}
+
+// secured returns the settings for the users of broker/testdata/access. The peer's listener keeps its name and gets SASL.
+func secured(authorizer string) []string {
+	return []string{
+		"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=PLAINTEXT",
+		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN",
+		"listener.name.plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required " +
+			"username=admin password=admin-secret user_admin=admin-secret user_nobody=nobody-secret " +
+			"user_describer=describer-secret user_grantee=grantee-secret;",
+		"authorizer.class.name=" + authorizer, "super.users=User:admin;User:ANONYMOUS", // the latter for KRaft's controller
+		"delegation.token.secret.key=secret", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 	}
 }
 

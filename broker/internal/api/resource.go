@@ -1,6 +1,10 @@
 package api
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/acl"
+)
 
 // The operations that handlers ask for, under shorter names than kmsg has for them.
 const (
@@ -16,16 +20,8 @@ const (
 	IdempotentWrite = kmsg.ACLOperationIdempotentWrite
 	CreateTokens    = kmsg.ACLOperationCreateTokens
 	DescribeTokens  = kmsg.ACLOperationDescribeTokens
-	TwoPhaseCommit  = kmsg.ACLOperation(15) // KIP-939; kmsg has no name for it
+	TwoPhaseCommit  = acl.TwoPhaseCommit
 )
-
-// OperationName returns the name of an operation as Kafka's ACLs spell it, such as DESCRIBE_CONFIGS.
-func OperationName(op kmsg.ACLOperation) string {
-	if op == TwoPhaseCommit {
-		return "TWO_PHASE_COMMIT"
-	}
-	return op.String()
-}
 
 // Resource is what an operation acts on.
 type Resource struct {
