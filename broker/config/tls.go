@@ -11,7 +11,8 @@ import (
 func tlsKeys() []key {
 	return []key{
 		{name: "ssl.keystore.location", typ: String, null: true, dynamic: true,
-			doc: "PEM, PKCS12 or JKS file with one private key and its certificates. A renewed file is used without a restart."},
+			doc: "PEM, PKCS12 or JKS file with one private key and its certificates. " +
+				"A renewed file is used without a restart."},
 		{name: "ssl.keystore.password", typ: Password, null: true, dynamic: true,
 			doc: "Password of a PKCS12 or JKS key store."},
 		{name: "ssl.key.password", typ: Password, null: true, dynamic: true,
@@ -41,7 +42,8 @@ func tlsKeys() []key {
 		{name: "ssl.protocol", typ: String, def: "TLSv1.3", dynamic: true,
 			doc: "Highest TLS version of connections to other brokers."},
 		{name: "ssl.cipher.suites", typ: List, dynamic: true,
-			doc: "Allowed cipher suites, by their IANA names; empty for safe defaults. TLS 1.3 needs TLS_AES_128_GCM_SHA256."},
+			doc: "Allowed cipher suites, by their IANA names; empty for safe defaults. " +
+				"TLS 1.3 needs TLS_AES_128_GCM_SHA256."},
 		{name: "ssl.endpoint.identification.algorithm", typ: String, def: "https", dynamic: true,
 			doc: "https checks that another broker's certificate names its host; empty accepts any trusted certificate."},
 		{name: "ssl.allow.dn.changes", typ: Boolean, def: "false",

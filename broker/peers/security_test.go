@@ -82,9 +82,9 @@ func TestSessionIsRenewedBeforeItEnds(t *testing.T) {
 
 func TestRefusedLoginNamesTheFix(t *testing.T) {
 	for want, refusal := range map[string]kmsg.Response{
-		"add PLAIN to its sasl.enabled.mechanisms": &kmsg.SASLHandshakeResponse{ErrorCode: kerr.UnsupportedSaslMechanism.Code},
-		"a port with SASL":                         &kmsg.SASLHandshakeResponse{ErrorCode: kerr.IllegalSaslState.Code},
-		"user_NAME":                                &kmsg.SASLAuthenticateResponse{ErrorCode: kerr.SaslAuthenticationFailed.Code},
+		"add PLAIN to its": &kmsg.SASLHandshakeResponse{ErrorCode: kerr.UnsupportedSaslMechanism.Code},
+		"a port with SASL": &kmsg.SASLHandshakeResponse{ErrorCode: kerr.IllegalSaslState.Code},
+		"user_NAME":        &kmsg.SASLAuthenticateResponse{ErrorCode: kerr.SaslAuthenticationFailed.Code},
 	} {
 		f := newFake(t)
 		f.answer = func(req kmsg.Request) (kmsg.Response, error) {

@@ -166,7 +166,9 @@ func TestBrokerChecksTheOtherBroker(t *testing.T) {
 		f := newFixture(t)
 		f.write(f.keyStore, tc.id.KeyStore())
 		f.write(f.trustStore, ca.CertificatePEM)
-		l := f.start(values{"zookeeper.connect": "unused.invalid:2181", clientAuthKey: "required", hostCheckKey: tc.algorithm})
+		l := f.start(values{
+			"zookeeper.connect": "unused.invalid:2181", clientAuthKey: "required", hostCheckKey: tc.algorithm,
+		})
 		_, user, err := f.handshake(l.ClientConfig(tc.host))
 		if wantError(t, err, tc.want); err == nil && user != "CN=b.example" {
 			t.Errorf("the broker arrives as %q", user)

@@ -117,6 +117,7 @@ func (p protocols) allowsSuite(id uint16) bool {
 
 // config returns a configuration that is limited to p. The peer is named in errors.
 func (p protocols) config(peer string) *tls.Config {
+	const notAllowed = "tls: the %s chose %s; add it to %s"
 	return &tls.Config{
 		MinVersion:   slices.Min(p.versions),
 		MaxVersion:   slices.Max(p.versions),
@@ -124,10 +125,10 @@ func (p protocols) config(peer string) *tls.Config {
 		// crypto/tls takes only a range of versions, and always enables every suite of TLS 1.3.
 		VerifyConnection: func(state tls.ConnectionState) error {
 			if !slices.Contains(p.versions, state.Version) {
-				return fmt.Errorf("tls: the %s chose %s; add it to %s", peer, tls.VersionName(state.Version), protocolsKey)
+				return fmt.Errorf(notAllowed, peer, tls.VersionName(state.Version), protocolsKey)
 			}
 			if !p.allowsSuite(state.CipherSuite) {
-				return fmt.Errorf("tls: the %s chose %s; add it to %s", peer, tls.CipherSuiteName(state.CipherSuite), suitesKey)
+				return fmt.Errorf(notAllowed, peer, tls.CipherSuiteName(state.CipherSuite), suitesKey)
 			}
 			return nil
 		},

@@ -8,10 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"sync"
 	"time"
+
+	"gregor/broker/internal/loglimit"
 )
 
 // firstGreeting is how long a server has for its first response. A ZooKeeper that is starting accepts connections
@@ -31,6 +34,8 @@ type dialer struct {
 	tried       map[string]int // how many addresses of each server were tried; only the library's goroutine uses it
 	login       *Login
 	refused     chan error // has room for one failed login, which ends Open
+	logger      *slog.Logger
+	loginLog    loglimit.Limiter
 
 	mu             sync.Mutex    // a leaf
 	greeting       time.Duration // limit of the next wait for a TLS handshake or a first response
@@ -120,12 +125,16 @@ func (d *dialer) greetingFailed(err error) {
 // loginFailed keeps the reason, which the library would not pass on.
 func (d *dialer) loginFailed(err error) {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.problem = err
-	if errors.Is(err, errLogin) {
-		select {
-		case d.refused <- err:
-		default:
+	d.mu.Unlock()
+	if !errors.Is(err, errLogin) {
+		return
+	}
+	select {
+	case d.refused <- err:
+	default: // Open has returned, so the password has changed since
+		if d.loginLog.Allow() {
+			d.logger.Error("cannot connect to ZooKeeper again", "error", err)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func openWith(ctx context.Context, o Options, at target, d *dialer) (*Tree, erro
 	if t.logger == nil {
 		t.logger = slog.New(slog.DiscardHandler)
 	}
-	t.dialer, d.login = d, o.SASL
+	t.dialer, d.login, d.logger = d, o.SASL, t.logger
 	conn, events, err := zk.Connect(at.servers, o.SessionTimeout, zk.WithDialer(t.dialer.dial), zk.WithHostProvider(&hosts{}), zk.WithLogger(printer{t.logger}), zk.WithLogInfo(false),
 		zk.WithEventCallback(t.change)) // the channel drops what it has no room for
 	if err != nil {
