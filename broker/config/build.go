@@ -84,7 +84,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 		origin:   map[string]string{},
 		resolved: map[string]bool{},
 	}
-	b.server.static = Layer{Origin: "settings", Values: maps.Clone(b.static.Values), resolved: true}
+	b.server.static = Layer{Origin: "settings", Values: maps.Clone(b.static.Values), resolved: true, origins: b.origin}
 	var dynamic []Layer
 	for i := len(layers) - 1; i >= 0; i-- {
 		l := layers[i]
@@ -99,7 +99,6 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 			b.note(name, "is given more than once; the last value counts", false)
 		}
 	}
-	b.server.origins = b.origin
 	b.resolveReferences()
 	b.controllers = listItems(strings.ToUpper(b.static.Values["controller.listener.names"]))
 	b.readStatic()

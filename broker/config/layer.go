@@ -21,9 +21,14 @@ type Layer struct {
 
 	// resolved says that references to config providers were replaced, so what looks like one now is text.
 	resolved bool
+	// origins has the place of each key in a layer that was merged from several.
+	origins map[string]string
 }
 
 func (l Layer) where(key string) string {
+	if origin, ok := l.origins[key]; ok {
+		return origin
+	}
 	if line, ok := l.Lines[key]; ok {
 		return fmt.Sprintf("%s line %d", l.Origin, line)
 	}

@@ -92,7 +92,7 @@ func (s *Server) find(name string, scope Scope) (Setting, bool) {
 		if !ok {
 			continue
 		}
-		found := Setting{Key: key, Value: strings.TrimSpace(l.Values[key]), Scope: scope, Origin: s.origins[key]}
+		found := Setting{Key: key, Value: strings.TrimSpace(l.Values[key]), Scope: scope, Origin: s.static.where(key)}
 		if !l.isStatic() {
 			found.Origin, found.Dynamic = l.Origin, true
 		}

@@ -42,3 +42,18 @@ func TestSettingErrorHidesSecrets(t *testing.T) {
 		t.Errorf("the error shows the secret: %v", err)
 	}
 }
+
+// The broker builds its configuration again from the static layer whenever dynamic settings are applied.
+func TestOriginSurvivesRebuilding(t *testing.T) {
+	const key = "ssl.keystore.location"
+	s, _, err := NewServer(Layer{Origin: "server.properties", Values: map[string]string{key: "a.jks"}, Lines: map[string]int{key: 7}})
+	for range 2 {
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, _, err = NewServer(s.Static())
+	}
+	if got := s.Lookup("", "", key).Origin; got != "server.properties line 7" {
+		t.Errorf("the origin is %q", got)
+	}
+}

@@ -121,8 +121,6 @@ type Server struct {
 	layers []Layer
 	// static has all static settings, unknown keys too.
 	static Layer
-	// origins says where each static setting was given.
-	origins map[string]string
 	// protocols is listener.security.protocol.map.
 	protocols map[string]SecurityProtocol
 }
