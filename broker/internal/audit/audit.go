@@ -54,7 +54,7 @@ func (l *Log) Login(c Client, mechanism, principal string) {
 		return
 	}
 	key := loginKey{c.Listener, c.Host(), clip(mechanism), clip(principal)}
-	if u, ok := l.logins.add(key, struct{}{}, l.now()); ok {
+	if u, ok := l.logins.add(key.user, key, struct{}{}, l.now()); ok {
 		l.logger.Info("login", u.appendTo([]any{"principal", key.user, "mechanism", key.mechanism,
 			"listener", c.Listener, "host", key.host, "client", clip(c.ID)})...)
 	}
@@ -67,7 +67,7 @@ func (l *Log) LoginFailed(c Client, mechanism, user, reason string) {
 		return
 	}
 	key := loginKey{c.Listener, c.Host(), clip(mechanism), clip(user)}
-	if u, ok := l.failures.add(key, struct{}{}, l.now()); ok {
+	if u, ok := l.failures.add(key.host, key, struct{}{}, l.now()); ok {
 		l.logger.Warn("login failed", u.appendTo([]any{"user", key.user, "mechanism", key.mechanism,
 			"listener", c.Listener, "host", key.host, "client", clip(c.ID), "reason", clipTo(reason, maxReason)})...)
 	}
@@ -98,6 +98,14 @@ type denialKey struct {
 	resourceType          kmsg.ACLResourceType
 }
 
+// source tells anonymous clients apart by their hosts, since they all have one principal.
+func (k *denialKey) source() string {
+	if k.principal == "User:ANONYMOUS" {
+		return k.host
+	}
+	return k.principal
+}
+
 // Denied records a denial.
 func (l *Log) Denied(d Denial) {
 	if l == nil {
@@ -109,7 +117,7 @@ func (l *Log) Denied(d Denial) {
 	d.Principal, d.ResourceName, d.Client.ID = clip(d.Principal), clip(d.ResourceName), clip(d.Client.ID)
 	d.Reason = clipTo(d.Reason, maxReason)
 	key := denialKey{d.Principal, d.Client.Host(), d.ResourceName, d.Operation, d.ResourceType}
-	u, ok := l.denials.add(key, d, l.now())
+	u, ok := l.denials.add(key.source(), key, d, l.now())
 	if !ok {
 		return
 	}

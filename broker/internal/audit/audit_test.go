@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +43,9 @@ func TestRepeatsAreCounted(t *testing.T) {
 func TestAFloodIsLimitedAndHidesNoOtherKind(t *testing.T) {
 	l, out, now := newLog()
 	for i := range 3 * linesPerMinute {
-		l.Denied(denial(fmt.Sprint(i)))
+		d := denial("t")
+		d.Principal = fmt.Sprint("User:", i)
+		l.Denied(d)
 	}
 	l.LoginFailed(from(1), "PLAIN", "a", "wrong password")
 	l.Changed("ACL added", slog.String("by", "admin"))
@@ -82,5 +85,41 @@ func TestNilLog(t *testing.T) {
 	l.DenialCounts(nil)
 	if l.RecentDenials() != nil {
 		t.Error("a nil log has denials")
+	}
+}
+
+func TestOneClientCannotSilenceOthers(t *testing.T) {
+	l, out, _ := newLog()
+	other := Client{Address: &net.TCPAddr{IP: net.IPv4(10, 0, 0, 2)}}
+	deny := func(c Client, principal, name string) {
+		d := denial(name)
+		d.Client, d.Principal = c, principal
+		l.Denied(d)
+	}
+	flood := func(prefix string) {
+		for i := range 2 * linesPerMinute {
+			name := fmt.Sprint(prefix, i)
+			deny(from(1), "User:a", name)
+			deny(from(1), "User:ANONYMOUS", name)
+			l.LoginFailed(from(1), "PLAIN", name, "unknown user")
+			l.Login(Client{Address: &net.TCPAddr{IP: net.IPv4(10, 1, byte(i>>8), byte(i))}}, "PLAIN", "User:a")
+		}
+	}
+	deny(from(1), "User:b", "before")
+	flood("x")
+	deny(from(1), "User:b", "between")
+	deny(other, "User:ANONYMOUS", "anonymous")
+	l.LoginFailed(other, "PLAIN", "admin", "wrong password")
+	l.Login(other, "PLAIN", "User:admin")
+	flood("y")
+	for _, want := range []string{"name=between", "name=anonymous", "user=admin", "principal=User:admin"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("no line has %s", want)
+		}
+	}
+	for _, want := range []string{"before", "between", "anonymous"} {
+		if !slices.ContainsFunc(l.RecentDenials(), func(d RecentDenial) bool { return d.ResourceName == want }) {
+			t.Errorf("the denial %q is forgotten", want)
+		}
 	}
 }

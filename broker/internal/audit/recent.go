@@ -10,25 +10,33 @@ const (
 	interval       = time.Minute
 	linesPerMinute = 1000
 	remembered     = 1000 // different events of one kind
+	// share is how many lines and remembered events a source can count on, whatever one other source does.
+	share = 10
 )
 
 // recent remembers the latest different events of one kind and decides which are written. Events with the same key K
 // are repeats, and V is what else is kept of the last one. The zero value is ready to use.
+//
+// One request can name thousands of resources. So that its sender cannot crowd out the others, each event has a source,
+// which is a part of its key that the client is not free to choose.
 type recent[K comparable, V any] struct {
-	mu      sync.Mutex
-	byKey   map[K]*list.Element
-	order   list.List // of *entry[K, V], the latest first
-	began   time.Time // of the current minute
-	lines   int       // written in it
-	dropped int64     // events over the limit of lines since the last line
+	mu       sync.Mutex
+	byKey    map[K]*entry[K, V]
+	order    list.List             // of *entry[K, V], the latest first
+	bySource map[string]*list.List // likewise
+	largest  string                // the source that has last outgrown the one before it
+	lines    lineBudget
+	dropped  int64 // events over the limit of lines since the last line
 }
 
 type entry[K comparable, V any] struct {
-	key           K
-	value         V
-	last, written time.Time
-	count         int64
-	repeats       int64 // since it was written
+	key               K
+	value             V
+	source            string
+	inOrder, inSource *list.Element
+	last, written     time.Time
+	count             int64
+	repeats           int64 // since it was written
 }
 
 // unwritten is what a line says of the events that have no line of their own.
@@ -45,24 +53,20 @@ func (u unwritten) appendTo(attrs []any) []any {
 }
 
 // add records an event and reports whether to write a line for it.
-func (r *recent[K, V]) add(key K, value V, now time.Time) (unwritten, bool) {
+func (r *recent[K, V]) add(source string, key K, value V, now time.Time) (unwritten, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e := r.touch(key)
+	e := r.touch(source, key)
 	e.value, e.last = value, now
 	e.count++
 	if within(e.written, now) {
 		e.repeats++
 		return unwritten{}, false
 	}
-	if !within(r.began, now) {
-		r.began, r.lines = now, 0
-	}
-	if r.lines == linesPerMinute {
+	if !r.lines.take(source, now) {
 		r.dropped++
 		return unwritten{}, false
 	}
-	r.lines++
 	u := unwritten{e.repeats, r.dropped}
 	e.written, e.repeats, r.dropped = now, 0, 0
 	return u, true
@@ -71,23 +75,50 @@ func (r *recent[K, V]) add(key K, value V, now time.Time) (unwritten, bool) {
 // within reports whether now is less than an interval from start. A clock that is set back does not silence the log.
 func within(start, now time.Time) bool { return now.Sub(start).Abs() < interval }
 
-// touch returns the entry of a key as the latest, and forgets the oldest to make room for a new one.
-func (r *recent[K, V]) touch(key K) *entry[K, V] {
-	if element := r.byKey[key]; element != nil {
-		r.order.MoveToFront(element)
-		return element.Value.(*entry[K, V])
+// touch returns the entry of a key as the latest.
+func (r *recent[K, V]) touch(source string, key K) *entry[K, V] {
+	if e := r.byKey[key]; e != nil {
+		r.order.MoveToFront(e.inOrder)
+		r.bySource[e.source].MoveToFront(e.inSource)
+		return e
 	}
 	if r.byKey == nil {
-		r.byKey = map[K]*list.Element{}
+		r.byKey, r.bySource = map[K]*entry[K, V]{}, map[string]*list.List{}
 	}
-	if r.order.Len() == remembered {
-		oldest := r.order.Remove(r.order.Back()).(*entry[K, V])
-		delete(r.byKey, oldest.key)
-		r.dropped += oldest.repeats
+	if r.bySource[source] == nil {
+		r.bySource[source] = list.New()
 	}
-	e := &entry[K, V]{key: key}
-	r.byKey[key] = r.order.PushFront(e)
+	e := &entry[K, V]{key: key, source: source}
+	r.byKey[key], e.inOrder, e.inSource = e, r.order.PushFront(e), r.bySource[source].PushFront(e)
+	if r.size(source) > r.size(r.largest) {
+		r.largest = source
+	}
+	if r.order.Len() > remembered {
+		r.forgetOne()
+	}
 	return e
+}
+
+func (r *recent[K, V]) size(source string) int {
+	if entries := r.bySource[source]; entries != nil {
+		return entries.Len()
+	}
+	return 0
+}
+
+// forgetOne forgets the oldest event of the largest source, or the oldest of all if that has only its share.
+func (r *recent[K, V]) forgetOne() {
+	from := &r.order
+	if r.size(r.largest) > share {
+		from = r.bySource[r.largest]
+	}
+	e := from.Back().Value.(*entry[K, V])
+	delete(r.byKey, e.key)
+	r.order.Remove(e.inOrder)
+	if r.bySource[e.source].Remove(e.inSource); r.size(e.source) == 0 {
+		delete(r.bySource, e.source)
+	}
+	r.dropped += e.repeats
 }
 
 // entries returns what is remembered, the latest first.
@@ -99,4 +130,23 @@ func (r *recent[K, V]) entries() []entry[K, V] {
 		all = append(all, *element.Value.(*entry[K, V]))
 	}
 	return all
+}
+
+// lineBudget hands out the lines of a minute. The second half is only for sources that have not had their share.
+type lineBudget struct {
+	began    time.Time
+	used     int
+	bySource map[string]int
+}
+
+func (b *lineBudget) take(source string, now time.Time) bool {
+	if b.bySource == nil || !within(b.began, now) {
+		*b = lineBudget{began: now, bySource: map[string]int{}}
+	}
+	if b.used == linesPerMinute || b.used >= linesPerMinute/2 && b.bySource[source] >= share {
+		return false
+	}
+	b.used++
+	b.bySource[source]++
+	return true
 }
