@@ -1,8 +1,11 @@
 package authorizer
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,10 +46,13 @@ func (a *Authorizer) create(ctx context.Context, req api.Request, rules []acl.Ru
 	}
 	a.changing.Lock()
 	defer a.changing.Unlock()
-	a.commit(ctx, req, "ACL added", b.edits)
+	err := a.syncWithLeader(ctx) // a rule that another broker has just deleted must not count as existing
+	if err == nil {
+		a.commit(ctx, req, "ACL added", b.edits)
+	}
 	for i, r := range rules {
 		if errs[i] == nil {
-			errs[i] = b.byPattern[r.Pattern].Err
+			errs[i] = cmp.Or(err, b.byPattern[r.Pattern].Err)
 		}
 	}
 	return errs
@@ -82,15 +88,8 @@ type deletion struct {
 func (a *Authorizer) remove(ctx context.Context, req api.Request, filters []acl.Filter) ([][]deletion, error) {
 	a.changing.Lock()
 	defer a.changing.Unlock()
-	if a.session != nil { // a rule that another broker has just added must not survive
-		err := a.session.Sync(ctx)
-		if err == nil {
-			err = a.catchUp(ctx)
-		}
-		if err != nil {
-			a.events.Notify(aclstore.LiteralChanges)
-			return nil, err
-		}
+	if err := a.syncWithLeader(ctx); err != nil { // a rule that another broker has just added must not survive
+		return nil, err
 	}
 	var b batch
 	deletions := make([][]deletion, len(filters))
@@ -111,6 +110,22 @@ func (a *Authorizer) remove(ctx context.Context, req api.Request, filters []acl.
 	return deletions, nil
 }
 
+// syncWithLeader brings this broker's ZooKeeper server, which may lag behind, and then the rules up to date. The caller
+// holds a.changing.
+func (a *Authorizer) syncWithLeader(ctx context.Context) error {
+	if a.session == nil {
+		return nil
+	}
+	err := a.session.Sync(ctx)
+	if err == nil {
+		err = a.catchUp(ctx)
+	}
+	if err != nil {
+		a.events.Notify(aclstore.LiteralChanges)
+	}
+	return err
+}
+
 // commit stores edits, puts them into force and logs them. The caller holds a.changing.
 func (a *Authorizer) commit(ctx context.Context, req api.Request, what string, edits []*aclstore.Edit) {
 	// A client that hangs up must not leave the tree with changes that are not in force.
@@ -121,19 +136,31 @@ func (a *Authorizer) commit(ctx context.Context, req api.Request, what string, e
 		if e.Err == nil {
 			nodes = append(nodes, e.Node)
 		}
-		e.Err = explainFailure(e)
 	}
 	a.publish(a.rules.Load(), nodes)
 	by := req.Sender()
 	for _, e := range edits {
-		for _, entry := range e.Changed {
-			a.config.Audit.Changed(what, by, "acl", acl.Rule{Pattern: e.Pattern, Entry: entry}.String())
-		}
+		a.logEdit(what, by, e)
+		e.Err = explainFailure(e)
 		if len(e.Add) > 0 {
 			added = append(added, aclstore.Node{Pattern: e.Pattern, Entries: e.Changed})
 		}
 	}
 	a.report(added)
+}
+
+// logEdit also writes an edit to the audit log if the tree has failed, because only its response may have been lost.
+func (a *Authorizer) logEdit(what string, by slog.Attr, e *aclstore.Edit) {
+	rule := func(entry acl.Entry) string { return acl.Rule{Pattern: e.Pattern, Entry: entry}.String() }
+	for _, entry := range e.Changed {
+		a.config.Audit.Changed(what, by, "acl", rule(entry))
+	}
+	if e.Err == nil || errors.Is(e.Err, meta.ErrTooLarge) || errors.Is(e.Err, aclstore.ErrUnreadable) {
+		return
+	}
+	for _, entry := range slices.Concat(e.Add, e.Remove) {
+		a.config.Audit.Changed("ACL change not confirmed", by, "change", what, "acl", rule(entry), "error", e.Err)
+	}
 }
 
 func explainFailure(e *aclstore.Edit) error {
