@@ -21,7 +21,7 @@ import (
 
 // wantSecurity fills w with the ACLs, credentials and tokens of the tree.
 func (l *Leave) wantSecurity(ctx context.Context, w *kraft.Wanted, left *Left) error {
-	nodes, err := l.readACLs(ctx, left)
+	nodes, err := l.readACLs(ctx, l.Release, left)
 	if err != nil {
 		return err
 	}
@@ -59,23 +59,30 @@ func (left *Left) noteSecurity(done kraft.Written) {
 	}
 }
 
-// readACLs returns the ACLs that the release can read. It fails if some cannot be read here, as they may deny something.
-func (l *Leave) readACLs(ctx context.Context, left *Left) ([]aclstore.Node, error) {
+// readACLs returns the ACLs in the form that a release of Kafka needs. It fails if something that is denied here might
+// be allowed there.
+func (l *Leave) readACLs(ctx context.Context, release string, left *Left) ([]aclstore.Node, error) {
 	nodes, err := aclstore.ReadAll(ctx, l.Tree)
 	if err != nil {
 		return nil, err
 	}
-	kafka3, ranges := l.Release == "" || strings.HasPrefix(l.Release, "3."), 0
+	ranges := 0
 	for i, n := range nodes {
 		if n.Unreadable != nil {
 			return nil, fmt.Errorf("%w; start gregor, %w", n.Unreadable, aclstore.ErrUnreadable)
 		}
 		nodes[i].Entries = slices.DeleteFunc(n.Entries, func(e acl.Entry) bool {
-			return kafka3 && e.Operation == acl.TwoPhaseCommit // Kafka 3 has no such request, and rejects the name
+			return isOlder(release, "4.0") && e.Operation == acl.TwoPhaseCommit // no such request, and the name is rejected
 		})
-		for _, e := range nodes[i].Entries {
-			if strings.Contains(e.Host, "/") {
-				ranges++
+		for j, e := range nodes[i].Entries {
+			host, isRange := acl.JavaHost(e.Host)
+			nodes[i].Entries[j].Host = host
+			if !isRange {
+				continue
+			}
+			if ranges++; e.Permission == acl.Deny && isOlder(release, "4.4") {
+				return nil, fmt.Errorf("the ACL %q would deny nothing, because Kafka before 4.4 has no ranges of hosts; "+
+					"start gregor and replace it by ACLs for single addresses", acl.Rule{Pattern: n.Pattern, Entry: e})
 			}
 		}
 	}
@@ -85,6 +92,9 @@ func (l *Leave) readACLs(ctx context.Context, left *Left) ([]aclstore.Node, erro
 	}
 	return nodes, nil
 }
+
+// isOlder compares two releases that kraft.Release knows. Their numbers have one digit each.
+func isOlder(release, than string) bool { return release < than }
 
 func credentialsOf(ctx context.Context, tree meta.Tree) (all []kraft.Credential, err error) {
 	entities, err := controller.ReadEntities(ctx, tree)
@@ -132,9 +142,12 @@ func tokensOf(ctx context.Context, tree meta.Tree) (all []kraft.Token, err error
 	return all, nil
 }
 
+// lastWithZooKeeper is the last release of Kafka that can use ZooKeeper.
+const lastWithZooKeeper = "3.9"
+
 // securityNodes puts the ACLs and tokens. The SCRAM credentials are in the nodes of their users.
 func (l *Leave) securityNodes(ctx context.Context, put func(path string, data []byte) error, left *Left) error {
-	acls, err := l.readACLs(ctx, left)
+	acls, err := l.readACLs(ctx, lastWithZooKeeper, left)
 	if err != nil {
 		return err
 	}
@@ -167,7 +180,8 @@ func (l *Leave) securityNodes(ctx context.Context, put func(path string, data []
 		}
 	}
 	if len(acls) > 0 {
-		left.Changed = append(left.Changed, "if ZooKeeper already has ACLs, those on resources without ACLs in gregor stay")
+		left.Changed = append(left.Changed, "if ZooKeeper already has ACLs, they are replaced on the resources that "+
+			"have ACLs in gregor, even if they deny, and stay on the others")
 	}
 	return nil
 }

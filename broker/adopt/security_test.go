@@ -110,3 +110,36 @@ func TestACLsThatAreNotUnderstoodStopTheMove(t *testing.T) {
 		t.Errorf("export: got %v", err)
 	}
 }
+
+func TestExportWeakensNoDenial(t *testing.T) {
+	for _, c := range []struct{ release, host, want string }{
+		{"4.4", "2001:db8::1", "2001:db8:0:0:0:0:0:1"},
+		{"3.9", "::ffff:10.0.0.1", "10.0.0.1"},
+		{"4.3", "10.0.0.1/32", "10.0.0.1"},
+		{"4.4", "10.0.0.0/8", "10.0.0.0/8"},
+		{"3.9", "a-name", "a-name"},
+		{"4.3", "10.0.0.0/8", ""},
+		{"", "10.0.0.0/8", ""},
+	} {
+		deny := someSecurity().ACLs[1]
+		deny.Host = c.host
+		l, w := &Leave{Tree: adopted(t, kraft.Security{ACLs: []kraft.ACL{deny}}), Release: c.release}, new(kraft.Wanted)
+		switch err := l.wantSecurity(t.Context(), w, new(Left)); {
+		case c.want == "":
+			if !strings.Contains(fmt.Sprint(err), c.host) {
+				t.Errorf("%+v: got %v, want a refusal", c, err)
+			}
+		case err != nil || w.Security.ACLs[0].Host != c.want:
+			t.Errorf("%+v: got %+v, %v", c, w.Security, err)
+		}
+	}
+}
+
+func TestTheScriptIsForKafka3WhateverTheRelease(t *testing.T) {
+	s := someSecurity()
+	s.ACLs[0].Operation = int8(acl.TwoPhaseCommit)
+	script, err := (&Leave{Tree: adopted(t, s), Release: "4.4"}).script(t.Context(), new(Left))
+	if err != nil || strings.Contains(script, "TwoPhaseCommit") {
+		t.Errorf("got %v:\n%s", err, script)
+	}
+}

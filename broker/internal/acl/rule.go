@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -183,6 +184,25 @@ func parseHost(host string) (_ netip.Prefix, ok bool) {
 		hosts = netip.PrefixFrom(hosts.Addr().Unmap(), mapped)
 	}
 	return hosts.Masked(), err == nil
+}
+
+// JavaHost spells a single address as Java does, because Kafka compares it as text. It returns any other host as it is,
+// and reports whether that is a range.
+func JavaHost(host string) (_ string, isRange bool) {
+	hosts, ok := parseHost(host)
+	switch {
+	case !ok || host == Wildcard || strings.Contains(host, "%"): // Java adds the zone too
+		return host, false
+	case !hosts.IsSingleIP():
+		return host, true
+	case hosts.Addr().Is4():
+		return hosts.Addr().String(), false
+	}
+	groups := strings.Split(hosts.Addr().StringExpanded(), ":")
+	for i, group := range groups {
+		groups[i] = cmp.Or(strings.TrimLeft(group, "0"), "0")
+	}
+	return strings.Join(groups, ":"), false
 }
 
 // plain returns an address as it is compared: a dual-stack socket reports IPv4 clients as ::ffff:a.b.c.d.
