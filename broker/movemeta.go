@@ -15,6 +15,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/handover"
 	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/settings"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
@@ -91,6 +92,11 @@ func (m *MetadataTools) move(ctx context.Context, carryOut, export bool) (done M
 		return done, err
 	}
 	err = m.embedded(conf, !export && carryOut, func(local meta.Tree) error {
+		if export {
+			if err := settings.CheckEncrypted(ctx, local); err != nil {
+				return err
+			}
+		}
 		return m.shared(ctx, conf, export && carryOut, func(shared meta.Tree) error {
 			move := newMove(local, shared, home, conf.ZooKeeper.Connect, export)
 			done.From, done.To = move.From, move.To

@@ -1,11 +1,14 @@
 package broker_test
 
 import (
+	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"gregor/broker"
+	"gregor/broker/config"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
@@ -33,5 +36,36 @@ func TestUnfinishedIsNotStarted(t *testing.T) {
 		if _, err := broker.ExportZooKeeper(t.Context(), broker.Export{Dirs: []string{dir}}, &script); err == nil || !strings.Contains(err.Error(), text) || script.Len() > 0 {
 			t.Errorf("%s: handed over: %v", mark, err)
 		}
+	}
+}
+
+func TestExportCopiesNoSecretInTheClear(t *testing.T) {
+	const key, secret = "listener.name.other.ssl.key.password", "s3cr3t"
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	b.Stop()
+	tree, err := meta.OpenLocal(filepath.Join(dir, meta.FileName))
+	brokertest.Must(t, err)
+	node := meta.EncodeConfig(map[string]string{key: secret})
+	brokertest.Must(t, tree.Multi(t.Context(), meta.CreateOp(meta.BrokerConfigPath(b.NodeID()), node, meta.Persistent)))
+	brokertest.Must(t, tree.Close())
+
+	// This never answers, so that an export that gets as far as ZooKeeper fails in another way.
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	brokertest.Must(t, err)
+	defer silent.Close()
+	export := func() string {
+		tools := broker.MetadataTools{Layers: []config.Layer{{Values: map[string]string{
+			"log.dirs": dir, "zookeeper.connect": silent.Addr().String(), "zookeeper.connection.timeout.ms": "1",
+		}}}}
+		_, err := tools.Export(t.Context(), true)
+		return fmt.Sprint(err)
+	}
+	if got := export(); !strings.Contains(got, key) || strings.Contains(got, secret) {
+		t.Errorf("got %s", got)
+	}
+	brokertest.Start(t, dir, "password.encoder.secret", "another").Stop()
+	if got := export(); strings.Contains(got, key) {
+		t.Errorf("after the advised start: got %s", got)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -103,8 +104,8 @@ func (m *Manager) reencrypt(ctx context.Context) error {
 	if m.encoderSetting(secretKey).Value == "" {
 		return nil
 	}
-	path := m.path(ThisBroker)
-	return m.control.UpdateConfig(ctx, path, func(stored configsync.Keys, store controller.StoreConfig) error {
+	node := m.path(ThisBroker)
+	return m.control.UpdateConfig(ctx, node, func(stored configsync.Keys, store controller.StoreConfig) error {
 		keys, outdated, err := m.decrypt(stored)
 		if err != nil || !outdated {
 			return nil // readScope reports the error
@@ -114,4 +115,33 @@ func (m *Manager) reencrypt(ctx context.Context) error {
 		}
 		return store(stored)
 	})
+}
+
+// CheckEncrypted returns an error if a tree holds a dynamic secret in the clear, so that it must not go to ZooKeeper.
+func CheckEncrypted(ctx context.Context, tree meta.Tree) error {
+	names, err := tree.Children(ctx, path.Dir(meta.DefaultBrokerConfigPath))
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return err
+	}
+	for _, name := range names {
+		node := controller.BrokerConfigPath(name)
+		data, _, err := tree.Get(ctx, node)
+		if err != nil {
+			return err
+		}
+		if len(data) == 0 {
+			continue
+		}
+		keys, err := meta.DecodeConfig(data)
+		if err != nil {
+			return fmt.Errorf("%w: %s cannot be checked for secrets", meta.ErrBadNode, node)
+		}
+		for _, key := range filter(slices.Sorted(maps.Keys(keys)), config.IsSecret) {
+			if !passwordencoder.IsEncoded(keys[key]) {
+				return fmt.Errorf("the dynamic setting %s of broker %s is not encrypted, as secrets in ZooKeeper must be; "+
+					"set %s, start and stop the broker once and keep that key, or delete the setting", key, name, secretKey)
+			}
+		}
+	}
+	return nil
 }
