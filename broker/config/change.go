@@ -6,9 +6,13 @@ import (
 	"strings"
 )
 
-// IsFixed says that a broker key counts from the start on and cannot be set at run time.
+// IsFixed says that a broker key counts from the start on and cannot be set at run time. A listener's prefix
+// lifts that for Kafka's keys, which a new listener may need, but not for gregor's own, which waive a protection.
 func IsFixed(name string) bool {
 	k := brokerCatalog().byName[name]
+	if strings.HasPrefix(ofListener(name), "gregor.") {
+		k = securityKeyOf(name)
+	}
 	return k != nil && !k.dynamic
 }
 

@@ -66,29 +66,28 @@ type Setting struct {
 }
 
 // Lookup returns the value of a key for a listener and a SASL mechanism. Either may be empty. As in Kafka, the
-// longest prefix wins, and among equal prefixes the strongest source. Unlike in Kafka, the case of the prefix does
-// not matter, so that a protection is never dropped for its spelling.
+// longest prefix wins, and among equal prefixes the strongest source. Unlike in Kafka, the case of the listener
+// and the mechanism does not matter, so that a protection is never dropped for its spelling.
 func (s *Server) Lookup(listener, mechanism, key string) Setting {
-	prefix := listenerPrefix + listener + "."
 	if listener != "" && mechanism != "" {
-		if found, ok := s.find(prefix+mechanism+"."+key, ScopeMechanism); ok {
+		if found, ok := s.find(listener+"."+mechanism, key, ScopeMechanism); ok {
 			return found
 		}
 	}
 	if listener != "" {
-		if found, ok := s.find(prefix+key, ScopeListener); ok {
+		if found, ok := s.find(listener, key, ScopeListener); ok {
 			return found
 		}
 	}
-	if found, ok := s.find(key, ScopeBroker); ok {
+	if found, ok := s.find("", key, ScopeBroker); ok {
 		return found
 	}
 	return Setting{Key: key, Value: s.text(key)}
 }
 
-func (s *Server) find(name string, scope Scope) (Setting, bool) {
+func (s *Server) find(owner, name string, scope Scope) (Setting, bool) {
 	for _, l := range s.layers {
-		key, ok := l.spelling(name)
+		key, ok := l.spelling(owner, name)
 		if !ok {
 			continue
 		}
@@ -101,14 +100,29 @@ func (s *Server) find(name string, scope Scope) (Setting, bool) {
 	return Setting{}, false
 }
 
-// spelling returns the key of the layer that is name in some case. Of several, the one in lower case counts.
-func (l Layer) spelling(name string) (key string, ok bool) {
+// spelling returns the layer's key listener.name.OWNER.NAME, or NAME if the owner is empty. Only the owner may have
+// any case, because a key that differs elsewhere is unknown and has passed no check. Of several, the one in lower case
+// counts.
+func (l Layer) spelling(owner, name string) (key string, ok bool) {
+	if owner == "" {
+		_, ok = l.Values[name]
+		return name, ok
+	}
 	for k := range l.Values {
-		if strings.EqualFold(k, name) && k > key {
+		if strings.EqualFold(ownerOf(k, name), owner) && k > key {
 			key, ok = k, true
 		}
 	}
 	return key, ok
+}
+
+// ownerOf returns the listener, or LISTENER.MECHANISM, for which a key sets name. It returns "" for any other key.
+func ownerOf(key, name string) string {
+	rest, prefixed := strings.CutPrefix(key, listenerPrefix)
+	if owner, named := strings.CutSuffix(rest, "."+name); prefixed && named {
+		return owner
+	}
+	return ""
 }
 
 // Given reports whether the key is set.
@@ -153,7 +167,7 @@ func securityKeyOf(name string) *key {
 	return nil
 }
 
-// listenerSecurity checks the prefixed security settings that were set at run time or belong to no listener.
+// listenerSecurity checks the prefixed security settings that were set at run time, and notes those that nothing uses.
 func (b *builder) listenerSecurity() {
 	for _, l := range b.server.layers {
 		for name, text := range l.Values {
@@ -164,10 +178,28 @@ func (b *builder) listenerSecurity() {
 			if _, _, problem := k.parse(text); problem != "" && !l.isStatic() {
 				b.fail(name, k.explain(problem))
 			}
-			listener, _, _ := strings.Cut(strings.TrimPrefix(name, listenerPrefix), ".")
-			if listener = strings.ToUpper(listener); l.isStatic() && !hasListener(b.server.Listeners, listener) {
-				b.note(name, "has no effect: the broker has no listener "+listener, false)
+			if why := b.server.whyUnused(ownerOf(name, k.name), k.name); why != "" && l.isStatic() {
+				b.note(name, "has no effect: "+why, false)
 			}
 		}
 	}
+}
+
+// whyUnused says why nothing looks for listener.name.OWNER.KEY. It returns "" if something does.
+func (s *Server) whyUnused(owner, key string) string {
+	owner = strings.ToUpper(owner)
+	listener, mechanism, _ := strings.Cut(owner, ".")
+	wholeListener := []string{
+		"sasl.enabled.mechanisms", "sasl.server.max.receive.size", "sasl.mechanism.inter.broker.protocol",
+	}
+	switch {
+	case hasListener(s.Listeners, owner):
+	case !hasListener(s.Listeners, listener):
+		return "the broker has no listener " + listener
+	case strings.HasPrefix(key, "ssl.") || slices.Contains(wholeListener, key):
+		return "a mechanism cannot have this key; write " + listenerPrefix + strings.ToLower(listener) + "." + key
+	case !slices.Contains(s.Lookup(listener, "", "sasl.enabled.mechanisms").List(), mechanism):
+		return mechanism + " is not in sasl.enabled.mechanisms of listener " + listener
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -55,5 +56,48 @@ func TestOriginSurvivesRebuilding(t *testing.T) {
 	}
 	if got := s.Lookup("", "", key).Origin; got != "server.properties line 7" {
 		t.Errorf("the origin is %q", got)
+	}
+}
+
+// Only the names of listeners and mechanisms have no case. Any other spelling is an unknown key, which may be set at
+// run time without any check.
+func TestLookupIgnoresUnknownSpellings(t *testing.T) {
+	const key = "gregor.sasl.oauthbearer.allow.unsecured"
+	upper := strings.ToUpper(key)
+	for _, name := range []string{upper, "Listener.Name.a." + key, "listener.name.a." + upper} {
+		s, _, err := NewServer(Layer{Source: SourceDynamicBroker, Values: map[string]string{name: "true"}})
+		if got := s.Lookup("A", "PLAIN", key); got.Given() || err != nil {
+			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+}
+
+func TestPrefixDoesNotMakeAWaiverDynamic(t *testing.T) {
+	for name, want := range map[string]bool{
+		"listener.name.a.gregor.sasl.oauthbearer.allow.unsecured":             true,
+		"listener.name.a.oauthbearer.gregor.sasl.oauthbearer.allow.unsecured": true,
+		"listener.name.a.oauthbearer.sasl.oauthbearer.jwks.endpoint.url":      false, // a new listener needs it
+	} {
+		if got := IsFixed(name); got != want {
+			t.Errorf("IsFixed(%s) = %v", name, got)
+		}
+	}
+}
+
+func TestPrefixesThatNoLookupFinds(t *testing.T) {
+	for setting, want := range map[string]string{
+		"plain.ssl.client.auth=required":                "listener.name.sasl_ssl.ssl.client.auth",
+		"plain.sasl.server.max.receive.size=100":        "listener.name.sasl_ssl.sasl.server.max.receive.size",
+		"oauth.sasl.oauthbearer.expected.issuer=a":      "OAUTH is not in sasl.enabled.mechanisms",
+		"scram_sha_512.connections.max.reauth.ms=1000":  "SCRAM_SHA_512 is not in sasl.enabled.mechanisms",
+		"scram-sha-512.connections.max.reauth.ms=1000":  "",
+		"SCRAM-SHA-512.connections.max.reauth.ms=10000": "",
+		"ssl.client.auth=required":                      "",
+	} {
+		_, report, err := fromFile(t, "listeners=SASL_SSL://:1\nsasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512\n"+
+			"listener.name.sasl_ssl."+setting)
+		if err != nil || (want == "") != (report.Notes == nil) || !strings.Contains(fmt.Sprint(report.Notes), want) {
+			t.Errorf("%s: got %v, %v; want %q", setting, report.Notes, err, want)
+		}
 	}
 }
