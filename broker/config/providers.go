@@ -71,7 +71,7 @@ func (p *providers) expand(name string) (value string, err error) {
 	value = reference().ReplaceAllStringFunc(p.settings[name], func(ref string) (text string) {
 		parts := reference().FindStringSubmatch(ref)
 		provider := parts[1]
-		if err != nil || IsSecret(name) && p.class(provider) == "" && usualClass(provider) == "" {
+		if err != nil || opensSomethingElse(name) && p.class(provider) == "" && usualClass(provider) == "" {
 			return ref // a password may look like a reference by chance
 		}
 		text, err = p.get(provider, parts[2], parts[3])
@@ -81,6 +81,12 @@ func (p *providers) expand(name string) (value string, err error) {
 		return text
 	})
 	return value, err
+}
+
+// opensSomethingElse reports whether a key is a password for a store or a server, which will reject a wrong one. The
+// other secrets are what the broker itself accepts, so a reference that stayed in them would be a guessable password.
+func opensSomethingElse(name string) bool {
+	return IsSecret(name) && (strings.HasSuffix(name, ".password") || name == "gregor.zookeeper.digest")
 }
 
 // class returns "" for a provider that is not declared.

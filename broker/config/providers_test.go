@@ -80,3 +80,13 @@ func TestProviderErrors(t *testing.T) {
 		wantRejected(t, "log.dirs="+value+"\n"+declared, "log.dirs="+value+" (file line 1)", want)
 	}
 }
+
+// Kept as text, the reference would be a password that anyone who has seen the file's template knows.
+func TestUndeclaredProviderIsNoPassword(t *testing.T) {
+	for _, key := range []string{
+		"listener.name.a.plain.sasl.jaas.config", "delegation.token.secret.key", "password.encoder.secret",
+	} {
+		wantRejected(t, key+"=${keeper:kafka:admin}", key, "is not declared")
+	}
+	fromValidFile(t, "ssl.keystore.password=${a:b}")
+}
