@@ -34,10 +34,15 @@ type keySource struct {
 // that has keys but lacks the callback handler.
 func (b *builder) bearer(s *site) (m mechanism, err error) {
 	start := bearerExchange{ctx: b.set.ctx}
-	if s.setting(keysURLKey).Value != "" || kafkaClass(s.setting(serverHandlerKey)) == signedValidator ||
-		s.setting(validatorKey).Given() {
+	m.signed = s.setting(keysURLKey).Value != "" || kafkaClass(s.setting(serverHandlerKey)) == signedValidator ||
+		s.setting(validatorKey).Given()
+	switch running := b.set.Listener(s.address.Name); {
+	case m.signed:
 		start.validator, err = b.signed(s)
-	} else {
+	case running != nil && running.mechanisms[bearerName].signed:
+		err = s.setting(keysURLKey).Errorf("listener %s would stop checking the signatures of tokens; "+
+			"to remove protection, change the broker's file and restart it", s.address.Name)
+	default:
 		var u oauth.Unsecured
 		u, err = b.unsecured(s)
 		start.validator, start.scope = u, strings.Join(u.Scopes, " ")

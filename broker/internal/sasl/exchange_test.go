@@ -111,3 +111,14 @@ func FuzzSteps(f *testing.F) {
 		}
 	})
 }
+
+// If only an unknown user had the same salt both times, two logins would tell who exists.
+func TestTokenDecoyDiffersFromUserDecoy(t *testing.T) {
+	s := newFullSet(t)
+	salt := func(message string) string { return strings.Split(play(s, "SCRAM-SHA-256", message)[0], ",")[1] }
+	for _, user := range []string{"a=2Cb=3Dc", "nobody"} {
+		if first := "n,,n=" + user + ",r=c"; salt(first) == salt(first+",tokenauth=true") {
+			t.Errorf("%s has the same salt as a user and as a token", user)
+		}
+	}
+}

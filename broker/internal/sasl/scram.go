@@ -82,7 +82,11 @@ func (e *scramExchange) first(message string) ([]byte, error) {
 
 // findCredential falls back to a decoy, so that an unknown user takes the same steps as a wrong password.
 func (e *scramExchange) findCredential(isToken bool) {
-	decoy := e.users.Decoy(e.decoyKey, e.user, e.mechanism) // also for a known user, who would else be answered sooner
+	key := e.decoyKey
+	if isToken { // or else only an unknown user would have the same salt with and without tokenauth
+		key = slices.Concat(key, []byte("tokenauth"))
+	}
+	decoy := e.users.Decoy(key, e.user, e.mechanism) // also for a known user, who would else be answered sooner
 	e.identity = Identity{Name: e.user, Token: isToken}
 	switch {
 	case !isToken:

@@ -114,6 +114,7 @@ type Listener struct {
 type mechanism struct {
 	begin  func() Exchange
 	knows  func(user string) bool
+	signed bool // OAUTHBEARER that checks signatures
 	client sasl.Mechanism
 	// noClient says why there is no client. That only matters if brokers use this listener and mechanism.
 	noClient error

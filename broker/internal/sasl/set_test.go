@@ -211,3 +211,15 @@ func TestIdentityProviderOverTLS(t *testing.T) {
 	provider.Close()
 	want(t, fmt.Sprint(prepare(t, s, append(settings, "log.retention.ms=1")...)), "<nil>")
 }
+
+func TestSignaturesStayRequired(t *testing.T) {
+	public, _, _ := ed25519.GenerateKey(nil)
+	path := filepath.Join(t.TempDir(), "keys")
+	keys := fmt.Sprintf(`{"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, base64.RawURLEncoding.EncodeToString(public))
+	if err := os.WriteFile(path, []byte(keys), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := newSet(t, enable+"OAUTHBEARER", keysURLKey+"=file:"+filepath.ToSlash(path),
+		bearerPrefix+"expected.audience=a", bearerPrefix+"expected.issuer=i")
+	want(t, fmt.Sprint(prepare(t, s, enable+"OAUTHBEARER")), "restart")
+}
