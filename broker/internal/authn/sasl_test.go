@@ -177,3 +177,15 @@ func TestReauthenticationKeepsUserAndMechanism(t *testing.T) {
 	}
 	wantStats(b, authn.Stats{Logins: 3, FailedReauthentications: 3})
 }
+
+// An exchange has the passwords of the time of its handshake, which may have been withdrawn since.
+func TestStalledReauthenticationGainsNoTime(t *testing.T) {
+	b, advance := start(t, "connections.max.reauth.ms", "60000")
+	c := b.DialAs("alice")
+	c.Handshake(1, "PLAIN")
+	advance(time.Hour)
+	if got := c.Authenticate("\x00alice\x00alice-secret"); got.SessionLifetimeMillis != 1 {
+		t.Fatalf("got %+v, want a session that has ended", got)
+	}
+	c.Login("alice", "alice-secret").Brokers()
+}

@@ -14,6 +14,9 @@ import (
 	"gregor/wire"
 )
 
+// reauthenticationGrace is how long a re-authentication may take without shortening the new session.
+const reauthenticationGrace = 30 * time.Second
+
 // state says what a session expects next.
 type state int8
 
@@ -129,11 +132,21 @@ func (s *session) accept(id *sasl.Identity) {
 	s.state, s.exchange, s.authenticated = loggedIn, nil, true
 	s.principal.Name, s.principal.Token, s.expires = id.Name, id.Token, id.Expires
 	if limit := l.Settings().Lookup(l.Name, s.mechanism, "connections.max.reauth.ms").Duration(); limit > 0 {
-		if end := l.Now().Add(limit); s.expires.IsZero() || end.Before(s.expires) {
+		if end := s.provedAt().Add(limit); s.expires.IsZero() || end.Before(s.expires) {
 			s.expires = end
 		}
 	}
 	l.Audit.Login(s.client, s.mechanism, s.principal.String())
+}
+
+// provedAt returns the time from which a new session counts. A re-authentication has no deadline, and is checked against
+// the passwords of the time when it began, so a client must gain nothing by stalling it.
+func (s *session) provedAt() time.Time {
+	now, latest := s.listener.Now(), s.reauthenticated.Add(reauthenticationGrace)
+	if !s.reauthenticated.IsZero() && now.After(latest) {
+		return latest
+	}
+	return now
 }
 
 // reject ends the session and returns the failure.
