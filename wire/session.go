@@ -12,6 +12,9 @@ import (
 const (
 	handshakeTimeout = 10 * time.Second
 	loginTimeout     = 30 * time.Second // from the end of the TLS handshake, if there is one
+	// maxHandshakeBytes leaves room for the longest certificate chain that Java takes, 32 KiB. Without it, crypto/tls
+	// would hold up to 256 KiB for each connection.
+	maxHandshakeBytes = 40 << 10
 	// maxLoginFrames is enough for ApiVersions at two versions and the longest SASL exchange, several times over.
 	maxLoginFrames = 16
 	// loginBytes is Config.QueuedBytes for all these clients together, so that they cannot take the others' memory.

@@ -39,6 +39,9 @@ type transport struct {
 	blocking bool
 	// starved says that tls.Conn has nothing more to return until the socket has.
 	starved bool
+	// handshaking says that the handshake has not ended, and handshakeBytes how much it has taken.
+	handshaking    bool
+	handshakeBytes int
 
 	in       *buffer
 	received []byte // the part of in that tls.Conn has not taken
@@ -54,7 +57,7 @@ const errStarved = syscall.EAGAIN
 // handshake puts TLS on the connection. It runs on a goroutine of its own, so that the large stack that the key
 // exchange needs does not stay with the connection.
 func (c *conn) handshake() *ending {
-	t := &transport{Conn: c.nc, owner: c, blocking: true}
+	t := &transport{Conn: c.nc, owner: c, blocking: true, handshaking: true}
 	t.conn = tls.Server(t, c.guard.TLS)
 	c.tls = t
 	result := make(chan *ending)
@@ -67,7 +70,7 @@ func (c *conn) handshake() *ending {
 		result <- c.handshakeEnding(t.conn.HandshakeContext(c.ctx))
 	}()
 	e := <-result
-	t.blocking = c.wakeups != nil
+	t.blocking, t.handshaking = c.wakeups != nil, false
 	return e
 }
 
@@ -109,6 +112,12 @@ func (t *transport) Read(p []byte) (int, error) {
 	n := copy(p, t.received[:t.restOfRecord(t.received[:min(len(p), len(t.received))])])
 	if t.received = t.received[n:]; len(t.received) == 0 {
 		t.release()
+	}
+	if t.handshaking {
+		if t.handshakeBytes += n; t.handshakeBytes > maxHandshakeBytes {
+			return 0, fmt.Errorf("the client's TLS handshake has more than %d bytes; give it a shorter certificate chain",
+				maxHandshakeBytes)
+		}
 	}
 	return n, nil
 }

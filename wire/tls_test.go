@@ -253,3 +253,24 @@ func TestHandshakeHasATimeLimit(t *testing.T) {
 		t.Errorf("got %s", line)
 	}
 }
+
+func TestHandshakeHasASizeLimit(t *testing.T) {
+	server, trusting := tlsPair(t)
+	server.ClientAuth = tls.RequireAnyClientCert
+	certificate := server.Certificates[0]
+	for size := 0; size < 100<<10; size += len(certificate.Certificate[0]) {
+		certificate.Certificate = append(certificate.Certificate, certificate.Certificate[0])
+	}
+	trusting.Certificates = []tls.Certificate{certificate}
+	failures := make(chan error, 1)
+	s := prepared(t, Config{Handler: handlerFunc(echo)}, stallWindow)
+	addr := protect(t, s, &Protection{TLS: server, HandshakeFailed: func(_ *ConnInfo, err error) { failures <- err }})
+	c := tls.Client(dial(t, addr).Conn, trusting)
+	c.Write(frame(kmsg.NewPtrApiVersionsRequest(), 1))
+	if _, err := c.Read(make([]byte, 1)); err == nil {
+		t.Fatal("the client is served")
+	}
+	if err := <-failures; !strings.Contains(err.Error(), "shorter certificate chain") {
+		t.Errorf("got %v", err)
+	}
+}
