@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/certtest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/settings"
 	"gregor/broker/meta"
 )
 
@@ -57,11 +58,11 @@ func TestStartDoesNotFallBackToAnOpenListener(t *testing.T) {
 	dir := t.TempDir()
 	b, file := addSASL(t, dir, saslPlaintext)
 	b.Stop()
-	for name, settings := range map[string][]string{
+	for name, changed := range map[string][]string{
 		"the users are gone":     nil,
 		"the file does not suit": append(file, "advertised.listeners", "PLAINTEXT://a.example:1"),
 	} {
-		if err := brokertest.New(t, broker.Config{}, dir, settings...).Start(t.Context()); err == nil {
+		if err := brokertest.New(t, broker.Config{}, dir, changed...).Start(t.Context()); err == nil {
 			t.Fatalf("%s: the broker has started", name)
 		}
 	}
@@ -94,8 +95,8 @@ func TestClientCertificatesStayRequired(t *testing.T) {
 func TestRegistrationHasTheProtocols(t *testing.T) {
 	t.Parallel()
 	zk := brokertest.NewZooKeeper(t)
-	settings := append(brokertest.WithUsers("alice"), "listeners", plaintext+","+saslPlaintext)
-	b := brokertest.NewMember(t, zk.Session(), broker.Config{}, t.TempDir(), settings...).MustStart()
+	file := append(brokertest.WithUsers("alice"), "listeners", plaintext+","+saslPlaintext)
+	b := brokertest.NewMember(t, zk.Session(), broker.Config{}, t.TempDir(), file...).MustStart()
 	_, before, _ := b.Tree().Get(t.Context(), meta.BrokerPath(b.NodeID()))
 	b.Dial().MustAlter(kafkatest.BrokerResource, "", kafkatest.Set("max.connections", "100"))
 	data, version, err := b.Tree().Get(t.Context(), meta.BrokerPath(b.NodeID()))
@@ -121,6 +122,34 @@ func TestOpenListenerIsReported(t *testing.T) {
 	for _, want := range []string{`"OPEN"} 1`, `"PLAINTEXT"} 0`, `"SASL_PLAINTEXT"} 0`} {
 		if !strings.Contains(page, "gregor_listener_unauthenticated{listener="+want) {
 			t.Errorf("the metrics lack %s", want)
+		}
+	}
+}
+
+func TestListenerOfUnknownProtocolIsNotReplacedByAnOpenOne(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	file := append(brokertest.WithUsers("alice"), "listeners", plaintext, "sasl.enabled.mechanisms", "SCRAM-SHA-256")
+	b := brokertest.Start(t, dir, append(file, protocolMapKey, "PLAINTEXT:PLAINTEXT,SECURE:SASL_PLAINTEXT")...)
+	b.Dial().MustAlter(kafkatest.BrokerResource, "0", kafkatest.Set("listeners", "SECURE://127.0.0.1:0"))
+	b.Stop()
+	err := brokertest.New(t, broker.Config{}, dir, file...).Start(t.Context())
+	if err == nil || !strings.Contains(err.Error(), protocolMapKey) {
+		t.Fatalf("got %v, want an error that names the map", err)
+	}
+}
+
+func TestMistakeOfAToolDoesNotOpenARunningBroker(t *testing.T) {
+	t.Parallel()
+	b, _ := addSASL(t, t.TempDir(), saslPlaintext)
+	for _, keys := range []map[string]string{
+		{"listeners": saslPlaintext + ",TYPO://127.0.0.1:0"},
+		{"listeners": saslPlaintext + ",SASL_PLAINTEXT://127.0.0.1:1"},
+	} {
+		b.StoreConfig("/config/brokers/0", keys)
+		brokertest.Must(t, brokertest.Part[*settings.Manager](b).RefreshAll(t.Context()))
+		if got := b.Settings().Listeners; len(got) != 1 || got[0].String() != saslPlaintext {
+			t.Fatalf("%v: the listeners are %v", keys, got)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
@@ -85,17 +86,21 @@ func (m *Manager) withUsable(d dynamic) (*config.Server, error) {
 }
 
 // checkNotOpened returns an error if leaving out unusable keys has brought back a listener without authentication, on a
-// broker whose dynamic settings ask for a protected one.
+// broker whose dynamic settings ask for a protected one. Listeners that cannot be parsed may be protected.
 func (m *Manager) checkNotOpened(usable *config.Server, d dynamic) error {
 	wanted, _, err := d.over(m.Current().Static())
 	protected := func(l config.Listener) bool { return wanted.Protocol(l.Name) != config.ProtocolPlaintext }
-	if err == nil || !slices.ContainsFunc(wanted.Listeners, protected) {
+	listed := wanted.Lookup("", "", "listeners")
+	unparsed := listed.Dynamic && len(wanted.Listeners) == 0
+	if err == nil || !unparsed && !slices.ContainsFunc(wanted.Listeners, protected) {
 		return nil
 	}
 	for _, l := range usable.Listeners {
-		if !usable.Authenticates(l.Name) && (wanted.Authenticates(l.Name) || !slices.Contains(wanted.Listeners, l)) {
+		isListed := slices.Contains(wanted.Listeners, l) ||
+			slices.ContainsFunc(listed.List(), func(item string) bool { return strings.EqualFold(item, l.String()) })
+		if !usable.Authenticates(l.Name) && (wanted.Authenticates(l.Name) || !isListed) {
 			return fmt.Errorf("the listeners that were set at run time do not go with the file, and without them %s "+
-				"would be open; correct the file: %w", l, err)
+				"would be open; correct them or the file: %w", l, err)
 		}
 	}
 	return nil

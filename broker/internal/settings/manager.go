@@ -93,7 +93,10 @@ func (m *Manager) RefreshAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := m.switchTo(ctx, next, nothingToStore); err != nil {
+	if err = m.checkNotOpened(next, stored); err == nil {
+		err = m.switchTo(ctx, next, nothingToStore)
+	}
+	if err != nil {
 		m.logger.Error("configuration that another set for this broker cannot be put into force", "error", err)
 	}
 	for scope, keys := range stored {
