@@ -24,6 +24,8 @@ type Move struct {
 	files  map[string]struct{} // indexes and snapshots that were copied, by name
 	offset atomic.Int64
 	bytes  atomic.Int64
+	// lost is a failed sync or writeback of a copy. It is final, since a later sync would succeed without those bytes.
+	lost error
 
 	rate  func() int64 // see SetRate
 	paced time.Time    // when pace last returned
@@ -59,7 +61,7 @@ func (m *Move) Copy(ctx context.Context) error {
 		}
 		list := m.log.list.Load()
 		did, err := m.pass(ctx, *list)
-		if err != nil && (ctx.Err() != nil || !m.log.changedSince(list)) {
+		if err != nil && (ctx.Err() != nil || m.lost != nil || !m.log.changedSince(list)) {
 			return fmt.Errorf("copying log %s to %s: %w", m.log.Dir(), m.dir, err)
 		}
 		if err == nil && did <= nearBytes {
@@ -71,6 +73,9 @@ func (m *Move) Copy(ctx context.Context) error {
 
 // pass copies what there is now.
 func (m *Move) pass(ctx context.Context, list segments) (did int64, err error) {
+	if m.lost != nil {
+		return 0, m.lost
+	}
 	if err := m.forget(list); err != nil {
 		return 0, err
 	}
@@ -176,7 +181,7 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 	buf := m.log.handles.chunks.get()
 	defer m.log.handles.chunks.put(buf)
 	behind := trickle{awaited: c.bytes, started: c.bytes}
-	for err == nil && c.bytes < size {
+	for err == nil && m.lost == nil && c.bytes < size {
 		b := buf.b[:min(int64(len(buf.b)), size-c.bytes)]
 		if err = m.pace(ctx, len(b)); err != nil {
 			break
@@ -188,13 +193,13 @@ func (m *Move) copyData(ctx context.Context, s *segment, c *segmentCopy) error {
 		if _, err = to.WriteAt(b, c.bytes); err == nil {
 			c.bytes += int64(len(b))
 			m.bytes.Add(int64(len(b)))
-			err = behind.wrote(to, c.bytes)
+			m.lost = behind.wrote(to, c.bytes)
 		}
 	}
-	if err == nil {
-		err = to.Sync()
+	if err == nil && m.lost == nil {
+		m.lost = to.Sync()
 	}
-	return errors.Join(err, to.Close())
+	return errors.Join(err, m.lost, to.Close())
 }
 
 // open opens a file of the new directory for writing, making it if it is not there.

@@ -1,9 +1,11 @@
 package log
 
 import (
+	"errors"
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
@@ -64,4 +66,30 @@ func TestMoveOffFullDisk(t *testing.T) {
 	l = mustOpen(t, reopened(o, l, true))
 	m.check(l)
 	must(t, l.Close())
+}
+
+// Copy tries again when the list of segments has changed. A later sync would report success for the lost bytes.
+func TestMoveRemembersAFailedSyncOfTheCopy(t *testing.T) {
+	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.AwaitWriteback} {
+		t.Run(string(kind), func(t *testing.T) {
+			p := newPaddedLog(t, nil)
+			p.run(1, 4*writebackBytes, 0)
+			must(t, p.mem.MkdirAll(futureDir))
+			entered, resume := make(chan struct{}), make(chan struct{})
+			p.faults.Add(faultfs.Rule{Kind: kind, Path: futureDir, Times: 1, Err: syscall.EIO,
+				Entered: entered, Block: resume})
+			move, copied := p.NewMove(futureDir), make(chan error)
+			go func() { copied <- move.Copy(t.Context()) }()
+			<-entered
+			p.run(1, 100, (DefaultSegmentMs+1)*time.Millisecond) // rolls
+			close(resume)
+			if err := <-copied; !errors.Is(err, syscall.EIO) {
+				t.Errorf("Copy returned %v", err)
+			}
+			if err := move.Finish(t.Context(), nil, promotion(p.mem)); !errors.Is(err, syscall.EIO) {
+				t.Errorf("Finish returned %v", err)
+			}
+			p.run(1, 100, 0)
+		})
+	}
 }
