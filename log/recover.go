@@ -108,7 +108,9 @@ func (r *recovery) loadAll(logStart int64) error {
 		return r.startEmpty(logStart)
 	}
 	if r.fast && !r.clean && r.endsInPadding() {
-		r.trust = false // a write that was torn within padding has left its header and the file's size intact
+		// A write that was torn within padding has left its header and the file's size intact, so checksums must be
+		// verified. A wrong one below the recovery point is then damage, and no reason to cut the log.
+		r.trust, r.fast = false, false
 	}
 	err := r.loadSegments()
 	if errors.Is(err, errNotClean) {
