@@ -44,6 +44,18 @@ func (m *MetadataTools) SetUser(ctx context.Context, name, password string, mech
 	return m.withUsers(ctx, true, func(stored scram.Offline) error { return stored.Set(ctx, name, password, chosen) })
 }
 
+// EnsureUser creates a user as SetUser does, unless it exists. It reports whether the user then has this password.
+func (m *MetadataTools) EnsureUser(ctx context.Context, name, password string) (same bool, err error) {
+	if name == "" || password == "" {
+		return false, errors.New("a user needs a name and a password")
+	}
+	err = m.withUsers(ctx, true, func(stored scram.Offline) (err error) {
+		same, err = stored.Ensure(ctx, name, password)
+		return err
+	})
+	return same, err
+}
+
 // DeleteUser removes the SCRAM credentials of a user, and reports whether there were any.
 func (m *MetadataTools) DeleteUser(ctx context.Context, name string) (existed bool, err error) {
 	err = m.withUsers(ctx, false, func(stored scram.Offline) (err error) {

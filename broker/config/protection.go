@@ -66,7 +66,7 @@ func sameAddress(a, b Listener) bool {
 func (b *builder) protection() {
 	s := b.server
 	for _, l := range s.Listeners {
-		if s.boolean(requireAuthentication) && !s.Authenticates(l.Name) && !isLoopback(l.Host) {
+		if s.boolean(requireAuthentication) && !s.Authenticates(l.Name) && !l.IsLoopback() {
 			b.fail("listeners", fmt.Sprintf("%s lets in clients of other machines without authentication, and %s is true; "+
 				"use SASL_SSL, or SSL with ssl.client.auth=required", l, requireAuthentication))
 		}
@@ -96,3 +96,6 @@ func isLoopback(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return err == nil && ip.IsLoopback() || strings.EqualFold(host, "localhost")
 }
+
+// IsLoopback reports whether only this machine can connect to the listener.
+func (l Listener) IsLoopback() bool { return isLoopback(l.Host) }

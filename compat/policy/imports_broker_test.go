@@ -139,6 +139,8 @@ func internalImports() map[string]internalRow {
 			"broker/config broker/controller broker/meta",
 		},
 
+		"securitycheck": {"authorizer sasl scram tlsconfig", "broker/config broker/controller broker/meta log/logdir"},
+
 		// Monitoring.
 		"monitoring": {
 			"acl activecontroller cluster conversion follower isr lag listeners liveness maintenance replica tlsconfig",
@@ -186,6 +188,7 @@ func brokerForbiddenImports() map[string][]string {
 		"broker/internal/liveness":      {"net/http", "os/exec"},
 		"broker/internal/clientmetrics": {"net/http", "os/exec"},
 		"broker/internal/tlsconfig":     {"net/http", "os/exec"},
+		"broker/internal/securitycheck": {"net/http", "os/exec"},
 		"broker/internal/certtest":      {"net/http", "os/exec"},
 		"broker/internal/oauth":         {"os/exec"},
 		"broker/internal/monitoring":    {"os/exec"},

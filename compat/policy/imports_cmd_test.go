@@ -54,5 +54,10 @@ func commandImports() map[string][]string {
 		cli + "topology": {cli + "admin", cli + "placement"},
 		cli + "txn":      {cli + "admin", cli + "inventory", cli + "terminal", cli + "usage"},
 		cli + "usage":    {},
+
+		cli + "password": {cli + "terminal"},
+		cli + "pki":      {},
+		cli + "security": {"broker", "broker/config", cli + "password", cli + "pki", cli + "terminal", cli + "usage"},
+		cli + "user":     {"broker", "log/logdir", cli + "admin", cli + "password", cli + "terminal", cli + "usage"},
 	}
 }

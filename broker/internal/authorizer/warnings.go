@@ -30,7 +30,44 @@ func (a *Authorizer) CheckSuperUsers(mayLogIn func(user string) bool) error {
 	if a == nil {
 		return nil
 	}
-	var anonymous, certificates, logins bool
+	for _, principal := range a.config.Settings.Authorization.SuperUsers {
+		if a.WayIn(principal, mayLogIn) != "" {
+			return nil
+		}
+	}
+	_, certificates, logins := a.entrances()
+	problem := "no user in super.users can log in; name one there, such as User:admin, " +
+		"and create it with: gregor user add admin --config FILE"
+	if certificates {
+		problem = "super.users names no user; name the principal of an administrator's certificate there"
+	} else if !logins {
+		problem = "no listener authenticates, so every client is User:ANONYMOUS, which is not in super.users; " +
+			"add a SASL listener or client certificates, or set super.users=User:ANONYMOUS"
+	}
+	if a.Len() == 0 && !a.policy.AllowIfNoRule {
+		return errors.New("authorizer.class.name is set, and without ACLs every request would be denied: " + problem)
+	}
+	a.config.Logger.Warn(problem)
+	return nil
+}
+
+// WayIn says how a client could become a principal, such as "with SASL". It returns "" if none can.
+func (a *Authorizer) WayIn(principal string, mayLogIn func(user string) bool) string {
+	anonymous, certificates, logins := a.entrances()
+	switch p, _ := acl.ParsePrincipal(principal); {
+	case p.Type != "User":
+	case anonymous && p.String() == api.Anonymous().String():
+		return "without authentication"
+	case logins && mayLogIn(p.Name):
+		return "with SASL"
+	case certificates:
+		return "with a certificate of that name"
+	}
+	return ""
+}
+
+// entrances reports whether there are listeners for anonymous clients, for certificates and for SASL.
+func (a *Authorizer) entrances() (anonymous, certificates, logins bool) {
 	for _, l := range a.config.Settings.Listeners {
 		protocol := a.config.Settings.Protocol(l.Name)
 		clientAuth := strings.ToLower(a.config.Settings.Lookup(l.Name, "", "ssl.client.auth").Value)
@@ -45,25 +82,7 @@ func (a *Authorizer) CheckSuperUsers(mayLogIn func(user string) bool) error {
 			anonymous = true
 		}
 	}
-	for p := range a.policy.SuperUsers {
-		named := p.Type == "User" && (certificates || logins && mayLogIn(p.Name))
-		if named || anonymous && p.String() == api.Anonymous().String() {
-			return nil
-		}
-	}
-	problem := "no user in super.users can log in; name one there, such as User:admin, " +
-		"and create it with: gregor user add admin"
-	if certificates {
-		problem = "super.users names no user; name the principal of an administrator's certificate there"
-	} else if !logins {
-		problem = "no listener authenticates, so every client is User:ANONYMOUS, which is not in super.users; " +
-			"add a SASL listener or client certificates, or set super.users=User:ANONYMOUS"
-	}
-	if a.Len() == 0 && !a.policy.AllowIfNoRule {
-		return errors.New("authorizer.class.name is set, and without ACLs every request would be denied: " + problem)
-	}
-	a.config.Logger.Warn(problem)
-	return nil
+	return anonymous, certificates, logins
 }
 
 // report logs what is wrong with nodes that have been read or written: one line for each kind of problem.

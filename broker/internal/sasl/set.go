@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -122,6 +123,13 @@ type mechanism struct {
 
 // Mechanisms returns the names of the enabled mechanisms, which must not be modified.
 func (l *Listener) Mechanisms() []string { return l.names }
+
+// PlainUsers returns the sorted names of the users of PLAIN.
+func (l *Listener) PlainUsers() []string {
+	exchange, _ := l.Begin(plainName)
+	users, _ := exchange.(plainUsers)
+	return slices.Sorted(maps.Keys(users))
+}
 
 // Begin starts a login. It reports false if the mechanism is not enabled.
 func (l *Listener) Begin(mechanism string) (Exchange, bool) {

@@ -2,6 +2,7 @@ package scram
 
 import (
 	"context"
+	"crypto/hmac"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -96,6 +97,40 @@ func (o Offline) Set(ctx context.Context, user, password string, mechanisms []Me
 	}
 	_, err := o.replace(ctx, user, credentials)
 	return err
+}
+
+// Ensure creates a user for all mechanisms, unless it has a credential. It reports whether all its credentials then
+// belong to the password.
+func (o Offline) Ensure(ctx context.Context, user, password string) (same bool, err error) {
+	config, err := o.Config(ctx, user)
+	if err != nil {
+		return false, err
+	}
+	exists := false
+	for _, m := range Mechanisms() {
+		if config[m.String()] == "" {
+			continue
+		}
+		exists = true
+		stored, err := Decode(config[m.String()])
+		if err != nil {
+			return false, fmt.Errorf("user %s: %s %w", user, m, err)
+		}
+		derived, err := m.Derive(password, stored.Salt, stored.Iterations)
+		if err != nil || !hmac.Equal(derived.StoredKey, stored.StoredKey) {
+			return false, err
+		}
+	}
+	if !exists {
+		err = o.Set(ctx, user, password, Mechanisms())
+	}
+	return err == nil, err
+}
+
+// Config returns the stored configuration of a user, as Users.Set takes it.
+func (o Offline) Config(ctx context.Context, user string) (map[string]string, error) {
+	config, _, err := o.read(ctx, quota.Entity{User: user}.Path())
+	return config, err
 }
 
 // Delete removes the credentials of a user, and reports whether there were any.

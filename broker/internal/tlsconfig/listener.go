@@ -85,3 +85,23 @@ func (l *Listener) Warnings() []string {
 	st := l.current.Load()
 	return append(st.expiryWarnings(time.Now()), st.warnings...)
 }
+
+// Defects returns those of the Warnings for which clients refuse the certificate.
+func (l *Listener) Defects() []string {
+	st := l.current.Load()
+	defects := st.validityWarnings(time.Now(), 0)
+	if st.wrongHost != "" {
+		defects = append(defects, st.wrongHost)
+	}
+	return defects
+}
+
+// Hosts returns the names and addresses that the certificate is valid for.
+func (l *Listener) Hosts() []string { return hostNames(l.Chain()[0]) }
+
+// Advertised returns the host that clients are told, and whether the certificate has it. The host is empty if it
+// depends on the connection.
+func (l *Listener) Advertised() (host string, certified bool) {
+	st := l.current.Load()
+	return st.host, st.wrongHost == ""
+}

@@ -118,7 +118,12 @@ func (l *Listener) warnOfExpiry(logger *slog.Logger) {
 	}
 }
 
-func (st *state) expiryWarnings(now time.Time) (warnings []string) {
+func (st *state) expiryWarnings(now time.Time) []string {
+	return st.validityWarnings(now, expiryWarning)
+}
+
+// validityWarnings describes the certificates that are not valid now, or expire within the time given.
+func (st *state) validityWarnings(now time.Time, within time.Duration) (warnings []string) {
 	for _, c := range st.chain {
 		verb, at, fix := "expires", c.NotAfter, "renew it in "+describe(Lookup(st.get).keySource())
 		switch {
@@ -126,7 +131,7 @@ func (st *state) expiryWarnings(now time.Time) (warnings []string) {
 			verb, at, fix = "only becomes valid", c.NotBefore, "check this machine's clock"
 		case now.After(c.NotAfter):
 			verb = "expired"
-		case c.NotAfter.Sub(now) > expiryWarning:
+		case c.NotAfter.Sub(now) > within:
 			continue
 		}
 		warnings = append(warnings, fmt.Sprintf("the certificate %q %s at %s; %s", c.Subject, verb, utc(at), fix))

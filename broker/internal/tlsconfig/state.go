@@ -28,6 +28,7 @@ type state struct {
 	checkHost bool
 	rules     certname.Rules
 	warnings  []string
+	wrongHost string // the warning that the certificate lacks the advertised host, if it does
 }
 
 func load(s settings) (*state, error) {
@@ -120,6 +121,7 @@ func (st *state) checkAdvertised() {
 	case st.host != "" && verifyHost(st.chain, st.host) != nil:
 		st.warn("clients are told to connect to %q, but the certificate is for %q, so they will refuse it; "+
 			"correct advertised.listeners or add the name to the certificate", st.host, hostNames(st.chain[0]))
+		st.wrongHost = st.warnings[len(st.warnings)-1]
 	}
 }
 

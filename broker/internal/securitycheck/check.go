@@ -1,0 +1,188 @@
+package securitycheck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/authorizer"
+	"gregor/broker/internal/sasl"
+	"gregor/broker/internal/scram"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+)
+
+// Input is the broker to check.
+type Input struct {
+	// Layers are the static settings, the strongest first.
+	Layers []config.Layer
+	// View calls its argument with the broker's metadata, or with an empty tree if it has never started.
+	View func(func(meta.Tree) error) error
+	// Empty is a tree without nodes. It stands in for metadata that cannot be read.
+	Empty meta.Tree
+}
+
+type checker struct {
+	Report
+	conf   *config.Server
+	logger *slog.Logger
+	logins *sasl.Set
+	// loginsBuilt is false if the SASL settings have an error.
+	loginsBuilt bool
+	// users has the mechanisms of each SCRAM user. It is nil if the metadata could not be read.
+	users map[string][]string
+}
+
+// Run checks a broker.
+func Run(ctx context.Context, in Input) Report {
+	c := &checker{Report: Report{Listeners: []Listener{}, Errors: []string{}, Warnings: []string{}, Notes: []string{}}}
+	conf, notes, err := config.NewServer(in.Layers...)
+	if c.fail(err); err != nil {
+		return c.Report
+	}
+	c.conf, c.logger = conf, slog.New(warningLog{&c.Report})
+	c.checkNotes(notes)
+	c.logins = sasl.NewSet(c.logger, time.Now)
+	defer c.logins.Close()
+	commit, err := c.logins.Prepare(conf)
+	if c.fail(err); err == nil {
+		commit()
+		c.loginsBuilt = true
+	}
+	if err := in.View(func(tree meta.Tree) error { return c.readMetadata(ctx, tree) }); err != nil {
+		c.users = nil
+		c.explainUnread(err)
+		c.fail(c.checkAuthorizer(ctx, in.Empty))
+	}
+	c.checkListeners()
+	c.checkMetrics()
+	c.checkSecretFiles(in.Layers)
+	return c.Report
+}
+
+// checkNotes includes unknown keys, since a misspelled one may have been meant to protect something.
+func (c *checker) checkNotes(notes config.Report) {
+	for _, n := range notes.Warnings {
+		c.warnf("%s", n)
+	}
+	for _, n := range notes.Notes {
+		if n.Unknown {
+			c.warnf("%s", n)
+		} else if concernsSecurity(n.Key) {
+			add(&c.Notes, n.String())
+		}
+	}
+}
+
+func concernsSecurity(key string) bool {
+	words := []string{"listeners", "security", "ssl.", "sasl.", "super.users", "acl", "authorizer", "delegation.token"}
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(key, word) })
+}
+
+func (c *checker) explainUnread(err error) {
+	const unread = "SCRAM users, ACLs and settings that were set at run time were not checked"
+	switch {
+	case errors.Is(err, logdir.ErrInUse):
+		add(&c.Notes, "the broker is running, so "+unread+"; ask it with gregor user list and gregor acl list")
+	case errors.Is(err, fs.ErrPermission):
+		c.warnf("%s (%v); run this command as the broker's user", unread, err)
+	default:
+		c.fail(fmt.Errorf("cannot read the metadata: %w", err))
+	}
+}
+
+func (c *checker) readMetadata(ctx context.Context, tree meta.Tree) (err error) {
+	stored := scram.Offline{Tree: tree}
+	if c.users, err = stored.List(ctx); err != nil {
+		return err
+	}
+	for _, user := range slices.Sorted(maps.Keys(c.users)) {
+		keys, err := stored.Config(ctx, user)
+		if err != nil {
+			return err
+		}
+		if err := c.logins.Users().Set(user, keys); err != nil {
+			c.warnf("the user %s cannot log in (%v); set the password again with gregor user add --replace", user, err)
+		}
+	}
+	if err := c.checkDynamicSettings(ctx, tree); err != nil {
+		return err
+	}
+	return c.checkAuthorizer(ctx, tree)
+}
+
+// checkDynamicSettings names the stored keys that make the file an incomplete picture.
+func (c *checker) checkDynamicSettings(ctx context.Context, tree meta.Tree) error {
+	names := []string{controller.ClusterDefault, controller.BrokerName(c.conf.NodeID)}
+	if c.conf.NodeID < 0 { // any of them may be this broker
+		names, _ = tree.Children(ctx, strings.TrimSuffix(controller.BrokerConfigPath(""), "/"))
+	}
+	for _, name := range names {
+		data, _, err := tree.Get(ctx, controller.BrokerConfigPath(name))
+		if errors.Is(err, meta.ErrNoNode) || err == nil && len(data) == 0 {
+			continue
+		}
+		var keys map[string]string
+		if err == nil {
+			keys, err = meta.DecodeConfig(data)
+		}
+		if err != nil {
+			return err
+		}
+		for _, key := range slices.Sorted(maps.Keys(keys)) {
+			if concernsSecurity(key) {
+				c.warnf("%s was set at run time for broker %s, and this check does not cover that value; "+
+					"move it to the file, and remove it with gregor config set --unset", key, name)
+			}
+		}
+	}
+	return nil
+}
+
+// checkAuthorizer returns an error only if the ACLs cannot be read.
+func (c *checker) checkAuthorizer(ctx context.Context, tree meta.Tree) error {
+	acls, err := authorizer.Start(ctx, authorizer.Config{
+		Settings:    c.conf,
+		Tree:        struct{ meta.Tree }{tree}, // not as a session, whose changes it would follow
+		SameCluster: func(context.Context) error { return nil },
+		Logger:      c.logger,
+		Now:         time.Now,
+	})
+	if err != nil {
+		return err
+	}
+	defer acls.Close()
+	settings := c.conf.Authorization
+	c.Authorizer = &Authorizer{Enabled: settings.Enabled, AllowIfNoACL: settings.AllowIfNoACL, SuperUsers: []SuperUser{}}
+	if acls == nil {
+		return nil
+	}
+	for _, principal := range settings.SuperUsers {
+		c.Authorizer.SuperUsers = append(c.Authorizer.SuperUsers, SuperUser{principal, c.describeLogin(acls, principal)})
+	}
+	if c.users != nil {
+		c.Authorizer.ACLs = new(acls.Len())
+		if c.loginsBuilt {
+			c.fail(acls.CheckSuperUsers(c.logins.MayLogIn))
+		}
+	}
+	return nil
+}
+
+func (c *checker) describeLogin(acls *authorizer.Authorizer, principal string) string {
+	switch way := acls.WayIn(principal, c.logins.MayLogIn); {
+	case way != "":
+		return "can log in " + way
+	case c.users == nil || !c.loginsBuilt:
+		return "not checked"
+	}
+	return "CANNOT log in"
+}

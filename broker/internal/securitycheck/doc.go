@@ -1,0 +1,6 @@
+// Package securitycheck describes what protects a broker, without starting it. It has no rules of its own about what
+// may start: it runs the checks of packages config, tlsconfig, sasl and authorizer, and reports their errors and
+// warnings. It adds only advice that no start depends on, such as the permissions of files.
+//
+// It binds no port and writes no metadata. It has no locks and leaves no goroutines.
+package securitycheck
