@@ -17,12 +17,14 @@ import (
 	"gregor/cmd/gregor/internal/partitions"
 	"gregor/cmd/gregor/internal/perf"
 	"gregor/cmd/gregor/internal/produce"
+	"gregor/cmd/gregor/internal/security"
 	"gregor/cmd/gregor/internal/segments"
 	"gregor/cmd/gregor/internal/stats"
 	"gregor/cmd/gregor/internal/terminal"
 	"gregor/cmd/gregor/internal/topic"
 	"gregor/cmd/gregor/internal/txn"
 	"gregor/cmd/gregor/internal/usage"
+	"gregor/cmd/gregor/internal/user"
 )
 
 // streams are what a command reads and writes besides files and sockets, so that tests can hand in their own.
@@ -71,11 +73,12 @@ func rootCommand(s streams) *cobra.Command {
 	root.SetErr(s.err)
 
 	t := s.terminal()
-	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), partitions.Command(t))
+	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), partitions.Command(t),
+		security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):", produce.Command(t), consume.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
-		cluster.Command(t), cluster.ReplicasCommand(t), acl.Command(t))
+		cluster.Command(t), cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t))
 	addGroup(root, "Work with data directories:",
 		segments.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s))
 	return root

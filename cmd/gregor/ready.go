@@ -13,25 +13,39 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"gregor/broker"
+	"gregor/broker/config"
 )
 
 // announceReady tells the user and the supervisor that the broker takes connections.
-func announceReady(b *broker.Broker, addressFile string, out io.Writer, logger *slog.Logger) {
+func announceReady(b *broker.Broker, secured bool, addressFile string, out io.Writer, logger *slog.Logger) {
 	addrs := b.Addrs()
+	line := readyLine(addrs, strings.Join(b.LogDirs(), ","), b.Metadata())
+	if secured {
+		line += " -F CLIENT.properties"
+	}
 	if !slices.ContainsFunc(addrs, acceptsRemoteClients) {
 		_, port, _ := net.SplitHostPort(addrs[0])
-		logger.Info("only this machine can connect, because every listener is on loopback; " +
-			"to accept others, use --listen :" + port + " or set listeners")
+		fix := "use --listen :" + port + " or set listeners"
+		if secured { // --listen would replace the listener with a PLAINTEXT one
+			fix = "change listeners and advertised.listeners"
+		}
+		logger.Info("only this machine can connect, because every listener is on loopback; to accept others, " + fix)
 	}
 	if addressFile != "" {
 		if err := os.WriteFile(addressFile, []byte(localAddress(addrs[0])+"\n"), 0o644); err != nil {
 			logger.Warn("--address-file cannot be written", "error", err)
 		}
 	}
-	if _, err := fmt.Fprintln(out, readyLine(addrs, strings.Join(b.LogDirs(), ","), b.Metadata())); err != nil {
+	if _, err := fmt.Fprintln(out, line); err != nil {
 		logger.Warn("standard output cannot be written", "error", err)
 	}
 	notifySystemd(daemon.SdNotifyReady, logger)
+}
+
+// isSecured reports whether the first listener of valid settings uses TLS or SASL.
+func isSecured(layers []config.Layer) bool {
+	conf, _, err := config.NewServer(layers...)
+	return err == nil && conf.Protocol(conf.Listeners[0].Name) != config.ProtocolPlaintext
 }
 
 // notifySystemd does nothing unless NOTIFY_SOCKET is set.

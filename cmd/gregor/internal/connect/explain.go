@@ -36,6 +36,9 @@ func (o *Options) explainConnect(err error) error {
 	default:
 		err = fmt.Errorf("the port is open, but a request with %s failed (%w)", o.config.Protocol(), rootCause(err))
 		fix = "check that security.protocol in --command-config matches the listener"
+		if o.ConfigFile == "" {
+			fix = "if the listener uses TLS or SASL, give a client.properties with its security.protocol by -F"
+		}
 	}
 	return fmt.Errorf("%w at %v: %w; %s", ErrNoBroker, o.servers(), err, fix)
 }

@@ -1,0 +1,257 @@
+package security
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"gregor/broker"
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/password"
+	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/usage"
+)
+
+// setup is one run of init.
+type setup struct {
+	initFlags
+	streams    terminal.Streams
+	dir        string
+	workingDir string
+	files      []file
+}
+
+// file is a line of the output.
+type file struct{ status, path, purpose string }
+
+func initCommand(streams terminal.Streams) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "init DIR",
+		SuggestFor: []string{"setup", "create"},
+		Short:      "Make certificates, a super user and the files for broker and clients",
+		Long: `Writes what a broker with SASL_SSL and ACLs needs into DIR: a certificate authority, a
+certificate, a server.properties, and client files for a super user, whom it adds to
+the metadata. It keeps every file that exists, so you can repeat it after an
+interruption, or to add a broker to a cluster.`,
+		Example: `  gregor security init secure
+  gregor security init /etc/gregor/secure --host kafka.example.com,10.0.0.5 --data-dir /var/lib/gregor
+  gregor security init secure --zookeeper zk1:2181/kafka --broker 1=kafka1 --broker 2=kafka2`,
+		Args: usage.Args,
+	}
+	s := &setup{streams: streams}
+	f := c.Flags()
+	f.StringArrayVar(&s.hosts, "host", nil, "the broker's `NAMES` and IP addresses, with commas; clients are told the first (default localhost)")
+	f.Uint16Var(&s.port, "port", 9093, "the port to listen on")
+	f.StringVar(&s.user, "user", "admin", "the `NAME` of the super user")
+	f.StringVar(&s.passwordFile, "password-file", "", "`FILE` with its password, or - for standard input (default: a random one)")
+	f.StringVarP(&s.dataDir, "data-dir", "d", "", "the broker's data `DIR` (default ./gregor-data, in a cluster ./gregor-data-ID)")
+	f.StringArrayVar(&s.brokers, "broker", nil, "`ID=HOST[:PORT]` of a broker in a cluster, and further names with commas; once for each")
+	f.StringVarP(&s.zookeeper, "zookeeper", "z", "", "the cluster's `HOST:PORT/PATH`, as zookeeper.connect; it must be running")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		s.dir = filepath.Clean(args[0])
+		nodes, err := s.nodes(s.dir)
+		if err != nil {
+			return err
+		}
+		if err := s.run(c.Context(), nodes); err != nil {
+			return err
+		}
+		return terminal.WritePage(streams.Out, func(p *terminal.Page) { s.show(p, nodes) })
+	}
+	return c
+}
+
+func (s *setup) run(ctx context.Context, nodes []node) (err error) {
+	chosen, err := s.prepare()
+	if err != nil {
+		return err
+	}
+	authority, err := s.authority()
+	if err != nil {
+		return err
+	}
+	admin, err := s.choosePassword(s.user, chosen)
+	if err != nil {
+		return err
+	}
+	logins, peer := []login{admin}, login{}
+	if s.zookeeper != "" {
+		if peer, err = s.choosePassword(brokerUser, ""); err != nil {
+			return err
+		}
+		logins = append(logins, peer)
+	}
+	var servers []string
+	for _, n := range nodes {
+		if err := s.certify(n, authority); err != nil {
+			return err
+		}
+		if err := s.write(filepath.Join(n.dir, serverFile), s.serverProperties(n, peer), secretMode, "the broker's settings"); err != nil {
+			return err
+		}
+		servers = append(servers, n.address())
+	}
+	for _, l := range logins {
+		if err := s.register(ctx, l, filepath.Join(nodes[0].dir, serverFile)); err != nil {
+			return err
+		}
+	}
+	bootstrap, trusted := strings.Join(servers, ","), s.absolute(s.path(authorityFile))
+	if err := s.write(s.javaFile(), clientProperties(bootstrap, trusted, admin), secretMode, "for gregor's commands and Java"); err != nil {
+		return err
+	}
+	return s.write(s.kcatFile(), librdkafkaProperties(bootstrap, trusted, admin), secretMode, "for kcat and librdkafka")
+}
+
+// prepare creates the directory once the input is known to be usable. It returns the password that the user has chosen.
+func (s *setup) prepare() (chosen string, err error) {
+	if s.workingDir, err = os.Getwd(); err != nil {
+		return "", err
+	}
+	if dir := s.absolute(s.dir); strings.ContainsFunc(dir, unicode.IsControl) {
+		return "", fmt.Errorf("%q has a control character, which kcat's file cannot hold; choose another directory", dir)
+	}
+	if dir := s.absolute(s.dataDir); s.dataDir == "" && strings.Contains(dir, ",") {
+		return "", fmt.Errorf("log.dirs would take the comma in %s for a separator; name another with --data-dir", dir)
+	}
+	if s.passwordFile != "" {
+		if chosen, err = password.Read(s.passwordFile, s.streams); err != nil {
+			return "", err
+		}
+		if strings.TrimSpace(chosen) != chosen {
+			return "", errors.New("the password starts or ends with a space, which kcat would drop; remove it")
+		}
+	}
+	return chosen, os.MkdirAll(s.dir, 0o755)
+}
+
+func (s *setup) path(name string) string { return filepath.Join(s.dir, name) }
+func (s *setup) javaFile() string        { return s.path(s.user + ".properties") }
+func (s *setup) kcatFile() string        { return s.path(s.user + ".kcat.conf") }
+
+func (s *setup) absolute(path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(s.workingDir, path)
+}
+
+// write creates a file unless it exists, and notes which for the output.
+func (s *setup) write(path, content string, mode fs.FileMode, purpose string) error {
+	created, err := create(path, []byte(content), mode)
+	if err != nil {
+		return err
+	}
+	if old, err := os.ReadFile(path); err == nil && !bytes.Equal(old, []byte(content)) {
+		purpose += "; it differs from what these flags would write"
+	}
+	s.note(created, path, purpose)
+	return nil
+}
+
+func (s *setup) note(created bool, path, purpose string) {
+	status := "kept"
+	if created {
+		status = "created"
+	}
+	s.files = append(s.files, file{status, path, purpose})
+}
+
+// passwordPaths returns the file of a user's password, and its name until the metadata has the user. So a later run
+// neither needs the metadata, which a running broker has locked, nor brings back a user who has been deleted since.
+func (s *setup) passwordPaths(user string) (final, pending string) {
+	final = s.path(user + ".password")
+	return final, final + ".pending"
+}
+
+// choosePassword returns the password of an earlier run, or else stores the chosen or a random one.
+func (s *setup) choosePassword(user, chosen string) (l login, err error) {
+	path, pending := s.passwordPaths(user)
+	if !exists(path) {
+		path = pending
+		text := chosen
+		if text == "" {
+			text = password.Generate()
+		}
+		if _, err := create(path, []byte(text+"\n"), secretMode); err != nil {
+			return l, err
+		}
+	}
+	l.user = user
+	if l.password, err = password.ReadFile(path); err == nil && chosen != "" && chosen != l.password {
+		err = fmt.Errorf("%s has another password; leave out --password-file, and change the password afterwards "+
+			"with gregor user add --replace", path)
+	}
+	return l, err
+}
+
+// register adds a user to the metadata that a broker's file names. The file is read back, because the user may have
+// added the settings for a secured ZooKeeper to it.
+func (s *setup) register(ctx context.Context, l login, serverFile string) error {
+	final, pending := s.passwordPaths(l.user)
+	created := !exists(final)
+	if created {
+		settings, err := config.ReadFile(serverFile)
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(strings.Split(strings.ReplaceAll(settings.Values["super.users"], " ", ""), ";"), "User:"+l.user) {
+			return fmt.Errorf("%s exists, and its super.users lacks User:%s; add that and repeat the command, or add "+
+				"an ordinary user with gregor user add", serverFile, l.user)
+		}
+		logger := slog.New(slog.NewTextHandler(s.streams.Err, &slog.HandlerOptions{Level: slog.LevelError}))
+		tools := broker.MetadataTools{Layers: []config.Layer{settings}, Logger: logger}
+		switch same, err := tools.EnsureUser(ctx, l.user, l.password); {
+		case err != nil:
+			return fmt.Errorf("cannot add the user %s with the settings in %s: %w\n"+
+				"when that is corrected, repeat the command", l.user, serverFile, err)
+		case !same:
+			return fmt.Errorf("the metadata already has a user %s with another password; write that password "+
+				"into %s and repeat the command", l.user, pending)
+		}
+		if err := os.Rename(pending, final); err != nil {
+			return err
+		}
+	}
+	s.note(created, final, "the password of the super user "+l.user)
+	return nil
+}
+
+func (s *setup) show(p *terminal.Page, nodes []node) {
+	for _, f := range s.files {
+		p.Row(f.status, f.path, f.purpose)
+	}
+	p.Linef("")
+	if s.zookeeper == "" {
+		p.Linef("Start the broker:")
+	} else {
+		p.Linef("Copy each broker's directory to the same path on its machine, and start it there:")
+	}
+	for _, n := range nodes {
+		p.Linef("  gregor serve --config %s", shellWord(filepath.Join(n.dir, serverFile)))
+	}
+	p.Linef("Then connect with either of:")
+	p.Linef("  kcat -F %s -L", shellWord(s.kcatFile()))
+	p.Linef("  gregor topic list -F %s", shellWord(s.javaFile()))
+}
+
+// shellWord quotes a path for a command that the user will paste.
+func shellWord(path string) string {
+	special := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-@", r)
+	}
+	if !strings.ContainsFunc(path, special) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}

@@ -1,0 +1,100 @@
+package security
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"unicode/utf16"
+
+	"gregor/broker/config"
+)
+
+const mechanism = "SCRAM-SHA-512"
+
+// login is a user with its password.
+type login struct{ user, password string }
+
+func (l login) jaas() string {
+	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+	return fmt.Sprintf(`org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s";`,
+		l.user, quote.Replace(l.password))
+}
+
+// escape writes the value of a property in ASCII, since Java reads such files as ISO 8859-1.
+func escape(value string) string {
+	var b strings.Builder
+	for _, unit := range utf16.Encode([]rune(value)) {
+		switch {
+		case unit == '\\':
+			b.WriteString(`\\`)
+		case unit < ' ' || unit > '~':
+			fmt.Fprintf(&b, `\u%04x`, unit)
+		default:
+			b.WriteByte(byte(unit))
+		}
+	}
+	return b.String()
+}
+
+// serverProperties returns a broker's configuration. The password of peer is empty outside a cluster.
+func (s *setup) serverProperties(n node, peer login) string {
+	superUsers := "User:" + s.user
+	if n.id >= 0 {
+		superUsers += ";User:" + peer.user
+	}
+	text := fmt.Sprintf(`# Written by gregor security init. After a change, run gregor security check on this file.
+log.dirs=%s
+
+listeners=SASL_SSL://%s
+advertised.listeners=SASL_SSL://%s
+security.inter.broker.protocol=SASL_SSL
+gregor.require.authentication=true
+
+# The broker takes a renewed file without a restart: see gregor security renew.
+ssl.keystore.type=PEM
+ssl.keystore.location=%s
+ssl.truststore.type=PEM
+ssl.truststore.location=%s
+
+# Add users with gregor user add, and grant them access with gregor acl add.
+sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
+sasl.mechanism.inter.broker.protocol=%s
+authorizer.class.name=%s
+super.users=%s
+`, escape(s.absolute(n.dataDir)), n.listenAddress(), n.address(),
+		escape(s.absolute(filepath.Join(n.dir, keyStoreFile))), escape(s.absolute(filepath.Join(n.dir, authorityFile))),
+		mechanism, config.StandardAuthorizer, superUsers)
+	if n.id < 0 {
+		return text
+	}
+	return text + fmt.Sprintf(`
+broker.id=%d
+zookeeper.connect=%s
+# With this login the broker connects to the others.
+listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=%s
+`, n.id, escape(s.zookeeper), escape(peer.jaas()))
+}
+
+func clientProperties(servers, authority string, l login) string {
+	return fmt.Sprintf(`# For gregor -F, Kafka's tools (--command-config) and Java clients from 2.7 on.
+bootstrap.servers=%s
+security.protocol=SASL_SSL
+ssl.truststore.type=PEM
+ssl.truststore.location=%s
+sasl.mechanism=%s
+sasl.jaas.config=%s
+`, servers, escape(authority), mechanism, escape(l.jaas()))
+}
+
+// librdkafkaProperties has no escapes, because kcat knows none.
+func librdkafkaProperties(servers, authority string, l login) string {
+	return fmt.Sprintf(`# For kcat -F. Other clients that are built on librdkafka take the same keys.
+bootstrap.servers=%s
+security.protocol=SASL_SSL
+ssl.ca.location=%s
+ssl.endpoint.identification.algorithm=https
+sasl.mechanism=%s
+sasl.username=%s
+sasl.password=%s
+`, servers, authority, mechanism, l.user, l.password)
+}
