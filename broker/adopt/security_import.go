@@ -57,6 +57,10 @@ func (in *inspection) noteSecurity() {
 	if authorizer && !p.KRaft {
 		p.Lost = append(p.Lost, "ACLs, SCRAM credentials and delegation tokens, which are in ZooKeeper; "+
 			"to keep them, use gregor meta import instead, or serve with zookeeper.connect")
+		if in.server.Authorization.AllowIfNoACL {
+			p.block("the ACLs are in ZooKeeper, and without them allow.everyone.if.no.acl.found=true would open every " +
+				"topic to everyone; use gregor meta import instead, or set it to false and add the ACLs again")
+		}
 	}
 	if !authorizer && len(p.security.ACLs) > 0 {
 		p.Notes = append(p.Notes, "the ACLs are enforced only if gregor runs with authorizer.class.name")

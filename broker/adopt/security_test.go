@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
@@ -141,5 +142,20 @@ func TestTheScriptIsForKafka3WhateverTheRelease(t *testing.T) {
 	script, err := (&Leave{Tree: adopted(t, s), Release: "4.4"}).script(t.Context(), new(Left))
 	if err != nil || strings.Contains(script, "TwoPhaseCommit") {
 		t.Errorf("got %v:\n%s", err, script)
+	}
+}
+
+func TestAnImportWithoutTheACLsOpensNothing(t *testing.T) {
+	for _, open := range []bool{false, true} {
+		in := &inspection{plan: &Plan{}}
+		in.Settings = []config.Layer{{Values: map[string]string{
+			"authorizer.class.name": config.StandardAuthorizer, "allow.everyone.if.no.acl.found": fmt.Sprint(open),
+		}}}
+		if err := in.planBrokerSettings(); err != nil {
+			t.Fatal(err)
+		}
+		if in.noteSecurity(); (in.plan.Err() != nil) != open {
+			t.Errorf("allow.everyone.if.no.acl.found=%t: got %v", open, in.plan.Err())
+		}
 	}
 }
