@@ -59,6 +59,7 @@ func TestMistakes(t *testing.T) {
 		"add --user a --operation write --group g":     "does not apply to --group",
 		"delete --operation read":                      "name the ACLs to delete",
 		"delete --topic=":                              "is empty",
+		"delete --user a --operation=":                 "is not known",
 	} {
 		c.Fails(want, words(line)...)
 	}

@@ -191,7 +191,7 @@ func deniedCommand(s *admin.Session) *cobra.Command {
 		Use:   "denied",
 		Short: "List what the brokers have recently denied",
 		Long: `Lists denied operations with their reasons, the latest first. Each gregor broker remembers
-the last 1,000 different ones until it stops.`,
+up to 1,000 different ones until it stops.`,
 		Example: `  gregor acl denied
   gregor acl denied --user alice`,
 		Args: usage.Args,

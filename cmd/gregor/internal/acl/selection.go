@@ -49,7 +49,7 @@ func (s *selection) addQuestionFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false
 	f.StringArrayVar(&s.users, "user", nil, "`name` of a user, with or without User:")
-	f.StringSliceVar(&s.operations, "operation", nil, "`name` of an operation, such as read, write or describe")
+	f.StringArrayVar(&s.operations, "operation", nil, "`name` of an operation, such as read, write or describe")
 	for t := kmsg.ACLResourceTypeTopic; t <= kmsg.ACLResourceTypeUser; t++ {
 		if flag := flagOf(t); t == kmsg.ACLResourceTypeCluster {
 			f.BoolVar(&s.cluster, flag.name, false, flag.usage)
@@ -113,7 +113,10 @@ func (s *selection) checkFlags() error {
 
 // operationsOn returns the operations that the flags name for a type of resource.
 func (s *selection) operationsOn(t kmsg.ACLResourceType) (all []operation, err error) {
-	words := slices.Clone(s.operations)
+	var words []string
+	for _, list := range s.operations { // not split by the flag, which would drop an empty value and so match everything
+		words = append(words, strings.Split(list, ",")...)
+	}
 	if s.producer && t == kmsg.ACLResourceTypeTopic { // the same ACLs as kafka-acls.sh makes
 		words = append(words, "write", "describe", "create")
 	}
