@@ -26,6 +26,10 @@ func parsePKCS12(data []byte, password string) (*Store, error) {
 	}
 	store := &Store{certificates: append([]*x509.Certificate{leaf}, others...)}
 	store.keys = append(store.keys, func(string) (any, error) { return key, nil })
+	// The library does not tell which certificates are trusted entries, but an issuer that is one comes twice.
+	if chain := store.chainOf(key); len(chain) > 0 {
+		store.untrusted = chain[1:]
+	}
 	return store, nil
 }
 
@@ -79,9 +83,12 @@ func (s *Store) addJKSEntry(entries jks.KeyStore, alias string) error {
 		return x509.ParsePKCS8PrivateKey(entry.PrivateKey)
 	})
 	chain, err := entries.GetPrivateKeyEntryCertificateChain(alias)
-	for _, certificate := range chain {
+	for i, certificate := range chain {
 		if err := s.addCertificate(certificate.Content); err != nil {
 			return err
+		}
+		if i > 0 {
+			s.untrusted = append(s.untrusted, s.certificates[len(s.certificates)-1])
 		}
 	}
 	return err

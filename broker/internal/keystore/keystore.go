@@ -44,6 +44,8 @@ var (
 // Store holds certificates and, if it is a key store, a private key.
 type Store struct {
 	certificates []*x509.Certificate
+	// untrusted are those of the certificates that are only there as the issuers in a key's chain.
+	untrusted []*x509.Certificate
 	// keys decrypt on demand, since a key store can serve as a trust store without the key's password.
 	keys []func(password string) (any, error)
 }
@@ -89,11 +91,13 @@ func isCertificate(der []byte) bool {
 	return err == nil
 }
 
-// Pool returns the certificates as the roots to trust.
+// Pool returns the roots to trust. As in Java, a key in JKS or PKCS12 adds its own certificate, but not its issuers.
 func (s *Store) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, certificate := range s.certificates {
-		pool.AddCert(certificate)
+		if !slices.Contains(s.untrusted, certificate) { // by pointer: a trusted entry may have the same certificate
+			pool.AddCert(certificate)
+		}
 	}
 	return pool
 }
@@ -104,21 +108,33 @@ func (s *Store) Identity(keyPassword string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	leaf := slices.IndexFunc(s.certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
-	if leaf < 0 {
+	chain := s.chainOf(key)
+	if len(chain) == 0 {
 		return tls.Certificate{}, errors.New("no certificate matches the private key; add the one issued for it")
 	}
-	// Java rejects a chain that is out of order or has unrelated certificates, and stores often contain some.
+	identity := tls.Certificate{PrivateKey: key, Leaf: chain[0]}
+	for _, c := range chain {
+		identity.Certificate = append(identity.Certificate, c.Raw)
+	}
+	return identity, nil
+}
+
+// chainOf returns the certificate of a key, if there is one, and then its issuers. Java rejects a chain that is out of
+// order or has unrelated certificates, and stores often contain some.
+func (s *Store) chainOf(key any) (chain []*x509.Certificate) {
+	leaf := slices.IndexFunc(s.certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
+	if leaf < 0 {
+		return nil
+	}
 	issuers := map[string]*x509.Certificate{}
 	for _, c := range slices.Backward(s.certificates) {
 		issuers[string(c.RawSubject)] = c
 	}
-	identity := tls.Certificate{PrivateKey: key, Leaf: s.certificates[leaf]}
-	for c := identity.Leaf; c != nil; c = issuers[string(c.RawIssuer)] {
-		identity.Certificate = append(identity.Certificate, c.Raw)
+	for c := s.certificates[leaf]; c != nil; c = issuers[string(c.RawIssuer)] {
+		chain = append(chain, c)
 		delete(issuers, string(c.RawSubject))
 	}
-	return identity, nil
+	return chain
 }
 
 func (s *Store) privateKey(password string) (any, error) {
