@@ -19,6 +19,9 @@ const (
 	maxLoginFrames = 16
 	// loginBytes is Config.QueuedBytes for all these clients together, so that they cannot take the others' memory.
 	loginBytes = 4 << 20
+	// rejectionLinger is how long the connection of a rejected client outlives the response, but never longer than
+	// Protection.FailureDelay. kafka-python discards a response that it reads together with the end of the connection.
+	rejectionLinger = 100 * time.Millisecond
 )
 
 // Protection is what a listener demands of its clients. Its functions are called concurrently.

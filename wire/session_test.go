@@ -123,6 +123,20 @@ func TestRejectionIsDelayed(t *testing.T) {
 	}
 }
 
+// kafka-python discards a response that it reads together with the end of the connection.
+func TestRejectedClientHasTimeToReadWhy(t *testing.T) {
+	s, p := passwordServer(t)
+	p.FailureDelay = rejectionLinger
+	c := dial(t, protect(t, s, p))
+	began := time.Now()
+	c.send(frame(kmsg.NewPtrSASLHandshakeRequest(), 1), rawFrame([]byte("no")))
+	c.recvIDs(1)
+	c.closed()
+	if took := time.Since(began); took < p.FailureDelay+rejectionLinger {
+		t.Errorf("closed after %v", took)
+	}
+}
+
 // Whatever a client sends, no request but those of the login reaches the handler before the right token.
 func FuzzLogin(f *testing.F) {
 	handshake, metadata := frame(kmsg.NewPtrSASLHandshakeRequest(), 1), frame(kmsg.NewPtrMetadataRequest(), 2)

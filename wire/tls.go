@@ -220,6 +220,9 @@ func (t *transport) closeNotify() []byte {
 
 // farewell sends the last bytes of a connection, if the peer takes them at once.
 func (c *conn) farewell(e *ending) {
+	if c.guard != nil && c.guard.phase == Rejected {
+		c.srv.pause(min(c.guard.FailureDelay, rejectionLinger))
+	}
 	var last []byte
 	switch {
 	case e.reason == reasonSlowReader, e.reason == reasonConnError, e.reason == reasonPanic:
