@@ -30,4 +30,5 @@ record: ## Record Apache Kafka's responses again
 CAMPAIGN ?= -duration 30m
 compat-long: compat-deps ## Run the tests that take minutes each, and 30 minutes of faults in a cluster
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v -run 'TestStreamsSmoke|TestCopiers' ./txn
+	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v ./security
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 0 -v ./replication $(CAMPAIGN)

@@ -24,6 +24,8 @@ type Config struct {
 	Listen string   // host:port; empty: a free port of 127.0.0.1 below the ephemeral range
 	Set    []string // key=value, each handed over by --set
 	File   string   // a server.properties, which then gives directory and listeners in place of Dir and Listen
+	Flags  []string // further flags of gregor serve
+	Env    []string // further environment variables of Start, as NAME=value
 	// FileLimit is the soft and hard limit of open files; 0: that of the test.
 	FileLimit int
 }

@@ -27,7 +27,7 @@ func (c Config) args() []string {
 	for _, kv := range c.Set {
 		args = append(args, "--set", kv)
 	}
-	return args
+	return append(args, c.Flags...)
 }
 
 func launch(bin string, cfg Config, log *os.File) (*process, error) {
@@ -37,7 +37,7 @@ func launch(bin string, cfg Config, log *os.File) (*process, error) {
 		cmd = exec.Command("sh", append([]string{"-c", limited, "sh"}, cmd.Args...)...)
 	}
 	cmd.Stderr = log
-	cmd.Env = environment()
+	cmd.Env = append(environment(), cfg.Env...)
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err

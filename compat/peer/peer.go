@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"gregor/compat/harness"
@@ -33,6 +34,18 @@ func Start(tb testing.TB, version, dir string, settings ...string) *Kafka {
 	lib, props := prepare(tb, version, dir, b.String(), settings)
 	format(tb, lib, props, dir)
 	return run(tb, lib, props, addr, dir)
+}
+
+// StartWithFile starts Kafka in KRaft mode with nothing but the caller's server.properties, which names dir and has a
+// listener at addr. The options are for its JVM.
+func StartWithFile(tb testing.TB, version, file, addr, dir string, options ...string) *Kafka {
+	tb.Helper()
+	lib, err := jars.Tools(version).Ensure(tb.Context())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	format(tb, lib, file, dir)
+	return run(tb, lib, file, addr, dir, options...)
 }
 
 // format runs kafka-storage format, unless dir is formatted.
@@ -87,9 +100,11 @@ func prepare(tb testing.TB, version, dir, base string, settings []string) (lib, 
 	return lib, props
 }
 
-func run(tb testing.TB, lib, props, addr, dir string) *Kafka {
+func run(tb testing.TB, lib, props, addr, dir string, options ...string) *Kafka {
 	tb.Helper()
-	d := startDaemon(tb, "Apache Kafka", addr, jars.Java(tb.Context(), lib+"/*", "kafka.Kafka", props))
+	cmd := jars.Java(tb.Context(), lib+"/*", "kafka.Kafka", props)
+	cmd.Args = slices.Insert(cmd.Args, 1, options...)
+	d := startDaemon(tb, "Apache Kafka", addr, cmd)
 	return &Kafka{Broker: harness.At(addr), Dir: dir, File: props, daemon: d}
 }
 
