@@ -13,9 +13,10 @@
 // has no limit until Lead or Follow is called, or it is opened as replicated. A leader sets the limit with
 // LimitHighWatermark and asks Committed about its writes. After Follow, only the Follower that it returns can write.
 //
-// Locks. Log.mu serialises writers (append, roll, truncate) and is held over pwrite, never over a sync or a wait; only truncation, which is
-// rare, syncs under it. Log.files serialises whoever deletes, replaces or renames files of segments, and is held over that I/O, which appends and
-// syncs do not wait for. Readers take no lock: they work on an immutable snapshot of the segment list and on
+// Locks. Log.mu serialises writers (append, roll, truncate) and is held over pwrite. Only rare steps sync under it:
+// truncation, the end of a move, and the trim before a roll or Close. Log.files serialises whoever deletes,
+// replaces or renames files of segments, and is held over that I/O, which appends and syncs do not wait for.
+// Readers take no lock: they work on an immutable snapshot of the segment list and on
 // atomic offsets, and wait for the writer only when a read failed that a truncation may have crossed. Order: Log.proving (held
 // while a transaction index is compared with the log) > Log.files > (exclude) > Log.mu > flush > waiters.mu and
 // HandleCache.mu; segment.loadMu is held over reads and takes only flush and HandleCache.mu. No Waiter and no
@@ -28,5 +29,5 @@
 // Compaction (clean*.go, package compact) reads and writes without a lock; its swap is a change of files like a deletion. It keeps offsets, so that
 // there are gaps between batches and at the ends of segments.
 //
-// Goroutines: none. The committer (package commit) calls BeginSync and EndSync on its own goroutine.
+// Goroutines: none. The committer (package commit) calls BeginSync and EndSync on its own goroutines.
 package log

@@ -85,7 +85,8 @@ type Options struct {
 	HighWatermark int64
 	// Clean says that the last stop was clean: everything was synced, only cheap checks are made.
 	Clean bool
-	// FastBoot skips validation: the files are taken as they are up to the last whole entry.
+	// FastBoot skips validation: the files are taken as they are up to the last whole entry. A log that ends in
+	// zeros written ahead of its records is validated nevertheless.
 	FastBoot bool
 	// KeepGaps says that the recovery point was lost, so a gap between segments is not taken for a power cut.
 	KeepGaps bool
