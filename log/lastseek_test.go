@@ -1,6 +1,7 @@
 package log
 
 import (
+	"io"
 	"testing"
 
 	"gregor/log/vfs/faultfs"
@@ -29,5 +30,19 @@ func TestReadersOfOneOffsetShareTheLookup(t *testing.T) {
 		}
 		first.Release()
 		second.Release()
+	}
+}
+
+func TestSharedLookupHeedsTheLimit(t *testing.T) {
+	l := mustOpen(t, options(newFS(t)))
+	defer l.Abandon()
+	fill(t, l, 1)
+	offset, end := l.EndOffset(), l.Size()
+	fill(t, l, 1)
+	slice, err := l.Read(offset, 1, ToLogEnd, true)
+	must(t, err)
+	defer slice.Release()
+	if at, err := slice.seg.seek(slice.File, offset, end); err != io.EOF {
+		t.Errorf("found %+v below position %d: %v", at, end, err)
 	}
 }

@@ -303,3 +303,19 @@ func TestAppendToOpenFileDoesNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations for an append", n)
 	}
 }
+
+// A log can go offline while it is being synced, for example by a failed append.
+func TestFileIsNotEvictedDuringItsSync(t *testing.T) {
+	o := options(newFS(t))
+	o.Handles = NewHandleCache(o.FS, 0)
+	l := mustOpen(t, o)
+	defer l.Abandon()
+	fill(t, l, 1)
+	target, _ := l.BeginSync()
+	_ = l.setOffline(syscall.EIO)
+	evicted := l.handles.writers.sweep(0, func(*Log) {})
+	l.EndSync(target, nil)
+	if evicted || !l.handles.writers.sweep(0, func(*Log) {}) {
+		t.Errorf("want the file evicted after its sync only; during it: %v", evicted)
+	}
+}
