@@ -26,6 +26,9 @@
 // Open files. Logs that share a HandleCache with limits close each other's active segments once those are synced
 // (writers.go). The evicting goroutine only tries Log.mu, and waits for syncs with no lock of a log held.
 //
+// Padding. The file of a hot active segment ends in zeros that no size or offset includes (padding.go). An append that
+// finds the disk full tries Log.mu of other logs to trim them. paddedSegments.mu is a leaf.
+//
 // Compaction (clean*.go, package compact) reads and writes without a lock; its swap is a change of files like a deletion. It keeps offsets, so that
 // there are gaps between batches and at the ends of segments.
 //
