@@ -11,7 +11,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// ErrClosed says that a committer was closed before it had synced what was asked for.
+// ErrClosed is never returned, since Close syncs everything that a Flush can wait for. It remains for callers that test
+// for it.
 var ErrClosed = errors.New("committer is closed")
 
 // Committer syncs the sources of one file system. All methods may be called concurrently.
