@@ -61,6 +61,21 @@ func TestOwnBytesDoNotCountAgainstSyncfs(t *testing.T) {
 	}
 }
 
+func TestLingeringDirtyDataIsPaidOffOnlyIfSmall(t *testing.T) {
+	for dirty, want := range map[int64]int{maxCredit: 1, 2 * maxCredit: 0} {
+		fsys := &fakeFS{dirty: dirty}
+		c := New(fsys, "d", nil)
+		all := sources(16, func(int) *fakeFile { return &fakeFile{} })
+		for range 2*maxCredit/(16*fileBytes) - 1 {
+			markTogether(c, all)
+			flush(t, c)
+		}
+		if c.Close(); fsys.calls != want {
+			t.Errorf("%d syncfs calls beside %d dirty bytes, want %d", fsys.calls, dirty, want)
+		}
+	}
+}
+
 func TestSlowSyncsDoNotHoldUpOthers(t *testing.T) {
 	cases := map[string]struct {
 		slow  int

@@ -38,7 +38,10 @@ type Committer struct {
 
 	filesOnly atomic.Bool // set by DisableSyncAll
 	noAll     atomic.Bool // syncfs does not exist here or is no longer trusted
-	slow      slowSyncAll // belongs to the goroutine that starts rounds
+
+	// These belong to the goroutine that starts rounds.
+	slow   slowSyncAll
+	credit int64 // see maxCredit
 
 	pacer Pacer
 	stats counters

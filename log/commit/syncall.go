@@ -15,6 +15,9 @@ const (
 	// fileCost is about what each file adds to a round without syncfs, and fileBytes what a disk writes in that time.
 	fileCost  = 70 * time.Microsecond
 	fileBytes = 32 << 10
+	// maxCredit bounds the allowance that rounds without syncfs pass on to later ones. Without any, the little dirty data
+	// that lingers on every machine would rule out for good the call that clears it.
+	maxCredit = 4 << 20
 )
 
 // The count of dirty memory does not show everything that syncfs waits for, such as a journal full of another program's
@@ -43,10 +46,13 @@ func (c *Committer) syncAllPays(r *round) bool {
 		return false
 	}
 	slow := c.slow.took > r.fileTime() && time.Now().Before(c.slow.until)
-	if slow || !c.dirtyAtMost(r.bytes+int64(r.files)*fileBytes) {
+	allowance := c.credit + int64(r.files)*fileBytes
+	if slow || !c.dirtyAtMost(r.bytes+allowance) {
+		c.credit = min(allowance, maxCredit)
 		c.stats.avoided.Add(1)
 		return false
 	}
+	c.credit = 0
 	return true
 }
 
