@@ -14,15 +14,35 @@ func TestTranscripts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			sh := newShell(t)
-			transcript := strings.TrimPrefix(readCode(t, name, "console"), "$ ")
-			for step := range strings.SplitSeq(transcript, "\n$ ") {
-				command, shown, _ := strings.Cut(step, "\n")
-				got := strings.ReplaceAll(sh.run(command), sh.addr, defaultAddr)
-				if !matches(shown, got) {
-					t.Errorf("$ %s\nprinted:\n%s\nbut the page shows:\n%s", command, got, shown)
-				}
-			}
+			replay(t, name, func(command string) (string, bool) {
+				return strings.ReplaceAll(sh.run(command), sh.addr, defaultAddr), true
+			})
 		})
+	}
+}
+
+func TestSecurityTranscript(t *testing.T) {
+	sh := newShell(t)
+	sh.prelude = securedPrelude
+	port := sh.addr[strings.LastIndexByte(sh.addr, ':'):]
+	replay(t, "docs/security.md", func(command string) (string, bool) {
+		if _, err := exec.LookPath("kcat"); err != nil && strings.HasPrefix(command, "kcat") {
+			t.Logf("left out, because kcat is not installed (make compat installs it): %s", command)
+			return "", false
+		}
+		return strings.ReplaceAll(sh.run(command), port, ":9093"), true
+	})
+}
+
+// replay compares the output of each command in a page's transcript with what the page shows.
+func replay(t *testing.T, name string, run func(command string) (output string, ran bool)) {
+	t.Helper()
+	transcript := strings.TrimPrefix(readCode(t, name, "console"), "$ ")
+	for step := range strings.SplitSeq(transcript, "\n$ ") {
+		command, shown, _ := strings.Cut(step, "\n")
+		if got, ran := run(command); ran && !matches(shown, got) {
+			t.Errorf("$ %s\nprinted:\n%s\nbut the page shows:\n%s", command, got, shown)
+		}
 	}
 }
 

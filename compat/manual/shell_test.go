@@ -29,23 +29,37 @@ gregor() {
 }
 `
 
+// securedPrelude is for a broker whose port is in the files of gregor security init.
+const securedPrelude = `set -eu
+gregor() {
+	case "$1 $2" in
+	serve*) exec "$BINARY" "$@" ;;
+	"security init") "$BINARY" "$@" --port "${ADDR##*:}" ;;
+	security*) "$BINARY" "$@" ;;
+	*) "$BINARY" "$@" -b "$ADDR" ;;
+	esac
+}
+kcat() { command kcat -m 100 "$@"; }
+`
+
 // shell runs commands as a reader of the manual would, in an empty directory.
 type shell struct {
 	t         *testing.T
 	dir, addr string
+	prelude   string
 	broker    *exec.Cmd
 	log       strings.Builder // the broker's standard error; read it only after stop
 }
 
 func newShell(t *testing.T) *shell {
-	return &shell{t: t, dir: t.TempDir(), addr: harness.FreeAddr(t)}
+	return &shell{t: t, dir: t.TempDir(), addr: harness.FreeAddr(t), prelude: prelude}
 }
 
 func (s *shell) command(line string) *exec.Cmd {
 	env := []string{"PATH=" + os.Getenv("PATH"), "BINARY=" + harness.Binary(s.t), "ADDR=" + s.addr}
 	ctx, cancel := context.WithTimeout(context.Background(), hangLimit)
 	s.t.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, "sh", "-c", prelude+strings.ReplaceAll(line, defaultAddr, s.addr))
+	cmd := exec.CommandContext(ctx, "sh", "-c", s.prelude+strings.ReplaceAll(line, defaultAddr, s.addr))
 	cmd.Dir, cmd.Env = s.dir, env
 	// A process group lets the timeout end a whole pipeline.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -27,7 +27,8 @@ func checkCommand(s *admin.Session) *cobra.Command {
 		SuggestFor: []string{"validate", "test"},
 		Short:      "Check a server.properties without starting a broker",
 		Long: `Checks the settings in a file as gregor serve does, and exits with 1 if it would
-refuse them. It opens no connection and no data directory.`,
+refuse them. It opens no connection and no data directory. For key stores and users,
+run gregor security check.`,
 		Example: `  gregor config check server.properties
   gregor config check server.properties --strict`,
 		Args: usage.Args,
