@@ -45,6 +45,9 @@ connects to ZooKeeper and to an identity provider if the settings name them.`,
 			return err
 		}
 		r := tools.CheckSecurity(c.Context())
+		if !c.Flags().Changed("config") && !c.Flags().Changed("kafka-env") {
+			r.Notes = append(r.Notes, "no file was given, so this is a broker with the defaults, flags and GREGOR_ variables")
+		}
 		counts := terminal.Count(len(r.Errors), "error") + " and " + terminal.Count(len(r.Warnings), "warning")
 		passed := len(r.Errors) == 0 && (!*strict || len(r.Warnings) == 0)
 		err = format.Print(streams.Out, r, func(p *terminal.Page) {

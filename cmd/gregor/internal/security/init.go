@@ -121,8 +121,9 @@ func (s *setup) prepare() (chosen string, err error) {
 	if dir := s.absolute(s.dir); strings.ContainsFunc(dir, unicode.IsControl) {
 		return "", fmt.Errorf("%q has a control character, which kcat's file cannot hold; choose another directory", dir)
 	}
-	if dir := s.absolute(s.dataDir); s.dataDir == "" && strings.Contains(dir, ",") {
-		return "", fmt.Errorf("log.dirs would take the comma in %s for a separator; name another with --data-dir", dir)
+	if !filepath.IsAbs(s.dataDir) && strings.Contains(s.workingDir, ",") {
+		return "", fmt.Errorf("log.dirs would take the comma in %s for a separator; give --data-dir an absolute path "+
+			"without one", s.workingDir)
 	}
 	if s.passwordFile != "" {
 		if chosen, err = password.Read(s.passwordFile, s.streams); err != nil {

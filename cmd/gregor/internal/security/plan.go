@@ -59,7 +59,7 @@ func (n node) certifiedHosts() (hosts []string) {
 func (f initFlags) nodes(dir string) ([]node, error) {
 	switch {
 	case !regexp.MustCompile(`^\w[\w.@-]{0,99}$`).MatchString(f.user):
-		return nil, fmt.Errorf("--user %q: must be up to 100 letters, digits and . _ @ -, without User:", f.user)
+		return nil, fmt.Errorf("--user %q: must be a name such as admin, of up to 100 letters, digits and ._@- signs", f.user)
 	case f.user == "ANONYMOUS" || strings.EqualFold(f.user, brokerUser) || strings.EqualFold(f.user, "server"):
 		return nil, fmt.Errorf("--user %s: this name has another use here; choose another, such as admin", f.user)
 	case f.port == 0:

@@ -42,6 +42,10 @@ func (s *setup) serverProperties(n node, peer login) string {
 	if n.id >= 0 {
 		superUsers += ";User:" + peer.user
 	}
+	dataDirs := strings.Split(n.dataDir, ",")
+	for i, dir := range dataDirs {
+		dataDirs[i] = s.absolute(strings.TrimSpace(dir))
+	}
 	text := fmt.Sprintf(`# Written by gregor security init. After a change, run gregor security check on this file.
 log.dirs=%s
 
@@ -61,7 +65,7 @@ sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
 sasl.mechanism.inter.broker.protocol=%s
 authorizer.class.name=%s
 super.users=%s
-`, escape(s.absolute(n.dataDir)), n.listenAddress(), n.address(),
+`, escape(strings.Join(dataDirs, ",")), n.listenAddress(), n.address(),
 		escape(s.absolute(filepath.Join(n.dir, keyStoreFile))), escape(s.absolute(filepath.Join(n.dir, authorityFile))),
 		mechanism, config.StandardAuthorizer, superUsers)
 	if n.id < 0 {
