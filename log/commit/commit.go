@@ -1,7 +1,8 @@
 package commit
 
 // Source is something with unsynced bytes, in practice a log. The committer calls it from its own goroutines,
-// and begins no sync of a source before its last one has ended.
+// but makes only one call at a time among all its sources, so a slow call holds up the others. It begins no sync of a
+// source before its last one has ended.
 type Source interface {
 	// BeginSync says what a sync that starts now would cover. The returned value is handed back to EndSync. An ok of false
 	// means that there is nothing to sync any more.

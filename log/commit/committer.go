@@ -25,6 +25,7 @@ type Committer struct {
 	rounds  chan struct{}  // has an element for each round in flight
 	large   chan struct{}  // and for each large sync
 	running sync.WaitGroup // all goroutines
+	calling sync.Mutex     // held over each BeginSync and EndSync; before mu
 
 	mu struct {
 		sync.Mutex

@@ -13,5 +13,5 @@
 // one. They end with their work, so nothing runs when nothing is dirty.
 //
 // Locks. Committer.mu is a leaf: Dirty takes it below the log's lock, and nothing is called under it. Pacer.mu is a leaf
-// too.
+// too. Committer.calling is held over BeginSync and EndSync, so it comes before the locks of all sources.
 package commit

@@ -48,7 +48,9 @@ func (c *Committer) begin(sources []Source) *round {
 	r := &round{items: make([]item, 0, len(sources))}
 	counted, awaited := false, false
 	for _, s := range sources {
+		c.calling.Lock()
 		target, ok := s.BeginSync()
+		c.calling.Unlock()
 		if !ok {
 			c.finish(s)
 			continue
@@ -136,7 +138,9 @@ func (c *Committer) syncItem(it *item) {
 }
 
 func (c *Committer) end(it *item, err error) {
+	c.calling.Lock()
 	it.source.EndSync(it.target, err)
+	c.calling.Unlock()
 	c.finish(it.source)
 }
 
