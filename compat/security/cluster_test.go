@@ -29,7 +29,8 @@ type member struct {
 func newMember(t *testing.T, ca authority, zooKeeper string, id int32) member {
 	s := newServer(t, ca, keyStore(ca.path("broker.p12"),
 		"ssl.truststore.location="+ca.path("truststore.jks"), "ssl.truststore.password="+trustPassword,
-		fmt.Sprint("broker.id=", id), "zookeeper.connect="+zooKeeper, "auto.leader.rebalance.enable=false",
+		fmt.Sprint("broker.id=", id), "zookeeper.connect="+zooKeeper, "zookeeper.set.acl=true",
+		"auto.leader.rebalance.enable=false",
 		"authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:admin",
 		"sasl.mechanism.inter.broker.protocol="+scram512,
 		"delegation.token.secret.key="+tokenKey, "password.encoder.secret="+encoderSecret)...)
@@ -50,6 +51,18 @@ func (m member) startKafka(t *testing.T) *peer.Kafka {
 	return kafka
 }
 
+// startZooKeeperWithSASL starts one that requires a login, and gives the JAAS file to every process of the test.
+func startZooKeeperWithSASL(t *testing.T) string {
+	const module, password = "org.apache.zookeeper.server.auth.DigestLoginModule required", "zookeeper-Xa5mE8wPc3"
+	option := "-Djava.security.auth.login.config=" + newFolder(t).write("jaas.conf",
+		fmt.Sprintf("Server { %s user_kafka=%q; };", module, password),
+		fmt.Sprintf(`Client { %s username="kafka" password=%q; };`, module, password))
+	t.Setenv("JAVA_TOOL_OPTIONS", option)
+	t.Setenv("KAFKA_OPTS", option)
+	return peer.StartZooKeeper(t, "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+		"sessionRequireClientSASLAuth=true").Addr
+}
+
 // cluster is a gregor and a Kafka with SCRAM over TLS between them, and with ACLs.
 type cluster struct {
 	t             *testing.T
@@ -60,7 +73,7 @@ type cluster struct {
 // TestMixedCluster runs gregor beside Kafka 3.9.1, first with gregor as the controller and then with Kafka.
 func TestMixedCluster(t *testing.T) {
 	requireLong(t)
-	ca, zooKeeper := newAuthority(t), peer.ZooKeeper(t)
+	ca, zooKeeper := newAuthority(t), startZooKeeperWithSASL(t)
 	ca.pkcs12("broker", "broker.p12")
 	ca.trustStore("truststore.jks")
 	printed := jars.NewShell(t, "3.9.1").Run("kafka.admin.ConfigCommand", "--zookeeper", zooKeeper, "--alter", "--entity-type", "users",

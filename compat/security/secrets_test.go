@@ -9,15 +9,12 @@ import (
 	"encoding/hex"
 	"encoding/pem"
 	"fmt"
-	"os/exec"
 	"path"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/compat/harness"
 )
 
 // knownCredential has a fixed salt, so that the test knows the keys that the broker stores.
@@ -140,10 +137,7 @@ func (f *fixture) describeConfigs(t *testing.T) string {
 // dumpMetadata returns what gregor meta prints about these nodes and all below them.
 func (f *fixture) dumpMetadata(t *testing.T, nodes ...string) string {
 	meta := func(command, node string) string {
-		cmd := exec.CommandContext(t.Context(), harness.Binary(t), "meta", command, node,
-			"--config", f.files.path("server.properties"), "--log-level", "debug")
-		cmd.Env = []string{}
-		return output(t, cmd)
+		return output(t, f.files.command(t.Context(), fmt.Sprintf("meta %s %s --config server.properties", command, node)))
 	}
 	var text strings.Builder
 	for _, node := range nodes {

@@ -134,6 +134,20 @@ func (u *tutorial) follow(crashAndRestart func()) {
 	u.bob.expect(t, "orders", kerr.SaslAuthenticationFailed)
 	u.run(u.admin, aclsTool, "--remove --force --allow-principal User:alice --producer --topic orders")
 	u.alice.expect(t, "orders", kerr.TopicAuthorizationFailed)
+	u.checkUserCommand()
+}
+
+// checkUserCommand runs gregor user with the client file of Kafka's tools.
+func (u *tutorial) checkUserCommand() {
+	t, files := u.t, u.admin.ca
+	flags := " --timeout 2m -b " + u.admin.Addr + " -F " + files.write("admin.properties", u.admin.properties()...)
+	files.gregor("user add carol --password-file " + files.write("carol.password", scramPassword) + flags)
+	for _, mechanism := range []string{scram256, scram512} {
+		u.admin.as(mechanism, "carol", scramPassword).expect(t, "orders", kerr.TopicAuthorizationFailed)
+	}
+	must(t, contains(files.gregor("user list"+flags), "carol"))
+	files.gregor("user delete carol" + flags)
+	u.admin.as(scram512, "carol", scramPassword).expect(t, "orders", kerr.SaslAuthenticationFailed)
 }
 
 func (u *tutorial) checkAccess(worker login) {
