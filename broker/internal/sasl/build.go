@@ -3,7 +3,6 @@ package sasl
 import (
 	"crypto/sha256"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -49,11 +48,6 @@ func (s *site) setting(key string) config.Setting {
 // fullKey returns a key with the prefix of the listener and the mechanism.
 func (s *site) fullKey(key string) string {
 	return strings.ToLower("listener.name."+s.address.Name+"."+s.mechanism+".") + key
-}
-
-func (s *site) isLoopback() bool {
-	address, _ := netip.ParseAddr(s.address.Host)
-	return address.IsLoopback() || strings.EqualFold(s.address.Host, "localhost")
 }
 
 func (b *builder) warn(key, text string) {
@@ -113,7 +107,7 @@ func (b *builder) plain(s *site) (mechanism, error) {
 	if len(users) == 0 {
 		b.warn(s.source.Key, fmt.Sprintf(`defines no user of PLAIN for listener %s; add user_NAME="PASSWORD"`, s.address.Name))
 	}
-	if !b.conf.Protocol(s.address.Name).TLS() && !s.isLoopback() {
+	if !b.conf.Protocol(s.address.Name).TLS() && !s.address.IsLoopback() {
 		b.warn("listeners", fmt.Sprintf("listener %s takes PLAIN passwords without encryption; use SASL_SSL", s.address.Name))
 	}
 	m := mechanism{

@@ -121,7 +121,7 @@ func endpointOf(s *site, address config.Setting) (oauth.Endpoint, error) {
 }
 
 func (b *builder) unsecured(s *site) (v oauth.Unsecured, err error) {
-	if allowed := s.setting(unsecuredKey); !allowed.Bool() && !s.isLoopback() {
+	if allowed := s.setting(unsecuredKey); !allowed.Bool() && !s.address.IsLoopback() {
 		return v, s.setting(keysURLKey).Errorf("listener %s would accept OAUTHBEARER tokens without a signature, so "+
 			"that anyone could be any user; set this key to the address of the identity provider's keys, "+
 			"or for a test set %s=true", s.address.Name, unsecuredKey)
