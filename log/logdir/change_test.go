@@ -139,7 +139,8 @@ func TestThousandPartitionsAreMadeWithFewSyncs(t *testing.T) {
 	f.Record()
 	d = mustOpen(t, fakeOptions(f))
 	for _, o := range f.Transcript() {
-		if o.Kind.Changes() && o.Kind != faultfs.Lock && o.Kind != faultfs.Remove && o.Kind != faultfs.SyncDir {
+		syncs := o.Kind == faultfs.SyncDir || o.Kind == faultfs.SyncAll
+		if o.Kind.Changes() && o.Kind != faultfs.Lock && o.Kind != faultfs.Remove && !syncs {
 			t.Errorf("the start changed the disk: %s", o)
 		}
 	}
