@@ -22,6 +22,8 @@ func mayImport() map[string][]string {
 		// Plays the controller of a real Kafka with the parts that a controller uses, which have no binary of their
 		// own.
 		"compat/zookeeper": {"compat", "broker/peers", "broker/meta"},
+		// No command shows the stored SCRAM keys, which must survive an upgrade.
+		"compat/promises": {"compat", "broker/meta"},
 	}
 	maps.Copy(rows, brokerImports())
 	maps.Copy(rows, commandImports())

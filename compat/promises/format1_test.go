@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/meta"
 	"gregor/compat/harness"
 	"gregor/compat/peer"
 )
@@ -84,13 +85,21 @@ func (s site) start(t *testing.T, overrides ...string) *harness.Broker {
 	return harness.Start(t, harness.Config{Dir: strings.Join(s.logDirs, ","), Set: append(settings, overrides...)})
 }
 
-// credentials returns the node with a user's SCRAM salts and keys, which no request shows. The broker must be stopped.
+// credentials returns the node with a user's SCRAM salts and keys, which no request or command shows. The broker must be
+// stopped.
 func (s site) credentials(t *testing.T) []string {
-	source := "--data-dir=" + s.logDirs[0]
+	const node = "/config/users/alice"
 	if s.zooKeeper != "" {
-		source = "--zookeeper=" + s.zooKeeper + chroot
+		data, _, err := dialZooKeeper(t, s.zooKeeper).Get(chroot + node)
+		check(t, err)
+		return []string{string(data)}
 	}
-	return gregor(t, "meta", "get", "/config/users/alice", source)
+	tree, err := meta.OpenLocal(filepath.Join(s.logDirs[0], "gregor-meta.db"))
+	check(t, err)
+	defer tree.Close()
+	data, _, err := tree.Get(t.Context(), node)
+	check(t, err)
+	return []string{string(data)}
 }
 
 func TestFormat1(t *testing.T) {
