@@ -30,6 +30,7 @@ type load struct {
 func startLoad(t *testing.T, addr, topic string, partitions int) *load {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
+	delivery, giveUp := context.WithCancel(context.Background())
 	l := &load{t: t, topic: topic, stop: stop, last: time.Now(), read: time.Now()}
 	client := func(opts ...kgo.Opt) *kgo.Client {
 		c, err := kgo.NewClient(append(opts, kgo.SeedBrokers(addr), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))...)
@@ -45,10 +46,10 @@ func startLoad(t *testing.T, addr, topic string, partitions int) *load {
 		defer producer.Close()
 		for n := 0; ctx.Err() == nil; n++ {
 			r := &kgo.Record{Topic: topic, Partition: int32(n % partitions), Value: fmt.Append(nil, n)}
-			producer.Produce(context.Background(), r, l.answered)
+			producer.Produce(delivery, r, l.answered)
 			time.Sleep(2 * time.Millisecond)
 		}
-		if err := producer.Flush(context.Background()); err != nil {
+		if err := producer.Flush(delivery); err != nil {
 			t.Error(err)
 		}
 	})
@@ -58,7 +59,14 @@ func startLoad(t *testing.T, addr, topic string, partitions int) *load {
 			l.took(consumer.PollFetches(ctx).NumRecords())
 		}
 	})
-	t.Cleanup(func() { l.stop(); l.running.Wait() })
+	t.Cleanup(func() {
+		defer giveUp()
+		l.stop()
+		if t.Failed() {
+			giveUp() // the brokers may be gone
+		}
+		l.running.Wait()
+	})
 	return l
 }
 

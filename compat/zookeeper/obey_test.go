@@ -96,6 +96,7 @@ func obeys(t *testing.T, version string) {
 func (p *pair) startKafka(dir string, settings ...string) *peer.Kafka {
 	p.t.Helper()
 	settings = append([]string{"zookeeper.session.timeout.ms=6000", "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"}, settings...)
+	p.awaitUnregistered(settings)
 	k := peer.StartOn(p.t, p.version, p.zk, dir, settings...)
 	p.t.Cleanup(func() {
 		if p.t.Failed() {
