@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/certtest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/listeners"
 )
 
 // stores returns the settings for a certificate of ca, and for trusting its clients.
@@ -50,6 +51,8 @@ func TestCertificateNamesTheUser(t *testing.T) {
 	}
 	wantClosed(b.Dial().WithTLS(ca.Client(ca.Issue(t, "no rule matches"))))
 	wantClosed(b.Dial().WithTLS(ca.Client(certtest.NewAuthority(t, "ca").Issue(t, "alice"))))
+	// The client has its alert before the broker counts the failure, and a broker that stops does not count it.
+	kafkatest.WaitFor(t, func() bool { return brokertest.Part[*listeners.Set](b).Stats()[0].FailedLogins >= 2 })
 	b.Stop()
 	wantStats(b, authn.Stats{Logins: 2, FailedLogins: 2})
 	for _, want := range []string{"msg=login principal=User:ALICE mechanism=SSL", `msg="login failed"`} {
