@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,15 @@ import (
 
 // Readdress changes the addresses of this broker's registration. The time of its start stays, which others know it by.
 func (c *Controller) Readdress(ctx context.Context, endpoints []Endpoint) error {
+	for {
+		// A new registration and a change of the listeners may both be at it.
+		if err := c.readdressOnce(ctx, endpoints); !errors.Is(err, meta.ErrBadVersion) {
+			return err
+		}
+	}
+}
+
+func (c *Controller) readdressOnce(ctx context.Context, endpoints []Endpoint) error {
 	path := meta.BrokerPath(c.conf.BrokerID)
 	data, version, err := c.tree.Get(ctx, path)
 	if err != nil {
