@@ -20,8 +20,8 @@ const (
 	describesOnly = "DESCRIBE only"
 )
 
-// startSecured starts the only broker of a cluster, so that it serves the requests between brokers too. Its settings are
-// those that compat/record gives Kafka.
+// startSecured starts the only broker of a cluster, so that it serves the requests between brokers too. Its settings
+// are those that compat/record gives Kafka.
 func startSecured(t *testing.T) *brokertest.Broker {
 	cluster := brokertest.NewCluster(t, 2, securedSettings()...)
 	cluster.Start(1, broker.Config{}) // the id that Kafka has
@@ -84,8 +84,8 @@ func TestEveryRouteChecksRights(t *testing.T) {
 	}
 }
 
-// TestAccessAsKafka compares the responses to testdata/access/requests.txt, field by field, with those of three versions
-// of Kafka with their authorizers. What may differ, and why, is in testdata/access/differences.
+// TestAccessAsKafka compares the responses to testdata/access/requests.txt, field by field, with those of three
+// versions of Kafka with their authorizers. What may differ, and why, is in testdata/access/differences.
 func TestAccessAsKafka(t *testing.T) {
 	allowed, played := readDifferences(t, accessFolder), 0
 	versions := []string{"2.8.2", "3.9.1", "4.4.0"}
@@ -134,7 +134,8 @@ func accessRanges(ranges map[int16][2]int16, version string) map[int16][2]int16 
 // withoutRights turns the title of the describer's response into that of the user without rights.
 func withoutRights(title string) string { return strings.Replace(title, describesOnly, "no right", 1) }
 
-// TestRecordAccess writes down the responses of a Kafka. Those of the describer are left out where DESCRIBE changes nothing.
+// TestRecordAccess writes down the responses of a Kafka. Those of the describer are left out where DESCRIBE changes
+// nothing.
 func TestRecordAccess(t *testing.T) {
 	if *recordFrom == "" {
 		t.Skip("needs -record ADDRESS of an Apache Kafka, and -record-to NAME.txt")

@@ -96,7 +96,8 @@ func keysOf(maps ...map[string]any) (keys []string) {
 	return keys
 }
 
-// difference is one line of a file of differences: version, script, step, place and kind, in which * stands for anything, and the reason.
+// difference is one line of a file of differences: version, script, step, place and kind, in which * stands for
+// anything, and the reason.
 type difference struct {
 	line  int
 	text  string

@@ -11,8 +11,9 @@ import (
 )
 
 // A sync of a file that has grown must also commit the new size and blocks, which takes longer than a small write
-// itself. The active segment of a log with frequent small syncs is therefore padded: zeros are written ahead of its end,
-// and records overwrite them. Blocks from fallocate would not do, since the first write to each changes metadata too.
+// itself. The active segment of a log with frequent small syncs is therefore padded: zeros are written ahead of its
+// end, and records overwrite them. Blocks from fallocate would not do, since the first write to each changes metadata
+// too.
 //
 // Nothing but the file knows of padding: segment.size stays the end of the records.
 const (
@@ -177,9 +178,9 @@ func (l *Log) trimIfCold(nowMs int64) bool {
 	return true
 }
 
-// trimDurably leaves no padding in s, even after a power cut. That must be so before the next segment exists or the stop
-// counts as clean: recovery, ours and Kafka's, may then take s as it is, and Kafka drops all segments after a zero tail.
-// Log.mu must be held.
+// trimDurably leaves no padding in s, even after a power cut. That must be so before the next segment exists or the
+// stop counts as clean: recovery, ours and Kafka's, may then take s as it is, and Kafka drops all segments after a zero
+// tail. Log.mu must be held.
 func (s *segment) trimDurably() error {
 	l := s.log
 	if err := s.trim(); err != nil {

@@ -161,7 +161,8 @@ func TestPaddingAfterAKillIsNoDamage(t *testing.T) {
 	}
 }
 
-// Pages within padding reach the disk in any order. Batches of one size would link up with whatever stayed beyond a hole.
+// Pages within padding reach the disk in any order. Batches of one size would link up with whatever stayed beyond a
+// hole.
 func TestRecordsBeyondAHoleDoNotComeBack(t *testing.T) {
 	p := newPaddedLog(t, nil)
 	p.heat()

@@ -7,8 +7,8 @@ import (
 	"gregor/log/batch"
 )
 
-// cutTail cuts what is not a whole valid entry off the end of s. That goes for padding too: after a power cut there may be
-// records beyond the first hole in it, which later appends must not link up with.
+// cutTail cuts what is not a whole valid entry off the end of s. That goes for padding too: after a power cut there may
+// be records beyond the first hole in it, which later appends must not link up with.
 func (r *recovery) cutTail(s *segment, damage error) error {
 	keep := s.size.Load()
 	size, err := s.data.file.Size()
@@ -29,7 +29,8 @@ func (r *recovery) cutTail(s *segment, damage error) error {
 	return s.data.file.Sync()
 }
 
-// cutIndexes makes the index files of s hold what was kept of them, before the log is cut, for the reason of segment.cutIndexes.
+// cutIndexes makes the index files of s hold what was kept of them, before the log is cut, for the reason of
+// segment.cutIndexes.
 func (r *recovery) cutIndexes(s *segment) error {
 	for _, x := range []*sparse{&s.offsets, &s.times} {
 		if _, ok := r.inv.files[fileKey{s.base, x.ext}]; !ok {
@@ -63,13 +64,14 @@ func (r *recovery) endsInPadding() bool {
 	return err == nil && isPadding(file, size-batch.OverheadSize, size)
 }
 
-// SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker may have
-// written ahead of its records. size is that of the file. Damage is left for SurveySegment to find.
+// SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker may
+// have written ahead of its records. size is that of the file. Damage is left for SurveySegment to find.
 func SurveySize(file io.ReaderAt, size int64) int64 {
 	if !isPadding(file, size-1, size) {
 		return size
 	}
-	// Records may end in zeros, so only their headers tell where the padding begins. A running broker may move that point.
+	// Records may end in zeros, so only their headers tell where the padding begins. A running broker may move that
+	// point.
 	for from := int64(0); ; {
 		end, _ := SurveySegment(file, "", from, size, false, func(int64, batch.Entry) error { return nil })
 		switch {

@@ -68,7 +68,8 @@ type segment struct {
 	// size is the end of the last whole entry. It is stored after the bytes are written, so that reads below it find them.
 	size    atomic.Int64
 	maxTime atomic.Int64 // the largest timestamp, noTime if none; of a sealed segment only when loaded
-	// writebackSeen is the size at which writeBehind last looked, and writebackTo how far it has sent the file to the disk.
+	// writebackSeen is the size at which writeBehind last looked, and writebackTo how far it has sent the file to the
+	// disk.
 	writebackSeen, writebackTo atomic.Int64
 	// recovered is when the segment was read after an unclean stop, in milliseconds; 0 if it was not.
 	recovered int64

@@ -101,8 +101,8 @@ func machine(o *options) (string, error) {
 		speed, sync.Round(time.Microsecond)), nil
 }
 
-// stage runs the workloads of a stage: each of them round by round, in each round one broker after another. A failure is
-// recorded and costs only its own run.
+// stage runs the workloads of a stage: each of them round by round, in each round one broker after another. A failure
+// is recorded and costs only its own run.
 func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 	brokers := make([]*target.Broker, len(s.kinds))
 	remove := func(i int) {

@@ -85,8 +85,8 @@ func (s site) start(t *testing.T, overrides ...string) *harness.Broker {
 	return harness.Start(t, harness.Config{Dir: strings.Join(s.logDirs, ","), Set: append(settings, overrides...)})
 }
 
-// credentials returns the node with a user's SCRAM salts and keys, which no request or command shows. The broker must be
-// stopped.
+// credentials returns the node with a user's SCRAM salts and keys, which no request or command shows. The broker must
+// be stopped.
 func (s site) credentials(t *testing.T) []string {
 	const node = "/config/users/alice"
 	if s.zooKeeper != "" {

@@ -28,7 +28,8 @@ func recordings() []recording {
 	}
 }
 
-// secured returns the settings for the users of broker/testdata/access. The peer's listener keeps its name and gets SASL.
+// secured returns the settings for the users of broker/testdata/access. The peer's listener keeps its name and gets
+// SASL.
 func secured(authorizer string) []string {
 	return []string{
 		"listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=PLAINTEXT",

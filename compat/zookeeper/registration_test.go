@@ -9,8 +9,8 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-// awaitUnregistered waits until the broker id in the settings of a Kafka is free. Kafka exits if it finds the registration
-// of its killed predecessor, and a gregor controller moves the leaders long before that session expires.
+// awaitUnregistered waits until the broker id in the settings of a Kafka is free. Kafka exits if it finds the
+// registration of its killed predecessor, and a gregor controller moves the leaders long before that session expires.
 func (p *pair) awaitUnregistered(settings []string) {
 	p.t.Helper()
 	id := "1"

@@ -27,7 +27,8 @@ type inflater struct {
 
 // open returns the inflated body, valid until the next open. magic is that of the entry.
 func (f *inflater) open(codec Codec, body []byte, magic int8) (io.Reader, error) {
-	// The source must be a bytes.Reader: gzip has a faster loop for it, and zstd would inflate a bytes.Buffer all at once.
+	// The source must be a bytes.Reader: gzip has a faster loop for it, and zstd would inflate a bytes.Buffer all at
+	// once.
 	f.src.Reset(body)
 	var r io.Reader
 	var err error

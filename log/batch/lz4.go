@@ -146,8 +146,8 @@ func (z *lz4Reader) verify(present bool, sum func() uint32) error {
 	return nil
 }
 
-// inflate decodes a block. Its size is not known beforehand, and some clients declare 4 MiB for every batch, so a buffer
-// that can be kept for the next batch is tried first.
+// inflate decodes a block. Its size is not known beforehand, and some clients declare 4 MiB for every batch, so a
+// buffer that can be kept for the next batch is tried first.
 func (z *lz4Reader) inflate(block []byte) ([]byte, error) {
 	// A byte inflates to at most 255: small input needs no large buffer.
 	most := min(z.max, 255*len(block)+16)

@@ -22,8 +22,8 @@ func varint(b []byte, i int) (int64, int) {
 	return slowVarint(b, i, 5)
 }
 
-// shortVarint reads a value of one or two bytes that is not at the very end of b, and fails on any other. Unlike varint it
-// is inlined, so the check of a record tries it first.
+// shortVarint reads a value of one or two bytes that is not at the very end of b, and fails on any other. Unlike varint
+// it is inlined, so the check of a record tries it first.
 func shortVarint(b []byte, i int) (int64, int) {
 	if i < 0 || i >= len(b)-1 {
 		return 0, -1

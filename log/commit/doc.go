@@ -12,6 +12,6 @@
 // Goroutines. A Committer owns one, which calls BeginSync and syncfs. Each round has up to 32 more, and each large sync
 // one. They end with their work, so nothing runs when nothing is dirty.
 //
-// Locks. Committer.mu is a leaf: Dirty takes it below the log's lock, and nothing is called under it. Pacer.mu is a leaf
-// too. Committer.calling is held over BeginSync and EndSync, so it comes before the locks of all sources.
+// Locks. Committer.mu is a leaf: Dirty takes it below the log's lock, and nothing is called under it. Pacer.mu is a
+// leaf too. Committer.calling is held over BeginSync and EndSync, so it comes before the locks of all sources.
 package commit

@@ -13,7 +13,8 @@ const (
 	maxRounds = 4
 	// maxParallel bounds the file syncs in flight in one round; more gain nothing.
 	maxParallel = 32
-	// largeBytes is the size from which a sync takes so long that it runs beside the rounds, with at most maxLarge others.
+	// largeBytes is the size from which a sync takes so long that it runs beside the rounds, with at most maxLarge
+	// others.
 	largeBytes = 1 << 20
 	maxLarge   = 16
 )

@@ -15,8 +15,8 @@ const (
 	// fileCost is about what each file adds to a round without syncfs, and fileBytes what a disk writes in that time.
 	fileCost  = 70 * time.Microsecond
 	fileBytes = 32 << 10
-	// maxCredit bounds the allowance that rounds without syncfs pass on to later ones. Without any, the little dirty data
-	// that lingers on every machine would rule out for good the call that clears it.
+	// maxCredit bounds the allowance that rounds without syncfs pass on to later ones. Without any, the little dirty
+	// data that lingers on every machine would rule out for good the call that clears it.
 	maxCredit = 4 << 20
 )
 
@@ -39,8 +39,8 @@ type slowSyncAll struct {
 // fileTime is what the round would take without syncfs.
 func (r *round) fileTime() time.Duration { return time.Duration(r.files) * fileCost }
 
-// syncAllPays reports whether one syncfs is known to be cheaper than syncing the files of r. It writes whatever is dirty
-// on the file system, whoever wrote it, and cannot be interrupted.
+// syncAllPays reports whether one syncfs is known to be cheaper than syncing the files of r. It writes whatever is
+// dirty on the file system, whoever wrote it, and cannot be interrupted.
 func (c *Committer) syncAllPays(r *round) bool {
 	if r.files < syncAllFrom || c.noAll.Load() || c.filesOnly.Load() {
 		return false

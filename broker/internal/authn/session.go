@@ -139,8 +139,8 @@ func (s *session) accept(id *sasl.Identity) {
 	l.Audit.Login(s.client, s.mechanism, s.principal.String())
 }
 
-// provedAt returns the time from which a new session counts. A re-authentication has no deadline, and is checked against
-// the passwords of the time when it began, so a client must gain nothing by stalling it.
+// provedAt returns the time from which a new session counts. A re-authentication has no deadline, and is checked
+// against the passwords of the time when it began, so a client must gain nothing by stalling it.
 func (s *session) provedAt() time.Time {
 	now, latest := s.listener.Now(), s.reauthenticated.Add(reauthenticationGrace)
 	if !s.reauthenticated.IsZero() && now.After(latest) {

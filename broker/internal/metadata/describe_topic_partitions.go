@@ -58,7 +58,8 @@ func (h *Handlers) handleDescribeTopicPartitions(
 	return resp
 }
 
-// describable returns the topics that the sender may describe. If it has named the others, it also returns their errors.
+// describable returns the topics that the sender may describe. If it has named the others, it also returns their
+// errors.
 func describable(
 	req api.Request, names []string, named bool,
 ) (allowed []string, denied []kmsg.DescribeTopicPartitionsResponseTopic) {

@@ -20,7 +20,8 @@ import (
 //     for that and names the leader, because some clients give up on LEADER_NOT_AVAILABLE.
 //   - In v0, replicas that the client cannot reach are left out.
 //   - From v12, topics can be requested by id.
-//   - A topic that the client may not describe is left out of all topics, and otherwise denied whether or not it exists.
+//   - A topic that the client may not describe is left out of all topics, and otherwise denied whether or not it
+//     exists.
 func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
 	if err := validate(r); err != nil {

@@ -45,7 +45,8 @@ func (h *Handler) transactionOf(req api.Request, r *kmsg.ProduceRequest) transac
 }
 
 // transactionalWrite describes the transactional batches of a request, and reports whether there are any. It leaves
-// out the topics that the sender may not write to, because this broker would add them to the transaction in its own name.
+// out the topics that the sender may not write to, because this broker would add them to the transaction in its own
+// name.
 func (h *Handler) transactionalWrite(
 	req api.Request, r *kmsg.ProduceRequest,
 ) (w transactions.Write, found bool, err error) {

@@ -14,8 +14,8 @@ func authorizeProducer(req api.Request, id string) *kerr.Error {
 	return kafkaerr.Of(req.Check(api.Write, api.TransactionalID(id)))
 }
 
-// authorizeTopic checks the right of a client to add a topic to its transaction. As in Kafka, nobody has it for internal
-// topics: the partition of a group is added by AddOffsetsToTxn, which checks the right to the group.
+// authorizeTopic checks the right of a client to add a topic to its transaction. As in Kafka, nobody has it for
+// internal topics: the partition of a group is added by AddOffsetsToTxn, which checks the right to the group.
 func authorizeTopic(req api.Request, name string) *kerr.Error {
 	if controller.IsInternal(name) {
 		return kerr.TopicAuthorizationFailed

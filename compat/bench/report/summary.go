@@ -80,7 +80,8 @@ func (r Results) advantage(key string) (times float64, ok bool) {
 	return times, times > 0 && !math.IsInf(times, 0)
 }
 
-// Summary is a Markdown table of the headline figures of gregor and Kafka, with the baselines that their goals refer to.
+// Summary is a Markdown table of the headline figures of gregor and Kafka, with the baselines that their goals refer
+// to.
 func Summary(r Results) string {
 	var b strings.Builder
 	b.WriteString("| Workload | gregor | Kafka | gregor is | Baseline | Goal |\n| --- | --: | --: | --- | --- | --- |\n")
@@ -120,8 +121,8 @@ const (
 	longestBar = 5 * doubling
 )
 
-// Chart is an SVG image with a bar for each headline figure that both brokers have, on a logarithmic scale. It brings its
-// own background, so it reads the same on a light and a dark page.
+// Chart is an SVG image with a bar for each headline figure that both brokers have, on a logarithmic scale. It brings
+// its own background, so it reads the same on a light and a dark page.
 func Chart(r Results) string {
 	var body strings.Builder
 	text := func(x float64, y int, anchor, s string) {

@@ -105,8 +105,8 @@ func (e *Env) bareBeside(name string, work func(end time.Time) error, v Values) 
 	})
 }
 
-// lastingTopic returns a topic that stays for the following runs, since Kafka takes long to make 1,000 partitions and the
-// first entries of their indexes.
+// lastingTopic returns a topic that stays for the following runs, since Kafka takes long to make 1,000 partitions and
+// the first entries of their indexes.
 func (e *Env) lastingTopic(partitions int) (string, error) {
 	lasting := *e
 	lasting.Name = fmt.Sprint("acks-", partitions)
@@ -187,7 +187,8 @@ func compaction(e *Env) (func(time.Time) error, error) {
 	}, err
 }
 
-// logMove moves a partition of 400 MB to the other log directory, every two seconds or as soon as the last move has ended.
+// logMove moves a partition of 400 MB to the other log directory, every two seconds or as soon as the last move has
+// ended.
 func logMove(e *Env) (func(time.Time) error, error) {
 	err := e.Broker.Do(func(c *raw.Conn) error {
 		return c.CreateTopic(e.topic(), 1, map[string]string{"file.delete.delay.ms": "100"})

@@ -53,8 +53,8 @@ func tlsIdle(e *Env) (v Values, err error) {
 	})
 }
 
-// acls100000 compares a broker that has an authorizer and 100,000 ACLs with one that has neither. The requests are small
-// and not synced, so that nothing hides the cost of the check.
+// acls100000 compares a broker that has an authorizer and 100,000 ACLs with one that has neither. The requests are
+// small and not synced, so that nothing hides the cost of the check.
 func acls100000(e *Env) (Values, error) {
 	open, guarded := e.sub("open"), e.sub("guarded")
 	guarded.Kind = e.Kind.With("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -15,8 +15,8 @@ const (
 	warmGain  = 1.03 // a rate that grows by less is steady
 )
 
-// WarmUp loads a broker on a JVM until its rate is steady: with small requests and a consumer for at most WarmLimit, and,
-// if bulk is set, with large ones for at most half of that. Other brokers need no warm-up.
+// WarmUp loads a broker on a JVM until its rate is steady: with small requests and a consumer for at most WarmLimit,
+// and, if bulk is set, with large ones for at most half of that. Other brokers need no warm-up.
 func (e *Env) WarmUp(bulk bool) error {
 	if !e.Kind.JVM() || e.WarmLimit <= 0 {
 		return nil
@@ -73,8 +73,8 @@ func (e *Env) smallRequests() (Usage, error) {
 	return e.flood(e.smallCycles(1024), 1, func(stop *atomic.Bool) error { return follow(consumer, e.topic(), stop, &bytes) })
 }
 
-// warmLonger extends the warm-up of a running load on a JVM while its rate still rises, since each workload uses code of
-// its own. The bound is short because a bulk load fills the disk meanwhile.
+// warmLonger extends the warm-up of a running load on a JVM while its rate still rises, since each workload uses code
+// of its own. The bound is short because a bulk load fills the disk meanwhile.
 func (e *Env) warmLonger(count *atomic.Int64) {
 	if !e.Kind.JVM() || e.WarmLimit <= 0 {
 		return

@@ -120,8 +120,8 @@ func (e *Env) sub(name string) *Env {
 	return &sub
 }
 
-// baseline runs a measurement that needs no broker, with the broker paused and nothing dirty. Only gregor's goals refer to
-// baselines, so Kafka's runs leave them out.
+// baseline runs a measurement that needs no broker, with the broker paused and nothing dirty. Only gregor's goals refer
+// to baselines, so Kafka's runs leave them out.
 func (e *Env) baseline(measure func() error) error {
 	if e.Kind.JVM() {
 		return nil

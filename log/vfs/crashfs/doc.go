@@ -2,8 +2,8 @@
 //
 // Promise. CrashClone gives a new file system with what a cut now could have left. Bytes covered by File.Sync or SyncAll are
 // there. Bytes written since survive wholly, not at all, or partly: a prefix, whole 4 KiB pages in any choice, zeros where
-// the size reached the disk and the data did not. A page may also be as it was when its writeback was started, and pages that
-// were overwritten in place may survive a later truncation that does not.
+// the size reached the disk and the data did not. A page may also be as it was when its writeback was started, and
+// pages that were overwritten in place may survive a later truncation that does not.
 //
 // Directory changes covered by SyncDir or SyncAll are there; later ones
 // survive each by itself by chance, except that a change on a name, file or directory whose earlier change was lost is

@@ -44,7 +44,8 @@ type selection struct {
 	allow, deny              bool
 }
 
-// addQuestionFlags adds the flags that all commands have. Names are not split at commas, which those of certificates have.
+// addQuestionFlags adds the flags that all commands have. Names are not split at commas, which those of certificates
+// have.
 func (s *selection) addQuestionFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.SortFlags = false

@@ -28,9 +28,9 @@ func writeAndSync(f *os.File, p []byte) error {
 	return os.NewSyscallError("fdatasync", unix.Fdatasync(int(f.Fd())))
 }
 
-// PacedAppends appends records that are due at fixed intervals. Each write and fdatasync takes all records that are due,
-// as a group commit does. A record's latency counts from when it was due, so it compares with that of an open loop of
-// requests. The second result has the time of each write with its fdatasync.
+// PacedAppends appends records that are due at fixed intervals. Each write and fdatasync takes all records that are
+// due, as a group commit does. A record's latency counts from when it was due, so it compares with that of an open loop
+// of requests. The second result has the time of each write with its fdatasync.
 func PacedAppends(dir string, size, count int, interval time.Duration) (records, calls *stats.Samples, err error) {
 	const maxGroup = 4096
 	records, calls = stats.NewSamples(count), stats.NewSamples(count)

@@ -56,8 +56,8 @@ type Loop struct {
 	Dir string
 }
 
-// Mount makes a sparse image of 4 GiB in parent, formats it with the command mkfs and mounts it. The error says why this
-// machine or user cannot.
+// Mount makes a sparse image of 4 GiB in parent, formats it with the command mkfs and mounts it. The error says why
+// this machine or user cannot.
 func Mount(parent string, mkfs ...string) (*Loop, error) {
 	dir, err := os.MkdirTemp(parent, "loop-")
 	if err != nil {
