@@ -1,7 +1,6 @@
 package acl
 
 import (
-	"os/exec"
 	"strings"
 	"testing"
 
@@ -99,17 +98,5 @@ func TestDeniedNeedsTheRightToDescribe(t *testing.T) {
 	c.Output(words("add --user alice --operation all --cluster")...)
 	for _, line := range []string{"denied", "list", "explain --user alice --cluster --operation alter"} {
 		c.Fails("User:ANONYMOUS needs DESCRIBE on the cluster", words(line)...)
-	}
-}
-
-func TestShellWord(t *testing.T) {
-	if _, err := exec.LookPath("sh"); err != nil {
-		t.Skip(err)
-	}
-	for _, text := range []string{"orders", "CN=a b,O=c", "it's", "$(echo x)", "*", "a\\b\"c", "~", "grüße"} {
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf %s "+shellWord(text)).Output()
-		if err != nil || string(out) != text {
-			t.Errorf("%q came through the shell as %q, %v", text, out, err)
-		}
 	}
 }

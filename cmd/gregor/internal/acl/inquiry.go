@@ -154,22 +154,11 @@ func (e *explanation) show(p *terminal.Page) {
 
 func addCommandLine(q rule) string {
 	line := fmt.Sprintf("gregor acl add --user %s --operation %s --%s",
-		shellWord(strings.TrimPrefix(q.Principal, "User:")), q.Operation.word(), flagOf(q.Type).name)
+		terminal.ShellWord(strings.TrimPrefix(q.Principal, "User:")), q.Operation.word(), flagOf(q.Type).name)
 	if q.Type != kmsg.ACLResourceTypeCluster {
-		line += " " + shellWord(q.Name)
+		line += " " + terminal.ShellWord(q.Name)
 	}
 	return line
-}
-
-// shellWord quotes text so that a POSIX shell passes it on unchanged.
-func shellWord(text string) string {
-	special := func(r rune) bool {
-		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("._-:/@", r))
-	}
-	if !strings.ContainsFunc(text, special) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 type denial struct {

@@ -239,20 +239,9 @@ func (s *setup) show(p *terminal.Page, nodes []node) {
 		p.Linef("Copy each broker's directory to the same path on its machine, and start it there:")
 	}
 	for _, n := range nodes {
-		p.Linef("  gregor serve --config %s", shellWord(filepath.Join(n.dir, serverFile)))
+		p.Linef("  gregor serve --config %s", terminal.ShellWord(filepath.Join(n.dir, serverFile)))
 	}
 	p.Linef("Then connect with either of:")
-	p.Linef("  kcat -F %s -L", shellWord(s.kcatFile()))
-	p.Linef("  gregor topic list -F %s", shellWord(s.javaFile()))
-}
-
-// shellWord quotes a path for a command that the user will paste.
-func shellWord(path string) string {
-	special := func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-@", r)
-	}
-	if !strings.ContainsFunc(path, special) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	p.Linef("  kcat -F %s -L", terminal.ShellWord(s.kcatFile()))
+	p.Linef("  gregor topic list -F %s", terminal.ShellWord(s.javaFile()))
 }
