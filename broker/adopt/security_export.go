@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/aclstore"
 	"gregor/broker/internal/scram"
 	"gregor/broker/internal/tokens"
+	"gregor/broker/internal/treepath"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
@@ -168,7 +169,7 @@ func (l *Leave) securityNodes(ctx context.Context, put func(path string, data []
 		nodes[tokens.Path(t.ID)] = tokens.Encode(tokens.Token(t))
 	}
 	paths := slices.Sorted(maps.Keys(nodes))
-	for _, path := range append(aclstore.Parents(paths), paths...) {
+	for _, path := range append(treepath.Parents(paths), paths...) {
 		word := path
 		if strings.Contains(path, " ") {
 			if word = "'" + path + "'"; strings.Contains(path, "'") {

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/aclstore"
 	"gregor/broker/internal/scram"
 	"gregor/broker/internal/tokens"
+	"gregor/broker/internal/treepath"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
@@ -98,7 +99,7 @@ func (p *Plan) securityNodes() (ops []meta.Op) {
 		nodes[tokens.Path(t.ID)] = tokens.Encode(tokens.Token(t))
 	}
 	paths := slices.Sorted(maps.Keys(nodes))
-	for _, path := range append(aclstore.Parents(paths), paths...) {
+	for _, path := range append(treepath.Parents(paths), paths...) {
 		ops = append(ops, meta.CreateOp(path, nodes[path], meta.Persistent))
 	}
 	return ops

@@ -94,6 +94,7 @@ func internalImports() map[string]internalRow {
 		"repair":    {"cluster loglimit replica zookeeper", "broker/controller broker/meta log log/logdir"},
 		"liveness":  {"cluster replica", "broker/peers"},
 		"transfer":  {"api cluster replica syncbarrier", "log/logdir wire"},
+		"treepath":  {"", "broker/meta"},
 		"treewatch": {"loglimit", "broker/meta"},
 		"zookeeper": {"jaas tlsconfig", "broker/config broker/meta broker/meta/zk"},
 		"cluster":   {"", "broker/meta broker/peers"},
@@ -126,14 +127,14 @@ func internalImports() map[string]internalRow {
 		"sasl":   {"jaas keystore oauth scram", "broker/config"},
 		"jaas":   {"textfile", ""},
 		"oauth":  {"textfile", ""},
-		"scram":  {"", "broker/meta broker/quota"},
-		"tokens": {"scram", "broker/controller broker/meta broker/quota"},
+		"scram":  {"treepath", "broker/meta broker/quota"},
+		"tokens": {"scram treepath", "broker/controller broker/meta broker/quota"},
 
 		"passwordencoder": {"", ""},
 
 		// Authorization.
 		"acl":      {"", ""},
-		"aclstore": {"acl", "broker/controller broker/meta"},
+		"aclstore": {"acl treepath", "broker/controller broker/meta"},
 		"authorizer": {
 			"acl aclstore api audit kafkaerr treewatch zookeeper",
 			"broker/config broker/controller broker/meta",

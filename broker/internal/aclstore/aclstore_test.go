@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/acl"
+	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 )
 
@@ -54,7 +55,7 @@ func TestKafkasForm(t *testing.T) {
 		if got := fmt.Sprintf("%s %s %s", Path(p), prefix, data); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		if back, err := DecodeChange(Parents([]string{prefix})[0], data); err != nil || back != p {
+		if back, err := DecodeChange(treepath.Parents([]string{prefix})[0], data); err != nil || back != p {
 			t.Errorf("%s: got %v, %v", data, back, err)
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"gregor/broker/internal/acl"
+	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 )
 
@@ -158,27 +158,10 @@ func (w Writer) createParents(ctx context.Context, edits []*Edit) error {
 			paths = append(paths, prefix)
 		}
 	}
-	for _, parent := range Parents(paths) {
-		_, _, err := w.Tree.Get(ctx, parent)
-		if errors.Is(err, meta.ErrNoNode) {
-			err = w.Tree.Multi(ctx, meta.CreateOp(parent, nil, meta.Persistent))
-		}
-		if err != nil && !errors.Is(err, meta.ErrNodeExists) {
+	for _, parent := range treepath.Parents(paths) {
+		if err := treepath.Ensure(ctx, w.Tree, parent, nil); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// Parents returns the nodes above paths, each once and before its children.
-func Parents(paths []string) (parents []string) {
-	seen := map[string]bool{}
-	for _, path := range paths {
-		for end := strings.LastIndexByte(path, '/'); end > 0 && !seen[path[:end]]; {
-			seen[path[:end]], parents = true, append(parents, path[:end])
-			end = strings.LastIndexByte(path[:end], '/')
-		}
-	}
-	slices.Sort(parents)
-	return parents
 }

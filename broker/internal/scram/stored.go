@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path"
 
+	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
 )
@@ -27,29 +28,11 @@ func UserAt(path string) (user string, ok bool) {
 
 // DecoyKey returns the cluster's secret for Users.Decoy, and creates it if there is none.
 func DecoyKey(ctx context.Context, tree meta.Tree) ([]byte, error) {
-	if err := createIfMissing(ctx, tree, DecoyKeyPath, []byte(rand.Text())); err != nil {
+	if err := treepath.Ensure(ctx, tree, DecoyKeyPath, []byte(rand.Text())); err != nil {
 		return nil, err
 	}
 	key, _, err := tree.Get(ctx, DecoyKeyPath)
 	return key, err
-}
-
-// createIfMissing also creates the nodes above.
-func createIfMissing(ctx context.Context, tree meta.Tree, node string, data []byte) error {
-	if node == "/" {
-		return nil
-	}
-	_, _, err := tree.Get(ctx, node)
-	if !errors.Is(err, meta.ErrNoNode) {
-		return err
-	}
-	if err := createIfMissing(ctx, tree, path.Dir(node), nil); err != nil {
-		return err
-	}
-	if err := tree.Multi(ctx, meta.CreateOp(node, data, meta.Persistent)); !errors.Is(err, meta.ErrNodeExists) {
-		return err
-	}
-	return nil
 }
 
 // Offline reads and changes users directly in a tree, which no broker need have used yet.
@@ -92,7 +75,7 @@ func (o Offline) Set(ctx context.Context, user, password string, mechanisms []Me
 		}
 		credentials[m] = c.Encode()
 	}
-	if err := createIfMissing(ctx, o.Tree, quota.Entity{User: user}.Path(), meta.EncodeConfig(nil)); err != nil {
+	if err := treepath.Ensure(ctx, o.Tree, quota.Entity{User: user}.Path(), meta.EncodeConfig(nil)); err != nil {
 		return err
 	}
 	_, err := o.replace(ctx, user, credentials)
@@ -156,7 +139,7 @@ func (o Offline) replace(ctx context.Context, user string, credentials map[Mecha
 	}
 	ops := []meta.Op{meta.SetOp(node, meta.EncodeConfig(config), version)}
 	if o.Shared {
-		if err := createIfMissing(ctx, o.Tree, meta.ConfigChangesPath, nil); err != nil {
+		if err := treepath.Ensure(ctx, o.Tree, meta.ConfigChangesPath, nil); err != nil {
 			return false, err
 		}
 		change := meta.ConfigChange{Entity: "users/" + path.Base(node)}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/scram"
+	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 )
 
@@ -84,12 +85,8 @@ func (s *Store) Close() {
 }
 
 func (s *Store) createPaths(ctx context.Context) error {
-	for _, path := range []string{"/delegation_token", Root, ChangesPath} {
-		_, _, err := s.config.Tree.Get(ctx, path)
-		if errors.Is(err, meta.ErrNoNode) {
-			err = s.config.Tree.Multi(ctx, meta.CreateOp(path, nil, meta.Persistent))
-		}
-		if err != nil && !errors.Is(err, meta.ErrNodeExists) {
+	for _, path := range []string{Root, ChangesPath} {
+		if err := treepath.Ensure(ctx, s.config.Tree, path, nil); err != nil {
 			return err
 		}
 	}
