@@ -112,7 +112,7 @@ func New(c Config) (*Broker, error) {
 		Cluster: b.cluster, Audit: b.audit, Logger: b.logger, Now: b.now,
 	})
 	b.settings = settings.New(conf, b.listeners, b.logger)
-	b.router = api.NewRouter(b.quotas, nil)
+	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
 	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.logger, b.now)
 	b.conversions = conversion.NewCounter(b.logger)

@@ -44,12 +44,12 @@ type Router struct {
 	routes     []Route // indexed by key; Handle is nil in the gaps
 }
 
-// NewRouter returns a router without routes. A nil authorizer allows everything.
-func NewRouter(quotas *quota.Manager, authorizer Authorizer) *Router {
-	return &Router{quotas: quotas, authorizer: authorizer}
+// NewRouter returns a router without routes. It allows everything until it has an authorizer.
+func NewRouter(quotas *quota.Manager) *Router {
+	return &Router{quotas: quotas}
 }
 
-// SetAuthorizer replaces the authorizer. It must not be called once requests are being served.
+// SetAuthorizer sets the authorizer. It must not be called once requests are being served.
 func (r *Router) SetAuthorizer(authorizer Authorizer) { r.authorizer = authorizer }
 
 // Add adds routes. It must not be called once requests are being served.

@@ -28,7 +28,8 @@ func (readOnly) PermitsSome(_ Request, op kmsg.ACLOperation, t kmsg.ACLResourceT
 }
 
 func routerTo(authorizer Authorizer, got *Request) *Router {
-	r := NewRouter(quota.New(11, time.Second), authorizer)
+	r := NewRouter(quota.New(11, time.Second))
+	r.SetAuthorizer(authorizer)
 	r.Add(Route{Key: kmsg.Fetch, MaxVersion: 4, Handle: func(_ context.Context, req Request) wire.Reply {
 		*got = req
 		return wire.Reply{Silent: true}

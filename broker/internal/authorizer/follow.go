@@ -9,6 +9,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/treewatch"
 	"gregor/broker/meta"
 )
@@ -128,12 +129,7 @@ func (a *Authorizer) refresh(ctx context.Context, fresh []notification) error {
 	if err != nil {
 		return err
 	}
-	seen := map[acl.Pattern]bool{}
-	patterns = slices.DeleteFunc(patterns, func(p acl.Pattern) (repeated bool) {
-		repeated, seen[p] = seen[p], true
-		return repeated
-	})
-	nodes, err := aclstore.Read(ctx, a.session, patterns)
+	nodes, err := aclstore.Read(ctx, a.session, api.Distinct(patterns))
 	if err != nil {
 		return err
 	}
