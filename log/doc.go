@@ -16,7 +16,7 @@
 // Locks. Log.mu serialises writers (append, roll, truncate) and is held over pwrite. Only rare steps sync under it:
 // truncation, the end of a move, and the trim before a roll or Close. Log.files serialises whoever deletes,
 // replaces or renames files of segments, and is held over that I/O, which appends and syncs do not wait for.
-// Readers take no lock: they work on an immutable snapshot of the segment list and on
+// Readers take none of these locks: they work on an immutable snapshot of the segment list and on
 // atomic offsets, and wait for the writer only when a read failed that a truncation may have crossed. Order: Log.proving (held
 // while a transaction index is compared with the log) > Log.files > (exclude) > Log.mu > flush > waiters.mu and
 // HandleCache.mu; segment.loadMu is held over reads and takes only flush and HandleCache.mu. No Waiter and no

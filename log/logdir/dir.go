@@ -199,7 +199,7 @@ func (d *Dir) openLogs() error {
 	if err := d.loadAll(); err != nil {
 		return err
 	}
-	d.syncFound()
+	d.syncAtStart()
 	d.restoreRecoveryPoints()
 	offline := 0
 	for _, p := range d.mu.partitions {

@@ -7,10 +7,10 @@ import (
 	"gregor/log/vfs"
 )
 
-// syncFound makes the files that Open has found durable. A directory that was just unpacked or copied may be only in
+// syncAtStart makes the files that Open has found durable. A directory that was just unpacked or copied may be only in
 // the page cache, although its checkpoints call it synced, and no later sync would cover its old segments. Nothing in
 // the files tells a copy from the original, so this is the one syncfs that is made whatever it costs.
-func (d *Dir) syncFound() {
+func (d *Dir) syncAtStart() {
 	if len(d.mu.partitions) == 0 {
 		return
 	}

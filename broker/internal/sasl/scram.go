@@ -33,7 +33,7 @@ type scramExchange struct {
 	messages   string // the first message of each side, as they were sent
 	credential scram.Credential
 	identity   Identity
-	doomed     string // the reason why the last step will fail, whatever the proof
+	refusal    string // the reason why the last step will fail, whatever the proof
 }
 
 func (e *scramExchange) Step(token []byte) ([]byte, *Identity, error) {
@@ -92,17 +92,17 @@ func (e *scramExchange) findCredential(isToken bool) {
 	case !isToken:
 		var known bool
 		if e.credential, known = e.users.Get(e.user, e.mechanism); !known {
-			e.doomed = reasonUnknownUser + ", or no credential for " + e.mechanism.String()
+			e.refusal = reasonUnknownUser + ", or no credential for " + e.mechanism.String()
 		}
 	case e.tokens == nil:
-		e.doomed = "delegation tokens are disabled"
+		e.refusal = "delegation tokens are disabled"
 	default:
 		var err error
 		if e.credential, e.identity.Name, e.identity.Expires, err = e.tokens.Credential(e.user, e.mechanism); err != nil {
-			e.doomed = err.Error()
+			e.refusal = err.Error()
 		}
 	}
-	if e.doomed != "" {
+	if e.refusal != "" {
 		e.credential = decoy
 	}
 }
@@ -121,8 +121,8 @@ func (e *scramExchange) final(message string) ([]byte, *Identity, error) {
 	}
 	signature, ok := e.mechanism.Verify(e.credential, e.messages+","+signed, proof)
 	switch {
-	case e.doomed != "":
-		return nil, nil, e.fail(e.doomed)
+	case e.refusal != "":
+		return nil, nil, e.fail(e.refusal)
 	case !ok:
 		return nil, nil, e.fail(reasonWrongPassword)
 	}

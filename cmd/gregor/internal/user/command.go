@@ -196,15 +196,15 @@ do their open connections until they have to log in again.`,
 			return fmt.Errorf("the user %s does not exist%s", names[i],
 				cmp.Or(usage.Suggest(names[i], slices.Sorted(maps.Keys(existing))), "; gregor user list shows the users"))
 		}
-		doomed := accounts(existing, slices.DeleteFunc(names, missing))
-		if len(doomed) == 0 {
+		toDelete := accounts(existing, slices.DeleteFunc(names, missing))
+		if len(toDelete) == 0 {
 			return s.Execute(ctx, admin.NothingToChange())
 		}
-		count := terminal.Count(len(doomed), "user")
+		count := terminal.Count(len(toDelete), "user")
 		return s.Execute(ctx, admin.Change{
-			Plan: doomed, Show: table(doomed), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
+			Plan: toDelete, Show: table(toDelete), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
 			Apply: func(ctx context.Context) error {
-				for _, a := range doomed {
+				for _, a := range toDelete {
 					if err := users.delete(ctx, a.Name, a.Mechanisms); err != nil {
 						return err
 					}
