@@ -6,11 +6,9 @@ import (
 	"gregor/broker/internal/authorizer"
 	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/follower"
-	"gregor/broker/internal/groups"
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/monitoring"
-	"gregor/broker/internal/transactions"
 )
 
 // MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless
@@ -46,13 +44,12 @@ func (b *Broker) requestObserver() func(int16, any, time.Duration) {
 
 // monitored are the parts with metrics that a Broker does not keep.
 type monitored struct {
-	telemetry      *clientmetrics.Receiver
-	consumerGroups *groups.Coordinator
-	txns           *transactions.Coordinator
-	member         *membership.Member
-	fetchers       *follower.Manager
-	health         *liveness.Monitor
-	acls           *authorizer.Authorizer
+	*services
+	telemetry *clientmetrics.Receiver
+	member    *membership.Member
+	fetchers  *follower.Manager
+	health    *liveness.Monitor
+	acls      *authorizer.Authorizer
 }
 
 // attachMonitor reports the broker as started.

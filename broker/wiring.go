@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/fetch"
-	"gregor/broker/internal/groups"
+	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/logdirs"
@@ -28,6 +28,21 @@ import (
 	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
 )
+
+// services holds what the coordinators and share fetches have in common, and then these parts themselves.
+type services struct {
+	admin       *topics.Admin
+	peers       cluster.Client
+	groupConfig *groupconfig.Source
+	diskAlarm   *replica.DiskAlarm
+	runtime     coordinator.Config
+	finder      *coordinator.Finder // each coordinator adds its key type
+
+	// In the order of their start. Each may use those before it.
+	shareState
+	coordinators
+	shareFetch
+}
 
 // startServices builds the packages that serve requests on top of the open store, gives each what it uses, and adds
 // their routes. It then binds the listeners and joins the cluster.
@@ -54,22 +69,27 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 			return err
 		}
 	}
-	follower, err := b.serveConfigs(ctx, admin, telemetry)
+	groupConfig := groupconfig.New(b.settings.Current())
+	b.settings.Subscribe(groupConfig.SetServer)
+	follower, err := b.serveConfigs(ctx, admin, telemetry, groupConfig)
 	if err != nil {
 		return err
 	}
-	diskAlarm := replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
-	consumerGroups, txns := b.startCoordinators(admin, others, diskAlarm)
-	b.serveRecords(txns, diskAlarm)
+	s := b.newServices(admin, others, groupConfig)
+	b.startShareState(ctx, s)
+	b.startCoordinators(ctx, s)
+	b.serveShareFetch(ctx, s)
+	b.router.Add(s.finder.Routes()...)
+	b.serveRecords(s.txns, s.diskAlarm)
 	b.serveDiscovery(admin, levels, telemetry)
 	health := b.watchBrokers()
 	member, fence := b.serveCluster(ctx, events, admin, follower, levels, health)
-	fetchers := b.startFetchers(fence, diskAlarm)
+	fetchers := b.startFetchers(fence, s.diskAlarm)
 	acls, err := b.serveACLs(ctx)
 	if err != nil {
 		return err
 	}
-	testhook.Visit(ctx, &acls, &levels, &telemetry, &admin, &follower, &consumerGroups, &txns, &member, &fetchers)
+	testhook.Visit(ctx, &acls, &levels, &telemetry, &admin, &follower, &member, &fetchers)
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
 		return err
@@ -82,7 +102,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 			return err
 		}
 	}
-	b.attachMonitor(monitored{telemetry, consumerGroups, txns, member, fetchers, health, acls})
+	b.attachMonitor(monitored{s, telemetry, member, fetchers, health, acls})
 	return nil
 }
 
@@ -113,7 +133,7 @@ func (b *Broker) serveTopics(others cluster.Client) *topics.Admin {
 		Policy: topics.Policy{
 			AutoCreate: b.conf.AutoCreateTopics,
 			Delete:     b.conf.DeleteTopics,
-			Internal:   []controller.NewTopic{groups.Topic(b.conf), transactions.Topic(b.conf)},
+			Internal:   append(b.coordinatorTopics(), b.shareStateTopics()...),
 		},
 	})
 	b.router.Add(admin.Routes()...)
@@ -131,13 +151,13 @@ func (b *Broker) checkReplicable(topic string, overrides map[string]string) erro
 
 // serveConfigs returns the follower that applies what other brokers of a cluster change.
 func (b *Broker) serveConfigs(
-	ctx context.Context, admin *topics.Admin, telemetry *clientmetrics.Receiver,
+	ctx context.Context, admin *topics.Admin, telemetry *clientmetrics.Receiver, groupConfig *groupconfig.Source,
 ) (*configs.Follower, error) {
 	clientQuotas, err := quotas.Load(ctx, b.control, b.quotas, b.logger)
 	if err != nil {
 		return nil, err
 	}
-	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, nil, b.logger)
+	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, groupConfig.SetGroup, b.logger)
 	if err != nil {
 		return nil, err
 	}
@@ -169,42 +189,28 @@ func (b *Broker) serveConfigs(
 	}, nil
 }
 
-func (b *Broker) startCoordinators(
-	admin *topics.Admin, others cluster.Client, diskAlarm *replica.DiskAlarm,
-) (*groups.Coordinator, *transactions.Coordinator) {
-	runtime := coordinator.Config{
-		Catalog:        b.replicas.Catalog(),
-		Logger:         b.logger,
-		Now:            b.now,
-		CommitTimeout:  b.conf.OffsetsCommitTimeout,
-		CreateTopic:    admin.Ensure,
-		PartitionCount: b.control.PartitionCount,
+// newServices returns what the coordinators and share fetches build on.
+func (b *Broker) newServices(admin *topics.Admin, others cluster.Client, groupConfig *groupconfig.Source) *services {
+	return &services{
+		admin:       admin,
+		peers:       others,
+		groupConfig: groupConfig,
+		diskAlarm:   replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now),
+		runtime: coordinator.Config{
+			Catalog:        b.replicas.Catalog(),
+			Logger:         b.logger,
+			Now:            b.now,
+			CommitTimeout:  b.conf.OffsetsCommitTimeout,
+			CreateTopic:    admin.Ensure,
+			PartitionCount: b.control.PartitionCount,
+		},
+		finder: &coordinator.Finder{
+			ByKeyType: map[int8]coordinator.Locator{},
+			Cluster:   b.cluster,
+			Node:      b.listeners.Node,
+			Logger:    b.logger,
+		},
 	}
-	txns := transactions.New(transactions.Config{
-		Config:              runtime,
-		Settings:            b.settings.Current,
-		Cluster:             b.cluster,
-		Peers:               others,
-		DiskAlarm:           diskAlarm,
-		AllocateProducerIDs: b.control.AllocateProducerIDs,
-	})
-	consumerGroups := groups.New(groups.Config{Config: runtime, Settings: b.conf, Transactions: txns})
-	b.replicas.Observe(consumerGroups.Observer())
-	b.replicas.Observe(txns.Observer())
-	consumerGroups.Start()
-	txns.Start(consumerGroups)
-	b.stops = append(b.stops, consumerGroups.Stop, txns.Stop)
-
-	finder := &coordinator.Finder{
-		ByKeyType: map[int8]coordinator.Locator{coordinator.GroupKey: consumerGroups, coordinator.TransactionKey: txns},
-		Cluster:   b.cluster,
-		Node:      b.listeners.Node,
-		Logger:    b.logger,
-	}
-	b.router.Add(finder.Routes()...)
-	b.router.Add(consumerGroups.Routes()...)
-	b.router.Add(txns.Routes()...)
-	return consumerGroups, txns
 }
 
 func (b *Broker) serveRecords(txns *transactions.Coordinator, diskAlarm *replica.DiskAlarm) {

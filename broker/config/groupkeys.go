@@ -58,8 +58,8 @@ func groupProtocolKeys() []key {
 // offsetReset is the rule for share.auto.offset.reset.
 type offsetReset struct{}
 
-// isoDuration matches what Java's Duration.parse takes, but for signs.
-var isoDuration = regexp.MustCompile(`(?i)^P(\d+D)?(T(\d+H)?(\d+M)?(\d+([.,]\d{0,9})?S)?)?$`)
+// isoDuration matches what Java's Duration.parse takes, but for signs. It captures days, hours, minutes and seconds.
+var isoDuration = regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:[.,]\d{0,9})?)S)?)?$`)
 
 func (offsetReset) problem(v any) (string, string) {
 	text := format(v)
@@ -144,15 +144,14 @@ func groupLimited() []string {
 func (s *Server) groupLimit(name, text string) error {
 	v, _, _ := groupCatalog().byName[name].parse(text)
 	n, _ := v.(int64)
-	kind, rest, _ := strings.Cut(name, ".")
-	if rest == "num.standby.replicas" {
+	if name == "streams.num.standby.replicas" {
 		if most := s.integer("group.streams.max.standby.replicas"); n > most {
 			return &ResourceError{Key: name, text: fmt.Sprintf("%s must be less than or equal to %d", name, most)}
 		}
 		return nil
 	}
-	prefix := "group." + kind
-	return s.inRange(name, n, prefix+".min."+rest, prefix+".max."+rest)
+	least, most := limitKeys(name)
+	return s.inRange(name, n, least, most)
 }
 
 func (s *Server) inRange(name string, n int64, least, most string) error {

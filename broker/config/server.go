@@ -103,6 +103,12 @@ type Server struct {
 	// OffsetsTopicReplicationSet and TransactionReplicationSet report whether the user chose the replication factor.
 	OffsetsTopicReplicationSet, TransactionReplicationSet bool
 
+	// ConsumerGroups and ShareGroups are what all groups of these kinds share. The methods ConsumerGroup and ShareGroup
+	// add what a group may set for itself.
+	ConsumerGroups   ConsumerGroups
+	ShareGroups      ShareGroups
+	ShareCoordinator ShareCoordinator
+
 	// Authorization is how ACLs are enforced.
 	Authorization Authorization
 
@@ -273,5 +279,6 @@ func (s *Server) fill() {
 	s.MetricsListener = s.text("gregor.metrics.listener")
 	s.MetricsMaxSeries = int32(s.integer("gregor.metrics.max.series"))
 	s.FastBoot = s.boolean("gregor.fast.boot")
+	s.fillGroups()
 	s.Defaults = s.typed(nil)
 }

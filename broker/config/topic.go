@@ -54,6 +54,9 @@ type Topic struct {
 	UncleanElection   bool
 	// LeaderThrottled and FollowerThrottled are the replicas that the broker's throttled rates apply to.
 	LeaderThrottled, FollowerThrottled *ReplicaSet
+
+	// AcceptsDeadLetters is errors.deadletterqueue.group.enable: share groups may use this as their dead-letter topic.
+	AcceptsDeadLetters bool
 }
 
 // CleanupPolicy is cleanup.policy. Neither means that everything is kept (KIP-1161).
@@ -244,6 +247,7 @@ func (s *Server) typed(overrides map[string]string) Topic {
 		UncleanElection:        r.boolean("unclean.leader.election.enable"),
 		LeaderThrottled:        newReplicaSet(r.list("leader.replication.throttled.replicas")),
 		FollowerThrottled:      newReplicaSet(r.list("follower.replication.throttled.replicas")),
+		AcceptsDeadLetters:     r.boolean("errors.deadletterqueue.group.enable"),
 	}
 	if _, ok := overrides["internal.segment.bytes"]; ok {
 		t.SegmentBytes = r.int("internal.segment.bytes")

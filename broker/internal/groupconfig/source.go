@@ -1,0 +1,79 @@
+package groupconfig
+
+import (
+	"sync"
+
+	"gregor/broker/config"
+)
+
+// Source holds the configuration of every group. It is safe for concurrent use.
+type Source struct {
+	mu       sync.RWMutex
+	server   *config.Server
+	defaults *group
+	byID     map[string]*group // the groups with keys of their own
+}
+
+// group is immutable.
+type group struct {
+	own      map[string]string
+	consumer config.ConsumerGroup
+	share    config.ShareGroup
+}
+
+func newGroup(server *config.Server, own map[string]string) *group {
+	return &group{own: own, consumer: server.ConsumerGroup(own), share: server.ShareGroup(own)}
+}
+
+// New returns a source in which no group has keys of its own.
+func New(server *config.Server) *Source {
+	s := &Source{byID: map[string]*group{}}
+	s.SetServer(server)
+	return s
+}
+
+// Consumer returns the configuration of a consumer group, which need not exist. The result never changes and must not
+// be modified.
+func (s *Source) Consumer(groupID string) *config.ConsumerGroup { return &s.find(groupID).consumer }
+
+// Share is like Consumer for a share group.
+func (s *Source) Share(groupID string) *config.ShareGroup { return &s.find(groupID).share }
+
+// Server returns the broker's current settings.
+func (s *Source) Server() *config.Server {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.server
+}
+
+func (s *Source) find(groupID string) *group {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if g, ok := s.byID[groupID]; ok {
+		return g
+	}
+	return s.defaults
+}
+
+// SetServer applies new settings of the broker to all groups.
+func (s *Source) SetServer(server *config.Server) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.server, s.defaults = server, newGroup(server, nil)
+	for id, g := range s.byID {
+		s.byID[id] = newGroup(server, g.own)
+	}
+}
+
+// SetGroup replaces the keys of a group, which must not be modified afterwards. It is a configsync.Accept that accepts
+// everything.
+func (s *Source) SetGroup(groupID string, own map[string]string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(own) == 0 {
+		delete(s.byID, groupID)
+	} else {
+		s.byID[groupID] = newGroup(s.server, own)
+	}
+	return true
+}

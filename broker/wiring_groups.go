@@ -1,0 +1,45 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/groups"
+	"gregor/broker/internal/testhook"
+	"gregor/broker/internal/transactions"
+)
+
+// coordinators are those of groups and of transactions.
+type coordinators struct {
+	consumerGroups *groups.Coordinator
+	txns           *transactions.Coordinator
+}
+
+func (b *Broker) coordinatorTopics() []controller.NewTopic {
+	return []controller.NewTopic{groups.Topic(b.conf), transactions.Topic(b.conf)}
+}
+
+func (b *Broker) startCoordinators(ctx context.Context, s *services) {
+	txns := transactions.New(transactions.Config{
+		Config:              s.runtime,
+		Settings:            b.settings.Current,
+		Cluster:             b.cluster,
+		Peers:               s.peers,
+		DiskAlarm:           s.diskAlarm,
+		AllocateProducerIDs: b.control.AllocateProducerIDs,
+	})
+	consumerGroups := groups.New(groups.Config{Config: s.runtime, Settings: b.conf, Transactions: txns})
+	b.replicas.Observe(consumerGroups.Observer())
+	b.replicas.Observe(txns.Observer())
+	consumerGroups.Start()
+	txns.Start(consumerGroups)
+	b.stops = append(b.stops, consumerGroups.Stop, txns.Stop)
+
+	s.finder.ByKeyType[coordinator.GroupKey] = consumerGroups
+	s.finder.ByKeyType[coordinator.TransactionKey] = txns
+	b.router.Add(consumerGroups.Routes()...)
+	b.router.Add(txns.Routes()...)
+	s.coordinators = coordinators{consumerGroups, txns}
+	testhook.Visit(ctx, &consumerGroups, &txns)
+}
