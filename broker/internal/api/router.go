@@ -27,9 +27,11 @@ func Respond[R kmsg.Request](handle func(context.Context, Request, R) kmsg.Respo
 	}
 }
 
-// Route connects an API key to its handler. There is no minimum version: every API is served from version 0.
+// Route connects an API key to its handler.
 type Route struct {
-	Key        kmsg.Key
+	Key kmsg.Key
+	// MinVersion is 0, except where version 0 was only part of an early access release of Kafka.
+	MinVersion int16
 	MaxVersion int16
 	Handle     Handler
 	// Exempt, which may be nil, reports whether a request is free of the request quota.
@@ -70,7 +72,7 @@ func (r *Router) Routes() []Route {
 // Supports implements wire.Config.Supports.
 func (r *Router) Supports(key int16) (minVersion, maxVersion int16, ok bool) {
 	route := r.route(key)
-	return 0, route.MaxVersion, route.Handle != nil
+	return route.MinVersion, route.MaxVersion, route.Handle != nil
 }
 
 // Handle implements wire.Handler.

@@ -32,8 +32,8 @@ func (v *Versions) Routes() []api.Route {
 	return []api.Route{{Key: kmsg.ApiVersions, MaxVersion: 5, Handle: api.Respond(v.handle)}}
 }
 
-// handle lists every API from version 0. That also matters to new clients: librdkafka infers the compression codecs
-// that it may use from the range of Produce.
+// handle lists the versions that Kafka 4 has dropped too. That also matters to new clients: librdkafka infers the
+// compression codecs that it may use from the range of Produce.
 func (v *Versions) handle(_ context.Context, _ api.Request, r *kmsg.ApiVersionsRequest) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.ErrorCode = v.check(r)
@@ -44,7 +44,7 @@ func (v *Versions) handle(_ context.Context, _ api.Request, r *kmsg.ApiVersionsR
 			continue
 		}
 		key := kmsg.NewApiVersionsResponseApiKey()
-		key.ApiKey, key.MaxVersion = route.Key.Int16(), route.MaxVersion
+		key.ApiKey, key.MinVersion, key.MaxVersion = route.Key.Int16(), route.MinVersion, route.MaxVersion
 		resp.ApiKeys = append(resp.ApiKeys, key)
 	}
 	return resp
