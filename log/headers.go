@@ -1,0 +1,66 @@
+package log
+
+import (
+	"io"
+	"iter"
+
+	"gregor/log/batch"
+)
+
+// EntryHeader describes an entry of a Slice.
+type EntryHeader struct {
+	batch.Entry
+	// Pos is where the entry begins in Slice.File.
+	Pos int64
+	// TransactionalProducer is the producer id of a batch or marker of a transaction, and otherwise -1.
+	TransactionalProducer int64
+}
+
+// Headers iterates over the entries of the slice without reading their records, and ends after an error. The slice
+// must not have been cut off inside an entry, which Read avoids if maxBytes is math.MaxInt.
+func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
+	return func(yield func(EntryHeader, error) bool) {
+		if s.Size == 0 {
+			return
+		}
+		block := s.handles.blocks.get()
+		defer s.handles.blocks.put(block)
+		scan := scanner{file: s.File, pos: s.Pos, end: s.Pos + int64(s.Size)}
+		for size := s.FirstBatch; ; size = scan.entry.Size {
+			// A block pays only if it holds further headers. Entries tend to be as large as their predecessor.
+			if scan.buf = block.b; size >= len(block.b) {
+				scan.buf, scan.have = block.b[:batch.EntryHeaderSize], 0
+			}
+			h, err := scan.nextHeader()
+			if err == io.EOF {
+				return
+			}
+			if err != nil {
+				yield(EntryHeader{}, s.seg.damaged(&scan, err))
+				return
+			}
+			if !yield(h, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (s *scanner) nextHeader() (EntryHeader, error) {
+	if err := s.next(); err != nil {
+		return EntryHeader{}, err
+	}
+	h := EntryHeader{Entry: s.entry, Pos: s.at, TransactionalProducer: -1}
+	if h.Magic < 2 {
+		return h, nil
+	}
+	head, err := s.header()
+	if err != nil {
+		return EntryHeader{}, err
+	}
+	header, err := batch.ReadHeader(head)
+	if header.Transactional() {
+		h.TransactionalProducer = header.ProducerID
+	}
+	return h, err
+}
