@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/listeners"
 	"gregor/wire"
 )
@@ -196,14 +197,7 @@ func (e *encoder) partTags(f *partitionFetch) {
 
 // endpoints ends the response with its only tagged field, NodeEndpoints.
 func (e *encoder) endpoints(nodes []listeners.Node) {
-	field := kbin.AppendCompactArrayLen(nil, len(nodes))
-	for _, n := range nodes {
-		field = kbin.AppendInt32(field, n.ID)
-		field = kbin.AppendCompactString(field, n.Host)
-		field = kbin.AppendInt32(field, n.Port)
-		field = kbin.AppendCompactNullableString(field, n.Rack)
-		field = append(field, 0) // no tags
-	}
+	field := leaderhint.AppendEndpoints(nil, nodes)
 	const tag = 0
 	b := kbin.AppendUvarint(append(e.p.Buf, 1, tag), uint32(len(field)))
 	e.p.Buf = append(b, field...)
