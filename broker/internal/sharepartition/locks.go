@@ -1,0 +1,81 @@
+package sharepartition
+
+import (
+	"time"
+
+	"gregor/broker/internal/sharestate"
+)
+
+// Deadline returns when Tick has work to do, which may be in the past. It reports false if there is none.
+func (p *Partition) Deadline() (time.Duration, bool) {
+	deadline, ok := p.repairAt, p.repair
+	for i := range p.spans.list {
+		if s := &p.spans.list[i]; p.expires(s) && (!ok || s.deadline < deadline) {
+			deadline, ok = s.deadline, true
+		}
+	}
+	return deadline, ok
+}
+
+// Tick releases the records whose locks have expired, and repeats what failed to be written.
+func (p *Partition) Tick(now time.Duration) Effects {
+	repair := p.repair && p.repairAt <= now
+	var batches []sharestate.Batch
+	for i := range p.spans.list {
+		switch s := &p.spans.list[i]; {
+		case p.expires(s) && s.deadline <= now:
+			s.owner = ""
+			batches = p.begin(batches, s, p.afterRelease(s))
+		case repair && s.state == sharestate.Archived:
+			// Gaps and finished dead letters are archived without waiting for their write.
+			batches = appendBatch(batches, s)
+		}
+	}
+	if !repair {
+		return p.finish(nil, batches)
+	}
+	p.repair = false
+	p.normalize()
+	return Effects{Write: p.newWrite(nil, batches)}
+}
+
+// ReleaseMember releases the records of a member whose session has ended. Their deliveries count. If the write fails,
+// the waiter is told, and the machine tries again by itself.
+func (p *Partition) ReleaseMember(w Waiter, member string) Effects {
+	var batches []sharestate.Batch
+	for i := range p.spans.list {
+		s := &p.spans.list[i]
+		if s.state != sharestate.Acquired || s.owner == "" || s.owner != member {
+			continue
+		}
+		// If an acknowledgement is in flight and fails, the records come back with a lock that has expired.
+		s.owner, s.deadline = "", 0
+		if s.write == 0 {
+			batches = p.begin(batches, s, p.afterRelease(s))
+		}
+	}
+	return p.finish(w, batches)
+}
+
+// expires reports whether Tick acts on s at its deadline. An available record is beyond the delivery limit only if the
+// limit was lowered.
+func (p *Partition) expires(s *span) bool {
+	return s.write == 0 &&
+		(s.state == sharestate.Acquired || s.state == sharestate.Available && s.count >= p.config.DeliveryLimit)
+}
+
+// afterRelease returns the state of records whose delivery has failed.
+func (p *Partition) afterRelease(s *span) sharestate.DeliveryState {
+	if s.count < p.config.DeliveryLimit {
+		return sharestate.Available
+	}
+	return p.afterReject()
+}
+
+// afterReject returns the state of records that the group gives up on.
+func (p *Partition) afterReject() sharestate.DeliveryState {
+	if p.config.DeadLetters {
+		return sharestate.Archiving
+	}
+	return sharestate.Archived
+}
