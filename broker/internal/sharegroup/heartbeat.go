@@ -1,0 +1,223 @@
+package sharegroup
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/assignor"
+	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/kafkaerr"
+)
+
+// The member epochs with which a member joins and leaves.
+const (
+	JoinEpoch  = 0
+	LeaveEpoch = -1
+)
+
+// MaxSubscriptionBytes limits the topic names of one member, counting one more byte for each name.
+const MaxSubscriptionBytes = 1 << 20
+
+// eagerInterval is the heartbeat interval of a member that is about to get its first partitions.
+const eagerInterval = 50 * time.Millisecond
+
+// CheckHeartbeat returns INVALID_REQUEST for a heartbeat that no group would accept.
+func CheckHeartbeat(r *kmsg.ShareGroupHeartbeatRequest) error {
+	ids := []struct {
+		field string
+		value *string
+	}{{"MemberId", &r.MemberID}, {"GroupId", &r.GroupID}, {"RackId", r.RackID}}
+	for _, id := range ids {
+		switch {
+		case id.value == nil:
+		case strings.TrimSpace(*id.value) == "":
+			return kafkaerr.New(kerr.InvalidRequest, "%s can't be empty.", id.field)
+		case len(*id.value) > grouprecord.MaxNameLength:
+			return kafkaerr.New(kerr.InvalidRequest, "%s has %d bytes; use at most %d.",
+				id.field, len(*id.value), grouprecord.MaxNameLength)
+		}
+	}
+	switch {
+	case r.MemberEpoch == JoinEpoch && len(r.SubscribedTopicNames) == 0:
+		return kafkaerr.New(kerr.InvalidRequest, "SubscribedTopicNames must be set in first request.")
+	case r.MemberEpoch < LeaveEpoch:
+		return kafkaerr.New(kerr.InvalidRequest, "MemberEpoch is invalid.")
+	}
+	return checkSubscription(r.SubscribedTopicNames)
+}
+
+func checkSubscription(topics []string) error {
+	size := len(topics)
+	for _, name := range topics {
+		if len(name) > grouprecord.MaxNameLength { // Kafka could not read the member's record
+			return kafkaerr.New(kerr.InvalidRequest, "A subscribed topic name has %d bytes; use at most %d.",
+				len(name), grouprecord.MaxNameLength)
+		}
+		size += len(name)
+	}
+	if size > MaxSubscriptionBytes {
+		return kafkaerr.New(kerr.InvalidRequest,
+			"SubscribedTopicNames has %d bytes and the limit is %d; subscribe to fewer topics.",
+			size, MaxSubscriptionBytes)
+	}
+	return nil
+}
+
+// Rejection returns the response to a heartbeat that has failed with err.
+func Rejection(err error) *kmsg.ShareGroupHeartbeatResponse {
+	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
+	resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+	return resp
+}
+
+// Heartbeat handles a request that has passed CheckHeartbeat, and replies to w. One that changes nothing writes nothing.
+func (g *Group) Heartbeat(
+	at group.Instant, w group.Waiter, from group.Caller, r *kmsg.ShareGroupHeartbeatRequest,
+) Effects {
+	s := step{Instant: at}
+	var resp *kmsg.ShareGroupHeartbeatResponse
+	switch err := g.admit(r); {
+	case err != nil:
+		resp = Rejection(err)
+	case r.MemberEpoch == LeaveEpoch:
+		g.remove(&s, g.members[r.MemberID], "left")
+		resp = kmsg.NewPtrShareGroupHeartbeatResponse()
+		resp.MemberID, resp.MemberEpoch = new(r.MemberID), LeaveEpoch
+	default:
+		resp = g.heartbeat(&s, from, r)
+	}
+	s.Replies = []group.Reply{{To: w, Response: resp}}
+	return g.finish(&s)
+}
+
+// admit checks the member and its epoch.
+func (g *Group) admit(r *kmsg.ShareGroupHeartbeatRequest) error {
+	const rejoin = "The member must abandon all its partitions and rejoin."
+	m, limit := g.members[r.MemberID], g.env.Settings().MaxSize
+	switch {
+	case m == nil && r.MemberEpoch != LeaveEpoch && len(g.members) >= int(limit):
+		return kafkaerr.New(kerr.GroupMaxSizeReached,
+			"The share group has reached its maximum capacity of %d members.", limit)
+	case m == nil && r.MemberEpoch != JoinEpoch:
+		return kafkaerr.New(kerr.UnknownMemberID, "Member %s is not a member of group %s.", r.MemberID, g.id)
+	case g.call != nil && g.call.exclusive:
+		return kafkaerr.New(kerr.CoordinatorLoadInProgress, "The offsets of group %s are being changed.", g.id)
+	case r.MemberEpoch == JoinEpoch, r.MemberEpoch == LeaveEpoch:
+	case r.MemberEpoch > m.current.Epoch:
+		return kafkaerr.New(kerr.FencedMemberEpoch, "The share group member has a greater member epoch (%d) than "+
+			"the one known by the group coordinator (%d). "+rejoin, r.MemberEpoch, m.current.Epoch)
+	case r.MemberEpoch < m.current.Epoch && r.MemberEpoch != m.current.PreviousEpoch:
+		return kafkaerr.New(kerr.FencedMemberEpoch, "The share group member has a smaller member epoch (%d) than "+
+			"the one known by the group coordinator (%d), and it does not match the previous member epoch (%d). "+
+			rejoin, r.MemberEpoch, m.current.Epoch, m.current.PreviousEpoch)
+	}
+	return nil
+}
+
+func (g *Group) heartbeat(
+	s *step, from group.Caller, r *kmsg.ShareGroupHeartbeatRequest,
+) *kmsg.ShareGroupHeartbeatResponse {
+	m, reason := g.updateMember(s, from, r)
+	if reason == "" && g.unassigned && g.targetEpoch.Epoch >= g.epoch {
+		reason = "partitions were initialized"
+	}
+	if reason != "" || g.topicsStale {
+		if g.refreshTopics(s) && reason == "" {
+			reason = "subscribed topics changed"
+		}
+		if reason != "" {
+			g.raiseEpoch(s, reason)
+		}
+		g.startCall(s)
+	}
+	if g.epoch > g.targetEpoch.Epoch && g.untilAssignment(s.Instant) == 0 {
+		g.assign(s)
+	}
+	changed := (reason != "" || m.current.Epoch != g.targetEpoch.Epoch) && g.reconcile(s, m)
+	g.renewSession(s.Instant, m)
+
+	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
+	resp.MemberID, resp.MemberEpoch = &m.id, m.current.Epoch
+	resp.HeartbeatIntervalMillis = int32(g.heartbeatInterval(s.Instant, m).Milliseconds())
+	// Clients send their subscription when they join and after any error, when they may have missed a response.
+	if changed || r.SubscribedTopicNames != nil {
+		resp.Assignment = responseAssignment(m.current.Assigned)
+	}
+	return resp
+}
+
+// updateMember adds the member or stores what is new about it. It returns a reason if its subscription has changed.
+func (g *Group) updateMember(
+	s *step, from group.Caller, r *kmsg.ShareGroupHeartbeatRequest,
+) (m *member, reason string) {
+	m, event := g.members[r.MemberID], "changed its subscription"
+	if m == nil {
+		m, event = &member{id: r.MemberID, info: new(grouprecord.ShareMember)}, "joined"
+		g.members[m.id] = m
+	}
+	info := m.info
+	changed := info.ClientID != from.ClientID || info.ClientHost != from.Host
+	info.ClientID, info.ClientHost = from.ClientID, from.Host
+	if r.RackID != nil && (info.RackID == nil || *info.RackID != *r.RackID) {
+		info.RackID, changed = new(*r.RackID), true
+	}
+	if r.SubscribedTopicNames != nil {
+		if topics := sortedSet(r.SubscribedTopicNames); !slices.Equal(topics, info.Topics) {
+			g.countSubscriber(info.Topics, -1)
+			g.countSubscriber(topics, 1)
+			info.Topics, changed, reason = topics, true, memberReason(m, event)
+		}
+	}
+	if changed {
+		g.store(s, grouprecord.ShareMemberType, m.id, info)
+	}
+	return m, reason
+}
+
+func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+
+// memberReason describes an event for the log. It cuts off the id, which is a text of the client's choice.
+func memberReason(m *member, event string) string { return fmt.Sprintf("member %.255s %s", m.id, event) }
+
+// remove takes a member out of the group.
+func (g *Group) remove(s *step, m *member, event string) {
+	// Kafka fails to load these tombstones in any other order.
+	for _, t := range []grouprecord.Type{
+		grouprecord.ShareCurrentType, grouprecord.ShareTargetType, grouprecord.ShareMemberType,
+	} {
+		s.records = append(s.records, grouprecord.Key{Type: t, Group: g.id, Name: m.id}.Tombstone())
+	}
+	delete(g.members, m.id)
+	g.countSubscriber(m.info.Topics, -1)
+	g.hash = assignor.MetadataHash(g.subscribedTopics())
+	g.raiseEpoch(s, memberReason(m, event))
+}
+
+// heartbeatInterval returns when a member should send its next heartbeat. The coordinator cannot push an assignment,
+// so an idle member whose partitions are on their way is asked back early.
+func (g *Group) heartbeatInterval(at group.Instant, m *member) time.Duration {
+	interval := g.env.Settings().HeartbeatInterval
+	switch {
+	case len(m.current.Assigned) > 0:
+		return interval
+	case g.call != nil && len(g.call.Initialize) > 0 && g.retry.delay == 0:
+		return min(interval, eagerInterval)
+	case g.epoch > g.targetEpoch.Epoch:
+		return min(interval, max(g.untilAssignment(at), eagerInterval))
+	}
+	return interval
+}
+
+func responseAssignment(a assignor.Assignment) *kmsg.ShareGroupHeartbeatResponseAssignment {
+	topics := make([]kmsg.ShareGroupHeartbeatResponseAssignmentTopicPartition, len(a))
+	for i, t := range a {
+		topics[i].TopicID, topics[i].Partitions = t.Topic, t.Partitions
+	}
+	return &kmsg.ShareGroupHeartbeatResponseAssignment{TopicPartitions: topics}
+}
