@@ -74,7 +74,9 @@ func (g *Group) startCall(s *step) {
 	if len(call.Initialize) > 0 && g.epoch <= g.retry.stateEpoch {
 		g.raiseEpoch(s, "partitions are initialized again")
 	}
-	g.begin(s, call)
+	if g.begin(s, call); g.call == nil {
+		g.retry.delay = 0 // nobody waits for what has failed
+	}
 }
 
 // addDeletion lists a topic as deleting and adds its partitions to a call.

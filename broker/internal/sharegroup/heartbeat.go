@@ -183,7 +183,9 @@ func (g *Group) updateMember(
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 // memberReason describes an event for the log. It cuts off the id, which is a text of the client's choice.
-func memberReason(m *member, event string) string { return fmt.Sprintf("member %.255s %s", m.id, event) }
+func memberReason(m *member, event string) string {
+	return fmt.Sprintf("member %.255s %s", m.id, event)
+}
 
 // remove takes a member out of the group.
 func (g *Group) remove(s *step, m *member, event string) {
