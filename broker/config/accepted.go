@@ -13,7 +13,11 @@ const (
 	noTLS          = "gregor uses Go's cryptography, not Java's"
 	noSASL         = "gregor's SASL has no such setting; it has no Kerberos, and renews its own token when a login needs one"
 	noQuotas       = "only client quotas and throttled replication are sampled"
-	noShare        = "share groups are not supported"
+	byFeature      = "the features group.version and share.version turn these groups on and off"
+	noShareLimit   = "the number of share groups is not limited"
+	oneAssignor    = "share groups always use the simple assignor"
+	noOffload      = "an assignment is computed by the heartbeat that needs it"
+	prunedBySize   = "__share_group_state is trimmed by its size, not periodically"
 	noStreams      = "streams groups are not supported"
 	noThreads      = "there are no thread pools or purgatories to size"
 	noSockets      = "the listen backlog and connection timeouts cannot be configured"
@@ -36,11 +40,12 @@ const (
 func reasonOf(section string) string {
 	return map[string]string{
 		"noZooKeeper": noZooKeeper, "noQuorum": noQuorum, "noTLS": noTLS, "noSASL": noSASL,
-		"noQuotas": noQuotas, "noShare": noShare, "noStreams": noStreams, "noGroups": noGroups, "noTxns": noTxns, "notTiered": notTiered,
+		"noQuotas": noQuotas, "noStreams": noStreams, "noTxns": noTxns, "notTiered": notTiered,
 		"noThreads": noThreads, "noSockets": noSockets, "noMetrics": noMetrics, "noThrottle": noThrottle,
 		"perTopic": perTopic, "noPlugins": noPlugins, "noUse": noUse, "noControlPlane": noControlPlane,
 		"noEligible": noEligible, "noLagCount": noLagCount, "noUncleanTimer": noUncleanTimer,
-		"noPeerTuning": noPeerTuning, "allAcks": allAcks,
+		"noPeerTuning": noPeerTuning, "allAcks": allAcks, "byFeature": byFeature, "noShareLimit": noShareLimit,
+		"oneAssignor": oneAssignor, "noOffload": noOffload, "prunedBySize": prunedBySize,
 	}[section]
 }
 

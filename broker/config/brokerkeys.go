@@ -2,7 +2,6 @@ package config
 
 const (
 	oneCheckpoint = "all checkpoints are written at log.flush.offset.checkpoint.interval.ms"
-	noGroups      = "only the classic group protocol is supported, not that of KIP-848"
 	noTxns        = "the transaction coordinator does not need it"
 	notTiered     = "tiered storage is not supported"
 	defaultDir    = "./gregor-data"
@@ -182,10 +181,12 @@ func messageKeys() []key {
 	}
 }
 
+// internalFactor describes the replication factor of an internal topic.
+const internalFactor = " If it is set, a cluster waits for that many brokers. The default is lowered to the " +
+	"number of live brokers. Without zookeeper.connect there is one replica."
+
 // internalTopicKeys shape topics that a broker makes for itself. Tools read them from DescribeConfigs.
 func internalTopicKeys() []key {
-	const internalFactor = " If it is set, a cluster waits for that many brokers. The default is lowered to the " +
-		"number of live brokers. Without zookeeper.connect there is one replica."
 	return []key{
 		{name: "offsets.topic.num.partitions", typ: Int, def: "50", rule: atLeast(1), doc: "Partitions of __consumer_offsets."},
 		{name: "offsets.topic.replication.factor", typ: Short, def: "3", rule: atLeast(1),
@@ -206,13 +207,13 @@ func internalTopicKeys() []key {
 	}
 }
 
-// groupKeys are for consumer groups.
+// groupKeys are for classic consumer groups.
 func groupKeys() []key {
 	return []key{
-		{name: "group.min.session.timeout.ms", typ: Int, def: "6000", doc: "Shortest session timeout that a member may request."},
-		{name: "group.max.session.timeout.ms", typ: Int, def: "1800000", doc: "Longest session timeout that a member may request."},
-		{name: "group.initial.rebalance.delay.ms", typ: Int, def: "3000", doc: "Milliseconds that an empty group waits for more members."},
-		{name: "group.max.size", typ: Int, def: "2147483647", rule: atLeast(1), doc: "Maximum number of members in a group."},
+		{name: "group.min.session.timeout.ms", typ: Int, def: "6000", doc: "Shortest session timeout that a member of the classic protocol may request."},
+		{name: "group.max.session.timeout.ms", typ: Int, def: "1800000", doc: "Longest session timeout that a member of the classic protocol may request."},
+		{name: "group.initial.rebalance.delay.ms", typ: Int, def: "3000", doc: "Milliseconds that an empty classic group waits for more members."},
+		{name: "group.max.size", typ: Int, def: "2147483647", rule: atLeast(1), doc: "Maximum number of members in a classic group."},
 	}
 }
 

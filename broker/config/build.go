@@ -113,6 +113,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.listeners()
 	b.retentionTime()
 	b.orderedPairs()
+	b.groupProtocols()
 	b.compactionLag()
 	b.cleaner()
 	b.connections()

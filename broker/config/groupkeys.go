@@ -8,43 +8,58 @@ import (
 	"strings"
 )
 
-// groupOwnKeys are those of one group. They are for the newer protocols.
+// groupOwnKeys are those of one group. The classic protocol has none.
 func groupOwnKeys() []key {
-	keys := groupProtocolKeys()
-	for i := range keys {
-		switch kind, _, _ := strings.Cut(keys[i].name, "."); kind {
-		case "consumer":
-			keys[i].idle = noGroups
-		case "streams":
-			keys[i].idle = noStreams
-		default:
-			keys[i].idle = noShare
-		}
-	}
-	return keys
+	keys := slices.Concat(memberKeys("consumer"), memberKeys("share"), deliveryKeys())
+	return append(keys, allIdle(noStreams, streamsKeys())...)
 }
 
-func groupProtocolKeys() []key {
-	const idle = " No effect: only classic groups are supported."
-	from := func(name string, r rule, doc string) key {
-		k := brokerCatalog().byName["group."+name]
-		return key{name: name, typ: k.typ, rule: r, from: same("group." + name), doc: doc + idle}
-	}
+// inherited returns a group's key whose default is the broker's group.NAME.
+func inherited(name string, r rule, doc string) key {
+	k := brokerCatalog().byName["group."+name]
+	return key{name: name, typ: k.typ, rule: r, from: same(k.name), doc: doc}
+}
+
+func memberKeys(kind string) []key {
+	offload := inherited(kind+".assignor.offload.enable", nil, "No effect: "+noOffload+".")
+	offload.idle, offload.hidden = noOffload, true
 	return []key{
-		from("consumer.session.timeout.ms", atLeast(1), "Milliseconds without a heartbeat after which a member of a consumer group is taken for dead."),
-		from("consumer.heartbeat.interval.ms", atLeast(1), "Milliseconds between the heartbeats of a consumer group's members."),
-		from("consumer.assignment.interval.ms", atLeast(0), "Milliseconds between assignments of a consumer group."),
-		from("share.session.timeout.ms", atLeast(1), "Milliseconds without a heartbeat after which a member of a share group is taken for dead."),
-		from("share.heartbeat.interval.ms", atLeast(1), "Milliseconds between the heartbeats of a share group's members."),
-		from("share.assignment.interval.ms", atLeast(0), "Milliseconds between assignments of a share group."),
-		from("share.record.lock.duration.ms", atLeast(1000), "Milliseconds that a member of a share group holds a record."),
-		from("share.delivery.count.limit", atLeast(2), "Deliveries of a record in a share group."),
-		from("share.partition.max.record.locks", atLeast(100), "Records of a partition that may be held in a share group."),
-		{name: "share.auto.offset.reset", typ: String, def: "latest", rule: offsetReset{}, doc: "Where a share group begins: earliest, latest or by_duration:DURATION." + idle},
-		{name: "share.isolation.level", typ: String, def: "read_uncommitted", rule: oneOf{"read_committed", "read_uncommitted"}, doc: "Whether a share group sees records of open transactions." + idle},
-		{name: "share.renew.acknowledge.enable", typ: Boolean, def: "true", doc: "Whether members of a share group may hold a record longer." + idle},
-		{name: "errors.deadletterqueue.topic.name", typ: String, def: "", doc: "Topic for records that a share group gives up." + idle},
-		{name: "errors.deadletterqueue.copy.record.enable", typ: Boolean, def: "false", doc: "Whether such records are copied whole." + idle},
+		inherited(kind+".session.timeout.ms", atLeast(1),
+			"Milliseconds without a heartbeat after which a member of a "+kind+" group is removed."),
+		inherited(kind+".heartbeat.interval.ms", atLeast(1),
+			"Milliseconds between the heartbeats of a "+kind+" group's members."),
+		inherited(kind+".assignment.interval.ms", atLeast(0),
+			"Shortest time in milliseconds between two computations of a "+kind+" group's assignment."),
+		offload,
+	}
+}
+
+// deliveryKeys say how a share group gets its records.
+func deliveryKeys() []key {
+	return []key{
+		inherited("share.record.lock.duration.ms", atLeast(1000),
+			"Milliseconds that a member has to acknowledge a record before it is delivered again."),
+		inherited("share.delivery.count.limit", atLeast(2), "Deliveries of a record after which the group gives it up."),
+		inherited("share.partition.max.record.locks", atLeast(100),
+			"Records of a partition that may be in flight, counted from the oldest unfinished one."),
+		{name: "share.auto.offset.reset", typ: String, def: "latest", rule: offsetReset{},
+			doc: "Where a share group starts in a topic: earliest, latest, or a time ago, such as by_duration:PT1H."},
+		{name: "share.isolation.level", typ: String, def: "read_uncommitted",
+			rule: oneOf{"read_committed", "read_uncommitted"},
+			doc:  "With read_committed, a share group gets no records of open or aborted transactions."},
+		{name: "share.renew.acknowledge.enable", typ: Boolean, def: "true",
+			doc: "Whether a member may renew the lock of a record."},
+		{name: "errors.deadletterqueue.topic.name", typ: String, def: "",
+			doc: "Topic for the records that a share group rejects or gives up. Empty for none."},
+		{name: "errors.deadletterqueue.copy.record.enable", typ: Boolean, def: "false",
+			doc: "Whether a dead letter has the key and the value of its record, or only headers that point to it."},
+	}
+}
+
+func streamsKeys() []key {
+	const idle = " No effect: " + noStreams + "."
+	from := func(name string, r rule, doc string) key { return inherited(name, r, doc+idle) }
+	return []key{
 		from("streams.session.timeout.ms", atLeast(1), "Milliseconds without a heartbeat after which a member of a streams group is taken for dead."),
 		from("streams.heartbeat.interval.ms", atLeast(1), "Milliseconds between the heartbeats of a streams group's members."),
 		from("streams.assignment.interval.ms", atLeast(0), "Milliseconds between assignments of a streams group."),

@@ -46,10 +46,6 @@ type ShareCoordinator struct {
 	// UpdatesPerSnapshot is how many updates of a share partition are written before its next snapshot.
 	UpdatesPerSnapshot int32
 	WriteTimeout       time.Duration
-	// PruneInterval is the time between moves of the log start offset to the oldest record that is still needed.
-	PruneInterval time.Duration
-	// ColdSnapshotInterval is the age at which the state of an idle share partition is written again.
-	ColdSnapshotInterval time.Duration
 }
 
 func (s *Server) fillGroups() {
@@ -59,8 +55,8 @@ func (s *Server) fillGroups() {
 		Enabled:      slices.ContainsFunc(s.list(rebalanceProtocols), isConsumer),
 		MaxSize:      int32(s.integer("group.consumer.max.size")),
 		Assignors:    s.consumerAssignors(),
-		Upgrade:      policy == "bidirectional" || policy == "upgrade",
-		Downgrade:    policy == "bidirectional" || policy == "downgrade",
+		Upgrade:      policy != "disabled" && policy != "downgrade",
+		Downgrade:    policy != "disabled" && policy != "upgrade",
 		RegexRefresh: s.duration("group.consumer.regex.refresh.interval.ms"),
 	}
 	s.ShareGroups = ShareGroups{
@@ -71,39 +67,29 @@ func (s *Server) fillGroups() {
 		CreateDeadLetterTopics: s.boolean("errors.deadletterqueue.auto.create.topics.enable"),
 	}
 	s.ShareCoordinator = ShareCoordinator{
-		Partitions:           int32(s.integer("share.coordinator.state.topic.num.partitions")),
-		Replication:          int16(s.integer("share.coordinator.state.topic.replication.factor")),
-		ReplicationSet:       s.given("share.coordinator.state.topic.replication.factor"),
-		MinISR:               int32(s.integer("share.coordinator.state.topic.min.isr")),
-		SegmentBytes:         int32(s.integer("share.coordinator.state.topic.segment.bytes")),
-		UpdatesPerSnapshot:   int32(s.integer("share.coordinator.snapshot.update.records.per.snapshot")),
-		WriteTimeout:         s.duration("share.coordinator.write.timeout.ms"),
-		PruneInterval:        s.duration("share.coordinator.state.topic.prune.interval.ms"),
-		ColdSnapshotInterval: s.duration("share.coordinator.cold.partition.snapshot.interval.ms"),
+		Partitions:         int32(s.integer("share.coordinator.state.topic.num.partitions")),
+		Replication:        int16(s.integer("share.coordinator.state.topic.replication.factor")),
+		ReplicationSet:     s.given("share.coordinator.state.topic.replication.factor"),
+		MinISR:             int32(s.integer("share.coordinator.state.topic.min.isr")),
+		SegmentBytes:       int32(s.integer("share.coordinator.state.topic.segment.bytes")),
+		UpdatesPerSnapshot: int32(s.integer("share.coordinator.snapshot.update.records.per.snapshot")),
+		WriteTimeout:       s.duration("share.coordinator.write.timeout.ms"),
 	}
 	if codec := s.integer(shareStateCodec); isCodec(codec) {
 		s.ShareCoordinator.Codec = int8(codec)
 	}
 }
 
-const (
-	migrationPolicy    = "group.consumer.migration.policy"
-	rebalanceProtocols = "group.coordinator.rebalance.protocols"
-	shareStateCodec    = "share.coordinator.state.topic.compression.codec"
-)
-
-func isCodec(n int64) bool { return 0 <= n && n <= 4 }
-
 // consumerAssignors returns the built-in assignors among those configured, or all of them if there is none.
 func (s *Server) consumerAssignors() []string {
 	var names []string
 	for _, item := range s.list("group.consumer.assignors") {
-		if name := assignorName(item); name == "uniform" || name == "range" {
+		if name := assignorName(item); builtInAssignors().has(name) {
 			names = append(names, name)
 		}
 	}
 	if len(names) == 0 {
-		return []string{"uniform", "range"}
+		return builtInAssignors()
 	}
 	return distinct(names)
 }

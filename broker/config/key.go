@@ -69,7 +69,7 @@ var (
 	brokerCatalog = sync.OnceValue(func() catalog {
 		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
-			authorizationKeys(), loginKeys(),
+			authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
 			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), acceptedKeys())
 	})
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })

@@ -96,8 +96,8 @@ func topicReplicaKeys() []key {
 			doc: "Replicas, as partition:broker pairs or *, that send at most leader.replication.throttled.rate while they lead."},
 		{name: "follower.replication.throttled.replicas", typ: List, rule: throttled{"follower.replication.throttled.replicas"},
 			doc: "Replicas, as partition:broker pairs or *, that catch up at no more than follower.replication.throttled.rate."},
-		{name: "errors.deadletterqueue.group.enable", typ: Boolean, def: "false", idle: noShare,
-			doc: "Whether share groups may use this topic as a dead letter queue. Kept for tools; has no effect."},
+		{name: "errors.deadletterqueue.group.enable", typ: Boolean, def: "false",
+			doc: "Whether share groups may use this topic as their dead-letter topic."},
 	}
 }
 

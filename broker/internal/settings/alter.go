@@ -52,6 +52,11 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly bool, edi
 		if err != nil {
 			return invalidValue(err, edited)
 		}
+		for _, key := range configsync.ChangedKeys(stored, edited) {
+			if err := next.CheckGroupDefault(key); err != nil && edited[key] != "" {
+				return kafkaerr.New(kerr.InvalidConfig, "%v", err)
+			}
+		}
 		if err := m.listeners.CheckChange(next); err != nil {
 			return err
 		}
