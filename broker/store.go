@@ -12,6 +12,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/features"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/treewatch"
@@ -168,6 +169,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 		ClusterID:       d.ClusterID(),
 		Endpoints:       b.listeners.Endpoints(),
 		Rack:            b.conf.Rack,
+		Capabilities:    []string{features.GroupProtocols},
 		Partitions:      b.conf.NumPartitions,
 		Replication:     b.conf.DefaultReplicationFactor,
 		CheckConfig:     b.checkTopicConfig,

@@ -27,6 +27,7 @@ import (
 	"gregor/broker/internal/transactions"
 	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
+	"gregor/broker/internal/zookeeper"
 )
 
 // services holds what the coordinators and share fetches have in common, and then these parts themselves.
@@ -69,8 +70,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 			return err
 		}
 	}
-	groupConfig := groupconfig.New(b.settings.Current())
-	b.settings.Subscribe(groupConfig.SetServer)
+	groupConfig, allowed := b.newGroupConfig(levels)
 	follower, err := b.serveConfigs(ctx, admin, telemetry, groupConfig)
 	if err != nil {
 		return err
@@ -83,13 +83,13 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.serveRecords(s.txns, s.diskAlarm)
 	b.serveDiscovery(admin, levels, telemetry)
 	health := b.watchBrokers()
-	member, fence := b.serveCluster(ctx, events, admin, follower, levels, health)
+	member, fence := b.serveCluster(ctx, events, admin, follower, allowed, health)
 	fetchers := b.startFetchers(fence, s.diskAlarm)
 	acls, err := b.serveACLs(ctx)
 	if err != nil {
 		return err
 	}
-	testhook.Visit(ctx, &acls, &levels, &telemetry, &admin, &follower, &member, &fetchers)
+	testhook.Visit(ctx, &acls, &levels, &groupConfig, &telemetry, &admin, &follower, &member, &fetchers)
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
 		return err
@@ -187,6 +187,17 @@ func (b *Broker) serveConfigs(
 		Groups:        groupConfigs,
 		ClientMetrics: telemetry.Subscriptions,
 	}, nil
+}
+
+func (b *Broker) newGroupConfig(levels *features.Levels) (*groupconfig.Source, groupconfig.Cluster) {
+	allowed := groupconfig.Cluster{Levels: levels}
+	if _, shared := b.tree.(zookeeper.Tree); shared {
+		allowed.Brokers = features.NewBrokers(b.control, b.replicas.Catalog(), b.logger)
+	}
+	source := groupconfig.New(b.settings.Current())
+	source.SetCluster(allowed)
+	b.settings.Subscribe(source.SetServer)
+	return source, allowed
 }
 
 // newServices returns what the coordinators and share fetches build on.

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/configs"
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/features"
+	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/repair"
@@ -52,7 +53,7 @@ func (b *Broker) watchBrokers() *liveness.Monitor {
 // serveCluster builds the parts that only a broker on ZooKeeper has. It returns nil for any other.
 func (b *Broker) serveCluster(
 	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configs.Follower,
-	levels *features.Levels, health *liveness.Monitor,
+	allowed groupconfig.Cluster, health *liveness.Monitor,
 ) (*membership.Member, *control.Fence) {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test)
@@ -115,8 +116,10 @@ func (b *Broker) serveCluster(
 		Settings: membership.Settings{
 			Follow:          follower.Follow,
 			Reset:           follower.Reset,
-			RefreshFeatures: levels.Refresh,
+			RefreshFeatures: allowed.Levels.Refresh,
 			FeaturesPath:    features.Path,
+			RefreshBrokers:  allowed.Brokers.Refresh,
+			CapablePath:     features.CapablePath,
 		},
 	})
 	follower.Topics = configs.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}

@@ -27,6 +27,8 @@ type Config struct {
 	Endpoints []Endpoint
 	// Rack is broker.rack, "" for none.
 	Rack string
+	// Capabilities are registered with the broker; see meta.BrokerNode.
+	Capabilities []string
 	// Partitions and Replication are for topics that ask for the default (num.partitions, default.replication.factor);
 	// 0 means 1. Unless the tree is Shared, a default of more replicas than there are brokers means as many as there
 	// are.
@@ -211,6 +213,7 @@ func (c *Controller) Register(ctx context.Context, endpoints []Endpoint) error {
 
 func (c *Controller) registration(endpoints []Endpoint) []byte {
 	n := meta.BrokerNode{Endpoints: slices.Clone(endpoints), Rack: c.conf.Rack, Timestamp: c.conf.Now().UnixMilli()}
+	n.Capabilities = c.conf.Capabilities
 	for i := range n.Endpoints {
 		if e := &n.Endpoints[i]; e.Protocol == "" {
 			e.Protocol = "PLAINTEXT"

@@ -24,6 +24,8 @@ type BrokerNode struct {
 	Endpoints []Endpoint
 	Rack      string // "" for none
 	Timestamp int64  // of the start, in milliseconds since 1970
+	// Capabilities name what a gregor can do that other brokers of its cluster may lack. Kafka ignores them.
+	Capabilities []string
 }
 
 type brokerJSON struct {
@@ -36,11 +38,14 @@ type brokerJSON struct {
 	Host      *string           `json:"host"`
 	Version   int               `json:"version"`
 	Timestamp text              `json:"timestamp"`
+
+	Capabilities []string `json:"gregor_capabilities,omitempty"`
 }
 
 // Encode writes the node as Kafka 3.9 does. Host and port of the first PLAINTEXT endpoint are repeated for old readers.
 func (n BrokerNode) Encode() []byte {
 	j := brokerJSON{Protocols: map[string]string{}, Endpoints: []string{}, Rack: n.Rack, JMXPort: -1, Port: -1, Version: 5, Timestamp: text(n.Timestamp)}
+	j.Capabilities = n.Capabilities
 	for _, e := range n.Endpoints {
 		j.Protocols[e.Listener] = e.Protocol
 		j.Endpoints = append(j.Endpoints, e.String())
@@ -57,7 +62,7 @@ func DecodeBroker(b []byte) (BrokerNode, error) {
 	if err := decode("broker", b, &j); err != nil {
 		return BrokerNode{}, err
 	}
-	n := BrokerNode{Rack: j.Rack, Timestamp: int64(j.Timestamp)}
+	n := BrokerNode{Rack: j.Rack, Timestamp: int64(j.Timestamp), Capabilities: j.Capabilities}
 	for _, s := range j.Endpoints {
 		e, err := parseEndpoint(s)
 		if err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -17,39 +19,28 @@ import (
 // levels there.
 const Path = "/gregor/features"
 
-// The keys of that node.
-const (
-	transactionVersion = "transaction.version"
-	epochKey           = "epoch"
-)
-
-// The supported levels of transaction.version.
-const minLevel, maxLevel = 1, 2
+// epochKey is the key of that node that is not the name of a feature.
+const epochKey = "epoch"
 
 // Levels holds the finalized levels.
 type Levels struct {
-	control *controller.Controller
-	logger  *slog.Logger
-	initial int16 // the level until one is stored
+	control  *controller.Controller
+	logger   *slog.Logger
+	features []feature
 
 	mu      sync.Mutex // serializes changes of current; readers do not take it
 	current atomic.Pointer[finalized]
 }
 
+// finalized is immutable.
 type finalized struct {
-	level int16 // of transaction.version
-	epoch int64 // the number of changes so far
+	levels map[string]int16 // of every supported feature
+	epoch  int64            // the number of changes so far
 }
 
 // Load reads the levels. It fails on a level that this version does not support.
-//
-// On ZooKeeper, transaction.version starts at 1, because any other broker may be an Apache Kafka 3 now or after a
-// rollback. A client that hears of level 2 from one broker stops sending AddPartitionsToTxn to all of them.
 func Load(ctx context.Context, control *controller.Controller, onZooKeeper bool, logger *slog.Logger) (*Levels, error) {
-	l := &Levels{control: control, logger: logger, initial: maxLevel}
-	if onZooKeeper {
-		l.initial = minLevel
-	}
+	l := &Levels{control: control, logger: logger, features: supported(onZooKeeper)}
 	stored, err := l.read(ctx)
 	if err != nil {
 		return nil, err
@@ -57,6 +48,9 @@ func Load(ctx context.Context, control *controller.Controller, onZooKeeper bool,
 	l.current.Store(&stored)
 	return l, nil
 }
+
+// Level returns the finalized level of a feature.
+func (l *Levels) Level(feature string) int16 { return l.current.Load().levels[feature] }
 
 // Refresh applies the levels that another broker has finalized. An unsupported level is an error and changes nothing.
 func (l *Levels) Refresh(ctx context.Context) error {
@@ -69,11 +63,16 @@ func (l *Levels) Refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if before := l.current.Swap(&stored); *before != stored {
-		l.logger.Info("another broker gave a feature another level",
-			"feature", transactionVersion, "level", stored.level)
+	for _, name := range stored.changedSince(*l.current.Swap(&stored)) {
+		l.logger.Info("another broker gave a feature another level", "feature", name, "level", stored.levels[name])
 	}
 	return nil
+}
+
+// changedSince returns the features that have another level than before, sorted.
+func (f finalized) changedSince(before finalized) []string {
+	names := slices.Sorted(maps.Keys(f.levels))
+	return slices.DeleteFunc(names, func(name string) bool { return f.levels[name] == before.levels[name] })
 }
 
 // Describe adds the supported and the finalized features to an ApiVersions response.
@@ -84,12 +83,18 @@ func (l *Levels) Describe(resp *kmsg.ApiVersionsResponse, version int16) {
 	}
 	now := l.current.Load()
 	resp.FinalizedFeaturesEpoch = now.epoch
-	s := kmsg.NewApiVersionsResponseSupportedFeature()
-	s.Name, s.MinVersion, s.MaxVersion = transactionVersion, minLevel, maxLevel
-	resp.SupportedFeatures = append(resp.SupportedFeatures, s)
-	f := kmsg.NewApiVersionsResponseFinalizedFeature()
-	f.Name, f.MinVersionLevel, f.MaxVersionLevel = transactionVersion, now.level, now.level
-	resp.FinalizedFeatures = append(resp.FinalizedFeatures, f)
+	for _, f := range l.features {
+		if f.min > 0 || version >= 4 { // Java clients that send v3 fail on a minimum of 0
+			s := kmsg.NewApiVersionsResponseSupportedFeature()
+			s.Name, s.MinVersion, s.MaxVersion = f.name, f.min, f.max
+			resp.SupportedFeatures = append(resp.SupportedFeatures, s)
+		}
+		if level := now.levels[f.name]; level > 0 {
+			out := kmsg.NewApiVersionsResponseFinalizedFeature()
+			out.Name, out.MinVersionLevel, out.MaxVersionLevel = f.name, level, level
+			resp.FinalizedFeatures = append(resp.FinalizedFeatures, out)
+		}
+	}
 }
 
 func (l *Levels) read(ctx context.Context) (finalized, error) {
@@ -101,15 +106,20 @@ func (l *Levels) read(ctx context.Context) (finalized, error) {
 }
 
 func (l *Levels) parse(keys map[string]string) (finalized, error) {
-	now := finalized{level: l.initial}
-	if text, ok := keys[transactionVersion]; ok {
-		level, err := strconv.ParseInt(text, 10, 16)
-		if err != nil || level < minLevel || level > maxLevel {
-			return now, fmt.Errorf("feature %s is finalized at %q, this version knows %d to %d; "+
-				"run the version that set it and set another level", transactionVersion, text, minLevel, maxLevel)
+	now := finalized{levels: map[string]int16{}}
+	now.epoch, _ = strconv.ParseInt(keys[epochKey], 10, 64) // 0 where it is missing
+	for _, f := range l.features {
+		now.levels[f.name] = f.initial
+		text, ok := keys[f.name]
+		if !ok {
+			continue
 		}
-		now.level = int16(level)
-		now.epoch, _ = strconv.ParseInt(keys[epochKey], 10, 64) // 0 where it is missing
+		level, err := strconv.ParseInt(text, 10, 16)
+		if err != nil || int16(level) < f.min || int16(level) > f.max {
+			return now, fmt.Errorf("feature %s is finalized at %q, this version knows %d to %d; "+
+				"run the version that set it and set another level", f.name, text, f.min, f.max)
+		}
+		now.levels[f.name] = int16(level)
 	}
 	return now, nil
 }

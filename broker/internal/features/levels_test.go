@@ -1,6 +1,7 @@
 package features_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -14,20 +15,71 @@ import (
 	"gregor/broker/meta"
 )
 
-// finalized returns the level and the epoch in an ApiVersions response of v3 or later.
-func finalized(c *kafkatest.Client, version int16) (level int16, epoch int64) {
+func apiVersions(c *kafkatest.Client, version int16) *kmsg.ApiVersionsResponse {
 	c.T.Helper()
 	r := kmsg.NewPtrApiVersionsRequest()
 	r.ClientSoftwareName, r.ClientSoftwareVersion = "test", "1"
-	resp := kafkatest.Do[*kmsg.ApiVersionsResponse](c, version, r)
-	if len(resp.SupportedFeatures) != 1 || resp.SupportedFeatures[0].MinVersion != 1 ||
-		resp.SupportedFeatures[0].MaxVersion != 2 {
-		c.T.Errorf("ApiVersions v%d: supported %+v", version, resp.SupportedFeatures)
+	return kafkatest.Do[*kmsg.ApiVersionsResponse](c, version, r)
+}
+
+// finalized returns the level of transaction.version and the epoch in an ApiVersions response of v3 or later.
+func finalized(c *kafkatest.Client, version int16) (level int16, epoch int64) {
+	c.T.Helper()
+	resp := apiVersions(c, version)
+	for _, f := range resp.FinalizedFeatures {
+		if f.Name == features.TransactionVersion {
+			level = f.MaxVersionLevel
+		}
 	}
-	if len(resp.FinalizedFeatures) != 1 || resp.FinalizedFeatures[0].Name != kafkatest.TransactionVersion {
-		c.T.Fatalf("ApiVersions v%d: finalized %+v", version, resp.FinalizedFeatures)
+	return level, resp.FinalizedFeaturesEpoch
+}
+
+// wantFeatures compares the supported ranges, the finalized levels and their epoch.
+func wantFeatures(c *kafkatest.Client, version int16, want string) {
+	c.T.Helper()
+	resp := apiVersions(c, version)
+	var got string
+	for _, f := range resp.SupportedFeatures {
+		got += fmt.Sprintf("%s:%d-%d ", f.Name, f.MinVersion, f.MaxVersion)
 	}
-	return resp.FinalizedFeatures[0].MaxVersionLevel, resp.FinalizedFeaturesEpoch
+	for _, f := range resp.FinalizedFeatures {
+		got += fmt.Sprintf("%s=%d ", f.Name, f.MaxVersionLevel)
+	}
+	got = strings.ReplaceAll(got, ".version", "") + fmt.Sprint("epoch ", resp.FinalizedFeaturesEpoch)
+	if got != want {
+		c.T.Errorf("ApiVersions v%d has %s, want %s", version, got, want)
+	}
+}
+
+func TestGroupFeatures(t *testing.T) {
+	const ranges = "group:0-1 share:0-2 transaction:1-2 "
+	dir := t.TempDir()
+	b := brokertest.Start(t, dir)
+	// This is what a version that had only transaction.version stored.
+	b.StoreConfig(features.Path, map[string]string{features.TransactionVersion: "1", "epoch": "1"})
+	b.Stop()
+	b = brokertest.Start(t, dir)
+	c := b.Dial()
+	wantFeatures(c, 4, ranges+"group=1 share=2 transaction=1 epoch 1")
+	wantFeatures(c, 3, "transaction:1-2 group=1 share=2 transaction=1 epoch 1")
+
+	update := func(kind int8, group, share int16) int16 {
+		r := kmsg.NewPtrUpdateFeaturesRequest()
+		r.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+			{Feature: features.GroupVersion, MaxVersionLevel: group, UpgradeType: kind},
+			{Feature: features.ShareVersion, MaxVersionLevel: share, UpgradeType: kind},
+		}
+		return kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, r).ErrorCode
+	}
+	if code := update(kafkatest.SafeDowngrade, 0, 1); code != 0 {
+		t.Errorf("downgrade: error %d", code)
+	}
+	if code := update(kafkatest.Upgrade, 1, 3); code != kerr.InvalidUpdateVersion.Code {
+		t.Errorf("upgrade to an unknown level: error %d", code)
+	}
+	wantFeatures(c, 4, ranges+"share=1 transaction=1 epoch 2")
+	b.Stop()
+	wantFeatures(brokertest.Start(t, dir).Dial(), 4, ranges+"share=1 transaction=1 epoch 2")
 }
 
 // Clients see a new level at once, each change raises the epoch, and both survive a restart.

@@ -3,6 +3,8 @@ package features
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,26 +65,31 @@ func (l *Levels) finalize(
 	if err != nil {
 		return err
 	}
-	next := now
+	next := finalized{levels: maps.Clone(now.levels), epoch: now.epoch + 1}
 	for i := range r.FeatureUpdates {
 		u := &r.FeatureUpdates[i]
-		if err := checkUpdate(u, r.Version, now.level); err != nil {
+		if err := l.checkUpdate(u, r.Version, now.levels[u.Feature]); err != nil {
 			return kafkaerr.New(kerr.InvalidUpdateVersion, "The update failed for all features since the "+
 				"following feature had an error: Invalid update version %d for feature %s. %s",
 				u.MaxVersionLevel, u.Feature, err)
 		}
-		next.level = u.MaxVersionLevel
+		next.levels[u.Feature] = u.MaxVersionLevel
 	}
-	if next == now || r.ValidateOnly {
+	changed := next.changedSince(now)
+	if len(changed) == 0 || r.ValidateOnly {
 		return nil
 	}
-	next.epoch++
-	stored[transactionVersion], stored[epochKey] = strconv.Itoa(int(next.level)), strconv.FormatInt(next.epoch, 10)
+	stored[epochKey] = strconv.FormatInt(next.epoch, 10)
+	for _, name := range changed {
+		stored[name] = strconv.Itoa(int(next.levels[name]))
+	}
 	if err := store(stored); err != nil {
 		return err
 	}
 	l.current.Store(&next)
-	l.logger.Info("feature has another level", "feature", transactionVersion, "level", next.level, req.Sender())
+	for _, name := range changed {
+		l.logger.Info("feature has another level", "feature", name, "level", next.levels[name], req.Sender())
+	}
 	return nil
 }
 
@@ -92,7 +99,7 @@ type updateError string
 func (e updateError) Error() string { return string(e) }
 
 // checkUpdate checks one update against the current level.
-func checkUpdate(u *kmsg.UpdateFeaturesRequestFeatureUpdate, version, now int16) error {
+func (l *Levels) checkUpdate(u *kmsg.UpdateFeaturesRequestFeatureUpdate, version, now int16) error {
 	kind := u.UpgradeType
 	if version == 0 {
 		kind = upgrade
@@ -100,17 +107,18 @@ func checkUpdate(u *kmsg.UpdateFeaturesRequestFeatureUpdate, version, now int16)
 			kind = safeDowngrade
 		}
 	}
+	i := slices.IndexFunc(l.features, func(f feature) bool { return f.name == u.Feature })
 	switch {
 	case kind < upgrade || kind > unsafeDowngrade:
 		return updateError("The controller does not support the given upgrade type.")
 	case u.MaxVersionLevel < 0:
 		return updateError("A feature version cannot be less than 0.")
-	case u.Feature != transactionVersion && u.MaxVersionLevel == 0:
+	case i < 0 && u.MaxVersionLevel == 0:
 		return updateError(fmt.Sprintf("Feature %s not found.", u.Feature))
-	case u.Feature != transactionVersion:
+	case i < 0:
 		return updateError("This broker does not support this feature.")
-	case u.MaxVersionLevel < minLevel || u.MaxVersionLevel > maxLevel:
-		return updateError(fmt.Sprintf("This broker only supports versions %d-%d", minLevel, maxLevel))
+	case u.MaxVersionLevel < l.features[i].min || u.MaxVersionLevel > l.features[i].max:
+		return updateError(fmt.Sprintf("This broker only supports versions %d-%d", l.features[i].min, l.features[i].max))
 	case u.MaxVersionLevel < now && kind == upgrade:
 		return updateError("Can't downgrade the version of this feature without setting " +
 			"the upgrade type to either safe or unsafe downgrade.")

@@ -8,6 +8,8 @@ import (
 
 // Source holds the configuration of every group. It is safe for concurrent use.
 type Source struct {
+	cluster Cluster
+
 	mu       sync.RWMutex
 	server   *config.Server
 	defaults *group

@@ -154,7 +154,7 @@ func TestRegisterWhileMoved(t *testing.T) {
 		for marked := range 3 { // before the first check, before the second, not at all
 			b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
 			registration := meta.BrokerPath(b.NodeID())
-			b.Change(meta.CreateOp("/gregor", nil, meta.Persistent), meta.DeleteOp(registration, meta.AnyVersion))
+			b.Change(meta.DeleteOp(registration, meta.AnyVersion))
 			checks := 0
 			b.Session.Intercept(func(c brokertest.Call) error {
 				if c.Path == metamove.UnfinishedPath { // which each check reads first

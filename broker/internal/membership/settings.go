@@ -18,15 +18,22 @@ type Settings struct {
 	// RefreshFeatures applies the feature levels, which are stored at FeaturesPath.
 	RefreshFeatures func(context.Context) error
 	FeaturesPath    string
+	// RefreshBrokers reads what the registered brokers can do, and records it at CapablePath.
+	RefreshBrokers func(context.Context) error
+	CapablePath    string
 }
 
 // followSettings applies the current configurations and starts to follow their changes.
 func (m *Member) followSettings(ctx context.Context) error {
-	if err := watchAll(m.configEvents, meta.ConfigChangesPath, m.settings.FeaturesPath); err != nil {
+	err := watchAll(m.configEvents, meta.ConfigChangesPath, m.settings.FeaturesPath, meta.BrokersPath, m.settings.CapablePath)
+	if err != nil {
 		return err
 	}
 	if err := m.handleConfigEvent(ctx, meta.ConfigChangesPath); err != nil {
 		return err
+	}
+	if err := m.settings.RefreshBrokers(ctx); err != nil {
+		m.configEvents.Notify(meta.BrokersPath) // only the newer kinds of group wait for it, and the queue logs a failure
 	}
 	m.configEvents.Notify(m.settings.FeaturesPath) // they were read before they were watched
 	m.configEvents.Start(m.handleConfigEvent)
@@ -34,8 +41,11 @@ func (m *Member) followSettings(ctx context.Context) error {
 }
 
 func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
-	if path == m.settings.FeaturesPath {
+	switch path {
+	case m.settings.FeaturesPath:
 		return m.settings.RefreshFeatures(ctx)
+	case meta.BrokersPath, m.settings.CapablePath:
+		return m.settings.RefreshBrokers(ctx)
 	}
 	if m.configsMissed.Swap(false) {
 		m.settings.Reset()

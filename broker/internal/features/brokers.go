@@ -1,0 +1,122 @@
+package features
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+	"gregor/broker/meta"
+)
+
+// GroupProtocols is the capability that a broker registers if it has consumer groups and share groups.
+const GroupProtocols = "group-protocols"
+
+// CapablePath is the node whose keys are the ids of the brokers that had GroupProtocols when they last registered.
+const CapablePath = "/gregor/" + GroupProtocols
+
+// Brokers finds out whether every broker of a ZooKeeper cluster has consumer groups and share groups. Any broker may
+// become a group's coordinator, and one that lacks them cannot read their records.
+//
+// A broker that is down counts for as long as it has replicas, and is taken to be what it was when it last registered.
+// So the restart of an Apache Kafka does not turn these groups on, and that of a gregor does not turn them off.
+type Brokers struct {
+	control *controller.Controller
+	catalog *replica.Catalog
+	logger  *slog.Logger
+
+	current atomic.Pointer[brokerSet] // nil before the first Refresh
+}
+
+// brokerSet is what one Refresh found.
+type brokerSet struct {
+	live    map[int32]meta.BrokerNode
+	capable map[string]string // as stored at CapablePath
+	// complete is set once every broker is known to be capable. A broker gets replicas only while it is registered, so
+	// this holds until the next Refresh.
+	complete atomic.Bool
+}
+
+// NewBrokers returns a Brokers that knows nothing before its first Refresh.
+func NewBrokers(control *controller.Controller, catalog *replica.Catalog, logger *slog.Logger) *Brokers {
+	return &Brokers{control: control, catalog: catalog, logger: logger}
+}
+
+// Refresh reads the registrations and records them at CapablePath. It is called after each change of either, from one
+// goroutine at a time. Every broker does so, because the controller may be an Apache Kafka.
+func (b *Brokers) Refresh(ctx context.Context) error {
+	return b.control.UpdateConfig(ctx, CapablePath, func(stored map[string]string, store controller.StoreConfig) error {
+		live, err := b.control.Brokers(ctx)
+		if err != nil {
+			return err
+		}
+		next := &brokerSet{live: live, capable: maps.Clone(stored)}
+		for id, node := range live {
+			if slices.Contains(node.Capabilities, GroupProtocols) {
+				next.capable[strconv.Itoa(int(id))] = "true"
+			} else {
+				delete(next.capable, strconv.Itoa(int(id)))
+			}
+		}
+		b.apply(next)
+		if maps.Equal(next.capable, stored) {
+			return nil
+		}
+		return store(next.capable)
+	})
+}
+
+func (b *Brokers) apply(next *brokerSet) {
+	err := next.check(b.catalog)
+	if before := b.current.Swap(next); before != nil && before.complete.Load() && err != nil {
+		b.logger.Warn("the consumer protocol and share groups are now off", "reason", *kafkaerr.Message(err))
+	}
+}
+
+// Check returns nil if every broker has consumer groups and share groups. Otherwise its error names one that has not.
+func (b *Brokers) Check() error {
+	set := b.current.Load()
+	if set == nil {
+		return kafkaerr.New(kerr.CoordinatorLoadInProgress, "This broker has not yet read the list of brokers.")
+	}
+	return set.check(b.catalog)
+}
+
+func (s *brokerSet) check(catalog *replica.Catalog) error {
+	if s.complete.Load() {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.live)) {
+		if !s.isCapable(id) {
+			return lacking(id, "is an Apache Kafka or an older gregor", "or reassign its partitions and stop it")
+		}
+	}
+	for _, topic := range catalog.All() {
+		for _, p := range topic.Partitions() {
+			for _, id := range p.Leadership().Replicas {
+				if !s.isCapable(id) {
+					why := fmt.Sprintf("is down, has a replica of topic %s, and last ran as an Apache Kafka or an older gregor",
+						topic.Name)
+					return lacking(id, why, "or reassign its partitions")
+				}
+			}
+		}
+	}
+	s.complete.Store(true)
+	return nil
+}
+
+func (s *brokerSet) isCapable(id int32) bool { return s.capable[strconv.Itoa(int(id))] != "" }
+
+func lacking(id int32, why, alternative string) error {
+	return kafkaerr.New(kerr.UnsupportedVersion, "The consumer group protocol and share groups are off because broker %d "+
+		"%s. Run it with this version of gregor, %s. Until then, use group.protocol=classic.", id, why, alternative)
+}
