@@ -4,12 +4,34 @@ import (
 	"context"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/sharecoordinator"
+	"gregor/broker/internal/testhook"
 )
 
 // shareState holds the share coordinator and its client.
-type shareState struct{}
+type shareState struct {
+	shareCoordinator *sharecoordinator.Coordinator
+	shareStateClient *sharecoordinator.Client
+}
 
-func (b *Broker) shareStateTopics() []controller.NewTopic { return nil }
+func (b *Broker) shareStateTopics() []controller.NewTopic {
+	return []controller.NewTopic{sharecoordinator.Topic(b.conf)}
+}
 
 // startShareState starts the share coordinator. Groups and share fetches store their state through it.
-func (b *Broker) startShareState(ctx context.Context, s *services) {}
+func (b *Broker) startShareState(ctx context.Context, s *services) {
+	local := sharecoordinator.New(sharecoordinator.Config{Config: s.runtime, Settings: b.conf, Metadata: b.tree})
+	b.replicas.Observe(local.Observer())
+	local.Start()
+	// A busy share group keeps all its connections in use, so transaction markers must not have to share them.
+	peers := cluster.Concurrent(b.newPeerClient)
+	client := sharecoordinator.NewClient(local, b.cluster, peers)
+	b.stops = append(b.stops, local.Stop, func() { peers.Close() }, client.Stop)
+
+	s.finder.ByKeyType[coordinator.ShareKey] = local
+	b.router.Add(local.Routes()...)
+	s.shareState = shareState{local, client}
+	testhook.Visit(ctx, &local, &client)
+}

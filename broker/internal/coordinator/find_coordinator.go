@@ -20,10 +20,14 @@ import (
 const (
 	GroupKey       = 0
 	TransactionKey = 1
+	ShareKey       = 2
 )
 
 // batchedFindVersion is the first version of FindCoordinator with a list of keys.
 const batchedFindVersion = 4
+
+// shareFindVersion is the first version of FindCoordinator with ShareKey.
+const shareFindVersion = 6
 
 // Locator is what a Finder uses of a Runtime.
 type Locator interface {
@@ -54,7 +58,7 @@ func (f *Finder) handle(ctx context.Context, req api.Request, r *kmsg.FindCoordi
 		keys, success = []string{r.CoordinatorKey}, "NONE"
 	}
 	// Only a client that may ask for one of its keys has the internal topic created.
-	prepare := sync.OnceValues(func() (Locator, error) { return f.prepare(ctx, r.CoordinatorType) })
+	prepare := sync.OnceValues(func() (Locator, error) { return f.prepare(ctx, r) })
 	found := make([]kmsg.FindCoordinatorResponseCoordinator, len(keys))
 	for i, key := range keys {
 		out := &found[i]
@@ -86,13 +90,16 @@ func (f *Finder) handle(ctx context.Context, req api.Request, r *kmsg.FindCoordi
 	return resp
 }
 
-// authorize checks the right to describe what a key stands for. Other types of keys are rejected later.
+// authorize checks the right to describe what a key stands for. Only brokers look for share coordinators. Other types
+// of keys are rejected later.
 func authorize(req api.Request, keyType int8, key string) error {
 	switch keyType {
 	case GroupKey:
 		return req.Check(api.Describe, api.Group(key))
 	case TransactionKey:
 		return req.Check(api.Describe, api.TransactionalID(key))
+	case ShareKey:
+		return req.Check(api.ClusterAction, api.Cluster())
 	}
 	return nil
 }
@@ -103,9 +110,9 @@ func setError(out *kmsg.FindCoordinatorResponseCoordinator, err error) {
 
 // prepare returns the locator of a key type. It creates a missing topic before the response is sent, because a client
 // that is told to wait would only ask again.
-func (f *Finder) prepare(ctx context.Context, keyType int8) (Locator, error) {
-	l := f.ByKeyType[keyType]
-	if l == nil {
+func (f *Finder) prepare(ctx context.Context, r *kmsg.FindCoordinatorRequest) (Locator, error) {
+	l := f.ByKeyType[r.CoordinatorType]
+	if l == nil || r.CoordinatorType == ShareKey && r.Version < shareFindVersion {
 		return nil, kerr.InvalidRequest
 	}
 	err := l.EnsureTopic(ctx)

@@ -17,6 +17,9 @@ const OffsetsTopic = "__consumer_offsets"
 // TransactionsTopic is where transactional ids are stored.
 const TransactionsTopic = "__transaction_state"
 
+// ShareStateTopic is where the progress of share groups is stored.
+const ShareStateTopic = "__share_group_state"
+
 // Topic is one topic and its partitions on this broker.
 type Topic struct {
 	Name     string

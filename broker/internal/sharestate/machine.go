@@ -141,7 +141,9 @@ func (m *Machine) entryFor(at Instant, r Request) *Entry {
 
 // update returns the record that adds normalized batches to v, whose other fields are up to date.
 func (m *Machine) update(at Instant, v value, batches []Batch) *Entry {
-	if v.updates >= m.config.UpdatesPerSnapshot {
+	// An update must not end up on an older state, as it would if the initialization before it failed.
+	initializing := !m.committed.exists || m.committed.StateEpoch != v.StateEpoch
+	if initializing || v.updates >= m.config.UpdatesPerSnapshot {
 		v.Batches, v.created = merge(v.Batches, batches, v.StartOffset), at.Wall
 		return m.snapshot(at, v)
 	}

@@ -46,8 +46,11 @@ func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by sl
 func (a *Admin) replicationKey(topic string) (key string, set bool) {
 	s := a.settings()
 	inCluster := s.ZooKeeper.Connect != ""
-	if topic == replica.TransactionsTopic {
+	switch topic {
+	case replica.TransactionsTopic:
 		return "transaction.state.log.replication.factor", inCluster && s.TransactionReplicationSet
+	case replica.ShareStateTopic:
+		return "share.coordinator.state.topic.replication.factor", inCluster && s.ShareCoordinator.ReplicationSet
 	}
 	return "offsets.topic.replication.factor", inCluster && s.OffsetsTopicReplicationSet
 }
