@@ -23,18 +23,21 @@ func Command(streams terminal.Streams) *cobra.Command {
 	return usage.Parent(c, showCommand(s), setCommand(s), checkCommand(s))
 }
 
-// target is the pair of flags that chooses a resource.
+// target is the flags that choose a resource.
 type target struct {
 	flags  *pflag.FlagSet
 	topic  string
+	group  string
 	broker int32
 }
 
 func addTarget(c *cobra.Command, s *admin.Session) *target {
 	t := &target{flags: c.Flags()}
 	t.flags.StringVarP(&t.topic, "topic", "t", "", "the settings of this `TOPIC`")
+	t.flags.StringVarP(&t.group, "group", "g", "", "the settings of this consumer or share `GROUP`, which need not exist yet")
 	t.flags.Int32Var(&t.broker, "broker", 0, "the settings of the broker with this `ID`")
-	c.MarkFlagsMutuallyExclusive("topic", "broker")
+	c.MarkFlagsMutuallyExclusive("topic", "group", "broker")
+	_ = c.RegisterFlagCompletionFunc("group", s.Connection.CompleteGroups) // the flag exists
 	s.Connection.CompleteTopicFlag(c)
 	return t
 }
@@ -44,6 +47,8 @@ func (t *target) resource(ctx context.Context, s *admin.Session) (Resource, erro
 	case t.flags.Changed("topic"):
 		_, err := connect.Topic(ctx, s.Admin, t.topic)
 		return Topic(t.topic), err
+	case t.flags.Changed("group"):
+		return group(t.group), nil
 	case t.flags.Changed("broker"):
 		brokers, err := s.Admin.ListBrokers(ctx)
 		if err == nil && !slices.Contains(brokers.NodeIDs(), t.broker) {
@@ -59,8 +64,8 @@ func showCommand(s *admin.Session) *cobra.Command {
 		Use:     "show [KEY...]",
 		Aliases: []string{"get", "describe", "list"},
 		Short:   "Show the settings in force and where each comes from",
-		Long: `Shows the named keys, or those that have been set. Without --topic or --broker,
-they are those of the broker with the lowest ID.`,
+		Long: `Shows the named keys, or those that have been set. Without --topic, --group or
+--broker, they are those of the broker with the lowest ID.`,
 		Example: `  gregor config show
   gregor config show retention.ms --topic orders`,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -96,11 +101,12 @@ func setCommand(s *admin.Session) *cobra.Command {
 		Use:        "set [KEY=VALUE...]",
 		SuggestFor: []string{"alter", "unset"},
 		Short:      "Change settings without a restart",
-		Long: `Changes settings of all brokers, of one broker, or of a topic. The cluster
-stores them, and they take precedence over server.properties until they are
-unset.`,
+		Long: `Changes settings of all brokers, of one broker, of a topic or of a group. The
+cluster stores them, and they take precedence over server.properties until they
+are unset.`,
 		Example: `  gregor config set log.retention.ms=86400000 --dry-run
-  gregor config set --unset log.retention.ms`,
+  gregor config set --unset log.retention.ms
+  gregor config set --group workers share.delivery.count.limit=3`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	target := addTarget(c, s)

@@ -47,3 +47,14 @@ func TestCheck(t *testing.T) {
 		t.Errorf("want two errors with their lines, got %s, %v", stdout, err)
 	}
 }
+
+func TestGroup(t *testing.T) {
+	const limit = "share.delivery.count.limit"
+	command := clitest.StartBroker(t).Command(Command)
+	command.Prints(limit+" 5 3\nChanged 1 setting of group \"workers\"", "set", "-g", "workers", limit+"=3")
+	command.Prints("VALUE\n"+limit+" group 3\n", "show", "-g", "workers")
+	command.Fails("range 2 to 10", "set", "-g", "workers", limit+"=11")
+	command.Fails("did you mean "+limit+"?", "set", "-g", "workers", "share.delivery.count.limt=3")
+	command.Output("set", "-g", "workers", "--unset", limit)
+	command.Prints(limit+" default 5", "show", "-g", "workers", limit)
+}

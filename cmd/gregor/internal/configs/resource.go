@@ -29,19 +29,23 @@ type Resource struct {
 // Topic returns the resource of a topic.
 func Topic(name string) Resource { return Resource{kmsg.ConfigResourceTypeTopic, name} }
 
+func group(name string) Resource { return Resource{kmsg.ConfigResourceTypeGroupConfig, name} }
+
 func oneBroker(id int32) Resource {
 	return Resource{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))}
 }
 
 func allBrokers() Resource { return Resource{kind: kmsg.ConfigResourceTypeBroker} }
 
-func (r Resource) isTopic() bool { return r.kind == kmsg.ConfigResourceTypeTopic }
+func (r Resource) isBroker() bool { return r.kind == kmsg.ConfigResourceTypeBroker }
 
 // String names the resource in messages.
 func (r Resource) String() string {
 	switch {
-	case r.isTopic():
+	case r.kind == kmsg.ConfigResourceTypeTopic:
 		return fmt.Sprintf("topic %q", r.name)
+	case r.kind == kmsg.ConfigResourceTypeGroupConfig:
+		return fmt.Sprintf("group %q", r.name)
 	case r == allBrokers():
 		return "all brokers"
 	}
@@ -98,6 +102,8 @@ func sourceName(c kmsg.DescribeConfigsResponseResourceConfig) string {
 		return "default"
 	case c.Source == kmsg.ConfigSourceDynamicTopicConfig:
 		return "topic"
+	case c.Source == kmsg.ConfigSourceGroupConfig:
+		return "group"
 	case c.Source == kmsg.ConfigSourceDynamicBrokerConfig:
 		return "broker"
 	case c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig:

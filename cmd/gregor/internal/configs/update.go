@@ -74,9 +74,9 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		old, suggestion, known := find(settings, key)
 		switch {
-		case r.isTopic() && !known && values[key] == nil: // the broker validates only the keys that are set
+		case !r.isBroker() && !known && values[key] == nil: // the broker validates only the keys that are set
 			return update, fmt.Errorf("%v has no setting %q%s", r, key, suggestion)
-		case r.isTopic():
+		case !r.isBroker():
 			hint = cmp.Or(hint, suggestion)
 		case !known && isTopicSetting(key, values[key]):
 			return update, fmt.Errorf("%s is a setting of topics and has no effect on brokers; add --topic TOPIC", key)
@@ -87,7 +87,7 @@ func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[stri
 		case r == allBrokers() && old.Source == "broker":
 			warnings = append(warnings, key+" is also set for a single broker, which takes precedence; see --broker")
 		}
-		update.add(key, old.Value, values[key], old.secret || !known && !r.isTopic())
+		update.add(key, old.Value, values[key], old.secret || !known && r.isBroker())
 	}
 	if err := update.send(ctx, s, true); err != nil {
 		return update, fmt.Errorf("%w%s", err, hint)
