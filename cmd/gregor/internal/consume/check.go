@@ -53,10 +53,10 @@ func (r *Reader) refresh(ctx context.Context, findEnds bool) error {
 	if err != nil {
 		return err
 	}
-	if r.Group != "" {
+	if group := r.groupName(); group != "" {
 		// Without this, a group whose coordinator is down would look like one that is slow to rebalance.
-		if err := r.admin.FindGroupCoordinators(ctx, r.Group).Error(); err != nil {
-			return fmt.Errorf("finding the coordinator of group %q: %w", r.Group, err)
+		if err := r.admin.FindGroupCoordinators(ctx, group).Error(); err != nil {
+			return fmt.Errorf("finding the coordinator of group %q: %w", group, err)
 		}
 		_ = r.commit(ctx, r.client) // a later commit makes up for it, and the last one reports its error
 		return nil

@@ -12,7 +12,7 @@ import (
 type groupOffsets = map[string]map[int32]kgo.Offset
 
 func (r *Reader) groupOptions() []kgo.Opt {
-	return []kgo.Opt{
+	opts := []kgo.Opt{
 		kgo.ConsumerGroup(r.Group),
 		kgo.ConsumeTopics(r.Topic),
 		// Range comes first because its first assignment is complete, which --to relies on. The others make it
@@ -34,6 +34,10 @@ func (r *Reader) groupOptions() []kgo.Opt {
 			r.cursors.revoke(lost[r.Topic])
 		}),
 	}
+	if r.ConsumerProtocol {
+		opts = append(opts, kgo.ServerSideBalancer())
+	}
+	return opts
 }
 
 // resume applies --from to partitions without a committed offset, and sets the cursors.

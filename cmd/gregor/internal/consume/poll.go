@@ -39,6 +39,9 @@ func (r *Reader) Run(ctx context.Context, write func([]*kgo.Record) error) (err 
 	if r.Group != "" && !errors.Is(err, errUnavailable) {
 		err = cmp.Or(err, r.leaveGroup(ctx))
 	}
+	if r.Share != "" && !errors.Is(err, errUnavailable) {
+		r.leaveShareGroup(ctx)
+	}
 	r.abort()
 	r.client.CloseAllowingRebalance()
 	r.control.Close()
@@ -61,8 +64,11 @@ func (r *Reader) poll(ctx context.Context, write func([]*kgo.Record) error) (err
 	waiting, cancel := context.WithTimeout(ctx, idleAfter)
 	defer cancel()
 	fetches := r.client.PollFetches(waiting)
+	if r.Share != "" {
+		err = r.deliverShared(ctx, fetches.Records(), write)
+	}
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		if err == nil && ctx.Err() == nil && len(p.Records) > 0 {
+		if err == nil && ctx.Err() == nil && len(p.Records) > 0 && r.Share == "" {
 			r.skipDeleted(p.Partition, min(p.LogStartOffset, p.Records[0].Offset))
 			err = r.deliver(p.Partition, p.Records, write)
 		}
@@ -119,13 +125,14 @@ func (r *Reader) fetchError(err error) error {
 	_, fromBroker := errors.AsType[*kerr.Error](err)
 	_, fromNetwork := errors.AsType[net.Error](err)
 	switch {
-	case lostData, errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.IllegalGeneration):
+	case lostData, errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.IllegalGeneration),
+		errors.Is(err, kerr.FencedMemberEpoch):
 		r.warn(err)
 		return nil
 	case fromNetwork, inGroup && (!fromBroker || kerr.IsRetriable(err)):
 		return nil // check ends the command if this lasts
 	case inGroup:
-		return fmt.Errorf("group %q: %w", r.Group, err)
+		return fmt.Errorf("group %q: %w", r.groupName(), err)
 	}
 	return fmt.Errorf("reading topic %q: %w", r.Topic, err)
 }

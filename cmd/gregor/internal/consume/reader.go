@@ -1,10 +1,12 @@
 package consume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -30,6 +32,12 @@ type Selection struct {
 	From, To    position.Position // without To, the Reader follows the topic
 	Count       int64             // 0 for no limit
 	Uncommitted bool              // include open and aborted transactions
+
+	// ConsumerProtocol lets the broker assign the partitions of Group (KIP-848). It excludes To.
+	ConsumerProtocol bool
+	// Share is a share group. Of the other fields, only Topic, Count and Ack can be used with it.
+	Share string
+	Ack   Acknowledgement
 }
 
 // Reader reads a [Selection] once.
@@ -51,6 +59,7 @@ type Reader struct {
 	complete bool          // Run has written the whole selection
 
 	checkedAt time.Time
+	refused   atomic.Pointer[error] // why the broker did not take an acknowledgement
 }
 
 // NewReader connects and turns the positions into offsets. The caller must call Run.
@@ -83,6 +92,9 @@ func (r *Reader) resolve(ctx context.Context) error {
 		return err
 	}
 	r.warnOfOffsetBeyond(bounds)
+	if r.Share != "" {
+		r.warnOfSkippedRecords(ctx, bounds)
+	}
 	if r.from, err = r.From.Resolve(ctx, r.admin, r.Topic, bounds); err == nil && r.To.IsSet() {
 		r.to, err = r.To.Resolve(ctx, r.admin, r.Topic, bounds)
 	}
@@ -128,9 +140,13 @@ func (r *Reader) startClient(ctx context.Context) (err error) {
 		kgo.FetchMaxBytes(fetchBytes),
 		kgo.FetchMaxPartitionBytes(fetchBytes),
 		kgo.FetchMaxWait(fetchWait),
-		kgo.FetchIsolationLevel(r.isolation()),
-		kgo.KeepControlRecords(), // a partition may end with a transaction marker
 		kgo.MetadataMinAge(idleAfter),
+	}
+	if r.Share != "" {
+		opts = append(opts, r.shareOptions()...)
+	} else {
+		// Control records are kept because a partition may end with a transaction marker.
+		opts = append(opts, kgo.FetchIsolationLevel(r.isolation()), kgo.KeepControlRecords())
 	}
 	if r.Group != "" {
 		opts = append(opts, r.groupOptions()...)
@@ -140,11 +156,14 @@ func (r *Reader) startClient(ctx context.Context) (err error) {
 		return err
 	}
 	r.abort = abort
-	if r.Group == "" {
+	if r.groupName() == "" {
 		r.addPartitions(r.from)
 	}
 	return nil
 }
+
+// groupName returns the group of any kind, or "".
+func (s *Selection) groupName() string { return cmp.Or(s.Group, s.Share) }
 
 // addPartitions begins to read partitions at the given offsets, without a group.
 func (r *Reader) addPartitions(from map[int32]int64) {

@@ -19,7 +19,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "group",
 		Aliases: []string{"groups"},
-		Short:   "Show consumer groups and their lag; reset or delete them",
+		Short:   "Show consumer and share groups and their lag; reset or delete them",
 	}
 	s := admin.NewSession(c, streams)
 	return usage.Parent(c, listCommand(s), describeCommand(s), resetCommand(s), deleteCommand(s))
@@ -66,7 +66,10 @@ func describeCommand(s *admin.Session) *cobra.Command {
 		SuggestFor: []string{"show", "info", "lag"},
 		Short:      "Show a group's members and its lag in each partition",
 		Long: `Shows a group's members and offsets. LAG is the end offset minus the committed
-offset. LAG-TIME is the age of the next record that the group has to read.`,
+offset. LAG-TIME is the age of the next record that the group has to read.
+
+In a share group, START is the offset of the oldest unfinished record, and LAG
+is the number of unfinished records.`,
 		Example:           "  gregor group describe billing",
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
@@ -84,17 +87,49 @@ offset. LAG-TIME is the age of the next record that the group has to read.`,
 func (g *group) show(page *terminal.Page) {
 	table(g)(page)
 	page.Linef("")
+	if g.Epoch != nil {
+		page.Row("EPOCH", "ASSIGNMENT-EPOCH", "ASSIGNOR")
+		page.Row(g.Epoch, g.AssignmentEpoch, g.Assignor)
+		page.Linef("")
+	}
+	g.showPartitions(page)
+	if len(g.Members) > 0 {
+		page.Linef("")
+		g.showMembers(page)
+	}
+}
+
+func (g *group) showPartitions(page *terminal.Page) {
+	if g.Type == shareType {
+		page.Row("TOPIC", "PARTITION", "START", "END", "LAG", "LAG-TIME", "MEMBERS")
+		for _, p := range g.Partitions {
+			page.Row(p.Topic, p.Partition, p.Committed, p.End, p.Lag, p.TimeLag, len(p.SharedBy))
+		}
+		return
+	}
 	page.Row("TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "LAG-TIME", "MEMBER")
 	for _, p := range g.Partitions {
 		page.Row(p.Topic, p.Partition, p.Committed, p.End, p.Lag, p.TimeLag, p.Member)
 	}
-	if len(g.Members) == 0 {
-		return
-	}
-	page.Linef("")
-	page.Row("MEMBER", "INSTANCE", "CLIENT", "HOST")
-	for _, m := range g.Members {
-		page.Row(m.ID, m.InstanceID, m.ClientID, m.Host)
+}
+
+func (g *group) showMembers(page *terminal.Page) {
+	switch g.Type {
+	case shareType:
+		page.Row("MEMBER", "CLIENT", "HOST", "EPOCH")
+		for _, m := range g.Members {
+			page.Row(m.ID, m.ClientID, m.Host, m.Epoch)
+		}
+	case consumerType:
+		page.Row("MEMBER", "INSTANCE", "CLIENT", "HOST", "EPOCH", "PROTOCOL")
+		for _, m := range g.Members {
+			page.Row(m.ID, m.InstanceID, m.ClientID, m.Host, m.Epoch, m.Protocol)
+		}
+	default:
+		page.Row("MEMBER", "INSTANCE", "CLIENT", "HOST")
+		for _, m := range g.Members {
+			page.Row(m.ID, m.InstanceID, m.ClientID, m.Host)
+		}
 	}
 }
 

@@ -39,11 +39,17 @@ type summary struct {
 
 type group struct {
 	summary
+	// The epochs and the assignor are those of a consumer group or a share group.
+	Epoch           *int32 `json:"epoch,omitempty"`
+	AssignmentEpoch *int32 `json:"assignment_epoch,omitempty"`
+	Assignor        string `json:"assignor,omitempty"`
+
 	Members    []member     `json:"members"`
 	Partitions []*partition `json:"partitions"`
 
-	commits kadm.OffsetResponses
-	err     error // why the description is incomplete
+	commits      kadm.OffsetResponses
+	shareOffsets kadm.ShareOffsets
+	err          error // why the description is incomplete
 }
 
 type member struct {
@@ -51,6 +57,9 @@ type member struct {
 	InstanceID *string `json:"instance_id"`
 	ClientID   string  `json:"client_id"`
 	Host       string  `json:"host"`
+	Epoch      *int32  `json:"epoch,omitempty"`
+	// Protocol is classic or consumer. It is set in a consumer group, which can have members of both.
+	Protocol string `json:"protocol,omitempty"`
 
 	assigned kadm.TopicsSet
 }
@@ -96,6 +105,9 @@ func load(ctx context.Context, s *admin.Session, names []string) ([]*group, erro
 	}
 	describeClassic(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type == classicType }))
 	describeConsumer(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type == consumerType }))
+	shareGroups := filter(groups, func(g *group) bool { return g.Type == shareType })
+	describeShare(ctx, s.Admin, shareGroups)
+	fetchStartOffsets(ctx, s.Admin, shareGroups)
 	fetchCommits(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type != shareType }))
 	for _, g := range groups {
 		switch {
@@ -139,7 +151,8 @@ func describeClassic(ctx context.Context, client *kadm.Client, groups groupsByNa
 		for _, m := range d.Members {
 			alone := kadm.DescribedGroup{Members: []kadm.DescribedGroupMember{m}}
 			g.Members = append(g.Members, member{
-				m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, alone.AssignedPartitions(),
+				ID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: m.ClientHost,
+				assigned: alone.AssignedPartitions(),
 			})
 		}
 	}
@@ -157,9 +170,14 @@ func describeConsumer(ctx context.Context, client *kadm.Client, groups groupsByN
 			g.err = cmp.Or(d.Err, err)
 			continue
 		}
-		g.MemberCount = new(len(d.Members))
+		g.State, g.MemberCount = d.State, new(len(d.Members))
+		g.Epoch, g.AssignmentEpoch, g.Assignor = &d.Epoch, &d.AssignmentEpoch, d.AssignorName
 		for _, m := range d.Members {
-			g.Members = append(g.Members, member{m.MemberID, m.InstanceID, m.ClientID, m.ClientHost, m.Assignment})
+			g.Members = append(g.Members, member{
+				ID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: m.ClientHost,
+				Epoch: &m.MemberEpoch, Protocol: map[int8]string{0: classicType, 1: consumerType}[m.MemberType],
+				assigned: m.Assignment,
+			})
 		}
 	}
 }

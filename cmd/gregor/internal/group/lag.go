@@ -22,6 +22,8 @@ type partition struct {
 	Lag       *int64            `json:"lag"`
 	TimeLag   *terminal.Seconds `json:"lag_seconds"`
 	Member    string            `json:"member_id"`
+	// SharedBy takes the place of Member in a share group.
+	SharedBy []string `json:"member_ids,omitempty"`
 }
 
 // addLag fills in the partitions and the lag of each group.
@@ -46,7 +48,9 @@ func addLag(ctx context.Context, s *admin.Session, groups []*group) {
 			if p.End = inventory.Offset(ends, p.Topic, p.Partition); p.Committed == nil {
 				continue
 			}
-			if p.End != nil {
+			if shared, ok := g.shareOffsets.Lookup(p.Topic, p.Partition); ok && shared.Lag >= 0 && p.End != nil {
+				p.Lag = &shared.Lag // this leaves out the records after the start offset that are finished
+			} else if p.End != nil {
 				p.Lag = new(max(*p.End-*p.Committed, 0))
 			}
 			total = inventory.Sum(total, p.Lag)
@@ -58,21 +62,25 @@ func addLag(ctx context.Context, s *admin.Session, groups []*group) {
 // collectPartitions lists the partitions that have a committed offset or are assigned to a member.
 func (g *group) collectPartitions() {
 	all := g.commits.Partitions()
-	owners := map[kadm.Partition]string{}
+	owners := map[kadm.Partition][]string{}
 	for _, m := range g.Members {
 		m.assigned.Each(func(topic string, p int32) {
 			all.Add(topic, p)
-			owners[kadm.Partition{Topic: topic, Partition: p}] = m.ID
+			key := kadm.Partition{Topic: topic, Partition: p}
+			owners[key] = append(owners[key], m.ID)
 		})
 	}
 	g.Topics, g.Partitions = []string{}, []*partition{}
 	for _, t := range all.Sorted() {
 		g.Topics = append(g.Topics, t.Topic)
 		for _, p := range t.Partitions {
-			owner := owners[kadm.Partition{Topic: t.Topic, Partition: p}]
-			g.Partitions = append(g.Partitions, &partition{
-				Topic: t.Topic, Partition: p, Committed: g.committed(t.Topic, p), Member: owner,
-			})
+			row := &partition{Topic: t.Topic, Partition: p, Committed: g.committed(t.Topic, p)}
+			if ids := owners[kadm.Partition{Topic: t.Topic, Partition: p}]; g.Type == shareType {
+				row.SharedBy = ids
+			} else if len(ids) > 0 {
+				row.Member = ids[0]
+			}
+			g.Partitions = append(g.Partitions, row)
 		}
 	}
 }

@@ -23,6 +23,7 @@ type reset struct {
 	to     position.Position
 	shift  int64
 	topics []string
+	share  bool
 }
 
 // move is the change of one committed offset.
@@ -41,10 +42,12 @@ func resetCommand(s *admin.Session) *cobra.Command {
 		SuggestFor: []string{"seek", "skip", "reset-offsets"},
 		Short:      "Move a group's offsets, to read records again or skip them",
 		Long: "Moves the offsets of a group that has no members, in all partitions of the\n" +
-			"topics that it has read, or of those of --topic. A position is\n" + position.Forms + ".",
+			"topics that it has read, or of those of --topic. A position is\n" + position.Forms + ".\n\n" +
+			"A share group forgets which of the records from there on it has finished.",
 		Example: `  gregor group reset billing --to start --dry-run
   gregor group reset billing --to 2h --topic orders
-  gregor group reset billing --shift 1 --topic orders:2`,
+  gregor group reset billing --shift 1 --topic orders:2
+  gregor group reset workers --share --to start --topic jobs`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
 		RunE:              s.Run(o.run),
@@ -53,6 +56,7 @@ func resetCommand(s *admin.Session) *cobra.Command {
 	c.Flags().Int64Var(&o.shift, "shift", 0, "move each committed offset by `N`; a negative number moves back")
 	c.Flags().StringArrayVarP(&o.topics, "topic", "t", nil,
 		"`TOPIC`, or some partitions as in orders:0-3,7; can be repeated")
+	c.Flags().BoolVar(&o.share, "share", false, "if the group does not exist, create it as a share group")
 	usage.RequireOne(c, "give --to POSITION or --shift N", "to", "shift")
 	c.MarkFlagsMutuallyExclusive("to", "shift")
 	s.Connection.CompleteTopicFlag(c)
@@ -64,9 +68,15 @@ func (o *reset) run(ctx context.Context, args []string) error {
 	if errors.Is(err, errNoGroup) && len(o.topics) > 0 && o.to.IsSet() {
 		o.Warnf("group %q does not exist; the reset creates it", args[0])
 		g, err = &group{summary: summary{Name: args[0]}}, nil
+		if o.share {
+			g.Type = shareType
+		}
 	}
 	if err != nil {
 		return err
+	}
+	if o.share && g.Type != shareType {
+		return fmt.Errorf("group %q is a %s group, not a share group; omit --share, or use another name", g.Name, g.Type)
 	}
 	if err := g.requireEmpty(); err != nil {
 		return err
@@ -85,7 +95,7 @@ func (o *reset) run(ctx context.Context, args []string) error {
 			}
 		},
 		Question: "Reset " + subject + "?",
-		Apply:    func(ctx context.Context) error { return o.commit(ctx, g.Name, moves) },
+		Apply:    func(ctx context.Context) error { return o.commit(ctx, g, moves) },
 		Done:     "Reset " + subject + ".",
 	})
 }
@@ -148,20 +158,31 @@ func (o *reset) planTopic(ctx context.Context, g *group, topic string, partition
 	return moves, nil
 }
 
-func (o *reset) commit(ctx context.Context, group string, moves []move) error {
+func (o *reset) commit(ctx context.Context, g *group, moves []move) error {
 	var offsets kadm.Offsets
 	for _, m := range moves {
 		offsets.AddOffset(m.Topic, m.Partition, m.New, -1)
 	}
-	responses, err := o.Admin.CommitOffsets(ctx, group, offsets)
+	if g.Type == shareType {
+		return alterStartOffsets(ctx, o.Admin, g.Name, offsets)
+	}
+	responses, err := o.Admin.CommitOffsets(ctx, g.Name, offsets)
 	if errors.Is(responses.Error(), kerr.UnknownMemberID) {
-		return fmt.Errorf("group %q has members; stop its consumers first", group)
+		return hasMembers(g.Name)
 	}
 	errs := []error{err}
 	for _, r := range responses.Sorted() {
 		if r.Err != nil {
-			errs = append(errs, fmt.Errorf("%s-%d was not reset: %w", r.Topic, r.Partition, r.Err))
+			errs = append(errs, notReset(r.Offset, r.Err))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func notReset(o kadm.Offset, err error) error {
+	return fmt.Errorf("%s-%d was not reset: %w", o.Topic, o.Partition, err)
+}
+
+func hasMembers(group string) error {
+	return fmt.Errorf("group %q has members; stop its consumers first", group)
 }
