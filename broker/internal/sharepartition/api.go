@@ -81,7 +81,7 @@ type Effects struct {
 	Write *Write
 	// Reply has a recipient if a request is to be answered.
 	Reply Reply
-	// DeadLetters go to the dead-letter topic. The driver reports each with DeadLettered once it is durable there.
+	// DeadLetters go to the dead-letter topic. The driver reports them with DeadLettered once they are durable.
 	DeadLetters []DeadLetter
 }
 

@@ -86,15 +86,22 @@ func (p *Partition) MoveLogStart(offset int64) Effects {
 	return Effects{Write: p.newWrite(nil, nil)}
 }
 
-// DeadLettered archives records whose dead letters are durable.
-func (p *Partition) DeadLettered(first, last int64) Effects {
-	p.spans.split(first, last+1)
+// DeadLettered archives records whose dead letters are durable. The ranges are ascending, and may be parts of those
+// in the effects.
+func (p *Partition) DeadLettered(letters []DeadLetter) Effects {
+	p.cuts = p.cuts[:0]
+	for _, l := range letters {
+		p.cuts = append(p.cuts, l.First, l.Last+1)
+	}
+	p.spans.split(p.cuts...)
 	var batches []sharestate.Batch
-	within := p.spans.overlapping(first, last)
-	for i := range within {
-		if s := &within[i]; s.state == sharestate.Archiving {
-			s.archive()
-			batches = appendBatch(batches, s)
+	for _, l := range letters {
+		within := p.spans.overlapping(l.First, l.Last)
+		for i := range within {
+			if s := &within[i]; s.state == sharestate.Archiving {
+				s.archive()
+				batches = appendBatch(batches, s)
+			}
 		}
 	}
 	return p.finish(nil, batches)
