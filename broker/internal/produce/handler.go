@@ -218,10 +218,7 @@ func (h *Handler) appendPartition(
 		return err
 	}
 	h.noteConverted(req.Request, t, in.Records, appended)
-	if h.config.CountTraffic && appended.LastOffset >= 0 && !appended.Duplicate {
-		t.Traffic.ProducedRecords.Add(appended.LastOffset - appended.BaseOffset + 1)
-		t.Traffic.ProducedBytes.Add(int64(len(in.Records)))
-	}
+	h.countTraffic(t, appended, len(in.Records))
 	res.BaseOffset = appended.BaseOffset
 	res.LogAppendTime = -1
 	// For a duplicate Kafka sends the timestamp of the stored batch, whatever the topic's timestamp type.
@@ -230,6 +227,13 @@ func (h *Handler) appendPartition(
 	}
 	res.LogStartOffset = part.Log.StartOffset()
 	return req.acknowledge(part, appended, res)
+}
+
+func (h *Handler) countTraffic(t *replica.Topic, appended log.Appended, size int) {
+	if h.config.CountTraffic && appended.LastOffset >= 0 && !appended.Duplicate {
+		t.Traffic.ProducedRecords.Add(appended.LastOffset - appended.BaseOffset + 1)
+		t.Traffic.ProducedBytes.Add(int64(size))
+	}
 }
 
 // acknowledge decides whether the response has to wait for an appended batch.
