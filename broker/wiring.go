@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/configs"
 	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/deadletter"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/fetch"
 	"gregor/broker/internal/groupconfig"
@@ -42,6 +43,7 @@ type services struct {
 	// In the order of their start. Each may use those before it.
 	shareState
 	coordinators
+	deadLetters *deadletter.Writer
 	shareFetch
 }
 
@@ -78,6 +80,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	s := b.newServices(admin, others, groupConfig)
 	b.startShareState(ctx, s)
 	b.startCoordinators(ctx, s)
+	b.startDeadLetters(ctx, s)
 	b.serveShareFetch(ctx, s)
 	b.router.Add(s.finder.Routes()...)
 	b.serveRecords(s.txns, s.diskAlarm)

@@ -1,0 +1,69 @@
+package deadletter
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+)
+
+// acceptKey is the setting with which a topic accepts dead letters. No ACL is checked for them, so without it anyone
+// who may configure a group could write to any topic.
+const acceptKey = "errors.deadletterqueue.group.enable"
+
+// findTarget returns the partition for the dead letters of a source partition. It creates the topic if it may.
+func (w *Writer) findTarget(ctx context.Context, group *config.ShareGroup, source int32) (*replica.Partition, error) {
+	name := group.DeadLetterTopic
+	switch {
+	case strings.HasPrefix(name, "__"):
+		return nil, kafkaerr.New(kerr.InvalidConfig,
+			"the dead-letter topic %q begins with __; change the group's errors.deadletterqueue.topic.name", name)
+	case !strings.HasPrefix(name, group.DeadLetterPrefix):
+		return nil, kafkaerr.New(kerr.InvalidConfig, "the dead-letter topic %q does not begin with %q; change the "+
+			"group's errors.deadletterqueue.topic.name or the broker's errors.deadletterqueue.topic.name.prefix",
+			name, group.DeadLetterPrefix)
+	}
+	t := w.config.Catalog.ByName(name)
+	if t == nil {
+		if err := w.createTopic(ctx, group); err != nil {
+			return nil, err
+		}
+		t = w.config.Catalog.ByName(name)
+	}
+	var partitions []*replica.Partition
+	if t != nil {
+		partitions = t.Announced()
+	}
+	if len(partitions) == 0 {
+		return nil, kafkaerr.New(kerr.LeaderNotAvailable, "the dead-letter topic %q is still being created", name)
+	}
+	if !t.Config().AcceptsDeadLetters {
+		return nil, kafkaerr.New(kerr.InvalidConfig,
+			"the topic %q does not accept dead letters; set %s=true on it", name, acceptKey)
+	}
+	return partitions[int(source)%len(partitions)], nil
+}
+
+func (w *Writer) createTopic(ctx context.Context, group *config.ShareGroup) error {
+	name := group.DeadLetterTopic
+	if !group.CreateDeadLetterTopics {
+		return kafkaerr.New(kerr.InvalidConfig, "the dead-letter topic %q does not exist; create it with %s=true, "+
+			"or set errors.deadletterqueue.auto.create.topics.enable=true on the broker", name, acceptKey)
+	}
+	err := w.config.CreateTopic(ctx, controller.NewTopic{
+		Name:        name,
+		Partitions:  -1,
+		Replication: -1,
+		Config:      map[string]*string{acceptKey: new("true"), "message.timestamp.type": new("CreateTime")},
+	})
+	if err != nil {
+		return fmt.Errorf("creating the dead-letter topic %q: %w", name, err)
+	}
+	return nil
+}

@@ -1,0 +1,28 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/deadletter"
+	"gregor/broker/internal/produce"
+	"gregor/broker/internal/testhook"
+)
+
+// startDeadLetters starts the writer of the share groups' dead-letter topics.
+func (b *Broker) startDeadLetters(ctx context.Context, s *services) {
+	// Dead letters have their own connections, so that a slow topic does not hold up the coordinators' requests.
+	peers := cluster.Concurrent(b.newPeerClient)
+	local := produce.New(produce.Config{CountTraffic: b.monitor != nil, DiskAlarm: s.diskAlarm, Now: b.now})
+	s.deadLetters = deadletter.New(deadletter.Config{
+		Catalog:     b.replicas.Catalog(),
+		Settings:    s.groupConfig,
+		Append:      local.Append,
+		Peers:       peers,
+		CreateTopic: s.admin.Ensure,
+		Logger:      b.logger,
+		Now:         b.now,
+	})
+	b.stops = append(b.stops, func() { peers.Close() }, s.deadLetters.Stop)
+	testhook.Visit(ctx, &s.deadLetters)
+}
