@@ -64,6 +64,14 @@ type Effects struct {
 	Removals   []Removal
 }
 
+// Add appends the effects of a later event.
+func (e *Effects) Add(later Effects) {
+	e.Replies = append(e.Replies, later.Replies...)
+	e.Writes = append(e.Writes, later.Writes...)
+	e.Rebalances = append(e.Rebalances, later.Rebalances...)
+	e.Removals = append(e.Removals, later.Removals...)
+}
+
 // Rebalance reports a new generation.
 type Rebalance struct {
 	Generation int32

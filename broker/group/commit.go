@@ -4,9 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// knowsMissingGroups is the first version of OffsetCommit that may be told that the group does not exist (KIP-848).
-const knowsMissingGroups = 9
-
 // entry is the offset of one partition.
 type entry struct {
 	stored Offset // durable
@@ -20,9 +17,9 @@ type entry struct {
 }
 
 // Commit is an OffsetCommit. It is answered when it is durable.
-func (g *Group) Commit(at Instant, w Waiter, c *Commit) Effects {
+func (g *Store) Commit(at Instant, w Waiter, c *Commit) Effects {
 	s := step{Instant: at}
-	if err := g.checkCommit(&s, c); err != nil {
+	if err := g.admit(at, c, false); err != nil {
 		s.done(w, err)
 		return s.Effects
 	}
@@ -30,7 +27,6 @@ func (g *Group) Commit(at Instant, w Waiter, c *Commit) Effects {
 		s.done(w, nil)
 		return s.Effects
 	}
-	g.create(&s)
 	offsets := append([]PartitionOffset(nil), c.Offsets...)
 	seq := g.write(&s, g.commitRecords(offsets), func(s *step, err *kerr.Error) {
 		g.committed(s.seq, offsets, err)
@@ -43,7 +39,7 @@ func (g *Group) Commit(at Instant, w Waiter, c *Commit) Effects {
 	return s.Effects
 }
 
-func (g *Group) commitRecords(offsets []PartitionOffset) []Record {
+func (g *Store) commitRecords(offsets []PartitionOffset) []Record {
 	records := make([]Record, len(offsets))
 	for i := range offsets {
 		o := &offsets[i]
@@ -52,44 +48,12 @@ func (g *Group) commitRecords(offsets []PartitionOffset) []Record {
 	return records
 }
 
-// checkCommit decides who may commit, and takes a member's commit for a heartbeat.
-func (g *Group) checkCommit(s *step, c *Commit) *kerr.Error {
-	if err := g.closing(); err != nil {
+// admit returns why a commit is rejected, or nil.
+func (g *Store) admit(at Instant, c *Commit, transactional bool) *kerr.Error {
+	if err := g.Err(); err != nil {
 		return err
 	}
-	instance := instanceOf(c.InstanceID)
-	switch {
-	case g.state == Dead:
-		return missingForCommit(c)
-	case c.Generation < 0 && g.state == Empty:
-		return nil // a consumer that assigns itself, or an admin
-	case c.Generation < 0 && c.MemberID == "" && instance == "":
-		return kerr.UnknownMemberID
-	}
-	m, err := g.validate(c.MemberID, instance)
-	switch {
-	case err != nil:
-		return err
-	case c.Generation != g.generation:
-		return kerr.IllegalGeneration
-	case g.state == CompletingRebalance:
-		return kerr.RebalanceInProgress
-	}
-	if !m.waits() {
-		g.touch(s, m)
-	}
-	return nil
-}
-
-// missingForCommit is for a commit to a group that does not exist: a simple consumer makes it.
-func missingForCommit(c *Commit) *kerr.Error {
-	switch {
-	case c.Generation < 0:
-		return nil
-	case c.Version >= knowsMissingGroups:
-		return kerr.GroupIDNotFound
-	}
-	return kerr.IllegalGeneration
+	return g.membership.AdmitCommit(at, c, transactional)
 }
 
 // commitError is what a client is told when its offsets could not be stored.
@@ -104,7 +68,7 @@ func commitError(err *kerr.Error) *kerr.Error {
 }
 
 // committed makes offsets visible, or forgets them.
-func (g *Group) committed(seq uint64, offsets []PartitionOffset, err *kerr.Error) {
+func (g *Store) committed(seq uint64, offsets []PartitionOffset, err *kerr.Error) {
 	for i := range offsets {
 		p := offsets[i].Partition
 		e := g.entry(p)
@@ -113,11 +77,11 @@ func (g *Group) committed(seq uint64, offsets []PartitionOffset, err *kerr.Error
 		}
 		g.settle(p, e, seq)
 	}
-	g.vanish(err)
+	g.vanish(err != nil)
 }
 
 // tombstones removes offsets: at once for later events, and for readers when it is durable.
-func (g *Group) tombstones(partitions []Partition) []Record {
+func (g *Store) tombstones(partitions []Partition) []Record {
 	records := make([]Record, len(partitions))
 	for i, p := range partitions {
 		records[i] = Record{Key: offsetKey(g.id, p)}
@@ -128,7 +92,7 @@ func (g *Group) tombstones(partitions []Partition) []Record {
 }
 
 // removed makes the removal of offsets visible, or takes it back.
-func (g *Group) removed(seq uint64, partitions []Partition, err *kerr.Error) {
+func (g *Store) removed(seq uint64, partitions []Partition, err *kerr.Error) {
 	for _, p := range partitions {
 		e := g.entry(p)
 		if err == nil {
@@ -143,7 +107,7 @@ func (g *Group) removed(seq uint64, partitions []Partition, err *kerr.Error) {
 }
 
 // settle ends the flight of a write for one entry.
-func (g *Group) settle(p Partition, e *entry, seq uint64) {
+func (g *Store) settle(p Partition, e *entry, seq uint64) {
 	if e.newest == seq {
 		e.newest, e.next = 0, Offset{}
 	}
@@ -155,15 +119,15 @@ func (g *Group) settle(p Partition, e *entry, seq uint64) {
 	}
 }
 
-// vanish lets a simple group go whose first commit failed.
-func (g *Group) vanish(err *kerr.Error) {
-	if err != nil && g.state == Empty && g.meta == nil && len(g.offsets) == 0 && len(g.txns) == 0 && len(g.pending) == 0 && len(g.inFlight) == 0 {
-		g.reset()
+// vanish tells the membership if commits that did not take effect were all that the group had.
+func (g *Store) vanish(undone bool) {
+	if undone && !g.hasOffsets() && !g.Writing() {
+		g.membership.CommitsUndone()
 	}
 }
 
 // entry finds or makes the entry of a partition.
-func (g *Group) entry(p Partition) *entry {
+func (g *Store) entry(p Partition) *entry {
 	parts := g.offsets[p.Topic]
 	if parts == nil {
 		parts = make(map[int32]*entry)
@@ -178,7 +142,7 @@ func (g *Group) entry(p Partition) *entry {
 }
 
 // Committed is the durable offset of a partition.
-func (g *Group) Committed(p Partition) (Offset, bool) {
+func (g *Store) Committed(p Partition) (Offset, bool) {
 	e := g.offsets[p.Topic][p.Number]
 	if e == nil || !e.has {
 		return Offset{}, false
@@ -187,7 +151,7 @@ func (g *Group) Committed(p Partition) (Offset, bool) {
 }
 
 // AllCommitted calls yield with every durable offset, in no order, until that returns false.
-func (g *Group) AllCommitted(yield func(Partition, Offset) bool) {
+func (g *Store) AllCommitted(yield func(Partition, Offset) bool) {
 	for topic, parts := range g.offsets {
 		for n, e := range parts {
 			if e.has && !yield(Partition{topic, n}, e.stored) {

@@ -16,8 +16,7 @@ const newMemberTimeout = 5 * time.Minute
 
 // Group is one group. It is for one goroutine at a time.
 type Group struct {
-	id   string
-	conf *Config
+	*Store
 
 	state    State
 	previous State // before state
@@ -47,17 +46,9 @@ type Group struct {
 	// due is not later than any timer.
 	due time.Duration
 
-	offsets map[string]map[int32]*entry
-	stored  int // offsets that are durable
-	txns    map[int64]map[Partition][]txnOffset
-
 	// meta is the value of the newest group record that was appended; nil when there is none.
 	meta     []byte
 	metaKept []byte // the newest that is durable
-	inFlight []write
-	seq      uint64
-	deleting bool // tombstones are on their way
-	away     bool // it was unloaded
 }
 
 // joinTimer ends the wait for members.
@@ -68,27 +59,27 @@ type joinTimer struct {
 	remaining time.Duration // that an extension may still take
 }
 
-// write is one that is not known to be durable yet.
-type write struct {
-	seq  uint64
-	done func(s *step, err *kerr.Error)
-}
-
 // New makes a group that does not exist yet.
 func New(id string, conf *Config) *Group {
-	g := &Group{id: id, conf: conf}
+	store := &Store{id: id, conf: conf}
+	store.clear()
+	return newGroup(store)
+}
+
+func newGroup(store *Store) *Group {
+	g := &Group{Store: store}
 	g.reset()
+	store.membership = classic{g}
 	return g
 }
 
-// reset makes g a group that does not exist.
+// reset makes g a group that does not exist. It leaves the offsets alone.
 func (g *Group) reset() {
 	*g = Group{
-		id: g.id, conf: g.conf, seq: g.seq, inFlight: g.inFlight,
+		Store:   g.Store,
 		members: make(map[string]*member),
 		static:  make(map[string]*member),
 		pending: make(map[string]time.Duration),
-		offsets: make(map[string]map[int32]*entry),
 		topics:  make(map[string]struct{}),
 		join:    joinTimer{at: never},
 		syncBy:  never,
@@ -96,9 +87,6 @@ func (g *Group) reset() {
 		since:   -1,
 	}
 }
-
-// ID is the group's id.
-func (g *Group) ID() string { return g.id }
 
 // State is the group's state.
 func (g *Group) State() State { return g.state }
@@ -110,7 +98,7 @@ func (g *Group) MemberCount() int { return len(g.members) }
 func (g *Group) ProtocolType() string { return g.protocolType }
 
 // Exists is false when the group may be forgotten.
-func (g *Group) Exists() bool { return g.state != Dead || len(g.inFlight) > 0 }
+func (g *Group) Exists() bool { return g.state != Dead || g.Writing() }
 
 // Next is when Tick must be called at the latest; math.MaxInt64 is never.
 func (g *Group) Next() time.Duration { return g.due }
@@ -128,38 +116,6 @@ func (g *Group) create(s *step) {
 	if g.state == Dead {
 		g.enter(s, Empty)
 	}
-}
-
-// closing is the error for a group that is being deleted, or is no longer here.
-func (g *Group) closing() *kerr.Error {
-	switch {
-	case g.away:
-		return kerr.NotCoordinator
-	case g.deleting:
-		return kerr.CoordinatorNotAvailable
-	}
-	return nil
-}
-
-// write asks for records to be appended; done is called when they are durable or failed.
-func (g *Group) write(s *step, records []Record, done func(*step, *kerr.Error)) uint64 {
-	g.seq++
-	s.Writes = append(s.Writes, Write{Seq: g.seq, Records: records})
-	g.inFlight = append(g.inFlight, write{g.seq, done})
-	return g.seq
-}
-
-// Stored says that a write is durable, or with an error that it is not. Writes are reported in their order.
-func (g *Group) Stored(at Instant, seq uint64, err *kerr.Error) Effects {
-	s := step{Instant: at}
-	for len(g.inFlight) > 0 && g.inFlight[0].seq <= seq {
-		w := g.inFlight[0]
-		g.inFlight = g.inFlight[1:]
-		if s.seq = w.seq; w.done != nil {
-			w.done(&s, err)
-		}
-	}
-	return s.Effects
 }
 
 // Cancel says that nobody waits for the answer to a JoinGroup or SyncGroup any more, because the connection ended. Other answers come soon

@@ -18,8 +18,8 @@ func (g *Group) Join(at Instant, w Waiter, c Caller, r *kmsg.JoinGroupRequest) E
 	switch {
 	case session < g.conf.MinSession || session > g.conf.MaxSession:
 		s.reply(w, joinFailed(r.MemberID, kerr.InvalidSessionTimeout))
-	case g.closing() != nil:
-		s.reply(w, joinFailed(r.MemberID, g.closing()))
+	case g.Err() != nil:
+		s.reply(w, joinFailed(r.MemberID, g.Err()))
 	case g.state == Dead && r.MemberID != "":
 		s.reply(w, joinFailed(r.MemberID, kerr.UnknownMemberID))
 	case !g.hasRoom(r.MemberID):

@@ -17,8 +17,8 @@ func (g *Group) Leave(at Instant, w Waiter, r *kmsg.LeaveGroupRequest) Effects {
 	resp.Members = []kmsg.LeaveGroupResponseMember{}
 	before, reason := len(g.members), ""
 	switch {
-	case g.closing() != nil:
-		resp.ErrorCode = code(g.closing())
+	case g.Err() != nil:
+		resp.ErrorCode = code(g.Err())
 	case r.Version < leavesMany:
 		resp.ErrorCode = code(g.leave(&s, r.MemberID, ""))
 		reason = memberReason(r.MemberID, "left", nil)

@@ -115,11 +115,16 @@ func readable(b []byte) error {
 
 // writeGroup stores the group as it is.
 func (g *Group) writeGroup(s *step, done func(*step, *kerr.Error)) {
+	g.writeGroupWith(s, g.assignments(), done)
+}
+
+// assignments returns what the members have been assigned, by member id.
+func (g *Group) assignments() map[string][]byte {
 	assignment := make(map[string][]byte, len(g.order))
 	for _, m := range g.order {
 		assignment[m.id] = m.assignment
 	}
-	g.writeGroupWith(s, assignment, done)
+	return assignment
 }
 
 // writeGroupWith stores the group with an assignment that the members do not have yet.
@@ -182,10 +187,8 @@ func (g *Group) Replay(k Key, value []byte) error {
 }
 
 func (g *Group) replayGroup(value []byte) error {
-	offsets, stored, txns := g.offsets, g.stored, g.txns
 	if value == nil {
 		g.reset()
-		g.offsets, g.stored, g.txns = offsets, stored, txns
 		return nil
 	}
 	if err := readable(value); err != nil {
@@ -196,7 +199,6 @@ func (g *Group) replayGroup(value []byte) error {
 		return fmt.Errorf("%w: group %q: %w", ErrFormat, g.id, err)
 	}
 	g.reset()
-	g.offsets, g.stored, g.txns = offsets, stored, txns
 	g.meta = append([]byte{}, value...)
 	g.metaKept = g.meta
 	g.state, g.generation, g.protocolType, g.since = Empty, v.Generation, v.ProtocolType, v.CurrentStateTimestamp
@@ -220,7 +222,7 @@ func (g *Group) replayMember(in *kmsg.GroupMetadataValueMember, name *string) {
 	m := &member{
 		id: in.MemberID, instance: instanceOf(in.InstanceID), clientID: in.ClientID, host: in.ClientHost,
 		session: millis(in.SessionTimeoutMillis), rebalance: millis(in.RebalanceTimeoutMillis),
-		assignment: append([]byte{}, in.Assignment...), knowsID: true, deadline: never,
+		assignment: append([]byte{}, in.Assignment...),
 	}
 	if m.rebalance < 0 {
 		m.rebalance = m.session
@@ -228,9 +230,15 @@ func (g *Group) replayMember(in *kmsg.GroupMetadataValueMember, name *string) {
 	if name != nil {
 		m.protocols = []protocol{{*name, append([]byte{}, in.Subscription...)}}
 	}
+	g.restoreMember(m)
+}
+
+// restoreMember adds a member that has joined before.
+func (g *Group) restoreMember(m *member) {
 	if g.members[m.id] != nil {
 		return
 	}
+	m.knowsID, m.deadline = true, never
 	g.members[m.id] = m
 	g.order = append(g.order, m)
 	if m.instance != "" {
@@ -242,7 +250,7 @@ func (g *Group) replayMember(in *kmsg.GroupMetadataValueMember, name *string) {
 func (g *Group) Loaded(at Instant) Effects {
 	s := step{Instant: at}
 	if g.meta == nil {
-		if len(g.offsets) > 0 || len(g.txns) > 0 {
+		if g.hasOffsets() {
 			g.state = Empty
 		}
 		return s.Effects
@@ -259,10 +267,15 @@ func (g *Group) Loaded(at Instant) Effects {
 
 // Snapshot calls yield with records that give the group as its newest appended records do, until that returns false.
 func (g *Group) Snapshot(yield func(Record) bool) {
-	if g.deleting {
+	if g.deleting || g.meta != nil && !yield(Record{groupKey(g.id), g.meta}) {
 		return
 	}
-	if g.meta != nil && !yield(Record{groupKey(g.id), g.meta}) {
+	g.Store.Snapshot(yield)
+}
+
+// Snapshot is like [Group.Snapshot], for the offsets alone.
+func (g *Store) Snapshot(yield func(Record) bool) {
+	if g.deleting {
 		return
 	}
 	for topic, parts := range g.offsets {

@@ -1,38 +1,30 @@
 package group
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Delete removes an empty group with its offsets (DeleteGroups). The answer's Err says why not.
-func (g *Group) Delete(at Instant, w Waiter) Effects {
+func (g *Store) Delete(at Instant, w Waiter) Effects {
 	s := step{Instant: at}
-	switch {
-	case g.closing() != nil:
-		s.done(w, g.closing())
-	case g.state == Dead:
-		s.done(w, kerr.GroupIDNotFound)
-	case g.state != Empty:
-		s.done(w, kerr.NonEmptyGroup)
-	default:
+	if err := cmp.Or(g.Err(), g.membership.CheckDelete()); err != nil {
+		s.done(w, err)
+	} else {
 		g.dissolve(&s, Removal{Request: w})
 	}
 	return s.Effects
 }
 
 // dissolve writes tombstones for all there is; the group is gone when they are durable.
-func (g *Group) dissolve(s *step, r Removal) {
+func (g *Store) dissolve(s *step, r Removal) {
 	all := g.known(func(Partition) bool { return true })
 	r.Group, r.Partitions = true, all
-	records := g.tombstones(all)
-	if g.meta != nil {
-		records = append(records, Record{Key: groupKey(g.id)})
-	}
-	clear(g.pending)
+	records := append(g.tombstones(all), g.membership.BeginDelete()...)
 	if len(records) == 0 {
-		g.reset()
+		g.membership.Deleted()
 		s.finishRemoval(r, nil)
 		return
 	}
@@ -42,14 +34,15 @@ func (g *Group) dissolve(s *step, r Removal) {
 		g.deleting = false
 		g.removed(seq, all, err)
 		if err == nil {
-			g.reset()
+			g.clear()
+			g.membership.Deleted()
 		}
 		s.finishRemoval(r, err)
 	})
 }
 
 // known lists the partitions with offsets, of open transactions too, that a filter lets through.
-func (g *Group) known(wanted func(Partition) bool) []Partition {
+func (g *Store) known(wanted func(Partition) bool) []Partition {
 	var all []Partition
 	for topic, parts := range g.offsets {
 		for n := range parts {
@@ -67,8 +60,8 @@ func (g *Group) known(wanted func(Partition) bool) []Partition {
 // CheckOffsetDelete says if offsets may be deleted at all (OffsetDelete), nil if so.
 func (g *Group) CheckOffsetDelete() *kerr.Error {
 	switch {
-	case g.closing() != nil:
-		return g.closing()
+	case g.Err() != nil:
+		return g.Err()
 	case g.state == Dead:
 		return kerr.GroupIDNotFound
 	case g.state != Empty && g.protocolType != consumerType:
@@ -81,9 +74,9 @@ func (g *Group) CheckOffsetDelete() *kerr.Error {
 func (g *Group) Subscribed(topic string) bool { return g.subscribed(topic) }
 
 // DeleteOffsets removes committed offsets. Those that are not there are no error.
-func (g *Group) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effects {
+func (g *Store) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effects {
 	s := step{Instant: at}
-	if err := g.closing(); err != nil {
+	if err := g.Err(); err != nil {
 		s.done(w, err)
 		return s.Effects
 	}
@@ -93,7 +86,7 @@ func (g *Group) DeleteOffsets(at Instant, w Waiter, partitions []Partition) Effe
 }
 
 // RemoveTopic removes the offsets of a topic that was deleted.
-func (g *Group) RemoveTopic(at Instant, topic string) Effects {
+func (g *Store) RemoveTopic(at Instant, topic string) Effects {
 	s := step{Instant: at}
 	if !g.deleting {
 		g.removeOffsets(&s, Removal{Partitions: g.known(func(p Partition) bool { return p.Topic == topic })})
@@ -101,7 +94,7 @@ func (g *Group) RemoveTopic(at Instant, topic string) Effects {
 	return s.Effects
 }
 
-func (g *Group) removeOffsets(s *step, r Removal) {
+func (g *Store) removeOffsets(s *step, r Removal) {
 	if len(r.Partitions) == 0 {
 		s.done(r.Request, nil)
 		return
@@ -122,9 +115,9 @@ func (s *step) finishRemoval(r Removal, err *kerr.Error) {
 }
 
 // Expire removes offsets that were kept long enough, and the group when nothing is left of it (KIP-211).
-func (g *Group) Expire(at Instant) Effects {
+func (g *Store) Expire(at Instant) Effects {
 	s := step{Instant: at}
-	if g.deleting || g.state == Dead {
+	if g.deleting {
 		return s.Effects
 	}
 	var old []Partition
@@ -138,7 +131,7 @@ func (g *Group) Expire(at Instant) Effects {
 			}
 		}
 	}
-	if kept == 0 && g.state == Empty && len(g.pending) == 0 && len(g.inFlight) == 0 {
+	if kept == 0 && g.membership.Abandoned() && !g.Writing() {
 		g.dissolve(&s, Removal{Expired: true})
 		return s.Effects
 	}
@@ -147,17 +140,10 @@ func (g *Group) Expire(at Instant) Effects {
 	return s.Effects
 }
 
-// expired decides on one offset. The clock starts when the group became empty; for a simple group, and for topics that a live group of
-// consumers does not use, when the offset was committed.
-func (g *Group) expired(now int64, topic string, o *Offset) bool {
-	from := o.Committed
-	switch {
-	case g.protocolType == "":
-	case g.state == Empty:
-		if g.since >= 0 {
-			from = g.since
-		}
-	case g.state != Stable || g.protocolType != consumerType || g.subscribed(topic):
+// expired decides on one offset.
+func (g *Store) expired(now int64, topic string, o *Offset) bool {
+	from, ok := g.membership.RetentionStart(topic, o.Committed)
+	if !ok {
 		return false
 	}
 	if o.Expires >= 0 {

@@ -1,8 +1,10 @@
 package group
 
 import (
+	"cmp"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -25,4 +27,68 @@ type Member struct {
 	RebalanceTimeout time.Duration
 	Protocols        []kmsg.JoinGroupRequestProtocol
 	Assignment       []byte // empty if the member has none
+}
+
+// Roster returns the members of the group with their assignments.
+func (g *Group) Roster() Roster {
+	r := Roster{Generation: g.generation, Protocol: g.protocol, Members: make([]Member, len(g.order))}
+	for i, m := range g.order {
+		r.Members[i] = Member{
+			ID: m.id, InstanceID: m.instance, ClientID: m.clientID, Host: m.host,
+			SessionTimeout: m.session, RebalanceTimeout: m.rebalance, Assignment: m.assignment,
+		}
+		for _, p := range m.protocols {
+			out := kmsg.JoinGroupRequestProtocol{Name: p.name, Metadata: p.metadata}
+			r.Members[i].Protocols = append(r.Members[i].Protocols, out)
+		}
+	}
+	return r
+}
+
+// Retire ends the classic group so that another Membership can have its Store. Waiting members are told to join again.
+// The caller writes the tombstones together with the first records of the successor, and calls Reinstate if that fails.
+func (g *Group) Retire() (replies []Reply, tombstones []Record) {
+	var s step
+	g.rejectWaiting(&s, kerr.RebalanceInProgress)
+	tombstones, kept := g.tombstone(), g.metaKept
+	g.reset()
+	g.metaKept = kept
+	return s.Replies, tombstones
+}
+
+// Reinstate makes g the membership of its Store, as its last durable record describes it. A group without a record is
+// empty, and exists only if the Store has offsets.
+func (g *Group) Reinstate(at Instant) Effects {
+	g.membership = classic{g}
+	_ = g.replayGroup(g.metaKept) // a value that this package has written or read before
+	return g.Loaded(at)
+}
+
+// NewClassic replaces the membership with a classic group that has the members of r, if any, and starts a rebalance.
+// The caller writes the records together with the tombstones of the predecessor, and drops the group if that fails.
+func (g *Store) NewClassic(at Instant, r Roster) (*Group, []Record) {
+	c := newGroup(g)
+	if len(r.Members) == 0 {
+		c.Loaded(at)
+		return c, nil
+	}
+	s := step{Instant: at}
+	c.generation, c.protocolType, c.leader = r.Generation, consumerType, r.Members[0].ID
+	for _, m := range r.Members {
+		c.restoreMember(&member{
+			id: m.ID, instance: m.InstanceID, clientID: m.ClientID, host: m.Host,
+			session: m.SessionTimeout, rebalance: m.RebalanceTimeout,
+			protocols: protocolsOf(m.Protocols), assignment: append([]byte{}, m.Assignment...),
+		})
+	}
+	c.protocol = cmp.Or(r.Protocol, c.vote())
+	c.enter(&s, Stable)
+	c.meta = c.value(c.assignments())
+	c.metaKept = c.meta
+	c.learnTopics()
+	for _, m := range c.order {
+		c.touch(&s, m)
+	}
+	c.prepareRebalance(&s, "the group went back to the classic protocol")
+	return c, []Record{{groupKey(g.id), c.meta}}
 }

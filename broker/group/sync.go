@@ -38,7 +38,7 @@ func (g *Group) checkSync(r *kmsg.SyncGroupRequest) (*member, *kerr.Error) {
 	if r.Version >= namesProtocol && (r.ProtocolType == nil || r.Protocol == nil) {
 		return nil, kerr.InconsistentGroupProtocol
 	}
-	if err := g.closing(); err != nil {
+	if err := g.Err(); err != nil {
 		return nil, err
 	}
 	m, err := g.validate(r.MemberID, instanceOf(r.InstanceID))
@@ -125,7 +125,7 @@ func (g *Group) Heartbeat(at Instant, w Waiter, r *kmsg.HeartbeatRequest) Effect
 }
 
 func (g *Group) heartbeat(s *step, r *kmsg.HeartbeatRequest) *kerr.Error {
-	if err := g.closing(); err != nil {
+	if err := g.Err(); err != nil {
 		return err
 	}
 	m, err := g.validate(r.MemberID, instanceOf(r.InstanceID))
@@ -147,18 +147,16 @@ func (g *Group) heartbeat(s *step, r *kmsg.HeartbeatRequest) *kerr.Error {
 // Unload answers what is parked, and what waits for a write, because the group is no longer here. Whoever asks after that is told so too.
 func (g *Group) Unload(at Instant) Effects {
 	s := step{Instant: at}
-	for _, m := range g.order {
-		g.answerJoin(&s, m, joinFailed(m.id, kerr.NotCoordinator))
-		m.answerSync(&s, syncFailed(kerr.NotCoordinator))
-	}
-	for len(g.inFlight) > 0 {
-		w := g.inFlight[0]
-		g.inFlight = g.inFlight[1:]
-		if s.seq = w.seq; w.done != nil {
-			w.done(&s, kerr.NotCoordinator)
-		}
-	}
+	g.rejectWaiting(&s, kerr.NotCoordinator)
+	s.Add(g.Store.Unload(at))
 	g.reset()
-	g.away = true
 	return Effects{Replies: s.Replies}
+}
+
+// rejectWaiting answers every JoinGroup and SyncGroup that waits.
+func (g *Group) rejectWaiting(s *step, err *kerr.Error) {
+	for _, m := range g.order {
+		g.answerJoin(s, m, joinFailed(m.id, err))
+		m.answerSync(s, syncFailed(err))
+	}
 }
