@@ -29,7 +29,13 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) {
 		DiskAlarm:           s.diskAlarm,
 		AllocateProducerIDs: b.control.AllocateProducerIDs,
 	})
-	consumerGroups := groups.New(groups.Config{Config: s.runtime, Settings: b.conf, Transactions: txns})
+	consumerGroups := groups.New(groups.Config{
+		Config:       s.runtime,
+		Settings:     b.conf,
+		GroupConfig:  s.groupConfig,
+		Cluster:      b.cluster,
+		Transactions: txns,
+	})
 	b.replicas.Observe(consumerGroups.Observer())
 	b.replicas.Observe(txns.Observer())
 	consumerGroups.Start()

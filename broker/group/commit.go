@@ -64,7 +64,7 @@ func commitError(err *kerr.Error) *kerr.Error {
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidFetchSize:
 		return kerr.InvalidCommitOffsetSize
 	}
-	return storeError(err)
+	return StoreError(err)
 }
 
 // committed makes offsets visible, or forgets them.

@@ -179,7 +179,7 @@ func (g *Group) storeReplaced(s *step, m, old *member, oldLeader string, version
 		}
 		if err != nil {
 			w := m.joinWaiter
-			g.answerJoin(s, m, joinFailed("", storeError(err)))
+			g.answerJoin(s, m, joinFailed("", StoreError(err)))
 			if g.state == Stable && w != nil {
 				g.rename(m, old.id)
 				m.protocols, m.session, m.rebalance = old.protocols, old.session, old.rebalance

@@ -111,7 +111,7 @@ func (s *step) finishRemoval(r Removal, err *kerr.Error) {
 	if err == nil {
 		s.Removals = append(s.Removals, r)
 	}
-	s.done(r.Request, storeError(err))
+	s.done(r.Request, StoreError(err))
 }
 
 // Expire removes offsets that were kept long enough, and the group when nothing is left of it (KIP-211).

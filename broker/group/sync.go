@@ -71,7 +71,7 @@ func (g *Group) assign(s *step, in []kmsg.SyncGroupRequestGroupAssignment) {
 			return // another rebalance began; all were told
 		}
 		if err != nil {
-			g.assignmentFailed(s, storeError(err))
+			g.assignmentFailed(s, StoreError(err))
 			return
 		}
 		g.enter(s, Stable)
@@ -102,8 +102,8 @@ func (g *Group) assignmentFailed(s *step, err *kerr.Error) {
 	g.prepareRebalance(s, "the assignment could not be stored")
 }
 
-// storeError is what a member is told when the group could not be stored.
-func storeError(err *kerr.Error) *kerr.Error {
+// StoreError returns what a member is told when a write of its group has failed with err.
+func StoreError(err *kerr.Error) *kerr.Error {
 	switch err {
 	case kerr.UnknownTopicOrPartition, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.RequestTimedOut:
 		return kerr.CoordinatorNotAvailable

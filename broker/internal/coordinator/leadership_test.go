@@ -256,12 +256,8 @@ func TestFoundBeforeTheMove(t *testing.T) {
 	b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
 	b.AwaitCoordinators()
 
-	var commit group.Effects
-	groups.Event("g", func(g *group.Group, at group.Instant) group.Effects {
-		offsets := []group.PartitionOffset{{Partition: group.Partition{Topic: "out"}}}
-		commit = g.Commit(at, t, &group.Commit{MemberID: j.MemberID, Generation: j.Generation, Offsets: offsets})
-		return group.Effects{}
-	})
+	offsets := []group.PartitionOffset{{Partition: group.Partition{Topic: "out"}}}
+	commit := commitTo(groups.Shard, t, &group.Commit{MemberID: j.MemberID, Generation: j.Generation, Offsets: offsets})
 	if len(commit.Replies) != 1 || commit.Replies[0].Err != kerr.NotCoordinator {
 		t.Errorf("commit of a member: %+v", commit)
 	}
@@ -281,4 +277,21 @@ func TestFoundBeforeTheMove(t *testing.T) {
 	if len(groups.Slots())+len(txns.Slots()) > 0 {
 		t.Error("slots are left in shards that were unloaded")
 	}
+}
+
+// committer is the machine of the group coordinator, whose type is not exported.
+type committer interface {
+	coordinator.Machine[group.Instant, group.Effects]
+	Commit(group.Instant, group.Waiter, *group.Commit) group.Effects
+}
+
+// commitTo returns the effects of a commit to the group "g" without carrying them out.
+func commitTo[M committer](
+	s *coordinator.Shard[M, group.Instant, group.Effects], w group.Waiter, c *group.Commit,
+) (e group.Effects) {
+	s.Event("g", func(m M, at group.Instant) group.Effects {
+		e = m.Commit(at, w, c)
+		return group.Effects{}
+	})
+	return e
 }

@@ -32,6 +32,16 @@ const (
 // The range of the types that belong to streams groups (KIP-1071).
 const firstStreamsType, lastStreamsType Type = 17, 23
 
+// The types of the records of streams groups, whose values this package cannot read.
+const (
+	StreamsGroupType       Type = 17
+	StreamsMemberType      Type = 19
+	StreamsTargetEpochType Type = 20
+	StreamsTargetType      Type = 21
+	StreamsCurrentType     Type = 22
+	StreamsTopologyType    Type = 23
+)
+
 // Consumer reports whether the record belongs to a consumer group.
 func (t Type) Consumer() bool {
 	return t >= ConsumerGroupType && t <= ConsumerCurrentType || t == ConsumerRegexType
@@ -46,7 +56,8 @@ func (t Type) Streams() bool { return t >= firstStreamsType && t <= lastStreamsT
 func (t Type) hasName() bool {
 	switch t {
 	case ConsumerMemberType, ConsumerTargetType, ConsumerCurrentType, ConsumerRegexType,
-		ShareMemberType, ShareTargetType, ShareCurrentType:
+		ShareMemberType, ShareTargetType, ShareCurrentType,
+		StreamsMemberType, StreamsTargetType, StreamsCurrentType:
 		return true
 	}
 	return false

@@ -46,7 +46,12 @@ func (c *Coordinator) describeGroup(id string, version int16) kmsg.DescribeGroup
 		out.ErrorCode = err.Code
 		return out
 	}
-	if p.Read(id, func(g *group.Group) { out = g.Describe() }) {
+	found := p.Read(id, func(m *machine) {
+		if m.classic != nil {
+			out = m.classic.Describe()
+		}
+	})
+	if out.State != "" {
 		return out
 	}
 	if p.Resigned() {
@@ -55,13 +60,13 @@ func (c *Coordinator) describeGroup(id string, version int16) kmsg.DescribeGroup
 	out.State = group.Dead.String()
 	if version >= describeNotFoundVersion {
 		text := fmt.Sprintf("Group %s not found.", id)
+		if found {
+			text = fmt.Sprintf("Group %s is not a classic group.", id)
+		}
 		out.ErrorCode, out.ErrorMessage = kerr.GroupIDNotFound.Code, &text
 	}
 	return out
 }
-
-// classicType is the type of all groups here, as ListGroups names it.
-const classicType = "classic"
 
 // handleList lists all groups for a client that may describe the cluster, and otherwise those that it may describe.
 func (c *Coordinator) handleList(_ context.Context, req api.Request, r *kmsg.ListGroupsRequest) kmsg.Response {
@@ -82,11 +87,11 @@ func (c *Coordinator) handleList(_ context.Context, req api.Request, r *kmsg.Lis
 				continue
 			}
 			one := kmsg.NewListGroupsResponseGroup()
-			one.Group, one.GroupType = s.Key, classicType
-			ok := s.Read(func(g *group.Group) {
-				one.ProtocolType, one.GroupState = g.ProtocolType(), g.State().String()
+			ok := s.Read(func(m *machine) {
+				g := m.summary()
+				one.Group, one.GroupType, one.ProtocolType, one.GroupState = g.ID, g.Type, g.ProtocolType, g.State
 			})
-			if ok && matchesFilter(r.StatesFilter, one.GroupState) && matchesFilter(r.TypesFilter, classicType) {
+			if ok && matchesFilter(r.StatesFilter, one.GroupState) && matchesFilter(r.TypesFilter, one.GroupType) {
 				resp.Groups = append(resp.Groups, one)
 			}
 		}

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"fmt"
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
@@ -14,7 +15,7 @@ import (
 // short even before the segments below are deleted. Followers copy the rewrite and adopt the leader's log start.
 //
 // Every suffix of the log that includes such a rewrite yields the same groups, so it does no harm if a crash loses the
-// new log start. A partition with records of other group types, transactions or newer versions is left alone.
+// new log start. A partition with records of streams groups, transactions or newer versions is left alone.
 
 const (
 	// compactMin is the least growth that is worth a rewrite, in bytes.
@@ -78,6 +79,9 @@ func (p *shard) rewrite(s *slot) (size int64, err error) {
 	if p.foreign.Load() { // the rewritten offsets would override those that a transaction has yet to commit
 		return 0, nil
 	}
+	if s.Machine().failedSeq != 0 {
+		return 0, fmt.Errorf("a write of group %q has just failed", s.Key) // its memory is not what the log says
+	}
 	var records []group.Record
 	pending := 0
 	flush := func() {
@@ -89,7 +93,7 @@ func (p *shard) rewrite(s *slot) (size int64, err error) {
 		}
 		records, pending = records[:0], 0
 	}
-	for r := range s.Machine().Snapshot {
+	for r := range s.Machine().snapshot {
 		records = append(records, r)
 		if pending += len(r.Key) + len(r.Value); pending >= compactBatch {
 			flush()

@@ -11,7 +11,9 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/transactions"
 )
@@ -21,6 +23,8 @@ type Config struct {
 	coordinator.Config
 	// Settings are those at the start. The coordinator uses none that can change at run time.
 	Settings     *config.Server
+	GroupConfig  *groupconfig.Source
+	Cluster      *cluster.Cache
 	Transactions *transactions.Coordinator
 }
 
@@ -29,12 +33,13 @@ type Coordinator struct {
 	*coordinator.Runtime[*shard]
 	config Config
 	limits group.Config
+	topics *topicCache
 	resets resetFilter
 }
 
 // New returns a coordinator that is not started yet.
 func New(conf Config) *Coordinator {
-	c := &Coordinator{config: conf, limits: groupConfig(conf.Settings)}
+	c := &Coordinator{config: conf, limits: groupConfig(conf.Settings), topics: newTopicCache(conf.Catalog, conf.Cluster)}
 	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings), c.newShard)
 	return c
 }
@@ -86,23 +91,25 @@ func (c *Coordinator) Routes() []api.Route {
 	}
 }
 
-// Observer returns the runtime's observer, extended to remove the offsets of deleted topics.
+// Observer returns the runtime's observer, extended to follow the topics that groups use.
 func (c *Coordinator) Observer() replica.Observer {
 	o := c.Runtime.Observer()
+	o.PartitionsChanged = c.topics.invalidate
 	dropShards := o.TopicRemoved
 	o.TopicRemoved = func(t *replica.Topic, deleted bool) {
 		dropShards(t, deleted)
+		c.topics.invalidate(t)
 		if deleted {
-			c.removeOffsets(t.Name)
+			c.removeTopic(t.Name)
 		}
 	}
 	return o
 }
 
-func (c *Coordinator) removeOffsets(topic string) {
+func (c *Coordinator) removeTopic(topic string) {
 	for _, p := range c.Shards() {
 		for _, s := range p.Slots() {
-			s.Event(func(g *group.Group, at group.Instant) group.Effects { return g.RemoveTopic(at, topic) })
+			s.Event(func(m *machine, at group.Instant) group.Effects { return m.removeTopic(at, topic) })
 		}
 	}
 }
@@ -128,7 +135,7 @@ func (c *Coordinator) expire() {
 			continue
 		}
 		for _, s := range p.Slots() {
-			s.Event((*group.Group).Expire)
+			s.Event((*machine).Expire)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (c *Coordinator) handleDelete(_ context.Context, req api.Request) wire.Repl
 		if d.deadline.IsZero() {
 			d.deadline = p.Deadline(time.Now())
 		}
-		p.Event(id, func(g *group.Group, at group.Instant) group.Effects { return g.Delete(at, one) })
+		p.Event(id, func(m *machine, at group.Instant) group.Effects { return m.delete(at, one) })
 	}
 	return api.Await(d)
 }

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"testing"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/groups"
 )
 
 func TestForEach(t *testing.T) {
@@ -15,10 +15,10 @@ func TestForEach(t *testing.T) {
 	c.Member("live")
 	c.CommitOffset("simple", "t", 7)
 	got := map[string]string{}
-	b.Groups().ForEach(func(g *group.Group) {
-		got[g.ID()] = fmt.Sprint(g.State(), g.MemberCount())
-		for p, o := range g.AllCommitted {
-			got[g.ID()] += fmt.Sprintf(" %s-%d=%d", p.Topic, p.Number, o.Offset)
+	b.Groups().ForEach(func(g groups.Summary, offsets groups.Offsets) {
+		got[g.ID] = fmt.Sprintf("%s %d", g.State, g.Members)
+		for p, o := range offsets {
+			got[g.ID] += fmt.Sprintf(" %s-%d=%d", p.Topic, p.Number, o.Offset)
 		}
 	})
 	if want := map[string]string{"live": "Stable 1", "simple": "Empty 0 t-0=7"}; !maps.Equal(got, want) {

@@ -1,17 +1,20 @@
 package groups
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
-	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/grouprecord"
 	"gregor/log/batch"
 )
 
 // Load implements coordinator.Loadable.
 func (p *shard) Load(ctx context.Context, stop func() bool) (int, error) {
-	l := &loader{p: p, groups: make(map[string]*group.Group), open: make(openTxns), deleted: make(map[string]bool)}
+	l := &loader{p: p, groups: make(map[string]*loadedGroup), open: make(openTxns), deleted: make(map[string]bool)}
 	size, err := p.Replay(stop, func(h *batch.Header, rec *batch.Record) error {
 		if h.Magic == 2 && h.Control() {
 			l.marker(h.ProducerID, rec.Key)
@@ -31,10 +34,27 @@ func (p *shard) Load(ctx context.Context, stop func() bool) (int, error) {
 // loader collects the groups of one partition during its replay.
 type loader struct {
 	p       *shard
-	groups  map[string]*group.Group
+	groups  map[string]*loadedGroup
 	open    openTxns
 	records int
 	deleted map[string]bool // for topics that are not in the catalog: whether the metadata lacks them too
+}
+
+// loadedGroup is a group during the replay. The records of a modern group are only collected, because most of them
+// are superseded before the end of the log.
+type loadedGroup struct {
+	*machine
+	hasClassicRecord bool
+	byKind           map[kind]liveRecords
+}
+
+func (l *loader) group(id string) *loadedGroup {
+	g := l.groups[id]
+	if g == nil {
+		g = &loadedGroup{machine: l.p.newMachine(id)}
+		l.groups[id] = g
+	}
+	return g
 }
 
 // record replays one record. One that cannot be read is logged and skipped.
@@ -43,32 +63,82 @@ func (l *loader) record(h *batch.Header, rec *batch.Record) {
 	key, err := group.ParseKey(rec.Key)
 	switch {
 	case err != nil:
+	case key.Kind == group.OtherKind:
+		err = l.modernRecord(rec)
+	default:
+		l.classicRecord(h, key, rec.Value)
+	}
+	if err != nil {
 		l.p.c.config.Logger.Warn("record is left out",
 			"partition", l.p.Partition.Index, "offset", rec.Offset, "error", err)
-		return
-	case key.Kind == group.OtherKind:
-		l.p.foreign.Store(true)
-		return
 	}
-	g := l.groups[key.Group]
-	if g == nil {
-		g = l.p.c.newGroup(key.Group)
-		l.groups[key.Group] = g
-	}
+}
+
+// classicRecord replays an offset or the record of a classic group.
+func (l *loader) classicRecord(h *batch.Header, key group.Key, value []byte) {
+	g := l.group(key.Group)
+	var err error
 	if h.Magic == 2 && h.Transactional() {
 		l.p.foreign.Store(true)
 		l.open.add(h.ProducerID, key.Group)
-		err = g.ReplayTxn(h.ProducerID, key, rec.Value)
+		err = g.classic.ReplayTxn(h.ProducerID, key, value)
 	} else {
-		err = g.Replay(key, rec.Value)
+		err = g.classic.Replay(key, value)
 	}
-	if err == nil {
-		return
+	if err != nil {
+		l.p.skipUnreadable(key.Group, err)
+	} else if key.Kind == group.GroupKind {
+		g.hasClassicRecord = value != nil
 	}
-	if errors.Is(err, group.ErrFormat) {
-		l.p.foreign.Store(true) // written by a newer version, so it must be kept
+}
+
+func (l *loader) modernRecord(rec *batch.Record) error {
+	key, err := grouprecord.ParseKey(rec.Key)
+	k := kindOf(key.Type)
+	if err != nil || k == "" {
+		l.p.foreign.Store(true)
+		return err
 	}
-	l.p.c.config.Logger.Warn("record is left out", "partition", l.p.Partition.Index, "group", key.Group, "error", err)
+	g := l.group(key.Group)
+	if g.byKind == nil {
+		g.byKind = make(map[kind]liveRecords)
+	}
+	records := g.byKind[k]
+	records.set(group.Record{Key: rec.Key, Value: bytes.Clone(rec.Value)})
+	g.byKind[k] = records
+	return nil
+}
+
+// skipUnreadable notes a value that cannot be read. A newer version may have written it, so it must stay in the log.
+func (p *shard) skipUnreadable(id string, err error) {
+	p.foreign.Store(true)
+	p.c.config.Logger.Warn("record is left out", "partition", p.Partition.Index, "group", id, "error", err)
+}
+
+// loaded gives the machine the kind of group that its records describe.
+//
+// Records of two kinds are live only if an older version, which ignored modern groups, has used the id for a classic
+// group. That one is the real group, and the other is deleted unless it is a streams group.
+func (g *loadedGroup) loaded(at group.Instant) (e group.Effects) {
+	if len(g.byKind[streamsKind]) > 0 {
+		g.shard.foreign.Store(true)
+	}
+	for _, k := range []kind{consumerKind, shareKind, streamsKind} {
+		switch records := g.byKind[k]; {
+		case len(records) == 0:
+		case !g.hasClassicRecord && g.records == nil:
+			g.records = records
+		case k != streamsKind:
+			ignore := func(group.Instant, *kerr.Error) group.Effects { return group.Effects{} }
+			e.Writes = append(e.Writes, g.Write(records.tombstones(g.ID(), k), ignore))
+		}
+	}
+	if g.records == nil {
+		e.Add(g.classic.Loaded(at))
+		return e
+	}
+	e.Add(g.rebuild(at))
+	return e
 }
 
 // commitMarker is the type of a control record that commits a transaction (KIP-98).
@@ -91,24 +161,24 @@ func (l *loader) finish(ctx context.Context) {
 	p.openMu.Unlock()
 	for id, g := range l.groups {
 		// Finish the group before others can find it, because a topic may be deleted at any time.
-		effects := g.Loaded(p.Now())
+		effects := g.loaded(p.Now())
 		if !g.Exists() {
 			continue
 		}
-		topics := committedTopics(g)
-		s := p.Restore(id, g)
+		topics := committedTopics(g.Store)
+		s := p.Restore(id, g.machine)
 		missing := l.missing(ctx, topics)
-		s.Event(func(g *group.Group, at group.Instant) group.Effects {
+		s.Event(func(m *machine, at group.Instant) group.Effects {
 			p.apply(s, effects)
 			for _, topic := range missing {
-				p.apply(s, g.RemoveTopic(at, topic))
+				p.apply(s, m.removeTopic(at, topic))
 			}
 			return group.Effects{}
 		})
 	}
 }
 
-func committedTopics(g *group.Group) map[string]bool {
+func committedTopics(g *group.Store) map[string]bool {
 	topics := make(map[string]bool)
 	for p := range g.AllCommitted {
 		topics[p.Topic] = true

@@ -59,8 +59,8 @@ func (e *txnEnd) Stored(_ uint64, err *kerr.Error) {
 		e.p.openMu.Unlock()
 		for id := range ids {
 			if s := e.p.Slot(id); s != nil {
-				s.Event(func(g *group.Group, at group.Instant) group.Effects {
-					return g.EndTxn(at, e.producer, e.commit)
+				s.Event(func(m *machine, at group.Instant) group.Effects {
+					return m.EndTxn(at, e.producer, e.commit)
 				})
 			}
 		}

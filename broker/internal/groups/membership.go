@@ -39,9 +39,8 @@ func (c *Coordinator) handleJoinGroup(_ context.Context, req api.Request) wire.R
 		return wire.Reply{Body: wire.Message(reject(err))}
 	}
 	caller := group.Caller{ClientID: req.ClientID, Host: callerHost(req.Conn), Unique: newUUID()}
-	a := newPendingResponse(req, p, r.Group)
-	a.reject = reject
-	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Join(at, a, caller, r) })
+	a := newPendingResponse(req, p, r.Group, reject)
+	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.join(at, a, caller, r) })
 	return api.Await(a)
 }
 
@@ -51,9 +50,8 @@ func (c *Coordinator) handleSyncGroup(_ context.Context, req api.Request) wire.R
 	if err != nil {
 		return wire.Reply{Body: wire.Message(rejectSync(err))}
 	}
-	a := newPendingResponse(req, p, r.Group)
-	a.reject = rejectSync
-	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Sync(at, a, r) })
+	a := newPendingResponse(req, p, r.Group, rejectSync)
+	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.sync(at, a, r) })
 	return api.Await(a)
 }
 
@@ -63,33 +61,41 @@ func rejectSync(err *kerr.Error) kmsg.Response {
 	return resp
 }
 
-// handleHeartbeat reports no error while the group is loading: its members are alive and need not do anything.
 func (c *Coordinator) handleHeartbeat(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.HeartbeatRequest)
 	p, err := findAuthorized(req, api.Read, r.Group, c.findForMember)
 	if err != nil {
-		resp := kmsg.NewPtrHeartbeatResponse()
-		if err != kerr.CoordinatorLoadInProgress {
-			resp.ErrorCode = err.Code
-		}
-		return wire.Reply{Body: wire.Message(resp)}
+		return wire.Reply{Body: wire.Message(rejectHeartbeat(err))}
 	}
-	a := newPendingResponse(req, p, r.Group)
-	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Heartbeat(at, a, r) })
+	a := newPendingResponse(req, p, r.Group, rejectHeartbeat)
+	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.heartbeat(at, a, r) })
 	return api.Await(a)
+}
+
+// rejectHeartbeat reports no error while the group is loading: its members are alive and need not do anything.
+func rejectHeartbeat(err *kerr.Error) kmsg.Response {
+	resp := kmsg.NewPtrHeartbeatResponse()
+	if err != kerr.CoordinatorLoadInProgress {
+		resp.ErrorCode = err.Code
+	}
+	return resp
 }
 
 func (c *Coordinator) handleLeaveGroup(_ context.Context, req api.Request) wire.Reply {
 	r := req.Body.(*kmsg.LeaveGroupRequest)
 	p, err := findAuthorized(req, api.Read, r.Group, c.findForMember)
 	if err != nil {
-		resp := kmsg.NewPtrLeaveGroupResponse()
-		resp.ErrorCode = err.Code
-		return wire.Reply{Body: wire.Message(resp)}
+		return wire.Reply{Body: wire.Message(rejectLeave(err))}
 	}
-	a := newPendingResponse(req, p, r.Group)
-	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.Leave(at, a, r) })
+	a := newPendingResponse(req, p, r.Group, rejectLeave)
+	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.leave(at, a, r) })
 	return api.Await(a)
+}
+
+func rejectLeave(err *kerr.Error) kmsg.Response {
+	resp := kmsg.NewPtrLeaveGroupResponse()
+	resp.ErrorCode = err.Code
+	return resp
 }
 
 // findForMember is like Find, but rejects the empty group id, which is valid only for offsets.
@@ -138,16 +144,21 @@ type pendingResponse struct {
 	group string
 	resp  atomic.Pointer[kmsg.Response]
 
-	reject   func(*kerr.Error) kmsg.Response // nil for a request that does not wait for a write
+	reject   func(*kerr.Error) kmsg.Response // makes the response for an error
 	deadline time.Time                       // by when the records below end must be committed
 	end      int64
 }
 
-func newPendingResponse(req api.Request, p *shard, group string) *pendingResponse {
-	return &pendingResponse{wake: req.Wake, p: p, group: group}
+func newPendingResponse(
+	req api.Request, p *shard, group string, reject func(*kerr.Error) kmsg.Response,
+) *pendingResponse {
+	return &pendingResponse{wake: req.Wake, p: p, group: group, reject: reject}
 }
 
 func (a *pendingResponse) receive(r group.Reply) {
+	if r.Response == nil {
+		r.Response = a.reject(r.Err)
+	}
 	a.resp.Store(&r.Response)
 	a.wake()
 }
@@ -162,7 +173,7 @@ func (a *pendingResponse) Poll(now time.Time) (wire.Reply, bool) {
 		a.Cancel()
 		return wire.Reply{Body: wire.Message(a.reject(kerr.CoordinatorNotAvailable))}, true
 	}
-	if a.reject != nil && (expired || a.deadline.IsZero()) {
+	if expired || a.deadline.IsZero() {
 		a.deadline, a.end = a.p.Deadline(now), a.p.Partition.Log.EndOffset()
 	}
 	return wire.Reply{}, false
@@ -174,6 +185,6 @@ func (a *pendingResponse) Deadline() time.Time { return a.deadline }
 // Cancel implements wire.Pending.
 func (a *pendingResponse) Cancel() {
 	if s := a.p.Slot(a.group); s != nil {
-		s.Event(func(g *group.Group, at group.Instant) group.Effects { return g.Cancel(at, a) })
+		s.Event(func(m *machine, at group.Instant) group.Effects { return m.cancel(at, a) })
 	}
 }

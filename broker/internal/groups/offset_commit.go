@@ -40,9 +40,9 @@ func (c *Coordinator) handleOffsetCommit(_ context.Context, req api.Request) wir
 		w.receive(group.Reply{Err: err})
 	} else {
 		w.deadline = time.Now().Add(c.config.Settings.OffsetsCommitTimeout)
-		p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects {
-			w.reset = c.detectReset(req, g, commit)
-			return g.Commit(at, w, commit)
+		p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
+			w.reset = c.detectReset(req, m, commit)
+			return m.Commit(at, w, commit)
 		})
 	}
 	if reply, ok := w.Poll(time.Time{}); ok {

@@ -27,11 +27,12 @@ func (c *Coordinator) handleOffsetDelete(_ context.Context, req api.Request) wir
 	}
 	c.checkOffsetDelete(req, r, d.resp)
 	d.deadline = p.Deadline(time.Now())
-	p.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects {
-		if err := g.CheckOffsetDelete(); err != nil {
-			return group.Effects{Replies: []group.Reply{{To: d, Err: err}}}
+	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects {
+		subscribed, err := m.checkOffsetDelete()
+		if err != nil {
+			return failure(d, err)
 		}
-		return g.DeleteOffsets(at, d, deletableOffsets(g, d.resp))
+		return m.DeleteOffsets(at, d, deletableOffsets(subscribed, d.resp))
 	})
 	return api.Await(d)
 }
@@ -54,13 +55,24 @@ func (c *Coordinator) checkOffsetDelete(req api.Request, r *kmsg.OffsetDeleteReq
 	}
 }
 
+// checkOffsetDelete returns which topics are in use, or why no offset of the group can be deleted.
+func (m *machine) checkOffsetDelete() (subscribed func(topic string) bool, err *kerr.Error) {
+	switch m.modern.(type) {
+	case nil:
+		return m.classic.Subscribed, m.classic.CheckOffsetDelete()
+	case unservedGroup:
+		return func(string) bool { return false }, m.Err()
+	}
+	return nil, kerr.GroupIDNotFound
+}
+
 // deletableOffsets rejects the partitions that members subscribe to, and returns those that are left without an error.
-func deletableOffsets(g *group.Group, resp *kmsg.OffsetDeleteResponse) (all []group.Partition) {
+func deletableOffsets(subscribed func(topic string) bool, resp *kmsg.OffsetDeleteResponse) (all []group.Partition) {
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			switch res := &t.Partitions[i]; {
 			case res.ErrorCode != 0:
-			case g.Subscribed(t.Topic):
+			case subscribed(t.Topic):
 				res.ErrorCode = kerr.GroupSubscribedToTopic.Code
 			default:
 				all = append(all, group.Partition{Topic: t.Topic, Number: res.Partition})

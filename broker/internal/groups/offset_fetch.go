@@ -136,11 +136,11 @@ func (q offsetQuery) partitions(topic string, partitions []int32, err *kerr.Erro
 	if err != nil {
 		return out
 	}
-	q.p.Read(q.id, func(g *group.Group) {
+	q.p.Read(q.id, func(m *machine) {
 		for i, n := range partitions {
 			at := group.Partition{Topic: topic, Number: n}
-			if o, ok := g.Committed(at); ok || q.stable && g.Unstable(at) {
-				out[i] = q.one(g, at, o)
+			if o, ok := m.Committed(at); ok || q.stable && m.Unstable(at) {
+				out[i] = q.one(m, at, o)
 			}
 		}
 	})
@@ -148,8 +148,8 @@ func (q offsetQuery) partitions(topic string, partitions []int32, err *kerr.Erro
 }
 
 // one returns the result for a partition with a committed or pending offset.
-func (q offsetQuery) one(g *group.Group, at group.Partition, o group.Offset) fetchedOffset {
-	if q.stable && g.Unstable(at) {
+func (q offsetQuery) one(m *machine, at group.Partition, o group.Offset) fetchedOffset {
+	if q.stable && m.Unstable(at) {
 		out := noOffset(at.Number)
 		out.ErrorCode = kerr.UnstableOffsetCommit.Code
 		return out
@@ -184,9 +184,9 @@ type topicOffsets struct {
 // allOffsets returns all offsets of a group that the sender may see, sorted by topic and partition.
 func (c *Coordinator) allOffsets(q offsetQuery) []topicOffsets {
 	byTopic := make(map[string][]fetchedOffset)
-	q.p.Read(q.id, func(g *group.Group) {
-		for at, o := range g.AllCommitted {
-			byTopic[at.Topic] = append(byTopic[at.Topic], q.one(g, at, o))
+	q.p.Read(q.id, func(m *machine) {
+		for at, o := range m.AllCommitted {
+			byTopic[at.Topic] = append(byTopic[at.Topic], q.one(m, at, o))
 		}
 	})
 	all := make([]topicOffsets, 0, len(byTopic))

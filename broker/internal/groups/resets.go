@@ -31,28 +31,32 @@ type reset struct {
 
 func (r *reset) log() { r.logger.Info("group offsets reset", r.attrs...) }
 
-// detectReset returns nil unless commit, which g has yet to apply, is a reset that should be logged.
-func (c *Coordinator) detectReset(req api.Request, g *group.Group, commit *group.Commit) *reset {
-	if commit.Generation >= 0 || g.State() != group.Empty {
+// detectReset returns nil unless commit, which m has yet to apply, is a reset that should be logged.
+func (c *Coordinator) detectReset(req api.Request, m *machine, commit *group.Commit) *reset {
+	if commit.Generation >= 0 {
+		return nil
+	}
+	g := m.summary()
+	if g.State != group.Empty.String() {
 		return nil
 	}
 	var changes, rewinds bool
 	for _, o := range commit.Offsets {
-		old, ok := g.Committed(o.Partition)
+		old, ok := m.Committed(o.Partition)
 		changes = changes || !ok || o.Offset.Offset != old.Offset
 		rewinds = rewinds || ok && o.Offset.Offset < old.Offset
 	}
-	isReset := rewinds || changes && g.ProtocolType() != ""
-	if !isReset || !c.resets.allow(g.ID(), req.Conn, rewinds, time.Now()) {
+	isReset := rewinds || changes && g.ProtocolType != ""
+	if !isReset || !c.resets.allow(g.ID, req.Conn, rewinds, time.Now()) {
 		return nil
 	}
 	moves := abbreviate(commit.Offsets, func(o group.PartitionOffset) string {
-		if old, ok := g.Committed(o.Partition); ok {
+		if old, ok := m.Committed(o.Partition); ok {
 			return fmt.Sprintf("%s from %d to %d", partitionName(o.Partition), old.Offset, o.Offset.Offset)
 		}
 		return fmt.Sprintf("%s to %d", partitionName(o.Partition), o.Offset.Offset)
 	})
-	attrs := []any{"group", g.ID(), "offsets", len(commit.Offsets), "partitions", moves, req.Sender()}
+	attrs := []any{"group", g.ID, "offsets", len(commit.Offsets), "partitions", moves, req.Sender()}
 	return &reset{logger: c.config.Logger, attrs: attrs}
 }
 

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
 	"gregor/log"
@@ -12,7 +14,7 @@ import (
 
 // shard is one partition of __consumer_offsets with its groups.
 type shard struct {
-	*coordinator.Shard[*group.Group, group.Instant, group.Effects]
+	*coordinator.Shard[*machine, group.Instant, group.Effects]
 	c *Coordinator
 
 	foreign    atomic.Bool  // the log has records that compact cannot rewrite
@@ -24,7 +26,7 @@ type shard struct {
 	open   openTxns
 }
 
-type slot = coordinator.Slot[*group.Group, group.Instant, group.Effects]
+type slot = coordinator.Slot[*machine, group.Instant, group.Effects]
 
 // receiver is implemented by every group.Waiter of this package. receive is called once and must not block.
 type receiver interface {
@@ -33,11 +35,9 @@ type receiver interface {
 
 func (c *Coordinator) newShard(l *coordinator.Log) *shard {
 	p := &shard{c: c, open: make(openTxns)}
-	p.Shard = coordinator.NewShard(l, c.newGroup, p.apply)
+	p.Shard = coordinator.NewShard(l, p.newMachine, p.apply)
 	return p
 }
-
-func (c *Coordinator) newGroup(id string) *group.Group { return group.New(id, &c.limits) }
 
 // Unload implements coordinator.Loadable.
 func (p *shard) Unload() {
@@ -55,13 +55,24 @@ func (p *shard) apply(s *slot, e group.Effects) {
 		r.To.(receiver).receive(r)
 	}
 	for _, w := range e.Writes {
-		appended, err := p.appendWrite(s.Key, w)
-		if err != nil && !coordinator.HasMoved(err) {
-			p.c.config.Logger.Warn("group could not be stored",
-				"group", s.Key, "partition", p.Partition.Index, "error", err)
+		appended, err := p.appendUnlessBlocked(s.Machine(), w)
+		if err != nil {
+			s.Machine().appendFailed(w.Seq)
 		}
 		p.Track(s, w.Seq, appended, err)
 	}
+}
+
+func (p *shard) appendUnlessBlocked(m *machine, w group.Write) (log.Appended, error) {
+	if m.blocked {
+		return log.Appended{}, kerr.CoordinatorNotAvailable
+	}
+	appended, err := p.appendWrite(m.ID(), w)
+	if err != nil && !coordinator.HasMoved(err) {
+		p.c.config.Logger.Warn("group could not be stored",
+			"group", m.ID(), "partition", p.Partition.Index, "error", err)
+	}
+	return appended, err
 }
 
 // appendWrite appends a write of the group id, as part of a transaction if it has a producer.

@@ -131,7 +131,7 @@ func (w *pendingTxnCommit) commit() {
 		return
 	}
 	defer w.guard.Leave(w.shard.Partition)
-	w.shard.Event(r.Group, func(g *group.Group, at group.Instant) group.Effects { return g.CommitTxn(at, w, commit) })
+	w.shard.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.CommitTxn(at, w, commit) })
 }
 
 func (w *pendingTxnCommit) receive(r group.Reply) {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/group"
+	"gregor/broker/internal/groups"
 	"gregor/broker/internal/lag"
 )
 
@@ -22,16 +22,16 @@ type groupReport struct {
 
 type groupSummary struct {
 	id      string
-	state   group.State
+	state   string
 	members int
 	offsets []lag.Position
 }
 
 func readGroups(ctx context.Context, src *Sources, meter *lag.Meter) groupReport {
-	var groups []groupSummary
-	src.Groups(func(g *group.Group) {
-		s := groupSummary{id: g.ID(), state: g.State(), members: g.MemberCount()}
-		for at, committed := range g.AllCommitted {
+	var all []groupSummary
+	src.Groups(func(g groups.Summary, offsets groups.Offsets) {
+		s := groupSummary{id: g.ID, state: g.State, members: g.Members}
+		for at, committed := range offsets {
 			t := src.Catalog.ByName(at.Topic)
 			if t == nil || committed.Offset < 0 {
 				continue
@@ -40,13 +40,13 @@ func readGroups(ctx context.Context, src *Sources, meter *lag.Meter) groupReport
 				s.offsets = append(s.offsets, lag.Position{Partition: part, Offset: committed.Offset})
 			}
 		}
-		groups = append(groups, s)
+		all = append(all, s)
 	})
 	// A fixed order makes the series limit drop the same series in every scrape.
-	slices.SortFunc(groups, func(a, b groupSummary) int { return cmp.Compare(a.id, b.id) })
+	slices.SortFunc(all, func(a, b groupSummary) int { return cmp.Compare(a.id, b.id) })
 	var positions []lag.Position
-	for i := range groups {
-		g := &groups[i]
+	for i := range all {
+		g := &all[i]
 		slices.SortFunc(g.offsets, func(a, b lag.Position) int {
 			p, q := a.Partition, b.Partition
 			return cmp.Or(cmp.Compare(p.Topic.Name, q.Topic.Name), cmp.Compare(p.Index, q.Index))
@@ -55,7 +55,7 @@ func readGroups(ctx context.Context, src *Sources, meter *lag.Meter) groupReport
 	}
 	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
 	defer cancel()
-	return groupReport{groups, meter.Measure(ctx, positions)}
+	return groupReport{all, meter.Measure(ctx, positions)}
 }
 
 func (r groupReport) writeSummaries(p *page) {
@@ -66,7 +66,7 @@ func (r groupReport) writeSummaries(p *page) {
 	}
 	state := p.gauge("gregor_group_state", "Always 1, with the current state of a group as a label.")
 	for _, g := range groups {
-		state.add(labels("group", g.id, "state", g.state.String()), 1)
+		state.add(labels("group", g.id, "state", g.state), 1)
 	}
 	maxLag := p.gauge("gregor_group_max_lag_seconds", "Largest gregor_group_lag_seconds of a group.")
 	for _, g := range groups {

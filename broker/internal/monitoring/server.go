@@ -14,11 +14,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/group"
 	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/follower"
+	"gregor/broker/internal/groups"
 	"gregor/broker/internal/lag"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/liveness"
@@ -59,7 +59,7 @@ type Sources struct {
 	ACLs         func() int
 	Denials      func(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, int64))
 	// Groups visits the groups that this broker coordinates, each under its lock.
-	Groups func(visit func(*group.Group))
+	Groups func(visit func(groups.Summary, groups.Offsets))
 	// Loading returns the number of partitions that the coordinators have not loaded yet.
 	Loading func() int
 }

@@ -22,6 +22,8 @@ type Observer struct {
 	// TopicRemoved reports that a topic has left the catalog. Unless deleted is set the topic may come back, and
 	// whatever belongs to it, such as committed offsets, must be kept.
 	TopicRemoved func(t *Topic, deleted bool)
+	// PartitionsChanged reports that the number of partitions or their replicas may have changed, on any broker.
+	PartitionsChanged func(*Topic)
 	// LeadershipChanged reports that this broker has become the leader of a partition, or has ceased to be.
 	LeadershipChanged func(*Partition)
 	// ReplicaChanged reports that a local replica leads or follows under a new leader epoch, or has stopped doing so.
@@ -137,6 +139,11 @@ func (m *Manager) publish(c *change) {
 	}
 	for p, l := range c.leaders {
 		m.SetLeadership(p, l)
+	}
+	for _, o := range m.observers {
+		if o.PartitionsChanged != nil {
+			o.PartitionsChanged(t)
+		}
 	}
 }
 

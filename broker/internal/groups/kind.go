@@ -1,0 +1,107 @@
+package groups
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/grouprecord"
+)
+
+// kind is the type of a group, by the name that ListGroups gives it.
+type kind string
+
+const (
+	classicKind  kind = "classic"
+	consumerKind kind = "consumer"
+	shareKind    kind = "share"
+	streamsKind  kind = "streams"
+)
+
+// kindOf returns the kind of group that has records of type t, or "" if it is not a modern one.
+func kindOf(t grouprecord.Type) kind {
+	switch {
+	case t.Consumer():
+		return consumerKind
+	case t.Share():
+		return shareKind
+	case t.Streams():
+		return streamsKind
+	}
+	return ""
+}
+
+// modernGroup is the membership of a group that is not classic. As in Kafka, such a group is stored as a record for
+// each of its parts. It changes its memory at once and knows nothing of durability: see machine.update.
+type modernGroup interface {
+	kind() kind
+	// state returns the name of the group's state.
+	state() string
+	MemberCount() int
+
+	// Replay takes over a record of a group that has had no event, and Loaded follows the last one.
+	Replay(key grouprecord.Key, value []byte) error
+	Loaded(at group.Instant) group.Effects
+	Next() time.Duration
+	Tick(at group.Instant) group.Effects
+	// TopicsChanged reports that a topic may have changed since the last event.
+	TopicsChanged()
+
+	offsetRules
+}
+
+// offsetRules are the methods of group.Membership in which the kinds of modern group differ.
+type offsetRules interface {
+	AdmitCommit(at group.Instant, c *group.Commit, transactional bool) *kerr.Error
+	RetentionStart(topic string, committed int64) (start int64, ok bool)
+	Abandoned() bool
+}
+
+// remoteState is implemented by a modernGroup that has state outside __consumer_offsets.
+type remoteState interface {
+	// deleteState runs in place of a DeleteGroups. Once the state is gone, the group calls the Delete of its Store.
+	// Its effects, like those of RemoveTopic, go through machine.update.
+	deleteState(at group.Instant, w group.Waiter) group.Effects
+	RemoveTopic(at group.Instant, topic string) group.Effects
+}
+
+// newModern returns a group of kind k without any state.
+func (m *machine) newModern(k kind) modernGroup {
+	switch k {
+	case consumerKind:
+		return unservedGroup{k}
+	case shareKind:
+		return unservedGroup{k}
+	}
+	return unservedGroup{k}
+}
+
+// modernMembership is a machine's modern group as the membership of its Store.
+type modernMembership struct {
+	modernGroup
+	m *machine
+}
+
+// CommitsUndone implements group.Membership. A modern group exists without offsets.
+func (modernMembership) CommitsUndone() {}
+
+// CheckDelete implements group.Membership.
+func (g modernMembership) CheckDelete() *kerr.Error {
+	if g.MemberCount() > 0 {
+		return kerr.NonEmptyGroup
+	}
+	return nil
+}
+
+// BeginDelete implements group.Membership.
+func (g modernMembership) BeginDelete() []group.Record {
+	return g.m.records.tombstones(g.m.ID(), g.kind())
+}
+
+// Deleted implements group.Membership.
+func (g modernMembership) Deleted() {
+	classic, _ := g.m.NewClassic(group.Instant{}, group.Roster{})
+	g.m.setClassic(classic)
+	g.m.records = nil
+}
