@@ -1,0 +1,166 @@
+package consumergroup
+
+import (
+	"errors"
+	"maps"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/kafkaerr"
+)
+
+const (
+	// MaxRegexes is the most different regular expressions that the members of a group can subscribe to.
+	MaxRegexes = 256
+	// MaxRegexLength is the most bytes of a regular expression, and the most terms once its repetitions are written out.
+	MaxRegexLength = 16 << 10
+)
+
+// resolveInterval is the shortest time between two resolutions of a group's regular expressions, as in Kafka.
+const resolveInterval = 10 * time.Second
+
+// resolution says when the regular expressions need to be resolved again.
+type resolution struct {
+	askedAt   time.Duration
+	notBefore time.Duration
+	pending   bool // no result has come since askedAt
+	stale     bool // topics have changed since askedAt
+}
+
+// checkRegex checks the regular expression of a heartbeat if the group does not have it yet. m may be nil.
+func (g *Group) checkRegex(m *member, requested *string) error {
+	expr := text(requested)
+	if expr == "" || g.regexes[expr] > 0 {
+		return nil
+	}
+	if replaces := m != nil && g.regexes[m.regex()] == 1; len(g.regexes) >= MaxRegexes && !replaces {
+		return kafkaerr.New(kerr.InvalidRegularExpression, "The consumer group already has %d different regular "+
+			"expressions. Use one of them, or subscribe to topic names.", MaxRegexes)
+	}
+	return checkSyntax(expr)
+}
+
+// checkSyntax checks an expression without compiling it, which could take long.
+func checkSyntax(expr string) error {
+	if len(expr) > MaxRegexLength {
+		return kafkaerr.New(kerr.InvalidRegularExpression,
+			"SubscribedTopicRegex has %d bytes. Use at most %d.", len(expr), MaxRegexLength)
+	}
+	parsed, err := syntax.Parse(expr, syntax.Perl)
+	if err != nil {
+		cause := err.Error()
+		if e, ok := errors.AsType[*syntax.Error](err); ok {
+			cause = e.Code.String()
+		}
+		return kafkaerr.New(kerr.InvalidRegularExpression,
+			"SubscribedTopicRegex `%s` is not a valid regular expression: %s.", expr, cause)
+	}
+	if terms := countTerms(parsed); terms > MaxRegexLength {
+		return kafkaerr.New(kerr.InvalidRegularExpression, "SubscribedTopicRegex `%s` expands to %d terms. "+
+			"Use at most %d, with smaller repetition counts.", expr, terms, MaxRegexLength)
+	}
+	return nil
+}
+
+// countTerms estimates the size of a compiled expression. The parser limits nested repetitions to 1,000 in all.
+func countTerms(re *syntax.Regexp) int {
+	terms := 0
+	for _, sub := range re.Sub {
+		terms += countTerms(sub)
+	}
+	switch re.Op {
+	case syntax.OpLiteral:
+		return len(re.Rune)
+	case syntax.OpRepeat:
+		return terms * max(re.Min, re.Max, 1)
+	}
+	return max(terms, 1)
+}
+
+// MatchTopics returns the names that each regular expression matches as a whole. An expression that is not valid
+// matches nothing. It takes time for every pair of expression and name, so call it without a lock.
+func MatchTopics(exprs, names []string) map[string][]string {
+	matches := make(map[string][]string, len(exprs))
+	for _, expr := range exprs {
+		matches[expr] = nil
+		re, err := regexp.Compile(expr)
+		if err != nil {
+			continue
+		}
+		// Anchors around the text would change the meaning of some expressions, such as one that ends in \Q.
+		re.Longest()
+		for _, name := range names {
+			if span := re.FindStringIndex(name); span != nil && span[1]-span[0] == len(name) {
+				matches[expr] = append(matches[expr], name)
+			}
+		}
+	}
+	return matches
+}
+
+// DueRegexes returns the regular expressions that should be resolved now, if any. The caller matches them against the
+// topics that the sender of the last heartbeat may describe, and passes the result to RegexesResolved.
+func (g *Group) DueRegexes(at group.Instant) []string {
+	r := &g.resolution
+	if len(g.regexes) == 0 || at.Timer < r.notBefore && (r.pending || len(g.matches) > 0) {
+		return nil
+	}
+	if len(g.matches) == len(g.regexes) && !r.stale && at.Timer-r.askedAt < g.env.Settings().RegexRefresh {
+		return nil
+	}
+	*r = resolution{askedAt: at.Timer, notBefore: at.Timer + resolveInterval, pending: true}
+	return slices.Sorted(maps.Keys(g.regexes))
+}
+
+// RegexesResolved takes the topics of the expressions that DueRegexes returned. Nothing of matches is kept.
+func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) group.Effects {
+	s := step{Instant: at}
+	g.resolution.pending = false
+	reason := ""
+	for _, expr := range slices.Sorted(maps.Keys(matches)) {
+		topics := topicSet(matches[expr])
+		old, resolved := g.matches[expr]
+		same := slices.Equal(old, topics)
+		if g.regexes[expr] == 0 || resolved && same {
+			continue
+		}
+		if !same || g.hasTargetsFor(expr) {
+			reason = "the topics of a regular expression changed"
+		}
+		g.indexTopics(topics, 1)
+		g.indexTopics(old, -1)
+		g.matches[expr] = topics
+		// Version is an offset in Kafka's metadata log. With 0, Kafka resolves the expression again.
+		g.write(&s, grouprecord.ConsumerRegexType, expr, grouprecord.Regex{Topics: topics, Timestamp: at.Wall})
+	}
+	if len(s.records) > 0 {
+		g.updateEpoch(&s, reason)
+	}
+	return s.effects()
+}
+
+// hasTargetsFor reports whether a subscriber of a new expression still has a target from its previous subscription.
+// Even if the expression matches nothing, those partitions must go to other members.
+func (g *Group) hasTargetsFor(expr string) bool {
+	for _, m := range g.members {
+		if m.regex() == expr && !g.subscribedPart(m, m.target).Equal(m.target) {
+			return true
+		}
+	}
+	return false
+}
+
+// dropUnusedRegex forgets the topics of an expression if no member subscribes to it.
+func (g *Group) dropUnusedRegex(s *step, expr string) {
+	if topics, resolved := g.matches[expr]; resolved && g.regexes[expr] == 0 {
+		g.indexTopics(topics, -1)
+		delete(g.matches, expr)
+		g.writeTombstone(s, grouprecord.ConsumerRegexType, expr)
+	}
+}
