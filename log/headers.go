@@ -14,6 +14,8 @@ type EntryHeader struct {
 	Pos int64
 	// TransactionalProducer is the producer id of a batch or marker of a transaction, and otherwise -1.
 	TransactionalProducer int64
+	// Control reports whether the entry is a marker.
+	Control bool
 }
 
 // Headers iterates over the entries of the slice without reading their records, and ends after an error. The slice
@@ -59,6 +61,7 @@ func (s *scanner) nextHeader() (EntryHeader, error) {
 		return EntryHeader{}, err
 	}
 	header, err := batch.ReadHeader(head)
+	h.Control = header.Control()
 	if header.Transactional() {
 		h.TransactionalProducer = header.ProducerID
 	}

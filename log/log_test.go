@@ -90,7 +90,7 @@ func TestReadLimits(t *testing.T) {
 				must(t, err)
 				last, b = e.LastOffset, b[e.Size:]
 			}
-			if bound := l.limitOffset(tc.limit); last >= bound {
+			if bound := l.Readable(tc.limit); last >= bound {
 				t.Fatalf("read offset %d, limit is %d", last, bound)
 			}
 		})

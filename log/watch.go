@@ -32,10 +32,11 @@ func (l *Log) Unwatch(w Waiter) { l.waiters.remove(w) }
 func (l *Log) WakeAll() { l.waiters.wakeAll() }
 
 func (l *Log) reached(offset int64, limit ReadLimit) bool {
-	return l.limitOffset(limit) >= offset || l.writable() != nil
+	return l.Readable(limit) >= offset || l.writable() != nil
 }
 
-func (l *Log) limitOffset(limit ReadLimit) int64 {
+// Readable returns the offset that limit stands for.
+func (l *Log) Readable(limit ReadLimit) int64 {
 	switch limit {
 	case ToLogEnd:
 		return l.EndOffset()

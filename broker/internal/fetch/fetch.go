@@ -81,14 +81,7 @@ func (f *fetch) readPart(i int) {
 func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 	l := p.partition.Log
 	// This is read before the slice, so that a watch from this offset misses no record.
-	switch p.limit {
-	case log.ToLogEnd:
-		p.readable = l.EndOffset()
-	case log.ToLastStable:
-		p.readable = l.LastStable()
-	default:
-		p.readable = l.HighWatermark()
-	}
+	p.readable = l.Readable(p.limit)
 	short := f.bytesRead > 0 && l.ShortOfFiles() && l.StartOffset() <= p.FetchOffset && p.FetchOffset < p.readable
 	if short && f.outOfFiles {
 		return nil
