@@ -59,7 +59,8 @@ func (g *Goal) String() string {
 
 // Metrics are all rows in the order of the table.
 func Metrics() []Metric {
-	return slices.Concat(produceMetrics(), singleMetrics(), besideMetrics(), loadMetrics(), securityMetrics(), clusterMetrics())
+	return slices.Concat(produceMetrics(), singleMetrics(), groupMetrics(), besideMetrics(), loadMetrics(),
+		securityMetrics(), clusterMetrics())
 }
 
 func produceMetrics() []Metric {

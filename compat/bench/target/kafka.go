@@ -118,6 +118,7 @@ func writeProperties(dir, addr string, set []string) error {
 		"log.dirs=" + filepath.Join(dir, "data"),
 		retentionCheck,
 		"offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+		"share.coordinator.state.topic.replication.factor=1", "share.coordinator.state.topic.min.isr=1",
 	}, set...)
 	return os.WriteFile(properties(dir), []byte(strings.Join(lines, "\n")+"\n"), 0o644)
 }
