@@ -75,8 +75,15 @@ func (in *inspection) planBrokerSettings() (err error) {
 
 // logSettingsAt reads the dynamic log settings of one scope for an export.
 func logSettingsAt(ctx context.Context, tree meta.Tree, path string) (map[string]string, error) {
+	keys, err := settingsAt(ctx, tree, path)
+	maps.DeleteFunc(keys, func(key, _ string) bool { return !isLogSetting(key) })
+	return keys, err
+}
+
+// settingsAt reads a configuration node, which may be missing or empty.
+func settingsAt(ctx context.Context, tree meta.Tree, path string) (map[string]string, error) {
 	data, _, err := tree.Get(ctx, path)
-	if errors.Is(err, meta.ErrNoNode) {
+	if errors.Is(err, meta.ErrNoNode) || err == nil && len(data) == 0 {
 		return nil, nil
 	}
 	if err != nil {
@@ -86,6 +93,5 @@ func logSettingsAt(ctx context.Context, tree meta.Tree, path string) (map[string
 	if err != nil {
 		return nil, fmt.Errorf("metadata node %s: %w", path, err)
 	}
-	maps.DeleteFunc(keys, func(key, _ string) bool { return !isLogSetting(key) })
 	return keys, nil
 }

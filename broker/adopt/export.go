@@ -107,6 +107,7 @@ func (l *Leave) ToKRaft(ctx context.Context) (Left, error) {
 	if err := l.want(ctx, w, homes, &left); err != nil {
 		return Left{}, err
 	}
+	l.noteNewerGroups(ctx, surveys, levels, &left)
 	if err := dirs.MarkExporting(); err != nil {
 		return Left{}, err
 	}
@@ -208,6 +209,9 @@ func (l *Leave) want(ctx context.Context, w *kraft.Wanted, homes map[logdir.Topi
 	if err := l.wantSecurity(ctx, w, left); err != nil {
 		return err
 	}
+	if err := l.wantGroups(ctx, w); err != nil {
+		return err
+	}
 	block, err := lastBlock(ctx, l.Tree)
 	if err == nil {
 		w.NextProducerID = block.End + 1
@@ -250,6 +254,7 @@ func (l *Leave) ToZooKeeper(ctx context.Context, out io.Writer) (Left, error) {
 	if err != nil {
 		return Left{}, err
 	}
+	l.noteNewerGroups(ctx, surveys, nil, &left)
 	if _, err := io.WriteString(out, script); err != nil {
 		return Left{}, err
 	}

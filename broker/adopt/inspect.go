@@ -67,8 +67,8 @@ func Inspect(ctx context.Context, o Options) (*Plan, error) {
 		defer release()
 	}
 	for _, step := range []func() error{
-		in.lookAtDirs, in.readMetadata, in.planBrokerSettings, in.planTopics, in.readPartitions, in.keepOverdue,
-		in.replayInternal, in.finish,
+		in.lookAtDirs, in.readMetadata, in.planBrokerSettings, in.planGroups, in.planTopics, in.readPartitions,
+		in.keepOverdue, in.replayInternal, in.finish,
 	} {
 		if err := ctx.Err(); err != nil {
 			return nil, err

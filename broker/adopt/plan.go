@@ -61,6 +61,8 @@ type Plan struct {
 
 	brokerSettings []controller.Entity // dynamic settings of this broker and of all brokers
 	security       kraft.Security
+	groupSettings  []controller.Entity
+	groupLevels    map[string]string // the feature levels that are not left to their defaults
 }
 
 // Dir is one log directory.
@@ -113,8 +115,11 @@ type Groups struct {
 	Groups  int // that have a committed offset or members
 	Offsets int // committed
 	Pending int // offsets in transactions without an end
-	Newer   int // records of the group types of KIP-848 and later, which are kept and not served
+	Newer   int // records of streams groups and of unknown types, which are kept and not served
 	Bad     int // records that do not parse
+
+	// Consumer and Share count those of Groups that use the consumer protocol, and those that are share groups.
+	Consumer, Share int
 }
 
 // Transactions is what is in __transaction_state.
@@ -144,7 +149,8 @@ func (p *Plan) Err() error {
 func (p *Plan) Adoption() controller.Adoption {
 	a := controller.Adoption{
 		ClusterID: p.ClusterID, NextProducerID: p.NextProducerID,
-		Entities: slices.Concat(p.entities(), p.brokerSettings), More: p.securityNodes(),
+		Entities: slices.Concat(p.entities(), p.brokerSettings, p.groupSettings),
+		More:     slices.Concat(p.securityNodes(), p.groupNodes()),
 	}
 	for i := range p.Topics {
 		t := controller.Topic{Name: p.Topics[i].Name, ID: p.Topics[i].ID, Config: p.Topics[i].Config}

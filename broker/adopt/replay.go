@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/sharestate"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"
@@ -29,6 +31,9 @@ func (in *inspection) replayInternal() error {
 		case t.Name == "__transaction_state":
 			r := &txnReplay{in: in, states: map[string]int8{}}
 			each, done = r.record, r.count
+		case t.Name == "__share_group_state" && in.image == nil:
+			r := &shareReplay{plan: in.plan, epochs: map[sharestate.Key]int32{}}
+			each, done = r.record, r.raiseEpochs
 		default:
 			continue
 		}
@@ -111,6 +116,9 @@ type offsetsReplay struct {
 	offsets map[string]map[group.Partition]struct{}
 	members map[string]bool
 	open    map[int64][]pending // by producer id
+
+	epochs                map[grouprecord.Key]bool // the record that each consumer and share group has
+	sawConsumer, sawShare bool                     // any record of such a group, even a deleted one
 }
 
 type pending struct {
@@ -119,7 +127,8 @@ type pending struct {
 }
 
 func newOffsetsReplay(out *Groups) *offsetsReplay {
-	return &offsetsReplay{out: out, offsets: map[string]map[group.Partition]struct{}{}, members: map[string]bool{}, open: map[int64][]pending{}}
+	return &offsetsReplay{out: out, offsets: map[string]map[group.Partition]struct{}{}, members: map[string]bool{},
+		open: map[int64][]pending{}, epochs: map[grouprecord.Key]bool{}}
 }
 
 func (r *offsetsReplay) record(h *batch.Header, rec *batch.Record) {
@@ -130,6 +139,15 @@ func (r *offsetsReplay) record(h *batch.Header, rec *batch.Record) {
 			for _, p := range all {
 				r.apply(p)
 			}
+		}
+		return
+	}
+	if key, err := grouprecord.ParseKey(rec.Key); err == nil && (key.Type.Consumer() || key.Type.Share()) {
+		r.sawConsumer, r.sawShare = r.sawConsumer || key.Type.Consumer(), r.sawShare || key.Type.Share()
+		if rec.Value == nil {
+			delete(r.epochs, key)
+		} else if key.Type == grouprecord.ConsumerGroupType || key.Type == grouprecord.ShareGroupType {
+			r.epochs[key] = true
 		}
 		return
 	}
@@ -170,6 +188,14 @@ func (r *offsetsReplay) count() {
 		r.out.Offsets += len(parts)
 		if len(parts) > 0 {
 			r.members[id] = true
+		}
+	}
+	for key := range r.epochs {
+		r.members[key.Group] = true
+		if key.Type.Share() {
+			r.out.Share++
+		} else {
+			r.out.Consumer++
 		}
 	}
 	r.out.Groups = len(r.members)

@@ -33,6 +33,12 @@ func (p *Plan) Print(w io.Writer) error {
 	if p.Groups.Pending > 0 {
 		fmt.Fprintf(&b, ", %d offsets in open transactions", p.Groups.Pending)
 	}
+	if p.Groups.Consumer+p.Groups.Share > 0 {
+		fmt.Fprintf(&b, "; with the consumer protocol: %d, share groups: %d", p.Groups.Consumer, p.Groups.Share)
+	}
+	if len(p.groupSettings) > 0 {
+		fmt.Fprintf(&b, "\ngroups with settings of their own: %d", len(p.groupSettings))
+	}
 	fmt.Fprintf(&b, "\ntransactional ids: %d, open transactions: %d\nnext producer id: %d\n", p.Transactions.IDs, p.Transactions.Open, p.NextProducerID)
 	if len(p.Quotas) > 0 {
 		fmt.Fprintf(&b, "client quotas: of %d users, client ids and addresses\n", len(p.Quotas))

@@ -95,6 +95,9 @@ func internal(name string) map[string]string {
 	case "__transaction_state":
 		return map[string]string{"cleanup.policy": "compact", "compression.type": "uncompressed", "segment.bytes": "104857600",
 			"min.insync.replicas": "1", "unclean.leader.election.enable": "false"}
+	case "__share_group_state":
+		return map[string]string{"cleanup.policy": "delete", "compression.type": "producer", "segment.bytes": "104857600",
+			"retention.ms": "-1", "retention.bytes": "-1"}
 	}
 	return nil
 }

@@ -41,6 +41,13 @@ type Wanted struct {
 	Security *Security
 	// KeepSecurity also keeps those that Security lacks.
 	KeepSecurity bool
+	// GroupConfigs are the settings of groups, by group id.
+	GroupConfigs map[string]map[string]string
+	// RemoveGroupKey reports whether a setting that GroupConfigs lacks is to be removed. Nil keeps them all.
+	RemoveGroupKey func(key string) bool
+	// Levels changes finalized features, also in existing metadata. None is raised beyond its default for the
+	// metadata.version.
+	Levels map[string]int16
 }
 
 // Written says what Write did.
@@ -125,6 +132,7 @@ func delta(st *State, w *Wanted) (records [][]byte, epoch int64) {
 		of := Resource{BrokerResource, name}
 		records = append(records, changedConfigs(of, have.Configs[of], w.BrokerConfigs[name])...)
 	}
+	records = slices.Concat(records, levelDelta(have, w), groupDelta(have, w))
 	if w.Quotas != nil {
 		records = append(records, quotaDelta(have, w.Quotas)...)
 	}
@@ -295,7 +303,12 @@ func Release(version string) (levels map[string]int16, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	levels = map[string]int16{metadataVersion: level}
+	return DefaultLevels(level), true
+}
+
+// DefaultLevels returns the features that Kafka finalizes by default together with a level of metadata.version.
+func DefaultLevels(level int16) map[string]int16 {
+	levels := map[string]int16{metadataVersion: level}
 	for _, f := range []struct {
 		name  string
 		from  int16 // level of metadata.version
@@ -308,7 +321,7 @@ func Release(version string) (levels map[string]int16, ok bool) {
 			levels[f.name] = f.value
 		}
 	}
-	return levels, true
+	return levels
 }
 
 // Path is the directory of the metadata below a log directory.

@@ -7,7 +7,7 @@
 // # Guarantees
 //
 //   - A call that succeeds is committed: synced on all in-sync replicas.
-//   - A call that fails with COORDINATOR_NOT_AVAILABLE may still take effect. After any other error it has none.
+//   - A call that fails may have taken effect in an earlier attempt, and after COORDINATOR_NOT_AVAILABLE it still may.
 //   - The calls of one client for one share-partition are carried out and completed in order.
 //   - Writes that wait together become one record, and those for one group on another broker one request.
 //   - The state of a deleted topic is removed by the coordinator itself.

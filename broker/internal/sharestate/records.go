@@ -36,6 +36,9 @@ type Entry struct {
 	value      value // an update has no state epoch and no timestamps
 }
 
+// LeaderEpoch returns the leader epoch in the record, or 0 for a tombstone.
+func (e *Entry) LeaderEpoch() int32 { return e.value.LeaderEpoch }
+
 // value is what the records of a key add up to.
 type value struct {
 	State
