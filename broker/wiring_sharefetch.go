@@ -1,9 +1,34 @@
 package broker
 
-import "context"
+import (
+	"context"
+
+	"gregor/broker/internal/leaderhint"
+	"gregor/broker/internal/sharefetch"
+	"gregor/broker/internal/testhook"
+)
 
 // shareFetch holds the parts that deliver records to share groups.
-type shareFetch struct{}
+type shareFetch struct {
+	shareFetches *sharefetch.Handler
+}
 
 // serveShareFetch serves ShareFetch and ShareAcknowledge.
-func (b *Broker) serveShareFetch(ctx context.Context, s *services) {}
+func (b *Broker) serveShareFetch(ctx context.Context, s *services) {
+	handler := sharefetch.New(sharefetch.Config{
+		Catalog:      b.replicas.Catalog(),
+		Brokers:      leaderhint.Brokers{Self: b.nodeID, Node: b.listeners.Node},
+		Quotas:       b.quotas,
+		Groups:       s.groupConfig,
+		State:        s.shareStateClient,
+		DeadLetters:  s.deadLetters,
+		Logger:       b.logger,
+		Now:          b.now,
+		CountTraffic: b.monitor != nil,
+	})
+	b.replicas.Observe(handler.Observer())
+	b.router.Add(handler.Routes()...)
+	b.stops = append(b.stops, handler.Stop)
+	s.shareFetches = handler
+	testhook.Visit(ctx, &handler)
+}

@@ -1,0 +1,150 @@
+package sharefetch
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/quota"
+)
+
+// The values of ShareAcquireMode (KIP-1206).
+const (
+	batchOptimized = 0
+	recordLimit    = 1
+)
+
+// limits say how much a fetch may acquire, over all its partitions.
+type limits struct {
+	records   int
+	exact     bool // records is not rounded up to whole batches
+	batchSize int
+	bytes     int
+	minBytes  int
+}
+
+func (h *Handler) limitsOf(req api.Request, body *kmsg.ShareFetchRequest) limits {
+	bytes := int(min(body.MaxBytes, h.config.Groups.Server().FetchMaxBytes))
+	if quotas := h.config.Quotas; quotas.Any(quota.Consume) {
+		bytes = int(min(float64(bytes), quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)))
+	}
+	return limits{
+		records:   int(body.MaxRecords),
+		exact:     body.ShareAcquireMode == recordLimit,
+		batchSize: int(body.BatchSize),
+		bytes:     bytes,
+		minBytes:  min(int(body.MinBytes), bytes),
+	}
+}
+
+// fetch acquires what it can, and reports whether the request has waited enough. Otherwise it will be woken.
+func (r *request) fetch(now time.Time) bool {
+	select {
+	case <-r.done:
+		return true // nobody would get the records
+	default:
+	}
+	if r.waited && !r.req.May(api.Read, api.Group(r.turn.Group)) {
+		return true // the next request is told why
+	}
+	last := !now.Before(r.deadline)
+	if r.limits.minBytes > 1 && !last {
+		if !r.hasMinBytes() {
+			return false
+		}
+		r.limits.minBytes = 0
+		r.leaveAll() // so that every partition is tried
+	}
+	finished := last || r.turn.Closed()
+	for i := range r.partitions {
+		p := &r.partitions[(r.first+i)%len(r.partitions)]
+		if !p.inSession {
+			continue
+		}
+		untried := p.share == nil
+		if p.fetchErr == nil && (untried || last || p.waiter.turn.Load()) && r.hasRoom(p) {
+			r.acquire(p, last)
+		}
+		finished = finished || p.fetchErr != nil || len(p.acquired) > 0
+	}
+	return finished
+}
+
+// hasRoom reports whether the response can take records of p. Each partition with records keeps a file open.
+func (r *request) hasRoom(p *partitionRequest) bool {
+	return r.bytes == 0 || r.limits.records > 0 && r.limits.bytes > 0 && !p.partition.Log.ShortOfFiles()
+}
+
+func (r *request) acquire(p *partitionRequest, last bool) {
+	if p.fetchErr = r.open(p); p.fetchErr != nil {
+		return
+	}
+	// A response that has records is sent now, so there is no point in queueing for more.
+	p.fetchErr = p.share.acquire(p, last || r.bytes > 0)
+	r.bytes += p.records.size
+	r.limits.bytes -= p.records.size
+	r.limits.records -= int(p.acquiredCount())
+}
+
+// hasMinBytes reports whether the partitions have as many bytes as the request wants to wait for, or one has an error.
+func (r *request) hasMinBytes() bool {
+	missing := r.limits.minBytes
+	for i := range r.partitions {
+		p := &r.partitions[i]
+		if !p.inSession {
+			continue
+		}
+		if p.fetchErr == nil {
+			p.fetchErr = r.open(p)
+		}
+		if p.fetchErr == nil {
+			var bytes int
+			bytes, p.fetchErr = p.share.available(p)
+			missing -= bytes
+		}
+		if p.fetchErr != nil || missing <= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// open finds the share partition of p, or returns why p cannot be read. A request that has waited must get no record
+// that was written after its rights were taken away.
+func (r *request) open(p *partitionRequest) error {
+	topic := p.partition.Topic
+	if r.waited {
+		if err := r.req.CheckTopicID(api.Read, topic.Name, topic.ID); err != nil {
+			return err
+		}
+	}
+	if err := p.partition.CheckOpen(topic.Config().Readable, "gregor.read.enabled"); err != nil {
+		return err
+	}
+	if p.share == nil {
+		p.share = r.handler.sharePartition(r.turn.Group, p.partition)
+	}
+	if p.share == nil {
+		return kerr.NotLeaderForPartition
+	}
+	return nil
+}
+
+func (r *request) stopFetching() {
+	r.fetching = false
+	r.leaveAll()
+}
+
+func (r *request) leaveAll() {
+	for i := range r.partitions {
+		if p := &r.partitions[i]; p.share != nil {
+			p.share.leave(p)
+			p.share, p.watching = nil, false
+		}
+	}
+}
+
+// Wake implements log.Waiter, for a request that waits for more than one byte.
+func (p *partitionRequest) Wake() { p.request.wake() }
