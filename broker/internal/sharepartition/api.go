@@ -83,6 +83,8 @@ type Effects struct {
 	Reply Reply
 	// DeadLetters go to the dead-letter topic. The driver reports them with DeadLettered once they are durable.
 	DeadLetters []DeadLetter
+	// Expired is the number of records whose locks have timed out, for metrics. It asks for nothing.
+	Expired int64
 }
 
 // Reply is the one answer that a Waiter gets.

@@ -21,9 +21,13 @@ func (p *Partition) Deadline() (time.Duration, bool) {
 func (p *Partition) Tick(now time.Duration) Effects {
 	repair := p.repair && p.repairAt <= now
 	var batches []sharestate.Batch
+	var effects Effects
 	for i := range p.spans.list {
 		switch s := &p.spans.list[i]; {
 		case p.expires(s) && s.deadline <= now:
+			if s.owner != "" {
+				effects.Expired += s.size()
+			}
 			s.owner = ""
 			batches = p.begin(batches, s, p.afterRelease(s))
 		case repair && s.state == sharestate.Archived:
@@ -31,12 +35,14 @@ func (p *Partition) Tick(now time.Duration) Effects {
 			batches = appendBatch(batches, s)
 		}
 	}
-	if !repair {
-		return p.finish(nil, batches)
+	if repair {
+		p.repair = false
 	}
-	p.repair = false
 	p.normalize()
-	return Effects{Write: p.newWrite(nil, batches)}
+	if repair || len(batches) > 0 {
+		effects.Write = p.newWrite(nil, batches)
+	}
+	return effects
 }
 
 // ReleaseMember releases the records of a member whose session has ended. Their deliveries count. If the write fails,
