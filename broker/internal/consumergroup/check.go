@@ -34,7 +34,8 @@ func CheckHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) e
 		return kafkaerr.New(kerr.InvalidRequest, "%s", problem)
 	}
 	if r.ServerAssignor != nil && !slices.Contains(assignors, *r.ServerAssignor) {
-		return kafkaerr.New(kerr.UnsupportedAssignor, "ServerAssignor %.255s is not supported. Supported assignors: %s.",
+		return kafkaerr.New(kerr.UnsupportedAssignor,
+			"ServerAssignor %.255s is not supported. Supported assignors: %s.",
 			*r.ServerAssignor, strings.Join(assignors, ", "))
 	}
 	for _, id := range [...]struct{ field, value string }{

@@ -13,7 +13,7 @@
 // An event changes the group at once and returns at most one write. The caller
 //
 //   - appends the write as one batch, and holds back the replies until it and all earlier writes are committed;
-//   - replaces the group if a write fails, with one built by [Group.Replay] and [Group.Loaded] from the earlier records;
+//   - rebuilds the group from the earlier records if a write fails, with [Group.Replay] and [Group.Loaded];
 //   - calls [Group.Tick] when [Group.Next] is due, and [Group.TopicsChanged] when a topic has changed;
 //   - asks for [Group.DueRegexes] after a heartbeat, and reports their topics to [Group.RegexesResolved].
 //

@@ -68,7 +68,8 @@ func (g *Group) towardsTarget(m *member, o owned) grouprecord.Current {
 	next := grouprecord.Current{Epoch: old.Epoch, PreviousEpoch: old.Epoch, AssignedAt: old.AssignedAt}
 	wanted := g.subscribedPart(m, m.target)
 	if revoke := old.Assigned.Subtract(wanted); len(revoke) > 0 && o.mayInclude(revoke) {
-		next.State, next.Assigned, next.Pending = grouprecord.UnrevokedPartitions, old.Assigned.Intersect(wanted), revoke
+		next.State = grouprecord.UnrevokedPartitions
+		next.Assigned, next.Pending = old.Assigned.Intersect(wanted), revoke
 		return next
 	}
 	next.Epoch = g.target.Epoch

@@ -18,7 +18,7 @@ import (
 const (
 	// MaxRegexes is the most different regular expressions that the members of a group can subscribe to.
 	MaxRegexes = 256
-	// MaxRegexLength is the most bytes of a regular expression, and the most terms once its repetitions are written out.
+	// MaxRegexLength limits the bytes of a regular expression, and its terms once repetitions are written out.
 	MaxRegexLength = 16 << 10
 )
 
