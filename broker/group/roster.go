@@ -64,31 +64,40 @@ func (g *Group) Reinstate(at Instant) Effects {
 	return g.Loaded(at)
 }
 
-// NewClassic replaces the membership with a classic group that has the members of r, if any, and starts a rebalance.
-// The caller writes the records together with the tombstones of the predecessor, and drops the group if that fails.
-func (g *Store) NewClassic(at Instant, r Roster) (*Group, []Record) {
-	c := newGroup(g)
-	if len(r.Members) == 0 {
-		c.Loaded(at)
-		return c, nil
-	}
+// NewClassic replaces the membership with an empty classic group, which exists only if the Store has offsets.
+func (g *Store) NewClassic(at Instant) *Group {
+	classic := newGroup(g)
+	classic.Loaded(at)
+	return classic
+}
+
+// Adopt gives a group from NewClassic the members of r, which must have some. The caller writes the returned record
+// together with the tombstones of the predecessor, and drops the group if that fails.
+func (g *Group) Adopt(at Instant, r Roster, rebalance bool) Record {
 	s := step{Instant: at}
-	c.generation, c.protocolType, c.leader = r.Generation, consumerType, r.Members[0].ID
+	g.generation, g.protocolType, g.leader = r.Generation, consumerType, r.Members[0].ID
 	for _, m := range r.Members {
-		c.restoreMember(&member{
+		g.restoreMember(&member{
 			id: m.ID, instance: m.InstanceID, clientID: m.ClientID, host: m.Host,
 			session: m.SessionTimeout, rebalance: m.RebalanceTimeout,
 			protocols: protocolsOf(m.Protocols), assignment: append([]byte{}, m.Assignment...),
 		})
 	}
-	c.protocol = cmp.Or(r.Protocol, c.vote())
-	c.enter(&s, Stable)
-	c.meta = c.value(c.assignments())
-	c.metaKept = c.meta
-	c.learnTopics()
-	for _, m := range c.order {
-		c.touch(&s, m)
+	g.protocol = cmp.Or(r.Protocol, g.vote())
+	g.enter(&s, Stable)
+	// The record cannot say that a rebalance is due. With a generation that no member has, they all join again if the
+	// group is loaded from it; otherwise the partitions of members that have left would stay unassigned.
+	if rebalance {
+		g.generation++
 	}
-	c.prepareRebalance(&s, "the group went back to the classic protocol")
-	return c, []Record{{groupKey(g.id), c.meta}}
+	g.meta, g.generation = g.value(g.assignments()), r.Generation
+	g.metaKept = g.meta
+	g.learnTopics()
+	for _, m := range g.order {
+		g.touch(&s, m)
+	}
+	if rebalance {
+		g.prepareRebalance(&s, "the group went back to the classic protocol")
+	}
+	return Record{groupKey(g.id), g.meta}
 }

@@ -1,6 +1,8 @@
 package groups
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,18 +15,50 @@ func (m *machine) join(at group.Instant, w group.Waiter, c group.Caller, r *kmsg
 	if m.modern == nil {
 		return m.classic.Join(at, w, c, r)
 	}
-	return failure(w, kerr.InconsistentGroupProtocol)
+	g, limits := m.consumer(), &m.shard.c.limits
+	session := time.Duration(r.SessionTimeoutMillis) * time.Millisecond
+	switch err := m.prepare(); {
+	case session < limits.MinSession || session > limits.MaxSession:
+		return failure(w, kerr.InvalidSessionTimeout)
+	case err != nil:
+		return failure(w, err)
+	case g == nil:
+		return failure(w, kerr.InconsistentGroupProtocol)
+	case g.MemberCount() > 0:
+		return m.updateConsumer(at, g.Join(at, w, c, r))
+	case r.MemberID != "":
+		return failure(w, kerr.UnknownMemberID)
+	}
+	// An empty consumer group makes way, whatever the migration policy.
+	e := m.downgrade(at, group.Roster{}, false, group.Effects{})
+	e.Add(m.classic.Join(at, w, c, r))
+	return e
 }
 
 func (m *machine) sync(at group.Instant, w group.Waiter, r *kmsg.SyncGroupRequest) group.Effects {
+	if g := m.consumer(); g != nil && g.MemberCount() > 0 {
+		return m.updateConsumer(at, g.Sync(at, w, r))
+	}
 	return m.classicOrMissing().Sync(at, w, r)
 }
 
 func (m *machine) heartbeat(at group.Instant, w group.Waiter, r *kmsg.HeartbeatRequest) group.Effects {
+	if g := m.consumer(); g != nil && g.MemberCount() > 0 {
+		if err := m.prepare(); err != nil {
+			return failure(w, err)
+		}
+		return m.updateConsumer(at, g.ClassicHeartbeat(at, w, r))
+	}
 	return m.classicOrMissing().Heartbeat(at, w, r)
 }
 
 func (m *machine) leave(at group.Instant, w group.Waiter, r *kmsg.LeaveGroupRequest) group.Effects {
+	if g := m.consumer(); g != nil && g.MemberCount() > 0 {
+		if err := m.prepare(); err != nil {
+			return failure(w, err)
+		}
+		return m.updateConsumer(at, g.Leave(at, w, r))
+	}
 	return m.classicOrMissing().Leave(at, w, r)
 }
 

@@ -35,11 +35,14 @@ type Coordinator struct {
 	limits group.Config
 	topics *topicCache
 	resets resetFilter
+
+	resolvers chan struct{} // has an element for each running match of regular expressions
 }
 
 // New returns a coordinator that is not started yet.
 func New(conf Config) *Coordinator {
 	c := &Coordinator{config: conf, limits: groupConfig(conf.Settings), topics: newTopicCache(conf.Catalog, conf.Cluster)}
+	c.resolvers = make(chan struct{}, maxResolvers)
 	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings), c.newShard)
 	return c
 }
@@ -81,6 +84,8 @@ func (c *Coordinator) Routes() []api.Route {
 		{Key: kmsg.SyncGroup, MaxVersion: 5, Handle: c.handleSyncGroup},
 		{Key: kmsg.Heartbeat, MaxVersion: 4, Handle: c.handleHeartbeat},
 		{Key: kmsg.LeaveGroup, MaxVersion: 5, Handle: c.handleLeaveGroup},
+		{Key: kmsg.ConsumerGroupHeartbeat, MaxVersion: 1, Handle: c.handleConsumerHeartbeat},
+		{Key: kmsg.ConsumerGroupDescribe, MaxVersion: 1, Handle: api.Respond(c.handleConsumerDescribe)},
 		{Key: kmsg.OffsetCommit, MaxVersion: 10, Handle: c.handleOffsetCommit},
 		{Key: kmsg.TxnOffsetCommit, MaxVersion: 6, Handle: c.handleTxnOffsetCommit},
 		{Key: kmsg.OffsetFetch, MaxVersion: 10, Handle: api.Respond(c.handleOffsetFetch)},

@@ -26,7 +26,7 @@ type change struct {
 }
 
 // update takes the effects of an event of the modern group, and returns those that can be carried out now.
-func (m *machine) update(at group.Instant, e group.Effects) group.Effects {
+func (m *machine) update(e group.Effects) group.Effects {
 	if len(e.Writes) > 0 {
 		return m.write(e, nil)
 	}
@@ -50,16 +50,6 @@ func (m *machine) become(g modernGroup, first []group.Record, e group.Effects) g
 	out := m.write(e, classic)
 	out.Replies = replies
 	return out
-}
-
-// revert replaces the modern group with a classic group that has the members of r. The records of e, the modern group's
-// last event, are superseded by the tombstones.
-func (m *machine) revert(at group.Instant, r group.Roster, e group.Effects) group.Effects {
-	tombstones := m.records.tombstones(m.ID(), m.modern.kind())
-	classic, records := m.NewClassic(at, r)
-	m.setClassic(classic)
-	e.Writes = []group.Write{{Records: append(tombstones, records...)}}
-	return m.write(e, nil)
 }
 
 // write starts a change with all records of e as one batch, and holds the other effects.
@@ -135,7 +125,7 @@ func (m *machine) rebuild(at group.Instant) group.Effects {
 		}
 	}
 	m.setModern(g)
-	return m.update(at, g.Loaded(at))
+	return m.update(g.Loaded(at))
 }
 
 // dropHeldReply forgets the reply to w. Otherwise the retries of clients would pile up behind a write that is stuck.

@@ -70,7 +70,7 @@ type remoteState interface {
 func (m *machine) newModern(k kind) modernGroup {
 	switch k {
 	case consumerKind:
-		return unservedGroup{k}
+		return m.newConsumerGroup()
 	case shareKind:
 		return unservedGroup{k}
 	}
@@ -101,7 +101,6 @@ func (g modernMembership) BeginDelete() []group.Record {
 
 // Deleted implements group.Membership.
 func (g modernMembership) Deleted() {
-	classic, _ := g.m.NewClassic(group.Instant{}, group.Roster{})
-	g.m.setClassic(classic)
+	g.m.setClassic(g.m.NewClassic(group.Instant{}))
 	g.m.records = nil
 }

@@ -56,7 +56,10 @@ func (m *machine) Tick(at group.Instant) group.Effects {
 		return m.classic.Tick(at)
 	}
 	m.refreshTopics()
-	return m.update(at, m.modern.Tick(at))
+	if m.consumer() != nil {
+		return m.updateConsumer(at, m.modern.Tick(at))
+	}
+	return m.update(m.modern.Tick(at))
 }
 
 // Stored implements coordinator.Machine.
@@ -71,8 +74,7 @@ func (m *machine) Stored(at group.Instant, seq uint64, err *kerr.Error) group.Ef
 func (m *machine) Unload(at group.Instant) group.Effects {
 	e := group.Effects{Replies: m.abandonChanges(kerr.NotCoordinator)}
 	if m.modern != nil {
-		classic, _ := m.NewClassic(at, group.Roster{})
-		m.setClassic(classic)
+		m.setClassic(m.NewClassic(at))
 	}
 	e.Add(m.classic.Unload(at))
 	return e
@@ -87,6 +89,19 @@ func (m *machine) cancel(at group.Instant, w group.Waiter) group.Effects {
 	return m.classic.Cancel(at, w)
 }
 
+// prepare readies the machine for a request that may assign partitions, or returns the error for that request.
+func (m *machine) prepare() *kerr.Error {
+	if err := m.Err(); err != nil {
+		return err
+	}
+	// A broker can become a leader before it is told of all topics. Members would lose the partitions of the others.
+	if len(m.shard.Partition.Topic.Announced()) == 0 {
+		return kerr.CoordinatorLoadInProgress
+	}
+	m.refreshTopics()
+	return nil
+}
+
 // refreshTopics tells the modern group if topics have changed. It must precede every event that reads topics.
 func (m *machine) refreshTopics() {
 	if v := m.shard.c.topics.version(); v != m.topicsVersion && m.modern != nil {
@@ -98,7 +113,7 @@ func (m *machine) refreshTopics() {
 // delete is a DeleteGroups.
 func (m *machine) delete(at group.Instant, w group.Waiter) group.Effects {
 	if g, ok := m.modern.(remoteState); ok && m.Err() == nil {
-		return m.update(at, g.deleteState(at, w))
+		return m.update(g.deleteState(at, w))
 	}
 	return m.Delete(at, w)
 }
@@ -107,7 +122,7 @@ func (m *machine) delete(at group.Instant, w group.Waiter) group.Effects {
 func (m *machine) removeTopic(at group.Instant, topic string) group.Effects {
 	e := m.RemoveTopic(at, topic)
 	if g, ok := m.modern.(remoteState); ok && m.Err() == nil {
-		e.Add(m.update(at, g.RemoveTopic(at, topic)))
+		e.Add(m.update(g.RemoveTopic(at, topic)))
 	}
 	return e
 }

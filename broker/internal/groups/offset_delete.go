@@ -57,9 +57,11 @@ func (c *Coordinator) checkOffsetDelete(req api.Request, r *kmsg.OffsetDeleteReq
 
 // checkOffsetDelete returns which topics are in use, or why no offset of the group can be deleted.
 func (m *machine) checkOffsetDelete() (subscribed func(topic string) bool, err *kerr.Error) {
-	switch m.modern.(type) {
+	switch g := m.modern.(type) {
 	case nil:
 		return m.classic.Subscribed, m.classic.CheckOffsetDelete()
+	case *consumerGroup:
+		return g.Subscribed, m.Err()
 	case unservedGroup:
 		return func(string) bool { return false }, m.Err()
 	}

@@ -51,6 +51,9 @@ func (c *Coordinator) fetchGroup(
 	out.Topics = []kmsg.OffsetFetchResponseGroupTopic{}
 	byID := r.Version >= topicIDVersion
 	p, err := findAuthorized(req, api.Describe, in.Group, c.Find)
+	if err == nil {
+		err = p.checkFetch(in)
+	}
 	if err != nil {
 		out.ErrorCode = err.Code
 		return out
@@ -85,6 +88,16 @@ func (c *Coordinator) fetchGroup(
 		return c.fetchGroup(req, in, r) // offsets that were unloaded meanwhile would look as if never committed
 	}
 	return out
+}
+
+// checkFetch fences a member of a consumer group, which names itself from version 9 on.
+func (p *shard) checkFetch(in *kmsg.OffsetFetchRequestGroup) (err *kerr.Error) {
+	p.Read(in.Group, func(m *machine) {
+		if g := m.consumer(); g != nil {
+			err = g.CheckFetch(in.MemberID, in.MemberEpoch)
+		}
+	})
+	return err
 }
 
 // fetchOneGroup fills in the response for versions 0 to 7.
