@@ -68,6 +68,7 @@ func (b *Broker) attachMonitor(m monitored) {
 		Certificates: b.listeners.TLS().Stats,
 		Cleaner:      b.maintenance.CleanerStats,
 		Conversions:  b.conversions.Stats,
+		DeadLetters:  m.deadLetters.Stats,
 		IsController: b.control.Seated,
 		Controller:   m.member.ControllerStats,
 		Following:    m.fetchers.Stats,

@@ -45,6 +45,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	// The rest counts against the series limit, so what comes last is dropped first.
 	groups := readGroups(ctx, src, s.lag)
 	groups.writeSummaries(p)
+	writeDeadLetters(p, src.DeadLetters())
 	writeTraffic(p, topics)
 	writeLogs(p, topics)
 	writeReplicaLags(p, followers)

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/deadletter"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/lag"
@@ -52,6 +53,7 @@ type Sources struct {
 	Certificates func() []tlsconfig.Stats
 	Cleaner      func() maintenance.CleanerStats
 	Conversions  func() []conversion.Stats
+	DeadLetters  func() []deadletter.Stats
 	IsController func() bool
 	Following    func() follower.Stats
 	ISRChanges   func() (shrinks, expands int64)
