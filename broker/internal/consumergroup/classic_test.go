@@ -170,6 +170,7 @@ func TestUpgradeIsRefused(t *testing.T) {
 		"the group size exceeds":         func(f *fixture, _ *group.Member) { f.settings.MaxSize = 0 },
 		"the embedded consumer protocol": func(_ *fixture, m *group.Member) { m.Protocols[0].Metadata = []byte{0} },
 		"the embedded consumer":          func(_ *fixture, m *group.Member) { m.Assignment = []byte{0} },
+		"a member id is too long.":       func(_ *fixture, m *group.Member) { m.ID = strings.Repeat("x", 1<<15) },
 		"an unsupported custom assignor": func(_ *fixture, m *group.Member) {
 			m.Assignment = (&kmsg.ConsumerMemberAssignment{UserData: []byte{1}}).AppendTo(nil)
 		},

@@ -74,6 +74,9 @@ func (g *Group) cannotUpgrade(why string) error {
 func (g *Group) importInfo(
 	in *group.Member, protocol string,
 ) (grouprecord.ConsumerMember, *kmsg.ConsumerMemberMetadata, error) {
+	if len(in.ID) > grouprecord.MaxNameLength {
+		return grouprecord.ConsumerMember{}, nil, g.cannotUpgrade("a member id is too long. Use a shorter client.id.")
+	}
 	var metadata []byte
 	for i, p := range in.Protocols {
 		if i == 0 || p.Name == protocol { // before the first generation, no protocol has been chosen
