@@ -1,6 +1,7 @@
 package sharefetch
 
 import (
+	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -78,11 +79,8 @@ func (r *request) hasRoom(p *partitionRequest) bool {
 }
 
 func (r *request) acquire(p *partitionRequest, last bool) {
-	if p.fetchErr = r.open(p); p.fetchErr != nil {
-		return
-	}
 	// A response that has records is sent now, so there is no point in queueing for more.
-	p.fetchErr = p.share.acquire(p, last || r.bytes > 0)
+	p.fetchErr = r.visit(p, func(s *sharePartition) error { return s.acquire(p, last || r.bytes > 0) })
 	r.bytes += p.records.size
 	r.limits.bytes -= p.records.size
 	r.limits.records -= int(p.acquiredCount())
@@ -97,12 +95,11 @@ func (r *request) hasMinBytes() bool {
 			continue
 		}
 		if p.fetchErr == nil {
-			p.fetchErr = r.open(p)
-		}
-		if p.fetchErr == nil {
-			var bytes int
-			bytes, p.fetchErr = p.share.available(p)
-			missing -= bytes
+			p.fetchErr = r.visit(p, func(s *sharePartition) error {
+				bytes, err := s.available(p)
+				missing -= bytes
+				return err
+			})
 		}
 		if p.fetchErr != nil || missing <= 0 {
 			return true
@@ -111,9 +108,9 @@ func (r *request) hasMinBytes() bool {
 	return false
 }
 
-// open finds the share partition of p, or returns why p cannot be read. A request that has waited must get no record
-// that was written after its rights were taken away.
-func (r *request) open(p *partitionRequest) error {
+// visit calls f with the share partition of p, or returns why p cannot be read. A request that has waited must get no
+// record that was written after its rights were taken away.
+func (r *request) visit(p *partitionRequest, f func(*sharePartition) error) error {
 	topic := p.partition.Topic
 	if r.waited {
 		if err := r.req.CheckTopicID(api.Read, topic.Name, topic.ID); err != nil {
@@ -123,13 +120,19 @@ func (r *request) open(p *partitionRequest) error {
 	if err := p.partition.CheckOpen(topic.Config().Readable, "gregor.read.enabled"); err != nil {
 		return err
 	}
-	if p.share == nil {
-		p.share = r.handler.sharePartition(r.turn.Group, p.partition)
+	for {
+		if p.share == nil {
+			p.share = r.handler.sharePartition(r.turn.Group, p.partition)
+		}
+		if p.share == nil {
+			return kerr.NotLeaderForPartition
+		}
+		// The share partition may have been unloaded between the lookup and its use.
+		if err := f(p.share); !errors.Is(err, errUnused) || r.turn.Closed() {
+			return err
+		}
+		p.share = nil
 	}
-	if p.share == nil {
-		return kerr.NotLeaderForPartition
-	}
-	return nil
 }
 
 func (r *request) stopFetching() {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/deadletter"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharepartition"
 	"gregor/broker/internal/sharesession"
@@ -18,6 +19,9 @@ import (
 
 // idleTimeout is how long a share partition that nobody uses stays loaded, at least.
 const idleTimeout = 5 * time.Minute
+
+// errUnused is why a share partition was unloaded that nobody seemed to need.
+var errUnused = kafkaerr.New(kerr.NotLeaderForPartition, "The share partition was not in use. Fetch again.")
 
 // sharePartition drives the machine of one group and partition, from its load until it is unloaded. It is never used
 // again after that: the next fetch makes a new one.
@@ -112,7 +116,7 @@ func (s *sharePartition) settle() {
 	}
 	// The admin APIs change the state of groups without members, so nothing is cached for those.
 	if s.abandoned && s.machine.Idle() && !s.handler.sessions.HasGroup(s.key.Group) {
-		s.unload(kerr.NotLeaderForPartition)
+		s.unload(errUnused)
 		return
 	}
 	s.dispatch()
@@ -149,12 +153,13 @@ func (s *sharePartition) tick() {
 	if now >= s.lastUsed+idleTimeout {
 		// Dead letters that cannot be written do not keep an abandoned share partition: its next load resumes them.
 		if s.waiting.empty() && (s.machine.Idle() || !s.handler.sessions.HasGroup(s.key.Group)) {
-			s.unload(kerr.NotLeaderForPartition)
+			s.unload(errUnused)
 			return
 		}
 		s.lastUsed = now
 	}
 	effects := s.machine.Tick(now)
+	s.handler.counters.lockTimeouts.Add(effects.Expired)
 	s.apply(effects)
 	s.settle()
 }
