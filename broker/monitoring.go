@@ -69,6 +69,7 @@ func (b *Broker) attachMonitor(m monitored) {
 		Cleaner:      b.maintenance.CleanerStats,
 		Conversions:  b.conversions.Stats,
 		DeadLetters:  m.deadLetters.Stats,
+		ShareFetches: m.shareFetches.Stats,
 		IsController: b.control.Seated,
 		Controller:   m.member.ControllerStats,
 		Following:    m.fetchers.Stats,

@@ -33,6 +33,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeLogDirs(p, src.Dirs.Status())
 	writeCleaner(p, src.Cleaner())
 	writeConversions(p, src.Conversions())
+	writeShareFetches(p, src.ShareFetches())
 	writeCluster(p, topics, src.Cluster.Snapshot())
 	p.gauge("gregor_active_controller", "Whether this broker is the controller.").set(oneIf(src.IsController()))
 	writeController(p, src.Controller())

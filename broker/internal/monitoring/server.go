@@ -25,6 +25,7 @@ import (
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/sharefetch"
 	"gregor/broker/internal/tlsconfig"
 	"gregor/broker/telemetry"
 	"gregor/log/logdir"
@@ -54,6 +55,7 @@ type Sources struct {
 	Cleaner      func() maintenance.CleanerStats
 	Conversions  func() []conversion.Stats
 	DeadLetters  func() []deadletter.Stats
+	ShareFetches func() sharefetch.Stats
 	IsController func() bool
 	Following    func() follower.Stats
 	ISRChanges   func() (shrinks, expands int64)

@@ -117,7 +117,7 @@ func TestStartOffsetOutsideTheLog(t *testing.T) {
 }
 
 func TestReadCommitted(t *testing.T) {
-	j := start(t)
+	j := start(t, "log.roll.ms", "9000000000000") // the records are much older than their markers
 	j.configure("share.isolation.level", "read_committed")
 	j.admin.FindTxnCoordinator("first")
 	first, second := j.admin.InitTxn("first", true), j.admin.InitTxn("second", true)

@@ -175,3 +175,17 @@ func TestRights(t *testing.T) {
 	j.write("secret")
 	wantResponse(t, w.Receive(waiting, w.CorrelationID), "TOPIC_AUTHORIZATION_FAILED")
 }
+
+func TestMetrics(t *testing.T) {
+	j, w := startLoaded(t, "gregor.metrics.listener", "127.0.0.1:0")
+	w.wantFetch("0-0/2", with(acks(0, 0, release)))
+	page := j.Scrape()
+	for _, line := range []string{
+		"gregor_share_sessions 1", "gregor_share_partitions 1", "gregor_share_delivered_records_total 2",
+		`gregor_share_acknowledged_records_total{type="release"} 1`,
+	} {
+		if !strings.Contains(page, "\n"+line+"\n") {
+			t.Errorf("the metrics lack %s", line)
+		}
+	}
+}
