@@ -35,6 +35,9 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) {
 		GroupConfig:  s.groupConfig,
 		Cluster:      b.cluster,
 		Transactions: txns,
+		ShareState:   s.shareStateClient,
+		Peers:        s.peers,
+		LoadTopics:   b.control.LoadTopics,
 	})
 	b.replicas.Observe(consumerGroups.Observer())
 	b.replicas.Observe(txns.Observer())

@@ -40,27 +40,40 @@ func (c *Coordinator) describeConsumerGroup(req api.Request, id string) (out con
 	if err := req.Check(api.Describe, api.Group(id)); err != nil {
 		return out, err
 	}
-	p, unavailable := c.findForMember(id)
-	if unavailable != nil {
-		return out, kafkaerr.New(unavailable, "")
-	}
-	found := p.Read(id, func(m *machine) {
-		if g := m.consumer(); g != nil {
-			out = g.Describe()
-		} else {
-			err = notConsumerGroup(id)
+	err = c.readGroup(id, func(m *machine) error {
+		if m.consumer() == nil {
+			return notConsumerGroup(id)
 		}
+		out = m.consumer().Describe()
+		return nil
 	})
-	switch {
-	case !found && p.Resigned():
-		return c.describeConsumerGroup(req, id) // the group may have been unloaded just now
-	case !found:
-		return out, kafkaerr.New(kerr.GroupIDNotFound, "Group %s not found.", id)
-	case !mayDescribeAssignments(req, out.Members):
-		return out, kafkaerr.New(kerr.TopicAuthorizationFailed,
-			"The group has described topic(s) that the client is not authorized to describe.")
+	if err == nil && !mayDescribeAssignments(req, out.Members) {
+		err = hiddenTopics()
 	}
 	return out, err
+}
+
+// readGroup calls read with the locked machine of a group, or returns why it cannot.
+func (c *Coordinator) readGroup(id string, read func(*machine) error) (err error) {
+	p, unavailable := c.findForMember(id)
+	switch {
+	case unavailable != nil:
+		return kafkaerr.New(unavailable, "")
+	case p.Read(id, func(m *machine) { err = read(m) }):
+		return err
+	case p.Resigned():
+		return c.readGroup(id, read) // the group may have been unloaded just now
+	}
+	return groupNotFound(id)
+}
+
+func groupNotFound(id string) error {
+	return kafkaerr.New(kerr.GroupIDNotFound, "Group %s not found.", id)
+}
+
+func hiddenTopics() error {
+	return kafkaerr.New(kerr.TopicAuthorizationFailed,
+		"The group has described topic(s) that the client is not authorized to describe.")
 }
 
 // mayDescribeAssignments reports whether the sender may describe every topic that the members have or are to get.

@@ -26,6 +26,12 @@ type Config struct {
 	GroupConfig  *groupconfig.Source
 	Cluster      *cluster.Cache
 	Transactions *transactions.Coordinator
+
+	ShareState ShareState
+	// Peers reaches the leaders of partitions, for the lag of share groups.
+	Peers cluster.Client
+	// LoadTopics reads topics from the metadata, and leaves out those that do not exist.
+	LoadTopics func(ctx context.Context, names ...string) ([]controller.Topic, error)
 }
 
 // Coordinator is a broker's group coordinator.
@@ -86,6 +92,11 @@ func (c *Coordinator) Routes() []api.Route {
 		{Key: kmsg.LeaveGroup, MaxVersion: 5, Handle: c.handleLeaveGroup},
 		{Key: kmsg.ConsumerGroupHeartbeat, MaxVersion: 1, Handle: c.handleConsumerHeartbeat},
 		{Key: kmsg.ConsumerGroupDescribe, MaxVersion: 1, Handle: api.Respond(c.handleConsumerDescribe)},
+		{Key: kmsg.ShareGroupHeartbeat, MinVersion: 1, MaxVersion: 1, Handle: c.handleShareHeartbeat},
+		{Key: kmsg.ShareGroupDescribe, MinVersion: 1, MaxVersion: 1, Handle: api.Respond(c.handleShareDescribe)},
+		{Key: kmsg.DescribeShareGroupOffsets, MaxVersion: 1, Handle: api.Respond(c.handleDescribeShareOffsets)},
+		{Key: kmsg.AlterShareGroupOffsets, MaxVersion: 0, Handle: c.handleAlterShareOffsets},
+		{Key: kmsg.DeleteShareGroupOffsets, MaxVersion: 0, Handle: c.handleDeleteShareOffsets},
 		{Key: kmsg.OffsetCommit, MaxVersion: 10, Handle: c.handleOffsetCommit},
 		{Key: kmsg.TxnOffsetCommit, MaxVersion: 6, Handle: c.handleTxnOffsetCommit},
 		{Key: kmsg.OffsetFetch, MaxVersion: 10, Handle: api.Respond(c.handleOffsetFetch)},
@@ -105,16 +116,16 @@ func (c *Coordinator) Observer() replica.Observer {
 		dropShards(t, deleted)
 		c.topics.invalidate(t)
 		if deleted {
-			c.removeTopic(t.Name)
+			c.removeTopic(t)
 		}
 	}
 	return o
 }
 
-func (c *Coordinator) removeTopic(topic string) {
+func (c *Coordinator) removeTopic(t *replica.Topic) {
 	for _, p := range c.Shards() {
 		for _, s := range p.Slots() {
-			s.Event(func(m *machine, at group.Instant) group.Effects { return m.removeTopic(at, topic) })
+			s.Event(func(m *machine, at group.Instant) group.Effects { return m.removeTopic(at, t) })
 		}
 	}
 }

@@ -58,21 +58,13 @@ type offsetRules interface {
 	Abandoned() bool
 }
 
-// remoteState is implemented by a modernGroup that has state outside __consumer_offsets.
-type remoteState interface {
-	// deleteState runs in place of a DeleteGroups. Once the state is gone, the group calls the Delete of its Store.
-	// Its effects, like those of RemoveTopic, go through machine.update.
-	deleteState(at group.Instant, w group.Waiter) group.Effects
-	RemoveTopic(at group.Instant, topic string) group.Effects
-}
-
 // newModern returns a group of kind k without any state.
 func (m *machine) newModern(k kind) modernGroup {
 	switch k {
 	case consumerKind:
 		return m.newConsumerGroup()
 	case shareKind:
-		return unservedGroup{k}
+		return m.newShareGroup()
 	}
 	return unservedGroup{k}
 }

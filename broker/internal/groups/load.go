@@ -171,7 +171,7 @@ func (l *loader) finish(ctx context.Context) {
 		s.Event(func(m *machine, at group.Instant) group.Effects {
 			p.apply(s, effects)
 			for _, topic := range missing {
-				p.apply(s, m.removeTopic(at, topic))
+				p.apply(s, m.RemoveTopic(at, topic))
 			}
 			return group.Effects{}
 		})

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/replica"
 )
 
 // machine is what a slot holds for one group id: the offsets, and the members of one kind of group. An id that is not
@@ -112,17 +113,17 @@ func (m *machine) refreshTopics() {
 
 // delete is a DeleteGroups.
 func (m *machine) delete(at group.Instant, w group.Waiter) group.Effects {
-	if g, ok := m.modern.(remoteState); ok && m.Err() == nil {
-		return m.update(g.deleteState(at, w))
+	if m.share() != nil {
+		return m.deleteShareGroup(at, w)
 	}
 	return m.Delete(at, w)
 }
 
 // removeTopic removes what the group has stored about a topic that was deleted.
-func (m *machine) removeTopic(at group.Instant, topic string) group.Effects {
-	e := m.RemoveTopic(at, topic)
-	if g, ok := m.modern.(remoteState); ok && m.Err() == nil {
-		e.Add(m.update(g.RemoveTopic(at, topic)))
+func (m *machine) removeTopic(at group.Instant, t *replica.Topic) group.Effects {
+	e := m.RemoveTopic(at, t.Name)
+	if g := m.share(); g != nil && m.Err() == nil {
+		e.Add(m.update(g.RemoveTopic(at, t.ID)))
 	}
 	return e
 }

@@ -18,6 +18,7 @@ const maxFetchedBytes = 16 << 20
 // Values in ListOffsets and Fetch requests.
 const (
 	consumerReplica = -1
+	readUncommitted = 0
 	readCommitted   = 1
 	timeLatest      = -1
 	timeEarliest    = -2
@@ -33,7 +34,8 @@ type remote struct {
 }
 
 func (r *remote) bounds(ctx context.Context, partitions []*replica.Partition) map[*replica.Partition]bounds {
-	starts, ends := r.listOffsets(ctx, partitions, timeEarliest), r.listOffsets(ctx, partitions, timeLatest)
+	starts := r.listOffsets(ctx, partitions, timeEarliest, readCommitted)
+	ends := r.listOffsets(ctx, partitions, timeLatest, readCommitted)
 	all := make(map[*replica.Partition]bounds, len(partitions))
 	for _, p := range partitions {
 		start, hasStart := starts[p.ID()]
@@ -46,7 +48,7 @@ func (r *remote) bounds(ctx context.Context, partitions []*replica.Partition) ma
 
 // listOffsets returns the offsets that the broker reports without an error.
 func (r *remote) listOffsets(
-	ctx context.Context, partitions []*replica.Partition, timestamp int64,
+	ctx context.Context, partitions []*replica.Partition, timestamp int64, isolation int8,
 ) map[logdir.TopicPartition]int64 {
 	byTopic := make(map[string][]kmsg.ListOffsetsRequestTopicPartition)
 	for _, p := range partitions {
@@ -55,7 +57,7 @@ func (r *remote) listOffsets(
 		byTopic[p.Topic.Name] = append(byTopic[p.Topic.Name], query)
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.IsolationLevel = consumerReplica, readCommitted
+	req.ReplicaID, req.IsolationLevel = consumerReplica, isolation
 	for topic, queries := range byTopic {
 		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: queries})
 	}
