@@ -106,14 +106,13 @@ func TestRejectedHeartbeatConvertsNothing(t *testing.T) {
 }
 
 func TestOversizedChangeIsTakenBack(t *testing.T) {
-	b, c := startConsumers(t)
+	b, c := startConsumers(t, "offsets.topic.segment.bytes", "1000")
 	one, large := newConsumer(c, "one").await(4), newConsumer(c, "large")
-	b.SetTopicConfig(replica.OffsetsTopic, "max.message.bytes", "1000")
 	for i := range 10 {
 		large.topics = append(large.topics, fmt.Sprint(strings.Repeat("t", 200), i))
 	}
 	resp := kafkatest.Do[*kmsg.ConsumerGroupHeartbeatResponse](c, 1, large.request())
-	if !strings.Contains(kafkatest.Text(resp.ErrorMessage), "max.message.bytes") {
+	if !strings.Contains(kafkatest.Text(resp.ErrorMessage), "segment.bytes") {
 		t.Errorf("response is %+v", resp)
 	}
 	wantUndisturbed(b, one)

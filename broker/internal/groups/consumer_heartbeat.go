@@ -96,7 +96,7 @@ func rejectConsumerHeartbeat(err *kerr.Error) kmsg.Response {
 	resp.ErrorCode = err.Code
 	if err == kerr.UnknownServerError { // see group.StoreError
 		resp.ErrorMessage = new("The group could not be stored; the broker's log has the cause. If the records are " +
-			"too large, raise max.message.bytes of the topic __consumer_offsets.")
+			"too large, raise segment.bytes of the topic __consumer_offsets.")
 	}
 	return resp
 }
