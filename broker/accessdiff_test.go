@@ -33,7 +33,8 @@ func securedSettings() []string {
 		"security.inter.broker.protocol", "SASL_PLAINTEXT", "delegation.token.secret.key", "secret",
 		"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:"+superUser,
 		"offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1", "transaction.state.log.min.isr", "1",
-		"transaction.state.log.num.partitions", "1", "transaction.state.log.replication.factor", "1")
+		"transaction.state.log.num.partitions", "1", "transaction.state.log.replication.factor", "1",
+		"share.coordinator.state.topic.num.partitions", "1", "share.coordinator.state.topic.replication.factor", "1")
 }
 
 // isOpen reports whether a request needs no right.
@@ -76,7 +77,7 @@ func TestEveryRouteChecksRights(t *testing.T) {
 		}
 	}
 	for _, route := range brokertest.Part[*api.Router](b).Routes() {
-		for v := range route.MaxVersion + 1 {
+		for v := route.MinVersion; v <= route.MaxVersion; v++ {
 			if !checked[call{route.Key.Name(), v}] && !isOpen(route.Key, v) {
 				t.Errorf("%s v%d has no step in %s/requests.txt", route.Key.Name(), v, accessFolder)
 			}

@@ -77,6 +77,9 @@ func playAccess(t *testing.T, addr string, ranges map[int16][2]int16, slow bool)
 // setUp repeats a step for the super user until its coordinator is there.
 func (p *accessPlay) setUp(step *adminStep) {
 	p.t.Helper()
+	if _, served := p.ranges[step.key]; !served || step.first > p.ranges[step.key][1] {
+		return
+	}
 	var response string
 	kafkatest.WaitFor(p.t, func() bool {
 		response = shown(p.send(superUser, step, step.first).tree)
@@ -236,8 +239,8 @@ func (a *accessAnswer) condense(tree any) {
 	for name, value := range fields {
 		list, isList := value.([]any)
 		switch {
-		case name == "ErrorMessage":
-			if code, _ := fields["ErrorCode"].(string); isDenial(code) {
+		case strings.HasSuffix(name, "ErrorMessage"):
+			if code, _ := fields[strings.TrimSuffix(name, "Message")+"Code"].(string); isDenial(code) {
 				a.messages = append(a.messages, fmt.Sprint(value))
 			}
 			delete(fields, name)

@@ -51,7 +51,7 @@ func TestAdminAsKafka(t *testing.T) {
 					played++
 					p := newAdminPlay(t, b.Addr(), ranges, false)
 					p.others = otherScripts(scripts, i)
-					compareAnswers(t, version, &scripts[i], p.run(&scripts[i]), allowed)
+					compareAnswers(t, adminFolder, version, scripts[i].name, p.run(&scripts[i]), allowed)
 				})
 			}
 		})
@@ -245,9 +245,9 @@ func readAnswers(t *testing.T, file string) map[string]any {
 	return out
 }
 
-func compareAnswers(t *testing.T, version string, s *adminScript, got []adminAnswer, allowed []*difference) {
+func compareAnswers(t *testing.T, folder, version, script string, got []adminAnswer, allowed []*difference) {
 	t.Helper()
-	want := readAnswers(t, filepath.Join(adminFolder, "kafka-"+version, s.name+".txt"))
+	want := readAnswers(t, filepath.Join(folder, "kafka-"+version, script+".txt"))
 	for i := range got {
 		a := &got[i]
 		kafka, ok := want[a.title()]
@@ -264,7 +264,7 @@ func compareAnswers(t *testing.T, version string, s *adminScript, got []adminAns
 			t.Fatal(err)
 		}
 		for _, d := range unequal("", is, kafka) {
-			if !permitted(allowed, [4]string{version, s.name, a.title(), d.path}, d.kinds()) {
+			if !permitted(allowed, [4]string{version, script, a.title(), d.path}, d.kinds()) {
 				t.Errorf("%s\n  at    %s\n  got   %s\n  Kafka %s", a.title(), d.path, d.got, d.want)
 			}
 		}

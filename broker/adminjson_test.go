@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -106,7 +107,8 @@ func (p *adminPlay) fillValue(v reflect.Value, value any) error {
 // their defaults are left out. What has no order is sorted.
 type normaliser struct {
 	script, dir string
-	others      []string // names of the other scripts, whose topics are left out
+	others      []string            // names of the other scripts, whose topics are left out
+	topics      map[[16]byte]string // names to show in place of topic ids
 }
 
 func (n *normaliser) tree(resp kmsg.Response) any {
@@ -128,7 +130,8 @@ func (n *normaliser) value(field string, v reflect.Value) any {
 		}
 		return n.list(v)
 	case reflect.Array:
-		return "id"
+		id, _ := v.Interface().([16]byte)
+		return cmp.Or(n.topics[id], "id")
 	case reflect.String:
 		return n.text(field, v.String())
 	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -198,7 +201,10 @@ func elementName(e any) string {
 		return ""
 	}
 	var words []string
-	for _, field := range []string{"ResourceType", "Topic", "TopicID", "Partition", "ResourceName", "Name", "Dir", "User", "Type", "Key", "NodeID", "Feature", "Mechanism"} {
+	for _, field := range []string{
+		"ResourceType", "Topic", "TopicID", "Partition", "ResourceName", "Name", "Dir", "User", "Type", "Key", "NodeID",
+		"Feature", "Mechanism", "Group", "GroupID", "MemberID",
+	} {
 		if x, ok := m[field]; ok {
 			words = append(words, fmt.Sprint(x))
 		}
@@ -208,7 +214,7 @@ func elementName(e any) string {
 
 func number(field string, x int64) any {
 	switch field {
-	case "ErrorCode", "ConfigErrorCode":
+	case "ErrorCode", "ConfigErrorCode", "AcknowledgeErrorCode":
 		if err, ok := kerr.ErrorForCode(int16(x)).(*kerr.Error); ok {
 			return err.Message
 		}

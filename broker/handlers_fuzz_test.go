@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"net"
@@ -61,11 +62,56 @@ func FuzzHandlers(f *testing.F) {
 	add(3, &kmsg.DeleteGroupsRequest{Groups: []string{"g", "h"}})
 
 	b := fuzzBroker(f, false)
+	// The id of a topic is random, so inputs have a placeholder for it.
+	topic := scriptTopic{"jobs", [16]byte([]byte("the id of topic "))}
+	var topicID [16]byte
+	for _, r := range groupRequests(topic) {
+		low, high, _ := b.router.Supports(r.Key())
+		add(low, r)
+		add(high, r)
+	}
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
+		if key >= kmsg.ConsumerGroupHeartbeat.Int16() && topicID == [16]byte{} {
+			c := kafkatest.Dial(t, b.Addr())
+			topicID = c.CreateTopic(topic.name, 1).TopicID
+			c.FindCoordinator("consumers")
+		}
 		if key > 1 {
-			handleFuzzed(t, b, key, version, body)
+			handleFuzzed(t, b, key, version, bytes.ReplaceAll(body, topic.id[:], topicID[:]))
 		}
 	})
+}
+
+// groupRequests returns a request of each API of consumer groups and share groups, in an order in which they succeed.
+func groupRequests(topic scriptTopic) []kmsg.Request {
+	consumer := consumerMember{group: "consumers", id: "m"}
+	worker := shareMember{group: "workers", id: "m", topic: topic}
+	acknowledge := worker.acknowledgeRequest(ack(0, 1, ackAccept, ackRelease))
+	acknowledge.ShareSessionEpoch = 2
+	return []kmsg.Request{
+		consumer.request(withRebalanceTimeout(1000), subscribing(topic), withRegex("a.*"), withAssignor("range"), owningNothing),
+		consumer.request(atEpoch(2), owning(topic, 0)),
+		&kmsg.ConsumerGroupDescribeRequest{Groups: []string{consumer.group}},
+		alterShareOffsetsRequest(worker.group, topic, 0, 0),
+		deleteShareOffsetsRequest(worker.group, topic),
+		worker.heartbeat(0, topic),
+		&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{worker.group}},
+		worker.fetchRequest(expectingNothing),
+		worker.fetchRequest(expectingNothing, atSessionEpoch(1), acknowledging(ack(0, 0, ackReject))),
+		acknowledge,
+		shareOffsetsRequest(worker.group, topic, 0),
+		&kmsg.InitializeShareGroupStateRequest{GroupID: "state", Topics: []kmsg.InitializeShareGroupStateRequestTopic{
+			{TopicID: topic.id, Partitions: make([]kmsg.InitializeShareGroupStateRequestTopicPartition, 1)}}},
+		&kmsg.WriteShareGroupStateRequest{GroupID: "state", Topics: []kmsg.WriteShareGroupStateRequestTopic{
+			{TopicID: topic.id, Partitions: []kmsg.WriteShareGroupStateRequestTopicPartition{
+				{StateBatches: make([]kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch, 2)}}}}},
+		&kmsg.ReadShareGroupStateRequest{GroupID: "state", Topics: []kmsg.ReadShareGroupStateRequestTopic{
+			{TopicID: topic.id, Partitions: make([]kmsg.ReadShareGroupStateRequestTopicPartition, 1)}}},
+		&kmsg.ReadShareGroupStateSummaryRequest{GroupID: "state", Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{
+			{TopicID: topic.id, Partitions: make([]kmsg.ReadShareGroupStateSummaryRequestTopicPartition, 1)}}},
+		&kmsg.DeleteShareGroupStateRequest{GroupID: "state", Topics: []kmsg.DeleteShareGroupStateRequestTopic{
+			{TopicID: topic.id, Partitions: make([]kmsg.DeleteShareGroupStateRequestTopicPartition, 1)}}},
+	}
 }
 
 // FuzzOrders gives a broker of a cluster what a controller may say. Whatever it was told before, it answers.

@@ -18,6 +18,8 @@ func recordings() []recording {
 	all, quick := []string{"2.8.2", "3.9.1", "4.4.0"}, []string{"group.initial.rebalance.delay.ms=0"}
 	return []recording{
 		{"TestRecordGroups", all, quick},
+		{"TestRecordConsumerGroups", []string{"4.4.0"}, groupScripts()},
+		{"TestRecordShareGroups", []string{"4.4.0"}, groupScripts()},
 		{"TestRecordTransactions", all, quick},
 		{"TestRecordCluster", all, nil},
 		{"TestRecordAdmin", all, nil},
@@ -25,6 +27,17 @@ func recordings() []recording {
 		{"TestRecordAccess", []string{"4.4.0"}, secured("org.apache.kafka.metadata.authorizer.StandardAuthorizer")},
 		{"TestRecordRecords", []string{"4.4.0"}, quick},
 		{"TestRecordOld", []string{"3.9.1"}, []string{"inter.broker.protocol.version=2.8"}}, // so that there is message.format.version
+	}
+}
+
+// groupScripts returns the settings for broker/testdata/consumergroups and sharegroups.
+func groupScripts() []string {
+	return []string{
+		"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+		"share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1",
+		"share.coordinator.state.topic.min.isr=1", "group.share.min.record.lock.duration.ms=1000",
+		"group.consumer.assignment.interval.ms=0", "group.consumer.assignor.offload.enable=false", "group.consumer.max.size=3",
+		"group.share.assignment.interval.ms=0", "group.share.assignor.offload.enable=false", "group.share.max.size=3",
 	}
 }
 
@@ -39,6 +52,8 @@ func secured(authorizer string) []string {
 			"user_describer=describer-secret user_grantee=grantee-secret;",
 		"authorizer.class.name=" + authorizer, "super.users=User:admin;User:ANONYMOUS", // the latter for KRaft's controller
 		"delegation.token.secret.key=secret", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+		"share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1",
+		"share.coordinator.state.topic.min.isr=1",
 	}
 }
 
