@@ -35,6 +35,9 @@ func (w *Writer) produceFitting(ctx context.Context, target *replica.Partition, 
 			plan.maxRecords = 1
 			plan.whyUncopied = fmt.Sprintf("the record is too large for the dead-letter topic, whose max.message.bytes is %d",
 				target.Topic.Config().MaxMessageBytes)
+		case code == kerr.InvalidRecord && target.Topic.Config().CleanupPolicy.Compact:
+			return built{}, kafkaerr.New(code,
+				"the topic %q is compacted, and a dead letter has no key; set cleanup.policy=delete on it", target.Topic.Name)
 		default:
 			return built{}, fmt.Errorf("writing to %s: %w", target.ID(), err)
 		}
