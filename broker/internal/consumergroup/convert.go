@@ -174,7 +174,7 @@ func (g *Group) ToClassic() (roster group.Roster, rebalance, ok bool) {
 			ID: m.id, InstanceID: m.instance(), ClientID: m.info.ClientID, Host: m.info.ClientHost,
 			SessionTimeout:   millis(m.info.Classic.SessionTimeoutMillis),
 			RebalanceTimeout: millis(m.info.RebalanceTimeoutMillis),
-			Assignment:       g.encodeAssignment(m.current.Assigned.Union(m.current.Pending), m.protocol().Metadata),
+			Assignment:       g.encodeAssignment(m.partitions(), m.protocol().Metadata),
 		}
 		for _, p := range m.info.Classic.Protocols {
 			out.Protocols = append(out.Protocols, kmsg.JoinGroupRequestProtocol{Name: p.Name, Metadata: p.Metadata})

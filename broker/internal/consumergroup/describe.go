@@ -63,7 +63,7 @@ func (g *Group) Describe() kmsg.ConsumerGroupDescribeResponseGroup {
 			ClientHost:           m.info.ClientHost,
 			SubscribedTopics:     m.info.Topics,
 			SubscribedTopicRegex: m.info.Regex,
-			Assignment:           g.describeAssignment(m.current.Assigned),
+			Assignment:           g.describeAssignment(m.partitions()),
 			TargetAssignment:     g.describeAssignment(m.target),
 			MemberType:           consumerMemberType,
 		}

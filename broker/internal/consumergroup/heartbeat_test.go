@@ -246,7 +246,7 @@ func TestDescribe(t *testing.T) {
 		got += fmt.Sprintln(" target", m.TargetAssignment.TopicPartitions[0].Partitions)
 	}
 	f.equal("description", got, "g Reconciling 3 3 uniform\n"+
-		"A 2 1 client/127.0.0.1[a] has a[0 1] target [0 1]\nB 3 1 client/127.0.0.1[a] target [2 3]\n")
+		"A 2 1 client/127.0.0.1[a] has a[0 1 2 3] target [0 1]\nB 3 1 client/127.0.0.1[a] target [2 3]\n")
 }
 
 // large returns a stable group whose members have ten partitions each, and the epoch of its members.

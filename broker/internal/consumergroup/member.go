@@ -32,6 +32,9 @@ func (m *member) instance() string { return text(m.info.InstanceID) }
 func (m *member) regex() string    { return text(m.info.Regex) }
 func (m *member) isClassic() bool  { return m.info.Classic != nil }
 
+// partitions returns all that m owns, including what it has yet to revoke.
+func (m *member) partitions() assignor.Assignment { return m.current.Assigned.Union(m.current.Pending) }
+
 // topicSet returns a sorted copy of names without duplicates.
 func topicSet(names []string) []string {
 	set := slices.Compact(slices.Sorted(slices.Values(names)))
