@@ -11,6 +11,9 @@
 //   - calls Tick when Next is due.
 //   - reads state back after a restart: ParseKey and Replay for every record, then Loaded.
 //
+// A Group's offsets are in its Store, which another Membership can take over. That is how a broker keeps them for
+// groups of the consumer protocol (KIP-848), and converts a group without touching them.
+//
 // What is seen of a group: offsets as OffsetFetch sees them change when they are durable. Members, generations and states change at
 // once, as they do in Apache Kafka.
 //

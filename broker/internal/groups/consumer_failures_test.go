@@ -134,7 +134,9 @@ func TestHeartbeatsWaitForFollowers(t *testing.T) {
 			Partitions: map[int32]replica.PartitionUpdate{0: {Partition: state}},
 		})
 	}
-	code := func(e *brokertest.Exchange) int16 { return e.Response().(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode }
+	code := func(e *brokertest.Exchange) int16 {
+		return e.Response().(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode
+	}
 
 	elect(0, 1, 0)
 	kafkatest.WantCode(t, "join below min ISR", newConsumer(c, "two").heartbeat(), kerr.CoordinatorNotAvailable)

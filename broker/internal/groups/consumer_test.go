@@ -139,7 +139,9 @@ func reload(b *brokertest.Broker) {
 	b.AwaitCoordinators()
 }
 
-func offsetsEnd(b *brokertest.Broker) int64 { return b.Partition(replica.OffsetsTopic, 0).Log.EndOffset() }
+func offsetsEnd(b *brokertest.Broker) int64 {
+	return b.Partition(replica.OffsetsTopic, 0).Log.EndOffset()
+}
 
 // wantUndisturbed checks that members go on with their epochs and partitions, and that nothing is written for them.
 func wantUndisturbed(b *brokertest.Broker, members ...*consumer) {
@@ -230,8 +232,12 @@ func TestOffsetsAreFencedByMemberEpoch(t *testing.T) {
 	}
 	r := kmsg.NewPtrOffsetDeleteRequest()
 	r.Group = "g"
-	r.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: "t", Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)}}
-	remove := func() int16 { return kafkatest.Do[*kmsg.OffsetDeleteResponse](c, 0, r).Topics[0].Partitions[0].ErrorCode }
+	r.Topics = []kmsg.OffsetDeleteRequestTopic{
+		{Topic: "t", Partitions: make([]kmsg.OffsetDeleteRequestTopicPartition, 1)},
+	}
+	remove := func() int16 {
+		return kafkatest.Do[*kmsg.OffsetDeleteResponse](c, 0, r).Topics[0].Partitions[0].ErrorCode
+	}
 	kafkatest.WantCode(t, "deleting an offset in use", remove(), kerr.GroupSubscribedToTopic)
 	if got := c.FetchOffset("g", "t").Offset; got != 5 {
 		t.Errorf("offset is %d", got)

@@ -24,8 +24,8 @@ func (m *machine) upgrade(at group.Instant, join func(*consumerGroup) group.Effe
 				"group because the group does not use the consumer embedded protocol.", m.ID())
 		}
 		var err error
-		rebalancing := classic.State() != group.Stable
-		g.Group, records, err = consumergroup.FromClassic(at, m.ID(), m.consumerEnvironment(), classic.Roster(), rebalancing)
+		env, rebalancing := m.consumerEnvironment(), classic.State() != group.Stable
+		g.Group, records, err = consumergroup.FromClassic(at, m.ID(), env, classic.Roster(), rebalancing)
 		if err != nil {
 			return group.Effects{}, err
 		}

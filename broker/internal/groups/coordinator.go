@@ -47,8 +47,12 @@ type Coordinator struct {
 
 // New returns a coordinator that is not started yet.
 func New(conf Config) *Coordinator {
-	c := &Coordinator{config: conf, limits: groupConfig(conf.Settings), topics: newTopicCache(conf.Catalog, conf.Cluster)}
-	c.resolvers = make(chan struct{}, maxResolvers)
+	c := &Coordinator{
+		config:    conf,
+		limits:    groupConfig(conf.Settings),
+		topics:    newTopicCache(conf.Catalog, conf.Cluster),
+		resolvers: make(chan struct{}, maxResolvers),
+	}
 	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings), c.newShard)
 	return c
 }

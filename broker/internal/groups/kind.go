@@ -66,7 +66,7 @@ func (m *machine) newModern(k kind) modernGroup {
 	case shareKind:
 		return m.newShareGroup()
 	}
-	return unservedGroup{k}
+	return streamsGroup{}
 }
 
 // modernMembership is a machine's modern group as the membership of its Store.

@@ -49,10 +49,10 @@ func wantRecords(b *brokertest.Broker, from int64, want ...int) {
 
 func TestStreamsGroupIsKept(t *testing.T) {
 	b, c := startConsumers(t)
-	opaque := []byte("not readable here")
-	storeRecords(b,
-		group.Record{Key: grouprecord.Key{Type: grouprecord.StreamsGroupType, Group: "g"}.Encode(), Value: opaque},
-		group.Record{Key: grouprecord.Key{Type: grouprecord.StreamsMemberType, Group: "g", Name: "m"}.Encode(), Value: opaque})
+	for _, typ := range []grouprecord.Type{grouprecord.StreamsGroupType, grouprecord.StreamsMemberType} {
+		key := grouprecord.Key{Type: typ, Group: "g", Name: "m"}
+		storeRecords(b, group.Record{Key: key.Encode(), Value: []byte("not readable here")})
+	}
 
 	kafkatest.WantCode(t, "consumer join", newConsumer(c, "one").heartbeat(), kerr.GroupIDNotFound)
 	join := kafkatest.Do[*kmsg.JoinGroupResponse](c, 9, kafkatest.JoinRequest("g", ""))
@@ -73,7 +73,8 @@ func TestStreamsGroupIsKept(t *testing.T) {
 func TestClassicGroupWinsOverLeftovers(t *testing.T) {
 	b, c := startConsumers(t)
 	j, end := classicConsumer(c), offsetsEnd(b)
-	storeRecords(b, grouprecord.Key{Type: grouprecord.ConsumerGroupType, Group: "g"}.Record(grouprecord.ConsumerGroup{}))
+	key := grouprecord.Key{Type: grouprecord.ConsumerGroupType, Group: "g"}
+	storeRecords(b, key.Record(grouprecord.ConsumerGroup{}))
 	kafkatest.WantCode(t, "heartbeat", classicHeartbeat(c, j), nil)
 	wantRecords(b, end, 3, -6, -4, -3)
 }
@@ -137,7 +138,9 @@ func (o *ownership) options() []kgo.Opt {
 			delete(o.owners, p)
 		}
 	}
-	return []kgo.Opt{kgo.OnPartitionsAssigned(assigned), kgo.OnPartitionsRevoked(revoked), kgo.OnPartitionsLost(revoked)}
+	return []kgo.Opt{
+		kgo.OnPartitionsAssigned(assigned), kgo.OnPartitionsRevoked(revoked), kgo.OnPartitionsLost(revoked),
+	}
 }
 
 // sharedBy reports whether each of the members owns its share of all partitions.
@@ -148,7 +151,8 @@ func (o *ownership) sharedBy(members []*groupMember, partitions int) bool {
 	for _, client := range o.owners {
 		count[client]++
 	}
-	return !slices.ContainsFunc(members, func(m *groupMember) bool { return count[m.client] != partitions/len(members) })
+	share := partitions / len(members)
+	return !slices.ContainsFunc(members, func(m *groupMember) bool { return count[m.client] != share })
 }
 
 func TestLiveMigration(t *testing.T) {
@@ -174,7 +178,9 @@ func migrate(t *testing.T, balancer kgo.GroupBalancer) {
 		modern bool
 		want   string
 	}{
-		{false, "classic"}, {false, "classic"}, {true, "consumer"}, {true, "consumer"}, {false, "consumer"}, {false, "classic"},
+		{false, "classic"}, {false, "classic"},
+		{true, "consumer"}, {true, "consumer"},
+		{false, "consumer"}, {false, "classic"},
 	} {
 		options := append(owners.options(), kgo.Balancers(balancer))
 		if step.modern {

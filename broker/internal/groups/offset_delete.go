@@ -62,7 +62,7 @@ func (m *machine) checkOffsetDelete() (subscribed func(topic string) bool, err *
 		return m.classic.Subscribed, m.classic.CheckOffsetDelete()
 	case *consumerGroup:
 		return g.Subscribed, m.Err()
-	case unservedGroup:
+	case streamsGroup:
 		return func(string) bool { return false }, m.Err()
 	}
 	return nil, kerr.GroupIDNotFound
