@@ -94,6 +94,7 @@ func (r *Reader) resolve(ctx context.Context) error {
 	r.warnOfOffsetBeyond(bounds)
 	if r.Share != "" {
 		r.warnOfSkippedRecords(ctx, bounds)
+		return r.checkShareGroup(ctx)
 	}
 	if r.from, err = r.From.Resolve(ctx, r.admin, r.Topic, bounds); err == nil && r.To.IsSet() {
 		r.to, err = r.To.Resolve(ctx, r.admin, r.Topic, bounds)

@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/cmd/gregor/internal/admin"
 	"gregor/cmd/gregor/internal/position"
 )
 
@@ -51,6 +54,28 @@ func (r *Reader) shareOptions() []kgo.Opt {
 			}
 		}),
 	}
+}
+
+// checkShareGroup fails if the group cannot be joined, which the client would try again silently and without end.
+func (r *Reader) checkShareGroup(ctx context.Context) error {
+	req := kmsg.NewPtrShareGroupDescribeRequest()
+	req.GroupIDs = []string{r.Share}
+	resp, err := req.RequestWith(ctx, r.control)
+	if err != nil {
+		return admin.Unsupported(err, "share groups", "4.2")
+	}
+	for _, g := range resp.Groups {
+		switch g.ErrorCode {
+		case kerr.UnsupportedVersion.Code:
+			return admin.BrokerError(kerr.UnsupportedVersion, *cmp.Or(g.ErrorMessage, new("")))
+		case kerr.GroupIDNotFound.Code:
+			listed, _ := r.admin.ListGroups(ctx) // the group's own coordinator has just responded
+			if other := strings.ToLower(listed[r.Share].GroupType); other != "" && other != "share" {
+				return fmt.Errorf("group %q is a %s group, not a share group; use --group, or another name", r.Share, other)
+			}
+		}
+	}
+	return nil
 }
 
 // deliverShared writes the records of one poll and acknowledges them. It releases those that it does not write, which

@@ -1,0 +1,109 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/cmd/gregor/internal/clitest"
+)
+
+// withQueue is withLetters with share group s at the start of topic t.
+func withQueue(t *testing.T) *clitest.Broker {
+	b := withLetters(t)
+	responses, err := b.Admin.AlterShareGroupOffsets(t.Context(), "s", kadm.OffsetsList{{Topic: "t"}}.Offsets())
+	clitest.Check(t, errors.Join(err, responses.Error()))
+	return b
+}
+
+func TestShareAcknowledgesWhatWasPrinted(t *testing.T) {
+	b := withQueue(t)
+	expect(t, b, "t --share s -c 2", "ab")
+	expect(t, b, "t --share s -c 1 --ack release", "c")
+	expect(t, b, "t --share s -c 1 --ack reject", "c")
+	expect(t, b, "t --share s -c 2", "de")
+}
+
+func TestShareReleasesAFailedWrite(t *testing.T) {
+	b := withQueue(t)
+	for cause, want := range map[error]error{syscall.ENOSPC: syscall.ENOSPC, syscall.EPIPE: nil} {
+		r, w := io.Pipe()
+		r.CloseWithError(cause)
+		if err := <-follow(t.Context(), b, w, "--share=s"); !errors.Is(err, want) {
+			t.Errorf("%v: got %v, want %v", cause, err, want)
+		}
+	}
+	expect(t, b, "t --share s -c 5", "abcde")
+}
+
+func TestShareInterruptAcknowledgesOnlyFinishedWrites(t *testing.T) {
+	b := withQueue(t)
+	r, w := io.Pipe()
+	ctx, interrupt := context.WithCancel(t.Context())
+	done := follow(ctx, b, w, "--share=s")
+	await(t, r, 'e')
+	b.Produce(&kgo.Record{Topic: "t", Value: []byte("blocked")})
+	await(t, io.LimitReader(r, 1), 'b')
+	interrupt()
+	clitest.Check(t, <-done)
+	expect(t, b, "t --share s -c 1", "blocked")
+}
+
+func TestNewShareGroupSaysThatItSkipsRecords(t *testing.T) {
+	b := withQueue(t)
+	for group, want := range map[string]bool{"s": false, "new": true} {
+		var warnings strings.Builder
+		r := &Reader{Selection: Selection{Topic: "t", Share: group}, warnings: &warnings, control: b.Client(), admin: b.Admin}
+		bounds, err := r.listBounds(t.Context())
+		clitest.Check(t, err)
+		r.warnOfSkippedRecords(t.Context(), bounds)
+		if strings.Contains(warnings.String(), "starts at its end") != want {
+			t.Errorf("group %s: got %q", group, warnings.String())
+		}
+	}
+}
+
+func TestShareGroupsAreOff(t *testing.T) {
+	b := withLetters(t)
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "share.version", UpgradeType: 2}}
+	_, err := req.RequestWith(t.Context(), b.Client())
+	clitest.Check(t, err)
+	b.Command(Command).Fails("share.version is 0", "t", "--share", "s")
+}
+
+func TestConsumerProtocol(t *testing.T) {
+	b := withLetters(t)
+	expect(t, b, "t -g g --group-protocol consumer -c 2", "ab")
+	listed, err := b.Admin.ListGroups(t.Context())
+	if err != nil || !strings.EqualFold(listed["g"].GroupType, "consumer") {
+		t.Errorf("groups: %+v, %v", listed, err)
+	}
+	b.Command(Command).Fails("is a consumer group, not a share group", "t", "--share", "g")
+	expect(t, b, "t -g g --to end", "cde")
+}
+
+func TestGroupFlagsThatDoNotFit(t *testing.T) {
+	for args, want := range map[string]string{
+		"--share=":                                "--share is empty",
+		"--share s -g g":                          "omit --group",
+		"--share s --from start":                  "gregor group reset",
+		"--share s --to end":                      "omit --to",
+		"--share s --read-uncommitted":            "share.isolation.level",
+		"--share s --ack renew":                   "accept, release or reject",
+		"--ack reject":                            "needs --share",
+		"--group-protocol consumer":               "needs --group",
+		"-g g --group-protocol new":               "classic or consumer",
+		"-g g --group-protocol consumer --to end": "use --count",
+	} {
+		command := clitest.Command{T: t, Build: Command, Flags: []string{"-b", clitest.Listen(t).Addr().String()}}
+		command.Fails(want, append(strings.Fields(args), "t")...)
+	}
+}
