@@ -13,10 +13,7 @@ func TestTranscripts(t *testing.T) {
 	for _, name := range []string{"README.md", "docs/getting-started.md"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			sh := newShell(t)
-			replay(t, name, func(command string) (string, bool) {
-				return strings.ReplaceAll(sh.run(command), sh.addr, defaultAddr), true
-			})
+			replay(t, name, newShell(t).runAsShown)
 		})
 	}
 }
@@ -38,6 +35,7 @@ func TestSecurityTranscript(t *testing.T) {
 func replay(t *testing.T, name string, run func(command string) (output string, ran bool)) {
 	t.Helper()
 	transcript := strings.TrimPrefix(readCode(t, name, "console"), "$ ")
+	transcript = strings.ReplaceAll(transcript, "\\\n", "")
 	for step := range strings.SplitSeq(transcript, "\n$ ") {
 		command, shown, _ := strings.Cut(step, "\n")
 		if got, ran := run(command); ran && !matches(shown, got) {

@@ -80,6 +80,12 @@ func (s *shell) run(line string) string {
 	return string(out)
 }
 
+// runAsShown is run for replay. The output has the default address in place of the test's.
+func (s *shell) runAsShown(line string) (output string, ran bool) {
+	s.t.Helper()
+	return strings.ReplaceAll(s.run(line), s.addr, defaultAddr), true
+}
+
 // serve starts or restarts the broker and returns its ready line.
 func (s *shell) serve(line string) string {
 	s.t.Helper()

@@ -31,3 +31,21 @@ func TestTransactionVersions(t *testing.T) {
 		}
 	}
 }
+
+// TestGroupFeatures: kafka-features shows the levels of the newer kinds of group, and turns them off and on.
+func TestGroupFeatures(t *testing.T) {
+	b := harness.Start(t, harness.Config{})
+	shell := jars.NewShell(t, "4.4.0")
+	for _, step := range []struct{ command, want string }{
+		{"describe", "group.version SupportedMinVersion: 0 SupportedMaxVersion: 1 FinalizedVersionLevel: 1"},
+		{"disable --feature share.version", "share.version was disabled."},
+		{"describe", "share.version SupportedMinVersion: 0 SupportedMaxVersion: 2 FinalizedVersionLevel: 0"},
+		{"upgrade --feature share.version=2", "share.version was upgraded to 2."},
+	} {
+		args := append([]string{"--bootstrap-server", b.Addr()}, strings.Fields(step.command)...)
+		said := strings.Fields(strings.Join(shell.Run("org.apache.kafka.tools.FeatureCommand", args...), " "))
+		if got := strings.Join(said, " "); !strings.Contains(got, step.want) {
+			t.Errorf("%s: got %q, want %q", step.command, got, step.want)
+		}
+	}
+}

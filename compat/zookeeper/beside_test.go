@@ -20,6 +20,7 @@ func TestBeside(t *testing.T) {
 	p.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(p.zk, ourID)})
 	p.kafka = p.startKafka(t.TempDir())
 	p.controller(ourID)
+	p.newGroupsAreOff("broker 1 is an Apache Kafka")
 	tools := jars.NewShell(t, "2.8.2")
 
 	t.Log("topics made by kafka-topics through either, with a replica on either broker")
@@ -53,6 +54,7 @@ func TestBeside(t *testing.T) {
 	t.Log("kill -9 of Kafka, and its restart")
 	p.kafka.Kill(t)
 	p.leadersAt(p.gregor.Addr(), "made-0", -1, 2, -1, 2)
+	p.newGroupsAreOff("broker 1 is down")
 	p.kafka = p.startKafka(p.kafka.Dir)
 	p.leaders("made-0", 1, 2, 1, 2)
 	p.use("made-0")
@@ -62,6 +64,7 @@ func TestBeside(t *testing.T) {
 	p.leadersAt(p.kafka.Addr(), "made-0", 1, -1, 1, -1)
 	p.gregor.Up(t)
 	p.controller(1)
+	p.newGroupsAreOff("broker 1 is an Apache Kafka")
 	p.leaders("made-0", 1, 2, 1, 2)
 	p.use("made-0")
 	p.create("of-kafka", 2, 1)
