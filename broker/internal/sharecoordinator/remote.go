@@ -3,16 +3,23 @@ package sharecoordinator
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/sharestate"
 )
 
-// maxRequestWeight limits the partitions plus state batches in one request, which keeps it to about a megabyte.
-const maxRequestWeight = 1 << 14
+const (
+	// maxRequestWeight limits the partitions plus state batches in one request, which keeps it to about a megabyte.
+	maxRequestWeight = 1 << 14
+	// leaderCheck is how often a request that has no response yet looks whether its coordinator has moved.
+	leaderCheck = 50 * time.Millisecond
+)
 
 // remote sends attempts to one other broker, with up to cluster.MaxRequests requests in flight. What arrives while
 // they are all in use goes out together.
@@ -78,23 +85,9 @@ func (r *remote) take() []*attempt {
 }
 
 func (r *remote) request(attempts []*attempt) {
-	// All lanes whose coordinator has moved meanwhile would otherwise queue up behind a broker that does not respond.
-	wanted := attempts[:0]
+	resp, err := r.roundTrip(attempts)
+	replies := readResponse(attempts[0].key.Group, resp)
 	for _, a := range attempts {
-		if leader, err := r.client.leaderFor(a.id); err != nil || leader != r.broker {
-			a.receive(sharestate.Reply{Err: kerr.NotCoordinator})
-		} else {
-			wanted = append(wanted, a)
-		}
-	}
-	if len(wanted) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.client.ctx, cluster.RequestTimeout)
-	defer cancel()
-	resp, err := r.client.peers.Request(ctx, r.broker, buildRequest(wanted))
-	replies := readResponse(wanted[0].key.Group, resp)
-	for _, a := range wanted {
 		reply, answered := replies[a.key]
 		switch {
 		case err != nil:
@@ -104,6 +97,33 @@ func (r *remote) request(attempts []*attempt) {
 		}
 		a.receive(reply)
 	}
+}
+
+// roundTrip sends one request. It does not wait for a broker that no longer coordinates any of the keys, because that
+// is what happens to one that has stopped responding.
+func (r *remote) roundTrip(attempts []*attempt) (kmsg.Response, error) {
+	if !slices.ContainsFunc(attempts, r.coordinates) {
+		return nil, kerr.NotCoordinator
+	}
+	ctx, cancel := context.WithTimeout(r.client.ctx, cluster.RequestTimeout)
+	defer cancel()
+	watch := time.AfterFunc(leaderCheck, func() {
+		for slices.ContainsFunc(attempts, r.coordinates) {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(leaderCheck):
+			}
+		}
+		cancel()
+	})
+	defer watch.Stop()
+	return r.client.peers.Request(ctx, r.broker, buildRequest(attempts))
+}
+
+func (r *remote) coordinates(a *attempt) bool {
+	leader, err := r.client.local.Runtime.LeaderFor(a.id, r.client.cluster.Snapshot())
+	return err == nil && leader == r.broker
 }
 
 func unavailable(cause error) sharestate.Reply {

@@ -152,8 +152,8 @@ func (e *Entry) readValue(in *kbin.Reader) bool {
 	batches := make([]Batch, 0, count)
 	for range count {
 		b := Batch{First: in.Int64(), Last: in.Int64(), State: DeliveryState(in.Int8()), DeliveryCount: in.Int16()}
-		readTags(in, completeCountTag)
-		if b.valid() { // Kafka stores what it is given
+		_ = readTags(in, 0) // a batch has none that is known
+		if b.valid() {      // Kafka stores what it is given
 			batches = append(batches, b)
 		}
 	}
