@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,6 +28,8 @@ import (
 // groupsImportedPath exists in a tree that began with the group settings of Kafka's metadata. Only then does an export
 // know that a setting which the tree lacks has been removed: early releases imported none.
 const groupsImportedPath = "/gregor/groups_imported"
+
+func groupSettingsPath() string { return path.Dir(controller.Groups.ConfigPath("any")) }
 
 func groupFeatures() []string { return []string{features.GroupVersion, features.ShareVersion} }
 
@@ -63,7 +66,7 @@ func (in *inspection) planGroups() error {
 	return nil
 }
 
-// groupNodes creates the nodes below /gregor, which securityNodes has created.
+// groupNodes creates the nodes of planGroups. It follows securityNodes, which creates /gregor.
 func (p *Plan) groupNodes() []meta.Op {
 	if !p.KRaft {
 		return nil
@@ -71,6 +74,10 @@ func (p *Plan) groupNodes() []meta.Op {
 	ops := []meta.Op{meta.CreateOp(groupsImportedPath, nil, meta.Persistent)}
 	if len(p.groupLevels) > 0 {
 		ops = append(ops, meta.CreateOp(features.Path, meta.EncodeConfig(p.groupLevels), meta.Persistent))
+	}
+	ops = append(ops, meta.CreateOp(groupSettingsPath(), nil, meta.Persistent))
+	for _, e := range p.groupSettings {
+		ops = append(ops, meta.CreateOp(e.Path, meta.EncodeConfig(e.Keys), meta.Persistent))
 	}
 	return ops
 }
@@ -101,7 +108,7 @@ func (r *shareReplay) raiseEpochs() {
 
 // wantGroups fills w with the settings of groups, and with the feature levels that have been set.
 func (l *Leave) wantGroups(ctx context.Context, w *kraft.Wanted) error {
-	parent := strings.TrimSuffix(controller.Groups.ConfigPath(""), "/")
+	parent := groupSettingsPath()
 	nodes, err := l.Tree.Children(ctx, parent)
 	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return fmt.Errorf("reading the settings of groups: %w", err)

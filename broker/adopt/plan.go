@@ -149,7 +149,7 @@ func (p *Plan) Err() error {
 func (p *Plan) Adoption() controller.Adoption {
 	a := controller.Adoption{
 		ClusterID: p.ClusterID, NextProducerID: p.NextProducerID,
-		Entities: slices.Concat(p.entities(), p.brokerSettings, p.groupSettings),
+		Entities: slices.Concat(p.entities(), p.brokerSettings),
 		More:     slices.Concat(p.securityNodes(), p.groupNodes()),
 	}
 	for i := range p.Topics {
