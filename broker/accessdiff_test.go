@@ -124,10 +124,14 @@ func TestAccessAsKafka(t *testing.T) {
 	}
 }
 
-// accessRanges leaves out the versions of Produce that Kafka 4 announces but does not serve.
+// accessRanges leaves out what Kafka announces but does not serve: old versions of Produce in Kafka 4, and consumer
+// groups on ZooKeeper.
 func accessRanges(ranges map[int16][2]int16, version string) map[int16][2]int16 {
 	if produce := kmsg.Produce.Int16(); version >= "4" {
 		ranges[produce] = [2]int16{3, ranges[produce][1]}
+	} else {
+		delete(ranges, kmsg.ConsumerGroupHeartbeat.Int16())
+		delete(ranges, kmsg.ConsumerGroupDescribe.Int16())
 	}
 	return ranges
 }

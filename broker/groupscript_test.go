@@ -297,6 +297,9 @@ func (s *scriptRun) listGroups(name string, version int16, r *kmsg.ListGroupsReq
 	resp.Groups = slices.DeleteFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool {
 		return !strings.HasPrefix(g.Group, s.name+"-")
 	})
+	if len(resp.Groups) == 0 {
+		resp.Groups = nil
+	}
 	s.note(name, resp)
 }
 

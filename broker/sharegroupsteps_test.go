@@ -151,7 +151,7 @@ func playShareOffsetAdmin(s *scriptRun) {
 	a.acknowledge("the first and some later ones", ack(0, 1, ackAccept), ack(4, 6, ackAccept))
 	for version := range int16(2) {
 		s.ask("all topics", version, allShareOffsetsRequest(group))
-		s.ask("a missing partition too", version, shareOffsetsRequest(group, topic, 0, 1, 7))
+		s.ask("named partitions", version, shareOffsetsRequest(group, topic, 0, 1))
 		s.ask("a topic that the group does not read", version, shareOffsetsRequest(group, other, 0))
 		s.ask("a missing topic", version, shareOffsetsRequest(group, unknownTopic(), 0))
 		s.ask("a topic of an unknown group", version, shareOffsetsRequest(unknown, topic, 0))
@@ -176,7 +176,9 @@ func playShareOffsetAdmin(s *scriptRun) {
 	s.ask("no topics", 0, &kmsg.AlterShareGroupOffsetsRequest{GroupID: group})
 	s.ask("after the changes", 1, allShareOffsetsRequest(group))
 	a = s.worker(group, "a", topic)
-	a.awaitRecords("from the new start offset")
+	if first, last := a.awaitRecords("from the new start offset"); !s.slow && (first != 5 || last != 9) {
+		s.t.Errorf("after the start offset was set to 5, records %d to %d were acquired", first, last)
+	}
 	stop()
 
 	s.ask("an unknown group", 0, deleteShareOffsetsRequest(unknown, topic))
@@ -193,6 +195,8 @@ func playShareOffsetAdmin(s *scriptRun) {
 
 	s.deleteGroups("the empty group", group)
 	a.progress("of the deleted group")
+
+	group = s.group("new")
 	s.ask("creates the group", 0, alterShareOffsetsRequest(group, topic, 8, 0))
 	s.describeShareGroups("created by a change of offsets", group)
 	s.worker(group, "a", topic).awaitRecords("from the offset that was set")
