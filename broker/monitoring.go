@@ -78,6 +78,7 @@ func (b *Broker) attachMonitor(m monitored) {
 		Denials:      b.audit.DenialCounts,
 		Liveness:     m.health,
 		Groups:       m.consumerGroups.ForEach,
+		ShareOffsets: m.consumerGroups.ShareOffsets,
 		Loading:      func() int { return m.consumerGroups.Loading() + m.txns.Loading() },
 	})
 }

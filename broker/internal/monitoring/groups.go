@@ -24,20 +24,30 @@ type groupSummary struct {
 	id      string
 	state   string
 	members int
-	offsets []lag.Position
+	offsets []groupOffset
+}
+
+// groupOffset is a committed offset, or the start offset of a share group.
+type groupOffset struct {
+	lag.Position
+	complete int64 // later offsets that the share group is done with
 }
 
 func readGroups(ctx context.Context, src *Sources, meter *lag.Meter) groupReport {
+	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
+	defer cancel()
+	shared := readShareOffsets(ctx, src)
 	var all []groupSummary
 	src.Groups(func(g groups.Summary, offsets groups.Offsets) {
-		s := groupSummary{id: g.ID, state: g.State, members: g.Members}
+		s := groupSummary{id: g.ID, state: g.State, members: g.Members, offsets: shared[g.ID]}
 		for at, committed := range offsets {
 			t := src.Catalog.ByName(at.Topic)
 			if t == nil || committed.Offset < 0 {
 				continue
 			}
 			if part := t.Partition(at.Number); part != nil {
-				s.offsets = append(s.offsets, lag.Position{Partition: part, Offset: committed.Offset})
+				position := lag.Position{Partition: part, Offset: committed.Offset}
+				s.offsets = append(s.offsets, groupOffset{Position: position})
 			}
 		}
 		all = append(all, s)
@@ -47,15 +57,27 @@ func readGroups(ctx context.Context, src *Sources, meter *lag.Meter) groupReport
 	var positions []lag.Position
 	for i := range all {
 		g := &all[i]
-		slices.SortFunc(g.offsets, func(a, b lag.Position) int {
+		slices.SortFunc(g.offsets, func(a, b groupOffset) int {
 			p, q := a.Partition, b.Partition
 			return cmp.Or(cmp.Compare(p.Topic.Name, q.Topic.Name), cmp.Compare(p.Index, q.Index))
 		})
-		positions = append(positions, g.offsets...)
+		for _, at := range g.offsets {
+			positions = append(positions, at.Position)
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
-	defer cancel()
 	return groupReport{all, meter.Measure(ctx, positions)}
+}
+
+// readShareOffsets returns the offsets of share groups by group id. A share coordinator that does not respond takes
+// only half of the time, so that the lag of the other groups is still measured.
+func readShareOffsets(ctx context.Context, src *Sources) map[string][]groupOffset {
+	ctx, cancel := context.WithTimeout(ctx, lagTimeout/2)
+	defer cancel()
+	byGroup := make(map[string][]groupOffset)
+	for _, o := range src.ShareOffsets(ctx) {
+		byGroup[o.Group] = append(byGroup[o.Group], groupOffset{o.Position, o.Complete})
+	}
+	return byGroup
 }
 
 func (r groupReport) writeSummaries(p *page) {
@@ -72,7 +94,7 @@ func (r groupReport) writeSummaries(p *page) {
 	for _, g := range groups {
 		oldest := time.Duration(-1)
 		for _, at := range g.offsets {
-			if l := r.lags[at]; l.HasAge {
+			if l := r.lags[at.Position]; l.HasAge {
 				oldest = max(oldest, l.Age)
 			}
 		}
@@ -83,30 +105,30 @@ func (r groupReport) writeSummaries(p *page) {
 }
 
 func (r groupReport) writeOffsets(p *page) {
-	var offsets []labeled[lag.Position]
+	var offsets []labeled[groupOffset]
 	var unmeasured int64
 	for _, g := range r.groups {
 		for _, at := range g.offsets {
-			unmeasured += oneIf(!r.lags[at].HasAge)
+			unmeasured += oneIf(!r.lags[at.Position].HasAge)
 		}
 		for _, at := range admit(p, g.offsets, 3) {
 			part := at.Partition
 			l := labels("group", g.id, "topic", part.Topic.Name, "partition", strconv.Itoa(int(part.Index)))
-			offsets = append(offsets, labeled[lag.Position]{l, at})
+			offsets = append(offsets, labeled[groupOffset]{l, at})
 		}
 	}
 	p.gauge("gregor_group_unmeasured_offsets", "Committed offsets whose lag in seconds is unknown.").set(unmeasured)
-	addEach(p.gauge("gregor_group_offset", "Committed offset of a group."),
-		offsets, func(at lag.Position) int64 { return at.Offset })
+	addEach(p.gauge("gregor_group_offset", "Committed offset of a group, or start offset of a share group."),
+		offsets, func(at groupOffset) int64 { return at.Offset })
 	records := p.gauge("gregor_group_lag", "Offsets from the next record to read up to the last stable offset.")
 	for _, o := range offsets {
-		if l, ok := r.lags[o.item]; ok {
-			records.add(o.labels, l.Records)
+		if l, ok := r.lags[o.item.Position]; ok {
+			records.add(o.labels, max(l.Records-o.item.complete, 0))
 		}
 	}
 	seconds := p.gauge("gregor_group_lag_seconds", "Age of the next batch to read, or 0 if there is none.")
 	for _, o := range offsets {
-		if l := r.lags[o.item]; l.HasAge {
+		if l := r.lags[o.item.Position]; l.HasAge {
 			seconds.addFloat(o.labels, l.Age.Seconds())
 		}
 	}

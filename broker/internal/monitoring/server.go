@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -64,6 +65,8 @@ type Sources struct {
 	Denials      func(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, int64))
 	// Groups visits the groups that this broker coordinates, each under its lock.
 	Groups func(visit func(groups.Summary, groups.Offsets))
+	// ShareOffsets returns the start offsets of the share groups among them.
+	ShareOffsets func(context.Context) []groups.ShareOffset
 	// Loading returns the number of partitions that the coordinators have not loaded yet.
 	Loading func() int
 }
