@@ -29,13 +29,15 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) {
 		DiskAlarm:           s.diskAlarm,
 		AllocateProducerIDs: b.control.AllocateProducerIDs,
 	})
+	var shareState groups.ShareState = s.shareStateClient
+	testhook.Visit(ctx, &shareState)
 	consumerGroups := groups.New(groups.Config{
 		Config:       s.runtime,
 		Settings:     b.conf,
 		GroupConfig:  s.groupConfig,
 		Cluster:      b.cluster,
 		Transactions: txns,
-		ShareState:   s.shareStateClient,
+		ShareState:   shareState,
 		Peers:        s.peers,
 		LoadTopics:   b.control.LoadTopics,
 	})

@@ -92,13 +92,16 @@ func isAccepted(e group.Effects) bool {
 }
 
 func rejectConsumerHeartbeat(err *kerr.Error) kmsg.Response {
-	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
-	resp.ErrorCode = err.Code
+	return consumerHeartbeatError(explainRejection(err))
+}
+
+// explainRejection adds a message to an error of the runtime, if its code does not tell the cause.
+func explainRejection(err *kerr.Error) error {
 	if err == kerr.UnknownServerError { // see group.StoreError
-		resp.ErrorMessage = new("The group could not be stored; the broker's log has the cause. If the records are " +
+		return kafkaerr.New(err, "The group could not be stored; the broker's log has the cause. If the records are "+
 			"too large, raise segment.bytes of the topic __consumer_offsets.")
 	}
-	return resp
+	return kafkaerr.New(err, "")
 }
 
 func consumerHeartbeatError(err error) kmsg.Response {

@@ -65,5 +65,5 @@ func (c *Coordinator) checkShareRequest(req api.Request, op kmsg.ACLOperation, i
 }
 
 func rejectShareHeartbeat(err *kerr.Error) kmsg.Response {
-	return sharegroup.Rejection(kafkaerr.New(err, ""))
+	return sharegroup.Rejection(explainRejection(err))
 }
