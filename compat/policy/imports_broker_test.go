@@ -43,7 +43,8 @@ func internalImports() map[string]internalRow {
 
 		// Coordinators.
 		"groups": {
-			"api coordinator kafkaerr replica transactions",
+			"api assignor cluster consumergroup coordinator groupconfig grouprecord kafkaerr lag replica " +
+				"sharecoordinator sharegroup sharestate transactions",
 			"broker/config broker/controller broker/group broker/txn log log/batch log/producer wire",
 		},
 		"transactions": {
@@ -53,6 +54,29 @@ func internalImports() map[string]internalRow {
 		"coordinator": {
 			"api cluster kafkaerr listeners loglimit replica",
 			"broker/controller log log/batch wire",
+		},
+
+		// Consumer groups and share groups. The first seven have no I/O.
+		"assignor":       {"", ""},
+		"grouprecord":    {"assignor", "broker/group"},
+		"consumergroup":  {"assignor grouprecord kafkaerr", "broker/config broker/group"},
+		"sharegroup":     {"assignor grouprecord kafkaerr", "broker/config broker/group"},
+		"sharestate":     {"", ""},
+		"sharepartition": {"kafkaerr sharestate", ""},
+		"sharesession":   {"kafkaerr", ""},
+		"groupconfig":    {"features kafkaerr", "broker/config"},
+		"sharecoordinator": {
+			"api cluster coordinator kafkaerr loglimit replica sharestate",
+			"broker/config broker/controller broker/meta log/batch wire",
+		},
+		"sharefetch": {
+			"api deadletter groupconfig kafkaerr leaderhint listeners loglimit replica " +
+				"sharecoordinator sharepartition sharesession sharestate syncbarrier",
+			"broker/config broker/quota log wire",
+		},
+		"deadletter": {
+			"cluster groupconfig kafkaerr loglimit replica sharepartition sharestate",
+			"broker/config broker/controller log log/batch",
 		},
 
 		// Topics.
@@ -107,7 +131,7 @@ func internalImports() map[string]internalRow {
 		"settings":  {"configsync kafkaerr listeners passwordencoder", "broker/config broker/controller broker/meta"},
 		"listeners": {"audit authn cluster kafkaerr sasl tlsconfig", "broker/config broker/controller broker/meta broker/peers wire"},
 		"quotas":    {"api configsync kafkaerr", "broker/controller broker/quota"},
-		"features":  {"api kafkaerr", "broker/controller"},
+		"features":  {"api kafkaerr replica", "broker/controller broker/meta"},
 		"clientmetrics": {
 			"api configsync kafkaerr",
 			"broker/config broker/controller broker/telemetry log/batch",
@@ -144,7 +168,8 @@ func internalImports() map[string]internalRow {
 
 		// Monitoring.
 		"monitoring": {
-			"acl activecontroller cluster conversion follower isr lag listeners liveness maintenance replica tlsconfig",
+			"acl activecontroller cluster conversion deadletter follower groups isr lag listeners liveness " +
+				"maintenance replica sharefetch tlsconfig",
 			"broker/config broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},

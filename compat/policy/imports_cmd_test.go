@@ -17,7 +17,7 @@ func commandImports() map[string][]string {
 		cli + "configs": {"broker/config", cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
 		cli + "connect": {cli + "clientconfig", cli + "usage"},
 		cli + "consume": {
-			cli + "connect", cli + "interrupt", cli + "position", cli + "recordio", cli + "terminal",
+			cli + "admin", cli + "connect", cli + "interrupt", cli + "position", cli + "recordio", cli + "terminal",
 			cli + "usage",
 			"log/batch", // for its tests
 		},
