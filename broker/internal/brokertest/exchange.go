@@ -106,3 +106,6 @@ func (c *Exchange) Response() kmsg.Response {
 	Must(c.t, err, resp.ReadFrom(flat))
 	return resp
 }
+
+// Left returns the time until the next deadline of a request that waits.
+func (c *Exchange) Left() time.Duration { return c.reply.Pending.Deadline().Sub(c.now) }

@@ -3,6 +3,7 @@ package sharefetch
 import (
 	"errors"
 	"math"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -24,7 +25,7 @@ func (s *sharePartition) acquire(p *partitionRequest, last bool) error {
 		return err
 	}
 	if s.machine == nil || !hadTurn && !last && !s.waiting.empty() {
-		s.waiting.add(&p.waiter, false)
+		s.enqueue(p, false)
 		return nil
 	}
 	defer s.settle()
@@ -34,9 +35,32 @@ func (s *sharePartition) acquire(p *partitionRequest, last bool) error {
 	}
 	err := s.acquireNext(p)
 	if err == nil && len(p.acquired) == 0 && !last {
-		s.waiting.add(&p.waiter, hadTurn)
+		s.enqueue(p, hadTurn)
 	}
 	return err
+}
+
+// enqueue lets p wait for its turn.
+//
+// A client that fetches ahead cannot acknowledge while its fetch waits. If its own records fill the window, the whole
+// group would stand still until the fetch expires. Such a fetch is therefore answered early, but the longer the member
+// has been working on its records, the later.
+func (s *sharePartition) enqueue(p *partitionRequest, front bool) {
+	var holder bool
+	if s.machine != nil {
+		var lockEnd time.Duration
+		if lockEnd, holder = s.machine.LockDeadline(p.request.turn.Member); holder && s.windowFull() {
+			held := s.handler.clock() - (lockEnd - s.settings.LockDuration)
+			p.request.answerWithin(max(held/4, time.Millisecond))
+			holder = false
+		}
+	}
+	s.waiting.add(&p.waiter, front, holder)
+}
+
+func (s *sharePartition) windowFull() bool {
+	_, ok := s.machine.NextOffset()
+	return !ok
 }
 
 // use is refresh for a fetch.
@@ -108,7 +132,7 @@ func (s *sharePartition) available(p *partitionRequest) (int, error) {
 		offset, ok = s.machine.NextOffset()
 	}
 	if !ok {
-		s.waiting.add(&p.waiter, hadTurn)
+		s.enqueue(p, hadTurn)
 		return 0, nil
 	}
 	// The request stays out of the queue, where it would hold up those that are content with fewer bytes.

@@ -135,6 +135,13 @@ func (r *request) visit(p *partitionRequest, f func(*sharePartition) error) erro
 	}
 }
 
+// answerWithin shortens the wait for records.
+func (r *request) answerWithin(d time.Duration) {
+	if deadline := time.Now().Add(d); deadline.Before(r.deadline) {
+		r.deadline = deadline
+	}
+}
+
 func (r *request) stopFetching() {
 	r.fetching = false
 	r.leaveAll()

@@ -13,15 +13,17 @@ import (
 type queue struct {
 	mu          sync.Mutex
 	first, last *waiter
+	holders     int
 }
 
 // waiter is the place of a request in one queue.
 type waiter struct {
-	wake func() // wakes the request's connection
+	wake func() // wakes the request's connection, and never blocks
 	turn atomic.Bool
 
 	// These are guarded by queue.mu.
 	queued     bool
+	holder     bool // its member holds records, and it is to be woken when the window is full
 	prev, next *waiter
 }
 
@@ -31,12 +33,12 @@ func (q *queue) empty() bool {
 	return q.first == nil
 }
 
-// add queues w, unless it is queued already. One that had the turn in vain gets its place at the front back.
-func (q *queue) add(w *waiter, front bool) {
+// add queues w. One that had the turn in vain gets its place at the front back.
+func (q *queue) add(w *waiter, front, holder bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if w.queued {
-		return
+	if w.holder = holder; holder {
+		q.holders++
 	}
 	w.queued, w.prev, w.next = true, q.last, nil
 	if front {
@@ -58,18 +60,35 @@ func (q *queue) remove(w *waiter) (hadTurn bool) {
 // Wake gives the turn to the first waiter. It implements log.Waiter.
 func (q *queue) Wake() {
 	q.mu.Lock()
-	w := q.first
-	if w != nil {
-		q.unlink(w)
-		w.turn.Store(true)
-	}
-	q.mu.Unlock()
-	if w != nil {
-		w.wake()
+	defer q.mu.Unlock()
+	if q.first != nil {
+		q.giveTurn(q.first)
 	}
 }
 
+// wakeHolders gives the turn to all waiters that were added as holders.
+func (q *queue) wakeHolders() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for w := q.first; q.holders > 0; {
+		next := w.next
+		if w.holder {
+			q.giveTurn(w)
+		}
+		w = next
+	}
+}
+
+func (q *queue) giveTurn(w *waiter) {
+	q.unlink(w)
+	w.turn.Store(true)
+	w.wake()
+}
+
 func (q *queue) unlink(w *waiter) {
+	if w.holder {
+		q.holders--
+	}
 	*q.linkTo(w), *q.linkBackTo(w) = w.next, w.prev
 	w.queued, w.prev, w.next = false, nil, nil
 }

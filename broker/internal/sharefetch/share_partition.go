@@ -136,7 +136,9 @@ func (s *sharePartition) dispatch() {
 	if s.waiting.empty() {
 		return
 	}
-	if offset, ok := s.machine.NextOffset(); ok && s.partition.Log.Watch(&s.waiting, offset+1, s.readLimit()) {
+	if offset, ok := s.machine.NextOffset(); !ok {
+		s.waiting.wakeHolders() // see enqueue
+	} else if s.partition.Log.Watch(&s.waiting, offset+1, s.readLimit()) {
 		s.waiting.Wake()
 	}
 }

@@ -92,6 +92,19 @@ func TestRoomInTheWindowWakesAWaiter(t *testing.T) {
 	wantResponse(t, waiter.Response(), "100-100/1")
 }
 
+func TestHolderOfAFullWindowIsAnsweredEarly(t *testing.T) {
+	j, holder := startLoaded(t, "group.share.partition.max.record.locks", "100")
+	ahead := j.waiters(1)[0]
+	fetch := holder.call().WantWaiting("no record is available")
+	j.write(strings.Repeat("x ", 99), "beyond the window")
+	wantResponse(t, ahead.Response(), "1-99/1")
+	other := j.worker("other").call().WantWaiting("the window is full")
+	if fetch.WantWaiting("time stands still").Left() >= kafkatest.Timeout || other.Left() < kafkatest.Timeout {
+		t.Errorf("the holder waits for %v, and the other member for %v", fetch.Left(), other.Left())
+	}
+	holder.wantFetch("") // a fetch that finds the window full already
+}
+
 func TestMinBytes(t *testing.T) {
 	j, holder := startLoaded(t)
 	patient := j.waiters(2, func(r *kmsg.ShareFetchRequest) { r.MinBytes = 1000 })
