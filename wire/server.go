@@ -12,6 +12,9 @@ import (
 	"time"
 )
 
+// ErrShutdown is the context.Cause of a request's context that Shutdown has ended.
+var ErrShutdown = errors.New("server is shutting down")
+
 // Defaults of Config, Kafka's own except for QueuedBytes, which Kafka does not bound.
 const (
 	defaultMaxFrame    = 100 << 20
@@ -45,7 +48,7 @@ type Server struct {
 	handshakeTimeout, loginTimeout time.Duration // the constants; tests shorten them
 
 	base   context.Context // parent of the connections' contexts, ended by Shutdown
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 
 	stopping atomic.Bool    // set once, before connections are woken to see it
 	aborting atomic.Bool    // Shutdown's time is over: connections end whatever is pending
@@ -82,7 +85,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.quiet.log = cfg.Logger
 	s.budget.limit, s.loginBudget.limit = cfg.QueuedBytes, loginBytes
-	s.base, s.cancel = context.WithCancel(context.Background())
+	s.base, s.cancel = context.WithCancelCause(context.Background())
 	s.limits = cfg.Limits
 	return s, nil
 }
@@ -137,13 +140,13 @@ func (s *Server) Serve() {
 // ended when it returns.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
+	s.cancel(ErrShutdown) // before a connection can see stopping, and end its context with another cause
 	if !s.stopping.Swap(true) {
 		close(s.quit)
 	}
 	for _, l := range s.listeners {
 		l.Close() //nolint:errcheck // nothing is lost with a listener, and a second Shutdown closes it again
 	}
-	s.cancel()
 	for c := range s.conns {
 		c.wake()
 	}

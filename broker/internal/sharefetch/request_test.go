@@ -58,7 +58,7 @@ func TestBadAcknowledgements(t *testing.T) {
 	w.wantAck(kerr.InvalidRecordState, acks(0, 1, accept))
 	j.write("c")
 	w.wantFetch("ack:INVALID_RECORD_STATE 3-3/1", with(acks(1, 1, accept)))
-	w.wantAck(nil, acks(math.MinInt64, 0, accept))
+	w.wantAck(nil, acks(0, 0, accept))
 	w.wantAck(nil, acks(0, 0, release))
 	if s := j.stats(); s.Accepted != 1 || s.Released != 0 {
 		t.Errorf("got %+v", s)

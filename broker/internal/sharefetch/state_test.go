@@ -12,6 +12,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/sharefetch"
 	"gregor/broker/internal/sharestate"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -37,7 +38,7 @@ func TestAnsweredAcknowledgementsSurviveAPowerCut(t *testing.T) {
 	w.wantFetch("1-1/2 2-2/1 5-5/1")
 }
 
-func TestRestart(t *testing.T) {
+func TestRestartDoesNotCountADeliveryInProgress(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir, settings()...)
@@ -45,9 +46,9 @@ func TestRestart(t *testing.T) {
 	j.write("a b c")
 	w := j.worker("a")
 	w.wantFetch("0-2/1")
-	w.wantAck(nil, acks(0, 2, release, accept, release))
+	w.wantAck(nil, acks(0, 1, release, accept))
 	b.Stop()
-	open(brokertest.Start(t, dir, settings()...)).worker("a").wantFetch("0-0/2 2-2/2")
+	open(brokertest.Start(t, dir, settings()...)).worker("a").wantFetch("0-0/2 2-2/1")
 }
 
 func startFaulty(t *testing.T, more ...string) (*jobs, *faultfs.FS) {
@@ -157,6 +158,25 @@ func TestAlteredStateIsNoticed(t *testing.T) {
 	}
 	j.initialize(3, 0)
 	reloaded()
+}
+
+func TestUnusedSharePartitionIsUnloaded(t *testing.T) {
+	j, w := startLoaded(t)
+	wantLoaded := func(why string, want int) {
+		t.Helper()
+		brokertest.Part[*sharefetch.Handler](j.Broker).PassIdleTimeout()
+		if got := j.stats().Partitions; got != want {
+			t.Fatalf("%s: %d share partitions are loaded", why, got)
+		}
+	}
+	wantLoaded("a record is locked", 1)
+	w.wantAck(nil, acks(0, 0, accept))
+	waiter := j.waiters(1)[0]
+	wantLoaded("a fetch waits", 1)
+	waiter.Expire().Response()
+	wantLoaded("the sessions are idle", 0)
+	j.write("a")
+	w.wantFetch("1-1/1")
 }
 
 func TestLeaderEpochs(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/kafkaerr"
+	"gregor/wire"
 )
 
 // Session epochs with a special meaning.
@@ -77,7 +78,12 @@ func (c *Cache) Open(conn context.Context, key Key, partitions []Partition) (Tur
 			"The broker has %d share sessions; close a share consumer or raise group.share.max.share.sessions.", c.count)
 	}
 	s := &Session{Key: key, epoch: 1, partitions: partitions}
-	s.unwatch = context.AfterFunc(conn, func() { c.Close(s) })
+	s.unwatch = context.AfterFunc(conn, func() {
+		// The member has not failed if the broker stops, so its records are not to lose one of their deliveries.
+		if context.Cause(conn) != wire.ErrShutdown {
+			c.Close(s)
+		}
+	})
 	if c.groups[key.Group] == nil {
 		c.groups[key.Group] = map[string]*Session{}
 	}
