@@ -15,6 +15,8 @@ import (
 func CheckAcknowledgements(acks []Acknowledgement, isRenewAck bool) error {
 	for i, a := range acks {
 		switch {
+		case a.First < 0:
+			return kafkaerr.New(kerr.InvalidRequest, "The first offset %d of an acknowledgement is negative.", a.First)
 		case a.First > a.Last:
 			return kafkaerr.New(kerr.InvalidRequest,
 				"The first offset %d of an acknowledgement is after its last offset %d.", a.First, a.Last)
@@ -101,7 +103,8 @@ func (p *Partition) checkHeld(member string, a Acknowledgement, from int64) erro
 		}
 		if r.ackType == Renew && !p.config.Renew {
 			return kafkaerr.New(kerr.InvalidRecordState,
-				"The lock of offset %d cannot be renewed. Set share.renew.acknowledge.enable=true on the group.", r.first)
+				"The lock of offset %d cannot be renewed. Set share.renew.acknowledge.enable=true on the group.",
+				r.first)
 		}
 	}
 	return nil

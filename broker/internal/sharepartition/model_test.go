@@ -69,7 +69,7 @@ func (m *model) deliver(f Fetch, acquired []Acquired) {
 	var total, next int64
 	var lastTry bool
 	for _, a := range acquired {
-		if a.First < next || a.Last < a.First || a.First < f.Batches[0].First || a.Last > f.Batches[len(f.Batches)-1].Last {
+		if a.First < max(next, f.Batches[0].First) || a.Last < a.First || a.Last > f.Batches[len(f.Batches)-1].Last {
 			m.Fatalf("%v is out of order, or not within %v", acquired, f.Batches)
 		}
 		next, total = a.Last+1, total+a.Last-a.First+1

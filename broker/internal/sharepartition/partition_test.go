@@ -203,6 +203,12 @@ func TestAcknowledge(t *testing.T) {
 	})
 }
 
+func TestNegativeOffsets(t *testing.T) {
+	if err := CheckAcknowledgements([]Acknowledgement{{-2, -1, []int8{Accept}}}, false); err == nil {
+		t.Error("negative offsets are accepted")
+	}
+}
+
 func TestRenewalNeedsItsFlag(t *testing.T) {
 	acks := []Acknowledgement{{0, 1, []int8{Accept, Renew}}}
 	if CheckAcknowledgements(acks, true) != nil || CheckAcknowledgements(acks, false) == nil {
@@ -278,7 +284,7 @@ func TestDeadLetters(t *testing.T) {
 func TestKafkaBugs(t *testing.T) {
 	const held = "log 0-9\n fetch a 10 => 0-9#1\n"
 	runScripts(t, map[string]string{
-		"KAFKA-19476 a rollback revives records below the log start": held + `ack a 0-9:release => w1(0+0 0-9:available:1)
+		"KAFKA-19476 a rollback revives deleted records": held + `ack a 0-9:release => w1(0+0 0-9:available:1)
 			logstart 5 => w2(5+0)
 			fail 1 => COORDINATOR_NOT_AVAILABLE
 			tick 30 => w3(5+0 5-9:available:1)`,
