@@ -33,11 +33,13 @@ func (w *Writer) produceFitting(ctx context.Context, target *replica.Partition, 
 			plan.maxRecords = b.records / 2
 		case tooLarge && plan.copy && b.uncopied == 0:
 			plan.maxRecords = 1
-			plan.whyUncopied = fmt.Sprintf("the record is too large for the dead-letter topic, whose max.message.bytes is %d",
+			plan.whyUncopied = fmt.Sprintf(
+				"the record is too large for the dead-letter topic, whose max.message.bytes is %d",
 				target.Topic.Config().MaxMessageBytes)
 		case code == kerr.InvalidRecord && target.Topic.Config().CleanupPolicy.Compact:
 			return built{}, kafkaerr.New(code,
-				"the topic %q is compacted, and a dead letter has no key; set cleanup.policy=delete on it", target.Topic.Name)
+				"the topic %q is compacted, and a dead letter has no key; set cleanup.policy=delete on it",
+				target.Topic.Name)
 		default:
 			return built{}, fmt.Errorf("writing to %s: %w", target.ID(), err)
 		}

@@ -126,7 +126,7 @@ func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLett
 	settings := w.config.Settings.Share(q.key.Group)
 	if settings.DeadLetterTopic == "" || !w.config.Settings.DeadLetters() {
 		if c.discardLog.Allow() {
-			q.logger().Warn("records are archived without dead letters, because the group no longer has a topic for them",
+			q.logger().Warn("records are archived without dead letters, because the group has no topic for them",
 				"offset", letters[0].First, "records", count(letters))
 		}
 		return count(letters), nil

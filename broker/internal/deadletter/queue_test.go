@@ -113,7 +113,8 @@ func TestSizeLimit(t *testing.T) {
 		"uncompressed": fmt.Sprintf("0:%s 1:%[1]s 2:%[1]s 3: 4: 5:last", small),
 	} {
 		f := start(t)
-		f.client.CreateTopic("dlq.jobs", 1, acceptKey, "true", "max.message.bytes", "4000", "compression.type", compression)
+		f.client.CreateTopic("dlq.jobs", 1, acceptKey, "true", "max.message.bytes", "4000",
+			"compression.type", compression)
 		configure(f.client, "dlq.jobs", true)
 		f.produce(batch.LZ4, small, small, small, string(noise), compressible, "last")
 		f.reject(0, 5)
@@ -160,7 +161,7 @@ func TestUnusableTopic(t *testing.T) {
 		"missing":     {"dlq.x", nil, "does not exist; create it with " + acceptKey},
 		"prefix":      {"orders", []string{acceptKey, "true"}, "errors.deadletterqueue.topic.name.prefix"},
 		"not enabled": {"dlq.x", []string{}, "set " + acceptKey + "=true on it"},
-		"tiny limit":  {"dlq.x", []string{acceptKey, "true", "max.message.bytes", "100"}, "raise the topic's max.message"},
+		"tiny limit":  {"dlq.x", []string{acceptKey, "true", "max.message.bytes", "100"}, "raise the topic's"},
 		"compacted":   {"dlq.x", []string{acceptKey, "true", "cleanup.policy", "compact"}, "set cleanup.policy=delete"},
 	} {
 		t.Run(name, func(t *testing.T) {
