@@ -56,9 +56,11 @@ func (g *Group) startCall(s *step) {
 	if g.call != nil || g.retry.due != never {
 		return
 	}
-	call := new(Call)
+	call, postponed := new(Call), false
 	for _, id := range g.topicIDs() {
 		switch t := g.topics[id]; {
+		case t.deleting && g.existing(id) == nil:
+			postponed = true // until the broker learns the topic's partitions, or that it was deleted
 		case t.deleting:
 			g.addDeletion(s, call, id)
 		case len(t.initializing) > 0 && g.Subscribed(t.name) && g.existing(id) != nil:
@@ -74,8 +76,12 @@ func (g *Group) startCall(s *step) {
 	if len(call.Initialize) > 0 && g.epoch <= g.retry.stateEpoch {
 		g.raiseEpoch(s, "partitions are initialized again")
 	}
-	if g.begin(s, call); g.call == nil {
-		g.retry.delay = 0 // nobody waits for what has failed
+	if g.begin(s, call); g.call != nil {
+		return
+	}
+	g.retry.delay = 0 // nobody waits for what has failed
+	if postponed {
+		g.retry.due = s.Timer + firstRetry
 	}
 }
 
@@ -133,13 +139,8 @@ func (g *Group) CallDone(at group.Instant, call *Call, o Outcome) (Effects, bool
 // failedTopics returns the listed topics for which a call has failed.
 func (g *Group) failedTopics(o Outcome) map[topicID]bool {
 	failed := make(map[topicID]bool)
-	for p, err := range o.Failed {
-		t := g.topics[p.Topic]
-		if t == nil {
-			continue
-		}
-		unknown := err == kerr.UnknownTopicOrPartition || err == kerr.UnknownTopicID
-		if gone := unknown && t.deleting && g.existing(p.Topic) == nil; !gone {
+	for p := range o.Failed {
+		if g.topics[p.Topic] != nil {
 			failed[p.Topic] = true
 		}
 	}

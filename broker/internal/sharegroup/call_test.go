@@ -66,6 +66,9 @@ func TestCallsGoOnAfterARestart(t *testing.T) {
 	f.heartbeat("x", -1)
 	f.apply(f.g.DeleteAllOffsets(f.at()))
 	f.restart()
+	delete(f.topics, "a") // the broker has not heard of the topic yet, so its partitions are unknown
+	f.expect(f.tick(firstRetry), "")
+	f.setTopic("a", 0, 2)
 	f.expect(f.tick(firstRetry), "calls at 4: -a0 -a1")
 	f.expect(f.finishCall(nil), "writes 15")
 	f.expect(f.listed(), "")
@@ -128,7 +131,7 @@ func TestDeleteOffsets(t *testing.T) {
 	f.heartbeat("x", -1)
 	f.expect(f.apply(f.g.DeleteOffsets(f.at(), [][16]byte{{'c'}})), "")
 	f.expect(f.apply(f.g.DeleteOffsets(f.at(), [][16]byte{{'a'}})), "writes 15; calls at 4: -a0 -a1")
-	f.expect(f.finishCall(kerr.UnknownTopicOrPartition, "a"), "")
+	f.expect(f.finishCall(kerr.RequestTimedOut, "a"), "")
 	f.expect(f.listed(), "-a b[0]+[]")
 	f.expect(f.tick(firstRetry), "calls at 4: -a0 -a1")
 
@@ -141,7 +144,7 @@ func TestDeleteOffsets(t *testing.T) {
 	delete(f.topics, "b")
 	f.expect(f.apply(f.g.DeleteAllOffsets(f.at())), "writes 15; calls at 6: -a0 -a1 -b0")
 	f.expect(fmt.Sprint(f.g.Deletable()), "false")
-	f.expect(f.finishCall(kerr.UnknownTopicOrPartition, "b"), "writes 15")
+	f.expect(f.finishCall(nil), "writes 15")
 	f.expect(fmt.Sprint(f.g.Deletable()), "true")
 }
 
