@@ -63,6 +63,13 @@ func (s *sharePartition) windowFull() bool {
 	return !ok
 }
 
+// touch is use for a caller that does not hold the lock.
+func (s *sharePartition) touch(p *partitionRequest) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.use(p)
+}
+
 // use is refresh for a fetch.
 func (s *sharePartition) use(p *partitionRequest) error {
 	if p.partition != s.partition { // the catalog has replaced the replica

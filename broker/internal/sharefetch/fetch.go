@@ -64,9 +64,12 @@ func (r *request) fetch(now time.Time) bool {
 		if !p.inSession {
 			continue
 		}
-		untried := p.share == nil
-		if p.fetchErr == nil && (untried || last || p.waiter.turn.Load()) && r.hasRoom(p) {
+		switch due := p.share == nil || last || p.waiter.turn.Load(); {
+		case p.fetchErr != nil || !due:
+		case r.hasRoom(p):
 			r.acquire(p, last)
+		case p.added: // "latest" must be chosen now, and not when a response has room
+			p.fetchErr = r.visit(p, func(s *sharePartition) error { return s.touch(p) })
 		}
 		finished = finished || p.fetchErr != nil || len(p.acquired) > 0
 	}

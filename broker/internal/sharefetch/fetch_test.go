@@ -77,6 +77,18 @@ func TestLimitsCoverAllPartitionsInTurn(t *testing.T) {
 	j.worker("b").wantFetch("1-2/2 3-4/1")
 }
 
+func TestPartitionIsLoadedEvenIfTheResponseIsFull(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, t.TempDir(), settings()...)
+	j := create(b, b.Dial(), 2)
+	j.write("a", "b")
+	j.worker("a").wantFetch("0-0/1", atMost(1))
+	j.worker("b").wantFetch("1-1/1", atMost(1), partitions(0, 1))
+	if got := j.stats().Partitions; got != 2 {
+		t.Errorf("%d share partitions are loaded", got)
+	}
+}
+
 func TestOffsetReset(t *testing.T) {
 	j := start(t)
 	for _, age := range []time.Duration{3 * time.Hour, 2 * time.Hour, 30 * time.Minute} {
