@@ -1,6 +1,9 @@
 package policy
 
-import "strings"
+import (
+	"maps"
+	"strings"
+)
 
 // brokerImports has the rows of mayImport for the broker.
 func brokerImports() map[string][]string {
@@ -12,7 +15,9 @@ func brokerImports() map[string][]string {
 		"broker/adopt": {"broker/", "log"},                  // looks into data directories
 	}
 	const prefix = "broker/internal/"
-	for name, row := range internalImports() {
+	internal := internalImports()
+	maps.Copy(internal, coordinatorImports())
+	for name, row := range internal {
 		allowed := strings.Fields(row.public)
 		for _, sibling := range strings.Fields(row.internal) {
 			allowed = append(allowed, prefix+sibling)
@@ -40,44 +45,6 @@ func internalImports() map[string]internalRow {
 		"leaderhint":  {"listeners replica", "wire"},
 		"syncbarrier": {"api replica", "log wire"},
 		"conversion":  {"api", ""},
-
-		// Coordinators.
-		"groups": {
-			"api assignor cluster consumergroup coordinator groupconfig grouprecord kafkaerr lag replica " +
-				"sharecoordinator sharegroup sharestate transactions",
-			"broker/config broker/controller broker/group broker/txn log log/batch log/producer wire",
-		},
-		"transactions": {
-			"api cluster coordinator kafkaerr loglimit replica",
-			"broker/config broker/controller broker/peers broker/twophase broker/txn log/batch log/producer wire",
-		},
-		"coordinator": {
-			"api cluster kafkaerr listeners loglimit replica",
-			"broker/controller log log/batch wire",
-		},
-
-		// Consumer groups and share groups. The first seven have no I/O.
-		"assignor":       {"", ""},
-		"grouprecord":    {"assignor", "broker/group"},
-		"consumergroup":  {"assignor grouprecord kafkaerr", "broker/config broker/group"},
-		"sharegroup":     {"assignor grouprecord kafkaerr", "broker/config broker/group"},
-		"sharestate":     {"", ""},
-		"sharepartition": {"kafkaerr sharestate", ""},
-		"sharesession":   {"kafkaerr", ""},
-		"groupconfig":    {"features kafkaerr", "broker/config"},
-		"sharecoordinator": {
-			"api cluster coordinator kafkaerr loglimit replica sharestate",
-			"broker/config broker/controller broker/meta log/batch wire",
-		},
-		"sharefetch": {
-			"api deadletter groupconfig kafkaerr leaderhint listeners loglimit replica " +
-				"sharecoordinator sharepartition sharesession sharestate syncbarrier",
-			"broker/config broker/quota log wire",
-		},
-		"deadletter": {
-			"cluster groupconfig kafkaerr loglimit replica sharepartition sharestate",
-			"broker/config broker/controller log log/batch",
-		},
 
 		// Topics.
 		"metadata": {"api cluster features kafkaerr listeners replica", "broker/controller"},
