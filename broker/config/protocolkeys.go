@@ -154,5 +154,11 @@ func (s *Server) CheckGroupDefault(name string) error {
 		return nil
 	}
 	least, most := limitKeys(own)
-	return s.inRange(name, s.integer(name), least, most)
+	switch n := s.integer(name); {
+	case n < s.integer(least):
+		return &ResourceError{Key: name, text: name + " must be greater than or equal to " + least}
+	case n > s.integer(most):
+		return &ResourceError{Key: name, text: name + " must be less than or equal to " + most}
+	}
+	return nil
 }

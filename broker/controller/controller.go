@@ -211,17 +211,6 @@ func (c *Controller) Register(ctx context.Context, endpoints []Endpoint) error {
 	return nil
 }
 
-func (c *Controller) registration(endpoints []Endpoint) []byte {
-	n := meta.BrokerNode{Endpoints: slices.Clone(endpoints), Rack: c.conf.Rack, Timestamp: c.conf.Now().UnixMilli()}
-	n.Capabilities = c.conf.Capabilities
-	for i := range n.Endpoints {
-		if e := &n.Endpoints[i]; e.Protocol == "" {
-			e.Protocol = "PLAINTEXT"
-		}
-	}
-	return n.Encode()
-}
-
 // Elect takes the controller's seat if nobody has it. It returns who has it then: -1 when it became free again meanwhile. Watch ControllerPath to
 // hear of the next election.
 func (c *Controller) Elect(ctx context.Context) (controller int32, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"gregor/broker/meta"
 )
@@ -30,4 +31,15 @@ func (c *Controller) RegisterAfter(ctx context.Context, endpoints []Endpoint, pr
 		return fmt.Errorf("registering broker %d: %w", c.conf.BrokerID, err)
 	}
 	return nil
+}
+
+func (c *Controller) registration(endpoints []Endpoint) []byte {
+	n := meta.BrokerNode{Endpoints: slices.Clone(endpoints), Rack: c.conf.Rack, Timestamp: c.conf.Now().UnixMilli()}
+	n.Capabilities = c.conf.Capabilities
+	for i := range n.Endpoints {
+		if e := &n.Endpoints[i]; e.Protocol == "" {
+			e.Protocol = "PLAINTEXT"
+		}
+	}
+	return n.Encode()
 }

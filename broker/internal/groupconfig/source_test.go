@@ -27,8 +27,9 @@ func TestChangesTakeEffect(t *testing.T) {
 	want("a/b", 9, 0)
 	want("other", 5, 0)
 	got := c.IncrementalAlter(kafkatest.BrokerResource, "", false, kafkatest.Set(interval, "15001"))
-	if want := "40 " + interval + " must be in the range 0 to 15000 inclusive."; got != want {
-		t.Errorf("a default above the limit: got %q, want %q", got, want)
+	const refusal = "42 " + interval + " must be less than or equal to group.share.max.assignment.interval.ms"
+	if got != refusal {
+		t.Errorf("a default above the limit: got %q, want %q", got, refusal)
 	}
 
 	b.Stop()

@@ -54,7 +54,7 @@ func (m *Manager) Alter(ctx context.Context, scope Scope, validateOnly bool, edi
 		}
 		for _, key := range configsync.ChangedKeys(stored, edited) {
 			if err := next.CheckGroupDefault(key); err != nil && edited[key] != "" {
-				return kafkaerr.New(kerr.InvalidConfig, "%v", err)
+				return kafkaerr.New(kerr.InvalidRequest, "%v", err)
 			}
 		}
 		if err := m.listeners.CheckChange(next); err != nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -54,6 +55,11 @@ func fetchStartOffsets(ctx context.Context, client *kadm.Client, groups groupsBy
 
 func alterStartOffsets(ctx context.Context, client *kadm.Client, group string, offsets kadm.Offsets) error {
 	responses, err := client.AlterShareGroupOffsets(ctx, group, offsets)
+	// Kafka fails the request while it creates or loads __share_group_state, and the client does not retry.
+	for isCoordinatorMissing(cmp.Or(err, responses.Error())) && ctx.Err() == nil {
+		<-time.After(100 * time.Millisecond)
+		responses, err = client.AlterShareGroupOffsets(ctx, group, offsets)
+	}
 	if errors.Is(err, kerr.NonEmptyGroup) {
 		return hasMembers(group)
 	}
@@ -64,4 +70,9 @@ func alterStartOffsets(ctx context.Context, client *kadm.Client, group string, o
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func isCoordinatorMissing(err error) bool {
+	return errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.NotCoordinator) ||
+		errors.Is(err, kerr.CoordinatorNotAvailable)
 }
