@@ -2,6 +2,7 @@ package sharefetch
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"gregor/broker/internal/sharesession"
 	"gregor/broker/internal/sharestate"
 	"gregor/broker/quota"
+	"gregor/wire"
 )
 
 // Config is what a Handler needs.
@@ -91,7 +93,11 @@ func (h *Handler) Stop() {
 	h.tasks.Wait()
 }
 
-func (h *Handler) sessionEnded(key sharesession.Key) {
+func (h *Handler) sessionEnded(key sharesession.Key, cause error) {
+	// The member has not failed if the broker stops, so its records are not to lose one of their deliveries.
+	if errors.Is(cause, wire.ErrShutdown) {
+		return
+	}
 	for _, s := range h.loaded.ofGroup(key.Group) {
 		s.sessionEnded(key)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/kafkaerr"
-	"gregor/wire"
 )
 
 // Session epochs with a special meaning.
@@ -49,16 +48,17 @@ type Turn struct {
 // Cache holds the sessions of a broker.
 type Cache struct {
 	limit func() int
-	ended func(Key)
+	ended func(Key, error)
 
 	mu     sync.Mutex
 	groups map[string]map[string]*Session // by group and member id
 	count  int
 }
 
-// New returns a cache of at most limit() sessions. It calls ended, without a lock, after a session has ended. A session
-// that is replaced does not end: the member keeps its records.
-func New(limit func() int, ended func(Key)) *Cache {
+// New returns a cache of at most limit() sessions. It calls ended, without a lock, after a session has ended. The cause
+// is that of the connection's context, or nil after Close. A session that is replaced does not end: the member keeps
+// its records.
+func New(limit func() int, ended func(key Key, cause error)) *Cache {
 	return &Cache{limit: limit, ended: ended, groups: map[string]map[string]*Session{}}
 }
 
@@ -78,12 +78,7 @@ func (c *Cache) Open(conn context.Context, key Key, partitions []Partition) (Tur
 			"The broker has %d share sessions; close a share consumer or raise group.share.max.share.sessions.", c.count)
 	}
 	s := &Session{Key: key, epoch: 1, partitions: partitions}
-	s.unwatch = context.AfterFunc(conn, func() {
-		// The member has not failed if the broker stops, so its records are not to lose one of their deliveries.
-		if context.Cause(conn) != wire.ErrShutdown {
-			c.Close(s)
-		}
-	})
+	s.unwatch = context.AfterFunc(conn, func() { c.end(s, context.Cause(conn)) })
 	if c.groups[key.Group] == nil {
 		c.groups[key.Group] = map[string]*Session{}
 	}
@@ -120,7 +115,9 @@ func (c *Cache) Continue(key Key, epoch int32, add, forget []Partition) (Turn, e
 }
 
 // Close ends a session, unless it has ended or was replaced.
-func (c *Cache) Close(s *Session) {
+func (c *Cache) Close(s *Session) { c.end(s, nil) }
+
+func (c *Cache) end(s *Session, cause error) {
 	c.mu.Lock()
 	open := !s.Closed()
 	if open {
@@ -128,7 +125,7 @@ func (c *Cache) Close(s *Session) {
 	}
 	c.mu.Unlock()
 	if open {
-		c.ended(s.Key)
+		c.ended(s.Key, cause)
 	}
 }
 

@@ -18,7 +18,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // newCache returns a cache of two sessions, and the channel of the sessions that have ended.
 func newCache() (*Cache, chan Key) {
 	ended := make(chan Key, 10)
-	return New(func() int { return 2 }, func(k Key) { ended <- k }), ended
+	return New(func() int { return 2 }, func(k Key, _ error) { ended <- k }), ended
 }
 
 func mustOpen(conn context.Context, t *testing.T, c *Cache, key Key) *Session {
