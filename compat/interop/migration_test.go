@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -73,8 +74,9 @@ func TestToKRaft(t *testing.T) {
 	if harness.Foreign(t, "that gregor's data directory opens in Apache Kafka") {
 		return
 	}
-	ours := harness.Start(t, harness.Config{Set: []string{"broker.id=1", "offsets.topic.num.partitions=7"}})
+	ours := harness.Start(t, harness.Config{Set: []string{"broker.id=1", "offsets.topic.num.partitions=7", noInitialDelay}})
 	plain(t, ours)
+	live := startLiveGroups(t, ours, "live")
 	forever := []kadm.AlterConfig{{Name: "log.retention.ms", Value: kadm.StringPtr("-1")}}
 	if res, err := kadm.NewClient(ours.Client(t)).AlterBrokerConfigs(t.Context(), forever); err != nil || res[0].Err != nil {
 		t.Fatal(err, res)
@@ -91,6 +93,9 @@ func TestToKRaft(t *testing.T) {
 				t.Fatal(err)
 			}
 			theirs := start(t, "4.4.0", dir, quick...)
+			groups := *live // each Kafka has its own copy of the directory
+			groups.unfinished = maps.Clone(live.unfinished)
+			groups.resume(t, theirs.Broker)
 			backInKafka(t, theirs, want)
 			theirs.Create(t, 1, nil, "needs-the-controller")
 			res, err := kadm.NewClient(theirs.Client(t)).DescribeBrokerConfigs(t.Context())

@@ -18,7 +18,12 @@ import (
 )
 
 // quick are settings that make Kafka compact soon and keep its internal topics small.
-var quick = []string{"log.cleaner.backoff.ms=100", "offsets.topic.num.partitions=7", "transaction.state.log.num.partitions=3", "log.index.size.max.bytes=65536"}
+var quick = []string{
+	"log.cleaner.backoff.ms=100", "offsets.topic.num.partitions=7", "transaction.state.log.num.partitions=3",
+	"log.index.size.max.bytes=65536", "share.coordinator.state.topic.num.partitions=11", noInitialDelay,
+}
+
+const noInitialDelay = "group.initial.rebalance.delay.ms=0"
 
 // TestRoundTripKRaft: Kafka 4.4.0 writes, gregor takes the directory over, Kafka 4.4.0 takes it back.
 func TestRoundTripKRaft(t *testing.T) {
@@ -29,6 +34,9 @@ func TestRoundTripKRaft(t *testing.T) {
 	theirs := peer.StartStock(t, "4.4.0", dir, quick...)
 	populate(t, theirs.Broker)
 	limit(t, theirs.Broker)
+	const upgrade, safeDowngrade = 1, 2
+	setShareVersion(t, theirs.Broker, 1, safeDowngrade)
+	fromKafka := startLiveGroups(t, theirs.Broker, "from-kafka")
 	want := capture(t, theirs.Broker)
 	if len(want.Quotas) != 2 {
 		t.Fatalf("quotas %q", want.Quotas)
@@ -38,9 +46,19 @@ func TestRoundTripKRaft(t *testing.T) {
 		pack(t, dir, want, filepath.Join(*keep, "..", "kafka-4.4.0", "kraft.zip"))
 	}
 	migrateWithWindowsFile(t, theirs, want)
-	want = inOurs(t, dir, want)
+	var fromGregor *liveGroups
+	want = inOurs(t, dir, want, func(ours *harness.Broker) {
+		wantShareVersion(t, ours, 1)
+		setShareVersion(t, ours, 2, upgrade)
+		fromKafka.resume(t, ours)
+		fromKafka.configure(newSession(t, ours), "share", "share.auto.offset.reset", nil)
+		fromGregor = startLiveGroups(t, ours, "from-gregor")
+	})
 	gregor(t, "export-kraft", "--data-dir", dir)
 	theirs = peer.StartStock(t, "4.4.0", dir, quick...)
+	fromKafka.resume(t, theirs.Broker)
+	fromGregor.resume(t, theirs.Broker)
+	wantShareVersion(t, theirs.Broker, 2)
 	backInKafka(t, theirs, want)
 }
 
@@ -56,7 +74,7 @@ func TestRoundTripZooKeeper(t *testing.T) {
 	configs := describe(t, "3.9.1", "kafka.admin.ConfigCommand", theirs.Broker, "--entity-type", "topics")
 	theirs.Stop(t)
 	gregor(t, "import", "--from", dir, "--configs", configs)
-	want = inOurs(t, dir, want)
+	want = inOurs(t, dir, want, func(*harness.Broker) {})
 	theirs = peer.StartOn(t, "3.9.1", withNodes(t, zk, dir), dir, quick...)
 	backInKafka(t, theirs, want)
 }
@@ -128,11 +146,12 @@ func describe(t *testing.T, version, class string, b *harness.Broker, args ...st
 	return name
 }
 
-// inOurs starts gregor on the directory, compares, writes and commits more, and returns what is there then.
-func inOurs(t *testing.T, dir string, want *state) *state {
+// inOurs starts gregor on the directory, compares, calls also, writes and commits more, and returns what is there then.
+func inOurs(t *testing.T, dir string, want *state, also func(*harness.Broker)) *state {
 	t.Helper()
-	ours := harness.Start(t, harness.Config{Dir: dir})
+	ours := harness.Start(t, harness.Config{Dir: dir, Set: []string{noInitialDelay}})
 	want.equal(t, capture(t, ours), "in gregor")
+	also(ours)
 	if want.Stable["txn-0"] >= want.Ends["txn-0"] {
 		t.Errorf("no transaction is open: the last stable offset is %d, the end %d", want.Stable["txn-0"], want.Ends["txn-0"])
 	}
