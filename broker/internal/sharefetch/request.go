@@ -20,7 +20,7 @@ import (
 // maxMemberID is the length of a UUID as text.
 const maxMemberID = 36
 
-// request is a ShareFetch or ShareAcknowledge in progress. It belongs to its connection's goroutine, except where noted.
+// request is a ShareFetch or ShareAcknowledge in progress. Unless noted, only its connection's goroutine uses it.
 type request struct {
 	handler    *Handler
 	req        api.Request // valid until the last Poll or Cancel
