@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -18,17 +19,16 @@ type client struct {
 	command func(ctx context.Context, id identity) *exec.Cmd
 	// cooperative is the assignor's name for cooperative rebalances; "" when it has none.
 	cooperative string
-	static      bool // it can be a static member
-	endsAlone   bool // it ends when it loses its broker, and is started again
+	assignor    string // of members that are given none
+	static      bool   // it can be a static member
+	endsAlone   bool   // it ends when it loses its broker, and is started again
 }
 
 func (c client) member(ctx context.Context, id identity) *exec.Cmd {
 	if id.instance == "" {
 		id.instance = "-"
 	}
-	if id.assignor == "" {
-		id.assignor = "-"
-	}
+	id.assignor = cmp.Or(id.assignor, c.assignor, "-")
 	return c.command(ctx, id)
 }
 

@@ -42,8 +42,11 @@ func franzMember(id identity, stop <-chan struct{}) error {
 	if id.instance != "-" {
 		opts = append(opts, kgo.InstanceID(id.instance), kgo.SessionTimeout(staticSession))
 	}
-	if id.assignor == "range" {
+	switch id.assignor {
+	case "range":
 		opts = append(opts, kgo.Balancers(kgo.RangeBalancer()))
+	case consumerProtocol:
+		opts = append(opts, kgo.ServerSideBalancer())
 	}
 	cl, err := kgo.NewClient(opts...)
 	if err != nil {

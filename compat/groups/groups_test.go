@@ -33,12 +33,18 @@ var only = flag.String("client", "", "regular expression: only clients whose nam
 
 // settings make the broker quick and let clients of old have short sessions.
 func settings() harness.Config {
-	return harness.Config{Set: []string{"group.initial.rebalance.delay.ms=200"}}
+	set := []string{"group.initial.rebalance.delay.ms=200"}
+	// In consumer groups and share groups the broker chooses the timeouts.
+	for _, prefix := range []string{"group.consumer.", "group.consumer.min.", "group.share.", "group.share.min."} {
+		set = append(set, fmt.Sprint(prefix, "session.timeout.ms=", session.Milliseconds()),
+			fmt.Sprint(prefix, "heartbeat.interval.ms=", heartbeat.Milliseconds()))
+	}
+	return harness.Config{Set: set}
 }
 
 // live takes a group of each client through its life: a member comes, two more come, one is killed, the broker is killed, all leave. Each record must be
 // processed, and the offsets must be right at each step.
-func live(t *testing.T, clients []client) {
+func live(t *testing.T, clients []client) []*run {
 	b := harness.Start(t, settings())
 	runs := newRuns(t, b, clients)
 	step(t, runs, "one member", func(r *run) error {
@@ -82,6 +88,7 @@ func live(t *testing.T, clients []client) {
 	for _, r := range runs {
 		t.Run(r.client.name, r.report)
 	}
+	return runs
 }
 
 // newRuns makes a run of each client and begins to feed it.
@@ -143,16 +150,7 @@ func (r *run) finish() error {
 	if err := r.drain(); err != nil {
 		return err
 	}
-	return r.await("the group is empty", func() string {
-		d, err := r.adm.DescribeGroups(r.t.Context(), r.group)
-		if err != nil {
-			return err.Error()
-		}
-		if g := d[r.group]; g.State != "Empty" || len(g.Members) > 0 || g.Err != nil {
-			return fmt.Sprintf("the group is %s with %d members: %v", g.State, len(g.Members), g.Err)
-		}
-		return ""
-	})
+	return r.await("the group is empty", func() string { return r.listedAs("", "Empty") })
 }
 
 // leave lets all members that live leave and end.

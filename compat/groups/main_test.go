@@ -42,7 +42,9 @@ func beMember(client string, args []string) error {
 			}
 		}
 	}()
-	run, ok := map[string]func(identity, <-chan struct{}) error{"franz-go": franzMember, "sarama": saramaMember, "kafka-go": kafkaGoMember}[client]
+	run, ok := map[string]func(identity, <-chan struct{}) error{
+		"franz-go": franzMember, "franz-go worker": franzWorker, "sarama": saramaMember, "kafka-go": kafkaGoMember,
+	}[client]
 	if !ok {
 		return fmt.Errorf("no client %q", client)
 	}

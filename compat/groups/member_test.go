@@ -53,7 +53,7 @@ func (b *lockedBuffer) end() string {
 	return s[max(0, len(s)-1500):]
 }
 
-// startMember runs a member; note gets its record and committed lines.
+// startMember runs a member; note gets its lines about records and offsets.
 func startMember(t *testing.T, c client, name string, id identity, note func(m *member, word string, partition int32, offset int64, value string)) (*member, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &member{name: name, cmd: c.member(ctx, id), done: make(chan struct{}), client: c}
@@ -88,7 +88,7 @@ func (m *member) read(stdout io.Reader, note func(m *member, word string, partit
 	for lines.Scan() {
 		word, rest, _ := strings.Cut(lines.Text(), " ")
 		switch word {
-		case "record", "committed":
+		case "record", "committed", "delivered", "settled":
 			var p int32
 			var o int64
 			var value string

@@ -30,6 +30,7 @@ type run struct {
 	client client
 	topic  string
 	group  string
+	raw    *kgo.Client
 	adm    *kadm.Client
 	err    error // of the first step that failed
 
@@ -39,9 +40,10 @@ type run struct {
 
 	mu        sync.Mutex // guards what follows
 	written   map[int32]map[int64]string
-	processed map[int32]map[int64]time.Time // last time
-	times     int                           // records processed, again or not
-	committed map[int32]int64               // highest that was answered
+	processed map[int32]map[int64]time.Time  // last time
+	times     int                            // records processed, again or not
+	committed map[int32]int64                // highest that was answered
+	settled   map[int32]map[int64]settlement // in a share group
 	faults    []string
 }
 
@@ -49,9 +51,10 @@ func newRun(t *testing.T, b *harness.Broker, c client) *run {
 	t.Helper()
 	name := harness.Topic(strings.ReplaceAll(c.name, " ", "-"))
 	b.Create(t, partitions, nil, name)
+	raw := b.Client(t, quickRetry())
 	return &run{
-		t: t, broker: b, client: c, topic: name, group: "group of " + name, adm: kadm.NewClient(b.Client(t, quickRetry())), members: map[string]*member{},
-		feeding: make(chan struct{}), fed: make(chan struct{}),
+		t: t, broker: b, client: c, topic: name, group: "group of " + name, raw: raw, adm: kadm.NewClient(raw), members: map[string]*member{},
+		feeding: make(chan struct{}), fed: make(chan struct{}), settled: map[int32]map[int64]settlement{},
 		written: map[int32]map[int64]string{}, processed: map[int32]map[int64]time.Time{}, committed: map[int32]int64{},
 	}
 }
@@ -116,8 +119,12 @@ func (r *run) start(name string, id identity) error {
 func (r *run) note(m *member, word string, p int32, offset int64, value string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if word == "committed" {
+	switch word {
+	case "committed":
 		r.committed[p] = max(r.committed[p], offset)
+		return
+	case "delivered", "settled":
+		r.noteShare(m, word, p, offset, value)
 		return
 	}
 	r.times++

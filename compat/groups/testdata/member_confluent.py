@@ -30,7 +30,10 @@ config = {
 if instance != "-":
     config["group.instance.id"] = instance
     config["session.timeout.ms"] = 30000
-if assignor != "-":
+if assignor == "KIP-848":
+    config["group.protocol"] = "consumer"
+    del config["session.timeout.ms"], config["heartbeat.interval.ms"]
+elif assignor != "-":
     config["partition.assignment.strategy"] = assignor
 done = {}  # what is processed and not committed: what a rebalance keeps from being committed is committed again, unless it went to another
 
