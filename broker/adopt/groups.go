@@ -171,7 +171,7 @@ func (l *Leave) noteNewerGroups(ctx context.Context, surveys []*logdir.Survey, l
 			"their progress stays in "+replica.ShareStateTopic+", but is not served")
 	}
 	if levels == nil && (found.sawConsumer || found.sawShare) {
-		left.Changed = append(left.Changed, "use Kafka 3.5 or later: an older one does not load a partition of "+
+		left.Changed = append(left.Changed, "use Kafka 3.4.1 or later: an older one does not load a partition of "+
 			replica.OffsetsTopic+" with records of such groups, and so loses the committed offsets of all groups in it")
 	}
 }
