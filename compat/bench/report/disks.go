@@ -69,6 +69,7 @@ func loadMetrics() []Metric {
 		Metric{"backlog/share", "… share of the bare read", "", atLeast(0.9)},
 		Metric{"backlog/quiet", "… a producer's p99 before", "ms", nil},
 		Metric{"backlog/p99", "… and during the fetch", "ms", nil},
+		Metric{"backlog/bare-p99", "… p99 of a bare write+fdatasync loop beside the bare read", "ms", nil},
 		Metric{"backlog/ratio", "… multiple of before", "", lessThan(2)},
 	)
 	for _, n := range [][2]string{{"file-limit-10000", "10,000"}, {"file-limit-100000", "100,000"}} {

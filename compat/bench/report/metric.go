@@ -89,6 +89,7 @@ func singleMetrics() []Metric {
 		{"ack/p50", "ack at 2,000 records/s, p50", "ms", most(1)},
 		{"ack/p99", "… p99", "ms", most(0.5)},
 		{"ack/p999", "… p99.9", "ms", nil},
+		{"ack/bare", "… p99 of a bare write+fdatasync loop", "ms", nil},
 		{"end-to-end/p50", "end to end at 2,000 records/s, p50", "ms", nil},
 		{"end-to-end/p99", "… p99", "ms", most(1.0 / 3)},
 		{"end-to-end/p999", "… p99.9", "ms", nil},

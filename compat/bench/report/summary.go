@@ -30,7 +30,7 @@ func headlines() []headline {
 		headline{"raw-fetch-8/gb", "Fetch from the page cache", "raw-fetch-8/bare", "bare sendfile", "raw-fetch-8/ratio"},
 		headline{"backlog/mb", "Fetch from the disk", "backlog/bare", "bare read", "backlog/share"},
 		headline{key: "tail-10/cpu", label: "10 consumers at the tail, CPU"},
-		headline{key: "ack/p50", label: "Ack p50"}, headline{key: "ack/p99", label: "Ack p99"},
+		headline{key: "ack/p50", label: "Ack p50"}, headline{"ack/p99", "Ack p99", "ack/bare", "bare loop", ""},
 		headline{key: "end-to-end/p99", label: "End to end p99"},
 	)
 	for _, fs := range filesystems() {

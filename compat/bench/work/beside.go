@@ -97,7 +97,7 @@ func (e *Env) bareBeside(name string, work func(end time.Time) error, v Values) 
 	return e.baseline(func() error {
 		worked := make(chan error, 1)
 		go func() { worked <- work(time.Now().Add(e.Window)) }()
-		records, calls, err := disk.PacedAppends(e.Dir, ackRecord, int(e.Window.Seconds()*ackRate), time.Second/ackRate)
+		records, calls, err := e.bareAcks()
 		v[name+"/bare"] = milliseconds(records.Quantile(0.99))
 		v[name+"/bare-call"] = milliseconds(calls.Quantile(0.99))
 		v[name+"/ratio"] = v[name+"/p99"] / v[name+"/bare"]

@@ -122,16 +122,32 @@ func coldBacklog(e *Env) (Values, error) {
 			}
 			v["backlog/quiet"], v["backlog/p99"] = milliseconds(quiet.Quantile(0.99)), milliseconds(busy.Quantile(0.99))
 			v["backlog/ratio"] = v["backlog/p99"] / v["backlog/quiet"]
-			return v, nil
+			return v, e.baseline(func() error { return b.bareBeside(v) })
 		})
 	})
 }
 
+// bareBeside measures what a bare read of the files does to a bare loop of the ack load.
+func (b *backlog) bareBeside(v Values) error {
+	read := make(chan error, 1)
+	go func() {
+		var err error
+		for start := time.Now(); err == nil && time.Since(start) < b.env.Window; {
+			_, err = b.cold(b.read)
+		}
+		read <- err
+	}()
+	records, _, err := b.env.bareAcks()
+	v["backlog/bare-p99"] = milliseconds(records.Quantile(0.99))
+	return errors.Join(err, <-read)
+}
+
+func (b *backlog) read() error { return disk.Read(b.files, b.bytes/largePerQuest) }
+
 // rates measures in the order broker, bare, bare, broker, so that a cache below the file system favours neither.
 func (b *backlog) rates() (Values, error) {
-	bare := func() error { return disk.Read(b.files, b.bytes/largePerQuest) }
 	var took [4]time.Duration
-	for i, read := range []func() error{b.fetch, bare, bare, b.fetch} {
+	for i, read := range []func() error{b.fetch, b.read, b.read, b.fetch} {
 		var err error
 		if took[i], err = b.cold(read); err != nil {
 			return nil, err

@@ -5,6 +5,7 @@ import (
 	"os"
 	"time"
 
+	"gregor/compat/bench/internal/disk"
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/stats"
 )
@@ -28,8 +29,18 @@ func ack(e *Env) (Values, error) {
 		if err != nil {
 			return nil, err
 		}
-		return quantiles("ack", res.Latency), nil
+		v := quantiles("ack", res.Latency)
+		return v, e.baseline(func() error {
+			records, _, err := e.bareAcks()
+			v["ack/bare"] = milliseconds(records.Quantile(0.99))
+			return err
+		})
 	})
+}
+
+// bareAcks writes and syncs the records of the ack load without a broker.
+func (e *Env) bareAcks() (records, calls *stats.Samples, err error) {
+	return disk.PacedAppends(e.Dir, ackRecord, int(e.Window.Seconds()*ackRate), time.Second/ackRate)
 }
 
 // endToEnd is the time from when a record should be sent to when a consumer at the end of the log has it.
