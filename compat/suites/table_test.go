@@ -2,8 +2,6 @@ package suites
 
 // Reasons that several tests share.
 const (
-	noShare      = "share groups (KIP-932) are not built"
-	no848        = "the consumer protocol of KIP-848 is not built"
 	noACLs       = "ACLs are not built"
 	noSASL       = "SASL is not built"
 	noSCRAM      = "SCRAM is not built"
@@ -21,23 +19,10 @@ func all() []*suite {
 			set: []string{"num.partitions=4", "group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"},
 			env: []string{"KGO_SEEDS={addr}", "KGO_TEST_RF=1", "KGO_TEST_RECORDS=20000", "KGO_LOG_LEVEL=none"},
 			skipped: map[string]string{
-				"TestShareGroup":                           noShare,
-				"TestShareGroupETL":                        noShare,
-				"TestShareGroupAckOnClose":                 noShare,
-				"TestShareGroupOffsetsAdmin":               noShare,
-				"TestConsumeRegexShareSkipsInternal":       noShare,
-				"Test848RegexBrokerResolves":               no848,
-				"TestGroupSimple/848":                      no848,
-				"TestGroupETL/range/848":                   no848,
-				"TestGroupETL/sticky/848":                  no848,
-				"TestGroupETL/sticky/848/static":           no848,
-				"TestTxnEtl/range/848":                     no848,
-				"TestTxnEtl/sticky/848":                    no848,
-				"TestTxnEtl/sticky/848/static":             no848,
 				"TestIssueProduceBrokerTooOldFailsRecords": "wants a broker that is too old for the client",
-				"TestOAuthAuth":                            noCredential,
-				"TestSCRAMAuth":                            noCredential,
-				"TestSCRAMAuthBadCredentials":              noCredential,
+				"TestOAuthAuth":               noCredential,
+				"TestSCRAMAuth":               noCredential,
+				"TestSCRAMAuthBadCredentials": noCredential,
 			},
 		},
 		{
@@ -49,11 +34,6 @@ func all() []*suite {
 			pkg: "github.com/twmb/franz-go/pkg/kgo",
 			set: []string{"num.partitions=4", "group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000"},
 			env: []string{"KGO_SEEDS={addr}", "KGO_TEST_RF=1", "KGO_TEST_RECORDS=50000", "KGO_LOG_LEVEL=none", "KGO_TEST_CHAOS=1"},
-			skipped: map[string]string{
-				"TestTxnEtl/range/848":         no848,
-				"TestTxnEtl/sticky/848":        no848,
-				"TestTxnEtl/sticky/848/static": no848,
-			},
 		},
 		{
 			name: "kafka-go", module: "github.com/segmentio/kafka-go@v0.4.51", pkg: "github.com/segmentio/kafka-go", listen: "127.0.0.1:9092",

@@ -39,6 +39,7 @@ func classes() map[string][2]string {
 		"topics":              {old + "TopicCommand", now + "TopicCommand"},
 		"configs":             {old + "ConfigCommand", now + "ConfigCommand"},
 		"consumer-groups":     {old + "ConsumerGroupCommand", now + "consumer.group.ConsumerGroupCommand"},
+		"share-groups":        {"", now + "consumer.group.ShareGroupCommand"},
 		"groups":              {"", now + "GroupsCommand"},
 		"log-dirs":            {old + "LogDirsCommand", now + "LogDirsCommand"},
 		"delete-records":      {old + "DeleteRecordsCommand", now + "DeleteRecordsCommand"},
@@ -109,22 +110,25 @@ type stage struct {
 }
 
 // brokerFor starts a broker for one run and says what holds for it.
-func brokerFor(t *testing.T, dir string) (b *harness.Broker, kinds []string) {
+func brokerFor(t *testing.T, dir string, steps []step) (b *harness.Broker, kinds []string) {
 	t.Helper()
-	quick := "group.initial.rebalance.delay.ms=0"
+	settings := []string{"group.initial.rebalance.delay.ms=0"}
+	if slices.ContainsFunc(steps, func(s step) bool { return s.words[0] == "join" }) {
+		settings = append(settings, memberSettings()...)
+	}
 	if *against == "" {
-		return harness.Start(t, harness.Config{Dir: dir, Set: []string{"broker.id=1", quick}}), []string{"gregor"}
+		return harness.Start(t, harness.Config{Dir: dir, Set: append(settings, "broker.id=1")}), []string{"gregor"}
 	}
 	start := peer.StartOnZooKeeper
 	if *against >= "4" {
 		start = peer.Start
 	}
-	return start(t, *against, dir, quick).Broker, []string{"kafka", "kafka-" + (*against)[:1]}
+	return start(t, *against, dir, settings...).Broker, []string{"kafka", "kafka-" + (*against)[:1]}
 }
 
 func runScript(t *testing.T, shell *jars.Shell, v toolVersion, steps []step, printed []map[string][]string) {
 	dir := filepath.Join(t.TempDir(), "data")
-	b, now := brokerFor(t, dir)
+	b, now := brokerFor(t, dir, steps)
 	now = append(now, v.name)
 	s := &stage{T: t, broker: b, dir: dir, tmp: t.TempDir(), shell: shell, version: v}
 	s.client = b.Client(t)
@@ -218,6 +222,10 @@ func (s *stage) own(words []string) bool {
 		if err := kadm.NewClient(s.client).CommitAllOffsets(context.Background(), words[1], all); err != nil {
 			s.Fatal(err)
 		}
+	case "join": // consumer|share GROUP MEMBER TOPIC
+		s.join(words[1], words[2], words[3], words[4])
+	case "leave": // consumer|share GROUP MEMBER
+		s.heartbeat(words[1], words[2], words[3], -1, nil)
 	case "write": // FILE TEXT
 		if err := os.WriteFile(filepath.Join(s.tmp, words[1]), []byte(strings.Join(words[2:], " ")), 0o644); err != nil {
 			s.Fatal(err)

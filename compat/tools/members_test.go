@@ -1,0 +1,57 @@
+package tools
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// memberSettings let the members of a script stay without heartbeats, and make the share state topic fit one broker.
+func memberSettings() []string {
+	return []string{
+		"group.consumer.max.session.timeout.ms=600000", "group.consumer.session.timeout.ms=600000",
+		"group.share.max.session.timeout.ms=600000", "group.share.session.timeout.ms=600000",
+		"share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1",
+		"share.coordinator.state.topic.min.isr=1",
+	}
+}
+
+// join makes a member of a consumer group or a share group, and waits until it has partitions.
+func (s *stage) join(kind, group, member, topic string) {
+	s.Helper()
+	for epoch, assigned, deadline := int32(0), false, time.Now().Add(time.Minute); !assigned; {
+		if time.Now().After(deadline) {
+			s.Fatalf("%s gets no partitions in %s", member, group)
+		}
+		time.Sleep(20 * time.Millisecond)
+		epoch, assigned = s.heartbeat(kind, group, member, epoch, []string{topic})
+	}
+}
+
+// heartbeat returns the member's next epoch, and whether it was assigned partitions.
+func (s *stage) heartbeat(kind, group, member string, epoch int32, topics []string) (next int32, assigned bool) {
+	s.Helper()
+	if kind == "share" {
+		req := kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics}
+		resp, err := req.RequestWith(s.Context(), s.client)
+		s.must(err)
+		s.must(kerr.ErrorForCode(resp.ErrorCode))
+		return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0
+	}
+	req := kmsg.ConsumerGroupHeartbeatRequest{
+		Group: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics, RebalanceTimeoutMillis: 600_000,
+		Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+	}
+	resp, err := req.RequestWith(s.Context(), s.client)
+	s.must(err)
+	s.must(kerr.ErrorForCode(resp.ErrorCode))
+	return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.Topics) > 0
+}
+
+func (s *stage) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
