@@ -79,7 +79,8 @@ func startLiveGroups(t *testing.T, b *harness.Broker, name string) *liveGroups {
 	s := newSession(t, b)
 	g := &liveGroups{name: name, configs: make(map[string]map[string]string), unfinished: make(map[int64]int16)}
 	for offset := range int64(liveRecords) {
-		if err := s.client.ProduceSync(s.ctx, &kgo.Record{Topic: name, Value: fmt.Append(nil, offset)}).FirstErr(); err != nil {
+		record := &kgo.Record{Topic: name, Value: fmt.Append(nil, offset)}
+		if err := s.client.ProduceSync(s.ctx, record).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 		g.unfinished[offset] = 1
@@ -193,7 +194,8 @@ func (g *liveGroups) acquire(s session) (acquired map[int64]int16, epoch int32) 
 	r := &kmsg.ShareFetchRequest{
 		GroupID: new(g.id("share")), MemberID: new(liveMember), MaxWaitMillis: 100, MinBytes: 1, MaxBytes: 1 << 20,
 		MaxRecords: 100, BatchSize: 100,
-		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: g.topic, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)}},
+		Topics: []kmsg.ShareFetchRequestTopic{
+			{TopicID: g.topic, Partitions: make([]kmsg.ShareFetchRequestTopicPartition, 1)}},
 	}
 	s.until("fetching for the share group", func() (bool, int16) {
 		resp := send[*kmsg.ShareFetchResponse](s, r)
@@ -276,8 +278,9 @@ const shareVersion = "share.version"
 func setShareVersion(t *testing.T, b *harness.Broker, level int16, upgradeType int8) {
 	t.Helper()
 	resp := send[*kmsg.UpdateFeaturesResponse](newSession(t, b), &kmsg.UpdateFeaturesRequest{
-		TimeoutMillis:  60_000,
-		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: shareVersion, MaxVersionLevel: level, UpgradeType: upgradeType}},
+		TimeoutMillis: 60_000,
+		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
+			{Feature: shareVersion, MaxVersionLevel: level, UpgradeType: upgradeType}},
 	})
 	if resp.ErrorCode != 0 {
 		t.Fatalf("%s=%d: %v", shareVersion, level, kerr.ErrorForCode(resp.ErrorCode))

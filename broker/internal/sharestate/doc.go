@@ -11,6 +11,6 @@
 //   - If a write fails, the state is what the records that did reach the log add up to.
 //   - Writes commute and may be repeated. The start offset only grows, and of two states of one record the one with the
 //     higher delivery count wins, or else the one that is further along.
-//   - A read with a new leader epoch fences earlier leaders of the partition, and an initialization fences everybody who
-//     read the state before it.
+//   - A read with a new leader epoch fences earlier leaders of the partition, and an initialization fences everybody
+//     who read the state before it.
 package sharestate

@@ -135,7 +135,8 @@ func TestParseKey(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	const id = "x2av587XSj6bkWa6rwZkuQ"
-	for _, text := range []string{"", "g", "::", id + ":0", ":" + id + ":0", "g:AAAA:0", "g:" + id + ":", "g:" + id + ":x"} {
+	invalid := []string{"", "g", "::", id + ":0", ":" + id + ":0", "g:AAAA:0", "g:" + id + ":", "g:" + id + ":x"}
+	for _, text := range invalid {
 		if key, err := ParseKey(text); err == nil {
 			t.Errorf("%q is taken for %+v", text, key)
 		}
