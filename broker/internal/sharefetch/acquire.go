@@ -24,7 +24,7 @@ func (s *sharePartition) acquire(p *partitionRequest, last bool) error {
 	if err := s.use(p); err != nil {
 		return err
 	}
-	if s.machine == nil || !hadTurn && !last && !s.waiting.empty() {
+	if !s.ready() || !hadTurn && !last && !s.waiting.empty() {
 		s.enqueue(p, false)
 		return nil
 	}
@@ -135,7 +135,7 @@ func (s *sharePartition) available(p *partitionRequest) (int, error) {
 	}
 	defer s.settle()
 	offset, ok := int64(0), false
-	if s.machine != nil {
+	if s.ready() {
 		offset, ok = s.machine.NextOffset()
 	}
 	if !ok {

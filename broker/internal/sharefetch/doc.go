@@ -12,6 +12,8 @@
 //     before any record is delivered, so it is chosen only once.
 //   - A share partition is unloaded when the leadership ends, when the share coordinator fences it, when its group has
 //     no session here any more, and when nobody has used it for five minutes.
+//   - A session that adds a loaded share partition has it compared with the stored state, in case the offsets were
+//     altered or deleted.
 //   - A member needs READ on the group and on each topic. Rights are checked again after a wait.
 //   - A response that exceeds the fetch quota is sent all the same, because its records are locked and their delivery
 //     is counted. The client is throttled afterwards.

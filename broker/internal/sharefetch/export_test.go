@@ -9,3 +9,6 @@ func (h *Handler) PassIdleTimeout() {
 		s.tick()
 	}
 }
+
+// LimitLoads lowers maxLoads to n. It must be called once, while nothing is loading.
+func (h *Handler) LimitLoads(n int32) { h.loads.Add(maxLoads - n) }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
@@ -125,13 +124,13 @@ func (r *request) visit(p *partitionRequest, f func(*sharePartition) error) erro
 	}
 	for {
 		if p.share == nil {
-			p.share = r.handler.sharePartition(r.turn.Group, p.partition)
-		}
-		if p.share == nil {
-			return kerr.NotLeaderForPartition
+			var err error
+			if p.share, err = r.handler.sharePartition(r.turn.Group, p.partition); err != nil {
+				return err
+			}
 		}
 		// The share partition may have been unloaded between the lookup and its use.
-		if err := f(p.share); !errors.Is(err, errUnused) || r.turn.Closed() {
+		if err := f(p.share); !errors.Is(err, errReload) || r.turn.Closed() {
 			return err
 		}
 		p.share = nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +14,7 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/deadletter"
 	"gregor/broker/internal/groupconfig"
+	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/replica"
@@ -43,6 +45,7 @@ type Handler struct {
 	config   Config
 	sessions *sharesession.Cache
 	loaded   table
+	loads    atomic.Int32 // in progress
 	counters counters
 	warnings loglimit.Limiter
 
@@ -104,14 +107,22 @@ func (h *Handler) sessionEnded(key sharesession.Key, cause error) {
 }
 
 // sharePartition returns the share partition of a group in p, which this broker leads. If there is none, it starts to
-// load one. It returns nil after Stop.
-func (h *Handler) sharePartition(group string, p *replica.Partition) *sharePartition {
+// load one.
+func (h *Handler) sharePartition(group string, p *replica.Partition) (*sharePartition, error) {
 	key := sharestate.Key{Group: group, TopicID: p.Topic.ID, Partition: p.Index}
-	return h.loaded.getOrAdd(key, func() *sharePartition {
+	return h.loaded.getOrAdd(key, func() (*sharePartition, error) {
+		if h.loads.Load() >= maxLoads {
+			return nil, kafkaerr.New(kerr.NotLeaderForPartition,
+				"The broker is waiting for the state of %d other share partitions. Fetch again.", maxLoads)
+		}
+		h.loads.Add(1)
 		ctx, cancel := context.WithCancel(context.Background())
 		s := &sharePartition{handler: h, key: key, partition: p, ctx: ctx, cancel: cancel, leaderEpoch: p.LeaderEpoch()}
-		h.tasks.Go(s.load)
-		return s
+		h.tasks.Go(func() {
+			defer h.loads.Add(-1)
+			s.load()
+		})
+		return s, nil
 	})
 }
 

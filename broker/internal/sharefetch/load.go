@@ -14,6 +14,10 @@ import (
 	"gregor/log"
 )
 
+// maxLoads limits the share partitions that are being loaded. Any group id can start a load, which outlives its session
+// while the share coordinator is slow.
+const maxLoads = 10_000
+
 // load makes the machine from the stored state, or unloads the share partition with the reason why it cannot.
 func (s *sharePartition) load() {
 	s.mu.Lock()

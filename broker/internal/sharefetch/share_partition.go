@@ -20,8 +20,8 @@ import (
 // idleTimeout is how long a share partition that nobody uses stays loaded, at least.
 const idleTimeout = 5 * time.Minute
 
-// errUnused is why a share partition was unloaded that nobody seemed to need.
-var errUnused = kafkaerr.New(kerr.NotLeaderForPartition, "The share partition was not in use. Fetch again.")
+// errReload is for a share partition that was unloaded because it was unused or out of date. A fetch loads it again.
+var errReload = kafkaerr.New(kerr.NotLeaderForPartition, "The share partition has been unloaded. Fetch again.")
 
 // sharePartition drives the machine of one group and partition, from its load until it is unloaded. It is never used
 // again after that: the next fetch makes a new one.
@@ -41,6 +41,7 @@ type sharePartition struct {
 	stateEpoch  int32
 	storedStart int64 // the share coordinator is known to have this start offset, or a later one
 	verifying   bool  // the stored state is being compared with this one
+	paused      bool  // no record is acquired until that is done
 	abandoned   bool  // the group has had no session at some time since the last fetch
 	lastUsed    time.Duration
 	timer       *time.Timer
@@ -48,6 +49,9 @@ type sharePartition struct {
 	reader      reader
 	deadLetters *deadletter.Queue
 }
+
+// ready reports whether records may be acquired.
+func (s *sharePartition) ready() bool { return s.machine != nil && !s.paused }
 
 // readLimit returns how far the group may read.
 func (s *sharePartition) readLimit() log.ReadLimit {
@@ -116,7 +120,7 @@ func (s *sharePartition) settle() {
 	}
 	// The admin APIs change the state of groups without members, so nothing is cached for those.
 	if s.abandoned && s.machine.Idle() && !s.handler.sessions.HasGroup(s.key.Group) {
-		s.unload(errUnused)
+		s.unload(errReload)
 		return
 	}
 	s.dispatch()
@@ -133,7 +137,7 @@ func (s *sharePartition) settle() {
 
 // dispatch gives the turn to the first waiting request as soon as there are records that it could acquire.
 func (s *sharePartition) dispatch() {
-	if s.waiting.empty() {
+	if !s.ready() || s.waiting.empty() {
 		return
 	}
 	if offset, ok := s.machine.NextOffset(); !ok {
@@ -155,7 +159,7 @@ func (s *sharePartition) tick() {
 	if now >= s.lastUsed+idleTimeout {
 		// Dead letters that cannot be written do not keep an abandoned share partition: its next load resumes them.
 		if s.waiting.empty() && (s.machine.Idle() || !s.handler.sessions.HasGroup(s.key.Group)) {
-			s.unload(errUnused)
+			s.unload(errReload)
 			return
 		}
 		s.lastUsed = now

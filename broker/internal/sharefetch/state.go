@@ -39,24 +39,25 @@ func (s *sharePartition) write(w *sharepartition.Write) {
 
 // verify unloads the share partition if its stored state was altered or deleted. A write would be fenced then, but a
 // share partition that has delivered everything does not write. Only a session that has outlived its member keeps a
-// share partition loaded while its group is empty, so requests do not wait for the result.
+// share partition loaded while its group is empty, and its locks have usually expired by then. So fetches wait for the
+// result only if the share partition is idle, and a member that joins does not hold up those at work.
 func (s *sharePartition) verify() {
 	if s.verifying {
 		return
 	}
-	s.verifying = true
+	s.verifying, s.paused = true, s.machine.Idle()
 	start := s.storedStart
 	s.handler.config.State.Read(s.key, s.leaderEpoch, func(stored sharestate.State, failure *kerr.Error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.verifying = false
+		s.verifying, s.paused = false, false
 		// A group that was deleted and created again can have the same state epoch.
 		if failure == nil && (stored.StateEpoch != s.stateEpoch || stored.StartOffset < start) {
-			failure = kerr.FencedStateEpoch
-		}
-		if superseded(failure) {
+			s.unload(errReload)
+		} else if superseded(failure) {
 			s.unload(supersededError(failure))
 		}
+		s.settle()
 	})
 }
 

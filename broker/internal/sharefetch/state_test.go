@@ -143,7 +143,7 @@ func TestAlteredStateIsNoticed(t *testing.T) {
 	reloaded := func() {
 		t.Helper()
 		next := j.worker("next")
-		kafkatest.WaitFor(t, func() bool { return describe(next.fetch()) == "0-0/1" })
+		next.wantFetch("0-0/1")
 		next.wantAck(nil, acks(0, 0, accept))
 	}
 	j.initialize(2, 0)

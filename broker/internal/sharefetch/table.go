@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/internal/sharesession"
 	"gregor/broker/internal/sharestate"
 )
@@ -26,16 +28,23 @@ func (t *table) get(group string, p sharesession.Partition) *sharePartition {
 	return t.groups[group][p]
 }
 
-// getOrAdd returns the share partition of key, and calls create if there is none. It returns nil after close.
-func (t *table) getOrAdd(key sharestate.Key, create func() *sharePartition) *sharePartition {
+// getOrAdd returns the share partition of key, and calls create if there is none. It fails after close.
+func (t *table) getOrAdd(key sharestate.Key, create func() (*sharePartition, error)) (*sharePartition, error) {
 	p := partitionOf(key)
 	if s := t.get(key.Group, p); s != nil {
-		return s
+		return s, nil
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if s := t.groups[key.Group][p]; s != nil || t.closed {
-		return s
+	if s := t.groups[key.Group][p]; s != nil {
+		return s, nil
+	}
+	if t.closed {
+		return nil, kerr.NotLeaderForPartition
+	}
+	s, err := create()
+	if err != nil {
+		return nil, err
 	}
 	if t.groups == nil {
 		t.groups = map[string]map[sharesession.Partition]*sharePartition{}
@@ -43,9 +52,8 @@ func (t *table) getOrAdd(key sharestate.Key, create func() *sharePartition) *sha
 	if t.groups[key.Group] == nil {
 		t.groups[key.Group] = map[sharesession.Partition]*sharePartition{}
 	}
-	s := create()
 	t.groups[key.Group][p] = s
-	return s
+	return s, nil
 }
 
 func (t *table) remove(key sharestate.Key) {

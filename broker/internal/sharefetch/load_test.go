@@ -1,0 +1,40 @@
+package sharefetch_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/sharefetch"
+	"gregor/broker/internal/sharestate"
+)
+
+// A worker hangs on a job and keeps its session. An administrator skips the job, and starts another worker.
+func TestSkippedRecordIsNotDelivered(t *testing.T) {
+	for name, minBytes := range map[string]int32{"any size": 1, "minimum size": 2} {
+		t.Run(name, func(t *testing.T) {
+			j, hung := startLoaded(t)
+			hung.wantAck(nil, acks(0, 0, release))
+			j.write("next")
+			j.initialize(2, 1)
+			w, size := j.worker("new"), func(r *kmsg.ShareFetchRequest) { r.MinBytes = minBytes }
+			w.wantFetch("1-1/1", size)
+		})
+	}
+}
+
+// A load outlives its request and its session, so the limit on sessions does not limit loads.
+func TestLoadsAreLimited(t *testing.T) {
+	t.Parallel()
+	b, faults := brokertest.StartFaulty(t, t.TempDir(), settings()...)
+	j := create(b, b.Dial(), 3)
+	j.initialize(2, sharestate.Unset)
+	brokertest.Part[*sharefetch.Handler](b).LimitLoads(2)
+	resume := blockSyncs(t, faults)
+	w := j.worker("a")
+	w.wantFetch("2: NOT_LEADER_FOR_PARTITION", noWait, partitions(0, 1, 2))
+	resume()
+	kafkatest.WaitFor(t, func() bool { return describe(w.fetch(noWait)) == "" })
+}
