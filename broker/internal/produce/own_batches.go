@@ -28,7 +28,7 @@ func (h *Handler) Append(ctx context.Context, p *replica.Partition, records []by
 	}
 	h.countTraffic(p.Topic, appended, len(records))
 
-	woken := make(wakeChannel, 1)
+	woken := make(log.Signal, 1)
 	defer p.Log.Unwatch(woken)
 	for {
 		// Watching comes first, so that whatever decides the wait is either seen below or wakes it.
@@ -44,16 +44,5 @@ func (h *Handler) Append(ctx context.Context, p *replica.Partition, records []by
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-	}
-}
-
-// wakeChannel is a log.Waiter for a goroutine that blocks.
-type wakeChannel chan struct{}
-
-// Wake implements log.Waiter.
-func (c wakeChannel) Wake() {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -123,9 +123,9 @@ func (s *sharePartition) awaitHighWatermark() error {
 	end, l := max(acknowledged, s.partition.EpochStart()), s.partition.Log
 	ctx, cancel := context.WithTimeout(s.ctx, syncbarrier.MaxWait)
 	defer cancel()
-	woken := make(signal, 1)
-	defer l.Unwatch(&woken)
-	for !l.Watch(&woken, end, log.ToHighWatermark) {
+	woken := make(log.Signal, 1)
+	defer l.Unwatch(woken)
+	for !l.Watch(woken, end, log.ToHighWatermark) {
 		select {
 		case <-woken:
 		case <-ctx.Done():
@@ -134,15 +134,4 @@ func (s *sharePartition) awaitHighWatermark() error {
 		}
 	}
 	return l.Err()
-}
-
-// signal is a log.Waiter for a goroutine.
-type signal chan struct{}
-
-// Wake implements log.Waiter.
-func (s *signal) Wake() {
-	select {
-	case *s <- struct{}{}:
-	default:
-	}
 }
