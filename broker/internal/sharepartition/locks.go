@@ -17,6 +17,16 @@ func (p *Partition) Deadline() (time.Duration, bool) {
 	return deadline, ok
 }
 
+// LockDeadline returns when the newest lock of a member expires. It reports false if there is nothing to acknowledge.
+func (p *Partition) LockDeadline(member string) (deadline time.Duration, ok bool) {
+	for i := range p.spans.list {
+		if s := &p.spans.list[i]; s.state == sharestate.Acquired && s.write == 0 && s.owner == member {
+			deadline, ok = max(deadline, s.deadline), true
+		}
+	}
+	return deadline, ok
+}
+
 // Tick releases the records whose locks have expired, and repeats what failed to be written.
 func (p *Partition) Tick(now time.Duration) Effects {
 	repair := p.repair && p.repairAt <= now
