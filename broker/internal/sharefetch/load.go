@@ -2,6 +2,7 @@ package sharefetch
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,6 +39,12 @@ func (s *sharePartition) load() {
 		s.warn("a share partition cannot be loaded", err)
 		s.unload(err)
 		return
+	}
+	// An administrator has asked for this, or the log has lost its tail, as in an unclean election.
+	if end := s.partition.Log.EndOffset(); state.StartOffset > end {
+		s.warn("a share group will skip the next records of a partition", fmt.Errorf(
+			"its start offset %d is beyond the end of the log at %d; reset the group's offsets if that is not intended",
+			state.StartOffset, end))
 	}
 	s.stateEpoch, s.storedStart = state.StateEpoch, state.StartOffset
 	s.settings, s.lastUsed = s.handler.config.Groups.Share(s.key.Group), s.handler.clock()

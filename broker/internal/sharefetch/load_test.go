@@ -1,10 +1,13 @@
 package sharefetch_test
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/sharefetch"
@@ -37,4 +40,17 @@ func TestLoadsAreLimited(t *testing.T) {
 	w.wantFetch("2: NOT_LEADER_FOR_PARTITION", noWait, partitions(0, 1, 2))
 	resume()
 	kafkatest.WaitFor(t, func() bool { return describe(w.fetch(noWait)) == "" })
+}
+
+func TestStartBeyondTheLogIsLogged(t *testing.T) {
+	t.Parallel()
+	logged := new(kafkatest.LogBuffer)
+	config := broker.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))}
+	b := brokertest.New(t, config, t.TempDir(), settings()...).MustStart()
+	j := create(b, b.Dial(), 1)
+	j.initialize(2, 2)
+	fetch := j.waiters(1)[0]
+	kafkatest.WaitFor(t, func() bool { return strings.Contains(logged.String(), "start offset 2 is beyond") })
+	j.write("a b c")
+	wantResponse(t, fetch.Response(), "2-2/1")
 }
