@@ -66,7 +66,7 @@ func shareGroupKeys() []key {
 			{name: "group.share.max.share.sessions", typ: Int, def: "2000", rule: atLeast(1),
 				doc: "Maximum number of share sessions on this broker. A member has one on each broker that it reads from."},
 			{name: "group.share.initialize.retry.interval.ms", typ: Int, def: "30000", rule: atLeast(1), hidden: true,
-				doc: "Milliseconds after which a share group tries again to initialize the state of a partition."},
+				doc: "Longest wait in milliseconds between a share group's attempts to initialize the state of a partition."},
 			{name: "errors.deadletterqueue.topic.name.prefix", typ: String, def: "dlq.", dynamic: true,
 				doc: "How the name of a dead-letter topic must begin. Empty allows any name."},
 			{name: "errors.deadletterqueue.auto.create.topics.enable", typ: Boolean, def: "false", dynamic: true,
