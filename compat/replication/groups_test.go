@@ -26,6 +26,7 @@ const (
 // delivered again.
 func TestGroupsSurviveTheirCoordinators(t *testing.T) {
 	c := startCluster(t, clusterConfig{software: gregor, store: startZooKeeper(t, 6*time.Second), settings: []string{
+		"broker.rack=", // a new coordinator may not know the rack of a dead broker, and then raises the epoch
 		"auto.leader.rebalance.enable=false", "share.coordinator.state.topic.num.partitions=3",
 		"group.consumer.min.heartbeat.interval.ms=200", "group.consumer.heartbeat.interval.ms=200",
 		"group.share.min.heartbeat.interval.ms=200", "group.share.heartbeat.interval.ms=200",
@@ -34,6 +35,7 @@ func TestGroupsSurviveTheirCoordinators(t *testing.T) {
 	jobs := topic{name: jobsTopic, replicas: 3}
 	c.create(jobs)
 	c.await("the share group's start offsets", func(ctx context.Context) error { return c.startShareGroup(ctx, jobs) })
+	c.await("earlier members", c.raiseEpochs)
 
 	g := &groupLoad{cluster: c, topic: jobs, committed: map[int32]int64{}, accepted: map[job]bool{}}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -86,6 +88,30 @@ func (c *cluster) startShareGroup(ctx context.Context, t topic) error {
 		}
 	}
 	return err
+}
+
+// raiseEpochs has a member join and leave each group, so that a group that is lost and created again has other epochs.
+func (c *cluster) raiseEpochs(ctx context.Context) error {
+	topics := []string{jobsTopic}
+	for _, epoch := range []int32{0, -1} {
+		consumer, err := (&kmsg.ConsumerGroupHeartbeatRequest{
+			Group: consumerGroup, MemberID: "earlier", MemberEpoch: epoch, SubscribedTopicNames: topics,
+			RebalanceTimeoutMillis: 1000, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		}).RequestWith(ctx, c.client)
+		if err != nil {
+			return err
+		}
+		worker, err := (&kmsg.ShareGroupHeartbeatRequest{
+			GroupID: shareGroup, MemberID: "earlier", MemberEpoch: epoch, SubscribedTopicNames: topics,
+		}).RequestWith(ctx, c.client)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(kerr.ErrorForCode(consumer.ErrorCode), kerr.ErrorForCode(worker.ErrorCode)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // describeMembers returns the id and epoch of the only member of each group.
