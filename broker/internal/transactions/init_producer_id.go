@@ -2,6 +2,7 @@ package transactions
 
 import (
 	"context"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,6 +51,8 @@ func (c *Coordinator) handleInitProducerID(ctx context.Context, req api.Request)
 			return reject(kafkaerr.Of(err))
 		}
 		return wire.Reply{Body: wire.Message(respond(txn.Reply{Producer: txn.Producer{ID: id}}))}
+	case len(*r.TransactionalID) > math.MaxInt16: // its length would wrap around in the key, which then names another id
+		return reject(kerr.InvalidRequest)
 	case r.Enable2PC && !c.config.Settings().TransactionTwoPhase:
 		return reject(kerr.TransactionalIDAuthorizationFailed)
 	}
