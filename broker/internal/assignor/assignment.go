@@ -52,13 +52,26 @@ func (a Assignment) Count() int {
 
 // Of returns the partitions of one topic.
 func (a Assignment) Of(topic [16]byte) []int32 {
-	i, found := slices.BinarySearchFunc(a, topic, func(t TopicPartitions, id [16]byte) int {
+	if i, found := a.search(topic); found {
+		return a[i].Partitions
+	}
+	return nil
+}
+
+func (a Assignment) search(topic [16]byte) (int, bool) {
+	return slices.BinarySearchFunc(a, topic, func(t TopicPartitions, id [16]byte) int {
 		return compareIDs(t.Topic, id)
 	})
-	if !found {
-		return nil
+}
+
+// between returns the partitions of the topics from first to last, including both.
+func (a Assignment) between(first, last [16]byte) Assignment {
+	start, _ := a.search(first)
+	end := start
+	for end < len(a) && compareIDs(a[end].Topic, last) <= 0 {
+		end++
 	}
-	return a[i].Partitions
+	return a[start:end]
 }
 
 // Has reports whether p is in the set.

@@ -3,6 +3,7 @@ package assignor_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -237,6 +238,25 @@ func BenchmarkJoin(b *testing.B) {
 					assignor.Uniform(members)
 				}
 			})
+		}
+	}
+}
+
+// With a regular expression, a heartbeat of a few bytes subscribes a member to thousands of topics.
+func TestCommonSubscriptionIsNotCopiedForEachTopic(t *testing.T) {
+	const size = 2000
+	topics, members := make([]*assignor.Topic, size), make([]assignor.Member, size)
+	for i := range size {
+		topics[i] = &assignor.Topic{ID: [16]byte{byte(i >> 8), byte(i)}, Partitions: 1}
+		members[i] = assignor.Member{ID: fmt.Sprint(i), Topics: topics}
+	}
+	for name, assign := range map[string]assignor.Func{"uniform": assignor.Uniform, "range": assignor.Range} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		assign(members)
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 2000*size {
+			t.Errorf("%s allocates %d bytes", name, allocated)
 		}
 	}
 }

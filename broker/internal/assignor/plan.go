@@ -48,22 +48,23 @@ type plan struct {
 type planTopic struct {
 	id          [16]byte
 	first, end  int
-	subscribers []int // indexes of members, ascending
+	subscribers []int // indexes of members, ascending; topics may share them
 }
 
 func (t *planTopic) size() int { return t.end - t.first }
 
 func newPlan(members []Member) *plan {
 	p := &plan{members: members, byID: make(map[[16]byte]*planTopic), held: make([][]int, len(members))}
-	for m := range members {
-		for _, topic := range members[m].Topics {
-			t := p.byID[topic.ID]
-			if t == nil {
-				t = &planTopic{id: topic.ID, end: int(topic.Partitions)}
-				p.byID[t.id] = t
-				p.topics = append(p.topics, t)
+	if topics, subscribers, ok := commonSubscription(members); ok {
+		for _, topic := range topics {
+			p.add(topic).subscribers = subscribers
+		}
+	} else {
+		for m := range members {
+			for _, topic := range members[m].Topics {
+				t := p.add(topic)
+				t.subscribers = append(t.subscribers, m)
 			}
-			t.subscribers = append(t.subscribers, m)
 		}
 	}
 	slices.SortFunc(p.topics, func(a, b *planTopic) int { return compareIDs(a.id, b.id) })
@@ -74,6 +75,38 @@ func newPlan(members []Member) *plan {
 	}
 	return p
 }
+
+// add returns the plan's entry for a topic, which it creates if necessary.
+func (p *plan) add(topic *Topic) *planTopic {
+	t := p.byID[topic.ID]
+	if t == nil {
+		t = &planTopic{id: topic.ID, end: int(topic.Partitions)}
+		p.byID[t.id] = t
+		p.topics = append(p.topics, t)
+	}
+	return t
+}
+
+// commonSubscription reports whether all members that subscribe to anything list the same topics. In that usual case,
+// the cost of an assignment follows the sum of members and topics, not their product.
+func commonSubscription(members []Member) (topics []*Topic, subscribers []int, ok bool) {
+	for m := range members {
+		switch own := members[m].Topics; {
+		case len(own) == 0:
+		case topics == nil || equal(own, topics):
+			topics, subscribers = own, append(subscribers, m)
+		default:
+			return nil, nil, false
+		}
+	}
+	return topics, subscribers, true
+}
+
+// shared reports whether a and b are the same memory.
+func shared[T any](a, b []T) bool { return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0] }
+
+// equal is slices.Equal, in constant time for shared slices.
+func equal[T comparable](a, b []T) bool { return shared(a, b) || slices.Equal(a, b) }
 
 // size returns the number of subscribed partitions.
 func (p *plan) size() int {
@@ -86,15 +119,18 @@ func (p *plan) size() int {
 // homogeneous reports whether all members that subscribe to anything subscribe to the same topics.
 func (p *plan) homogeneous() bool {
 	return !slices.ContainsFunc(p.topics, func(t *planTopic) bool {
-		return !slices.Equal(t.subscribers, p.topics[0].subscribers)
+		return !equal(t.subscribers, p.topics[0].subscribers)
 	})
 }
 
-// appendPrevious appends the numbers of the partitions of t that member m had and that still exist.
-func (p *plan) appendPrevious(numbers []int, m int, t *planTopic) []int {
-	for _, index := range p.members[m].Previous.Of(t.id) {
-		if index >= 0 && int(index) < t.size() {
-			numbers = append(numbers, t.first+int(index))
+// appendPrevious appends the numbers of the partitions that member m had and that still exist, for adjacent topics.
+func (p *plan) appendPrevious(numbers []int, m int, topics ...*planTopic) []int {
+	for _, had := range p.members[m].Previous.between(topics[0].id, topics[len(topics)-1].id) {
+		t := p.byID[had.Topic]
+		for _, index := range had.Partitions {
+			if t != nil && index >= 0 && int(index) < t.size() {
+				numbers = append(numbers, t.first+int(index))
+			}
 		}
 	}
 	return numbers

@@ -9,11 +9,14 @@ import (
 // of partitions and the same subscribers are co-partitioned. Static members keep their range when their id changes.
 func Range(members []Member) []Assignment {
 	p := newPlan(members)
-	for _, t := range p.topics {
-		slices.SortFunc(t.subscribers, func(a, b int) int { return compareForRange(&members[a], &members[b]) })
+	order := func(a, b int) int { return compareForRange(&members[a], &members[b]) }
+	for k, t := range p.topics {
+		if k == 0 || !shared(t.subscribers, p.topics[k-1].subscribers) {
+			slices.SortFunc(t.subscribers, order)
+		}
 		quota, extra := t.size()/len(t.subscribers), t.size()%len(t.subscribers)
 		next := t.first
-		for i, m := range t.subscribers {
+		for i, m := range t.subscribers[:min(len(t.subscribers), t.size())] {
 			end := next + quota
 			if i < extra {
 				end++

@@ -35,10 +35,7 @@ func (p *plan) spread(topics []*planTopic, copies int) {
 
 	var previous []int
 	for i, m := range subscribers {
-		previous = previous[:0]
-		for _, t := range topics {
-			previous = p.appendPrevious(previous, m, t)
-		}
+		previous = p.appendPrevious(previous[:0], m, topics...)
 		for _, n := range previous {
 			if open[n-first] > 0 && len(held[i]) < quota+min(extra, 1) {
 				give(i, n)
