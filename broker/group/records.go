@@ -144,6 +144,9 @@ func (g *Group) writeGroupWith(s *step, assignment map[string][]byte, done func(
 	})
 }
 
+// Record returns the newest record of the group that was appended. It is a tombstone if there is none.
+func (g *Group) Record() Record { return Record{groupKey(g.id), g.meta} }
+
 // value is the group as a value of __consumer_offsets.
 func (g *Group) value(assignment map[string][]byte) []byte {
 	v := kmsg.NewGroupMetadataValue()

@@ -1,6 +1,7 @@
 package consumergroup
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -11,11 +12,17 @@ import (
 	"gregor/broker/internal/kafkaerr"
 )
 
+// MaxMembers is the most members of a group, even if group.consumer.max.size is higher.
+const MaxMembers = 20_000
+
+// The write of an event must fit in a segment of __consumer_offsets, which has 100 MiB by default. Otherwise it is
+// taken back, and a group that repeats the event never gets past it.
 const (
-	// MaxMembers is the most members of a group, even if group.consumer.max.size is higher.
-	MaxMembers = 20_000
-	// MaxSubscriptionBytes limits the topic names of a member, or the protocols of a classic member, taken together.
-	MaxSubscriptionBytes = 1 << 20
+	// maxKeyBytes limits the group id and the member id, summed over the members. One event can write three records
+	// for each, as when all time out together.
+	maxKeyBytes = 8 << 20
+	// maxValueBytes limits the values that one event writes in a downgrade, or for regular expressions.
+	maxValueBytes = 32 << 20
 )
 
 // The member epochs of a request that have a meaning of their own.
@@ -29,8 +36,16 @@ const (
 const unchangedTimeout = -1
 
 // CheckHeartbeat returns an error for a request that no group can accept. assignors is group.consumer.assignors.
+// It parses the regular expression, so call it without a lock.
 func CheckHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) error {
-	if problem := malformed(r); problem != "" {
+	problem := cmp.Or(
+		malformed(r),
+		grouprecord.NameProblem("GroupId", r.Group),
+		grouprecord.NameProblem("MemberId", r.MemberID),
+		grouprecord.NameProblem("InstanceId", text(r.InstanceID)),
+		grouprecord.NameProblem("RackId", text(r.RackID)),
+		grouprecord.SubscriptionProblem(r.SubscribedTopicNames))
+	if problem != "" {
 		return kafkaerr.New(kerr.InvalidRequest, "%s", problem)
 	}
 	if r.ServerAssignor != nil && !slices.Contains(assignors, *r.ServerAssignor) {
@@ -38,23 +53,7 @@ func CheckHeartbeat(r *kmsg.ConsumerGroupHeartbeatRequest, assignors []string) e
 			"ServerAssignor %.255s is not supported. Supported assignors: %s.",
 			*r.ServerAssignor, strings.Join(assignors, ", "))
 	}
-	for _, id := range [...]struct{ field, value string }{
-		{"GroupId", r.Group}, {"MemberId", r.MemberID}, {"InstanceId", text(r.InstanceID)}, {"RackId", text(r.RackID)},
-	} {
-		if len(id.value) > grouprecord.MaxNameLength {
-			return kafkaerr.New(kerr.InvalidRequest, "%s has %d bytes. Use at most %d.",
-				id.field, len(id.value), grouprecord.MaxNameLength)
-		}
-	}
-	size := 0
-	for _, name := range r.SubscribedTopicNames {
-		size += len(name) + 1
-	}
-	if size > MaxSubscriptionBytes {
-		return kafkaerr.New(kerr.InvalidRequest,
-			"SubscribedTopicNames has %d bytes. Use at most %d, or a regular expression.", size, MaxSubscriptionBytes)
-	}
-	return nil
+	return checkSyntax(text(r.SubscribedTopicRegex))
 }
 
 // malformed returns what is wrong with a request, in Kafka's words, or nothing.
@@ -88,12 +87,25 @@ func (g *Group) maxSize() int { return min(int(g.env.Settings().MaxSize), MaxMem
 
 // checkRoom rejects a member that the group does not know yet if the group is full.
 func (g *Group) checkRoom(id, instance string) error {
-	if len(g.members) < g.maxSize() || g.members[id] != nil || g.static[instance] != nil {
+	if g.members[id] != nil {
 		return nil
 	}
-	return kafkaerr.New(kerr.GroupMaxSizeReached,
-		"The consumer group has reached its maximum capacity of %d members.", g.maxSize())
+	added := g.keySize(id)
+	if replaced := g.static[instance]; replaced != nil {
+		added -= g.keySize(replaced.id)
+	} else if len(g.members) >= g.maxSize() {
+		return kafkaerr.New(kerr.GroupMaxSizeReached,
+			"The consumer group has reached its maximum capacity of %d members.", g.maxSize())
+	}
+	if added > 0 && g.keyBytes+added > maxKeyBytes {
+		return kafkaerr.New(kerr.GroupMaxSizeReached, "The consumer group is full at %d members, because the group id "+
+			"and the member id of all members may have %d bytes together. Use shorter ids.", len(g.members), maxKeyBytes)
+	}
+	return nil
 }
+
+// keySize returns what a member counts towards maxKeyBytes.
+func (g *Group) keySize(memberID string) int { return len(g.id) + len(memberID) }
 
 // find returns the member that a request names. The instance id decides, if there is one.
 func (g *Group) find(id, instance string) (*member, error) {

@@ -25,7 +25,7 @@ const (
 )
 
 // Join handles a JoinGroup for a group that has members. Nothing of r is kept. The caller has checked the session
-// timeout.
+// timeout, and that no string of r is longer than grouprecord.MaxNameLength.
 func (g *Group) Join(at group.Instant, w group.Waiter, c group.Caller, r *kmsg.JoinGroupRequest) group.Effects {
 	s := step{Instant: at}
 	resp := kmsg.NewPtrJoinGroupResponse()
@@ -58,7 +58,7 @@ func (g *Group) join(s *step, c group.Caller, r *kmsg.JoinGroupRequest, resp *km
 			return err
 		}
 	}
-	if max(len(id), len(instance)) > grouprecord.MaxNameLength || protocolBytes(r.Protocols) > MaxSubscriptionBytes {
+	if protocolBytes(r.Protocols) > grouprecord.MaxSubscriptionBytes {
 		return kerr.InvalidRequest
 	}
 	subscription, ok := parseSubscription(r.Protocols[0].Metadata)

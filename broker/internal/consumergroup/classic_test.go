@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
+	"gregor/broker/internal/grouprecord"
 	"gregor/broker/internal/kafkaerr"
 )
 
@@ -204,7 +205,7 @@ func TestClassicErrors(t *testing.T) {
 	}
 	f.settings.Upgrade = true
 	r := f.classicJoin("D", "")
-	r.Protocols[0].Metadata = make([]byte, MaxSubscriptionBytes)
+	r.Protocols[0].Metadata = make([]byte, grouprecord.MaxSubscriptionBytes)
 	f.expectJoin(r, "INVALID_REQUEST")
 	f.settings.MaxSize = 3
 	f.expectJoin(f.classicJoin("D", ""), "GROUP_MAX_SIZE_REACHED")

@@ -33,6 +33,9 @@ func FromClassic(
 	assigned, claimed := make([]assignor.Assignment, len(members)), make([]assignor.Assignment, len(members))
 	for i := range roster.Members {
 		in := &roster.Members[i]
+		if g.keyBytes+g.keySize(in.ID) > maxKeyBytes {
+			return nil, nil, g.cannotUpgrade("the ids of the group and its members are too long. Use shorter ids.")
+		}
 		info, subscription, err := g.importInfo(in, roster.Protocol)
 		if err != nil {
 			return nil, nil, err
@@ -153,11 +156,11 @@ func (g *Group) divide(assigned, claimed []assignor.Assignment) (partitions []as
 	return partitions, complete
 }
 
-// ToClassic returns the group as a classic one, if it has members, all of them are classic and the migration policy
-// allows it. rebalance says that the classic group must rebalance, because the members' partitions are not final. The
-// group itself does not change.
+// ToClassic returns the group as a classic one, if it has members, all of them are classic, the migration policy allows
+// it and they fit in one record. rebalance says that the classic group must rebalance, because the members' partitions
+// are not final. The group itself does not change.
 func (g *Group) ToClassic() (roster group.Roster, rebalance, ok bool) {
-	if g.classic == 0 || g.classic < len(g.members) || !g.env.Settings().Downgrade {
+	if g.classic == 0 || g.classic < len(g.members) || !g.env.Settings().Downgrade || g.classicBytes() > maxValueBytes {
 		return roster, false, false
 	}
 	members := g.sortedMembers()
@@ -183,4 +186,15 @@ func (g *Group) ToClassic() (roster group.Roster, rebalance, ok bool) {
 	}
 	disagree := slices.ContainsFunc(members, func(m *member) bool { return m.protocol().Name != roster.Protocol })
 	return roster, disagree || g.State() != Stable, true
+}
+
+// classicBytes estimates what the members, all of them classic, have sent for the record of a classic group.
+func (g *Group) classicBytes() (size int) {
+	for _, m := range g.members {
+		size += len(m.instance()) + len(m.info.ClientID)
+		for _, p := range m.info.Classic.Protocols {
+			size += len(p.Metadata)
+		}
+	}
+	return size
 }

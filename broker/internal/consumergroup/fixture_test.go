@@ -178,11 +178,14 @@ func (f *fixture) send(r *request) *response {
 
 // resolve resolves the regular expressions that are due, and reports whether there were any.
 func (f *fixture) resolve() bool {
-	exprs := f.g.DueRegexes(f.now)
-	if exprs != nil {
-		f.apply(f.g.RegexesResolved(f.now, MatchTopics(exprs, slices.Collect(maps.Keys(f.topics)))))
+	matches := make(map[string][]string)
+	for _, expr := range f.g.DueRegexes(f.now) {
+		matches[expr] = MatchTopics(expr, slices.Collect(maps.Keys(f.topics)))
 	}
-	return exprs != nil
+	if len(matches) > 0 {
+		f.apply(f.g.RegexesResolved(f.now, matches))
+	}
+	return len(matches) > 0
 }
 
 // beat returns a heartbeat that changes nothing, apart from its options.
@@ -292,7 +295,7 @@ func (f *fixture) checkInvariants() {
 		}
 	}
 	same := g.exists == replayed.exists && g.epoch == replayed.epoch && g.target == replayed.target &&
-		g.classic == replayed.classic && len(g.timers) == len(g.members) &&
+		g.classic == replayed.classic && g.keyBytes == replayed.keyBytes && len(g.timers) == len(g.members) &&
 		maps.Equal(g.owners, replayed.owners) && maps.Equal(g.topics, replayed.topics) &&
 		maps.Equal(g.regexes, replayed.regexes) && maps.Equal(g.assignors, replayed.assignors) &&
 		maps.Equal(g.protocols, replayed.protocols) && maps.EqualFunc(g.matches, replayed.matches, slices.Equal) &&

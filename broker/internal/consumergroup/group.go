@@ -47,6 +47,7 @@ type Group struct {
 	assignors counts[string]             // requested by members
 	protocols counts[string]             // supported by classic members
 	classic   int                        // members that use the classic protocol
+	keyBytes  int                        // see maxKeyBytes
 
 	metadata   metadata
 	resolution resolution

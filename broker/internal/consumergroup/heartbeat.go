@@ -39,7 +39,7 @@ func (g *Group) heartbeat(
 	id := cmp.Or(r.MemberID, c.Unique)
 	m, err := g.sender(id, r)
 	if err == nil {
-		err = g.checkRegex(m, r.SubscribedTopicRegex)
+		err = g.checkRegexCount(m, r.SubscribedTopicRegex)
 	}
 	if err == nil {
 		err = checkState(m, r.Topics)

@@ -2,6 +2,7 @@ package consumergroup
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,9 +39,10 @@ func TestCheckHeartbeat(t *testing.T) {
 		{join("A", prefer("sticky")), "ServerAssignor sticky is not supported. Supported assignors: uniform, range."},
 		{join(long), "MemberId has 32768 bytes. Use at most 32767."},
 		{join("A", instance(long)), "InstanceId has 32768 bytes. Use at most 32767."},
+		{join("A", names("a", long)), "A subscribed topic name has 32768 bytes. Use at most 32767."},
 		{
-			join("A", names(strings.Repeat("x", MaxSubscriptionBytes))),
-			"SubscribedTopicNames has 1048577 bytes. Use at most 1048576, or a regular expression.",
+			join("A", names(slices.Repeat([]string{long[1:]}, 33)...)),
+			"SubscribedTopicNames has 1081344 bytes. Use at most 1048576.",
 		},
 	} {
 		wantCode := "INVALID_REQUEST"
@@ -113,8 +115,10 @@ func TestUnknownGroup(t *testing.T) {
 	f := newFixture(t)
 	f.equal("message", *f.expect(beat("A", 1), "GROUP_ID_NOT_FOUND").ErrorMessage, "Consumer group g not found.")
 	f.equal("message", *f.expect(beat("A", -1), "GROUP_ID_NOT_FOUND").ErrorMessage, "Group g not found.")
-	f.expect(join("A", regex("(")), "INVALID_REGULAR_EXPRESSION")
+	f.settings.MaxSize = 0
+	f.expect(join("A"), "GROUP_MAX_SIZE_REACHED")
 	f.equal("state", f.g.State(), Dead)
+	f.settings.MaxSize = 1
 	resp := f.expect(join("", func(r *request) { r.Version = 0 }), "2 [a0 a1 a2 a3]")
 	f.equal("member id", *resp.MemberID, fmt.Sprint("u", f.uniques))
 }

@@ -47,6 +47,7 @@ func topicSet(names []string) []string {
 // addMember makes m a member. It writes nothing.
 func (g *Group) addMember(m *member) *member {
 	g.members[m.id] = m
+	g.keyBytes += g.keySize(m.id)
 	g.indexInfo(m, 1)
 	g.indexPartitions(m, 1)
 	g.timers.add(m)
@@ -56,6 +57,7 @@ func (g *Group) addMember(m *member) *member {
 // removeMember takes m out of the group. Kafka fails to load tombstones in any other order.
 func (g *Group) removeMember(s *step, m *member) {
 	delete(g.members, m.id)
+	g.keyBytes -= g.keySize(m.id)
 	g.indexInfo(m, -1)
 	g.indexPartitions(m, -1)
 	g.timers.remove(m)

@@ -6,7 +6,9 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -20,6 +22,9 @@ const (
 	MaxRegexes = 256
 	// MaxRegexLength limits the bytes of a regular expression, and its terms once repetitions are written out.
 	MaxRegexLength = 16 << 10
+	// maxWideCharacters limits the characters of a regular expression that are not ASCII, and so are in no topic name.
+	// Each can end a range, and the parser needs milliseconds to ignore the case in such a range.
+	maxWideCharacters = 8
 )
 
 // resolveInterval is the shortest time between two resolutions of a group's regular expressions, as in Kafka.
@@ -33,8 +38,8 @@ type resolution struct {
 	stale     bool // topics have changed since askedAt
 }
 
-// checkRegex checks the regular expression of a heartbeat if the group does not have it yet. m may be nil.
-func (g *Group) checkRegex(m *member, requested *string) error {
+// checkRegexCount rejects a regular expression that would be one too many for the group. m may be nil.
+func (g *Group) checkRegexCount(m *member, requested *string) error {
 	expr := text(requested)
 	if expr == "" || g.regexes[expr] > 0 {
 		return nil
@@ -43,14 +48,21 @@ func (g *Group) checkRegex(m *member, requested *string) error {
 		return kafkaerr.New(kerr.InvalidRegularExpression, "The consumer group already has %d different regular "+
 			"expressions. Use one of them, or subscribe to topic names.", MaxRegexes)
 	}
-	return checkSyntax(expr)
+	return nil
 }
 
 // checkSyntax checks an expression without compiling it, which could take long.
 func checkSyntax(expr string) error {
+	if expr == "" {
+		return nil
+	}
 	if len(expr) > MaxRegexLength {
 		return kafkaerr.New(kerr.InvalidRegularExpression,
 			"SubscribedTopicRegex has %d bytes. Use at most %d.", len(expr), MaxRegexLength)
+	}
+	if wide := countWideCharacters(expr); wide > maxWideCharacters {
+		return kafkaerr.New(kerr.InvalidRegularExpression, "SubscribedTopicRegex has %d characters that are not ASCII "+
+			"or are written as \\x{...}. Use at most %d; topic names are ASCII.", wide, maxWideCharacters)
 	}
 	parsed, err := syntax.Parse(expr, syntax.Perl)
 	if err != nil {
@@ -68,6 +80,16 @@ func checkSyntax(expr string) error {
 	return nil
 }
 
+func countWideCharacters(expr string) int {
+	n := strings.Count(expr, `\x{`)
+	for _, r := range expr {
+		if r > unicode.MaxASCII {
+			n++
+		}
+	}
+	return n
+}
+
 // countTerms estimates the size of a compiled expression. The parser limits nested repetitions to 1,000 in all.
 func countTerms(re *syntax.Regexp) int {
 	terms := 0
@@ -83,22 +105,18 @@ func countTerms(re *syntax.Regexp) int {
 	return max(terms, 1)
 }
 
-// MatchTopics returns the names that each regular expression matches as a whole. An expression that is not valid
-// matches nothing. It takes time for every pair of expression and name, so call it without a lock.
-func MatchTopics(exprs, names []string) map[string][]string {
-	matches := make(map[string][]string, len(exprs))
-	for _, expr := range exprs {
-		matches[expr] = nil
-		re, err := regexp.Compile(expr)
-		if err != nil {
-			continue
-		}
-		// Anchors around the text would change the meaning of some expressions, such as one that ends in \Q.
-		re.Longest()
-		for _, name := range names {
-			if span := re.FindStringIndex(name); span != nil && span[1]-span[0] == len(name) {
-				matches[expr] = append(matches[expr], name)
-			}
+// MatchTopics returns the names that a regular expression matches as a whole. An expression that is not valid matches
+// nothing. It can take long, so call it without a lock.
+func MatchTopics(expr string, names []string) (matches []string) {
+	re, err := regexp.Compile(expr)
+	if err != nil {
+		return nil
+	}
+	// Anchors around the text would change the meaning of some expressions, such as one that ends in \Q.
+	re.Longest()
+	for _, name := range names {
+		if span := re.FindStringIndex(name); span != nil && span[1]-span[0] == len(name) {
+			matches = append(matches, name)
 		}
 	}
 	return matches
@@ -122,8 +140,12 @@ func (g *Group) DueRegexes(at group.Instant) []string {
 func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) group.Effects {
 	s := step{Instant: at}
 	g.resolution.pending = false
-	reason := ""
+	reason, size := "", 0
 	for _, expr := range slices.Sorted(maps.Keys(matches)) {
+		if size > maxValueBytes {
+			g.resolution.stale = true // the next resolution goes on from here
+			break
+		}
 		topics := topicSet(matches[expr])
 		old, resolved := g.matches[expr]
 		same := slices.Equal(old, topics)
@@ -138,6 +160,7 @@ func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) g
 		g.matches[expr] = topics
 		// Version is an offset in Kafka's metadata log. With 0, Kafka resolves the expression again.
 		g.write(&s, grouprecord.ConsumerRegexType, expr, grouprecord.Regex{Topics: topics, Timestamp: at.Wall})
+		size += len(s.records[len(s.records)-1].Value)
 	}
 	if len(s.records) > 0 {
 		g.updateEpoch(&s, reason)

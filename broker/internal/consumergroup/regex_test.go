@@ -69,8 +69,11 @@ func TestRegexLimits(t *testing.T) {
 		"a)|(b":                               "is not a valid regular expression: unexpected ).",
 		strings.Repeat("a", MaxRegexLength+1): "SubscribedTopicRegex has 16385 bytes. Use at most 16384.",
 		strings.Repeat(".{1000}", 17):         "expands to 17000 terms",
+		"(?i)" + strings.Repeat("[B-\U0001e942]", 9): "has 9 characters that are not ASCII",
+		"(?i)" + strings.Repeat(`[B-\x{1e942}]`, 9):  "has 9 characters that are not ASCII",
 	} {
-		if got := text(kafkaerr.Message(checkSyntax(expr))); !strings.Contains(got, want) {
+		err := CheckHeartbeat(join("A", regex(expr)), nil)
+		if got := text(kafkaerr.Message(err)); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -89,7 +92,7 @@ func TestMatchTopics(t *testing.T) {
 		"a": "[a]", "^a": "[a]", "a|ab": "[a ab]", "(?:a)|(?:b)": "[a b]", "a.*?": "[a ab]", `\Qab`: "[ab]",
 		".*": "[a ab b ba __consumer_offsets]", "(": "[]",
 	} {
-		if got, ok := MatchTopics([]string{expr}, topics)[expr]; !ok || fmt.Sprint(got) != want {
+		if got := MatchTopics(expr, topics); fmt.Sprint(got) != want {
 			t.Errorf("%s matches %v, want %s", expr, got, want)
 		}
 	}
@@ -103,7 +106,7 @@ func FuzzRegex(f *testing.F) {
 		if checkSyntax(expr) != nil || err != nil {
 			return
 		}
-		if got := MatchTopics([]string{expr}, []string{name})[expr] != nil; got != anchored.MatchString(name) {
+		if got := MatchTopics(expr, []string{name}) != nil; got != anchored.MatchString(name) {
 			t.Errorf("%q matches %q: got %v", expr, name, got)
 		}
 	})

@@ -11,15 +11,15 @@ import (
 func (g *Group) Replay(k grouprecord.Key, value []byte) error {
 	switch k.Type {
 	case grouprecord.ConsumerGroupType:
-		if err := decode(&g.epoch, value, grouprecord.ConsumerGroup{Epoch: initialEpoch}); err != nil {
+		if err := grouprecord.Replay(&g.epoch, value, grouprecord.ConsumerGroup{Epoch: initialEpoch}); err != nil {
 			return err
 		}
 		g.exists = value != nil
 	case grouprecord.ConsumerTargetEpochType:
-		return decode(&g.target, value, grouprecord.TargetEpoch{Epoch: initialEpoch})
+		return grouprecord.Replay(&g.target, value, grouprecord.TargetEpoch{Epoch: initialEpoch})
 	case grouprecord.ConsumerRegexType:
 		var regex grouprecord.Regex
-		if err := decode(&regex, value, regex); err != nil {
+		if err := grouprecord.Replay(&regex, value, regex); err != nil {
 			return err
 		}
 		g.matches[k.Name] = topicSet(regex.Topics)
@@ -40,18 +40,18 @@ func (g *Group) replayMember(k grouprecord.Key, value []byte) error {
 	}
 	switch k.Type {
 	case grouprecord.ConsumerMemberType:
-		if err := decode(&m.info, value, blank.info); err != nil {
+		if err := grouprecord.Replay(&m.info, value, blank.info); err != nil {
 			return err
 		}
 		m.info.Topics, m.stored.info = topicSet(m.info.Topics), value != nil
 	case grouprecord.ConsumerTargetType:
 		var target grouprecord.Target
-		if err := decode(&target, value, target); err != nil {
+		if err := grouprecord.Replay(&target, value, target); err != nil {
 			return err
 		}
 		m.target, m.stored.target = target.Partitions, value != nil
 	case grouprecord.ConsumerCurrentType:
-		if err := decode(&m.current, value, blank.current); err != nil {
+		if err := grouprecord.Replay(&m.current, value, blank.current); err != nil {
 			return err
 		}
 		m.stored.current = value != nil
@@ -61,21 +61,6 @@ func (g *Group) replayMember(k grouprecord.Key, value []byte) error {
 	} else {
 		delete(g.members, m.id)
 	}
-	return nil
-}
-
-// decode sets *v to a record's value, or to deleted for a tombstone. After an error, *v is unchanged.
-func decode[V any, P interface {
-	*V
-	Decode([]byte) error
-}](v P, value []byte, deleted V) error {
-	decoded := deleted
-	if value != nil {
-		if err := P(&decoded).Decode(value); err != nil {
-			return err
-		}
-	}
-	*v = decoded
 	return nil
 }
 

@@ -248,7 +248,7 @@ func (s *simulation) settle() {
 	s.equal("members", s.g.MemberCount(), len(s.clients))
 	for name, t := range s.topics {
 		subscribes := func(c *client) bool {
-			return slices.Contains(c.topics, name) || MatchTopics([]string{c.regex}, []string{name})[c.regex] != nil
+			return slices.Contains(c.topics, name) || MatchTopics(c.regex, []string{name}) != nil
 		}
 		read := 0
 		for _, c := range s.clients {

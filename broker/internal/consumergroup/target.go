@@ -62,12 +62,7 @@ func (g *Group) updateEpoch(s *step, reason string) {
 
 // updateTargets runs the assignor if the group epoch has moved on and the assignment interval has passed.
 func (g *Group) updateTargets(s *step) {
-	if g.target.Epoch >= g.epoch.Epoch {
-		return
-	}
-	// A clock that was set back must not hold up the group.
-	elapsed := s.Wall - g.target.Timestamp
-	if g.target.Timestamp != 0 && elapsed >= 0 && elapsed < g.env.Settings().AssignmentInterval.Milliseconds() {
+	if g.target.Epoch >= g.epoch.Epoch || g.target.Delay(s.Wall, g.env.Settings().AssignmentInterval) > 0 {
 		return
 	}
 	members := g.sortedMembers()

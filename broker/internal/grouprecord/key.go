@@ -63,9 +63,6 @@ func (t Type) hasName() bool {
 	return false
 }
 
-// MaxNameLength is the most bytes that a group id, a member id or a regular expression can have in a key.
-const MaxNameLength = 1<<15 - 1
-
 // Key is the key of a record.
 type Key struct {
 	Type  Type
@@ -110,3 +107,18 @@ func (k Key) Record(v Value) group.Record { return group.Record{Key: k.Encode(),
 
 // Tombstone returns the record that deletes this key.
 func (k Key) Tombstone() group.Record { return group.Record{Key: k.Encode()} }
+
+// Replay sets *v to the value of a record, or to deleted for a tombstone. After an error, *v is unchanged.
+func Replay[V any, P interface {
+	*V
+	Decode([]byte) error
+}](v P, value []byte, deleted V) error {
+	decoded := deleted
+	if value != nil {
+		if err := P(&decoded).Decode(value); err != nil {
+			return err
+		}
+	}
+	*v = decoded
+	return nil
+}

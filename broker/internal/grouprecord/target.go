@@ -1,6 +1,8 @@
 package grouprecord
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kbin"
 
 	"gregor/broker/internal/assignor"
@@ -10,6 +12,16 @@ import (
 type TargetEpoch struct {
 	Epoch     int32
 	Timestamp int64 // of the computation, in Unix milliseconds; 0 lets the next one run at once
+}
+
+// Delay returns how long the assignment interval holds back the next computation. now is in Unix milliseconds. A clock
+// that was set back does not hold it back.
+func (v TargetEpoch) Delay(now int64, interval time.Duration) time.Duration {
+	elapsed := now - v.Timestamp
+	if v.Timestamp == 0 || elapsed < 0 || elapsed >= interval.Milliseconds() {
+		return 0
+	}
+	return interval - time.Duration(elapsed)*time.Millisecond
 }
 
 // Encode returns the value's bytes.

@@ -37,6 +37,9 @@ func (m *machine) join(at group.Instant, w group.Waiter, c group.Caller, r *kmsg
 
 func (m *machine) sync(at group.Instant, w group.Waiter, r *kmsg.SyncGroupRequest) group.Effects {
 	if g := m.consumer(); g != nil && g.MemberCount() > 0 {
+		if err := m.prepare(); err != nil {
+			return failure(w, err)
+		}
 		return m.updateConsumer(at, g.Sync(at, w, r))
 	}
 	return m.classicOrMissing().Sync(at, w, r)

@@ -94,11 +94,9 @@ func TestConversionsOnFullDisk(t *testing.T) {
 }
 
 func TestRejectedHeartbeatConvertsNothing(t *testing.T) {
-	b, c := startConsumers(t)
+	b, c := startConsumers(t, "group.consumer.max.size", "1")
 	j, end := classicConsumer(c), offsetsEnd(b)
-	modern := newConsumer(c, "modern")
-	modern.regex = new("(")
-	kafkatest.WantCode(t, "join", modern.heartbeat(), kerr.InvalidRegularExpression)
+	kafkatest.WantCode(t, "join", newConsumer(c, "modern").heartbeat(), kerr.GroupMaxSizeReached)
 	kafkatest.WantCode(t, "classic heartbeat", classicHeartbeat(c, j), nil)
 	if wantGroups(c, "g classic Stable"); offsetsEnd(b) != end {
 		t.Error("records were written")

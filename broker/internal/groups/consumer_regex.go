@@ -2,7 +2,6 @@ package groups
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"gregor/broker/group"
@@ -11,9 +10,14 @@ import (
 	"gregor/wire"
 )
 
-// maxResolvers is how many groups can have their regular expressions matched at the same time. It bounds the CPU time
-// that clients can claim with expensive expressions.
-const maxResolvers = 2
+const (
+	// maxResolvers is how many groups can have their regular expressions matched at the same time. It bounds the CPU
+	// time that clients can claim with expensive expressions.
+	maxResolvers = 2
+	// topicsPerTurn is how many names are matched against one expression before the next group has its turn, so that
+	// expensive expressions do not hold up other groups, or a shutdown.
+	topicsPerTurn = 256
+)
 
 // resolveRegexes matches the regular expressions of g against the topics, if that is due. The work runs on another
 // goroutine, and its result is a later event. req is the heartbeat whose sender must be allowed to describe the topics.
@@ -48,12 +52,6 @@ func (p *shard) resolveRegexes(at group.Instant, req api.Request, id string, g *
 // matchTopics returns, for each expression, the topics that it matches and that the sender of req may describe. The
 // result is incomplete if ctx ends.
 func (c *Coordinator) matchTopics(ctx context.Context, req api.Request, exprs []string) map[string][]string {
-	select {
-	case c.resolvers <- struct{}{}:
-		defer func() { <-c.resolvers }()
-	case <-ctx.Done():
-		return nil
-	}
 	var names []string
 	for _, t := range c.config.Catalog.All() {
 		if req.May(api.Describe, api.Topic(t.Name)) {
@@ -61,9 +59,16 @@ func (c *Coordinator) matchTopics(ctx context.Context, req api.Request, exprs []
 		}
 	}
 	matches := make(map[string][]string, len(exprs))
-	for one := range slices.Chunk(exprs, 1) {
-		if ctx.Err() == nil {
-			maps.Copy(matches, consumergroup.MatchTopics(one, names))
+	for _, expr := range exprs {
+		matches[expr] = nil
+		for some := range slices.Chunk(names, topicsPerTurn) {
+			select {
+			case c.resolvers <- struct{}{}:
+			case <-ctx.Done():
+				return nil
+			}
+			matches[expr] = append(matches[expr], consumergroup.MatchTopics(expr, some)...)
+			<-c.resolvers
 		}
 	}
 	return matches

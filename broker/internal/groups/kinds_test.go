@@ -76,7 +76,22 @@ func TestClassicGroupWinsOverLeftovers(t *testing.T) {
 	key := grouprecord.Key{Type: grouprecord.ConsumerGroupType, Group: "g"}
 	storeRecords(b, key.Record(grouprecord.ConsumerGroup{}))
 	kafkatest.WantCode(t, "heartbeat", classicHeartbeat(c, j), nil)
-	wantRecords(b, end, 3, -6, -4, -3)
+	// Kafka fails on a tombstone of a consumer group while the id belongs to a classic group.
+	wantRecords(b, end, 3, -2, -6, -4, -3, 2)
+	reload(b)
+	kafkatest.WantCode(t, "heartbeat after the next load", classicHeartbeat(c, j), nil)
+}
+
+// When Kafka replays an offset, it creates a classic group that only a tombstone of type 2 removes. If that group is
+// still there at the first record of a share group, the partition fails to load.
+func TestShareGroupClearsItsIDForKafka(t *testing.T) {
+	c := startShares(t)
+	c.CommitOffset("g", "t", 1)
+	c.want(c.deleteGroup(), "ok")
+	c.heartbeat("m", 0, "t")
+	if got := recordTypes(c.broker, 0); !slices.Equal(got[:4], []int{1, -1, -2, 10}) {
+		t.Errorf("the types of the records are %v", got)
+	}
 }
 
 func TestUnreadableValueIsKept(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -44,8 +45,7 @@ type loader struct {
 // are superseded before the end of the log.
 type loadedGroup struct {
 	*machine
-	hasClassicRecord bool
-	byKind           map[kind]liveRecords
+	byKind map[kind]liveRecords
 }
 
 func (l *loader) group(id string) *loadedGroup {
@@ -87,8 +87,6 @@ func (l *loader) classicRecord(h *batch.Header, key group.Key, value []byte) {
 	}
 	if err != nil {
 		l.p.skipUnreadable(key.Group, err)
-	} else if key.Kind == group.GroupKind {
-		g.hasClassicRecord = value != nil
 	}
 }
 
@@ -123,14 +121,20 @@ func (g *loadedGroup) loaded(at group.Instant) (e group.Effects) {
 	if len(g.byKind[streamsKind]) > 0 {
 		g.shard.foreign.Store(true)
 	}
+	classic := g.classic.Record()
 	for _, k := range []kind{consumerKind, shareKind, streamsKind} {
 		switch records := g.byKind[k]; {
 		case len(records) == 0:
-		case !g.hasClassicRecord && g.records == nil:
+		case classic.Value == nil && g.records == nil:
 			g.records = records
 		case k != streamsKind:
+			// Kafka fails on these tombstones while the id belongs to a classic group, so that one steps aside.
+			removal := records.tombstones(g.ID(), k)
+			if classic.Value != nil {
+				removal = slices.Concat([]group.Record{{Key: classic.Key}}, removal, []group.Record{classic})
+			}
 			ignore := func(group.Instant, *kerr.Error) group.Effects { return group.Effects{} }
-			e.Writes = append(e.Writes, g.Write(records.tombstones(g.ID(), k), ignore))
+			e.Writes = append(e.Writes, g.Write(removal, ignore))
 		}
 	}
 	if g.records == nil {

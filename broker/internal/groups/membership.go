@@ -14,6 +14,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/grouprecord"
 	"gregor/wire"
 )
 
@@ -35,13 +36,30 @@ func (c *Coordinator) handleJoinGroup(_ context.Context, req api.Request) wire.R
 	if err == kerr.GroupAuthorizationFailed {
 		member = ""
 	}
+	caller := group.Caller{ClientID: req.ClientID, Host: callerHost(req.Conn), Unique: newUUID()}
+	if err == nil && !isStorable(caller, r) {
+		err = kerr.InvalidRequest
+	}
 	if err != nil {
 		return wire.Reply{Body: wire.Message(reject(err))}
 	}
-	caller := group.Caller{ClientID: req.ClientID, Host: callerHost(req.Conn), Unique: newUUID()}
 	a := newPendingResponse(req, p, r.Group, reject)
 	p.Event(r.Group, func(m *machine, at group.Instant) group.Effects { return m.join(at, a, caller, r) })
 	return api.Await(a)
+}
+
+// isStorable reports whether records can hold the strings of a join. A new member id begins with the instance id or the
+// client id.
+func isStorable(c group.Caller, r *kmsg.JoinGroupRequest) bool {
+	prefix := len(c.ClientID)
+	if r.InstanceID != nil {
+		prefix = max(prefix, len(*r.InstanceID))
+	}
+	longest := max(prefix+len("-")+len(c.Unique), len(r.MemberID), len(r.ProtocolType))
+	for _, p := range r.Protocols {
+		longest = max(longest, len(p.Name))
+	}
+	return longest <= grouprecord.MaxNameLength
 }
 
 func (c *Coordinator) handleSyncGroup(_ context.Context, req api.Request) wire.Reply {
@@ -98,9 +116,10 @@ func rejectLeave(err *kerr.Error) kmsg.Response {
 	return resp
 }
 
-// findForMember is like Find, but rejects the empty group id, which is valid only for offsets.
+// findForMember is like Find, but rejects a group id that no record can hold, and the empty one, which is valid only
+// for offsets.
 func (c *Coordinator) findForMember(id string) (*shard, *kerr.Error) {
-	if id == "" {
+	if id == "" || len(id) > grouprecord.MaxNameLength {
 		return nil, kerr.InvalidGroupID
 	}
 	return c.Find(id)
@@ -109,6 +128,15 @@ func (c *Coordinator) findForMember(id string) (*shard, *kerr.Error) {
 // findForChange is findForMember for a request that writes.
 func (c *Coordinator) findForChange(id string) (*shard, *kerr.Error) {
 	if id == "" {
+		return nil, kerr.InvalidGroupID
+	}
+	return c.findForCommit(id)
+}
+
+// findForCommit is like FindForWrite, but rejects a group id that no record can hold. Its length would wrap around in
+// the key, which would then be read as that of another group.
+func (c *Coordinator) findForCommit(id string) (*shard, *kerr.Error) {
+	if len(id) > grouprecord.MaxNameLength {
 		return nil, kerr.InvalidGroupID
 	}
 	return c.FindForWrite(id)

@@ -35,7 +35,7 @@ func (c *Coordinator) handleOffsetCommit(_ context.Context, req api.Request) wir
 		MemberID: r.MemberID, InstanceID: r.InstanceID, Generation: r.Generation, Version: r.Version,
 		Offsets: c.commitOffsets(req, w, nil),
 	}
-	p, err := c.FindForWrite(r.Group)
+	p, err := c.findForCommit(r.Group)
 	if err != nil {
 		w.receive(group.Reply{Err: err})
 	} else {

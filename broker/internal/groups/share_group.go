@@ -57,8 +57,10 @@ func (m *machine) shareEvent(create bool, event func(*shareGroup) group.Effects)
 	case !create:
 		return group.Effects{}, groupNotFound(m.ID())
 	}
-	g := m.newShareGroup()
-	return m.become(g, nil, event(g)), nil
+	// When Kafka replays an offset, it creates a classic group that outlives the offset's tombstone, and then fails on
+	// the records of a share group of that id. So the tombstone of a classic group comes first.
+	g, tombstone := m.newShareGroup(), m.classic.Record()
+	return m.become(g, []group.Record{tombstone}, event(g)), nil
 }
 
 func notShareGroup(id string) error {

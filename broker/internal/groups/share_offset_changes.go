@@ -22,9 +22,8 @@ func (c *Coordinator) handleAlterShareOffsets(_ context.Context, req api.Request
 		return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: kafkaerr.Code(err), ErrorMessage: kafkaerr.Message(err)}
 	}}
 	err := c.checkShareRequest(req, api.Read, r.GroupID)
-	if err == nil && len(r.GroupID) > grouprecord.MaxNameLength {
-		err = kafkaerr.New(kerr.InvalidGroupID, "The group id has %d bytes; use at most %d.",
-			len(r.GroupID), grouprecord.MaxNameLength)
+	if problem := grouprecord.NameProblem("GroupId", r.GroupID); err == nil && problem != "" {
+		err = kafkaerr.New(kerr.InvalidGroupID, "%s", problem)
 	}
 	if err != nil {
 		return wire.Reply{Body: wire.Message(op.reject(err))}

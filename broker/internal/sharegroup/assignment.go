@@ -22,12 +22,10 @@ func (g *Group) raiseEpoch(s *step, reason string) {
 // untilAssignment returns how long the assignment interval delays the next assignment. The interval is there to
 // assign many joining members at once, so it does not hold back partitions that have just been initialized.
 func (g *Group) untilAssignment(at group.Instant) time.Duration {
-	elapsed := at.Wall - g.targetEpoch.Timestamp
-	interval := g.env.Settings().AssignmentInterval.Milliseconds()
-	if g.unassigned || g.targetEpoch.Timestamp == 0 || elapsed < 0 || elapsed >= interval {
+	if g.unassigned {
 		return 0
 	}
-	return time.Duration(interval-elapsed) * time.Millisecond
+	return g.targetEpoch.Delay(at.Wall, g.env.Settings().AssignmentInterval)
 }
 
 // assign computes the targets for the group epoch.

@@ -1,6 +1,7 @@
 package sharegroup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,52 +22,43 @@ const (
 	LeaveEpoch = -1
 )
 
-// MaxSubscriptionBytes limits the topic names of one member, counting one more byte for each name.
-const MaxSubscriptionBytes = 1 << 20
-
 // eagerInterval is the heartbeat interval of a member that is about to get its first partitions.
 const eagerInterval = 50 * time.Millisecond
 
 // CheckHeartbeat returns INVALID_REQUEST for a heartbeat that no group would accept.
 func CheckHeartbeat(r *kmsg.ShareGroupHeartbeatRequest) error {
-	ids := []struct {
-		field string
-		value *string
-	}{{"MemberId", &r.MemberID}, {"GroupId", &r.GroupID}, {"RackId", r.RackID}}
-	for _, id := range ids {
-		switch {
-		case id.value == nil:
-		case strings.TrimSpace(*id.value) == "":
-			return kafkaerr.New(kerr.InvalidRequest, "%s can't be empty.", id.field)
-		case len(*id.value) > grouprecord.MaxNameLength:
-			return kafkaerr.New(kerr.InvalidRequest, "%s has %d bytes; use at most %d.",
-				id.field, len(*id.value), grouprecord.MaxNameLength)
-		}
+	rack := ""
+	if r.RackID != nil {
+		rack = *r.RackID
 	}
-	switch {
-	case r.MemberEpoch == JoinEpoch && len(r.SubscribedTopicNames) == 0:
-		return kafkaerr.New(kerr.InvalidRequest, "SubscribedTopicNames must be set in first request.")
-	case r.MemberEpoch < LeaveEpoch:
-		return kafkaerr.New(kerr.InvalidRequest, "MemberEpoch is invalid.")
-	}
-	return checkSubscription(r.SubscribedTopicNames)
-}
-
-func checkSubscription(topics []string) error {
-	size := len(topics)
-	for _, name := range topics {
-		if len(name) > grouprecord.MaxNameLength { // Kafka could not read the member's record
-			return kafkaerr.New(kerr.InvalidRequest, "A subscribed topic name has %d bytes; use at most %d.",
-				len(name), grouprecord.MaxNameLength)
-		}
-		size += len(name)
-	}
-	if size > MaxSubscriptionBytes {
-		return kafkaerr.New(kerr.InvalidRequest,
-			"SubscribedTopicNames has %d bytes and the limit is %d; subscribe to fewer topics.",
-			size, MaxSubscriptionBytes)
+	problem := cmp.Or(
+		malformed(r),
+		grouprecord.NameProblem("GroupId", r.GroupID),
+		grouprecord.NameProblem("MemberId", r.MemberID),
+		grouprecord.NameProblem("RackId", rack),
+		grouprecord.SubscriptionProblem(r.SubscribedTopicNames))
+	if problem != "" {
+		return kafkaerr.New(kerr.InvalidRequest, "%s", problem)
 	}
 	return nil
+}
+
+// malformed returns what is wrong with a request, in Kafka's words, or nothing.
+func malformed(r *kmsg.ShareGroupHeartbeatRequest) string {
+	blank := func(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
+	switch {
+	case blank(&r.MemberID):
+		return "MemberId can't be empty."
+	case blank(&r.GroupID):
+		return "GroupId can't be empty."
+	case blank(r.RackID):
+		return "RackId can't be empty."
+	case r.MemberEpoch == JoinEpoch && len(r.SubscribedTopicNames) == 0:
+		return "SubscribedTopicNames must be set in first request."
+	case r.MemberEpoch < LeaveEpoch:
+		return "MemberEpoch is invalid."
+	}
+	return ""
 }
 
 // Rejection returns the response to a heartbeat that has failed with err.

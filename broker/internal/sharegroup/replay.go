@@ -12,15 +12,19 @@ import (
 func (g *Group) Replay(key grouprecord.Key, value []byte) error {
 	switch key.Type {
 	case grouprecord.ShareGroupType:
-		return replay(value, grouprecord.ShareGroup{Epoch: firstEpoch}, func(v grouprecord.ShareGroup) {
-			g.epoch, g.hash = v.Epoch, v.MetadataHash
-		})
+		v := grouprecord.ShareGroup{Epoch: g.epoch, MetadataHash: g.hash}
+		err := grouprecord.Replay(&v, value, grouprecord.ShareGroup{Epoch: firstEpoch})
+		g.epoch, g.hash = v.Epoch, v.MetadataHash
+		return err
 	case grouprecord.ShareTargetEpochType:
-		return replay(value, grouprecord.TargetEpoch{Epoch: firstEpoch}, func(v grouprecord.TargetEpoch) {
-			g.targetEpoch = v
-		})
+		return grouprecord.Replay(&g.targetEpoch, value, grouprecord.TargetEpoch{Epoch: firstEpoch})
 	case grouprecord.SharePartitionsType:
-		return replay(value, grouprecord.SharePartitions{}, g.setTopics)
+		var topics grouprecord.SharePartitions
+		err := grouprecord.Replay(&topics, value, topics)
+		if err == nil {
+			g.setTopics(topics)
+		}
+		return err
 	case grouprecord.ShareMemberType, grouprecord.ShareTargetType, grouprecord.ShareCurrentType:
 		return g.replayMember(key, value)
 	}
@@ -35,38 +39,26 @@ func (g *Group) replayMember(key grouprecord.Key, value []byte) (err error) {
 	}
 	switch {
 	case key.Type == grouprecord.ShareCurrentType:
-		err = replay(value, grouprecord.ShareCurrent{}, func(v grouprecord.ShareCurrent) { m.current = v })
+		err = grouprecord.Replay(&m.current, value, grouprecord.ShareCurrent{})
 	case key.Type == grouprecord.ShareTargetType && value == nil:
 		m.target = nil
 	case key.Type == grouprecord.ShareTargetType:
-		err = replay(value, grouprecord.Target{}, func(v grouprecord.Target) { m.target = &v })
+		target := new(grouprecord.Target)
+		if err = target.Decode(value); err == nil {
+			m.target = target
+		}
 	case value == nil:
 		m.info = nil
 	default:
-		err = replay(value, grouprecord.ShareMember{}, func(v grouprecord.ShareMember) {
-			v.Topics = sortedSet(v.Topics)
-			m.info = &v
-		})
+		info := new(grouprecord.ShareMember)
+		if err = info.Decode(value); err == nil {
+			info.Topics, m.info = sortedSet(info.Topics), info
+		}
 	}
 	if m.info == nil && m.target == nil && m.current.Epoch == 0 {
 		delete(g.members, m.id)
 	}
 	return err
-}
-
-// replay calls apply with the decoded value, or with absent for a tombstone.
-func replay[V any, P interface {
-	*V
-	Decode([]byte) error
-}](value []byte, absent V, apply func(V)) error {
-	v := absent
-	if value != nil {
-		if err := P(&v).Decode(value); err != nil {
-			return err
-		}
-	}
-	apply(v)
-	return nil
 }
 
 // Loaded ends the replay. It gives each member a full session, and schedules the calls that were not finished. It
