@@ -253,13 +253,17 @@ func (m *classicMember) lead(name string, userData []byte, partitions ...int32) 
 	assignment := kmsg.ConsumerMemberAssignment{Version: 3, UserData: userData}
 	assignment.Topics = []kmsg.ConsumerMemberAssignmentTopic{{Topic: m.subscription.Topics[0], Partitions: partitions}}
 	r := m.syncRequest()
-	r.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: m.id, MemberAssignment: assignment.AppendTo(nil)}}
+	r.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{
+		{MemberID: m.id, MemberAssignment: assignment.AppendTo(nil)},
+	}
 	m.s.ask(name, 5, r)
 }
 
 func (m *classicMember) beat(name string) {
 	m.s.t.Helper()
-	m.s.ask(name, 4, &kmsg.HeartbeatRequest{Group: m.group, MemberID: m.id, InstanceID: m.instance, Generation: m.generation})
+	m.s.ask(name, 4, &kmsg.HeartbeatRequest{
+		Group: m.group, MemberID: m.id, InstanceID: m.instance, Generation: m.generation,
+	})
 }
 
 func (m *classicMember) leave(name string) {
@@ -273,7 +277,8 @@ type committer struct {
 	epoch         int32
 }
 
-func (s *scriptRun) commit(name string, version int16, by committer, topic scriptTopic, offset int64, partitions ...int32) {
+func (s *scriptRun) commit(name string, version int16, by committer, topic scriptTopic, offset int64,
+	partitions ...int32) {
 	s.t.Helper()
 	r := kafkatest.OffsetCommitRequest(by.group, topic.name, partitions[0], offset)
 	r.MemberID, r.Generation, r.Topics[0].TopicID = by.member, by.epoch, topic.id

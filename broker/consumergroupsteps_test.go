@@ -11,7 +11,8 @@ func playReconciliation(s *scriptRun) {
 	for version := range int16(2) {
 		group := s.group(fmt.Sprint(version))
 		describe := func(name string) {
-			s.ask(name, version, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{group}, IncludeAuthorizedOperations: true})
+			s.ask(name, version,
+				&kmsg.ConsumerGroupDescribeRequest{Groups: []string{group}, IncludeAuthorizedOperations: true})
 		}
 		a, b := s.consumer(group, "a"), s.consumer(group, "b")
 		a.version, b.version = version, version
@@ -138,7 +139,9 @@ func playMemberEpochs(s *scriptRun) {
 func playRegexes(s *scriptRun) {
 	one, _, other := s.topic("one", 1), s.topic("one-more", 1), s.topic("other", 1)
 	resolved := func(g kmsg.ConsumerGroupDescribeResponseGroup) bool { return g.Epoch > g.AssignmentEpoch }
-	for i, regex := range []string{"regex-one", "regex-one.*", "^regex-o[a-z]+$", "regex-one|regex-other", "(?i)REGEX-ONE"} {
+	for i, regex := range []string{
+		"regex-one", "regex-one.*", "^regex-o[a-z]+$", "regex-one|regex-other", "(?i)REGEX-ONE",
+	} {
 		m := s.consumer(s.group(fmt.Sprint(i)), "a")
 		m.join("joins with "+regex, withRegex(regex))
 		s.awaitConsumerGroup(regex+" is resolved", m.group, resolved)

@@ -70,7 +70,9 @@ func playTransactionalOffsets(s *scriptRun) {
 		r.Group, r.MemberID, r.Generation = by.group, by.member, by.epoch
 		r.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
 			Topic: topic.name, TopicID: topic.id,
-			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Partition: partition, Offset: offset, LeaderEpoch: -1}},
+			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
+				{Partition: partition, Offset: offset, LeaderEpoch: -1},
+			},
 		}}
 		s.ask(name, version, r)
 	}
@@ -286,16 +288,21 @@ func playConsumerGroupAdmin(s *scriptRun) {
 	}
 	for version := range int16(2) {
 		groups := []string{empty, classic, s.group("unknown"), ""}
-		s.ask("groups without members", version, &kmsg.ConsumerGroupDescribeRequest{Groups: groups, IncludeAuthorizedOperations: true})
+		s.ask("groups without members", version,
+			&kmsg.ConsumerGroupDescribeRequest{Groups: groups, IncludeAuthorizedOperations: true})
 	}
 	s.describeConsumers("no groups")
 	s.describeConsumers("the same group twice", empty, empty)
 	for _, group := range []string{stable, empty} {
 		first := []kmsg.OffsetDeleteRequestTopicPartition{{}}
 		s.ask("in "+group, 0, &kmsg.OffsetDeleteRequest{
-			Group: group, Topics: []kmsg.OffsetDeleteRequestTopic{{Topic: topic.name, Partitions: first}, {Topic: other.name, Partitions: first}},
+			Group: group, Topics: []kmsg.OffsetDeleteRequestTopic{
+				{Topic: topic.name, Partitions: first}, {Topic: other.name, Partitions: first},
+			},
 		})
-		s.ask("all offsets of "+group, 9, &kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Group: group, MemberEpoch: -1}}})
+		s.ask("all offsets of "+group, 9, &kmsg.OffsetFetchRequest{
+			Groups: []kmsg.OffsetFetchRequestGroup{{Group: group, MemberEpoch: -1}},
+		})
 	}
 	s.deleteGroups("one with a member and an empty one", stable, empty)
 	s.describeConsumers("the deleted group", empty)

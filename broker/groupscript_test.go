@@ -187,7 +187,8 @@ func (s *scriptRun) write(topic scriptTopic, partition int32, sizes ...int) {
 	s.t.Helper()
 	for _, size := range sizes {
 		records := slices.Repeat([]kafkatest.Record{kafkatest.NewRecord("key", "value", kafkatest.NowMillis())}, size)
-		s.mustSucceed("producing", s.c.Produce(topic.name, partition, kafkatest.Batch(s.t, batch.None, records...)).ErrorCode)
+		s.mustSucceed("producing",
+			s.c.Produce(topic.name, partition, kafkatest.Batch(s.t, batch.None, records...)).ErrorCode)
 	}
 }
 
@@ -285,7 +286,8 @@ func acquiredRanges(list []any) string {
 	var ranges []string
 	for _, e := range list {
 		ranges = append(ranges,
-			fmt.Sprintf("%d-%d (delivery %d)", number(e, "FirstOffset"), number(e, "LastOffset"), number(e, "DeliveryCount")))
+			fmt.Sprintf("%d-%d (delivery %d)", number(e, "FirstOffset"), number(e, "LastOffset"),
+				number(e, "DeliveryCount")))
 	}
 	return strings.Join(ranges, ", ")
 }

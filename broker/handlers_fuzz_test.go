@@ -89,7 +89,8 @@ func groupRequests(topic scriptTopic) []kmsg.Request {
 	acknowledge := worker.acknowledgeRequest(ack(0, 1, ackAccept, ackRelease))
 	acknowledge.ShareSessionEpoch = 2
 	return []kmsg.Request{
-		consumer.request(withRebalanceTimeout(1000), subscribing(topic), withRegex("a.*"), withAssignor("range"), owningNothing),
+		consumer.request(withRebalanceTimeout(1000), subscribing(topic), withRegex("a.*"), withAssignor("range"),
+			owningNothing),
 		consumer.request(atEpoch(2), owning(topic, 0)),
 		&kmsg.ConsumerGroupDescribeRequest{Groups: []string{consumer.group}},
 		alterShareOffsetsRequest(worker.group, topic, 0, 0),

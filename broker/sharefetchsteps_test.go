@@ -35,7 +35,9 @@ func playShareSessions(s *scriptRun) {
 		a.fetch("adds a partition", fromPartitions(topic, 1))
 		a.acknowledge("releases a record", ack(0, 0, ackRelease))
 		a.fetch("forgets its partition", withoutTopics, expectingNothing, func(r *shareFetch) {
-			r.ForgottenTopicsData = []kmsg.ShareFetchRequestForgottenTopicsData{{TopicID: topic.id, Partitions: []int32{0}}}
+			r.ForgottenTopicsData = []kmsg.ShareFetchRequestForgottenTopicsData{
+				{TopicID: topic.id, Partitions: []int32{0}},
+			}
 		})
 		a.fetch("adds it again")
 		a.fetch("opens another session", atSessionEpoch(0), expectingNothing)
@@ -65,7 +67,8 @@ func invalidSessionRequests(s *scriptRun, topic scriptTopic) {
 		{"a member id of 37 characters", new(s.group("1")), new(strings.Repeat("m", 37))},
 	} {
 		m := s.shareMember("", "", topic)
-		m.fetch(c.name, expectingNothing, withoutTopics, func(r *shareFetch) { r.GroupID, r.MemberID = c.group, c.member })
+		m.fetch(c.name, expectingNothing, withoutTopics,
+			func(r *shareFetch) { r.GroupID, r.MemberID = c.group, c.member })
 		r := m.acknowledgeRequest()
 		r.GroupID, r.MemberID, r.ShareSessionEpoch = c.group, c.member, 1
 		m.sendAcknowledge(c.name, r)
@@ -233,7 +236,11 @@ func playBadAcknowledgements(s *scriptRun) {
 		name      string
 		topic     scriptTopic
 		partition int32
-	}{{"a partition that was never fetched", topic, 1}, {"a missing partition", topic, 7}, {"a missing topic", unknownTopic(), 0}} {
+	}{
+		{"a partition that was never fetched", topic, 1},
+		{"a missing partition", topic, 7},
+		{"a missing topic", unknownTopic(), 0},
+	} {
 		r := a.acknowledgeRequest(ack(0, 0, ackAccept))
 		r.Topics[0].TopicID, r.Topics[0].Partitions[0].Partition = c.topic.id, c.partition
 		a.sendAcknowledge(c.name, r)
@@ -274,7 +281,8 @@ func playDeliveryLimit(s *scriptRun) {
 	topic := s.topic("t", 1)
 	s.write(topic, 0, 4)
 	for _, limit := range []int{2, 5} {
-		a := s.worker(s.group(fmt.Sprint(limit), fromEarliest, fmt.Sprint("share.delivery.count.limit=", limit)), "a", topic)
+		a := s.worker(s.group(fmt.Sprint(limit), fromEarliest,
+			fmt.Sprint("share.delivery.count.limit=", limit)), "a", topic)
 		for left := 4 * limit; left > 0; {
 			first, last := a.awaitRecords(fmt.Sprint("with a limit of ", limit))
 			a.acknowledge(fmt.Sprint("releases with a limit of ", limit), ack(first, last, ackRelease))
@@ -291,7 +299,8 @@ func playDeadLetters(s *scriptRun) {
 	for _, copied := range []bool{true, false} {
 		queue := s.topicNamed(fmt.Sprint("dlq.", s.name, "-", copied), 1, "errors.deadletterqueue.group.enable=true")
 		a := s.worker(s.group(fmt.Sprint(copied), fromEarliest, "share.delivery.count.limit=2",
-			"errors.deadletterqueue.topic.name="+queue.name, fmt.Sprint("errors.deadletterqueue.copy.record.enable=", copied)), "a", topic)
+			"errors.deadletterqueue.topic.name="+queue.name,
+			fmt.Sprint("errors.deadletterqueue.copy.record.enable=", copied)), "a", topic)
 		a.fetch("three records")
 		a.acknowledge("accepts, rejects and releases", ack(0, 2, ackAccept, ackReject, ackRelease))
 		s.awaitDeadLetters("the rejected record", queue, 1)
@@ -306,8 +315,8 @@ func playDeadLetters(s *scriptRun) {
 	a.fetch("for a topic that takes no dead letters")
 	a.acknowledge("rejects them", ack(0, 2, ackReject))
 	for _, name := range []string{"no-prefix", "__internal", "dlq.no spaces"} {
-		s.ask("the topic "+name, 1, kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeGroupConfig, s.group("named"),
-			kafkatest.Set("errors.deadletterqueue.topic.name", name)))
+		s.ask("the topic "+name, 1, kafkatest.IncrementalAlterRequest(kmsg.ConfigResourceTypeGroupConfig,
+			s.group("named"), kafkatest.Set("errors.deadletterqueue.topic.name", name)))
 	}
 }
 
@@ -340,7 +349,8 @@ func (s *scriptRun) awaitDeadLetters(name string, queue scriptTopic, count int64
 
 func deadLetterTree(r *kmsg.Record) map[string]any {
 	tree := map[string]any{}
-	for _, h := range slices.Concat(r.Headers, []kmsg.Header{{Key: "key", Value: r.Key}, {Key: "value", Value: r.Value}}) {
+	for _, h := range slices.Concat(r.Headers,
+		[]kmsg.Header{{Key: "key", Value: r.Key}, {Key: "value", Value: r.Value}}) {
 		if h.Value != nil {
 			tree[h.Key] = string(h.Value)
 		}

@@ -217,7 +217,8 @@ func (m *shareMember) acknowledgeRequest(batches ...acknowledgement) *kmsg.Share
 	r.GroupID, r.MemberID, r.ShareSessionEpoch = new(m.group), new(m.id), m.sessionEpoch
 	if len(batches) > 0 {
 		r.Topics = []kmsg.ShareAcknowledgeRequestTopic{{
-			TopicID: m.topic.id, Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{AcknowledgementBatches: batches}},
+			TopicID:    m.topic.id,
+			Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{AcknowledgementBatches: batches}},
 		}}
 	}
 	return r
@@ -253,7 +254,8 @@ func (m *shareMember) closeSession(name string, batches ...acknowledgement) {
 
 func shareOffsetsRequest(group string, topic scriptTopic, partitions ...int32) *kmsg.DescribeShareGroupOffsetsRequest {
 	return &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{
-		GroupID: group, Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: topic.name, Partitions: partitions}},
+		GroupID: group,
+		Topics:  []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: topic.name, Partitions: partitions}},
 	}}}
 }
 
@@ -266,7 +268,8 @@ func (m *shareMember) progress(name string) {
 // awaitNoLag is progress for a change that is stored after its response.
 func (m *shareMember) awaitNoLag(name string) {
 	m.s.t.Helper()
-	askUntil(m.s, name, 1, shareOffsetsRequest(m.group, m.topic, 0), func(resp *kmsg.DescribeShareGroupOffsetsResponse) bool {
-		return resp.Groups[0].Topics[0].Partitions[0].Lag == 0
-	})
+	askUntil(m.s, name, 1, shareOffsetsRequest(m.group, m.topic, 0),
+		func(resp *kmsg.DescribeShareGroupOffsetsResponse) bool {
+			return resp.Groups[0].Topics[0].Partitions[0].Lag == 0
+		})
 }

@@ -20,7 +20,8 @@ func playShareMembership(s *scriptRun) {
 	s.describeShareGroups("a does not know yet", group)
 	previous := a.epoch
 	a.beat("a shares the partition", a.epoch)
-	s.ask("two members", 1, &kmsg.ShareGroupDescribeRequest{GroupIDs: []string{group}, IncludeAuthorizedOperations: true})
+	s.ask("two members", 1,
+		&kmsg.ShareGroupDescribeRequest{GroupIDs: []string{group}, IncludeAuthorizedOperations: true})
 
 	a.beat("the previous epoch", previous)
 	a.beat("an epoch before the previous one", previous-1)
@@ -108,7 +109,9 @@ func playOtherKindsOfGroups(s *scriptRun) {
 		s.commit(name, 9, committer{share, "", -1}, topic, 1, 0)
 		s.fetchOffsets(name, 9, committer{share, "", -1}, topic)
 		s.ask(name, 0, &kmsg.OffsetDeleteRequest{
-			Group: share, Topics: []kmsg.OffsetDeleteRequestTopic{{Topic: topic.name, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}}},
+			Group: share, Topics: []kmsg.OffsetDeleteRequestTopic{
+				{Topic: topic.name, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}},
+			},
 		})
 		s.listGroups("all, "+state, 4, &kmsg.ListGroupsRequest{})
 		s.listGroups("share groups, "+state, 5, &kmsg.ListGroupsRequest{TypesFilter: []string{"Share"}})
@@ -122,15 +125,21 @@ func playOtherKindsOfGroups(s *scriptRun) {
 }
 
 func allShareOffsetsRequest(group string) *kmsg.DescribeShareGroupOffsetsRequest {
-	return &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
+	return &kmsg.DescribeShareGroupOffsetsRequest{
+		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}},
+	}
 }
 
-func alterShareOffsetsRequest(group string, topic scriptTopic, offset int64, partitions ...int32) *kmsg.AlterShareGroupOffsetsRequest {
+func alterShareOffsetsRequest(group string, topic scriptTopic, offset int64,
+	partitions ...int32) *kmsg.AlterShareGroupOffsetsRequest {
 	altered := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: topic.name}
 	for _, p := range partitions {
-		altered.Partitions = append(altered.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p, StartOffset: offset})
+		altered.Partitions = append(altered.Partitions,
+			kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p, StartOffset: offset})
 	}
-	return &kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{altered}}
+	return &kmsg.AlterShareGroupOffsetsRequest{
+		GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{altered},
+	}
 }
 
 func deleteShareOffsetsRequest(group string, topics ...scriptTopic) *kmsg.DeleteShareGroupOffsetsRequest {
@@ -207,9 +216,12 @@ func playShareState(s *scriptRun) {
 	type stateBatch = kmsg.WriteShareGroupStateRequestTopicPartitionStateBatch
 	topic, group := s.topic("t", 1), s.group("g")
 	initialize := func(name string, topic scriptTopic, partition, stateEpoch int32, start int64) {
-		s.ask(name, 0, &kmsg.InitializeShareGroupStateRequest{GroupID: group, Topics: []kmsg.InitializeShareGroupStateRequestTopic{{
-			TopicID: topic.id, Partitions: []kmsg.InitializeShareGroupStateRequestTopicPartition{{Partition: partition, StateEpoch: stateEpoch, StartOffset: start}},
-		}}})
+		s.ask(name, 0, &kmsg.InitializeShareGroupStateRequest{GroupID: group,
+			Topics: []kmsg.InitializeShareGroupStateRequestTopic{{
+				TopicID: topic.id, Partitions: []kmsg.InitializeShareGroupStateRequestTopicPartition{
+					{Partition: partition, StateEpoch: stateEpoch, StartOffset: start},
+				},
+			}}})
 	}
 	read := func(name string, leaderEpoch int32) {
 		s.ask(name, 0, &kmsg.ReadShareGroupStateRequest{GroupID: group, Topics: []kmsg.ReadShareGroupStateRequestTopic{{
@@ -217,15 +229,18 @@ func playShareState(s *scriptRun) {
 		}}})
 	}
 	write := func(name string, version int16, stateEpoch, leaderEpoch int32, start int64, batches ...stateBatch) {
-		s.ask(name, version, &kmsg.WriteShareGroupStateRequest{GroupID: group, Topics: []kmsg.WriteShareGroupStateRequestTopic{{
-			TopicID: topic.id, Partitions: []kmsg.WriteShareGroupStateRequestTopicPartition{{
-				StateEpoch: stateEpoch, LeaderEpoch: leaderEpoch, StartOffset: start, DeliveryCompleteCount: 2, StateBatches: batches,
-			}},
-		}}})
+		s.ask(name, version, &kmsg.WriteShareGroupStateRequest{GroupID: group,
+			Topics: []kmsg.WriteShareGroupStateRequestTopic{{
+				TopicID: topic.id, Partitions: []kmsg.WriteShareGroupStateRequestTopicPartition{{
+					StateEpoch: stateEpoch, LeaderEpoch: leaderEpoch, StartOffset: start,
+					DeliveryCompleteCount: 2, StateBatches: batches,
+				}},
+			}}})
 	}
-	summary := &kmsg.ReadShareGroupStateSummaryRequest{GroupID: group, Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{{
-		TopicID: topic.id, Partitions: []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{}},
-	}}}
+	summary := &kmsg.ReadShareGroupStateSummaryRequest{GroupID: group,
+		Topics: []kmsg.ReadShareGroupStateSummaryRequestTopic{{
+			TopicID: topic.id, Partitions: []kmsg.ReadShareGroupStateSummaryRequestTopicPartition{{}},
+		}}}
 	remove := &kmsg.DeleteShareGroupStateRequest{GroupID: group, Topics: []kmsg.DeleteShareGroupStateRequestTopic{{
 		TopicID: topic.id, Partitions: []kmsg.DeleteShareGroupStateRequestTopicPartition{{}},
 	}}}
@@ -246,7 +261,8 @@ func playShareState(s *scriptRun) {
 	write("an older state epoch", 1, 1, 5, 3)
 	write("released records", 0, 2, 5, 3, stateBatch{FirstOffset: 3, LastOffset: 9, DeliveryCount: 1})
 	s.ask("after a write without a count", 1, summary)
-	write("some are accepted", 1, 2, 5, 4, stateBatch{FirstOffset: 6, LastOffset: 7, DeliveryState: 2, DeliveryCount: 2})
+	write("some are accepted", 1, 2, 5, 4,
+		stateBatch{FirstOffset: 6, LastOffset: 7, DeliveryState: 2, DeliveryCount: 2})
 	read("the batches are merged", 5)
 	s.ask("after the writes", 0, summary)
 	s.ask("after the writes", 1, summary)
@@ -255,7 +271,10 @@ func playShareState(s *scriptRun) {
 	s.ask("the state", 0, remove)
 	s.ask("deleted", 1, summary)
 
-	for _, key := range []string{group + ":AAAAAAAAAAAAAAAAAAAAAg:0", "a:b:AAAAAAAAAAAAAAAAAAAAAg:0", group, "g:id:0", "g:AAAAAAAAAAAAAAAAAAAAAg:x"} {
+	for _, key := range []string{
+		group + ":AAAAAAAAAAAAAAAAAAAAAg:0", "a:b:AAAAAAAAAAAAAAAAAAAAAg:0", group, "g:id:0",
+		"g:AAAAAAAAAAAAAAAAAAAAAg:x",
+	} {
 		r := &kmsg.FindCoordinatorRequest{CoordinatorType: 2, CoordinatorKeys: []string{key}}
 		s.note("for "+key, kafkatest.Do[*kmsg.FindCoordinatorResponse](s.c, 6, r))
 	}

@@ -65,7 +65,9 @@ func TestMigration(t *testing.T) {
 			if err := r.everywhere(restart.what, "a", "b"); err != nil {
 				return err
 			}
-			if err := r.await("the type", func() string { return r.listedAs(restart.groupType, "Stable") }); err != nil {
+			if err := r.await("the type", func() string {
+				return r.listedAs(restart.groupType, "Stable")
+			}); err != nil {
 				return err
 			}
 			return r.committedAtLeast()

@@ -50,7 +50,9 @@ func TestShareGroups(t *testing.T) {
 	}
 	b.Kill(t)
 	b.Up(t)
-	step(t, runs, "the broker was killed", func(r *run) error { return r.everywhere("the broker was killed", "a", "c") })
+	step(t, runs, "the broker was killed", func(r *run) error {
+		return r.everywhere("the broker was killed", "a", "c")
+	})
 	step(t, runs, "end", (*run).finishShareGroup)
 	for _, r := range runs {
 		t.Run(r.client.name, r.report)
@@ -140,12 +142,16 @@ func franzWorker(id identity, stop <-chan struct{}) error {
 func (r *run) deadLetterTopic() string { return "dlq." + r.topic }
 
 func (r *run) configureShareGroup() error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: r.group}
+	resource := kmsg.IncrementalAlterConfigsRequestResource{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: r.group,
+	}
 	for key, value := range map[string]string{
-		"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "10", "share.record.lock.duration.ms": "60000",
-		"errors.deadletterqueue.topic.name": r.deadLetterTopic(), "errors.deadletterqueue.copy.record.enable": "true",
+		"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "10",
+		"share.record.lock.duration.ms": "60000", "errors.deadletterqueue.topic.name": r.deadLetterTopic(),
+		"errors.deadletterqueue.copy.record.enable": "true",
 	} {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value})
+		resource.Configs = append(resource.Configs,
+			kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value})
 	}
 	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 	resp, err := req.RequestWith(r.t.Context(), r.raw)
@@ -174,7 +180,8 @@ func (r *run) noteShare(m *member, word string, p int32, offset int64, count str
 	case word == "settled" && !ok:
 		r.settled[p][offset] = settlement{delivery: delivery}
 	case word == "delivered" && ok && (delivery > known.delivery || delivery == known.delivery && known.sealed):
-		r.faults = append(r.faults, fmt.Sprintf("member %s got delivery %d of offset %d of partition %d, which was settled at delivery %d",
+		r.faults = append(r.faults, fmt.Sprintf(
+			"member %s got delivery %d of offset %d of partition %d, which was settled at delivery %d",
 			m.name, delivery, offset, p, known.delivery))
 	}
 }
@@ -210,7 +217,9 @@ func (r *run) finishShareGroup() error {
 
 // unsettled names a partition whose start offset is not its end.
 func (r *run) unsettled() string {
-	req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: r.group}}}
+	req := kmsg.DescribeShareGroupOffsetsRequest{
+		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: r.group}},
+	}
 	resp, err := req.RequestWith(r.t.Context(), r.raw)
 	if err != nil {
 		return err.Error()
@@ -223,7 +232,8 @@ func (r *run) unsettled() string {
 	defer r.mu.Unlock()
 	for _, p := range topics[0].Partitions {
 		if end := int64(len(r.written[p.Partition])); p.StartOffset != end || p.Lag != 0 {
-			return fmt.Sprintf("partition %d starts at %d with a lag of %d, its end is %d", p.Partition, p.StartOffset, p.Lag, end)
+			return fmt.Sprintf("partition %d starts at %d with a lag of %d, its end is %d",
+				p.Partition, p.StartOffset, p.Lag, end)
 		}
 	}
 	return ""
@@ -237,7 +247,8 @@ func (r *run) checkDeadLetters() error {
 	if err != nil {
 		return err
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(r.broker.Addr()), kgo.ConsumeTopics(r.deadLetterTopic()), kgo.FetchMaxWait(time.Second))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(r.broker.Addr()), kgo.ConsumeTopics(r.deadLetterTopic()),
+		kgo.FetchMaxWait(time.Second))
 	if err != nil {
 		return err
 	}
@@ -258,7 +269,8 @@ func (r *run) checkDeadLetters() error {
 	for _, records := range r.written {
 		for _, text := range records {
 			if value, _ := strconv.Atoi(text); isRejected(value) != letters[text] {
-				return fmt.Errorf("record %s: rejected %t, in the dead-letter topic %t", text, isRejected(value), letters[text])
+				return fmt.Errorf("record %s: rejected %t, in the dead-letter topic %t",
+					text, isRejected(value), letters[text])
 			}
 		}
 	}

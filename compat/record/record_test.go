@@ -33,10 +33,12 @@ func recordings() []recording {
 // groupScripts returns the settings for broker/testdata/consumergroups and sharegroups.
 func groupScripts() []string {
 	return []string{
-		"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+		"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1",
+		"transaction.state.log.num.partitions=1",
 		"share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1",
 		"share.coordinator.state.topic.min.isr=1", "group.share.min.record.lock.duration.ms=1000",
-		"group.consumer.assignment.interval.ms=0", "group.consumer.assignor.offload.enable=false", "group.consumer.max.size=3",
+		"group.consumer.assignment.interval.ms=0", "group.consumer.assignor.offload.enable=false",
+		"group.consumer.max.size=3",
 		"group.share.assignment.interval.ms=0", "group.share.assignor.offload.enable=false", "group.share.max.size=3",
 	}
 }

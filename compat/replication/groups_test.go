@@ -74,9 +74,12 @@ func TestGroupsSurviveTheirCoordinators(t *testing.T) {
 func (c *cluster) startShareGroup(ctx context.Context, t topic) error {
 	altered := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: t.name}
 	for _, p := range t.partitions() {
-		altered.Partitions = append(altered.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p.number})
+		altered.Partitions = append(altered.Partitions,
+			kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: p.number})
 	}
-	req := kmsg.AlterShareGroupOffsetsRequest{GroupID: shareGroup, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{altered}}
+	req := kmsg.AlterShareGroupOffsetsRequest{
+		GroupID: shareGroup, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{altered},
+	}
 	resp, err := req.RequestWith(ctx, c.client)
 	if err != nil {
 		return err
@@ -168,8 +171,8 @@ func (g *groupLoad) produce() {
 }
 
 func (g *groupLoad) consume(ctx context.Context) {
-	client := g.cluster.newClient(kgo.ConsumerGroup(consumerGroup), kgo.ServerSideBalancer(), kgo.ConsumeTopics(jobsTopic),
-		kgo.DisableAutoCommit())
+	client := g.cluster.newClient(kgo.ConsumerGroup(consumerGroup), kgo.ServerSideBalancer(),
+		kgo.ConsumeTopics(jobsTopic), kgo.DisableAutoCommit())
 	defer client.Close()
 	for ctx.Err() == nil {
 		records := client.PollFetches(ctx).Records()
@@ -245,7 +248,9 @@ func (g *groupLoad) awaitDone() {
 				c.t.Fatalf("partition %d: a commit of %d was confirmed, the offset is %d", p, end, at)
 			}
 		}
-		req := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: shareGroup}}}
+		req := kmsg.DescribeShareGroupOffsetsRequest{
+			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: shareGroup}},
+		}
 		resp, err := req.RequestWith(ctx, c.client)
 		if err != nil {
 			return err

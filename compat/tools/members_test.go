@@ -33,15 +33,17 @@ func (s *stage) join(kind, group, member, topic string) {
 func (s *stage) heartbeat(kind, group, member string, epoch int32, topics []string) (next int32, assigned bool) {
 	s.Helper()
 	if kind == "share" {
-		req := kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics}
+		req := kmsg.ShareGroupHeartbeatRequest{
+			GroupID: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics,
+		}
 		resp, err := req.RequestWith(s.Context(), s.client)
 		s.must(err)
 		s.must(kerr.ErrorForCode(resp.ErrorCode))
 		return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0
 	}
 	req := kmsg.ConsumerGroupHeartbeatRequest{
-		Group: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics, RebalanceTimeoutMillis: 600_000,
-		Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+		Group: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics,
+		RebalanceTimeoutMillis: 600_000, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
 	}
 	resp, err := req.RequestWith(s.Context(), s.client)
 	s.must(err)
