@@ -10,6 +10,7 @@ import (
 
 	"gregor/compat/harness"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -87,6 +88,7 @@ func startLiveGroups(t *testing.T, b *harness.Broker, name string) *liveGroups {
 	}
 	metadata := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
 	g.topic = send[*kmsg.MetadataResponse](s, metadata).Topics[0].TopicID
+	g.useAndDelete(s, g.id("share"))
 	g.configure(s, "consumer", "consumer.session.timeout.ms", new("60000"))
 	g.configure(s, "share", "share.session.timeout.ms", new("60000"))
 	g.configure(s, "share", "share.auto.offset.reset", new("earliest"))
@@ -107,6 +109,20 @@ func startLiveGroups(t *testing.T, b *harness.Broker, name string) *liveGroups {
 }
 
 func (g *liveGroups) id(kind string) string { return g.name + "-" + kind }
+
+// useAndDelete commits an offset for a group without members, and deletes that group. Kafka creates it again when it
+// replays the offset, and must be rid of it before it meets a share group of the same id.
+func (g *liveGroups) useAndDelete(s session, id string) {
+	s.t.Helper()
+	admin, offsets := kadm.NewClient(s.client), make(kadm.Offsets)
+	offsets.AddOffset(g.name, 0, 1, -1)
+	if err := admin.CommitAllOffsets(s.ctx, id, offsets); err != nil {
+		s.t.Fatal(err)
+	}
+	if _, err := admin.DeleteGroup(s.ctx, id); err != nil {
+		s.t.Fatal(err)
+	}
+}
 
 // configure sets a key of a group, or removes it if value is nil.
 func (g *liveGroups) configure(s session, kind, key string, value *string) {
