@@ -206,6 +206,20 @@ func TestConsumerGroupOnCluster(t *testing.T) {
 	wantUndisturbed(follower, one)
 }
 
+// The racks of a topic's replicas are part of the metadata hash.
+func TestNextCoordinatorKnowsTheRackOfTheLostOne(t *testing.T) {
+	cluster, leader, follower := startPair(t, quickConsumers("broker.rack", "r")...)
+	cluster.CreateTopic("both", []int32{follower.NodeID(), leader.NodeID()})
+	one := newConsumer(leader.Dial(), "one")
+	one.topics = []string{"both"}
+	one.await(1)
+
+	leader.Kill()
+	c := follower.Dial()
+	kafkatest.WaitFor(t, func() bool { return describeConsumers(c).State == "Stable" })
+	wantUndisturbed(follower, one)
+}
+
 func TestConsumerGroupFollowsTopics(t *testing.T) {
 	b, c := startConsumers(t)
 	one := newConsumer(c, "one")

@@ -34,13 +34,15 @@ func newTopicCache(catalog *replica.Catalog, brokers *cluster.Cache) *topicCache
 
 // version returns a number that changes whenever a topic may have.
 func (c *topicCache) version() uint64 {
-	if c.cluster.Snapshot() != c.brokers.Load() {
-		c.updateRacks()
-	}
+	c.updateRacks()
 	return c.changes.Load()
 }
 
+// updateRacks notes the racks of the live brokers.
 func (c *topicCache) updateRacks() {
+	if c.cluster.Snapshot() == c.brokers.Load() {
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	snapshot := c.cluster.Snapshot()
@@ -56,6 +58,7 @@ func (c *topicCache) updateRacks() {
 
 // invalidate notes that a topic was added, changed or removed.
 func (c *topicCache) invalidate(t *replica.Topic) {
+	c.updateRacks() // a broker may get its first group only when the owner of a replica is down
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.byName, t.Name)
