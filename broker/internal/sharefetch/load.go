@@ -46,7 +46,8 @@ func (s *sharePartition) load() {
 			"its start offset %d is beyond the end of the log at %d; reset the group's offsets if that is not intended",
 			state.StartOffset, end))
 	}
-	s.stateEpoch, s.storedStart = state.StateEpoch, state.StartOffset
+	s.stateEpoch, s.stored = state.StateEpoch, knownState{maxStart: state.StartOffset}
+	s.stored.confirm(state)
 	s.settings, s.lastUsed = s.handler.config.Groups.Share(s.key.Group), s.handler.clock()
 	s.timer = time.AfterFunc(idleTimeout, s.tick)
 	s.deadLetters = s.handler.config.DeadLetters.NewQueue(s.key, s.deadLettered)

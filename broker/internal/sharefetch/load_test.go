@@ -54,3 +54,20 @@ func TestStartBeyondTheLogIsLogged(t *testing.T) {
 	j.write("a b c")
 	wantResponse(t, fetch.Response(), "2-2/1")
 }
+
+// A group that is deleted and created again can get the same state epoch.
+func TestRecreatedStateIsNoticed(t *testing.T) {
+	for start, want := range map[int64]string{0: "0-3/1", 1: "1-3/1", 3: "3-3/1"} {
+		t.Run(want, func(t *testing.T) {
+			j, hung := startLoaded(t)
+			j.write("a b c")
+			hung.wantFetch("1-3/1")
+			hung.wantAck(nil, acks(0, 3, accept, release, accept, release))
+			if err := j.store().Delete(t.Context(), []sharestate.Key{j.key(0)})[0]; err != nil {
+				t.Fatal(err)
+			}
+			j.initialize(1, start)
+			j.worker("new").wantFetch(want)
+		})
+	}
+}

@@ -39,10 +39,10 @@ type sharePartition struct {
 	unloaded    error                     // what requests are told; nil until then
 	leaderEpoch int32
 	stateEpoch  int32
-	storedStart int64 // the share coordinator is known to have this start offset, or a later one
-	verifying   bool  // the stored state is being compared with this one
-	paused      bool  // no record is acquired until that is done
-	abandoned   bool  // the group has had no session at some time since the last fetch
+	stored      knownState
+	verifying   bool // the stored state is being compared with this one
+	paused      bool // no record is acquired until that is done
+	abandoned   bool // the group has had no session at some time since the last fetch
 	lastUsed    time.Duration
 	timer       *time.Timer
 	timerDue    time.Duration // zero if the timer is not running

@@ -8,6 +8,28 @@ import (
 	"gregor/broker/internal/sharestate"
 )
 
+// knownState is what a share partition knows about its stored state. A group that was deleted and created again can
+// have the same state epoch, so that alone does not show whether the state was replaced.
+type knownState struct {
+	minStart   int64 // the highest start offset that is known to be stored
+	maxStart   int64 // the highest that was sent
+	batchesEnd int64 // the end of the batches that are known to be stored
+}
+
+// confirm takes note of a state that was read, or a change that was stored. Their batches are ascending.
+func (k *knownState) confirm(s sharestate.State) {
+	k.minStart = max(k.minStart, s.StartOffset)
+	if n := len(s.Batches); n > 0 {
+		k.batchesEnd = max(k.batchesEnd, s.Batches[n-1].Last+1)
+	}
+}
+
+// explains reports whether the writes of the share partition can have led to s.
+func (k *knownState) explains(s sharestate.State) bool {
+	return k.minStart <= s.StartOffset && s.StartOffset <= k.maxStart &&
+		(len(s.Batches) > 0 || k.batchesEnd <= s.StartOffset)
+}
+
 // write passes a write of the machine to the share coordinator, and its outcome back.
 func (s *sharePartition) write(w *sharepartition.Write) {
 	state := sharestate.State{
@@ -17,13 +39,14 @@ func (s *sharePartition) write(w *sharepartition.Write) {
 		DeliveryCompleteCount: w.DeliveryCompleteCount,
 		Batches:               w.Batches,
 	}
+	s.stored.maxStart = max(s.stored.maxStart, w.StartOffset)
 	s.handler.config.State.Write(s.key, state, func(failure *kerr.Error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		var err error
 		switch {
 		case failure == nil:
-			s.storedStart = max(s.storedStart, w.StartOffset)
+			s.stored.confirm(state)
 		case superseded(failure):
 			err = supersededError(failure)
 			s.unload(err)
@@ -46,13 +69,12 @@ func (s *sharePartition) verify() {
 		return
 	}
 	s.verifying, s.paused = true, s.machine.Idle()
-	start := s.storedStart
 	s.handler.config.State.Read(s.key, s.leaderEpoch, func(stored sharestate.State, failure *kerr.Error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.verifying, s.paused = false, false
-		// A group that was deleted and created again can have the same state epoch.
-		if failure == nil && (stored.StateEpoch != s.stateEpoch || stored.StartOffset < start) {
+		// The client completes calls in order, so no later write has been confirmed yet.
+		if failure == nil && (stored.StateEpoch != s.stateEpoch || !s.stored.explains(stored)) {
 			s.unload(errReload)
 		} else if superseded(failure) {
 			s.unload(supersededError(failure))
