@@ -74,6 +74,7 @@ func TestLimitsCoverAllPartitionsInTurn(t *testing.T) {
 	})
 	w.wantFetch("", noWait, partitions())
 	w.close(acks(0, 0, accept))
+	kafkatest.WaitFor(t, func() bool { return j.stats().Partitions == 0 }) // the response does not wait for the release
 	j.worker("b").wantFetch("1-2/2 3-4/1")
 }
 
