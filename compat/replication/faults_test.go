@@ -130,7 +130,14 @@ func delay(n *node) func() {
 
 func fillDisk(n *node) func() {
 	ballast := volume.Fill(n.t, n.disk.Dir, 0)
-	return func() { must(n.t, os.RemoveAll(ballast)) } // a power cut may have removed it
+	return func() {
+		must(n.t, os.RemoveAll(ballast)) // a power cut may have removed it
+		// Otherwise the next power cut could bring it back.
+		dir, err := os.Open(n.disk.Dir)
+		must(n.t, err)
+		defer dir.Close()
+		must(n.t, dir.Sync())
+	}
 }
 
 // failDisk makes every write and sync fail until the machine is rebooted.

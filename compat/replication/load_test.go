@@ -103,6 +103,21 @@ func startLoad(c *cluster) *load {
 	for _, topic := range loadTopics() {
 		c.create(topic)
 	}
+	// A reader that is sent to a broker before that has heard of the topic soon gives up on UNKNOWN_TOPIC_ID.
+	c.await("every broker to know the topics", func(ctx context.Context) error {
+		for _, n := range c.nodes {
+			s, err := c.describe(ctx, n)
+			if err != nil {
+				return err
+			}
+			for _, p := range loadPartitions() {
+				if _, ok := s.partitions[p]; !ok {
+					return fmt.Errorf("%v does not know %v", n, p)
+				}
+			}
+		}
+		return nil
+	})
 	l := &load{history: newHistory(), cluster: c}
 	l.aborting, l.abort = context.WithCancel(context.Background())
 	l.startWriter("all-1", partitionsOf(plainTopic, movingTopic, compactedTopic), kgo.StopProducerOnDataLossDetected())
