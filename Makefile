@@ -47,8 +47,11 @@ unit: ## Run the unit tests
 e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README
 	go -C compat test -count=1 -timeout 10m $(addprefix ./,$(E2E))
 
+# These start no goroutines, and their simulations are slow under the race detector.
+SEQUENTIAL = broker/group broker/txn cmd/gregor/internal/placement \
+	$(addprefix broker/internal/,assignor consumergroup election grouprecord isr sharegroup sharepartition sharestate)
 race: ## Run the unit tests with the race detector; needs a C compiler
-	go test -race $(TESTFLAGS) ./...
+	go test -race $(TESTFLAGS) $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
 
 cross: ## Check that gregor builds for macOS
 	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor

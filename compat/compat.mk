@@ -13,9 +13,12 @@ compat-check: ## Run staticcheck on the modules below compat
 		printf %s "$$findings" | sed "s|^|$$module/|" | { grep -vx -f compat/staticcheck.ignore && exit 1; [ $$? = 1 ]; }; \
 	done
 
-# Every package that `make test` does not run. go test starts them in the order given, and the first two take longest.
+# Other projects' test suites and Kafka's checkers take minutes each, so compat-long runs them.
+COMPAT_LONG = compact dump suites
+
+# Every other package that `make test` does not run. go test starts them in the order given, and the first two take longest.
 COMPAT = gregor/compat/zookeeper gregor/compat/replication \
-	$(filter-out $(addprefix gregor/compat/,zookeeper replication policy $(E2E)),$(shell go -C compat list ./...))
+	$(filter-out $(addprefix gregor/compat/,zookeeper replication policy $(E2E) $(COMPAT_LONG)),$(shell go -C compat list ./...))
 
 # GREGOR_RACE=1 builds the broker with the race detector.
 compat: compat-deps ## Test with other clients, Apache Kafka and the packages; installs what it needs
@@ -29,6 +32,7 @@ record: ## Record Apache Kafka's responses again
 # make compat-long CAMPAIGN='-duration 2h -seed 7' runs another fault campaign.
 CAMPAIGN ?= -duration 30m
 compat-long: compat-deps ## Run the tests that take minutes each, and 30 minutes of faults in a cluster
+	go -C compat test -count=1 -timeout 15m $(addprefix ./,$(COMPAT_LONG))
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v -run 'TestStreamsSmoke|TestCopiers' ./txn
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v ./security
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 0 -v ./replication $(CAMPAIGN)
