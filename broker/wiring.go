@@ -93,6 +93,8 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 		return err
 	}
 	testhook.Visit(ctx, &acls, &levels, &groupConfig, &telemetry, &admin, &follower, &member, &fetchers)
+	parts := b.serveQuestions(monitored{s, telemetry, member, fetchers, health, acls})
+	testhook.Visit(ctx, &parts.questions)
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
 		return err
@@ -105,7 +107,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 			return err
 		}
 	}
-	b.attachMonitor(monitored{s, telemetry, member, fetchers, health, acls})
+	b.attachMonitor(parts.monitored)
 	return nil
 }
 

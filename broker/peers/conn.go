@@ -127,7 +127,7 @@ func (d *Dialer) open(ctx context.Context, plain net.Conn, address string) (c *C
 func (c *Conn) askVersions(ctx context.Context) error {
 	for _, version := range []int16{3, 0} {
 		req := kmsg.NewPtrApiVersionsRequest()
-		req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", "1"
+		req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "1"
 		req.SetVersion(version)
 		kresp, err := c.Do(ctx, req)
 		if err != nil && c.security != nil {

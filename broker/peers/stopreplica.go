@@ -13,8 +13,12 @@ const (
 	swappedFirst = 4 // the version with both
 )
 
-// NewBody makes the body of a StopReplica request of version 4, for a server's decoding, and nil for everything else.
+// NewBody returns an empty StopReplica request of version 4 or an empty QuestionRequest, for a server's decoding, and
+// nil for everything else.
 func NewBody(key, version int16) kmsg.Request {
+	if key == QuestionKey {
+		return new(QuestionRequest)
+	}
 	if key != keyStopReplica || version < swappedFirst {
 		return nil
 	}

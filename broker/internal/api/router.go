@@ -44,6 +44,7 @@ type Router struct {
 	quotas     *quota.Manager
 	authorizer Authorizer
 	routes     []Route // indexed by key; Handle is nil in the gaps
+	private    []Route // gregor's own APIs, whose keys are far above Kafka's
 }
 
 // NewRouter returns a router without routes. It allows everything until it has an authorizer.
@@ -57,6 +58,10 @@ func (r *Router) SetAuthorizer(authorizer Authorizer) { r.authorizer = authorize
 // Add adds routes. It must not be called once requests are being served.
 func (r *Router) Add(routes ...Route) {
 	for _, route := range routes {
+		if route.Key > kmsg.MaxKey {
+			r.private = append(r.private, route)
+			continue
+		}
 		for len(r.routes) <= int(route.Key) {
 			r.routes = append(r.routes, Route{})
 		}
@@ -64,10 +69,13 @@ func (r *Router) Add(routes ...Route) {
 	}
 }
 
-// Routes returns the routes, sorted by key.
+// Routes returns the routes of Kafka's APIs, sorted by key.
 func (r *Router) Routes() []Route {
 	return slices.DeleteFunc(slices.Clone(r.routes), func(route Route) bool { return route.Handle == nil })
 }
+
+// PrivateRoutes returns the routes of gregor's own APIs.
+func (r *Router) PrivateRoutes() []Route { return slices.Clone(r.private) }
 
 // Supports implements wire.Config.Supports.
 func (r *Router) Supports(key int16) (minVersion, maxVersion int16, ok bool) {
@@ -81,8 +89,7 @@ func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
 	if route.Handle == nil {
 		return wire.Reply{Close: "no handler for this key"}
 	}
-	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}
-	req.identify()
+	req := r.Identify(parsed)
 	var began time.Time
 	if r.quotas.Any(quota.Request) && !req.loggingIn() && (route.Exempt == nil || !route.Exempt(req)) {
 		began = time.Now()
@@ -90,9 +97,21 @@ func (r *Router) Handle(ctx context.Context, parsed *wire.Request) wire.Reply {
 	return r.throttle(req, route.Handle(ctx, req), began)
 }
 
+// Identify returns the request as a handler gets it, with its sender and the authorizer.
+func (r *Router) Identify(parsed *wire.Request) Request {
+	req := Request{Request: parsed, Principal: Anonymous(), authorizer: r.authorizer}
+	req.identify()
+	return req
+}
+
 func (r *Router) route(key int16) Route {
-	if key < 0 || int(key) >= len(r.routes) {
-		return Route{}
+	if key >= 0 && int(key) < len(r.routes) {
+		return r.routes[key]
 	}
-	return r.routes[key]
+	for _, route := range r.private {
+		if route.Key.Int16() == key {
+			return route
+		}
+	}
+	return Route{}
 }

@@ -3,6 +3,7 @@ package listeners
 import (
 	"crypto/tls"
 	"fmt"
+	"net"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -55,4 +56,15 @@ func (s *Set) errNoPeerListener() error {
 	name := s.initial.InterBrokerListener
 	return fmt.Errorf("this broker has no listener %s with %s to take its credentials from; add it to listeners",
 		name, s.initial.Protocol(name))
+}
+
+// InterBroker returns the name and the address of the inter-broker listener. A broker without peers need not have one,
+// and then its first listener is returned. It must not be called before Open.
+func (s *Set) InterBroker() (name string, addr net.Addr) {
+	bound := *s.bound.Load()
+	l, ok := named(bound, s.initial.InterBrokerListener)
+	if !ok {
+		l = bound[0]
+	}
+	return l.Name, l.addr
 }

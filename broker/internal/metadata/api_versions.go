@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/features"
+	"gregor/broker/peers"
 )
 
 // rebootstrapRequired is REBOOTSTRAP_REQUIRED (KIP-1102).
@@ -39,7 +40,11 @@ func (v *Versions) handle(_ context.Context, _ api.Request, r *kmsg.ApiVersionsR
 	resp.ErrorCode = v.check(r)
 	v.Features.Describe(resp, r.Version)
 	telemetry := v.WantsTelemetry()
-	for _, route := range v.Router.Routes() {
+	routes := v.Router.Routes()
+	if r.ClientSoftwareName == peers.SoftwareName { // other clients may fail on a key that they do not know
+		routes = append(routes, v.Router.PrivateRoutes()...)
+	}
+	for _, route := range routes {
 		if !telemetry && (route.Key == kmsg.GetTelemetrySubscriptions || route.Key == kmsg.PushTelemetry) {
 			continue
 		}

@@ -41,6 +41,9 @@ func newRequestStats() *requestStats {
 
 // ObserveRequest implements wire.Config.Observe. A response without errors costs no allocation.
 func (s *Server) ObserveRequest(key int16, response any, took time.Duration) {
+	if key > kmsg.MaxKey { // the questions of the console and the commands
+		return
+	}
 	r := s.requests
 	h := r.byKey[key].Load()
 	if h == nil {

@@ -1,0 +1,146 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/peers"
+)
+
+// GatherTimeout is how long AskEach waits for another broker. A page is late by this much when a broker hangs.
+const GatherTimeout = 2 * time.Second
+
+// Silent is a broker that did not answer. As an error, it is BROKER_NOT_AVAILABLE.
+type Silent struct {
+	Broker int32  `json:"broker"`
+	Reason string `json:"reason"`
+}
+
+func (s Silent) Error() string {
+	return fmt.Sprintf("broker %d did not answer: %s", s.Broker, s.Reason)
+}
+
+// Unwrap returns Kafka's error.
+func (Silent) Unwrap() error { return kerr.BrokerNotAvailable }
+
+// notGregor is the reason why Apache Kafka is silent.
+const notGregor = "it runs Apache Kafka or an older gregor"
+
+func silence(broker int32, err error) Silent {
+	switch {
+	case errors.Is(err, peers.ErrLeft):
+		return Silent{broker, "it is not registered in the cluster"}
+	case errors.Is(err, peers.ErrUnsupported):
+		return Silent{broker, notGregor}
+	case errors.Is(err, context.DeadlineExceeded):
+		return Silent{broker, "the request timed out"}
+	}
+	return Silent{broker, err.Error()}
+}
+
+// Ask puts a question to one broker. The error is a Silent if that broker did not answer. Otherwise it is the error of
+// the answer, of which only Kafka's code and the message travel between brokers. If ctx has no deadline, another
+// broker is given cluster.RequestTimeout.
+func Ask[In, Out any](ctx context.Context, c Caller, broker int32, q Question[In, Out], in In) (out Out, err error) {
+	if broker == c.Cluster().Self {
+		f, ok := c.registry.answers[string(q)].typed.(func(context.Context, api.Request, In) (Out, error))
+		if !ok {
+			return out, c.registry.unknown(string(q))
+		}
+		return f(ctx, c.Request(), in)
+	}
+	body, err := json.Marshal(in)
+	if err == nil {
+		body, err = c.askRemote(ctx, broker, string(q), body)
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &out)
+	}
+	return out, err
+}
+
+func (c Caller) askRemote(ctx context.Context, broker int32, name string, body []byte) ([]byte, error) {
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, cluster.RequestTimeout)
+		defer cancel()
+	}
+	user := c.principal()
+	answer, err := c.registry.config.Peers.Request(ctx, broker, &peers.QuestionRequest{
+		Name: name, Body: body,
+		PrincipalType: user.Type, PrincipalName: user.Name, Address: c.conn.Remote.String(), ClientID: c.clientID,
+	})
+	if errors.Is(err, context.Canceled) {
+		return nil, err
+	}
+	if err != nil {
+		return nil, silence(broker, err)
+	}
+	resp := answer.(*peers.QuestionResponse)
+	c.registry.throttles.extend(c.client(), time.Duration(resp.ThrottleMillis)*time.Millisecond)
+	switch code := kerr.TypedErrorForCode(resp.ErrorCode); code {
+	case nil:
+		return resp.Body, nil
+	case kerr.UnsupportedVersion, kerr.PrincipalDeserializationFailure: // no verdict on the user's question
+		return nil, Silent{broker, resp.ErrorMessage}
+	default:
+		return nil, kafkaerr.New(code, "%s", resp.ErrorMessage)
+	}
+}
+
+// Reply is the answer of one broker.
+type Reply[Out any] struct {
+	Broker int32
+	Value  Out
+}
+
+// AskAll is AskEach for all live brokers, with the same parameters for each.
+func AskAll[In, Out any](ctx context.Context, c Caller, q Question[In, Out], in In) ([]Reply[Out], []Silent, error) {
+	return AskEach(ctx, c, c.Cluster().IDs(), q, func(int32) In { return in })
+}
+
+// AskEach puts a question to several brokers at once, and returns their replies in the order given. Brokers that do
+// not answer within GatherTimeout are listed as silent; that list is never nil. If an answer is an error, such as a
+// denial, AskEach returns the first one.
+func AskEach[In, Out any](
+	ctx context.Context, c Caller, brokers []int32, q Question[In, Out], in func(broker int32) In,
+) ([]Reply[Out], []Silent, error) {
+	values, errs := make([]Out, len(brokers)), make([]error, len(brokers))
+	limited, cancel := context.WithTimeout(ctx, GatherTimeout)
+	defer cancel()
+	var others sync.WaitGroup
+	self, own := c.Cluster().Self, -1
+	for i, broker := range brokers {
+		if broker == self {
+			own = i
+			continue
+		}
+		params := in(broker)
+		others.Go(func() { values[i], errs[i] = Ask(limited, c, broker, q, params) })
+	}
+	if own >= 0 {
+		values[own], errs[own] = Ask(ctx, c, self, q, in(self))
+	}
+	others.Wait()
+
+	replies, silent := make([]Reply[Out], 0, len(brokers)), []Silent{}
+	for i, err := range errs {
+		if s, ok := errors.AsType[Silent](err); ok {
+			silent = append(silent, s)
+		} else if err != nil {
+			return nil, nil, err
+		} else {
+			replies = append(replies, Reply[Out]{brokers[i], values[i]})
+		}
+	}
+	return replies, silent, nil
+}

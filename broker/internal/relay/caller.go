@@ -1,0 +1,72 @@
+package relay
+
+import (
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/wire"
+)
+
+// ConsoleClientID is the client id of the console and the HTTP API, in quotas and in the audit log.
+const ConsoleClientID = "gregor-http"
+
+// Caller acts as one user from one address. It is immutable and safe for concurrent use.
+type Caller struct {
+	registry *Registry
+	clientID string
+	conn     *wire.ConnInfo // its Session is an identity
+}
+
+// NewCaller returns the Caller for a user of the console. Without a login, the principal is api.Anonymous.
+func (r *Registry) NewCaller(principal api.Principal, from netip.AddrPort) Caller {
+	return r.newCaller(principal, net.TCPAddrFromAddrPort(from), ConsoleClientID)
+}
+
+// Caller returns the Caller for the sender of a question, so that the answer can ask other brokers in turn.
+func (r *Registry) Caller(req api.Request) Caller {
+	return r.newCaller(req.Principal, req.Conn.Remote, req.ClientID)
+}
+
+func (r *Registry) newCaller(principal api.Principal, from net.Addr, clientID string) Caller {
+	// Metadata and FindCoordinator hide the brokers that lack the client's listener. Every broker has this one.
+	listener, local := r.config.Listener()
+	return Caller{r, clientID, &wire.ConnInfo{Listener: listener, Local: local, Remote: from, Session: identity{principal}}}
+}
+
+// Request returns an empty request from the user, for checking rights on this broker.
+func (c Caller) Request() api.Request {
+	return c.registry.config.Router.Identify(&wire.Request{Key: int16(questionKey), ClientID: c.clientID, Conn: c.conn})
+}
+
+// Cluster returns the live brokers, the controller and the id of this broker.
+func (c Caller) Cluster() *cluster.Snapshot { return c.registry.config.Cluster.Snapshot() }
+
+// Throttled returns how long the user has to pause because earlier calls, to any broker, have exceeded a quota.
+func (c Caller) Throttled() time.Duration { return c.registry.throttles.left(c.client()) }
+
+func (c Caller) principal() api.Principal { return c.conn.Session.(identity).principal }
+
+func (c Caller) client() client { return client{c.principal().Name, c.clientID} }
+
+func (c Caller) wireRequest(body kmsg.Request, size int, wake func()) *wire.Request {
+	return &wire.Request{
+		Key: body.Key(), Version: body.GetVersion(), ClientID: c.clientID, Body: body, Size: size, Conn: c.conn, Wake: wake,
+	}
+}
+
+// identity is the session of a user who has logged in elsewhere.
+type identity struct{ principal api.Principal }
+
+func (i identity) Identity() (api.Principal, bool) {
+	return i.principal, i.principal != api.Anonymous()
+}
+func (identity) Phase() wire.Phase    { return wire.LoggedIn }
+func (identity) MaxLoginFrame() int32 { return 0 }
+func (identity) Admit(int16) error    { return nil }
+func (identity) Token([]byte) []byte  { return nil }
+func (identity) Close()               {}

@@ -1,0 +1,17 @@
+// Package relay lets the console and the commands act on any broker of the cluster with the rights of one user.
+//
+// A [Caller] stands for that user. With [Send] it runs a Kafka request through a broker's router, so ACLs, quotas,
+// policies and the audit log apply as they do to any client. With [Ask] it puts a [Question], for what the Kafka
+// protocol cannot tell. The function that answers a question checks the user's rights itself.
+//
+// Calls to this broker stay in the process and encode no JSON. Calls to other brokers travel in a
+// peers.QuestionRequest that names the user. A broker believes that name only on its inter-broker listener, and only
+// from a sender with CLUSTER_ACTION, as Kafka does with Envelope. Commands send the same request without a name.
+//
+// A call never waits for a quota. Instead, [Caller.Throttled] tells how long the user has to pause.
+//
+// Locks: throttles.mu is a leaf.
+//
+// Goroutines: one for each question that has arrived on a connection, which the connection waits for, and one for
+// each broker during [AskEach].
+package relay

@@ -1,0 +1,146 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/wire"
+)
+
+// encodedRequest is a Kafka request without its header.
+type encodedRequest struct {
+	Key, Version int16
+	Body         []byte
+}
+
+// forwardRequest runs a Kafka request and answers with the encoded response.
+const forwardRequest = Question[encodedRequest, []byte]("kafka.request")
+
+// forwardable reports whether a request may be sent in another user's name. Logins, ACLs, credentials and the
+// requests between brokers may not, which limits what the right CLUSTER_ACTION can be used for.
+func forwardable(key kmsg.Key) bool {
+	switch key {
+	case kmsg.Produce, kmsg.ListOffsets, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster, kmsg.DescribeLogDirs,
+		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.DescribeConfigs, kmsg.IncrementalAlterConfigs,
+		kmsg.ListGroups, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.DeleteGroups,
+		kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets,
+		kmsg.DescribeProducers, kmsg.DescribeTransactions, kmsg.ListTransactions:
+		return true
+	}
+	return false
+}
+
+// Send runs a Kafka request on a broker and returns its response, whose error codes the caller has to look at. The
+// request is sent at its own version if that is above 0, and otherwise at the highest that this broker supports. The
+// error is a Silent if the broker did not answer; a change may then have been made or not.
+func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg.Request) (resp R, err error) {
+	if req.GetVersion() == 0 {
+		_, highest, _ := c.registry.config.Router.Supports(req.Key())
+		req.SetVersion(min(highest, req.MaxVersion()))
+	}
+	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), req.AppendTo(nil)})
+	if s, ok := errors.AsType[Silent](err); ok && s.Reason == notGregor && c.Request().Unrestricted() {
+		// Without ACLs it does not matter in whose name Apache Kafka gets the request.
+		direct, err := c.registry.config.Peers.Request(ctx, broker, req)
+		if err != nil {
+			return resp, silence(broker, err)
+		}
+		return direct.(R), nil
+	}
+	if err != nil {
+		return resp, err
+	}
+	resp = req.ResponseKind().(R)
+	return resp, resp.ReadFrom(body)
+}
+
+// Coordinator returns the broker that coordinates a group (key type 0) or a transactional id (key type 1).
+func Coordinator(ctx context.Context, c Caller, keyType int8, key string) (int32, error) {
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorType, req.CoordinatorKeys = keyType, []string{key}
+	resp, err := Send[*kmsg.FindCoordinatorResponse](ctx, c, c.Cluster().Self, req)
+	if err != nil {
+		return -1, err
+	}
+	found := resp.Coordinators[0]
+	return found.NodeID, ErrorOf(found.ErrorCode, found.ErrorMessage)
+}
+
+// ErrorOf returns the error that a code and a message in a Kafka response stand for, or nil for code 0.
+func ErrorOf(code int16, message *string) error {
+	switch k := kerr.TypedErrorForCode(code); {
+	case k == nil:
+		return nil
+	case message == nil || *message == "":
+		return k
+	default:
+		return kafkaerr.New(k, "%s", *message)
+	}
+}
+
+// serveForwarded does for one request what a connection does.
+func (r *Registry) serveForwarded(ctx context.Context, sender api.Request, in encodedRequest) ([]byte, error) {
+	low, high, _ := r.config.Router.Supports(in.Key)
+	body := kmsg.RequestForKey(in.Key)
+	if !forwardable(kmsg.Key(in.Key)) || in.Version < low || in.Version > min(high, body.MaxVersion()) {
+		return nil, kafkaerr.New(kerr.UnsupportedVersion, "%s version %d cannot be forwarded",
+			kmsg.NameForKey(in.Key), in.Version)
+	}
+	body.SetVersion(in.Version)
+	if err := body.ReadFrom(in.Body); err != nil {
+		return nil, kafkaerr.New(kerr.InvalidRequest, "the forwarded %s is incomplete", kmsg.NameForKey(in.Key))
+	}
+
+	c := r.Caller(sender)
+	woken := make(chan struct{}, 1)
+	reply := r.config.Router.Handle(ctx, c.wireRequest(body, len(in.Body), func() {
+		select {
+		case woken <- struct{}{}:
+		default:
+		}
+	}))
+	if reply.Pending != nil {
+		r.throttles.extend(c.client(), reply.Mute)
+		var err error
+		if reply, err = await(ctx, reply.Pending, woken); err != nil {
+			return nil, err
+		}
+	}
+	r.throttles.extend(c.client(), reply.Mute)
+	if reply.Body == nil {
+		return nil, fmt.Errorf("%s has no response: %s", kmsg.NameForKey(in.Key), reply.Close)
+	}
+	var out wire.Payload
+	reply.Body.Encode(&out, in.Version)
+	return out.Flatten()
+}
+
+// await polls p under the rules of wire.Pending.
+func await(ctx context.Context, p wire.Pending, woken <-chan struct{}) (wire.Reply, error) {
+	for {
+		ended := ctx.Err()
+		if reply, ready := p.Poll(time.Now()); ready {
+			return reply, nil
+		}
+		if ended != nil {
+			p.Cancel()
+			return wire.Reply{}, ended
+		}
+		var due <-chan time.Time
+		if deadline := p.Deadline(); !deadline.IsZero() {
+			due = time.After(time.Until(deadline))
+		}
+		select {
+		case <-woken:
+		case <-due:
+		case <-ctx.Done():
+		}
+	}
+}

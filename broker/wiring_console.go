@@ -1,0 +1,31 @@
+package broker
+
+import (
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/relay"
+)
+
+// inspected are the parts that the console and `gregor explain` look into, apart from those that a Broker keeps.
+type inspected struct {
+	monitored
+	questions *relay.Registry
+}
+
+// serveQuestions registers what the console and the commands can ask this broker. It answers them with or without an
+// HTTP listener, since the console of another broker may ask.
+func (b *Broker) serveQuestions(parts monitored) inspected {
+	others := cluster.Concurrent(b.newPeerClient)
+	b.stops = append(b.stops, func() { others.Close() })
+	in := inspected{parts, relay.New(relay.Config{
+		Router:    b.router,
+		Quotas:    b.quotas,
+		Cluster:   b.cluster,
+		Peers:     others,
+		Listener:  b.listeners.InterBroker,
+		Clustered: b.usesZooKeeper(),
+		Logger:    b.logger,
+	})}
+	b.router.Add(in.questions.Routes()...)
+
+	return in
+}
