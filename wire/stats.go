@@ -26,9 +26,7 @@ type counters struct {
 }
 
 func (c *counters) request(key int16) {
-	if key >= 0 && key < countedKeys { // larger keys are not Kafka's
-		c.requests[key].Add(1)
-	}
+	c.requests[min(int(uint16(key)), countedKeys-1)].Add(1)
 }
 
 // Stats reports the counters. Each is exact; together they are not one moment.
