@@ -1,0 +1,19 @@
+// Package history keeps the recent past of a broker in memory, for charts that need no Prometheus.
+//
+// A [Recorder] takes a sample every 10 seconds. Each series has the last hour at that resolution, and the last day as
+// means of one minute. Samples are aligned to the wall clock, so the series of several brokers can be added up: [Totals],
+// [TopicTraffic] and [GroupLag] do that, with the rights of their caller. Nothing survives a restart.
+//
+// The totals of the broker are always recorded. Topics and groups are recorded only for a day after [Recorder.Wake],
+// because measuring the lag of every group is not cheap. Of each kind, the recorder then follows the 32 busiest and
+// the 32 that were last asked for.
+//
+// A series takes 14.4 KB. There are 7 for the totals, one for each log directory, 3 for each followed topic and one
+// for each followed group: 120 KB while the console is unused, and at most 4 MB. Every topic that has had traffic takes
+// another 100 bytes for its current rates.
+//
+// Locks: Recorder.sampling lets one sample run at a time. Recorder.mu, a leaf, guards what has been recorded; it is not
+// held while disks or groups are read.
+//
+// Goroutines: one between [Recorder.Start] and [Recorder.Stop].
+package history
