@@ -17,11 +17,8 @@ func writeReplication(p *page, topics []*replica.Topic, src *Sources) {
 	var underReplicated, underMinISR int64
 	for _, t := range topics {
 		for _, part := range t.Partitions() {
-			if l := part.Leadership(); l.IsLeader && l.Replicated() {
-				// As in Kafka, a replica that a reassignment is still adding is not missed.
-				underReplicated += oneIf(len(l.ISR) < len(l.Replicas)-len(l.Adding))
-				underMinISR += oneIf(len(l.ISR) < part.MinISR())
-			}
+			underReplicated += oneIf(part.UnderReplicated())
+			underMinISR += oneIf(part.UnderMinISR())
 		}
 	}
 	p.gauge("gregor_partitions_under_replicated", "Led partitions with a replica that is not in sync.").
