@@ -1,0 +1,8 @@
+// Package brokerview describes the brokers of a cluster, sums up their figures, and says what is wrong with them.
+//
+// [List] and [Summarize] combine what this broker knows of the cluster with the status of every registered broker. A
+// broker that does not answer, or that holds replicas without being registered, is reported as such. Brokers and their
+// figures need DESCRIBE on the cluster. Partitions are named only to a user who may describe their topic.
+//
+// The package has no locks and no goroutines.
+package brokerview
