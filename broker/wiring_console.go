@@ -2,6 +2,7 @@ package broker
 
 import (
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/relay"
 )
 
@@ -9,6 +10,7 @@ import (
 type inspected struct {
 	monitored
 	questions *relay.Registry
+	history   *history.Recorder // nil without an HTTP listener
 }
 
 // serveQuestions registers what the console and the commands can ask this broker. It answers them with or without an
@@ -16,7 +18,7 @@ type inspected struct {
 func (b *Broker) serveQuestions(parts monitored) inspected {
 	others := cluster.Concurrent(b.newPeerClient)
 	b.stops = append(b.stops, func() { others.Close() })
-	in := inspected{parts, relay.New(relay.Config{
+	in := inspected{monitored: parts, questions: relay.New(relay.Config{
 		Router:    b.router,
 		Quotas:    b.quotas,
 		Cluster:   b.cluster,
@@ -27,5 +29,7 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 	})}
 	b.router.Add(in.questions.Routes()...)
 
+	in.history = b.startHistory(in)
+	b.serveBrokerView(in)
 	return in
 }

@@ -8,9 +8,9 @@
 // because measuring the lag of every group is not cheap. Of each kind, the recorder then follows the 32 busiest and
 // the 32 that were last asked for.
 //
-// A series takes 14.4 KB. There are 7 for the totals, one for each log directory, 3 for each followed topic and one
-// for each followed group: 120 KB while the console is unused, and at most 4 MB. Every topic that has had traffic takes
-// another 100 bytes for its current rates.
+// A series takes 15.4 KB. There are 7 for the totals, one for each log directory, 3 for each followed topic and one
+// for each followed group: 125 KB while the console is unused, and at most 4.1 MB. Every topic that has had traffic
+// takes another 110 bytes for its current rates.
 //
 // Locks: Recorder.sampling lets one sample run at a time. Recorder.mu, a leaf, guards what has been recorded; it is not
 // held while disks or groups are read.

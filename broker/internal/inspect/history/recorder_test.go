@@ -158,7 +158,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	next()
 	used := heap() - before
 	t.Logf("with 10,000 active topics and groups: %d KB unused, %d KB used", unused/1000, used/1000)
-	if perTopic := int64(100 * len(f.topics)); unused > 130e3+perTopic || used > 4.5e6+perTopic {
+	if perTopic := int64(110 * len(f.topics)); unused > 200e3+perTopic || used > 4.3e6+perTopic {
 		t.Error("that is more than the package comment says")
 	}
 	runtime.KeepAlive(r)

@@ -12,3 +12,15 @@ func (p *Partition) UnderMinISR() bool {
 	l := p.Leadership()
 	return l.IsLeader && l.Replicated() && len(l.ISR) < p.MinISR()
 }
+
+// LogBytes returns the size of the replicas that this broker has of some topics.
+func LogBytes(topics []*Topic) (total int64) {
+	for _, t := range topics {
+		for _, p := range t.Partitions() {
+			if p.Log != nil {
+				total += p.Log.Size()
+			}
+		}
+	}
+	return total
+}
