@@ -1,0 +1,71 @@
+package web
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"gregor/broker/internal/relay"
+)
+
+// API is the path below which the JSON routes are.
+const API = "/api/v1"
+
+// Handler serves a request. If it returns an error, it should not have written anything.
+type Handler func(w http.ResponseWriter, r *Request) error
+
+// Route is a handler with the requests that it serves. In read-only mode, only GET is served.
+type Route struct {
+	Method string
+	Path   string // a pattern of http.ServeMux, such as API + "/topics/{topic}" or "/{$}"
+	Handle Handler
+	// Stream marks a response that may last for as long as the client stays. It counts against the limit on streams
+	// and has no time limit. Its context ends with the user's session, and when the broker stops.
+	Stream bool
+	// Public marks a route that needs no login and is served in read-only mode. Its requests have no Caller.
+	Public bool
+}
+
+// Get returns a route that only reads.
+func Get(path string, h Handler) Route { return Route{Method: http.MethodGet, Path: path, Handle: h} }
+
+// Post returns a route that changes something.
+func Post(path string, h Handler) Route { return Route{Method: http.MethodPost, Path: path, Handle: h} }
+
+// Put returns a route that replaces something.
+func Put(path string, h Handler) Route { return Route{Method: http.MethodPut, Path: path, Handle: h} }
+
+// Patch returns a route that changes a part of something.
+func Patch(path string, h Handler) Route {
+	return Route{Method: http.MethodPatch, Path: path, Handle: h}
+}
+
+// Delete returns a route that deletes something.
+func Delete(path string, h Handler) Route {
+	return Route{Method: http.MethodDelete, Path: path, Handle: h}
+}
+
+// Stream returns a GET route with Route.Stream set.
+func Stream(path string, h Handler) Route {
+	return Route{Method: http.MethodGet, Path: path, Handle: h, Stream: true}
+}
+
+// Request is an HTTP request and the user who sent it.
+type Request struct {
+	*http.Request
+	Caller   relay.Caller
+	User     string // empty if the console has no login
+	ReadOnly bool
+}
+
+// Segment turns any name into one segment of a path. Browsers and routers give "", ".", ".." and "/" a meaning of
+// their own even when they are escaped, so these get a leading "~", as do names that start with one.
+func Segment(name string) string {
+	if name == "" || name == "." || name == ".." || name == "/" || name[0] == '~' {
+		name = "~" + name
+	}
+	return url.PathEscape(name)
+}
+
+// Name returns the name in a wildcard of the route's path. It is the inverse of Segment.
+func (r *Request) Name(wildcard string) string { return strings.TrimPrefix(r.PathValue(wildcard), "~") }
