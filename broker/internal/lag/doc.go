@@ -4,5 +4,5 @@
 // markers before that record do not count, so a consumer that has read everything has no lag. The leader of a partition
 // may be this broker or another one, which is then asked with ListOffsets and Fetch.
 //
-// The package has no locks. [Meter.Measure] runs one goroutine for each leader and waits for them.
+// The only lock, memory.mu, is a leaf. A measurement runs one goroutine for each leader and waits for them.
 package lag

@@ -2,8 +2,7 @@ package lag
 
 import (
 	"context"
-	"maps"
-	"slices"
+	"math"
 	"sync"
 	"time"
 
@@ -45,12 +44,22 @@ type search struct {
 	timestamp int64 // of its batch, or -1
 }
 
-// Meter measures lag. It remembers what it has read, so an offset that does not move costs no further reads. It is not
-// safe for concurrent use.
+// Reading is a Position with the result of its measurement.
+type Reading struct {
+	Position
+	// Known is false if the partition's leader is not available. The other fields are then not set.
+	Known bool
+	Lag
+	// Start and End are the log start offset and the last stable offset.
+	Start, End int64
+}
+
+// Meter measures lag. It remembers what it has read, so an offset that does not move costs no further reads. It is safe
+// for concurrent use.
 type Meter struct {
-	peers    cluster.Client
-	now      func() time.Time
-	previous map[Position]*search
+	peers  cluster.Client
+	now    func() time.Time
+	memory memory
 }
 
 // NewMeter returns a meter that asks other leaders through peers. now is the wall clock.
@@ -58,41 +67,53 @@ func NewMeter(peers cluster.Client, now func() time.Time) *Meter {
 	return &Meter{peers: peers, now: now}
 }
 
-// Measure returns the lag of each position whose leader is available. When ctx ends, it returns what it has.
+// Measure returns the lag of each position whose leader is available. When ctx ends, it returns what it has. It is for
+// a caller that measures all its positions every time: the meter forgets those that were left out.
 func (m *Meter) Measure(ctx context.Context, positions []Position) map[Position]Lag {
-	searches := make(map[Position]*search, len(positions))
-	jobs := make(map[int32]*job)
-	// Offsets that have not moved come first, so that a stuck consumer is measured even if time runs out.
-	for _, unmoved := range []bool{true, false} {
-		for _, at := range positions {
-			s, known := m.previous[at]
-			if known != unmoved || searches[at] != nil {
-				continue
-			}
-			if !known {
-				s = &search{offset: at.Offset}
-			}
-			searches[at] = s
-			l := at.Partition.Leadership()
-			if jobs[l.Leader] == nil {
-				jobs[l.Leader] = &job{leader: m.leaderOf(l)}
-			}
-			jobs[l.Leader].positions = append(jobs[l.Leader].positions, at)
+	readings := make([]Reading, len(positions))
+	for i, at := range positions {
+		readings[i].Position = at
+	}
+	m.memory.turn(0)
+	m.read(ctx, readings, math.MaxInt64)
+	lags := make(map[Position]Lag, len(readings))
+	for _, r := range readings {
+		if r.Known {
+			lags[r.Position] = r.Lag
 		}
 	}
-	m.previous = searches
+	return lags
+}
 
-	now := m.now()
+// Read measures the Position of each reading. For a negative offset, it finds only the bounds of the partition.
+//
+// It stops reading batch headers once it has spent patience on them. A position that it has not reached by then has no
+// age, and its lag may include transaction markers. The next call continues with it.
+func (m *Meter) Read(ctx context.Context, readings []Reading, patience time.Duration) {
+	m.memory.turn(rememberFor)
+	m.read(ctx, readings, patience)
+}
+
+func (m *Meter) read(ctx context.Context, readings []Reading, patience time.Duration) {
+	byLeader, byPartition := make(map[int32]*job), make(map[*replica.Partition]*job)
+	for i := range readings {
+		p := readings[i].Partition
+		j := byPartition[p]
+		if j == nil {
+			l := p.Leadership()
+			if byLeader[l.Leader] == nil {
+				byLeader[l.Leader] = &job{leader: m.leaderOf(l), memory: &m.memory, now: m.now()}
+			}
+			j = byLeader[l.Leader]
+			byPartition[p], j.partitions = j, append(j.partitions, p)
+		}
+		j.readings = append(j.readings, &readings[i])
+	}
 	var running sync.WaitGroup
-	for _, j := range jobs {
-		running.Go(func() { j.run(ctx, searches, now) })
+	for _, j := range byLeader {
+		running.Go(func() { j.run(ctx, patience) })
 	}
 	running.Wait()
-	lags := make(map[Position]Lag, len(searches))
-	for _, j := range jobs {
-		maps.Copy(lags, j.lags)
-	}
-	return lags
 }
 
 func (m *Meter) leaderOf(l *replica.Leadership) leader {
@@ -104,33 +125,50 @@ func (m *Meter) leaderOf(l *replica.Leadership) leader {
 
 // job is the part of a measurement that concerns one leader.
 type job struct {
-	leader    leader
-	positions []Position
-	lags      map[Position]Lag
+	leader     leader
+	memory     *memory
+	now        time.Time
+	partitions []*replica.Partition
+	readings   []*Reading
 }
 
-func (j *job) run(ctx context.Context, searches map[Position]*search, now time.Time) {
-	partitions := make(map[*replica.Partition]bool)
-	for _, at := range j.positions {
-		partitions[at.Partition] = true
-	}
-	readable := j.leader.bounds(ctx, slices.Collect(maps.Keys(partitions)))
-	j.lags = make(map[Position]Lag, len(j.positions))
-	for _, at := range j.positions {
-		if b, ok := readable[at.Partition]; ok {
-			s := searches[at]
-			s.advance(ctx, j.leader, at.Partition, b)
-			j.lags[at] = s.lag(b.end, now)
+func (j *job) run(ctx context.Context, patience time.Duration) {
+	readable := j.leader.bounds(ctx, j.partitions)
+	var unmoved, moved []*Reading
+	for _, r := range j.readings {
+		b, ok := readable[r.Partition]
+		if r.Known, r.Start, r.End = ok, b.start, b.end; !ok || r.Offset < 0 {
+			continue
 		}
+		if r.Offset >= b.end {
+			r.Lag = Lag{HasAge: true}
+			continue
+		}
+		s, known := j.memory.recall(r.Position, b.start)
+		switch r.Lag = s.lag(b.end, j.now); {
+		case s.found || s.offset >= b.end:
+		case known:
+			unmoved = append(unmoved, r)
+		default:
+			moved = append(moved, r)
+		}
+	}
+	// Offsets that have not moved come first, so that a stuck consumer is measured even if time runs out.
+	began := time.Now()
+	for _, r := range append(unmoved, moved...) {
+		if time.Since(began) > patience || ctx.Err() != nil {
+			return
+		}
+		s, _ := j.memory.recall(r.Position, r.Start) // another reading may have had the same position
+		s.advance(ctx, j.leader, r.Partition, r.End)
+		j.memory.store(r.Position, s)
+		r.Lag = s.lag(r.End, j.now)
 	}
 }
 
 // advance reads batch headers until it finds a record. After a failure the next measurement continues the search.
-func (s *search) advance(ctx context.Context, from leader, p *replica.Partition, b bounds) {
-	if s.offset < b.start {
-		*s = search{offset: b.start}
-	}
-	for !s.found && s.offset < b.end && ctx.Err() == nil {
+func (s *search) advance(ctx context.Context, from leader, p *replica.Partition, end int64) {
+	for !s.found && s.offset < end && ctx.Err() == nil {
 		raw, err := from.header(ctx, Position{p, s.offset})
 		if err != nil {
 			return
