@@ -1,0 +1,10 @@
+// Package groupview lists and describes the classic, consumer and share groups of a cluster, resets their offsets and
+// deletes them.
+//
+// Each coordinator answers from its memory through a [Source]. For a list it filters and sorts its own groups and sends
+// only one page of them. Lag is that of package lag, as in the metrics. Changes are Kafka requests of the user.
+//
+// A user sees the groups that they may describe. Topics that they may not describe are not named and count in no lag.
+//
+// The package has no locks of its own, and its goroutines end with the call that started them.
+package groupview

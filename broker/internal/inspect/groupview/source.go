@@ -1,0 +1,192 @@
+package groupview
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/groups"
+	"gregor/broker/internal/lag"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/sharestate"
+)
+
+// peerTimeout bounds each wait for the leaders of partitions or for share coordinators. An answer waits at most four
+// times, so a broker that hangs does not make this one miss relay.GatherTimeout as well.
+const peerTimeout = 400 * time.Millisecond
+
+// Config is what a Source needs. All fields are required.
+type Config struct {
+	Groups  *groups.Coordinator
+	Catalog *replica.Catalog
+	// Peers reaches the leaders of partitions. It must not be shared with replication or the coordinators.
+	Peers cluster.Client
+	Now   func() time.Time
+}
+
+// Source reads the groups that this broker coordinates. It is safe for concurrent use.
+type Source struct {
+	config Config
+	meter  *lag.Meter
+}
+
+// NewSource returns a source. It starts no goroutine.
+func NewSource(c Config) *Source { return &Source{config: c, meter: lag.NewMeter(c.Peers, c.Now)} }
+
+// noOffset is the offset of a partition in which a group has not committed.
+const noOffset = -1
+
+// survey collects the offsets of some groups while they are locked, and measures them afterwards.
+type survey struct {
+	source *Source
+	may    func(topic string) bool
+	topics map[string]*replica.Topic // nil for a topic that is hidden or does not exist
+
+	readings []lag.Reading
+	notes    []note // one for each reading
+
+	shareKeys     []sharestate.Key
+	shareReadings []int // the index in readings of each key
+}
+
+// note is what a survey knows about a reading besides its lag.
+type note struct {
+	committed int64 // Unix milliseconds, or 0
+	complete  int32 // later offsets that a share group is done with
+	unread    bool  // the share coordinator has not told the offset
+}
+
+// span is the readings of one group in a survey.
+type span struct {
+	from, to int
+	partial  bool // the group has offsets in topics that are hidden
+}
+
+// newSurvey returns a survey of the topics that the sender of req may describe.
+func (s *Source) newSurvey(req api.Request) *survey {
+	return s.surveyOf(func(topic string) bool { return req.May(api.Describe, api.Topic(topic)) })
+}
+
+func (s *Source) surveyOf(may func(topic string) bool) *survey {
+	return &survey{source: s, may: may, topics: make(map[string]*replica.Topic)}
+}
+
+// topic returns a topic if it exists and is visible, and otherwise nil.
+func (v *survey) topic(name string) *replica.Topic {
+	t, seen := v.topics[name]
+	if !seen {
+		if v.may(name) {
+			t = v.source.config.Catalog.ByName(name)
+		}
+		v.topics[name] = t
+	}
+	return t
+}
+
+// add takes the offsets of a group.
+func (v *survey) add(g groups.View) span {
+	s := span{from: len(v.readings)}
+	for at, o := range g.Offsets {
+		if t := v.topic(at.Topic); t == nil {
+			s.partial = true
+		} else if p := t.Partition(at.Number); p != nil && o.Offset >= 0 {
+			v.addPosition(p, o.Offset, note{committed: o.Committed})
+		}
+	}
+	for _, key := range g.ShareKeys(nil) {
+		if t := v.source.config.Catalog.ByID(key.TopicID); t == nil || v.topic(t.Name) != t {
+			s.partial = true
+		} else if p := t.Partition(key.Partition); p != nil {
+			v.shareKeys, v.shareReadings = append(v.shareKeys, key), append(v.shareReadings, len(v.readings))
+			v.addPosition(p, noOffset, note{})
+		}
+	}
+	s.to = len(v.readings)
+	return s
+}
+
+func (v *survey) addPosition(p *replica.Partition, offset int64, n note) {
+	v.readings = append(v.readings, lag.Reading{Position: lag.Position{Partition: p, Offset: offset}})
+	v.notes = append(v.notes, n)
+}
+
+// measure completes the readings. See lag.Meter.Read for patience.
+func (v *survey) measure(ctx context.Context, patience time.Duration) {
+	v.readShareOffsets(ctx)
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout+patience)
+	defer cancel()
+	v.source.meter.Read(ctx, v.readings, patience)
+	for _, i := range v.shareReadings {
+		v.readings[i].Records = max(v.readings[i].Records-int64(v.notes[i].complete), 0)
+	}
+}
+
+func (v *survey) readShareOffsets(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	offsets, errs := v.source.config.Groups.ReadShareOffsets(ctx, v.shareKeys)
+	for k, i := range v.shareReadings {
+		if v.notes[i].unread = errs[k] != nil; errs[k] == nil {
+			v.readings[i].Offset, v.notes[i].complete = offsets[k].Offset, int32(offsets[k].Complete)
+		}
+	}
+}
+
+// Lag is how far a group is behind. A value that is not known is nil.
+type Lag struct {
+	// Records is summed over the partitions that have an offset and could be measured.
+	Records *int64 `json:"lag"`
+	// Millis is the age of the oldest record that is still to be read, or 0 if there is none.
+	Millis *int64 `json:"lag_ms"`
+	// Unmeasured counts the partitions that are missing from Records because a broker did not answer.
+	Unmeasured int `json:"unmeasured_partitions"`
+}
+
+// total is a Lag without allocations. A value that is not known is -1.
+type total struct {
+	records, millis int64
+	unmeasured      int
+}
+
+func (v *survey) total(s span) total {
+	t, ageless := total{records: -1, millis: -1}, false
+	for i := s.from; i < s.to; i++ {
+		switch r := &v.readings[i]; {
+		case v.notes[i].unread || r.Offset >= 0 && !r.Known:
+			t.unmeasured++
+		case r.Offset >= 0:
+			t.records = max(t.records, 0) + r.Records
+			if ageless = ageless || !r.HasAge; r.HasAge {
+				t.millis = max(t.millis, r.Age.Milliseconds())
+			}
+		}
+	}
+	if ageless && t.millis == 0 {
+		t.millis = -1 // only partitions without lag have an age
+	}
+	return t
+}
+
+func (t total) lag() Lag { return Lag{known(t.records), known(t.millis), t.unmeasured} }
+
+// known returns nil for a negative number.
+func known(n int64) *int64 {
+	if n < 0 {
+		return nil
+	}
+	return &n
+}
+
+// topicNames returns the topics of a span, sorted.
+func (v *survey) topicNames(s span) []string {
+	names := []string{}
+	for _, r := range v.readings[s.from:s.to] {
+		if name := r.Partition.Topic.Name; len(names) == 0 || names[len(names)-1] != name {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
