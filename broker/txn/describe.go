@@ -1,6 +1,10 @@
 package txn
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // Producer is the id's present producer.
 func (t *Txn) Producer() Producer { return t.meta.producer }
@@ -27,4 +31,10 @@ func (t *Txn) Describe() kmsg.DescribeTransactionsResponseTransactionState {
 		out.Topics[n-1].Partitions = append(out.Topics[n-1].Partitions, p.Number)
 	}
 	return out
+}
+
+// Deadline returns when Tick aborts the open transaction, on the clock of Instant.Timer, or math.MaxInt64 if no
+// timeout is running. twoPhase reports whether the transaction has no timeout or was kept by an Init (KIP-939).
+func (t *Txn) Deadline() (at time.Duration, twoPhase bool) {
+	return t.deadline, t.meta.state == Ongoing && (t.meta.timeout == endless || t.meta.kept())
 }

@@ -32,6 +32,7 @@ func (c *Coordinator) handleAddPartitionsToTxn(_ context.Context, req api.Reques
 	a := &pendingAdd{wake: req.Wake, version: r.Version, resp: kmsg.NewPtrAddPartitionsToTxnResponse()}
 	all := r.Transactions
 	if r.Version < addBatchedVersion {
+		a.client = clientOf(req)
 		one := kmsg.NewAddPartitionsToTxnRequestTransaction()
 		one.TransactionalID, one.ProducerID, one.ProducerEpoch = r.TransactionalID, r.ProducerID, r.ProducerEpoch
 		for _, t := range r.Topics {
@@ -136,6 +137,7 @@ func eachPartition(out *addResponseTxn, f func(at txn.Partition, code *int16)) {
 type pendingAdd struct {
 	wake    func()
 	version int16
+	client  Client // zero for a broker
 	resp    *kmsg.AddPartitionsToTxnResponse
 
 	deadline time.Time
@@ -157,6 +159,8 @@ type addResult struct {
 	out     *addResponseTxn
 	reply   atomic.Pointer[txn.Reply]
 }
+
+func (a *addResult) sender() Client { return a.pending.client }
 
 func (a *addResult) receive(r txn.Reply) {
 	a.reply.Store(&r)

@@ -16,7 +16,7 @@
 //   - the locks of package groups
 //   - markerQueue.mu, under which the catalog is read
 //
-// producerIDs.mu is independent of these, and is held while the controller allocates a block.
+// clientTable.mu is a leaf. producerIDs.mu is independent of these, and is held while the controller allocates a block.
 //
 // # Goroutines
 //

@@ -18,7 +18,7 @@ func (c *Coordinator) submit(
 	req api.Request, id string, respond func(txn.Reply) kmsg.Response,
 	f func(*txn.Txn, txn.Instant, txn.Waiter) txn.Effects,
 ) wire.Reply {
-	a := &pendingReply{wake: req.Wake, respond: respond}
+	a := &pendingReply{wake: req.Wake, respond: respond, client: clientOf(req)}
 	p, err := c.FindForWrite(id)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(respond(rejection(err)))}
@@ -32,9 +32,12 @@ func (c *Coordinator) submit(
 type pendingReply struct {
 	wake     func()
 	respond  func(txn.Reply) kmsg.Response
+	client   Client
 	deadline time.Time
 	result   atomic.Pointer[txn.Reply]
 }
+
+func (a *pendingReply) sender() Client { return a.client }
 
 func (a *pendingReply) receive(r txn.Reply) {
 	a.result.Store(&r)

@@ -13,7 +13,8 @@ import (
 // shard is one partition of __transaction_state with its transactional ids.
 type shard struct {
 	*coordinator.Shard[*txn.Txn, txn.Instant, txn.Effects]
-	c *Coordinator
+	c       *Coordinator
+	clients clientTable
 }
 
 type slot = coordinator.Slot[*txn.Txn, txn.Instant, txn.Effects]
@@ -34,7 +35,13 @@ func (c *Coordinator) newTxn(id string) *txn.Txn { return txn.New(id, &c.limits)
 // apply delivers the replies of an event and starts its writes. The slot is locked.
 func (p *shard) apply(s *slot, e txn.Effects) {
 	for _, r := range e.Replies {
+		if request, ok := r.To.(fromClient); ok && r.Err == nil {
+			p.clients.set(s.Key, request.sender())
+		}
 		r.To.(receiver).receive(r)
+	}
+	if !s.Machine().Exists() {
+		p.clients.forget(s.Key)
 	}
 	for _, w := range e.Writes {
 		appended, _, err := coordinator.Append(p.Log, batch.Options{}, w.Records)

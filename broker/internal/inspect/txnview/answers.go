@@ -1,0 +1,215 @@
+package txnview
+
+import (
+	"context"
+	"time"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/relay"
+	"gregor/broker/internal/replica"
+	"gregor/broker/internal/transactions"
+	"gregor/broker/txn"
+	"gregor/log"
+)
+
+// MaxPartitions limits the partitions that one broker reports.
+const MaxPartitions = 10_000
+
+// maxClientID limits the bytes of a client id that are reported.
+const maxClientID = 255
+
+// Question is what `gregor explain txn` asks any one broker.
+const Question = relay.Question[Query, Report]("explain.txn")
+
+// Query names a transactional id. Without one, it asks for all transactions that hold something back.
+type Query struct {
+	Name string `json:"name"`
+}
+
+const (
+	askLeader      = relay.Question[Scope, leaderAnswer]("txn.pinned")
+	askCoordinator = relay.Question[coordinatorQuery, coordinatorAnswer]("txn.coordinated")
+)
+
+// Config is what the answers read.
+type Config struct {
+	Catalog     *replica.Catalog
+	Coordinator *transactions.Coordinator
+	Now         func() time.Time
+}
+
+// Register makes this broker answer the questions about transactions.
+func Register(r *relay.Registry, c Config) {
+	relay.Answer(r, askLeader, c.pinnedPartitions)
+	relay.Answer(r, askCoordinator, c.coordinated)
+	relay.AnswerWaiting(r, Question, func(ctx context.Context, req api.Request, q Query) (Report, error) {
+		if q.Name == "" {
+			return Holding(ctx, r.Caller(req), Scope{})
+		}
+		return Explain(ctx, r.Caller(req), q.Name)
+	})
+}
+
+type leaderAnswer struct {
+	Pins      []pin
+	Truncated bool
+}
+
+// pin is what the log of a partition knows of the transaction at its last stable offset.
+type pin struct {
+	Partition Partition
+	// Hidden is set if the user may not read the topic. Marked is set if the transaction already has its marker. With
+	// either, Producer is -1 and the fields after it are zero.
+	Hidden, Marked bool
+	Producer       txn.Producer
+	// FirstOffset is below the last stable offset if the first records have been deleted.
+	FirstOffset int64
+	LastWrite   time.Time
+	IdleMillis  int64
+}
+
+func (c Config) pinnedPartitions(_ context.Context, req api.Request, scope Scope) (a leaderAnswer, _ error) {
+	for _, t := range c.topicsIn(scope) {
+		if !req.May(api.Describe, api.Topic(t.Name)) {
+			continue
+		}
+		for _, p := range t.Partitions() {
+			if scope.Partition != nil && *scope.Partition != p.Index || !p.Leadership().IsLeader || p.Log == nil {
+				continue
+			}
+			found, ok := findPin(p.Log, c.Now())
+			if !ok {
+				continue
+			}
+			if len(a.Pins) == MaxPartitions {
+				a.Truncated = true
+				return a, nil
+			}
+			found.Partition.Topic, found.Partition.Partition = t.Name, p.Index
+			if !req.May(api.Read, api.Topic(t.Name)) {
+				found = pin{Partition: found.Partition, Hidden: true, Producer: noProducer()}
+				found.Partition.Later = 0
+			}
+			a.Pins = append(a.Pins, found)
+		}
+	}
+	return a, nil
+}
+
+func (c Config) topicsIn(scope Scope) (topics []*replica.Topic) {
+	if len(scope.Topics) == 0 {
+		return c.Catalog.All()
+	}
+	for _, name := range api.Distinct(scope.Topics) {
+		if t := c.Catalog.ByName(name); t != nil {
+			topics = append(topics, t)
+		}
+	}
+	return topics
+}
+
+func noProducer() txn.Producer { return txn.Producer{ID: -1, Epoch: -1} }
+
+// findPin reports false if nothing is held back, or if the last stable offset has moved during the search.
+func findPin(l *log.Log, now time.Time) (pin, bool) {
+	high := l.HighWatermark()
+	stable := l.LastStable()
+	if stable >= high {
+		return pin{}, false
+	}
+	found := pin{Marked: true, Producer: noProducer()}
+	open := 0
+	for _, p := range l.Producers() {
+		if p.TxnFirstOffset < 0 {
+			continue
+		}
+		open++
+		if p.TxnFirstOffset <= stable && (found.Marked || p.TxnFirstOffset < found.FirstOffset) {
+			found = pin{Producer: txn.Producer{ID: p.ProducerID, Epoch: p.Epoch}, FirstOffset: p.TxnFirstOffset}
+			if p.LastTimestamp > 0 && p.LastTimestamp <= now.UnixMilli() { // the producer may have chosen any
+				found.LastWrite, found.IdleMillis = time.UnixMilli(p.LastTimestamp).UTC(), now.UnixMilli()-p.LastTimestamp
+			}
+		}
+	}
+	if !found.Marked {
+		open--
+	}
+	found.Partition = Partition{LastStable: stable, HighWatermark: high, Waiting: high - stable, Later: open}
+	return found, l.LastStable() == stable
+}
+
+// coordinatorQuery asks for one transactional id in any state, or for the running transactions of some producers.
+type coordinatorQuery struct {
+	ID        []byte
+	Producers []int64
+}
+
+type coordinatorAnswer struct {
+	Found []coordinated
+	// Searched lists which of the Partitions of __transaction_state the answer covers.
+	Searched   []int32
+	Partitions int
+}
+
+// coordinated is the part of a transactions.Snapshot that the user may see.
+type coordinated struct {
+	ID, ClientID           []byte
+	Address                string
+	Producer               txn.Producer
+	State                  txn.State
+	TwoPhase               bool
+	Now, Started, AbortsAt time.Time
+	Partitions             []TopicPartition
+
+	broker int32
+}
+
+func (c Config) coordinated(_ context.Context, req api.Request, q coordinatorQuery) (a coordinatorAnswer, _ error) {
+	id := string(q.ID)
+	if id != "" {
+		if err := req.Check(api.Describe, api.TransactionalID(id)); err != nil {
+			return a, err
+		}
+	}
+	producers := make(map[int64]bool, len(q.Producers))
+	for _, p := range q.Producers {
+		producers[p] = true
+	}
+	var found []transactions.Snapshot
+	found, a.Searched = c.Coordinator.Inspect(func(t *txn.Txn) bool {
+		_, running := t.RunsSince()
+		return t.ID() == id || running && producers[t.Producer().ID]
+	})
+	if t := c.Catalog.ByName(replica.TransactionsTopic); t != nil {
+		a.Partitions = len(t.Partitions())
+	}
+	for _, s := range found {
+		if one, ok := visiblePart(req, s); ok {
+			a.Found = append(a.Found, one)
+		}
+	}
+	return a, nil
+}
+
+// visiblePart gives a user who may not describe the transactional id only the fate of a transaction, and only if it
+// has a partition whose producers the user may see. Without that, the user would take it for a hanging one.
+func visiblePart(req api.Request, s transactions.Snapshot) (coordinated, bool) {
+	one := coordinated{
+		Producer: s.Producer, State: s.State, TwoPhase: s.TwoPhase,
+		Now: s.Now.UTC(), Started: s.Started.UTC(), AbortsAt: s.AbortsAt.UTC(),
+	}
+	named, onTopic := req.May(api.Describe, api.TransactionalID(s.ID)), api.Read
+	if named {
+		onTopic = api.Describe
+		one.ID, one.ClientID = []byte(s.ID), []byte(s.Client.ID[:min(len(s.Client.ID), maxClientID)])
+		if s.Client.Addr != nil {
+			one.Address = s.Client.Addr.String()
+		}
+	}
+	for _, p := range s.Partitions {
+		if req.May(onTopic, api.Topic(p.Topic)) {
+			one.Partitions = append(one.Partitions, TopicPartition{p.Topic, p.Number})
+		}
+	}
+	return one, named || len(one.Partitions) > 0
+}

@@ -1,0 +1,69 @@
+package txnview
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/relay"
+)
+
+// Explain reports on one transactional id, which comes first in the report. It is followed by the hanging transactions
+// of the same producer, and by the older transactions that hold back its partitions.
+func Explain(ctx context.Context, c relay.Caller, id string) (Report, error) {
+	if err := c.Request().Check(api.Describe, api.TransactionalID(id)); err != nil {
+		return Report{}, err
+	}
+	s := newSearch(c)
+	// FindCoordinator would create __transaction_state in a cluster that has never had a transaction.
+	all, err := s.coordinators(ctx, coordinatorQuery{ID: []byte(id)})
+	if err != nil {
+		return Report{}, err
+	}
+	if len(all.found) == 0 {
+		return Report{}, s.missing(id, all)
+	}
+	own := all.found[0]
+	held, err := s.holding(ctx, Scope{})
+	if err != nil {
+		return Report{}, err
+	}
+
+	inTransaction := make(map[TopicPartition]bool)
+	for _, at := range own.Partitions {
+		inTransaction[at] = true
+	}
+	related := []Transaction{own.transaction(nil)}
+	for _, t := range held {
+		switch {
+		case t.ID == id:
+			related[0] = t
+		case t.ProducerID == own.Producer.ID,
+			slices.ContainsFunc(t.Partitions, func(p Partition) bool { return inTransaction[p.name()] }):
+			related = append(related, t)
+		}
+	}
+	r := s.report(related)
+	r.Summary = sentences(related)
+	return r, nil
+}
+
+// missing returns the error for a transactional id that no coordinator has reported.
+func (s *search) missing(id string, all coordinators) error {
+	if s.complete(all) || all.partitions > 0 && all.searched[int32(coordinator.PartitionForKey(id, all.partitions))] {
+		return kafkaerr.New(kerr.TransactionalIDNotFound, "transactional id %s does not exist", quote(id))
+	}
+	var causes []string
+	for _, silent := range s.report(nil).Silent {
+		causes = append(causes, silent.Error())
+	}
+	cause := cmp.Or(strings.Join(causes, "; "), "it is loading or being elected")
+	return kafkaerr.New(kerr.CoordinatorNotAvailable,
+		"the coordinator of transactional id %s is not available (%s); try again", quote(id), cause)
+}

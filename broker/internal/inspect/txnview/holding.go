@@ -1,0 +1,249 @@
+package txnview
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"gregor/broker/internal/relay"
+	"gregor/broker/txn"
+)
+
+// Scope selects partitions. The zero Scope selects all.
+type Scope struct {
+	Topics    []string
+	Partition *int32
+}
+
+// Holding returns the transactions that hold back the partitions of a scope. It leaves out the topics that do not
+// exist or that the user may not describe.
+func Holding(ctx context.Context, c relay.Caller, scope Scope) (Report, error) {
+	s := newSearch(c)
+	held, err := s.holding(ctx, scope)
+	if err != nil {
+		return Report{}, err
+	}
+	r := s.report(held)
+	r.Summary = summarize(r)
+	return r, nil
+}
+
+// search gathers the answers for one report.
+type search struct {
+	caller    relay.Caller
+	silent    map[int32]relay.Silent
+	truncated bool
+}
+
+func newSearch(c relay.Caller) *search {
+	return &search{caller: c, silent: make(map[int32]relay.Silent)}
+}
+
+// ask puts a question to the brokers that have answered so far, so that a hanging one is waited for only once.
+func ask[In, Out any](ctx context.Context, s *search, q relay.Question[In, Out], in In) ([]relay.Reply[Out], error) {
+	brokers := slices.DeleteFunc(s.caller.Cluster().IDs(), func(id int32) bool {
+		_, silent := s.silent[id]
+		return silent
+	})
+	replies, silent, err := relay.AskEach(ctx, s.caller, brokers, q, func(int32) In { return in })
+	for _, one := range silent {
+		s.silent[one.Broker] = one
+	}
+	return replies, err
+}
+
+func (s *search) report(transactions []Transaction) Report {
+	r := Report{Transactions: append([]Transaction{}, transactions...), Truncated: s.truncated, Silent: []relay.Silent{}}
+	for _, broker := range slices.Sorted(maps.Keys(s.silent)) {
+		r.Silent = append(r.Silent, s.silent[broker])
+	}
+	return r
+}
+
+// pins returns the partitions that are held back, in order.
+func (s *search) pins(ctx context.Context, scope Scope) ([]pin, error) {
+	replies, err := ask(ctx, s, askLeader, scope)
+	var pins []pin
+	for _, r := range replies {
+		s.truncated = s.truncated || r.Value.Truncated
+		for _, p := range r.Value.Pins {
+			p.Partition.Leader = r.Broker
+			pins = append(pins, p)
+		}
+	}
+	slices.SortFunc(pins, func(a, b pin) int { return comparePartitions(a.Partition, b.Partition) })
+	// Two brokers may both claim a partition while its leadership moves.
+	return slices.CompactFunc(pins, func(a, b pin) bool { return a.Partition.name() == b.Partition.name() }), err
+}
+
+func comparePartitions(a, b Partition) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
+// coordinators is the sum of the coordinators' answers.
+type coordinators struct {
+	found      []coordinated
+	searched   map[int32]bool
+	partitions int
+}
+
+func (s *search) coordinators(ctx context.Context, q coordinatorQuery) (coordinators, error) {
+	replies, err := ask(ctx, s, askCoordinator, q)
+	all := coordinators{searched: make(map[int32]bool)}
+	for _, r := range replies {
+		all.partitions = max(all.partitions, r.Value.Partitions)
+		for _, n := range r.Value.Searched {
+			all.searched[n] = true
+		}
+		for _, t := range r.Value.Found {
+			t.broker = r.Broker
+			all.found = append(all.found, t)
+		}
+	}
+	return all, err
+}
+
+// complete reports whether a transaction that was not found is known to no coordinator.
+func (s *search) complete(all coordinators) bool {
+	return len(all.searched) == all.partitions && (all.partitions > 0 || len(s.silent) == 0)
+}
+
+func (s *search) holding(ctx context.Context, scope Scope) ([]Transaction, error) {
+	pins, err := s.pins(ctx, scope)
+	if err != nil {
+		return nil, err
+	}
+	var producers []int64
+	for _, p := range pins {
+		if p.Producer.ID >= 0 {
+			producers = append(producers, p.Producer.ID)
+		}
+	}
+	var all coordinators
+	if len(producers) > 0 {
+		slices.Sort(producers)
+		if all, err = s.coordinators(ctx, coordinatorQuery{Producers: slices.Compact(producers)}); err != nil {
+			return nil, err
+		}
+	}
+	held, unclaimed := join(pins, all.found)
+	status := Unknown
+	if len(unclaimed) > 0 && s.complete(all) {
+		status = Hanging
+		if unclaimed, err = s.stillPinned(ctx, unclaimed); err != nil {
+			return nil, err
+		}
+	}
+	for _, p := range unclaimed {
+		held = append(held, p.transaction(status))
+	}
+	slices.SortStableFunc(held, byUrgency)
+	return held, nil
+}
+
+// join gives each pin to the transaction that has its producer and its partition. It returns the others separately,
+// except those for which no coordinator is needed.
+func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin) {
+	type key struct {
+		producer int64
+		at       TopicPartition
+	}
+	owners := make(map[key]int)
+	for i, t := range found {
+		for _, at := range t.Partitions {
+			owners[key{t.Producer.ID, at}] = i
+		}
+	}
+	partitions := make([][]Partition, len(found))
+	for _, p := range pins {
+		switch i, owned := owners[key{p.Producer.ID, p.Partition.name()}]; {
+		case p.Hidden:
+			held = append(held, p.transaction(Unknown))
+		case p.Marked:
+			held = append(held, p.transaction(Replicating))
+		case owned:
+			partitions[i] = append(partitions[i], p.Partition)
+		default:
+			unclaimed = append(unclaimed, p)
+		}
+	}
+	for i, t := range found {
+		if len(partitions[i]) > 0 {
+			held = append(held, t.transaction(partitions[i]))
+		}
+	}
+	return held, unclaimed
+}
+
+// stillPinned drops the transactions that have ended since the leaders were asked, which is why no coordinator had them.
+func (s *search) stillPinned(ctx context.Context, before []pin) ([]pin, error) {
+	var scope Scope
+	firstOffsets := make(map[TopicPartition]int64)
+	for _, p := range before {
+		scope.Topics = append(scope.Topics, p.Partition.Topic)
+		firstOffsets[p.Partition.name()] = p.FirstOffset
+	}
+	scope.Topics = slices.Compact(scope.Topics)
+	after, err := s.pins(ctx, scope)
+	return slices.DeleteFunc(after, func(p pin) bool {
+		first, suspected := firstOffsets[p.Partition.name()]
+		return !suspected || p.Producer.ID < 0 || p.FirstOffset != first
+	}), err
+}
+
+func byUrgency(a, b Transaction) int {
+	if (a.Status == Hanging) != (b.Status == Hanging) {
+		if a.Status == Hanging {
+			return -1
+		}
+		return 1
+	}
+	return cmp.Or(cmp.Compare(b.AgeMillis, a.AgeMillis), comparePartitions(a.Partitions[0], b.Partitions[0]))
+}
+
+// transaction describes a transaction of which only the log tells.
+func (p pin) transaction(status Status) Transaction {
+	t := Transaction{
+		Status: status, ProducerID: p.Producer.ID, ProducerEpoch: p.Producer.Epoch, Coordinator: -1,
+		Since: p.LastWrite, AgeMillis: p.IdleMillis, Waiting: p.Partition.Waiting, Partitions: []Partition{p.Partition},
+	}
+	if status == Hanging {
+		t.Command = abortHangingCommand(p)
+	}
+	t.Text = describeUncoordinated(t)
+	return t
+}
+
+// transaction describes a transaction that a coordinator knows.
+func (c coordinated) transaction(held []Partition) Transaction {
+	t := Transaction{
+		ID: string(c.ID), Status: c.status(), State: c.State.String(),
+		ProducerID: c.Producer.ID, ProducerEpoch: c.Producer.Epoch, Coordinator: c.broker,
+		ClientID: string(c.ClientID), Address: c.Address, Since: c.Started, AbortsAt: c.AbortsAt,
+		Partitions: append([]Partition{}, held...),
+	}
+	if !c.Started.IsZero() {
+		t.AgeMillis = max(c.Now.Sub(c.Started).Milliseconds(), 0)
+	}
+	for _, p := range held {
+		t.Waiting += p.Waiting
+	}
+	if c.State == txn.Ongoing {
+		t.Command = abortCommand(t.ID)
+	}
+	t.Text = describeCoordinated(t, c)
+	return t
+}
+
+func (c coordinated) status() Status {
+	switch {
+	case c.TwoPhase:
+		return TwoPhase
+	case c.State == txn.Ongoing:
+		return Open
+	case c.State == txn.PrepareCommit, c.State == txn.PrepareAbort:
+		return Ending
+	}
+	return Idle
+}

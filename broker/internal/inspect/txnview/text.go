@@ -1,0 +1,129 @@
+package txnview
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"gregor/broker/txn"
+)
+
+const (
+	maxSentences = 5   // transactions that a summary describes
+	maxQuoted    = 100 // bytes of a name in a sentence
+)
+
+func summarize(r Report) []string {
+	if len(r.Transactions) == 0 {
+		if len(r.Silent) > 0 {
+			return []string{"No transaction holds back read_committed consumers on the brokers that answered."}
+		}
+		return []string{"No transaction holds back read_committed consumers."}
+	}
+	summary := sentences(r.Transactions)
+	if r.Truncated {
+		summary = append(summary, fmt.Sprintf("Only the first %d partitions of each broker are shown.", MaxPartitions))
+	}
+	return summary
+}
+
+func sentences(transactions []Transaction) (summary []string) {
+	for i, t := range transactions {
+		if i == maxSentences {
+			return append(summary, "Consumers also wait for "+count(len(transactions)-i, "other transaction")+".")
+		}
+		summary = append(summary, t.Text)
+	}
+	return summary
+}
+
+func describeCoordinated(t Transaction, c coordinated) string {
+	if t.Status == Idle {
+		last := map[txn.State]string{
+			txn.CompleteCommit: " Its last one was committed.", txn.CompleteAbort: " Its last one was aborted.",
+		}
+		return "Transactional id " + quote(t.ID) + " has no open transaction." + last[c.State]
+	}
+	who := fmt.Sprintf("A transaction of producer %d, whose transactional id you may not describe,", t.ProducerID)
+	if t.ID != "" {
+		who = "Transaction " + quote(t.ID)
+	}
+	if t.Address != "" {
+		who += " of client " + quote(t.ClientID) + " at " + t.Address
+	}
+	effect := ""
+	if len(t.Partitions) > 0 {
+		effect = " and holds back " + heldRecords(t)
+	}
+	return fmt.Sprintf("%s has been open for %s%s. %s", who, duration(t.Age()), effect, outlook(c))
+}
+
+// outlook says how a running transaction will end.
+func outlook(c coordinated) string {
+	left := duration(c.AbortsAt.Sub(c.Now))
+	switch {
+	case c.State == txn.PrepareCommit:
+		return "It is committed, and the coordinator is writing its markers, which needs the leader of each partition."
+	case c.State == txn.PrepareAbort:
+		return "It is aborted, and the coordinator is writing its markers, which needs the leader of each partition."
+	case c.TwoPhase && c.AbortsAt.IsZero():
+		return "It is part of a two-phase commit and has no timeout. Its application has to end it; " +
+			"abort it yourself only if the other participants have not committed."
+	case c.TwoPhase:
+		return "It is prepared for a two-phase commit. Unless its application ends it, the timeout aborts it in " +
+			left + "."
+	case c.AbortsAt.IsZero():
+		return "It has timed out, and the coordinator is aborting it."
+	}
+	return "Unless its producer ends it, the timeout aborts it in " + left + "."
+}
+
+func describeUncoordinated(t Transaction) string {
+	held := heldRecords(t)
+	switch {
+	case t.Status == Replicating:
+		return "A transaction that has ended still holds back " + held +
+			", until its marker is synced and on all in-sync replicas."
+	case t.ProducerID < 0:
+		return "A transaction holds back " + held + ". To see which one, you need READ on the topic."
+	case t.Status == Unknown:
+		return fmt.Sprintf("A transaction of producer %d holds back %s. "+
+			"It may be open or hanging: not every coordinator has answered.", t.ProducerID, held)
+	}
+	idle := ""
+	if !t.Since.IsZero() {
+		idle = " Its latest record is " + duration(t.Age()) + " old."
+	}
+	return fmt.Sprintf("A hanging transaction of producer %d holds back %s.%s "+
+		"No coordinator knows it, so it stays open until you abort it.", t.ProducerID, held, idle)
+}
+
+func heldRecords(t Transaction) string {
+	first, records := t.Partitions[0], count(t.Waiting, "record")
+	if others := len(t.Partitions) - 1; others > 0 {
+		return fmt.Sprintf("%s in %s-%d and %s", records, first.Topic, first.Partition, count(others, "other partition"))
+	}
+	return fmt.Sprintf("%s in %s-%d, from offset %d", records, first.Topic, first.Partition, first.LastStable)
+}
+
+func count[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+func duration(d time.Duration) string {
+	if d < time.Second {
+		return d.Round(time.Millisecond).String()
+	}
+	return d.Round(time.Second).String()
+}
+
+// quote makes a name that a client has chosen safe for a sentence.
+func quote(name string) string {
+	if len(name) > maxQuoted {
+		return strconv.Quote(name[:maxQuoted]) + "..."
+	}
+	return strconv.Quote(name)
+}
