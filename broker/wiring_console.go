@@ -31,5 +31,6 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 
 	in.history = b.startHistory(in)
 	b.serveBrokerView(in)
+	b.serveTxnView(in)
 	return in
 }
