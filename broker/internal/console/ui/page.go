@@ -1,0 +1,78 @@
+package ui
+
+import (
+	"gregor/broker/internal/relay"
+)
+
+// Section is an entry of the navigation.
+type Section string
+
+// The sections, in the order of the navigation.
+const (
+	Overview     Section = "Overview"
+	Topics       Section = "Topics"
+	Groups       Section = "Groups"
+	Transactions Section = "Transactions"
+	Clients      Section = "Clients"
+	Brokers      Section = "Brokers"
+)
+
+// Tab is one of the pages of a topic.
+type Tab string
+
+// The tabs of a topic.
+const (
+	RecordsTab    Tab = "Records"
+	PartitionsTab Tab = "Partitions"
+	SettingsTab   Tab = "Settings"
+	WhyTab        Tab = "Why"
+)
+
+// Link is a breadcrumb, a tab or an entry of the navigation.
+type Link struct {
+	Text, URL string
+	Current   bool
+}
+
+// Page is what a handler tells the layout.
+type Page struct {
+	Title   string         // the heading; it may come from a client
+	Section Section        // the marked entry of the navigation
+	Crumbs  []Link         // the pages above this one
+	Tabs    []Link         // the pages beside this one
+	Silent  []relay.Silent // brokers whose part is missing
+	Problem string         // why the submitted form was refused
+	Status  int            // the HTTP status, if not 200
+	Refresh bool           // reload the data-live elements every few seconds
+	Script  string         // the path of one more ES module, served by [Assets]
+	Bare    bool           // no navigation, for the login page
+	Data    any            // for the page's template
+}
+
+// TopicPage returns the heading, breadcrumbs and tabs that the pages of a topic share.
+func TopicPage(topic string, current Tab) Page {
+	page := Page{Title: topic, Section: Topics, Crumbs: []Link{{Text: "Topics", URL: "/topics"}}}
+	for _, tab := range []struct {
+		name Tab
+		path string
+	}{{RecordsTab, ""}, {PartitionsTab, "/partitions"}, {SettingsTab, "/settings"}, {WhyTab, "/why"}} {
+		page.Tabs = append(page.Tabs, Link{string(tab.name), TopicURL(topic) + tab.path, tab.name == current})
+	}
+	return page
+}
+
+// Navigation returns the links to all sections.
+func (p Page) Navigation() []Link {
+	links := []Link{
+		{Text: string(Overview), URL: "/"},
+		{Text: string(Topics), URL: "/topics"},
+		{Text: string(Groups), URL: "/groups"},
+		{Text: string(Transactions), URL: "/transactions"},
+		{Text: string(Clients), URL: "/clients"},
+		{Text: string(Brokers), URL: "/brokers"},
+	}
+	for i := range links {
+		links[i].Current = links[i].Text == string(p.Section)
+	}
+	return links
+}
