@@ -153,7 +153,8 @@ func (s State) String() string {
 type step struct {
 	Instant
 	Effects
-	seq uint64 // of the write that is reported
+	seq    uint64 // of the write that is reported
+	caused bool   // it has given a rebalance its reason
 }
 
 func (s *step) reply(to Waiter, r kmsg.Response) {

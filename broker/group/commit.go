@@ -2,6 +2,8 @@ package group
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/progress"
 )
 
 // entry is the offset of one partition.
@@ -9,6 +11,8 @@ type entry struct {
 	stored Offset // durable
 	has    bool   // there is a stored one
 	place  uint64 // of the stored one's record in the log: later ones have larger numbers
+
+	progress progress.Tracker // of the stored ones
 
 	// What was appended and is not known to be durable; newest 0 says that there is nothing.
 	newest uint64 // write that it is in
@@ -148,6 +152,14 @@ func (g *Store) Committed(p Partition) (Offset, bool) {
 		return Offset{}, false
 	}
 	return e.stored, true
+}
+
+// Progress tells how the durable offset of a partition has moved, for the broker's own use.
+func (g *Store) Progress(p Partition) progress.Tracker {
+	if e := g.offsets[p.Topic][p.Number]; e != nil && e.has {
+		return e.progress
+	}
+	return progress.Tracker{}
 }
 
 // AllCommitted calls yield with every durable offset, in no order, until that returns false.

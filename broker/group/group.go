@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // never is a time that does not come.
@@ -19,8 +21,9 @@ type Group struct {
 	*Store
 
 	state    State
-	previous State // before state
-	since    int64 // when state began, in milliseconds since 1970; -1: an old record did not say
+	previous State         // before state
+	since    int64         // when state began, in milliseconds since 1970; -1: an old record did not say
+	entered  time.Duration // when a state of a rebalance began, on the clock of the timers
 
 	generation   int32
 	assigning    int32  // the generation whose assignment is being stored, or 0
@@ -28,6 +31,8 @@ type Group struct {
 	protocolType string // "" in a simple group, which only commits
 	protocol     string // chosen by the members; "" without members
 	leader       string // member id; "" without members
+
+	assigner *member // the leader of a new generation, until it has sent the assignment
 
 	members map[string]*member
 	order   []*member // in the order in which they came
@@ -108,7 +113,8 @@ func (g *Group) wake(at time.Duration) { g.due = min(g.due, at) }
 
 // enter changes the state.
 func (g *Group) enter(s *step, to State) {
-	g.previous, g.state, g.since = g.state, to, s.Wall
+	g.previous, g.state, g.since, g.entered = g.state, to, s.Wall, s.Timer
+	g.assigner = nil
 }
 
 // create makes the group exist.
@@ -142,7 +148,10 @@ func (g *Group) abandonJoin(s *step, m *member) {
 	m.joinWaiter = nil
 	g.joining--
 	if m.fresh && !m.knowsID && m.instance == "" {
-		g.expel(s, m, "disconnected while joining")
+		// Not expel, which would record that the others had waited for it.
+		g.cause(s, rebalancelog.Event{Kind: rebalancelog.Disconnected, Member: m.identity()})
+		g.remove(s, m.id)
+		g.shrunk(s)
 		return
 	}
 	m.fresh = false
@@ -177,17 +186,25 @@ func (g *Group) remove(s *step, id string) {
 	}
 }
 
-// expel removes a member that left or was lost, and goes on without it.
-func (g *Group) expel(s *step, m *member, why string) {
+// drop records why a member goes, and removes it.
+func (g *Group) drop(s *step, m *member, why rebalancelog.Event) {
+	why.Member = m.identity()
+	g.endWait(s, m)
+	g.cause(s, why)
 	g.remove(s, m.id)
-	g.shrunk(s, memberReason(m.id, why, nil))
+}
+
+// expel removes a member that left or was lost, and goes on without it.
+func (g *Group) expel(s *step, m *member, why rebalancelog.Event) {
+	g.drop(s, m, why)
+	g.shrunk(s)
 }
 
 // shrunk goes on after members or pending ids were removed.
-func (g *Group) shrunk(s *step, reason string) {
+func (g *Group) shrunk(s *step) {
 	switch g.state {
 	case Stable, CompletingRebalance:
-		g.prepareRebalance(s, reason)
+		g.prepareRebalance(s)
 	case PreparingRebalance:
 		g.joinIfComplete(s)
 	}

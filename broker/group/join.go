@@ -3,6 +3,8 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // requiresMemberID is the first version of JoinGroup that is told its member id before it joins (KIP-394).
@@ -24,7 +26,7 @@ func (g *Group) Join(at Instant, w Waiter, c Caller, r *kmsg.JoinGroupRequest) E
 		s.reply(w, joinFailed(r.MemberID, kerr.UnknownMemberID))
 	case !g.hasRoom(r.MemberID):
 		if m := g.members[r.MemberID]; m != nil {
-			g.expel(&s, m, "exceeds group.max.size")
+			g.expel(&s, m, rebalancelog.Event{Kind: rebalancelog.NoRoom})
 		}
 		s.reply(w, joinFailed("", kerr.GroupMaxSizeReached))
 	case !g.compatible(r.ProtocolType, r.Protocols):
@@ -55,7 +57,7 @@ func (g *Group) joinNew(s *step, w Waiter, c Caller, r *kmsg.JoinGroupRequest) {
 	if instance := instanceOf(r.InstanceID); instance != "" {
 		id := instance + "-" + c.Unique
 		if old := g.static[instance]; old != nil {
-			g.replaceStatic(s, w, old, id, r)
+			g.replaceStatic(s, w, old, id, c, r)
 			return
 		}
 		g.addMember(s, w, id, c, r)
@@ -116,31 +118,36 @@ func (g *Group) addMember(s *step, w Waiter, id string, c Caller, r *kmsg.JoinGr
 	g.awaitJoin(s, m, w)
 	m.deadline = s.Timer + newMemberTimeout
 	g.wake(m.deadline)
-	g.proceed(s, memberReason(id, "joined", r.Reason))
+	g.cause(s, rebalancelog.ByClient(rebalancelog.Joined, m.identity(), r.Reason))
+	g.proceed(s)
 }
 
 // rejoin lets a member join again and goes on.
 func (g *Group) rejoin(s *step, w Waiter, m *member, r *kmsg.JoinGroupRequest) {
-	what := "rejoined"
-	if !m.speaks(r.Protocols) {
-		what = "rejoined with new metadata"
+	// Every member rejoins during a rebalance, which is no further cause for it.
+	if kind := g.rejoinKind(m, r); g.state != PreparingRebalance || kind == rebalancelog.NewSubscription {
+		g.cause(s, rebalancelog.ByClient(kind, m.identity(), r.Reason))
 	}
+	g.endWait(s, m)
 	m.update(r)
 	g.awaitJoin(s, m, w)
-	g.proceed(s, memberReason(m.id, what, r.Reason))
+	g.proceed(s)
 }
 
 // proceed begins a rebalance, or looks if one that runs has all it waits for.
-func (g *Group) proceed(s *step, reason string) {
+func (g *Group) proceed(s *step) {
 	if g.state != PreparingRebalance {
-		g.prepareRebalance(s, reason)
+		g.prepareRebalance(s)
 		return
 	}
 	g.joinIfComplete(s)
 }
 
 // replaceStatic gives a static member that came back a new id. The old id is fenced at once (KIP-345).
-func (g *Group) replaceStatic(s *step, w Waiter, m *member, id string, r *kmsg.JoinGroupRequest) {
+func (g *Group) replaceStatic(s *step, w Waiter, m *member, id string, c Caller, r *kmsg.JoinGroupRequest) {
+	successor := rebalancelog.Member{ID: id, InstanceID: m.instance, ClientID: c.ClientID, Host: c.Host}
+	replaced := rebalancelog.ByClient(rebalancelog.Replaced, successor, r.Reason)
+	g.endWait(s, m)
 	oldID, oldLeader := m.id, g.leader
 	g.answerJoin(s, m, joinFailed(oldID, kerr.FencedInstanceID))
 	m.answerSync(s, syncFailed(kerr.FencedInstanceID))
@@ -149,14 +156,13 @@ func (g *Group) replaceStatic(s *step, w Waiter, m *member, id string, r *kmsg.J
 	m.fresh, m.knowsID = false, false
 	m.update(r)
 	g.awaitJoin(s, m, w)
-	switch {
-	case g.state == Stable && g.vote() == g.protocol:
+	if g.state == Stable && g.vote() == g.protocol {
+		g.history.Incident(s.Instant, replaced)
 		g.storeReplaced(s, m, &old, oldLeader, r.Version)
-	case g.state == PreparingRebalance:
-		g.joinIfComplete(s)
-	default:
-		g.prepareRebalance(s, memberReason(id, "replaced a static member", r.Reason))
+		return
 	}
+	g.cause(s, replaced)
+	g.proceed(s)
 }
 
 // rename changes a member's id.

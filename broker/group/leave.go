@@ -1,10 +1,10 @@
 package group
 
 import (
-	"cmp"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // leavesMany is the first version of LeaveGroup that names several members.
@@ -15,20 +15,16 @@ func (g *Group) Leave(at Instant, w Waiter, r *kmsg.LeaveGroupRequest) Effects {
 	s := step{Instant: at}
 	resp := kmsg.NewPtrLeaveGroupResponse()
 	resp.Members = []kmsg.LeaveGroupResponseMember{}
-	before, reason := len(g.members), ""
+	before := len(g.members)
 	switch {
 	case g.Err() != nil:
 		resp.ErrorCode = code(g.Err())
 	case r.Version < leavesMany:
-		resp.ErrorCode = code(g.leave(&s, r.MemberID, ""))
-		reason = memberReason(r.MemberID, "left", nil)
+		resp.ErrorCode = code(g.leave(&s, r.MemberID, "", nil))
 	default:
 		for i := range r.Members {
 			in := &r.Members[i]
-			err := g.leave(&s, in.MemberID, instanceOf(in.InstanceID))
-			if reason == "" && len(g.members) < before {
-				reason = memberReason(cmp.Or(in.MemberID, instanceOf(in.InstanceID)), "left", in.Reason)
-			}
+			err := g.leave(&s, in.MemberID, instanceOf(in.InstanceID), in.Reason)
 			out := kmsg.NewLeaveGroupResponseMember()
 			out.MemberID, out.InstanceID, out.ErrorCode = in.MemberID, in.InstanceID, code(err)
 			resp.Members = append(resp.Members, out)
@@ -36,7 +32,7 @@ func (g *Group) Leave(at Instant, w Waiter, r *kmsg.LeaveGroupRequest) Effects {
 	}
 	s.reply(w, resp)
 	if len(g.members) < before {
-		g.shrunk(&s, reason)
+		g.shrunk(&s)
 	} else {
 		g.joinIfComplete(&s) // an id that was given out may be what a rebalance waited for
 	}
@@ -44,13 +40,13 @@ func (g *Group) Leave(at Instant, w Waiter, r *kmsg.LeaveGroupRequest) Effects {
 }
 
 // leave removes one member. An admin names a static one by its instance id alone.
-func (g *Group) leave(s *step, id, instance string) *kerr.Error {
+func (g *Group) leave(s *step, id, instance string, reason *string) *kerr.Error {
 	if id == "" {
 		m := g.static[instance]
 		if instance == "" || m == nil {
 			return kerr.UnknownMemberID
 		}
-		g.remove(s, m.id)
+		g.drop(s, m, rebalancelog.Leave(id, reason))
 		return nil
 	}
 	if _, ok := g.pending[id]; ok {
@@ -61,6 +57,6 @@ func (g *Group) leave(s *step, id, instance string) *kerr.Error {
 	if err != nil {
 		return err
 	}
-	g.remove(s, m.id)
+	g.drop(s, m, rebalancelog.Leave(id, reason))
 	return nil
 }

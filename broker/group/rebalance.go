@@ -1,18 +1,19 @@
 package group
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // leastWait is for members that ask for a rebalance timeout of next to nothing: an answer must reach a client before the next is expected of it.
 const leastWait = time.Second
 
 // prepareRebalance begins to wait for all members to join again. Members whose SyncGroup waits are told to.
-func (g *Group) prepareRebalance(s *step, reason string) {
-	g.reason = reason
+// The caller has recorded the cause.
+func (g *Group) prepareRebalance(s *step) {
 	if g.state == CompletingRebalance {
 		for _, m := range g.order {
 			m.assignment = []byte{}
@@ -35,15 +36,6 @@ func (g *Group) prepareRebalance(s *step, reason string) {
 	g.wake(g.join.at)
 }
 
-// memberReason says what a member did to start a rebalance, with the client's own reason if it gave one (KIP-800).
-// Both texts come from the client, so they are cut to 255 characters.
-func memberReason(id, what string, clientReason *string) string {
-	if clientReason == nil || *clientReason == "" {
-		return fmt.Sprintf("member %.255s %s", id, what)
-	}
-	return fmt.Sprintf("member %.255s %s (%.255s)", id, what, *clientReason)
-}
-
 // joinOrWait ends the phase when all have joined, else gives them the rebalance timeout.
 func (g *Group) joinOrWait(s *step) {
 	if g.allJoined() {
@@ -58,9 +50,13 @@ func (g *Group) allJoined() bool { return g.joining == len(g.members) && len(g.p
 
 // joinIfComplete ends the phase early when nobody is missing. The initial delay runs to its end.
 func (g *Group) joinIfComplete(s *step) {
-	if g.state == PreparingRebalance && !g.join.initial && g.allJoined() {
+	if g.joinComplete() {
 		g.completeJoin(s)
 	}
+}
+
+func (g *Group) joinComplete() bool {
+	return g.state == PreparingRebalance && !g.join.initial && g.allJoined()
 }
 
 // joinDue is the end of the join timer.
@@ -78,12 +74,19 @@ func (g *Group) joinDue(s *step) {
 
 // completeJoin ends the wait: members that did not come are gone, unless they are static, and the rest is the next generation.
 func (g *Group) completeJoin(s *step) {
-	g.join = joinTimer{at: never}
+	absent := rebalancelog.Event{Kind: rebalancelog.JoinTimeout, Limit: s.Timer - g.entered}
+	if g.join.initial {
+		absent = rebalancelog.Event{Kind: rebalancelog.Disconnected} // all its members had sent a JoinGroup
+		g.history.Waited(rebalancelog.InitialDelay, rebalancelog.Member{}, s.Timer-g.entered)
+	}
 	for _, m := range append([]*member(nil), g.order...) {
 		if m.joinWaiter == nil && m.instance == "" {
-			g.remove(s, m.id)
+			g.drop(s, m, absent)
+		} else {
+			g.endWait(s, m)
 		}
 	}
+	g.join = joinTimer{at: never}
 	if len(g.members) > 0 && !g.electLeader() {
 		// Only static members, and none of them is here: their sessions will end, or they come.
 		g.join = joinTimer{at: s.Timer + max(g.rebalanceTimeout(), leastWait)}
@@ -131,11 +134,13 @@ func (g *Group) nextGeneration(s *step) {
 		g.protocol = ""
 		g.learnTopics()
 		g.enter(s, Empty)
+		g.endIfSettled(s.Instant)
 		return
 	}
 	g.protocol = g.vote()
 	g.learnTopics()
 	g.enter(s, CompletingRebalance)
+	g.assigner = g.members[g.leader]
 }
 
 // endSyncs forgets who owes a SyncGroup.
@@ -159,13 +164,14 @@ func (g *Group) synced(m *member) {
 
 // syncDue removes members that did not sync in time, so that one cannot hold up the rest (KAFKA-12890).
 func (g *Group) syncDue(s *step) {
+	late := rebalancelog.Event{Kind: rebalancelog.SyncTimeout, Limit: max(g.rebalanceTimeout(), leastWait)}
 	g.syncBy = never
 	for _, m := range append([]*member(nil), g.order...) {
 		if m.owesSync {
-			g.remove(s, m.id)
+			g.drop(s, m, late)
 		}
 	}
-	g.prepareRebalance(s, "a member sent no SyncGroup within the rebalance timeout")
+	g.prepareRebalance(s)
 }
 
 // Tick does what is due. It may come early or late.
@@ -175,6 +181,9 @@ func (g *Group) Tick(at Instant) Effects {
 	for id, deadline := range g.pending {
 		if deadline <= at.Timer {
 			delete(g.pending, id)
+			if g.joinComplete() {
+				g.history.Waited(rebalancelog.Join, rebalancelog.Member{ID: id}, at.Timer-g.entered)
+			}
 			g.joinIfComplete(&s)
 		}
 	}
@@ -195,11 +204,14 @@ func (g *Group) Tick(at Instant) Effects {
 
 // sessionDue removes a member that was silent for too long. While a request of it waits it need not speak.
 func (g *Group) sessionDue(s *step, m *member) {
-	if m.waits() && !m.fresh {
+	switch {
+	case m.fresh:
+		g.expel(s, m, rebalancelog.Event{Kind: rebalancelog.JoinExpired})
+	case m.waits():
 		m.deadline = never
-		return
+	default:
+		g.expel(s, m, rebalancelog.Event{Kind: rebalancelog.SessionTimeout, Limit: m.session})
 	}
-	g.expel(s, m, "sent no heartbeat within its session timeout")
 }
 
 // earliest finds the next timer.

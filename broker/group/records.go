@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Versions that are written. Readers outside choke on version 4 of offsets, which has the topic's id.
@@ -263,7 +265,8 @@ func (g *Group) Loaded(at Instant) Effects {
 		g.touch(&s, m)
 	}
 	if len(g.members) > g.conf.MaxSize {
-		g.prepareRebalance(&s, "the group exceeds group.max.size")
+		g.cause(&s, rebalancelog.Event{Kind: rebalancelog.TooLarge})
+		g.prepareRebalance(&s)
 	}
 	return s.Effects
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Delete removes an empty group with its offsets (DeleteGroups). The answer's Err says why not.
@@ -35,6 +37,7 @@ func (g *Store) dissolve(s *step, r Removal) {
 		g.removed(seq, all, err)
 		if err == nil {
 			g.clear()
+			g.history = rebalancelog.Log{}
 			g.membership.Deleted()
 		}
 		s.finishRemoval(r, err)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Roster is a generation of consumers. It carries a live group from the classic protocol to the consumer protocol
@@ -61,7 +63,9 @@ func (g *Group) Retire() (replies []Reply, tombstones []Record) {
 func (g *Group) Reinstate(at Instant) Effects {
 	g.membership = classic{g}
 	_ = g.replayGroup(g.metaKept) // a value that this package has written or read before
-	return g.Loaded(at)
+	e := g.Loaded(at)
+	g.endIfSettled(at)
+	return e
 }
 
 // NewClassic replaces the membership with an empty classic group, which exists only if the Store has offsets.
@@ -96,8 +100,12 @@ func (g *Group) Adopt(at Instant, r Roster, rebalance bool) Record {
 	for _, m := range g.order {
 		g.touch(&s, m)
 	}
-	if rebalance {
-		g.prepareRebalance(&s, "the group went back to the classic protocol")
+	if downgraded := (rebalancelog.Event{Kind: rebalancelog.Downgraded}); rebalance {
+		g.cause(&s, downgraded)
+		g.prepareRebalance(&s)
+	} else {
+		g.history.Incident(at, downgraded)
+		g.endIfSettled(at)
 	}
 	return Record{groupKey(g.id), g.meta}
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Store is the part of a group that does not depend on its protocol: the committed offsets, those of open
@@ -19,6 +21,8 @@ type Store struct {
 	offsets map[string]map[int32]*entry
 	stored  int // offsets that are durable
 	txns    map[int64]map[Partition][]txnOffset
+
+	history rebalancelog.Log
 
 	inFlight []write
 	seq      uint64

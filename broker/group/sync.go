@@ -3,6 +3,8 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/rebalancelog"
 )
 
 // namesProtocol is the first version of SyncGroup that must name protocol type and protocol (KIP-559).
@@ -61,8 +63,9 @@ func (g *Group) assign(s *step, in []kmsg.SyncGroupRequestGroupAssignment) {
 	for i := range in {
 		assignment[in[i].MemberID] = append([]byte{}, in[i].MemberAssignment...)
 	}
-	generation := g.generation
-	g.assigning = generation
+	g.endWait(s, g.members[g.leader])
+	generation, sent := g.generation, s.Timer
+	g.assigning, g.assigner = generation, nil
 	g.writeGroupWith(s, assignment, func(s *step, err *kerr.Error) {
 		if g.assigning == generation {
 			g.assigning = 0
@@ -70,11 +73,13 @@ func (g *Group) assign(s *step, in []kmsg.SyncGroupRequestGroupAssignment) {
 		if g.state != CompletingRebalance || g.generation != generation {
 			return // another rebalance began; all were told
 		}
+		g.history.Waited(rebalancelog.Storage, rebalancelog.Member{}, s.Timer-sent)
 		if err != nil {
 			g.assignmentFailed(s, StoreError(err))
 			return
 		}
 		g.enter(s, Stable)
+		g.endIfSettled(s.Instant)
 		for _, m := range g.order {
 			m.assignment = assignmentOf(assignment, m.id)
 			if m.answerSync(s, g.assigned(m)) {
@@ -99,7 +104,8 @@ func (g *Group) assignmentFailed(s *step, err *kerr.Error) {
 			g.touch(s, m)
 		}
 	}
-	g.prepareRebalance(s, "the assignment could not be stored")
+	g.cause(s, rebalancelog.Event{Kind: rebalancelog.WriteFailed})
+	g.prepareRebalance(s)
 }
 
 // StoreError returns what a member is told when a write of its group has failed with err.

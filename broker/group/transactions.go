@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/progress"
 )
 
 // Offsets that are committed in a transaction (KIP-98, KIP-447). They are in the log at once, as a transactional batch, and count when the
@@ -133,7 +135,10 @@ func (g *Store) place(p Partition, o Offset, place uint64) {
 	if e.has && e.place > place {
 		return
 	}
-	if !e.has {
+	if commit := (progress.Point{Offset: o.Offset, At: o.Committed}); e.has {
+		e.progress.Commit(e.stored.Offset, commit)
+	} else {
+		e.progress = progress.Start(commit)
 		g.stored++
 	}
 	e.stored, e.has, e.place = o, true, place

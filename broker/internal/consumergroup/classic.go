@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // A classic member is reconciled like any other, but only when it joins, because only JoinGroup says what it owns. Its
@@ -31,7 +32,7 @@ func (g *Group) Join(at group.Instant, w group.Waiter, c group.Caller, r *kmsg.J
 	resp := kmsg.NewPtrJoinGroupResponse()
 	resp.Generation, resp.Members = -1, []kmsg.JoinGroupResponseMember{}
 	resp.ErrorCode = kafkaerr.Code(g.join(&s, c, r, resp))
-	return s.reply(w, resp)
+	return g.reply(&s, w, resp)
 }
 
 func (g *Group) join(s *step, c group.Caller, r *kmsg.JoinGroupRequest, resp *kmsg.JoinGroupResponse) error {
@@ -70,12 +71,13 @@ func (g *Group) join(s *step, c group.Caller, r *kmsg.JoinGroupRequest, resp *km
 		return err
 	}
 
-	m = g.admit(s, m, id)
-	reason, resubscribed := "", false
+	m = g.admit(s, m, id, c)
+	var causes []rebalancelog.Event
+	resubscribed := false
 	if info := m.infoAfterJoin(c, r, subscription); !m.stored.info || !bytes.Equal(info.Encode(), m.info.Encode()) {
-		reason, resubscribed = g.updateInfo(s, m, info)
+		causes, resubscribed = g.updateInfo(s, m, info, r.Reason)
 	}
-	g.updateGroup(s, reason)
+	g.updateGroup(s, causes...)
 	g.reconcile(s, m, o, resubscribed)
 	g.startSession(s, m)
 	g.startRebalanceTimer(s, m) // until it syncs
@@ -143,7 +145,7 @@ func (g *Group) Sync(at group.Instant, w group.Waiter, r *kmsg.SyncGroupRequest)
 		resp.MemberAssignment = g.encodeAssignment(m.current.Assigned, m.protocol().Metadata)
 	}
 	resp.ErrorCode = kafkaerr.Code(err)
-	return s.reply(w, resp)
+	return g.reply(&s, w, resp)
 }
 
 // ClassicHeartbeat handles a Heartbeat.
@@ -153,7 +155,7 @@ func (g *Group) ClassicHeartbeat(at group.Instant, w group.Waiter, r *kmsg.Heart
 	if err == nil {
 		// Otherwise the targets wait for a join or a consumer heartbeat, as in Kafka. Here neither may ever come.
 		if g.classic == len(g.members) {
-			g.updateGroup(&s, "")
+			g.updateGroup(&s)
 		}
 		g.startSession(&s, m)
 		if g.mustRejoin(m) {
@@ -162,7 +164,7 @@ func (g *Group) ClassicHeartbeat(at group.Instant, w group.Waiter, r *kmsg.Heart
 	}
 	resp := kmsg.NewPtrHeartbeatResponse()
 	resp.ErrorCode = kafkaerr.Code(err)
-	return s.reply(w, resp)
+	return g.reply(&s, w, resp)
 }
 
 // mustRejoin reports whether a JoinGroup would bring m closer to its target.
@@ -189,26 +191,27 @@ func (g *Group) Leave(at group.Instant, w group.Waiter, r *kmsg.LeaveGroupReques
 	s := step{Instant: at}
 	resp := kmsg.NewPtrLeaveGroupResponse()
 	resp.Members = []kmsg.LeaveGroupResponseMember{}
-	var leaving []*member
+	var leaving []departure
 	named := make(map[*member]bool)
-	leave := func(id, instance string) int16 {
+	leave := func(id, instance string, reason *string) int16 {
+		why := rebalancelog.Leave(id, reason)
 		if holder := g.static[instance]; id == "" && holder != nil {
 			id = holder.id // an admin knows only the instance id
 		}
 		m, err := g.find(id, instance)
 		if err == nil && !named[m] {
-			leaving, named[m] = append(leaving, m), true
+			leaving, named[m] = append(leaving, departure{m, why}), true
 		}
 		return kafkaerr.Code(err)
 	}
 	if r.Version < leaveNamesMany {
-		resp.ErrorCode = leave(r.MemberID, "")
+		resp.ErrorCode = leave(r.MemberID, "", nil)
 	}
 	for _, in := range r.Members {
 		out := kmsg.LeaveGroupResponseMember{MemberID: in.MemberID, InstanceID: in.InstanceID}
-		out.ErrorCode = leave(in.MemberID, text(in.InstanceID))
+		out.ErrorCode = leave(in.MemberID, text(in.InstanceID), in.Reason)
 		resp.Members = append(resp.Members, out)
 	}
-	g.fence(&s, leaving, "left")
-	return s.reply(w, resp)
+	g.fence(&s, leaving)
+	return g.reply(&s, w, resp)
 }

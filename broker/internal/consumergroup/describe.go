@@ -4,7 +4,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/assignor"
-	"gregor/broker/internal/grouprecord"
 )
 
 // State is the state of a group.
@@ -24,7 +23,7 @@ func (s State) String() string {
 	return [...]string{"Dead", "Empty", "Assigning", "Reconciling", "Stable"}[s]
 }
 
-// State returns the group's state. It may look at every member.
+// State returns the group's state.
 func (g *Group) State() State {
 	switch {
 	case !g.exists:
@@ -33,11 +32,8 @@ func (g *Group) State() State {
 		return Empty
 	case g.epoch.Epoch > g.target.Epoch:
 		return Assigning
-	}
-	for _, m := range g.members {
-		if m.current.State != grouprecord.Stable || m.current.Epoch != g.target.Epoch {
-			return Reconciling
-		}
+	case g.stable[g.target.Epoch] < len(g.members):
+		return Reconciling
 	}
 	return Stable
 }

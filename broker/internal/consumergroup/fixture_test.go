@@ -17,6 +17,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 const (
@@ -38,6 +39,7 @@ type fixture struct {
 	topics   map[string]*assignor.Topic
 	created  byte // topics so far
 	uniques  int
+	history  rebalancelog.Log
 
 	log        map[grouprecord.Key][]byte // compacted
 	written    []string                   // the records of the last event; "-8 A" is a tombstone of type 8 for A
@@ -60,6 +62,7 @@ func newFixture(tb testing.TB) *fixture {
 }
 
 func (f *fixture) Topic(name string) *assignor.Topic { return f.topics[name] }
+func (f *fixture) History() *rebalancelog.Log        { return &f.history }
 func (f *fixture) Settings() *config.ConsumerGroup   { return &f.settings }
 
 func (f *fixture) TopicName(id [16]byte) (string, bool) {
@@ -133,9 +136,9 @@ func (f *fixture) append(r group.Record) {
 }
 
 // replayed returns a group built from the log, whose records come in the random order of a map.
-func (f *fixture) replayed() *Group {
+func (f *fixture) replayed(env Environment) *Group {
 	f.Helper()
-	g := New("g", f)
+	g := New("g", env)
 	for k, value := range f.log {
 		if err := g.Replay(k, bytes.Clone(value)); err != nil {
 			f.Fatal(err)
@@ -147,7 +150,12 @@ func (f *fixture) replayed() *Group {
 	return g
 }
 
-func (f *fixture) reload() { f.g = f.replayed() }
+func (f *fixture) reload() { f.g = f.replayed(f) }
+
+// bystander is the environment of a copy of the group, which must not write to its history.
+type bystander struct{ *fixture }
+
+func (bystander) History() *rebalancelog.Log { return new(rebalancelog.Log) }
 
 // wait lets time pass, and runs the timers on the way. f.written has the records of the last one that wrote any.
 func (f *fixture) wait(d time.Duration) {
@@ -288,7 +296,7 @@ func (f *fixture) equal(what string, got, want any) {
 // checkInvariants checks that no partition has two owners, and that a replay of the log gives what is in memory.
 func (f *fixture) checkInvariants() {
 	f.Helper()
-	g, replayed := f.g, f.replayed()
+	g, replayed := f.g, f.replayed(bystander{f})
 	for p, n := range replayed.owners {
 		if n != 1 {
 			f.Fatalf("partition %v has %d owners", p, n)
@@ -296,6 +304,7 @@ func (f *fixture) checkInvariants() {
 	}
 	same := g.exists == replayed.exists && g.epoch == replayed.epoch && g.target == replayed.target &&
 		g.classic == replayed.classic && g.keyBytes == replayed.keyBytes && len(g.timers) == len(g.members) &&
+		maps.Equal(g.stable, replayed.stable) &&
 		maps.Equal(g.owners, replayed.owners) && maps.Equal(g.topics, replayed.topics) &&
 		maps.Equal(g.regexes, replayed.regexes) && maps.Equal(g.assignors, replayed.assignors) &&
 		maps.Equal(g.protocols, replayed.protocols) && maps.EqualFunc(g.matches, replayed.matches, slices.Equal) &&

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Environment is what a group needs to know of the broker. Its methods must not block.
@@ -22,6 +23,8 @@ type Environment interface {
 	TopicName(id [16]byte) (string, bool)
 	// Settings returns the group's current configuration.
 	Settings() *config.ConsumerGroup
+	// History returns the record of the group's rebalances. It outlasts a Group that is built again.
+	History() *rebalancelog.Log
 }
 
 // initialEpoch is the group epoch and the assignment epoch of a group that has not stored them yet.
@@ -46,6 +49,7 @@ type Group struct {
 	regexes   counts[string]             // subscribed to, resolved or not
 	assignors counts[string]             // requested by members
 	protocols counts[string]             // supported by classic members
+	stable    counts[int32]              // members with nothing to revoke or wait for, by their epoch
 	classic   int                        // members that use the classic protocol
 	keyBytes  int                        // see maxKeyBytes
 
@@ -71,6 +75,7 @@ func New(id string, env Environment) *Group {
 		regexes:   make(counts[string]),
 		assignors: make(counts[string]),
 		protocols: make(counts[string]),
+		stable:    make(counts[int32]),
 	}
 }
 
@@ -118,17 +123,18 @@ func (g *Group) writeTombstone(s *step, t grouprecord.Type, name string) {
 }
 
 // effects ends an event.
-func (s *step) effects() group.Effects {
+func (g *Group) effects(s *step) group.Effects {
 	e := group.Effects{Rebalances: s.rebalances}
 	if len(s.records) > 0 {
 		e.Writes = []group.Write{{Records: s.records}}
+		g.endIfSettled(s)
 	}
 	return e
 }
 
 // reply ends an event that is a request.
-func (s *step) reply(to group.Waiter, response kmsg.Response) group.Effects {
-	e := s.effects()
+func (g *Group) reply(s *step, to group.Waiter, response kmsg.Response) group.Effects {
+	e := g.effects(s)
 	if to != nil {
 		e.Replies = []group.Reply{{To: to, Response: response}}
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Heartbeat handles a ConsumerGroupHeartbeat that has passed CheckHeartbeat. Nothing of r is kept. c.Unique is needed
@@ -30,7 +31,7 @@ func (g *Group) Heartbeat(
 	if err != nil {
 		resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
 	}
-	return s.reply(w, resp)
+	return g.reply(&s, w, resp)
 }
 
 func (g *Group) heartbeat(
@@ -45,15 +46,19 @@ func (g *Group) heartbeat(
 		err = checkState(m, r.Topics)
 	}
 	if err != nil {
+		if m != nil && kafkaerr.Of(err) == kerr.FencedMemberEpoch {
+			g.env.History().Incident(s.Instant, m.event(rebalancelog.Fenced))
+		}
 		return err
 	}
 
-	m = g.admit(s, m, id)
-	reason, resubscribed := "", false
+	m = g.admit(s, m, id, c)
+	var causes []rebalancelog.Event
+	resubscribed := false
 	if info, changed := m.infoAfter(c, r); changed {
-		reason, resubscribed = g.updateInfo(s, m, info)
+		causes, resubscribed = g.updateInfo(s, m, info, nil)
 	}
-	g.updateGroup(s, reason)
+	g.updateGroup(s, causes...)
 	reassigned := g.reconcile(s, m, r.Topics, resubscribed)
 	g.startSession(s, m)
 
@@ -96,12 +101,15 @@ func (g *Group) sender(id string, r *kmsg.ConsumerGroupHeartbeatRequest) (*membe
 }
 
 // admit returns the member with the given id. It is m itself, or takes the place of m, or is new if m is nil.
-func (g *Group) admit(s *step, m *member, id string) *member {
+func (g *Group) admit(s *step, m *member, id string, c group.Caller) *member {
 	switch {
 	case m == nil:
 		return g.addMember(newMember(id))
 	case m.id != id || m.current.Epoch == staticLeaveEpoch:
-		return g.replaceStatic(s, m, id)
+		m = g.replaceStatic(s, m, id)
+		successor := m.identity()
+		successor.ClientID, successor.Host = strings.Clone(c.ClientID), c.Host
+		g.env.History().Incident(s.Instant, rebalancelog.Event{Kind: rebalancelog.Replaced, Member: successor})
 	}
 	return m
 }
@@ -139,8 +147,10 @@ func (m *member) infoAfter(
 }
 
 // updateInfo stores a member's new info. It returns why the group needs new targets, if it does, and whether the
-// member's subscription has changed.
-func (g *Group) updateInfo(s *step, m *member, info grouprecord.ConsumerMember) (reason string, resubscribed bool) {
+// member's subscription has changed. Only a classic member gives a reason.
+func (g *Group) updateInfo(
+	s *step, m *member, info grouprecord.ConsumerMember, reason *string,
+) (causes []rebalancelog.Event, resubscribed bool) {
 	old, joined, preferred := m.info, !m.stored.info, g.preferredAssignor()
 	if m.isClassic() && info.Classic == nil {
 		m.timer.rebalance = never // no JoinGroup or SyncGroup will come
@@ -152,15 +162,20 @@ func (g *Group) updateInfo(s *step, m *member, info grouprecord.ConsumerMember) 
 	_, resolved := g.matches[m.regex()]
 	// A new regular expression raises the epoch once it is resolved.
 	topicsKnown := !slices.Equal(old.Topics, info.Topics) || resubscribed && (resolved || m.regex() == "")
+	cause := rebalancelog.ByClient(rebalancelog.Joined, m.identity(), reason)
 	switch {
 	case topicsKnown && joined:
-		reason = memberReason(m, "joined")
 	case topicsKnown:
-		reason = memberReason(m, "changed its subscription")
+		cause.Kind = rebalancelog.NewSubscription
 	case g.preferredAssignor() != preferred:
-		reason = "the preferred assignor changed to " + g.preferredAssignor()
+		cause.Kind = rebalancelog.NewAssignor
+	case joined:
+		g.env.History().Incident(s.Instant, cause)
+		return nil, resubscribed
+	default:
+		return nil, resubscribed
 	}
-	return reason, resubscribed
+	return []rebalancelog.Event{cause}, resubscribed
 }
 
 // isFull reports whether a request has all its fields. Clients send such a request when they join and after an error,
@@ -189,13 +204,14 @@ func (g *Group) leave(s *step, r *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg
 	}
 	resp.MemberID, resp.MemberEpoch = &m.id, r.MemberEpoch
 	if r.MemberEpoch == leaveEpoch {
-		g.fence(s, []*member{m}, "left")
+		g.fence(s, []departure{{m, rebalancelog.Event{Kind: rebalancelog.Left}}})
 		return nil
 	}
 	// The partitions stay reserved until the session ends. Epoch 0 lets the next incarnation commit for all of them.
 	away := m.current
 	away.Epoch, away.Pending, away.AssignedAt = staticLeaveEpoch, nil, allAssignedAt(away.Assigned, 0)
 	g.setCurrent(s, m, away)
+	g.env.History().Incident(s.Instant, m.event(rebalancelog.Away))
 	m.timer.rebalance = never
 	return nil
 }

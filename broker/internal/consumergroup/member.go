@@ -1,12 +1,13 @@
 package consumergroup
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // member is a member of either protocol. Whatever info, target and current refer to is replaced and never changed, so
@@ -18,6 +19,9 @@ type member struct {
 	current grouprecord.Current
 	stored  struct{ info, target, current bool } // which of them have a record
 	timer   timer
+
+	renewed       time.Duration // when its session was last renewed
+	revokingSince time.Duration // since when it has owned partitions beyond its target, or never
 }
 
 func newMember(id string) *member {
@@ -25,6 +29,8 @@ func newMember(id string) *member {
 		id:    strings.Clone(id),
 		info:  grouprecord.ConsumerMember{Regex: new(""), RebalanceTimeoutMillis: -1},
 		timer: timer{session: never, rebalance: never, due: never},
+
+		revokingSince: never,
 	}
 }
 
@@ -50,6 +56,7 @@ func (g *Group) addMember(m *member) *member {
 	g.keyBytes += g.keySize(m.id)
 	g.indexInfo(m, 1)
 	g.indexPartitions(m, 1)
+	g.indexState(m, 1)
 	g.timers.add(m)
 	return m
 }
@@ -60,6 +67,7 @@ func (g *Group) removeMember(s *step, m *member) {
 	g.keyBytes -= g.keySize(m.id)
 	g.indexInfo(m, -1)
 	g.indexPartitions(m, -1)
+	g.indexState(m, -1)
 	g.timers.remove(m)
 	g.writeTombstone(s, grouprecord.ConsumerCurrentType, m.id)
 	g.writeTombstone(s, grouprecord.ConsumerTargetType, m.id)
@@ -70,7 +78,7 @@ func (g *Group) removeMember(s *step, m *member) {
 func (g *Group) replaceStatic(s *step, old *member, id string) *member {
 	g.removeMember(s, old)
 	m := newMember(id)
-	m.info, m.target, m.current = old.info, old.target, old.current
+	m.info, m.target, m.current, m.revokingSince = old.info, old.target, old.current, old.revokingSince
 	m.current.Epoch, m.current.PreviousEpoch = 0, 0
 	g.addMember(m)
 	g.setInfo(s, m, m.info)
@@ -79,26 +87,32 @@ func (g *Group) replaceStatic(s *step, old *member, id string) *member {
 	return m
 }
 
+// departure is a member that has to go, and why.
+type departure struct {
+	*member
+	why rebalancelog.Event // without its Member
+}
+
 // fence removes members that have left or timed out. Their partitions are assigned in the next heartbeat of another.
-func (g *Group) fence(s *step, members []*member, why string) {
+func (g *Group) fence(s *step, members []departure) {
 	if len(members) == 0 {
 		return
 	}
 	for _, m := range members {
-		g.removeMember(s, m)
+		g.endRevocation(s, m.member)
+		g.removeMember(s, m.member)
 	}
-	for _, m := range members {
+	causes := make([]rebalancelog.Event, len(members))
+	for i, m := range members {
 		g.dropUnusedRegex(s, m.regex())
+		causes[i], causes[i].Member = m.why, m.identity()
 	}
-	g.updateEpoch(s, memberReason(members[0], why))
+	g.updateEpoch(s, causes...)
 	if len(g.members) == 0 {
 		// There is nothing to assign, and the next member should not wait for the assignment interval.
 		g.setTargetEpoch(s, 0)
 	}
 }
-
-// memberReason describes for the log what a member did. Its id is a text of the client's choice.
-func memberReason(m *member, what string) string { return fmt.Sprintf("member %.255s %s", m.id, what) }
 
 func (g *Group) setInfo(s *step, m *member, info grouprecord.ConsumerMember) {
 	g.indexInfo(m, -1)
@@ -109,17 +123,23 @@ func (g *Group) setInfo(s *step, m *member, info grouprecord.ConsumerMember) {
 
 func (g *Group) setTarget(s *step, m *member, target assignor.Assignment) {
 	m.target, m.stored.target = target, true
+	m.watchRevocation(s)
 	g.write(s, grouprecord.ConsumerTargetType, m.id, grouprecord.Target{Partitions: target})
 }
 
 func (g *Group) setCurrent(s *step, m *member, current grouprecord.Current) {
+	g.indexState(m, -1)
 	if samePartitions(&m.current, &current) {
 		m.current = current
 	} else {
 		g.indexPartitions(m, -1)
 		m.current = current
 		g.indexPartitions(m, 1)
+		if m.revokingSince != never && !m.beyondTarget() {
+			g.endRevocation(s, m)
+		}
 	}
+	g.indexState(m, 1)
 	m.stored.current = true
 	g.write(s, grouprecord.ConsumerCurrentType, m.id, current)
 }
@@ -155,6 +175,12 @@ func (g *Group) indexTopics(names []string, n int) {
 		if g.topics.add(name, n) {
 			g.metadata.incomplete = true
 		}
+	}
+}
+
+func (g *Group) indexState(m *member, n int) {
+	if m.current.State == grouprecord.Stable {
+		g.stable.add(m.current.Epoch, n)
 	}
 }
 

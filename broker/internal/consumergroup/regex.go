@@ -15,6 +15,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/grouprecord"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/rebalancelog"
 )
 
 const (
@@ -140,7 +141,8 @@ func (g *Group) DueRegexes(at group.Instant) []string {
 func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) group.Effects {
 	s := step{Instant: at}
 	g.resolution.pending = false
-	reason, size := "", 0
+	var causes []rebalancelog.Event
+	size := 0
 	for _, expr := range slices.Sorted(maps.Keys(matches)) {
 		if size > maxValueBytes {
 			g.resolution.stale = true // the next resolution goes on from here
@@ -153,7 +155,7 @@ func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) g
 			continue
 		}
 		if !same || g.hasTargetsFor(expr) {
-			reason = "the topics of a regular expression changed"
+			causes = []rebalancelog.Event{{Kind: rebalancelog.NewMatches}}
 		}
 		g.indexTopics(topics, 1)
 		g.indexTopics(old, -1)
@@ -163,9 +165,9 @@ func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) g
 		size += len(s.records[len(s.records)-1].Value)
 	}
 	if len(s.records) > 0 {
-		g.updateEpoch(&s, reason)
+		g.updateEpoch(&s, causes...)
 	}
-	return s.effects()
+	return g.effects(&s)
 }
 
 // hasTargetsFor reports whether a subscriber of a new expression still has a target from its previous subscription.

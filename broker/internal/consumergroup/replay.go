@@ -3,6 +3,7 @@ package consumergroup
 import (
 	"gregor/broker/group"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Replay applies a record of the group; a nil value is a tombstone. Records of different keys may come in any order, as
@@ -74,6 +75,7 @@ func (g *Group) Loaded(at group.Instant) group.Effects {
 			m.current.State = grouprecord.UnknownState
 		}
 		g.startSession(&s, g.addMember(m))
+		m.watchRevocation(&s)
 		if m.current.State == grouprecord.UnrevokedPartitions && m.current.Epoch != staticLeaveEpoch && !m.isClassic() {
 			g.startRebalanceTimer(&s, m)
 		}
@@ -85,7 +87,12 @@ func (g *Group) Loaded(at group.Instant) group.Effects {
 			g.indexTopics(topics, 1)
 		}
 	}
-	g.reason = "the group was loaded during a rebalance"
+	loaded := rebalancelog.Event{Kind: rebalancelog.Loaded}
+	g.reason = loaded.String()
+	if g.rebalancing() && g.env.History().Current() == nil {
+		g.env.History().Cause(at, loaded)
+	}
+	g.endIfSettled(&s)
 	g.TopicsChanged()
-	return s.effects()
+	return g.effects(&s)
 }

@@ -1,13 +1,13 @@
 package consumergroup
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // metadata is the group's own view of its subscribed topics. The hash, the assignor and the reconciliation all use it,
@@ -38,24 +38,31 @@ func (g *Group) refreshMetadata() {
 	g.metadata = fresh
 }
 
-// updateGroup brings the group epoch and the targets up to date. reason is why the epoch must be raised, if it must.
-func (g *Group) updateGroup(s *step, reason string) {
+// updateGroup brings the group epoch and the targets up to date. Any cause raises the epoch.
+func (g *Group) updateGroup(s *step, causes ...rebalancelog.Event) {
 	if g.unbalanced {
-		reason, g.unbalanced = cmp.Or(reason, "the classic group was rebalancing"), false
+		causes, g.unbalanced = append(causes, rebalancelog.Event{Kind: rebalancelog.Upgraded}), false
 	}
-	if reason != "" || g.metadata.stale {
-		g.updateEpoch(s, reason)
+	if len(causes) > 0 || g.metadata.stale {
+		g.updateEpoch(s, causes...)
 	}
 	g.updateTargets(s)
 }
 
-// updateEpoch raises the group epoch if there is a reason, or if the subscribed topics have changed.
-func (g *Group) updateEpoch(s *step, reason string) {
+// updateEpoch raises the group epoch if there is a cause, or if the subscribed topics have changed.
+func (g *Group) updateEpoch(s *step, causes ...rebalancelog.Event) {
+	before := g.metadata.byName
 	g.refreshMetadata()
-	if reason == "" && g.metadata.hash == g.epoch.MetadataHash {
-		return
+	if len(causes) == 0 {
+		if g.metadata.hash == g.epoch.MetadataHash {
+			return
+		}
+		causes = append(causes, g.topicChange(before))
 	}
-	g.reason = cmp.Or(reason, "the subscribed topics changed")
+	for _, cause := range causes {
+		g.env.History().Cause(s.Instant, cause)
+	}
+	g.reason = causes[0].String()
 	g.epoch = grouprecord.ConsumerGroup{Epoch: g.epoch.Epoch + 1, MetadataHash: g.metadata.hash}
 	g.write(s, grouprecord.ConsumerGroupType, "", g.epoch)
 }

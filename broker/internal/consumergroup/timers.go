@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // never is a time that does not come.
@@ -65,6 +66,7 @@ func (h *timers) update(m *member) {
 }
 
 func (g *Group) startSession(s *step, m *member) {
+	m.renewed = s.Timer
 	if m.isClassic() {
 		m.timer.session = s.Timer + millis(m.info.Classic.SessionTimeoutMillis)
 	} else {
@@ -89,19 +91,29 @@ func (g *Group) Next() time.Duration {
 // Tick fences the members whose session timeout or rebalance timeout has passed.
 func (g *Group) Tick(at group.Instant) group.Effects {
 	s := step{Instant: at}
-	var expired []*member
+	var expired []departure
 	for g.Next() <= at.Timer {
 		m := g.timers[0]
 		due := m.timer.deadline()
 		if due <= at.Timer {
-			expired, due = append(expired, m), never
+			expired, due = append(expired, departure{m, g.missedTimeout(m)}), never
 		}
 		g.timers.move(m, due)
 	}
-	why := "missed its session timeout"
-	if len(expired) > 0 && expired[0].timer.session > at.Timer {
-		why = "missed its rebalance timeout"
+	g.fence(&s, expired)
+	return g.effects(&s)
+}
+
+// missedTimeout returns the event for the earlier deadline of m.
+func (g *Group) missedTimeout(m *member) rebalancelog.Event {
+	e := rebalancelog.Event{Kind: rebalancelog.SyncTimeout, Limit: millis(m.info.RebalanceTimeoutMillis)}
+	switch {
+	case m.timer.session <= m.timer.rebalance:
+		e.Kind, e.Limit = rebalancelog.SessionTimeout, m.timer.session-m.renewed
+	case !m.isClassic():
+		e.Kind = rebalancelog.RevokeTimeout
+	case g.mustRejoin(m):
+		e.Kind = rebalancelog.JoinTimeout
 	}
-	g.fence(&s, expired, why)
-	return s.effects()
+	return e
 }

@@ -7,6 +7,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/consumergroup"
 	"gregor/broker/internal/groupconfig"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // consumerGroup is a group of the consumer protocol (KIP-848) as a modernGroup.
@@ -19,13 +20,14 @@ type consumerGroup struct {
 type consumerEnvironment struct {
 	*topicCache
 	source *groupconfig.Source
-	id     string
+	store  *group.Store
 }
 
-func (e consumerEnvironment) Settings() *config.ConsumerGroup { return e.source.Consumer(e.id) }
+func (e consumerEnvironment) Settings() *config.ConsumerGroup { return e.source.Consumer(e.store.ID()) }
+func (e consumerEnvironment) History() *rebalancelog.Log      { return e.store.History() }
 
 func (m *machine) consumerEnvironment() consumerEnvironment {
-	return consumerEnvironment{m.shard.c.topics, m.shard.c.config.GroupConfig, m.ID()}
+	return consumerEnvironment{m.shard.c.topics, m.shard.c.config.GroupConfig, m.Store}
 }
 
 func (m *machine) newConsumerGroup() *consumerGroup {

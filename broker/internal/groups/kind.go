@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // kind is the type of a group, by the name that ListGroups gives it.
@@ -47,6 +48,7 @@ type modernGroup interface {
 	Tick(at group.Instant) group.Effects
 	// TopicsChanged reports that a topic may have changed since the last event.
 	TopicsChanged()
+	Status(at group.Instant) rebalancelog.Status
 
 	offsetRules
 }

@@ -29,6 +29,7 @@ func (p *shard) Load(ctx context.Context, stop func() bool) (int, error) {
 	}
 	p.grown.Store(size)
 	l.finish(ctx)
+	p.loadedAt = p.Now().Timer
 	return l.records, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/rebalancelog"
 	"gregor/broker/internal/sharegroup"
 )
 
@@ -26,14 +27,15 @@ type shareGroup struct {
 type shareEnvironment struct {
 	*topicCache
 	source *groupconfig.Source
-	id     string
+	store  *group.Store
 }
 
-func (e shareEnvironment) Settings() *config.ShareGroup { return e.source.Share(e.id) }
+func (e shareEnvironment) Settings() *config.ShareGroup { return e.source.Share(e.store.ID()) }
+func (e shareEnvironment) History() *rebalancelog.Log   { return e.store.History() }
 
 func (m *machine) newShareGroup() *shareGroup {
 	c, id := m.shard.c, m.ID()
-	env := shareEnvironment{c.topics, c.config.GroupConfig, id}
+	env := shareEnvironment{c.topics, c.config.GroupConfig, m.Store}
 	return &shareGroup{Group: sharegroup.New(id, env), id: id, shard: m.shard}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // streamsGroup is a streams group (KIP-1071) that Kafka has left in the log. This broker does not serve it, but keeps
@@ -33,3 +34,5 @@ func (streamsGroup) AdmitCommit(_ group.Instant, c *group.Commit, _ bool) *kerr.
 	}
 	return nil
 }
+
+func (streamsGroup) Status(group.Instant) rebalancelog.Status { return rebalancelog.Status{} }

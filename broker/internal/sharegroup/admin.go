@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Offsets is the start offsets of some partitions of a topic.
@@ -45,7 +46,7 @@ func (g *Group) AlterOffsets(at group.Instant, topics []Offsets) Effects {
 		}
 	}
 	if len(call.Initialize) > 0 {
-		g.raiseEpoch(&s, "offsets were altered")
+		g.raiseEpoch(&s, rebalancelog.Event{Kind: rebalancelog.OffsetsAltered})
 	}
 	g.begin(&s, call)
 	return g.finish(&s)

@@ -8,11 +8,13 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // raiseEpoch starts a new group epoch, which is also above the state epoch of every call that has failed.
-func (g *Group) raiseEpoch(s *step, reason string) {
-	g.epoch, g.reason = max(g.epoch, g.retry.stateEpoch)+1, reason
+func (g *Group) raiseEpoch(s *step, cause rebalancelog.Event) {
+	g.env.History().Cause(s.Instant, cause)
+	g.epoch, g.reason = max(g.epoch, g.retry.stateEpoch)+1, cause.String()
 	g.store(s, grouprecord.ShareGroupType, "", grouprecord.ShareGroup{Epoch: g.epoch, MetadataHash: g.hash})
 	if len(g.members) == 0 {
 		g.finishAssignment(s, nil, 0) // without a timestamp, so that the next member need not wait
@@ -55,6 +57,7 @@ func (g *Group) assign(s *step) {
 func (g *Group) finishAssignment(s *step, members []string, timestamp int64) {
 	g.targetEpoch, g.unassigned = grouprecord.TargetEpoch{Epoch: g.epoch, Timestamp: timestamp}, false
 	g.store(s, grouprecord.ShareTargetEpochType, "", g.targetEpoch)
+	g.env.History().End(s.Instant, g.epoch, len(members))
 	s.Rebalances = append(s.Rebalances, group.Rebalance{Generation: g.epoch, Reason: g.reason, Members: members})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // NoStartOffset leaves the start offset of a partition to the group's share.auto.offset.reset, at the first fetch.
@@ -74,7 +75,7 @@ func (g *Group) startCall(s *step) {
 		}
 	}
 	if len(call.Initialize) > 0 && g.epoch <= g.retry.stateEpoch {
-		g.raiseEpoch(s, "partitions are initialized again")
+		g.raiseEpoch(s, rebalancelog.Event{Kind: rebalancelog.Reinitialized})
 	}
 	if g.begin(s, call); g.call != nil {
 		return

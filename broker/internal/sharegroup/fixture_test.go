@@ -15,12 +15,14 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // environment has topics with names of one letter. A topic's id is that letter and a generation.
 type environment struct {
 	topics   map[string]*assignor.Topic
 	settings config.ShareGroup
+	history  rebalancelog.Log
 }
 
 func newEnvironment() *environment {
@@ -31,6 +33,7 @@ func newEnvironment() *environment {
 }
 
 func (e *environment) Topic(name string) *assignor.Topic { return e.topics[name] }
+func (e *environment) History() *rebalancelog.Log        { return &e.history }
 func (e *environment) Settings() *config.ShareGroup      { return &e.settings }
 
 func (e *environment) setTopic(name string, generation byte, partitions int32) {

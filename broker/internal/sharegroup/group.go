@@ -10,6 +10,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // never is the due time of a timer that is not running.
@@ -24,6 +25,8 @@ type Environment interface {
 	Topic(name string) *assignor.Topic
 	// Settings returns the group's current settings.
 	Settings() *config.ShareGroup
+	// History returns the record of the group's rebalances. It outlasts a Group that is built again.
+	History() *rebalancelog.Log
 }
 
 // Effects is what an event asks for. It has at most one write.
@@ -57,6 +60,7 @@ type Group struct {
 
 	subscribers map[string]int // by topic name
 	topicsStale bool           // the subscribed topics may have changed since hash was computed
+	deleted     string         // a subscribed topic that was deleted since then
 	unassigned  bool           // some initialized partitions are in no target
 	nextExpiry  time.Duration  // no session ends before this
 	reason      string         // for the last change of the epoch, for the log
@@ -71,6 +75,7 @@ type member struct {
 	info    *grouprecord.ShareMember // its topics are sorted; nil only during the replay
 	target  *grouprecord.Target      // nil until the first assignment after the member joined
 	current grouprecord.ShareCurrent
+	renewed time.Duration // when its session was last renewed
 	expires time.Duration
 }
 
@@ -126,7 +131,9 @@ func (g *Group) expireSessions(s *step) {
 	g.nextExpiry = never
 	for _, m := range g.sortedMembers() {
 		if m.expires <= s.Timer {
-			g.remove(s, m, "timed out")
+			missed := m.event(rebalancelog.SessionTimeout)
+			missed.Limit = m.expires - m.renewed
+			g.remove(s, m, missed)
 		} else {
 			g.nextExpiry = min(g.nextExpiry, m.expires)
 		}
@@ -135,7 +142,7 @@ func (g *Group) expireSessions(s *step) {
 
 // renewSession restarts a member's session timeout.
 func (g *Group) renewSession(at group.Instant, m *member) {
-	m.expires = at.Timer + g.env.Settings().SessionTimeout
+	m.renewed, m.expires = at.Timer, at.Timer+g.env.Settings().SessionTimeout
 	g.nextExpiry = min(g.nextExpiry, m.expires)
 }
 

@@ -2,7 +2,6 @@ package sharegroup
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // The member epochs with which a member joins and leaves.
@@ -77,8 +77,12 @@ func (g *Group) Heartbeat(
 	switch err := g.admit(r); {
 	case err != nil:
 		resp = Rejection(err)
+		if resp.ErrorCode == kerr.FencedMemberEpoch.Code {
+			g.env.History().Incident(at, g.members[r.MemberID].event(rebalancelog.Fenced))
+		}
 	case r.MemberEpoch == LeaveEpoch:
-		g.remove(&s, g.members[r.MemberID], "left")
+		m := g.members[r.MemberID]
+		g.remove(&s, m, m.event(rebalancelog.Left))
 		resp = kmsg.NewPtrShareGroupHeartbeatResponse()
 		resp.MemberID, resp.MemberEpoch = new(r.MemberID), LeaveEpoch
 	default:
@@ -115,23 +119,23 @@ func (g *Group) admit(r *kmsg.ShareGroupHeartbeatRequest) error {
 func (g *Group) heartbeat(
 	s *step, from group.Caller, r *kmsg.ShareGroupHeartbeatRequest,
 ) *kmsg.ShareGroupHeartbeatResponse {
-	m, reason := g.updateMember(s, from, r)
-	if reason == "" && g.unassigned && g.targetEpoch.Epoch >= g.epoch {
-		reason = "partitions were initialized"
+	m, cause := g.updateMember(s, from, r)
+	if cause.Kind == "" && g.unassigned && g.targetEpoch.Epoch >= g.epoch {
+		cause.Kind = rebalancelog.Initialized
 	}
-	if reason != "" || g.topicsStale {
-		if g.refreshTopics(s) && reason == "" {
-			reason = "subscribed topics changed"
+	if cause.Kind != "" || g.topicsStale {
+		if change := g.refreshTopics(s); cause.Kind == "" {
+			cause = change
 		}
-		if reason != "" {
-			g.raiseEpoch(s, reason)
+		if cause.Kind != "" {
+			g.raiseEpoch(s, cause)
 		}
 		g.startCall(s)
 	}
 	if g.epoch > g.targetEpoch.Epoch && g.untilAssignment(s.Instant) == 0 {
 		g.assign(s)
 	}
-	changed := (reason != "" || m.current.Epoch != g.targetEpoch.Epoch) && g.reconcile(s, m)
+	changed := (cause.Kind != "" || m.current.Epoch != g.targetEpoch.Epoch) && g.reconcile(s, m)
 	g.renewSession(s.Instant, m)
 
 	resp := kmsg.NewPtrShareGroupHeartbeatResponse()
@@ -144,13 +148,13 @@ func (g *Group) heartbeat(
 	return resp
 }
 
-// updateMember adds the member or stores what is new about it. It returns a reason if its subscription has changed.
+// updateMember adds the member or stores what is new about it. It returns a cause if its subscription has changed.
 func (g *Group) updateMember(
 	s *step, from group.Caller, r *kmsg.ShareGroupHeartbeatRequest,
-) (m *member, reason string) {
-	m, event := g.members[r.MemberID], "changed its subscription"
+) (m *member, cause rebalancelog.Event) {
+	m, kind := g.members[r.MemberID], rebalancelog.NewSubscription
 	if m == nil {
-		m, event = &member{id: r.MemberID, info: new(grouprecord.ShareMember)}, "joined"
+		m, kind = &member{id: r.MemberID, info: new(grouprecord.ShareMember)}, rebalancelog.Joined
 		g.members[m.id] = m
 	}
 	info := m.info
@@ -163,24 +167,19 @@ func (g *Group) updateMember(
 		if topics := sortedSet(r.SubscribedTopicNames); !slices.Equal(topics, info.Topics) {
 			g.countSubscriber(info.Topics, -1)
 			g.countSubscriber(topics, 1)
-			info.Topics, changed, reason = topics, true, memberReason(m, event)
+			info.Topics, changed, cause = topics, true, m.event(kind)
 		}
 	}
 	if changed {
 		g.store(s, grouprecord.ShareMemberType, m.id, info)
 	}
-	return m, reason
+	return m, cause
 }
 
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
-// memberReason describes an event for the log. It cuts off the id, which is a text of the client's choice.
-func memberReason(m *member, event string) string {
-	return fmt.Sprintf("member %.255s %s", m.id, event)
-}
-
 // remove takes a member out of the group.
-func (g *Group) remove(s *step, m *member, event string) {
+func (g *Group) remove(s *step, m *member, why rebalancelog.Event) {
 	// Kafka fails to load these tombstones in any other order.
 	for _, t := range []grouprecord.Type{
 		grouprecord.ShareCurrentType, grouprecord.ShareTargetType, grouprecord.ShareMemberType,
@@ -190,7 +189,7 @@ func (g *Group) remove(s *step, m *member, event string) {
 	delete(g.members, m.id)
 	g.countSubscriber(m.info.Topics, -1)
 	g.hash = assignor.MetadataHash(g.subscribedTopics())
-	g.raiseEpoch(s, memberReason(m, event))
+	g.raiseEpoch(s, why)
 }
 
 // heartbeatInterval returns when a member should send its next heartbeat. The coordinator cannot push an assignment,

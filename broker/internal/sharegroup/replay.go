@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 // Replay applies a record of the group; a nil value is a tombstone. Compaction may have left the records in any order.
@@ -72,7 +73,13 @@ func (g *Group) Loaded(at group.Instant) Effects {
 		g.countSubscriber(m.info.Topics, 1)
 		g.renewSession(at, m)
 	}
-	g.topicsStale, g.unassigned, g.reason = true, g.hasUnassigned(), "the group was loaded"
+	loaded := rebalancelog.Event{Kind: rebalancelog.Loaded}
+	g.topicsStale, g.unassigned, g.reason = true, g.hasUnassigned(), loaded.String()
+	if history := g.env.History(); g.epoch <= g.targetEpoch.Epoch {
+		history.End(at, g.epoch, len(g.members))
+	} else if history.Current() == nil {
+		history.Cause(at, loaded)
+	}
 	for _, t := range g.topics {
 		if t.deleting || len(t.initializing) > 0 {
 			// The previous coordinator's call may still be on its way.

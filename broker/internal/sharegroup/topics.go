@@ -8,6 +8,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
 )
 
 type topicID = [16]byte
@@ -43,7 +44,10 @@ func (g *Group) Topics() []Topic {
 // was forgotten by mistake would be initialized again, which skips the records that are waiting in it.
 func (g *Group) RemoveTopic(at group.Instant, id [16]byte) Effects {
 	s := step{Instant: at}
-	if g.topics[id] != nil {
+	if t := g.topics[id]; t != nil {
+		if g.Subscribed(t.name) {
+			g.deleted = t.name
+		}
 		delete(g.topics, id)
 		s.topicsChanged, g.topicsStale = true, true
 	}
@@ -54,18 +58,30 @@ func (g *Group) topicIDs() []topicID {
 	return slices.SortedFunc(maps.Keys(g.topics), func(a, b topicID) int { return bytes.Compare(a[:], b[:]) })
 }
 
-// refreshTopics lists the new partitions of the subscribed topics as initializing. It reports whether the topics'
-// hash has changed.
-func (g *Group) refreshTopics(s *step) bool {
+// refreshTopics lists the new partitions of the subscribed topics as initializing. If the topics' hash has changed, it
+// returns one of the changes.
+func (g *Group) refreshTopics(s *step) rebalancelog.Event {
+	change := rebalancelog.Event{Kind: rebalancelog.TopicsChanged}
+	if g.deleted != "" {
+		change = rebalancelog.Event{Kind: rebalancelog.TopicDeleted, Topic: g.deleted}
+	}
 	topics := g.subscribedTopics()
 	for _, t := range topics {
+		kind := rebalancelog.TopicGrew
+		if g.topics[t.ID] == nil {
+			kind = rebalancelog.TopicCreated
+		}
 		if g.listInitializing(s, t, firstPartitions(t.Partitions)) {
+			change = rebalancelog.Event{Kind: kind, Topic: t.Name, Partitions: t.Partitions}
 			g.retry.due = never // they need not wait for a topic that keeps failing
 		}
 	}
 	previous := g.hash
-	g.hash, g.topicsStale = assignor.MetadataHash(topics), false
-	return g.hash != previous
+	g.hash, g.topicsStale, g.deleted = assignor.MetadataHash(topics), false, ""
+	if g.hash == previous {
+		return rebalancelog.Event{}
+	}
+	return change
 }
 
 // listInitializing lists those of the sorted partitions that are not listed yet, and reports whether there were any.

@@ -1,0 +1,118 @@
+package group
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/rebalancelog"
+)
+
+// History returns the record of the group's rebalances, for the broker's own use. It is in the Store so that it
+// outlasts a change of protocol.
+func (g *Store) History() *rebalancelog.Log { return &g.history }
+
+func (m *member) identity() rebalancelog.Member {
+	return rebalancelog.Member{ID: m.id, InstanceID: m.instance, ClientID: m.clientID, Host: m.host}
+}
+
+// cause records why the group has to rebalance. The broker's log gets the first cause of each generation.
+func (g *Group) cause(s *step, e rebalancelog.Event) {
+	if g.state != PreparingRebalance && !s.caused {
+		g.reason, s.caused = e.String(), true
+	}
+	g.history.Cause(s.Instant, e)
+}
+
+// awaited returns what the rebalance in progress needs of m, or nothing.
+func (g *Group) awaited(m *member) rebalancelog.Task {
+	switch {
+	case g.state == PreparingRebalance && !g.join.initial && m.joinWaiter == nil:
+		return rebalancelog.Join
+	case g.state == CompletingRebalance && m == g.assigner:
+		return rebalancelog.Assignment
+	}
+	return ""
+}
+
+// endWait records the wait for m, if there was one. It must precede the change that ends the wait.
+func (g *Group) endWait(s *step, m *member) {
+	if task := g.awaited(m); task != "" {
+		g.history.Waited(task, m.identity(), s.Timer-g.entered)
+	}
+}
+
+// endIfSettled ends the recorded rebalance unless the group is still in one.
+func (g *Group) endIfSettled(at Instant) {
+	if g.state != PreparingRebalance && g.state != CompletingRebalance {
+		g.history.End(at, g.generation, len(g.members))
+	}
+}
+
+// rejoinKind tells what is new in the JoinGroup of a member.
+func (g *Group) rejoinKind(m *member, r *kmsg.JoinGroupRequest) rebalancelog.Kind {
+	if m.speaks(r.Protocols) {
+		return rebalancelog.Rejoined
+	}
+	if g.protocolType == consumerType && len(m.protocols) > 0 {
+		before, after := make(map[string]struct{}), make(map[string]struct{})
+		readable := addTopics(before, m.protocols[0].metadata) && addTopics(after, r.Protocols[0].Metadata)
+		if readable && !maps.Equal(before, after) {
+			return rebalancelog.NewSubscription
+		}
+	}
+	return rebalancelog.NewMetadata
+}
+
+// Status returns the members and what a rebalance is waiting for, for the broker's own use.
+func (g *Group) Status(at Instant) rebalancelog.Status {
+	var status rebalancelog.Status
+	wait := rebalancelog.Wait{Took: at.Timer - g.entered}
+	limit := min(g.join.at, g.syncBy)
+	add := func(task rebalancelog.Task, who rebalancelog.Member) {
+		wait.Task, wait.Member = task, who
+		status.Waits = append(status.Waits, wait)
+	}
+	for _, m := range g.order {
+		status.Members = append(status.Members, g.memberStatus(at, m))
+		if task := g.awaited(m); task != "" {
+			wait.Left = max(min(limit, m.deadline)-at.Timer, 0)
+			add(task, m.identity())
+		}
+	}
+	switch {
+	case g.state == PreparingRebalance && g.join.initial:
+		wait.Left = max(limit-at.Timer, 0)
+		add(rebalancelog.InitialDelay, rebalancelog.Member{})
+	case g.state == PreparingRebalance:
+		for _, id := range slices.Sorted(maps.Keys(g.pending)) {
+			wait.Left = max(min(limit, g.pending[id])-at.Timer, 0)
+			add(rebalancelog.Join, rebalancelog.Member{ID: id})
+		}
+	case g.state == CompletingRebalance && g.assigner == nil:
+		wait.Left = rebalancelog.NoLimit
+		add(rebalancelog.Storage, rebalancelog.Member{})
+	}
+	return status
+}
+
+func (g *Group) memberStatus(at Instant, m *member) rebalancelog.MemberStatus {
+	status := rebalancelog.MemberStatus{
+		Member: m.identity(), Session: m.session, Parked: m.waits(), Opaque: g.protocolType != consumerType,
+	}
+	if !status.Parked {
+		status.Silent = at.Timer - (m.deadline - m.session)
+	}
+	if status.Opaque || len(m.assignment) == 0 {
+		return status
+	}
+	var assignment kmsg.ConsumerMemberAssignment
+	if status.Opaque = assignment.ReadFrom(m.assignment) != nil; !status.Opaque {
+		for _, t := range assignment.Topics {
+			assigned := rebalancelog.TopicPartitions{Topic: t.Topic, Partitions: t.Partitions}
+			status.Partitions = append(status.Partitions, assigned)
+		}
+	}
+	return status
+}
