@@ -17,7 +17,17 @@ type discards struct {
 	segments []*segment  // not in the list any more, whose files have their names yet, in the order in which they go
 	files    []discarded // renamed
 	renamed  bool        // a segment has been, at any time; the directory may not have been synced since
+	// lingering are the renamed segments that still use disk space, for Forecast.
+	lingering []lingering
 }
+
+// lingering is a deleted segment whose file has not been removed yet, or is still open.
+type lingering struct {
+	segment *segment
+	due     time.Time
+}
+
+func (d lingering) read() bool { return d.segment.data.users.Load() > 0 }
 
 // discarded is a file with deletedExt.
 type discarded struct {
@@ -77,6 +87,7 @@ func (l *Log) markDeleted(s *segment) error {
 		}
 		l.discards.files = append(l.discards.files, discarded{s.name(ext) + deletedExt, due})
 	}
+	l.discards.lingering = append(l.discards.lingering, lingering{s, due})
 	return nil
 }
 
@@ -109,6 +120,9 @@ func (l *Log) sweep() (next time.Time) {
 			l.logger.Warn("file of a deleted segment cannot be removed, the next start tries again", "file", path, "error", err)
 		}
 		return true
+	})
+	l.discards.lingering = slices.DeleteFunc(l.discards.lingering, func(d lingering) bool {
+		return !d.due.After(now) && !d.read()
 	})
 	return next
 }

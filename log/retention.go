@@ -31,12 +31,9 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 	if err := l.writable(); err != nil {
 		return false, err
 	}
-	q := retaining{log: l, ctx: ctx, now: l.now().UnixMilli(), list: l.list.Load(), end: l.end.load()}
-	below := max(q.list.find(l.StartOffset()), 0)
-	high := l.HighWatermark()
-	q.gone = below
-	q.bySize(r.Bytes, high)
-	if err := q.byTime(r.Ms, high); err != nil {
+	q := l.retaining(r)
+	below := q.below
+	if err := q.findGone(ctx); err != nil {
 		return below > 0, fmt.Errorf("retention of %s: %w", l.Dir(), err)
 	}
 	if q.gone == below {
@@ -56,63 +53,25 @@ func (l *Log) undeleted() bool {
 	return len(l.discards.segments) > 0
 }
 
-// retaining is one look at the segments of a log: those below gone go.
-type retaining struct {
-	log  *Log
-	ctx  context.Context
-	now  int64
-	list *segments
-	end  mark
-	gone int
-}
-
-// next is where the segment after number i begins, or would.
-func (q *retaining) next(i int) int64 {
-	if i+1 < len(*q.list) {
-		return (*q.list)[i+1].base
-	}
-	return q.end.offset
-}
-
-// deletable says that segment gone may be deleted at all.
-func (q *retaining) deletable(high int64) bool {
-	n := len(*q.list)
-	if q.gone >= n || q.next(q.gone) > high {
-		return false
-	}
-	return q.gone < n-1 || (*q.list)[n-1].size.Load() > 0
-}
-
-func (q *retaining) bySize(limit, high int64) {
-	if limit < 0 {
-		return
-	}
-	over := -limit
-	for _, s := range (*q.list)[q.gone:] {
-		over += s.size.Load()
-	}
-	for q.deletable(high) {
-		if over -= (*q.list)[q.gone].size.Load(); over < 0 {
-			return
-		}
-		q.gone++
-	}
-}
-
-func (q *retaining) byTime(limit, high int64) error {
-	if limit < 0 {
-		return nil
-	}
-	for q.deletable(high) {
+// findGone counts the segments that go: the oldest ones, up to the first that is kept.
+func (q *retaining) findGone(ctx context.Context) error {
+	for q.gone = q.below; q.gone < len(*q.list); q.gone++ {
 		s := (*q.list)[q.gone]
-		old, err := s.olderThan(q.ctx, q.now, limit)
+		f, err := q.judge(q.gone)
+		if err == nil && f.Verdict == DeleteExpired {
+			if err = s.proveNewest(ctx); err == nil {
+				f, err = q.judge(q.gone)
+			}
+		}
 		if errors.Is(err, fs.ErrNotExist) && q.log.changedSince(q.list) {
 			return nil // it was deleted meanwhile
 		}
-		if !old || err != nil {
+		if f.Verdict == KeepFuture {
+			q.log.tellFuture(s, f.NewestMs)
+		}
+		if err != nil || !f.Verdict.Deletes() {
 			return err
 		}
-		q.gone++
 	}
 	return nil
 }
@@ -141,29 +100,15 @@ func (q *retaining) start() (int64, error) {
 	return s.base, nil
 }
 
-// olderThan says that the newest record of s is older than ms at the time now.
-func (s *segment) olderThan(ctx context.Context, now, ms int64) (bool, error) {
+// newestTime is the time from which the age of s is counted.
+func (s *segment) newestTime() (int64, error) {
 	if err := s.ensure(); err != nil {
-		return false, err
+		return 0, err
 	}
-	for proven := false; ; proven = true {
-		newest := s.maxTime.Load()
-		if newest < 0 {
-			var err error
-			if newest, err = s.fileTime(); err != nil {
-				return false, err
-			}
-		}
-		if newest > now {
-			s.log.tellFuture(s, newest)
-		}
-		if now-newest <= ms || proven {
-			return now-newest > ms, nil
-		}
-		if err := s.proveNewest(ctx); err != nil {
-			return false, err
-		}
+	if newest := s.maxTime.Load(); newest >= 0 {
+		return newest, nil
 	}
+	return s.fileTime()
 }
 
 // fileTime is when s was written last: only for segments without timestamps. What was recovered after an unclean stop is not taken to be

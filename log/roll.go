@@ -29,18 +29,29 @@ func (s *segment) rollDue(e *batch.Entry, now int64) bool {
 	if !s.fits(e.LastOffset) {
 		return true
 	}
-	w := &s.writer
-	return size > 0 && (w.truncated || s.indexRoom(cfg.SegmentIndexBytes) <= 0 || w.exceeds(cfg, size, e, now))
+	return size > 0 && (s.ended(cfg) || s.writer.exceeds(cfg, size, e, now))
+}
+
+// ended reports whether s, the active segment, takes no further batch of any size or age.
+func (s *segment) ended(cfg *Config) bool {
+	return s.writer.truncated || s.indexRoom(cfg.SegmentIndexBytes) <= 0
 }
 
 // exceeds reports whether e would make a segment of size bytes too large or too old. Age is counted in record time, from
 // the first batch, so that copied data is divided as it was; by the clock if the first batch has no timestamp.
 func (w *segmentWriter) exceeds(cfg *Config, size int64, e *batch.Entry, now int64) bool {
-	age := now - w.created
 	if w.firstTime > noTime {
-		age = e.MaxTimestamp - w.firstTime
+		now = e.MaxTimestamp
 	}
-	return size > cfg.SegmentBytes-int64(e.Size) || age > cfg.SegmentMs-w.jitter
+	return size > cfg.SegmentBytes-int64(e.Size) || now > w.rollsAfter(cfg)
+}
+
+// rollsAfter is the time after which a batch is too late for the segment.
+func (w *segmentWriter) rollsAfter(cfg *Config) int64 {
+	if w.firstTime > noTime {
+		return later(w.firstTime, cfg.SegmentMs-w.jitter)
+	}
+	return later(w.created, cfg.SegmentMs-w.jitter)
 }
 
 // roll seals the active segment and starts one at the log end. Log.mu must be held. If it fails the old segment stays active
