@@ -42,9 +42,10 @@ type cleaner struct {
 
 // cleaningState is the reason why workers skip a partition.
 type cleaningState struct {
-	busy   bool
-	damage error     // set if the log is corrupt
-	retry  time.Time // after a failure
+	busy    bool
+	damage  error     // set if the log is corrupt
+	failure error     // why the last round failed
+	retry   time.Time // after a failure
 }
 
 // CleanerStats counts the work of compaction since the start.
@@ -147,10 +148,10 @@ func (c *cleaner) claimDirtiest(ctx context.Context) (claimed []*replica.Partiti
 		if !conf.CleanupPolicy.Compact || !c.available(p) {
 			return
 		}
-		found, err := p.Log.Cleanable(conf.MinCompactionLagMs, conf.MaxCompactionLagMs < math.MaxInt64)
+		found, state, err := c.examine(p, conf)
 		if err != nil {
 			c.failed(p, err)
-		} else if c.needsCleaning(found, conf) {
+		} else if state.Due() {
 			dirty = append(dirty, candidate{p, found.Ratio()})
 		}
 	})
@@ -169,15 +170,25 @@ func (c *cleaner) claimDirtiest(ctx context.Context) (claimed []*replica.Partiti
 	return claimed
 }
 
-// needsCleaning reports whether a log is dirty enough, or has a record that has waited too long.
-func (c *cleaner) needsCleaning(found log.Cleanable, conf *config.Topic) bool {
-	if found.DirtyBytes == 0 {
-		return false
+// examine decides whether a log needs compaction: it is dirty enough, or has a record that has waited too long.
+func (c *cleaner) examine(p *replica.Partition, conf *config.Topic) (log.Cleanable, CompactionState, error) {
+	found, err := p.Log.Cleanable(conf.MinCompactionLagMs, conf.MaxCompactionLagMs < math.MaxInt64)
+	switch {
+	case err != nil:
+		return found, CompactionFailed, err
+	case found.DirtyBytes == 0:
+		return found, CompactionIdle, nil
+	case found.Ratio() > conf.MinCleanableDirtyRatio:
+		return found, CompactionDirty, nil
+	case c.now().UnixMilli() > overdueAfter(found, conf):
+		return found, CompactionOverdue, nil
 	}
-	if found.Ratio() > conf.MinCleanableDirtyRatio {
-		return true
-	}
-	return found.OldestMs < math.MaxInt64 && c.now().UnixMilli()-found.OldestMs > conf.MaxCompactionLagMs
+	return found, CompactionWaiting, nil
+}
+
+// overdueAfter is the time after which max.compaction.lag.ms forces a compaction, or math.MaxInt64.
+func overdueAfter(found log.Cleanable, conf *config.Topic) int64 {
+	return found.OldestMs + min(conf.MaxCompactionLagMs, math.MaxInt64-found.OldestMs)
 }
 
 func (c *cleaner) available(p *replica.Partition) bool {
@@ -297,6 +308,9 @@ func (c *cleaner) failed(p *replica.Partition, err error) {
 	s.retry = time.Now().Add(c.settings().Cleaner.Backoff)
 	if corrupt {
 		s.damage = err
+	}
+	if !errors.Is(err, log.ErrCleanAgain) {
+		s.failure = err
 	}
 	c.partitions[p] = s
 	if errors.Is(err, log.ErrCleanAgain) {

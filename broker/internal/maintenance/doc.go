@@ -1,7 +1,9 @@
 // Package maintenance does the background work on logs: timed syncs and producer expiry, retention, and compaction.
+// [Manager.Forecast] tells what that work will do to a partition, by asking the functions that decide it.
 //
 // Locks, all leaves:
 //   - policies.mu: whether retention and compaction are paused
+//   - checks.mu: the time of the next retention check, and the failures of the last
 //   - cleaner.mu: which partitions are being compacted or have failed, and the counters
 //   - throttler.mu: the cleaner's I/O rate
 //

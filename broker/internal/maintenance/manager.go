@@ -24,6 +24,7 @@ type Manager struct {
 
 	policies       *policies
 	cleaner        *cleaner
+	checks         checks
 	topicsChanged  signal
 	retentionDue   signal
 	retentionAlarm loglimit.Limiter // segments cannot be deleted

@@ -23,10 +23,16 @@ type policies struct {
 
 // of returns the configuration of t. During a pause it returns one that neither deletes nor compacts.
 func (p *policies) of(t *replica.Topic) *config.Topic {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.paused {
+	conf, paused := p.state(t)
+	if paused {
 		return new(config.Topic)
 	}
-	return t.Config()
+	return conf
+}
+
+// state returns the configuration of t, and whether it must not be acted on.
+func (p *policies) state(t *replica.Topic) (conf *config.Topic, paused bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return t.Config(), p.paused
 }

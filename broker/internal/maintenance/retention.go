@@ -34,6 +34,7 @@ func (m *Manager) runRetention(ctx context.Context) {
 	defer timer.Stop()
 	for {
 		wait := max(time.Until(check), 0)
+		m.checks.plan(m.now().Add(wait))
 		if next := m.sweep(ctx); !next.IsZero() {
 			wait = min(wait, max(next.Sub(m.now()), time.Second))
 		}
@@ -55,10 +56,12 @@ func (m *Manager) runRetention(ctx context.Context) {
 // retain checks all partitions once.
 func (m *Manager) retain(ctx context.Context) {
 	var due []expiry
+	failures := map[*replica.Partition]error{}
+	defer m.checks.finish(failures)
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
 		began := time.Now()
 		e, err := advanceStart(ctx, p, m.policies.of(p.Topic))
-		m.logRetentionError(p, err)
+		m.retentionFailed(failures, p, err)
 		if e.due {
 			due = append(due, e)
 			pause(ctx, time.Since(began))
@@ -70,6 +73,9 @@ func (m *Manager) retain(ctx context.Context) {
 	if err := m.dirs.CheckpointStarts(); err != nil {
 		if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 			m.logger.Warn("old segments stay: the log start offsets cannot be written", "error", err)
+			for _, e := range due {
+				failures[e.partition] = err
+			}
 			return
 		}
 		// Only deleting frees disk space. After a crash, the logs start at their first remaining segments.
@@ -77,7 +83,7 @@ func (m *Manager) retain(ctx context.Context) {
 	}
 	for _, e := range due {
 		began := time.Now()
-		m.deleteSegments(e)
+		m.retentionFailed(failures, e.partition, m.deleteSegments(e))
 		if !pause(ctx, time.Since(began)) {
 			return
 		}
@@ -92,6 +98,14 @@ type expiry struct {
 	partition *replica.Partition
 	due       bool     // there are segments to delete
 	reasons   []string // for the log line
+}
+
+// Limits returns the retention in effect for a topic.
+func Limits(conf *config.Topic) log.Retention {
+	if !conf.CleanupPolicy.Delete {
+		return log.Forever()
+	}
+	return log.Retention{Ms: conf.RetentionMs, Bytes: conf.RetentionBytes}
 }
 
 // advanceStart moves the log start of p past the segments that its topic no longer keeps. It applies one limit at a
@@ -110,10 +124,8 @@ func advanceStart(ctx context.Context, p *replica.Partition, conf *config.Topic)
 		}
 		return err
 	}
-	bySize, byTime := log.Forever(), log.Forever()
-	if conf.CleanupPolicy.Delete {
-		bySize.Bytes, byTime.Ms = conf.RetentionBytes, conf.RetentionMs
-	}
+	limits, bySize, byTime := Limits(conf), log.Forever(), log.Forever()
+	bySize.Bytes, byTime.Ms = limits.Bytes, limits.Ms
 	err := apply("retention.bytes", bySize)
 	if err == nil {
 		err = apply("retention.ms", byTime)
@@ -122,17 +134,18 @@ func advanceStart(ctx context.Context, p *replica.Partition, conf *config.Topic)
 }
 
 // deleteSegments deletes the segments below the log start and logs what went.
-func (m *Manager) deleteSegments(e expiry) {
+func (m *Manager) deleteSegments(e expiry) error {
 	p := e.partition
 	start := p.Log.StartOffset()
 	segments, bytes := p.Log.SizeBelow(start)
-	m.logRetentionError(p, p.Log.DeleteBelowStart())
+	err := p.Log.DeleteBelowStart()
 	// A segment that is still being synced stays until the next check.
 	if segmentsLeft, bytesLeft := p.Log.SizeBelow(start); segmentsLeft < segments {
 		m.logger.Info("segments deleted", "topic", p.Topic.Name, "partition", p.Index,
 			"reason", cmp.Or(strings.Join(e.reasons, ","), reasonLogStart),
 			"segments", segments-segmentsLeft, "bytes", bytes-bytesLeft, "log_start_offset", start)
 	}
+	return err
 }
 
 // pause waits after work that took d. It reports false if ctx ends first.
@@ -144,6 +157,14 @@ func pause(ctx context.Context, d time.Duration) bool {
 		return false
 	case <-timer.C:
 		return true
+	}
+}
+
+// retentionFailed logs err, which may be nil, and adds it to the failures of a check.
+func (m *Manager) retentionFailed(failures map[*replica.Partition]error, p *replica.Partition, err error) {
+	if err != nil {
+		failures[p] = err
+		m.logRetentionError(p, err)
 	}
 }
 

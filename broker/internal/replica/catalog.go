@@ -33,13 +33,19 @@ func (c *Catalog) ByID(id [16]byte) *Topic {
 
 // All returns every topic, sorted by name.
 func (c *Catalog) All() []*Topic {
+	topics := c.Unsorted()
+	sort.Slice(topics, func(i, j int) bool { return topics[i].Name < topics[j].Name })
+	return topics
+}
+
+// Unsorted returns every topic, in no particular order.
+func (c *Catalog) Unsorted() []*Topic {
 	c.mu.RLock()
+	defer c.mu.RUnlock()
 	topics := make([]*Topic, 0, len(c.byName))
 	for _, t := range c.byName {
 		topics = append(topics, t)
 	}
-	c.mu.RUnlock()
-	sort.Slice(topics, func(i, j int) bool { return topics[i].Name < topics[j].Name })
 	return topics
 }
 

@@ -1,0 +1,115 @@
+package maintenance
+
+import (
+	"context"
+	"math"
+	"sync"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replica"
+	"gregor/log"
+)
+
+// Forecast is what retention and compaction are going to do with one replica.
+type Forecast struct {
+	log.Forecast
+	Config *config.Topic // that the forecast is based on
+	// Paused reports that nothing is deleted or compacted for now; see SetPaused. The rest is what happens afterwards.
+	Paused     bool
+	NextCheck  time.Time   // of retention; in the past while a check runs
+	Failure    error       // why the last check could not delete segments
+	Compaction *Compaction // nil unless the topic is compacted
+}
+
+// CompactionState is what the cleaner does with a log.
+type CompactionState string
+
+// The states of a log in a compacted topic.
+const (
+	CompactionIdle     CompactionState = "idle"     // no dirty segment may be compacted
+	CompactionWaiting  CompactionState = "waiting"  // the dirty ratio is not above min.cleanable.dirty.ratio
+	CompactionDirty    CompactionState = "dirty"    // the dirty ratio is above it
+	CompactionOverdue  CompactionState = "overdue"  // a record has waited for max.compaction.lag.ms
+	CompactionRunning  CompactionState = "running"  // a worker is compacting the log
+	CompactionFailed   CompactionState = "failed"   // the last round failed, and will be tried again
+	CompactionDamaged  CompactionState = "damaged"  // the log is corrupt, and is skipped until the next start
+	CompactionDisabled CompactionState = "disabled" // log.cleaner.enable is false
+)
+
+// Due reports whether the next free worker may take the log.
+func (s CompactionState) Due() bool { return s == CompactionDirty || s == CompactionOverdue }
+
+// Compaction is the cleaner's view of a log.
+type Compaction struct {
+	log.Cleanable
+	State   CompactionState
+	Failure error // set if State is CompactionFailed or CompactionDamaged
+	// StableEnd is what End would be without min.compaction.lag.ms. The segments from there on are held back by the last
+	// stable offset, or are the active one.
+	StableEnd int64
+	// OverdueAfterMs is when max.compaction.lag.ms forces a compaction, or math.MaxInt64.
+	OverdueAfterMs int64
+}
+
+// Forecast tells what will happen to the log of p, which must have one. It changes nothing, but may read from disk.
+func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecast, err error) {
+	f.Config, f.Paused = m.policies.state(p.Topic)
+	f.NextCheck, f.Failure = m.checks.state(p)
+	if f.Forecast, err = p.Log.Forecast(ctx, Limits(f.Config)); err != nil {
+		return Forecast{}, err
+	}
+	if f.Config.CleanupPolicy.Compact {
+		f.Compaction = m.cleaner.forecast(p, f.Config)
+	}
+	return f, nil
+}
+
+func (c *cleaner) forecast(p *replica.Partition, conf *config.Topic) *Compaction {
+	f := &Compaction{OverdueAfterMs: math.MaxInt64}
+	if f.Cleanable, f.State, f.Failure = c.examine(p, conf); f.Failure == nil {
+		f.StableEnd, f.OverdueAfterMs = f.End, overdueAfter(f.Cleanable, conf)
+		if withoutLag, err := p.Log.Cleanable(0, false); err == nil {
+			f.StableEnd = withoutLag.End
+		}
+	}
+	c.mu.Lock()
+	s := c.partitions[p]
+	c.mu.Unlock()
+	switch {
+	case !c.settings().Cleaner.Enable:
+		f.State, f.Failure = CompactionDisabled, nil
+	case s.damage != nil:
+		f.State, f.Failure = CompactionDamaged, s.damage
+	case s.failure != nil:
+		f.State, f.Failure = CompactionFailed, s.failure
+	case s.busy:
+		f.State, f.Failure = CompactionRunning, nil
+	}
+	return f
+}
+
+// checks is what forecasts need to know about the retention checks.
+type checks struct {
+	mu       sync.Mutex
+	next     time.Time
+	failures map[*replica.Partition]error // of the last check
+}
+
+func (c *checks) plan(next time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.next = next
+}
+
+func (c *checks) finish(failures map[*replica.Partition]error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failures = failures
+}
+
+func (c *checks) state(p *replica.Partition) (next time.Time, failure error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.next, c.failures[p]
+}
