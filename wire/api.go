@@ -50,6 +50,8 @@ type ConnInfo struct {
 	ServerName string
 	// Session is the state of the connection's login. It is nil on a listener without Protection.
 	Session Session
+
+	usage *usage // nil unless a Server has made it
 }
 
 // Reply is what became of a request. The zero Reply is an error of the handler and closes the connection.

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// conn is one connection. All but wake, and the atomics it uses, belongs to the connection's goroutine.
+// conn is one connection. All but usage, wake and the atomics it uses belongs to the connection's goroutine.
 type conn struct {
 	srv    *Server
 	nc     net.Conn
@@ -20,6 +20,7 @@ type conn struct {
 	tls    *transport // nil without TLS
 	budget *budget    // the server's, or the one for clients that have not logged in
 	info   ConnInfo
+	usage  usage
 	ctx    context.Context // of the requests being handled; renewed when pending answers are asked for the last time
 	cancel context.CancelFunc
 	wakeFn func() // c.wake, bound once
@@ -76,6 +77,7 @@ func newConn(s *Server, nc net.Conn, l listener) *conn {
 		c.guard = &guard{Protection: l.protection}
 	}
 	c.info = ConnInfo{ID: s.nextID.Add(1), Listener: l.name, Local: nc.LocalAddr(), Remote: nc.RemoteAddr()}
+	c.usage.open(&c.info, c.lastActive, c.guard != nil)
 	c.setBuffers()
 	c.wakeFn = c.wake
 	c.frame.waiter.wake = c.wakeFn
@@ -298,6 +300,7 @@ func (c *conn) handle() {
 		return
 	}
 	c.srv.count.request(s.req.Key)
+	c.usage.noteRequest(s.req.Key, s.req.Version, c.lastActive)
 	if c.srv.cfg.Observe != nil {
 		s.began = time.Now()
 	}

@@ -128,6 +128,7 @@ func (c *conn) parse(s *slot, frame []byte) error {
 	s.correlation = h.correlation
 	if string(h.clientID) != c.clientID { // no allocation for the comparison; a client keeps its name
 		c.clientID = string(h.clientID)
+		c.usage.noteClient(c.clientID, &c.info)
 	}
 	s.req.ClientID = c.clientID
 	if h.key == keyProduce {
@@ -175,6 +176,7 @@ func (s *Server) recycle(body kmsg.Request) {
 func (c *conn) noteSoftware(av *kmsg.ApiVersionsRequest) {
 	if av.Version >= 3 && softwareText(av.ClientSoftwareName) && softwareText(av.ClientSoftwareVersion) {
 		c.info.SoftwareName, c.info.SoftwareVersion = av.ClientSoftwareName, av.ClientSoftwareVersion
+		c.usage.noteClient(c.clientID, &c.info)
 	}
 }
 

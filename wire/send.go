@@ -189,6 +189,7 @@ func (c *conn) writeSocket(b []byte) error {
 		n, err := c.nc.Write(b)
 		b = b[n:]
 		c.srv.count.bytesOut.Add(int64(n))
+		c.usage.bytesOut.Add(int64(n))
 		if err == nil {
 			continue
 		}

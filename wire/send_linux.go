@@ -87,6 +87,7 @@ func (x *transfer) from(fd uintptr) {
 		x.moved = 0
 		err := c.sock.raw.Write(x.sendFn)
 		c.srv.count.bytesOut.Add(int64(x.moved))
+		c.usage.bytesOut.Add(int64(x.moved))
 		c.srv.count.direct.Add(int64(x.moved))
 		if err == nil {
 			return

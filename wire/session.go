@@ -122,6 +122,7 @@ func (c *conn) enter(phase Phase) {
 	case phase == LoggedIn:
 		g.timer.Stop()
 		g.timer = nil
+		c.usage.noteLogin(c.info.Session)
 		if c.held > 0 { // only the start of the next frame is left in a large buffer
 			c.rebuffer(c.in.w - c.in.r)
 		}

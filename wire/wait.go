@@ -96,6 +96,7 @@ func (c *conn) received(n int, err error) *ending {
 		c.frame.received += n
 		c.lastActive = time.Now()
 		c.srv.count.bytesIn.Add(int64(n))
+		c.usage.bytesIn.Add(int64(n))
 	}
 	switch {
 	case err == nil:

@@ -47,6 +47,9 @@ type session struct {
 
 func (s *session) Identity() (api.Principal, bool) { return s.principal, s.authenticated }
 
+// User names the principal for wire.Connection.
+func (s *session) User() string { return s.principal.String() }
+
 func (s *session) MaxLoginFrame() int32 { return s.maxFrame }
 
 func (s *session) Phase() wire.Phase {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/wire"
 )
 
 // maxClients limits the client ids that are counted separately, because clients choose their own ids.
@@ -33,11 +34,13 @@ type Client struct {
 	ID      string
 	Addr    net.Addr
 	Version int16 // of the request
+
+	conn *wire.ConnInfo
 }
 
 // ClientOf returns the sender of req.
 func ClientOf(req api.Request) Client {
-	return Client{ID: req.ClientID, Addr: req.Conn.Remote, Version: req.Version}
+	return Client{ID: req.ClientID, Addr: req.Conn.Remote, Version: req.Version, conn: req.Conn}
 }
 
 // Counter counts conversions and logs the first one of each client id. It is safe for concurrent use.
@@ -65,6 +68,7 @@ func (c *Counter) Fetched(by Client, records, bytes int64) {
 }
 
 func (c *Counter) add(by Client, key kmsg.Key, delta Stats) {
+	by.conn.CountConverted(delta.Produced + delta.Fetched)
 	c.mu.Lock()
 	s, known := c.clients[by.ID]
 	switch {
