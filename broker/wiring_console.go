@@ -32,5 +32,6 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 	in.history = b.startHistory(in)
 	b.serveBrokerView(in)
 	b.serveTxnView(in)
+	b.serveClientView(in)
 	return in
 }
