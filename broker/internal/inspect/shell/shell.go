@@ -1,0 +1,30 @@
+// Package shell quotes names for the commands that explanations and pages offer to copy.
+package shell
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Word quotes text as one word of printable ASCII, which looks the same in a page, a terminal and the clipboard.
+// Other bytes need the $'...' form of POSIX.1-2024. It has no quote or backslash of the text in it, so an older shell
+// still reads one harmless word.
+func Word(text string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:/@"
+	special := func(r rune) bool { return r < ' ' || r > '~' || r == '\'' || r == '\\' }
+	switch {
+	case text != "" && strings.Trim(text, plain) == "":
+		return text
+	case !strings.ContainsFunc(text, special):
+		return "'" + text + "'"
+	}
+	word := []byte("$'")
+	for _, b := range []byte(text) {
+		if special(rune(b)) {
+			word = fmt.Appendf(word, `\%03o`, b)
+		} else {
+			word = append(word, b)
+		}
+	}
+	return string(word) + "'"
+}
