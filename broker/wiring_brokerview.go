@@ -1,8 +1,6 @@
 package broker
 
 import (
-	"context"
-
 	"gregor/broker/internal/inspect/brokerview"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/replica"
@@ -18,7 +16,7 @@ func (b *Broker) startHistory(in inspected) (recorder *history.Recorder) {
 			Syncs:    b.dir.CommitStats,
 			LogDirs:  b.conf.LogDirs,
 			Usage:    b.fs.Usage,
-			Lags:     func(context.Context) []history.Lag { return nil },
+			Lags:     in.groupSource.Lags,
 			Now:      b.now,
 		})
 		recorder.Start()

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/relay"
 )
@@ -9,8 +10,9 @@ import (
 // inspected are the parts that the console and `gregor explain` look into, apart from those that a Broker keeps.
 type inspected struct {
 	monitored
-	questions *relay.Registry
-	history   *history.Recorder // nil without an HTTP listener
+	questions   *relay.Registry
+	groupSource *groupview.Source
+	history     *history.Recorder // nil without an HTTP listener
 }
 
 // serveQuestions registers what the console and the commands can ask this broker. It answers them with or without an
@@ -29,7 +31,9 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 	})}
 	b.router.Add(in.questions.Routes()...)
 
+	in.groupSource = b.newGroupSource(in)
 	in.history = b.startHistory(in)
+	groupview.Register(in.questions, in.groupSource, in.history)
 	b.serveBrokerView(in)
 	b.serveTxnView(in)
 	b.serveClientView(in)

@@ -76,23 +76,22 @@ type Partition struct {
 	Lag
 	// Members are the ids of those that have the partition. Only a share group gives it to several.
 	Members []string `json:"member_ids"`
+	// Clients are the client ids of the Members.
+	Clients []string `json:"client_ids"`
 }
 
 // Read returns a group that this broker coordinates, as the sender of req may see it.
 func (s *Source) Read(ctx context.Context, req api.Request, id string) (Group, error) {
-	if err := req.Check(api.Describe, api.Group(id)); err != nil {
-		return Group{}, err
-	}
 	v := s.newSurvey(req)
 	var g Group
 	var members []groups.Member
-	err := s.config.Groups.View(id, func(view groups.View) {
+	err := s.view(req, id, func(view groups.View) {
 		v.add(view)
-		g.Summary = summaryOf(view.Summary())
+		g.Summary = s.summary(view.Summary())
 		members, g.Assignor = view.Members()
 	})
 	if err != nil {
-		return Group{}, s.explain(id, err)
+		return Group{}, err
 	}
 	g.Members = v.visibleMembers(members)
 	owners := v.addAssigned(g.Members)
@@ -108,17 +107,26 @@ func (s *Source) Read(ctx context.Context, req api.Request, id string) (Group, e
 	return g, nil
 }
 
-func summaryOf(g groups.Summary) Summary {
-	return Summary{ID: g.ID, Type: g.Type, State: g.State, Protocol: g.ProtocolType, MemberCount: g.Members}
+func (s *Source) summary(g groups.Summary) Summary {
+	return Summary{
+		ID: g.ID, Type: g.Type, State: g.State, Protocol: g.ProtocolType, MemberCount: g.Members,
+		Coordinator: s.config.Cluster.Snapshot().Self,
+	}
 }
 
 func comparePartitions(a, b Partition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// explain adds to an error of the coordinator what the user can do about it.
-func (s *Source) explain(id string, err *kerr.Error) error {
+// view calls visit with a locked group, if the sender of req may describe it and this broker coordinates it.
+func (s *Source) view(req api.Request, id string, visit func(groups.View)) error {
+	if err := req.Check(api.Describe, api.Group(id)); err != nil {
+		return err
+	}
+	err := s.config.Groups.View(id, visit)
 	switch {
+	case err == nil:
+		return nil
 	case err == kerr.GroupIDNotFound || s.config.Catalog.ByName(replica.OffsetsTopic) == nil:
 		return notFound(id)
 	case err == kerr.CoordinatorLoadInProgress:
@@ -141,11 +149,14 @@ func quote(id string) string {
 	return fmt.Sprintf("%q", id)
 }
 
+// hostOf returns a member's address without the slash that Java puts before it.
+func hostOf(m groups.Member) string { return strings.TrimPrefix(m.Host, "/") }
+
 // visibleMembers leaves hidden topics out of the assignments.
 func (v *survey) visibleMembers(members []groups.Member) []Member {
 	out := make([]Member, len(members))
 	for i, m := range members {
-		out[i] = Member{m.ID, m.InstanceID, m.ClientID, strings.TrimPrefix(m.Host, "/"), []Assignment{}}
+		out[i] = Member{m.ID, m.InstanceID, m.ClientID, hostOf(m), []Assignment{}}
 		for _, a := range m.Assignment {
 			if len(a.Partitions) > 0 && v.topic(a.Topic) != nil {
 				sorted := slices.Compact(slices.Sorted(slices.Values(a.Partitions)))
@@ -160,12 +171,12 @@ func (v *survey) visibleMembers(members []groups.Member) []Member {
 
 // addAssigned adds the assigned partitions without an offset to the survey of one group. It returns the members of
 // each partition.
-func (v *survey) addAssigned(members []Member) map[*replica.Partition][]string {
-	owners := make(map[*replica.Partition][]string, len(v.readings))
+func (v *survey) addAssigned(members []Member) map[*replica.Partition][]*Member {
+	owners := make(map[*replica.Partition][]*Member, len(v.readings))
 	for _, r := range v.readings {
-		owners[r.Partition] = []string{}
+		owners[r.Partition] = []*Member{}
 	}
-	for _, m := range members {
+	for i, m := range members {
 		for _, a := range m.Assignment {
 			for _, n := range a.Partitions {
 				p := v.topic(a.Topic).Partition(n)
@@ -175,18 +186,21 @@ func (v *survey) addAssigned(members []Member) map[*replica.Partition][]string {
 				if owners[p] == nil {
 					v.addPosition(p, noOffset, note{})
 				}
-				owners[p] = append(owners[p], m.ID)
+				owners[p] = append(owners[p], &members[i])
 			}
 		}
 	}
 	return owners
 }
 
-func (v *survey) partition(i int, members []string) Partition {
+func (v *survey) partition(i int, members []*Member) Partition {
 	r := &v.readings[i]
 	p := Partition{
 		Topic: r.Partition.Topic.Name, Partition: r.Partition.Index, Offset: known(r.Offset),
-		Lag: v.total(span{from: i, to: i + 1}).lag(), Members: members,
+		Lag: v.total(span{from: i, to: i + 1}).lag(), Members: []string{}, Clients: []string{},
+	}
+	for _, m := range members {
+		p.Members, p.Clients = append(p.Members, m.ID), append(p.Clients, m.ClientID)
 	}
 	if r.Known {
 		p.Start, p.End = new(r.Start), new(r.End)

@@ -21,6 +21,7 @@ const peerTimeout = 400 * time.Millisecond
 type Config struct {
 	Groups  *groups.Coordinator
 	Catalog *replica.Catalog
+	Cluster *cluster.Cache
 	// Peers reaches the leaders of partitions. It must not be shared with replication or the coordinators.
 	Peers cluster.Client
 	Now   func() time.Time
@@ -179,9 +180,14 @@ func known(n int64) *int64 {
 	return &n
 }
 
-// topicNames returns the topics of a span, sorted.
-func (v *survey) topicNames(s span) []string {
+// topicNames returns the topics of a span and the visible ones of others, sorted.
+func (v *survey) topicNames(s span, others ...string) []string {
 	names := []string{}
+	for _, name := range others {
+		if v.topic(name) != nil {
+			names = append(names, name)
+		}
+	}
 	for _, r := range v.readings[s.from:s.to] {
 		if name := r.Partition.Topic.Name; len(names) == 0 || names[len(names)-1] != name {
 			names = append(names, name)
