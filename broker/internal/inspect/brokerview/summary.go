@@ -3,6 +3,7 @@ package brokerview
 import (
 	"context"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/relay"
 )
@@ -46,6 +47,9 @@ type Disk struct {
 	Broker int32 `json:"broker"`
 	LogDir
 }
+
+// MayDescribe reports whether the user may see the brokers and the figures of the whole cluster.
+func MayDescribe(c relay.Caller) bool { return c.Request().May(api.Describe, api.Cluster()) }
 
 // Summarize returns the state of the cluster, with the warnings about brokers, disks and partitions.
 func Summarize(ctx context.Context, c relay.Caller) (Summary, error) {

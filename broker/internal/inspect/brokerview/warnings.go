@@ -34,6 +34,8 @@ type Warning struct {
 	Problem  string   `json:"problem"`
 	Reason   string   `json:"reason"`
 	Fix      string   `json:"fix"`
+	// Command carries the fix out, if a single command can. It is quoted for a shell.
+	Command string `json:"command,omitempty"`
 
 	// At most one of these says where to look.
 	Broker *int32  `json:"broker,omitempty"`

@@ -38,7 +38,8 @@ type Series struct {
 // Time returns the time of Values[i].
 func (s Series) Time(i int) time.Time { return s.Start.Add(time.Duration(i) * s.Step) }
 
-func (s Series) end() time.Time { return s.Time(len(s.Values) - 1) }
+// End returns the time of the last value.
+func (s Series) End() time.Time { return s.Time(len(s.Values) - 1) }
 
 // trimmed returns s without the gaps at its ends.
 func (s Series) trimmed() Series {
@@ -54,9 +55,9 @@ func (s Series) trimmed() Series {
 	return s
 }
 
-// at returns the value at a time, or NaN.
-func (s Series) at(t time.Time) float64 {
-	if len(s.Values) == 0 || t.Before(s.Start) || t.After(s.end()) {
+// At returns the value at a time, or NaN.
+func (s Series) At(t time.Time) float64 {
+	if len(s.Values) == 0 || t.Before(s.Start) || t.After(s.End()) {
 		return math.NaN()
 	}
 	return s.Values[t.Sub(s.Start)/s.Step]
@@ -73,8 +74,8 @@ func sum(span Span, parts []Series) Series {
 		if start.IsZero() || p.Start.Before(start) {
 			start = p.Start
 		}
-		if p.end().After(newest) {
-			newest = p.end()
+		if p.End().After(newest) {
+			newest = p.End()
 		}
 	}
 	if start.IsZero() {
@@ -83,8 +84,8 @@ func sum(span Span, parts []Series) Series {
 	// A broker whose clock is a little behind has yet to take the newest sample. Leaving it out would show as a drop.
 	end := newest
 	for _, p := range parts {
-		if len(p.Values) > 0 && p.end().Equal(newest.Add(-step)) {
-			end = p.end()
+		if len(p.Values) > 0 && p.End().Equal(newest.Add(-step)) {
+			end = p.End()
 		}
 	}
 	if oldest := end.Add(-time.Duration(length-1) * step); start.Before(oldest) {
@@ -94,7 +95,7 @@ func sum(span Span, parts []Series) Series {
 	for i := range total.Values {
 		total.Values[i] = math.NaN()
 		for _, p := range parts {
-			if v := p.at(total.Time(i)); math.IsNaN(total.Values[i]) {
+			if v := p.At(total.Time(i)); math.IsNaN(total.Values[i]) {
 				total.Values[i] = v
 			} else if !math.IsNaN(v) {
 				total.Values[i] += v
@@ -109,7 +110,7 @@ func quotient(a, b Series) Series {
 	q := Series{a.Start, a.Step, make([]float64, len(a.Values))}
 	for i, v := range a.Values {
 		q.Values[i] = math.NaN()
-		if divisor := b.at(a.Time(i)); divisor > 0 {
+		if divisor := b.At(a.Time(i)); divisor > 0 {
 			q.Values[i] = v / divisor
 		}
 	}

@@ -1,0 +1,87 @@
+package overviewweb
+
+import (
+	"html/template"
+	"net/http"
+	"strings"
+
+	"gregor/broker/internal/console/ui"
+	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/inspect/brokerview"
+	"gregor/broker/internal/inspect/history"
+	"gregor/broker/internal/relay"
+)
+
+type pages struct{ templates *ui.Templates }
+
+func functions() template.FuncMap {
+	return template.FuncMap{
+		"percent":     func(share float64) int { return int(100 * share) },
+		"whereToLook": whereToLook,
+	}
+}
+
+// overview is the data of the front page.
+type overview struct {
+	brokerview.Summary
+	Span       history.Span
+	Charts     []ui.Chart  // nil unless the user may describe the cluster
+	FirstSteps *firstSteps // nil if there are topics
+}
+
+func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
+	span, err := spanOf(r)
+	if err != nil {
+		return err
+	}
+	ctx, data := r.Context(), overview{Span: span}
+	var silent []relay.Silent
+	if err := together(
+		func() (err error) { data.Summary, err = readSummary(ctx, r.Caller); return err },
+		func() (err error) {
+			if brokerview.MayDescribe(r.Caller) {
+				var totals history.Cluster
+				totals, silent, err = history.Totals(ctx, r.Caller, span)
+				data.Charts = chartsOf(totals)
+			}
+			return err
+		},
+	); err != nil {
+		return err
+	}
+	if data.Topics == 0 {
+		bootstrap, err := brokerview.ClientBootstrap(ctx, r.Caller)
+		if err != nil {
+			return err
+		}
+		data.FirstSteps = firstStepsFor(bootstrap, r.User)
+	}
+	return p.templates.Render(w, r, "overview.html", ui.Page{
+		Title: "Overview", Section: ui.Overview, Refresh: true, Silent: mergeSilent(data.Silent, silent), Data: data,
+	})
+}
+
+// whereToLook returns the link to the page that has the details of a warning.
+func whereToLook(w brokerview.Warning) ui.Link {
+	switch {
+	case w.Group != nil:
+		return ui.Link{Text: *w.Group, URL: ui.GroupURL(*w.Group)}
+	case w.Topic != "":
+		return ui.Link{Text: w.Topic, URL: ui.TopicURL(w.Topic) + "/partitions"}
+	case strings.Contains(w.Kind, "group"):
+		return ui.Link{Text: "Groups", URL: "/groups?sort=-lag"}
+	case strings.Contains(w.Kind, "transaction"):
+		return ui.Link{Text: "Transactions", URL: "/transactions"}
+	}
+	return ui.Link{Text: "Brokers", URL: "/brokers"}
+}
+
+func (p pages) brokers(w http.ResponseWriter, r *web.Request) error {
+	brokers, silent, err := brokerview.List(r.Context(), r.Caller)
+	if err != nil {
+		return err
+	}
+	return p.templates.Render(w, r, "brokers.html", ui.Page{
+		Title: "Brokers", Section: ui.Brokers, Refresh: true, Silent: silent, Data: brokers,
+	})
+}
