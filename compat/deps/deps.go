@@ -56,21 +56,29 @@ func Confluent(ctx context.Context) (string, error) {
 
 // Node returns node and the folder with kafkajs for NODE_PATH.
 func Node(ctx context.Context) (node, modules string, err error) {
-	err = harness.Once("node", func(cache string) error {
-		dir := filepath.Join(cache, "node-"+nodePackage)
+	if node, err = exec.LookPath("node"); err != nil {
+		return "", "", fmt.Errorf("node is not installed: on Debian `apt-get install nodejs npm`: %w", err)
+	}
+	modules, err = npm(ctx, nodePackage)
+	return node, modules, err
+}
+
+// npm installs a package into a folder of its own unless it is there, and returns that folder's node_modules.
+func npm(ctx context.Context, name string) (string, error) {
+	var modules string
+	err := harness.Once("node", func(cache string) error {
+		dir := filepath.Join(cache, "node-"+name)
 		modules = filepath.Join(dir, "node_modules")
-		if node, err = exec.LookPath("node"); err != nil {
-			return fmt.Errorf("node is not installed: on Debian `apt-get install nodejs npm`: %w", err)
-		}
 		if _, err := os.Stat(filepath.Join(dir, ".done")); err == nil {
 			return nil
 		}
-		if out, err := exec.CommandContext(ctx, "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, nodePackage).CombinedOutput(); err != nil {
-			return fmt.Errorf("npm install %s: %w\n%s", nodePackage, err, out)
+		cmd := exec.CommandContext(ctx, "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, name)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			return fmt.Errorf("npm install %s: %w\n%s", name, err, out)
 		}
 		return os.WriteFile(filepath.Join(dir, ".done"), nil, 0o644)
 	})
-	return node, modules, err
+	return modules, err
 }
 
 // venv makes a virtual environment with packages unless it is there and returns its interpreter.

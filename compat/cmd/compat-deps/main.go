@@ -61,6 +61,16 @@ func install(ctx context.Context) error {
 		return err
 	}
 	fmt.Println("kafkajs:", modules)
+	chromium, err := deps.Chromium(ctx)
+	if err != nil {
+		return err
+	}
+	fmt.Println("Chromium:", chromium)
+	axe, err := deps.Axe(ctx)
+	if err != nil {
+		return err
+	}
+	fmt.Println("axe-core:", axe)
 	for _, set := range jars.All() {
 		dir, err := set.Ensure(ctx)
 		if err != nil {

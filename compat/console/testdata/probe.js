@@ -1,0 +1,62 @@
+// What the test calls inside a page.
+globalThis.probe = {
+  /**
+   * Finds the first visible link, button or summary with this text.
+   * @param {string} text
+   * @returns {HTMLElement}
+   */
+  control(text) {
+    const found = [...document.querySelectorAll("a, button, summary")].find(
+      (element) => element.checkVisibility() && [element.textContent.trim(), element.ariaLabel].includes(text),
+    );
+    if (!found) throw new Error(`no link or button "${text}"`);
+    return found;
+  },
+
+  /**
+   * Scrolls to a control and returns a point on it.
+   * @param {string} text
+   * @returns {[number, number]}
+   */
+  locate(text) {
+    const element = this.control(text);
+    element.scrollIntoView({ block: "center", inline: "center" });
+    const box = element.getClientRects()[0];
+    return [box.x + box.width / 2, box.y + box.height / 2];
+  },
+
+  /**
+   * Fills in the form of a button.
+   * @param {string} button
+   * @param {string[]} fields names and values in turn
+   */
+  fill(button, fields) {
+    const form = this.control(button).form;
+    for (let i = 0; i < fields.length; i += 2) {
+      const field = form.elements.namedItem(fields[i]);
+      if (!field) throw new Error(`the form of "${button}" has no field "${fields[i]}"`);
+      field.value = fields[i + 1];
+      if (field.value !== fields[i + 1]) throw new Error(`the field "${fields[i]}" does not take "${fields[i + 1]}"`);
+      if (field instanceof Element) field.dispatchEvent(new Event("change", { bubbles: true }));
+    }
+  },
+
+  /**
+   * Returns what is wrong with the page as it is shown now.
+   * @param {boolean} everything whether to apply the rules that depend on neither colours nor sizes
+   * @returns {Promise<string[]>}
+   */
+  async faults(everything) {
+    const visual = ["color-contrast", "link-in-text-block", "scrollable-region-focusable", "target-size"];
+    const rules = everything ? { rules: { "target-size": { enabled: true } } } : { runOnly: visual };
+    const { violations } = await axe.run({ ...rules, resultTypes: ["violations"], preload: false });
+    const faults = violations.map(
+      ({ id, nodes }) => `${id} (${nodes.length} times): ${nodes[0].html.slice(0, 200)}: ${nodes[0].failureSummary}`,
+    );
+    const { scrollWidth, clientWidth } = document.documentElement;
+    if (scrollWidth > clientWidth) faults.push(`the page is ${scrollWidth} px wide in a window of ${clientWidth}`);
+    if (document.querySelector("[data-injected]")) faults.push("text from a client has become an element");
+    if (document.body.innerText.includes("\u202e")) faults.push("a client's character reverses the text around it");
+    return faults;
+  },
+};
