@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/inspect/shell"
 )
 
 // maxName is the number of characters of an id that a table or a heading shows.
@@ -31,7 +32,7 @@ func functions() template.FuncMap {
 		"multiline": func(value any) string { return Multiline(stringOf(value)) },
 		"clip":      func(limit int, value any) string { return clip(limit, stringOf(value)) },
 		"name":      func(value any) template.HTML { return name(stringOf(value)) },
-		"shell":     ShellWord,
+		"shell":     shell.Word,
 		"topicURL":  TopicURL,
 		"groupURL":  GroupURL,
 		"topicLink": func(topic string) template.HTML { return link(TopicURL(topic), topic) },

@@ -48,23 +48,3 @@ func clip(limit int, s string) string {
 	}
 	return s
 }
-
-// ShellWord quotes s as one word of a command for bash or zsh, on one line and without invisible characters.
-func ShellWord(s string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/,@"
-	if s != "" && strings.Trim(s, plain) == "" {
-		return s
-	}
-	if Text(s) == s {
-		return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
-	}
-	var out strings.Builder
-	for _, b := range []byte(s) {
-		if strings.IndexByte(plain, b) >= 0 {
-			out.WriteByte(b)
-		} else {
-			fmt.Fprintf(&out, `\x%02x`, b)
-		}
-	}
-	return "$'" + out.String() + "'"
-}

@@ -2,7 +2,6 @@ package ui
 
 import (
 	"math"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -33,20 +32,4 @@ func FuzzText(f *testing.F) {
 			t.Errorf("Text(%q) = %q", s, text)
 		}
 	})
-}
-
-func TestShellWordComesBackFromBash(t *testing.T) {
-	words := []string{"orders", "", "a b", "it's", "$(echo x)`echo y`", "a\nb\u202e'1", "\xff", "~", "=ls", "*", "!!"}
-	command := `printf '%s\0'`
-	for _, word := range words {
-		command += " " + ShellWord(word)
-	}
-	bash, err := exec.LookPath("bash")
-	if err != nil {
-		t.Skip(err)
-	}
-	out, err := exec.Command(bash, "-c", command).Output()
-	if want := strings.Join(words, "\x00") + "\x00"; err != nil || string(out) != want {
-		t.Errorf("%s printed %q (%v), want %q", command, out, err, want)
-	}
 }
