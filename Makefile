@@ -18,8 +18,8 @@ check compat-check cross apidiff: export GOMEMLIMIT = 2GiB
 # Many tests wait for the disk, so run more packages at once than there are cores. check has run vet already.
 TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
-run: build ## Run the broker on 127.0.0.1:9092, with its data in ./gregor-data
-	./bin/gregor serve
+run: build ## Run the broker on 127.0.0.1:9092, with its console on port 9308 and its data in ./gregor-data
+	./bin/gregor serve --http 127.0.0.1:9308
 
 cluster: build ## Run ZooKeeper and three brokers on 127.0.0.1:9092 to 9094; needs Java
 	@go -C compat build -o ../bin/localcluster ./localcluster

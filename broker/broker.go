@@ -62,6 +62,7 @@ type Broker struct {
 	maintenance *maintenance.Manager
 	conversions *conversion.Counter
 	monitor     *monitoring.Server // nil without a metrics listener
+	console     consoleState
 
 	// Set by Start.
 	server      *wire.Server
@@ -90,6 +91,9 @@ func New(c Config) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := conf.CheckHTTP(); err != nil {
+		return nil, err
+	}
 	b := &Broker{
 		conf:    conf,
 		levels:  newLevels(c.Logger),
@@ -97,6 +101,7 @@ func New(c Config) (*Broker, error) {
 		now:     c.Now,
 		quotas:  newQuotas(conf),
 		cluster: new(cluster.Cache),
+		console: consoleState{version: c.Version},
 	}
 	b.done = make(chan struct{})
 	if b.fs == nil {

@@ -42,6 +42,9 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 		return err
 	}
 	b.server.Serve()
+	if b.console.server != nil {
+		b.console.server.Serve()
+	}
 	b.maintenance.Start(b.dir)
 	return nil
 }
@@ -94,6 +97,9 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	if b.monitor != nil {
 		b.monitor.Detach()
 		defer b.monitor.Close()
+	}
+	if b.console.server != nil {
+		b.console.server.Shutdown(ctx)
 	}
 	b.listeners.Close()
 	if b.server != nil {

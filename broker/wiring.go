@@ -102,6 +102,9 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	if err := acls.CheckSuperUsers(b.listeners.SASL().MayLogIn); err != nil {
 		return err
 	}
+	if err := b.openConsole(parts); err != nil {
+		return err
+	}
 	if member != nil {
 		if err := b.joinCluster(ctx, member); err != nil {
 			return err

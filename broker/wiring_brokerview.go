@@ -9,7 +9,7 @@ import (
 // startHistory returns nil if there is no HTTP listener.
 func (b *Broker) startHistory(in inspected) (recorder *history.Recorder) {
 	catalog := b.replicas.Catalog()
-	if b.monitor != nil {
+	if b.conf.HTTP.Address != "" {
 		recorder = history.New(history.Config{
 			Topics:   catalog.All,
 			LogBytes: replica.LogBytes,
@@ -28,6 +28,7 @@ func (b *Broker) startHistory(in inspected) (recorder *history.Recorder) {
 
 func (b *Broker) serveBrokerView(in inspected) {
 	brokerview.Register(in.questions, brokerview.Config{
+		Version:             b.console.version,
 		ClusterID:           b.ClusterID(),
 		Catalog:             b.replicas.Catalog(),
 		Dirs:                b.dir,

@@ -1,7 +1,13 @@
 package broker
 
 import (
+	"slices"
+
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/console/clientweb"
+	"gregor/broker/internal/console/overviewweb"
+	"gregor/broker/internal/console/txnweb"
+	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/relay"
@@ -38,4 +44,13 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 	b.serveTxnView(in)
 	b.serveClientView(in)
 	return in
+}
+
+// consoleRoutes returns the pages and the JSON routes of all subjects.
+func consoleRoutes() []web.Route {
+	return slices.Concat(
+		clientweb.Routes(),
+		overviewweb.Routes(),
+		txnweb.Routes(),
+	)
 }

@@ -70,7 +70,7 @@ var (
 		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
 			authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
-			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), acceptedKeys())
+			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), acceptedKeys())
 	})
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })
 	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys()) })

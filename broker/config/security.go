@@ -194,6 +194,10 @@ func (s *Server) whyUnused(owner, key string) string {
 	}
 	switch {
 	case hasListener(s.Listeners, owner):
+	case owner == httpName && strings.HasPrefix(key, "ssl."):
+		if !s.HTTP.TLS {
+			return httpListener + " does not start with https://"
+		}
 	case !hasListener(s.Listeners, listener):
 		return "the broker has no listener " + listener
 	case strings.HasPrefix(key, "ssl.") || slices.Contains(wholeListener, key):

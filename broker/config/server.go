@@ -109,6 +109,9 @@ type Server struct {
 	ShareGroups      ShareGroups
 	ShareCoordinator ShareCoordinator
 
+	// HTTP is the listener of the web console.
+	HTTP HTTP
+
 	// Authorization is how ACLs are enforced.
 	Authorization Authorization
 

@@ -72,6 +72,9 @@ func (b *builder) unusedTLS() {
 			return name == k.name || strings.EqualFold(name, listenerPrefix+l.Name+"."+k.name)
 		}
 		secure := func(l Listener) bool { return applies(l) && s.Protocol(l.Name).TLS() }
+		if s.HTTP.TLS && applies(s.HTTP.Listener) {
+			continue
+		}
 		if slices.ContainsFunc(s.Listeners, applies) && !slices.ContainsFunc(s.Listeners, secure) {
 			b.note(name, "has no effect: it applies to no listener with the security protocol SSL or SASL_SSL", false)
 		}

@@ -46,6 +46,7 @@ func serveCommand(s streams) *cobra.Command {
   4. the file given with --config
   5. the default`,
 		Example: `  gregor serve
+  gregor serve --http 9308
   gregor serve --listen 9093 --log-format json
   gregor serve --config server.properties --data-dir /var/lib/gregor --listen :9092 --set num.partitions=6`,
 		Args: func(_ *cobra.Command, args []string) error {

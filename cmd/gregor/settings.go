@@ -19,6 +19,7 @@ type options struct {
 	file        string
 	dataDir     string
 	listen      []string
+	http        string
 	set         []string
 	logLevel    string
 	logFormat   string
@@ -33,6 +34,8 @@ func (o *options) flags(c *cobra.Command) {
 	f.StringVarP(&o.file, "config", "c", "", "Kafka's server.properties; unknown keys are reported, not fatal")
 	f.StringVarP(&o.dataDir, "data-dir", "d", "", "directory for the data, as log.dirs (default ./gregor-data)")
 	f.StringArrayVarP(&o.listen, "listen", "l", nil, "PORT or HOST:PORT to listen on, as listeners (default 127.0.0.1:9092); may be given more than once as NAME://HOST:PORT")
+	f.StringVar(&o.http, "http", "",
+		"PORT, HOST:PORT or https://HOST:PORT of the web console and the HTTP API, as gregor.http.listener (default off)")
 	f.StringArrayVarP(&o.set, "set", "s", nil, "key=value, any key of server.properties; may be given more than once")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
@@ -53,6 +56,9 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	}
 	if len(o.listen) > 0 {
 		flags.Values["listeners"] = strings.Join(o.listeners(), ",")
+	}
+	if o.http != "" {
+		flags.Values["gregor.http.listener"] = o.http
 	}
 	env, unknown := config.Environment(environ)
 	if len(unknown) > 0 {

@@ -93,6 +93,13 @@ func (u *Users) Get(user string, m Mechanism) (Credential, bool) {
 	return c, ok
 }
 
+// Empty reports whether no user has a credential.
+func (u *Users) Empty() bool {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	return len(u.credentials) == 0
+}
+
 // Decoy returns a credential for a user who has none, so that the login can go on and fail like one with a wrong
 // password. No proof matches it. It looks like most stored credentials, and its salt depends only on key and user.
 func (u *Users) Decoy(key []byte, user string, m Mechanism) Credential {

@@ -1,8 +1,9 @@
 // Package tlsconfig turns Kafka's ssl.* settings into configurations for crypto/tls.
 //
-// A Set has a Listener for each listener with TLS. Set.Prepare reads the stores that a configuration names and changes
-// nothing, so it also serves as a check; Update.Commit puts the result into effect. From then on the Set watches the
-// files, and new connections get renewed stores once they are complete. Open connections are never affected.
+// A Set has a Listener for each listener with TLS, including that of the console. Set.Prepare reads the stores that a
+// configuration names and changes nothing, so it also serves as a check; Update.Commit puts the result into effect.
+// From then on the Set watches the files, and new connections get renewed stores once they are complete. Open
+// connections are never affected.
 //
 // Client does the same once, without watching, for the commands and for the connection to ZooKeeper.
 //

@@ -44,11 +44,8 @@ type Update struct {
 // pairs of Prepare and Commit overlap.
 func (s *Set) Prepare(conf *config.Server) (*Update, error) {
 	u := &Update{set: s, listeners: map[string]*Listener{}, changed: map[*Listener]*state{}}
-	for _, listener := range conf.Listeners {
-		if !conf.Protocol(listener.Name).TLS() {
-			continue
-		}
-		l, wanted := s.Listener(listener.Name), settingsOf(conf, listener)
+	for _, wanted := range allSettings(conf) {
+		l := s.Listener(wanted.listener)
 		if l == nil || !l.current.Load().equal(wanted) {
 			next, err := load(wanted)
 			if err != nil {
@@ -61,7 +58,7 @@ func (s *Set) Prepare(conf *config.Server) (*Update, error) {
 			}
 			u.changed[l] = next
 		}
-		u.listeners[listener.Name] = l
+		u.listeners[wanted.listener] = l
 	}
 	return u, nil
 }

@@ -17,6 +17,8 @@ type settings struct {
 	host string
 	// interBroker is set if this broker also uses the stores to connect to other brokers.
 	interBroker bool
+	// console is set for gregor.http.listener, which advertises no host.
+	console bool
 }
 
 func keys() []string {
@@ -27,6 +29,24 @@ func keys() []string {
 		clientAuthKey, rulesKey, hostCheckKey, "ssl.protocol", protocolsKey, suitesKey, allowDNKey, allowSANKey,
 		"ssl.provider", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm",
 	}
+}
+
+// allSettings returns the settings of each listener with TLS, including that of the console.
+func allSettings(conf *config.Server) (all []settings) {
+	for _, l := range conf.Listeners {
+		if conf.Protocol(l.Name).TLS() {
+			all = append(all, settingsOf(conf, l))
+		}
+	}
+	if conf.HTTP.TLS {
+		s := settingsOf(conf, conf.HTTP.Listener)
+		s.protocol, s.host, s.console = config.ProtocolSSL, "", true
+		if s.get(clientAuthKey).Scope < config.ScopeListener { // meant for Kafka clients; users log in with a password
+			s.values[clientAuthKey] = config.Setting{Key: clientAuthKey, Value: "none"}
+		}
+		all = append(all, s)
+	}
+	return all
 }
 
 func settingsOf(conf *config.Server, l config.Listener) settings {

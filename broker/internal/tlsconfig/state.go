@@ -115,6 +115,7 @@ func (st *state) warn(format string, args ...any) {
 
 func (st *state) checkAdvertised() {
 	switch {
+	case st.console:
 	case st.host == "" && len(st.chain[0].IPAddresses) == 0:
 		st.warn("clients may be told an IP address, but the certificate is for %q; set advertised.listeners",
 			hostNames(st.chain[0]))

@@ -8,6 +8,8 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -35,6 +37,13 @@ func BadRequest(format string, args ...any) *Problem {
 	p := Errorf(http.StatusBadRequest, format, args...)
 	p.Kafka = kerr.InvalidRequest.Message
 	return p
+}
+
+// RetryAfter returns a problem that tells the client how long to wait.
+func RetryAfter(status int, wait time.Duration, detail string) *Problem {
+	seconds := (wait + time.Second - 1) / time.Second
+	return Errorf(status, "%s", detail).With("retry_after_ms", wait.Milliseconds()).
+		WithHeader("Retry-After", strconv.FormatInt(int64(seconds), 10))
 }
 
 // With adds a member to p, and returns p.

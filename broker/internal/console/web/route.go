@@ -2,6 +2,7 @@ package web
 
 import (
 	"net/http"
+	"net/netip"
 	"net/url"
 	"strings"
 
@@ -69,3 +70,9 @@ func Segment(name string) string {
 
 // Name returns the name in a wildcard of the route's path. It is the inverse of Segment.
 func (r *Request) Name(wildcard string) string { return strings.TrimPrefix(r.PathValue(wildcard), "~") }
+
+// From returns the address of the client's connection. Headers that proxies add are not believed.
+func (r *Request) From() netip.AddrPort {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // package net has written it
+	return from
+}

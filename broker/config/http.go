@@ -1,0 +1,127 @@
+package config
+
+import (
+	"net"
+	"net/netip"
+	"strconv"
+	"strings"
+)
+
+const (
+	httpListener = "gregor.http.listener"
+	httpHosts    = "gregor.http.allowed.hosts"
+	// httpName is the NAME in listener.name.NAME.ssl.* for gregor.http.listener.
+	httpName = "HTTP"
+)
+
+func httpKeys() []key {
+	return []key{
+		{name: httpListener, typ: String, null: true, rule: httpAddress{},
+			doc: "Address of the web console and the HTTP API. Off unless set. A bare port is on 127.0.0.1. " +
+				"With https:// it uses the ssl.* keys, which the prefix listener.name.http. overrides."},
+		{name: "gregor.http.read.only", typ: Boolean, def: "false",
+			doc: "Refuse every change through the web console and the HTTP API, including produced records."},
+		{name: httpHosts, typ: List,
+			doc: "Further host names under which the web console is reached, such as that of a proxy. IP addresses, " +
+				"localhost and the names in its certificate are always allowed."},
+	}
+}
+
+// HTTP is the listener of the web console and the HTTP API.
+type HTTP struct {
+	// Address is the host:port to listen on. It is empty if the console is off.
+	Address string
+	// Listener is the same address, with the name that prefixes its ssl.* keys.
+	Listener Listener
+	TLS      bool
+	ReadOnly bool
+	// AllowedHosts are host names in lower case.
+	AllowedHosts []string
+	// LoginReason says why users must log in. It is empty if they need not.
+	LoginReason string
+}
+
+// parseHTTP reads [http://|https://]HOST:PORT or PORT.
+func parseHTTP(text string) (h HTTP, ok bool) {
+	if scheme, rest, found := strings.Cut(text, "://"); found {
+		if h.TLS = strings.EqualFold(scheme, "https"); !h.TLS && !strings.EqualFold(scheme, "http") {
+			return HTTP{}, false
+		}
+		text = strings.TrimSuffix(rest, "/")
+	}
+	if _, err := strconv.Atoi(text); err == nil {
+		text = "127.0.0.1:" + text
+	}
+	l, err := parseListener(httpName + "://" + text)
+	if err != nil {
+		return HTTP{}, false
+	}
+	h.Listener, h.Address = l, net.JoinHostPort(l.Host, strconv.Itoa(int(l.Port)))
+	return h, true
+}
+
+// httpAddress is the rule for gregor.http.listener.
+type httpAddress struct{}
+
+func (httpAddress) problem(v any) (string, string) {
+	if _, ok := parseHTTP(format(v)); !ok && format(v) != "" {
+		return "", "Value is not an address with a port from 0 to 65535, such as 127.0.0.1:9308"
+	}
+	return "", ""
+}
+
+func (httpAddress) allowed() string { return "PORT, HOST:PORT, https://HOST:PORT, or nothing" }
+
+// http needs the listeners and the authorizer.
+func (b *builder) http() {
+	s := b.server
+	h, ok := parseHTTP(s.text(httpListener))
+	if !ok {
+		return
+	}
+	h.ReadOnly = s.boolean("gregor.http.read.only")
+	for _, host := range s.list(httpHosts) {
+		if _, err := netip.ParseAddr(host); err != nil && strings.ContainsAny(host, ":/* ") {
+			b.fail(httpHosts, strconv.Quote(host)+" is not a host name; write it without a scheme, a port or a wildcard")
+		}
+		h.AllowedHosts = append(h.AllowedHosts, strings.ToLower(strings.TrimSuffix(host, ".")))
+	}
+	if h.TLS && hasListener(s.Listeners, httpName) {
+		b.fail(httpListener, "takes its TLS settings from listener.name.http.*, so no Kafka listener can be named HTTP; "+
+			"rename that one")
+	}
+	h.LoginReason = s.loginReason(h.Listener)
+	s.HTTP = h
+}
+
+func (s *Server) loginReason(console Listener) string {
+	if s.Authorization.Enabled {
+		return "the broker has an authorizer"
+	}
+	for _, l := range s.Listeners {
+		protocol := s.Protocol(l.Name)
+		if protocol.SASL() || protocol.TLS() && !strings.EqualFold(s.Lookup(l.Name, "", "ssl.client.auth").Value, "none") {
+			return "listener " + l.Name + " authenticates its clients"
+		}
+	}
+	if !console.IsLoopback() {
+		return "other machines can reach this address"
+	}
+	return ""
+}
+
+// CheckHTTP returns a *ValueError if users would have to log in to the console without TLS. NewServer leaves this to
+// the caller, so that the console never keeps a running broker from getting a listener with authentication.
+func (s *Server) CheckHTTP() error {
+	h := s.HTTP
+	if h.LoginReason == "" || h.TLS {
+		return nil
+	}
+	var alternative string
+	if s.loginReason(Listener{Host: "localhost"}) == "" {
+		alternative = "; or, for this machine only and without a login, 127.0.0.1:" + strconv.Itoa(int(h.Listener.Port))
+	}
+	return s.Lookup("", "", httpListener).Errorf("users must log in because %s, and passwords need TLS; set %s=https://%s "+
+		"with a key store in ssl.keystore.location (gregor security init makes one)%s",
+		h.LoginReason, httpListener, h.Address, alternative)
+}

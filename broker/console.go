@@ -1,0 +1,38 @@
+package broker
+
+import "gregor/broker/internal/console"
+
+// consoleState is what a Broker keeps for the web console.
+type consoleState struct {
+	version string          // Config.Version, which the consoles of other brokers ask for too
+	server  *console.Server // set by Start; nil without an HTTP listener
+}
+
+// HTTPAddr returns the host:port of the web console and the HTTP API, once Start has returned. It is empty unless
+// gregor.http.listener is set.
+func (b *Broker) HTTPAddr() string {
+	if b.console.server == nil {
+		return ""
+	}
+	return b.console.server.Addr()
+}
+
+// openConsole binds the HTTP listener, if there is one. The Kafka listeners must be open, since they read its
+// certificate with their own.
+func (b *Broker) openConsole(in inspected) (err error) {
+	if b.conf.HTTP.Address == "" {
+		return nil
+	}
+	b.console.server, err = console.Listen(console.Config{
+		Settings:     b.settings.Current,
+		Certificates: b.listeners.TLS(),
+		Users:        b.listeners.SASL().Users(),
+		Relay:        in.questions,
+		Routes:       consoleRoutes,
+		Used:         in.history.Wake,
+		Audit:        b.audit,
+		Logger:       b.logger,
+		Now:          b.now,
+	})
+	return err
+}

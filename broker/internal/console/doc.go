@@ -1,0 +1,14 @@
+// Package console is the HTTP listener of the web console and the HTTP API. It decides who gets in; the routes that it
+// is given do the rest.
+//
+// Each request passes these checks in order: the Host header, the origin, the login, the read-only mode, the user's
+// quotas, and the limit on requests or streams. Whether a login is needed follows the settings in effect, so a listener
+// with authentication that is added at run time also protects the console.
+//
+// Until the first request there is only the listening socket: no routes, templates or sessions.
+//
+// Locks: connections.mu is a leaf.
+//
+// Goroutines: one that accepts, those of net/http for each connection, and one for each stream, which ends it when
+// its user may no longer be there. [Server.Shutdown] returns when no handler uses the broker any more.
+package console
