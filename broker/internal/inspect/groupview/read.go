@@ -80,6 +80,9 @@ type Partition struct {
 	Clients []string `json:"client_ids"`
 }
 
+// Deleted reports whether the records at the group's offset were deleted before it has read them.
+func (p Partition) Deleted() bool { return p.Offset != nil && p.Start != nil && *p.Offset < *p.Start }
+
 // Read returns a group that this broker coordinates, as the sender of req may see it.
 func (s *Source) Read(ctx context.Context, req api.Request, id string) (Group, error) {
 	v := s.newSurvey(req)

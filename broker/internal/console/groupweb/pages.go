@@ -1,0 +1,83 @@
+package groupweb
+
+import (
+	"net/http"
+	"sync"
+
+	"gregor/broker/internal/console/ui"
+	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/inspect/groupexplain"
+	"gregor/broker/internal/inspect/groupview"
+	"gregor/broker/internal/inspect/history"
+)
+
+// pages serves the HTML pages.
+type pages struct{ templates *ui.Templates }
+
+type listData struct {
+	groupview.Listing
+	Types, States []string
+}
+
+func (p pages) list(w http.ResponseWriter, r *web.Request) error {
+	groups, err := list(r)
+	if err != nil {
+		return err
+	}
+	return p.templates.Render(w, r, "list.html", ui.Page{
+		Title: "Groups", Section: ui.Groups, Silent: groups.Silent, Refresh: true,
+		Data: listData{groups, groupview.Types(), groupview.States()},
+	})
+}
+
+type groupData struct {
+	groupview.Detail
+	Why groupexplain.Explanation
+	// Unexplained says why Why is empty.
+	Unexplained string
+	Chart       ui.Chart
+	Span        history.Span
+}
+
+// maxExplainedID is the length to which an explanation cuts the ids of members.
+const maxExplainedID = 255
+
+// Consumer returns the verdict on a member, or nil if the explanation has left the member out.
+func (d groupData) Consumer(memberID string) *groupexplain.Consumer {
+	for i, c := range d.Why.Consumers {
+		if c.Member != nil && c.Member.MemberID == memberID[:min(len(memberID), maxExplainedID)] {
+			return &d.Why.Consumers[i]
+		}
+	}
+	return nil
+}
+
+func (p pages) group(w http.ResponseWriter, r *web.Request) (err error) {
+	var d groupData
+	if d.Span, err = spanOf(r); err != nil {
+		return err
+	}
+	if d.Detail, err = describe(r); err != nil {
+		return err
+	}
+	// Each of the two may have to wait for a broker that hangs.
+	var explaining sync.WaitGroup
+	explaining.Go(func() {
+		var err error
+		if d.Why, err = groupexplain.Explain(r.Context(), r.Caller, d.ID); err != nil {
+			d.Unexplained = web.ProblemOf(err).Detail
+		}
+	})
+	lag, silent, err := history.GroupLag(r.Context(), r.Caller, d.ID, d.Span)
+	explaining.Wait()
+	if err != nil {
+		return err
+	}
+	d.Chart = ui.Chart{
+		Title: "Lag in records", Start: lag.Start, Step: lag.Step, Lines: []ui.Line{{Label: "Lag", Values: lag.Values}},
+	}
+	return p.templates.Render(w, r, "group.html", ui.Page{
+		Title: d.ID, Section: ui.Groups, Crumbs: []ui.Link{{Text: "Groups", URL: "/groups"}},
+		Silent: joinSilent(d.Silent, d.Why.Silent, silent), Refresh: true, Data: d,
+	})
+}
