@@ -39,9 +39,10 @@ type bounds struct{ start, end int64 }
 
 // search is the progress of looking for the next record after a Position.
 type search struct {
-	offset    int64 // there is no record between the position and here
-	found     bool  // the record is at offset
-	timestamp int64 // of its batch, or -1
+	offset        int64 // there is no record between the position and here
+	found         bool  // the record is at offset
+	timestamp     int64 // of its batch, or -1
+	transactional bool  // its batch is part of a transaction
 }
 
 // Reading is a Position with the result of its measurement.
@@ -52,6 +53,13 @@ type Reading struct {
 	Lag
 	// Start and End are the log start offset and the last stable offset.
 	Start, End int64
+	// Transactional reports that the next batch to read is part of a transaction. If that was aborted, a read_committed
+	// consumer may have passed the batch without committing.
+	Transactional bool
+}
+
+func (r *Reading) take(s search, now time.Time) {
+	r.Lag, r.Transactional = s.lag(r.End, now), s.transactional
 }
 
 // Meter measures lag. It remembers what it has read, so an offset that does not move costs no further reads. It is safe
@@ -145,7 +153,7 @@ func (j *job) run(ctx context.Context, patience time.Duration) {
 			continue
 		}
 		s, known := j.memory.recall(r.Position, b.start)
-		switch r.Lag = s.lag(b.end, j.now); {
+		switch r.take(s, j.now); {
 		case s.found || s.offset >= b.end:
 		case known:
 			unmoved = append(unmoved, r)
@@ -162,7 +170,7 @@ func (j *job) run(ctx context.Context, patience time.Duration) {
 		s, _ := j.memory.recall(r.Position, r.Start) // another reading may have had the same position
 		s.advance(ctx, j.leader, r.Partition, r.End)
 		j.memory.store(r.Position, s)
-		r.Lag = s.lag(r.End, j.now)
+		r.take(s, j.now)
 	}
 }
 
@@ -187,6 +195,7 @@ func (s *search) advance(ctx context.Context, from leader, p *replica.Partition,
 				continue
 			}
 			s.offset = max(s.offset, h.BaseOffset) // compaction leaves gaps
+			s.transactional = h.Transactional()
 		}
 		s.found, s.timestamp = true, entry.MaxTimestamp
 	}

@@ -74,6 +74,8 @@ type Partition struct {
 	Start *int64 `json:"start_offset,string"`
 	End   *int64 `json:"end_offset,string"`
 	Lag
+	// Transactional is that of lag.Reading. Only Source.Read sets it.
+	Transactional bool `json:"-"`
 	// Members are the ids of those that have the partition. Only a share group gives it to several.
 	Members []string `json:"member_ids"`
 	// Clients are the client ids of the Members.
@@ -200,7 +202,7 @@ func (v *survey) partition(i int, members []*Member) Partition {
 	r := &v.readings[i]
 	p := Partition{
 		Topic: r.Partition.Topic.Name, Partition: r.Partition.Index, Offset: known(r.Offset),
-		Lag: v.total(span{from: i, to: i + 1}).lag(), Members: []string{}, Clients: []string{},
+		Lag: v.total(span{from: i, to: i + 1}).lag(), Transactional: r.Transactional, Members: []string{}, Clients: []string{},
 	}
 	for _, m := range members {
 		p.Members, p.Clients = append(p.Members, m.ID), append(p.Clients, m.ClientID)
