@@ -40,6 +40,7 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 	in.groupSource = b.newGroupSource(in)
 	in.history = b.startHistory(in)
 	groupview.Register(in.questions, in.groupSource, in.history)
+	b.serveGroupExplanations(in)
 	b.serveBrokerView(in)
 	b.serveTxnView(in)
 	b.serveClientView(in)

@@ -75,7 +75,7 @@ func (g *Group) Status(at Instant) rebalancelog.Status {
 		status.Waits = append(status.Waits, wait)
 	}
 	for _, m := range g.order {
-		status.Members = append(status.Members, g.memberStatus(at, m))
+		status.Members = append(status.Members, m.status(at))
 		if task := g.awaited(m); task != "" {
 			wait.Left = max(min(limit, m.deadline)-at.Timer, 0)
 			add(task, m.identity())
@@ -97,22 +97,10 @@ func (g *Group) Status(at Instant) rebalancelog.Status {
 	return status
 }
 
-func (g *Group) memberStatus(at Instant, m *member) rebalancelog.MemberStatus {
-	status := rebalancelog.MemberStatus{
-		Member: m.identity(), Session: m.session, Parked: m.waits(), Opaque: g.protocolType != consumerType,
-	}
+func (m *member) status(at Instant) rebalancelog.MemberStatus {
+	status := rebalancelog.MemberStatus{Member: m.identity(), Session: m.session, Parked: m.waits()}
 	if !status.Parked {
 		status.Silent = at.Timer - (m.deadline - m.session)
-	}
-	if status.Opaque || len(m.assignment) == 0 {
-		return status
-	}
-	var assignment kmsg.ConsumerMemberAssignment
-	if status.Opaque = assignment.ReadFrom(m.assignment) != nil; !status.Opaque {
-		for _, t := range assignment.Topics {
-			assigned := rebalancelog.TopicPartitions{Topic: t.Topic, Partitions: t.Partitions}
-			status.Partitions = append(status.Partitions, assigned)
-		}
 	}
 	return status
 }

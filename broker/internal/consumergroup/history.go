@@ -90,9 +90,6 @@ func (g *Group) Status(at group.Instant) rebalancelog.Status {
 		if !m.isClassic() {
 			one.Interval = settings.HeartbeatInterval
 		}
-		for _, t := range g.describeAssignment(m.partitions()).TopicPartitions {
-			one.Partitions = append(one.Partitions, rebalancelog.TopicPartitions{Topic: t.Topic, Partitions: t.Partitions})
-		}
 		status.Members = append(status.Members, one)
 		if task, since := g.awaited(m); current != nil && task != "" {
 			status.Waits = append(status.Waits, rebalancelog.Wait{

@@ -29,7 +29,7 @@ func (p *shard) Load(ctx context.Context, stop func() bool) (int, error) {
 	}
 	p.grown.Store(size)
 	l.finish(ctx)
-	p.loadedAt = p.Now().Timer
+	p.loadedAt = p.Now()
 	return l.records, nil
 }
 

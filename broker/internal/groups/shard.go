@@ -3,7 +3,6 @@ package groups
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -18,7 +17,7 @@ type shard struct {
 	*coordinator.Shard[*machine, group.Instant, group.Effects]
 	c *Coordinator
 
-	loadedAt time.Duration // on the clock of the timers; set before the shard serves requests
+	loadedAt group.Instant // set before the shard serves requests
 
 	foreign    atomic.Bool  // the log has records that compact cannot rewrite
 	grown      atomic.Int64 // bytes appended since the last compaction began

@@ -156,10 +156,6 @@ func (c *Coordinator) ShareOffsets(ctx context.Context) []ShareOffset {
 			})
 		}
 	}
-	return c.readShareOffsets(ctx, keys)
-}
-
-func (c *Coordinator) readShareOffsets(ctx context.Context, keys []sharestate.Key) []ShareOffset {
 	if len(keys) == 0 {
 		return nil
 	}

@@ -18,7 +18,8 @@ type Instant = struct {
 // Member identifies a member. The zero value is nobody.
 type Member struct{ ID, InstanceID, ClientID, Host string }
 
-func (m Member) bounded() Member {
+// Bounded returns m with each text cut to MaxText.
+func (m Member) Bounded() Member {
 	return Member{cut(m.ID), cut(m.InstanceID), cut(m.ClientID), cut(m.Host)}
 }
 

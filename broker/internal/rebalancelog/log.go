@@ -94,7 +94,7 @@ func (l *Log) Current() *Rebalance {
 
 // Cause records an event that needs a rebalance. It begins one unless one is in progress.
 func (l *Log) Cause(at Instant, e Event) {
-	e.At, e.Member = at.Wall, e.Member.bounded()
+	e.At, e.Member = at.Wall, e.Member.Bounded()
 	switch r := l.Current(); {
 	case r == nil:
 		begun := Rebalance{Began: at, InProgress: true}
@@ -110,7 +110,7 @@ func (l *Log) Cause(at Instant, e Event) {
 
 // Incident records an event that needs no rebalance.
 func (l *Log) Incident(at Instant, e Event) {
-	e.At, e.Member = at.Wall, e.Member.bounded()
+	e.At, e.Member = at.Wall, e.Member.Bounded()
 	l.Incidents = push(l.Incidents, e, MaxEvents)
 }
 
@@ -118,7 +118,7 @@ func (l *Log) Incident(at Instant, e Event) {
 // because it is the one that let the rebalance go on.
 func (l *Log) Waited(task Task, m Member, took time.Duration) {
 	if r := l.Current(); r != nil && took > 0 && took >= r.Longest.Took {
-		r.Longest = Wait{Task: task, Member: m.bounded(), Took: took}
+		r.Longest = Wait{Task: task, Member: m.Bounded(), Took: took}
 	}
 }
 

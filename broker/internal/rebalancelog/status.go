@@ -21,13 +21,4 @@ type MemberStatus struct {
 	Parked bool
 	// Away says that it is a static member that has left for a restart.
 	Away bool
-	// Opaque says that its assignment is not that of a consumer, so Partitions is not known.
-	Opaque     bool
-	Partitions []TopicPartitions
-}
-
-// TopicPartitions is some partitions of a topic. The list must not be changed.
-type TopicPartitions struct {
-	Topic      string
-	Partitions []int32
 }

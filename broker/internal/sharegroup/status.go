@@ -24,16 +24,9 @@ func (g *Group) Status(at group.Instant) rebalancelog.Status {
 	}
 	interval := g.env.Settings().HeartbeatInterval
 	for _, m := range g.sortedMembers() {
-		one := rebalancelog.MemberStatus{
+		status.Members = append(status.Members, rebalancelog.MemberStatus{
 			Member: m.identity(), Silent: at.Timer - m.renewed, Session: m.expires - m.renewed, Interval: interval,
-		}
-		for _, assigned := range m.current.Assigned {
-			if t := g.topics[assigned.Topic]; t != nil {
-				partitions := rebalancelog.TopicPartitions{Topic: t.name, Partitions: assigned.Partitions}
-				one.Partitions = append(one.Partitions, partitions)
-			}
-		}
-		status.Members = append(status.Members, one)
+		})
 	}
 	return status
 }

@@ -7,5 +7,5 @@
 //
 // The user needs DESCRIBE on the group. Topics that the user may not describe are not named and count in no figure.
 //
-// The package keeps no state and has no locks. Its goroutines end with the question that started them.
+// The package keeps no state. Its goroutines, one for each leader that is asked, end with their question.
 package groupexplain

@@ -3,7 +3,11 @@ package groupexplain
 import (
 	"context"
 
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/groups"
+	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/relay"
+	"gregor/broker/internal/replica"
 )
 
 // MaxConsumers limits the consumers in an Explanation.
@@ -23,18 +27,40 @@ const (
 	troubledLocal = relay.Question[struct{}, []Trouble]("groups.troubled")
 )
 
-const groupKeyType = 0
+// Config is what the answers read. All fields are required.
+type Config struct {
+	Groups  *groups.Coordinator
+	Catalog *replica.Catalog
+	Source  *groupview.Source
+}
+
+// Register makes this broker answer the questions of this package.
+func Register(r *relay.Registry, c Config) {
+	relay.AnswerWaiting(r, Question, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
+		return Explain(ctx, r.Caller(req), q.Name)
+	})
+	relay.Answer(r, explainLocal, func(ctx context.Context, req api.Request, id []byte) (Explanation, error) {
+		f, err := c.read(ctx, req, string(id))
+		if err != nil {
+			return Explanation{}, err
+		}
+		caller := r.Caller(req)
+		c.askLeaders(ctx, caller, f)
+		e := f.explanation()
+		e.Coordinator = caller.Cluster().Self
+		return e, nil
+	})
+	relay.Answer(r, troubledLocal, func(ctx context.Context, req api.Request, _ struct{}) ([]Trouble, error) {
+		return c.troubled(ctx, req), nil
+	})
+}
 
 // Explain asks the coordinator of a group. The error is GROUP_ID_NOT_FOUND if there is no such group.
 func Explain(ctx context.Context, caller relay.Caller, id string) (Explanation, error) {
-	coordinator, err := relay.Coordinator(ctx, caller, groupKeyType, id)
-	if err != nil {
-		return Explanation{}, err
-	}
-	return relay.Ask(ctx, caller, coordinator, explainLocal, []byte(id))
+	return groupview.AskCoordinator(ctx, caller, id, explainLocal, []byte(id))
 }
 
-// Troubled returns the groups of all brokers that need attention.
+// Troubled returns the groups of all brokers that need attention: at most MaxTroubled of each.
 func Troubled(ctx context.Context, caller relay.Caller) ([]Trouble, []relay.Silent, error) {
 	replies, silent, err := relay.AskAll(ctx, caller, troubledLocal, struct{}{})
 	all := []Trouble{}

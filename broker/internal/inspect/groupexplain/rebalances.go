@@ -1,0 +1,176 @@
+package groupexplain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/rebalancelog"
+)
+
+// maxWaits limits the waits that are listed for a rebalance in progress.
+const maxWaits = 10
+
+// narrator puts the history of a group into words.
+type narrator struct {
+	*facts
+	namer
+}
+
+// rebalances returns the recorded rebalances, newest first.
+func (n narrator) rebalances() []Rebalance {
+	all := make([]Rebalance, 0, len(n.History.Rebalances))
+	for _, r := range slices.Backward(n.History.Rebalances) {
+		all = append(all, n.rebalance(&r))
+	}
+	return all
+}
+
+func (n narrator) rebalance(r *rebalancelog.Rebalance) Rebalance {
+	out := Rebalance{
+		Began: time.UnixMilli(r.Began.Wall).UTC(), DurationMillis: r.Took.Milliseconds(), InProgress: r.InProgress,
+		Generation: r.Generation, Members: r.Members,
+		Causes: n.events(r.Causes.Kept), CauseCount: r.Causes.Count,
+		Dropped: n.events(r.Dropped.Kept), DroppedCount: r.Dropped.Count, WaitingFor: []Wait{},
+	}
+	sentences := []string{out.Causes[0].Text}
+	if more := r.Causes.Count - 1; more > 0 {
+		sentences = append(sentences, prose.Count(more, "more change")+" came during the rebalance.")
+	}
+	if r.Longest.Task != "" {
+		out.WaitedFor = new(n.wait(r.Longest, false))
+	}
+	if r.InProgress {
+		out.DurationMillis = (n.At.Timer - r.Began.Timer).Milliseconds()
+		out.WaitingFor, out.WaitingCount = n.currentWaits(), len(n.Waits)
+		if len(out.WaitingFor) > 0 {
+			sentences = append(sentences, out.WaitingFor[0].Text)
+		}
+		if more := len(n.Waits) - 1; more > 0 {
+			sentences = append(sentences, "it is also waiting for "+prose.Count(more, "other member")+".")
+		}
+	} else if r.Members == 0 && r.Took < time.Second {
+		sentences = append(sentences, "that left the group empty.")
+	} else {
+		sentences = append(sentences, fmt.Sprintf("the rebalance took %s and ended with %s.",
+			prose.Duration(r.Took), prose.Count(r.Members, "member")))
+		if out.WaitedFor != nil && r.Longest.Took >= r.Took/10 { // a shorter wait does not explain the duration
+			sentences = append(sentences, out.WaitedFor.Text)
+		}
+	}
+	if len(out.Dropped) > 0 {
+		sentences = append(sentences, out.Dropped[0].Text)
+	}
+	if more := r.Dropped.Count - 1; more > 0 {
+		sentences = append(sentences, "the coordinator also dropped "+prose.Count(more, "other member")+".")
+	}
+	out.Text = paragraph(sentences...)
+	return out
+}
+
+func (n narrator) events(recorded []rebalancelog.Event) []Event {
+	events := make([]Event, len(recorded))
+	for i, e := range recorded {
+		events[i] = n.event(e)
+	}
+	return events
+}
+
+func (n narrator) event(e rebalancelog.Event) Event {
+	if e.Topic != "" && !n.mayDescribe(e.Topic) {
+		e.Topic = ""
+	}
+	out := Event{Time: time.UnixMilli(e.At).UTC(), Kind: string(e.Kind), Member: memberOf(e.Member), Topic: e.Topic}
+	text := e.What()
+	if out.Member != nil {
+		text = n.name(e.Member) + " " + text
+	}
+	if e.Kind.IsTimeout() {
+		text += " of " + prose.Duration(e.Limit) + ", and was dropped"
+	}
+	switch reason := withoutCutWord(e.Reason); {
+	case reason == "":
+		text += n.hint(e.Kind)
+	case mayShow(reason, n.mayDescribe):
+		out.Reason, text = reason, text+", with the reason "+strconv.Quote(reason)
+	default:
+		text += " (its reason is hidden, because it may name topics that you may not describe)"
+	}
+	out.Text = paragraph(text + ".")
+	return out
+}
+
+// hint says what may be behind an event for which the client has given no reason.
+func (n narrator) hint(k rebalancelog.Kind) string {
+	switch k {
+	case rebalancelog.Left:
+		if n.view.Type != "share" {
+			return " without a reason, as a consumer does when it closes or exceeds max.poll.interval.ms"
+		}
+	case rebalancelog.Rejoined:
+		return " as the leader, which it does when the subscribed topics or their partitions change"
+	case rebalancelog.NewMetadata:
+		return ", as a cooperative consumer does after it has given up partitions"
+	case rebalancelog.Fenced:
+		return " because its member epoch was out of date"
+	}
+	return ""
+}
+
+// currentWaits returns the waits of the rebalance in progress: first those that keep partitions from other members, and
+// among them the longest.
+func (n narrator) currentWaits() []Wait {
+	blocking := func(w rebalancelog.Wait) int {
+		return slices.Index([]rebalancelog.Task{rebalancelog.Return, rebalancelog.Revocation}, w.Task)
+	}
+	sorted := slices.SortedStableFunc(slices.Values(n.Waits), func(a, b rebalancelog.Wait) int {
+		return cmp.Or(blocking(b)-blocking(a), cmp.Compare(b.Took, a.Took), cmp.Compare(a.Left, b.Left))
+	})
+	waits := make([]Wait, min(len(sorted), maxWaits))
+	for i := range waits {
+		waits[i] = n.wait(sorted[i], true)
+	}
+	return waits
+}
+
+func (n narrator) wait(w rebalancelog.Wait, current bool) Wait {
+	out := Wait{For: string(w.Task), Member: memberOf(w.Member), DurationMillis: w.Took.Milliseconds()}
+	took, what := prose.Duration(w.Took), n.awaited(w)
+	if !current {
+		out.Text = fmt.Sprintf("It waited %s for %s.", took, what)
+		return out
+	}
+	out.Text = fmt.Sprintf("The rebalance has been waiting %s for %s", took, what)
+	switch {
+	case w.Left == rebalancelog.NoLimit:
+	case w.Task == rebalancelog.InitialDelay:
+		out.Text += ", and goes on in " + prose.Duration(w.Left) + " unless more come"
+	default:
+		out.Text += ", and gives up in " + prose.Duration(w.Left)
+	}
+	out.Text, out.Until = out.Text+".", known(n.now().Add(w.Left), w.Left != rebalancelog.NoLimit)
+	return out
+}
+
+func (n narrator) awaited(w rebalancelog.Wait) string {
+	switch w.Task {
+	case rebalancelog.InitialDelay:
+		return "more members (group.initial.rebalance.delay.ms)"
+	case rebalancelog.AssignmentInterval:
+		return "a heartbeat in which the coordinator can compute the assignment"
+	case rebalancelog.Storage:
+		return "the assignment to be stored"
+	case rebalancelog.Assignment:
+		return "the leader, " + n.name(w.Member) + ", to send the assignment"
+	case rebalancelog.Revocation:
+		return n.name(w.Member) + " to give up partitions"
+	case rebalancelog.Heartbeat:
+		return n.name(w.Member) + " to fetch its assignment with a heartbeat"
+	case rebalancelog.Return:
+		return n.name(w.Member) + " to come back from its restart"
+	}
+	return n.name(w.Member) + " to join"
+}

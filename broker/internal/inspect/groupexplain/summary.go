@@ -1,0 +1,113 @@
+package groupexplain
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/groups"
+	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/rebalancelog"
+)
+
+const (
+	// summarized is how many consumers the summary tells of.
+	summarized = 3
+	// A group is unsettled if one rebalance has lasted for longRebalance, or if frequentRebalances have begun within
+	// frequentWithin. The second round of a cooperative rebalance does not count.
+	longRebalance      = time.Minute
+	frequentRebalances = 8
+	frequentWithin     = 10 * time.Minute
+)
+
+// explanation puts the facts into words.
+func (f *facts) explanation() Explanation {
+	n := narrator{f, newNamer(f.Members)}
+	consumers := f.consumers(n.namer)
+	e := Explanation{
+		Group: f.view.ID, Type: f.view.Type, State: f.view.State,
+		KnownSince: time.UnixMilli(f.Loaded.Wall).UTC(),
+		Verdict:    consumers[0].Verdict,
+		Consumers:  consumers[:min(len(consumers), MaxConsumers)], ConsumerCount: len(consumers),
+		Rebalances: n.rebalances(), RebalanceCount: f.History.Count,
+		Incidents: n.events(f.History.Incidents), Silent: f.silent,
+	}
+	slices.Reverse(e.Incidents)
+
+	if f.History.Current() != nil {
+		e.Summary = append(e.Summary, ongoing(&e.Rebalances[0]))
+	}
+	if len(consumers) > 1 {
+		e.Summary = append(e.Summary, tally(consumers))
+	}
+	for _, c := range consumers[:min(len(consumers), summarized)] {
+		if c.Verdict != Healthy || len(consumers) == 1 {
+			e.Summary = append(e.Summary, c.Text)
+		}
+	}
+	if text := frequency(&f.Activity); text != "" {
+		e.Summary = append(e.Summary, text)
+	}
+	if len(e.Rebalances) > 0 && f.History.Current() == nil {
+		e.Summary = append(e.Summary, f.latest(e.Rebalances))
+	}
+	e.Summary = append(e.Summary, fmt.Sprintf("The coordinator has seen %s since it took over the group's partition "+
+		"%s, and knows of no earlier ones.", prose.Count(f.History.Count, "rebalance"), f.ago(e.KnownSince)))
+	return e
+}
+
+func ongoing(r *Rebalance) string {
+	took := prose.Duration(time.Duration(r.DurationMillis) * time.Millisecond)
+	return fmt.Sprintf("The group has been rebalancing for %s. %s", took, r.Text)
+}
+
+// latest tells of the newest rebalance. If that has only finished the one before it, it tells of that one.
+func (f *facts) latest(rebalances []Rebalance) string {
+	r := &rebalances[0]
+	if n := len(f.History.Rebalances); n > 1 && isSecondRound(f.History.Rebalances, n-1) {
+		r = &rebalances[1]
+		return fmt.Sprintf("The last rebalance began %s. %s A second round followed at once.", f.ago(r.Began), r.Text)
+	}
+	return fmt.Sprintf("The last rebalance began %s. %s", f.ago(r.Began), r.Text)
+}
+
+// isSecondRound reports whether a rebalance hands out the partitions that the one before it has freed or prepared.
+func isSecondRound(all []rebalancelog.Rebalance, i int) bool {
+	if i == 0 || all[i].Began.Timer-all[i-1].Began.Timer-all[i-1].Took > time.Second {
+		return false
+	}
+	kind := all[i].Causes.Kept[0].Kind
+	return kind == rebalancelog.NewMetadata || kind == rebalancelog.Initialized
+}
+
+// tally counts the verdicts of consumers that are sorted by them.
+func tally(consumers []Consumer) string {
+	counts := make(map[Verdict]int)
+	for _, c := range consumers {
+		counts[c.Verdict]++
+	}
+	if counts[Healthy] == len(consumers) {
+		return fmt.Sprintf("All %s are healthy.", prose.Count(len(consumers), "consumer"))
+	}
+	var parts []string
+	for i := 0; i < len(consumers); i += counts[consumers[i].Verdict] {
+		v := consumers[i].Verdict
+		parts = append(parts, fmt.Sprintf("%d %s", counts[v], v.Label()))
+	}
+	return fmt.Sprintf("The group has %s: %s.", prose.Count(len(consumers), "consumer"), strings.Join(parts, ", "))
+}
+
+// frequency returns a warning if the group rebalances often, and otherwise nothing.
+func frequency(a *groups.Activity) string {
+	all, recent := a.History.Rebalances, 0
+	for i := range all {
+		if a.At.Timer-all[i].Began.Timer <= frequentWithin && !isSecondRound(all, i) {
+			recent++
+		}
+	}
+	if recent < frequentRebalances {
+		return ""
+	}
+	return fmt.Sprintf("The group has rebalanced at least %d times in the last %s.", recent, prose.Duration(frequentWithin))
+}
