@@ -40,6 +40,7 @@ type Plot struct {
 type PlotLine struct {
 	Label, Latest, Highest string
 	Stroke, Area           string
+	Readings               string // every value, separated by "|", for the script to show under the pointer
 }
 
 // Plot lays the chart out.
@@ -60,10 +61,23 @@ func (c Chart) Plot() Plot {
 	for _, line := range c.Lines {
 		if last, ok := latest(line.Values); ok {
 			stroke, area := paths(line.Values, points, top)
-			plot.Lines = append(plot.Lines, PlotLine{line.Label, format(last), format(highest(line.Values)), stroke, area})
+			plot.Lines = append(plot.Lines, PlotLine{
+				Label: line.Label, Latest: format(last), Highest: format(highest(line.Values)),
+				Stroke: stroke, Area: area, Readings: readings(line.Values, format),
+			})
 		}
 	}
 	return plot
+}
+
+func readings(values []float64, format func(float64) string) string {
+	texts := make([]string, len(values))
+	for i, value := range values {
+		if known(value) {
+			texts[i] = format(value)
+		}
+	}
+	return strings.Join(texts, "|")
 }
 
 // axisTop returns a round number, at least peak, whose half is round too.

@@ -49,6 +49,29 @@ async function copy(button) {
   setTimeout(() => (button.textContent = button.dataset.label), 1500);
 }
 
+// Charts
+
+/**
+ * Shows the values under the pointer in a chart's legend, and the latest ones when the pointer leaves.
+ * @param {PointerEvent} event
+ */
+function readChart(event) {
+  const plot = event.target.closest(".plot svg");
+  if (!plot) return;
+  const chart = plot.closest(".chart");
+  const figures = [...chart.querySelectorAll("[data-readings]")];
+  const series = figures.map((figure) => figure.dataset.readings.split("|"));
+  const steps = Math.max(1, ...series.map((values) => values.length - 1));
+  const box = plot.getBoundingClientRect();
+  const step = Math.min(Math.max(Math.round(((event.clientX - box.x) / box.width) * steps), 0), steps);
+  const [start, , end] = [...chart.querySelectorAll(".times time")].map((time) => Date.parse(time.dateTime));
+  const moment = new Date(start + ((end - start) * step) / steps).toLocaleTimeString("en-GB");
+  const left = event.type === "pointerout";
+  figures.forEach((figure, i) => (figure.textContent = left ? figure.dataset.latest : series[i][step] || "–"));
+  chart.querySelector(".moment").textContent = left ? "" : moment;
+  plot.querySelector(".cursor").setAttribute("d", left ? "" : `M${(1000 * step) / steps},0V100`);
+}
+
 // Theme
 
 /** Switches between light and dark. Choosing the system's theme means following the system again. */
@@ -76,7 +99,7 @@ let loading = null;
 function inUse(region) {
   const selection = getSelection();
   return (
-    region.querySelector(":focus-visible, :active") !== null ||
+    region.querySelector(":focus-visible, :active, .plot svg:hover") !== null ||
     (!selection.isCollapsed && selection.containsNode(region, true))
   );
 }
@@ -172,6 +195,8 @@ document.addEventListener("click", (event) => {
   const button = event.target.closest("[data-copy]");
   if (button) copy(button);
 });
+document.addEventListener("pointermove", readChart);
+document.addEventListener("pointerout", readChart);
 document.addEventListener("keydown", (event) => {
   const search = document.querySelector("input[type=search]");
   if (event.key !== "/" || event.ctrlKey || event.metaKey || event.target.closest("input, textarea, select")) return;
