@@ -40,19 +40,20 @@ func Register(r *relay.Registry, c Config) {
 		return Explain(ctx, r.Caller(req), q.Name)
 	})
 	relay.Answer(r, explainLocal, func(ctx context.Context, req api.Request, id []byte) (Explanation, error) {
-		f, err := c.read(ctx, req, string(id))
+		caller := r.Caller(req)
+		f, err := c.read(ctx, caller, string(id))
 		if err != nil {
 			return Explanation{}, err
 		}
-		caller := r.Caller(req)
 		c.askLeaders(ctx, caller, f)
 		e := f.explanation()
 		e.Coordinator = caller.Cluster().Self
 		return e, nil
 	})
 	relay.Answer(r, troubledLocal, func(ctx context.Context, req api.Request, _ struct{}) ([]Trouble, error) {
-		return c.troubled(ctx, req), nil
+		return c.troubled(ctx, r.Caller(req)), nil
 	})
+	relay.Answer(r, nextRecords, c.answerNextRecords)
 }
 
 // Explain asks the coordinator of a group. The error is GROUP_ID_NOT_FOUND if there is no such group.

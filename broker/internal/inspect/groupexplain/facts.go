@@ -20,8 +20,8 @@ import (
 	"gregor/broker/internal/replica"
 )
 
-// maxRateLookups limits the partitions whose produce rate one question measures. Each costs a search by timestamp.
-const maxRateLookups = 1000
+// maxLookups limits the partitions in whose logs one question searches, for a produce rate or for aborted records.
+const maxLookups = 1000
 
 // facts are all that an explanation is made from. Judging them and putting them into words needs no I/O.
 type facts struct {
@@ -51,7 +51,8 @@ func key(p *groupview.Partition) group.Partition {
 }
 
 // read collects what the coordinator knows about a group, and its lag. It checks the sender's rights.
-func (c Config) read(ctx context.Context, req api.Request, id string) (*facts, error) {
+func (c Config) read(ctx context.Context, caller relay.Caller, id string) (*facts, error) {
+	req := caller.Request()
 	view, err := c.Source.Read(ctx, req, id)
 	if err != nil {
 		return nil, err
@@ -69,6 +70,7 @@ func (c Config) read(ctx context.Context, req api.Request, id string) (*facts, e
 	}); err != nil {
 		return nil, kafkaerr.New(err, "the group was deleted or has moved to another coordinator just now; try again")
 	}
+	c.skipAborted(ctx, caller, f)
 	return f, nil
 }
 
@@ -82,7 +84,11 @@ func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
 	report, err := txnview.Holding(ctx, caller, txnview.Scope{Topics: f.view.Topics})
 	rates.Wait()
 	f.holds, f.holdsUnknown = report.ByPartition(), err != nil || report.Truncated
-	for _, s := range report.Silent {
+	f.addSilent(report.Silent)
+}
+
+func (f *facts) addSilent(brokers []relay.Silent) {
+	for _, s := range brokers {
 		if !slices.ContainsFunc(f.silent, func(known relay.Silent) bool { return known.Broker == s.Broker }) {
 			f.silent = append(f.silent, s)
 		}
@@ -131,7 +137,7 @@ func (c Config) offsetRequests(
 	for i := range partitions {
 		p := &partitions[i]
 		stored := c.partition(key(p))
-		if stored == nil || p.End == nil || len(asked) == maxRateLookups {
+		if stored == nil || p.End == nil || len(asked) == maxLookups {
 			continue
 		}
 		leader := stored.Leadership().Leader

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/lag"
+	"gregor/broker/internal/relay"
 )
 
 const (
@@ -25,8 +26,8 @@ const (
 // It first looks for suspects in memory and among the offsets that stand still, whose next records the meter
 // remembers. Only the suspects are judged. Slow consumers are not reported, because finding them takes a read for every
 // partition of every group.
-func (c Config) troubled(ctx context.Context, req api.Request) []Trouble {
-	suspects := c.suspects(ctx, req)
+func (c Config) troubled(ctx context.Context, caller relay.Caller) []Trouble {
+	suspects := c.suspects(ctx, caller.Request())
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	all := []Trouble{}
@@ -34,7 +35,7 @@ func (c Config) troubled(ctx context.Context, req api.Request) []Trouble {
 		if len(all) == MaxTroubled || ctx.Err() != nil {
 			break
 		}
-		if f, err := c.read(ctx, req, s.id); err == nil {
+		if f, err := c.read(ctx, caller, s.id); err == nil {
 			if t, ok := f.trouble(); ok {
 				all = append(all, t)
 			}
