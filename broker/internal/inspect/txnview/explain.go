@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
 )
@@ -57,7 +58,7 @@ func Explain(ctx context.Context, c relay.Caller, id string) (Report, error) {
 // missing returns the error for a transactional id that no coordinator has reported.
 func (s *search) missing(id string, all coordinators) error {
 	if s.complete(all) || all.partitions > 0 && all.searched[int32(coordinator.PartitionForKey(id, all.partitions))] {
-		return kafkaerr.New(kerr.TransactionalIDNotFound, "transactional id %s does not exist", quote(id))
+		return kafkaerr.New(kerr.TransactionalIDNotFound, "transactional id %s does not exist", prose.Quote(id))
 	}
 	var causes []string
 	for _, silent := range s.report(nil).Silent {
@@ -65,5 +66,5 @@ func (s *search) missing(id string, all coordinators) error {
 	}
 	cause := cmp.Or(strings.Join(causes, "; "), "it is loading or being elected")
 	return kafkaerr.New(kerr.CoordinatorNotAvailable,
-		"the coordinator of transactional id %s is not available (%s); try again", quote(id), cause)
+		"the coordinator of transactional id %s is not available (%s); try again", prose.Quote(id), cause)
 }

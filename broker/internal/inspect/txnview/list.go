@@ -33,7 +33,7 @@ func List(ctx context.Context, c relay.Caller, q listing.Query) (Listed, error) 
 		},
 		Searched: searchedText,
 		Columns: map[string]func(*Transaction) listing.Value{
-			"transactional_id": func(t *Transaction) listing.Value { return listing.Text(t.ID[:min(len(t.ID), maxQuoted)]) },
+			"transactional_id": func(t *Transaction) listing.Value { return listing.Text(sortedID(t)) },
 			"status":           func(t *Transaction) listing.Value { return listing.Text(string(t.Status)) },
 			"since":            func(t *Transaction) listing.Value { return listing.Number(t.Since.UnixMilli()) },
 			"records_waiting":  func(t *Transaction) listing.Value { return listing.Number(t.Waiting) },
@@ -50,3 +50,6 @@ func searchedText(t *Transaction) string {
 	}
 	return text.String()
 }
+
+// sortedID returns the start of the id, since a cursor has to carry it in a URL.
+func sortedID(t *Transaction) string { return t.ID[:min(len(t.ID), 255)] }

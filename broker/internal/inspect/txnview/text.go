@@ -2,16 +2,13 @@ package txnview
 
 import (
 	"fmt"
-	"strconv"
-	"time"
 
+	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/txn"
 )
 
-const (
-	maxSentences = 5   // transactions that a summary describes
-	maxQuoted    = 100 // bytes of a name in a sentence
-)
+// maxSentences limits the transactions that a summary describes.
+const maxSentences = 5
 
 func summarize(r Report) []string {
 	if len(r.Transactions) == 0 {
@@ -30,7 +27,7 @@ func summarize(r Report) []string {
 func sentences(transactions []Transaction) (summary []string) {
 	for i, t := range transactions {
 		if i == maxSentences {
-			return append(summary, "Consumers also wait for "+count(len(transactions)-i, "other transaction")+".")
+			return append(summary, "Consumers also wait for "+prose.Count(len(transactions)-i, "other transaction")+".")
 		}
 		summary = append(summary, t.Text)
 	}
@@ -42,25 +39,25 @@ func describeCoordinated(t Transaction, c coordinated) string {
 		last := map[txn.State]string{
 			txn.CompleteCommit: " Its last one was committed.", txn.CompleteAbort: " Its last one was aborted.",
 		}
-		return "Transactional id " + quote(t.ID) + " has no open transaction." + last[c.State]
+		return "Transactional id " + prose.Quote(t.ID) + " has no open transaction." + last[c.State]
 	}
 	who := fmt.Sprintf("A transaction of producer %d, whose transactional id you may not describe,", t.ProducerID)
 	if t.ID != "" {
-		who = "Transaction " + quote(t.ID)
+		who = "Transaction " + prose.Quote(t.ID)
 	}
 	if t.Address != "" {
-		who += " of client " + quote(t.ClientID) + " at " + t.Address
+		who += " of client " + prose.Quote(t.ClientID) + " at " + t.Address
 	}
 	effect := ""
 	if len(t.Partitions) > 0 {
 		effect = " and holds back " + heldRecords(t)
 	}
-	return fmt.Sprintf("%s has been open for %s%s. %s", who, duration(t.Age()), effect, outlook(c))
+	return fmt.Sprintf("%s has been open for %s%s. %s", who, prose.Duration(t.Age()), effect, outlook(c))
 }
 
 // outlook says how a running transaction will end.
 func outlook(c coordinated) string {
-	left := duration(c.AbortsAt.Sub(c.Now))
+	left := prose.Duration(c.AbortsAt.Sub(c.Now))
 	switch {
 	case c.State == txn.PrepareCommit:
 		return "It is committed, and the coordinator is writing its markers, which needs the leader of each partition."
@@ -92,38 +89,16 @@ func describeUncoordinated(t Transaction) string {
 	}
 	idle := ""
 	if !t.Since.IsZero() {
-		idle = " Its latest record is " + duration(t.Age()) + " old."
+		idle = " Its latest record is " + prose.Duration(t.Age()) + " old."
 	}
 	return fmt.Sprintf("A hanging transaction of producer %d holds back %s.%s "+
 		"No coordinator knows it, so it stays open until you abort it.", t.ProducerID, held, idle)
 }
 
 func heldRecords(t Transaction) string {
-	first, records := t.Partitions[0], count(t.Waiting, "record")
+	first, records := t.Partitions[0], prose.Count(t.Waiting, "record")
 	if others := len(t.Partitions) - 1; others > 0 {
-		return fmt.Sprintf("%s in %s-%d and %s", records, first.Topic, first.Partition, count(others, "other partition"))
+		return fmt.Sprintf("%s in %s-%d and %s", records, first.Topic, first.Partition, prose.Count(others, "other partition"))
 	}
 	return fmt.Sprintf("%s in %s-%d, from offset %d", records, first.Topic, first.Partition, first.LastStable)
-}
-
-func count[N int | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
-func duration(d time.Duration) string {
-	if d < time.Second {
-		return d.Round(time.Millisecond).String()
-	}
-	return d.Round(time.Second).String()
-}
-
-// quote makes a name that a client has chosen safe for a sentence.
-func quote(name string) string {
-	if len(name) > maxQuoted {
-		return strconv.Quote(name[:maxQuoted]) + "..."
-	}
-	return strconv.Quote(name)
 }
