@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/console/clientweb"
+	"gregor/broker/internal/console/groupweb"
 	"gregor/broker/internal/console/overviewweb"
 	"gregor/broker/internal/console/txnweb"
 	"gregor/broker/internal/console/web"
@@ -51,6 +52,7 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 func consoleRoutes() []web.Route {
 	return slices.Concat(
 		clientweb.Routes(),
+		groupweb.Routes(),
 		overviewweb.Routes(),
 		txnweb.Routes(),
 	)

@@ -1,7 +1,6 @@
 package groupweb
 
 import (
-	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/listing"
+	"gregor/broker/internal/inspect/prose"
 )
 
 // maxTyped is the length of the longest group id that a user has to type to confirm a change.
@@ -74,7 +74,7 @@ func (p pages) delete(w http.ResponseWriter, r *web.Request) error {
 	if err != nil {
 		return p.form(w, r, "delete", nil, err)
 	}
-	return web.Redirect(w, r, "/groups", fmt.Sprintf("Deleted group %.100q.", r.Name("group")))
+	return web.Redirect(w, r, "/groups", "Deleted group "+prose.Quote(r.Name("group"))+".")
 }
 
 // previewReset shows the form, and the preview once the form has been sent. A preview is a link that can be shared.
@@ -130,9 +130,5 @@ func (p pages) applyReset(w http.ResponseWriter, r *web.Request) error {
 	if err != nil {
 		return p.form(w, r, "reset", nil, err)
 	}
-	message := fmt.Sprintf("Reset %d offsets.", len(plan.Moves))
-	if len(plan.Moves) == 1 {
-		message = "Reset 1 offset."
-	}
-	return web.Redirect(w, r, ui.GroupURL(r.Name("group")), message)
+	return web.Redirect(w, r, ui.GroupURL(r.Name("group")), "Reset "+prose.Count(len(plan.Moves), "offset")+".")
 }

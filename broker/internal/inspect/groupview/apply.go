@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
 )
@@ -29,14 +30,14 @@ var ErrOutdated = errors.New("nothing was changed, so preview the reset again")
 func Apply(ctx context.Context, c relay.Caller, id, token string) (Plan, error) {
 	share, planned, ok := decodePlan(id, token)
 	if !ok {
-		return Plan{}, invalid("the plan is incomplete or not for group %s; send that of a preview unchanged", quote(id))
+		return Plan{}, invalid("the plan is incomplete or not for group %s; send that of a preview unchanged", prose.Quote(id))
 	}
 	g, exists, err := idleGroup(ctx, c, id)
 	if err != nil {
 		return Plan{}, err
 	}
 	if exists && share != (g.Type == shareType) {
-		return Plan{}, fmt.Errorf("group %s has become a %s group; %w", quote(id), g.Type, ErrOutdated)
+		return Plan{}, fmt.Errorf("group %s has become a %s group; %w", prose.Quote(id), g.Type, ErrOutdated)
 	}
 	moves, err := confirm(ctx, c, g, planned)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
 )
@@ -34,6 +35,6 @@ func Delete(ctx context.Context, c relay.Caller, id string) error {
 	case kerr.GroupIDNotFound:
 		return notFound(id)
 	default:
-		return kafkaerr.New(code, "group %s was not deleted: %s", quote(id), code.Description)
+		return kafkaerr.New(code, "group %s was not deleted: %s", prose.Quote(id), code.Description)
 	}
 }

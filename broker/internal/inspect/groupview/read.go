@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/groups"
+	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
@@ -135,23 +136,14 @@ func (s *Source) view(req api.Request, id string, visit func(groups.View)) error
 	case err == kerr.GroupIDNotFound || s.config.Catalog.ByName(replica.OffsetsTopic) == nil:
 		return notFound(id)
 	case err == kerr.CoordinatorLoadInProgress:
-		return kafkaerr.New(err, "the coordinator of group %s is still loading its groups; try again in a moment", quote(id))
+		return kafkaerr.New(err, "the coordinator of group %s is still loading its groups; try again in a moment", prose.Quote(id))
 	}
-	return kafkaerr.New(err, "the coordinator of group %s is moving or offline; try again in a moment", quote(id))
+	return kafkaerr.New(err, "the coordinator of group %s is moving or offline; try again in a moment", prose.Quote(id))
 }
 
 func notFound(id string) error {
 	return kafkaerr.New(kerr.GroupIDNotFound,
-		"group %s does not exist; a group appears when a consumer joins it or commits an offset", quote(id))
-}
-
-// quote returns a group id for a message.
-func quote(id string) string {
-	const longest = 100
-	if len(id) > longest {
-		return fmt.Sprintf("%q...", strings.ToValidUTF8(id[:longest], ""))
-	}
-	return fmt.Sprintf("%q", id)
+		"group %s does not exist; a group appears when a consumer joins it or commits an offset", prose.Quote(id))
 }
 
 // hostOf returns a member's address without the slash that Java puts before it.

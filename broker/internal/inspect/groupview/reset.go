@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
 )
@@ -84,7 +85,7 @@ func Preview(ctx context.Context, c relay.Caller, id string, r Reset) (Plan, err
 	case !exists && (len(r.Topics) == 0 || r.To == ToShift):
 		return Plan{}, notFound(id)
 	case exists && r.Share && g.Type != shareType:
-		return Plan{}, invalid("group %s is a %s group, not a share group; omit share, or use another id", quote(id), g.Type)
+		return Plan{}, invalid("group %s is a %s group, not a share group; omit share, or use another id", prose.Quote(id), g.Type)
 	}
 	selectors := r.Topics
 	if len(selectors) == 0 {
@@ -100,11 +101,11 @@ func Preview(ctx context.Context, c relay.Caller, id string, r Reset) (Plan, err
 	}
 	if len(moves) == 0 {
 		return Plan{}, invalid("group %s has no committed offsets to move; choose topics, and a target other than a shift",
-			quote(id))
+			prose.Quote(id))
 	}
 	plan := Plan{Moves: moves, Warnings: outsideWarnings(moves)}
 	if !exists {
-		plan.Warnings = slices.Insert(plan.Warnings, 0, fmt.Sprintf("Group %s does not exist; the reset creates it.", quote(id)))
+		plan.Warnings = slices.Insert(plan.Warnings, 0, fmt.Sprintf("Group %s does not exist; the reset creates it.", prose.Quote(id)))
 	}
 	plan.Token = encodePlan(id, r.Share || g.Type == shareType, moves)
 	return plan, nil

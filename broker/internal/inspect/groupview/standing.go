@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/groups"
+	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/kafkaerr"
 )
 
@@ -41,7 +42,7 @@ func (s *Source) standing(ctx context.Context, req api.Request, id rawID) (stand
 		return standing{}, err
 	}
 	if g.Coordinator, g.Members = s.config.Cluster.Snapshot().Self, len(members); g.Members > 0 {
-		g.Example = fmt.Sprintf("client %s at %s", quote(members[0].ClientID), hostOf(members[0]))
+		g.Example = fmt.Sprintf("client %s at %s", prose.Quote(members[0].ClientID), hostOf(members[0]))
 	}
 	v.readShareOffsets(ctx)
 	g.Offsets = make(map[string]map[int32]int64)
@@ -68,5 +69,5 @@ func hasMembers(id, change string, g standing) error {
 		who = fmt.Sprintf("%d members, such as %s", g.Members, g.Example)
 	}
 	return kafkaerr.New(kerr.NonEmptyGroup, "group %s cannot be %s while it has %s; stop its consumers first. "+
-		"One that was killed stays a member until its session times out", quote(id), change, who)
+		"One that was killed stays a member until its session times out", prose.Quote(id), change, who)
 }
