@@ -34,6 +34,9 @@ func (b *Broker) newMonitor(version string) *monitoring.Server {
 	})
 }
 
+// countsTraffic reports whether anything reads the traffic counters of topics.
+func (b *Broker) countsTraffic() bool { return b.monitor != nil || b.conf.HTTP.Address != "" }
+
 // requestObserver returns wire.Config.Observe.
 func (b *Broker) requestObserver() func(int16, any, time.Duration) {
 	if b.monitor == nil {

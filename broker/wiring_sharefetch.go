@@ -24,7 +24,7 @@ func (b *Broker) serveShareFetch(ctx context.Context, s *services) {
 		DeadLetters:  s.deadLetters,
 		Logger:       b.logger,
 		Now:          b.now,
-		CountTraffic: b.monitor != nil,
+		CountTraffic: b.countsTraffic(),
 	})
 	b.replicas.Observe(handler.Observer())
 	b.router.Add(handler.Routes()...)

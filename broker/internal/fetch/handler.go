@@ -75,7 +75,7 @@ func New(c Config) *Handler {
 		throttle:     throttle.New(rate, int(s.Replication.QuotaWindows), s.Replication.QuotaWindow),
 		maxBytes:     s.FetchMaxBytes,
 		rackAware:    s.Replication.RackAwareFetch,
-		countTraffic: s.MetricsListener != "",
+		countTraffic: s.MetricsListener != "" || s.HTTP.Address != "",
 		scratch:      sync.Pool{New: func() any { return new(scratch) }},
 	}
 }
