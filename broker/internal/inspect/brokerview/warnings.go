@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
-	"github.com/dustin/go-humanize/english"
+
+	"gregor/broker/internal/inspect/prose"
 )
 
 // When a disk gets a warning.
@@ -62,7 +63,11 @@ func warningsOf(brokers []Broker, leaderless partitionSet) []Warning {
 	}
 	about := func(set partitionSet, state string, w Warning) {
 		if set.Count > 0 {
-			w.Problem = english.Plural(set.Count, "partition is", "partitions are") + " " + state + set.examples()
+			verb := " are "
+			if set.Count == 1 {
+				verb = " is "
+			}
+			w.Problem = prose.Count(set.Count, "partition") + verb + state + set.examples()
 			w.Topic = set.Topic
 			warnings = append(warnings, w)
 		}
@@ -99,7 +104,7 @@ func (b Broker) warnings() (all []Warning) {
 	case b.State == Unregistered:
 		all = append(all, Warning{
 			Kind: "unregistered_broker", Severity: Attention,
-			Problem: fmt.Sprintf("Broker %d has %s but is not registered.", b.ID, english.Plural(b.Replicas, "replica", "")),
+			Problem: fmt.Sprintf("Broker %d has %s but is not registered.", b.ID, prose.Count(b.Replicas, "replica")),
 			Reason:  "It has stopped, or it has lost its ZooKeeper session.",
 			Fix:     fmt.Sprintf("Start it. If it is gone for good, move its replicas with gregor cluster drain %d.", b.ID),
 		})
@@ -110,8 +115,7 @@ func (b Broker) warnings() (all []Warning) {
 	if failed := b.status.Failed; failed.Count > 0 {
 		all = append(all, Warning{
 			Kind: "failed_replicas", Severity: Critical,
-			Problem: fmt.Sprintf("Broker %d cannot use %s%s", b.ID, english.Plural(failed.Count, "replica", ""),
-				failed.examples()),
+			Problem: fmt.Sprintf("Broker %d cannot use %s%s", b.ID, prose.Count(failed.Count, "replica"), failed.examples()),
 			Reason: "Storage has failed: " + cmp.Or(b.status.FailureCause, "the broker's log has the error") + ".",
 			Fix:    "Remove the cause, such as a full or broken disk, and restart the broker.",
 		})
@@ -146,9 +150,9 @@ func (d LogDir) warning(broker int32) (Warning, bool) {
 		return w, d.Used() >= diskNearlyFull
 	}
 	left := time.Duration(*d.FullInMs) * time.Millisecond
-	roughly := english.Plural(int(left.Round(time.Hour).Hours()), "hour", "")
+	roughly := prose.Count(int(left.Round(time.Hour).Hours()), "hour")
 	if left < time.Hour {
-		w.Severity, roughly = Critical, english.Plural(max(int(left.Minutes()), 1), "minute", "")
+		w.Severity, roughly = Critical, prose.Count(max(int(left.Minutes()), 1), "minute")
 	}
 	w.Reason = fmt.Sprintf("It has %s left, which lasts about %s at the recent rate. Writes fail once it is full.",
 		humanize.IBytes(uint64(d.FreeBytes)), roughly)
