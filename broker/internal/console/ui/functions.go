@@ -10,8 +10,12 @@ import (
 	"gregor/broker/internal/inspect/shell"
 )
 
-// maxName is the number of characters of an id that a table or a heading shows.
-const maxName = 120
+const (
+	// maxName is the number of characters of an id that a table or a heading shows.
+	maxName = 120
+	// maxUnbroken is the length up to which a table keeps an id on one line.
+	maxUnbroken = 24
+)
 
 // functions returns what every template can call. The package comment describes them.
 func functions() template.FuncMap {
@@ -51,7 +55,11 @@ func name(id string) template.HTML {
 	if id == "" {
 		return `<span class="muted">(empty)</span>`
 	}
-	return markup(`<bdi class="name">%s</bdi>`, Text(clip(maxName, id)))
+	text, class := Text(clip(maxName, id)), "name"
+	if len(text) > maxUnbroken {
+		class += " long"
+	}
+	return markup(`<bdi class="%s">%s</bdi>`, class, text)
 }
 
 func link(url, id string) template.HTML {
