@@ -82,6 +82,10 @@ func (p pages) previewReset(w http.ResponseWriter, r *web.Request) error {
 	if r.Param("to") == "" {
 		return p.form(w, r, "reset", nil, nil)
 	}
+	return p.preview(w, r, nil)
+}
+
+func (p pages) preview(w http.ResponseWriter, r *web.Request, refusal error) error {
 	reset, err := resetOf(r)
 	if err != nil {
 		return p.form(w, r, "reset", nil, err)
@@ -90,7 +94,7 @@ func (p pages) previewReset(w http.ResponseWriter, r *web.Request) error {
 	if err != nil {
 		return p.form(w, r, "reset", nil, err)
 	}
-	return p.form(w, r, "reset", &plan, nil)
+	return p.form(w, r, "reset", &plan, refusal)
 }
 
 func resetOf(r *web.Request) (reset groupview.Reset, err error) {
@@ -124,7 +128,7 @@ func (p pages) applyReset(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	if err := checkConfirmed(r, "reset"); err != nil {
-		return p.form(w, r, "reset", nil, err)
+		return p.preview(w, r, err) // the URL of the form is that of its preview
 	}
 	plan, err := apply(r, r.Param("plan"))
 	if err != nil {

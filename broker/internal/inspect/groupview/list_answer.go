@@ -53,8 +53,11 @@ func (s *Source) list(ctx context.Context, req api.Request, q Query, recorder *h
 func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, map[int32]*kerr.Error) {
 	v, byLag := s.newSurvey(req), isLagColumn(strings.TrimPrefix(q.Sort, "-"))
 	topic := s.config.Catalog.ByName(q.Topic)
-	var ranks []rank
+	ranks := make([]rank, 0, s.groupCount.Load())
 	var spans []span
+	if byLag {
+		spans = v.expectAll()
+	}
 	unavailable := s.config.Groups.ViewAll(func(view groups.View) {
 		g := view.Summary()
 		if q.Type != "" && g.Type != q.Type || q.State != "" && !strings.EqualFold(g.State, q.State) ||

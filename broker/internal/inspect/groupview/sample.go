@@ -14,11 +14,13 @@ const samplePatience = 200 * time.Millisecond
 // Lags measures all groups that this broker coordinates, whoever may see them. It is history.Config.Lags.
 func (s *Source) Lags(ctx context.Context) []history.Lag {
 	v := s.surveyOf(func(string) bool { return true })
-	var lags []history.Lag
-	var spans []span
+	spans := v.expectAll()
+	lags := make([]history.Lag, 0, cap(spans))
 	s.config.Groups.ViewAll(func(g groups.View) {
 		lags, spans = append(lags, history.Lag{Group: g.ID()}), append(spans, v.add(g))
 	})
+	s.groupCount.Store(int64(len(spans)))
+	s.offsetCount.Store(int64(len(v.readings)))
 	v.measure(ctx, samplePatience)
 	for i, readings := range spans {
 		if t := v.total(readings); t.records >= 0 && t.unmeasured == 0 {

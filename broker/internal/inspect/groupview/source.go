@@ -3,6 +3,7 @@ package groupview
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/internal/api"
@@ -31,6 +32,8 @@ type Config struct {
 type Source struct {
 	config Config
 	meter  *lag.Meter
+	// The sizes of the last sample. Growing the slices of a survey step by step would take a third of its time.
+	groupCount, offsetCount atomic.Int64
 }
 
 // NewSource returns a source. It starts no goroutine.
@@ -74,6 +77,13 @@ func (s *Source) surveyOf(may func(topic string) bool) *survey {
 	return &survey{source: s, may: may, topics: make(map[string]*replica.Topic)}
 }
 
+// expectAll makes room for the offsets of all groups, and returns room for their spans.
+func (v *survey) expectAll() []span {
+	n := v.source.offsetCount.Load()
+	v.readings, v.notes = make([]lag.Reading, 0, n), make([]note, 0, n)
+	return make([]span, 0, v.source.groupCount.Load())
+}
+
 // topic returns a topic if it exists and is visible, and otherwise nil.
 func (v *survey) topic(name string) *replica.Topic {
 	t, seen := v.topics[name]
@@ -89,8 +99,12 @@ func (v *survey) topic(name string) *replica.Topic {
 // add takes the offsets of a group.
 func (v *survey) add(g groups.View) span {
 	s := span{from: len(v.readings)}
+	var t *replica.Topic
 	for at, o := range g.Offsets {
-		if t := v.topic(at.Topic); t == nil {
+		if t == nil || t.Name != at.Topic {
+			t = v.topic(at.Topic)
+		}
+		if t == nil {
 			s.partial = true
 		} else if p := t.Partition(at.Number); p != nil && o.Offset >= 0 {
 			v.addPosition(p, o.Offset, note{committed: o.Committed})
