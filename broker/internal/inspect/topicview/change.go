@@ -1,0 +1,176 @@
+package topicview
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/relay"
+)
+
+// NewTopic describes a topic to create. A count that is nil is the broker's default.
+type NewTopic struct {
+	Name       string            `json:"name"`
+	Partitions *int32            `json:"partitions,omitempty"`
+	Replicas   *int16            `json:"replication_factor,omitempty"`
+	Settings   map[string]string `json:"settings,omitempty"`
+}
+
+// Create creates a topic, or with dryRun only checks that it can. It returns t with the counts filled in, if the user
+// may see them.
+func Create(ctx context.Context, c relay.Caller, t NewTopic, dryRun bool) (NewTopic, error) {
+	wanted := kmsg.NewCreateTopicsRequestTopic()
+	wanted.Topic, wanted.NumPartitions, wanted.ReplicationFactor = t.Name, -1, -1
+	if t.Partitions != nil {
+		wanted.NumPartitions = *t.Partitions
+	}
+	if t.Replicas != nil {
+		wanted.ReplicationFactor = *t.Replicas
+	}
+	for name, value := range t.Settings {
+		wanted.Configs = append(wanted.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics, req.ValidateOnly = []kmsg.CreateTopicsRequestTopic{wanted}, dryRun
+	resp, err := sendToController[*kmsg.CreateTopicsResponse](ctx, c, req)
+	if err != nil {
+		return NewTopic{}, err
+	}
+	made := resp.Topics[0]
+	if err := relay.ErrorOf(made.ErrorCode, made.ErrorMessage); err != nil {
+		return NewTopic{}, err
+	}
+	if made.NumPartitions > 0 {
+		t.Partitions, t.Replicas = &made.NumPartitions, &made.ReplicationFactor
+	}
+	if !dryRun {
+		awaitTopic(ctx, c, t.Name, true)
+	}
+	return t, nil
+}
+
+// Delete deletes a topic with its records.
+func Delete(ctx context.Context, c relay.Caller, name string) error {
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.Topics, req.TopicNames = []kmsg.DeleteTopicsRequestTopic{{Topic: &name}}, []string{name}
+	resp, err := sendToController[*kmsg.DeleteTopicsResponse](ctx, c, req)
+	if err != nil {
+		return err
+	}
+	result := resp.Topics[0]
+	if result.ErrorCode == kerr.UnknownTopicOrPartition.Code {
+		return unknownTopic(name)
+	}
+	if err := relay.ErrorOf(result.ErrorCode, result.ErrorMessage); err != nil {
+		return err
+	}
+	awaitTopic(ctx, c, name, false)
+	return nil
+}
+
+func sendToController[R kmsg.Response](ctx context.Context, c relay.Caller, req kmsg.Request) (resp R, err error) {
+	controller := c.Cluster().Controller
+	if controller < 0 {
+		return resp, kafkaerr.New(kerr.NotController, "the cluster has no controller at the moment; try again")
+	}
+	return relay.Send[R](ctx, c, controller, req)
+}
+
+// awaitTopic gives the controller a moment to tell this broker of a change, so that the user's next request sees it.
+func awaitTopic(ctx context.Context, c relay.Caller, name string, exists bool) {
+	if !c.Request().May(api.Describe, api.Topic(name)) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout)
+	defer cancel()
+	for {
+		if _, err := relay.Ask(ctx, c, c.Cluster().Self, topicQuestion, name); (err == nil) == exists {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
+}
+
+// ChangeSettings sets the given keys of a topic, and resets those that are nil. It changes all of them or none. With
+// dryRun it only validates them.
+func ChangeSettings(ctx context.Context, c relay.Caller, topic string, changes map[string]*string, dryRun bool) error {
+	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
+		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: changes[name]}
+		if change.Op = kmsg.IncrementalAlterConfigOpSet; change.Value == nil {
+			change.Op = kmsg.IncrementalAlterConfigOpDelete
+		}
+		resource.Configs = append(resource.Configs, change)
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources, req.ValidateOnly = []kmsg.IncrementalAlterConfigsRequestResource{resource}, dryRun
+	resp, err := relay.Send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, c.Cluster().Self, req)
+	if err != nil {
+		return err
+	}
+	return relay.ErrorOf(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+}
+
+// The settings that list the open partitions of a topic.
+const (
+	writeKey = "gregor.write.enabled"
+	readKey  = "gregor.read.enabled"
+)
+
+// OpenPartition opens a partition for producers and consumers. Like ClosePartition, it reads a setting and writes it
+// back, so of two concurrent calls for one topic only one may take effect.
+func OpenPartition(ctx context.Context, c relay.Caller, topic string, n int32) error {
+	return changeOpen(ctx, c, topic, n, config.PartitionSet.With, writeKey, readKey)
+}
+
+// ClosePartition closes a partition for producers, and if consumers is set for them too.
+func ClosePartition(ctx context.Context, c relay.Caller, topic string, n int32, consumers bool) error {
+	if consumers {
+		return changeOpen(ctx, c, topic, n, config.PartitionSet.Without, writeKey, readKey)
+	}
+	return changeOpen(ctx, c, topic, n, config.PartitionSet.Without, writeKey)
+}
+
+func changeOpen(
+	ctx context.Context, c relay.Caller, topic string, n int32,
+	change func(open, named config.PartitionSet) config.PartitionSet, keys ...string,
+) error {
+	if _, err := relay.Ask(ctx, c, c.Cluster().Self, partitionsQuestion, onePartition(topic, n)); err != nil {
+		return err
+	}
+	named, err := config.ParsePartitionSet(fmt.Sprint(n))
+	if err != nil {
+		return err
+	}
+	settings, err := GetSettings(ctx, c, topic)
+	if err != nil {
+		return err
+	}
+	changes := make(map[string]*string)
+	for _, key := range keys {
+		open := config.AllPartitions()
+		if stored := settings.Find(key).Value; stored != nil {
+			if open, err = config.ParsePartitionSet(*stored); err != nil {
+				return kafkaerr.New(kerr.InvalidConfig, "%s: %v; correct or reset that setting", key, err)
+			}
+		}
+		changes[key] = nil
+		if value := change(open, named).String(); value != config.AllPartitions().String() {
+			changes[key] = &value
+		}
+	}
+	return ChangeSettings(ctx, c, topic, changes, false)
+}
