@@ -7,6 +7,7 @@ import (
 	"gregor/broker/internal/console/clientweb"
 	"gregor/broker/internal/console/groupweb"
 	"gregor/broker/internal/console/overviewweb"
+	"gregor/broker/internal/console/topicweb"
 	"gregor/broker/internal/console/txnweb"
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/inspect/groupview"
@@ -43,6 +44,7 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 	groupview.Register(in.questions, in.groupSource, in.history)
 	b.serveGroupExplanations(in)
 	b.serveBrokerView(in)
+	b.serveTopicView(in)
 	b.serveTxnView(in)
 	b.serveClientView(in)
 	return in
@@ -54,6 +56,7 @@ func consoleRoutes() []web.Route {
 		clientweb.Routes(),
 		groupweb.Routes(),
 		overviewweb.Routes(),
+		topicweb.Routes(),
 		txnweb.Routes(),
 	)
 }
