@@ -20,7 +20,8 @@ const brokers = "/api/v1/brokers"
 func TestNoLoginOnLoopback(t *testing.T) {
 	c := webtest.Start(t)
 	c.Get(brokers).Want(200)
-	c.Get("/login").Follow().Want(200).Without("Log out")
+	c.Get("/login").Want(303)
+	c.Get("/brokers").Want(200).Without("Log out")
 	c.Broker.Stop()
 	if resp, err := c.HTTP.Get(c.URL); err == nil {
 		resp.Body.Close()
@@ -88,8 +89,8 @@ func TestLoginForm(t *testing.T) {
 	if to := logIn("//example.invalid").Header.Get("Location"); to != "/" {
 		t.Errorf("redirected to %q", to)
 	}
-	resp := logIn("/")
-	resp.Follow().Want(200, "alice")
+	resp := logIn("/brokers")
+	resp.Follow().Want(403, "User:alice needs", "Log out")
 	cookie := resp.Header.Get("Set-Cookie")
 	if !strings.HasPrefix(cookie, "__Host-") || !strings.HasSuffix(cookie, "HttpOnly; Secure; SameSite=Strict") {
 		t.Errorf("cookie %q", cookie)

@@ -33,7 +33,7 @@ func (w *response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 func (h *handler) respond(writer http.ResponseWriter, request *http.Request, handle web.Handler) {
 	w, r := &response{ResponseWriter: writer}, &web.Request{Request: request, ReadOnly: h.settings.ReadOnly}
 	err := h.contain(w, r, handle)
-	if err == nil || w.begun && r.Context().Err() != nil && w.Header().Get("Content-Type") == "text/event-stream" {
+	if err == nil {
 		return
 	}
 	p := web.ProblemOf(err)
@@ -41,6 +41,7 @@ func (h *handler) respond(writer http.ResponseWriter, request *http.Request, han
 		h.config.Logger.Error("console request failed", "route", r.Pattern, "error", err)
 	}
 	switch {
+	case w.begun && w.Header().Get("Content-Type") == "text/event-stream": // it may end after any event
 	case w.begun:
 		panic(http.ErrAbortHandler) // closes the connection, so that the client does not take a part for the whole
 	case !wantsPage(request):

@@ -34,6 +34,7 @@ func Events(w http.ResponseWriter, r *Request) *EventStream {
 	s.ctx, s.cancel = context.WithCancelCause(r.Context())
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // or nginx would hold the events back
+	w.WriteHeader(http.StatusOK)
 	if r.Method == http.MethodHead {
 		s.cancel(nil)
 	}
