@@ -1,6 +1,9 @@
 package broker
 
-import "gregor/broker/internal/console"
+import (
+	"gregor/broker/config"
+	"gregor/broker/internal/console"
+)
 
 // consoleState is what a Broker keeps for the web console.
 type consoleState struct {
@@ -34,5 +37,13 @@ func (b *Broker) openConsole(in inspected) (err error) {
 		Logger:       b.logger,
 		Now:          b.now,
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	b.settings.Subscribe(func(s *config.Server) {
+		if err := s.CheckHTTP(); err != nil {
+			b.logger.Warn("the console is closed, and the broker will not start again with these settings", "error", err)
+		}
+	})
+	return nil
 }

@@ -187,11 +187,11 @@ func TestStartErrorsNameThePath(t *testing.T) {
 
 func TestReadyLine(t *testing.T) {
 	for addr, want := range map[string]string{"[::]:9092": "-b localhost:9092", "0.0.0.0:1": "-b localhost:1", "10.0.0.1:2": "-b 10.0.0.1:2"} {
-		if got := readyLine([]string{addr}, "/d", "/d/m"); !strings.Contains(got, "listening on "+addr+", data in /d, metadata in /d/m; try") || !strings.Contains(got, want) {
+		if got := readyLine([]string{addr}, "/d", "/d/m", ""); !strings.Contains(got, "listening on "+addr+", data in /d, metadata in /d/m; try") || !strings.Contains(got, want) {
 			t.Errorf("%s: %s", addr, got)
 		}
 	}
-	if got := readyLine([]string{"10.0.0.1:2", "10.0.0.2:3"}, "/d", "ZooKeeper at z:1"); !strings.Contains(got, "listening on 10.0.0.1:2, 10.0.0.2:3, data") {
+	if got := readyLine([]string{"10.0.0.1:2", "10.0.0.2:3"}, "/d", "ZooKeeper at z:1", ""); !strings.Contains(got, "listening on 10.0.0.1:2, 10.0.0.2:3, data") {
 		t.Errorf("two listeners: %s", got)
 	}
 }

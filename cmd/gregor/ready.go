@@ -17,9 +17,10 @@ import (
 )
 
 // announceReady tells the user and the supervisor that the broker takes connections.
-func announceReady(b *broker.Broker, secured bool, addressFile string, out io.Writer, logger *slog.Logger) {
+func announceReady(b *broker.Broker, layers []config.Layer, addressFile string, out io.Writer, logger *slog.Logger) {
 	addrs := b.Addrs()
-	line := readyLine(addrs, strings.Join(b.LogDirs(), ","), b.Metadata())
+	secured, consoleTLS := protection(layers)
+	line := readyLine(addrs, strings.Join(b.LogDirs(), ","), b.Metadata(), consoleURL(b.HTTPAddr(), consoleTLS))
 	if secured {
 		line += " -F CLIENT.properties"
 	}
@@ -42,10 +43,24 @@ func announceReady(b *broker.Broker, secured bool, addressFile string, out io.Wr
 	notifySystemd(daemon.SdNotifyReady, logger)
 }
 
-// isSecured reports whether the first listener of valid settings uses TLS or SASL.
-func isSecured(layers []config.Layer) bool {
+// protection reports whether the first listener of valid settings uses TLS or SASL, and whether the console uses TLS.
+func protection(layers []config.Layer) (secured, consoleTLS bool) {
 	conf, _, err := config.NewServer(layers...)
-	return err == nil && conf.Protocol(conf.Listeners[0].Name) != config.ProtocolPlaintext
+	if err != nil {
+		return false, false
+	}
+	return conf.Protocol(conf.Listeners[0].Name) != config.ProtocolPlaintext, conf.HTTP.TLS
+}
+
+// consoleURL is where a browser on this machine finds the console. It is empty if addr is.
+func consoleURL(addr string, tls bool) string {
+	switch {
+	case addr == "":
+		return ""
+	case tls:
+		return "https://" + localAddress(addr)
+	}
+	return "http://" + localAddress(addr)
 }
 
 // notifySystemd does nothing unless NOTIFY_SOCKET is set.
@@ -69,8 +84,11 @@ func localAddress(addr string) string {
 }
 
 // readyLine says where the broker listens, where it keeps its data, and how to try it.
-func readyLine(addrs []string, dir, metadata string) string {
+func readyLine(addrs []string, dir, metadata, console string) string {
+	if console != "" {
+		console = "open " + console + " or "
+	}
 	return fmt.Sprintf(
-		"gregor %s listening on %s, data in %s, metadata in %s; try: echo hello | gregor produce test -b %s",
-		moduleVersion(), strings.Join(addrs, ", "), dir, metadata, localAddress(addrs[0]))
+		"gregor %s listening on %s, data in %s, metadata in %s; %stry: echo hello | gregor produce test -b %s",
+		moduleVersion(), strings.Join(addrs, ", "), dir, metadata, console, localAddress(addrs[0]))
 }

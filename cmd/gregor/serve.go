@@ -93,7 +93,7 @@ func serve(o *options, s streams) error {
 		return err
 	}
 	close(reloads.started)
-	announceReady(b, isSecured(layers), o.addressFile, s.out, logger)
+	announceReady(b, layers, o.addressFile, s.out, logger)
 	return untilStopped(reloadingNode{b, stopReloads}, signals, logger, reloads.onSignal)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -98,6 +99,21 @@ func TestStartUpLogAsJSON(t *testing.T) {
 	addr, err := os.ReadFile(addressFile)
 	if err != nil || !strings.Contains(s.line, "listening on "+strings.TrimSpace(string(addr))+",") {
 		t.Errorf("address file: %q, %v; ready line: %s", addr, err, s.line)
+	}
+}
+
+func TestReadyLineNamesTheConsole(t *testing.T) {
+	s := startServe(t, nil, "-d", t.TempDir(), "--listen", "0", "--http", "0")
+	defer s.end(t, 0)
+	_, rest, _ := strings.Cut(s.line, "; open ")
+	url, _, _ := strings.Cut(rest, " ")
+	resp, err := http.Get(url + "/api/v1/brokers")
+	if err != nil {
+		t.Fatalf("%v; ready line: %s", err, s.line)
+	}
+	resp.Body.Close()
+	if resp.StatusCode != http.StatusOK {
+		t.Errorf("%s: %s", url, resp.Status)
 	}
 }
 

@@ -36,6 +36,7 @@ func (c *checker) checkListeners() {
 			c.warnf("listener %s sends records without encryption; use SASL_SSL", address.Name)
 		}
 	}
+	c.checkConsole(stores)
 	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.ZooKeeper.Connect != "" {
 		mechanism := c.conf.Lookup(c.conf.InterBrokerListener, "", "sasl.mechanism.inter.broker.protocol")
 		_, err := l.Client(strings.ToUpper(mechanism.Value))

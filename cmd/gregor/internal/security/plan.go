@@ -34,15 +34,18 @@ type node struct {
 
 func (n node) address() string { return net.JoinHostPort(n.hosts[0], strconv.Itoa(int(n.port))) }
 
-// listenAddress stays on loopback for a broker that is known only there.
-func (n node) listenAddress() string {
-	host := ""
+func (n node) listenAddress() string { return net.JoinHostPort(n.listenHost(), strconv.Itoa(int(n.port))) }
+
+func (n node) consoleAddress() string { return net.JoinHostPort(n.listenHost(), "9308") }
+
+// listenHost stays on loopback for a broker that is known only there.
+func (n node) listenHost() (host string) {
 	if ip, _ := netip.ParseAddr(n.hosts[0]); ip.IsLoopback() {
 		host = n.hosts[0]
 	} else if n.hosts[0] == "localhost" {
 		host = "127.0.0.1"
 	}
-	return net.JoinHostPort(host, strconv.Itoa(int(n.port)))
+	return host
 }
 
 // certifiedHosts adds loopback to the hosts, for commands on the broker's own machine.

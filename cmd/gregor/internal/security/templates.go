@@ -65,9 +65,12 @@ sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
 sasl.mechanism.inter.broker.protocol=%s
 authorizer.class.name=%s
 super.users=%s
+
+# Remove the # for the web console and the HTTP API, with this certificate and these users.
+#gregor.http.listener=https://%s
 `, escape(strings.Join(dataDirs, ",")), n.listenAddress(), n.address(),
 		escape(s.absolute(filepath.Join(n.dir, keyStoreFile))), escape(s.absolute(filepath.Join(n.dir, authorityFile))),
-		mechanism, config.StandardAuthorizer, superUsers)
+		mechanism, config.StandardAuthorizer, superUsers, n.consoleAddress())
 	if n.id < 0 {
 		return text
 	}
