@@ -12,6 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/cluster"
 	"gregor/cmd/gregor/internal/configs"
 	"gregor/cmd/gregor/internal/consume"
+	"gregor/cmd/gregor/internal/explain"
 	"gregor/cmd/gregor/internal/group"
 	"gregor/cmd/gregor/internal/health"
 	"gregor/cmd/gregor/internal/partitions"
@@ -73,7 +74,7 @@ func rootCommand(s streams) *cobra.Command {
 	root.SetErr(s.err)
 
 	t := s.terminal()
-	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), partitions.Command(t),
+	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
 		security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):", produce.Command(t), consume.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",

@@ -23,6 +23,8 @@ type Session struct {
 	terminal.Streams
 	Connection connect.Options
 	Format     terminal.Format
+	// ClientOptions are added to those that the flags give.
+	ClientOptions []kgo.Opt
 
 	Client *kgo.Client
 	Admin  *kadm.Client
@@ -42,7 +44,7 @@ func NewSession(c *cobra.Command, streams terminal.Streams) *Session {
 // Run returns a RunE function that connects and calls run. The context ends after --timeout.
 func (s *Session) Run(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
-		client, err := s.Connection.Client(c.Context())
+		client, err := s.Connection.Client(c.Context(), s.ClientOptions...)
 		if err != nil {
 			return err
 		}
@@ -98,10 +100,15 @@ func BrokerError(err error, message string) error {
 
 // Unsupported rewords the error for a request that the broker does not know, and returns other errors as they are.
 func Unsupported(err error, feature, since string) error {
-	if strings.Contains(err.Error(), "broker is too old") { // the client library does not export this error
+	if IsUnsupported(err) {
 		return fmt.Errorf("the broker does not support %s, which came with Kafka %s", feature, since)
 	}
 	return err
+}
+
+// IsUnsupported reports whether the client has not sent a request because the broker does not know it.
+func IsUnsupported(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "broker is too old") // the library does not export this error
 }
 
 // Unique returns the names sorted and without repetitions.

@@ -1,0 +1,180 @@
+package explain
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/peers"
+	"gregor/cmd/gregor/internal/clitest"
+	"gregor/wire"
+)
+
+// checkFields checks that the broker's answer has every field that the command reads into e.
+func checkFields(t *testing.T, answer string, e explanation) {
+	t.Helper()
+	var decoded any
+	clitest.Check(t, json.Unmarshal([]byte(answer), &decoded))
+	var check func(path string, typ reflect.Type, value any)
+	check = func(path string, typ reflect.Type, value any) {
+		switch value := value.(type) {
+		case []any:
+			for _, element := range value {
+				check(path, typ.Elem(), element)
+			}
+		case map[string]any:
+			for _, field := range reflect.VisibleFields(typ) {
+				name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+				if member, ok := value[name]; ok {
+					check(path+"."+name, field.Type, member)
+				} else if name != "" {
+					t.Errorf("the answer lacks %s.%s:\n%s", path, name, answer)
+				}
+			}
+		}
+	}
+	check("", reflect.TypeOf(e).Elem(), decoded)
+}
+
+func beginTransaction(t *testing.T, b *clitest.Broker, id string) {
+	producer := b.Client(kgo.TransactionalID(id), kgo.ClientID("shop"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	clitest.Check(t, producer.BeginTransaction())
+	clitest.Check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+}
+
+func TestTxn(t *testing.T) {
+	b := clitest.StartBroker(t)
+	b.CreateTopic("orders", 1)
+	explain := b.Command(Command)
+	explain.Prints("No transaction holds back read_committed consumers.\n", "txn")
+
+	beginTransaction(t, b, "payments")
+	explain.Prints(`Transaction "payments" of client "shop" at 127.0.0.1:`, "txn")
+	explain.Prints("\norders 0 0 1 open ", "txn")
+	explain.Prints(" 0 payments\n\nTo abort a transaction and discard its records:\n gregor txn abort payments\n",
+		"txn", "payments")
+	explain.Fails("did you mean payments?", "txn", "payment")
+	explain.Fails("is empty", "txn", "")
+	checkFields(t, explain.Output("txn", "--format", "json"), &txnExplanation{})
+}
+
+func TestNamesAreEscaped(t *testing.T) {
+	b := clitest.StartBroker(t)
+	b.CreateTopic("orders", 1)
+	beginTransaction(t, b, "a\x1b[2J\u202e\n'b")
+	for _, format := range []string{"text", "json"} {
+		out := b.Command(Command).Output("txn", "--format", format)
+		if strings.ContainsAny(out, "\x1b\u202e") || strings.Contains(out, "\n'b") || !strings.Contains(out, "[2J") {
+			t.Errorf("as %s: %q", format, out)
+		}
+	}
+}
+
+func TestTopic(t *testing.T) {
+	b := clitest.StartBroker(t)
+	b.CreateTopic("orders", 2)
+	beginTransaction(t, b, "payments")
+	explain := b.Command(Command)
+	explain.Prints("PARTITION LEADER SIZE SEGMENTS OUTLOOK\n0 0 68B 1 The oldest", "topic", "orders")
+	explain.Prints("gregor txn abort payments", "topic", "orders")
+	explain.Prints("BASE-OFFSET SIZE WHY\n0 ", "topic", "orders", "--partition", "0")
+	explain.Fails("did you mean orders?", "topic", "order")
+	explain.Fails("partition 2", "topic", "orders", "-p", "2")
+	explain.Fails("-1", "topic", "orders", "-p", "-1")
+	checkFields(t, explain.Output("topic", "orders", "--format", "json"), &topicExplanation{})
+}
+
+func TestGroup(t *testing.T) {
+	b := clitest.StartBroker(t)
+	b.CreateTopic("orders", 1)
+	b.Produce(&kgo.Record{Topic: "orders"})
+	consumer := b.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.ClientID("biller"),
+		kgo.FetchMaxWait(50*time.Millisecond))
+	clitest.Check(t, consumer.CommitRecords(t.Context(), consumer.PollFetches(t.Context()).Records()...))
+
+	explain := b.Command(Command)
+	explain.Prints("127.0.0.1 healthy 1 0 ", "group", "billing")
+	explain.Prints("\nbiller ", "group", "billing")
+	explain.Prints("TIME REBALANCE\n", "group", "billing")
+	explain.Fails("did you mean billing?", "group", "biling")
+	checkFields(t, explain.Output("group", "billing", "--format", "json"), &groupExplanation{})
+}
+
+type handler func(context.Context, *wire.Request) wire.Reply
+
+func (h handler) Handle(ctx context.Context, req *wire.Request) wire.Reply { return h(ctx, req) }
+
+// serve returns the command, directed at a server with the given handler.
+func serve(t *testing.T, h handler) clitest.Command {
+	s, err := wire.New(wire.Config{
+		Handler: h, NewBody: peers.NewBody, Supports: func(int16) (int16, int16, bool) { return 0, 99, true },
+	})
+	clitest.Check(t, err)
+	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
+	clitest.Check(t, err)
+	s.Serve()
+	t.Cleanup(func() { clitest.Check(t, s.Shutdown(context.Background())) })
+	return clitest.Command{T: t, Build: Command, Flags: []string{"-b", addr.String()}}
+}
+
+func TestApacheKafka(t *testing.T) {
+	b := clitest.StartBroker(t)
+	// kafka hides the private request. Its metadata names a gregor only during a migration.
+	kafka := func(migrating bool) handler {
+		return func(ctx context.Context, req *wire.Request) wire.Reply {
+			switch r := req.Body.(type) {
+			case *kmsg.ApiVersionsRequest:
+				r.ClientSoftwareName = "other"
+			case *kmsg.MetadataRequest:
+				if !migrating {
+					self := kmsg.MetadataResponseBroker{Host: "127.0.0.1", Port: int32(req.Conn.Local.(*net.TCPAddr).Port)}
+					return wire.Reply{Body: wire.Message(&kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{self}})}
+				}
+			}
+			return b.Handle(ctx, req)
+		}
+	}
+	serve(t, kafka(false)).Fails("runs Apache Kafka or an older gregor", "txn")
+	serve(t, kafka(true)).Prints("No transaction", "txn")
+}
+
+func TestSilentBrokersAreNamed(t *testing.T) {
+	b := clitest.StartBroker(t)
+	explain := serve(t, func(ctx context.Context, req *wire.Request) wire.Reply {
+		if req.Key != peers.QuestionKey {
+			return b.Handle(ctx, req)
+		}
+		answer := `{"summary":["Nothing."],"silent_brokers":[{"broker":3,"reason":"the request timed out"}]}`
+		return wire.Reply{Body: wire.Message(&peers.QuestionResponse{Body: []byte(answer)})}
+	})
+	if out, warnings, err := explain.Run("txn"); err != nil || out != "Nothing.\n" ||
+		!strings.Contains(warnings, "broker 3 did not answer") {
+		t.Errorf("got %q, %q, %v", out, warnings, err)
+	}
+}
+
+func TestLoginAndRights(t *testing.T) {
+	const login = `org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret"`
+	b := clitest.StartBroker(t, "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN",
+		"sasl.mechanism.inter.broker.protocol=PLAIN", "authorizer.class.name="+config.StandardAuthorizer,
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+login+` user_alice="secret" user_admin="other";`,
+		"super.users=User:admin")
+	file := filepath.Join(t.TempDir(), "client.properties")
+	properties := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=" + login + ";\n"
+	clitest.Check(t, os.WriteFile(file, []byte(properties), 0o600))
+	explain := b.Command(Command)
+	explain.Prints("No transaction", "txn", "-F", file)
+	explain.Fails("User:alice needs DESCRIBE on transactional id payments", "txn", "payments", "-F", file)
+	explain.Fails("User:alice needs DESCRIBE on group billing", "group", "billing", "-F", file)
+	explain.Fails("User:alice needs DESCRIBE on topic orders", "topic", "orders", "-F", file)
+}
