@@ -136,7 +136,7 @@ func paths(values []float64, points int, top float64) (stroke, area string) {
 
 func sparkline(label string, values []float64) template.HTML {
 	last, ok := latest(values)
-	if !ok {
+	if !ok || slices.IndexFunc(values, known) == len(values)-1 { // one value is no trend
 		return ""
 	}
 	peak := highest(values)
