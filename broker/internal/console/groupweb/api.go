@@ -54,7 +54,7 @@ func getGroup(w http.ResponseWriter, r *web.Request) error {
 		if err != nil {
 			return err
 		}
-		body.History, body.Silent = &lag, joinSilent(body.Silent, silent)
+		body.History, body.Silent = &lag, relay.JoinSilent(body.Silent, silent)
 	}
 	return web.JSON(w, http.StatusOK, body)
 }
@@ -65,19 +65,6 @@ func spanOf(r *web.Request) (history.Span, error) {
 		return "", web.BadRequest("%v", err)
 	}
 	return span, nil
-}
-
-// joinSilent names each broker once.
-func joinSilent(lists ...[]relay.Silent) []relay.Silent {
-	joined, seen := []relay.Silent{}, make(map[int32]bool)
-	for _, list := range lists {
-		for _, s := range list {
-			if !seen[s.Broker] {
-				joined, seen[s.Broker] = append(joined, s), true
-			}
-		}
-	}
-	return joined
 }
 
 func explainGroup(w http.ResponseWriter, r *web.Request) error {

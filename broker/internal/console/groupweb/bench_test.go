@@ -22,7 +22,8 @@ const (
 )
 
 // BenchmarkList lists groups through HTTP. Each group is behind in all four partitions of its topic, and no two groups
-// have the same offset. "ms/first" is the first request, for which no batch header has been read yet.
+// have the same offset. "ms/first" is the first request. That of "by-lag" is the first of the console, so it has no
+// sample to sort by and no batch header has been read yet.
 func BenchmarkList(b *testing.B) {
 	for _, groups := range []int{10_000, 100_000} {
 		b.Run(fmt.Sprint(groups), func(b *testing.B) {

@@ -117,7 +117,8 @@ func TestResetCreatesTheFirstGroup(t *testing.T) {
 	f.want(f.lags(""), "g=2")
 }
 
-var planForm = regexp.MustCompile(`method="post" action="([^"]*/reset[^"]*)">\s*<input type="hidden" name="plan" value="([^"]*)"`)
+var planForm = regexp.MustCompile(
+	`method="post" action="([^"]*/reset[^"]*)">\s*<input type="hidden" name="plan" value="([^"]*)"`)
 
 func TestForms(t *testing.T) {
 	f := start(t)

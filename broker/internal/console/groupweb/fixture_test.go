@@ -82,7 +82,8 @@ func (f fixture) join(group string, topics ...string) (memberID string) {
 		a.Topics = append(a.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: topic, Partitions: []int32{0}})
 	}
 	j := f.kafka.Join(9, kafkatest.JoinRequest(group, ""))
-	f.ok(kafkatest.Do[*kmsg.SyncGroupResponse](f.kafka, 5, kafkatest.SyncRequest(j, group, string(a.AppendTo(nil)))).ErrorCode)
+	req := kafkatest.SyncRequest(j, group, string(a.AppendTo(nil)))
+	f.ok(kafkatest.Do[*kmsg.SyncGroupResponse](f.kafka, 5, req).ErrorCode)
 	return j.MemberID
 }
 

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/inspect/groupexplain"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/history"
+	"gregor/broker/internal/relay"
 )
 
 // pages serves the HTML pages.
@@ -78,6 +79,6 @@ func (p pages) group(w http.ResponseWriter, r *web.Request) (err error) {
 	}
 	return p.templates.Render(w, r, "group.html", ui.Page{
 		Title: d.ID, Section: ui.Groups, Crumbs: []ui.Link{{Text: "Groups", URL: "/groups"}},
-		Silent: joinSilent(d.Silent, d.Why.Silent, silent), Refresh: true, Data: d,
+		Silent: relay.JoinSilent(d.Silent, d.Why.Silent, silent), Refresh: true, Data: d,
 	})
 }

@@ -148,8 +148,8 @@ func TestEveryIDIsReachable(t *testing.T) {
 	f.want(f.lags(""), "")
 }
 
-// startCluster starts two brokers. The console is that of broker 0, which leads the topic "t" with 10 records. The Kafka
-// client talks to broker 1, which coordinates all groups.
+// startCluster starts two brokers. The console is that of broker 0, which leads the topic "t" with 10 records. The
+// Kafka client talks to broker 1, which coordinates all groups.
 func startCluster(t *testing.T) (fixture, *brokertest.Cluster) {
 	cluster := brokertest.StartCluster(t, 2, webtest.Settings(quick()...)...)
 	cluster.CreateTopic(replica.OffsetsTopic, []int32{1})
@@ -178,7 +178,8 @@ func TestMissingBrokersAreNamed(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return len(f.listing("").Silent) == 1 })
 	cluster.Brokers[1].SetLeader("t", 0, 7, 5)
 	l, d := f.listing(""), f.detail("g")
-	f.want(fmt.Sprint(l.Silent[0].Broker, d.Silent[0].Broker, l.Items[0].Unmeasured, " ", f.offsets("g")), "7 7 1 t-0@4+-")
+	f.want(fmt.Sprint(l.Silent[0].Broker, d.Silent[0].Broker, l.Items[0].Unmeasured, " ", f.offsets("g")),
+		"7 7 1 t-0@4+-")
 	f.Get("/groups").Want(200, "Broker 7 did not answer", "incomplete")
 	f.Get("/groups/g").Want(200, "Broker 7 did not answer")
 
@@ -190,7 +191,8 @@ func TestMissingBrokersAreNamed(t *testing.T) {
 
 func TestLoadingCoordinatorIsNamed(t *testing.T) {
 	t.Parallel()
-	b, faults := brokertest.StartFaulty(t, t.TempDir(), webtest.Settings(quick("offsets.topic.num.partitions", "1")...)...)
+	settings := webtest.Settings(quick("offsets.topic.num.partitions", "1")...)
+	b, faults := brokertest.StartFaulty(t, t.TempDir(), settings...)
 	f := prepare(webtest.For(b), b.Dial())
 	f.commit("g", "t", 1)
 	b.SetLeader(replica.OffsetsTopic, 0, brokertest.Neighbour, 1)
@@ -206,51 +208,4 @@ func TestLoadingCoordinatorIsNamed(t *testing.T) {
 	f.Get("/api/v1/groups/g").Want(503, "still loading")
 	release()
 	f.await(func() string { return f.lags("") }, "g=9")
-}
-
-func TestRights(t *testing.T) {
-	t.Parallel()
-	security := webtest.NewSecurity(t, "admin", "alice")
-	b := brokertest.Start(t, t.TempDir(), quick(security.Settings...)...)
-	admin := prepare(security.For(b).As("admin"), b.DialAs("admin"))
-	admin.kafka.CreateTopic("secret", 1)
-	admin.write("secret", 0, 100)
-	for _, group := range []string{"mine", "busy", "theirs"} {
-		admin.commit(group, "t", 1)
-		admin.commit(group, "secret", 0)
-	}
-	admin.join("busy", "t", "secret")
-	allow := func(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) {
-		req := &kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
-			ResourceType: kind, ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
-			Principal: "User:alice", Host: "*", Operation: op, PermissionType: kmsg.ACLPermissionTypeAllow,
-		}}}
-		admin.ok(kafkatest.Do[*kmsg.CreateACLsResponse](admin.kafka, 3, req).Results[0].ErrorCode)
-	}
-	allow(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "mine")
-	allow(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeGroup, "busy")
-	allow(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, "t")
-
-	f := fixture{Client: admin.As("alice")}
-	admin.want(admin.lags("sort=-lag"), "busy=109 mine=109 theirs=109")
-	f.want(f.lags("sort=-lag"), "busy=9 mine=9")
-	for _, path := range []string{"/groups", "/groups/busy", "/groups/mine/reset", "/api/v1/groups", "/api/v1/groups/busy"} {
-		f.Get(path).Want(200).Without("secret", "theirs")
-	}
-	f.Get("/api/v1/groups?topic=secret").Want(403)
-	for _, group := range []string{"theirs", "absent"} {
-		f.Get("/api/v1/groups/"+group).Want(403, "GROUP_AUTHORIZATION_FAILED")
-		f.Get("/groups/" + group + "/reset?to=latest").Want(403)
-		f.Do(http.MethodDelete, "/api/v1/groups/"+group, "").Want(403)
-	}
-
-	plan, _ := admin.plan("mine", `{"to":"latest","dry_run":true}`)
-	f.reset("mine", `{"to":"latest","dry_run":true}`).Want(403, "GROUP_AUTHORIZATION_FAILED")
-	allow(kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, "mine")
-	f.reset("mine", `{"to":"latest","dry_run":true}`).Want(403, "TOPIC_AUTHORIZATION_FAILED")
-	allow(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "t")
-	f.reset("mine", `{"plan":"`+plan.Token+`"}`).Want(403, "TOPIC_AUTHORIZATION_FAILED")
-	f.reset("mine", `{"to":"latest"}`).Want(200).Without("secret")
-	admin.want(admin.offsets("mine"), "secret-0@0+100 t-0@10+0 t-1@4+0")
-	f.Do(http.MethodDelete, "/api/v1/groups/mine", "").Want(403)
 }

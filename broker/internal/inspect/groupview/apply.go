@@ -30,7 +30,8 @@ var ErrOutdated = errors.New("nothing was changed, so preview the reset again")
 func Apply(ctx context.Context, c relay.Caller, id, token string) (Plan, error) {
 	share, planned, ok := decodePlan(id, token)
 	if !ok {
-		return Plan{}, invalid("the plan is incomplete or not for group %s; send that of a preview unchanged", prose.Quote(id))
+		return Plan{}, invalid("the plan is incomplete or not for group %s; send that of a preview unchanged",
+			prose.Quote(id))
 	}
 	g, exists, err := idleGroup(ctx, c, id)
 	if err != nil {

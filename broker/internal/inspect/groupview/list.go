@@ -6,11 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
 )
 
@@ -35,10 +32,11 @@ func States() []string {
 
 func (q Query) check() error {
 	if q.Type != "" && !slices.Contains(Types(), q.Type) {
-		return kafkaerr.New(kerr.InvalidRequest, "type=%.40q: must be one of %s", q.Type, strings.Join(Types(), ", "))
+		return invalid("type=%.40q: must be one of %s", q.Type, strings.Join(Types(), ", "))
 	}
-	if q.State != "" && !slices.ContainsFunc(States(), func(s string) bool { return strings.EqualFold(s, q.State) }) {
-		return kafkaerr.New(kerr.InvalidRequest, "state=%.40q: must be one of %s", q.State, strings.Join(States(), ", "))
+	isState := func(s string) bool { return strings.EqualFold(s, q.State) }
+	if q.State != "" && !slices.ContainsFunc(States(), isState) {
+		return invalid("state=%.40q: must be one of %s", q.State, strings.Join(States(), ", "))
 	}
 	return nil
 }
@@ -79,7 +77,7 @@ type brokerList struct {
 
 // rank is what a group is sorted by. A lag that is not known is -1.
 //
-// The lag of a Row is measured again, and may be less than that of its rank. Cursors go by the rank, or the next page
+// The lag of a Row is measured again, and may differ from that of its rank. Cursors go by the rank, or the next page
 // would skip the groups in between.
 type rank struct {
 	ID              rawID

@@ -53,21 +53,23 @@ func (s *Source) list(ctx context.Context, req api.Request, q Query, recorder *h
 func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, map[int32]*kerr.Error) {
 	v, byLag := s.newSurvey(req), isLagColumn(strings.TrimPrefix(q.Sort, "-"))
 	topic := s.config.Catalog.ByName(q.Topic)
-	ranks := make([]rank, 0, s.groupCount.Load())
-	var spans []span
-	if byLag {
-		spans = v.expectAll()
-	}
+	sampled, ranks := s.sampleToSortBy(), make([]rank, 0, len(s.lastSample.Load().groups))
+	spans := make(map[int]span) // by index in ranks
 	unavailable := s.config.Groups.ViewAll(func(view groups.View) {
 		g := view.Summary()
 		if q.Type != "" && g.Type != q.Type || q.State != "" && !strings.EqualFold(g.State, q.State) ||
 			q.Topic != "" && !uses(view, g, topic) || !req.May(api.Describe, api.Group(g.ID)) {
 			return
 		}
-		ranks = append(ranks, rank{ID: rawID(g.ID), Type: g.Type, State: g.State, Members: g.Members})
+		r := rank{ID: rawID(g.ID), Type: g.Type, State: g.State, Members: g.Members}
 		if byLag {
-			spans = append(spans, v.add(view))
+			if t, ok := sampled.visibleTotal(g.ID, v); ok {
+				r.Records, r.Millis = t.records, t.millis
+			} else {
+				spans[len(ranks)] = v.add(view)
+			}
 		}
+		ranks = append(ranks, r)
 	})
 	v.measure(ctx, rankPatience)
 	for i, readings := range spans {

@@ -40,8 +40,10 @@ func selectPlaces(ctx context.Context, c relay.Caller, selectors []string) ([]pl
 		if !found || list == "all" {
 			list = "0-"
 		}
-		if ranges[topic] = append(ranges[topic], strings.SplitN(list, ",", maxRanges+1)...); len(ranges[topic]) > maxRanges {
-			return nil, invalid("topic %.250q has more than %d partition numbers; use ranges such as 0-99", topic, maxRanges)
+		ranges[topic] = append(ranges[topic], strings.SplitN(list, ",", maxRanges+1)...)
+		if len(ranges[topic]) > maxRanges {
+			return nil, invalid("topic %.250q has more than %d partition numbers; use ranges such as 0-99",
+				topic, maxRanges)
 		}
 	}
 	topics := slices.Sorted(maps.Keys(ranges))
@@ -72,20 +74,21 @@ func parseRanges(topic string, ranges []string, count int32) (named config.Parti
 	for _, text := range ranges {
 		set, err := config.ParsePartitionSet(text)
 		if err != nil || !strings.ContainsAny(text, "0123456789") {
-			return named, invalid("%.40q names no partitions of topic %s; write numbers and ranges such as 0-3,7", text, topic)
+			return named, invalid("%.40q names no partitions of topic %s; write numbers and ranges such as 0-3,7",
+				text, topic)
 		}
 		first, _, _ := strings.Cut(text, "-")
 		open, _ := config.ParsePartitionSet(first + "-")
 		if !open.Has(count-1) || set.Has(count) && !set.Has(math.MaxInt32) {
-			return named, kafkaerr.New(kerr.UnknownTopicOrPartition, "%s:%s does not exist: the topic has partitions 0 to %d",
-				topic, strings.TrimSpace(text), count-1)
+			return named, kafkaerr.New(kerr.UnknownTopicOrPartition,
+				"%s:%s does not exist: the topic has partitions 0 to %d", topic, strings.TrimSpace(text), count-1)
 		}
 		named = named.With(set)
 	}
 	return named, nil
 }
 
-// readableTopics returns the leaders of the partitions of topics. The user must be allowed to read them, as for a commit.
+// readableTopics returns the leaders of the partitions of topics. As for a commit, the user needs READ on them.
 func readableTopics(ctx context.Context, c relay.Caller, topics []string) (map[string][]int32, error) {
 	if len(topics) == 0 {
 		return nil, nil

@@ -136,7 +136,8 @@ func (s *Source) view(req api.Request, id string, visit func(groups.View)) error
 	case err == kerr.GroupIDNotFound || s.config.Catalog.ByName(replica.OffsetsTopic) == nil:
 		return notFound(id)
 	case err == kerr.CoordinatorLoadInProgress:
-		return kafkaerr.New(err, "the coordinator of group %s is still loading its groups; try again in a moment", prose.Quote(id))
+		return kafkaerr.New(err, "the coordinator of group %s is still loading its groups; try again in a moment",
+			prose.Quote(id))
 	}
 	return kafkaerr.New(err, "the coordinator of group %s is moving or offline; try again in a moment", prose.Quote(id))
 }
@@ -194,7 +195,8 @@ func (v *survey) partition(i int, members []*Member) Partition {
 	r := &v.readings[i]
 	p := Partition{
 		Topic: r.Partition.Topic.Name, Partition: r.Partition.Index, Offset: known(r.Offset),
-		Lag: v.total(span{from: i, to: i + 1}).lag(), Transactional: r.Transactional, Members: []string{}, Clients: []string{},
+		Lag: v.total(span{from: i, to: i + 1}).lag(), Transactional: r.Transactional,
+		Members: []string{}, Clients: []string{},
 	}
 	for _, m := range members {
 		p.Members, p.Clients = append(p.Members, m.ID), append(p.Clients, m.ClientID)

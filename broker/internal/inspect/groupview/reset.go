@@ -85,7 +85,8 @@ func Preview(ctx context.Context, c relay.Caller, id string, r Reset) (Plan, err
 	case !exists && (len(r.Topics) == 0 || r.To == ToShift):
 		return Plan{}, notFound(id)
 	case exists && r.Share && g.Type != shareType:
-		return Plan{}, invalid("group %s is a %s group, not a share group; omit share, or use another id", prose.Quote(id), g.Type)
+		return Plan{}, invalid("group %s is a %s group, not a share group; omit share, or use another id",
+			prose.Quote(id), g.Type)
 	}
 	selectors := r.Topics
 	if len(selectors) == 0 {
@@ -100,12 +101,13 @@ func Preview(ctx context.Context, c relay.Caller, id string, r Reset) (Plan, err
 		return Plan{}, err
 	}
 	if len(moves) == 0 {
-		return Plan{}, invalid("group %s has no committed offsets to move; choose topics, and a target other than a shift",
-			prose.Quote(id))
+		return Plan{}, invalid(
+			"group %s has no committed offsets to move; choose topics and a target other than a shift", prose.Quote(id))
 	}
 	plan := Plan{Moves: moves, Warnings: outsideWarnings(moves)}
 	if !exists {
-		plan.Warnings = slices.Insert(plan.Warnings, 0, fmt.Sprintf("Group %s does not exist; the reset creates it.", prose.Quote(id)))
+		created := fmt.Sprintf("Group %s does not exist; the reset creates it.", prose.Quote(id))
+		plan.Warnings = slices.Insert(plan.Warnings, 0, created)
 	}
 	plan.Token = encodePlan(id, r.Share || g.Type == shareType, moves)
 	return plan, nil
@@ -137,7 +139,8 @@ func idleGroup(ctx context.Context, c relay.Caller, id string) (g standing, exis
 		return g, false, err
 	}
 	if len(id) > math.MaxInt16 {
-		return g, false, kafkaerr.New(kerr.InvalidGroupID, "the group id has %d bytes; the limit is %d", len(id), math.MaxInt16)
+		return g, false, kafkaerr.New(kerr.InvalidGroupID, "the group id has %d bytes; the limit is %d",
+			len(id), math.MaxInt16)
 	}
 	g, err = AskCoordinator(ctx, c, id, askOffsets, rawID(id))
 	switch {

@@ -30,14 +30,17 @@ type Config struct {
 
 // Source reads the groups that this broker coordinates. It is safe for concurrent use.
 type Source struct {
-	config Config
-	meter  *lag.Meter
-	// The sizes of the last sample. Growing the slices of a survey step by step would take a third of its time.
-	groupCount, offsetCount atomic.Int64
+	config     Config
+	meter      *lag.Meter
+	lastSample atomic.Pointer[sample]
 }
 
 // NewSource returns a source. It starts no goroutine.
-func NewSource(c Config) *Source { return &Source{config: c, meter: lag.NewMeter(c.Peers, c.Now)} }
+func NewSource(c Config) *Source {
+	s := &Source{config: c, meter: lag.NewMeter(c.Peers, c.Now)}
+	s.lastSample.Store(new(sample))
+	return s
+}
 
 // noOffset is the offset of a partition in which a group has not committed.
 const noOffset = -1
@@ -75,13 +78,6 @@ func (s *Source) newSurvey(req api.Request) *survey {
 
 func (s *Source) surveyOf(may func(topic string) bool) *survey {
 	return &survey{source: s, may: may, topics: make(map[string]*replica.Topic)}
-}
-
-// expectAll makes room for the offsets of all groups, and returns room for their spans.
-func (v *survey) expectAll() []span {
-	n := v.source.offsetCount.Load()
-	v.readings, v.notes = make([]lag.Reading, 0, n), make([]note, 0, n)
-	return make([]span, 0, v.source.groupCount.Load())
 }
 
 // topic returns a topic if it exists and is visible, and otherwise nil.
@@ -123,6 +119,9 @@ func (v *survey) add(g groups.View) span {
 }
 
 func (v *survey) addPosition(p *replica.Partition, offset int64, n note) {
+	if room := len(v.readings); room == cap(v.readings) { // append would add only a quarter to a large slice
+		v.readings, v.notes = slices.Grow(v.readings, room), slices.Grow(v.notes, room)
+	}
 	v.readings = append(v.readings, lag.Reading{Position: lag.Position{Partition: p, Offset: offset}})
 	v.notes = append(v.notes, n)
 }

@@ -50,7 +50,8 @@ func (s *Source) standing(ctx context.Context, req api.Request, id rawID) (stand
 		topic := r.Partition.Topic.Name
 		if v.notes[i].unread {
 			return standing{}, kafkaerr.New(kerr.CoordinatorNotAvailable,
-				"the share coordinator has not told the start offset of %s-%d; try again in a moment", topic, r.Partition.Index)
+				"the share coordinator has not told the start offset of %s-%d; try again in a moment",
+				topic, r.Partition.Index)
 		}
 		if g.Offsets[topic] == nil {
 			g.Offsets[topic] = make(map[int32]int64)
