@@ -1,7 +1,10 @@
 package console_test
 
 import (
+	"crypto/tls"
+	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"testing"
 
@@ -73,6 +76,39 @@ func TestAuthenticationAddedAtRunTime(t *testing.T) {
 			c.Form("/login", "user", "admin", "password", "secret").Follow().Want(403, "gregor.http.listener=https://")
 			b.Stop()
 			wantError(t, brokertest.New(t, broker.Config{}, dir, settings...).Start(t.Context()), "users must log in")
+		}
+	}
+}
+
+func TestRenewedCertificate(t *testing.T) {
+	ca := certtest.NewAuthority(t, "ca")
+	store := certtest.File(t, ca.Issue(t, "old").KeyStore())
+	settings := []string{
+		"gregor.http.listener", "https://127.0.0.1:0", "ssl.keystore.location", store,
+		"ssl.client.auth", "required", // for Kafka listeners only
+	}
+	b := brokertest.Start(t, t.TempDir(), settings...)
+	brokertest.Must(t, os.WriteFile(store, []byte(ca.Issue(t, "renewed").KeyStore()), 0o600))
+	b.MustReload(settings...)
+	conn, err := tls.Dial("tcp", b.HTTPAddr(), ca.Client(nil))
+	brokertest.Must(t, err)
+	defer conn.Close()
+	if name := conn.ConnectionState().PeerCertificates[0].Subject.CommonName; name != "renewed" {
+		t.Errorf("the certificate is %q", name)
+	}
+}
+
+func TestSecurityCheckDescribesTheConsole(t *testing.T) {
+	for address, want := range map[string]string{
+		"9308":  "not encrypted, no authentication; only this machine can connect",
+		":9308": "set gregor.http.listener=https://:9308",
+	} {
+		tools := broker.MetadataTools{Layers: []config.Layer{
+			{Values: map[string]string{"log.dirs": t.TempDir(), "gregor.http.listener": address}},
+		}}
+		report := tools.CheckSecurity(t.Context())
+		if got := fmt.Sprint(report.Listeners[1], report.Errors); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %q", address, got, want)
 		}
 	}
 }
