@@ -82,13 +82,14 @@ func (b *builder) http() {
 	h.ReadOnly = s.boolean("gregor.http.read.only")
 	for _, host := range s.list(httpHosts) {
 		if _, err := netip.ParseAddr(host); err != nil && strings.ContainsAny(host, ":/* ") {
-			b.fail(httpHosts, strconv.Quote(host)+" is not a host name; write it without a scheme, a port or a wildcard")
+			b.fail(httpHosts,
+				strconv.Quote(host)+" is not a host name; write it without a scheme, a port or a wildcard")
 		}
 		h.AllowedHosts = append(h.AllowedHosts, strings.ToLower(strings.TrimSuffix(host, ".")))
 	}
 	if h.TLS && hasListener(s.Listeners, httpName) {
-		b.fail(httpListener, "takes its TLS settings from listener.name.http.*, so no Kafka listener can be named HTTP; "+
-			"rename that one")
+		b.fail(httpListener, "takes its TLS settings from listener.name.http.*, so no Kafka listener can be "+
+			"named HTTP; rename that one")
 	}
 	h.LoginReason = s.loginReason(h.Listener)
 	s.HTTP = h
@@ -99,8 +100,8 @@ func (s *Server) loginReason(console Listener) string {
 		return "the broker has an authorizer"
 	}
 	for _, l := range s.Listeners {
-		protocol := s.Protocol(l.Name)
-		if protocol.SASL() || protocol.TLS() && !strings.EqualFold(s.Lookup(l.Name, "", "ssl.client.auth").Value, "none") {
+		protocol, certificates := s.Protocol(l.Name), s.Lookup(l.Name, "", "ssl.client.auth").Value
+		if protocol.SASL() || protocol.TLS() && !strings.EqualFold(certificates, "none") {
 			return "listener " + l.Name + " authenticates its clients"
 		}
 	}
@@ -121,7 +122,7 @@ func (s *Server) CheckHTTP() error {
 	if s.loginReason(Listener{Host: "localhost"}) == "" {
 		alternative = "; or, for this machine only and without a login, 127.0.0.1:" + strconv.Itoa(int(h.Listener.Port))
 	}
-	return s.Lookup("", "", httpListener).Errorf("users must log in because %s, and passwords need TLS; set %s=https://%s "+
-		"with a key store in ssl.keystore.location (gregor security init makes one)%s",
+	return s.Lookup("", "", httpListener).Errorf("users must log in because %s, and passwords need TLS; "+
+		"set %s=https://%s with a key store in ssl.keystore.location (gregor security init makes one)%s",
 		h.LoginReason, httpListener, h.Address, alternative)
 }

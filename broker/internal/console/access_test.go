@@ -50,7 +50,9 @@ func TestLoginWithoutTLSIsRefused(t *testing.T) {
 
 func TestStartErrorsNameTheFix(t *testing.T) {
 	taken := webtest.Start(t).Broker.HTTPAddr()
-	for address, fix := range map[string]string{taken: "choose another port", "https://127.0.0.1:0": "gregor security init"} {
+	for address, fix := range map[string]string{
+		taken: "choose another port", "https://127.0.0.1:0": "gregor security init",
+	} {
 		err := brokertest.New(t, broker.Config{}, t.TempDir(), "gregor.http.listener", address).Start(t.Context())
 		wantError(t, err, fix)
 	}
@@ -60,7 +62,8 @@ func TestAuthenticationAddedAtRunTime(t *testing.T) {
 	ca := certtest.NewAuthority(t, "ca")
 	for scheme, status := range map[string]int{"http": 403, "https": 401} {
 		settings := []string{
-			"gregor.http.listener", scheme + "://127.0.0.1:0", "broker.id", "0", "sasl.enabled.mechanisms", "SCRAM-SHA-256",
+			"gregor.http.listener", scheme + "://127.0.0.1:0", "broker.id", "0",
+			"sasl.enabled.mechanisms", "SCRAM-SHA-256",
 			"ssl.keystore.location", certtest.File(t, ca.Issue(t, "broker").KeyStore()),
 		}
 		dir := t.TempDir()
@@ -143,7 +146,8 @@ func TestLoginForm(t *testing.T) {
 
 func TestBasicAuthentication(t *testing.T) {
 	c := webtest.StartSecure(t, "admin", "alice")
-	if challenge := c.Get(brokers).Want(401, "curl -u").Header.Get("WWW-Authenticate"); !strings.HasPrefix(challenge, "Basic") {
+	challenge := c.Get(brokers).Want(401, "curl -u").Header.Get("WWW-Authenticate")
+	if !strings.HasPrefix(challenge, "Basic") {
 		t.Errorf("challenge %q", challenge)
 	}
 	c.As("admin").Get("/api/v1/clients").Want(200)

@@ -11,7 +11,8 @@ import (
 )
 
 // contentPolicy lets a page load only this host's own files, so that a record that slips into it as HTML does nothing.
-const contentPolicy = "default-src 'self'; object-src 'none'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+const contentPolicy = "default-src 'self'; object-src 'none'; form-action 'self'; " +
+	"base-uri 'none'; frame-ancestors 'none'"
 
 func setSecurityHeaders(h http.Header) {
 	h.Set("Content-Security-Policy", contentPolicy)

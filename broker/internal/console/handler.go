@@ -100,8 +100,8 @@ func (h *handler) identify(r *web.Request) (valid func() bool, err error) {
 		return func() bool { return !h.loginRequired() }, nil
 	}
 	if !h.settings.TLS { // authentication was turned on at run time
-		return nil, web.Errorf(http.StatusForbidden, "the console is closed: the broker now authenticates its clients, "+
-			"and a login needs TLS; restart it with gregor.http.listener=https://%s", h.settings.Address)
+		return nil, web.Errorf(http.StatusForbidden, "the console is closed: the broker now authenticates its "+
+			"clients, and a login needs TLS; restart it with gregor.http.listener=https://%s", h.settings.Address)
 	}
 	user, err := h.logins.Authenticate(r)
 	if err != nil {
@@ -148,7 +148,8 @@ func (h *handler) stream(route web.Route, w http.ResponseWriter, r *web.Request,
 func (h *handler) unrouted(_ http.ResponseWriter, r *web.Request) error {
 	var allowed []string
 	for _, method := range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {
-		if _, pattern := h.mux.Handler(&http.Request{Method: method, URL: r.URL}); strings.HasPrefix(pattern, method) {
+		_, pattern := h.mux.Handler(&http.Request{Method: method, URL: r.URL})
+		if strings.HasPrefix(pattern, method) {
 			allowed = append(allowed, method)
 		}
 	}

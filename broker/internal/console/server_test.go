@@ -91,12 +91,14 @@ func TestErrors(t *testing.T) {
 		t.Errorf("Allow: %s", allow)
 	}
 	for _, r := range []*webtest.Response{
-		wrongMethod, c.Get("/api/v1/nothing").Want(404, "openapi.json"), c.Get("/api/panic").Want(500).Without("secret"),
+		wrongMethod, c.Get("/api/v1/nothing").Want(404, "openapi.json"),
+		c.Get("/api/panic").Want(500).Without("secret"),
 		c.With("Accept", "*/*").Get("/nothing").Want(404), c.With("Host", "example.com").Get("/").Want(421),
 	} {
 		h := r.Header
 		if h.Get("Content-Type") != "application/problem+json" || h.Get("X-Content-Type-Options") != "nosniff" ||
-			h.Get("Cache-Control") != "no-store" || !strings.HasPrefix(h.Get("Content-Security-Policy"), "default-src 'self';") {
+			h.Get("Cache-Control") != "no-store" ||
+			!strings.HasPrefix(h.Get("Content-Security-Policy"), "default-src 'self';") {
 			t.Errorf("%s has the headers %v", r.Body, h)
 		}
 	}
@@ -110,7 +112,8 @@ func TestErrors(t *testing.T) {
 func TestNamesSurviveThePath(t *testing.T) {
 	c := webtest.Start(t)
 	serve(c, web.Get("/api/{name}/x", ok))
-	for _, name := range []string{"", ".", "..", "/", "//", "../a", "~", "~~", "%2F", "a?b#c", "\n", strings.Repeat("é", 16000)} {
+	long := strings.Repeat("é", 16000)
+	for _, name := range []string{"", ".", "..", "/", "//", "../a", "~", "~~", "%2F", "a?b#c", "\n", long} {
 		var got string
 		if c.Get("/api/" + web.Segment(name) + "/x").Want(200).JSON(&got); got != name {
 			t.Errorf("%.20q arrived as %.20q", name, got)
@@ -204,14 +207,14 @@ func TestConnectionsAreLimited(t *testing.T) {
 
 func TestStreamEndsWithItsLogin(t *testing.T) {
 	c := webtest.StartSecure(t, "admin", "alice", "bob")
-	serve(c, web.Stream("/api/stream", endless), web.Get("/api/check", func(w http.ResponseWriter, r *web.Request) error {
+	serve(c, web.Stream("/api/stream", endless), web.Get("/api/acl", func(w http.ResponseWriter, r *web.Request) error {
 		if err := r.Caller.Request().Check(kmsg.ACLOperationAlter, api.Cluster()); err != nil {
 			return err
 		}
 		return ok(w, r)
 	}))
-	c.As("admin").Get("/api/check").Want(200)
-	c.As("alice").Get("/api/check").Want(403, "CLUSTER_AUTHORIZATION_FAILED")
+	c.As("admin").Get("/api/acl").Want(200)
+	c.As("alice").Get("/api/acl").Want(403, "CLUSTER_AUTHORIZATION_FAILED")
 
 	script := c.As("alice").Events("/api/stream")
 	c.Form("/login", "user", "bob", "password", brokertest.Password("bob")).Want(303)

@@ -104,7 +104,9 @@ func (m *Manager) check(r *web.Request, way, name, password string) (User, error
 	if name == "" || len(name)+len(password) > maxCredentials {
 		return User{}, wrongPassword()
 	}
-	client := audit.Client{Listener: m.config.Listener, Address: net.TCPAddrFromAddrPort(r.From()), ID: relay.ConsoleClientID}
+	client := audit.Client{
+		Listener: m.config.Listener, Address: net.TCPAddrFromAddrPort(r.From()), ID: relay.ConsoleClientID,
+	}
 	matched, first, err := m.passwords.check(r.Context(), name, password, r.From().Addr())
 	if err != nil {
 		m.config.Audit.LoginFailed(client, way, name, err.Error())

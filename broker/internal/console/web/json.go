@@ -138,7 +138,8 @@ func (n *Int64) UnmarshalJSON(text []byte) error {
 	}
 	value, err := strconv.ParseInt(strings.Trim(string(text), `"`), 10, 64)
 	if err != nil {
-		return &json.UnmarshalTypeError{Value: string(text), Type: reflect.TypeFor[int64]()} // the decoder adds the field
+		// The decoder adds the name of the field to an error of this type.
+		return &json.UnmarshalTypeError{Value: string(text), Type: reflect.TypeFor[int64]()}
 	}
 	*n = Int64(value)
 	return nil

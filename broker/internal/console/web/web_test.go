@@ -59,7 +59,8 @@ func TestParameters(t *testing.T) {
 	empty, _ := r.Bool("empty")
 	missing, _ := r.Int("missing", 9, 0, 9)
 	before := r.Param("n")
-	if got := fmt.Sprint(bare, empty, missing, r.ReadForm(10), " ", before, r.Param("n")); got != "true false 9 <nil> 12" {
+	got := fmt.Sprint(bare, empty, missing, r.ReadForm(10), " ", before, r.Param("n"))
+	if got != "true false 9 <nil> 12" {
 		t.Error(got)
 	}
 }

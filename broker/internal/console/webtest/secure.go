@@ -55,10 +55,11 @@ func SetPassword(b *brokertest.Broker, admin *kafkatest.Client, user, password s
 	b.T.Helper()
 	u := kafkatest.ScramUpsertion(user, int8(scram.SHA256), scram.MinIterations)
 	u.Salt = scram.NewSalt()
-	u.SaltedPassword, _ = pbkdf2.Key(sha256.New, password, u.Salt, scram.MinIterations, sha256.Size) // the sizes are valid
+	u.SaltedPassword, _ = pbkdf2.Key(sha256.New, password, u.Salt, scram.MinIterations, sha256.Size) // valid sizes
 	req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
 	req.Upsertions = append(req.Upsertions, u)
-	if result := kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](admin, 0, req).Results[0]; result.ErrorCode != 0 {
+	result := kafkatest.Do[*kmsg.AlterUserSCRAMCredentialsResponse](admin, 0, req).Results[0]
+	if result.ErrorCode != 0 {
 		b.T.Fatalf("setting the password of %s: error %d", user, result.ErrorCode)
 	}
 }

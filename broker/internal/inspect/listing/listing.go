@@ -112,7 +112,8 @@ func (t Table[T]) order(q Query) (*selection[T], error) {
 	column, s.descending = strings.CutPrefix(s.sort, "-")
 	if s.value = t.Columns[column]; s.value == nil && column != "name" {
 		known := append([]string{"name"}, slices.Sorted(maps.Keys(t.Columns))...)
-		return nil, kafkaerr.New(kerr.InvalidRequest, "sort=%.100q: must be one of %s, with a leading - to reverse the order",
+		return nil, kafkaerr.New(kerr.InvalidRequest,
+			"sort=%.100q: must be one of %s, with a leading - to reverse the order",
 			q.Sort, strings.Join(slices.Compact(known), ", "))
 	}
 	if q.After != "" {
@@ -136,7 +137,7 @@ type selection[T any] struct {
 	after      *position
 
 	kept    []entry[T]
-	dropped bool // if so, kept[limit-1] is a row that no later one can be on the page behind
+	dropped bool // whether the page is full, so that rows after kept[limit-1] can be skipped
 }
 
 func (s *selection[T]) compare(a, b position) int {

@@ -45,7 +45,8 @@ func TestPagesMakeTheWholeList(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			rows := randomRows(random, random.IntN(80))
 			q := Query{Search: []string{"", "oRDERS"}[seed%2], Sort: sort, Limit: 1 + random.IntN(10)}
-			want := slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return q.Search != "" && r.name[0] != 'O' })
+			unwanted := func(r row) bool { return q.Search != "" && r.name[0] != 'O' }
+			want := slices.DeleteFunc(slices.Clone(rows), unwanted)
 			slices.SortFunc(want, compare)
 
 			var got []row
@@ -56,7 +57,8 @@ func TestPagesMakeTheWholeList(t *testing.T) {
 					parts = append(parts, p)
 				}
 				p, err := table().Merge(parts, q)
-				if more = p.Next != ""; err != nil || p.Items == nil || p.Total != len(want) || more && len(p.Items) != q.Limit {
+				more = p.Next != ""
+				if err != nil || p.Items == nil || p.Total != len(want) || more && len(p.Items) != q.Limit {
 					t.Fatalf("seed %d, %+v: got %+v, %v", seed, q, p, err)
 				}
 				got, q.After = append(got, p.Items...), p.Next
@@ -76,7 +78,8 @@ func TestBadQueries(t *testing.T) {
 		{After: "orders"}:                  "leave it out",
 		{After: position{}.cursor("size")}: "the same sort",
 	} {
-		if _, err := table().Page(nil, q); !errors.Is(err, kerr.InvalidRequest) || !strings.Contains(err.Error(), want) {
+		_, err := table().Page(nil, q)
+		if !errors.Is(err, kerr.InvalidRequest) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", q, err, want)
 		}
 	}
