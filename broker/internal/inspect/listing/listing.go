@@ -6,10 +6,13 @@
 package listing
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -77,14 +80,26 @@ func (t Table[T]) Page(rows []T, q Query) (Page[T], error) {
 	if searched == nil {
 		searched = t.Name
 	}
-	search, total := strings.ToLower(q.Search), 0
+	search, total := appendLower(nil, q.Search), 0
+	var text []byte
 	for i := range rows {
-		if search == "" || strings.Contains(strings.ToLower(searched(&rows[i])), search) {
+		if len(search) > 0 {
+			text = appendLower(text[:0], searched(&rows[i]))
+		}
+		if bytes.Contains(text, search) {
 			total++
 			o.offer(&rows[i])
 		}
 	}
 	return o.page(total, false), nil
+}
+
+// appendLower is strings.ToLower without an allocation for each row.
+func appendLower(b []byte, s string) []byte {
+	for _, r := range s {
+		b = utf8.AppendRune(b, unicode.ToLower(r))
+	}
+	return b
 }
 
 // Merge joins pages that q has selected from lists without common rows.
