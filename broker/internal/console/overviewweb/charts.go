@@ -47,10 +47,10 @@ func (a axis) line(label string, s history.Series) ui.Line {
 
 func chartsOf(h history.Cluster) []ui.Chart {
 	a := axisOf(h.BytesIn, h.LogBytes, h.Lag)
-	traffic := []ui.Line{a.line("In", h.BytesIn), a.line("Out", h.BytesOut)}
 	charts := []ui.Chart{
-		{Title: "Traffic", Format: ui.ByteRate, Binary: true, Lines: traffic},
-		{Title: "Records", Format: ui.Rate, Lines: []ui.Line{a.line("In", h.RecordsIn)}},
+		{Title: "Bytes in", Format: ui.ByteRate, Binary: true, Lines: []ui.Line{a.line("Produced", h.BytesIn)}},
+		{Title: "Bytes out", Format: ui.ByteRate, Binary: true, Lines: []ui.Line{a.line("Fetched", h.BytesOut)}},
+		{Title: "Records in", Format: ui.Rate, Lines: []ui.Line{a.line("Produced", h.RecordsIn)}},
 		{Title: "Consumer lag", Lines: []ui.Line{a.line("Records", h.Lag)}},
 		{Title: "Sync latency", Format: ui.Millis, Lines: []ui.Line{a.line("Mean", h.SyncLatency)}},
 		{Title: "Stored data", Format: ui.Bytes, Binary: true, Lines: []ui.Line{a.line("All replicas", h.LogBytes)}},

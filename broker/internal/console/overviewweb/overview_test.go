@@ -105,7 +105,10 @@ func TestFromFirstStepsToCharts(t *testing.T) {
 		*s.Totals.Lag != 15 || s.Totals.SyncLatencyMs == nil || s.Topics != 1 || s.Partitions != 2 {
 		t.Errorf("got %+v with %+v, want the rates %+v", s, s.Totals, want)
 	}
-	c.Get("/?span=24h").Want(200, "Records. In: now 2/s", "Consumer lag. Records: now").Without("No measurements yet", group)
+	c.Get("/?span=24h").Want(200, "Records in. Produced: now 2/s", "Consumer lag. Records: now").Without("No measurements yet", group)
+	if page := c.Get("/").Body; strings.Count(page, `href="/topics/orders"`) != 2 {
+		t.Errorf("orders is not both among the busiest and the largest topics:\n%s", page)
+	}
 	c.Get("/api/v1/stats/history").Want(200, `"step_ms":10000,"values":[2]`)
 	c.Get("/api/v1/stats/history?topic=orders&span=24h").Want(200, `"step_ms":60000,"values":[2]`)
 	c.Get("/api/v1/stats/history?group="+url.QueryEscape(group)).Want(200, `"values":[15]`)
@@ -180,7 +183,7 @@ func TestClusterWithAStoppedBroker(t *testing.T) {
 	if s := stats(c); s.Totals.RecordsIn != 3 || !slices.Equal(s.Totals.Unmeasured, []int32{2}) || kinds(s) != "" {
 		t.Errorf("got %+v with %+v", s, s.Totals)
 	}
-	c.Get("/").Want(200, "Records. In: now 3/s", "leave out broker 2.")
+	c.Get("/").Want(200, "Records in. Produced: now 3/s", "leave out broker 2.")
 
 	brokers.Brokers[2].Kill()
 	kafkatest.WaitFor(t, func() bool {

@@ -3,14 +3,20 @@ package overviewweb
 import (
 	"html/template"
 	"net/http"
+	"slices"
 	"strings"
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/inspect/brokerview"
 	"gregor/broker/internal/inspect/history"
+	"gregor/broker/internal/inspect/listing"
+	"gregor/broker/internal/inspect/topicview"
 	"gregor/broker/internal/relay"
 )
+
+// shownTopics is the length of the lists of the busiest and the largest topics.
+const shownTopics = 5
 
 type pages struct{ templates *ui.Templates }
 
@@ -24,9 +30,10 @@ func functions() template.FuncMap {
 // overview is the data of the front page.
 type overview struct {
 	brokerview.Summary
-	Span       history.Span
-	Charts     []ui.Chart  // nil unless the user may describe the cluster
-	FirstSteps *firstSteps // nil if there are topics
+	Span             history.Span
+	Charts           []ui.Chart // nil unless the user may describe the cluster
+	Busiest, Largest topicview.Topics
+	FirstSteps       *firstSteps // nil if there are topics
 }
 
 func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
@@ -36,8 +43,17 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 	}
 	ctx, data := r.Context(), overview{Span: span}
 	var silent []relay.Silent
+	topTopics := func(list *topicview.Topics, sort string) func() error {
+		return func() (err error) {
+			q := topicview.ListQuery{Query: listing.Query{Sort: sort, Limit: shownTopics}, HideInternal: true}
+			*list, err = topicview.List(ctx, r.Caller, q)
+			return err
+		}
+	}
 	if err := together(
 		func() (err error) { data.Summary, err = readSummary(ctx, r.Caller); return err },
+		topTopics(&data.Busiest, "-traffic"),
+		topTopics(&data.Largest, "-size"),
 		func() (err error) {
 			if brokerview.MayDescribe(r.Caller) {
 				var totals history.Cluster
@@ -49,6 +65,10 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 	); err != nil {
 		return err
 	}
+	data.Busiest.Items = slices.DeleteFunc(data.Busiest.Items, func(t topicview.Topic) bool {
+		return t.Rates == history.Rates{}
+	})
+	silent = relay.JoinSilent(data.Silent, silent, data.Busiest.Silent, data.Largest.Silent)
 	if data.Topics == 0 {
 		bootstrap, err := brokerview.ClientBootstrap(ctx, r.Caller)
 		if err != nil {
@@ -57,7 +77,7 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 		data.FirstSteps = firstStepsFor(bootstrap, r.User)
 	}
 	return p.templates.Render(w, r, "overview.html", ui.Page{
-		Title: "Overview", Section: ui.Overview, Refresh: true, Silent: mergeSilent(data.Silent, silent), Data: data,
+		Title: "Overview", Section: ui.Overview, Refresh: true, Silent: silent, Data: data,
 	})
 }
 

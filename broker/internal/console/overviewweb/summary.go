@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"sync"
 
 	"gregor/broker/internal/inspect/brokerview"
@@ -31,7 +30,7 @@ func readSummary(ctx context.Context, c relay.Caller) (brokerview.Summary, error
 	); err != nil {
 		return summary, err
 	}
-	summary.Silent = mergeSilent(summary.Silent, silent, transactions.Silent)
+	summary.Silent = relay.JoinSilent(summary.Silent, silent, transactions.Silent)
 	summary.Warnings = append(summary.Warnings, transactionWarnings(transactions)...)
 	summary.Warnings = append(summary.Warnings, groupWarnings(troubled)...)
 	brokerview.SortWarnings(summary.Warnings)
@@ -47,13 +46,6 @@ func together(calls ...func() error) error {
 	}
 	running.Wait()
 	return cmp.Or(errs...)
-}
-
-// mergeSilent names each broker once. The result is not nil.
-func mergeSilent(lists ...[]relay.Silent) []relay.Silent {
-	all := append([]relay.Silent{}, slices.Concat(lists...)...)
-	slices.SortStableFunc(all, func(a, b relay.Silent) int { return cmp.Compare(a.Broker, b.Broker) })
-	return slices.CompactFunc(all, func(a, b relay.Silent) bool { return a.Broker == b.Broker })
 }
 
 func groupWarnings(troubled []groupexplain.Trouble) (warnings []brokerview.Warning) {

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dustin/go-humanize"
-
 	"gregor/broker/internal/inspect/prose"
 )
 
@@ -116,8 +114,8 @@ func (b Broker) warnings() (all []Warning) {
 		all = append(all, Warning{
 			Kind: "failed_replicas", Severity: Critical,
 			Problem: fmt.Sprintf("Broker %d cannot use %s%s", b.ID, prose.Count(failed.Count, "replica"), failed.examples()),
-			Reason: "Storage has failed: " + cmp.Or(b.status.FailureCause, "the broker's log has the error") + ".",
-			Fix:    "Remove the cause, such as a full or broken disk, and restart the broker.",
+			Reason:  "Storage has failed: " + cmp.Or(b.status.FailureCause, "the broker's log has the error") + ".",
+			Fix:     "Remove the cause, such as a full or broken disk, and restart the broker.",
 		})
 	}
 	for _, d := range b.LogDirs {
@@ -140,7 +138,7 @@ func (d LogDir) warning(broker int32) (Warning, bool) {
 	w := Warning{
 		Kind: "disk_space", Severity: Attention,
 		Problem: fmt.Sprintf("The disk of %s on broker %d is %d%% full.", d.Path, broker, int(100*d.Used())),
-		Reason:  fmt.Sprintf("It has %s left. Writes fail once it is full.", humanize.IBytes(uint64(d.FreeBytes))),
+		Reason:  fmt.Sprintf("It has %s left. Writes fail once it is full.", prose.Bytes(d.FreeBytes)),
 		Fix:     "Lower retention.ms or retention.bytes of the largest topics, delete a topic, or enlarge the disk.",
 	}
 	if d.Used() >= diskFull {
@@ -155,6 +153,6 @@ func (d LogDir) warning(broker int32) (Warning, bool) {
 		w.Severity, roughly = Critical, prose.Count(max(int(left.Minutes()), 1), "minute")
 	}
 	w.Reason = fmt.Sprintf("It has %s left, which lasts about %s at the recent rate. Writes fail once it is full.",
-		humanize.IBytes(uint64(d.FreeBytes)), roughly)
+		prose.Bytes(d.FreeBytes), roughly)
 	return w, true
 }
