@@ -94,7 +94,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	}
 	testhook.Visit(ctx, &acls, &levels, &groupConfig, &telemetry, &admin, &follower, &member, &fetchers)
 	parts := b.serveQuestions(monitored{s, telemetry, member, fetchers, health, acls})
-	testhook.Visit(ctx, &parts.questions, &parts.history)
+	testhook.Visit(ctx, &parts.questions, &parts.history, new(consoleRoutes))
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
 		return err

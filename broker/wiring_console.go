@@ -6,6 +6,7 @@ import (
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/console/clientweb"
 	"gregor/broker/internal/console/groupweb"
+	"gregor/broker/internal/console/openapi"
 	"gregor/broker/internal/console/overviewweb"
 	"gregor/broker/internal/console/topicweb"
 	"gregor/broker/internal/console/txnweb"
@@ -55,6 +56,7 @@ func consoleRoutes() []web.Route {
 	return slices.Concat(
 		clientweb.Routes(),
 		groupweb.Routes(),
+		openapi.Routes(),
 		overviewweb.Routes(),
 		topicweb.Routes(),
 		txnweb.Routes(),
