@@ -1,0 +1,126 @@
+package recordview
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/relay"
+	"gregor/broker/internal/replica"
+)
+
+// Gaps names what could not be read. Its lists are never nil.
+type Gaps struct {
+	Unavailable []Unavailable  `json:"unavailable_partitions"`
+	Silent      []relay.Silent `json:"silent_brokers"`
+}
+
+// Unavailable is a partition that could not be read, or not to the end of the step.
+type Unavailable struct {
+	Partition int32  `json:"partition"`
+	Error     string `json:"error"` // Kafka's name for it
+	Detail    string `json:"detail"`
+}
+
+// gathered is one step on all leaders.
+type gathered struct {
+	Gaps
+	records    []Record   // in the order of reading
+	partitions []progress // by number
+	bytes      int64
+	busy       time.Duration // of the broker that took longest
+}
+
+// gather has each leader take a step in its partitions, and merges the results.
+func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gathered, error) {
+	in.Topic = l.Topic
+	byLeader := make(map[int32][]position)
+	for _, at := range in.Partitions {
+		leader := l.Leaders[at.Partition]
+		byLeader[leader] = append(byLeader[leader], at)
+	}
+	var out gathered
+	fail := func(partition int32, err error) {
+		p := progress{Partition: partition}
+		p.fail(err)
+		out.partitions = append(out.partitions, p)
+	}
+	for _, at := range byLeader[replica.NoLeader] {
+		fail(at.Partition, l.noLeader(at.Partition))
+	}
+	delete(byLeader, replica.NoLeader)
+
+	replies, silent, err := relay.AskEach(ctx, c, slices.Sorted(maps.Keys(byLeader)), askStep, func(id int32) stepRequest {
+		own := in
+		own.Partitions = byLeader[id]
+		return own
+	})
+	if err != nil {
+		return gathered{}, err
+	}
+	for _, s := range silent {
+		for _, at := range byLeader[s.Broker] {
+			fail(at.Partition, s)
+		}
+	}
+	selected := newSelection(in)
+	for _, reply := range replies {
+		selected.add(reply.Value.Records)
+		out.partitions = append(out.partitions, reply.Value.Partitions...)
+		out.bytes += reply.Value.Bytes
+		out.busy = max(out.busy, reply.Value.Busy)
+	}
+	selected.putBack(out.partitions)
+	slices.SortFunc(out.partitions, func(a, b progress) int { return cmp.Compare(a.Partition, b.Partition) })
+
+	out.records = make([]Record, len(selected.records))
+	for i, r := range selected.records {
+		out.records[i] = r.Record
+	}
+	out.Gaps = Gaps{Unavailable: []Unavailable{}, Silent: silent}
+	for _, p := range out.partitions {
+		if k := kerr.TypedErrorForCode(p.Code); k != nil {
+			out.Unavailable = append(out.Unavailable, Unavailable{p.Partition, k.Message, p.Message})
+		}
+	}
+	return out, nil
+}
+
+// positions returns where to go on in some partitions. Those that the cursor lacks begin at fallback.
+func (c Cursor) positions(partitions []int32, fallback int64) []position {
+	positions := make([]position, len(partitions))
+	for i, partition := range partitions {
+		offset, ok := c[partition]
+		if !ok {
+			offset = fallback
+		}
+		positions[i] = position{partition, offset}
+	}
+	return positions
+}
+
+// cursors returns the positions before and after the step. A partition that could not be opened stays where it was.
+func (g gathered) cursors(from []position) (first, next Cursor) {
+	first, next = make(Cursor, len(from)), make(Cursor, len(from))
+	for _, at := range from {
+		first[at.Partition], next[at.Partition] = at.Offset, at.Offset
+	}
+	for _, p := range g.partitions {
+		if p.Opened {
+			first[p.Partition], next[p.Partition] = p.First, p.Next
+		}
+	}
+	return first, next
+}
+
+// held returns the number of offsets that open transactions keep from the reader.
+func (g gathered) held() (offsets int64) {
+	for _, p := range g.partitions {
+		offsets += p.Held
+	}
+	return offsets
+}

@@ -1,0 +1,163 @@
+package recordview
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/audit"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/committed"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/relay"
+	"gregor/broker/internal/replica"
+	"gregor/broker/quota"
+)
+
+const (
+	// maxReads is the number of pages and steps of tails that a broker reads at once.
+	maxReads = 8
+	// slotWait is how long a step waits for its turn, and syncWait how long for acknowledged records to become
+	// readable. With stepTime, they stay below relay.GatherTimeout.
+	slotWait = 500 * time.Millisecond
+	syncWait = 250 * time.Millisecond
+	// maxIdle is how long a tail waits for records before it checks rights and partitions again.
+	maxIdle = time.Second
+)
+
+// Config is what the answers need. Audit may be nil.
+type Config struct {
+	Catalog *replica.Catalog
+	Cluster *cluster.Cache
+	Quotas  *quota.Manager
+	Audit   *audit.Log
+}
+
+// server answers the questions of this package.
+type server struct {
+	Config
+	registry        *relay.Registry
+	reads, searches chan struct{}
+	readers         sync.Pool // of *committed.Reader
+}
+
+// Register makes this broker answer the questions about records.
+func Register(registry *relay.Registry, c Config) {
+	s := &server{
+		Config: c, registry: registry,
+		reads:    make(chan struct{}, maxReads),
+		searches: make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/4)),
+		readers:  sync.Pool{New: func() any { return new(committed.Reader) }},
+	}
+	relay.Answer(registry, askLayout, s.layout)
+	relay.Answer(registry, askStep, s.step)
+	relay.AnswerWaiting(registry, askWait, s.wait)
+	relay.AnswerWaiting(registry, SearchQuestion, func(ctx context.Context, req api.Request, q SearchQuery) (Found, error) {
+		return Search(ctx, registry.Caller(req), q)
+	})
+}
+
+// topic returns a topic on which the sender has the right op.
+func (s *server) topic(req api.Request, op kmsg.ACLOperation, name string) (*replica.Topic, error) {
+	if err := req.Check(op, api.Topic(name)); err != nil {
+		return nil, err
+	}
+	t := s.Catalog.ByName(name)
+	if t == nil || len(t.Announced()) == 0 {
+		return nil, kafkaerr.New(kerr.UnknownTopicOrPartition,
+			"topic %.255q does not exist; check the name, or create it first", name)
+	}
+	return t, nil
+}
+
+// readable returns a partition that consumers can read from this broker.
+func readable(t *replica.Topic, number int32) (*replica.Partition, error) {
+	p, err := replica.Leader(t, number, replica.NoEpoch)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.CheckOpen(t.Config().Readable, "gregor.read.enabled"); err != nil {
+		return nil, err
+	}
+	// Until then, the end could be below records that the previous leader has shown (KIP-207).
+	if p.Leadership().Replicated() && p.Log.HighWatermark() < p.EpochStart() {
+		return nil, kafkaerr.New(kerr.OffsetNotAvailable,
+			"the new leader of %s is waiting for its followers; try again", p.ID())
+	}
+	return p, nil
+}
+
+// step reads the partitions of a request that this broker leads.
+func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (stepResult, error) {
+	t, err := s.topic(req, api.Read, in.Topic)
+	if err != nil {
+		return stepResult{}, err
+	}
+	if err := in.check(); err != nil {
+		return stepResult{}, err
+	}
+	if !in.Live {
+		awaitAcknowledged(ctx, t, in.Partitions)
+	}
+	slots, what := s.reads, "reads"
+	if in.Key != nil {
+		slots, what = s.searches, "searches"
+	}
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+	case <-time.After(slotWait):
+		return stepResult{}, kafkaerr.New(kerr.ThrottlingQuotaExceeded,
+			"broker %d is busy with %d other %s of records; try again", s.Cluster.Snapshot().Self, cap(slots), what)
+	case <-ctx.Done():
+		return stepResult{}, ctx.Err()
+	}
+	if s.Quotas.Any(quota.Consume) {
+		in.ScanBytes = int64(min(float64(in.ScanBytes), s.Quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)))
+	}
+
+	reader := s.readers.Get().(*committed.Reader)
+	defer s.readers.Put(reader)
+	defer reader.Release()
+	out := runStep(ctx, t, in, reader)
+	s.registry.ChargeFetch(req, out.Bytes)
+	return out, ctx.Err()
+}
+
+// awaitAcknowledged lets a user find what was just written with acks=1, as package syncbarrier does for a Fetch.
+func awaitAcknowledged(ctx context.Context, t *replica.Topic, partitions []position) {
+	ctx, cancel := context.WithTimeout(ctx, syncWait)
+	defer cancel()
+	for _, at := range partitions {
+		if p, err := readable(t, at.Partition); err == nil {
+			if end, unsynced := p.AcknowledgedEnd(); unsynced {
+				committed.Wait(ctx, committed.ReadUncommitted, committed.Position{Log: p.Log, Offset: end - 1})
+			}
+		}
+	}
+}
+
+// askWait returns when one of the positions may have become readable, or after maxIdle.
+const askWait = relay.Question[stepRequest, struct{}]("records.wait")
+
+func (s *server) wait(ctx context.Context, req api.Request, in stepRequest) (struct{}, error) {
+	t, err := s.topic(req, api.Read, in.Topic)
+	if err != nil {
+		return struct{}{}, err
+	}
+	var positions []committed.Position
+	for _, at := range in.Partitions {
+		if p, err := readable(t, at.Partition); err == nil && at.Offset < atEnd {
+			positions = append(positions, committed.Position{Log: p.Log, Offset: at.Offset})
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxIdle)
+	defer cancel()
+	committed.Wait(ctx, in.Isolation, positions...)
+	return struct{}{}, nil
+}

@@ -1,0 +1,141 @@
+package recordview
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/relay"
+)
+
+// SearchQuestion has any one broker take a step of a Search in the whole cluster.
+const SearchQuestion = relay.Question[SearchQuery, Found]("records.search")
+
+// SearchQuery asks for the records with a key. Null keys are never found.
+type SearchQuery struct {
+	Source
+	Key   []byte    `json:"key"`
+	Since time.Time `json:"since,omitzero"`
+	// Latest asks only for the last record with the key; if several partitions have one, for the newest of those. A step
+	// then returns a record only if it is newer than what earlier steps have returned.
+	Latest bool   `json:"latest"`
+	Limit  int    `json:"limit"`
+	After  string `json:"after"` // Found.Next of the step before
+}
+
+// Found is the result of one step of a search.
+type Found struct {
+	Gaps
+	Records []Record `json:"items"`
+	// Complete reports whether every partition has been searched to its start, by this step and those before it.
+	Complete bool   `json:"complete"`
+	Next     string `json:"next"` // empty if Complete
+	Summary  string `json:"summary"`
+	// Total is the number of offsets to search in the available partitions, and Remaining how many of them are left.
+	Total      int64 `json:"total_offsets,string"`
+	Remaining  int64 `json:"remaining_offsets,string"`
+	Held       int64 `json:"held_offsets,string"` // not searched, because transactions are open
+	Bytes      int64 `json:"scanned_bytes"`       // by this step
+	Partitions int   `json:"partitions"`          // of the topic
+}
+
+// Search takes one step of a search, in which each leader scans its partitions from their newest segment backward, for
+// at most a second. It ends early with ctx.
+func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
+	l, err := layoutOf(ctx, c, q.Topic, toSearch)
+	if err != nil {
+		return Found{}, err
+	}
+	in, err := q.request(l)
+	if err != nil {
+		return Found{}, err
+	}
+	g, err := gather(ctx, c, l, in)
+	if err != nil {
+		return Found{}, err
+	}
+	found := Found{Gaps: g.Gaps, Records: g.records, Held: g.held(), Bytes: g.bytes, Partitions: len(l.Leaders)}
+	for _, p := range g.partitions {
+		found.Total += p.Readable.Len()
+		found.Remaining += max(0, p.Next-p.Readable.From)
+	}
+	if q.Latest && len(found.Records) > 0 {
+		if newest := found.Records[0].Timestamp; in.Newer == 0 || newest >= in.Newer {
+			in.Newer = after(newest)
+		} else {
+			found.Records = found.Records[:0]
+		}
+	}
+	if found.Complete = found.Remaining == 0 && len(g.Unavailable) == 0; !found.Complete {
+		_, next := g.cursors(in.Partitions)
+		if found.Next = next.String(); in.Newer > 0 {
+			found.Next += "~" + strconv.FormatInt(in.Newer, 10)
+		}
+	}
+	found.Summary = q.summarize(found)
+	return found, nil
+}
+
+func (q SearchQuery) request(l layout) (stepRequest, error) {
+	in := stepRequest{
+		Backward: true, Isolation: q.isolation(), Key: append([]byte{}, q.Key...), Latest: q.Latest,
+		Records: q.Limit, Bytes: MaxPageBytes, Cut: q.Cut, ScanBytes: maxScanBytes,
+	}
+	if !q.Since.IsZero() {
+		in.Since = max(0, q.Since.UnixMilli())
+	}
+	if q.Latest {
+		in.Records = 1
+	}
+	positions, newer, hasNewer := strings.Cut(q.After, "~")
+	cursor, err := ParseCursor(positions)
+	if err == nil && hasNewer {
+		in.Newer, err = strconv.ParseInt(newer, 10, 64)
+	}
+	if err != nil || hasNewer && !q.Latest {
+		return in, badCursor(q.After)
+	}
+	partitions, err := l.partitions(q.Partition)
+	if err != nil {
+		return in, err
+	}
+	if q.Partition == nil {
+		// Most producers put the key here. That is only a hint, because others choose in their own way.
+		likely := partitionOf(in.Key, len(partitions))
+		partitions[0], partitions[likely] = partitions[likely], partitions[0]
+	}
+	in.Partitions = cursor.positions(partitions, atEnd)
+	return in, nil
+}
+
+// summarize says what a step has found and what it has not looked at.
+func (q SearchQuery) summarize(f Found) string {
+	scope := ""
+	if q.Partition != nil {
+		scope += fmt.Sprintf(" in partition %d", *q.Partition)
+	}
+	if !q.Since.IsZero() {
+		scope += " since " + q.Since.UTC().Format(time.RFC3339)
+	}
+	var sentences []string
+	switch {
+	case f.Remaining > 0:
+		sentences = append(sentences, fmt.Sprintf("The search is not finished: %d of %d offsets%s are left.",
+			f.Remaining, f.Total, scope))
+	case !f.Complete:
+		sentences = append(sentences, "The search is not finished.")
+	case len(f.Records) > 0 || q.After != "" || f.Held > 0:
+		sentences = append(sentences, "All readable records"+scope+" have been searched.")
+	default:
+		sentences = append(sentences, "No record"+scope+" has this key.")
+	}
+	if n := len(f.Unavailable); n > 0 {
+		sentences = append(sentences, fmt.Sprintf("%d of the partitions could not be searched.", n))
+	}
+	if f.Held > 0 {
+		sentences = append(sentences, fmt.Sprintf("Open transactions hold back %d of the newest offsets.", f.Held))
+	}
+	return strings.Join(sentences, " ")
+}
