@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/console/groupweb"
 	"gregor/broker/internal/console/openapi"
 	"gregor/broker/internal/console/overviewweb"
+	"gregor/broker/internal/console/recordweb"
 	"gregor/broker/internal/console/topicweb"
 	"gregor/broker/internal/console/txnweb"
 	"gregor/broker/internal/console/web"
@@ -46,6 +47,7 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 	b.serveGroupExplanations(in)
 	b.serveBrokerView(in)
 	b.serveTopicView(in)
+	b.serveRecordView(in)
 	b.serveTxnView(in)
 	b.serveClientView(in)
 	return in
@@ -58,6 +60,7 @@ func consoleRoutes() []web.Route {
 		groupweb.Routes(),
 		openapi.Routes(),
 		overviewweb.Routes(),
+		recordweb.Routes(),
 		topicweb.Routes(),
 		txnweb.Routes(),
 	)

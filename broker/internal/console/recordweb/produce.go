@@ -1,0 +1,242 @@
+package recordweb
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/inspect/recordview"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/log/batch"
+)
+
+const (
+	maxProduceBytes   = 16 << 20 // of a body
+	maxProduceRecords = 10_000
+	maxProduceHeaders = 1000 // of one record
+	// A request has 30 s, and the answer to a timeout must still be sent.
+	defaultTimeout, maxTimeout = 10 * time.Second, 25 * time.Second
+
+	headerPrefix = "X-Record-"
+)
+
+type newPairJSON struct {
+	Key           json.RawMessage `json:"key"`
+	KeyEncoding   string          `json:"key_encoding"`
+	Value         json.RawMessage `json:"value"`
+	ValueEncoding string          `json:"value_encoding"`
+}
+
+type newRecordJSON struct {
+	newPairJSON
+	Partition *int32               `json:"partition"`
+	Timestamp json.RawMessage      `json:"timestamp"`
+	Headers   bounded[newPairJSON] `json:"headers"`
+}
+
+// bounded is an array whose decoding gives up when it is too long. Otherwise each "{}," of a body would cost a record.
+type bounded[T any] []T
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (list *bounded[T]) UnmarshalJSON(text []byte) error {
+	if text[0] != '[' {
+		return json.Unmarshal(text, (*[]T)(list))
+	}
+	limit, what := maxProduceRecords, "records"
+	if _, ok := any(list).(*bounded[newPairJSON]); ok {
+		limit, what = maxProduceHeaders, "headers"
+	}
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	_, err := d.Token()
+	for err == nil && d.More() {
+		if len(*list) == limit {
+			return fmt.Errorf("it has more than %d %s; send fewer at a time", limit, what)
+		}
+		var item T
+		err = d.Decode(&item)
+		*list = append(*list, item)
+	}
+	return err
+}
+
+type resultJSON struct {
+	Status    recordview.Status `json:"status"`
+	Partition int32             `json:"partition"`
+	Offset    *web.Int64        `json:"offset,omitempty"`
+	Timestamp *time.Time        `json:"timestamp,omitempty"`
+	Error     string            `json:"error,omitempty"`
+	Detail    string            `json:"detail,omitempty"`
+}
+
+func encodeResult(r recordview.Result) resultJSON {
+	out := resultJSON{Status: r.Status, Partition: r.Partition}
+	if r.Err != nil {
+		p := web.ProblemOf(r.Err)
+		out.Error, out.Detail = p.Kafka, p.Detail
+	} else {
+		out.Offset, out.Timestamp = new(web.Int64(r.Offset)), timeOf(r.Timestamp)
+	}
+	return out
+}
+
+// beginProduce checks what can be checked before the body is read.
+func beginProduce(r *web.Request) (target recordview.Target, timeout time.Duration, err error) {
+	if err := checkQuery(r); err != nil {
+		return target, 0, err
+	}
+	millis, err := r.Int("timeout_ms", defaultTimeout.Milliseconds(), 1, maxTimeout.Milliseconds())
+	if err != nil {
+		return target, 0, err
+	}
+	target, err = recordview.NewTarget(r.Context(), r.Caller, r.Name("topic"))
+	return target, time.Duration(millis) * time.Millisecond, err
+}
+
+// produceValue writes one record, whose value is the body.
+func produceValue(w http.ResponseWriter, r *web.Request) error {
+	target, timeout, err := beginProduce(r)
+	if err != nil {
+		return err
+	}
+	record := recordview.NewRecord{Headers: recordHeaders(r.Header)}
+	if query := r.URL.Query(); query.Has("key") {
+		record.Key = append([]byte{}, query.Get("key")...)
+	}
+	if record.Partition, err = partitionParam(r, "partition"); err != nil {
+		return err
+	}
+	if record.Timestamp, err = r.Time("timestamp"); err != nil {
+		return err
+	}
+	limit := min(target.MaxMessageBytes(), maxProduceBytes)
+	if record.Value, err = r.ReadBody(int64(limit)); err != nil {
+		if web.ProblemOf(err).Status == http.StatusRequestEntityTooLarge && limit < maxProduceBytes {
+			return kafkaerr.New(kerr.MessageTooLarge,
+				"the value is larger than the topic's max.message.bytes of %d; send less, or raise that setting", limit)
+		}
+		return err
+	}
+	results := target.Produce(r.Context(), []recordview.NewRecord{record}, timeout)
+	if problem := problemOf(results); problem != nil {
+		return problem
+	}
+	return web.JSON(w, http.StatusOK, encodeResult(results[0]))
+}
+
+// recordHeaders returns the headers X-Record-NAME. HTTP keeps neither the case of names nor their order.
+func recordHeaders(from http.Header) (headers []batch.RecordHeader) {
+	for _, field := range slices.Sorted(maps.Keys(from)) {
+		if name, ok := strings.CutPrefix(field, headerPrefix); ok {
+			for _, value := range from[field] {
+				headers = append(headers, batch.RecordHeader{Key: strings.ToLower(name), Value: append([]byte{}, value...)})
+			}
+		}
+	}
+	return headers
+}
+
+// produceBatch writes the records of a JSON body. If one of them is malformed, it writes none.
+func produceBatch(w http.ResponseWriter, r *web.Request) error {
+	target, timeout, err := beginProduce(r)
+	if err != nil {
+		return err
+	}
+	if query := r.URL.Query(); query.Has("key") || query.Has("partition") || query.Has("timestamp") {
+		return web.BadRequest("key, partition and timestamp do not belong in this URL; give them with each record")
+	}
+	var body struct {
+		Records bounded[newRecordJSON] `json:"records"`
+	}
+	if err := r.ReadJSON(&body, maxProduceBytes); err != nil {
+		return err
+	}
+	if len(body.Records) == 0 {
+		return web.BadRequest(`the body has no records; send {"records": [{"key": "a", "value": "b"}]}`)
+	}
+	records := make([]recordview.NewRecord, len(body.Records))
+	for i, in := range body.Records {
+		if records[i], err = in.decode(); err != nil {
+			return web.BadRequest("records[%d]: %v; nothing was written", i, err)
+		}
+	}
+	results := target.Produce(r.Context(), records, timeout)
+	if problem := problemOf(results); problem != nil {
+		return problem
+	}
+	return web.JSON(w, http.StatusOK, map[string]any{"records": encodeResults(results)})
+}
+
+func (in newRecordJSON) decode() (r recordview.NewRecord, err error) {
+	if len(in.Value) == 0 { // by mistake, that would delete the key from a compacted topic
+		return r, errors.New(`it has no value; write "value": null for a tombstone`)
+	}
+	r.Partition = in.Partition
+	if r.Key, r.Value, err = in.newPairJSON.decode(); err != nil {
+		return r, err
+	}
+	if text := string(in.Timestamp); text != "" && text != "null" {
+		if r.Timestamp, err = web.ParseTime("timestamp", strings.Trim(text, `"`), time.Now()); err != nil {
+			return r, err
+		}
+	}
+	for i, h := range in.Headers {
+		key, value, err := h.decode()
+		if err == nil && key == nil {
+			err = errors.New("it needs a key")
+		}
+		if err != nil {
+			return r, fmt.Errorf("headers[%d]: %w", i, err)
+		}
+		r.Headers = append(r.Headers, batch.RecordHeader{Key: string(key), Value: value})
+	}
+	return r, nil
+}
+
+func (in newPairJSON) decode() (key, value []byte, err error) {
+	if key, err = decodeField("key", in.Key, in.KeyEncoding); err == nil {
+		value, err = decodeField("value", in.Value, in.ValueEncoding)
+	}
+	return key, value, err
+}
+
+func encodeResults(results []recordview.Result) []resultJSON {
+	out := make([]resultJSON, len(results))
+	for i, r := range results {
+		out[i] = encodeResult(r)
+	}
+	return out
+}
+
+// problemOf returns nil if all records are written. Otherwise it has the status of the first error, so that a client
+// which looks at nothing else takes no partial success for a whole one, and says what became of each record.
+func problemOf(results []recordview.Result) *web.Problem {
+	first := slices.IndexFunc(results, func(r recordview.Result) bool { return r.Err != nil })
+	if first < 0 {
+		return nil
+	}
+	count := make(map[recordview.Status]int)
+	for _, r := range results {
+		count[r.Status]++
+	}
+	p := web.ProblemOf(results[first].Err)
+	switch {
+	case len(results) > 1:
+		p.Detail = fmt.Sprintf("of %d records, %d written, %d not written and %d unknown; records[%d]: %s",
+			len(results), count[recordview.Written], count[recordview.NotWritten], count[recordview.Unknown], first, p.Detail)
+	case count[recordview.Unknown] > 0:
+		p.Detail = "the record may have been written, so sending it again may write it twice: " + p.Detail
+	default:
+		p.Detail = "the record was not written: " + p.Detail
+	}
+	return p.With("records", encodeResults(results))
+}

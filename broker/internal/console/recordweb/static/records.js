@@ -1,0 +1,272 @@
+// What the records page adds to its links and forms: the live tail, and a search that goes on by itself. Keys and
+// values enter the page only as text nodes, or as elements that the broker has rendered.
+
+const maxRows = 2000;
+
+const rows = document.getElementById("rows");
+
+/**
+ * A record as the API sends it.
+ * @typedef {object} TailRecord
+ * @property {number} partition
+ * @property {string} offset
+ * @property {string | null} timestamp
+ * @property {string | null} key
+ * @property {string} key_encoding
+ * @property {string | null} value
+ * @property {string} value_encoding
+ * @property {string} [transaction]
+ * @property {string[]} [truncated]
+ */
+
+/**
+ * Returns a new element. Children that are strings become text.
+ * @param {string} tag
+ * @param {object} properties
+ * @param {...(Node | string)} children
+ * @returns {HTMLElement}
+ */
+function element(tag, properties, ...children) {
+  const made = Object.assign(document.createElement(tag), properties);
+  made.append(...children);
+  return made;
+}
+
+/**
+ * Loads another page of records. If the user is over a quota or the broker is busy, it waits and tries again.
+ * @param {string} url
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Document>}
+ */
+async function load(url, signal) {
+  for (;;) {
+    const response = await fetch(url, { signal, headers: { Accept: "text/html" } });
+    if (response.status === 429) {
+      await new Promise((resolve) => setTimeout(resolve, 1000 * (Number(response.headers.get("Retry-After")) || 1)));
+      continue;
+    }
+    const page = new DOMParser().parseFromString(await response.text(), "text/html");
+    if (response.ok && page.getElementById("rows")) return page;
+    throw new Error(page.querySelector("[role=alert]")?.textContent ?? "reload the page to see why");
+  }
+}
+
+function showTable() {
+  document.getElementById("records").hidden = rows.children.length === 0;
+  if (rows.children.length > 0) document.getElementById("no-records")?.remove();
+}
+
+// Search
+
+/**
+ * Takes steps of the search until it is complete, has found a page of records, or is stopped.
+ * @param {HTMLElement} panel
+ */
+async function search(panel) {
+  const [summary, next, stop] = ["summary", "next", "stop"].map((id) => document.getElementById(`search-${id}`));
+  const progress = panel.querySelector("progress");
+  const running = new AbortController();
+  const hadFocus = document.activeElement === next;
+  stop.onclick = () => running.abort();
+  [next.hidden, stop.hidden] = [true, false];
+  if (hadFocus) stop.focus();
+  try {
+    for (let more = true; more && rows.children.length < maxRows; ) {
+      const page = await load(next.href, running.signal);
+      const found = [...page.getElementById("rows").children];
+      if (found.length > 0 && panel.hasAttribute("data-latest")) rows.replaceChildren();
+      rows.append(...found);
+      showTable();
+      document.getElementById("unavailable")?.remove();
+      panel.after(...page.querySelectorAll("#unavailable"));
+      summary.textContent = page.getElementById("search-summary").textContent;
+      const link = page.getElementById("search-next");
+      if (!link) {
+        if (rows.children.length === 0) summary.textContent += " None has this key.";
+        for (const done of [next, progress]) done.remove();
+        break;
+      }
+      next.href = link.getAttribute("href");
+      const { max, value } = page.querySelector("progress");
+      Object.assign(progress, { max, value });
+      more = page.getElementById("search").hasAttribute("data-continue");
+    }
+  } catch (error) {
+    if (!running.signal.aborted) summary.textContent = `The search is not finished: ${error.message}.`;
+  } finally {
+    const stopHadFocus = document.activeElement === stop;
+    [next.hidden, stop.hidden] = [false, true];
+    if (stopHadFocus) next.focus();
+  }
+}
+
+// Live tail
+
+/**
+ * Returns the beginning of a key or a value on one line, with invisible characters escaped.
+ * @param {TailRecord} record
+ * @param {"key" | "value"} field
+ * @returns {HTMLElement}
+ */
+function preview(record, field) {
+  const data = record[field];
+  if (!data) return element("span", { className: "muted" }, data === null ? "null" : "(empty)");
+  /** @type {(c: string, digits: number) => string} */
+  const hex = (c, digits) => c.codePointAt(0).toString(16).padStart(digits, "0");
+  const escape = (/** @type {string} */ c) => ({ "\n": "\\n", "\r": "\\r", "\t": "\\t" })[c] ?? `\\u${hex(c, 4)}`;
+  const text =
+    record[`${field}_encoding`] === "base64"
+      ? [...atob(data)].map((c) => hex(c, 2)).join(" ")
+      : data.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, escape);
+  return element("bdi", {}, record.truncated?.includes(field) ? `${text}…` : text);
+}
+
+/**
+ * Returns the row of a record. The broker renders its detail when it is opened.
+ * @param {TailRecord} record
+ * @returns {HTMLElement}
+ */
+function rowOf(record) {
+  const url = new URL(location.href);
+  for (const name of ["time", "older", "newer", "order"]) url.searchParams.delete(name);
+  url.searchParams.set("partition", record.partition);
+  url.searchParams.set("offset", record.offset);
+  url.searchParams.set("limit", 1);
+
+  const time = record.timestamp ? element("time", { dateTime: record.timestamp }, record.timestamp) : "–";
+  if (record.timestamp) time.dataset.local = "millisecond";
+  const summary = element("summary", { className: "mono" }, preview(record, "value"));
+  const [kind, label] = { aborted: ["bad", "Aborted"], pending: ["warn", "Pending"] }[record.transaction] ?? [];
+  if (label) summary.prepend(element("span", { className: `badge ${kind}` }, label), " ");
+  const details = element("details", {}, summary);
+  details.addEventListener("toggle", () => loadDetail(details, url.href, record.offset), { once: true });
+  return element(
+    "tr",
+    { className: "fresh" },
+    element("td", { className: "nowrap wide" }, time),
+    element("td", { className: "num wide" }, String(record.partition)),
+    element("th", { className: "num", scope: "row" }, element("a", { href: url.href }, record.offset)),
+    element("td", { className: "mono key" }, preview(record, "key")),
+    element("td", {}, details),
+  );
+}
+
+/**
+ * @param {HTMLElement} details
+ * @param {string} url the page of the record by itself
+ * @param {string} offset
+ */
+async function loadDetail(details, url, offset) {
+  try {
+    const row = (await load(url)).querySelector("#rows > tr");
+    if (row?.querySelector("th").textContent !== offset) throw new Error("compaction has removed it");
+    details.append(row.querySelector(".detail"));
+  } catch (error) {
+    details.append(element("p", { className: "muted" }, `The record cannot be shown: ${error.message}.`));
+  }
+}
+
+/** The live tail. It has a stream only while it is switched on and the tab is visible. */
+class Tail {
+  /** @type {EventSource | null} */
+  stream = null;
+  /** @type {HTMLElement[]} the rows that wait for the next frame, oldest first */
+  waiting = [];
+  on = false;
+
+  /** @param {HTMLElement} button */
+  constructor(button) {
+    this.button = button;
+    this.position = button.dataset.from;
+    button.hidden = false;
+    button.addEventListener("click", () => this.switch(!this.on));
+    document.addEventListener("visibilitychange", () => this.connect());
+  }
+
+  /**
+   * @param {boolean} on
+   * @param {string} [why] what to say when it is off
+   */
+  switch(on, why = "The live tail is paused.") {
+    if (on && !this.position) rows.replaceChildren(); // they are not the newest
+    document.getElementById("pager")?.remove();
+    this.on = on;
+    this.button.setAttribute("aria-pressed", on);
+    this.button.classList.toggle("primary", on);
+    this.report(on ? "Connecting…" : why);
+    this.connect();
+  }
+
+  connect() {
+    this.stream?.close();
+    this.stream = null;
+    if (!this.on || document.hidden) return;
+    const url = new URL(this.button.dataset.url, location.href);
+    url.searchParams.set("after", this.position);
+    const stream = (this.stream = new EventSource(url));
+    const on = (/** @type {string} */ name, /** @type {(data: any) => void} */ handle) =>
+      stream.addEventListener(name, (event) => {
+        this.position = event.lastEventId || this.position;
+        handle(JSON.parse(event.data));
+      });
+    on("record", (record) => this.add(rowOf(record)));
+    on("skipped", ({ count }) => this.skip(Number(count)));
+    on("problem", ({ detail }) => this.switch(false, `The live tail has ended: ${detail}.`));
+    on("status", ({ unavailable_partitions: [first, ...others] }) => {
+      const more = others.length > 0 ? ` and ${others.length} more` : "";
+      const gap = first ? ` Waiting for partition ${first.partition}${more}: ${first.detail}.` : "";
+      this.report(`Live: new records appear at the top.${gap}`);
+    });
+    stream.addEventListener("error", () => {
+      if (stream.readyState !== EventSource.CLOSED) this.report("The connection is lost. Trying again…");
+      else this.switch(false, "The broker has refused the live tail. Reload the page to see why.");
+    });
+  }
+
+  /** @param {string} state */
+  report(state) {
+    Object.assign(document.getElementById("tail-status"), { hidden: false, textContent: state });
+  }
+
+  /** @param {number} count the records that the tail has passed over */
+  skip(count) {
+    const text = `Skipped ${count.toLocaleString("en")} to keep up with the newest records.`;
+    this.add(element("tr", {}, element("td", { colSpan: 5, className: "muted" }, text)));
+  }
+
+  /** @param {HTMLElement} row */
+  add(row) {
+    if (this.waiting.push(row) > maxRows) this.waiting.shift();
+    if (this.waiting.length > 1) return;
+    requestAnimationFrame(() => {
+      rows.prepend(...this.waiting.splice(0).reverse());
+      while (rows.children.length > maxRows) rows.lastElementChild.remove();
+      showTable();
+    });
+  }
+}
+
+// Times
+
+/**
+ * Adds the browser's zone to a time that has none, because the page shows times in that zone and the broker takes UTC.
+ * @param {HTMLInputElement} input
+ */
+function addZone(input) {
+  const [, date, clock = "00:00"] = input.value.trim().match(/^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:[\d:.]+))?$/) ?? [];
+  const east = -new Date(`${date}T${clock}`).getTimezoneOffset();
+  if (!east) return;
+  const two = (/** @type {number} */ n) => String(Math.floor(n)).padStart(2, "0");
+  input.value = `${date}T${clock}${east > 0 ? "+" : "-"}${two(Math.abs(east) / 60)}:${two(Math.abs(east) % 60)}`;
+}
+
+document.addEventListener("submit", (event) => event.target.querySelectorAll("[data-time]").forEach(addZone));
+document.querySelectorAll("#tail").forEach((button) => new Tail(button));
+for (const panel of document.querySelectorAll("#search")) {
+  document.getElementById("search-next")?.addEventListener("click", (event) => {
+    if (rows.children.length >= maxRows) return; // the link starts a new page
+    event.preventDefault();
+    search(panel);
+  });
+  if (panel.hasAttribute("data-continue")) search(panel);
+}
