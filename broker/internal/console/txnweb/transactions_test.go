@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
@@ -89,6 +90,12 @@ func TestOpenTransaction(t *testing.T) {
 	write(first, "orders", 0, "a", "b")
 	write(first, "orders", 1, "c")
 	write(second, "orders", 0, "d")
+
+	// A request that is rejected does not make its sender the transaction's client.
+	fenced := *first
+	fenced.Client = console.Broker.Dial()
+	fenced.Producer.Epoch += 5
+	kafkatest.WantCode(t, "ending with another epoch", fenced.End(true), kerr.ProducerFenced)
 
 	got := only(console)
 	want := txnview.Partition{

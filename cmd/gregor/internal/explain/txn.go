@@ -32,9 +32,7 @@ its partitions.`,
 		RunE: question.Run(s, func(ctx context.Context, args []string) error {
 			var id string
 			if len(args) > 0 {
-				if id = args[0]; id == "" { // the broker would take it for no ID
-					return errors.New("the transactional ID is empty; leave it out to explain all transactions")
-				}
+				id = args[0]
 			}
 			err := show(ctx, s, "explain.txn", subject{Name: id}, &txnExplanation{})
 			if errors.Is(err, kerr.TransactionalIDNotFound) {
