@@ -125,6 +125,8 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.listenerSecurity()
 	b.unusedTLS()
 	b.replication()
+	b.disk()
+	b.archive()
 	sort.SliceStable(b.notes, func(i, j int) bool { return b.notes[i].Key < b.notes[j].Key })
 	return b.server, Report{Notes: b.notes, Warnings: b.warnings}, errors.Join(b.errs...)
 }

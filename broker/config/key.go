@@ -64,13 +64,15 @@ func newCatalog(lists ...[]key) catalog {
 // The tables are made once and never changed.
 var (
 	topicCatalog = sync.OnceValue(func() catalog {
-		return newCatalog(topicLogKeys(), topicCleanKeys(), topicMessageKeys(), topicReplicaKeys(), topicRemoteKeys(), topicLegacyKeys(), topicOwnKeys())
+		return newCatalog(topicLogKeys(), topicCleanKeys(), topicMessageKeys(), topicReplicaKeys(), topicRemoteKeys(), topicLegacyKeys(), topicOwnKeys(),
+			topicArchiveKeys(), topicScheduleKeys(), topicKeyIndexKeys(), topicDeliveryKeys())
 	})
 	brokerCatalog = sync.OnceValue(func() catalog {
 		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
 			authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
-			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), acceptedKeys())
+			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), diskKeys(), archiveKeys(),
+			acceptedKeys())
 	})
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })
 	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys()) })

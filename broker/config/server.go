@@ -112,6 +112,9 @@ type Server struct {
 	// HTTP is the listener of the web console.
 	HTTP HTTP
 
+	Disk    Disk
+	Archive Archive
+
 	// Authorization is how ACLs are enforced.
 	Authorization Authorization
 

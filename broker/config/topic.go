@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -57,6 +58,14 @@ type Topic struct {
 
 	// AcceptsDeadLetters is errors.deadletterqueue.group.enable: share groups may use this as their dead-letter topic.
 	AcceptsDeadLetters bool
+
+	// Archive is gregor.archive: expired segments are archived before they are deleted.
+	Archive bool
+	// RetentionSchedule is gregor.retention.schedule, a cron line. It is empty if retention runs at every check.
+	RetentionSchedule string
+	// KeyIndex is gregor.key.index: closed segments get an index for lookup by key.
+	KeyIndex bool
+	Delivery Delivery
 }
 
 // CleanupPolicy is cleanup.policy. Neither means that everything is kept (KIP-1161).
@@ -150,7 +159,7 @@ func (s *Server) ValidateTopic(overrides map[string]string) error {
 		return &TopicError{Key: "min.compaction.lag.ms", text: fmt.Sprintf(
 			"conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", t.MinCompactionLagMs, t.MaxCompactionLagMs)}
 	}
-	return nil
+	return cmp.Or(s.checkArchive(&t), checkDelivery(&t))
 }
 
 // topicValue returns the effective value of a topic's key: its own, else what the broker's keys give, else the key's default.
@@ -257,6 +266,8 @@ func (s *Server) typed(overrides map[string]string) Topic {
 	}
 	t.Writable, t.Readable = r.open("gregor.write.enabled"), r.open("gregor.read.enabled")
 	r.timestampDifference(&t)
+	t.Archive, t.RetentionSchedule = r.boolean("gregor.archive"), r.text("gregor.retention.schedule")
+	t.KeyIndex, t.Delivery = r.boolean("gregor.key.index"), r.delivery()
 	return t
 }
 

@@ -1,0 +1,6 @@
+package config
+
+func topicKeyIndexKeys() []key {
+	return []key{{name: "gregor.key.index", typ: Boolean, def: "false", hidden: true,
+		doc: "Keep an index of the keys of each closed segment, which speeds up lookup by key."}}
+}
