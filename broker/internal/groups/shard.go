@@ -38,6 +38,7 @@ type receiver interface {
 func (c *Coordinator) newShard(l *coordinator.Log) *shard {
 	p := &shard{c: c, open: make(openTxns)}
 	p.Shard = coordinator.NewShard(l, p.newMachine, p.apply)
+	p.loadedAt = p.Now() // for an empty partition, which is not loaded
 	return p
 }
 
