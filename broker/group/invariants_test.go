@@ -126,3 +126,20 @@ func (w *world) checkOffsets() {
 		}
 	}
 }
+
+// checkHistory compares the record of rebalances with what the last event has done.
+func (w *world) checkHistory() {
+	g := w.g
+	rebalancing := g.state == PreparingRebalance || g.state == CompletingRebalance
+	if current := g.history.Current(); rebalancing != (current != nil) {
+		w.fail("the group is %v, and the rebalance in progress is %+v", g.state, current)
+	}
+	if n := len(g.history.Rebalances); n > 0 && !rebalancing {
+		if last := g.history.Rebalances[n-1]; last.Generation != g.generation || last.Members != len(g.members) {
+			w.fail("generation %d of %d members is recorded as %+v", g.generation, len(g.members), last)
+		}
+	}
+	if err := w.record.Check(&g.history, w.now.Timer, g.Status(w.now)); err != nil {
+		w.fail("%v", err)
+	}
+}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/rebalancelog/rebalancetest"
 )
 
 var (
@@ -23,8 +25,10 @@ var (
 func TestRandom(t *testing.T) {
 	const perSeed = 5_000
 	assignments, leaders := 0, 0
+	record := rebalancetest.Checker{Seen: make(map[string]int)}
 	for i := range uint64(max(*steps/perSeed, 1)) {
 		w := newWorld(*seed + i)
+		w.record.Seen = record.Seen
 		for n := range perSeed {
 			w.event()
 			if w.check(); w.failure != "" {
@@ -35,6 +39,11 @@ func TestRandom(t *testing.T) {
 			t.Fatalf("seed %d, at the end: %s\n%s", *seed+i, w.failure, strings.Join(w.trace, "\n"))
 		}
 		assignments, leaders = assignments+len(w.assigned), leaders+len(w.leader)
+	}
+	missing := record.Missing("joined", "left", "removed", "replaced", "session_timeout", "join_timeout",
+		"sync_timeout", "wait for join", "wait for assignment", "wait for initial_delay", "wait for storage")
+	if len(missing) > 0 {
+		t.Errorf("no rebalance has recorded %q", missing)
 	}
 	if assignments == 0 || leaders == 0 {
 		t.Errorf("%d generations got an assignment and %d a leader: the clients never come together", assignments, leaders)
@@ -74,6 +83,7 @@ type world struct {
 	leader   map[int32]string
 	newest   int32 // generation
 
+	record  rebalancetest.Checker
 	failure string
 	trace   []string
 }
@@ -345,7 +355,7 @@ func (w *world) removeAny() {
 	r := kmsg.NewPtrLeaveGroupRequest()
 	r.Version = 5
 	m := kmsg.NewLeaveGroupRequestMember()
-	m.MemberID = w.g.order[w.r.IntN(len(w.g.order))].id
+	m.MemberID, m.Reason = w.g.order[w.r.IntN(len(w.g.order))].id, new("member was removed by an admin")
 	r.Members = append(r.Members, m)
 	w.note("%s is removed", m.MemberID)
 	w.apply(w.g.Leave(w.now, w.waiter(nil, func(Reply) {}), r))
@@ -371,6 +381,7 @@ func (w *world) apply(e Effects) { w.applyOffsets(e, nil) }
 
 // applyOffsets carries effects out. Offsets are what the one write of a commit or deletion sets.
 func (w *world) applyOffsets(e Effects, offsets map[Partition]int64) {
+	w.checkHistory()
 	for _, r := range e.Replies {
 		answer := w.waiting[r.To.(int)]
 		if answer == nil {
@@ -406,7 +417,11 @@ func (w *world) settle() {
 		w.persist(write, offsets)
 	}
 	w.note("write %d stored: %v", write.Seq, err)
-	w.apply(w.g.Stored(w.now, write.Seq, err))
+	stored := w.g.Stored(w.now, write.Seq, err)
+	if err != nil { // a static member may have got its old id back
+		w.record.Skip(w.g.History(), w.now.Timer, w.g.Status(w.now))
+	}
+	w.apply(stored)
 }
 
 func (w *world) persist(write Write, offsets map[Partition]int64) {
@@ -506,7 +521,9 @@ func (w *world) restart() {
 			w.fail("replay: %v", err)
 		}
 	}
-	w.apply(w.g.Loaded(w.now))
+	loaded := w.g.Loaded(w.now)
+	w.record.Skip(w.g.History(), w.now.Timer, w.g.Status(w.now))
+	w.apply(loaded)
 	w.newest = w.g.generation
 	for gen := range w.leader {
 		if gen > w.newest {

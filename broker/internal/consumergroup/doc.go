@@ -17,7 +17,7 @@
 //   - calls [Group.Tick] when [Group.Next] is due, and [Group.TopicsChanged] when a topic has changed;
 //   - asks for [Group.DueRegexes] after a heartbeat, and reports their topics to [Group.RegexesResolved].
 //
-// A request that is rejected changes nothing.
+// A request that is rejected changes nothing. The causes and waits of rebalances go into [Environment.History].
 //
 // # Cost
 //

@@ -18,6 +18,7 @@ import (
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
 	"gregor/broker/internal/rebalancelog"
+	"gregor/broker/internal/rebalancelog/rebalancetest"
 )
 
 const (
@@ -44,6 +45,7 @@ type fixture struct {
 	log        map[grouprecord.Key][]byte // compacted
 	written    []string                   // the records of the last event; "-8 A" is a tombstone of type 8 for A
 	failWrites bool
+	record     *rebalancetest.Checker // nil outside simulations
 }
 
 // newFixture returns a broker with the topics a and b, of four and two partitions.
@@ -96,6 +98,7 @@ func (f *fixture) caller() group.Caller {
 // apply carries out effects and returns the response, or nil if there is none or the write has failed.
 func (f *fixture) apply(e group.Effects) kmsg.Response {
 	f.Helper()
+	f.checkHistory()
 	f.written = nil
 	if len(e.Writes) > 1 {
 		f.Fatalf("an event made %d writes", len(e.Writes))
@@ -150,7 +153,31 @@ func (f *fixture) replayed(env Environment) *Group {
 	return g
 }
 
-func (f *fixture) reload() { f.g = f.replayed(f) }
+func (f *fixture) reload() {
+	f.g = f.replayed(f)
+	f.skipHistory()
+}
+
+func (f *fixture) skipHistory() {
+	if f.record != nil {
+		f.record.Skip(&f.history, f.now.Timer, f.g.Status(f.now))
+	}
+}
+
+// checkHistory compares the record of rebalances with what the last event has done.
+func (f *fixture) checkHistory() {
+	f.Helper()
+	if f.record == nil {
+		return
+	}
+	state, current := f.g.State(), f.history.Current()
+	if state == Assigning && current == nil || (state == Stable || state == Empty) && current != nil {
+		f.Fatalf("the group is %v, and the rebalance in progress is %+v", state, current)
+	}
+	if err := f.record.Check(&f.history, f.now.Timer, f.g.Status(f.now)); err != nil {
+		f.Fatal(err)
+	}
+}
 
 // bystander is the environment of a copy of the group, which must not write to its history.
 type bystander struct{ *fixture }

@@ -11,17 +11,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/assignor"
+	"gregor/broker/internal/rebalancelog/rebalancetest"
 )
 
 var seeds = flag.Int("seeds", 50, "number of simulations to run")
 
 // TestSimulation runs clients of both protocols through lost responses, failed writes, timeouts, reloads, conversions
 // and changing topics. After each event, no partition has two owners, no client reads a partition that the group does
-// not reserve for it, and the log equals memory. When the faults stop, the group settles.
+// not reserve for it, the log equals memory, and the record of rebalances says what has happened. When the faults
+// stop, the group settles.
 func TestSimulation(t *testing.T) {
+	seen := make(map[string]int)
 	for seed := range uint64(*seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := &simulation{fixture: newFixture(t), rand: rand.New(rand.NewPCG(seed, 0)), faults: true}
+			s.record = &rebalancetest.Checker{Seen: seen}
 			s.settings.AssignmentInterval = pick(s, 0, time.Second, 10*time.Second)
 			for i := range 2 + s.rand.IntN(6) {
 				s.clients = append(s.clients, &client{instance: pick(s, "", "", fmt.Sprint("i", i))})
@@ -33,6 +37,11 @@ func TestSimulation(t *testing.T) {
 			}
 			s.settle()
 		})
+	}
+	missing := (&rebalancetest.Checker{Seen: seen}).Missing("joined", "left", "replaced", "away", "new_subscription",
+		"session_timeout", "topic_grew", "topic_deleted", "wait for revocation")
+	if len(missing) > 0 {
+		t.Errorf("no rebalance has recorded %q", missing)
 	}
 }
 

@@ -12,8 +12,8 @@ type Point struct{ Offset, At int64 }
 
 // Tracker follows the commits of one partition.
 type Tracker struct {
-	// Moved is the time of the last commit that changed the offset. If the offset has not changed since the first commit
-	// that the Tracker saw, it is the time of that one.
+	// Moved is the time of the last commit that changed the offset. If the offset has not changed since the first
+	// commit that the Tracker saw, it is the time of that one.
 	Moved int64
 	// Base is an earlier commit to measure the rate from. While commits are frequent it is one to two Windows old.
 	Base Point

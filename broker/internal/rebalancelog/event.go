@@ -132,7 +132,7 @@ func (e Event) What() string {
 	}
 	topic := "a topic"
 	if e.Topic != "" {
-		topic = "topic " + e.Topic
+		topic = fmt.Sprintf("topic %q", e.Topic)
 	}
 	switch e.Kind {
 	case TopicCreated:

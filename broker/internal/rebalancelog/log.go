@@ -39,6 +39,9 @@ type Rebalance struct {
 	Members    int
 }
 
+// Ended returns the end of a rebalance that is over, on the monotonic clock.
+func (r *Rebalance) Ended() time.Duration { return r.Began.Timer + r.Took }
+
 // Events keeps the first and the last of any number of events.
 type Events struct {
 	Kept  []Event

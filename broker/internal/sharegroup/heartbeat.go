@@ -120,13 +120,12 @@ func (g *Group) heartbeat(
 	s *step, from group.Caller, r *kmsg.ShareGroupHeartbeatRequest,
 ) *kmsg.ShareGroupHeartbeatResponse {
 	m, cause := g.updateMember(s, from, r)
-	if cause.Kind == "" && g.unassigned && g.targetEpoch.Epoch >= g.epoch {
-		cause.Kind = rebalancelog.Initialized
+	var initialized rebalancelog.Event
+	if g.unassigned && g.targetEpoch.Epoch >= g.epoch {
+		initialized.Kind = rebalancelog.Initialized
 	}
-	if cause.Kind != "" || g.topicsStale {
-		if change := g.refreshTopics(s); cause.Kind == "" {
-			cause = change
-		}
+	if cause.Kind != "" || initialized.Kind != "" || g.topicsStale {
+		cause = cmp.Or(cause, g.refreshTopics(s), initialized)
 		if cause.Kind != "" {
 			g.raiseEpoch(s, cause)
 		}

@@ -14,6 +14,8 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/grouprecord"
+	"gregor/broker/internal/rebalancelog"
+	"gregor/broker/internal/rebalancelog/rebalancetest"
 )
 
 var seeds = flag.Uint64("seeds", 60, "number of simulations")
@@ -45,6 +47,7 @@ type simulation struct {
 	committed map[string][]byte // the live records
 	held      []Effects         // wait for the commit of their write, oldest first
 	clients   []*client
+	record    rebalancetest.Checker
 
 	calls []*Call                           // started, without an outcome yet
 	late  []lateStart                       // reported as failed, but still on their way
@@ -184,6 +187,12 @@ func (s *simulation) hold(e Effects) {
 		s.t.Fatalf("an event has %d writes", len(e.Writes))
 	}
 	s.held = append(s.held, e)
+	if current := s.history.Current(); (s.g.epoch > s.g.targetEpoch.Epoch) != (current != nil) {
+		s.t.Fatalf("the rebalance in progress is %+v in\n%s", current, durableState(s.g))
+	}
+	if err := s.record.Check(&s.history, s.now, s.g.Status(s.at())); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 // commit completes the oldest event. When no other waits, the records must say the same as the group.
@@ -205,7 +214,7 @@ func (s *simulation) commit(loseResponse bool) {
 	if len(e.Writes) == 0 {
 		return
 	}
-	stored := s.replay()
+	stored := s.replay(bystander{s.environment})
 	if got, want := durableState(stored), durableState(s.g); len(s.held) == 0 && got != want {
 		s.t.Fatalf("the log has\n%sbut the group has\n%s", got, want)
 	}
@@ -233,14 +242,19 @@ func (s *simulation) store(r group.Record) {
 	}
 }
 
+// bystander is the environment of a copy of the group, which must not write to its history.
+type bystander struct{ *environment }
+
+func (bystander) History() *rebalancelog.Log { return new(rebalancelog.Log) }
+
 // replay loads the live records in a random order, as compaction may leave them.
-func (s *simulation) replay() *Group {
+func (s *simulation) replay(env Environment) *Group {
 	var log []group.Record
 	for _, key := range sortedKeys(s.committed) {
 		log = append(log, group.Record{Key: []byte(key), Value: s.committed[key]})
 	}
 	s.random.Shuffle(len(log), func(i, j int) { log[i], log[j] = log[j], log[i] })
-	return load(s.t, s.environment, s.at(), log)
+	return load(s.t, env, s.at(), log)
 }
 
 // reload is a restart, or the failure of the oldest write. Deletions in progress end first, because they have no
@@ -251,7 +265,8 @@ func (s *simulation) reload() {
 			s.receive(e.Replies[0].To.(*client), response(e), true)
 		}
 	}
-	s.held, s.g = nil, s.replay()
+	s.held, s.g = nil, s.replay(s.environment)
+	s.record.Skip(&s.history, s.now, s.g.Status(s.at()))
 	for len(s.calls) > 0 {
 		s.finishCall(true)
 	}

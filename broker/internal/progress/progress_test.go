@@ -1,0 +1,28 @@
+package progress
+
+import "testing"
+
+func TestTracker(t *testing.T) {
+	window := Window.Milliseconds()
+	last := Point{0, 1e12}
+	first, tracker := last, Start(last)
+	commit := func(records int64) {
+		next := Point{last.Offset + records, last.At + 5000}
+		tracker.Commit(last.Offset, next)
+		last = next
+	}
+	for range 100 {
+		commit(50)
+		span := last.At - tracker.Base.At
+		if span > 2*window || span < min(window, last.At-first.At) || last.Offset-tracker.Base.Offset != span/100 {
+			t.Fatalf("at %+v: %+v", last, tracker)
+		}
+	}
+	moved := last.At
+	if commit(0); tracker.Moved != moved {
+		t.Errorf("a commit of the same offset counts as a move: %+v", tracker)
+	}
+	if commit(-10); tracker != Start(last) {
+		t.Errorf("the rate survives a reset: %+v", tracker)
+	}
+}
