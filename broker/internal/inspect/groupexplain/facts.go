@@ -3,7 +3,6 @@ package groupexplain
 import (
 	"context"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -65,7 +64,9 @@ func (c Config) read(ctx context.Context, caller relay.Caller, id string) (*fact
 		f.Activity, f.commits = v.Activity(), maps.Collect(v.Commits)
 		members, _ := v.Members()
 		for _, m := range members {
-			f.assigned[m.ID] = slices.ContainsFunc(m.Assignment, func(a groups.Assigned) bool { return len(a.Partitions) > 0 })
+			for _, a := range m.Assignment {
+				f.assigned[m.ID] = f.assigned[m.ID] || len(a.Partitions) > 0
+			}
 		}
 	}); err != nil {
 		return nil, kafkaerr.New(err, "the group was deleted or has moved to another coordinator just now; try again")
@@ -84,15 +85,7 @@ func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
 	report, err := txnview.Holding(ctx, caller, txnview.Scope{Topics: f.view.Topics})
 	rates.Wait()
 	f.holds, f.holdsUnknown = report.ByPartition(), err != nil || report.Truncated
-	f.addSilent(report.Silent)
-}
-
-func (f *facts) addSilent(brokers []relay.Silent) {
-	for _, s := range brokers {
-		if !slices.ContainsFunc(f.silent, func(known relay.Silent) bool { return known.Broker == s.Broker }) {
-			f.silent = append(f.silent, s)
-		}
-	}
+	f.silent = relay.JoinSilent(f.silent, report.Silent)
 }
 
 // measureProduceRates returns the records per second of each partition in the last progress.Window, by their
@@ -118,7 +111,8 @@ func (c Config) measureProduceRates(ctx context.Context, caller relay.Caller, f 
 			defer mu.Unlock()
 			for _, t := range resp.Topics {
 				for _, first := range t.Partitions {
-					if p := asked[group.Partition{Topic: t.Topic, Number: first.Partition}]; p != nil && first.ErrorCode == 0 {
+					p := asked[group.Partition{Topic: t.Topic, Number: first.Partition}]
+					if p != nil && first.ErrorCode == 0 {
 						rates[key(p)] = f.produceRate(p, first.Offset, first.Timestamp)
 					}
 				}

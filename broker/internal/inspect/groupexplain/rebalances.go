@@ -11,8 +11,12 @@ import (
 	"gregor/broker/internal/rebalancelog"
 )
 
-// maxWaits limits the waits that are listed for a rebalance in progress.
-const maxWaits = 10
+const (
+	// maxWaits limits the waits that are listed for a rebalance in progress.
+	maxWaits = 10
+	// briefRebalance is the duration below which the text of a rebalance does not say what it waited for.
+	briefRebalance = time.Second
+)
 
 // narrator puts the history of a group into words.
 type narrator struct {
@@ -37,7 +41,9 @@ func (n narrator) rebalance(r *rebalancelog.Rebalance) Rebalance {
 		Dropped: n.events(r.Dropped.Kept), DroppedCount: r.Dropped.Count, WaitingFor: []Wait{},
 	}
 	sentences := []string{out.Causes[0].Text}
-	if more := r.Causes.Count - 1; more > 0 {
+	if more := r.Causes.Count - 1; more == 1 {
+		sentences = append(sentences, out.Causes[1].Text)
+	} else if more > 1 {
 		sentences = append(sentences, prose.Count(more, "more change")+" came during the rebalance.")
 	}
 	if r.Longest.Task != "" {
@@ -52,13 +58,17 @@ func (n narrator) rebalance(r *rebalancelog.Rebalance) Rebalance {
 		if more := len(n.Waits) - 1; more > 0 {
 			sentences = append(sentences, "it is also waiting for "+prose.Count(more, "other member")+".")
 		}
-	} else if r.Members == 0 && r.Took < time.Second {
+	} else if r.Members == 0 && r.Took < briefRebalance {
 		sentences = append(sentences, "that left the group empty.")
 	} else {
 		sentences = append(sentences, fmt.Sprintf("the rebalance took %s and ended with %s.",
 			prose.Duration(r.Took), prose.Count(r.Members, "member")))
-		if out.WaitedFor != nil && r.Longest.Took >= r.Took/10 { // a shorter wait does not explain the duration
+		switch {
+		case r.Took < briefRebalance:
+		case r.Longest.Took >= r.Took/10: // a shorter wait does not explain the duration
 			sentences = append(sentences, out.WaitedFor.Text)
+		case n.view.Type != "classic" && r.Dropped.Count == 0:
+			sentences = append(sentences, "no member held it up, but each step needs a heartbeat.")
 		}
 	}
 	if len(out.Dropped) > 0 {

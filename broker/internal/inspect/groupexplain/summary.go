@@ -19,6 +19,8 @@ const (
 	longRebalance      = time.Minute
 	frequentRebalances = 8
 	frequentWithin     = 10 * time.Minute
+	// secondRoundWithin allows for the time that cooperative consumers need to give up partitions.
+	secondRoundWithin = 5 * time.Second
 )
 
 // explanation puts the facts into words.
@@ -42,7 +44,8 @@ func (f *facts) explanation() Explanation {
 		e.Summary = append(e.Summary, tally(consumers))
 	}
 	for _, c := range consumers[:min(len(consumers), summarized)] {
-		if c.Verdict != Healthy || len(consumers) == 1 {
+		// During a rebalance, the members that only wait for it would hide the one that matters.
+		if len(consumers) == 1 || c.Verdict != Healthy && (c.Verdict != Unknown || f.History.Current() == nil) {
 			e.Summary = append(e.Summary, c.Text)
 		}
 	}
@@ -67,33 +70,32 @@ func (f *facts) latest(rebalances []Rebalance) string {
 	r := &rebalances[0]
 	if n := len(f.History.Rebalances); n > 1 && isSecondRound(f.History.Rebalances, n-1) {
 		r = &rebalances[1]
-		return fmt.Sprintf("The last rebalance began %s. %s A second round followed at once.", f.ago(r.Began), r.Text)
+		return fmt.Sprintf("The last rebalance began %s. %s A second round followed.", f.ago(r.Began), r.Text)
 	}
 	return fmt.Sprintf("The last rebalance began %s. %s", f.ago(r.Began), r.Text)
 }
 
 // isSecondRound reports whether a rebalance hands out the partitions that the one before it has freed or prepared.
 func isSecondRound(all []rebalancelog.Rebalance, i int) bool {
-	if i == 0 || all[i].Began.Timer-all[i-1].Began.Timer-all[i-1].Took > time.Second {
-		return false
-	}
 	kind := all[i].Causes.Kept[0].Kind
-	return kind == rebalancelog.NewMetadata || kind == rebalancelog.Initialized
+	return i > 0 && (kind == rebalancelog.Initialized ||
+		kind == rebalancelog.NewMetadata && all[i].Began.Timer-all[i-1].Ended() <= secondRoundWithin)
 }
 
-// tally counts the verdicts of consumers that are sorted by them.
+// tally counts the verdicts, the worst first.
 func tally(consumers []Consumer) string {
 	counts := make(map[Verdict]int)
 	for _, c := range consumers {
 		counts[c.Verdict]++
 	}
 	if counts[Healthy] == len(consumers) {
-		return fmt.Sprintf("All %s are healthy.", prose.Count(len(consumers), "consumer"))
+		return fmt.Sprintf("The group has %s, all healthy.", prose.Count(len(consumers), "consumer"))
 	}
 	var parts []string
-	for i := 0; i < len(consumers); i += counts[consumers[i].Verdict] {
-		v := consumers[i].Verdict
-		parts = append(parts, fmt.Sprintf("%d %s", counts[v], v.Label()))
+	for _, v := range slices.Backward(verdicts()) {
+		if counts[v] > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", counts[v], v.Label()))
+		}
 	}
 	return fmt.Sprintf("The group has %s: %s.", prose.Count(len(consumers), "consumer"), strings.Join(parts, ", "))
 }
@@ -109,5 +111,6 @@ func frequency(a *groups.Activity) string {
 	if recent < frequentRebalances {
 		return ""
 	}
-	return fmt.Sprintf("The group has rebalanced at least %d times in the last %s.", recent, prose.Duration(frequentWithin))
+	return fmt.Sprintf("The group has rebalanced at least %d times in the last %s.",
+		recent, prose.Duration(frequentWithin))
 }

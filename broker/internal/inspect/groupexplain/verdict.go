@@ -14,8 +14,8 @@ import (
 
 // The thresholds of the verdicts. docs/explain.md states them.
 const (
-	// stuckAfter is how long an offset may stand still while a record waits. It allows for applications that commit only
-	// once a minute, as Kafka Connect does.
+	// stuckAfter is how long an offset may stand still while a record waits. It allows for applications that commit
+	// only once a minute, as Kafka Connect does.
 	stuckAfter = 2 * time.Minute
 	// slowAfter is how old the next record may be at the time of a commit.
 	slowAfter = time.Minute
@@ -23,9 +23,10 @@ const (
 	heldAfter = 10 * time.Second
 )
 
-func (v Verdict) rank() int {
-	return slices.Index([]Verdict{Healthy, Unknown, HeldBack, Slow, Stuck, Gone}, v)
-}
+// verdicts returns all verdicts, from best to worst.
+func verdicts() []Verdict { return []Verdict{Healthy, Unknown, HeldBack, Slow, Stuck, Gone} }
+
+func (v Verdict) rank() int { return slices.Index(verdicts(), v) }
 
 // finding is a verdict with its reason, which continues a sentence such as "The consumer is stuck: ".
 type finding struct {
@@ -72,7 +73,7 @@ func (f *facts) judgeOffsets(partitions []*groupview.Partition, lastCommit *time
 	if f.view.Protocol != "" {
 		if n := len(f.History.Rebalances); n > 0 && f.History.Current() == nil {
 			last := f.History.Rebalances[n-1]
-			return found(Gone, 0, "it has had no members for %s", prose.Duration(f.At.Timer-last.Began.Timer-last.Took))
+			return found(Gone, 0, "it has had no members for %s", prose.Duration(f.At.Timer-last.Ended()))
 		}
 		return found(Gone, 0, "it has no members")
 	}
@@ -112,7 +113,8 @@ func (f *facts) judgePartitions(partitions []*groupview.Partition) finding {
 	}
 	switch {
 	case alike > 1 && worst.verdict.rank() > Unknown.rank():
-		worst.reason += fmt.Sprintf(". It is %s in %d of its %d partitions", worst.verdict.Label(), alike, len(partitions))
+		worst.reason += fmt.Sprintf(". It is %s in %d of its %d partitions",
+			worst.verdict.Label(), alike, len(partitions))
 	case worst.verdict == Healthy && len(findings) < len(partitions):
 		worst.reason += fmt.Sprintf(", not counting %s without a commit",
 			prose.Count(len(partitions)-len(findings), "partition"))
@@ -167,9 +169,13 @@ func (f *facts) judgeCaughtUp(p *groupview.Partition, name string) finding {
 		return found(Unknown, 0, "it has no lag in %s, but the open transactions there are not known", name)
 	case !held, hold.By.Age() < heldAfter && !hold.By.Overdue():
 	case p.Offset != nil && *p.Offset > hold.LastStable: // it reads uncommitted records
+		if still := f.since(f.commits[key(p)].Moved); *p.Offset < hold.HighWatermark && still >= stuckAfter {
+			return found(Unknown, still, "its offset in %s has not moved for %s, but lag is measured only up to %s",
+				name, prose.Duration(still), transactionName(hold.By))
+		}
 	default:
 		return found(HeldBack, hold.By.Age(), "it has read %s up to %s, which has been open for %s. With "+
-			"read_committed, it gets the %s from there on only when that ends",
+			"read_committed, %s must wait until that ends",
 			name, transactionName(hold.By), prose.Duration(hold.By.Age()), prose.Count(hold.Waiting, "record"))
 	}
 	return found(Healthy, 0, "it has read everything")
@@ -198,7 +204,7 @@ func (f *facts) activeFor() time.Duration {
 		var resumed bool
 		if i > 0 {
 			before := &all[i-1]
-			resumed = before.Members == 0 && r.Began.Timer-before.Began.Timer-before.Took >= stuckAfter
+			resumed = before.Members == 0 && r.Began.Timer-before.Ended() >= stuckAfter
 		} else {
 			resumed = f.History.Count == len(all) && r.Causes.Kept[0].Kind == rebalancelog.Joined
 		}
