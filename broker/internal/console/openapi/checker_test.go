@@ -31,9 +31,9 @@ type checker struct {
 	mux    *http.ServeMux
 	routes map[string]*routers.Route // by the pattern in mux
 
-	statuses  map[string][]int // by pattern
-	schemas   map[string]bool  // by reference
-	succeeded []request
+	statuses  map[string][]int   // by pattern
+	schemas   map[string]bool    // by reference
+	succeeded map[string]request // the first, by pattern
 }
 
 type request struct{ method, path, body string }
@@ -46,6 +46,7 @@ func check(c *webtest.Client) *checker {
 	k := &checker{
 		t: c.T, next: c.HTTP.Transport.(*http.Transport), doc: doc, mux: http.NewServeMux(),
 		routes: map[string]*routers.Route{}, statuses: map[string][]int{}, schemas: map[string]bool{},
+		succeeded: map[string]request{},
 	}
 	for path, item := range doc.Paths.Map() {
 		for method, operation := range item.Operations() {
@@ -70,7 +71,9 @@ func (k *checker) RoundTrip(r *http.Request) (*http.Response, error) {
 	in := k.route(r, sent)
 	k.statuses[in.Request.Pattern] = append(k.statuses[in.Request.Pattern], resp.StatusCode)
 	if resp.StatusCode < 300 {
-		k.succeeded = append(k.succeeded, request{r.Method, r.URL.RequestURI(), string(sent)})
+		if _, ok := k.succeeded[in.Request.Pattern]; !ok {
+			k.succeeded[in.Request.Pattern] = request{r.Method, r.URL.RequestURI(), string(sent)}
+		}
 		k.report(r, k.checkRequest(in))
 	}
 	if resp.Header.Get("Content-Type") == "text/event-stream" {
@@ -156,13 +159,26 @@ func (k *checker) checkResponse(in *openapi3filter.RequestValidationInput, resp 
 	return nil
 }
 
+// checkEvent checks a server-sent event against a schema, since OpenAPI 3.1 cannot describe the events of a stream.
+func (k *checker) checkEvent(e webtest.Event, name, schema string) {
+	ref := openapi3.NewSchemaRef("#/components/schemas/"+schema, k.doc.Components.Schemas[schema].Value)
+	var value any
+	brokertest.Must(k.t, json.Unmarshal([]byte(e.Data), &value))
+	err := errors.Join(ref.Value.VisitJSON(value, openapi3.EnableJSONSchema2020()), k.checkFields("", value, ref))
+	if err != nil || e.Name != name {
+		k.t.Errorf("got %+v, want the event %s: %v", e, name, err)
+	}
+}
+
 // checkFields finds fields that are not described. The schemas allow them, so that clients accept later versions.
 func (k *checker) checkFields(at string, value any, ref *openapi3.SchemaRef) error {
 	if value == nil {
 		return nil
 	}
-	if len(ref.Value.AnyOf) > 0 { // a schema or null
-		ref = ref.Value.AnyOf[0]
+	for _, alternative := range slices.Concat(ref.Value.AnyOf, ref.Value.OneOf) {
+		if alternative.Value.VisitJSON(value, openapi3.EnableJSONSchema2020()) == nil {
+			ref = alternative
+		}
 	}
 	s := ref.Value
 	k.schemas[ref.Ref] = true

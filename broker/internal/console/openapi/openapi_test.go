@@ -3,6 +3,7 @@ package openapi_test
 import (
 	"encoding/json"
 	"maps"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -69,16 +70,21 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 	s.useTransactions()
 	s.useCluster()
 
-	// Whatever has succeeded is tried again without rights and without a login, and with a name that does not exist.
-	for i, r := range slices.Compact(slices.Clone(k.succeeded)) {
-		anonymous.As("nobody").Do(r.method, r.path, r.body)
-		anonymous.Do(r.method, r.path, r.body)
+	// Each operation is tried again without rights, without a login, and with a name that does not exist.
+	for i, r := range slices.Collect(maps.Values(k.succeeded)) {
+		if strings.HasSuffix(r.path, "/openapi.json") {
+			continue
+		}
+		if denied := anonymous.As("nobody").Do(r.method, r.path, r.body); denied.Status != 403 {
+			denied.Want(200).Without("orders", "billing", "payments")
+		}
+		anonymous.Do(r.method, r.path, r.body).Want(401)
 		if parts := strings.Split(r.path, "/"); len(parts) > 4 && parts[3] != "stats" {
 			parts[4] = "missing" + strconv.Itoa(i)
 			s.Do(r.method, strings.Join(parts, "/"), r.body)
 		}
 	}
-	k.wantEverythingSeen("UnavailableCoordinator") // it takes a failed broker
+	k.wantEverythingSeen("UnavailableCoordinator", "Skipped") // these take a failed broker and a slow reader
 }
 
 func (s session) compareRoutes(routes []web.Route) {
@@ -139,7 +145,34 @@ func (s session) useTopics() {
 	s.do("DELETE", "/topics/state", "", 204)
 }
 
-func (s session) useRecords() {}
+func (s session) useRecords() {
+	s.kafka.CreateTopic("log", 1, "max.message.bytes", "1000")
+	tail := s.Events(web.API + "/topics/log/tail?partition=0&isolation=read_uncommitted&max_field_bytes=2")
+	s.checkEvent(tail.Next(), "status", "TailStatus")
+	s.With("X-Record-Source", "shop").Post(web.API+"/topics/log?key=k&partition=0&timestamp=5", "not JSON").Want(200)
+	s.checkEvent(tail.Next(), "record", "Record")
+	tail.Close()
+	s.get("/topics/log/tail?after=x", 400)
+	s.do("POST", "/topics/log?timeout_ms=0", "v", 400)
+	s.do("POST", "/topics/log", tooLarge(1000), 413)
+
+	s.examples("POST", "/topics/{topic}/records", "/topics/log/records", 200)
+	s.do("POST", "/topics/log/records", `{"records":[{}]}`, 400)
+	s.do("POST", "/topics/log/records", `{"records":[{"value":"`+tooLarge(1000)+`"}]}`, 413)
+
+	for _, records := range []string{"/topics/log/records?partition=0&", "/topics/log/0/records?"} {
+		var page struct{ Next string }
+		s.get(records+"offset=1&limit=2&max_field_bytes=2", 200).JSON(&page)
+		s.get(records+"after="+url.QueryEscape(page.Next), 200)
+		s.get(records+"time=1h&order=newest&isolation=read_uncommitted", 200)
+		s.get(records+"key=order-1&since=1h&latest=true", 200)
+		s.get(records+"order=random", 400)
+		s.get(records+"offset=99", 416)
+	}
+	for offset, status := range map[string]int{"0": 200, "2": 204, "first": 400, "99": 416} {
+		s.get("/topics/log/0/records/"+offset+"/value", status)
+	}
+}
 
 func (s session) useGroups() {
 	for _, group := range []string{"billing", "old"} {
@@ -187,7 +220,8 @@ func (s session) useTransactions() {
 }
 
 func (s session) useCluster() {
-	s.Broker.SetLeader("events", 0, -1, 9) // for a warning
+	s.Broker.SetLeader("orders", 1, -1, 9)
+	s.get("/topics/orders/records", 200)
 	for _, path := range []string{
 		"/clients?sort=-bytes_in", "/brokers", "/stats", "/stats/history?span=24h", "/stats/history?topic=orders",
 		"/stats/history?group=billing", "/openapi.json",
