@@ -63,7 +63,8 @@ func produce(c *kafkatest.Client, topic string, n int) float64 {
 func commit(c *kafkatest.Client, group, topic string, offset int64) {
 	c.T.Helper()
 	c.FindCoordinator(group)
-	kafkatest.WantCode(c.T, "commit", kafkatest.Retry(c.T, func() int16 { return c.CommitOffset(group, topic, offset) }), nil)
+	code := kafkatest.Retry(c.T, func() int16 { return c.CommitOffset(group, topic, offset) })
+	kafkatest.WantCode(c.T, "commit", code, nil)
 }
 
 func stats(c *webtest.Client) (s brokerview.Summary) {
@@ -88,7 +89,8 @@ func TestFromFirstStepsToCharts(t *testing.T) {
 	clock := newClock()
 	b := start(t, broker.Config{Now: clock.now, Version: "1.2.3"}, webtest.Settings()...)
 	c, client := webtest.For(b), b.Dial()
-	c.Get("/").Want(200, "First steps", "echo hello | gregor produce greetings -b "+b.Addr()+"<").Without("client.properties")
+	c.Get("/").Want(200, "First steps", "echo hello | gregor produce greetings -b "+b.Addr()+"<").
+		Without("client.properties")
 	c.Get("/brokers").Want(200, b.Addr(), "1.2.3", "Controller", b.LogDirs()[0])
 
 	client.CreateTopic("orders", 2)
@@ -105,7 +107,8 @@ func TestFromFirstStepsToCharts(t *testing.T) {
 		*s.Totals.Lag != 15 || s.Totals.SyncLatencyMs == nil || s.Topics != 1 || s.Partitions != 2 {
 		t.Errorf("got %+v with %+v, want the rates %+v", s, s.Totals, want)
 	}
-	c.Get("/?span=24h").Want(200, "Records in. Produced: now 2/s", "Consumer lag. Records: now").Without("No measurements yet", group)
+	c.Get("/?span=24h").Want(200, "Records in. Produced: now 2/s", "Consumer lag. Records: now").
+		Without("No measurements yet", group)
 	if page := c.Get("/").Body; strings.Count(page, `href="/topics/orders"`) != 2 {
 		t.Errorf("orders is not both among the busiest and the largest topics:\n%s", page)
 	}
@@ -186,9 +189,8 @@ func TestClusterWithAStoppedBroker(t *testing.T) {
 	c.Get("/").Want(200, "Records in. Produced: now 3/s", "leave out broker 2.")
 
 	brokers.Brokers[2].Kill()
-	kafkatest.WaitFor(t, func() bool {
-		return kinds(stats(c)) == "offline_partitions under_min_isr_partitions unregistered_broker under_replicated_partitions"
-	})
+	const want = "offline_partitions under_min_isr_partitions unregistered_broker under_replicated_partitions"
+	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == want })
 	c.Get("/").Want(200, "1 partition is offline: on2-0.", "Broker 2 has 2 replicas but is not registered.")
 	var list struct{ Items []brokerview.Broker }
 	c.Get("/api/v1/brokers").Want(200).JSON(&list)

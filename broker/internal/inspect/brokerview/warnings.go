@@ -84,7 +84,7 @@ func warningsOf(brokers []Broker, leaderless partitionSet) []Warning {
 	about(underReplicated, "under-replicated", Warning{
 		Kind: "under_replicated_partitions", Severity: Attention,
 		Reason: "A replica is down or has fallen behind its leader, so new records have fewer copies than planned.",
-		Fix:    "Start the broker that is down. If all are running, check the disk and the network of the one that is behind.",
+		Fix:    "Start the broker that is down. If all run, check the disk and network of the one that is behind.",
 	})
 	SortWarnings(warnings)
 	return warnings

@@ -1,8 +1,8 @@
 // Package history keeps the recent past of a broker in memory, for charts that need no Prometheus.
 //
 // A [Recorder] takes a sample every 10 seconds. Each series has the last hour at that resolution, and the last day as
-// means of one minute. Samples are aligned to the wall clock, so the series of several brokers can be added up: [Totals],
-// [TopicTraffic] and [GroupLag] do that, with the rights of their caller. Nothing survives a restart.
+// means of one minute. Samples are aligned to the wall clock, so the series of several brokers can be added up:
+// [Totals], [TopicTraffic] and [GroupLag] do that, with the rights of their caller. Nothing survives a restart.
 //
 // The totals of the broker are always recorded. Topics and groups are recorded only for a day after [Recorder.Wake],
 // because measuring the lag of every group is not cheap. Of each kind, the recorder then follows the 32 busiest and

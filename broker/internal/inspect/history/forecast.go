@@ -26,7 +26,7 @@ func (r *Recorder) FullIn(dir string) (time.Duration, bool) {
 	return 0, false
 }
 
-// timeToZero tries the last hour before the whole series, because a disk that has just begun to fill is the urgent case.
+// timeToZero tries the last hour first, because a disk that has just begun to fill is the urgent case.
 func timeToZero(free Series) (time.Duration, bool) {
 	for _, steps := range []int{60, len(free.Values)} {
 		values := free.Values[max(len(free.Values)-steps, 0):]
