@@ -1,0 +1,23 @@
+package manual
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+
+	"gregor/compat/harness"
+)
+
+func TestHTTPTranscript(t *testing.T) {
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("curl is not installed")
+	}
+	t.Parallel()
+	const shown = "127.0.0.1:9308"
+	sh, addr := newShell(t), harness.FreeAddr(t)
+	sh.prelude += "curl() { command curl -q --noproxy '*' \"$@\"; }\n"
+	replay(t, "docs/http-api.md", func(command string) (string, bool) {
+		output, ran := sh.runAsShown(strings.ReplaceAll(command, shown, addr))
+		return strings.ReplaceAll(output, addr, shown), ran
+	})
+}
