@@ -40,13 +40,11 @@ type groupData struct {
 	Span        history.Span
 }
 
-// maxExplainedID is the length to which an explanation cuts the ids of members.
-const maxExplainedID = 255
-
-// Consumer returns the verdict on a member, or nil if the explanation has left the member out.
+// Consumer returns the verdict on a member. It returns nil if the explanation has left the member out or shortened its
+// id, which may then be the beginning of several.
 func (d groupData) Consumer(memberID string) *groupexplain.Consumer {
 	for i, c := range d.Why.Consumers {
-		if c.Member != nil && c.Member.MemberID == memberID[:min(len(memberID), maxExplainedID)] {
+		if c.Member != nil && c.Member.MemberID == memberID {
 			return &d.Why.Consumers[i]
 		}
 	}

@@ -106,4 +106,6 @@ func TestSortBySample(t *testing.T) {
 		t.Errorf("the trend is %v", trend)
 	}
 	alice.Get("/api/v1/groups?q=hidden").Want(200, `"values":[]`)
+	admin.Get("/groups/hidden").Want(200, "highest 100")
+	alice.Get("/groups/hidden").Want(200).Without("highest 100", "secret")
 }
