@@ -47,7 +47,8 @@ func (c *Coordinator) Inspect(match func(*txn.Txn) bool) (found []Snapshot, sear
 func (p *shard) snapshot(t *txn.Txn) Snapshot {
 	now := p.Now()
 	s := Snapshot{
-		ID: t.ID(), Producer: t.Producer(), State: t.State(), Client: p.clients.get(t.ID()), Now: time.UnixMilli(now.Wall),
+		ID: t.ID(), Producer: t.Producer(), State: t.State(),
+		Client: p.clients.get(t.ID()), Now: time.UnixMilli(now.Wall),
 	}
 	if started, ok := t.RunsSince(); ok {
 		s.Started = time.UnixMilli(started)

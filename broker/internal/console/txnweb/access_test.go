@@ -26,7 +26,8 @@ func TestRights(t *testing.T) {
 			ResourceType: kind, ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
 			Principal: "User:alice", Host: "*", Operation: op, PermissionType: kmsg.ACLPermissionTypeAllow,
 		}}}
-		kafkatest.WantCode(t, "creating an ACL", kafkatest.Do[*kmsg.CreateACLsResponse](admin, 3, req).Results[0].ErrorCode, nil)
+		resp := kafkatest.Do[*kmsg.CreateACLsResponse](admin, 3, req)
+		kafkatest.WantCode(t, "creating an ACL", resp.Results[0].ErrorCode, nil)
 	}
 	wantHidden := func(texts ...string) {
 		t.Helper()

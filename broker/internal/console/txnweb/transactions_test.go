@@ -117,7 +117,8 @@ func TestOpenTransaction(t *testing.T) {
 
 	var behind txnview.Report
 	console.Get("/api/v1/transactions/refunds/explain").Want(http.StatusOK).JSON(&behind)
-	if all := behind.Transactions; len(all) != 2 || all[0].ID != "refunds" || all[0].Waiting != 0 || all[1].ID != "payments" {
+	if all := behind.Transactions; len(all) != 2 || all[0].ID != "refunds" || all[0].Waiting != 0 ||
+		all[1].ID != "payments" {
 		t.Errorf("a transaction behind another: %+v", behind)
 	}
 

@@ -50,11 +50,12 @@ func TestPagesHaveEachConnectionOnce(t *testing.T) {
 }
 
 func BenchmarkPage(b *testing.B) {
+	q := listing.Query{Search: "client", Sort: "-bytes_in"}
 	for _, n := range []int{10_000, 100_000} {
 		c := withConnections(n)
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			for b.Loop() {
-				if _, err := c.page(b.Context(), api.Request{}, listing.Query{Search: "client", Sort: "-bytes_in"}); err != nil {
+				if _, err := c.page(b.Context(), api.Request{}, q); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -127,7 +127,8 @@ func findPin(l *log.Log, now time.Time) (pin, bool) {
 		if p.TxnFirstOffset <= stable && (found.Marked || p.TxnFirstOffset < found.FirstOffset) {
 			found = pin{Producer: txn.Producer{ID: p.ProducerID, Epoch: p.Epoch}, FirstOffset: p.TxnFirstOffset}
 			if p.LastTimestamp > 0 && p.LastTimestamp <= now.UnixMilli() { // the producer may have chosen any
-				found.LastWrite, found.IdleMillis = time.UnixMilli(p.LastTimestamp).UTC(), now.UnixMilli()-p.LastTimestamp
+				found.LastWrite = time.UnixMilli(p.LastTimestamp).UTC()
+				found.IdleMillis = now.UnixMilli() - p.LastTimestamp
 			}
 		}
 	}

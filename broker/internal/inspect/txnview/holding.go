@@ -54,7 +54,8 @@ func ask[In, Out any](ctx context.Context, s *search, q relay.Question[In, Out],
 }
 
 func (s *search) report(transactions []Transaction) Report {
-	r := Report{Transactions: append([]Transaction{}, transactions...), Truncated: s.truncated, Silent: []relay.Silent{}}
+	r := Report{Transactions: append([]Transaction{}, transactions...), Truncated: s.truncated}
+	r.Silent = []relay.Silent{}
 	for _, broker := range slices.Sorted(maps.Keys(s.silent)) {
 		r.Silent = append(r.Silent, s.silent[broker])
 	}
@@ -176,7 +177,7 @@ func join(pins []pin, found []coordinated) (held []Transaction, unclaimed []pin)
 	return held, unclaimed
 }
 
-// stillPinned drops the transactions that have ended since the leaders were asked, which is why no coordinator had them.
+// stillPinned drops the transactions that have ended since the leaders were asked, and so had no coordinator.
 func (s *search) stillPinned(ctx context.Context, before []pin) ([]pin, error) {
 	var scope Scope
 	firstOffsets := make(map[TopicPartition]int64)

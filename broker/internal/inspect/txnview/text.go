@@ -98,7 +98,8 @@ func describeUncoordinated(t Transaction) string {
 func heldRecords(t Transaction) string {
 	first, records := t.Partitions[0], prose.Count(t.Waiting, "record")
 	if others := len(t.Partitions) - 1; others > 0 {
-		return fmt.Sprintf("%s in %s-%d and %s", records, first.Topic, first.Partition, prose.Count(others, "other partition"))
+		return fmt.Sprintf("%s in %s-%d and %s", records, first.Topic, first.Partition,
+			prose.Count(others, "other partition"))
 	}
 	return fmt.Sprintf("%s in %s-%d, from offset %d", records, first.Topic, first.Partition, first.LastStable)
 }
