@@ -35,6 +35,8 @@ type Partition struct {
 	acknowledged atomic.Int64
 	// stalledBelow is the high watermark from which fetches wait for syncs again; see NoteStall.
 	stalledBelow atomic.Int64
+	// deliveredBelow is the result of FirstUndelivered in a topic that delivers.
+	deliveredBelow atomic.Int64
 }
 
 // ID is the partition's name.
