@@ -79,6 +79,8 @@ func (q *retaining) forecast(ctx context.Context) ([]SegmentForecast, error) {
 			f.Verdict, f.DueMs, f.Behind = KeepBehindOlder, longest.DueMs, longest.Base
 		case byAge && !f.Verdict.Deletes():
 			longest = &all[i]
+		case q.limits.keeps(f):
+			f.Verdict = q.limits.keepFor
 		}
 		all[i] = f
 	}

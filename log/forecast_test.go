@@ -137,3 +137,30 @@ func TestForecastOfDeletedSegments(t *testing.T) {
 	reader.Release()
 	check()
 }
+
+// Whatever would delete a segment, a limit set by Keeping saves it, and the forecast gives that limit's reason.
+func TestKeepingOverridesEveryLimit(t *testing.T) {
+	seen := map[Verdict]bool{}
+	for seed := range uint64(200) {
+		r := rng(seed)
+		l := randomLog(t, r, newClock())
+		start, end := l.StartOffset(), l.EndOffset()
+		limits := Retention{Ms: r.Int64N(1200), Bytes: r.Int64N(4000), DeleteBelow: r.Int64N(end + 2)}
+		from := r.Int64N(end + 2)
+		limits = limits.Keeping(from+1, "higher").Keeping(from, "lowest").Keeping(from, "later")
+		want := start
+		for _, s := range forecast(t, l, limits).Segments {
+			if seen[s.Verdict] = true; !s.Verdict.Deletes() {
+				break
+			}
+			want = max(want, s.Next)
+		}
+		retain(t, l, limits)
+		if got := l.StartOffset(); got != want || got > max(start, from) {
+			t.Fatalf("seed %d: the start moved from %d to %d, forecast %d, kept from %d", seed, start, got, want, from)
+		}
+	}
+	if !seen["lowest"] || !seen[DeleteForced] || seen["higher"] || seen["later"] {
+		t.Errorf("verdicts: %v", seen)
+	}
+}

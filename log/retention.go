@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,27 @@ import (
 type Retention struct {
 	Ms    int64 // retention.ms: a segment goes when its newest record is older
 	Bytes int64 // retention.bytes: segments go, the oldest first, while the log without them has as many
+
+	// DeleteBelow deletes the closed segments that lie wholly below this offset, whatever Ms and Bytes say.
+	DeleteBelow int64
+
+	keepFrom int64
+	keepFor  Verdict // empty unless Keeping was called
+}
+
+// Keeping returns r with one more limit, which overrides Ms, Bytes and DeleteBelow: a segment with an offset at or
+// above from stays, and Forecast gives reason, a verdict of the caller's own, for it. Of several such limits the lowest
+// counts, and of equal ones the first. Segments below the log start offset are deleted all the same.
+func (r Retention) Keeping(from int64, reason Verdict) Retention {
+	if r.keepFor == "" || from < r.keepFrom {
+		r.keepFrom, r.keepFor = from, cmp.Or(reason, "kept")
+	}
+	return r
+}
+
+// keeps reports whether a limit set by Keeping saves a segment that would be deleted.
+func (r Retention) keeps(f SegmentForecast) bool {
+	return r.keepFor != "" && f.Next > r.keepFrom && f.Verdict.Deletes() && f.Verdict != DeleteBelowStart
 }
 
 // Forever keeps everything above the log start offset.
@@ -58,6 +80,9 @@ func (q *retaining) findGone(ctx context.Context) error {
 	for q.gone = q.below; q.gone < len(*q.list); q.gone++ {
 		s := (*q.list)[q.gone]
 		f, err := q.judge(q.gone)
+		if err == nil && q.limits.keeps(f) {
+			return nil
+		}
 		if err == nil && f.Verdict == DeleteExpired {
 			if err = s.proveNewest(ctx); err == nil {
 				f, err = q.judge(q.gone)

@@ -51,22 +51,22 @@ func TestRetain(t *testing.T) {
 		start int64 // wanted; a segment has two offsets
 	}{
 		{"no limit", []int64{now - 1000, now}, Forever(), 0},
-		{"empty", nil, Retention{0, 0}, 0},
-		{"nothing is old", []int64{now - 100, now}, Retention{100, -1}, 0},
-		{"one is old", []int64{now - 101, now}, Retention{100, -1}, 2},
-		{"an old one behind a new one stays", []int64{now, now - 1000, now}, Retention{100, -1}, 0},
-		{"all are old, the active one too", []int64{now - 300, now - 200, now - 101}, Retention{100, -1}, 6},
-		{"retention.ms 0", []int64{now - 2, now - 1, now}, Retention{0, -1}, 4},
-		{"future", []int64{now + 1_000_000, now - 1000, now}, Retention{100, -1}, 0},
-		{"far future", []int64{now - 200, 1<<62 + 10, now}, Retention{100, -1}, 2},
-		{"before 1970", []int64{10, now}, Retention{now - 11, -1}, 2},
-		{"just large enough", []int64{now, now, now}, Retention{-1, 1200}, 2},
-		{"not too large", []int64{now, now, now}, Retention{-1, 1201}, 0},
-		{"far too large", []int64{now, now, now}, Retention{-1, 1}, 4},
-		{"retention.bytes 0", []int64{now, now, now}, Retention{-1, 0}, 6},
-		{"both", []int64{now - 500, now - 400, now - 300, now}, Retention{350, 1800}, 4},
-		{"retention.bytes beyond", []int64{now}, Retention{-1, 1 << 62}, 0},
-		{"retention.ms beyond", []int64{now}, Retention{1 << 62, -1}, 0},
+		{"empty", nil, Retention{Ms: 0, Bytes: 0}, 0},
+		{"nothing is old", []int64{now - 100, now}, Retention{Ms: 100, Bytes: -1}, 0},
+		{"one is old", []int64{now - 101, now}, Retention{Ms: 100, Bytes: -1}, 2},
+		{"an old one behind a new one stays", []int64{now, now - 1000, now}, Retention{Ms: 100, Bytes: -1}, 0},
+		{"all are old, the active one too", []int64{now - 300, now - 200, now - 101}, Retention{Ms: 100, Bytes: -1}, 6},
+		{"retention.ms 0", []int64{now - 2, now - 1, now}, Retention{Ms: 0, Bytes: -1}, 4},
+		{"future", []int64{now + 1_000_000, now - 1000, now}, Retention{Ms: 100, Bytes: -1}, 0},
+		{"far future", []int64{now - 200, 1<<62 + 10, now}, Retention{Ms: 100, Bytes: -1}, 2},
+		{"before 1970", []int64{10, now}, Retention{Ms: now - 11, Bytes: -1}, 2},
+		{"just large enough", []int64{now, now, now}, Retention{Ms: -1, Bytes: 1200}, 2},
+		{"not too large", []int64{now, now, now}, Retention{Ms: -1, Bytes: 1201}, 0},
+		{"far too large", []int64{now, now, now}, Retention{Ms: -1, Bytes: 1}, 4},
+		{"retention.bytes 0", []int64{now, now, now}, Retention{Ms: -1, Bytes: 0}, 6},
+		{"both", []int64{now - 500, now - 400, now - 300, now}, Retention{Ms: 350, Bytes: 1800}, 4},
+		{"retention.bytes beyond", []int64{now}, Retention{Ms: -1, Bytes: 1 << 62}, 0},
+		{"retention.ms beyond", []int64{now}, Retention{Ms: 1 << 62, Bytes: -1}, 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			o := options(newFS(t))
@@ -99,12 +99,12 @@ func TestRetainBelowHighWatermark(t *testing.T) {
 	o := options(newFS(t))
 	l := stamped(t, o, 1000, 2000)
 	mustAppend(t, l, batchOf(t, 1, 225, 3000, batch.Options{})) // rolls
-	retain(t, l, Retention{1, 0})
+	retain(t, l, Retention{Ms: 1, Bytes: 0})
 	if l.StartOffset() != 4 || len(*l.list.Load()) != 3 {
 		t.Fatalf("log start %d", l.StartOffset())
 	}
 	must(t, l.Flush())
-	retain(t, l, Retention{1, 0})
+	retain(t, l, Retention{Ms: 1, Bytes: 0})
 	must(t, l.DeleteBelowStart())
 	if l.StartOffset() != 5 || l.Size() != 0 {
 		t.Fatalf("log start %d, %d bytes", l.StartOffset(), l.Size())
@@ -136,7 +136,7 @@ func TestRetainByFileTime(t *testing.T) {
 	c.now = time.Now() // crashfs stamps files with the real time
 	c.mu.Unlock()
 	l := stamped(t, o, -1, -1, -1)
-	if retain(t, l, Retention{60_000, -1}) {
+	if retain(t, l, Retention{Ms: 60_000, Bytes: -1}) {
 		t.Fatal("files of this minute are older than a minute")
 	}
 	must(t, mem.SyncAll("/"))
@@ -145,12 +145,12 @@ func TestRetainByFileTime(t *testing.T) {
 	again := reopened(o, l, false)
 	again.FS, again.RecoveryPoint = mem.CrashClone(rng(1), crashfs.LoseAll()), 3
 	cut := mustOpen(t, again)
-	retain(t, cut, Retention{60_000, -1})
+	retain(t, cut, Retention{Ms: 60_000, Bytes: -1})
 	if cut.StartOffset() != 2 {
 		t.Fatalf("after an unclean stop the log starts at %d", cut.StartOffset())
 	}
 	cut.Abandon()
-	retain(t, l, Retention{60_000, -1})
+	retain(t, l, Retention{Ms: 60_000, Bytes: -1})
 	if l.StartOffset() != 6 {
 		t.Fatalf("log start %d", l.StartOffset())
 	}
@@ -195,7 +195,7 @@ func TestRetainCheckedIndex(t *testing.T) {
 					l = mustOpen(t, o)
 					defer l.Abandon()
 					for _, border := range []int64{2000, 50_020, 50_030, 50_051} {
-						retain(t, l, Retention{60_000 - border, -1})
+						retain(t, l, Retention{Ms: 60_000 - border, Bytes: -1})
 						want := slices.IndexFunc(peaks, func(peak int64) bool { return peak >= border })
 						if at := (*l.list.Load()).find(l.StartOffset()); at != want {
 							t.Fatalf("older than %d: the log starts in segment %d, want %d: %v", border, at, want, peaks)
@@ -221,7 +221,7 @@ func TestRetainFaults(t *testing.T) {
 		l.handles.Close() // files are opened again and again
 		calls = 0
 		remove := seam.Add(faultfs.Rule{Err: syscall.EIO, Match: func(faultfs.Op) bool { calls++; return calls == skip+1 }})
-		_, err := l.Retain(t.Context(), Retention{1, -1})
+		_, err := l.Retain(t.Context(), Retention{Ms: 1, Bytes: -1})
 		if err == nil {
 			err = l.DeleteBelowStart()
 		}
@@ -230,7 +230,7 @@ func TestRetainFaults(t *testing.T) {
 			t.Fatalf("call %d: log start %d, %v", skip, l.StartOffset(), err)
 		}
 		if l.Err() == nil {
-			retain(t, l, Retention{1, -1})
+			retain(t, l, Retention{Ms: 1, Bytes: -1})
 			must(t, l.DeleteBelowStart())
 			if l.StartOffset() != 6 {
 				t.Fatalf("call %d: then the log starts at %d", skip, l.StartOffset())
@@ -254,11 +254,11 @@ func TestRetainStops(t *testing.T) {
 	l := stamped(t, options(newFS(t)), 1, 2, 3)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := l.Retain(ctx, Retention{1, -1}); !errors.Is(err, context.Canceled) || l.StartOffset() != 0 {
+	if _, err := l.Retain(ctx, Retention{Ms: 1, Bytes: -1}); !errors.Is(err, context.Canceled) || l.StartOffset() != 0 {
 		t.Fatalf("%v, log start %d", err, l.StartOffset())
 	}
 	must(t, l.Close())
-	if _, err := l.Retain(t.Context(), Retention{1, -1}); !errors.Is(err, ErrClosed) {
+	if _, err := l.Retain(t.Context(), Retention{Ms: 1, Bytes: -1}); !errors.Is(err, ErrClosed) {
 		t.Fatalf("closed: %v", err)
 	}
 }
@@ -340,7 +340,7 @@ func (m *crashModel) retain(l *Log) {
 func TestDeletedFilesAreAll(t *testing.T) {
 	o := options(newFS(t))
 	l := stamped(t, o, 1, 2, 3)
-	retain(t, l, Retention{1, -1})
+	retain(t, l, Retention{Ms: 1, Bytes: -1})
 	must(t, l.DeleteBelowStart())
 	must(t, l.Close())
 	for _, name := range fileNames(t, o) {

@@ -10,6 +10,7 @@ const (
 	DeleteBelowStart Verdict = "below_log_start"      // all of its records are below the log start offset
 	DeleteOverBytes  Verdict = "over_retention_bytes" // the newer segments alone reach Retention.Bytes
 	DeleteExpired    Verdict = "expired"              // its newest record is older than Retention.Ms
+	DeleteForced     Verdict = "forced"               // it is closed and lies below Retention.DeleteBelow
 
 	KeepEmpty       Verdict = "empty"                  // it is the active segment and has no records
 	KeepUncommitted Verdict = "high_watermark"         // the high watermark has not passed it
@@ -22,7 +23,7 @@ const (
 
 // Deletes reports whether the segment goes.
 func (v Verdict) Deletes() bool {
-	return v == DeleteBelowStart || v == DeleteOverBytes || v == DeleteExpired
+	return v == DeleteBelowStart || v == DeleteOverBytes || v == DeleteExpired || v == DeleteForced
 }
 
 // retaining is one look at the segments of a log, for Retain or Forecast.
@@ -50,8 +51,8 @@ func (l *Log) retaining(r Retention) retaining {
 	return q
 }
 
-// judge decides on segment i as if the older ones were gone. Every rule of retention is here or in judgeAge. It reads
-// the segment's indexes only if the verdict depends on its age.
+// judge decides on segment i as if the older ones were gone. Every rule of retention is here, in judgeAge or in
+// Retention.keeps. It reads the segment's indexes only if the verdict depends on its age.
 func (q *retaining) judge(i int) (SegmentForecast, error) {
 	list := *q.list
 	f := SegmentForecast{
@@ -71,6 +72,8 @@ func (q *retaining) judge(i int) (SegmentForecast, error) {
 		f.Verdict = KeepEmpty
 	case f.Next > q.high:
 		f.Verdict = KeepUncommitted
+	case !active && f.Next <= q.limits.DeleteBelow:
+		f.Verdict = DeleteForced
 	case q.limits.Bytes >= 0 && f.BytesToGo == 0:
 		f.Verdict = DeleteOverBytes
 	case q.limits.Ms >= 0:
