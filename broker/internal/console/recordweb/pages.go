@@ -20,6 +20,8 @@ import (
 const (
 	// The bytes that the page shows of each field in a list, and of a record by itself.
 	listCut, singleCut = 8 << 10, 256 << 10
+	// pageBytes limits all records of the page. Coloured JSON can be thirty times as large.
+	pageBytes = 512 << 10
 	// maxPartitionChoices is the number of partitions up to which they are chosen from a list.
 	maxPartitionChoices = 200
 )
@@ -110,9 +112,12 @@ func (s *screen) load(r *web.Request) (err error) {
 	if s.Format, err = choice(r, "format", autoFormat, textFormat, hexFormat); err != nil {
 		return err
 	}
-	d := defaults{limit: 50, cut: listCut, orders: []string{"newest", "oldest"}}
+	d := defaults{limit: 50, cut: listCut, pageBytes: pageBytes, orders: []string{"newest", "oldest"}}
 	if r.Param("limit") == "1" {
 		d.cut = singleCut
+	}
+	if r.Param("max_field_bytes") != "" {
+		return web.BadRequest("max_field_bytes belongs to the API; download a value to see all of it")
 	}
 	q, err := queryOf(r, d)
 	if err != nil {

@@ -71,6 +71,7 @@ func sourceOf(r *web.Request, cut int64) (s recordview.Source, err error) {
 // defaults are what the API and the page do differently when a parameter is missing.
 type defaults struct {
 	limit, cut int64
+	pageBytes  int
 	orders     []string // the default first
 }
 
@@ -87,7 +88,7 @@ func queryOf(r *web.Request, d defaults) (q recordview.Query, err error) {
 	if err != nil {
 		return q, err
 	}
-	q.NewestFirst, q.Limit = order == "newest", int(limit)
+	q.NewestFirst, q.Limit, q.PageBytes = order == "newest", int(limit), d.pageBytes
 	if q.Offset, err = offsetParam(r); err != nil {
 		return q, err
 	}

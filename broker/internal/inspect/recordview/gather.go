@@ -44,28 +44,22 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		byLeader[leader] = append(byLeader[leader], at)
 	}
 	var out gathered
-	fail := func(partition int32, err error) {
-		p := progress{Partition: partition}
-		p.fail(err)
-		out.partitions = append(out.partitions, p)
-	}
 	for _, at := range byLeader[replica.NoLeader] {
-		fail(at.Partition, l.noLeader(at.Partition))
+		out.partitions = append(out.partitions, failed([]position{at}, l.noLeader(at.Partition))...)
 	}
 	delete(byLeader, replica.NoLeader)
 
-	replies, silent, err := relay.AskEach(ctx, c, slices.Sorted(maps.Keys(byLeader)), askStep, func(id int32) stepRequest {
+	leaders := slices.Sorted(maps.Keys(byLeader))
+	replies, silent, err := relay.AskEach(ctx, c, leaders, askStep, func(id int32) stepRequest {
 		own := in
 		own.Partitions = byLeader[id]
 		return own
 	})
-	if err != nil {
+	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return gathered{}, err
 	}
 	for _, s := range silent {
-		for _, at := range byLeader[s.Broker] {
-			fail(at.Partition, s)
-		}
+		out.partitions = append(out.partitions, failed(byLeader[s.Broker], s)...)
 	}
 	selected := newSelection(in)
 	for _, reply := range replies {

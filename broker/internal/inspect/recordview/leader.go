@@ -2,6 +2,7 @@ package recordview
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"sync"
 	"time"
@@ -57,9 +58,11 @@ func Register(registry *relay.Registry, c Config) {
 	relay.Answer(registry, askLayout, s.layout)
 	relay.Answer(registry, askStep, s.step)
 	relay.AnswerWaiting(registry, askWait, s.wait)
-	relay.AnswerWaiting(registry, SearchQuestion, func(ctx context.Context, req api.Request, q SearchQuery) (Found, error) {
-		return Search(ctx, registry.Caller(req), q)
-	})
+	relay.AnswerWaiting(registry, SearchQuestion, s.search)
+}
+
+func (s *server) search(ctx context.Context, req api.Request, q SearchQuery) (Found, error) {
+	return Search(ctx, s.registry.Caller(req), q)
 }
 
 // topic returns a topic on which the sender has the right op.
@@ -95,6 +98,10 @@ func readable(t *replica.Topic, number int32) (*replica.Partition, error) {
 // step reads the partitions of a request that this broker leads.
 func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (stepResult, error) {
 	t, err := s.topic(req, api.Read, in.Topic)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		// The broker that asks knows the topic. This one may only have to hear of it, as after a restart.
+		return stepResult{Partitions: failed(in.Partitions, err)}, nil
+	}
 	if err != nil {
 		return stepResult{}, err
 	}
@@ -114,11 +121,10 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 	case <-time.After(slotWait):
 		return stepResult{}, kafkaerr.New(kerr.ThrottlingQuotaExceeded,
 			"broker %d is busy with %d other %s of records; try again", s.Cluster.Snapshot().Self, cap(slots), what)
-	case <-ctx.Done():
-		return stepResult{}, ctx.Err()
 	}
 	if s.Quotas.Any(quota.Consume) {
-		in.ScanBytes = int64(min(float64(in.ScanBytes), s.Quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)))
+		window := s.Quotas.Window(quota.Consume, req.Principal.Name, req.ClientID)
+		in.ScanBytes = int64(min(float64(in.ScanBytes), window))
 	}
 
 	reader := s.readers.Get().(*committed.Reader)
@@ -126,7 +132,7 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 	defer reader.Release()
 	out := runStep(ctx, t, in, reader)
 	s.registry.ChargeFetch(req, out.Bytes)
-	return out, ctx.Err()
+	return out, nil // also if ctx has ended: a broker that stops is no reason to end a tail on another
 }
 
 // awaitAcknowledged lets a user find what was just written with acks=1, as package syncbarrier does for a Fetch.

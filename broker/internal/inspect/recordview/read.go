@@ -1,6 +1,7 @@
 package recordview
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -22,6 +23,8 @@ type Source struct {
 	Uncommitted bool   `json:"uncommitted"`
 	// Cut is the number of bytes that are kept of a key, of a value, and of all headers of a record together.
 	Cut int `json:"cut"`
+	// PageBytes limits what is kept of all records of a page or a step of a search; 0 is MaxPageBytes.
+	PageBytes int `json:"page_bytes"`
 }
 
 func (s Source) isolation() committed.Isolation {
@@ -119,7 +122,7 @@ func (q Query) request(l layout) (stepRequest, error) {
 	}
 	in := stepRequest{
 		Backward: q.NewestFirst, Isolation: q.isolation(),
-		Records: q.Limit, Bytes: MaxPageBytes, Cut: q.Cut, ScanBytes: pageScanBytes,
+		Records: q.Limit, Bytes: cmp.Or(q.PageBytes, MaxPageBytes), Cut: q.Cut, ScanBytes: pageScanBytes,
 	}
 	var start int64
 	if q.NewestFirst {

@@ -1,12 +1,14 @@
 package recordview
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
+	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/relay"
 )
 
@@ -81,7 +83,7 @@ func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
 func (q SearchQuery) request(l layout) (stepRequest, error) {
 	in := stepRequest{
 		Backward: true, Isolation: q.isolation(), Key: append([]byte{}, q.Key...), Latest: q.Latest,
-		Records: q.Limit, Bytes: MaxPageBytes, Cut: q.Cut, ScanBytes: maxScanBytes,
+		Records: q.Limit, Bytes: cmp.Or(q.PageBytes, MaxPageBytes), Cut: q.Cut, ScanBytes: maxScanBytes,
 	}
 	if !q.Since.IsZero() {
 		in.Since = max(0, q.Since.UnixMilli())
@@ -122,8 +124,8 @@ func (q SearchQuery) summarize(f Found) string {
 	var sentences []string
 	switch {
 	case f.Remaining > 0:
-		sentences = append(sentences, fmt.Sprintf("The search is not finished: %d of %d offsets%s are left.",
-			f.Remaining, f.Total, scope))
+		sentences = append(sentences, fmt.Sprintf("The search has covered %d%% of the %s%s so far.",
+			min(99, int(100*float64(f.Total-f.Remaining)/float64(f.Total))), prose.Count(f.Total, "offset"), scope))
 	case !f.Complete:
 		sentences = append(sentences, "The search is not finished.")
 	case len(f.Records) > 0 || q.After != "" || f.Held > 0:
@@ -132,10 +134,10 @@ func (q SearchQuery) summarize(f Found) string {
 		sentences = append(sentences, "No record"+scope+" has this key.")
 	}
 	if n := len(f.Unavailable); n > 0 {
-		sentences = append(sentences, fmt.Sprintf("%d of the partitions could not be searched.", n))
+		sentences = append(sentences, prose.Count(n, "partition")+" could not be searched.")
 	}
 	if f.Held > 0 {
-		sentences = append(sentences, fmt.Sprintf("Open transactions hold back %d of the newest offsets.", f.Held))
+		sentences = append(sentences, "Open transactions hold back "+prose.Count(f.Held, "offset")+" at the end.")
 	}
 	return strings.Join(sentences, " ")
 }

@@ -82,7 +82,8 @@ async function search(panel) {
       summary.textContent = page.getElementById("search-summary").textContent;
       const link = page.getElementById("search-next");
       if (!link) {
-        if (rows.children.length === 0) summary.textContent += " None has this key.";
+        const fromTheEnd = !new URL(location.href).searchParams.has("after");
+        if (fromTheEnd && rows.children.length === 0) summary.prepend("Nothing was found. ");
         for (const done of [next, progress]) done.remove();
         break;
       }
