@@ -67,7 +67,7 @@ func groupWarnings(troubled []groupexplain.Trouble) (warnings []brokerview.Warni
 	if len(troubled) > len(warnings) {
 		warnings = append(warnings, brokerview.Warning{
 			Kind: "more_groups", Severity: brokerview.Attention,
-			Problem: fmt.Sprintf("%d groups need attention in all.", len(troubled)),
+			Problem: fmt.Sprintf("At least %d groups need attention.", len(troubled)),
 			Reason:  fmt.Sprintf("Only the first %d are listed here.", maxWarningsOfKind),
 			Fix:     "Sort the list of groups by lag to find the others.",
 		})
