@@ -56,7 +56,7 @@ type Compaction struct {
 func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecast, err error) {
 	f.Config, f.Paused = m.policies.state(p.Topic)
 	f.NextCheck, f.Failure = m.checks.state(p)
-	if f.Forecast, err = p.Log.Forecast(ctx, Limits(f.Config)); err != nil {
+	if f.Forecast, err = p.Log.Forecast(ctx, m.protect(p, f.Config, Limits(f.Config))); err != nil {
 		return Forecast{}, err
 	}
 	if f.Config.CleanupPolicy.Compact {

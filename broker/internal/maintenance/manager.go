@@ -23,6 +23,7 @@ type Manager struct {
 	now      func() time.Time
 
 	policies       *policies
+	keepers        []Keeper
 	cleaner        *cleaner
 	checks         checks
 	topicsChanged  signal

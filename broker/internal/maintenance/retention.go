@@ -60,7 +60,8 @@ func (m *Manager) retain(ctx context.Context) {
 	defer m.checks.finish(failures)
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
 		began := time.Now()
-		e, err := advanceStart(ctx, p, m.policies.of(p.Topic))
+		conf := m.policies.of(p.Topic)
+		e, err := advanceStart(ctx, p, m.protect(p, conf, Limits(conf)))
 		m.retentionFailed(failures, p, err)
 		if e.due {
 			due = append(due, e)
@@ -110,7 +111,7 @@ func Limits(conf *config.Topic) log.Retention {
 
 // advanceStart moves the log start of p past the segments that its topic no longer keeps. It applies one limit at a
 // time, in Kafka's order, to learn which of them had an effect.
-func advanceStart(ctx context.Context, p *replica.Partition, conf *config.Topic) (expiry, error) {
+func advanceStart(ctx context.Context, p *replica.Partition, limits log.Retention) (expiry, error) {
 	e := expiry{partition: p}
 	if segments, _ := p.Log.SizeBelow(p.Log.StartOffset()); segments > 0 {
 		e.reasons = append(e.reasons, reasonLogStart)
@@ -119,13 +120,13 @@ func advanceStart(ctx context.Context, p *replica.Partition, conf *config.Topic)
 		before := p.Log.StartOffset()
 		due, err := p.Log.Retain(ctx, limit)
 		e.due = e.due || due
-		if limit != log.Forever() && p.Log.StartOffset() > before {
+		if (limit.Ms >= 0 || limit.Bytes >= 0) && p.Log.StartOffset() > before {
 			e.reasons = append(e.reasons, key)
 		}
 		return err
 	}
-	limits, bySize, byTime := Limits(conf), log.Forever(), log.Forever()
-	bySize.Bytes, byTime.Ms = limits.Bytes, limits.Ms
+	bySize, byTime := limits, limits
+	bySize.Ms, byTime.Bytes = -1, -1
 	err := apply("retention.bytes", bySize)
 	if err == nil {
 		err = apply("retention.ms", byTime)

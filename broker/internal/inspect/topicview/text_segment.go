@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/maintenance"
 	"gregor/log"
 )
 
@@ -48,6 +49,8 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 		return fmt.Sprintf("It is within retention.bytes, and goes once newer segments hold %s more.", prose.Bytes(s.BytesToGo))
 	case log.KeepUnlimited:
 		return "It is kept because retention is unlimited."
+	case maintenance.KeepUndelivered:
+		return fmt.Sprintf("It is kept until its records have been delivered to %s.", n.Config.Delivery.To)
 	}
 	return fmt.Sprintf("The verdict of retention is %s.", s.Verdict)
 }

@@ -1,0 +1,30 @@
+package maintenance
+
+import (
+	"math"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replica"
+	"gregor/log"
+)
+
+// KeepUndelivered is the verdict on a segment that is kept for delayed delivery.
+const KeepUndelivered log.Verdict = "undelivered"
+
+// A Keeper saves segments of p from deletion by returning r.Keeping, and otherwise returns r. It is asked on leaders
+// and followers, for every deletion except that by DeleteRecords, and for forecasts. It must not block.
+type Keeper func(p *replica.Partition, conf *config.Topic, r log.Retention) log.Retention
+
+// AddKeeper adds a keeper. It must be called before Start, and before the first forecast.
+func (m *Manager) AddKeeper(k Keeper) { m.keepers = append(m.keepers, k) }
+
+// protect limits r to the segments that no other part of the broker needs.
+func (m *Manager) protect(p *replica.Partition, conf *config.Topic, r log.Retention) log.Retention {
+	if from := p.FirstUndelivered(); from < math.MaxInt64 {
+		r = r.Keeping(from, KeepUndelivered)
+	}
+	for _, keep := range m.keepers {
+		r = keep(p, conf, r)
+	}
+	return r
+}
