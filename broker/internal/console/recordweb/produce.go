@@ -104,6 +104,9 @@ func beginProduce(r *web.Request) (target recordview.Target, timeout time.Durati
 
 // produceValue writes one record, whose value is the body.
 func produceValue(w http.ResponseWriter, r *web.Request) error {
+	if err := r.OnlyParams("key", "partition", "timestamp", "timeout_ms"); err != nil {
+		return err
+	}
 	target, timeout, err := beginProduce(r)
 	if err != nil {
 		return err
@@ -147,12 +150,12 @@ func recordHeaders(from http.Header) (headers []batch.RecordHeader) {
 
 // produceBatch writes the records of a JSON body. If one of them is malformed, it writes none.
 func produceBatch(w http.ResponseWriter, r *web.Request) error {
+	if err := r.OnlyParams("timeout_ms"); err != nil {
+		return err
+	}
 	target, timeout, err := beginProduce(r)
 	if err != nil {
 		return err
-	}
-	if query := r.URL.Query(); query.Has("key") || query.Has("partition") || query.Has("timestamp") {
-		return web.BadRequest("key, partition and timestamp do not belong in this URL; give them with each record")
 	}
 	var body struct {
 		Records bounded[newRecordJSON] `json:"records"`
