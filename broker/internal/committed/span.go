@@ -45,6 +45,20 @@ func Since(l *log.Log, millis int64, i Isolation) (int64, error) {
 	return found.Offset, err
 }
 
+// BatchTime returns the largest timestamp of the batch that holds offset, or else of the next one. It reads only the
+// header, and reports false if it finds none.
+func BatchTime(l *log.Log, offset int64) (millis int64, ok bool) {
+	slice, err := l.Read(offset, 0, log.ToHighWatermark, true)
+	if err != nil {
+		return 0, false
+	}
+	defer slice.Release()
+	for header, err := range slice.Headers() {
+		return header.MaxTimestamp, err == nil
+	}
+	return 0, false
+}
+
 // Segment is a Span that lies within one segment of a log.
 type Segment struct{ Span }
 

@@ -21,8 +21,9 @@ import (
 // setRight allows or denies alice an operation on the topic t.
 func (f fixture) setRight(permission kmsg.ACLPermissionType, op kmsg.ACLOperation) {
 	req := &kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
-		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "t", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
-		Principal: "User:alice", Host: "*", Operation: op, PermissionType: permission,
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "t",
+		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal:           "User:alice", Host: "*", Operation: op, PermissionType: permission,
 	}}}
 	f.want(kafkatest.Do[*kmsg.CreateACLsResponse](f.kafka, 3, req).Results[0].ErrorCode, 0)
 }
@@ -71,7 +72,9 @@ func TestReadsCountAgainstTheFetchQuota(t *testing.T) {
 	registry := brokertest.Part[*relay.Registry](f.Broker)
 	caller := registry.NewCaller(api.Anonymous(), netip.MustParseAddrPort("127.0.0.1:1"))
 	for latest, want := range map[bool]string{false: "[second first newest]", true: "[second newest]"} {
-		q := recordview.SearchQuery{Source: recordview.Source{Topic: "t", Cut: 10}, Key: []byte("a"), Limit: 9, Latest: latest}
+		q := recordview.SearchQuery{
+			Source: recordview.Source{Topic: "t", Cut: 10}, Key: []byte("a"), Limit: 9, Latest: latest,
+		}
 		var values []string
 		for step := 0; step == 0 || q.After != ""; step++ {
 			found, err := relay.Ask(t.Context(), caller, f.Broker.NodeID(), recordview.SearchQuestion, q)
@@ -85,4 +88,8 @@ func TestReadsCountAgainstTheFetchQuota(t *testing.T) {
 		f.want(values, want)
 	}
 	f.Get(topic + "/records").Want(429)
+
+	q := recordview.Query{Source: recordview.Source{Topic: "t", Cut: 1}, Limit: 9}
+	p, err := recordview.Read(t.Context(), caller, q)
+	f.want([]any{len(p.Records), p.Partial, p.HasNewer, err}, "[1 true true <nil>]")
 }

@@ -57,10 +57,12 @@ func TestABrokerThatDoesNotAnswer(t *testing.T) {
 	f.Get(topic+"/records").Want(200, "here", `"silent_brokers":[{"broker":7`, "t-2 has no leader")
 	f.Get(topic+"/1/records").Want(503, "silent_brokers")
 	f.Get("/topics/t").Want(200, "here", "Broker 7 did not answer")
-	f.Get(topic+"/records?key=x").Want(200, `"complete":false`, "2 partitions could not be searched").Without("No record")
+	f.Get(topic+"/records?key=x").Want(200, `"complete":false`, "2 partitions could not be searched").
+		Without("No record")
 	var answer struct{ Records []struct{ Status string } }
 	f.Post(topic+"/records", `{"records": [
-		{"partition": 0, "value": 1}, {"partition": 1, "value": 1}, {"partition": 2, "value": 1}]}`).Want(503).JSON(&answer)
+		{"partition": 0, "value": 1}, {"partition": 1, "value": 1}, {"partition": 2, "value": 1}]}`).
+		Want(503).JSON(&answer)
 	f.want(answer.Records, "[{written} {unknown} {not_written}]")
 }
 

@@ -14,8 +14,8 @@ import (
 
 func FuzzFormatValue(f *testing.F) {
 	for _, value := range []string{
-		` {"a" : [1.0, 12345678901234567890, {}, [ ], null], "a":"\"<b>\\"} `, `"</pre>"`, "1e400", "\xff<i>", "\n\u202e",
-		strings.Repeat("[", 2000) + strings.Repeat("]", 2000), "\x00<script>", "[\"\u202e\"]",
+		` {"a" : [1.0, 12345678901234567890, {}, [ ], null], "a":"\"<b>\\"} `, `"</pre>"`, "1e400", "\xff<i>",
+		strings.Repeat("[", 2000) + strings.Repeat("]", 2000), "\x00<script>", "\n\u202e", "[\"\u202e\"]",
 	} {
 		f.Add([]byte(value))
 	}
@@ -31,7 +31,8 @@ func FuzzFormatValue(f *testing.F) {
 			if format != autoFormat || json.Compact(&want, value) != nil || ui.Text(want.String()) != want.String() {
 				continue
 			}
-			if err := json.Compact(&got, []byte(html.UnescapeString(shown))); err != nil || got.String() != want.String() {
+			err := json.Compact(&got, []byte(html.UnescapeString(shown)))
+			if err != nil || got.String() != want.String() {
 				t.Fatalf("%q is shown as %q: %v", value, shown, err)
 			}
 		}

@@ -71,7 +71,7 @@ func (f produceForm) record(r *web.Request) (record recordview.NewRecord, err er
 		}
 		name, value, ok := strings.Cut(line, ":")
 		if !ok {
-			return record, web.BadRequest("the header %.100q has no colon; write one header a line, as name: value", line)
+			return record, web.BadRequest("the header %.100q has no colon; write it as name: value", line)
 		}
 		record.Headers = append(record.Headers,
 			batch.RecordHeader{Key: strings.TrimSpace(name), Value: append([]byte{}, strings.TrimSpace(value)...)})

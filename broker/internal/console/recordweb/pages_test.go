@@ -35,7 +35,9 @@ func TestPagingAndSearchingWithoutScripts(t *testing.T) {
 		f.write(int32(i%2), at(int64(1+i), "k", fmt.Sprint("v", i)))
 	}
 	p := f.Get("/topics/t?limit=2").Want(200).Without(">Newer<")
-	for _, step := range [][2]string{{"Older", "[v2 v1]"}, {"Older", "[v0]"}, {"Newer", "[v2 v1]"}, {"Newer", "[v4 v3]"}} {
+	for _, step := range [][2]string{
+		{"Older", "[v2 v1]"}, {"Older", "[v0]"}, {"Newer", "[v2 v1]"}, {"Newer", "[v4 v3]"},
+	} {
 		p = f.follow(p, step[0])
 		f.want(shown(p), step[1])
 	}

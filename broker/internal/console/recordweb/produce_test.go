@@ -35,7 +35,8 @@ func TestProduceABatch(t *testing.T) {
 		{"value": "quoted", "value_encoding": "json"}]}`).Want(200, `"offset":"3"`)
 	f.Get(topic+"/records").Want(200,
 		`"epoch_millis":"1000","key":"1","key_encoding":"text","value":"{\"n\": 12345678901234567890.0}"`,
-		`"epoch_millis":"2000","key":"k","key_encoding":"text","value":null`, `[{"key":"h","key_encoding":"text","value":null`,
+		`"epoch_millis":"2000","key":"k","key_encoding":"text","value":null`,
+		`[{"key":"h","key_encoding":"text","value":null`,
 		`"value":"AP8=","value_encoding":"base64"`, `"value":"\"quoted\""`)
 
 	for body, want := range map[string]string{

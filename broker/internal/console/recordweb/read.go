@@ -20,6 +20,7 @@ type pageJSON struct {
 	Next     string `json:"next"`
 	Previous string `json:"previous"`
 	More     bool   `json:"more"`
+	Partial  bool   `json:"partial,omitempty"`
 	Held     int64  `json:"held_offsets,string"`
 	recordview.Gaps
 }
@@ -61,7 +62,7 @@ func readJSON(w http.ResponseWriter, r *web.Request) error {
 	}
 	return web.JSON(w, http.StatusOK, pageJSON{
 		Items: encodeRecords(page.Records), Next: next.String(), Previous: previous.String(), More: more,
-		Held: page.Held, Gaps: page.Gaps,
+		Partial: page.Partial, Held: page.Held, Gaps: page.Gaps,
 	})
 }
 
@@ -107,8 +108,8 @@ func download(w http.ResponseWriter, r *web.Request) error {
 	case err != nil:
 		return pointToNearest(err, func(offset string) string { return valueURL(source, partition, offset) })
 	case !found:
-		return web.Errorf(http.StatusNotFound, "offset %d of partition %d has no record to read: compaction has removed "+
-			"it, it is a transaction marker, or it needs isolation=read_uncommitted", *offset, partition)
+		return web.Errorf(http.StatusNotFound, "offset %d of partition %d has no record to read: compaction has "+
+			"removed it, it is a transaction marker, or it needs isolation=read_uncommitted", *offset, partition)
 	case value == nil:
 		w.WriteHeader(http.StatusNoContent)
 		return nil

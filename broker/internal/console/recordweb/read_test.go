@@ -24,7 +24,9 @@ func (f fixture) fill(r *rand.Rand, timestamp func(n int) int64) (all []record) 
 		for range 1 + r.IntN(12) {
 			key, value, millis := fmt.Sprint("k", r.IntN(4)), fmt.Sprint(len(all)), timestamp(len(all))
 			records = append(records, at(millis, key, value))
-			all = append(all, record{pair: pair{&key, &value}, Partition: partition, Offset: next[partition], Millis: millis})
+			all = append(all, record{
+				pair: pair{&key, &value}, Partition: partition, Offset: next[partition], Millis: millis,
+			})
 			next[partition]++
 		}
 		f.write(partition, records...)
@@ -113,7 +115,7 @@ func TestOffsetsOutsideTheLog(t *testing.T) {
 		f.want(resp.Header.Get("Location"), topic+nearest)
 		f.Get(topic + nearest).Want(200)
 	}
-	f.Get(topic + "/1/records/5/value").Want(416, "no records to read")
+	f.Get(topic+"/1/records/5/value").Want(416, "no records to read")
 	f.Get("/topics/t?partition=0&offset=9").Want(416, "Go to offset 2")
 	for _, query := range []string{"offset=1", "after=x", "limit=1001", "order=up", "latest", "key=k&after=1~2"} {
 		f.Get(topic + "/records?" + query).Want(400)

@@ -7,7 +7,7 @@ import (
 )
 
 func FuzzCursor(f *testing.F) {
-	for _, text := range []string{"", "5.9.7_3", "end.0", "2147483647_1.1", "-1", "1..2", "1_2_3", "9223372036854775808"} {
+	for _, text := range []string{"", "5.9.7_3", "end.0", "2147483647_1.1", "-1", "1..2", "1_2_3", "+1"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -32,6 +32,7 @@ type gathered struct {
 	records    []Record   // in the order of reading
 	partitions []progress // by number
 	bytes      int64
+	exhausted  bool
 	busy       time.Duration // of the broker that took longest
 }
 
@@ -66,6 +67,7 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		selected.add(reply.Value.Records)
 		out.partitions = append(out.partitions, reply.Value.Partitions...)
 		out.bytes += reply.Value.Bytes
+		out.exhausted = out.exhausted || reply.Value.Exhausted
 		out.busy = max(out.busy, reply.Value.Busy)
 	}
 	selected.putBack(out.partitions)

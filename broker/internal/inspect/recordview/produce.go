@@ -234,7 +234,8 @@ func (p *production) fail(q *queue, status Status, err error) {
 		case n < q.inFlight:
 			result.Status, result.Err = status, err
 		case q.inFlight > 0:
-			result.Err = kafkaerr.New(kafkaerr.Of(err), "it was not sent, because an earlier record of its partition failed")
+			result.Err = kafkaerr.New(kafkaerr.Of(err),
+				"it was not sent, because an earlier record of its partition failed")
 		default:
 			result.Err = err
 		}

@@ -54,6 +54,9 @@ type Page struct {
 	HasOlder, HasNewer bool
 	Partitions         int   // of the topic
 	Held               int64 // offsets that cannot be read until open transactions end
+	// Partial says that a limit of time or bytes, or the user's quota, has ended the reading. Nothing is lost, but the
+	// next page may have records that belong before some of these.
+	Partial bool
 }
 
 // OutOfRange is the error for an offset outside the log.
@@ -69,7 +72,8 @@ func (e *OutOfRange) Error() string {
 		return fmt.Sprintf("offset %d is outside partition %d, which has no records to read and goes on at offset %d",
 			e.Offset, e.Partition, e.End)
 	}
-	text := fmt.Sprintf("offset %d is outside partition %d, which has the offsets %d to %d; the nearest valid one is %d",
+	text := fmt.Sprintf(
+		"offset %d is outside partition %d, which has the offsets %d to %d; the nearest valid one is %d",
 		e.Offset, e.Partition, e.Start, e.End-1, e.Nearest)
 	if e.Nearest == e.End {
 		text += ", where the next record goes"
@@ -104,7 +108,7 @@ func Read(ctx context.Context, c relay.Caller, q Query) (Page, error) {
 			return Page{}, err
 		}
 	}
-	page := Page{Gaps: g.Gaps, Records: g.records, Partitions: len(l.Leaders), Held: g.held()}
+	page := Page{Gaps: g.Gaps, Records: g.records, Partitions: len(l.Leaders), Held: g.held(), Partial: g.exhausted}
 	if page.Older, page.Newer = g.cursors(in.Partitions); q.NewestFirst {
 		page.Older, page.Newer = page.Newer, page.Older
 	}
@@ -169,7 +173,8 @@ func (p *progress) checkOffset(offset int64, forward bool) error {
 		return nil
 	}
 	return &OutOfRange{
-		Partition: p.Partition, Offset: offset, Start: start, End: p.Readable.To, Nearest: min(max(offset, start), last),
+		Partition: p.Partition, Offset: offset, Start: start, End: p.Readable.To,
+		Nearest: min(max(offset, start), last),
 	}
 }
 
@@ -198,7 +203,8 @@ func Value(ctx context.Context, c relay.Caller, s Source, offset int64) (value [
 	field := g.records[0].Value
 	if field.Cut() {
 		return nil, false, kafkaerr.New(kerr.MessageTooLarge,
-			"the value has %d bytes, and the limit over HTTP is %d; read it with gregor consume", field.Size, MaxValueBytes)
+			"the value has %d bytes, and the limit over HTTP is %d; read it with gregor consume",
+			field.Size, MaxValueBytes)
 	}
 	return field.Data, true, nil
 }

@@ -17,11 +17,12 @@ import (
 // them, and leaves a partition as soon as its records cannot be among those that are selected.
 type scan struct {
 	stepRequest
-	ctx      context.Context
-	deadline time.Time
-	reader   *committed.Reader
-	selected selection
-	scanned  int64 // bytes
+	ctx       context.Context
+	deadline  time.Time
+	reader    *committed.Reader
+	selected  selection
+	scanned   int64 // bytes
+	exhausted bool  // a batch was left unread for lack of time or bytes
 
 	// The current partition.
 	at        *progress
@@ -46,7 +47,10 @@ func runStep(ctx context.Context, t *replica.Topic, in stepRequest, reader *comm
 		s.selected.add(s.found)
 	}
 	s.selected.putBack(partitions)
-	return stepResult{Records: s.selected.records, Partitions: partitions, Bytes: s.scanned, Busy: time.Since(began)}
+	return stepResult{
+		Records: s.selected.records, Partitions: partitions,
+		Bytes: s.scanned, Busy: time.Since(began), Exhausted: s.exhausted,
+	}
 }
 
 func (s *scan) readPartition(t *replica.Topic, from position) error {
@@ -60,6 +64,9 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 	if !s.Backward {
 		return s.readForward(p.Log)
 	}
+	if s.tooOld(p.Log) {
+		return nil
+	}
 	for _, segment := range committed.Segments(p.Log, committed.Span{From: s.at.Readable.From, To: s.at.Next}) {
 		if more, err := s.readBackward(p.Log, segment); !more || err != nil {
 			return err
@@ -67,6 +74,16 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 	}
 	s.at.Next = min(s.at.Next, s.at.Readable.From)
 	return nil
+}
+
+// tooOld reports whether a page is full of records that are newer than the partition's next batch. That spares a page
+// of a thousand partitions from reading a batch of each.
+func (s *scan) tooOld(l *log.Log) bool {
+	if s.Key != nil || !s.selected.full() || s.at.Next <= s.at.Readable.From {
+		return false
+	}
+	newest, ok := committed.BatchTime(l, s.at.Next-1)
+	return ok && !s.selected.admits(s.selected.rank(newest, nil))
 }
 
 // open finds the bounds of the current partition and the position within them.
@@ -99,7 +116,8 @@ func (s *scan) mayGoOn() bool {
 	if s.Key != nil && !s.Latest && s.selected.full() {
 		return false // other partitions might have newer matches, but looking for them could take minutes
 	}
-	return s.scanned == 0 || s.scanned < s.ScanBytes && s.ctx.Err() == nil && time.Now().Before(s.deadline)
+	s.exhausted = s.scanned > 0 && (s.scanned >= s.ScanBytes || s.ctx.Err() != nil || time.Now().After(s.deadline))
+	return !s.exhausted
 }
 
 // nextBatch moves the reader on and counts what it has read.

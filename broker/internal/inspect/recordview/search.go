@@ -20,8 +20,8 @@ type SearchQuery struct {
 	Source
 	Key   []byte    `json:"key"`
 	Since time.Time `json:"since,omitzero"`
-	// Latest asks only for the last record with the key; if several partitions have one, for the newest of those. A step
-	// then returns a record only if it is newer than what earlier steps have returned.
+	// Latest asks only for the last record with the key; if several partitions have one, for the newest of those.
+	// A step then returns a record only if it is newer than what earlier steps have returned.
 	Latest bool   `json:"latest"`
 	Limit  int    `json:"limit"`
 	After  string `json:"after"` // Found.Next of the step before

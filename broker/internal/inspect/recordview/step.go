@@ -71,13 +71,14 @@ type stepResult struct {
 	Partitions []progress
 	Bytes      int64 // as stored
 	Busy       time.Duration
+	Exhausted  bool // the step has reached its limit of time or bytes
 }
 
 // progress is what a step did in one partition.
 type progress struct {
 	Partition   int32
 	Readable    committed.Span // narrowed by Since and Newer
-	Held        int64          // the offsets between the last stable offset and the high watermark, if they are not readable
+	Held        int64          // the offsets from Readable.To to the high watermark
 	First, Next int64          // the positions before and after the step
 	Opened      bool           // the fields above are set
 	Code        int16
