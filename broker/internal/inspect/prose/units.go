@@ -1,13 +1,23 @@
 package prose
 
 import (
+	"math"
+	"strconv"
 	"time"
-
-	"github.com/dustin/go-humanize"
 )
 
 // Bytes returns a size such as "300 B" or "1.5 MiB". It treats a negative one as 0.
-func Bytes(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }
+func Bytes(n int64) string {
+	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"}
+	size := float64(max(n, 0))
+	for ; math.Round(size) >= 1024; size /= 1024 {
+		units = units[1:]
+	}
+	if size >= 100 {
+		size = math.Round(size)
+	}
+	return strconv.FormatFloat(math.Round(size*10)/10, 'f', -1, 64) + " " + units[0]
+}
 
 // Millis is Duration for milliseconds. Settings and timestamps can span more than a time.Duration does.
 func Millis(ms int64) string {
