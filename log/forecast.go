@@ -46,10 +46,11 @@ func (l *Log) Forecast(ctx context.Context, r Retention) (Forecast, error) {
 		if err := l.writable(); err != nil {
 			return Forecast{}, err
 		}
+		deleted := l.deletedSegments() // first, so that no segment is in both lists
 		q := l.retaining(r)
 		segments, err := q.forecast(ctx)
 		if err == nil {
-			f := Forecast{Segments: segments, Deleted: l.deletedSegments()}
+			f := Forecast{Segments: segments, Deleted: deleted}
 			f.RollBytes, f.RollAfterMs = l.rollLimits()
 			return f, nil
 		}

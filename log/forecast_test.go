@@ -76,7 +76,8 @@ func TestForecastIsWhatRetainDoes(t *testing.T) {
 			for _, s := range f.Segments {
 				gone := s.Bytes > 0 && l.StartOffset() >= s.Next && l.list.Load().active().base != s.Base
 				if want := s.Verdict.Deletes() || at > s.DueMs; gone != want {
-					t.Fatalf("seed %d, %+v at %d: log start %d, but the forecast was %+v", seed, limits, at, l.StartOffset(), s)
+					t.Fatalf("seed %d, %+v at %d: log start %d, but the forecast was %+v",
+						seed, limits, at, l.StartOffset(), s)
 				}
 			}
 		}
@@ -109,7 +110,8 @@ func TestForecastIsWhenAppendRolls(t *testing.T) {
 		mustAppend(t, l, b)
 		rolled := len(*l.list.Load()) > len(f.Segments)
 		if want := int64(len(b)) > f.RollBytes || ts > f.RollAfterMs; rolled != want {
-			t.Fatalf("%d bytes at %d: rolled %v, with limits of %d bytes and %d", len(b), ts, rolled, f.RollBytes, f.RollAfterMs)
+			t.Fatalf("%d bytes at %d: rolled %v, with limits of %d bytes and %d",
+				len(b), ts, rolled, f.RollBytes, f.RollAfterMs)
 		}
 	}
 }
