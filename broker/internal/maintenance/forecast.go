@@ -45,8 +45,8 @@ type Compaction struct {
 	log.Cleanable
 	State   CompactionState
 	Failure error // set if State is CompactionFailed or CompactionDamaged
-	// StableEnd is what End would be without min.compaction.lag.ms. The segments from there on are held back by the last
-	// stable offset, or are the active one.
+	// StableEnd is what End would be without min.compaction.lag.ms. The segments from there on are held back by the
+	// last stable offset, or are the active one.
 	StableEnd int64
 	// OverdueAfterMs is when max.compaction.lag.ms forces a compaction, or math.MaxInt64.
 	OverdueAfterMs int64

@@ -93,8 +93,7 @@ const maxWarnings = 3
 // summarize puts what is wrong first, then what happens next, then the rules.
 func (e *Explanation) summarize(held txnview.Report) {
 	e.Summary = e.warnings()
-	overdue := slices.ContainsFunc(held.Transactions, txnview.Transaction.Overdue)
-	if overdue {
+	if len(held.Transactions) > 0 {
 		e.Summary = append(e.Summary, held.Summary...)
 	}
 	if next := e.nextToChange(); next != nil {
@@ -108,7 +107,7 @@ func (e *Explanation) summarize(held txnview.Report) {
 				next.Leader, e.Partitions[i].Leader))
 		}
 	}
-	if !overdue {
+	if len(held.Transactions) == 0 {
 		e.Summary = append(e.Summary, held.Summary...)
 	}
 	if e.Omitted.Partitions > 0 {

@@ -171,7 +171,8 @@ func (l *local) selected(req api.Request, s selection) (topics []*replica.Topic)
 	search := strings.ToLower(s.Search)
 	return slices.DeleteFunc(topics, func(t *replica.Topic) bool {
 		return t == nil || len(t.Announced()) == 0 || s.HideInternal && controller.IsInternal(t.Name) ||
-			search != "" && !strings.Contains(strings.ToLower(t.Name), search) || !req.May(api.Describe, api.Topic(t.Name))
+			search != "" && !strings.Contains(strings.ToLower(t.Name), search) ||
+			!req.May(api.Describe, api.Topic(t.Name))
 	})
 }
 

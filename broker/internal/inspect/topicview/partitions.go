@@ -66,7 +66,8 @@ type Partitions struct {
 	Silent []relay.Silent `json:"silent_brokers"`
 }
 
-// ListPartitions returns a page of a topic's partitions. Sort is partition, leader, health, records, size or last_write.
+// ListPartitions returns a page of a topic's partitions. Sort is partition, leader, health, records, size or
+// last_write.
 func ListPartitions(ctx context.Context, c relay.Caller, topic string, q listing.Query) (list Partitions, err error) {
 	all, err := relay.Ask(ctx, c, c.Cluster().Self, partitionsQuestion, partitionSet{Topic: topic})
 	if err != nil {
@@ -148,7 +149,9 @@ func askByLeader[T any](
 		}
 	}
 	replies, silent, err := relay.AskEach(ctx, c, slices.Sorted(maps.Keys(led)), q,
-		func(leader int32) partitionSet { return partitionSet{Topic: topic, Numbers: led[leader], IfKnown: true} })
+		func(leader int32) partitionSet {
+			return partitionSet{Topic: topic, Numbers: led[leader], IfKnown: true}
+		})
 	for _, reply := range replies {
 		answers = append(answers, reply.Value...)
 	}

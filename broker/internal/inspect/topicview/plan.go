@@ -42,7 +42,8 @@ func (l *local) segments(ctx context.Context, req api.Request, s partitionSet) (
 func newPlan(partition, leader int32) PartitionPlan {
 	return PartitionPlan{
 		Partition: partition, Leader: leader,
-		Warnings: []string{}, Policy: []string{}, Summary: []string{}, Segments: []Segment{}, Deleted: []DeletedSegment{},
+		Warnings: []string{}, Policy: []string{}, Summary: []string{},
+		Segments: []Segment{}, Deleted: []DeletedSegment{},
 	}
 }
 
@@ -70,7 +71,9 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings Setting
 		plan.Bytes += s.Bytes
 	}
 	if c := f.Compaction; c != nil {
-		plan.Compaction = &Compaction{State: c.State, FirstDirty: c.First, DirtyBytes: c.DirtyBytes, DirtyRatio: c.Ratio()}
+		plan.Compaction = &Compaction{
+			State: c.State, FirstDirty: c.First, DirtyBytes: c.DirtyBytes, DirtyRatio: c.Ratio(),
+		}
 	}
 	return plan
 }

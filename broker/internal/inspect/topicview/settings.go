@@ -103,8 +103,9 @@ func (l *local) describeSettings(t *replica.Topic) Settings {
 	for _, e := range server.DescribeTopic(overrides, nil) {
 		origin := server.TopicOrigin(overrides, e.Name)
 		s := Setting{
-			Name: e.Name, Value: e.Value, Type: e.Type.String(), Source: sourceOf(origin.Source), SourceKey: origin.Name,
-			Sensitive: e.Sensitive || e.Type == config.Password, Description: e.Documentation,
+			Name: e.Name, Value: e.Value, Type: e.Type.String(), Description: e.Documentation,
+			Source: sourceOf(origin.Source), SourceKey: origin.Name,
+			Sensitive: e.Sensitive || e.Type == config.Password,
 		}
 		if s.Sensitive {
 			s.Value = nil

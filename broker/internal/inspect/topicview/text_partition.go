@@ -36,8 +36,9 @@ func (n *narrator) addWarnings(p *PartitionPlan) {
 	future := func(s log.SegmentForecast) bool { return s.Verdict == log.KeepFuture && s.NewestMs-n.now > clockSkew }
 	if i := slices.IndexFunc(n.Segments, future); i >= 0 {
 		s := n.Segments[i]
-		p.warn("Segment %d has a record dated %s in the future, so neither it nor a later segment expires before then. "+
-			"Set message.timestamp.after.max.ms to reject such records.", s.Base, prose.Millis(s.NewestMs-n.now))
+		p.warn("Segment %d has a record dated %s in the future, so neither it nor a later segment expires "+
+			"before then. Set message.timestamp.after.max.ms to reject such records.",
+			s.Base, prose.Millis(s.NewestMs-n.now))
 	}
 }
 
@@ -127,8 +128,8 @@ func (n *narrator) nextCompaction() string {
 	case maintenance.CompactionOverdue:
 		return "Compaction is due, because a dirty record is older than max.compaction.lag.ms."
 	case maintenance.CompactionWaiting:
-		text := fmt.Sprintf("Compaction waits, because %s of the log is dirty and min.cleanable.dirty.ratio asks for more "+
-			"than %s.", percent(c.Ratio()), percent(n.Config.MinCleanableDirtyRatio))
+		text := fmt.Sprintf("Compaction waits, because %s of the log is dirty and min.cleanable.dirty.ratio "+
+			"asks for more than %s.", percent(c.Ratio()), percent(n.Config.MinCleanableDirtyRatio))
 		if c.OverdueAfterMs < math.MaxInt64 {
 			text += " It starts " + n.when(c.OverdueAfterMs) + " at the latest."
 		}

@@ -39,14 +39,16 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 	case log.KeepUncommitted:
 		return "It is kept because it has records above the high watermark, which are not yet synced or replicated."
 	case log.KeepFuture:
-		return fmt.Sprintf("It is kept because a record is dated %s in the future. %s",
+		return fmt.Sprintf("It is kept because a record is dated %s in the future, and it %s",
 			prose.Millis(s.NewestMs-n.now), n.expiry(s))
 	case log.KeepRecent:
-		return "It is within retention.ms. " + n.expiry(s)
+		return "It is within retention.ms, and " + n.expiry(s)
 	case log.KeepBehindOlder:
-		return fmt.Sprintf("It waits for segment %d, which comes before it but has a newer record. %s", s.Behind, n.expiry(s))
+		return fmt.Sprintf("It waits for segment %d, which comes before it but has a newer record, and so it %s",
+			s.Behind, n.expiry(s))
 	case log.KeepWithinBytes:
-		return fmt.Sprintf("It is within retention.bytes, and goes once newer segments hold %s more.", prose.Bytes(s.BytesToGo))
+		return fmt.Sprintf("It is within retention.bytes, and goes once newer segments hold %s more.",
+			prose.Bytes(s.BytesToGo))
 	case log.KeepUnlimited:
 		return "It is kept because retention is unlimited."
 	case maintenance.KeepUndelivered:
@@ -56,9 +58,9 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 }
 
 func (n *narrator) expiry(s log.SegmentForecast) string {
-	text := "It expires " + n.when(s.DueMs)
+	text := "expires " + n.when(s.DueMs)
 	if s.DueMs == math.MaxInt64 {
-		text = "It never expires"
+		text = "never expires"
 	}
 	if n.limits.Bytes >= 0 {
 		text += fmt.Sprintf("; retention.bytes deletes it once newer segments hold %s more", prose.Bytes(s.BytesToGo))
