@@ -132,7 +132,10 @@ func (h *handlers) settingsPage(w http.ResponseWriter, r *web.Request, refused *
 	if differing < 0 {
 		differing = len(d.Items)
 	}
-	d.Groups = []settingGroup{{"Set on the topic or the broker", d.Items[:differing]}, {"Defaults", d.Items[differing:]}}
+	d.Groups = []settingGroup{
+		{"Set on the topic or the broker", d.Items[:differing]},
+		{"Defaults", d.Items[differing:]},
+	}
 	p := ui.TopicPage(r.Name("topic"), ui.SettingsTab)
 	p.Data = d
 	return h.render(w, r, "settings.html", p, refused)
