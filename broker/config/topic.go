@@ -169,6 +169,9 @@ func (s *Server) topicValue(k *key, overrides map[string]string) any {
 			return v
 		}
 	}
+	if forcesAppendTime(k, overrides) {
+		return "LogAppendTime"
+	}
 	for _, from := range k.from {
 		switch v := s.values[from.name].(type) {
 		case nil:
