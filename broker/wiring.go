@@ -12,12 +12,12 @@ import (
 	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/deadletter"
+	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/fetch"
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/listeners"
-	"gregor/broker/internal/logdirs"
 	"gregor/broker/internal/logoffsets"
 	"gregor/broker/internal/metadata"
 	"gregor/broker/internal/produce"
@@ -25,7 +25,6 @@ import (
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/topics"
-	"gregor/broker/internal/transactions"
 	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
 	"gregor/broker/internal/zookeeper"
@@ -37,6 +36,7 @@ type services struct {
 	peers       cluster.Client
 	groupConfig *groupconfig.Source
 	diskAlarm   *replica.DiskAlarm
+	disks       *diskspace.Guard
 	runtime     coordinator.Config
 	finder      *coordinator.Finder // each coordinator adds its key type
 
@@ -83,11 +83,11 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.startDeadLetters(ctx, s)
 	b.serveShareFetch(ctx, s)
 	b.router.Add(s.finder.Routes()...)
-	b.serveRecords(s.txns, s.diskAlarm)
+	b.serveRecords(s)
 	b.serveDiscovery(admin, levels, telemetry)
 	health := b.watchBrokers()
 	member, fence := b.serveCluster(ctx, events, admin, follower, allowed, health)
-	fetchers := b.startFetchers(fence, s.diskAlarm)
+	fetchers := b.startFetchers(fence, s)
 	acls, err := b.serveACLs(ctx)
 	if err != nil {
 		return err
@@ -124,7 +124,7 @@ func (b *Broker) subscribe() {
 	b.settings.OnChange(b.replicas.ApplySettings)
 	b.settings.OnChange(b.maintenance.ConfigChanged)
 	b.replicas.Observe(replica.Observer{
-		TopicAdded:    func(*replica.Topic, bool) { b.maintenance.TopicsChanged() },
+		TopicAdded:    func(t *replica.Topic, _ bool) { b.maintenance.TopicAdded(t) },
 		ConfigChanged: func(*replica.Topic) { b.maintenance.ConfigChanged() },
 	})
 }
@@ -145,7 +145,6 @@ func (b *Broker) serveTopics(others cluster.Client) *topics.Admin {
 		},
 	})
 	b.router.Add(admin.Routes()...)
-	b.router.Add(logdirs.Routes(b.dir, b.conf.LogDirs, b.replicas.Catalog(), b.settings.Cordoned, b.logger)...)
 	return admin
 }
 
@@ -215,6 +214,7 @@ func (b *Broker) newServices(admin *topics.Admin, others cluster.Client, groupCo
 		peers:       others,
 		groupConfig: groupConfig,
 		diskAlarm:   replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now),
+		disks:       b.serveDisks(),
 		runtime: coordinator.Config{
 			Catalog:        b.replicas.Catalog(),
 			Logger:         b.logger,
@@ -232,16 +232,17 @@ func (b *Broker) newServices(admin *topics.Admin, others cluster.Client, groupCo
 	}
 }
 
-func (b *Broker) serveRecords(txns *transactions.Coordinator, diskAlarm *replica.DiskAlarm) {
+func (b *Broker) serveRecords(s *services) {
 	catalog := b.replicas.Catalog()
 	brokers := leaderhint.Brokers{Self: b.nodeID, Node: b.listeners.Node}
 	b.router.Add(produce.New(produce.Config{
 		Catalog:      catalog,
 		Brokers:      brokers,
-		Transactions: txns,
+		Transactions: s.txns,
 		Conversions:  b.conversions,
 		CountTraffic: b.countsTraffic(),
-		DiskAlarm:    diskAlarm,
+		DiskAlarm:    s.diskAlarm,
+		Disks:        s.disks,
 		Now:          b.now,
 	}).Routes()...)
 	b.router.Add(fetch.New(fetch.Config{

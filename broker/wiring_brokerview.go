@@ -32,6 +32,7 @@ func (b *Broker) serveBrokerView(in inspected) {
 		ClusterID:           b.ClusterID(),
 		Catalog:             b.replicas.Catalog(),
 		Dirs:                b.dir,
+		Disks:               in.disks,
 		Listeners:           b.listeners,
 		InterBrokerListener: b.conf.InterBrokerListener,
 		History:             in.history,

@@ -5,11 +5,10 @@ import (
 
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/follower"
-	"gregor/broker/internal/replica"
 )
 
 // startFetchers lets the replicas on this broker follow their leaders. It returns nil for a broker without ZooKeeper.
-func (b *Broker) startFetchers(fence *control.Fence, diskAlarm *replica.DiskAlarm) *follower.Manager {
+func (b *Broker) startFetchers(fence *control.Fence, s *services) *follower.Manager {
 	if !b.usesZooKeeper() {
 		return nil
 	}
@@ -20,7 +19,8 @@ func (b *Broker) startFetchers(fence *control.Fence, diskAlarm *replica.DiskAlar
 		Cluster:     b.cluster,
 		Dialer:      b.listeners.Dialer(clientID),
 		Dirs:        b.dir,
-		DiskAlarm:   diskAlarm,
+		DiskAlarm:   s.diskAlarm,
+		Disks:       s.disks,
 		Settings:    b.settings.Current,
 		Logger:      b.logger,
 	})

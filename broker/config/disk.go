@@ -1,8 +1,57 @@
 package config
 
-func diskKeys() []key { return nil }
+import "strconv"
 
-// Disk has the watermarks of the log directories.
-type Disk struct{}
+const (
+	diskStopPercent   = "gregor.disk.write.stop.percent"
+	diskStopFreeBytes = "gregor.disk.write.stop.free.bytes"
+	diskDeletePercent = "gregor.disk.delete.percent"
+	diskDeleteKeepMs  = "gregor.disk.delete.keep.ms"
 
-func (b *builder) disk() {}
+	defaultDiskStopPercent = 97
+)
+
+func diskKeys() []key {
+	return []key{
+		{name: diskStopPercent, typ: Int, def: strconv.Itoa(defaultDiskStopPercent), rule: watermark{}, dynamic: true,
+			doc: "Produce requests are rejected while a disk is fuller than this and has less than " + diskStopFreeBytes +
+				" free. 0 lets them fill the disk."},
+		{name: diskStopFreeBytes, typ: Long, def: "1073741824", rule: atLeast(-1), dynamic: true,
+			doc: "A disk with this much free space is not stopped, however large it is. -1 lets the percentage alone decide."},
+		{name: diskDeletePercent, typ: Int, def: "0", rule: watermark{}, dynamic: true,
+			doc: "While a disk is fuller than this, its oldest segments are deleted before their retention ends. 0 is off."},
+		{name: diskDeleteKeepMs, typ: Long, def: "3600000", rule: atLeast(0), dynamic: true,
+			doc: "A segment with a record younger than this is not deleted because of " + diskDeletePercent + "."},
+	}
+}
+
+// Disk has the watermarks of the log directories. A percentage of 0 is off.
+type Disk struct {
+	StopPercent   int64
+	StopFreeBytes int64 // -1 for no limit
+	DeletePercent int64
+	DeleteKeepMs  int64
+}
+
+func (b *builder) disk() {
+	s := b.server
+	s.Disk = Disk{
+		StopPercent: s.integer(diskStopPercent), StopFreeBytes: s.integer(diskStopFreeBytes),
+		DeletePercent: s.integer(diskDeletePercent), DeleteKeepMs: s.integer(diskDeleteKeepMs),
+	}
+	if p := s.Disk.StopPercent; p > 0 && p < defaultDiskStopPercent && !s.given(diskStopFreeBytes) {
+		b.warn(diskStopPercent, "stops nothing while 1 GiB is free; set "+diskStopFreeBytes+"=-1 to stop at this percentage")
+	}
+}
+
+// watermark is the rule for a percentage of a disk. A low one is more likely a mistake for the free share.
+type watermark struct{}
+
+func (w watermark) problem(v any) (string, string) {
+	if n, _ := v.(int64); n != 0 && (n < 10 || n > 99) {
+		return "", "Value must be " + w.allowed()
+	}
+	return "", ""
+}
+
+func (watermark) allowed() string { return "the percentage in use, from 10 to 99, or 0 for off" }

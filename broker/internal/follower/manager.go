@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/throttle"
 	"gregor/broker/peers"
@@ -24,6 +25,7 @@ type Config struct {
 	Dialer      peers.Dialer
 	Dirs        *logdir.Set
 	DiskAlarm   *replica.DiskAlarm
+	Disks       *diskspace.Guard
 	Settings    func() *config.Server
 	Logger      *slog.Logger
 }

@@ -1,6 +1,7 @@
 package follower
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,6 +70,10 @@ func (s *shared) apply(w write) error {
 	p := w.partition
 	if len(w.records) == 0 {
 		return p.follower.SetHighWatermark(w.high)
+	}
+	if stop := s.Disks.AdmitCopy(p.Partition, len(w.records)); stop != nil {
+		// Retention deletes only below the high watermark.
+		return cmp.Or(p.follower.SetHighWatermark(w.high), stop.Err())
 	}
 	if start := p.Log.StartOffset(); start == p.Log.EndOffset() {
 		// DeleteRecords can put the leader's log start inside a batch, which is copied as a whole. The batch must be

@@ -3,6 +3,7 @@ package logdirs
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -81,6 +82,11 @@ func (h *handler) moveReplica(topic string, number int32, dir string) error {
 	t := h.catalog.ByName(topic)
 	if t == nil || t.Partition(number) == nil {
 		return kerr.UnknownTopicOrPartition
+	}
+	if stop, l := h.disks.Stopped(path), t.Partition(number).Log; stop != nil && l != nil &&
+		filepath.Dir(l.Dir()) != filepath.Clean(path) { // a move to where it is cancels another
+		h.logger.Warn("partition is not moved", "topic", topic, "partition", number, "to", dir, "error", stop.Err())
+		return stop.Err()
 	}
 	err := h.dirs.Move(logdir.TopicPartition{Topic: topic, Partition: number}, path)
 	if err != nil {

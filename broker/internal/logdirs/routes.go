@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/replica"
 	"gregor/log/logdir"
 )
@@ -15,15 +16,17 @@ type handler struct {
 	paths    []string
 	catalog  *replica.Catalog
 	cordoned func(path string) bool
+	disks    *diskspace.Guard
 	logger   *slog.Logger
 }
 
 // Routes returns the requests of this package. The paths are those of log.dirs, and cordoned reports whether one of
 // them is in cordoned.log.dirs.
 func Routes(
-	dirs *logdir.Set, paths []string, catalog *replica.Catalog, cordoned func(path string) bool, logger *slog.Logger,
+	dirs *logdir.Set, paths []string, catalog *replica.Catalog, cordoned func(path string) bool,
+	disks *diskspace.Guard, logger *slog.Logger,
 ) []api.Route {
-	h := &handler{dirs: dirs, paths: paths, catalog: catalog, cordoned: cordoned, logger: logger}
+	h := &handler{dirs: dirs, paths: paths, catalog: catalog, cordoned: cordoned, disks: disks, logger: logger}
 	return []api.Route{
 		{Key: kmsg.AlterReplicaLogDirs, MaxVersion: 2, Handle: api.Respond(h.handleAlterReplicaLogDirs)},
 		{Key: kmsg.DescribeLogDirs, MaxVersion: 5, Handle: api.Respond(h.handleDescribeLogDirs)},

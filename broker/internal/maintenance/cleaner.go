@@ -204,8 +204,7 @@ func (c *cleaner) prune() {
 	defer c.mu.Unlock()
 	now := time.Now()
 	maps.DeleteFunc(c.partitions, func(p *replica.Partition, s cleaningState) bool {
-		gone := p.Topic.Deleted() || p.Topic.Partition(p.Index) != p
-		return !s.busy && (gone || s.damage == nil && !now.Before(s.retry))
+		return !s.busy && (gone(p) || s.damage == nil && !now.Before(s.retry))
 	})
 }
 

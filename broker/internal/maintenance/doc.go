@@ -4,6 +4,7 @@
 // Locks, all leaves:
 //   - policies.mu: whether retention and compaction are paused
 //   - checks.mu: the time of the next retention check, and the failures of the last
+//   - schedules.mu: the latest runs of gregor.retention.schedule
 //   - cleaner.mu: which partitions are being compacted or have failed, and the counters
 //   - throttler.mu: the cleaner's I/O rate
 //

@@ -18,6 +18,8 @@ type Forecast struct {
 	// Paused reports that nothing is deleted or compacted for now; see SetPaused. The rest is what happens afterwards.
 	Paused     bool
 	NextCheck  time.Time   // of retention; in the past while a check runs
+	NextRun    time.Time   // of gregor.retention.schedule; zero without one
+	Disk       config.Disk // the watermarks; zero unless they may delete segments of this topic
 	Failure    error       // why the last check could not delete segments
 	Compaction *Compaction // nil unless the topic is compacted
 }
@@ -56,7 +58,17 @@ type Compaction struct {
 func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecast, err error) {
 	f.Config, f.Paused = m.policies.state(p.Topic)
 	f.NextCheck, f.Failure = m.checks.state(p)
-	if f.Forecast, err = p.Log.Forecast(ctx, m.protect(p, f.Config, Limits(f.Config))); err != nil {
+	latest, err := m.schedules.at(ctx, p, f.Config, m.now())
+	if err != nil {
+		return Forecast{}, err
+	}
+	if latest != nil {
+		f.NextRun = latest.next
+	}
+	if expendable(p.Topic, f.Config) {
+		f.Disk = m.settings().Disk
+	}
+	if f.Forecast, err = p.Log.Forecast(ctx, latest.limit(m.protect(p, f.Config, Limits(f.Config)))); err != nil {
 		return Forecast{}, err
 	}
 	if f.Config.CleanupPolicy.Compact {

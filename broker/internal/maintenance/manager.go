@@ -26,10 +26,13 @@ type Manager struct {
 	keepers        []Keeper
 	cleaner        *cleaner
 	checks         checks
+	schedules      schedules
 	topicsChanged  signal
 	retentionDue   signal
+	sweepDue       signal           // segments were deleted outside a check
 	retentionAlarm loglimit.Limiter // segments cannot be deleted
 
+	started chan struct{}
 	cancel  context.CancelFunc // nil before Start
 	running sync.WaitGroup
 }
@@ -41,6 +44,8 @@ func New(catalog *replica.Catalog, settings func() *config.Server, logger *slog.
 		catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 		topicsChanged: newSignal(),
 		retentionDue:  newSignal(),
+		sweepDue:      newSignal(),
+		started:       make(chan struct{}),
 		cleaner: &cleaner{
 			catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 			changed:    newSignal(),
@@ -53,12 +58,17 @@ func New(catalog *replica.Catalog, settings func() *config.Server, logger *slog.
 func (m *Manager) Start(dirs *logdir.Set) {
 	ctx, cancel := context.WithCancel(context.Background())
 	m.dirs, m.cleaner.dirs, m.cancel = dirs, dirs, cancel
+	m.schedules.start(dirs.Partitions())
+	close(m.started)
 	m.running.Go(func() { m.runTicks(ctx) })
 	m.running.Go(func() { m.runRetention(ctx) })
 	if m.settings().Cleaner.Enable {
 		m.running.Go(func() { m.cleaner.run(ctx) })
 	}
 }
+
+// Started is closed by Start.
+func (m *Manager) Started() <-chan struct{} { return m.started }
 
 // Stop ends the goroutines and waits for them. It does nothing before Start.
 func (m *Manager) Stop() {
@@ -70,6 +80,14 @@ func (m *Manager) Stop() {
 
 // TopicsChanged makes the flush.ms of new topics take effect.
 func (m *Manager) TopicsChanged() { m.topicsChanged.notify() }
+
+// TopicAdded is TopicsChanged for one topic, and also plans the first run of its gregor.retention.schedule.
+func (m *Manager) TopicAdded(t *replica.Topic) {
+	m.TopicsChanged()
+	if t.Config().RetentionSchedule != "" {
+		m.CheckRetention()
+	}
+}
 
 // ConfigChanged makes a change of topic or broker settings take effect.
 func (m *Manager) ConfigChanged() {
@@ -109,6 +127,9 @@ func forEachLog(ctx context.Context, catalog *replica.Catalog, do func(*replica.
 		}
 	}
 }
+
+// gone reports whether p belongs to a deleted topic, or has been replaced.
+func gone(p *replica.Partition) bool { return p.Topic.Deleted() || p.Topic.Partition(p.Index) != p }
 
 // interrupted reports whether work ended because its log was closed or went offline, or because the broker stops.
 func interrupted(err error) bool {

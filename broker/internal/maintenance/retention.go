@@ -32,8 +32,12 @@ func (m *Manager) runRetention(ctx context.Context) {
 	check := time.Now().Add(m.settings().FirstRetentionCheck)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+	var scheduled time.Time // the next run of any schedule
 	for {
 		wait := max(time.Until(check), 0)
+		if !scheduled.IsZero() {
+			wait = min(wait, max(scheduled.Sub(m.now()), 0))
+		}
 		m.checks.plan(m.now().Add(wait))
 		if next := m.sweep(ctx); !next.IsZero() {
 			wait = min(wait, max(next.Sub(m.now()), time.Second))
@@ -44,11 +48,12 @@ func (m *Manager) runRetention(ctx context.Context) {
 			return
 		case <-m.retentionDue:
 			check = time.Now()
+		case <-m.sweepDue:
 		case <-timer.C:
 		}
-		if !time.Now().Before(check) {
+		if now := m.now(); !time.Now().Before(check) || !scheduled.IsZero() && !now.Before(scheduled) {
 			m.retain(ctx)
-			check = time.Now().Add(every)
+			check, scheduled = time.Now().Add(every), m.schedules.nextAfter(now)
 		}
 	}
 }
@@ -60,16 +65,37 @@ func (m *Manager) retain(ctx context.Context) {
 	defer m.checks.finish(failures)
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
 		began := time.Now()
-		conf := m.policies.of(p.Topic)
-		e, err := advanceStart(ctx, p, m.protect(p, conf, Limits(conf)))
+		limits, err := m.limitsNow(ctx, p)
+		m.retentionFailed(failures, p, err)
+		e, err := advanceStart(ctx, p, limits)
 		m.retentionFailed(failures, p, err)
 		if e.due {
 			due = append(due, e)
 			pause(ctx, time.Since(began))
 		}
 	})
+	m.deleteAll(ctx, due, failures)
+}
+
+// limitsNow returns the retention that a check applies to p, after running its schedule if that is due. During a pause
+// and after an error it keeps everything above the log start.
+func (m *Manager) limitsNow(ctx context.Context, p *replica.Partition) (log.Retention, error) {
+	conf, paused := m.policies.state(p.Topic)
+	if paused {
+		return log.Forever(), nil
+	}
+	latest, err := m.schedules.at(ctx, p, conf, m.now())
+	if err != nil {
+		return log.Forever(), err
+	}
+	m.schedules.record(p.Log, latest)
+	return latest.limit(m.protect(p, conf, Limits(conf))), nil
+}
+
+// deleteAll writes the log start offsets to their checkpoint and deletes the segments below them.
+func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*replica.Partition]error) (done []Deletion) {
 	if len(due) == 0 || ctx.Err() != nil {
-		return
+		return nil
 	}
 	if err := m.dirs.CheckpointStarts(); err != nil {
 		if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
@@ -77,18 +103,21 @@ func (m *Manager) retain(ctx context.Context) {
 			for _, e := range due {
 				failures[e.partition] = err
 			}
-			return
+			return nil
 		}
 		// Only deleting frees disk space. After a crash, the logs start at their first remaining segments.
 		m.logger.Warn("disk is full: old segments are deleted before the log start offsets are written", "error", err)
 	}
 	for _, e := range due {
 		began := time.Now()
-		m.retentionFailed(failures, e.partition, m.deleteSegments(e))
+		deleted, err := m.deleteSegments(e)
+		m.retentionFailed(failures, e.partition, err)
+		done = append(done, deleted)
 		if !pause(ctx, time.Since(began)) {
-			return
+			break
 		}
 	}
+	return done
 }
 
 // reasonLogStart is logged for segments that were below the log start already, usually because of DeleteRecords.
@@ -135,18 +164,20 @@ func advanceStart(ctx context.Context, p *replica.Partition, limits log.Retentio
 }
 
 // deleteSegments deletes the segments below the log start and logs what went.
-func (m *Manager) deleteSegments(e expiry) error {
+func (m *Manager) deleteSegments(e expiry) (Deletion, error) {
 	p := e.partition
 	start := p.Log.StartOffset()
 	segments, bytes := p.Log.SizeBelow(start)
 	err := p.Log.DeleteBelowStart()
 	// A segment that is still being synced stays until the next check.
-	if segmentsLeft, bytesLeft := p.Log.SizeBelow(start); segmentsLeft < segments {
+	segmentsLeft, bytesLeft := p.Log.SizeBelow(start)
+	d := Deletion{Segments: max(segments-segmentsLeft, 0), Bytes: max(bytes-bytesLeft, 0)}
+	if d.Segments > 0 {
 		m.logger.Info("segments deleted", "topic", p.Topic.Name, "partition", p.Index,
 			"reason", cmp.Or(strings.Join(e.reasons, ","), reasonLogStart),
-			"segments", segments-segmentsLeft, "bytes", bytes-bytesLeft, "log_start_offset", start)
+			"segments", d.Segments, "bytes", d.Bytes, "log_start_offset", start)
 	}
-	return err
+	return d, err
 }
 
 // pause waits after work that took d. It reports false if ctx ends first.

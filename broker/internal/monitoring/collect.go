@@ -31,6 +31,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	s.requests.write(p)
 	writeSyncs(p, src.Dirs.CommitStats(), s.syncs)
 	writeLogDirs(p, src.Dirs.Status())
+	writeDiskSpace(p, src)
 	writeCleaner(p, src.Cleaner())
 	writeConversions(p, src.Conversions())
 	writeShareFetches(p, src.ShareFetches())

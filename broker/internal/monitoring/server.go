@@ -19,6 +19,7 @@ import (
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/deadletter"
+	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/lag"
@@ -63,6 +64,9 @@ type Sources struct {
 	Controller   func() activecontroller.Stats
 	ACLs         func() int
 	Denials      func(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, int64))
+	Disks        func() []diskspace.Stats
+	// ScheduledRuns counts the runs of gregor.retention.schedule.
+	ScheduledRuns func() int64
 	// Groups visits the groups that this broker coordinates, each under its lock.
 	Groups func(visit func(groups.Summary, groups.Offsets))
 	// ShareOffsets returns the start offsets of the share groups among them.

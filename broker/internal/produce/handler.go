@@ -12,6 +12,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/transactions"
@@ -38,6 +39,7 @@ type Config struct {
 	Transactions *transactions.Coordinator
 	Conversions  *conversion.Counter
 	DiskAlarm    *replica.DiskAlarm
+	Disks        *diskspace.Guard
 	// Now is the wall clock for record timestamps.
 	Now func() time.Time
 	// CountTraffic turns on the counters in replica.Topic.Traffic.
@@ -203,6 +205,9 @@ func (h *Handler) appendPartition(
 			res.LogStartOffset = part.Log.StartOffset()
 			return err
 		}
+	}
+	if stop := h.config.Disks.Admit(part, len(in.Records)); stop != nil {
+		return stop.ErrFor(req.Request)
 	}
 	var appended log.Appended
 	var err error

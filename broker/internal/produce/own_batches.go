@@ -22,6 +22,9 @@ func (h *Handler) Append(ctx context.Context, p *replica.Partition, records []by
 	if err := p.CheckMinISR(); err != nil {
 		return err
 	}
+	if stop := h.config.Disks.Admit(p, len(records)); stop != nil {
+		return stop.Err()
+	}
 	appended, err := h.appendBatch(p, records, false, &transaction{err: kerr.InvalidTxnState})
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/relay"
@@ -19,6 +20,7 @@ type Config struct {
 	Version   string
 	Catalog   *replica.Catalog
 	Dirs      *logdir.Set
+	Disks     *diskspace.Guard
 	Listeners *listeners.Set
 	// InterBrokerListener is the name of the listener that clients should use only if there is no other.
 	InterBrokerListener string
@@ -79,6 +81,15 @@ type LogDir struct {
 	FreeBytes  int64 `json:"free_bytes"`
 	// FullInMs is set only while the free space falls steadily.
 	FullInMs *int64 `json:"full_in_ms,omitempty"`
+	// Stopped is set while the disk is above gregor.disk.write.stop.percent.
+	Stopped *WriteStop `json:"write_stop,omitempty"`
+}
+
+// WriteStop describes a disk that takes no records from producers.
+type WriteStop struct {
+	ResumeFreeBytes int64 `json:"resume_free_bytes"`
+	// LargestTopics lists those that the user may describe, with their sizes.
+	LargestTopics string `json:"largest_topics"`
 }
 
 // Used returns the share of the file system that is in use, from 0 to 1.
@@ -95,7 +106,7 @@ func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status
 	}
 	s := status{Sample: a.History.Current(), Endpoints: endpointsOf(a.Listeners.Registered())}
 	s.Process = Process{
-		Version: cmp.Or(a.Version, "unknown"), LogDirs: a.logDirs(),
+		Version: cmp.Or(a.Version, "unknown"), LogDirs: a.logDirs(req),
 		Started: a.started.UTC().Truncate(time.Millisecond), UptimeMs: max(a.Now().Sub(a.started).Milliseconds(), 0),
 	}
 	if a.History != nil {
@@ -126,7 +137,7 @@ func (s *status) inspect(req api.Request, p *replica.Partition) {
 	}
 }
 
-func (a *answers) logDirs() []LogDir {
+func (a *answers) logDirs(req api.Request) []LogDir {
 	var dirs []LogDir
 	for _, st := range a.Dirs.Status() {
 		if st.Err != nil {
@@ -141,6 +152,9 @@ func (a *answers) logDirs() []LogDir {
 		}
 		if left, ok := a.History.FullIn(st.Path); ok {
 			d.FullInMs = new(left.Milliseconds())
+		}
+		if stop := a.Disks.Stopped(st.Path); stop != nil {
+			d.Stopped = &WriteStop{stop.ResumeFree, stop.Largest(diskspace.VisibleTo(req))}
 		}
 		dirs = append(dirs, d)
 	}

@@ -141,6 +141,16 @@ func (d LogDir) warning(broker int32) (Warning, bool) {
 		Reason:  fmt.Sprintf("It has %s left. Writes fail once it is full.", prose.Bytes(d.FreeBytes)),
 		Fix:     "Lower retention.ms or retention.bytes of the largest topics, delete a topic, or enlarge the disk.",
 	}
+	if s := d.Stopped; s != nil {
+		w.Kind, w.Severity = "writes_stopped", Critical
+		w.Problem = fmt.Sprintf("Broker %d rejects produce requests, because the disk of %s is nearly full.", broker, d.Path)
+		w.Reason = fmt.Sprintf("It has %s left, and writes resume at %s.",
+			prose.Bytes(d.FreeBytes), prose.Bytes(s.ResumeFreeBytes))
+		if s.LargestTopics != "" {
+			w.Reason += " The largest topics there are " + s.LargestTopics + "."
+		}
+		return w, true
+	}
 	if d.Used() >= diskFull {
 		w.Severity = Critical
 	}

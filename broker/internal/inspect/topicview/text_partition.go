@@ -60,6 +60,13 @@ func (n *narrator) policy() (sentences []string) {
 		say("A segment is deleted once the newer ones of its partition hold %s %s.",
 			prose.Bytes(n.limits.Bytes), cite("retention.bytes"))
 	}
+	if line := n.Config.RetentionSchedule; line != "" && n.Config.CleanupPolicy.Delete {
+		say("Retention runs only on the schedule %s %s.", prose.Quote(line), cite("gregor.retention.schedule"))
+	}
+	if d := n.Disk; d.DeletePercent > 0 {
+		say("While the disk is over %d%% full, closed segments older than %s may go earlier (gregor.disk.delete.percent).",
+			d.DeletePercent, prose.Millis(d.DeleteKeepMs))
+	}
 	if n.Compaction == nil {
 		return sentences
 	}
@@ -78,6 +85,9 @@ func (n *narrator) policy() (sentences []string) {
 func (n *narrator) summary() (sentences []string) {
 	if text := n.nextDeletion(); text != "" {
 		sentences = append(sentences, text)
+	}
+	if !n.NextRun.IsZero() && n.Config.CleanupPolicy.Delete && n.Segments[0].Verdict != maintenance.KeepUntilRun {
+		sentences = append(sentences, "Expired segments wait for the next scheduled run"+n.nextRun()+".")
 	}
 	if text := n.nextCompaction(); text != "" {
 		sentences = append(sentences, text)

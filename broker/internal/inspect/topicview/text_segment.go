@@ -51,6 +51,8 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 			prose.Bytes(s.BytesToGo))
 	case log.KeepUnlimited:
 		return "It is kept because retention is unlimited."
+	case maintenance.KeepUntilRun:
+		return "It is beyond the retention, and waits for the next scheduled run" + n.nextRun() + "."
 	case maintenance.KeepUndelivered:
 		return fmt.Sprintf("It is kept until its records have been delivered to %s.", n.Config.Delivery.To)
 	}
@@ -113,6 +115,14 @@ func (n *narrator) describeDeleted(d DeletedSegment, removeMs int64) string {
 		text += " A fetch is still reading, and the disk space is free only when it ends."
 	}
 	return text
+}
+
+// nextRun describes the time of the next run of gregor.retention.schedule, to follow its mention.
+func (n *narrator) nextRun() string {
+	if n.NextRun.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf(", %s, at %s", n.when(n.NextRun.UnixMilli()), n.NextRun.UTC().Format("2006-01-02 15:04 MST"))
 }
 
 // when describes a time that is not in the past.

@@ -1,0 +1,107 @@
+package diskspace
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"gregor/broker/internal/replica"
+	"gregor/log/vfs"
+)
+
+// deleteKey is the reason that deletions are logged with.
+const deleteKey = "gregor.disk.delete.percent"
+
+// deletion is what one round of deleting leaves for the next.
+//
+// Deleted segments keep their space for file.delete.delay.ms, while a reader has them open, and as long as a snapshot
+// or a hard link refers to them. Going by free space alone would delete everything in the meantime. So deleted bytes
+// count as free until they are seen to come back, which is when the space used by anything but the logs shrinks.
+type deletion struct {
+	unfreed int64  // deleted bytes whose space has not come back
+	others  int64  // the used bytes outside the logs, including unfreed
+	problem string // why the last round could not delete enough; logged when it changes
+}
+
+// observe takes a new measurement of the used bytes outside the logs.
+func (e *deletion) observe(others int64) {
+	e.unfreed = max(e.unfreed-max(e.others-others, 0), 0)
+	e.others = others
+}
+
+// makeRoom deletes the oldest segments if the file system is above the delete watermark.
+func (d *disk) makeRoom(ctx context.Context, usage vfs.Usage, m marks) {
+	e := &d.deletion
+	if usage.Free >= m.delete {
+		*e = deletion{}
+		return
+	}
+	partitions := d.partitions()
+	others := usage.Total - usage.Free
+	for _, p := range partitions {
+		others -= p.Log.Size()
+	}
+	e.observe(others)
+	free := usage.Free + e.unfreed
+	if free >= m.delete {
+		return
+	}
+	if usage.Total-(e.others-e.unfreed) < m.delete {
+		d.cannotDelete("files other than the logs fill it, so no segments are deleted; remove those files")
+		return
+	}
+	keepMs := d.guard.Settings().Disk.DeleteKeepMs
+	below := chooseOldest(d.candidates(ctx, partitions, keepMs), m.deleteUntil-free)
+	for _, gone := range d.guard.Maintenance.DeleteEarly(ctx, below, keepMs, deleteKey) {
+		d.deletedSegments.Add(int64(gone.Segments))
+		d.deletedBytes.Add(gone.Bytes)
+		e.unfreed, e.others = e.unfreed+gone.Bytes, e.others+gone.Bytes
+	}
+	if usage.Free+e.unfreed >= m.delete {
+		e.problem = ""
+	} else if ctx.Err() == nil {
+		d.cannotDelete("no more segments may be deleted; lower gregor.disk.delete.keep.ms or segment.bytes")
+	}
+}
+
+func (d *disk) cannotDelete(problem string) {
+	if d.deletion.problem != problem {
+		d.deletion.problem = problem
+		d.guard.Logger.Warn("the disk is above "+deleteKey+", but "+problem, "dirs", d.dirs)
+	}
+}
+
+// candidate is a segment that may be deleted.
+type candidate struct {
+	partition *replica.Partition
+	next      int64 // the offset after it
+	bytes     int64
+	newestMs  int64 // the largest timestamp in it and in the segments before it, which have to go first
+}
+
+// candidates returns the segments of each partition in the order of their offsets.
+func (d *disk) candidates(ctx context.Context, partitions []*replica.Partition, keepMs int64) (all []candidate) {
+	for _, p := range partitions {
+		segments, _ := d.guard.Maintenance.Expendable(ctx, p, keepMs) // retention reports a log that cannot be read
+		newest := int64(-1)
+		for _, s := range segments {
+			newest = max(newest, s.NewestMs)
+			all = append(all, candidate{p, s.Next, s.Bytes, newest})
+		}
+	}
+	return all
+}
+
+// chooseOldest returns the offsets below which the oldest segments, with at least the needed bytes, lie.
+func chooseOldest(all []candidate, needed int64) map[*replica.Partition]int64 {
+	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Compare(a.newestMs, b.newestMs) })
+	below := make(map[*replica.Partition]int64)
+	for _, c := range all {
+		if needed <= 0 {
+			break
+		}
+		below[c.partition] = c.next
+		needed -= c.bytes
+	}
+	return below
+}

@@ -1,0 +1,166 @@
+package diskspace
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/dustin/go-humanize"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replica"
+	"gregor/log/vfs"
+)
+
+const (
+	// recheckAfter is how old a measurement may be to reject a write by it.
+	recheckAfter = 100 * time.Millisecond
+	// rankAfter is how long the list of the largest topics is used, which takes a look at every segment.
+	rankAfter = 5 * time.Second
+)
+
+// disk is a file system with log directories.
+type disk struct {
+	guard *Guard
+	dirs  []string // as in log.dirs
+
+	budget  atomic.Int64 // the bytes that may be written before the next measurement
+	stopped atomic.Bool  // level is not open
+
+	rejected, deletedSegments, deletedBytes atomic.Int64
+
+	deletion deletion // belongs to the guard's goroutine
+
+	mu       sync.Mutex // guards what follows
+	conf     config.Disk
+	level    level
+	measured time.Time
+	ranked   time.Time
+	stop     *Stop // nil while level is open
+}
+
+// admit returns nil if size bytes may be written by one who must stop at the given level.
+func (d *disk) admit(size int, stopsAt level) *Stop {
+	if !d.stopped.Load() && d.budget.Add(-int64(size)) >= 0 {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	stale := d.budget.Load() < 0
+	if d.level >= stopsAt {
+		stale = time.Since(d.measured) > recheckAfter || d.conf != d.guard.Settings().Disk
+	} else if d.level != open {
+		stale = d.budget.Add(-int64(size)) < 0
+	}
+	if stale {
+		if usage, m := d.measureLocked(); usage.Free < m.delete {
+			d.guard.Wake()
+		}
+		d.budget.Add(-int64(size))
+	}
+	if d.level < stopsAt {
+		return nil
+	}
+	return d.stop
+}
+
+func (d *disk) measure() (vfs.Usage, marks) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.measureLocked()
+}
+
+// measureLocked reads the free space and sets the level. A file system that cannot be measured has no watermarks.
+func (d *disk) measureLocked() (usage vfs.Usage, m marks) {
+	conf, current := d.guard.Settings().Disk, d.level
+	if conf.StopPercent != d.conf.StopPercent || conf.StopFreeBytes != d.conf.StopFreeBytes {
+		current = open // raising the watermark takes effect at once, without the hysteresis
+	}
+	if !off(conf) {
+		usage = d.usage()
+	}
+	m = marksOf(conf, usage.Total)
+	was := d.level
+	d.conf, d.level, d.measured = conf, m.levelAt(usage.Free, current), time.Now()
+	d.budget.Store(m.step)
+	d.stopped.Store(d.level != open)
+	d.describeStop(usage, m)
+	if d.level != was {
+		d.logLevel(was, usage)
+	}
+	return usage, m
+}
+
+func off(c config.Disk) bool { return c.StopPercent == 0 && c.DeletePercent == 0 }
+
+// usage asks through each directory in turn, since one of them may have been removed. It is zero if all fail.
+func (d *disk) usage() vfs.Usage {
+	for _, dir := range d.dirs {
+		if usage, err := d.guard.FS.Usage(dir); err == nil {
+			return usage
+		}
+	}
+	return vfs.Usage{}
+}
+
+func (d *disk) describeStop(usage vfs.Usage, m marks) {
+	if d.level == open {
+		d.stop = nil
+		return
+	}
+	stop := &Stop{Usage: usage, ResumeFree: m.resume}
+	if d.stop != nil && time.Since(d.ranked) < rankAfter {
+		stop.largest = d.stop.largest
+	} else {
+		stop.largest, d.ranked = d.largestTopics(), time.Now()
+	}
+	d.stop = stop
+}
+
+func (d *disk) logLevel(was level, usage vfs.Usage) {
+	logger := d.guard.Logger.With("dirs", d.dirs, "free", bytesText(usage.Free))
+	if was == open {
+		logger.Error("almost no space left on the disk: produce requests are rejected; "+
+			"lower the retention of a topic, delete one, or make the disk larger",
+			"resumes_at", bytesText(d.stop.ResumeFree), "largest_topics", d.stop.Largest(everyTopic))
+	}
+	switch {
+	case d.level == open:
+		logger.Info("the disk has enough space again: produce requests are accepted")
+	case d.level == copyingStopped && d.guard.Settings().ZooKeeper.Connect != "":
+		logger.Error("half of the disk's reserve is used: followers on it stop copying, except for internal topics")
+	}
+}
+
+// partitions returns the replicas on this file system.
+func (d *disk) partitions() (found []*replica.Partition) {
+	for _, t := range d.guard.Catalog.All() {
+		for _, p := range t.Partitions() {
+			if p.Log != nil && d.guard.diskOf(p) == d {
+				found = append(found, p)
+			}
+		}
+	}
+	return found
+}
+
+func (d *disk) largestTopics() []topicSize {
+	sizes := make(map[string]int64)
+	for _, p := range d.partitions() {
+		sizes[p.Topic.Name] += p.Log.Size()
+	}
+	var all []topicSize
+	for name, bytes := range sizes {
+		if bytes > 0 {
+			all = append(all, topicSize{name, bytes})
+		}
+	}
+	slices.SortFunc(all, func(a, b topicSize) int {
+		return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.name, b.name))
+	})
+	return slices.Clone(all[:min(len(all), maxRanked)])
+}
+
+func bytesText(n int64) string { return humanize.IBytes(uint64(max(n, 0))) }

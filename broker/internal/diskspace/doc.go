@@ -1,0 +1,15 @@
+// Package diskspace keeps the file systems of the log directories from filling up.
+//
+// Above the stop watermark, [Guard.Admit] rejects records for all but the internal topics, so that the remaining space
+// is left for offsets, transactions, metadata and the next start. Above the delete watermark, which is off by default,
+// the oldest segments are deleted. Free space is measured by the clock, and again whenever a fraction of the reserve has
+// been written. In between, admitting a batch costs one atomic addition.
+//
+// The watermarks are a precaution. A disk that fills all the same is handled by package log.
+//
+// Locks:
+//   - disk.mu: the last measurement of one file system; held over statfs and reads of the catalog
+//
+// Goroutines, ended by [Guard.Stop]:
+//   - one that measures by the clock and deletes segments
+package diskspace

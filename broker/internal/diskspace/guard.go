@@ -1,0 +1,199 @@
+package diskspace
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/replica"
+	"gregor/log/vfs"
+)
+
+// The time between two measurements by the clock, which are there to notice what others write and what is deleted.
+const (
+	calmInterval  = 10 * time.Second
+	alertInterval = time.Second // while a disk is above a watermark
+)
+
+// Config is what a Guard needs.
+type Config struct {
+	FS          vfs.FS
+	Dirs        []string // log.dirs
+	Catalog     *replica.Catalog
+	Maintenance *maintenance.Manager
+	Settings    func() *config.Server
+	Logger      *slog.Logger
+}
+
+// Guard applies the watermarks to the file systems of the log directories. A nil Guard admits everything.
+type Guard struct {
+	Config
+	disks []*disk
+	byDir map[string]*disk // by cleaned path
+
+	woken   chan struct{}
+	cancel  context.CancelFunc // nil before Start
+	running sync.WaitGroup
+}
+
+// New returns a guard that admits and rejects writes, but deletes nothing before Start.
+func New(c Config) *Guard {
+	g := &Guard{Config: c, byDir: make(map[string]*disk), woken: make(chan struct{}, 1)}
+	byDevice := make(map[uint64]*disk)
+	for _, dir := range c.Dirs {
+		device, known := deviceOf(c.FS, dir)
+		d := byDevice[device]
+		if d == nil || !known {
+			d = &disk{guard: g}
+			g.disks = append(g.disks, d)
+		}
+		if known {
+			byDevice[device] = d
+		}
+		d.dirs = append(d.dirs, dir)
+		g.byDir[filepath.Clean(dir)] = d
+	}
+	return g
+}
+
+func deviceOf(fsys vfs.FS, dir string) (device uint64, known bool) {
+	teller, ok := fsys.(vfs.DeviceTeller)
+	if !ok {
+		return 0, false
+	}
+	device, err := teller.Device(dir)
+	return device, err == nil
+}
+
+// Start starts the goroutine. It waits for the maintenance manager, which must know all keepers before anything goes.
+func (g *Guard) Start() {
+	ctx, cancel := context.WithCancel(context.Background())
+	g.cancel = cancel
+	g.running.Go(func() { g.run(ctx) })
+}
+
+// Stop ends the goroutine and waits for it. It does nothing before Start.
+func (g *Guard) Stop() {
+	if g.cancel != nil {
+		g.cancel()
+		g.running.Wait()
+	}
+}
+
+// Wake has all file systems measured now. It never blocks.
+func (g *Guard) Wake() {
+	select {
+	case g.woken <- struct{}{}:
+	default:
+	}
+}
+
+// Admit returns nil if the leader of p may append size bytes. p must have a log.
+func (g *Guard) Admit(p *replica.Partition, size int) *Stop { return g.admit(p, size, produceStopped) }
+
+// AdmitCopy is Admit for a follower, which may use half of the reserve.
+func (g *Guard) AdmitCopy(p *replica.Partition, size int) *Stop {
+	return g.admit(p, size, copyingStopped)
+}
+
+func (g *Guard) admit(p *replica.Partition, size int, stopsAt level) *Stop {
+	if g == nil || p.Topic.Internal {
+		return nil
+	}
+	d := g.diskOf(p)
+	if d == nil {
+		return nil
+	}
+	stop := d.admit(size, stopsAt)
+	if stop != nil && stopsAt == produceStopped {
+		d.rejected.Add(1)
+	}
+	return stop
+}
+
+// Stopped returns why one of log.dirs takes no records from producers, or nil.
+func (g *Guard) Stopped(dir string) *Stop {
+	if g == nil {
+		return nil
+	}
+	d := g.byDir[filepath.Clean(dir)]
+	if d == nil {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.measureLocked()
+	return d.stop
+}
+
+// diskOf looks the directory up every time, because a log can be moved.
+func (g *Guard) diskOf(p *replica.Partition) *disk {
+	if len(g.disks) == 1 {
+		return g.disks[0]
+	}
+	return g.byDir[filepath.Dir(p.Log.Dir())]
+}
+
+func (g *Guard) run(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+		return
+	case <-g.Maintenance.Started():
+	}
+	for {
+		began, interval := time.Now(), calmInterval
+		for _, d := range g.disks {
+			usage, m := d.measure()
+			d.makeRoom(ctx, usage, m)
+			if d.stopped.Load() || usage.Free < m.delete {
+				interval = alertInterval
+			}
+		}
+		// A round may look at every segment, and writers ask for one after every few megabytes.
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(min(restFactor*time.Since(began), calmInterval)):
+		}
+		var tick <-chan time.Time
+		if !off(g.Settings().Disk) {
+			tick = time.After(interval)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-g.woken:
+		case <-tick:
+		}
+	}
+}
+
+// restFactor is how many times as long as a round took the goroutine rests after it.
+const restFactor = 4
+
+// Stats describes one file system.
+type Stats struct {
+	Dir            string // the first of log.dirs that is on it
+	ProduceStopped bool
+	CopyingStopped bool
+	// Counted since the start.
+	RejectedBatches, DeletedSegments, DeletedBytes int64
+}
+
+// Stats returns the state of each file system as of its last measurement.
+func (g *Guard) Stats() (all []Stats) {
+	for _, d := range g.disks {
+		d.mu.Lock()
+		level := d.level
+		d.mu.Unlock()
+		all = append(all, Stats{
+			Dir: d.dirs[0], ProduceStopped: level >= produceStopped, CopyingStopped: level >= copyingStopped,
+			RejectedBatches: d.rejected.Load(), DeletedSegments: d.deletedSegments.Load(), DeletedBytes: d.deletedBytes.Load(),
+		})
+	}
+	return all
+}

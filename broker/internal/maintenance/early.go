@@ -1,0 +1,65 @@
+package maintenance
+
+import (
+	"context"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replica"
+	"gregor/log"
+)
+
+// expendable reports whether segments of a topic may be deleted to free disk space. A compacted topic is somebody's
+// state, even if it also has a retention.
+func expendable(t *replica.Topic, conf *config.Topic) bool {
+	return !t.Internal && conf.CleanupPolicy.Delete && !conf.CleanupPolicy.Compact
+}
+
+// earlyLimits returns the retention that deletes all of p that may go to free disk space. It ignores the schedule.
+func (m *Manager) earlyLimits(p *replica.Partition, keepMs int64) (_ log.Retention, ok bool) {
+	conf := m.policies.of(p.Topic)
+	if !expendable(p.Topic, conf) {
+		return log.Forever(), false
+	}
+	return m.protect(p, conf, log.Retention{Ms: keepMs, Bytes: -1}), true
+}
+
+// Expendable returns the oldest segments of p that may be deleted before their retention ends: closed segments without
+// a record younger than keepMs that no Keeper holds, unless the topic is internal or compacted.
+func (m *Manager) Expendable(ctx context.Context, p *replica.Partition, keepMs int64) ([]log.SegmentForecast, error) {
+	limits, ok := m.earlyLimits(p, keepMs)
+	if !ok {
+		return nil, nil
+	}
+	f, err := p.Log.Forecast(ctx, limits)
+	n := 0
+	for n < len(f.Segments)-1 && f.Segments[n].Verdict.Deletes() {
+		n++
+	}
+	return f.Segments[:n], err
+}
+
+// Deletion is what was deleted from one partition.
+type Deletion struct {
+	Segments int
+	Bytes    int64
+}
+
+// DeleteEarly deletes the segments of each partition below the given offset, as far as they are still expendable. It
+// logs each deletion with the reason, and each failure. It must not be called before Start.
+func (m *Manager) DeleteEarly(
+	ctx context.Context, below map[*replica.Partition]int64, keepMs int64, reason string,
+) []Deletion {
+	var due []expiry
+	for p, offset := range below {
+		limits, ok := m.earlyLimits(p, keepMs)
+		if !ok {
+			continue
+		}
+		found, err := p.Log.Retain(ctx, limits.Keeping(offset, "enough_space"))
+		if m.logRetentionError(p, err); found {
+			due = append(due, expiry{partition: p, due: true, reasons: []string{reason}})
+		}
+	}
+	defer m.sweepDue.notify()
+	return m.deleteAll(ctx, due, map[*replica.Partition]error{})
+}

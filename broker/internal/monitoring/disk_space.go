@@ -1,0 +1,22 @@
+package monitoring
+
+import "gregor/broker/internal/diskspace"
+
+func writeDiskSpace(p *page, src *Sources) {
+	var disks []labeled[diskspace.Stats]
+	for _, s := range src.Disks() {
+		disks = append(disks, labeled[diskspace.Stats]{labels("dir", s.Dir), s})
+	}
+	addEach(p.gauge("gregor_disk_produce_stopped", "Whether a disk is too full for produce requests."),
+		disks, func(s diskspace.Stats) int64 { return oneIf(s.ProduceStopped) })
+	addEach(p.gauge("gregor_disk_replication_stopped", "Whether a disk is too full for followers to copy to."),
+		disks, func(s diskspace.Stats) int64 { return oneIf(s.CopyingStopped) })
+	addEach(p.counter("gregor_disk_rejected_batches_total", "Batches rejected because a disk was too full."),
+		disks, func(s diskspace.Stats) int64 { return s.RejectedBatches })
+	addEach(p.counter("gregor_disk_deleted_segments_total", "Segments deleted because of gregor.disk.delete.percent."),
+		disks, func(s diskspace.Stats) int64 { return s.DeletedSegments })
+	addEach(p.counter("gregor_disk_deleted_bytes_total", "Bytes deleted because of gregor.disk.delete.percent."),
+		disks, func(s diskspace.Stats) int64 { return s.DeletedBytes })
+	p.counter("gregor_retention_scheduled_runs_total", "Runs of gregor.retention.schedule, one for each partition.").
+		set(src.ScheduledRuns())
+}

@@ -1,0 +1,23 @@
+package broker
+
+import (
+	"gregor/broker/internal/diskspace"
+	"gregor/broker/internal/logdirs"
+)
+
+// serveDisks starts the guard of the disk watermarks, and serves the requests about log directories.
+func (b *Broker) serveDisks() *diskspace.Guard {
+	guard := diskspace.New(diskspace.Config{
+		FS:          b.fs,
+		Dirs:        b.conf.LogDirs,
+		Catalog:     b.replicas.Catalog(),
+		Maintenance: b.maintenance,
+		Settings:    b.settings.Current,
+		Logger:      b.logger,
+	})
+	b.settings.OnChange(guard.Wake)
+	guard.Start()
+	b.stops = append(b.stops, guard.Stop)
+	b.router.Add(logdirs.Routes(b.dir, b.conf.LogDirs, b.replicas.Catalog(), b.settings.Cordoned, guard, b.logger)...)
+	return guard
+}
