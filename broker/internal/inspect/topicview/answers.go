@@ -33,6 +33,7 @@ type local struct{ Config }
 // Register makes this broker answer the questions about topics.
 func Register(registry *relay.Registry, c Config) {
 	l := &local{c}
+	relay.Answer(registry, namesQuestion, l.names)
 	relay.Answer(registry, topicsQuestion, l.topics)
 	relay.Answer(registry, topicQuestion, l.topic)
 	relay.Answer(registry, usageQuestion, l.encodedUsage)

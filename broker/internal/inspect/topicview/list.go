@@ -81,6 +81,9 @@ type Topics struct {
 // List returns the topics that the user may describe.
 func List(ctx context.Context, c relay.Caller, q ListQuery) (list Topics, err error) {
 	s := selection{Search: q.Search, HideInternal: q.HideInternal}
+	if q.Sort == "" || q.Sort == "name" || q.Sort == "-name" {
+		return listByName(ctx, c, s, q.Query)
+	}
 	all, err := relay.Ask(ctx, c, c.Cluster().Self, topicsQuestion, s)
 	if err != nil {
 		return Topics{}, err
@@ -99,6 +102,29 @@ func List(ctx context.Context, c relay.Caller, q ListQuery) (list Topics, err er
 	}
 	for i := range list.Items {
 		s.Names = append(s.Names, list.Items[i].Name)
+	}
+	list.Silent, err = addRemoteUsage(ctx, c, list.Items, s)
+	return list, err
+}
+
+// listByName looks at the partitions of one page only, which takes a fraction of the time that all rows do.
+func listByName(ctx context.Context, c relay.Caller, s selection, q listing.Query) (Topics, error) {
+	all, err := relay.Ask(ctx, c, c.Cluster().Self, namesQuestion, s)
+	if err != nil {
+		return Topics{}, err
+	}
+	names, err := listing.Table[string]{Name: func(name *string) string { return *name }}.Page(all, q)
+	if err != nil {
+		return Topics{}, err
+	}
+	list := Topics{Page: listing.Page[Topic]{Items: []Topic{}, Total: names.Total, Next: names.Next}}
+	if s.Names = names.Items; len(s.Names) > 0 {
+		if list.Items, err = relay.Ask(ctx, c, c.Cluster().Self, topicsQuestion, s); err != nil {
+			return Topics{}, err
+		}
+	}
+	if q.Sort == "-name" {
+		slices.Reverse(list.Items)
 	}
 	list.Silent, err = addRemoteUsage(ctx, c, list.Items, s)
 	return list, err
@@ -153,6 +179,8 @@ const (
 	topicQuestion  = relay.Question[string, Topic]("topics.get")
 )
 
+const namesQuestion = relay.Question[selection, []string]("topics.names")
+
 // selection is a set of topics. The zero value is all of them.
 type selection struct {
 	Names        []string `json:"names,omitempty"`
@@ -160,7 +188,7 @@ type selection struct {
 	HideInternal bool     `json:"hide_internal,omitempty"`
 }
 
-// selected returns the topics in s that the sender may describe.
+// selected returns the topics in s that the sender may describe. If s has names, they are in ascending order.
 func (l *local) selected(req api.Request, s selection) (topics []*replica.Topic) {
 	if len(s.Names) == 0 {
 		topics = l.Catalog.Unsorted()
@@ -174,6 +202,15 @@ func (l *local) selected(req api.Request, s selection) (topics []*replica.Topic)
 			search != "" && !strings.Contains(strings.ToLower(t.Name), search) ||
 			!req.May(api.Describe, api.Topic(t.Name))
 	})
+}
+
+func (l *local) names(_ context.Context, req api.Request, s selection) ([]string, error) {
+	topics := l.selected(req, s)
+	names := make([]string, len(topics))
+	for i, t := range topics {
+		names[i] = t.Name
+	}
+	return names, nil
 }
 
 func (l *local) topics(_ context.Context, req api.Request, s selection) ([]Topic, error) {
