@@ -87,7 +87,7 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 		text = text[:n] + "T" + text[n+1:]
 	}
 	text = strings.Replace(text, " ", "+", 1) // a query turns the + of a zone into a space
-	for _, clock := range []string{"T15:04:05Z07:00", "T15:04:05", "T15:04Z07:00", "T15:04", ""} {
+	for _, clock := range []string{"T15:04:05Z07:00", "T15:04:05Z0700", "T15:04:05", "T15:04Z07:00", "T15:04", ""} {
 		if t, err := time.Parse(time.DateOnly+clock, text); err == nil {
 			return t, true
 		}
