@@ -76,6 +76,12 @@ func explainGroup(w http.ResponseWriter, r *web.Request) error {
 }
 
 func deleteGroup(w http.ResponseWriter, r *web.Request) error {
+	if err := r.OnlyParams(); err != nil {
+		return err
+	}
+	if r.ContentLength != 0 {
+		return web.BadRequest("this route takes no body; nothing was changed")
+	}
 	if err := groupview.Delete(r.Context(), r.Caller, r.Name("group")); err != nil {
 		return err
 	}
@@ -96,6 +102,9 @@ type resetBody struct {
 }
 
 func resetGroup(w http.ResponseWriter, r *web.Request) error {
+	if err := r.OnlyParams("dry_run"); err != nil {
+		return err
+	}
 	var body resetBody
 	if err := r.ReadJSON(&body, maxResetBody); err != nil {
 		return err

@@ -70,7 +70,8 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 	s.useTransactions()
 	s.useCluster()
 
-	// Each operation is tried again without rights, without a login, and with a name that does not exist.
+	// Each operation is tried again without rights, without a login, with a misspelled parameter if it changes
+	// something, and with a name that does not exist.
 	for i, r := range slices.Collect(maps.Values(k.succeeded)) {
 		if strings.HasSuffix(r.path, "/openapi.json") {
 			continue
@@ -79,6 +80,9 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 			denied.Want(200).Without("orders", "billing", "payments")
 		}
 		anonymous.Do(r.method, r.path, r.body).Want(401)
+		if path, _, _ := strings.Cut(r.path, "?"); r.method != "GET" {
+			s.Do(r.method, path+"?dryrun=true", r.body).Want(400, "nothing was changed")
+		}
 		if parts := strings.Split(r.path, "/"); len(parts) > 4 && parts[3] != "stats" {
 			parts[4] = "missing" + strconv.Itoa(i)
 			s.Do(r.method, strings.Join(parts, "/"), r.body)

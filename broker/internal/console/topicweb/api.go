@@ -3,7 +3,6 @@ package topicweb
 import (
 	"encoding/json"
 	"net/http"
-	"slices"
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
@@ -15,16 +14,6 @@ func respond(w http.ResponseWriter, answer any, err error) error {
 		return err
 	}
 	return web.JSON(w, http.StatusOK, answer)
-}
-
-// onlyParams refuses other parameters in the URL of a change. Ignoring ?dry_run would do what it is meant to prevent.
-func onlyParams(r *web.Request, allowed ...string) error {
-	for name := range r.URL.Query() {
-		if !slices.Contains(allowed, name) {
-			return web.BadRequest("this route has no parameter %.100q; nothing was changed", name)
-		}
-	}
-	return nil
 }
 
 func listTopics(w http.ResponseWriter, r *web.Request) error {
@@ -69,7 +58,7 @@ func createTopic(w http.ResponseWriter, r *web.Request) error {
 		Settings   settingValues `json:"settings"`
 		DryRun     bool          `json:"dry_run"`
 	}
-	if err := onlyParams(r); err != nil {
+	if err := r.OnlyParams(); err != nil {
 		return err
 	}
 	if err := r.ReadJSON(&body, web.MaxBody); err != nil {
@@ -95,7 +84,7 @@ func createTopic(w http.ResponseWriter, r *web.Request) error {
 }
 
 func deleteTopic(w http.ResponseWriter, r *web.Request) error {
-	if err := onlyParams(r); err != nil {
+	if err := r.OnlyParams(); err != nil {
 		return err
 	}
 	if r.ContentLength != 0 {
@@ -115,7 +104,7 @@ func listPartitions(w http.ResponseWriter, r *web.Request) error {
 
 func (h *handlers) switchPartition(change switcher) web.Handler {
 	return func(w http.ResponseWriter, r *web.Request) error {
-		if err := onlyParams(r, "read"); err != nil {
+		if err := r.OnlyParams("read"); err != nil {
 			return err
 		}
 		n, err := h.apply(r, change)
@@ -137,7 +126,7 @@ func changeSettings(w http.ResponseWriter, r *web.Request) error {
 		Settings settingValues `json:"settings"`
 		DryRun   bool          `json:"dry_run"`
 	}
-	if err := onlyParams(r); err != nil {
+	if err := r.OnlyParams(); err != nil {
 		return err
 	}
 	if err := r.ReadJSON(&body, web.MaxBody); err != nil {
