@@ -72,6 +72,7 @@ func (b *Broker) attachMonitor(m monitored) {
 		Cleaner:       b.maintenance.CleanerStats,
 		ScheduledRuns: b.maintenance.ScheduledRuns,
 		Disks:         m.disks.Stats,
+		Archive:       m.archiver.Stats,
 		Conversions:   b.conversions.Stats,
 		DeadLetters:   m.deadLetters.Stats,
 		ShareFetches:  m.shareFetches.Stats,

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/topics"
 	"gregor/broker/internal/treewatch"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
@@ -184,8 +185,11 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 }
 
 func (b *Broker) checkTopicConfig(overrides map[string]string) error {
-	_, err := b.settings.Current().Topic(overrides)
-	return err
+	c, err := b.settings.Current().Topic(overrides)
+	if err != nil {
+		return err
+	}
+	return topics.CheckArchivable(b.conf, &c)
 }
 
 // readMetadata applies the stored settings and reads the topics. The broker knows no other broker yet.

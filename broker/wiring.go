@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/archiver"
 	"gregor/broker/internal/authn"
 	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/cluster"
@@ -44,6 +45,7 @@ type services struct {
 	shareState
 	coordinators
 	deadLetters *deadletter.Writer
+	archiver    *archiver.Archiver
 	shareFetch
 }
 
@@ -81,6 +83,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.startShareState(ctx, s)
 	b.startCoordinators(ctx, s)
 	b.startDeadLetters(ctx, s)
+	b.startArchiver(s)
 	b.serveShareFetch(ctx, s)
 	b.router.Add(s.finder.Routes()...)
 	b.serveRecords(s)

@@ -8,6 +8,7 @@ func (b *Broker) serveTopicView(in inspected) {
 		Cluster:     b.cluster,
 		Settings:    b.settings.Current,
 		Maintenance: b.maintenance,
+		Archiver:    in.archiver,
 		History:     in.history,
 		Now:         b.now,
 	})

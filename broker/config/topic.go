@@ -61,6 +61,8 @@ type Topic struct {
 
 	// Archive is gregor.archive: expired segments are archived before they are deleted.
 	Archive bool
+	// Restoring is gregor.restoring: produced batches are appended at the offsets that they name.
+	Restoring bool
 	// RetentionSchedule is gregor.retention.schedule, a cron line. It is empty if retention runs at every check.
 	RetentionSchedule string
 	// KeyIndex is gregor.key.index: closed segments get an index for lookup by key.
@@ -270,6 +272,7 @@ func (s *Server) typed(overrides map[string]string) Topic {
 	t.Writable, t.Readable = r.open("gregor.write.enabled"), r.open("gregor.read.enabled")
 	r.timestampDifference(&t)
 	t.Archive, t.RetentionSchedule = r.boolean("gregor.archive"), r.text("gregor.retention.schedule")
+	t.Restoring = r.boolean("gregor.restoring")
 	t.KeyIndex, t.Delivery = r.boolean("gregor.key.index"), r.delivery()
 	return t
 }

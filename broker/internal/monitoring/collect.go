@@ -33,6 +33,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeLogDirs(p, src.Dirs.Status())
 	writeDiskSpace(p, src)
 	writeCleaner(p, src.Cleaner())
+	writeArchive(p, src.Archive())
 	writeConversions(p, src.Conversions())
 	writeShareFetches(p, src.ShareFetches())
 	writeCluster(p, topics, src.Cluster.Snapshot())

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/activecontroller"
+	"gregor/broker/internal/archiver"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/deadletter"
@@ -55,6 +56,7 @@ type Sources struct {
 	Listeners    func() []listeners.Stats
 	Certificates func() []tlsconfig.Stats
 	Cleaner      func() maintenance.CleanerStats
+	Archive      func() archiver.Stats
 	Conversions  func() []conversion.Stats
 	DeadLetters  func() []deadletter.Stats
 	ShareFetches func() sharefetch.Stats

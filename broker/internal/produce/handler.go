@@ -211,9 +211,12 @@ func (h *Handler) appendPartition(
 	}
 	var appended log.Appended
 	var err error
-	if r.Version < batchVersion {
+	switch {
+	case t.Config().Restoring:
+		appended, err = h.appendRestored(part, in.Records, r.Version < zstdVersion)
+	case r.Version < batchVersion:
 		appended, err = h.appendSet(part, in.Records, &req.txn)
-	} else {
+	default:
 		appended, err = h.appendBatch(part, in.Records, r.Version < zstdVersion, &req.txn)
 	}
 	if err != nil {

@@ -116,6 +116,9 @@ func (a *Admin) AlterConfig(
 			return err
 		}
 		validated, err := a.settings().Topic(overrides)
+		if err == nil {
+			err = CheckArchivable(a.settings(), &validated)
+		}
 		if err != nil {
 			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/archiver"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/kafkaerr"
@@ -23,6 +24,7 @@ type Config struct {
 	Cluster     *cluster.Cache
 	Settings    func() *config.Server
 	Maintenance *maintenance.Manager
+	Archiver    *archiver.Archiver
 	History     *history.Recorder
 	Now         func() time.Time
 }

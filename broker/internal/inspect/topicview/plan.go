@@ -65,6 +65,9 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings Setting
 	}
 	n := narrator{Forecast: f, limits: maintenance.Limits(f.Config), settings: settings, now: l.Now().UnixMilli()}
 	n.addWarnings(&plan)
+	if err := l.Archiver.Problem(p); err != nil {
+		plan.warn("Expired segments cannot be archived, and stay in the log: %v.", err)
+	}
 	plan.Policy, plan.Summary, plan.NextCheck = n.policy(), n.summary(), f.NextCheck.UTC()
 	plan.Segments, plan.Deleted = n.listSegments(limit), n.listDeleted(limit)
 	for _, s := range f.Segments {

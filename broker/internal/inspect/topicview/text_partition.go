@@ -60,6 +60,9 @@ func (n *narrator) policy() (sentences []string) {
 		say("A segment is deleted once the newer ones of its partition hold %s %s.",
 			prose.Bytes(n.limits.Bytes), cite("retention.bytes"))
 	}
+	if n.Config.Archive && n.Config.CleanupPolicy.Delete {
+		say("A segment is archived before it is deleted %s.", cite("gregor.archive"))
+	}
 	if line := n.Config.RetentionSchedule; line != "" && n.Config.CleanupPolicy.Delete {
 		say("Retention runs only on the schedule %s %s.", prose.Quote(line), cite("gregor.retention.schedule"))
 	}

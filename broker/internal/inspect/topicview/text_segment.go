@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"gregor/broker/internal/archiver"
 	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/maintenance"
 	"gregor/log"
@@ -53,6 +54,8 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 		return "It is kept because retention is unlimited."
 	case maintenance.KeepUntilRun:
 		return "It is beyond the retention, and waits for the next scheduled run" + n.nextRun() + "."
+	case archiver.NotArchived:
+		return "It is beyond the retention, and is kept until it has been archived."
 	case maintenance.KeepUndelivered:
 		return fmt.Sprintf("It is kept until its records have been delivered to %s.", n.Config.Delivery.To)
 	}

@@ -1,0 +1,129 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/archive"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/replica"
+	"gregor/log"
+	"gregor/log/vfs"
+)
+
+// NotArchived is the verdict on a segment that stays only because it is not in the archive yet.
+const NotArchived log.Verdict = "not_archived"
+
+// stopPatience is how long Stop waits for a file system that does not respond.
+const stopPatience = 3 * time.Second
+
+var errNoFolder = errors.New("this broker has no gregor.archive.dir; set it and restart, or set gregor.archive=false")
+
+// Config is what an Archiver uses.
+type Config struct {
+	Catalog        *replica.Catalog
+	Settings       *config.Server // only keys that cannot change are read
+	FS             vfs.FS
+	Broker         int32
+	CheckRetention func() // must not block
+	Logger         *slog.Logger
+	Now            func() time.Time
+}
+
+// Archiver archives the partitions that this broker leads.
+type Archiver struct {
+	config Config
+	folder *archive.Folder // nil without gregor.archive.dir
+	wake   chan struct{}
+	cancel context.CancelFunc
+	done   chan struct{}
+	alarm  loglimit.Limiter
+
+	mu         sync.Mutex
+	partitions map[*replica.Partition]*progress
+	busySince  time.Time // of the copy or the expiry in progress; zero if there is none
+	totals     Totals
+}
+
+// progress is what is known of a partition under one leader epoch. Archiver.mu guards all but the epoch.
+type progress struct {
+	epoch    int32
+	archived int64 // what the log has below this offset is in the archive
+	pending  int64 // bytes that have expired and are not archived
+	failure  error // of the last attempt
+}
+
+// Start returns a running archiver.
+func Start(c Config) *Archiver {
+	a := &Archiver{config: c, wake: make(chan struct{}, 1)}
+	settings := c.Settings.Archive
+	if settings.Dir == "" {
+		return a
+	}
+	a.folder = &archive.Folder{FS: c.FS, Root: settings.Dir, Broker: c.Broker, Compression: archive.None, Now: c.Now}
+	if settings.Zstd {
+		a.folder.Compression = archive.Zstd
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	a.cancel, a.done = cancel, make(chan struct{})
+	go a.run(ctx)
+	return a
+}
+
+// Stop ends the copy in progress, whose segment stays in the log.
+func (a *Archiver) Stop() {
+	if a.folder == nil {
+		return
+	}
+	a.cancel()
+	select {
+	case <-a.done:
+	case <-time.After(stopPatience):
+		a.config.Logger.Warn("archive does not respond, stopping without waiting for it", "dir", a.folder.Root)
+	}
+}
+
+// Check makes the archiver look for expired segments now. It never blocks.
+func (a *Archiver) Check() {
+	select {
+	case a.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Keep limits retention to what is archived. It is a maintenance.Keeper.
+func (a *Archiver) Keep(p *replica.Partition, conf *config.Topic, r log.Retention) log.Retention {
+	if !conf.Archive {
+		return r
+	}
+	if a.folder == nil {
+		a.report(p, errNoFolder)
+	}
+	return r.Keeping(a.progressOf(p).archived, NotArchived)
+}
+
+// progressOf returns the zero value, which keeps everything, unless this broker leads p.
+func (a *Archiver) progressOf(p *replica.Partition) progress {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if s := a.partitions[p]; s != nil && leads(p, s.epoch) {
+		return *s
+	}
+	return progress{}
+}
+
+func leads(p *replica.Partition, epoch int32) bool {
+	l := p.Leadership()
+	return l.IsLeader && l.Epoch == epoch
+}
+
+func (a *Archiver) report(p *replica.Partition, err error) {
+	if a.alarm.Allow() {
+		a.config.Logger.Error("expired segments cannot be archived, and stay in the log",
+			"topic", p.Topic.Name, "partition", p.Index, "error", err)
+	}
+}

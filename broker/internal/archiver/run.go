@@ -1,0 +1,252 @@
+package archiver
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/broker/internal/archive"
+	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/replica"
+	"gregor/log"
+)
+
+const (
+	// slowAfter is how long one copy may take before the archive is reported as slow.
+	slowAfter = time.Minute
+	// retentionEvery limits how often a long backlog wakes retention, which then looks at every partition.
+	retentionEvery = time.Second
+	// expireEvery is the longest time between two passes over the archive for gregor.archive.retention.ms.
+	expireEvery = time.Hour
+)
+
+var (
+	errNoTopicID = errors.New("the topic has no id, which a controller older than Kafka 2.8 does not assign")
+	// errOvertaken is a copy whose records were deleted meanwhile, or whose leadership has ended.
+	errOvertaken = errors.New("the partition has changed")
+)
+
+// job is the expired segments of one partition that are left to archive.
+type job struct {
+	partition *replica.Partition
+	progress  *progress
+	segments  []log.SegmentForecast
+}
+
+func (a *Archiver) run(ctx context.Context) {
+	defer close(a.done)
+	if err := a.folder.Create(); err != nil {
+		a.config.Logger.Error("gregor.archive.dir cannot be created; archived topics keep their segments until it exists",
+			"dir", a.folder.Root, "error", err)
+	}
+	settings := a.config.Settings
+	timer := time.NewTimer(settings.FirstRetentionCheck)
+	defer timer.Stop()
+	var expired time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-a.wake:
+		case <-timer.C:
+		}
+		// Expiry comes first, because it may make the room that the copies need.
+		if keep := settings.Archive.Retention; keep >= 0 && time.Since(expired) >= min(keep/10, expireEvery) {
+			a.expire(ctx, keep)
+			expired = time.Now()
+		}
+		a.work(ctx, a.plan(ctx))
+		timer.Reset(settings.RetentionCheckInterval)
+	}
+}
+
+// plan finds the expired segments, and forgets the partitions that this broker no longer archives.
+func (a *Archiver) plan(ctx context.Context) (jobs []job) {
+	current := map[*replica.Partition]*progress{}
+	for _, t := range a.config.Catalog.All() {
+		conf := t.Config()
+		if !conf.Archive {
+			continue
+		}
+		for _, p := range t.Partitions() {
+			leadership := p.Leadership()
+			if p.Log == nil || !leadership.IsLeader {
+				continue
+			}
+			j := job{partition: p, progress: a.partitions[p]} // only this goroutine changes the map and its values
+			if j.progress == nil || j.progress.epoch != leadership.Epoch {
+				j.progress = &progress{epoch: leadership.Epoch}
+			}
+			current[p] = j.progress
+			forecast, err := p.Log.Forecast(ctx, maintenance.Limits(conf))
+			j.segments = expiredFrom(forecast.Segments, max(j.progress.archived, p.Log.StartOffset()))
+			if a.planned(&j, err) {
+				jobs = append(jobs, j)
+			}
+		}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.partitions = current
+	return jobs
+}
+
+// planned records what waits in a partition, and reports whether that is anything.
+func (a *Archiver) planned(j *job, err error) bool {
+	if interrupted(err) {
+		err = nil
+	} else if err != nil {
+		a.report(j.partition, err)
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	j.progress.pending = 0
+	for _, s := range j.segments {
+		j.progress.pending += s.Bytes
+	}
+	if len(j.segments) == 0 {
+		j.progress.failure = err
+	}
+	return len(j.segments) > 0
+}
+
+// expiredFrom returns the segments that retention would delete, except those that end at or below offset.
+func expiredFrom(segments []log.SegmentForecast, offset int64) (expired []log.SegmentForecast) {
+	for _, s := range segments {
+		if !s.Verdict.Deletes() {
+			break
+		}
+		if s.Next > offset {
+			expired = append(expired, s)
+		}
+	}
+	return expired
+}
+
+// work lets the partitions take turns, one segment each, so that the backlog of one does not hold up the others.
+func (a *Archiver) work(ctx context.Context, jobs []job) {
+	var woken time.Time
+	moved := false
+	for ; len(jobs) > 0 && ctx.Err() == nil; jobs = jobs[1:] {
+		j := jobs[0]
+		if !a.step(ctx, &j) {
+			continue
+		}
+		if moved = time.Since(woken) < retentionEvery; !moved {
+			a.config.CheckRetention()
+			woken = time.Now()
+		}
+		if len(j.segments) > 0 {
+			jobs = append(jobs, j)
+		}
+	}
+	if moved {
+		a.config.CheckRetention()
+	}
+}
+
+// step archives the first segment of a job, and reports whether it could.
+func (a *Archiver) step(ctx context.Context, j *job) bool {
+	p, segment := j.partition, j.segments[0]
+	r := archive.Range{From: max(j.progress.archived, p.Log.StartOffset()), Next: segment.Next}
+	if r.From < r.Next {
+		stored, err := a.store(ctx, j, r)
+		if err != nil {
+			a.failed(j, err)
+			return false
+		}
+		r.Next = stored.Next
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	j.progress.archived, j.progress.failure = max(j.progress.archived, r.Next), nil
+	if r.Next == segment.Next {
+		j.progress.pending -= segment.Bytes
+		j.segments = j.segments[1:]
+	}
+	return true
+}
+
+func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive.Segment, error) {
+	p, t := j.partition, j.partition.Topic
+	check := func() error {
+		if t.Deleted() || !t.Config().Archive || !leads(p, j.progress.epoch) || p.Log.StartOffset() > r.From {
+			return errOvertaken
+		}
+		return nil
+	}
+	if err := check(); err != nil {
+		return nil, err
+	}
+	if t.ID == [16]byte{} {
+		return nil, errNoTopicID
+	}
+	if stable := p.Log.LastStable(); stable < r.Next {
+		return nil, fmt.Errorf("the transaction at offset %d is still open; see gregor txn list", stable)
+	}
+	origin := archive.Origin{
+		Topic: t.Name, TopicID: base64.RawURLEncoding.EncodeToString(t.ID[:]),
+		Partition: p.Index, Partitions: len(t.Partitions()),
+	}
+	defer a.busy()()
+	s, written, err := a.folder.Store(ctx, archive.Source{Origin: origin, Log: p.Log, Check: check}, r)
+	if written {
+		a.config.Logger.Info("segment archived", "topic", t.Name, "partition", p.Index, "offsets", s.Range.String(),
+			"file", s.Path(), "bytes", s.StoredBytes)
+		a.count(func(n *Totals) { n.Segments, n.Bytes = n.Segments+1, n.Bytes+s.StoredBytes })
+	}
+	return s, err
+}
+
+// failed ends a job. The next check tries again.
+func (a *Archiver) failed(j *job, err error) {
+	if errors.Is(err, errOvertaken) || errors.Is(err, log.ErrOffsetOutOfRange) {
+		a.Check()
+		return
+	}
+	if interrupted(err) {
+		return
+	}
+	a.report(j.partition, err)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	j.progress.failure = err
+	a.totals.Failures++
+}
+
+func interrupted(err error) bool {
+	return errors.Is(err, log.ErrClosed) || errors.Is(err, context.Canceled)
+}
+
+func (a *Archiver) expire(ctx context.Context, keep time.Duration) {
+	defer a.busy()()
+	n, err := a.folder.Expire(ctx, a.config.Now().Add(-keep))
+	if n > 0 {
+		a.config.Logger.Info("segments deleted from the archive", "reason", "gregor.archive.retention.ms", "segments", n)
+		a.count(func(t *Totals) { t.Expired += int64(n) })
+	}
+	if err != nil && ctx.Err() == nil {
+		a.config.Logger.Warn("old segments cannot be deleted from the archive", "error", err)
+		a.count(func(t *Totals) { t.Failures++ })
+	}
+}
+
+// busy notes that the archive's file system is being waited for, until the returned function is called.
+func (a *Archiver) busy() (done func()) {
+	set := func(since time.Time) {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.busySince = since
+	}
+	set(a.config.Now())
+	warning := time.AfterFunc(slowAfter, func() {
+		a.config.Logger.Warn("archive is slow, and expired segments stay in the log meanwhile",
+			"dir", a.folder.Root, "waited", slowAfter)
+	})
+	return func() {
+		warning.Stop()
+		set(time.Time{})
+	}
+}
