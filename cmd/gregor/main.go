@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/acl"
+	"gregor/cmd/gregor/internal/archives"
 	"gregor/cmd/gregor/internal/cluster"
 	"gregor/cmd/gregor/internal/configs"
 	"gregor/cmd/gregor/internal/consume"
@@ -81,7 +82,8 @@ func rootCommand(s streams) *cobra.Command {
 		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
 		cluster.Command(t), cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t))
 	addGroup(root, "Work with data directories:",
-		segments.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s), metaCommand(s))
+		segments.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
+		metaCommand(s))
 	return root
 }
 
