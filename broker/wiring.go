@@ -80,6 +80,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 		return err
 	}
 	s := b.newServices(admin, others, groupConfig)
+	s.disks = b.serveDisks(ctx)
 	b.startShareState(ctx, s)
 	b.startCoordinators(ctx, s)
 	b.startDeadLetters(ctx, s)
@@ -217,7 +218,6 @@ func (b *Broker) newServices(admin *topics.Admin, others cluster.Client, groupCo
 		peers:       others,
 		groupConfig: groupConfig,
 		diskAlarm:   replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now),
-		disks:       b.serveDisks(),
 		runtime: coordinator.Config{
 			Catalog:        b.replicas.Catalog(),
 			Logger:         b.logger,

@@ -13,7 +13,9 @@ import (
 func (b *Broker) startDeadLetters(ctx context.Context, s *services) {
 	// Dead letters have their own connections, so that a slow topic does not hold up the coordinators' requests.
 	peers := cluster.Concurrent(b.newPeerClient)
-	local := produce.New(produce.Config{CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.now})
+	local := produce.New(produce.Config{
+		CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.now,
+	})
 	s.deadLetters = deadletter.New(deadletter.Config{
 		Catalog:     b.replicas.Catalog(),
 		Settings:    s.groupConfig,

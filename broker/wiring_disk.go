@@ -1,12 +1,15 @@
 package broker
 
 import (
+	"context"
+
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/logdirs"
+	"gregor/broker/internal/testhook"
 )
 
 // serveDisks starts the guard of the disk watermarks, and serves the requests about log directories.
-func (b *Broker) serveDisks() *diskspace.Guard {
+func (b *Broker) serveDisks(ctx context.Context) *diskspace.Guard {
 	guard := diskspace.New(diskspace.Config{
 		FS:          b.fs,
 		Dirs:        b.conf.LogDirs,
@@ -19,5 +22,6 @@ func (b *Broker) serveDisks() *diskspace.Guard {
 	guard.Start()
 	b.stops = append(b.stops, guard.Stop)
 	b.router.Add(logdirs.Routes(b.dir, b.conf.LogDirs, b.replicas.Catalog(), b.settings.Cordoned, guard, b.logger)...)
+	testhook.Visit(ctx, &guard)
 	return guard
 }

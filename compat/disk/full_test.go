@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// TestDiskFull on two kinds of file system.
+// TestDiskFull on two kinds of file system, without the watermark that would keep them from filling up.
 func TestDiskFull(t *testing.T) {
 	if harness.Foreign(t, "a full disk: Apache Kafka shuts down") {
 		return
@@ -113,7 +113,7 @@ func (w *writer) verify(t *testing.T, b *harness.Broker, when string) {
 
 func diskFull(t *testing.T, dir string) {
 	data := filepath.Join(dir, "data")
-	b := harness.Start(t, harness.Config{Dir: data})
+	b := harness.Start(t, harness.Config{Dir: data, Set: []string{"gregor.disk.write.stop.percent=0"}})
 	w := newWriter(t, b)
 	for range 20 {
 		if err := w.write(t); err != nil {

@@ -97,6 +97,20 @@ groups:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} is over 85% full."
           description: Lower retention, delete topics or enlarge the disk.
 
+      - alert: GregorProduceStopped
+        expr: gregor_disk_produce_stopped == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects produce requests, because {{ $labels.dir }} is nearly full."
+          description: Lower retention, delete topics or enlarge the disk. The broker's log names the largest topics.
+
+      - alert: GregorDeletingForSpace
+        expr: increase(gregor_disk_deleted_segments_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} deletes records in {{ $labels.dir }} before their retention ends."
+          description: The disk is above gregor.disk.delete.percent. Lower retention or enlarge the disk.
+
       - alert: GregorSyncErrors
         expr: gregor_sync_errors_total > 0
         labels: {severity: critical}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -56,6 +57,10 @@ func (f *fetcher) writeAll(ctx context.Context, writes []write) {
 func (f *fetcher) written(ctx context.Context, p *partition, err error) {
 	switch {
 	case p.dropped:
+	case errors.Is(err, log.ErrNoSpace):
+		p.confirmed = true // by this response; following the leader's deletions may be the only way to get space
+		f.followStart(ctx, p)
+		f.fail(p, err)
 	case err != nil:
 		f.fail(p, err)
 	default:

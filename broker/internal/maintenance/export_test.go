@@ -18,3 +18,5 @@ func (m *Manager) LogRetentionError(p *replica.Partition, err error) { m.logRete
 func (m *Manager) CleanOnce(ctx context.Context) { m.cleaner.cleanSome(ctx, m.settings().Cleaner) }
 
 func (m *Manager) TimedTopics() []*replica.Topic { return m.planTicks().timed }
+
+func (m *Manager) Planned() bool { return !m.schedules.nextAfter(m.now()).IsZero() }

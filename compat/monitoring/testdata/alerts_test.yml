@@ -18,6 +18,10 @@ tests:
       - {series: 'gregor_log_dir_capacity_bytes{dir="/full"}', values: 100+0x20}
       - {series: 'gregor_log_dir_free_bytes{dir="/empty"}', values: 90+0x20}
       - {series: 'gregor_log_dir_capacity_bytes{dir="/empty"}', values: 100+0x20}
+      - {series: 'gregor_disk_produce_stopped{dir="/full"}', values: 1+0x20}
+      - {series: 'gregor_disk_produce_stopped{dir="/empty"}', values: 0+0x20}
+      - {series: 'gregor_disk_deleted_segments_total{dir="/full"}', values: 0+1x20}
+      - {series: 'gregor_disk_deleted_segments_total{dir="/empty"}', values: 3+0x20}
       - {series: 'gregor_isr_shrinks_total{instance="flapping"}', values: 0+1x20}
       - {series: 'gregor_isr_expands_total{instance="flapping"}', values: 0+1x20}
       - {series: 'gregor_isr_shrinks_total{instance="one restart"}', values: 0+0x4 500+0x15}
@@ -28,4 +32,6 @@ tests:
         exp_samples:
           - {labels: '{alertname="GregorGroupStalled",group="stuck"}', value: 1}
           - {labels: '{alertname="GregorDiskSpaceLow",dir="/full"}', value: 1}
+          - {labels: '{alertname="GregorProduceStopped",dir="/full"}', value: 1}
+          - {labels: '{alertname="GregorDeletingForSpace",dir="/full"}', value: 1}
           - {labels: '{alertname="GregorISRFlapping"}', value: 1}

@@ -88,7 +88,7 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 			s.Do(r.method, strings.Join(parts, "/"), r.body)
 		}
 	}
-	k.wantEverythingSeen("UnavailableCoordinator", "Skipped") // these take a failed broker and a slow reader
+	k.wantEverythingSeen("UnavailableCoordinator", "Skipped", "WriteStop") // these take a failed broker and a slow reader
 }
 
 func (s session) compareRoutes(routes []web.Route) {
