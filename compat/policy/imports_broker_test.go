@@ -17,6 +17,9 @@ func brokerImports() map[string][]string {
 	const prefix = "broker/internal/"
 	internal := internalImports()
 	maps.Copy(internal, coordinatorImports())
+	maps.Copy(internal, consoleImports())
+	maps.Copy(internal, viewImports())
+	maps.Copy(internal, operationsImports())
 	for name, row := range internal {
 		allowed := strings.Fields(row.public)
 		for _, sibling := range strings.Fields(row.internal) {
@@ -34,7 +37,7 @@ func internalImports() map[string]internalRow {
 	return map[string]internalRow{
 		// Requests about records.
 		"produce": {
-			"api conversion kafkaerr leaderhint replica transactions",
+			"api conversion diskspace kafkaerr leaderhint replica transactions",
 			"broker/config broker/txn log log/batch log/producer wire",
 		},
 		"fetch": {
@@ -44,23 +47,26 @@ func internalImports() map[string]internalRow {
 		"logoffsets":  {"api kafkaerr replica syncbarrier", "broker/controller log log/logdir wire"},
 		"leaderhint":  {"listeners replica", "wire"},
 		"syncbarrier": {"api replica", "log wire"},
-		"conversion":  {"api", ""},
+		"conversion":  {"api", "wire"},
 
 		// Topics.
-		"metadata": {"api cluster features kafkaerr listeners replica", "broker/controller"},
+		"metadata": {
+			"api cluster features kafkaerr listeners replica",
+			"broker/controller broker/peers",
+		},
 		"topics": {
 			"api cluster election kafkaerr loglimit replica",
 			"broker/config broker/controller broker/meta broker/quota log/logdir",
 		},
-		"logdirs":     {"api kafkaerr replica", "log/logdir"},
-		"maintenance": {"loglimit replica", "broker/config log log/compact log/logdir"},
+		"logdirs":     {"api diskspace kafkaerr replica", "log/logdir"},
+		"maintenance": {"loglimit replica schedule", "broker/config log log/compact log/logdir"},
 		"replica": {
 			"cluster isr loglimit topiclock",
 			"broker/config broker/controller broker/meta log log/logdir",
 		},
 		"topiclock": {"", ""},
 		"follower": {
-			"cluster isr loglimit replica throttle",
+			"cluster diskspace isr loglimit replica throttle",
 			"broker/config broker/peers log log/batch log/logdir",
 		},
 
@@ -135,8 +141,8 @@ func internalImports() map[string]internalRow {
 
 		// Monitoring.
 		"monitoring": {
-			"acl activecontroller cluster conversion deadletter follower groups isr lag listeners liveness " +
-				"maintenance replica sharefetch tlsconfig",
+			"acl activecontroller cluster conversion deadletter diskspace follower groups isr lag listeners " +
+				"liveness maintenance replica sharefetch tlsconfig",
 			"broker/config broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},
@@ -168,24 +174,31 @@ func internalImports() map[string]internalRow {
 
 // brokerForbiddenImports has the rows of mustNotImport for the broker.
 func brokerForbiddenImports() map[string][]string {
-	return map[string][]string{
+	rows := map[string][]string{
 		"broker/": {"net", "net/http", "os/exec"},
 		// These open connections or handle their addresses.
-		"broker/peers":                  {"net/http", "os/exec"},
-		"broker/meta/zk":                {"net/http", "os/exec"},
-		"broker/internal/audit":         {"net/http", "os/exec"},
-		"broker/internal/authorizer":    {"net/http", "os/exec"},
-		"broker/internal/conversion":    {"net/http", "os/exec"},
-		"broker/internal/groups":        {"net/http", "os/exec"},
-		"broker/internal/listeners":     {"net/http", "os/exec"},
-		"broker/internal/liveness":      {"net/http", "os/exec"},
-		"broker/internal/clientmetrics": {"net/http", "os/exec"},
-		"broker/internal/tlsconfig":     {"net/http", "os/exec"},
-		"broker/internal/securitycheck": {"net/http", "os/exec"},
-		"broker/internal/certtest":      {"net/http", "os/exec"},
-		"broker/internal/oauth":         {"os/exec"},
-		"broker/internal/monitoring":    {"os/exec"},
-		"broker/internal/brokertest":    {"os/exec"},
-		"broker/internal/kafkatest":     {"net/http", "os/exec"},
+		"broker/peers":                       {"net/http", "os/exec"},
+		"broker/meta/zk":                     {"net/http", "os/exec"},
+		"broker/internal/audit":              {"net/http", "os/exec"},
+		"broker/internal/authorizer":         {"net/http", "os/exec"},
+		"broker/internal/conversion":         {"net/http", "os/exec"},
+		"broker/internal/groups":             {"net/http", "os/exec"},
+		"broker/internal/listeners":          {"net/http", "os/exec"},
+		"broker/internal/liveness":           {"net/http", "os/exec"},
+		"broker/internal/clientmetrics":      {"net/http", "os/exec"},
+		"broker/internal/tlsconfig":          {"net/http", "os/exec"},
+		"broker/internal/securitycheck":      {"net/http", "os/exec"},
+		"broker/internal/certtest":           {"net/http", "os/exec"},
+		"broker/internal/oauth":              {"os/exec"},
+		"broker/internal/monitoring":         {"os/exec"},
+		"broker/internal/brokertest":         {"os/exec"},
+		"broker/internal/kafkatest":          {"net/http", "os/exec"},
+		"broker/internal/transactions":       {"net/http", "os/exec"},
+		"broker/internal/relay":              {"net/http", "os/exec"},
+		"broker/internal/inspect/brokerview": {"net/http", "os/exec"},
 	}
+	for name := range consoleImports() {
+		rows["broker/internal/"+name] = []string{"os/exec"}
+	}
+	return rows
 }

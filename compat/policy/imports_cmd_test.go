@@ -55,6 +55,12 @@ func commandImports() map[string][]string {
 		cli + "txn":      {cli + "admin", cli + "inventory", cli + "terminal", cli + "usage"},
 		cli + "usage":    {},
 
+		cli + "explain": {
+			cli + "admin", cli + "connect", cli + "inventory", cli + "question", cli + "terminal", cli + "usage",
+			"broker/config", "broker/peers", "wire", // for its tests
+		},
+		cli + "question": {"broker/peers", cli + "admin", cli + "terminal"},
+
 		cli + "password": {cli + "terminal"},
 		cli + "pki":      {},
 		cli + "security": {"broker", "broker/config", cli + "password", cli + "pki", cli + "terminal", cli + "usage"},

@@ -4,8 +4,8 @@ package policy
 func coordinatorImports() map[string]internalRow {
 	return map[string]internalRow{
 		"groups": {
-			"api assignor cluster consumergroup coordinator groupconfig grouprecord kafkaerr lag replica " +
-				"sharecoordinator sharegroup sharestate transactions",
+			"api assignor cluster consumergroup coordinator groupconfig grouprecord kafkaerr lag progress " +
+				"rebalancelog replica sharecoordinator sharegroup sharestate transactions",
 			"broker/config broker/controller broker/group broker/txn log log/batch log/producer wire",
 		},
 		"transactions": {
@@ -20,8 +20,8 @@ func coordinatorImports() map[string]internalRow {
 		// Consumer groups and share groups. The first six have no I/O.
 		"assignor":       {"", ""},
 		"grouprecord":    {"assignor", "broker/group"},
-		"consumergroup":  {"assignor grouprecord kafkaerr", "broker/config broker/group"},
-		"sharegroup":     {"assignor grouprecord kafkaerr", "broker/config broker/group"},
+		"consumergroup":  {"assignor grouprecord kafkaerr rebalancelog", "broker/config broker/group"},
+		"sharegroup":     {"assignor grouprecord kafkaerr rebalancelog", "broker/config broker/group"},
 		"sharestate":     {"", ""},
 		"sharepartition": {"kafkaerr sharestate", ""},
 		"sharesession":   {"kafkaerr", "wire"},

@@ -34,6 +34,7 @@ func bannedImports() map[string]string {
 func exceptions() map[string]string {
 	return map[string]string{
 		"import broker/config/listener.go:net": "takes host and port apart; opens nothing",
+		"import broker/config/http.go:net":     "puts host and port together; opens nothing",
 		"import broker/meta/brokernode.go:net": "puts host and port together; opens nothing",
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",

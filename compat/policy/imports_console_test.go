@@ -1,0 +1,72 @@
+package policy
+
+// consoleImports has the rows for the pages and the HTTP API. They reach the broker through the views.
+func consoleImports() map[string]internalRow {
+	return map[string]internalRow{
+		"console": {
+			"api audit console/login console/ui console/web loglimit relay scram tlsconfig",
+			"broker/config",
+		},
+		"console/clientweb": {"console/ui console/web inspect/clientview", ""},
+		"console/groupweb": {
+			"console/ui console/web inspect/groupexplain inspect/groupview inspect/history inspect/listing " +
+				"inspect/prose relay",
+			"",
+		},
+		"console/login":   {"audit console/ui console/web relay scram", ""},
+		"console/openapi": {"console/web", ""},
+		"console/overviewweb": {
+			"console/ui console/web inspect/brokerview inspect/groupexplain inspect/history inspect/listing " +
+				"inspect/shell inspect/topicview inspect/txnview relay",
+			"",
+		},
+		"console/recordweb": {"committed console/ui console/web inspect/recordview kafkaerr", "log/batch"},
+		"console/topicweb":  {"console/ui console/web inspect/history inspect/topicview relay", ""},
+		"console/txnweb":    {"console/ui console/web inspect/txnview", ""},
+		"console/ui":        {"console/web inspect/shell relay", ""},
+		"console/web":       {"inspect/listing kafkaerr relay", ""},
+		"console/webtest":   {"brokertest certtest kafkatest scram", "broker/config"},
+	}
+}
+
+// viewImports has the rows for the packages that answer questions about the broker. They know nothing of HTTP.
+func viewImports() map[string]internalRow {
+	return map[string]internalRow{
+		"inspect/brokerview": {
+			"api diskspace inspect/history inspect/prose listeners relay replica",
+			"broker/meta log/logdir",
+		},
+		"inspect/clientview": {"api inspect/listing relay", "broker/peers wire"},
+		"inspect/groupexplain": {
+			"api groups inspect/groupview inspect/prose inspect/txnview kafkaerr lag progress rebalancelog " +
+				"relay replica",
+			"broker/group log log/batch",
+		},
+		"inspect/groupview": {
+			"api cluster coordinator groups inspect/history inspect/listing inspect/prose kafkaerr lag relay " +
+				"replica sharestate",
+			"broker/config",
+		},
+		"inspect/history": {"api relay replica", "log/commit log/vfs"},
+		"inspect/listing": {"kafkaerr", ""},
+		"inspect/prose":   {"", ""},
+		"inspect/recordview": {
+			"api audit cluster committed inspect/prose kafkaerr relay replica",
+			"broker/quota log log/batch",
+		},
+		"inspect/shell": {"", ""},
+		"inspect/topicview": {
+			"api cluster inspect/history inspect/listing inspect/prose inspect/txnview kafkaerr maintenance " +
+				"relay replica",
+			"broker/config broker/controller log",
+		},
+		"inspect/txnview": {
+			"api coordinator inspect/listing inspect/prose inspect/shell kafkaerr relay replica transactions",
+			"broker/txn log",
+		},
+		"progress":                   {"", ""},
+		"rebalancelog":               {"", ""},
+		"rebalancelog/rebalancetest": {"rebalancelog", ""},
+		"relay":                      {"api cluster kafkaerr", "broker/peers broker/quota wire"},
+	}
+}
