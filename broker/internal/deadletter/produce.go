@@ -6,10 +6,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/produce"
 	"gregor/broker/internal/replica"
 )
 
@@ -53,44 +52,8 @@ func (w *Writer) produce(ctx context.Context, target *replica.Partition, records
 		return kafkaerr.New(kerr.MessageTooLarge,
 			"a dead letter of %d bytes does not fit; raise the topic's max.message.bytes from %d", len(records), limit)
 	}
-	switch l := target.Leadership(); {
-	case l.IsLeader:
+	if target.Leadership().IsLeader {
 		return w.config.Append(ctx, target, records)
-	case l.Leader == replica.NoLeader:
-		return kafkaerr.New(kerr.LeaderNotAvailable, "the partition has no leader; start a broker of %v", l.Replicas)
-	default:
-		return w.produceRemote(ctx, target, l.Leader, records)
 	}
-}
-
-func (w *Writer) produceRemote(ctx context.Context, target *replica.Partition, leader int32, records []byte) error {
-	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, int32(commitTimeout.Milliseconds())
-	req.Topics = []kmsg.ProduceRequestTopic{{
-		Topic:      target.Topic.Name,
-		TopicID:    target.Topic.ID,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: target.Index, Records: records}},
-	}}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout+cluster.RequestTimeout)
-	defer cancel()
-	answer, err := w.config.Peers.Request(ctx, leader, req)
-	if err != nil {
-		return kafkaerr.New(kerr.NetworkException, "broker %d was not reached: %v", leader, err)
-	}
-	resp, ok := answer.(*kmsg.ProduceResponse)
-	if !ok || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return fmt.Errorf("the response of broker %d is not about this partition", leader)
-	}
-	result := &resp.Topics[0].Partitions[0]
-	switch code := kerr.TypedErrorForCode(result.ErrorCode); {
-	case code == nil:
-		return nil
-	case code == kerr.TopicAuthorizationFailed:
-		return kafkaerr.New(code,
-			"broker %d denies this broker WRITE on the topic; add this broker's user to super.users there", leader)
-	case result.ErrorMessage != nil:
-		return kafkaerr.New(code, "broker %d answers %s: %s", leader, code.Message, *result.ErrorMessage)
-	default:
-		return fmt.Errorf("broker %d answers %w", leader, code)
-	}
+	return produce.AppendRemote(ctx, w.config.Peers, target, records, commitTimeout)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/partitioner"
 	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
@@ -113,7 +114,7 @@ func (t Target) Produce(ctx context.Context, records []NewRecord, timeout time.D
 		case r.Partition != nil:
 			result.Partition = *r.Partition
 		case r.Key != nil:
-			result.Partition = partitionOf(r.Key, len(t.layout.Leaders))
+			result.Partition = partitioner.Of(r.Key, len(t.layout.Leaders))
 		default:
 			result.Partition = anyPartition()
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/partitioner"
 	"gregor/broker/internal/relay"
 )
 
@@ -105,7 +106,7 @@ func (q SearchQuery) request(l layout) (stepRequest, error) {
 	}
 	if q.Partition == nil {
 		// Most producers put the key here. That is only a hint, because others choose in their own way.
-		likely := partitionOf(in.Key, len(partitions))
+		likely := partitioner.Of(in.Key, len(partitions))
 		partitions[0], partitions[likely] = partitions[likely], partitions[0]
 	}
 	in.Partitions = cursor.positions(partitions, atEnd)

@@ -1,9 +1,10 @@
-package recordview
+// Package partitioner chooses the partition for a key as Kafka's producers do.
+package partitioner
 
 import "encoding/binary"
 
-// partitionOf returns the partition that the Java producer chooses for a key.
-func partitionOf(key []byte, partitions int) int32 {
+// Of returns the partition that the Java producer chooses for a key.
+func Of(key []byte, partitions int) int32 {
 	return int32(murmur2(key) & 0x7fffffff % uint32(partitions))
 }
 
