@@ -75,6 +75,7 @@ func (b *Broker) attachMonitor(m monitored) {
 		Archive:       m.archiver.Stats,
 		Conversions:   b.conversions.Stats,
 		DeadLetters:   m.deadLetters.Stats,
+		Delivery:      m.delivery.Stats,
 		ShareFetches:  m.shareFetches.Stats,
 		IsController:  b.control.Seated,
 		Controller:    m.member.ControllerStats,

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"slices"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
@@ -13,6 +14,7 @@ import (
 	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/deadletter"
+	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/fetch"
@@ -47,6 +49,7 @@ type services struct {
 	deadLetters *deadletter.Writer
 	archiver    *archiver.Archiver
 	shareFetch
+	delivery *delivery.Engine
 }
 
 // startServices builds the packages that serve requests on top of the open store, gives each what it uses, and adds
@@ -98,6 +101,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	}
 	testhook.Visit(ctx, &acls, &levels, &groupConfig, &telemetry, &admin, &follower, &member, &fetchers)
 	parts := b.serveQuestions(monitored{s, telemetry, member, fetchers, health, acls})
+	b.serveDelivery(ctx, s, parts.questions)
 	testhook.Visit(ctx, &parts.questions, &parts.history, new(consoleRoutes))
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
@@ -114,6 +118,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 			return err
 		}
 	}
+	s.delivery.Start()
 	b.attachMonitor(parts.monitored)
 	return nil
 }
@@ -145,7 +150,7 @@ func (b *Broker) serveTopics(others cluster.Client) *topics.Admin {
 		Policy: topics.Policy{
 			AutoCreate: b.conf.AutoCreateTopics,
 			Delete:     b.conf.DeleteTopics,
-			Internal:   append(b.coordinatorTopics(), b.shareStateTopics()...),
+			Internal:   slices.Concat(b.coordinatorTopics(), b.shareStateTopics(), b.deliveryTopics()),
 		},
 	})
 	b.router.Add(admin.Routes()...)

@@ -28,17 +28,7 @@ type inspected struct {
 // serveQuestions registers what the console and the commands can ask this broker. It answers them with or without an
 // HTTP listener, since the console of another broker may ask.
 func (b *Broker) serveQuestions(parts monitored) inspected {
-	others := cluster.Concurrent(b.newPeerClient)
-	b.stops = append(b.stops, func() { others.Close() })
-	in := inspected{monitored: parts, questions: relay.New(relay.Config{
-		Router:    b.router,
-		Quotas:    b.quotas,
-		Cluster:   b.cluster,
-		Peers:     others,
-		Listener:  b.listeners.InterBroker,
-		Clustered: b.usesZooKeeper(),
-		Logger:    b.logger,
-	})}
+	in := inspected{monitored: parts, questions: b.newRelay()}
 	b.router.Add(in.questions.Routes()...)
 
 	in.groupSource = b.newGroupSource(in)
@@ -51,6 +41,21 @@ func (b *Broker) serveQuestions(parts monitored) inspected {
 	b.serveTxnView(in)
 	b.serveClientView(in)
 	return in
+}
+
+// newRelay returns a registry that asks other brokers over connections of its own.
+func (b *Broker) newRelay() *relay.Registry {
+	others := cluster.Concurrent(b.newPeerClient)
+	b.stops = append(b.stops, func() { others.Close() })
+	return relay.New(relay.Config{
+		Router:    b.router,
+		Quotas:    b.quotas,
+		Cluster:   b.cluster,
+		Peers:     others,
+		Listener:  b.listeners.InterBroker,
+		Clustered: b.usesZooKeeper(),
+		Logger:    b.logger,
+	})
 }
 
 // consoleRoutes returns the pages and the JSON routes of all subjects.

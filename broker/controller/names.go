@@ -12,10 +12,10 @@ const maxNameLength = 249
 // clusterMetadata is KRaft's own topic. Nobody may create it.
 const clusterMetadata = "__cluster_metadata"
 
-// IsInternal reports if a topic is Kafka's own.
+// IsInternal reports if a topic is the broker's own.
 func IsInternal(name string) bool {
 	switch name {
-	case "__consumer_offsets", "__transaction_state", "__share_group_state":
+	case "__consumer_offsets", "__transaction_state", "__share_group_state", "__gregor_delivery":
 		return true
 	}
 	return false

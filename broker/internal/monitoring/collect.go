@@ -49,6 +49,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	groups := readGroups(ctx, src, s.lag)
 	groups.writeSummaries(p)
 	writeDeadLetters(p, src.DeadLetters())
+	writeDelivery(p, src.Delivery(), s.lateness)
 	writeTraffic(p, topics)
 	writeLogs(p, topics)
 	writeReplicaLags(p, followers)

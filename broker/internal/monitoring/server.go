@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/deadletter"
+	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/groups"
@@ -59,6 +60,7 @@ type Sources struct {
 	Archive      func() archiver.Stats
 	Conversions  func() []conversion.Stats
 	DeadLetters  func() []deadletter.Stats
+	Delivery     func() []delivery.Stats
 	ShareFetches func() sharefetch.Stats
 	IsController func() bool
 	Following    func() follower.Stats
@@ -97,6 +99,7 @@ type Server struct {
 	state    atomic.Pointer[state]
 	requests *requestStats
 	syncs    *metrics.Set
+	lateness *metrics.Set
 
 	collecting sync.Mutex // guards the following
 	lag        *lag.Meter
@@ -116,6 +119,7 @@ func New(c Config) *Server {
 		scrapes:  make(chan struct{}, maxScrapes),
 		requests: newRequestStats(),
 		syncs:    metrics.NewSet(),
+		lateness: metrics.NewSet(),
 	}
 	s.Starting("opening the metadata and recovering logs")
 	mux := http.NewServeMux()

@@ -20,6 +20,9 @@ const TransactionsTopic = "__transaction_state"
 // ShareStateTopic is where the progress of share groups is stored.
 const ShareStateTopic = "__share_group_state"
 
+// DeliveryTopic is where the progress of delayed delivery is stored.
+const DeliveryTopic = "__gregor_delivery"
+
 // Topic is one topic and its partitions on this broker.
 type Topic struct {
 	Name     string

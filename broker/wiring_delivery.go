@@ -1,0 +1,55 @@
+package broker
+
+import (
+	"context"
+	"net/netip"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/delivery"
+	"gregor/broker/internal/deliverystate"
+	"gregor/broker/internal/produce"
+	"gregor/broker/internal/relay"
+	"gregor/broker/internal/testhook"
+)
+
+func (b *Broker) deliveryTopics() []controller.NewTopic {
+	return []controller.NewTopic{deliverystate.Topic(b.conf)}
+}
+
+// serveDelivery builds the engine of delayed delivery, which is started once the broker has joined its cluster.
+func (b *Broker) serveDelivery(ctx context.Context, s *services, questions *relay.Registry) {
+	// Progress and records each have their own connections, so that a slow target does not hold up the other topics'
+	// progress. A question without a principal is from the user that this broker logs in as.
+	asking, peers := b.newRelay(), cluster.Concurrent(b.newPeerClient)
+	self := func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) }
+	store := deliverystate.New(deliverystate.Config{Config: s.runtime, Settings: b.conf, Metadata: b.tree, Self: self})
+	local := produce.New(produce.Config{
+		CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.now,
+	})
+	conf := delivery.Config{
+		Catalog:             b.replicas.Catalog(),
+		Settings:            b.settings.Current,
+		Store:               store,
+		Append:              local.Append,
+		Peers:               peers,
+		Self:                self,
+		AllocateProducerIDs: b.control.AllocateProducerIDs,
+		Logger:              b.logger,
+		Now:                 b.now,
+	}
+	if b.monitor != nil {
+		conf.ObserveLateness = b.monitor.LatenessObserver()
+	}
+	testhook.Visit(ctx, &conf.Store, &conf.Append)
+	s.delivery = delivery.New(conf)
+	testhook.Visit(ctx, &s.delivery)
+	b.replicas.Observe(store.Observer())
+	b.replicas.Observe(s.delivery.Observer())
+	b.stops = append(b.stops, store.Stop, func() { peers.Close() }, s.delivery.Stop)
+	if b.usesZooKeeper() {
+		store.Register(questions)
+		s.delivery.Register(questions)
+	}
+}
