@@ -65,8 +65,9 @@
 //	ol.timeline > li               events, each starting with a time
 //	nav.segments > a               a choice of views; the chosen one has aria-current="true"
 //	form.fields > label            a grid of <label>Text <input> <small>hint</small></label>; .full spans it,
-//	                               label.check is for check boxes, div.actions holds the buttons
+//	                               .double two columns; label.check is a check box, div.actions holds the buttons
 //	form.toolbar, div.toolbar      controls in one row
 //	button, a.button               plain, or with .primary, .danger or .small; data-copy="text" copies
+//	input[data-time]               a time without a zone is sent in the browser's zone, as pages show it
 //	pre, .mono, .muted, .sr-only   values, ids, secondary text, text for screen readers
 package ui

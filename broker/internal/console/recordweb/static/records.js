@@ -247,21 +247,6 @@ class Tail {
   }
 }
 
-// Times
-
-/**
- * Adds the browser's zone to a time that has none, because the page shows times in that zone and the broker takes UTC.
- * @param {HTMLInputElement} input
- */
-function addZone(input) {
-  const [, date, clock = "00:00"] = input.value.trim().match(/^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:[\d:.]+))?$/) ?? [];
-  const east = -new Date(`${date}T${clock}`).getTimezoneOffset();
-  if (!east) return;
-  const two = (/** @type {number} */ n) => String(Math.floor(n)).padStart(2, "0");
-  input.value = `${date}T${clock}${east > 0 ? "+" : "-"}${two(Math.abs(east) / 60)}:${two(Math.abs(east) % 60)}`;
-}
-
-document.addEventListener("submit", (event) => event.target.querySelectorAll("[data-time]").forEach(addZone));
 document.querySelectorAll("#tail").forEach((button) => new Tail(button));
 for (const panel of document.querySelectorAll("#search")) {
   document.getElementById("search-next")?.addEventListener("click", (event) => {

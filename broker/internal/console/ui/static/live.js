@@ -21,6 +21,18 @@ function localize(element) {
 }
 
 /**
+ * Adds the browser's zone to a time that has none, because the page shows times in that zone and the broker takes UTC.
+ * @param {HTMLInputElement} input
+ */
+function addZone(input) {
+  const [, date, clock = "00:00"] = input.value.trim().match(/^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:[\d:.]+))?$/) ?? [];
+  const east = -new Date(`${date}T${clock}`).getTimezoneOffset();
+  if (!east) return;
+  const two = (/** @type {number} */ n) => String(Math.floor(n)).padStart(2, "0");
+  input.value = `${date}T${clock}${east > 0 ? "+" : "-"}${two(Math.abs(east) / 60)}:${two(Math.abs(east) % 60)}`;
+}
+
+/**
  * Prepares an element that has entered the page.
  * @param {Element} root
  */
@@ -195,6 +207,7 @@ document.addEventListener("click", (event) => {
   const button = event.target.closest("[data-copy]");
   if (button) copy(button);
 });
+document.addEventListener("submit", (event) => event.target.querySelectorAll("[data-time]").forEach(addZone));
 document.addEventListener("pointermove", readChart);
 document.addEventListener("pointerout", readChart);
 document.addEventListener("keydown", (event) => {
