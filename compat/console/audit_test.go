@@ -36,8 +36,7 @@ func (b *browser) audit(name string) {
 		run(b, chromedp.Evaluate[chromedp.Void](b.axe))
 	}
 	// A region that is replaced while axe-core measures it would be reported with the wrong colours.
-	const togglePause = `document.getElementById("pause")?.toggleAttribute("data-paused")`
-	eval[chromedp.Void](b, togglePause)
+	eval[chromedp.Void](b, "probe.freeze(true)")
 	for _, s := range []screen{{360, 740, "light"}, {360, 740, "dark"}, {1440, 900, "dark"}, desktopLight} {
 		b.show(s)
 		view := fmt.Sprintf("%s-%d-%s", name, s.width, s.theme)
@@ -48,7 +47,7 @@ func (b *browser) audit(name string) {
 			b.screenshot(view)
 		}
 	}
-	eval[chromedp.Void](b, togglePause)
+	eval[chromedp.Void](b, "probe.freeze(false)")
 }
 
 func (b *browser) screenshot(name string) {

@@ -151,7 +151,7 @@ func (b *browser) open(path string) {
 // mouse returns a click on the link, button or summary with the given text.
 func (b *browser) mouse(text string) chromedp.Action[chromedp.Void] {
 	b.t.Helper()
-	point := eval[[2]float64](b, "probe.locate(%s)", text)
+	point := eval[[2]float64](b, "probe.pointOf(probe.control(%s))", text)
 	return chromedp.MouseClickXY(point[0], point[1])
 }
 
@@ -182,13 +182,13 @@ func (b *browser) submit(button string, fields ...string) {
 
 func (b *browser) text() string {
 	b.t.Helper()
-	return eval[string](b, "document.body.innerText")
+	return eval[string](b, `document.querySelector("main").innerText.replace(/\s+/g, " ")`)
 }
 
 // waitFor waits until a JavaScript condition holds.
 func (b *browser) waitFor(format string, args ...any) {
 	b.t.Helper()
-	for deadline := time.Now().Add(patience); !eval[bool](b, "Boolean("+format+")", args...); {
+	for deadline := time.Now().Add(patience); !eval[bool](b, "(async () => Boolean("+format+"))()", args...); {
 		if time.Now().After(deadline) {
 			b.t.Fatalf("%s with %q does not hold on this page:\n%s", format, args, b.text())
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -19,6 +20,9 @@ const hostile = `"'></a><img data-injected src=x onerror=alert(1)>/../%2F?#` + "
 
 // shownHostile is how pages must show it.
 const shownHostile = `"'></a><img data-injected src=x onerror=alert(1)>/../%2F?#\u202e`
+
+// longest is a name of the greatest length that a topic can have, without a place to break the line.
+var longest = strings.Repeat("w", 249)
 
 // order returns the nth record of the topic orders.
 func order(n int) *kgo.Record {
@@ -40,7 +44,7 @@ func runShop(t *testing.T, broker *harness.Broker) time.Time {
 	broker.Create(t, 3, []string{"retention.ms=604800000"}, "orders", "payments")
 	broker.Create(t, 6, []string{"retention.ms=86400000"}, "page-views")
 	broker.Create(t, 2, []string{"cleanup.policy=compact"}, "customers", "inventory")
-	broker.Create(t, 1, nil, "untrusted")
+	broker.Create(t, 1, nil, "untrusted", longest)
 
 	first := time.Now().Add(-orders * time.Second).Truncate(time.Second)
 	var records []*kgo.Record
@@ -61,6 +65,7 @@ func runShop(t *testing.T, broker *harness.Broker) time.Time {
 	join(t, broker, "analytics", "analytics-1", "page-views")
 	join(t, broker, hostile, hostile, "untrusted")
 	commit(t, broker, "shipping", "orders", 120, 150, 180)
+	commit(t, broker, strings.Repeat(longest, 100), longest, 0)
 	commit(t, broker, "..", "untrusted", 1)
 
 	for id, topic := range map[string]string{"payments-1": "payments", hostile: "untrusted"} {
@@ -74,7 +79,8 @@ func runShop(t *testing.T, broker *harness.Broker) time.Time {
 
 func hostileRecord() *kgo.Record {
 	text := []byte(hostile)
-	return &kgo.Record{Topic: "untrusted", Key: text, Value: text, Headers: []kgo.RecordHeader{{Key: hostile, Value: text}}}
+	headers := []kgo.RecordHeader{{Key: hostile, Value: text}}
+	return &kgo.Record{Topic: "untrusted", Key: text, Value: text, Headers: headers}
 }
 
 func produce(t *testing.T, client *kgo.Client, records ...*kgo.Record) {

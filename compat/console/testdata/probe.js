@@ -14,12 +14,11 @@ globalThis.probe = {
   },
 
   /**
-   * Scrolls to a control and returns a point on it.
-   * @param {string} text
+   * Scrolls to an element and returns a point on it.
+   * @param {Element} element
    * @returns {[number, number]}
    */
-  locate(text) {
-    const element = this.control(text);
+  pointOf(element) {
     element.scrollIntoView({ block: "center", inline: "center" });
     const box = element.getClientRects()[0];
     return [box.x + box.width / 2, box.y + box.height / 2];
@@ -39,6 +38,14 @@ globalThis.probe = {
       if (field.value !== fields[i + 1]) throw new Error(`the field "${fields[i]}" does not take "${fields[i + 1]}"`);
       if (field instanceof Element) field.dispatchEvent(new Event("change", { bubbles: true }));
     }
+  },
+
+  /**
+   * Stops or resumes the refreshing of the page, by pretending that it is hidden.
+   * @param {boolean} frozen
+   */
+  freeze(frozen) {
+    Object.defineProperty(document, "hidden", { value: frozen, configurable: true });
   },
 
   /**

@@ -1,0 +1,144 @@
+package console
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+
+	"gregor/compat/harness"
+)
+
+// TestConsole visits a broker without login: first empty, then with a workload. Later steps see what earlier ones did.
+func TestConsole(t *testing.T) {
+	t.Parallel()
+	address := harness.FreeAddr(t)
+	broker := harness.Start(t, harness.Config{
+		Flags: []string{"--http", address},
+		Set:   []string{"group.initial.rebalance.delay.ms=0"},
+	})
+	b := startBrowser(t, "http://"+address)
+	b.step("first steps", func(_ *testing.T, b *browser) { firstSteps(b, broker.Addr()) })
+
+	firstOrder := runShop(t, broker)
+	b.step("topics", topics)
+	b.step("create a topic", createTopic)
+	b.step("produce", produceRecord)
+	b.step("records", records)
+	b.step("jump", func(_ *testing.T, b *browser) { jump(b, firstOrder) })
+	b.step("search by key", searchByKey)
+	b.step("live tail", func(t *testing.T, b *browser) { liveTail(t, b, broker.Client(t)) })
+	b.step("hostile records", hostileRecords)
+	b.step("partitions", partitions)
+	b.step("settings", settings)
+	b.step("why", whyTopic)
+	b.step("delete a topic", deleteTopic)
+	b.step("refresh", func(t *testing.T, b *browser) { refresh(t, b, broker) })
+	b.step("groups", groups)
+	b.step("reset offsets", resetOffsets)
+	b.step("delete a group", deleteGroup)
+	b.step("transactions", transactions)
+	b.step("clients", clients)
+	b.step("brokers", brokers)
+	b.step("missing page", missingPage)
+	b.step("theme", theme)
+	b.step("without scripts", withoutScripts)
+	b.step("overview", overview)
+}
+
+func firstSteps(b *browser, kafkaAddress string) {
+	b.open("/")
+	b.see("First steps", kafkaAddress)
+	b.audit("first-steps")
+	b.click("Copy")
+	b.see("Copied")
+	for _, section := range []string{"Topics", "Groups", "Transactions", "Clients"} {
+		b.follow(section)
+		b.waitFor(`document.querySelector(".empty")`)
+	}
+}
+
+func overview(_ *testing.T, b *browser) {
+	b.open("/")
+	b.waitFor(`document.querySelector(".chart .line")`)
+	b.audit("overview")
+	point := eval[[2]float64](b, `probe.pointOf(document.querySelector(".plot svg"))`)
+	run(b, chromedp.MouseEvent("mouseMoved", point[0], point[1]))
+	b.waitFor(`document.querySelector(".moment").textContent`)
+	b.follow("Last day")
+	b.waitFor(`document.querySelector(".segments [aria-current=true]").textContent === "Last day"`)
+}
+
+func transactions(_ *testing.T, b *browser) {
+	b.follow("Transactions")
+	b.see("payments-1", "payments-0", shownHostile)
+	b.audit("transactions")
+	b.follow(shownHostile)
+	b.see("untrusted-0", "Records waiting")
+	b.audit("transaction")
+}
+
+func clients(_ *testing.T, b *browser) {
+	b.follow("Clients")
+	b.see("storefront", "billing-1", shownHostile)
+	b.audit("clients")
+	b.filter("billing")
+	b.miss("storefront")
+	b.see("billing-1", "billing-2")
+}
+
+func brokers(_ *testing.T, b *browser) {
+	b.follow("Brokers")
+	b.see("Running", "Log directories")
+	b.audit("brokers")
+}
+
+func missingPage(_ *testing.T, b *browser) {
+	b.load(http.StatusNotFound, chromedp.Navigate(b.origin+"/groups/%3Cimg%20data-injected%3E"))
+	b.see("<img data-injected>")
+	b.audit("missing")
+}
+
+func refresh(t *testing.T, b *browser, broker *harness.Broker) {
+	b.open("/topics")
+	b.click("Live")
+	broker.Create(t, 1, nil, "refunds")
+	b.click("Paused") // resuming refreshes at once
+	b.see("refunds")
+}
+
+func theme(t *testing.T, b *browser) {
+	background := func() string { return eval[string](b, "getComputedStyle(document.body).backgroundColor") }
+	b.open("/brokers")
+	light := background()
+	b.click("Switch theme")
+	b.follow("Clients")
+	if background() == light {
+		t.Error("the next page has forgotten the dark theme")
+	}
+	b.click("Switch theme")
+	if background() != light {
+		t.Error("the theme does not switch back")
+	}
+}
+
+func withoutScripts(_ *testing.T, b *browser) {
+	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
+	defer call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{})
+	b.open("/groups")
+	b.miss("Switch theme")
+	run(b, chromedp.Focus(chromedp.CSS("input[type=search]")))
+	b.load(http.StatusOK, chromedp.KeyEvent("billing\r"))
+	b.miss("analytics")
+	b.see("billing")
+}
+
+// filter types into the search box, which the key "/" reaches.
+func (b *browser) filter(text string) {
+	b.t.Helper()
+	call(b, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: "keyDown", Key: "/", Text: "/"})
+	run(b, chromedp.KeyEvent(text))
+	b.waitFor(`new URL(location).searchParams.get("q") === %s`, text)
+}

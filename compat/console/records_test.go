@@ -1,0 +1,118 @@
+package console
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// tokyo is the browser's time zone.
+var tokyo = time.FixedZone("Asia/Tokyo", 9*60*60)
+
+// topRow waits until the first record of the table has text in its row.
+func (b *browser) topRow(text string) {
+	b.t.Helper()
+	b.waitFor(`document.querySelector("#rows > tr")?.innerText.includes(%s)`, text)
+}
+
+// expand opens the nth record of the table.
+func (b *browser) expand(n int) {
+	b.t.Helper()
+	eval[chromedp.Void](b, `document.querySelectorAll("#rows summary")[%s].click()`, n)
+}
+
+func records(_ *testing.T, b *browser) {
+	b.open("/topics/orders?limit=12")
+	b.topRow("order-48599")
+	b.expand(1)
+	b.see(`"status": "shipped"`, "source: checkout")
+	b.audit("records")
+	b.waitFor(`(await (await fetch(probe.control("Download").href)).text()) === %s`, string(order(598).Value))
+	b.follow("Older")
+	b.topRow("order-48587")
+	b.follow("Newer")
+	b.topRow("order-48599")
+
+	b.follow("Text")
+	b.expand(0)
+	b.waitFor(`document.querySelector("[open] pre").innerText.startsWith('{"id":48599,')`)
+	b.follow("Hex")
+	b.expand(0)
+	b.waitFor(`document.querySelector("[open] pre").innerText.includes("7b 22 69 64")`)
+}
+
+func jump(b *browser, firstOrder time.Time) {
+	b.open("/topics/orders")
+	b.submit("Show records", "partition", "1", "offset", "10", "order", "oldest")
+	b.topRow("order-48031")
+
+	b.fill("Show records", "offset", "5000")
+	b.load(http.StatusRequestedRangeNotSatisfiable, b.mouse("Show records"))
+	b.follow("Go to offset 200")
+
+	// The page shows times in the browser's zone, and so must take them in it.
+	local := firstOrder.Add(100 * time.Second).In(tokyo).Format(time.DateTime)
+	b.submit("Show records", "partition", "", "offset", "", "time", local, "order", "oldest")
+	b.topRow("order-48100")
+	b.topRow(local)
+}
+
+func searchByKey(_ *testing.T, b *browser) {
+	b.open("/topics/customers")
+	b.submit("Search", "key", "7")
+	b.waitFor(`document.querySelectorAll("#rows > tr").length === 12`)
+	b.audit("search")
+	b.submit("Search", "key", hostile)
+	b.waitFor(`document.querySelector("#search-summary") && !document.querySelector("#rows > tr")`)
+	b.follow("Clear the search")
+	b.topRow("4859")
+
+	b.open("/topics/customers?key=7&limit=5")
+	b.click("Continue the search")
+	b.waitFor(`document.querySelectorAll("#rows > tr").length > 5`)
+	b.open("/topics/customers?key=7&latest=true")
+	b.waitFor(`document.querySelectorAll("#rows > tr").length === 1`)
+	b.topRow(`"id":48557`)
+}
+
+func produceRecord(_ *testing.T, b *browser) {
+	b.open("/topics/invoices")
+	b.see("No records")
+	b.follow("Produce a record")
+	b.fill("Produce", "record_key", "invoice-1", "record_value", `{"paid":true}`, "record_headers", "by: console")
+	b.audit("produce")
+	b.follow("Produce")
+	b.topRow("invoice-1")
+	b.topRow(`{"paid":true}`)
+}
+
+func liveTail(t *testing.T, b *browser, producer *kgo.Client) {
+	b.open("/topics/inventory")
+	b.click("Live tail")
+	b.see("new records appear")
+	record := hostileRecord()
+	record.Topic = "inventory"
+	produce(t, producer, record)
+	b.topRow(shownHostile)
+	b.expand(0)
+	b.see("Partition 0, offset 0")
+	b.audit("tail")
+
+	b.click("Live tail")
+	b.see("paused")
+	produce(t, producer, &kgo.Record{Topic: "inventory", Key: []byte("while-paused")})
+	b.click("Live tail")
+	b.topRow("while-paused")
+}
+
+func hostileRecords(_ *testing.T, b *browser) {
+	b.open("/topics/untrusted?isolation=read_uncommitted")
+	for n := range 4 {
+		b.expand(n)
+	}
+	b.see(shownHostile+": "+shownHostile, "00 01 fe ff", "a tombstone", "Pending")
+	b.audit("records-hostile")
+}
