@@ -13,3 +13,6 @@ func (h Headers) Lookup(key string) (value []byte, count int) {
 	}
 	return value, count
 }
+
+// Size is the size of the encoded headers in bytes.
+func (h Headers) Size() int { return len(h.raw) }

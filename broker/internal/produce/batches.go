@@ -14,8 +14,12 @@ import (
 func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool, t *transaction) (log.Appended, error) {
 	conf := p.Topic.Config()
 	checker := h.checkers.Get().(*batch.Checker)
-	header, err := checker.Check(records, batchRules(conf, noZstd, h.config.Now()))
+	rules := batchRules(conf, noZstd, h.config.Now())
+	header, err := checker.Check(records, rules)
 	h.checkers.Put(checker)
+	if err == nil {
+		err = h.checkDeliverable(conf, records, rules.Now)
+	}
 	if err != nil {
 		return log.Appended{}, err
 	}

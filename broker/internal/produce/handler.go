@@ -51,6 +51,7 @@ type Handler struct {
 	config      Config
 	checkers    sync.Pool // of *batch.Checker
 	converters  sync.Pool // of *batch.Converter
+	readers     sync.Pool // of *batch.Reader
 	setBuilders sync.Pool // of *setBuilder
 }
 
@@ -59,6 +60,7 @@ func New(c Config) *Handler {
 	h := &Handler{config: c}
 	h.checkers.New = func() any { return new(batch.Checker) }
 	h.converters.New = func() any { return new(batch.Converter) }
+	h.readers.New = func() any { return new(batch.Reader) }
 	h.setBuilders.New = func() any { return new(setBuilder) }
 	return h
 }
@@ -156,7 +158,8 @@ func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replic
 	if t == nil {
 		return nil, unknown
 	}
-	if t.Internal && req.ClientID != "__admin_client" {
+	// Kafka's tools may write to Kafka's internal topics. A write to the progress of delivery could drop records.
+	if t.Internal && (req.ClientID != "__admin_client" || t.Name == replica.DeliveryTopic) {
 		return nil, fmt.Errorf("topic %s is internal: %w", t.Name, kerr.InvalidTopicException)
 	}
 	return t, nil

@@ -49,8 +49,14 @@ func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction
 	out, header, err := c.Legacy(nil, records, rules, codec)
 	if errors.Is(err, batch.ErrTooLarge) {
 		if out, err := c.Split(nil, records, rules, codec); err == nil {
+			if err := h.checkDeliverable(conf, out, rules.Now); err != nil {
+				return nothingAppended(), err
+			}
 			return h.storeBatches(p, out)
 		}
+	}
+	if err == nil {
+		err = h.checkDeliverable(conf, out, rules.Now)
 	}
 	if err != nil || header.Count == 0 {
 		return nothingAppended(), err

@@ -215,7 +215,9 @@ func (p *production) nextBatch(q *queue) []byte {
 
 func (p *production) settle(q *queue, answer *kmsg.ProduceResponseTopicPartition) {
 	if err := relay.ErrorOf(answer.ErrorCode, answer.ErrorMessage); err != nil {
+		sent := q.records[:q.inFlight]
 		p.fail(q, statusAfter(kafkaerr.Of(err)), err)
+		p.blame(sent, answer.ErrorRecords, kafkaerr.Of(err))
 		return
 	}
 	for n, i := range q.records[:q.inFlight] {
@@ -226,6 +228,25 @@ func (p *production) settle(q *queue, answer *kmsg.ProduceResponseTopicPartition
 		}
 	}
 	q.records, q.inFlight = q.records[q.inFlight:], 0
+}
+
+// blame gives the records of a rejected batch the leader's reasons, which count records in the batch and not in the
+// user's request.
+func (p *production) blame(sent []int, bad []kmsg.ProduceResponseTopicPartitionErrorRecord, code *kerr.Error) {
+	bad = slices.DeleteFunc(bad, func(e kmsg.ProduceResponseTopicPartitionErrorRecord) bool {
+		return e.ErrorMessage == nil || e.RelativeOffset < 0 || int(e.RelativeOffset) >= len(sent)
+	})
+	if len(bad) == 0 {
+		return
+	}
+	along := kafkaerr.New(code, "it was rejected along with records[%d]: %s",
+		sent[bad[0].RelativeOffset], *bad[0].ErrorMessage)
+	for _, i := range sent {
+		p.results[i].Err = along
+	}
+	for _, e := range bad {
+		p.results[sent[e.RelativeOffset]].Err = kafkaerr.New(code, "%s", *e.ErrorMessage)
+	}
 }
 
 // fail gives up on a queue. The status is that of the records in flight.
