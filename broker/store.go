@@ -170,7 +170,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 		ClusterID:       d.ClusterID(),
 		Endpoints:       b.listeners.Endpoints(),
 		Rack:            b.conf.Rack,
-		Capabilities:    []string{features.GroupProtocols},
+		Capabilities:    []string{features.GroupProtocols, topics.DeliveryCapability},
 		Partitions:      b.conf.NumPartitions,
 		Replication:     b.conf.DefaultReplicationFactor,
 		CheckConfig:     b.checkTopicConfig,

@@ -32,6 +32,11 @@ type Delivery struct {
 	Headers bool   // whether a record may set its own time
 }
 
+// DeliveryOf returns what the keys of a topic say about delivery. Invalid values count as not set.
+func DeliveryOf(overrides map[string]string) Delivery {
+	return topicReader{overrides: overrides}.delivery() // no key takes its default from the broker
+}
+
 func (r topicReader) delivery() Delivery {
 	return Delivery{To: r.text(deliverToKey), AfterMs: r.long(deliverAfterKey), Headers: r.boolean(deliverHeadersKey)}
 }
@@ -39,7 +44,7 @@ func (r topicReader) delivery() Delivery {
 // forcesAppendTime reports whether k is the timestamp type of a topic that delivers. A delay counts from the record's
 // timestamp, so a producer's clock, an event time or a missing timestamp would make records early.
 func forcesAppendTime(k *key, overrides map[string]string) bool {
-	return k.name == "message.timestamp.type" && topicReader{overrides: overrides}.text(deliverToKey) != ""
+	return k.name == "message.timestamp.type" && DeliveryOf(overrides).To != ""
 }
 
 // checkDelivery checks what a topic that delivers needs of its own keys. Its target is checked where topics are known.

@@ -24,6 +24,19 @@ type StoreConfig func(keys map[string]string) error
 // must have no lasting effect before store succeeds. The keys are not checked. Storing keys for a topic that does not
 // exist is an *Error.
 func (c *Controller) UpdateConfig(ctx context.Context, path string, update func(map[string]string, StoreConfig) error) error {
+	return c.UpdateDependentConfig(ctx, path, func(stored map[string]string, _ ReadTopicConfig, store StoreConfig) error {
+		return update(stored, store)
+	})
+}
+
+// ReadTopicConfig returns the stored keys of a topic.
+type ReadTopicConfig func(topic string) (map[string]string, error)
+
+// UpdateDependentConfig is UpdateConfig for a change that depends on the keys of other topics. If update has read any
+// that have changed by the time it stores, it is called again, so two brokers cannot both act on outdated keys.
+func (c *Controller) UpdateDependentConfig(
+	ctx context.Context, path string, update func(map[string]string, ReadTopicConfig, StoreConfig) error,
+) error {
 	if err := c.SameCluster(ctx); err != nil {
 		return err // in a tree that was emptied, every key would seem to be at its default
 	}
@@ -32,9 +45,16 @@ func (c *Controller) UpdateConfig(ctx context.Context, path string, update func(
 		if err != nil {
 			return err
 		}
+		var guards []meta.Op
+		read := func(topic string) (map[string]string, error) {
+			other := meta.TopicConfigPath(topic)
+			keys, version, err := c.readConfig(ctx, other)
+			guards = append(guards, unchanged(other, version)...)
+			return keys, err
+		}
 		conflict := false
-		err = update(stored, func(keys map[string]string) error {
-			err := c.writeConfig(ctx, path, keys, version)
+		err = update(stored, read, func(keys map[string]string) error {
+			err := c.writeConfig(ctx, path, keys, version, guards...)
 			conflict = errors.Is(err, meta.ErrBadVersion) || errors.Is(err, meta.ErrNodeExists) ||
 				errors.Is(err, meta.ErrNoNode)
 			return err
@@ -46,14 +66,24 @@ func (c *Controller) UpdateConfig(ctx context.Context, path string, update func(
 	return refuse(kerr.RequestTimedOut, "Others changed %s %d times during this request; try again.", path, updateAttempts)
 }
 
+// unchanged returns operations that fail unless a node still has the given version, or is still missing for -1.
+func unchanged(path string, version int32) []meta.Op {
+	if version < 0 {
+		return []meta.Op{meta.CreateOp(path, nil, meta.Persistent), meta.DeleteOp(path, meta.AnyVersion)}
+	}
+	return []meta.Op{meta.CheckOp(path, version)}
+}
+
 // replaceConfig stores keys at path, whatever the node holds.
 func (c *Controller) replaceConfig(ctx context.Context, path string, keys map[string]string) error {
 	return c.UpdateConfig(ctx, path, func(_ map[string]string, store StoreConfig) error { return store(keys) })
 }
 
 // writeConfig stores keys if the node still has the given version, which is -1 for a node that did not exist.
-func (c *Controller) writeConfig(ctx context.Context, path string, keys map[string]string, version int32) error {
-	ops := c.notice(path)
+func (c *Controller) writeConfig(
+	ctx context.Context, path string, keys map[string]string, version int32, guards ...meta.Op,
+) error {
+	ops := append(c.notice(path), guards...)
 	if topic, ok := strings.CutPrefix(path, meta.TopicConfigPath("")); ok {
 		exists, err := c.exists(ctx, meta.TopicPath(topic))
 		if err != nil {

@@ -74,10 +74,10 @@ func (h *Handlers) handleIncrementalAlter(
 	return resp
 }
 
-func (h *Handlers) alter(ctx context.Context, res resource, validateOnly bool, change change) error {
+func (h *Handlers) alter(ctx context.Context, req api.Request, res resource, validateOnly bool, change change) error {
 	switch res.kind {
 	case kmsg.ConfigResourceTypeTopic:
-		return h.alterTopic(ctx, res.name, validateOnly, change)
+		return h.alterTopic(ctx, req, res.name, validateOnly, change)
 	case kmsg.ConfigResourceTypeBroker:
 		return h.alterBroker(ctx, res.name, validateOnly, change)
 	case kmsg.ConfigResourceTypeClientMetrics:
@@ -97,7 +97,7 @@ func (h *Handlers) alter(ctx context.Context, res resource, validateOnly bool, c
 	return kafkaerr.New(kerr.InvalidRequest, "Unknown resource type %d", res.kind)
 }
 
-func (h *Handlers) alterTopic(ctx context.Context, name string, validateOnly bool, change change) error {
+func (h *Handlers) alterTopic(ctx context.Context, req api.Request, name string, validateOnly bool, change change) error {
 	if name == "" {
 		return kafkaerr.New(kerr.InvalidRequest, "Default topic resources are not allowed.")
 	}
@@ -106,7 +106,7 @@ func (h *Handlers) alterTopic(ctx context.Context, name string, validateOnly boo
 	} else if err != nil {
 		return err
 	}
-	return h.AlterTopic(ctx, name, validateOnly, func(keys configsync.Keys) (configsync.Keys, error) {
+	return h.AlterTopic(ctx, req, name, validateOnly, func(keys configsync.Keys) (configsync.Keys, error) {
 		keys, err := change(keys, func(key string) *config.Entry {
 			return first(h.Settings.Current().DescribeTopic(keys, []string{key}))
 		})

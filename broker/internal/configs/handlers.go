@@ -23,7 +23,7 @@ type Handlers struct {
 	Settings *settings.Manager
 	Catalog  *replica.Catalog
 	// AlterTopic edits, stores and applies the overrides of a topic.
-	AlterTopic    func(ctx context.Context, name string, validateOnly bool, edit configsync.Edit) error
+	AlterTopic    func(ctx context.Context, req api.Request, name string, validateOnly bool, edit configsync.Edit) error
 	Groups        *configsync.Resources // KIP-848, KIP-932, KIP-1071; a group need not exist to have keys
 	ClientMetrics *configsync.Resources
 	Levels        *loglevel.Levels

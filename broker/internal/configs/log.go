@@ -21,7 +21,7 @@ func (h *Handlers) alterAndLog(
 		edit := func(keys configsync.Keys) (configsync.Keys, error) { return change(keys, describe) }
 		return made.Record(edit)(stored)
 	}
-	if err := h.alter(ctx, res, validateOnly, recorded); err != nil || validateOnly {
+	if err := h.alter(ctx, req, res, validateOnly, recorded); err != nil || validateOnly {
 		return err
 	}
 	by := req.Sender()

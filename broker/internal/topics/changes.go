@@ -7,7 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/meta"
 )
@@ -102,15 +104,16 @@ func (a *Admin) LogCreated(t *controller.Topic, before int, by ...any) {
 // AlterConfig changes the overrides of a topic. The function change gets the stored ones and returns the new set; it
 // is called again if another broker changes them meanwhile.
 func (a *Admin) AlterConfig(
-	ctx context.Context, name string, validateOnly bool, change func(map[string]string) (map[string]string, error),
+	ctx context.Context, req api.Request, name string, validateOnly bool,
+	change func(map[string]string) (map[string]string, error),
 ) error {
 	defer a.replicas.Locks().Lock(name)()
 	t := a.catalog.ByName(name)
 	if t == nil {
 		return fmt.Errorf("topic %q does not exist: %w", name, kerr.UnknownTopicOrPartition)
 	}
-	path := meta.TopicConfigPath(name)
-	return a.control.UpdateConfig(ctx, path, func(stored map[string]string, store controller.StoreConfig) error {
+	update := func(stored map[string]string, read controller.ReadTopicConfig, store controller.StoreConfig) error {
+		before := config.DeliveryOf(stored)
 		overrides, err := change(stored)
 		if err != nil {
 			return err
@@ -122,6 +125,9 @@ func (a *Admin) AlterConfig(
 		if err != nil {
 			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
 		}
+		if err := a.checkDeliveryChange(ctx, req, t, before, &validated, read); err != nil {
+			return err
+		}
 		if err := checkFormatChange(t, &validated); err != nil || validateOnly {
 			return err
 		}
@@ -130,7 +136,8 @@ func (a *Admin) AlterConfig(
 		}
 		a.replicas.ConfigureValidated(t, overrides, validated)
 		return nil
-	})
+	}
+	return a.control.UpdateDependentConfig(ctx, meta.TopicConfigPath(name), update)
 }
 
 // Names returns the names of topics.

@@ -38,7 +38,11 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 	if !r.ValidateOnly && quota.limited() {
 		wanted = a.chargeTopics(ctx, &quota, wanted, resp)
 	}
-	results, err := a.create(ctx, wanted, r.ValidateOnly, req.Sender())
+	var results []controller.CreateResult
+	wanted, err := a.checkNewRoutes(ctx, req, wanted, resp)
+	if err == nil {
+		results, err = a.create(ctx, wanted, r.ValidateOnly, req.Sender())
+	}
 	for i := range wanted {
 		res := controller.CreateResult{Err: err}
 		if err == nil {

@@ -1,0 +1,213 @@
+package topics
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/replica"
+)
+
+// This file has the rules of delayed delivery that involve more than one topic.
+
+// DeliveryCapability is what a broker that delivers records registers; see meta.BrokerNode.
+const DeliveryCapability = "delivery"
+
+// maxDeliveryHops limits how many topics a record may pass after the one that is being configured.
+const maxDeliveryHops = 16
+
+// route is a topic that is about to deliver to another.
+type route struct {
+	req            api.Request
+	source, target string
+	// overrides returns the keys of another topic, or nil if it does not exist.
+	overrides func(topic string) (map[string]string, error)
+}
+
+// checkRoute checks that the sender may set up r, and that records would arrive. The rights come first, so that the
+// sender learns nothing about a target that is hidden from them.
+func (a *Admin) checkRoute(ctx context.Context, r route) error {
+	if err := controller.CheckName(r.target); err != nil {
+		return invalidRoute("gregor.deliver.to=%.300q is not a valid topic name: give one existing topic", r.target)
+	}
+	if err := r.req.Check(api.Read, api.Topic(r.source)); err != nil {
+		return err
+	}
+	if err := r.req.Check(api.Write, api.Topic(r.target)); err != nil {
+		return err
+	}
+	for _, name := range []string{r.source, r.target} {
+		if controller.IsInternal(name) {
+			return invalidRoute("topic %s is internal: gregor.deliver.to works only between ordinary topics", name)
+		}
+	}
+	if err := r.checkLoop(); err != nil {
+		return err
+	}
+	keys, err := r.overrides(r.target)
+	if err != nil {
+		return err
+	}
+	if keys == nil {
+		return invalidRoute("gregor.deliver.to=%s names a topic that does not exist: create it first", r.target)
+	}
+	if target, err := a.settings().Topic(keys); err == nil && target.Magic < 2 {
+		return invalidRoute("gregor.deliver.to=%s names a topic with message format %d, which has no headers: "+
+			"set its message.format.version to 0.11.0 or later", r.target, target.Magic)
+	}
+	return a.checkBrokersDeliver(ctx)
+}
+
+// checkLoop follows the records from the target on.
+func (r route) checkLoop() error {
+	path := []string{r.source}
+	for next := r.target; next != ""; {
+		path = append(path, nameFor(r.req, next))
+		if next == r.source {
+			return invalidRoute("gregor.deliver.to=%s would deliver records in a loop (%s): choose another target",
+				r.target, strings.Join(path, " -> "))
+		}
+		if len(path) > 1+maxDeliveryHops {
+			return invalidRoute("gregor.deliver.to=%s would pass records through more than %d topics: "+
+				"choose a target nearer to the end", r.target, maxDeliveryHops)
+		}
+		keys, err := r.overrides(next)
+		if err != nil {
+			return err
+		}
+		next = config.DeliveryOf(keys).To
+	}
+	return nil
+}
+
+// checkBrokersDeliver rejects a cluster with a broker that would not deliver from the partitions that it leads, and
+// would let retention delete their records.
+func (a *Admin) checkBrokersDeliver(ctx context.Context) error {
+	brokers, err := a.control.Brokers(ctx)
+	if err != nil {
+		return err
+	}
+	for _, id := range slices.Sorted(maps.Keys(brokers)) {
+		if !slices.Contains(brokers[id].Capabilities, DeliveryCapability) {
+			return invalidRoute("broker %d runs Apache Kafka or an older gregor, and would not deliver records: "+
+				"replace it before you set gregor.deliver.to", id)
+		}
+	}
+	return nil
+}
+
+// existing turns a function that reads stored keys into route.overrides.
+func (a *Admin) existing(read controller.ReadTopicConfig) func(string) (map[string]string, error) {
+	return func(topic string) (map[string]string, error) {
+		if a.catalog.ByName(topic) == nil {
+			return nil, nil
+		}
+		return read(topic)
+	}
+}
+
+// checkDeliveryChange checks the next configuration of t, as a source and as a target. Stopping delivery is always
+// allowed, and so is a change of other keys while the route is broken.
+func (a *Admin) checkDeliveryChange(
+	ctx context.Context, req api.Request, t *replica.Topic, before config.Delivery, next *config.Topic,
+	read controller.ReadTopicConfig,
+) error {
+	if next.Magic < 2 && t.Config().Magic >= 2 {
+		for _, source := range a.catalog.Unsorted() {
+			if source.Config().Delivery.To == t.Name {
+				return invalidRoute("topic %s cannot have message format %d while %s delivers to it: "+
+					"remove gregor.deliver.to there first", t.Name, next.Magic, nameFor(req, source.Name))
+			}
+		}
+	}
+	if next.Delivery.To == "" || next.Delivery == before {
+		return nil
+	}
+	return a.checkRoute(ctx, route{req: req, source: t.Name, target: next.Delivery.To, overrides: a.existing(read)})
+}
+
+// checkNewRoutes returns the new topics that do not deliver or whose route is good, and adds the others to resp. A
+// target may be one of the new topics; if it delivers too, it must come first.
+func (a *Admin) checkNewRoutes(
+	ctx context.Context, req api.Request, wanted []controller.NewTopic, resp *kmsg.CreateTopicsResponse,
+) (left []controller.NewTopic, err error) {
+	if !slices.ContainsFunc(wanted, func(t controller.NewTopic) bool { return t.Config["gregor.deliver.to"] != nil }) {
+		return wanted, nil
+	}
+	planned, err := a.create(ctx, wanted, true)
+	if err != nil {
+		return wanted, err
+	}
+	accepted := map[string]map[string]string{}
+	for i, p := range planned {
+		if p.Err == nil && config.DeliveryOf(p.Topic.Config).To == "" {
+			accepted[wanted[i].Name] = map[string]string{}
+			maps.Copy(accepted[wanted[i].Name], p.Topic.Config)
+		}
+	}
+	stored := a.existing(func(topic string) (map[string]string, error) { return a.control.TopicConfig(ctx, topic) })
+	overrides := func(topic string) (map[string]string, error) {
+		if keys, ok := accepted[topic]; ok {
+			return keys, nil
+		}
+		return stored(topic)
+	}
+	for i, p := range planned {
+		name, err := wanted[i].Name, p.Err
+		if to := config.DeliveryOf(p.Topic.Config).To; err == nil && to != "" {
+			if err = a.checkRoute(ctx, route{req: req, source: name, target: to, overrides: overrides}); err == nil {
+				accepted[name] = p.Topic.Config
+			}
+		}
+		if err != nil {
+			resp.Topics = append(resp.Topics, failedCreation(name, err))
+			continue
+		}
+		left = append(left, wanted[i])
+	}
+	return left, nil
+}
+
+// keepTargets takes the topics off the list that others deliver to, unless those are deleted with them.
+func (d *deleteRequest) keepTargets() {
+	going := make(map[string]*replica.Topic, len(d.topics))
+	for _, t := range d.topics {
+		going[t.Name] = t
+	}
+	for _, source := range d.admin.catalog.Unsorted() {
+		// A topic that stays keeps its target, and that keeps its own.
+		for going[source.Name] == nil {
+			target := going[source.Config().Delivery.To]
+			if target == nil {
+				break
+			}
+			delete(going, target.Name)
+			err := kafkaerr.New(kerr.PolicyViolation, "topic %s cannot be deleted while %s delivers to it: "+
+				"delete that too, or remove its gregor.deliver.to", target.Name, nameFor(d.req, source.Name))
+			out := &d.resp.Topics[d.position[target]]
+			out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+			source = target
+		}
+	}
+	d.topics = slices.DeleteFunc(d.topics, func(t *replica.Topic) bool { return going[t.Name] == nil })
+}
+
+// nameFor returns the name of a topic if the sender may know it.
+func nameFor(req api.Request, topic string) string {
+	if req.May(api.Describe, api.Topic(topic)) {
+		return topic
+	}
+	return "another topic"
+}
+
+func invalidRoute(format string, args ...any) error {
+	return kafkaerr.New(kerr.InvalidConfig, format, args...)
+}
