@@ -26,7 +26,7 @@ func (b *Broker) serveDelivery(ctx context.Context, s *services, questions *rela
 	self := func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) }
 	store := deliverystate.New(deliverystate.Config{Config: s.runtime, Settings: b.conf, Metadata: b.tree, Self: self})
 	local := produce.New(produce.Config{
-		CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.now,
+		Catalog: b.replicas.Catalog(), CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.now,
 	})
 	conf := delivery.Config{
 		Catalog:             b.replicas.Catalog(),
