@@ -158,6 +158,14 @@ groups:
           summary: "Group {{ $labels.group }} is stuck on {{ $labels.topic }}-{{ $labels.partition }}."
           description: The group has members and unread records, but its offset does not move.
 
+      - alert: GregorArchiveBlocked
+        expr: gregor_archive_blocked_partitions > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot archive expired segments."
+          description: They stay in the log and fill its disk. gregor explain topic and the log give the cause.
+
       - alert: GregorMetricsIncomplete
         expr: gregor_metrics_dropped_series > 0
         for: 10m
