@@ -27,7 +27,8 @@ func topicArchiveKeys() []key {
 		{name: archiveTopic, typ: Boolean, def: "false", hidden: true,
 			doc: "Copy expired segments to gregor.archive.dir before retention deletes them."},
 		{name: "gregor.restoring", typ: Boolean, def: "false", hidden: true,
-			doc: "Set by gregor archive restore while it runs. The topic then takes only batches that name their offsets."},
+			doc: "Set by gregor archive restore while it runs. The topic then takes only batches " +
+				"that name their offsets."},
 	}
 }
 
@@ -55,7 +56,7 @@ func (b *builder) archive() {
 	}
 	for _, logs := range s.LogDirs {
 		if isWithin(dir, logs) || isWithin(logs, dir) {
-			b.fail(archiveDir, dir+" overlaps the log directory "+logs+"; choose a folder beside it, or on another disk")
+			b.fail(archiveDir, dir+" overlaps the log directory "+logs+"; choose a folder outside it")
 		}
 	}
 }

@@ -34,7 +34,11 @@ const (
 	Zstd Compression = "zstd"
 )
 
-const maxManifestBytes = 64 << 10
+// These limits keep a damaged manifest from causing a large allocation.
+const (
+	maxManifestBytes = 64 << 10
+	maxPartitions    = 1 << 20
+)
 
 // Origin is the partition that records come from.
 type Origin struct {
@@ -145,10 +149,10 @@ func (m *Manifest) check(from int64) error {
 		return fmt.Errorf("its offsets %v do not match its name", m.Range)
 	case m.Compression != None && m.Compression != Zstd:
 		return fmt.Errorf("compression %q is unknown", m.Compression)
-	case m.Topic == "" || m.TopicID == "" || m.Partition < 0 || int(m.Partition) >= m.Partitions:
-		return errors.New("it names no partition")
-	case m.Aborted < 0 || m.ArchivedAt.IsZero():
+	case m.Topic == "" || m.TopicID == "" || m.Aborted < 0 || m.ArchivedAt.IsZero():
 		return errors.New("it is incomplete")
+	case m.Partition < 0 || int(m.Partition) >= m.Partitions || m.Partitions > maxPartitions:
+		return fmt.Errorf("it names partition %d of %d", m.Partition, m.Partitions)
 	}
 	return nil
 }

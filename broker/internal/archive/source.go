@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -9,6 +10,8 @@ import (
 	"gregor/log"
 	"gregor/log/batch"
 )
+
+var errWithinBatch = errors.New("the range to archive ends within a batch")
 
 // Source is a log to archive from.
 type Source struct {
@@ -55,8 +58,11 @@ func copyEntries(ctx context.Context, out io.Writer, entries *log.Entries, r Ran
 		if err == nil {
 			e, err = verified(b)
 		}
-		if err == nil && e.LastOffset >= r.Next {
+		if err == nil && e.BaseOffset >= r.Next {
 			return r.Next, nil
+		}
+		if err == nil && e.LastOffset >= r.Next {
+			err = errWithinBatch
 		}
 		if err == nil && content.Bytes == 0 {
 			b, err = without(b, e, r.From)

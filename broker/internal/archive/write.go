@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	bufferBytes = 256 << 10
+	bufferBytes = 64 << 10
 	// syncBytes is how much is written between syncs. On a disk that also has logs, their syncs wait behind this much.
 	syncBytes = 16 << 20
 )
@@ -108,6 +108,9 @@ func (f *Folder) owns(name string) bool {
 // matches reports whether s is intact, and has what the log has at its offsets.
 func (f *Folder) matches(ctx context.Context, src *Source, s *Segment) (bool, error) {
 	content, err := src.copyTo(ctx, io.Discard, s.Range)
+	if errors.Is(err, errWithinBatch) {
+		return false, nil
+	}
 	if err != nil || content.Bytes != s.Bytes || content.Checksum != s.Checksum {
 		return false, err
 	}

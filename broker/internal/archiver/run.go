@@ -38,7 +38,7 @@ type job struct {
 func (a *Archiver) run(ctx context.Context) {
 	defer close(a.done)
 	if err := a.folder.Create(); err != nil {
-		a.config.Logger.Error("gregor.archive.dir cannot be created; archived topics keep their segments until it exists",
+		a.config.Logger.Error("gregor.archive.dir cannot be created; expired segments stay in the log until it exists",
 			"dir", a.folder.Root, "error", err)
 	}
 	settings := a.config.Settings
@@ -224,7 +224,7 @@ func (a *Archiver) expire(ctx context.Context, keep time.Duration) {
 	defer a.busy()()
 	n, err := a.folder.Expire(ctx, a.config.Now().Add(-keep))
 	if n > 0 {
-		a.config.Logger.Info("segments deleted from the archive", "reason", "gregor.archive.retention.ms", "segments", n)
+		a.config.Logger.Info("archived segments deleted", "reason", "gregor.archive.retention.ms", "segments", n)
 		a.count(func(t *Totals) { t.Expired += int64(n) })
 	}
 	if err != nil && ctx.Err() == nil {

@@ -17,7 +17,6 @@ type Totals struct {
 // Stats is the state of the archiver.
 type Stats struct {
 	Totals
-	Enabled      bool          // the broker has a folder, or leads a partition that needs one
 	PendingBytes int64         // expired at the last check, and not archived since
 	Blocked      int           // the partitions for which Problem returns an error
 	Busy         time.Duration // how long the copy in progress has taken
@@ -54,7 +53,7 @@ func (a *Archiver) Problem(p *replica.Partition) error {
 
 // Stats does no I/O.
 func (a *Archiver) Stats() Stats {
-	s := Stats{Enabled: a.folder != nil, Busy: a.busyFor()}
+	s := Stats{Busy: a.busyFor()}
 	a.count(func(t *Totals) { s.Totals = *t })
 	for _, t := range a.config.Catalog.Unsorted() {
 		if !t.Config().Archive {
@@ -64,7 +63,6 @@ func (a *Archiver) Stats() Stats {
 			if !p.Leadership().IsLeader {
 				continue
 			}
-			s.Enabled = true
 			s.PendingBytes += a.progressOf(p).pending
 			if a.Problem(p) != nil {
 				s.Blocked++

@@ -101,8 +101,8 @@ func (pr *printer) printBatch(b *broker.ArchiveBatch, end int64) error {
 	record := kgo.Record{Topic: b.Segment.Topic, Partition: b.Segment.Partition}
 	one := []*kgo.Record{&record}
 	return eachRecord(&pr.reader, b, end, func(r *batch.Record) error {
-		record.Offset, record.Timestamp, record.Key, record.Value = r.Offset, time.UnixMilli(r.Timestamp), r.Key, r.Value
-		record.Headers = record.Headers[:0]
+		record.Offset, record.Timestamp = r.Offset, time.UnixMilli(r.Timestamp)
+		record.Key, record.Value, record.Headers = r.Key, r.Value, record.Headers[:0]
 		for h := range r.Headers.All() {
 			record.Headers = append(record.Headers, kgo.RecordHeader(h))
 		}

@@ -54,10 +54,7 @@ func (sel *selection) within(p *broker.ArchivePartition) broker.ArchiveRange {
 
 // find returns the selected partitions of one topic, and the number of partitions that the topic had.
 func (sel *selection) find(topic string, dirs []string) (found broker.Archives, count int, err error) {
-	switch {
-	case topic == "":
-		return found, 0, errors.New("the topic's name is empty")
-	case sel.from < 0 || sel.to < -1 || sel.to >= 0 && sel.to <= sel.from:
+	if sel.from < 0 || sel.to < -1 || sel.to >= 0 && sel.to <= sel.from {
 		return found, 0, fmt.Errorf("--from %d must be 0 or more, and below --to %d", sel.from, sel.to)
 	}
 	if found, err = broker.FindArchives(dirs, topic); err != nil {
@@ -82,7 +79,8 @@ func (sel *selection) find(topic string, dirs []string) (found broker.Archives, 
 }
 
 // oneTopic never lets the records of a recreated topic mix with those of an earlier one.
-func (sel *selection) oneTopic(topic string, all []*broker.ArchivePartition) (chosen []*broker.ArchivePartition, err error) {
+func (sel *selection) oneTopic(topic string, all []*broker.ArchivePartition) ([]*broker.ArchivePartition, error) {
+	var chosen []*broker.ArchivePartition
 	var ids []string
 	for _, p := range all {
 		ids = append(ids, p.TopicID)
@@ -92,7 +90,7 @@ func (sel *selection) oneTopic(topic string, all []*broker.ArchivePartition) (ch
 	}
 	switch ids = slices.Compact(ids); {
 	case len(all) == 0:
-		return nil, fmt.Errorf("these folders have no segments of topic %q; gregor archive list shows what they have", topic)
+		return nil, fmt.Errorf("these folders have no segments of topic %q; see gregor archive list", topic)
 	case len(chosen) == 0:
 		return nil, fmt.Errorf("no topic %q has id %q; the archive has %s", topic, sel.topicID, strings.Join(ids, ", "))
 	case sel.topicID == "" && len(ids) > 1:

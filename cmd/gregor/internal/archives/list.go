@@ -74,11 +74,14 @@ command fail. --verify reads everything, and so finds other damage too.`,
 }
 
 func (l *lister) examine(ctx context.Context, p *broker.ArchivePartition) listedPartition {
-	row := listedPartition{Topic: p.Topic, TopicID: p.TopicID, Partition: p.Partition, ArchiveRange: p.Range(), NewestMs: -1}
+	row := listedPartition{
+		Topic: p.Topic, TopicID: p.TopicID, Partition: p.Partition, ArchiveRange: p.Range(), NewestMs: -1,
+	}
 	var intact broker.ArchivePartition
 	for _, s := range p.Segments {
 		listed := listedSegment{
-			File: s.Path(), ArchiveRange: s.Range, StoredBytes: s.StoredBytes, NewestMs: s.NewestMs, ArchivedAt: s.ArchivedAt,
+			File: s.Path(), ArchiveRange: s.Range, StoredBytes: s.StoredBytes,
+			NewestMs: s.NewestMs, ArchivedAt: s.ArchivedAt,
 		}
 		err := s.CheckSize()
 		if l.verify {

@@ -25,7 +25,8 @@ const restoringKey = "gregor.restoring"
 // lastingSettings keep old records from being deleted again at once, and their timestamps from being replaced.
 func lastingSettings() map[string]string {
 	return map[string]string{
-		"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "delete", "message.timestamp.type": "CreateTime",
+		"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "delete",
+		"message.timestamp.type": "CreateTime",
 	}
 }
 
@@ -138,14 +139,16 @@ func (r *restorer) verify(ctx context.Context, found *broker.Archives) error {
 			missing = append(missing, errors.New(describeGap(p, gap)))
 		}
 	}
-	found.Partitions = slices.DeleteFunc(found.Partitions, func(p *broker.ArchivePartition) bool { return len(p.Segments) == 0 })
+	found.Partitions = slices.DeleteFunc(found.Partitions, func(p *broker.ArchivePartition) bool {
+		return len(p.Segments) == 0
+	})
 	switch {
 	case ctx.Err() != nil:
 		return errors.New("interrupted before anything was created")
 	case len(found.Partitions) == 0:
 		return errors.Join(append(missing, errors.New("no intact segment has the selected partitions and offsets"))...)
 	case len(missing) > 0 && !r.allowGaps:
-		return errors.Join(append(missing, errors.New("nothing was created; name more folders, or add --allow-gaps"))...)
+		return errors.Join(append(missing, errors.New("nothing was created; add folders, or --allow-gaps"))...)
 	}
 	for _, err := range missing {
 		r.Warnf("%v", err)
@@ -168,7 +171,8 @@ func (r *restorer) create(ctx context.Context, partitions int, send createFunc) 
 	response := responses[r.topic]
 	switch err = cmp.Or(err, response.Err); {
 	case errors.Is(err, kerr.TopicAlreadyExists):
-		return fmt.Errorf("topic %q exists, and restore never writes to an existing topic; name a new one with --as", r.topic)
+		return fmt.Errorf("topic %q exists, and restore never writes to an existing topic; name a new one with --as",
+			r.topic)
 	case strings.Contains(response.ErrMessage, restoringKey):
 		return errors.New("this broker cannot restore at the original offsets; " +
 			"pipe gregor archive cat --format json into gregor produce --format json")

@@ -49,7 +49,8 @@ func (t *target) write(ctx context.Context, batches []byte, r broker.ArchiveRang
 		if repeated && errors.Is(err, kerr.InvalidRecord) {
 			// An earlier attempt has been appended. It is either committed soon, or lost with its leader.
 			ends, listErr := t.Admin.ListEndOffsets(ctx, t.topic)
-			if end, ok := ends.Lookup(t.topic, t.partition); ok && listErr == nil && end.Err == nil && end.Offset == r.Next {
+			end, ok := ends.Lookup(t.topic, t.partition)
+			if ok && listErr == nil && end.Err == nil && end.Offset == r.Next {
 				return false, nil
 			}
 			return true, err
