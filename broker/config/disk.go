@@ -14,12 +14,12 @@ const (
 func diskKeys() []key {
 	return []key{
 		{name: diskStopPercent, typ: Int, def: strconv.Itoa(defaultDiskStopPercent), rule: watermark{}, dynamic: true,
-			doc: "Produce requests are rejected while a disk is fuller than this and has less than " + diskStopFreeBytes +
-				" free. 0 lets them fill the disk."},
+			doc: "Produce requests are rejected while a disk is fuller than this and has less than " +
+				diskStopFreeBytes + " free. 0 lets them fill the disk."},
 		{name: diskStopFreeBytes, typ: Long, def: "1073741824", rule: atLeast(-1), dynamic: true,
-			doc: "A disk with this much free space is not stopped, however large it is. -1 lets the percentage alone decide."},
+			doc: "A disk with this much free space is never stopped. -1 lets the percentage alone decide."},
 		{name: diskDeletePercent, typ: Int, def: "0", rule: watermark{}, dynamic: true,
-			doc: "While a disk is fuller than this, its oldest segments are deleted before their retention ends. 0 is off."},
+			doc: "While a disk is fuller than this, its oldest segments are deleted early. 0 is off."},
 		{name: diskDeleteKeepMs, typ: Long, def: "3600000", rule: atLeast(0), dynamic: true,
 			doc: "A segment with a record younger than this is not deleted because of " + diskDeletePercent + "."},
 	}
@@ -40,7 +40,8 @@ func (b *builder) disk() {
 		DeletePercent: s.integer(diskDeletePercent), DeleteKeepMs: s.integer(diskDeleteKeepMs),
 	}
 	if p := s.Disk.StopPercent; p > 0 && p < defaultDiskStopPercent && !s.given(diskStopFreeBytes) {
-		b.warn(diskStopPercent, "stops nothing while 1 GiB is free; set "+diskStopFreeBytes+"=-1 to stop at this percentage")
+		b.warn(diskStopPercent,
+			"stops nothing while 1 GiB is free; set "+diskStopFreeBytes+"=-1 to stop at this percentage")
 	}
 }
 

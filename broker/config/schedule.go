@@ -4,7 +4,7 @@ import "gregor/broker/internal/schedule"
 
 func topicScheduleKeys() []key {
 	return []key{{name: "gregor.retention.schedule", typ: String, hidden: true, rule: cronLine{},
-		doc: "A cron line such as 0 4 * * *. If set, retention.ms and retention.bytes are applied only at these times."}}
+		doc: "A cron line such as 0 4 * * *. If set, retention.ms and retention.bytes apply only at these times."}}
 }
 
 // cronLine is the rule for gregor.retention.schedule.

@@ -2,8 +2,8 @@
 //
 // Above the stop watermark, [Guard.Admit] rejects records for all but the internal topics, so that the remaining space
 // is left for offsets, transactions, metadata and the next start. Above the delete watermark, which is off by default,
-// the oldest segments are deleted. Free space is measured by the clock, and again whenever a fraction of the reserve has
-// been written. In between, admitting a batch costs one atomic addition.
+// the oldest segments are deleted. Free space is measured by the clock, and again whenever a fraction of the reserve
+// has been written. In between, admitting a batch costs one atomic addition.
 //
 // The watermarks are a precaution. A disk that fills all the same is handled by package log.
 //

@@ -192,7 +192,8 @@ func (g *Guard) Stats() (all []Stats) {
 		d.mu.Unlock()
 		all = append(all, Stats{
 			Dir: d.dirs[0], ProduceStopped: level >= produceStopped, CopyingStopped: level >= copyingStopped,
-			RejectedBatches: d.rejected.Load(), DeletedSegments: d.deletedSegments.Load(), DeletedBytes: d.deletedBytes.Load(),
+			RejectedBatches: d.rejected.Load(),
+			DeletedSegments: d.deletedSegments.Load(), DeletedBytes: d.deletedBytes.Load(),
 		})
 	}
 	return all

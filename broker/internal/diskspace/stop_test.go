@@ -42,8 +42,10 @@ func TestProduceStopsAndResumes(t *testing.T) {
 	f.wantLog(1, largest)
 	console := webtest.For(f.Broker)
 	console.Get("/").Want(200, "rejects produce requests", largest)
-	for _, want := range []string{"gregor_disk_produce_stopped%s 1", "gregor_disk_rejected_batches_total%s 2"} {
-		if want = strings.Replace(want, "%s", `{dir="`+f.dir+`"}`, 1); !strings.Contains(f.Scrape(), want) {
+	console.Do("POST", "/api/v1/topics/small", "v").Want(503, largest)
+	dir := `{dir="` + f.dir + `"}`
+	for _, want := range []string{"disk_produce_stopped" + dir + " 1", "disk_rejected_batches_total" + dir + " 3"} {
+		if !strings.Contains(f.Scrape(), want) {
 			t.Errorf("the metrics lack %s", want)
 		}
 	}
@@ -97,14 +99,17 @@ func TestMessageNamesOnlyVisibleTopics(t *testing.T) {
 	write(admin, "own", 0)
 	grant := kmsg.NewPtrCreateACLsRequest()
 	grant.Creations = []kmsg.CreateACLsRequestCreation{{
-		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "own", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
-		Principal: "User:alice", Host: "*", Operation: kmsg.ACLOperationWrite, PermissionType: kmsg.ACLPermissionTypeAllow,
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "own",
+		ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal:           "User:alice", Host: "*",
+		Operation: kmsg.ACLOperationWrite, PermissionType: kmsg.ACLPermissionTypeAllow,
 	}}
 	kafkatest.WantCode(t, "grant", kafkatest.Do[*kmsg.CreateACLsResponse](admin, 2, grant).Results[0].ErrorCode, nil)
 	f.fill(980)
 
 	alice := f.DialAs("alice")
-	if got := wantRejected(alice, "own"); !strings.HasSuffix(got, "topics: own (9.8 KiB)") || strings.Contains(got, f.dir) {
+	got := wantRejected(alice, "own")
+	if !strings.HasSuffix(got, "topics: own (9.8 KiB)") || strings.Contains(got, f.dir) {
 		t.Errorf("alice is told: %s", got)
 	}
 	kafkatest.WantCode(t, "another's topic", produce(alice, "secret", 0), kerr.TopicAuthorizationFailed)

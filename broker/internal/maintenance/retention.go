@@ -93,7 +93,7 @@ func (m *Manager) limitsNow(ctx context.Context, p *replica.Partition) (log.Rete
 }
 
 // deleteAll writes the log start offsets to their checkpoint and deletes the segments below them.
-func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*replica.Partition]error) (done []Deletion) {
+func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*replica.Partition]error) []Deletion {
 	if len(due) == 0 || ctx.Err() != nil {
 		return nil
 	}
@@ -108,6 +108,7 @@ func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*rep
 		// Only deleting frees disk space. After a crash, the logs start at their first remaining segments.
 		m.logger.Warn("disk is full: old segments are deleted before the log start offsets are written", "error", err)
 	}
+	var done []Deletion
 	for _, e := range due {
 		began := time.Now()
 		deleted, err := m.deleteSegments(e)

@@ -54,7 +54,10 @@ func TestRejectedLines(t *testing.T) {
 
 // A line that is accepted fires, and does not between its last and its next time.
 func FuzzParse(f *testing.F) {
-	for _, line := range []string{"0 4 * * *", "TZ=", "CRON_TZ=America/Santiago 0 0 * 9 0", "@hourly", "*/7 1-5 29 2 ?"} {
+	for _, line := range []string{
+		"0 4 * * *", "TZ=", "@hourly", "*/7 1-5 29 2 ?",
+		"CRON_TZ=America/Santiago 0 0 * 9 0", "CRON_TZ=America/Havana 30 0 * 3,11 0",
+	} {
 		f.Add(line, uint32(0))
 	}
 	f.Fuzz(func(t *testing.T, line string, seconds uint32) {

@@ -143,7 +143,8 @@ func (d LogDir) warning(broker int32) (Warning, bool) {
 	}
 	if s := d.Stopped; s != nil {
 		w.Kind, w.Severity = "writes_stopped", Critical
-		w.Problem = fmt.Sprintf("Broker %d rejects produce requests, because the disk of %s is nearly full.", broker, d.Path)
+		w.Problem = fmt.Sprintf("Broker %d rejects produce requests, because the disk of %s is nearly full.",
+			broker, d.Path)
 		w.Reason = fmt.Sprintf("It has %s left, and writes resume at %s.",
 			prose.Bytes(d.FreeBytes), prose.Bytes(s.ResumeFreeBytes))
 		if s.LargestTopics != "" {
