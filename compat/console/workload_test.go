@@ -69,7 +69,7 @@ func runShop(t *testing.T, broker *harness.Broker) time.Time {
 	commit(t, broker, "..", "untrusted", 1)
 
 	for id, topic := range map[string]string{"payments-1": "payments", hostile: "untrusted"} {
-		client := broker.Client(t, kgo.ClientID(id), kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))
+		client := broker.Client(t, kgo.ClientID(id), kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute))
 		check(t, client.BeginTransaction())
 		produce(t, client, &kgo.Record{Topic: topic, Key: []byte("pending"), Value: []byte(`{"amount":12.5}`)})
 	}

@@ -9,8 +9,9 @@
 //	templates := ui.NewTemplates(files, nil)
 //	return templates.Render(w, r, "list.html", ui.Page{Title: "Topics", Section: ui.Topics, Silent: silent, Data: list})
 //
-// The layout draws the navigation, the heading, the tabs of a topic ([TopicPage]), the message of [web.Redirect] and the
-// brokers that did not answer. A file may define "FILE actions" for what stands beside the heading. Dot is a [View]:
+// The layout draws the navigation, the heading, the tabs of a topic ([TopicPage]), the message of [web.Redirect] and
+// the brokers that did not answer. A file may define "FILE actions" for what stands beside the heading. Dot is a
+// [View]:
 //
 //	{{define "list.html actions"}}{{if not .ReadOnly}}<a class="button primary" href="/new">Create</a>{{end}}{{end}}
 //	<section class="card">
@@ -38,6 +39,7 @@
 //	duration, millis         2 h 5 min, of a time.Duration or of milliseconds
 //	plural N "record"        1 record; 2 records
 //	time, exactTime, ago     a <time> in the browser's zone; with milliseconds; as "5 min ago"
+//	clock                    a <time> with only the hour and the minute
 //	text, multiline          a string or []byte from a client, with invisible characters escaped; keeping line breaks
 //	clip N                   at most N characters: {{.Key | clip 80 | text}}
 //	name                     an id from a client, shortened and isolated from the text around it
