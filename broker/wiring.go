@@ -14,7 +14,6 @@ import (
 	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/deadletter"
-	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/fetch"
@@ -49,7 +48,7 @@ type services struct {
 	deadLetters *deadletter.Writer
 	archiver    *archiver.Archiver
 	shareFetch
-	delivery *delivery.Engine
+	delayedDelivery
 }
 
 // startServices builds the packages that serve requests on top of the open store, gives each what it uses, and adds
@@ -89,6 +88,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.startDeadLetters(ctx, s)
 	b.startArchiver(s)
 	b.serveShareFetch(ctx, s)
+	b.serveDelivery(ctx, s)
 	b.router.Add(s.finder.Routes()...)
 	b.serveRecords(s)
 	b.serveDiscovery(admin, levels, telemetry)
@@ -101,7 +101,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	}
 	testhook.Visit(ctx, &acls, &levels, &groupConfig, &telemetry, &admin, &follower, &member, &fetchers)
 	parts := b.serveQuestions(monitored{s, telemetry, member, fetchers, health, acls})
-	b.serveDelivery(ctx, s, parts.questions)
+	b.registerDelivery(s, parts.questions)
 	testhook.Visit(ctx, &parts.questions, &parts.history, new(consoleRoutes))
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {

@@ -14,12 +14,18 @@ import (
 	"gregor/broker/internal/testhook"
 )
 
+// delayedDelivery holds the engine of delayed delivery and the store of its progress.
+type delayedDelivery struct {
+	delivery      *delivery.Engine
+	deliveryState *deliverystate.Store
+}
+
 func (b *Broker) deliveryTopics() []controller.NewTopic {
 	return []controller.NewTopic{deliverystate.Topic(b.conf)}
 }
 
 // serveDelivery builds the engine of delayed delivery, which is started once the broker has joined its cluster.
-func (b *Broker) serveDelivery(ctx context.Context, s *services, questions *relay.Registry) {
+func (b *Broker) serveDelivery(ctx context.Context, s *services) {
 	// Progress and records each have their own connections, so that a slow target does not hold up the other topics'
 	// progress. A question without a principal is from the user that this broker logs in as.
 	asking, peers := b.newRelay(), cluster.Concurrent(b.newPeerClient)
@@ -43,13 +49,17 @@ func (b *Broker) serveDelivery(ctx context.Context, s *services, questions *rela
 		conf.ObserveLateness = b.monitor.LatenessObserver()
 	}
 	testhook.Visit(ctx, &conf.Store, &conf.Append)
-	s.delivery = delivery.New(conf)
+	s.delayedDelivery = delayedDelivery{delivery.New(conf), store}
 	testhook.Visit(ctx, &s.delivery)
 	b.replicas.Observe(store.Observer())
 	b.replicas.Observe(s.delivery.Observer())
 	b.stops = append(b.stops, store.Stop, func() { peers.Close() }, s.delivery.Stop)
+}
+
+// registerDelivery answers what other brokers ask during delivery.
+func (b *Broker) registerDelivery(s *services, questions *relay.Registry) {
 	if b.usesZooKeeper() {
-		store.Register(questions)
+		s.deliveryState.Register(questions)
 		s.delivery.Register(questions)
 	}
 }

@@ -9,6 +9,7 @@ func (b *Broker) serveTopicView(in inspected) {
 		Settings:    b.settings.Current,
 		Maintenance: b.maintenance,
 		Archiver:    in.archiver,
+		Delivery:    in.delivery,
 		History:     in.history,
 		Now:         b.now,
 	})

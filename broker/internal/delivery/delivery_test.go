@@ -2,15 +2,19 @@ package delivery_test
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/duetime"
+	"gregor/broker/internal/inspect/topicview"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/partitioner"
+	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 )
@@ -137,7 +141,9 @@ func TestRecordsWaitForATargetThatRefusesThem(t *testing.T) {
 	n := startTopics(t)
 	var b batch.Builder
 	b.Reset(batch.Options{})
-	after := func(d string) batch.RecordHeader { return batch.RecordHeader{Key: duetime.AfterHeader, Value: []byte(d)} }
+	after := func(d string) batch.RecordHeader {
+		return batch.RecordHeader{Key: duetime.AfterHeader, Value: []byte(d)}
+	}
 	large := fmt.Sprint(numbered(0, 1000, ""))
 	b.Append(0, []byte("k"), []byte("first"), after("1h"))
 	b.Append(0, []byte("k"), []byte(large), after("1h"))
@@ -149,6 +155,7 @@ func TestRecordsWaitForATargetThatRefusesThem(t *testing.T) {
 	n.jump(time.Hour)
 	n.awaitProblem("raise max.message.bytes")
 	n.want(2, "first")
+	wantExplained(t, n, "Records cannot be delivered to now", "2 records wait for delivery to now")
 	n.force(target, "max.message.bytes", "3000", "cleanup.policy", "compact") // enough for it with compression
 	n.awaitProblem("offset 2 has no key")
 	n.want(1, "first", large)
@@ -171,6 +178,7 @@ func TestRetentionKeepsWaitingRecords(t *testing.T) {
 	}
 	n.want(1, "a", "c")
 	kafkatest.WaitFor(t, func() bool { return n.Partition(source, 0).Log.StartOffset() == 1 })
+	wantExplained(t, n, "kept until its records have been delivered to now", "1 record waits for delivery")
 
 	n.Kill()
 	reached, release := n.stickAt("before save")
@@ -201,6 +209,18 @@ func TestProgressGoesWithItsTopic(t *testing.T) {
 	n.create(source, 1, delivering()...)
 	n.send("b")
 	n.want(0, "a", "b")
+}
+
+func wantExplained(t *testing.T, n *node, texts ...string) {
+	t.Helper()
+	caller := brokertest.Part[*relay.Registry](n.Broker).NewCaller(api.Anonymous(), netip.AddrPort{})
+	e, err := relay.Ask(t.Context(), caller, n.NodeID(), topicview.Question, topicview.Query{Name: source})
+	brokertest.Must(t, err)
+	for _, text := range texts {
+		if !strings.Contains(fmt.Sprint(e), text) {
+			t.Errorf("the explanation lacks %q: %v", text, e)
+		}
+	}
 }
 
 // storedProgress returns the values of the internal topic by key.

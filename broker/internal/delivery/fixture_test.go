@@ -110,7 +110,7 @@ func around(at func(string) error, name string, write func() error) error {
 	return at("after " + name)
 }
 
-// stickAt makes a step fail until the returned function is called, and waits for nothing.
+// stickAt makes a step fail until the returned function is called.
 func (n *node) stickAt(step string) (reached func() bool, release func()) {
 	var hit atomic.Bool
 	n.intercept.Store(new(func(at string) error {

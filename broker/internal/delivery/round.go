@@ -44,13 +44,13 @@ func newRound(taken *timetable.Round, in *intent, source int32) *round {
 // accepted: once it is stored, a round has to be completed even if the topic gets another target.
 func (s *session) plan(ctx context.Context, now int64) (*round, error) {
 	target := s.engine.config.Catalog.ByName(s.settings.To)
-	if target == nil || len(target.Announced()) == 0 {
-		return nil, kafkaerr.New(kerr.UnknownTopicOrPartition,
+	if target == nil {
+		return nil, kafkaerr.New(kerr.InvalidConfig,
 			"the topic %q does not exist; create it, or change gregor.deliver.to", s.settings.To)
 	}
 	partitions, sources := len(target.Announced()), len(s.partition.Topic.Announced())
-	if sources == 0 {
-		return nil, kafkaerr.New(kerr.LeaderNotAvailable, "the topic's number of partitions is not known yet")
+	if partitions == 0 || sources == 0 {
+		return nil, kafkaerr.New(kerr.LeaderNotAvailable, "the number of partitions is not known yet")
 	}
 	if err := checkTarget(target); err != nil {
 		return nil, err

@@ -64,6 +64,7 @@ func (s *session) run(ctx context.Context) error {
 		s.partition.Log.Unwatch(grown)
 	}()
 	for err == nil {
+		s.table.SetBudget(s.engine.budget())
 		s.trim()
 		s.startTask(ctx)
 		s.publish()
@@ -157,7 +158,8 @@ func (s *session) publish() {
 // await waits for the next event, or else reads a piece of the log if there is a need and it is this worker's turn.
 func (s *session) await(ctx context.Context, grown log.Signal, timer *time.Timer) error {
 	now := s.engine.now()
-	scan := !s.table.Crowded(now) && s.partition.Log.Watch(grown, s.table.Scanned()+1, log.ToLastStable)
+	crowded := s.caughtUp() && s.table.Crowded(now)
+	scan := !crowded && s.partition.Log.Watch(grown, s.table.Scanned()+1, log.ToLastStable)
 	refill := s.caughtUp() && s.table.RefillAt() <= now
 	var turn chan struct{}
 	if scan || refill {

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"cmp"
+	"fmt"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/committed"
@@ -24,7 +25,6 @@ func (s *session) read(scan, refill bool) error {
 	defer s.engine.readers.Put(src.reader)
 	defer src.reader.Release()
 	now := s.engine.now()
-	s.table.SetBudget(s.engine.budget())
 	if scan && src.log.LastStable() <= s.table.Scanned() { // a watch also ends when the log is closed or fails
 		return cmp.Or(src.log.Err(), log.ErrClosed)
 	}
@@ -53,7 +53,7 @@ func (s *source) read(from, to int64, visit func(timetable.Record)) error {
 	for s.reader.NextBatch() {
 		s.visitBatch(visit)
 	}
-	return s.reader.Err()
+	return s.err()
 }
 
 // scan implements timetable.Tail.
@@ -63,7 +63,16 @@ func (s *source) scan(from int64, visit func(timetable.Record)) (next int64, err
 	for r.Bytes() < scanBytes && r.Rest().From-from < scanRecords && r.NextBatch() {
 		s.visitBatch(visit)
 	}
-	return r.Rest().From, r.Err()
+	return r.Rest().From, s.err()
+}
+
+func (s *source) err() error {
+	err := s.reader.Err()
+	if err != nil { // if the log finds damage too, it has the replica rebuilt, and another one takes over meanwhile
+		_ = s.log.Verify(s.reader.Rest().From, scanBytes)
+		return fmt.Errorf("reading the waiting records: %w", err)
+	}
+	return nil
 }
 
 func (s *source) visitBatch(visit func(timetable.Record)) {

@@ -57,7 +57,8 @@ func (e *Engine) Register(r *relay.Registry) {
 
 // isWritten reports whether a partition has committed its batch of a round.
 func (e *Engine) isWritten(ctx context.Context, p *replica.Partition, in *intent) (written bool, err error) {
-	q := batchQuery{in.Target, in.TargetID, p.Index, in.ProducerID, in.ProducerEpoch, in.Time - maxClockSkew.Milliseconds()}
+	since := in.Time - maxClockSkew.Milliseconds()
+	q := batchQuery{in.Target, in.TargetID, p.Index, in.ProducerID, in.ProducerEpoch, since}
 	switch l := p.Leadership(); {
 	case l.IsLeader:
 		written, err = e.hasCommitted(ctx, q)

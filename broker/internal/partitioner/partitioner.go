@@ -1,4 +1,3 @@
-// Package partitioner chooses the partition for a key as Kafka's producers do.
 package partitioner
 
 import "encoding/binary"

@@ -58,8 +58,13 @@ func New(rule Rule, cursor Cursor, unfinished *Step, budget int) *Table {
 	return t
 }
 
-// SetBudget limits the bytes of the records in memory, from the next read on. One record may exceed it.
-func (t *Table) SetBudget(bytes int) { t.budget = bytes }
+// SetBudget limits the bytes of the records in memory. One record may exceed it.
+func (t *Table) SetBudget(bytes int) {
+	lowered := bytes < t.budget
+	if t.budget = bytes; lowered && t.window.bytes > bytes {
+		t.evict()
+	}
+}
 
 // Scanned returns the offset up to which the log has been read.
 func (t *Table) Scanned() int64 { return t.scanned }
@@ -82,8 +87,8 @@ func (t *Table) Scan(tail Tail, now int64) (err error) {
 	return err
 }
 
-// Crowded reports whether Scan has to wait for rounds. Each scan that finds records before the mark of the last round
-// can add a step to the cursor, and the round that takes the last due record makes one of them all.
+// Crowded reports whether Scan should wait for rounds. Each scan that finds records before the mark of the last round
+// can add a step to the cursor, and the round that takes the last due record replaces them all.
 func (t *Table) Crowded(now int64) bool {
 	steps := 0
 	for _, s := range t.cursor.Steps {
@@ -91,7 +96,7 @@ func (t *Table) Crowded(now int64) bool {
 			steps++
 		}
 	}
-	return steps >= maxSteps && t.Restored() && t.NextDue() <= now
+	return steps >= maxSteps && t.NextDue() <= now
 }
 
 // Unfinished returns the round that New was told of, once. It has to be completed before the next Take.

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/archiver"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/maintenance"
@@ -25,6 +26,7 @@ type Config struct {
 	Settings    func() *config.Server
 	Maintenance *maintenance.Manager
 	Archiver    *archiver.Archiver
+	Delivery    *delivery.Engine
 	History     *history.Recorder
 	Now         func() time.Time
 }

@@ -69,6 +69,9 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings Setting
 		plan.warn("Expired segments cannot be archived, and stay in the log: %v.", err)
 	}
 	plan.Policy, plan.Summary, plan.NextCheck = n.policy(), n.summary(), f.NextCheck.UTC()
+	if status, delivers := l.Delivery.Status(p); delivers {
+		n.addDelivery(&plan, status)
+	}
 	plan.Segments, plan.Deleted = n.listSegments(limit), n.listDeleted(limit)
 	for _, s := range f.Segments {
 		plan.Bytes += s.Bytes

@@ -1,0 +1,90 @@
+package timetable
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+)
+
+// computed is a log whose records are made up as they are read.
+type computed struct {
+	end   int64
+	due   func(offset int64) int64
+	reads int64
+}
+
+func (c *computed) read(from, to int64, visit func(Record)) error {
+	r := record{own: true, size: 1}
+	for r.offset = from; r.offset < to; r.offset++ {
+		r.timestamp = c.due(r.offset)
+		visit(&r)
+	}
+	c.reads += to - from
+	return nil
+}
+
+func (c *computed) tail(from int64, visit func(Record)) (int64, error) {
+	return c.end, c.read(from, c.end, visit)
+}
+
+func (c *computed) refill(t *Table, now int64) {
+	for t.RefillAt() <= now {
+		_ = t.Refill(c.read, now)
+	}
+}
+
+func admitting(n int) func(Entry) bool { return func(Entry) bool { n--; return n >= 0 } }
+
+func TestRecordsThatAreNotDueSoonCostLittle(t *testing.T) {
+	const hour = 3_600_000
+	log := &computed{end: 100_000, due: func(int64) int64 { return hour + rand.Int64N(hour) }}
+	table := New(Rule{}, Cursor{}, nil, 1<<20)
+	_ = table.Scan(log.tail, 0)
+	if table.window.bytes > 0 || len(table.blocks.all) > 400 || table.RefillAt() < hour-lead {
+		t.Errorf("%d bytes and %d blocks, refill at %d", table.window.bytes, len(table.blocks.all), table.RefillAt())
+	}
+}
+
+func TestBacklogWithOneDelayIsReadAboutTwice(t *testing.T) {
+	log := &computed{end: 100_000, due: func(offset int64) int64 { return offset / 100 }}
+	table := New(Rule{}, Cursor{}, nil, 400_000)
+	const now = 1 << 30
+	_ = table.Scan(log.tail, now)
+	for table.Waiting() > 0 {
+		log.refill(table, now)
+		table.Take(now, admitting(10_000))
+	}
+	if log.reads > 5*log.end || table.RefillAt() != math.MaxInt64 || len(table.blocks.all) > 0 {
+		t.Errorf("%d reads of %d records; %d blocks are left", log.reads, log.end, len(table.blocks.all))
+	}
+}
+
+func TestCursorStaysSmallWhileEverOlderRecordsArrive(t *testing.T) {
+	log := &computed{due: func(offset int64) int64 { return -offset }}
+	table := New(Rule{}, Cursor{}, nil, 1<<20)
+	for range 1000 {
+		if !table.Crowded(0) {
+			log.end += 10
+			_ = table.Scan(log.tail, 0)
+		}
+		log.refill(table, 0)
+		if r := table.Take(0, admitting(3)); len(r.Cursor.Steps) > maxSteps {
+			t.Fatalf("the cursor has %d steps", len(r.Cursor.Steps))
+		}
+	}
+	if log.end < 2500 {
+		t.Errorf("only %d records were read", log.end)
+	}
+}
+
+func TestOffsetsOfACutLogAreDeliveredAgain(t *testing.T) {
+	log := &computed{end: 10, due: func(offset int64) int64 { return offset % 2 }}
+	table := New(Rule{}, Cursor{}, nil, 1<<20)
+	_ = table.Scan(log.tail, 0)
+	table.Take(0, admitting(10))
+	table = New(Rule{}, table.Cursor().Below(6), nil, 1<<20)
+	_ = table.Scan(log.tail, 0)
+	if r := table.Take(0, admitting(10)); len(r.Entries) != 2 || r.Entries[0].Offset != 6 || table.Waiting() != 5 {
+		t.Errorf("the round has %v, and %d records wait", r.Entries, table.Waiting())
+	}
+}
