@@ -8,8 +8,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -145,7 +147,9 @@ func TestBrokenArchiveKeepsTheData(t *testing.T) {
 
 func TestHangingArchiveDelaysNoOtherTopic(t *testing.T) {
 	dir, release, entered := t.TempDir(), make(chan struct{}), make(chan struct{}, 1)
-	b, faults := brokertest.StartFaulty(t, t.TempDir(), settings(dir)...)
+	var waited atomic.Int64
+	faults, now := faultfs.New(vfs.OS()), func() time.Time { return time.Now().Add(time.Duration(waited.Load())) }
+	b := brokertest.New(t, broker.Config{FS: faults, Now: now}, t.TempDir(), settings(dir)...).MustStart()
 	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: dir, Times: 1, Block: release, Entered: entered})
 	c := b.Dial()
 	c.CreateAgedTopic("a", "gregor.archive", "true")
@@ -155,6 +159,8 @@ func TestHangingArchiveDelaysNoOtherTopic(t *testing.T) {
 	if start := logStart(b, "a"); start != 0 {
 		t.Errorf("the log starts at %d", start)
 	}
+	waited.Store(int64(2 * time.Minute))
+	awaitMetric(b, "gregor_archive_blocked_partitions 1")
 	// This overtakes the copy of offset 0.
 	kafkatest.Do[*kmsg.DeleteRecordsResponse](c, 2, kafkatest.DeleteRecordsRequest("a", 0, 1))
 	close(release)

@@ -37,10 +37,7 @@ type job struct {
 
 func (a *Archiver) run(ctx context.Context) {
 	defer close(a.done)
-	if err := a.folder.Create(); err != nil {
-		a.config.Logger.Error("gregor.archive.dir cannot be created; expired segments stay in the log until it exists",
-			"dir", a.folder.Root, "error", err)
-	}
+	a.create()
 	settings := a.config.Settings
 	timer := time.NewTimer(settings.FirstRetentionCheck)
 	defer timer.Stop()
@@ -59,6 +56,14 @@ func (a *Archiver) run(ctx context.Context) {
 		}
 		a.work(ctx, a.plan(ctx))
 		timer.Reset(settings.RetentionCheckInterval)
+	}
+}
+
+func (a *Archiver) create() {
+	defer a.busy()()
+	if err := a.folder.Create(); err != nil {
+		a.config.Logger.Error("gregor.archive.dir cannot be created; expired segments stay in the log until it exists",
+			"dir", a.folder.Root, "error", err)
 	}
 }
 
