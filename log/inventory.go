@@ -78,6 +78,7 @@ func (inv *inventory) add(l *Log, e fs.DirEntry) error {
 	case snapshotExt:
 		inv.snapshots = append(inv.snapshots, offset)
 	default:
+		l.noteOtherExt(ext)
 		if strings.HasPrefix(ext, logExt) {
 			l.logger.Warn("a compressed, copied or renamed segment is ignored: it is not served or deleted by retention",
 				"file", path)

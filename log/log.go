@@ -72,6 +72,7 @@ type Log struct {
 	flush     flushState
 	waiters   waiters
 	suspicion suspicion
+	otherExts []string // see FoundAtOpen; written only by Open
 }
 
 // offlineError is ErrOffline with its cause.

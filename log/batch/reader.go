@@ -11,6 +11,7 @@ type Reader struct {
 	body     []byte // rest of the records of a magic 2 batch that is not compressed
 	left     int    // records to come, magic 2
 	raw      []byte // the last record as it is stored, for Rebuilder
+	key      []byte // see SkipOtherKeys
 	plain    bool
 	legacy   legacy
 	err      error
@@ -29,6 +30,7 @@ func (r *Reader) Release() {
 	r.inflater.release()
 	r.window.release()
 	r.header, r.body, r.left, r.raw, r.plain, r.legacy, r.err = Header{}, nil, 0, nil, false, legacy{}, nil
+	r.key = nil
 }
 
 func (r *Reader) reset(b []byte, limit int64) error {
@@ -87,11 +89,20 @@ func (r *Reader) Next(rec *Record) bool {
 func (r *Reader) Err() error { return r.err }
 
 func (r *Reader) next(rec *Record) (bool, error) {
+	if r.key != nil && r.plain {
+		r.skipPlain()
+	}
 	if r.left == 0 {
 		return false, nil
 	}
 	r.left--
 	b, err := r.take()
+	for ; err == nil && r.key != nil && hasOtherKey(b, r.key); b, err = r.take() {
+		if r.left == 0 {
+			return false, nil
+		}
+		r.left--
+	}
 	if err != nil {
 		return false, err
 	}
