@@ -73,6 +73,8 @@ func (b *Broker) attachMonitor(m monitored) {
 		ScheduledRuns: b.maintenance.ScheduledRuns,
 		Disks:         m.disks.Stats,
 		Archive:       m.archiver.Stats,
+		KeyIndexes:    m.keyIndexes.Stats,
+		SearchedBytes: m.searchedBytes.Load,
 		Conversions:   b.conversions.Stats,
 		DeadLetters:   m.deadLetters.Stats,
 		Delivery:      m.delivery.Stats,

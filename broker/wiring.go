@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
@@ -18,6 +19,7 @@ import (
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/fetch"
 	"gregor/broker/internal/groupconfig"
+	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/logoffsets"
@@ -41,6 +43,9 @@ type services struct {
 	disks       *diskspace.Guard
 	runtime     coordinator.Config
 	finder      *coordinator.Finder // each coordinator adds its key type
+
+	keyIndexes    *keyindex.Indexer
+	searchedBytes atomic.Int64
 
 	// In the order of their start. Each may use those before it.
 	shareState
@@ -83,6 +88,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	}
 	s := b.newServices(admin, others, groupConfig)
 	s.disks = b.serveDisks(ctx)
+	s.keyIndexes = b.startKeyIndexes(s.disks)
 	b.startShareState(ctx, s)
 	b.startCoordinators(ctx, s)
 	b.startDeadLetters(ctx, s)

@@ -65,7 +65,7 @@ type Topic struct {
 	Restoring bool
 	// RetentionSchedule is gregor.retention.schedule, a cron line. It is empty if retention runs at every check.
 	RetentionSchedule string
-	// KeyIndex is gregor.key.index: closed segments get an index for lookup by key.
+	// KeyIndex is gregor.key.index: segments get an index for lookup by key.
 	KeyIndex bool
 	Delivery Delivery
 }

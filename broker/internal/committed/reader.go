@@ -32,7 +32,8 @@ type Reader struct {
 	log       *log.Log
 	isolation Isolation
 	backward  bool
-	rest      Span // the offsets that no batch has covered yet
+	key       []byte // see SkipOtherKeys
+	rest      Span   // the offsets that no batch has covered yet
 	window    window
 	bytes     int64
 	err       error
@@ -56,9 +57,13 @@ func (r *Reader) Backward(l *log.Log, s Segment, i Isolation) { r.reset(l, s.Spa
 func (r *Reader) reset(l *log.Log, s Span, i Isolation, backward bool) {
 	s.To = max(s.From, min(s.To, l.Readable(i.limit())))
 	r.log, r.isolation, r.backward, r.rest = l, i, backward, s
-	r.wanted, r.bytes, r.err = Span{}, 0, nil
+	r.wanted, r.key, r.bytes, r.err = Span{}, nil, 0, nil
 	r.window.reset()
 }
+
+// SkipOtherKeys lets NextRecord pass over records with another key where that is quicker, until the next Forward or
+// Backward. The caller still has to compare keys. A nil key skips nothing.
+func (r *Reader) SkipOtherKeys(key []byte) { r.key = key }
 
 // NextBatch moves to the next batch, and reports false at the end or after an error. It also stops at markers and at
 // hidden batches, which have no records, so that the caller can give up in a long run of them.
@@ -108,6 +113,7 @@ func (r *Reader) NextRecord(record *batch.Record) bool {
 	if !r.started {
 		r.started = true
 		_ = r.records.Reset(r.entry.stored, batch.DefaultMaxDecompressed) // its Err has the error
+		r.records.SkipOtherKeys(r.key)
 	}
 	for r.records.Next(record) {
 		if r.backward && record.Offset < r.rest.To {
@@ -147,7 +153,7 @@ func (r *Reader) Err() error { return r.err }
 
 // Release lets go of the log and of large buffers. Call it before keeping a Reader for later.
 func (r *Reader) Release() {
-	r.log, r.entry, r.rest, r.wanted = nil, entry{}, Span{}, Span{}
+	r.log, r.key, r.entry, r.rest, r.wanted = nil, nil, entry{}, Span{}, Span{}
 	r.records.Release()
 	r.window.release()
 }

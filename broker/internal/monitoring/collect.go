@@ -34,6 +34,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeDiskSpace(p, src)
 	writeCleaner(p, src.Cleaner())
 	writeArchive(p, src.Archive())
+	writeKeyIndexes(p, src)
 	writeConversions(p, src.Conversions())
 	writeShareFetches(p, src.ShareFetches())
 	writeCluster(p, topics, src.Cluster.Snapshot())

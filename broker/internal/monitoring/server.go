@@ -24,6 +24,7 @@ import (
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/groups"
+	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/lag"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/liveness"
@@ -71,6 +72,9 @@ type Sources struct {
 	Disks        func() []diskspace.Stats
 	// ScheduledRuns counts the runs of gregor.retention.schedule.
 	ScheduledRuns func() int64
+	KeyIndexes    func() keyindex.Stats
+	// SearchedBytes counts what lookups by key have read.
+	SearchedBytes func() int64
 	// Groups visits the groups that this broker coordinates, each under its lock.
 	Groups func(visit func(groups.Summary, groups.Offsets))
 	// ShareOffsets returns the start offsets of the share groups among them.

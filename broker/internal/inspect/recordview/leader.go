@@ -5,6 +5,7 @@ import (
 	"errors"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,6 +16,7 @@ import (
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/committed"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/broker/quota"
@@ -33,10 +35,13 @@ const (
 
 // Config is what the answers need. Audit may be nil.
 type Config struct {
-	Catalog *replica.Catalog
-	Cluster *cluster.Cache
-	Quotas  *quota.Manager
-	Audit   *audit.Log
+	Catalog    *replica.Catalog
+	Cluster    *cluster.Cache
+	Quotas     *quota.Manager
+	Audit      *audit.Log
+	KeyIndexes *keyindex.Indexer
+	// SearchedBytes counts what searches read.
+	SearchedBytes *atomic.Int64
 }
 
 // server answers the questions of this package.
@@ -127,10 +132,10 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 		in.ScanBytes = int64(min(float64(in.ScanBytes), window))
 	}
 
-	reader := s.readers.Get().(*committed.Reader)
-	defer s.readers.Put(reader)
-	defer reader.Release()
-	out := runStep(ctx, t, in, reader)
+	out := s.runStep(ctx, t, in)
+	if in.Key != nil {
+		s.SearchedBytes.Add(out.Bytes)
+	}
 	s.registry.ChargeFetch(req, out.Bytes)
 	return out, nil // also if ctx has ended: a broker that stops is no reason to end a tail on another
 }

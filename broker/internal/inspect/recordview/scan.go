@@ -20,6 +20,7 @@ type scan struct {
 	ctx       context.Context
 	deadline  time.Time
 	reader    *committed.Reader
+	server    *server
 	selected  selection
 	scanned   int64 // bytes
 	exhausted bool  // a batch was left unread for lack of time or bytes
@@ -34,9 +35,15 @@ type scan struct {
 // match is a record that has not been copied yet.
 type match struct{ offset, timestamp int64 }
 
-func runStep(ctx context.Context, t *replica.Topic, in stepRequest, reader *committed.Reader) stepResult {
+func (server *server) runStep(ctx context.Context, t *replica.Topic, in stepRequest) stepResult {
+	reader := server.readers.Get().(*committed.Reader)
+	defer server.readers.Put(reader)
+	defer reader.Release()
 	began := time.Now()
-	s := scan{stepRequest: in, ctx: ctx, deadline: began.Add(stepTime), reader: reader, selected: newSelection(in)}
+	s := scan{
+		stepRequest: in, ctx: ctx, deadline: began.Add(stepTime), reader: reader, server: server,
+		selected: newSelection(in),
+	}
 	partitions := make([]progress, len(in.Partitions))
 	for i, from := range in.Partitions {
 		s.at, s.found, s.foundSize = &partitions[i], s.found[:0], 0
@@ -67,10 +74,13 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 	if s.tooOld(p.Log) {
 		return nil
 	}
-	for _, segment := range committed.Segments(p.Log, committed.Span{From: s.at.Readable.From, To: s.at.Next}) {
-		if more, err := s.readBackward(p.Log, segment); !more || err != nil {
-			return err
-		}
+	read := s.readSegments
+	if s.Key != nil {
+		read = s.search
+	}
+	segments := committed.Segments(p.Log, committed.Span{From: s.at.Readable.From, To: s.at.Next})
+	if all, err := read(p.Log, segments); !all || err != nil {
+		return err
 	}
 	s.at.Next = min(s.at.Next, s.at.Readable.From)
 	return nil
@@ -171,9 +181,20 @@ func (s *scan) readForward(l *log.Log) error {
 	return nil
 }
 
+// readSegments is readBackward for all segments.
+func (s *scan) readSegments(l *log.Log, segments []committed.Segment) (more bool, err error) {
+	for _, segment := range segments {
+		if more, err := s.readBackward(l, segment); !more || err != nil {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
 // readBackward reads one segment, and reports whether the next older one is to be read too.
 func (s *scan) readBackward(l *log.Log, segment committed.Segment) (more bool, err error) {
 	s.reader.Backward(l, segment, s.Isolation)
+	s.reader.SkipOtherKeys(s.Key)
 	for s.reader.Rest().Len() > 0 {
 		if s.partitionFull() || !s.mayGoOn() {
 			return false, nil

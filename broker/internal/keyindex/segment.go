@@ -1,0 +1,175 @@
+package keyindex
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"gregor/log"
+	"gregor/log/vfs"
+)
+
+const ext = ".keyindex"
+
+func fileName(id log.SegmentID) string { return fmt.Sprintf("%020d%s", id.Base(), ext) }
+
+// segmentIndex is the index of one segment.
+type segmentIndex struct {
+	fs  vfs.FS
+	log *log.Log
+	id  log.SegmentID
+
+	published atomic.Pointer[stretches]
+	damaged   atomic.Bool // set by a lookup
+
+	// For the indexer's goroutine.
+	loaded  bool
+	retryAt time.Time // after a failure
+}
+
+// stretches cover a segment from its beginning, without a gap.
+type stretches []*stretch
+
+// next returns an empty stretch that follows the others in a segment with this base offset.
+func (list stretches) next(base int64) *stretch {
+	s := &stretch{header: header{Version: version, From: base}}
+	if n := len(list); n > 0 {
+		last := list[n-1]
+		s.From, s.Pos, s.at = last.To, last.End, last.at+last.size()
+	}
+	s.To, s.End = s.From, s.Pos
+	return s
+}
+
+func (x *segmentIndex) path() string { return filepath.Join(x.log.Dir(), fileName(x.id)) }
+
+func (x *segmentIndex) stretches() stretches {
+	if list := x.published.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+func (x *segmentIndex) publish(list stretches) { x.published.Store(new(slices.Clip(list))) }
+
+// load publishes the stretches of the file up to the first that does not describe the segment, and removes the rest.
+func (x *segmentIndex) load(from *source) error {
+	if x.id.Size() == 0 {
+		return x.remove()
+	}
+	file, err := x.fs.Open(x.path())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return errors.Join(err, x.remove()) // another user may own it, and the next try then starts afresh
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err == nil {
+		err = from.open(x.log, x.id)
+	}
+	if err != nil {
+		return err
+	}
+	defer from.close()
+	var list stretches
+	for {
+		want := list.next(x.id.Base())
+		s, err := readStretch(file, want.at)
+		valid := err == nil && s.From == want.From && s.Pos == want.Pos && s.at+s.size() <= size
+		if valid {
+			if valid, err = from.matches(&s.header); err != nil {
+				return err
+			}
+		}
+		switch {
+		case valid:
+			list = append(list, s)
+			x.publish(list)
+		case len(list) == 0:
+			return x.remove()
+		case want.at < size:
+			return file.Truncate(want.at)
+		default:
+			return nil
+		}
+	}
+}
+
+func (x *segmentIndex) remove() error {
+	x.publish(nil)
+	if err := x.fs.Remove(x.path()); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// plan returns the stretches after which another is to be built, if one is due. The short ones at the end are replaced
+// when they add up to a full one or the segment is closed, so that a batch is read about twice at most.
+func (x *segmentIndex) plan(l limits, closed bool) (keep stretches, due bool) {
+	list, size := x.stretches(), x.id.Size()
+	full, entries := len(list), 0
+	for ; full > 0 && !list[full-1].Full; full-- {
+		entries += int(list[full-1].Entries)
+	}
+	rest := size - list.next(0).Pos
+	switch {
+	case closed:
+		return list[:full], rest > 0 || len(list)-full > 1
+	case rest < l.minBytes:
+		return nil, false
+	case size-list[:full].next(0).Pos >= l.maxBytes || entries >= l.maxEntries:
+		return list[:full], true
+	}
+	return list, true
+}
+
+// extend builds the stretch that follows keep, and puts it in the place of any others.
+func (x *segmentIndex) extend(b *builder, keep stretches) error {
+	if err := b.source.open(x.log, x.id); err != nil {
+		return err
+	}
+	defer b.source.close()
+	s := keep.next(x.id.Base())
+	if s.Pos >= b.source.end {
+		return errGone // an append has raised the size, but not yet the log's end
+	}
+	encoded, err := b.build(s)
+	if err != nil {
+		return err
+	}
+	if x.log.SegmentAt(x.id.Base()) != x.id {
+		return errGone
+	}
+	x.publish(keep)
+	if err := x.write(encoded, s.at); err != nil {
+		return err
+	}
+	x.publish(append(slices.Clip(keep), s))
+	return nil
+}
+
+// write makes b the end of the file.
+func (x *segmentIndex) write(b []byte, at int64) error {
+	file, err := x.fs.Open(x.path())
+	if errors.Is(err, fs.ErrNotExist) {
+		file, err = x.fs.Create(x.path())
+	}
+	if err != nil {
+		return err
+	}
+	if err = file.Truncate(at); err == nil {
+		_, err = file.WriteAt(b, at)
+	}
+	if err != nil {
+		_ = file.Truncate(at) // gives the space back; load would ignore what is left
+	} else if w, ok := file.(vfs.Writeback); ok {
+		_ = w.StartWriteback(at, int64(len(b))) // dirty pages would slow the syncs of producers
+	}
+	return errors.Join(err, file.Close())
+}
