@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"gregor/cmd/gregor/internal/configs"
 	"gregor/cmd/gregor/internal/consume"
 	"gregor/cmd/gregor/internal/explain"
+	"gregor/cmd/gregor/internal/find"
 	"gregor/cmd/gregor/internal/group"
 	"gregor/cmd/gregor/internal/health"
 	"gregor/cmd/gregor/internal/partitions"
@@ -43,7 +45,8 @@ func main() {
 	os.Exit(run(os.Args[1:], streams{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ(), signals: notify}))
 }
 
-// run is the whole program. It returns the exit code: 0 for a clean end, 1 for an error, which was printed.
+// run is the whole program. It returns the exit code: 0 for a clean end, 1 for an error, which was printed,
+// and find.ExitNone for a search without a result.
 func run(args []string, s streams) int {
 	root := rootCommand(s)
 	root.SetArgs(args)
@@ -53,6 +56,9 @@ func run(args []string, s streams) int {
 	}
 	for line := range strings.Lines(err.Error()) {
 		fmt.Fprintln(s.err, "gregor: "+terminal.Escape(strings.TrimSuffix(line, "\n")))
+	}
+	if errors.Is(err, find.ErrNone) {
+		return find.ExitNone
 	}
 	return 1
 }
@@ -77,7 +83,8 @@ func rootCommand(s streams) *cobra.Command {
 	t := s.terminal()
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
 		security.Command(t, &brokerSettings{streams: s}))
-	addGroup(root, "Write and read records (any Kafka):", produce.Command(t), consume.Command(t), perf.Command(t))
+	addGroup(root, "Write and read records (any Kafka):",
+		produce.Command(t), consume.Command(t), find.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
 		cluster.Command(t), cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t))

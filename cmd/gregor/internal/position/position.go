@@ -49,13 +49,14 @@ func Parse(text string, now time.Time) (Position, error) {
 		}
 		return Position{text, offset, n}, nil
 	}
-	if t, ok := parseTime(text, now); ok {
+	if t, ok := ParseTime(text, now); ok {
 		return Position{text, timestamp, max(t.UnixMilli(), 0)}, nil // ListOffsets gives negative times other meanings
 	}
 	return Position{}, errors.New("must be " + Forms)
 }
 
-func parseTime(text string, now time.Time) (time.Time, bool) {
+// ParseTime reads an age or a time, as Parse does.
+func ParseTime(text string, now time.Time) (time.Time, bool) {
 	age := strings.TrimPrefix(text, "-")
 	if digits, ok := strings.CutSuffix(age, "d"); ok {
 		days, err := strconv.ParseUint(digits, 10, 16)

@@ -16,6 +16,7 @@ const (
 	Bytes Unit = iota
 	Records
 	Partitions
+	Share // only the percentage is shown
 )
 
 // Bar is a progress bar for one goroutine at a time. It ignores write errors, which must not stop the work.
@@ -37,12 +38,16 @@ func (b *Bar) Set(done, total int64) {
 		return
 	}
 	if b.bar == nil {
+		count := progressbar.OptionShowCount()
+		if b.unit == Share {
+			count = progressbar.OptionSetPredictTime(false)
+		}
 		b.bar = progressbar.NewOptions64(total,
 			progressbar.OptionSetWriter(b.streams.Err),
 			progressbar.OptionSetDescription(b.label),
 			progressbar.OptionShowBytes(b.unit == Bytes),
 			progressbar.OptionUseIECUnits(true),
-			progressbar.OptionShowCount(),
+			count,
 			progressbar.OptionSetWidth(16), // the whole line fits into 80 columns
 			progressbar.OptionThrottle(100*time.Millisecond),
 			progressbar.OptionSetRenderBlankState(true),
