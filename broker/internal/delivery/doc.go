@@ -11,7 +11,8 @@
 //   - If a record cannot be written, it and the records due after it wait. The worker logs why and tries again.
 //   - replica.Partition.FirstUndelivered never passes a record that may still have to be written.
 //
-// The records in memory take about memoryBudget in all, and at most half of the cores read logs at a time.
+// The records in memory take about memoryBudget in all, unless millions are due at scattered times. At most half of
+// the cores read logs at a time.
 //
 // Locks: Engine.mu and worker.mu are leaves.
 //

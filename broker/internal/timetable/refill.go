@@ -13,12 +13,19 @@ const (
 	refillBytes  = 1 << 20
 )
 
+// A window that takes a long read to fill may exceed its budget, up to roomPerRecord bytes for each record that was
+// read. With a window of fixed size, the time to deliver scattered records would grow with the square of their number.
+const (
+	roomPerRecord = 8
+	maxRoom       = 128 << 20
+)
+
 // RefillAt returns the time from which Refill has work, unless the table changes. It is math.MaxInt64 for never.
 func (t *Table) RefillAt() int64 {
 	switch {
 	case t.refilling:
 		return math.MinInt64
-	case t.horizon == never(), t.window.bytes > t.budget/2:
+	case t.horizon == never(), t.window.bytes > t.room()/2:
 		return math.MaxInt64
 	}
 	return max(t.horizon.Due, math.MinInt64+lead) - lead/2
@@ -28,6 +35,7 @@ func (t *Table) RefillAt() int64 {
 func (t *Table) Refill(log Log, now int64) error {
 	if !t.refilling {
 		t.refilling, t.refillFrom, t.kept = true, 0, 0
+		t.read, t.readBefore = 0, t.read
 		t.goal = later(t.goal, after(now+lead))
 	}
 	run := t.nextRun()
@@ -45,7 +53,7 @@ func (t *Table) Refill(log Log, now int64) error {
 		for r.Offset() >= run[i].end() {
 			i++
 		}
-		if !run[i].isWaiting(r.Offset()) {
+		if t.read++; !run[i].isWaiting(r.Offset()) {
 			return
 		}
 		if key := (Key{r.Due(t.rule), r.Offset()}); !key.before(loaded[i]) {
@@ -76,7 +84,7 @@ func (t *Table) place(b *block, key Key, r Record) {
 		return
 	}
 	t.window.push(Entry{key, r.Payload()})
-	if t.window.bytes > max(t.budget, t.kept+t.budget/4) {
+	if t.window.bytes > max(t.room(), t.kept+t.room()/4) {
 		t.evict()
 	}
 }
@@ -85,17 +93,17 @@ func (t *Table) leave(b *block, key Key) {
 	b.next, t.horizon = earlier(b.next, key), earlier(t.horizon, key)
 }
 
-// evict takes the latest records out of the window. It leaves more than half of the budget in use, so that the next
+// evict takes the latest records out of the window. It leaves more than half of the room in use, so that the next
 // refill has to wait for a round.
 func (t *Table) evict() {
-	t.kept = 0
-	t.window.keep(func(e Entry) bool {
-		if t.kept <= t.budget*3/4 {
-			t.kept += e.size()
-			return true
-		}
-		t.leave(t.blocks.of(e.Offset), e.Key)
-		t.goal = earlier(t.goal, e.Key)
-		return false
+	t.window.shrink(t.room()*3/4, func(k Key) {
+		t.leave(t.blocks.of(k.Offset), k)
+		t.goal = earlier(t.goal, k)
 	})
+	t.kept = t.window.bytes
+}
+
+// room returns how many bytes the window may hold.
+func (t *Table) room() int {
+	return max(t.budget, min(roomPerRecord*max(t.read, t.readBefore), maxRoom))
 }

@@ -145,7 +145,7 @@ func (w *world) step(l *leader) bool {
 	default:
 		w.write(l)
 	}
-	if limit := l.budget + 2*(512+entrySize); t.window.bytes > limit {
+	if limit := max(l.budget, roomPerRecord*len(w.log)) + 2*(512+entrySize); t.window.bytes > limit {
 		w.t.Fatalf("%d bytes are in memory, with a budget of %d", t.window.bytes, l.budget)
 	}
 	return true

@@ -32,6 +32,8 @@ type Table struct {
 	refilling  bool
 	refillFrom int64
 	kept       int // bytes that the last eviction has left
+	// read and readBefore count the records that the latest refill and the one before it have read.
+	read, readBefore int
 
 	// The round that was in progress when the cursor was stored.
 	unfinished *Round
@@ -58,10 +60,10 @@ func New(rule Rule, cursor Cursor, unfinished *Step, budget int) *Table {
 	return t
 }
 
-// SetBudget limits the bytes of the records in memory. One record may exceed it.
+// SetBudget limits the bytes of the records in memory. They exceed it by one record, or to make a long refill worthwhile.
 func (t *Table) SetBudget(bytes int) {
 	lowered := bytes < t.budget
-	if t.budget = bytes; lowered && t.window.bytes > bytes {
+	if t.budget = bytes; lowered && t.window.bytes > t.room() {
 		t.evict()
 	}
 }
@@ -152,7 +154,7 @@ func (t *Table) Trim(start int64) (dropped int64) {
 		t.blocks.remove(t.Floor())
 	}
 	if dropped > 0 {
-		t.window.keep(func(e Entry) bool { return e.Offset >= start })
+		t.window.dropBelow(start)
 	}
 	return dropped
 }

@@ -45,7 +45,7 @@ func TestRecordsThatAreNotDueSoonCostLittle(t *testing.T) {
 	}
 }
 
-func TestBacklogWithOneDelayIsReadAboutTwice(t *testing.T) {
+func TestBacklogWithOneDelayIsNotReadOverAndOver(t *testing.T) {
 	log := &computed{end: 100_000, due: func(offset int64) int64 { return offset / 100 }}
 	table := New(Rule{}, Cursor{}, nil, 400_000)
 	const now = 1 << 30
@@ -56,6 +56,21 @@ func TestBacklogWithOneDelayIsReadAboutTwice(t *testing.T) {
 	}
 	if log.reads > 5*log.end || table.RefillAt() != math.MaxInt64 || len(table.blocks.all) > 0 {
 		t.Errorf("%d reads of %d records; %d blocks are left", log.reads, log.end, len(table.blocks.all))
+	}
+}
+
+func TestScatteredRecordsAreReadNoMoreOftenIfThereAreMore(t *testing.T) {
+	for _, records := range []int64{5000, 50_000} {
+		log := &computed{end: records, due: func(offset int64) int64 { return offset * 7919 % records }}
+		table := New(Rule{}, Cursor{}, nil, 1000)
+		_ = table.Scan(log.tail, records)
+		for table.Waiting() > 0 {
+			log.refill(table, records)
+			table.Take(records, admitting(10_000))
+		}
+		if log.reads > 20*records {
+			t.Errorf("%d reads of %d records", log.reads, records)
+		}
 	}
 }
 

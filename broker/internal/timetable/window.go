@@ -1,6 +1,9 @@
 package timetable
 
-import "slices"
+import (
+	"math/rand/v2"
+	"slices"
+)
 
 // Entry is a record that is held in memory.
 type Entry struct {
@@ -41,30 +44,72 @@ func (w *window) pop() Entry {
 	h, n := w.heap, len(w.heap)-1
 	first := h[0]
 	h[0], h[n] = h[n], Entry{}
-	for i, child := 0, 1; child < n; i, child = child, 2*child+1 {
-		if child+1 < n && h[child+1].before(h[child].Key) {
-			child++
-		}
-		if !h[child].before(h[i].Key) {
-			break
-		}
-		h[i], h[child] = h[child], h[i]
-	}
 	if w.heap = h[:n]; n == 0 {
 		w.heap = nil
 	}
+	w.sink(0)
 	w.bytes -= first.size()
 	return first
 }
 
-// keep passes the entries to wanted in order, and drops those that it reports false for. A sorted slice is a heap.
-func (w *window) keep(wanted func(Entry) bool) {
-	slices.SortFunc(w.heap, compareEntries)
-	w.heap = slices.DeleteFunc(w.heap, func(e Entry) bool {
-		if wanted(e) {
-			return false
+func (w *window) sink(i int) {
+	h := w.heap
+	for child := 2*i + 1; child < len(h); i, child = child, 2*child+1 {
+		if child+1 < len(h) && h[child+1].before(h[child].Key) {
+			child++
 		}
-		w.bytes -= e.size()
-		return true
-	})
+		if !h[child].before(h[i].Key) {
+			return
+		}
+		h[i], h[child] = h[child], h[i]
+	}
+}
+
+// restore makes a heap of entries in any order.
+func (w *window) restore(entries []Entry) {
+	w.heap, w.bytes = entries, 0
+	for i, e := range slices.Backward(entries) {
+		w.bytes += e.size()
+		w.sink(i)
+	}
+}
+
+// dropBelow drops the entries below an offset.
+func (w *window) dropBelow(offset int64) {
+	w.restore(slices.DeleteFunc(w.heap, func(e Entry) bool { return e.Offset < offset }))
+}
+
+// shrink keeps the earliest entries, up to the one with which they exceed a size, and passes the others to evicted.
+// It is a quickselect, because sorting would hold up the next round.
+func (w *window) shrink(size int, evicted func(Key)) {
+	h := w.heap
+	kept, rest := 0, len(h) // the entries between these are undecided
+	for kept < rest {
+		pivot, bytes := partition(h[kept:rest])
+		if pivot += kept; bytes <= size {
+			kept, size = pivot+1, size-bytes-h[pivot].size()
+		} else {
+			rest = pivot
+		}
+	}
+	for _, e := range h[kept:] {
+		evicted(e.Key)
+	}
+	clear(h[kept:])
+	w.restore(h[:kept])
+}
+
+// partition moves the entries that come before a random one in front of it. It returns their number and size.
+func partition(h []Entry) (n, bytes int) {
+	last, chosen := len(h)-1, rand.IntN(len(h))
+	h[chosen], h[last] = h[last], h[chosen]
+	for i := range last {
+		if h[i].before(h[last].Key) {
+			bytes += h[i].size()
+			h[i], h[n] = h[n], h[i]
+			n++
+		}
+	}
+	h[n], h[last] = h[last], h[n]
+	return n, bytes
 }
