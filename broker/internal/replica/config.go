@@ -3,6 +3,7 @@ package replica
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"gregor/broker/config"
 	"gregor/log"
@@ -92,8 +93,18 @@ func EffectiveConfig(settings *config.Server, overrides map[string]string) (conf
 func safeOverrides(settings *config.Server, overrides map[string]string) map[string]string {
 	const policy = "cleanup.policy"
 	kept := map[string]string{policy: ""}
+	// The keys of delivery are kept together or not at all: a target without its delay would get records early.
+	isDelivery := func(key string) bool { return strings.HasPrefix(key, "gregor.deliver.") }
+	for key, value := range overrides {
+		if isDelivery(key) {
+			kept[key] = value
+		}
+	}
+	if settings.ValidateTopic(kept) != nil {
+		kept = map[string]string{policy: ""}
+	}
 	for _, key := range slices.Sorted(maps.Keys(overrides)) {
-		if key == policy {
+		if key == policy || isDelivery(key) {
 			continue
 		}
 		kept[key] = overrides[key]
