@@ -65,9 +65,9 @@ func checkFits(target *config.Topic, r *batch.Record) error {
 	if target.Compression.Codec > config.CodecNone {
 		size += size/128 + 64 // data that cannot be compressed grows
 	}
-	if limit := int(min(target.MaxMessageBytes, target.MaxDecompressedBytes)); size > limit {
+	if limit := int(min(target.MaxMessageBytes, target.MaxDecompressedBytes, target.SegmentBytes)); size > limit {
 		return fmt.Errorf("the record needs %d bytes uncompressed in the topic that it is delivered to, which allows "+
-			"%d: make it smaller, or raise max.message.bytes of that topic", size, limit)
+			"%d: make it smaller, or raise max.message.bytes and segment.bytes there", size, limit)
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func (d *deleteRequest) hidden(topic api.Resource) bool {
 
 // run deletes what is on the list.
 func (d *deleteRequest) run(ctx context.Context) {
-	d.keepTargets()
+	d.keepNeeded()
 	if len(d.topics) == 0 {
 		return
 	}

@@ -120,6 +120,9 @@ func (a *Admin) checkDeliveryChange(
 	ctx context.Context, req api.Request, t *replica.Topic, before config.Delivery, next *config.Topic,
 	read controller.ReadTopicConfig,
 ) error {
+	if t.Name == replica.DeliveryTopic && next.CleanupPolicy.Delete {
+		return invalidRoute("retention on %s would make records be delivered twice: keep cleanup.policy=compact", t.Name)
+	}
 	if next.Magic < 2 && t.Config().Magic >= 2 {
 		for _, source := range a.catalog.Unsorted() {
 			if source.Config().Delivery.To == t.Name {
@@ -176,24 +179,29 @@ func (a *Admin) checkNewRoutes(
 	return left, nil
 }
 
-// keepTargets takes the topics off the list that others deliver to, unless those are deleted with them.
-func (d *deleteRequest) keepTargets() {
+// keepNeeded takes the topics off the list that another needs for delivery, unless that one is deleted with them.
+func (d *deleteRequest) keepNeeded() {
 	going := make(map[string]*replica.Topic, len(d.topics))
 	for _, t := range d.topics {
 		going[t.Name] = t
 	}
+	keep := func(t, source *replica.Topic, need string) {
+		delete(going, t.Name)
+		err := kafkaerr.New(kerr.PolicyViolation, "topic %s cannot be deleted while %s %s: "+
+			"delete that too, or remove its gregor.deliver.to", t.Name, nameFor(d.req, source.Name), need)
+		out := &d.resp.Topics[d.position[t]]
+		out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+	}
 	for _, source := range d.admin.catalog.Unsorted() {
 		// A topic that stays keeps its target, and that keeps its own.
-		for going[source.Name] == nil {
-			target := going[source.Config().Delivery.To]
-			if target == nil {
-				break
+		for source != nil && going[source.Name] == nil && source.Config().Delivery.To != "" {
+			if progress := going[replica.DeliveryTopic]; progress != nil {
+				keep(progress, source, "keeps the progress of its delivery there")
 			}
-			delete(going, target.Name)
-			err := kafkaerr.New(kerr.PolicyViolation, "topic %s cannot be deleted while %s delivers to it: "+
-				"delete that too, or remove its gregor.deliver.to", target.Name, nameFor(d.req, source.Name))
-			out := &d.resp.Topics[d.position[target]]
-			out.ErrorCode, out.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+			target := going[source.Config().Delivery.To]
+			if target != nil {
+				keep(target, source, "delivers to it")
+			}
 			source = target
 		}
 	}

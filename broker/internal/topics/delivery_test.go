@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
 
@@ -179,4 +180,19 @@ func TestDeliveryNeedsRights(t *testing.T) {
 	wantResult(t, deliver(alice, "mine", "shared"), kerr.InvalidConfig, "(mine -> shared -> another topic -> mine)")
 	r := kafkatest.Do[*kmsg.DeleteTopicsResponse](alice, 6, kafkatest.DeleteTopicsRequest("mine")).Topics[0]
 	wantResult(t, fmt.Sprint(r.ErrorCode, " ", kafkatest.Text(r.ErrorMessage)), kerr.PolicyViolation, "while another topic")
+}
+
+func TestProgressOfDeliveryIsProtected(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir())
+	c := b.Dial()
+	c.CreateTopic("b", 1)
+	c.CreateTopic("a", 1, deliverTo, "b")
+	kafkatest.WaitFor(t, func() bool { return b.Topic(replica.DeliveryTopic) != nil })
+	wantResult(t, c.AlterConfigs(kafkatest.TopicResource, replica.DeliveryTopic, false, "segment.ms", "5"),
+		kerr.InvalidConfig, "cleanup.policy=compact")
+	deleted := func(topics ...any) int16 {
+		return kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest(topics...)).Topics[0].ErrorCode
+	}
+	kafkatest.WantCode(t, "while a topic delivers", deleted(replica.DeliveryTopic), kerr.PolicyViolation)
+	kafkatest.WantCode(t, "with the last such topic", deleted(replica.DeliveryTopic, "a"), nil)
 }
