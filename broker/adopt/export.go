@@ -194,6 +194,7 @@ func (l *Leave) want(ctx context.Context, w *kraft.Wanted, homes map[logdir.Topi
 		left.Topics++
 		w.Topics = append(w.Topics, t)
 		w.Configs[t.Name] = l.fitConfig("topic "+t.Name, "segment.bytes", topics[i].Config, left)
+		noteIgnoredKeys(&topics[i], left)
 	}
 	w.BrokerConfigs = map[string]map[string]string{}
 	for _, scope := range brokerScopes(w.Node) {
@@ -309,6 +310,7 @@ func (l *Leave) script(ctx context.Context, left *Left) (string, error) {
 		if err := l.topicNodes(ctx, t, put); err != nil {
 			return "", err
 		}
+		noteIgnoredKeys(&t, left)
 		left.Topics++
 		left.Partitions += len(t.Partitions)
 	}
