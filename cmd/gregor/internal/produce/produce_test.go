@@ -142,7 +142,7 @@ func TestLastingRejectionIsNotReportedAsSilence(t *testing.T) {
 	b := clitest.StartBroker(t)
 	_, err := b.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"gregor.write.enabled": new("false")}, "t")
 	clitest.Check(t, err)
-	piped(b, "v").Fails("keeps rejecting", "t", "--timeout=3s")
+	piped(b, "v").Fails("keeps rejecting the records: partition t-0 is closed", "t", "--timeout=3s")
 }
 
 // start runs produce on an input that stays open, and returns when its first record has arrived.

@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -176,8 +177,9 @@ func (s *Sender) watch(cluster *connect.Options) {
 	}
 	cause := cluster.Explain(context.DeadlineExceeded)
 	if s.responses.Load() > 0 {
-		cause = errors.New("the broker keeps rejecting the records; " +
-			"look for a full or failed disk, a closed partition or too few in-sync replicas")
+		cause = errors.New("the broker keeps rejecting the records: " + cmp.Or(
+			askWhyRejected(s.ctx, s.client, s.settings.Topic),
+			"look for a full or failed disk, a closed partition or too few in-sync replicas"))
 	}
 	s.fail(fmt.Errorf("no acknowledgement in %v: %w", cluster.Timeout, cause))
 }
