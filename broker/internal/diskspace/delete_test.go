@@ -98,13 +98,15 @@ func TestNeededSegmentsStay(t *testing.T) {
 	segmented(c, "target", []time.Duration{9, 9, 9})
 	segmented(c, "waiting", []time.Duration{0, 0, 0},
 		"gregor.deliver.to", "target", "gregor.deliver.after.ms", "3600000")
+	segmented(c, "restoring", []time.Duration{99, 99, 99})
+	f.SetTopicConfig("restoring", "gregor.restoring", "true")
 	c.FindCoordinator("g")
 	for offset := range int64(5) {
 		kafkatest.Retry(t, func() int16 { return c.CommitOffset("g", "target", offset) })
 	}
 	f.SetTopicConfig(replica.OffsetsTopic, "cleanup.policy", "delete")
 	f.fill(820)
-	f.wantStarts("[2 0 0]", "target", "waiting", replica.OffsetsTopic)
+	f.wantStarts("[2 0 0 0]", "target", "waiting", "restoring", replica.OffsetsTopic)
 }
 
 func TestDeletionIsOffUntilItIsSet(t *testing.T) {

@@ -9,9 +9,10 @@ import (
 )
 
 // expendable reports whether segments of a topic may be deleted to free disk space. A compacted topic is somebody's
-// state, even if it also has a retention.
+// state, even if it also has a retention. A topic that is being restored has the oldest records of all, and its restore
+// would report success without them.
 func expendable(t *replica.Topic, conf *config.Topic) bool {
-	return !t.Internal && conf.CleanupPolicy.Delete && !conf.CleanupPolicy.Compact
+	return !t.Internal && conf.CleanupPolicy.Delete && !conf.CleanupPolicy.Compact && !conf.Restoring
 }
 
 // earlyLimits returns the retention that deletes all of p that may go to free disk space. It ignores the schedule.
@@ -24,7 +25,7 @@ func (m *Manager) earlyLimits(p *replica.Partition, keepMs int64) (_ log.Retenti
 }
 
 // Expendable returns the oldest segments of p that may be deleted before their retention ends: closed segments without
-// a record younger than keepMs that no Keeper holds, unless the topic is internal or compacted.
+// a record younger than keepMs that no Keeper holds, if the topic is expendable at all.
 func (m *Manager) Expendable(ctx context.Context, p *replica.Partition, keepMs int64) ([]log.SegmentForecast, error) {
 	limits, ok := m.earlyLimits(p, keepMs)
 	if !ok {
