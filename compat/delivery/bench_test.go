@@ -16,7 +16,10 @@ import (
 	"gregor/compat/harness"
 )
 
-var full = flag.Bool("full", false, "run BenchmarkDelivery with a million and with ten million records")
+var (
+	full     = flag.Bool("full", false, "run BenchmarkDelivery with a million and with ten million records")
+	fullRate = flag.Int("rate", 10_000, "how many of the ten million records are due each second")
+)
 
 const (
 	benchPartitions = 4
@@ -36,7 +39,7 @@ type workload struct {
 func BenchmarkDelivery(b *testing.B) {
 	workloads := []workload{{100_000, 10_000, 3 * time.Second}}
 	if *full {
-		workloads = []workload{{1_000_000, 10_000, 15 * time.Second}, {10_000_000, 100_000, 15 * time.Second}}
+		workloads = []workload{{1_000_000, 10_000, 15 * time.Second}, {10_000_000, *fullRate, 15 * time.Second}}
 	}
 	for _, w := range workloads {
 		b.Run(fmt.Sprintf("records=%d/due-per-second=%d", w.records, w.perSecond), func(b *testing.B) {

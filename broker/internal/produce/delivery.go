@@ -3,6 +3,7 @@ package produce
 import (
 	"errors"
 	"fmt"
+	"math"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/duetime"
@@ -19,10 +20,7 @@ func (h *Handler) checkDeliverable(conf *config.Topic, batches []byte, now int64
 	if conf.Delivery.To == "" {
 		return nil
 	}
-	var target *config.Topic // nil while it is missing: the records wait for it
-	if t := h.config.Catalog.ByName(conf.Delivery.To); t != nil {
-		target = t.Config()
-	}
+	accepted := h.acceptedAfter(conf)
 	reader := h.readers.Get().(*batch.Reader)
 	defer func() {
 		reader.Release()
@@ -36,8 +34,8 @@ func (h *Handler) checkDeliverable(conf *config.Topic, batches []byte, now int64
 		}
 		for ; len(bad) < batch.MaxRecordErrors && reader.Next(&r); index++ {
 			err := duetime.Check(conf.Delivery, &r, now)
-			if err == nil && target != nil {
-				err = checkFits(target, &r)
+			if err == nil {
+				err = accepted.check(&r)
 			}
 			if err != nil {
 				bad = append(bad, batch.BadRecord{Index: index, Message: err.Error()})
@@ -55,19 +53,45 @@ func (h *Handler) checkDeliverable(conf *config.Topic, batches []byte, now int64
 	return nil
 }
 
-// checkFits rejects a record that the target would reject, because it would hold up its partition when it is due. The
+// accepted describes the records that every topic down a chain of deliveries takes.
+type accepted struct {
+	needsKey bool
+	maxBytes int // of key, value and headers
+}
+
+// maxChain ends the walk along a loop, which only a tool that writes to ZooKeeper can make.
+const maxChain = 64
+
+// acceptedAfter follows the records of a topic as far as the targets exist.
+func (h *Handler) acceptedAfter(conf *config.Topic) accepted {
+	a := accepted{maxBytes: math.MaxInt}
+	for hop := range maxChain {
+		target := h.config.Catalog.ByName(conf.Delivery.To)
+		if target == nil {
+			break
+		}
+		conf = target.Config()
+		limit := int(min(conf.MaxMessageBytes, conf.MaxDecompressedBytes, conf.SegmentBytes))
+		if conf.Compression.Codec > config.CodecNone {
+			limit -= limit/128 + 64 // data that cannot be compressed grows
+		}
+		if hop > 0 {
+			limit -= deliveryOverhead // the topic before checks the record again, with the header that it has got
+		}
+		a.needsKey, a.maxBytes = a.needsKey || conf.CleanupPolicy.Compact, min(a.maxBytes, limit-deliveryOverhead)
+	}
+	return a
+}
+
+// check rejects a record that a target would reject, because it would hold up its partition when it is due. The
 // messages do not name the target, which the producer may not be allowed to know.
-func checkFits(target *config.Topic, r *batch.Record) error {
-	if target.CleanupPolicy.Compact && r.Key == nil {
+func (a accepted) check(r *batch.Record) error {
+	if a.needsKey && r.Key == nil {
 		return errors.New("the record has no key, but this topic delivers to a compacted topic: give it a key")
 	}
-	size := len(r.Key) + len(r.Value) + r.Headers.Size() + deliveryOverhead
-	if target.Compression.Codec > config.CodecNone {
-		size += size/128 + 64 // data that cannot be compressed grows
-	}
-	if limit := int(min(target.MaxMessageBytes, target.MaxDecompressedBytes, target.SegmentBytes)); size > limit {
-		return fmt.Errorf("the record needs %d bytes uncompressed in the topic that it is delivered to, which allows "+
-			"%d: make it smaller, or raise max.message.bytes and segment.bytes there", size, limit)
+	if size := len(r.Key) + len(r.Value) + r.Headers.Size(); size > a.maxBytes {
+		return fmt.Errorf("the record has %d bytes uncompressed, but this topic delivers to one that has room for %d: "+
+			"make it smaller, or raise max.message.bytes and segment.bytes there", size, max(a.maxBytes, 0))
 	}
 	return nil
 }

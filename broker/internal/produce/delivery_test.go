@@ -73,11 +73,15 @@ func TestRecordsThatTheTargetWouldRejectAreRejected(t *testing.T) {
 
 	small := kafkatest.NewRecord("k", "v", kafkatest.NowMillis())
 	large := kafkatest.NewRecord("k", strings.Repeat("v", 900), kafkatest.NowMillis())
-	wantRecordErrors(t, c.Produce("later", 0, kafkatest.Batch(t, batch.Zstd, small, large)), "1 the record needs")
+	wantRecordErrors(t, c.Produce("later", 0, kafkatest.Batch(t, batch.Zstd, small, large)), "1 the record has 901 bytes")
 	old := kafkatest.ProduceRequest("later", 0, -1, kafkatest.MessageSet(t, 1, batch.Gzip, small, large))
 	if kafkatest.Do[*kmsg.ProduceResponse](c, 2, old).Topics[0].Partitions[0].ErrorCode == 0 {
 		t.Error("the large record was accepted in a message set")
 	}
+
+	c.CreateTopic("earlier", 1, "gregor.deliver.to", "later", "gregor.deliver.headers", "true")
+	wantRecordErrors(t, c.Produce("earlier", 0, delayed(t, batch.None, "1h")), "0 the record has no key")
+	wantRecordErrors(t, c.Produce("earlier", 0, kafkatest.Batch(t, batch.None, large)), "0 the record has 901 bytes")
 }
 
 func TestDelayCountsFromTheAppend(t *testing.T) {

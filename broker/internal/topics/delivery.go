@@ -120,8 +120,8 @@ func (a *Admin) checkDeliveryChange(
 	ctx context.Context, req api.Request, t *replica.Topic, before config.Delivery, next *config.Topic,
 	read controller.ReadTopicConfig,
 ) error {
-	if t.Name == replica.DeliveryTopic && next.CleanupPolicy.Delete {
-		return invalidRoute("retention on %s would make records be delivered twice: keep cleanup.policy=compact", t.Name)
+	if err := checkProgressTopic(t.Name, next); err != nil {
+		return err
 	}
 	if next.Magic < 2 && t.Config().Magic >= 2 {
 		for _, source := range a.catalog.Unsorted() {
@@ -137,12 +137,22 @@ func (a *Admin) checkDeliveryChange(
 	return a.checkRoute(ctx, route{req: req, source: t.Name, target: next.Delivery.To, overrides: a.existing(read)})
 }
 
+// checkProgressTopic rejects a configuration under which the progress of delivery would expire.
+func checkProgressTopic(name string, c *config.Topic) error {
+	if name == replica.DeliveryTopic && c.CleanupPolicy.Delete {
+		return invalidRoute("with retention on %s records would be delivered twice: set cleanup.policy=compact", name)
+	}
+	return nil
+}
+
 // checkNewRoutes returns the new topics that do not deliver or whose route is good, and adds the others to resp. A
 // target may be one of the new topics; if it delivers too, it must come first.
 func (a *Admin) checkNewRoutes(
 	ctx context.Context, req api.Request, wanted []controller.NewTopic, resp *kmsg.CreateTopicsResponse,
 ) (left []controller.NewTopic, err error) {
-	if !slices.ContainsFunc(wanted, func(t controller.NewTopic) bool { return t.Config["gregor.deliver.to"] != nil }) {
+	if !slices.ContainsFunc(wanted, func(t controller.NewTopic) bool {
+		return t.Config["gregor.deliver.to"] != nil || t.Name == replica.DeliveryTopic
+	}) {
 		return wanted, nil
 	}
 	planned, err := a.create(ctx, wanted, true)
@@ -165,6 +175,10 @@ func (a *Admin) checkNewRoutes(
 	}
 	for i, p := range planned {
 		name, err := wanted[i].Name, p.Err
+		conf, _ := a.settings().Topic(p.Topic.Config) // if the keys are invalid, err says so
+		if err == nil {
+			err = checkProgressTopic(name, &conf)
+		}
 		if to := config.DeliveryOf(p.Topic.Config).To; err == nil && to != "" {
 			if err = a.checkRoute(ctx, route{req: req, source: name, target: to, overrides: overrides}); err == nil {
 				accepted[name] = p.Topic.Config
