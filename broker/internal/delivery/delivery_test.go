@@ -162,7 +162,8 @@ func TestRecordsWaitForATargetThatRefusesThem(t *testing.T) {
 	n.force(target)
 	n.want(0, "first", large, "keyless")
 	kafkatest.WaitFor(t, func() bool { return strings.Contains(n.log.String(), "records are delivered again") })
-	if problem := status(n.Broker, 0).Problem; problem != nil || !strings.Contains(n.log.String(), "cannot be delivered") {
+	problem := status(n.Broker, 0).Problem
+	if problem != nil || !strings.Contains(n.log.String(), "cannot be delivered") {
 		t.Errorf("the problem is still %v, or was not logged", problem)
 	}
 }
@@ -192,6 +193,19 @@ func TestRetentionKeepsWaitingRecords(t *testing.T) {
 	n.jump(2 * time.Hour)
 	n.want(0, "a", "c", "b")
 	kafkatest.WaitFor(t, func() bool { return n.Partition(source, 0).Log.StartOffset() == 3 })
+}
+
+func TestDeleteRecordsDropsWaitingRecords(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t)
+	n.send("a 20s", "b 1h", "c 1h") // the first is held in memory
+	n.want(3)
+	n.deleteRecords(source, 2)
+	n.jump(time.Hour)
+	n.want(0, "c")
+	if !strings.Contains(n.log.String(), "records=2 below_offset=2") {
+		t.Error("no warning about the deleted records")
+	}
 }
 
 func TestProgressGoesWithItsTopic(t *testing.T) {

@@ -26,7 +26,7 @@ type session struct {
 	*worker
 	version int64 // of the stored progress; the task has it while there is one
 	table   *timetable.Table
-	// backlog is where the log ended at the start. It is read before the first round, so that overdue records go in order.
+	// backlog is where the log ended at the start. It is read first, so that overdue records go in order.
 	backlog    int64
 	unfinished *intent // the round to repeat first
 	last       *intent // the latest round of this session's own

@@ -12,7 +12,10 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/deliverystate"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/relay"
+	"gregor/broker/internal/replica"
+	"gregor/log/batch"
 )
 
 func TestOnlyTheNextVersionIsSaved(t *testing.T) {
@@ -25,7 +28,9 @@ func TestOnlyTheNextVersionIsSaved(t *testing.T) {
 		state   string
 		want    error
 	}{
-		{1, "1", nil}, {1, "1", nil}, {1, "2", deliverystate.ErrConflict}, {3, "2", deliverystate.ErrConflict}, {2, "2", nil},
+		{1, "1", nil}, {1, "1", nil},
+		{1, "2", deliverystate.ErrConflict}, {3, "2", deliverystate.ErrConflict},
+		{2, "2", nil},
 	} {
 		err := store.Save(t.Context(), key, deliverystate.Value{Version: c.version, State: json.RawMessage(c.state)})
 		if !errors.Is(err, c.want) {
@@ -37,6 +42,26 @@ func TestOnlyTheNextVersionIsSaved(t *testing.T) {
 	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		t.Errorf("saving for a deleted topic: %v", err)
 	}
+}
+
+func TestLoadRemovesTheProgressOfAnEarlierTopicOfTheSameName(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t)
+	n.send("a")
+	n.want(0, "a")
+	var b batch.Builder
+	b.Reset(batch.Options{})
+	b.Append(0, []byte(`{"topic":"later","topic_id":"earlier","partition":0}`), []byte(`{"version":1}`))
+	built, err := b.Finish(nil)
+	brokertest.Must(t, err)
+	header, err := batch.ReadHeader(built)
+	brokertest.Must(t, err)
+	_, err = n.Partition(replica.DeliveryTopic, 0).Log.Append(built, header, 0)
+	brokertest.Must(t, err)
+	n.Stop()
+	n.start().send("b")
+	n.want(0, "a", "b")
+	kafkatest.WaitFor(t, func() bool { return len(storedProgress(t, n.Broker)) == 1 })
 }
 
 func TestWorkerStartsOverWhenAnotherHasSaved(t *testing.T) {

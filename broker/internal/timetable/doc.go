@@ -9,8 +9,8 @@
 //     has read and that comes earlier in this order is left waiting.
 //   - A table that is built from a round's cursor and step finds the records of that round again, and never puts them
 //     into another.
-//   - A waiting record costs a quarter of a byte if its neighbours wait too, and 64 bytes at most. Only the records that
-//     are due next are held in memory, within a budget.
+//   - A waiting record costs a quarter of a byte if its neighbours wait too, and 64 bytes at most. Only the records
+//     that are due next are held in memory, within a budget.
 //
 // Times are milliseconds since 1970. A Table is for one goroutine at a time, and is of no use after an error.
 package timetable

@@ -60,7 +60,7 @@ func New(rule Rule, cursor Cursor, unfinished *Step, budget int) *Table {
 	return t
 }
 
-// SetBudget limits the bytes of the records in memory. They exceed it by one record, or to make a long refill worthwhile.
+// SetBudget limits the bytes of the records in memory. They exceed it by one record, or after a long refill.
 func (t *Table) SetBudget(bytes int) {
 	lowered := bytes < t.budget
 	if t.budget = bytes; lowered && t.window.bytes > t.room() {
