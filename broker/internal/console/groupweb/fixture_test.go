@@ -97,11 +97,12 @@ func (f fixture) want(got, want string) {
 // await waits for a text, since a busy machine may leave batch headers to the next request.
 func (f fixture) await(get func() string, want string) {
 	f.T.Helper()
-	deadline := time.Now().Add(kafkatest.Timeout)
-	for get() != want && time.Now().Before(deadline) {
-		time.Sleep(5 * time.Millisecond)
-	}
-	f.want(get(), want)
+	var got string
+	defer func() { f.want(got, want) }() // also after a timeout, to show the difference
+	kafkatest.WaitFor(f.T, func() bool {
+		got = get()
+		return got == want
+	})
 }
 
 func number(n *int64) string {
