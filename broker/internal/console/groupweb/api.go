@@ -76,11 +76,8 @@ func explainGroup(w http.ResponseWriter, r *web.Request) error {
 }
 
 func deleteGroup(w http.ResponseWriter, r *web.Request) error {
-	if err := r.OnlyParams(); err != nil {
+	if err := r.NoBody(); err != nil {
 		return err
-	}
-	if r.ContentLength != 0 {
-		return web.BadRequest("this route takes no body; nothing was changed")
 	}
 	if err := groupview.Delete(r.Context(), r.Caller, r.Name("group")); err != nil {
 		return err
@@ -109,12 +106,12 @@ func resetGroup(w http.ResponseWriter, r *web.Request) error {
 	if err := r.ReadJSON(&body, maxResetBody); err != nil {
 		return err
 	}
-	// Overlooking a dry run that is asked for in the URL would change the offsets.
+	// Overlooking a dry run that is asked for in the URL would change the offsets, so an empty value counts too.
 	dryRun, err := r.Bool("dry_run")
 	if err != nil {
 		return err
 	}
-	body.DryRun = body.DryRun || dryRun
+	body.DryRun = body.DryRun || dryRun || r.URL.Query().Has("dry_run") && r.Param("dry_run") == ""
 	plan, err := body.run(r)
 	if err != nil {
 		return err

@@ -66,7 +66,9 @@ func TestPreview(t *testing.T) {
 	} {
 		f.reset("g", tt.body).Want(tt.status, tt.text)
 	}
-	f.Post("/api/v1/groups/g/reset?dry_run", `{"to":"latest"}`).Want(200, `"dry_run":true`)
+	for _, query := range []string{"dry_run", "dry_run=", "dry_run=true"} {
+		f.Post("/api/v1/groups/g/reset?"+query, `{"to":"latest"}`).Want(200, `"dry_run":true`)
+	}
 	f.reset("typo", `{"to":"latest"}`).Want(404)
 	f.want(f.offsets("g")+" "+f.lags(""), "t-0@5+5 g=5")
 	if f.Broker.Topic("typo") != nil {

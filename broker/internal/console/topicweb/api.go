@@ -84,11 +84,8 @@ func createTopic(w http.ResponseWriter, r *web.Request) error {
 }
 
 func deleteTopic(w http.ResponseWriter, r *web.Request) error {
-	if err := r.OnlyParams(); err != nil {
+	if err := r.NoBody(); err != nil {
 		return err
-	}
-	if r.ContentLength != 0 {
-		return web.BadRequest("this route takes no body; nothing was changed")
 	}
 	if err := topicview.Delete(r.Context(), r.Caller, r.Name("topic")); err != nil {
 		return err
@@ -104,7 +101,7 @@ func listPartitions(w http.ResponseWriter, r *web.Request) error {
 
 func (h *handlers) switchPartition(change switcher) web.Handler {
 	return func(w http.ResponseWriter, r *web.Request) error {
-		if err := r.OnlyParams("read"); err != nil {
+		if err := r.NoBody("read"); err != nil {
 			return err
 		}
 		n, err := h.apply(r, change)

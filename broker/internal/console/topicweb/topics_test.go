@@ -121,6 +121,15 @@ func TestCreateAndDelete(t *testing.T) {
 	f.Form("/topics/b/delete", "confirm", "b").Follow().Want(200, "Deleted topic b.", "No topics yet")
 }
 
+func TestInternalTopicsCannotBeDeleted(t *testing.T) {
+	f := start(t, kafkatest.QuickGroups()...)
+	f.kafka.FindCoordinator("g")
+	const topic = "__consumer_offsets"
+	f.Do("DELETE", api+"/"+topic, "").Want(400, "is internal")
+	f.Form("/topics/"+topic+"/delete", "confirm", topic).Want(400, "is internal")
+	f.Get(api + "/" + topic).Want(200)
+}
+
 func TestPartitions(t *testing.T) {
 	f := start(t)
 	f.kafka.CreateTopic("t", 12)
@@ -145,6 +154,8 @@ func TestPartitions(t *testing.T) {
 	f.want(f.Broker.Topic("t").Overrides(), "map[gregor.read.enabled:0-9,11- gregor.write.enabled:0,4-9,11-]")
 	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
 	f.want(kerr.ErrorForCode(f.kafka.Produce("t", 2, records).ErrorCode), kerr.NotLeaderForPartition.Error())
+	f.Post(api+"/t/partitions/3/close", `{"dry_run": true}`).Want(400, "takes no body")
+	f.Post(api+"/t/partitions/3/close?read=false&read=true", "").Want(400, "more than once")
 	f.Post(api+"/t/partitions/12/close", "").Want(404, "0 to 11")
 	f.Post(api+"/t/partitions/x/open", "").Want(400, "whole number")
 	f.Form("/topics/t/partitions", "action", "close").Want(400, "partition is missing")

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/controller"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
@@ -57,8 +58,12 @@ func Create(ctx context.Context, c relay.Caller, t NewTopic, dryRun bool) (NewTo
 	return t, nil
 }
 
-// Delete deletes a topic with its records.
+// Delete deletes a topic with its records. Like `gregor topic delete`, it refuses internal topics.
 func Delete(ctx context.Context, c relay.Caller, name string) error {
+	if controller.IsInternal(name) {
+		return kafkaerr.New(kerr.InvalidRequest,
+			"topic %s is internal: it holds the brokers' own state, such as offsets, and cannot be deleted", name)
+	}
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Topics, req.TopicNames = []kmsg.DeleteTopicsRequestTopic{{Topic: &name}}, []string{name}
 	resp, err := sendToController[*kmsg.DeleteTopicsResponse](ctx, c, req)
