@@ -14,8 +14,10 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/console/webtest"
+	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/vfs/faultfs"
 )
@@ -187,6 +189,24 @@ func TestMissingBrokersAreNamed(t *testing.T) {
 	f.await(func() string { return fmt.Sprint(f.listing("").Unavailable) }, "[{-1 "+groupview.NoLeader+" [0]}]")
 	f.Get("/groups").Want(200, "No live broker leads").Without("No groups yet")
 	f.Get("/api/v1/groups/g").Want(503)
+}
+
+func TestHangingCoordinatorIsNamed(t *testing.T) {
+	t.Parallel()
+	f, cluster := startCluster(t)
+	f.commit("g", "t", 4)
+	locked, release := make(chan struct{}), make(chan struct{})
+	defer close(release)
+	go brokertest.Part[*groups.Coordinator](cluster.Brokers[1]).View("g", func(groups.View) {
+		close(locked)
+		<-release
+	})
+	<-locked
+	began := time.Now()
+	f.Get("/groups/g").Want(503, "broker 1 did not answer")
+	if took := time.Since(began); took > 10*relay.GatherTimeout {
+		t.Errorf("the page has waited %v, until the request ran out of time", took)
+	}
 }
 
 func TestLoadingCoordinatorIsNamed(t *testing.T) {

@@ -13,6 +13,9 @@ import (
 // MaxConsumers limits the consumers in an Explanation.
 const MaxConsumers = 200
 
+// coordinatorPatience allows for the coordinator's own waits: for the lag, for aborted records and for transactions.
+const coordinatorPatience = 4 * relay.GatherTimeout
+
 // Query is the parameter of Question.
 type Query struct {
 	Name string `json:"name"`
@@ -58,7 +61,7 @@ func Register(r *relay.Registry, c Config) {
 
 // Explain asks the coordinator of a group. The error is GROUP_ID_NOT_FOUND if there is no such group.
 func Explain(ctx context.Context, caller relay.Caller, id string) (Explanation, error) {
-	return groupview.AskCoordinator(ctx, caller, id, explainLocal, []byte(id))
+	return groupview.AskCoordinator(ctx, caller, id, explainLocal, []byte(id), coordinatorPatience)
 }
 
 // Troubled returns the groups of all brokers that need attention: at most MaxTroubled of each.

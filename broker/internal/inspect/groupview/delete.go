@@ -17,7 +17,7 @@ func Delete(ctx context.Context, c relay.Caller, id string) error {
 	if err := c.Request().Check(api.Delete, api.Group(id)); err != nil {
 		return err
 	}
-	g, err := AskCoordinator(ctx, c, id, askOffsets, rawID(id))
+	g, err := AskCoordinator(ctx, c, id, askOffsets, rawID(id), relay.GatherTimeout)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ type detailQuery struct {
 
 // Describe returns a group. Partitions are searched by topic, and have the columns lag and lag_ms.
 func Describe(ctx context.Context, c relay.Caller, id string, members, partitions listing.Query) (Detail, error) {
-	d, err := AskCoordinator(ctx, c, id, askDescribe, detailQuery{rawID(id), members, partitions})
+	d, err := AskCoordinator(ctx, c, id, askDescribe, detailQuery{rawID(id), members, partitions}, relay.GatherTimeout)
 	d.ID = id // JSON has replaced what is not UTF-8
 	return d, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/api"
+	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
 )
@@ -163,7 +164,9 @@ func listOffsets(ctx context.Context, c relay.Caller, places []place, timestamp 
 	}
 	offsets := make([]int64, len(places))
 	for leader, req := range requests {
-		resp, err := relay.Send[*kmsg.ListOffsetsResponse](ctx, c, leader, req)
+		limited, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
+		resp, err := relay.Send[*kmsg.ListOffsetsResponse](limited, c, leader, req)
+		cancel()
 		if err != nil {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -30,8 +31,9 @@ func Register(registry *relay.Registry, s *Source, recorder *history.Recorder) {
 
 // AskCoordinator puts a question to the coordinator of a group. Other brokers must answer it with the error of
 // Source.Read. This broker is asked first, because FindCoordinator would create __consumer_offsets on a mere look.
+// Another broker is silent unless it answers within patience.
 func AskCoordinator[In, Out any](
-	ctx context.Context, c relay.Caller, id string, q relay.Question[In, Out], in In,
+	ctx context.Context, c relay.Caller, id string, q relay.Question[In, Out], in In, patience time.Duration,
 ) (out Out, err error) {
 	if out, err = relay.Ask(ctx, c, c.Cluster().Self, q, in); !errors.Is(err, kerr.NotCoordinator) {
 		return out, err
@@ -40,6 +42,8 @@ func AskCoordinator[In, Out any](
 	if err != nil {
 		return out, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	return relay.Ask(ctx, c, broker, q, in)
 }
 
