@@ -13,5 +13,5 @@
 // Locks: throttles.mu is a leaf.
 //
 // Goroutines: one for each question that has arrived on a connection, which the connection waits for, and one for
-// each broker during [AskEach].
+// each broker during [AskEach] and each call during [Together].
 package relay

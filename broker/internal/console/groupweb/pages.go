@@ -2,7 +2,6 @@ package groupweb
 
 import (
 	"net/http"
-	"sync"
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
@@ -59,17 +58,20 @@ func (p pages) group(w http.ResponseWriter, r *web.Request) (err error) {
 	if d.Detail, err = describe(r); err != nil {
 		return err
 	}
-	// Each of the two may have to wait for a broker that hangs.
-	var explaining sync.WaitGroup
-	explaining.Go(func() {
-		var err error
-		if d.Why, err = groupexplain.Explain(r.Context(), r.Caller, d.ID); err != nil {
-			d.Unexplained = web.ProblemOf(err).Detail
-		}
-	})
-	lag, silent, err := history.GroupLag(r.Context(), r.Caller, d.ID, d.Span)
-	explaining.Wait()
-	if err != nil {
+	var lag history.Series
+	var silent []relay.Silent
+	if err := relay.Together(
+		func() (err error) {
+			if d.Why, err = groupexplain.Explain(r.Context(), r.Caller, d.ID); err != nil {
+				d.Unexplained = web.ProblemOf(err).Detail
+			}
+			return nil
+		},
+		func() (err error) {
+			lag, silent, err = history.GroupLag(r.Context(), r.Caller, d.ID, d.Span)
+			return err
+		},
+	); err != nil {
 		return err
 	}
 	d.Chart = ui.Chart{

@@ -50,7 +50,7 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 			return err
 		}
 	}
-	if err := together(
+	if err := relay.Together(
 		func() (err error) { data.Summary, err = readSummary(ctx, r.Caller); return err },
 		topTopics(&data.Busiest, "-traffic"),
 		topTopics(&data.Largest, "-size"),

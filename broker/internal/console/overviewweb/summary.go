@@ -1,10 +1,8 @@
 package overviewweb
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"sync"
 
 	"gregor/broker/internal/inspect/brokerview"
 	"gregor/broker/internal/inspect/groupexplain"
@@ -23,7 +21,7 @@ func readSummary(ctx context.Context, c relay.Caller) (brokerview.Summary, error
 		silent       []relay.Silent
 		transactions txnview.Report
 	)
-	if err := together(
+	if err := relay.Together(
 		func() (err error) { summary, err = brokerview.Summarize(ctx, c); return err },
 		func() (err error) { troubled, silent, err = groupexplain.Troubled(ctx, c); return err },
 		func() (err error) { transactions, err = txnview.Holding(ctx, c, txnview.Scope{}); return err },
@@ -35,17 +33,6 @@ func readSummary(ctx context.Context, c relay.Caller) (brokerview.Summary, error
 	summary.Warnings = append(summary.Warnings, groupWarnings(troubled)...)
 	brokerview.SortWarnings(summary.Warnings)
 	return summary, nil
-}
-
-// together runs the functions concurrently, and returns the error of the first that fails.
-func together(calls ...func() error) error {
-	errs := make([]error, len(calls))
-	var running sync.WaitGroup
-	for i, call := range calls {
-		running.Go(func() { errs[i] = call() })
-	}
-	running.Wait()
-	return cmp.Or(errs...)
 }
 
 func groupWarnings(troubled []groupexplain.Trouble) (warnings []brokerview.Warning) {

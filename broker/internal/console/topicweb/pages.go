@@ -1,11 +1,9 @@
 package topicweb
 
 import (
-	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
-	"sync"
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
@@ -70,7 +68,7 @@ func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused
 	var traffic history.Traffic
 	var silent []relay.Silent
 	name := r.Name("topic")
-	err := together(
+	err := relay.Together(
 		func() (err error) { d.Topic, err = topicview.Get(r.Context(), r.Caller, name); return err },
 		func() (err error) { d.Partitions, err = partitions(r); return err },
 		func() (err error) {
@@ -85,17 +83,6 @@ func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused
 	p := ui.TopicPage(name, ui.PartitionsTab)
 	p.Silent, p.Refresh, p.Data = relay.JoinSilent(d.Topic.Silent, d.Silent, silent), true, d
 	return h.render(w, r, "partitions.html", p, refused)
-}
-
-// together runs calls at once, since each may have to wait for a broker that hangs. It returns the first error.
-func together(calls ...func() error) error {
-	errs := make([]error, len(calls))
-	var running sync.WaitGroup
-	for i, call := range calls {
-		running.Go(func() { errs[i] = call() })
-	}
-	running.Wait()
-	return cmp.Or(errs...)
 }
 
 func trafficCharts(t history.Traffic) []ui.Chart {

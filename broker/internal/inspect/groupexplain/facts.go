@@ -80,10 +80,14 @@ func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
 	if len(f.view.Topics) == 0 {
 		return
 	}
-	var rates sync.WaitGroup
-	rates.Go(func() { f.produceRates = c.measureProduceRates(ctx, caller, f) })
-	report, err := txnview.Holding(ctx, caller, txnview.Scope{Topics: f.view.Topics})
-	rates.Wait()
+	var report txnview.Report
+	err := relay.Together(
+		func() error { f.produceRates = c.measureProduceRates(ctx, caller, f); return nil },
+		func() (err error) {
+			report, err = txnview.Holding(ctx, caller, txnview.Scope{Topics: f.view.Topics})
+			return err
+		},
+	)
 	f.holds, f.holdsUnknown = report.ByPartition(), err != nil || report.Truncated
 	f.silent = relay.JoinSilent(f.silent, report.Silent)
 }
@@ -100,12 +104,12 @@ func (c Config) measureProduceRates(ctx context.Context, caller relay.Caller, f 
 	asked, requests := c.offsetRequests(f.view.Partitions, from)
 	rates := make(map[group.Partition]float64, len(asked))
 	var mu sync.Mutex
-	var leaders sync.WaitGroup
+	var calls []func() error
 	for leader, req := range requests {
-		leaders.Go(func() {
+		calls = append(calls, func() error {
 			resp, err := relay.Send[*kmsg.ListOffsetsResponse](ctx, caller, leader, req)
 			if err != nil {
-				return
+				return err
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -117,9 +121,10 @@ func (c Config) measureProduceRates(ctx context.Context, caller relay.Caller, f 
 					}
 				}
 			}
+			return nil
 		})
 	}
-	leaders.Wait()
+	_ = relay.Together(calls...) // the verdicts do without the rates that are missing
 	return rates
 }
 

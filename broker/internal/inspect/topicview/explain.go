@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/inspect/prose"
@@ -28,17 +27,12 @@ func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) 
 		return Explanation{}, err
 	}
 
-	// Both may have to wait for a broker that hangs.
 	var held txnview.Report
-	var heldErr error
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		held, heldErr = txnview.Holding(ctx, c, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition})
-	})
-	e := Explanation{Topic: q.Name}
-	err = e.addPlans(ctx, c, partitions)
-	asking.Wait()
-	if err = cmp.Or(err, heldErr); err != nil {
+	e, scope := Explanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
+	if err := relay.Together(
+		func() error { return e.addPlans(ctx, c, partitions) },
+		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
+	); err != nil {
 		return Explanation{}, err
 	}
 	e.Transactions = held.Transactions
