@@ -38,7 +38,7 @@ func listGroups(w http.ResponseWriter, r *web.Request) error {
 
 // getGroup adds the history of the lag if it is asked for, because that takes an answer from every broker.
 func getGroup(w http.ResponseWriter, r *web.Request) error {
-	span, err := spanOf(r)
+	span, err := history.ParseSpan(r.Param("span"))
 	if err != nil {
 		return err
 	}
@@ -57,14 +57,6 @@ func getGroup(w http.ResponseWriter, r *web.Request) error {
 		body.History, body.Silent = &lag, relay.JoinSilent(body.Silent, silent)
 	}
 	return web.JSON(w, http.StatusOK, body)
-}
-
-func spanOf(r *web.Request) (history.Span, error) {
-	span, err := history.ParseSpan(r.Param("span"))
-	if err != nil {
-		return "", web.BadRequest("%v", err)
-	}
-	return span, nil
 }
 
 func explainGroup(w http.ResponseWriter, r *web.Request) error {

@@ -52,7 +52,7 @@ func (d groupData) Consumer(memberID string) *groupexplain.Consumer {
 
 func (p pages) group(w http.ResponseWriter, r *web.Request) (err error) {
 	var d groupData
-	if d.Span, err = spanOf(r); err != nil {
+	if d.Span, err = history.ParseSpan(r.Param("span")); err != nil {
 		return err
 	}
 	if d.Detail, err = describe(r); err != nil {

@@ -31,7 +31,7 @@ func getBrokers(w http.ResponseWriter, r *web.Request) error {
 
 // getHistory answers with the series of the cluster, or with those of one topic or group.
 func getHistory(w http.ResponseWriter, r *web.Request) error {
-	span, err := spanOf(r)
+	span, err := history.ParseSpan(r.Param("span"))
 	if err != nil {
 		return err
 	}
@@ -56,12 +56,4 @@ func getHistory(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	return web.JSON(w, http.StatusOK, answer)
-}
-
-func spanOf(r *web.Request) (history.Span, error) {
-	span, err := history.ParseSpan(r.Param("span"))
-	if err != nil {
-		return "", web.BadRequest("%v", err)
-	}
-	return span, nil
 }

@@ -37,7 +37,7 @@ type overview struct {
 }
 
 func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
-	span, err := spanOf(r)
+	span, err := history.ParseSpan(r.Param("span"))
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/kafkaerr"
 )
 
 // Span is how far a series reaches back.
@@ -16,7 +20,7 @@ const (
 	Day  Span = "24h" // in steps of one minute
 )
 
-// ParseSpan returns the span of a name. The empty name is Hour.
+// ParseSpan returns the span of a name. The empty name is Hour, and an unknown one is INVALID_REQUEST.
 func ParseSpan(name string) (Span, error) {
 	switch s := Span(name); s {
 	case "":
@@ -24,7 +28,7 @@ func ParseSpan(name string) (Span, error) {
 	case Hour, Day:
 		return s, nil
 	}
-	return "", fmt.Errorf("the span %.40q is not recorded; use %s or %s", name, Hour, Day)
+	return "", kafkaerr.New(kerr.InvalidRequest, "the span %.40q is not recorded; use %s or %s", name, Hour, Day)
 }
 
 // Series is a value over time. It is empty if nothing has been recorded.
