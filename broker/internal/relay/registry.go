@@ -49,7 +49,8 @@ type Question[In, Out any] string
 
 // answer is the function that answers one question, in two forms.
 type answer struct {
-	typed   any // func(context.Context, api.Request, In) (Out, error)
+	typed any // func(context.Context, api.Request, In) (Out, error)
+	// encoded is nil if the question cannot arrive on a connection.
 	encoded func(ctx context.Context, req api.Request, in []byte) (out []byte, err error)
 }
 
@@ -83,6 +84,15 @@ func AnswerWaiting[In, Out any](
 		}
 		return json.Marshal(out)
 	}}
+}
+
+// AnswerLocally is Answer for a question that only this broker puts to itself. To clients and to other brokers it is
+// unknown.
+func AnswerLocally[In, Out any](
+	r *Registry, q Question[In, Out], f func(context.Context, api.Request, In) (Out, error),
+) {
+	Answer(r, q, f)
+	r.answers[string(q)] = answer{typed: r.answers[string(q)].typed}
 }
 
 // ChargeFetch counts bytes of records that an answer has read against the sender's fetch quota.

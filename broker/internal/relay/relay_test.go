@@ -139,6 +139,7 @@ func TestBadQuestionsLeaveTheConnectionOpen(t *testing.T) {
 		want       *kerr.Error
 	}{
 		{"other", `""`, kerr.UnsupportedVersion},
+		{"brokers.bootstrap", `{}`, kerr.UnsupportedVersion}, // it would tell of another listener
 		{"test", `{`, kerr.InvalidRequest},
 		{"test", `"` + strings.Repeat("x", 2<<20) + `"`, kerr.InvalidRequest},
 		{"test", `"panic"`, kerr.UnknownServerError},

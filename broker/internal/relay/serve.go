@@ -76,8 +76,8 @@ func (r *Registry) callerOf(req api.Request, q *peers.QuestionRequest) (Caller, 
 }
 
 func (r *Registry) answer(ctx context.Context, c Caller, q *peers.QuestionRequest) (body []byte, err error) {
-	a, ok := r.answers[q.Name]
-	if !ok {
+	a := r.answers[q.Name]
+	if a.encoded == nil {
 		return nil, r.unknown(q.Name)
 	}
 	defer func() { // package wire contains the panics of its own goroutines only

@@ -20,7 +20,7 @@ func ClientBootstrap(ctx context.Context, c relay.Caller) (Bootstrap, error) {
 	return relay.Ask(ctx, c, c.Cluster().Self, askBootstrap, struct{}{})
 }
 
-// bootstrap needs no right: every user has to be told where to connect.
+// bootstrap needs no right: every user of the console has to be told where to connect.
 func (a *answers) bootstrap(_ context.Context, _ api.Request, _ struct{}) (Bootstrap, error) {
 	all := endpointsOf(a.Listeners.Registered())
 	i := max(slices.IndexFunc(all, func(e Endpoint) bool { return e.Listener != a.InterBrokerListener }), 0)

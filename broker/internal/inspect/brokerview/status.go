@@ -38,8 +38,8 @@ const (
 func Register(registry *relay.Registry, c Config) {
 	a := &answers{c, registry, c.Now()}
 	relay.Answer(registry, askStatus, a.status)
-	relay.Answer(registry, askPlacement, a.placement)
-	relay.Answer(registry, askBootstrap, a.bootstrap)
+	relay.AnswerLocally(registry, askPlacement, a.placement)
+	relay.AnswerLocally(registry, askBootstrap, a.bootstrap)
 }
 
 type answers struct {

@@ -37,12 +37,12 @@ type local struct{ Config }
 // Register makes this broker answer the questions about topics.
 func Register(registry *relay.Registry, c Config) {
 	l := &local{c}
-	relay.Answer(registry, namesQuestion, l.names)
-	relay.Answer(registry, topicsQuestion, l.topics)
-	relay.Answer(registry, topicQuestion, l.topic)
+	relay.AnswerLocally(registry, namesQuestion, l.names)
+	relay.AnswerLocally(registry, topicsQuestion, l.topics)
+	relay.AnswerLocally(registry, topicQuestion, l.topic)
 	relay.Answer(registry, usageQuestion, l.encodedUsage)
 	relay.Answer(registry, partitionsQuestion, l.partitions)
-	relay.Answer(registry, settingsQuestion, l.settings)
+	relay.AnswerLocally(registry, settingsQuestion, l.settings)
 	relay.Answer(registry, segmentsQuestion, l.segments)
 	relay.AnswerWaiting(registry, Question, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
 		return Explain(ctx, registry.Caller(req), q)
