@@ -165,6 +165,47 @@ func TestWarningsOfOneBroker(t *testing.T) {
 	c.Get("/").Want(200, "cannot use 1 replica: broken-0.", "input/output error", "gregor txn abort").Without("<tx>")
 }
 
+func TestWarningsOfGroups(t *testing.T) {
+	t.Parallel()
+	clock := newClock()
+	b := start(t, broker.Config{Now: clock.now}, webtest.Settings()...)
+	c, client := webtest.For(b), b.Dial()
+	client.CreateTopic("orders", 1)
+	produce(client, "orders", 3)
+	commit(client, "done", "orders", 3)
+	commit(client, "<stuck>", "orders", 1)
+	b.AwaitCoordinators()
+	if got := kinds(stats(c)); got != "" {
+		t.Fatalf("the warnings are %s", got)
+	}
+	await := func(want string) {
+		t.Helper()
+		kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == want })
+	}
+
+	// A member comes and leaves, and its group keeps an offset.
+	heartbeat := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	heartbeat.Group, heartbeat.MemberID, heartbeat.RebalanceTimeoutMillis = "left", "m", 60_000
+	heartbeat.SubscribedTopicNames, heartbeat.Topics = []string{"orders"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	for _, heartbeat.MemberEpoch = range []int32{0, -1} {
+		resp := kafkatest.Do[*kmsg.ConsumerGroupHeartbeatResponse](client, 1, heartbeat)
+		kafkatest.WantCode(t, "heartbeat", resp.ErrorCode, nil)
+	}
+	commit(client, "left", "orders", 2)
+
+	clock.elapsed.Add(int64(3 * time.Minute))
+	await("group_stuck group_gone")
+	c.Get("/").Want(200, "A consumer is gone.", "no members", `href="/groups/left"`)
+	c.Get("/").Want(200, "has stayed at 1", `href="/groups/%3Cstuck%3E"`).Without("<stuck>", "/groups/done")
+
+	for i := range 4 {
+		commit(client, fmt.Sprint("more", i), "orders", 0)
+	}
+	clock.elapsed.Add(int64(3 * time.Minute))
+	await("group_stuck group_gone group_stuck group_stuck group_stuck more_groups")
+	c.Get("/").Want(200, "At least 6 groups need attention.")
+}
+
 func TestClusterWithAStoppedBroker(t *testing.T) {
 	t.Parallel()
 	clock := newClock()

@@ -40,8 +40,8 @@ func groupWarnings(troubled []groupexplain.Trouble) (warnings []brokerview.Warni
 		w := brokerview.Warning{Kind: "group_" + t.Problem, Severity: brokerview.Attention, Reason: t.Text, Group: &t.Group}
 		switch t.Problem {
 		case "gone":
-			w.Problem = "A group has records to read but no consumer."
-			w.Fix = "Start its consumers, or delete the group if it is no longer needed."
+			w.Problem = "A consumer is gone."
+			w.Fix = "Start it again, or delete the group if it is no longer needed."
 		case "stuck":
 			w.Problem = "A consumer has stopped making progress."
 			w.Fix = "Look in its log for a record that it cannot process. The group's page names the partition and the offset."
