@@ -4,10 +4,12 @@ import (
 	"html"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/console/webtest"
 	"gregor/broker/internal/kafkatest"
 )
@@ -117,6 +119,23 @@ func TestResetCreatesTheFirstGroup(t *testing.T) {
 	f.want(moves+" "+f.lags("sort=type"), "t-0:1>2 g=2 s=1")
 	f.Form("/groups/s/delete", "confirm", "s").Follow().Want(200, "Deleted group")
 	f.want(f.lags(""), "g=2")
+}
+
+// The coordinator may hear of the new __consumer_offsets after the broker that sends it the offsets.
+func TestResetCreatesTheFirstGroupOfACluster(t *testing.T) {
+	t.Parallel()
+	cluster := brokertest.StartCluster(t, 3, webtest.Settings(quick("offsets.topic.num.partitions", "3")...)...)
+	cluster.CreateTopic("t", []int32{0})
+	f := fixture{Client: webtest.For(cluster.Brokers[0])}
+	var resetting sync.WaitGroup
+	for _, id := range []string{"a", "b", "c"} {
+		resetting.Go(func() {
+			if r := f.reset(id, `{"to":"latest","topics":["t"]}`); !strings.Contains(r.Body, `"new_offset":"0"`) {
+				t.Errorf("group %s: %s", id, r.Body)
+			}
+		})
+	}
+	resetting.Wait()
 }
 
 var planForm = regexp.MustCompile(

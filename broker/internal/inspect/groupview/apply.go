@@ -44,15 +44,23 @@ func Apply(ctx context.Context, c relay.Caller, id, token string) (Plan, error) 
 	if err != nil {
 		return Plan{}, err
 	}
+	err = awaitCoordinator(ctx, func() error { return commit(ctx, c, id, share, moves) })
+	return Plan{Moves: moves, Warnings: []string{}, Token: token}, err
+}
+
+// awaitCoordinator repeats a call for as long as the coordinator is being elected or is loading, within limits.
+func awaitCoordinator(ctx context.Context, call func() error) error {
 	for attempt := 1; ; attempt++ {
-		err = commit(ctx, c, id, share, moves)
-		if !errors.Is(err, kerr.CoordinatorLoadInProgress) || attempt == loadAttempts {
-			return Plan{Moves: moves, Warnings: []string{}, Token: token}, err
+		err := call()
+		starting := errors.Is(err, kerr.CoordinatorLoadInProgress) || errors.Is(err, kerr.NotCoordinator) ||
+			errors.Is(err, kerr.CoordinatorNotAvailable)
+		if !starting || attempt == loadAttempts {
+			return err
 		}
 		select {
 		case <-time.After(loadPause):
 		case <-ctx.Done():
-			return Plan{}, err
+			return err
 		}
 	}
 }

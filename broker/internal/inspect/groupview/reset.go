@@ -142,7 +142,10 @@ func idleGroup(ctx context.Context, c relay.Caller, id string) (g standing, exis
 		return g, false, kafkaerr.New(kerr.InvalidGroupID, "the group id has %d bytes; the limit is %d",
 			len(id), math.MaxInt16)
 	}
-	g, err = AskCoordinator(ctx, c, id, askOffsets, rawID(id), relay.GatherTimeout)
+	err = awaitCoordinator(ctx, func() (err error) {
+		g, err = AskCoordinator(ctx, c, id, askOffsets, rawID(id), relay.GatherTimeout)
+		return err
+	})
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
 		return standing{}, false, nil
