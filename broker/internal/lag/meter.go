@@ -48,7 +48,9 @@ type search struct {
 // Reading is a Position with the result of its measurement.
 type Reading struct {
 	Position
-	// Known is false if the partition's leader is not available. The other fields are then not set.
+	// Leader is the broker that was asked. Another may lead the partition by now.
+	Leader int32
+	// Known is false if the partition's leader is not available. The fields below are then not set.
 	Known bool
 	Lag
 	// Start and End are the log start offset and the last stable offset.
@@ -110,12 +112,12 @@ func (m *Meter) read(ctx context.Context, readings []Reading, patience time.Dura
 		if j == nil {
 			l := p.Leadership()
 			if byLeader[l.Leader] == nil {
-				byLeader[l.Leader] = &job{leader: m.leaderOf(l), memory: &m.memory, now: m.now()}
+				byLeader[l.Leader] = &job{id: l.Leader, leader: m.leaderOf(l), memory: &m.memory, now: m.now()}
 			}
 			j = byLeader[l.Leader]
 			byPartition[p], j.partitions = j, append(j.partitions, p)
 		}
-		j.readings = append(j.readings, &readings[i])
+		readings[i].Leader, j.readings = j.id, append(j.readings, &readings[i])
 	}
 	var running sync.WaitGroup
 	for _, j := range byLeader {
@@ -133,6 +135,7 @@ func (m *Meter) leaderOf(l *replica.Leadership) leader {
 
 // job is the part of a measurement that concerns one leader.
 type job struct {
+	id         int32 // of the leader
 	leader     leader
 	memory     *memory
 	now        time.Time

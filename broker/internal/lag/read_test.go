@@ -1,11 +1,15 @@
 package lag_test
 
 import (
+	"context"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/lag"
 )
@@ -40,5 +44,28 @@ func TestReadGoesOnWhereItRanOutOfPatience(t *testing.T) {
 	}
 	if r := read(0, -1); r.Records != 2 || !r.HasAge || !r.Transactional {
 		t.Errorf("at the record: %+v", r)
+	}
+}
+
+// failingOver is a leader that is replaced while it is being asked.
+type failingOver struct {
+	cluster.Client
+	replace func()
+}
+
+func (f failingOver) Request(context.Context, int32, kmsg.Request) (kmsg.Response, error) {
+	f.replace()
+	return nil, context.DeadlineExceeded
+}
+
+func TestReadNamesTheLeaderThatWasAsked(t *testing.T) {
+	b := brokertest.Start(t, t.TempDir())
+	b.Dial().CreateTopic("a", 1)
+	b.SetLeader("a", 0, 7, 1)
+	peers := failingOver{replace: sync.OnceFunc(func() { b.SetLeader("a", 0, 8, 2) })}
+	readings := []lag.Reading{{Position: lag.Position{Partition: b.Partition("a", 0)}}}
+	lag.NewMeter(peers, time.Now).Read(t.Context(), readings, time.Hour)
+	if r := readings[0]; r.Known || r.Leader != 7 {
+		t.Errorf("got %+v", r)
 	}
 }

@@ -211,15 +211,14 @@ func (v *survey) partition(i int, members []*Member) Partition {
 	return p
 }
 
-// silentLeaders returns the other brokers that lead a partition which could not be measured.
+// silentLeaders returns the other brokers that were asked in vain for the end of a partition.
 func (v *survey) silentLeaders() []relay.Silent {
-	silent := []relay.Silent{}
+	silent, self := []relay.Silent{}, v.source.config.Cluster.Snapshot().Self
 	for _, r := range v.readings {
-		l := r.Partition.Leadership()
-		named := func(s relay.Silent) bool { return s.Broker == l.Leader }
-		if !r.Known && !l.IsLeader && l.Leader != replica.NoLeader && !slices.ContainsFunc(silent, named) {
+		named := func(s relay.Silent) bool { return s.Broker == r.Leader }
+		if !r.Known && r.Leader != self && r.Leader != replica.NoLeader && !slices.ContainsFunc(silent, named) {
 			reason := fmt.Sprintf("it has not told the end of %s-%d", r.Partition.Topic.Name, r.Partition.Index)
-			silent = append(silent, relay.Silent{Broker: l.Leader, Reason: reason})
+			silent = append(silent, relay.Silent{Broker: r.Leader, Reason: reason})
 		}
 	}
 	return silent
