@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +45,10 @@ func silence(broker int32, err error) Silent {
 		return Silent{broker, notGregor}
 	case errors.Is(err, context.DeadlineExceeded):
 		return Silent{broker, "the request timed out"}
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return Silent{broker, "it refuses connections"}
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		return Silent{broker, "it has closed the connection"}
 	}
 	return Silent{broker, err.Error()}
 }

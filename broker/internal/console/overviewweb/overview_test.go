@@ -262,7 +262,7 @@ func TestSilentBrokerIsNamed(t *testing.T) {
 		s.Brokers = append(s.Brokers, cluster.Broker{ID: 7, Node: meta.BrokerNode{Endpoints: []meta.Endpoint{endpoint}}})
 	})
 	for _, path := range []string{"stats", "stats/history", "brokers"} {
-		c.Get("/api/v1/"+path).Want(200, `"silent_brokers":[{"broker":7,`)
+		c.Get("/api/v1/"+path).Want(200, `"silent_brokers":[{"broker":7,"reason":"it has closed the connection"}]`)
 	}
 	c.Get("/").Want(200, "This page is incomplete", "Broker 7 did not answer, so its figures are missing.")
 	c.Get("/brokers").Want(200, "No answer", hangsUp.Addr().String())
