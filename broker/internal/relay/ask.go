@@ -58,7 +58,7 @@ func silence(broker int32, err error) Silent {
 // broker is given cluster.RequestTimeout.
 func Ask[In, Out any](ctx context.Context, c Caller, broker int32, q Question[In, Out], in In) (out Out, err error) {
 	if broker == c.Cluster().Self {
-		f, ok := c.registry.answers[string(q)].typed.(func(context.Context, api.Request, In) (Out, error))
+		f, ok := c.registry.get(string(q)).typed.(func(context.Context, api.Request, In) (Out, error))
 		if !ok {
 			return out, c.registry.unknown(string(q))
 		}

@@ -10,7 +10,7 @@
 //
 // A call never waits for a quota. Instead, [Caller.Throttled] tells how long the user has to pause.
 //
-// Locks: throttles.mu is a leaf.
+// Locks: Registry.mu and throttles.mu are leaves.
 //
 // Goroutines: one for each question that has arrived on a connection, which the connection waits for, and one for
 // each broker during [AskEach] and each call during [Together].

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,8 +33,10 @@ type Config struct {
 // Registry holds the questions that this broker answers.
 type Registry struct {
 	config    Config
-	answers   map[string]answer
 	throttles throttles
+
+	mu      sync.RWMutex
+	answers map[string]answer
 }
 
 // New returns a registry without questions.
@@ -54,8 +57,7 @@ type answer struct {
 	encoded func(ctx context.Context, req api.Request, in []byte) (out []byte, err error)
 }
 
-// Answer makes f answer a question. The time that f takes counts against the user's request quota. Answer must not be
-// called once requests are being served.
+// Answer makes f answer a question. The time that f takes counts against the user's request quota.
 //
 // f must check the sender's rights, and must expect any parameters, since every client can ask. It should not wait
 // for records: a broker has only cluster.MaxRequests questions in flight to each other broker.
@@ -73,7 +75,7 @@ func Answer[In, Out any](r *Registry, q Question[In, Out], f func(context.Contex
 func AnswerWaiting[In, Out any](
 	r *Registry, q Question[In, Out], f func(context.Context, api.Request, In) (Out, error),
 ) {
-	r.answers[string(q)] = answer{f, func(ctx context.Context, req api.Request, body []byte) ([]byte, error) {
+	r.set(string(q), answer{f, func(ctx context.Context, req api.Request, body []byte) ([]byte, error) {
 		var in In
 		if err := json.Unmarshal(body, &in); err != nil {
 			return nil, kafkaerr.New(kerr.InvalidRequest, "cannot read the parameters of %s: %v", q, err)
@@ -83,7 +85,20 @@ func AnswerWaiting[In, Out any](
 			return nil, err
 		}
 		return json.Marshal(out)
-	}}
+	}})
+}
+
+func (r *Registry) set(name string, a answer) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.answers[name] = a
+}
+
+// get returns the zero answer for an unknown name.
+func (r *Registry) get(name string) answer {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.answers[name]
 }
 
 // AnswerLocally is Answer for a question that only this broker puts to itself. To clients and to other brokers it is
@@ -92,7 +107,7 @@ func AnswerLocally[In, Out any](
 	r *Registry, q Question[In, Out], f func(context.Context, api.Request, In) (Out, error),
 ) {
 	Answer(r, q, f)
-	r.answers[string(q)] = answer{typed: r.answers[string(q)].typed}
+	r.set(string(q), answer{typed: r.get(string(q)).typed})
 }
 
 // ChargeFetch counts bytes of records that an answer has read against the sender's fetch quota.

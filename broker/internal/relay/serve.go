@@ -76,7 +76,7 @@ func (r *Registry) callerOf(req api.Request, q *peers.QuestionRequest) (Caller, 
 }
 
 func (r *Registry) answer(ctx context.Context, c Caller, q *peers.QuestionRequest) (body []byte, err error) {
-	a := r.answers[q.Name]
+	a := r.get(q.Name)
 	if a.encoded == nil {
 		return nil, r.unknown(q.Name)
 	}
