@@ -51,7 +51,7 @@ func (s *Source) list(ctx context.Context, req api.Request, q Query, recorder *h
 
 // rank returns the groups that match the filters of q. It measures their lag only if q sorts by it.
 func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, map[int32]*kerr.Error) {
-	v, byLag := s.newSurvey(req), isLagColumn(strings.TrimPrefix(q.Sort, "-"))
+	v, column := s.newSurvey(req), strings.TrimPrefix(q.Sort, "-")
 	topic := s.config.Catalog.ByName(q.Topic)
 	sampled, ranks := s.sampleToSortBy(), make([]rank, 0, len(s.lastSample.Load().groups))
 	spans := make(map[int]span) // by index in ranks
@@ -62,7 +62,7 @@ func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, ma
 			return
 		}
 		r := rank{ID: rawID(g.ID), Type: g.Type, State: g.State, Members: g.Members}
-		if byLag {
+		if isLagColumn(column) {
 			if t, ok := sampled.visibleTotal(g.ID, v); ok {
 				r.Records, r.Millis = t.records, t.millis
 			} else {
@@ -71,7 +71,11 @@ func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, ma
 		}
 		ranks = append(ranks, r)
 	})
-	v.measure(ctx, rankPatience)
+	if column == "lag" && len(v.readings) >= manyOffsets {
+		v.estimate(ctx) // there is no sample yet, and few of so many headers would be read in time
+	} else {
+		v.measure(ctx, rankPatience)
+	}
 	for i, readings := range spans {
 		t := v.total(readings)
 		ranks[i].Records, ranks[i].Millis = t.records, t.millis

@@ -137,6 +137,28 @@ func (v *survey) measure(ctx context.Context, patience time.Duration) {
 	}
 }
 
+// estimate is measure without batch headers, and asks only once about each partition. It finds no ages, and counts
+// transaction markers as records.
+func (v *survey) estimate(ctx context.Context) {
+	v.readShareOffsets(ctx)
+	var bounds []lag.Reading
+	index := make(map[*replica.Partition]int)
+	for i := range v.readings {
+		p := v.readings[i].Partition
+		if _, ok := index[p]; !ok {
+			index[p], bounds = len(bounds), append(bounds, lag.Reading{Position: lag.Position{Partition: p, Offset: noOffset}})
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	v.source.meter.Read(ctx, bounds, 0)
+	for i := range v.readings {
+		r := &v.readings[i]
+		b := &bounds[index[r.Partition]]
+		r.Known, r.Records = b.Known, max(b.End-max(r.Offset, b.Start)-int64(v.notes[i].complete), 0)
+	}
+}
+
 func (v *survey) readShareOffsets(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
