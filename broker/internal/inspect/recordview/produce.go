@@ -129,11 +129,11 @@ func (t Target) Produce(ctx context.Context, records []NewRecord, timeout time.D
 		}
 		q.records = append(q.records, i)
 	}
-	var leaders sync.WaitGroup
+	var calls []func() error
 	for leader, queues := range byLeader {
-		leaders.Go(func() { p.drain(ctx, leader, queues) })
+		calls = append(calls, func() error { p.drain(ctx, leader, queues); return nil })
 	}
-	leaders.Wait()
+	_ = relay.Together(calls...) // each result has its own error
 	return p.results
 }
 
