@@ -127,7 +127,8 @@ func TestInternalTopicsCannotBeDeleted(t *testing.T) {
 	const topic = "__consumer_offsets"
 	f.Do("DELETE", api+"/"+topic, "").Want(400, "is internal")
 	f.Form("/topics/"+topic+"/delete", "confirm", topic).Want(400, "is internal")
-	f.Get(api + "/" + topic).Want(200)
+	f.Get("/topics/"+topic+"/delete").Want(200, "cannot be deleted").Without("Delete permanently")
+	f.Get("/topics/" + topic + "/partitions").Want(200).Without("Delete topic")
 }
 
 func TestPartitions(t *testing.T) {

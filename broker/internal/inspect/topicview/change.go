@@ -58,9 +58,12 @@ func Create(ctx context.Context, c relay.Caller, t NewTopic, dryRun bool) (NewTo
 	return t, nil
 }
 
+// IsInternal reports whether the brokers keep their own state in a topic.
+func IsInternal(name string) bool { return controller.IsInternal(name) }
+
 // Delete deletes a topic with its records. Like `gregor topic delete`, it refuses internal topics.
 func Delete(ctx context.Context, c relay.Caller, name string) error {
-	if controller.IsInternal(name) {
+	if IsInternal(name) {
 		return kafkaerr.New(kerr.InvalidRequest,
 			"topic %s is internal: it holds the brokers' own state, such as offsets, and cannot be deleted", name)
 	}
