@@ -135,7 +135,7 @@ func (f *facts) lagText(c *Consumer) string {
 		text = "the lag of its partitions, which it may share with others, is "
 	}
 	text += prose.Count(*c.Lag, "record")
-	if c.LagMillis != nil {
+	if c.LagMillis != nil && c.Verdict != Slow { // the reason for that verdict has the age
 		text += " and " + prose.Duration(time.Duration(*c.LagMillis)*time.Millisecond)
 	}
 	switch {
