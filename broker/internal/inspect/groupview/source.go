@@ -146,7 +146,8 @@ func (v *survey) estimate(ctx context.Context) {
 	for i := range v.readings {
 		p := v.readings[i].Partition
 		if _, ok := index[p]; !ok {
-			index[p], bounds = len(bounds), append(bounds, lag.Reading{Position: lag.Position{Partition: p, Offset: noOffset}})
+			index[p] = len(bounds)
+			bounds = append(bounds, lag.Reading{Position: lag.Position{Partition: p, Offset: noOffset}})
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
