@@ -65,7 +65,7 @@ func (s *server) layout(_ context.Context, req api.Request, in layoutRequest) (l
 		out.Closed = make(map[int32]string)
 		for _, p := range partitions {
 			if err := p.CheckOpen(config.Writable, "gregor.write.enabled"); err != nil {
-				out.Closed[p.Index] = err.Error()
+				out.Closed[p.Index] = whyClosed(err)
 			}
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -90,7 +91,7 @@ func readable(t *replica.Topic, number int32) (*replica.Partition, error) {
 		return nil, err
 	}
 	if err := p.CheckOpen(t.Config().Readable, "gregor.read.enabled"); err != nil {
-		return nil, err
+		return nil, kafkaerr.New(kerr.NotLeaderForPartition, "%s", whyClosed(err))
 	}
 	// Until then, the end could be below records that the previous leader has shown (KIP-207).
 	if p.Leadership().Replicated() && p.Log.HighWatermark() < p.EpochStart() {
@@ -98,6 +99,11 @@ func readable(t *replica.Topic, number int32) (*replica.Partition, error) {
 			"the new leader of %s is waiting for its followers; try again", p.ID())
 	}
 	return p, nil
+}
+
+// whyClosed leaves out the text of the error code, which only makes Kafka clients retry and would mislead a person.
+func whyClosed(err error) string {
+	return strings.TrimSuffix(err.Error(), ": "+kerr.NotLeaderForPartition.Error())
 }
 
 // step reads the partitions of a request that this broker leads.

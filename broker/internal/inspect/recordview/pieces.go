@@ -122,6 +122,7 @@ func (s *scan) await(h *helper) {
 // help runs beside the scan, and so uses only those of its fields that do not change. It leaves a batch that cannot be
 // read to the scan, which reports it.
 func (s *scan) help(ctx context.Context, h *helper, l *log.Log, segment committed.Segment, maxBytes int64) {
+	defer func() { _ = recover() }() // the scan meets the same batch, on a goroutine whose panics are reported
 	reader := s.server.readers.Get().(*committed.Reader)
 	defer s.server.readers.Put(reader)
 	defer reader.Release()
