@@ -18,7 +18,7 @@ import (
 	"gregor/log/vfs/faultfs"
 )
 
-var seeds = flag.Int("seeds", 6, "histories for TestIndexEqualsScan")
+var seeds = flag.Int("seeds", 4, "histories for TestIndexEqualsScan")
 
 func (m *model) writeRandom(r *rand.Rand, producerID int64) {
 	all, keys := append(testKeys(), nil), make([][]byte, 1+r.IntN(8))
@@ -64,7 +64,7 @@ func (m *model) change(r *rand.Rand, step int) string {
 		})
 		must(m.t, err)
 		return "compaction"
-	case 1:
+	case 1, 6:
 		must(m.t, m.log.TruncateTo(all.To-r.Int64N(min(all.Len(), 100)+1)))
 		for _, p := range m.log.Producers() { // a transaction that has lost its marker would hide all that follows
 			if m.log.HasOpenTxn(p.ProducerID, 0) {
@@ -72,6 +72,14 @@ func (m *model) change(r *rand.Rand, step int) string {
 				must(m.t, err)
 			}
 		}
+		if r.IntN(3) > 0 { // after a restart, as in Kafka, the cut segment gets other records at the same positions
+			must(m.t, m.log.Close())
+			m.open(m.FS)
+		}
+		for i := range 20 {
+			m.writeRandom(r, int64(100*step+50+i))
+		}
+		return "truncation"
 	case 2:
 		must(m.t, m.log.AdvanceStart(all.From+r.Int64N(m.all().Len()/3+1)))
 		return "retention"

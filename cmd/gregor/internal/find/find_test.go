@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/admin"
@@ -63,6 +64,14 @@ func TestFind(t *testing.T) {
 	c.Fails("must be an age", "t", "-k", "k", "--since", "soon")
 	c.Fails("no partition 2", "t", "-k", "k", "-p", "2")
 	c.Fails("does not exist", "other", "-k", "k")
+
+	_, err := b.Admin.AlterTopicConfigs(t.Context(),
+		[]kadm.AlterConfig{{Name: "gregor.read.enabled", Value: new("0")}}, "t")
+	clitest.Check(t, err)
+	_, _, err = c.Run("t", "-k", "x", "--timeout", "1s")
+	if errors.Is(err, ErrNone) || err == nil || strings.Contains(err.Error(), "not the leader") {
+		t.Errorf("with a closed partition: %v", err)
+	}
 }
 
 func TestTransactions(t *testing.T) {
@@ -115,9 +124,10 @@ func TestSteps(t *testing.T) {
 	const (
 		stuck = `{"next": "5", "unavailable_partitions": [{"partition": 1, "detail": "no leader"}],
 			"silent_brokers": [{"broker": 7, "reason": "timeout"}]}`
-		older = `{"next": "5", "items": [{"value": {"data": "YQ==", "size": 1}}]}`
-		newer = `{"complete": true, "items": [{"value": {"data": "Yg==", "size": 1}}]}`
-		cut   = `{"complete": true, "items": [{"value": {"data": "Yg==", "size": 2}}]}`
+		older   = `{"next": "5", "items": [{"value": {"data": "YQ==", "size": 1}}]}`
+		newer   = `{"complete": true, "items": [{"value": {"data": "Yg==", "size": 1}}]}`
+		halfway = `{"next": "5", "total_offsets": "10", "remaining_offsets": "5"}`
+		cut     = `{"complete": true, "items": [{"value": {"data": "Yg==", "size": 2}}]}`
 	)
 	for _, test := range []struct {
 		steps     []string // the last one repeats
@@ -131,7 +141,7 @@ func TestSteps(t *testing.T) {
 		{[]string{older, stuck, newer}, false, time.Hour, "a\nb\n", ""},
 		{[]string{older, newer}, true, 0, "b\n", ""},
 		{[]string{older, `{"complete": true}`}, true, 0, "a\n", ""},
-		{[]string{`{"next": "5"}`, newer}, false, 0, "b\n", ""},
+		{[]string{halfway, newer}, false, 0, "b\n", ""},
 		{[]string{cut}, false, 0, "b\n", "could not be printed in full"},
 	} {
 		var out, errOut strings.Builder
@@ -148,6 +158,9 @@ func TestSteps(t *testing.T) {
 		if out.String() != test.out || (err == nil) != (test.fail == "") || errors.Is(err, ErrNone) ||
 			err != nil && !strings.Contains(err.Error(), test.fail) {
 			t.Errorf("%v: got %q, %v", test.steps, &out, err)
+		}
+		if test.steps[0] == halfway && !strings.Contains(errOut.String(), "searching  50%") {
+			t.Errorf("the progress is %q", &errOut)
 		}
 	}
 }

@@ -16,7 +16,7 @@ const (
 	Bytes Unit = iota
 	Records
 	Partitions
-	Share // only the percentage is shown
+	Share // only the percentage is shown, and every change at once
 )
 
 // Bar is a progress bar for one goroutine at a time. It ignores write errors, which must not stop the work.
@@ -38,9 +38,9 @@ func (b *Bar) Set(done, total int64) {
 		return
 	}
 	if b.bar == nil {
-		count := progressbar.OptionShowCount()
+		count, throttle := progressbar.OptionShowCount(), 100*time.Millisecond
 		if b.unit == Share {
-			count = progressbar.OptionSetPredictTime(false)
+			count, throttle = progressbar.OptionSetPredictTime(false), 0
 		}
 		b.bar = progressbar.NewOptions64(total,
 			progressbar.OptionSetWriter(b.streams.Err),
@@ -49,7 +49,7 @@ func (b *Bar) Set(done, total int64) {
 			progressbar.OptionUseIECUnits(true),
 			count,
 			progressbar.OptionSetWidth(16), // the whole line fits into 80 columns
-			progressbar.OptionThrottle(100*time.Millisecond),
+			progressbar.OptionThrottle(throttle),
 			progressbar.OptionSetRenderBlankState(true),
 			progressbar.OptionClearOnFinish(),
 		)
