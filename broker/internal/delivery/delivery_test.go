@@ -1,6 +1,7 @@
 package delivery_test
 
 import (
+	"crypto/rand"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -165,6 +166,39 @@ func TestRecordsWaitForATargetThatRefusesThem(t *testing.T) {
 	problem := status(n.Broker, 0).Problem
 	if problem != nil || !strings.Contains(n.log.String(), "cannot be delivered") {
 		t.Errorf("the problem is still %v, or was not logged", problem)
+	}
+}
+
+func TestRecordsWaitForARestoreOfTheTarget(t *testing.T) {
+	t.Parallel()
+	n := startTopics(t)
+	n.force(target, "gregor.restoring", "true")
+	n.send("a")
+	n.awaitProblem("is being restored")
+	n.force(target)
+	n.want(0, "a")
+}
+
+func TestBacklogIsCutToWhatTheTargetTakes(t *testing.T) {
+	t.Parallel()
+	for _, settings := range [][]string{
+		{"segment.bytes", "20000"},
+		{"max.decompressed.message.bytes", "20000", "compression.type", "lz4"},
+		{"max.message.bytes", "20000", "compression.type", "gzip"},
+	} {
+		n := startTopics(t)
+		n.force(target, settings...)
+		var b batch.Builder
+		b.Reset(batch.Options{})
+		var sent []string
+		for range 20 {
+			value := make([]byte, 4900)
+			_, _ = rand.Read(value)
+			b.Append(0, nil, value)
+			sent = append(sent, string(value))
+		}
+		sendBatch(t, n.Client, 0, &b)
+		n.want(0, sent...)
 	}
 }
 

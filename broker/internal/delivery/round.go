@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/produce"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/timetable"
 	"gregor/log/batch"
@@ -85,6 +86,9 @@ func checkTarget(t *replica.Topic) error {
 	switch {
 	case t.Internal:
 		return kafkaerr.New(kerr.InvalidConfig, "the topic %q is internal; change gregor.deliver.to", t.Name)
+	case t.Config().Restoring:
+		return kafkaerr.New(kerr.InvalidConfig,
+			"the topic %q is being restored; let gregor archive restore finish, or remove gregor.restoring", t.Name)
 	case t.Config().Magic < 2:
 		return kafkaerr.New(kerr.InvalidConfig,
 			"the topic %q has a message format without headers; remove its message.format.version", t.Name)
@@ -105,7 +109,7 @@ type admission struct {
 func (a *admission) admit(e timetable.Entry) bool {
 	conf, key := a.target.Config(), keyOf(e.Payload)
 	n, size := a.intent.route(a.source, key), len(e.Payload)+recordOverhead
-	fits := batch.HeaderSize+a.sizes[n]+size <= int(conf.MaxMessageBytes) && a.total+size <= roundBytes
+	fits := batch.HeaderSize+a.sizes[n]+size <= produce.RoomInBatch(conf) && a.total+size <= roundBytes
 	if !fits && a.total > 0 {
 		return false
 	}
@@ -126,7 +130,7 @@ func (a *admission) admit(e timetable.Entry) bool {
 func buildBatch(in *intent, entries []timetable.Entry, target *replica.Topic, now int64) ([]byte, error) {
 	var e encoder
 	var built []byte
-	limit := int(target.Config().MaxMessageBytes)
+	limit := int(min(target.Config().MaxMessageBytes, target.Config().SegmentBytes))
 	// A record may have fitted into its own topic only because it was compressed. Every consumer reads gzip.
 	for _, codec := range []batch.Codec{batch.None, batch.Gzip} {
 		e.Reset(batch.Options{Codec: codec, Producer: &batch.Producer{ID: in.ProducerID, Epoch: in.ProducerEpoch}})
@@ -139,5 +143,5 @@ func buildBatch(in *intent, entries []timetable.Entry, target *replica.Topic, no
 		}
 	}
 	return nil, kafkaerr.New(kerr.MessageTooLarge, "the record at offset %d needs a batch of %d bytes; raise "+
-		"max.message.bytes of the topic %q from %d", entries[0].Offset, len(built), target.Name, limit)
+		"max.message.bytes or segment.bytes of the topic %q from %d", entries[0].Offset, len(built), target.Name, limit)
 }

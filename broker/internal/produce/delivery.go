@@ -59,6 +59,15 @@ type accepted struct {
 	maxBytes int // of key, value and headers
 }
 
+// RoomInBatch returns the size up to which a topic takes any uncompressed batch.
+func RoomInBatch(conf *config.Topic) int {
+	limit := int(min(conf.MaxMessageBytes, conf.MaxDecompressedBytes, conf.SegmentBytes))
+	if conf.Compression.Codec > config.CodecNone {
+		limit -= limit/128 + 64 // data that cannot be compressed grows
+	}
+	return limit
+}
+
 // maxChain ends the walk along a loop, which only a tool that writes to ZooKeeper can make.
 const maxChain = 64
 
@@ -71,10 +80,7 @@ func (h *Handler) acceptedAfter(conf *config.Topic) accepted {
 			break
 		}
 		conf = target.Config()
-		limit := int(min(conf.MaxMessageBytes, conf.MaxDecompressedBytes, conf.SegmentBytes))
-		if conf.Compression.Codec > config.CodecNone {
-			limit -= limit/128 + 64 // data that cannot be compressed grows
-		}
+		limit := RoomInBatch(conf)
 		if hop > 0 {
 			limit -= deliveryOverhead // the topic before checks the record again, with the header that it has got
 		}
