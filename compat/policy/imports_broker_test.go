@@ -37,7 +37,7 @@ func internalImports() map[string]internalRow {
 	return map[string]internalRow{
 		// Requests about records.
 		"produce": {
-			"api conversion diskspace kafkaerr leaderhint replica transactions",
+			"api cluster conversion diskspace duetime kafkaerr leaderhint replica transactions",
 			"broker/config broker/txn log log/batch log/producer wire",
 		},
 		"fetch": {
@@ -141,8 +141,8 @@ func internalImports() map[string]internalRow {
 
 		// Monitoring.
 		"monitoring": {
-			"acl activecontroller cluster conversion deadletter diskspace follower groups isr lag listeners " +
-				"liveness maintenance replica sharefetch tlsconfig",
+			"acl activecontroller archiver cluster conversion deadletter delivery diskspace follower groups isr " +
+				"keyindex lag listeners liveness maintenance replica sharefetch tlsconfig",
 			"broker/config broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},

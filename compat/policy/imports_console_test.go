@@ -47,17 +47,17 @@ func viewImports() map[string]internalRow {
 				"replica sharestate",
 			"broker/config",
 		},
-		"inspect/history": {"api relay replica", "log/commit log/vfs"},
+		"inspect/history": {"api kafkaerr relay replica", "log/commit log/vfs"},
 		"inspect/listing": {"kafkaerr", ""},
 		"inspect/prose":   {"", ""},
 		"inspect/recordview": {
-			"api audit cluster committed inspect/prose kafkaerr relay replica",
+			"api audit cluster committed inspect/prose kafkaerr keyindex partitioner relay replica",
 			"broker/quota log log/batch",
 		},
 		"inspect/shell": {"", ""},
 		"inspect/topicview": {
-			"api cluster inspect/history inspect/listing inspect/prose inspect/txnview kafkaerr maintenance " +
-				"relay replica",
+			"api archiver cluster delivery inspect/history inspect/listing inspect/prose inspect/txnview " +
+				"kafkaerr maintenance relay replica",
 			"broker/config broker/controller log",
 		},
 		"inspect/txnview": {
