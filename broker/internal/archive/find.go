@@ -99,10 +99,12 @@ func (f *finder) isDir(path string, e fs.DirEntry) bool {
 	return err == nil && info.IsDir()
 }
 
-// ofOtherTopic goes by the name of a partition's folder, so that damage there does not concern this search.
+// ofOtherTopic goes by the names of a partition's folder and of its topic's, so that damage there does not concern this
+// search. The first alone could be any folder that segments were copied to, such as backup-2025.
 func (f *finder) ofOtherTopic(dir string) bool {
 	name := filepath.Base(dir)
 	dash := strings.LastIndexByte(name, '-')
 	_, err := strconv.Atoi(name[dash+1:])
-	return f.topic != "" && dash > 0 && err == nil && name[:dash] != f.topic
+	topic := filepath.Base(filepath.Join(dir, "..", "..", ".."))
+	return f.topic != "" && dash > 0 && err == nil && name[:dash] == topic && topic != f.topic
 }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -67,6 +68,24 @@ type Manifest struct {
 	Aborted         int         `json:"aborted_transactions"`
 	AbortedChecksum uint32      `json:"aborted_crc32c"`
 	ArchivedAt      time.Time   `json:"archived_at"`
+	// OwnChecksum covers the bytes of the file before it, so it must stay the last field.
+	OwnChecksum uint32 `json:"manifest_crc32c"`
+}
+
+// encode sets OwnChecksum, and returns the content of the file.
+func (m *Manifest) encode() ([]byte, error) {
+	b, err := json.MarshalIndent(m, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	m.OwnChecksum = ownChecksum(b)
+	b, err = json.MarshalIndent(m, "", "  ")
+	return append(b, '\n'), err
+}
+
+func ownChecksum(file []byte) uint32 {
+	covered, _, _ := bytes.Cut(file, []byte(`"manifest_crc32c":`))
+	return checksum(0, covered)
 }
 
 // Range is the offsets from From up to, but not including, Next.
@@ -133,7 +152,7 @@ func load(fsys vfs.FS, dir string, from int64) (*Segment, error) {
 	}
 	s := &Segment{fs: fsys, dir: dir}
 	if err = json.Unmarshal(b, &s.Manifest); err == nil {
-		err = s.check(from)
+		err = s.check(from, b)
 	}
 	if err != nil {
 		return nil, &DamageError{name, err}
@@ -141,10 +160,12 @@ func load(fsys vfs.FS, dir string, from int64) (*Segment, error) {
 	return s, nil
 }
 
-func (m *Manifest) check(from int64) error {
+func (m *Manifest) check(from int64, file []byte) error {
 	switch {
 	case m.Version != version:
 		return fmt.Errorf("it has version %d, and this gregor reads version %d", m.Version, version)
+	case m.OwnChecksum != ownChecksum(file):
+		return errors.New("it does not match its own checksum")
 	case m.From != from || m.Next <= m.From:
 		return fmt.Errorf("its offsets %v do not match its name", m.Range)
 	case m.Compression != None && m.Compression != Zstd:

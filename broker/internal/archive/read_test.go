@@ -85,6 +85,35 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+// A manifest that is still valid JSON could hide later segments, or bring aborted records back.
+func TestChangedManifest(t *testing.T) {
+	src := openLog(t, crashfs.New(), "/t-0", 1<<20)
+	fill(t, src.Log, 0)
+	for from, to := range map[string]string{
+		`"next_offset": `: `"next_offset": 9`, `"aborted_transactions"`: `"aborted_transactionz"`,
+	} {
+		disk := crashfs.New()
+		file := store(t, newFolder(t, disk, 1, None), src, rangesOf(t, src.Log)[0])[0].path(manifestExt)
+		replaceFile(t, disk, file, func(b []byte) []byte { return bytes.Replace(b, []byte(from), []byte(to), 1) })
+		if got := read(t, disk, everything()); got.committed != nil || !strings.Contains(fmt.Sprint(got.problems), file) {
+			t.Errorf("with %s: read %v, problems %v", to, got.committed, got.problems)
+		}
+	}
+}
+
+// A folder that someone has copied segments to can have a name like that of another topic's partition.
+func TestFolderOfAnyName(t *testing.T) {
+	disk := crashfs.New()
+	src := openLog(t, disk, "/t-0", 1<<20)
+	fill(t, src.Log, 0)
+	s := store(t, newFolder(t, disk, 1, None), src, rangesOf(t, src.Log)[0])[0]
+	must(t, disk.Rename(s.dir, "/backup-2025"))
+	found, err := Find(disk, []string{"/backup-2025"}, "t")
+	if err != nil || len(found.Partitions) != 1 {
+		t.Errorf("found %+v, error %v", found, err)
+	}
+}
+
 // No content of the files makes a reader panic, and Verify accepts only what was archived.
 func FuzzSegment(f *testing.F) {
 	disk := crashfs.New()

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -149,9 +148,11 @@ func (f *Folder) write(ctx context.Context, src *Source, dir string, r Range) (_
 	}
 	s.ArchivedAt = f.Now().UTC()
 	_, err = f.put(s.path(manifestExt), func(out io.Writer) error {
-		encoder := json.NewEncoder(out)
-		encoder.SetIndent("", "  ")
-		return encoder.Encode(&s.Manifest)
+		b, err := s.encode()
+		if err == nil {
+			_, err = out.Write(b)
+		}
+		return err
 	})
 	if err != nil {
 		return nil, err
