@@ -3,6 +3,7 @@ package broker
 import (
 	"gregor/broker/config"
 	"gregor/broker/internal/console"
+	"gregor/broker/internal/relay"
 )
 
 // consoleState is what a Broker keeps for the web console.
@@ -22,7 +23,7 @@ func (b *Broker) HTTPAddr() string {
 
 // openConsole binds the HTTP listener, if there is one. The Kafka listeners must be open, since they read its
 // certificate with their own.
-func (b *Broker) openConsole(in inspected) (err error) {
+func (b *Broker) openConsole(questions *relay.Registry, used func()) (err error) {
 	if b.conf.HTTP.Address == "" {
 		return nil
 	}
@@ -30,9 +31,9 @@ func (b *Broker) openConsole(in inspected) (err error) {
 		Settings:     b.settings.Current,
 		Certificates: b.listeners.TLS(),
 		Users:        b.listeners.SASL().Users(),
-		Relay:        in.questions,
-		Routes:       consoleRoutes,
-		Used:         in.history.Wake,
+		Relay:        questions,
+		Routes:       console.Routes,
+		Used:         used,
 		Audit:        b.audit,
 		Logger:       b.logger,
 		Now:          b.now,

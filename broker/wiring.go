@@ -106,9 +106,8 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 		return err
 	}
 	testhook.Visit(ctx, &acls, &levels, &groupConfig, &telemetry, &admin, &follower, &member, &fetchers)
-	parts := b.serveQuestions(monitored{s, telemetry, member, fetchers, health, acls})
-	b.registerDelivery(s, parts.questions)
-	testhook.Visit(ctx, &parts.questions, &parts.history, new(consoleRoutes))
+	questions, recorder := b.serveQuestions(s)
+	testhook.Visit(ctx, &questions, &recorder)
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
 		return err
@@ -116,7 +115,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	if err := acls.CheckSuperUsers(b.listeners.SASL().MayLogIn); err != nil {
 		return err
 	}
-	if err := b.openConsole(parts); err != nil {
+	if err := b.openConsole(questions, recorder.Wake); err != nil {
 		return err
 	}
 	if member != nil {
@@ -125,7 +124,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 		}
 	}
 	s.delivery.Start()
-	b.attachMonitor(parts.monitored)
+	b.attachMonitor(monitored{s, telemetry, member, fetchers, health, acls})
 	return nil
 }
 

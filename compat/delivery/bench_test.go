@@ -35,7 +35,7 @@ type workload struct {
 // BenchmarkDelivery reports how long after their due time records reach a consumer of the target, and how much higher
 // the broker's resident memory peaks than that of a broker which takes the same records into an ordinary topic.
 //
-//	go -C compat test ./delivery -run XXX -bench . -benchtime 1x -full
+//	go -C compat test ./delivery -run '^$' -bench . -benchtime 1x -full
 func BenchmarkDelivery(b *testing.B) {
 	workloads := []workload{{100_000, 10_000, 3 * time.Second}}
 	if *full {

@@ -59,6 +59,15 @@ func commandImports() map[string][]string {
 			cli + "admin", cli + "connect", cli + "inventory", cli + "question", cli + "terminal", cli + "usage",
 			"broker/config", "broker/peers", "wire", // for its tests
 		},
+		cli + "find": {
+			cli + "admin", cli + "connect", cli + "position", cli + "progress", cli + "question", cli + "recordio",
+			cli + "terminal", cli + "usage",
+		},
+		cli + "archives": {
+			"broker", "log/batch", cli + "admin", cli + "position", cli + "recordio", cli + "segments",
+			cli + "terminal", cli + "usage",
+			cli + "connect", cli + "consume", // for its tests
+		},
 		cli + "question": {"broker/peers", cli + "admin", cli + "terminal"},
 
 		cli + "password": {cli + "terminal"},

@@ -4,7 +4,9 @@ package policy
 func consoleImports() map[string]internalRow {
 	return map[string]internalRow{
 		"console": {
-			"api audit console/login console/ui console/web loglimit relay scram tlsconfig",
+			"api audit console/clientweb console/groupweb console/login console/openapi console/overviewweb " +
+				"console/recordweb console/topicweb console/txnweb console/ui console/web loglimit relay scram " +
+				"tlsconfig",
 			"broker/config",
 		},
 		"console/clientweb": {"console/ui console/web inspect/clientview", ""},
@@ -32,6 +34,12 @@ func consoleImports() map[string]internalRow {
 // viewImports has the rows for the packages that answer questions about the broker. They know nothing of HTTP.
 func viewImports() map[string]internalRow {
 	return map[string]internalRow{
+		"inspect": {
+			"archiver audit cluster delivery diskspace groups inspect/brokerview inspect/clientview " +
+				"inspect/groupexplain inspect/groupview inspect/history inspect/recordview inspect/topicview " +
+				"inspect/txnview keyindex listeners maintenance relay replica transactions",
+			"broker/config broker/quota log/logdir log/vfs wire",
+		},
 		"inspect/brokerview": {
 			"api diskspace inspect/history inspect/prose listeners relay replica",
 			"broker/meta log/logdir",

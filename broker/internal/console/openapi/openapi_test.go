@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/console"
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/console/webtest"
 	"gregor/broker/internal/kafkatest"
@@ -63,7 +64,7 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 	k := check(anonymous)
 	s := session{anonymous.As("admin"), k, b.DialAs("admin")}
 
-	s.compareRoutes(brokertest.Part[func() []web.Route](b)())
+	s.compareRoutes(console.Routes())
 	s.useTopics()
 	s.useRecords()
 	s.useGroups()

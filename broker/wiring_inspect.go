@@ -1,0 +1,63 @@
+package broker
+
+import (
+	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/inspect"
+	"gregor/broker/internal/inspect/history"
+	"gregor/broker/internal/relay"
+)
+
+// serveQuestions answers what the console, the commands and other brokers ask. The history is nil without a console.
+func (b *Broker) serveQuestions(s *services) (*relay.Registry, *history.Recorder) {
+	questions := b.newRelay()
+	b.router.Add(questions.Routes()...)
+	recorder := inspect.Register(questions, inspect.Parts{
+		NodeID:        b.nodeID,
+		ClusterID:     b.ClusterID(),
+		Version:       b.console.version,
+		Settings:      b.settings.Current,
+		Now:           b.now,
+		Cluster:       b.cluster,
+		Leaders:       b.newPeerPool(),
+		Listeners:     b.listeners,
+		Connections:   b.server.Connections,
+		Quotas:        b.quotas,
+		Audit:         b.audit,
+		Catalog:       b.replicas.Catalog(),
+		FS:            b.fs,
+		Dirs:          b.dir,
+		Disks:         s.disks,
+		Maintenance:   b.maintenance,
+		Archiver:      s.archiver,
+		Delivery:      s.delivery,
+		KeyIndexes:    s.keyIndexes,
+		SearchedBytes: &s.searchedBytes,
+		Groups:        s.consumerGroups,
+		Transactions:  s.txns,
+	})
+	if recorder != nil {
+		b.stops = append(b.stops, recorder.Stop)
+	}
+	b.registerDelivery(s, questions)
+	return questions, recorder
+}
+
+// newRelay returns a registry that asks other brokers over connections of its own.
+func (b *Broker) newRelay() *relay.Registry {
+	return relay.New(relay.Config{
+		Router:    b.router,
+		Quotas:    b.quotas,
+		Cluster:   b.cluster,
+		Peers:     b.newPeerPool(),
+		Listener:  b.listeners.InterBroker,
+		Clustered: b.usesZooKeeper(),
+		Logger:    b.logger,
+	})
+}
+
+// newPeerPool returns a client for concurrent requests to other brokers. It is closed after the parts that start later.
+func (b *Broker) newPeerPool() cluster.Client {
+	pool := cluster.Concurrent(b.newPeerClient)
+	b.stops = append(b.stops, func() { pool.Close() })
+	return pool
+}
