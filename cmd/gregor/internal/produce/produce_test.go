@@ -121,7 +121,7 @@ func TestBrokerRejects(t *testing.T) {
 	t.Parallel()
 	b := clitest.StartBroker(t, "log.cleanup.policy=compact", "auto.create.topics.enable=false")
 	b.CreateTopic("orders", 1)
-	piped(b, "no key").Fails("a key (0 records acknowledged)", "orders")
+	piped(b, "no key").Fails("takes the record (0 records acknowledged)", "orders")
 	piped(b, "v").Fails("ASCII letters", "my orders")
 	piped(b, "v").Fails("did you mean orders?", "ordes", "--timeout=4s")
 }

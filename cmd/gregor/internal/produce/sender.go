@@ -93,7 +93,8 @@ func withAdvice(err error) error {
 	case errors.Is(err, kerr.InvalidTopicException):
 		return fmt.Errorf("%w Only brokers can write to an internal topic", err)
 	case errors.Is(err, kerr.InvalidRecord):
-		return fmt.Errorf("%w If the topic is compacted, give each record a key", err)
+		return fmt.Errorf("%w If the topic is compacted, give each record a key. "+
+			"If it has gregor.deliver.to, check the delivery headers, and that the target takes the record", err)
 	}
 	return err
 }
