@@ -104,7 +104,9 @@ func (w workload) run(b *testing.B) {
 }
 
 // load produces the records. It returns how many are due within watched, and the broker's highest resident memory.
-func (w workload) load(b *testing.B, broker *harness.Broker, first time.Time, watched time.Duration) (n int, peak int64) {
+func (w workload) load(
+	b *testing.B, broker *harness.Broker, first time.Time, watched time.Duration,
+) (n int, peak int64) {
 	client := broker.Client(b, kgo.DefaultProduceTopic("later"), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(50_000))
 	defer client.Close()
@@ -122,9 +124,10 @@ func (w workload) load(b *testing.B, broker *harness.Broker, first time.Time, wa
 		due := first.UnixMilli() + delay
 		data := make([]byte, valueBytes, valueBytes+len("1800000000000"))
 		binary.BigEndian.PutUint64(data, uint64(due))
+		text := strconv.AppendInt(data[valueBytes:], due, 10)
 		client.Produce(b.Context(), &kgo.Record{
 			Partition: int32(i % benchPartitions), Value: data,
-			Headers: []kgo.RecordHeader{{Key: "gregor-deliver-at", Value: strconv.AppendInt(data[valueBytes:], due, 10)}},
+			Headers: []kgo.RecordHeader{{Key: "gregor-deliver-at", Value: text}},
 		}, check)
 		if i%10_000 == 0 {
 			peak = max(peak, broker.RSS(b))

@@ -24,8 +24,7 @@ func TestPowerCutsUnderLoad(t *testing.T) {
 			const delayMs = 3
 			n, disk := newNode(t), crashfs.New()
 			n.config.FS = disk
-			n.start().create(target, 3, "flush.messages", flushMessages, "segment.bytes", "20000",
-				"max.message.bytes", "10000")
+			n.start().create(target, 3, "flush.messages", flushMessages, "segment.bytes", "20000")
 			n.create(source, 1, delivering("flush.messages", flushMessages, "gregor.deliver.after.ms", "3")...)
 			var sent []string
 			for range *cutsUnderLoad {
@@ -51,7 +50,8 @@ func TestPowerCutsUnderLoad(t *testing.T) {
 			for _, p := range n.Topic(target).Partitions() {
 				visit(t, p, func(r *batch.Record) {
 					text, _ := r.Headers.Lookup("gregor-original-timestamp")
-					if appended, err := strconv.ParseInt(string(text), 10, 64); err != nil || r.Timestamp < appended+delayMs {
+					appended, err := strconv.ParseInt(string(text), 10, 64)
+					if err != nil || r.Timestamp < appended+delayMs {
 						t.Fatalf("record %s was appended at %s and delivered at %d", r.Value, text, r.Timestamp)
 					}
 				})

@@ -31,7 +31,8 @@ func delayed(t *testing.T, codec batch.Codec, delays ...string) []byte {
 	var w batch.Builder
 	w.Reset(batch.Options{Codec: codec})
 	for _, d := range delays {
-		w.Append(kafkatest.NowMillis(), nil, []byte("v"), batch.RecordHeader{Key: duetime.AfterHeader, Value: []byte(d)})
+		header := batch.RecordHeader{Key: duetime.AfterHeader, Value: []byte(d)}
+		w.Append(kafkatest.NowMillis(), nil, []byte("v"), header)
 	}
 	b, err := w.Finish(nil)
 	brokertest.Must(t, err)
@@ -55,7 +56,8 @@ func TestBadDeliveryHeadersAreRejected(t *testing.T) {
 	b, c := startWaiting(t)
 	for codec := batch.None; codec <= batch.Zstd; codec++ {
 		wantRecordErrors(t, c.Produce("later", 0, delayed(t, codec, "1h", "soon", "2h", "400d")),
-			`1 header gregor-deliver-after="soon" is not a duration`, `3 header gregor-deliver-after="400d" is more than`)
+			`1 header gregor-deliver-after="soon" is not a duration`,
+			`3 header gregor-deliver-after="400d" is more than`)
 		if res := c.Produce("later", 0, delayed(t, codec, "1h")); res.ErrorCode != 0 || res.BaseOffset != int64(codec) {
 			t.Errorf("a good batch with codec %d: error %d, offset %d", codec, res.ErrorCode, res.BaseOffset)
 		}

@@ -76,7 +76,8 @@ func TestBadDeliveryIsRejectedByEveryRequest(t *testing.T) {
 		}
 	}
 	wantAltered(t, deliver(c, "a", "b"))
-	if got := c.Config(kafkatest.TopicResource, "a", "message.timestamp.type"); !strings.HasPrefix(got, "LogAppendTime") {
+	got := c.Config(kafkatest.TopicResource, "a", "message.timestamp.type")
+	if !strings.HasPrefix(got, "LogAppendTime") {
 		t.Errorf("the timestamp type of a topic that delivers is %s", got)
 	}
 	wantResult(t, c.AlterConfigs(kafkatest.TopicResource, "b", false, "message.format.version", "0.10.2"),
@@ -100,7 +101,8 @@ func TestDeliveryChains(t *testing.T) {
 	for _, r := range kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest("c", "b")).Topics {
 		kafkatest.WantCode(t, "deleting the target "+*r.Topic, r.ErrorCode, kerr.PolicyViolation)
 	}
-	for _, r := range kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest("c", "b", "a")).Topics {
+	chain := kafkatest.DeleteTopicsRequest("c", "b", "a")
+	for _, r := range kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, chain).Topics {
 		kafkatest.WantCode(t, "deleting the whole chain", r.ErrorCode, nil)
 	}
 }
@@ -179,7 +181,8 @@ func TestDeliveryNeedsRights(t *testing.T) {
 	wantAltered(t, deliver(admin, "shared", "hidden"))
 	wantResult(t, deliver(alice, "mine", "shared"), kerr.InvalidConfig, "(mine -> shared -> another topic -> mine)")
 	r := kafkatest.Do[*kmsg.DeleteTopicsResponse](alice, 6, kafkatest.DeleteTopicsRequest("mine")).Topics[0]
-	wantResult(t, fmt.Sprint(r.ErrorCode, " ", kafkatest.Text(r.ErrorMessage)), kerr.PolicyViolation, "while another topic")
+	wantResult(t, fmt.Sprint(r.ErrorCode, " ", kafkatest.Text(r.ErrorMessage)),
+		kerr.PolicyViolation, "while another topic")
 }
 
 func TestProgressOfDeliveryIsProtected(t *testing.T) {
@@ -193,7 +196,8 @@ func TestProgressOfDeliveryIsProtected(t *testing.T) {
 	wantResult(t, c.AlterConfigs(kafkatest.TopicResource, replica.DeliveryTopic, false, "segment.ms", "5"),
 		kerr.InvalidConfig, "cleanup.policy=compact")
 	deleted := func(topics ...any) int16 {
-		return kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, kafkatest.DeleteTopicsRequest(topics...)).Topics[0].ErrorCode
+		req := kafkatest.DeleteTopicsRequest(topics...)
+		return kafkatest.Do[*kmsg.DeleteTopicsResponse](c, 6, req).Topics[0].ErrorCode
 	}
 	kafkatest.WantCode(t, "while a topic delivers", deleted(replica.DeliveryTopic), kerr.PolicyViolation)
 	kafkatest.WantCode(t, "with the last such topic", deleted(replica.DeliveryTopic, "a"), nil)
