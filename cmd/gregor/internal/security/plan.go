@@ -34,7 +34,9 @@ type node struct {
 
 func (n node) address() string { return net.JoinHostPort(n.hosts[0], strconv.Itoa(int(n.port))) }
 
-func (n node) listenAddress() string { return net.JoinHostPort(n.listenHost(), strconv.Itoa(int(n.port))) }
+func (n node) listenAddress() string {
+	return net.JoinHostPort(n.listenHost(), strconv.Itoa(int(n.port)))
+}
 
 func (n node) consoleAddress() string { return net.JoinHostPort(n.listenHost(), "9308") }
 
