@@ -65,6 +65,10 @@ func ParseTime(name, text string, now time.Time) (time.Time, error) {
 		return time.Time{}, BadRequest("%s=%.100q: must be a time such as 2026-01-31T08:00:00Z, "+
 			"milliseconds since 1970, or an age such as 10m or 7d", name, text)
 	}
+	// These are 2001 to 2286 in seconds. As milliseconds they would silently mean the start of every log.
+	if n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil && n >= 1e9 && n < 1e10 {
+		return time.Time{}, BadRequest("%s=%d looks like seconds since 1970; give milliseconds, as in %[2]d000", name, n)
+	}
 	if t.Unix() < 0 {
 		t = time.Unix(0, 0)
 	}
