@@ -64,7 +64,7 @@ func (w *Builder) held() int { return len(w.body) + len(w.packed.out) }
 
 // Append adds a record at the next offset. Nothing of it is kept.
 func (w *Builder) Append(timestamp int64, key, value []byte, headers ...RecordHeader) {
-	w.add(int64(w.delta)+1, timestamp, key, value, func(b []byte) []byte { return appendHeaders(b, headers) })
+	w.add(w.nextDelta(), timestamp, key, value, func(b []byte) []byte { return appendHeaders(b, headers) })
 }
 
 // AppendRecord adds a record at its own offset, which must be above that of the one before (compaction leaves gaps).
@@ -92,13 +92,21 @@ func appendBlob(b, v []byte) []byte {
 	return append(appendVarint(b, int64(len(v))), v...)
 }
 
+// nextDelta is the lowest offset delta that the next record may have.
+func (w *Builder) nextDelta() int64 {
+	if w.count == 0 {
+		return 0
+	}
+	return int64(w.delta) + 1
+}
+
 func (w *Builder) add(delta, timestamp int64, key, value []byte, headers func([]byte) []byte) {
-	if delta <= int64(w.delta) || delta > math.MaxInt32 {
+	if delta < w.nextDelta() || delta > math.MaxInt32 {
 		w.err = fmt.Errorf("%w: offset delta %d after %d", ErrInvalid, delta, w.delta)
 		return
 	}
 	if w.count == 0 {
-		w.base = timestamp
+		w.base, w.maxTimestamp = timestamp, -1
 	}
 	before := len(w.body)
 	b := append(w.scratch[:0], 0)
