@@ -48,9 +48,9 @@ func (b *builder) disk() {
 // watermark is the rule for a percentage of a disk. A low one is more likely a mistake for the free share.
 type watermark struct{}
 
-func (w watermark) problem(v any) (string, string) {
+func (watermark) problem(v any) (string, string) {
 	if n, _ := v.(int64); n != 0 && (n < 10 || n > 99) {
-		return "", "Value must be " + w.allowed()
+		return "", "Value must be 0, or between 10 and 99"
 	}
 	return "", ""
 }
