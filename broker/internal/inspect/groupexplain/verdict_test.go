@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"gregor/broker/group"
 	"gregor/broker/internal/groups"
@@ -124,7 +125,7 @@ func TestHostileValuesStayText(t *testing.T) {
 		Point: progress.Point{At: math.MaxInt64}, Tracker: progress.Tracker{Moved: math.MinInt64},
 	}
 	e := f.explanation()
-	if text := strings.Join(e.Summary, " "); strings.ContainsAny(text, "\x1b\n\u202e\xff") {
+	if text := strings.Join(e.Summary, " "); strings.ContainsAny(text, "\x1b\n\u202e") || !utf8.ValidString(text) {
 		t.Errorf("the summary is not escaped: %q", text)
 	}
 	if encoded, err := json.Marshal(e); err != nil || len(encoded) > 8<<10 {
