@@ -1,0 +1,34 @@
+package promises
+
+import (
+	"archive/zip"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"gregor/compat/harness"
+)
+
+func TestFormat2(t *testing.T) {
+	root := t.TempDir()
+	stored, err := zip.OpenReader(testdata("format2", "data.zip"))
+	check(t, err)
+	defer stored.Close()
+	check(t, os.CopyFS(root, stored))
+	want := func(output string, args ...string) {
+		t.Helper()
+		if code, got := harness.RunArgs(t, harness.Binary(t), args, time.Minute); code != 0 || got != output {
+			t.Errorf("gregor %v: got %q and exit code %d, want %q", args, got, code, output)
+		}
+	}
+
+	archive := filepath.Join(root, "archive")
+	want("1\n2\n3\n4\n", "archive", "cat", "expired", archive)
+
+	b := harness.Start(t, harness.Config{Dir: filepath.Join(root, "data"), Set: []string{"gregor.archive.dir=" + archive}})
+	want("value-2\n", "find", "indexed", "--key", "k2", "-b", b.Addr())
+
+	// Without the stored progress, the two delivered records would come again before those that are due by now.
+	want("delivered-1\ndelivered-2\nwaiting-1\nwaiting-2\n", "consume", "target", "--count", "4", "-b", b.Addr())
+}
