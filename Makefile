@@ -48,10 +48,13 @@ e2e: ## Test the real binary with a Go client, kill -9 included, and the command
 	go -C compat test -count=1 -timeout 10m $(addprefix ./,$(E2E))
 
 # These start no goroutines, and their simulations are slow under the race detector.
-SEQUENTIAL = broker/group broker/txn cmd/gregor/internal/placement \
-	$(addprefix broker/internal/,assignor consumergroup election grouprecord isr sharegroup sharepartition sharestate)
+SEQUENTIAL = broker/group broker/metamove broker/txn cmd/gregor/internal/placement log/batch \
+	$(addprefix broker/internal/,archive assignor consumergroup election grouprecord isr sharegroup sharepartition \
+		sharestate timetable)
+# By default, each test binary sleeps for a second before it exits. -short runs fewer of the seeds that unit runs.
+race: export GORACE = atexit_sleep_ms=0
 race: ## Run the unit tests with the race detector; needs a C compiler
-	go test -race $(TESTFLAGS) $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
+	go test -race -short $(TESTFLAGS) $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
 
 cross: ## Check that gregor builds for macOS
 	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor
