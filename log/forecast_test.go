@@ -147,7 +147,7 @@ func TestKeepingOverridesEveryLimit(t *testing.T) {
 		r := rng(seed)
 		l := randomLog(t, r, newClock())
 		start, end := l.StartOffset(), l.EndOffset()
-		limits := Retention{Ms: r.Int64N(1200), Bytes: r.Int64N(4000), DeleteBelow: r.Int64N(end + 2)}
+		limits := Retention{Ms: r.Int64N(1200), Bytes: r.Int64N(4000)}
 		from := r.Int64N(end + 2)
 		limits = limits.Keeping(from+1, "higher").Keeping(from, "lowest").Keeping(from, "later")
 		want := start
@@ -162,7 +162,7 @@ func TestKeepingOverridesEveryLimit(t *testing.T) {
 			t.Fatalf("seed %d: the start moved from %d to %d, forecast %d, kept from %d", seed, start, got, want, from)
 		}
 	}
-	if !seen["lowest"] || !seen[DeleteForced] || seen["higher"] || seen["later"] {
+	if !seen["lowest"] || !seen[DeleteExpired] || !seen[DeleteOverBytes] || seen["higher"] || seen["later"] {
 		t.Errorf("verdicts: %v", seen)
 	}
 }

@@ -16,16 +16,13 @@ type Retention struct {
 	Ms    int64 // retention.ms: a segment goes when its newest record is older
 	Bytes int64 // retention.bytes: segments go, the oldest first, while the log without them has as many
 
-	// DeleteBelow deletes the closed segments that lie wholly below this offset, whatever Ms and Bytes say.
-	DeleteBelow int64
-
 	keepFrom int64
 	keepFor  Verdict // empty unless Keeping was called
 }
 
-// Keeping returns r with one more limit, which overrides Ms, Bytes and DeleteBelow: a segment with an offset at or
-// above from stays, and Forecast gives reason, a verdict of the caller's own, for it. Of several such limits the lowest
-// counts, and of equal ones the first. Segments below the log start offset are deleted all the same.
+// Keeping returns r with one more limit, which overrides Ms and Bytes: a segment with an offset at or above from
+// stays, and Forecast reports reason as its verdict. Of several such limits the lowest counts, and of equal ones the
+// first. Segments below the log start offset are deleted all the same.
 func (r Retention) Keeping(from int64, reason Verdict) Retention {
 	if r.keepFor == "" || from < r.keepFrom {
 		r.keepFrom, r.keepFor = from, cmp.Or(reason, "kept")

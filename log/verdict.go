@@ -10,7 +10,6 @@ const (
 	DeleteBelowStart Verdict = "below_log_start"      // all of its records are below the log start offset
 	DeleteOverBytes  Verdict = "over_retention_bytes" // the newer segments alone reach Retention.Bytes
 	DeleteExpired    Verdict = "expired"              // its newest record is older than Retention.Ms
-	DeleteForced     Verdict = "forced"               // it is closed and lies below Retention.DeleteBelow
 
 	KeepEmpty       Verdict = "empty"                  // it is the active segment and has no records
 	KeepUncommitted Verdict = "high_watermark"         // the high watermark has not passed it
@@ -23,7 +22,7 @@ const (
 
 // Deletes reports whether the segment goes.
 func (v Verdict) Deletes() bool {
-	return v == DeleteBelowStart || v == DeleteOverBytes || v == DeleteExpired || v == DeleteForced
+	return v == DeleteBelowStart || v == DeleteOverBytes || v == DeleteExpired
 }
 
 // retaining is one look at the segments of a log, for Retain or Forecast.
@@ -72,8 +71,6 @@ func (q *retaining) judge(i int) (SegmentForecast, error) {
 		f.Verdict = KeepEmpty
 	case f.Next > q.high:
 		f.Verdict = KeepUncommitted
-	case !active && f.Next <= q.limits.DeleteBelow:
-		f.Verdict = DeleteForced
 	case q.limits.Bytes >= 0 && f.BytesToGo == 0:
 		f.Verdict = DeleteOverBytes
 	case q.limits.Ms >= 0:
