@@ -6,7 +6,6 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/deliverystate"
 	"gregor/broker/internal/produce"
@@ -28,7 +27,7 @@ func (b *Broker) deliveryTopics() []controller.NewTopic {
 func (b *Broker) serveDelivery(ctx context.Context, s *services) {
 	// Progress and records each have their own connections, so that a slow target does not hold up the other topics'
 	// progress. A question without a principal is from the user that this broker logs in as.
-	asking, peers := b.newRelay(), cluster.Concurrent(b.newPeerClient)
+	asking, peers := b.newRelay(), b.newPeerPool()
 	self := func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) }
 	store := deliverystate.New(deliverystate.Config{Config: s.runtime, Settings: b.conf, Metadata: b.tree, Self: self})
 	local := produce.New(produce.Config{
@@ -53,7 +52,7 @@ func (b *Broker) serveDelivery(ctx context.Context, s *services) {
 	testhook.Visit(ctx, &s.delivery)
 	b.replicas.Observe(store.Observer())
 	b.replicas.Observe(s.delivery.Observer())
-	b.stops = append(b.stops, store.Stop, func() { peers.Close() }, s.delivery.Stop)
+	b.stops = append(b.stops, store.Stop, s.delivery.Stop)
 }
 
 // registerDelivery answers what other brokers ask during delivery.

@@ -4,7 +4,7 @@ package policy
 func operationsImports() map[string]internalRow {
 	return map[string]internalRow{
 		"archive":   {"", "log log/batch log/vfs"},
-		"archiver":  {"archive loglimit maintenance replica", "broker/config log log/vfs"},
+		"archiver":  {"archive loglimit maintenance replica", "broker/config broker/controller log log/vfs"},
 		"committed": {"", "log log/batch"},
 		"delivery": {
 			"api cluster committed deliverystate duetime kafkaerr loglimit partitioner produce relay replica " +

@@ -2,11 +2,12 @@ package archiver
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"gregor/broker/controller"
 	"gregor/broker/internal/archive"
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replica"
@@ -118,28 +119,20 @@ func (a *Archiver) planned(j *job, err error) bool {
 }
 
 // expiredFrom returns the segments that retention would delete, except those that end at or below offset.
-func expiredFrom(segments []log.SegmentForecast, offset int64) (expired []log.SegmentForecast) {
-	for _, s := range segments {
-		if !s.Verdict.Deletes() {
-			break
-		}
-		if s.Next > offset {
-			expired = append(expired, s)
-		}
-	}
-	return expired
+func expiredFrom(segments []log.SegmentForecast, offset int64) []log.SegmentForecast {
+	return slices.DeleteFunc(maintenance.Deletable(segments), func(s log.SegmentForecast) bool { return s.Next <= offset })
 }
 
 // work lets the partitions take turns, one segment each, so that the backlog of one does not hold up the others.
 func (a *Archiver) work(ctx context.Context, jobs []job) {
 	var woken time.Time
-	moved := false
+	wakeOwed := false // a segment has been archived since retention was last woken
 	for ; len(jobs) > 0 && ctx.Err() == nil; jobs = jobs[1:] {
 		j := jobs[0]
 		if !a.step(ctx, &j) {
 			continue
 		}
-		if moved = time.Since(woken) < retentionEvery; !moved {
+		if wakeOwed = time.Since(woken) < retentionEvery; !wakeOwed {
 			a.config.CheckRetention()
 			woken = time.Now()
 		}
@@ -147,7 +140,7 @@ func (a *Archiver) work(ctx context.Context, jobs []job) {
 			jobs = append(jobs, j)
 		}
 	}
-	if moved {
+	if wakeOwed {
 		a.config.CheckRetention()
 	}
 }
@@ -192,7 +185,7 @@ func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive
 		return nil, fmt.Errorf("the transaction at offset %d is still open; see gregor txn list", stable)
 	}
 	origin := archive.Origin{
-		Topic: t.Name, TopicID: base64.RawURLEncoding.EncodeToString(t.ID[:]),
+		Topic: t.Name, TopicID: controller.FormatID(t.ID),
 		Partition: p.Index, Partitions: len(t.Partitions()),
 	}
 	defer a.busy()()

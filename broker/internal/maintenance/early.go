@@ -32,11 +32,10 @@ func (m *Manager) Expendable(ctx context.Context, p *replica.Partition, keepMs i
 		return nil, nil
 	}
 	f, err := p.Log.Forecast(ctx, limits)
-	n := 0
-	for n < len(f.Segments)-1 && f.Segments[n].Verdict.Deletes() {
-		n++
+	if err != nil {
+		return nil, err
 	}
-	return f.Segments[:n], err
+	return Deletable(f.Segments[:len(f.Segments)-1]), nil
 }
 
 // Deletion is what was deleted from one partition.

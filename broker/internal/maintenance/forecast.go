@@ -3,6 +3,7 @@ package maintenance
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +23,14 @@ type Forecast struct {
 	Disk       config.Disk // the watermarks; zero unless they may delete segments of this topic
 	Failure    error       // why the last check could not delete segments
 	Compaction *Compaction // nil unless the topic is compacted
+}
+
+// Deletable returns the oldest segments of a forecast, up to the first that retention keeps.
+func Deletable(segments []log.SegmentForecast) []log.SegmentForecast {
+	if kept := slices.IndexFunc(segments, func(s log.SegmentForecast) bool { return !s.Verdict.Deletes() }); kept >= 0 {
+		return segments[:kept]
+	}
+	return segments
 }
 
 // CompactionState is what the cleaner does with a log.

@@ -134,11 +134,8 @@ func (m *Manager) ScheduledRuns() int64 { return m.schedules.count.Load() }
 // released returns the offset below which limits delete the segments of l.
 func released(ctx context.Context, l *log.Log, limits log.Retention) (offset int64, err error) {
 	f, err := l.Forecast(ctx, limits)
-	for _, s := range f.Segments {
-		if !s.Verdict.Deletes() {
-			break
-		}
-		offset = s.Next
+	if due := Deletable(f.Segments); len(due) > 0 {
+		offset = due[len(due)-1].Next
 	}
 	return offset, err
 }
