@@ -27,6 +27,9 @@
 // Goroutines: Server owns one per listener, one per connection and one per TLS handshake in progress;
 // Shutdown ends and awaits all.
 //
-// Locks: Server.mu guards the sets of listeners and connections, budget.mu the queue for request memory, limiter.mu the log windows,
-// usage.mu the names of one connection. None is held while another is taken, none over a read, a write or a call of the Handler.
+// Locks, none of which is held with another, or over a read, a write or a call of the Handler:
+//   - Server.mu: the sets of listeners and connections
+//   - budget.mu: the queue for request memory
+//   - limiter.mu: the log windows
+//   - usage.mu: the client id, software and user of one connection
 package wire

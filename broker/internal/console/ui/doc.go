@@ -7,7 +7,8 @@
 // A package embeds templates/*.html and renders one file of them inside the layout:
 //
 //	templates := ui.NewTemplates(files, nil)
-//	return templates.Render(w, r, "list.html", ui.Page{Title: "Topics", Section: ui.Topics, Silent: silent, Data: list})
+//	page := ui.Page{Title: "Topics", Section: ui.Topics, Silent: silent, Data: list}
+//	return templates.Render(w, r, "list.html", page)
 //
 // The layout draws the navigation, the heading, the tabs of a topic ([TopicPage]), the message of [web.Redirect] and
 // the brokers that did not answer. A file may define "FILE actions" for what stands beside the heading. Dot is a
