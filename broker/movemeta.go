@@ -2,25 +2,12 @@ package broker
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 
-	"gregor/broker/adopt"
 	"gregor/broker/config"
-	"gregor/broker/internal/handover"
-	"gregor/broker/internal/metadatadir"
-	"gregor/broker/internal/settings"
-	"gregor/broker/internal/zookeeper"
+	"gregor/broker/internal/offline"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
-	"gregor/log/logdir"
-	"gregor/log/vfs"
 )
 
 // MetadataTools reads and moves the metadata of a stopped broker with these settings (gregor meta).
@@ -36,233 +23,49 @@ type Moved struct {
 	From, To string
 }
 
-// settings accepts what a broker would refuse as unsupported, since the tools serve no clients.
-func (m *MetadataTools) settings() (*config.Server, error) {
-	allow := config.Layer{Origin: "gregor meta", Values: map[string]string{"gregor.allow.unsupported.settings": "true"}}
-	conf, _, err := config.NewServer(append([]config.Layer{allow}, m.Layers...)...)
-	return conf, err
-}
+// ErrRunning reports that brokers use the metadata.
+var ErrRunning = offline.ErrRunning
 
-// View calls do with the tree that a broker with these settings would use: ZooKeeper's if zookeeper.connect is set, else the one in the data directory, whose
-// broker must be stopped.
+// View calls do with the tree that a broker with these settings would use: ZooKeeper's if zookeeper.connect is set, or
+// else the one in the data directory, whose broker must be stopped.
 func (m *MetadataTools) View(ctx context.Context, do func(meta.Tree) error) error {
-	conf, err := m.settings()
-	if err != nil {
-		return err
-	}
-	if conf.ZooKeeper.Connect == "" {
-		return m.embedded(conf, false, do)
-	}
-	return m.shared(ctx, conf, false, do)
+	return offline.Tools(*m).View(ctx, do)
 }
 
-// Export moves the metadata from the data directory into ZooKeeper, Import from there into the data directory. Without carryOut they say what would
-// change. The broker must be stopped; ErrRunning says that it is not.
+// Export moves the metadata from the data directory into ZooKeeper. Without carryOut it says what would change. The
+// broker must be stopped; ErrRunning says that it is not.
 func (m *MetadataTools) Export(ctx context.Context, carryOut bool) (Moved, error) {
-	return m.move(ctx, carryOut, true)
+	moved, err := offline.Tools(*m).Export(ctx, carryOut)
+	return Moved(moved), err
 }
 
-// Import: see Export. The data directory's broker must have all replicas.
+// Import is the reverse of Export. The data directory's broker must have all replicas.
 func (m *MetadataTools) Import(ctx context.Context, carryOut bool) (Moved, error) {
-	return m.move(ctx, carryOut, false)
+	moved, err := offline.Tools(*m).Import(ctx, carryOut)
+	return Moved(moved), err
 }
 
-// ErrRunning is metadata that brokers use.
-var ErrRunning = errors.New("stop the brokers first")
-
-func (m *MetadataTools) move(ctx context.Context, carryOut, export bool) (done Moved, err error) {
-	conf, err := m.settings()
-	if err != nil {
-		return done, err
-	}
-	if conf.ZooKeeper.Connect == "" {
-		return done, errors.New("name the ZooKeeper: --zookeeper HOST:PORT/PATH, or zookeeper.connect in the configuration")
-	}
-	if carryOut && !export { // what stands in the way is said before a file is made
-		if done, err = m.move(ctx, false, false); err != nil {
-			return done, err
-		}
-	}
-	location, err := metadatadir.FindConfigured(vfs.OS(), conf)
-	if err != nil {
-		return done, err
-	}
-	home, err := filepath.Abs(location.Dir) // the marks hold it
-	if err != nil {
-		return done, err
-	}
-	err = m.embedded(conf, !export && carryOut, func(local meta.Tree) error {
-		if export {
-			if err := settings.CheckEncrypted(ctx, local); err != nil {
-				return err
-			}
-		}
-		return m.shared(ctx, conf, export && carryOut, func(shared meta.Tree) error {
-			move := newMove(local, shared, home, conf.ZooKeeper.Connect, export)
-			done.From, done.To = move.From, move.To
-			if err := move.Idle(ctx); err != nil {
-				return err
-			}
-			if err := move.CheckSource(ctx); err != nil {
-				return err
-			}
-			if !export {
-				if err := allHere(ctx, conf, shared); err != nil {
-					return err
-				}
-			} else if err := location.CheckCurrent(ctx, vfs.OS(), local); err != nil {
-				return err
-			}
-			if carryOut {
-				done.Plan, err = move.Carry(ctx)
-				if err == nil && !export {
-					err = handover.Read(vfs.OS(), location.Searched).Forget()
-				}
-			} else {
-				done.Plan, err = move.Plan(ctx)
-			}
-			return err
-		})
-	})
-	return done, err
+// Users returns the SCRAM users, each with the names of its mechanisms.
+func (m *MetadataTools) Users(ctx context.Context) (users map[string][]string, err error) {
+	return offline.Tools(*m).Users(ctx)
 }
 
-// newMove is an export from the data directory home, or the way back.
-func newMove(local, shared meta.Tree, home, connect string, export bool) *metamove.Move {
-	move := &metamove.Move{Source: local, Target: shared, From: home, To: "ZooKeeper at " + connect}
-	if !export {
-		move = &metamove.Move{Source: shared, Target: local, From: move.To, To: home, OneStep: true}
-	}
-	move.Idle = func(ctx context.Context) error { return noBrokers(ctx, shared, connect) }
-	return move
+// SetUser creates a SCRAM user or replaces all its credentials, for the mechanisms named or else for SCRAM-SHA-256 and
+// SCRAM-SHA-512. It also works before the broker's first start. On ZooKeeper, brokers may be running.
+func (m *MetadataTools) SetUser(ctx context.Context, name, password string, mechanisms ...string) error {
+	return offline.Tools(*m).SetUser(ctx, name, password, mechanisms...)
 }
 
-// noBrokers refuses a tree in ZooKeeper that brokers use. The one in the data directory is locked.
-func noBrokers(ctx context.Context, tree meta.Tree, connect string) error {
-	ids, err := tree.Children(ctx, meta.BrokersPath)
-	if err != nil && !errors.Is(err, meta.ErrNoNode) {
-		return err
-	}
-	if len(ids) > 0 {
-		return fmt.Errorf("%w: brokers %s are registered in ZooKeeper at %s", ErrRunning, strings.Join(ids, ", "), connect)
-	}
-	return nil
+// EnsureUser creates a user as SetUser does, unless it exists. It reports whether the user then has this password.
+func (m *MetadataTools) EnsureUser(ctx context.Context, name, password string) (same bool, err error) {
+	return offline.Tools(*m).EnsureUser(ctx, name, password)
 }
 
-// allHere refuses to bring metadata to a directory that is not its broker's, where the topics would be without their records, and partitions whose
-// replicas are on other brokers: nobody would lead them.
-func allHere(ctx context.Context, conf *config.Server, tree meta.Tree) error {
-	id, err := owner(ctx, conf, tree)
-	if err != nil {
-		return err
-	}
-	names, err := tree.Children(ctx, meta.TopicsPath)
-	if err != nil && !errors.Is(err, meta.ErrNoNode) {
-		return err
-	}
-	for _, name := range names {
-		data, _, err := tree.Get(ctx, meta.TopicPath(name))
-		if err != nil {
-			return err
-		}
-		n, err := meta.DecodeTopic(data)
-		if err != nil {
-			return fmt.Errorf("topic %s: %w", name, err)
-		}
-		for p, replicas := range n.Replicas {
-			if !slices.Equal(replicas, []int32{id}) {
-				return fmt.Errorf("partition %s-%d is on brokers %v, not on %d alone: it cannot be brought to one broker", name, p, replicas, id)
-			}
-		}
-	}
-	return nil
+// DeleteUser removes the SCRAM credentials of a user, and reports whether there were any.
+func (m *MetadataTools) DeleteUser(ctx context.Context, name string) (existed bool, err error) {
+	return offline.Tools(*m).DeleteUser(ctx, name)
 }
 
-// owner is the id of the broker that the log directories are of, which must be of the tree's cluster.
-func owner(ctx context.Context, conf *config.Server, tree meta.Tree) (int32, error) {
-	data, _, err := tree.Get(ctx, meta.ClusterIDPath)
-	if errors.Is(err, meta.ErrNoNode) {
-		return -1, fmt.Errorf("%w in ZooKeeper at %s", metamove.ErrNoCluster, conf.ZooKeeper.Connect)
-	}
-	if err != nil {
-		return -1, err
-	}
-	cluster, err := meta.DecodeClusterID(data)
-	if err != nil {
-		return -1, fmt.Errorf("reading %s: %w", meta.ClusterIDPath, err)
-	}
-	id := int32(-1)
-	for _, dir := range conf.LogDirs {
-		found, err := logdir.IdentityOf(vfs.OS(), dir)
-		if err != nil {
-			return -1, err
-		}
-		if found.BrokerID < 0 || found.ClusterID != cluster {
-			return -1, fmt.Errorf("%s is of broker %d in cluster %q, and ZooKeeper at %s has cluster %s: name the directories in which the broker's records are",
-				dir, found.BrokerID, found.ClusterID, conf.ZooKeeper.Connect, cluster)
-		}
-		id = found.BrokerID
-	}
-	return id, nil
-}
-
-// embedded calls do with the tree in the data directory. With make it may be a new one.
-func (m *MetadataTools) embedded(conf *config.Server, mayMake bool, do func(meta.Tree) error) error {
-	location, err := metadatadir.FindConfigured(vfs.OS(), conf)
-	if err != nil {
-		return err
-	}
-	if !location.Exists && !mayMake {
-		_, err := os.Stat(location.File())
-		if _, e := os.Stat(location.Dir); e == nil && !errors.Is(err, fs.ErrPermission) && conf.ZooKeeper.Connect != "" {
-			return do(emptyTree{}) // a dry run into a directory that has none yet, or nothing to export
-		}
-		return location.NotFound()
-	}
-	release, err := adopt.Lock(adopt.Options{FS: vfs.OS(), Dirs: metadatadir.Existing(vfs.OS(), location.Searched)})
-	if err != nil {
-		return err
-	}
-	defer release()
-	tree, err := location.Open(vfs.OS())
-	if err != nil {
-		return err
-	}
-	return errors.Join(do(tree), tree.Close())
-}
-
-// shared calls do with the tree in ZooKeeper. With mayMake its path may be a new one.
-func (m *MetadataTools) shared(ctx context.Context, conf *config.Server, mayMake bool, do func(meta.Tree) error) error {
-	tree, err := zookeeper.Open(ctx, conf, m.Logger, mayMake)
-	if err != nil {
-		return err
-	}
-	return errors.Join(do(tree), tree.Close())
-}
-
-// emptyTree has nothing.
-type emptyTree struct{ meta.Tree }
-
-func (emptyTree) Get(_ context.Context, path string) ([]byte, int32, error) {
-	return nil, 0, fmt.Errorf("read %s: %w", path, meta.ErrNoNode)
-}
-
-func (emptyTree) Children(_ context.Context, path string) ([]string, error) {
-	return nil, fmt.Errorf("list %s: %w", path, meta.ErrNoNode)
-}
-
-// checkMoved refuses metadata that was moved away, which is old, or that has not come as a whole.
 func checkMoved(ctx context.Context, tree meta.Tree, where string) error {
-	from, err := metamove.Unfinished(ctx, tree)
-	if err != nil {
-		return err
-	}
-	if from != "" {
-		return fmt.Errorf("the metadata in %s is only a part of what was to be moved there from %s: repeat the gregor meta export or import that was cut short", where, from)
-	}
-	to, err := metamove.Moved(ctx, tree)
-	if err != nil || to == "" {
-		return err
-	}
-	return fmt.Errorf("the metadata in %s was moved to %s and is old: use that, or bring it back with gregor meta import or export", where, to)
+	return offline.CheckNotMoved(ctx, tree, where)
 }

@@ -1,4 +1,4 @@
-package broker
+package offline
 
 import (
 	"context"
@@ -16,8 +16,8 @@ import (
 )
 
 // Users returns the SCRAM users, each with the names of its mechanisms.
-func (m *MetadataTools) Users(ctx context.Context) (users map[string][]string, err error) {
-	err = m.withUsers(ctx, false, func(stored scram.Offline) (err error) {
+func (t Tools) Users(ctx context.Context) (users map[string][]string, err error) {
+	err = t.withUsers(ctx, false, func(stored scram.Offline) (err error) {
 		users, err = stored.List(ctx)
 		return err
 	})
@@ -26,7 +26,7 @@ func (m *MetadataTools) Users(ctx context.Context) (users map[string][]string, e
 
 // SetUser creates a SCRAM user or replaces all its credentials, for the mechanisms named or else for SCRAM-SHA-256 and
 // SCRAM-SHA-512. It also works before the broker's first start. On ZooKeeper, brokers may be running.
-func (m *MetadataTools) SetUser(ctx context.Context, name, password string, mechanisms ...string) error {
+func (t Tools) SetUser(ctx context.Context, name, password string, mechanisms ...string) error {
 	if name == "" || password == "" {
 		return errors.New("a user needs a name and a password")
 	}
@@ -41,15 +41,15 @@ func (m *MetadataTools) SetUser(ctx context.Context, name, password string, mech
 	if chosen == nil {
 		chosen = scram.Mechanisms()
 	}
-	return m.withUsers(ctx, true, func(stored scram.Offline) error { return stored.Set(ctx, name, password, chosen) })
+	return t.withUsers(ctx, true, func(stored scram.Offline) error { return stored.Set(ctx, name, password, chosen) })
 }
 
 // EnsureUser creates a user as SetUser does, unless it exists. It reports whether the user then has this password.
-func (m *MetadataTools) EnsureUser(ctx context.Context, name, password string) (same bool, err error) {
+func (t Tools) EnsureUser(ctx context.Context, name, password string) (same bool, err error) {
 	if name == "" || password == "" {
 		return false, errors.New("a user needs a name and a password")
 	}
-	err = m.withUsers(ctx, true, func(stored scram.Offline) (err error) {
+	err = t.withUsers(ctx, true, func(stored scram.Offline) (err error) {
 		same, err = stored.Ensure(ctx, name, password)
 		return err
 	})
@@ -57,35 +57,35 @@ func (m *MetadataTools) EnsureUser(ctx context.Context, name, password string) (
 }
 
 // DeleteUser removes the SCRAM credentials of a user, and reports whether there were any.
-func (m *MetadataTools) DeleteUser(ctx context.Context, name string) (existed bool, err error) {
-	err = m.withUsers(ctx, false, func(stored scram.Offline) (err error) {
+func (t Tools) DeleteUser(ctx context.Context, name string) (existed bool, err error) {
+	err = t.withUsers(ctx, false, func(stored scram.Offline) (err error) {
 		existed, err = stored.Delete(ctx, name)
 		return err
 	})
 	return existed, err
 }
 
-func (m *MetadataTools) withUsers(ctx context.Context, mayMake bool, do func(scram.Offline) error) error {
-	conf, err := m.settings()
+func (t Tools) withUsers(ctx context.Context, create bool, do func(scram.Offline) error) error {
+	conf, err := t.settings()
 	if err != nil {
 		return err
 	}
 	shared := conf.ZooKeeper.Connect != ""
 	use := func(tree meta.Tree) error {
-		if err := checkMoved(ctx, tree, "this configuration's store"); err != nil {
+		if err := CheckNotMoved(ctx, tree, "this configuration's store"); err != nil {
 			return err
 		}
 		return do(scram.Offline{Tree: tree, Shared: shared})
 	}
 	if shared {
-		return m.shared(ctx, conf, mayMake, use)
+		return t.withZooKeeper(ctx, conf, create, use)
 	}
-	if mayMake {
+	if create {
 		if err := prepareMetadataDir(conf); err != nil {
 			return err
 		}
 	}
-	return m.embedded(conf, mayMake, use)
+	return withEmbedded(conf, create, use)
 }
 
 // prepareMetadataDir creates the directory of a broker that has never started. It refuses those of Apache Kafka, which

@@ -1,0 +1,44 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"gregor/broker/adopt"
+	"gregor/broker/internal/metadatadir"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+)
+
+// Leave locks the directories and calls do to hand them over to the given release of Apache Kafka. It refuses metadata
+// that is not current. A nil fsys is the real file system.
+func Leave(ctx context.Context, fsys vfs.FS, dirs []string, kafka string, do func(*adopt.Leave) error) error {
+	if fsys == nil {
+		fsys = vfs.OS()
+	}
+	if len(dirs) == 0 {
+		return errors.New("no directory is named")
+	}
+	location, err := metadatadir.Require(fsys, dirs)
+	if err != nil {
+		return err
+	}
+	file := location.File()
+	release, err := adopt.Lock(adopt.Options{FS: fsys, Dirs: dirs})
+	if err != nil {
+		return err
+	}
+	defer release()
+	tree, err := meta.OpenLocal(file)
+	if err != nil {
+		return err
+	}
+	if err = CheckNotMoved(ctx, tree, file); err == nil {
+		err = location.CheckCurrent(ctx, fsys, tree)
+	}
+	if err == nil {
+		err = do(&adopt.Leave{FS: fsys, Dirs: dirs, Tree: tree, Now: time.Now(), Release: kafka})
+	}
+	return errors.Join(err, tree.Close())
+}

@@ -1,0 +1,105 @@
+package offline
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+
+	"gregor/broker/adopt"
+	"gregor/broker/config"
+	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/zookeeper"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+)
+
+// Tools work on the metadata that a broker with the given settings would use.
+type Tools struct {
+	Layers []config.Layer // the settings, the strongest first
+	Logger *slog.Logger   // nil: discard
+}
+
+// settings accepts what a broker would refuse as unsupported, since the tools serve no clients.
+func (t Tools) settings() (*config.Server, error) {
+	allow := config.Layer{Origin: "gregor meta", Values: map[string]string{"gregor.allow.unsupported.settings": "true"}}
+	conf, _, err := config.NewServer(append([]config.Layer{allow}, t.Layers...)...)
+	return conf, err
+}
+
+// View calls do with the tree in ZooKeeper if zookeeper.connect is set, and otherwise with the one in the data
+// directory.
+func (t Tools) View(ctx context.Context, do func(meta.Tree) error) error {
+	conf, err := t.settings()
+	if err != nil {
+		return err
+	}
+	if conf.ZooKeeper.Connect == "" {
+		return withEmbedded(conf, false, do)
+	}
+	return t.withZooKeeper(ctx, conf, false, do)
+}
+
+// ViewOrEmpty is View, but shows an empty tree for a broker that has never started.
+func (t Tools) ViewOrEmpty(ctx context.Context, do func(meta.Tree) error) error {
+	conf, err := t.settings()
+	if err != nil {
+		return err
+	}
+	if conf.ZooKeeper.Connect == "" {
+		location, err := metadatadir.FindConfigured(vfs.OS(), conf)
+		if err == nil && !location.Exists && errors.Is(location.NotFound(), fs.ErrNotExist) {
+			return do(EmptyTree{})
+		}
+	}
+	return t.View(ctx, do)
+}
+
+// withEmbedded calls do with the tree in the data directory. With create, that may be a new one.
+func withEmbedded(conf *config.Server, create bool, do func(meta.Tree) error) error {
+	location, err := metadatadir.FindConfigured(vfs.OS(), conf)
+	if err != nil {
+		return err
+	}
+	if !location.Exists && !create {
+		_, err := os.Stat(location.File())
+		if _, e := os.Stat(location.Dir); e == nil && !errors.Is(err, fs.ErrPermission) && conf.ZooKeeper.Connect != "" {
+			return do(EmptyTree{}) // a dry run into a directory that has none yet, or nothing to export
+		}
+		return location.NotFound()
+	}
+	release, err := adopt.Lock(adopt.Options{FS: vfs.OS(), Dirs: metadatadir.Existing(vfs.OS(), location.Searched)})
+	if err != nil {
+		return err
+	}
+	defer release()
+	tree, err := location.Open(vfs.OS())
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(tree), tree.Close())
+}
+
+// withZooKeeper calls do with the tree in ZooKeeper. With create, its path may be a new one.
+func (t Tools) withZooKeeper(ctx context.Context, conf *config.Server, create bool, do func(meta.Tree) error) error {
+	tree, err := zookeeper.Open(ctx, conf, t.Logger, create)
+	if err != nil {
+		return err
+	}
+	return errors.Join(do(tree), tree.Close())
+}
+
+// EmptyTree is a read-only tree without nodes.
+type EmptyTree struct{ meta.Tree }
+
+// Get returns meta.ErrNoNode.
+func (EmptyTree) Get(_ context.Context, path string) ([]byte, int32, error) {
+	return nil, 0, fmt.Errorf("read %s: %w", path, meta.ErrNoNode)
+}
+
+// Children returns meta.ErrNoNode.
+func (EmptyTree) Children(_ context.Context, path string) ([]string, error) {
+	return nil, fmt.Errorf("list %s: %w", path, meta.ErrNoNode)
+}
