@@ -60,6 +60,14 @@ func At(addr string) *Broker { return &Broker{addr: addr, external: true, scratc
 // Start starts a broker and waits until it listens. The test's end stops it and demands exit code 0.
 func Start(tb testing.TB, cfg Config) *Broker {
 	tb.Helper()
+	b := Launch(tb, cfg)
+	b.AwaitReady(tb)
+	return b
+}
+
+// Launch is Start without the wait, for the nodes of a cluster, which are not ready until the others run too.
+func Launch(tb testing.TB, cfg Config) *Broker {
+	tb.Helper()
 	if os.Getenv("GREGOR_COMPAT_BOOTSTRAP") != "" && os.Getenv("GREGOR_COMPAT_BINARY") == "" {
 		tb.Skip("needs the broker's process or files, and GREGOR_COMPAT_BOOTSTRAP gives only a socket")
 	}
@@ -73,7 +81,7 @@ func Start(tb testing.TB, cfg Config) *Broker {
 		cfg.Listen = freeAddr(tb)
 	}
 	b := &Broker{bin: Binary(tb), cfg: cfg, logPath: filepath.Join(tb.TempDir(), "broker.log")}
-	b.Up(tb)
+	b.Relaunch(tb)
 	tb.Cleanup(func() {
 		b.Stop(tb)
 		if strings.Contains(b.Log(), "WARNING: DATA RACE") {
@@ -86,8 +94,15 @@ func Start(tb testing.TB, cfg Config) *Broker {
 	return b
 }
 
-// Up starts the process again on the same directory and port.
+// Up starts the process again on the same directory and port, and waits until it listens.
 func (b *Broker) Up(tb testing.TB) {
+	tb.Helper()
+	b.Relaunch(tb)
+	b.AwaitReady(tb)
+}
+
+// Relaunch is Up without the wait.
+func (b *Broker) Relaunch(tb testing.TB) {
 	tb.Helper()
 	logFile, err := os.OpenFile(b.logPath, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -98,14 +113,25 @@ func (b *Broker) Up(tb testing.TB) {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.proc = p
+}
+
+// AwaitReady waits for the ready line of the running process, unless it has been printed. Addr is known from then on.
+func (b *Broker) AwaitReady(tb testing.TB) {
+	tb.Helper()
+	b.mu.Lock()
+	p := b.proc
+	b.mu.Unlock()
 	addr, err := p.ready(startLimit)
 	if err != nil {
-		p.kill()
+		b.Kill(tb)
 		tb.Fatalf("%v; its log:\n%s", err, tail(b.Log(), 4000))
 	}
 	b.mu.Lock()
-	b.addr, b.proc = addr, p
-	b.mu.Unlock()
+	defer b.mu.Unlock()
+	b.addr = addr
 }
 
 // Kill ends the process by SIGKILL, as the kernel or a power button would. It does nothing when none runs.

@@ -26,15 +26,23 @@ func freeAddr(tb testing.TB) string {
 			continue
 		}
 		addr := fmt.Sprintf("127.0.0.1:%d", port)
-		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
+		if canListen(addr) {
+			return addr
 		}
-		l.Close()
-		return addr
 	}
 	tb.Fatal("no free port between 23000 and 32000 on 127.0.0.1")
 	return ""
+}
+
+func canListen(addr string) bool {
+	// A child that a parallel test forks meanwhile would keep the port open until its exec.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	l, err := net.Listen("tcp", addr)
+	if err == nil {
+		l.Close()
+	}
+	return err == nil
 }
 
 // reserve takes a port for this process, by a lock that ends with it. The descriptor is never closed: the tests of several packages run at the same

@@ -14,9 +14,10 @@ import (
 
 // process is one life of a broker. done closes when it has ended and was waited for.
 type process struct {
-	cmd  *exec.Cmd
-	line chan string // gets host:port from the ready line, once
-	done chan struct{}
+	cmd       *exec.Cmd
+	addr      string        // host:port from the ready line
+	listening chan struct{} // closes when addr is set
+	done      chan struct{}
 }
 
 func (c Config) args() []string {
@@ -45,7 +46,7 @@ func launch(bin string, cfg Config, log *os.File) (*process, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start %s: %w", bin, err)
 	}
-	p := &process{cmd: cmd, line: make(chan string, 1), done: make(chan struct{})}
+	p := &process{cmd: cmd, listening: make(chan struct{}), done: make(chan struct{})}
 	go func() {
 		p.watch(stdout)
 		_ = cmd.Wait()
@@ -66,19 +67,17 @@ func (p *process) watch(stdout io.Reader) {
 	listening := regexp.MustCompile(`listening on (\S+:\d+)`)
 	lines := bufio.NewScanner(stdout)
 	for lines.Scan() {
-		if m := listening.FindStringSubmatch(lines.Text()); m != nil {
-			select {
-			case p.line <- m[1]:
-			default:
-			}
+		if m := listening.FindStringSubmatch(lines.Text()); m != nil && p.addr == "" {
+			p.addr = m[1]
+			close(p.listening)
 		}
 	}
 }
 
 func (p *process) ready(limit time.Duration) (string, error) {
 	select {
-	case addr := <-p.line:
-		return addr, nil
+	case <-p.listening:
+		return p.addr, nil
 	case <-p.done:
 		return "", fmt.Errorf("the broker ended before it listened: %v", p.cmd.ProcessState)
 	case <-time.After(limit):
