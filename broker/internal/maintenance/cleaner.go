@@ -37,6 +37,7 @@ type cleaner struct {
 
 	mu         sync.Mutex                           // guards what follows; a leaf
 	partitions map[*replica.Partition]cleaningState // those that are being compacted or have failed
+	releases   int64                                // how often a worker has finished with a log
 	stats      CleanerStats
 }
 
@@ -213,6 +214,7 @@ func (c *cleaner) release(p *replica.Partition) {
 	s := c.partitions[p]
 	s.busy = false
 	c.partitions[p] = s
+	c.releases++
 	c.mu.Unlock()
 }
 

@@ -20,3 +20,10 @@ func (m *Manager) CleanOnce(ctx context.Context) { m.cleaner.cleanSome(ctx, m.se
 func (m *Manager) TimedTopics() []*replica.Topic { return m.planTicks().timed }
 
 func (m *Manager) Planned() bool { return !m.schedules.nextAfter(m.now()).IsZero() }
+
+// CompactOnce is CleanOnce for a broker without cleaner threads.
+func (m *Manager) CompactOnce(ctx context.Context) {
+	conf := m.settings().Cleaner
+	conf.Threads = 1
+	m.cleaner.cleanSome(ctx, conf)
+}

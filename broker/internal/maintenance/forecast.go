@@ -87,16 +87,13 @@ func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecas
 }
 
 func (c *cleaner) forecast(p *replica.Partition, conf *config.Topic) *Compaction {
-	f := &Compaction{OverdueAfterMs: math.MaxInt64}
-	if f.Cleanable, f.State, f.Failure = c.examine(p, conf); f.Failure == nil {
-		f.StableEnd, f.OverdueAfterMs = f.End, overdueAfter(f.Cleanable, conf)
-		if withoutLag, err := p.Log.Cleanable(0, false); err == nil {
-			f.StableEnd = withoutLag.End
-		}
+	_, before := c.stateOf(p)
+	f := c.measure(p, conf)
+	s, after := c.stateOf(p)
+	for after != before && !s.busy { // a compaction may have ended meanwhile, and been seen half done
+		before, f = after, c.measure(p, conf)
+		s, after = c.stateOf(p)
 	}
-	c.mu.Lock()
-	s := c.partitions[p]
-	c.mu.Unlock()
 	switch {
 	case !c.settings().Cleaner.Enable:
 		f.State, f.Failure = CompactionDisabled, nil
@@ -108,6 +105,23 @@ func (c *cleaner) forecast(p *replica.Partition, conf *config.Topic) *Compaction
 		f.State, f.Failure = CompactionRunning, nil
 	}
 	return f
+}
+
+func (c *cleaner) measure(p *replica.Partition, conf *config.Topic) *Compaction {
+	f := &Compaction{OverdueAfterMs: math.MaxInt64}
+	if f.Cleanable, f.State, f.Failure = c.examine(p, conf); f.Failure == nil {
+		f.StableEnd, f.OverdueAfterMs = f.End, overdueAfter(f.Cleanable, conf)
+		if withoutLag, err := p.Log.Cleanable(0, false); err == nil {
+			f.StableEnd = withoutLag.End
+		}
+	}
+	return f
+}
+
+func (c *cleaner) stateOf(p *replica.Partition) (s cleaningState, releases int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.partitions[p], c.releases
 }
 
 // checks is what forecasts need to know about the retention checks.
