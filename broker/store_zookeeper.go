@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
@@ -28,7 +29,7 @@ func (b *Broker) usesZooKeeper() bool { return b.conf.ZooKeeper.Connect != "" }
 func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID int32, err error) {
 	// A metadata file is not used, but it shows that an empty ZooKeeper is the wrong one.
 	b.metadataDir = metadatadir.First(b.fs, b.conf)
-	var tree zookeeper.Tree
+	var tree sharedtree.Tree
 	if testhook.Visit(ctx, &tree); tree == nil {
 		session, err := zookeeper.Open(ctx, b.conf, b.levels.Logger(logOfController), true)
 		if errors.Is(err, zk.ErrUnreachable) {
@@ -37,7 +38,7 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 		if err != nil {
 			return "", nodeID, err
 		}
-		tree = zookeeper.WithTimeout(session)
+		tree = sharedtree.WithTimeout(session)
 	}
 	b.tree = tree
 	if err := checkMoved(ctx, tree, b.Metadata()); err != nil {

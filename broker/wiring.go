@@ -27,11 +27,11 @@ import (
 	"gregor/broker/internal/produce"
 	"gregor/broker/internal/quotas"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
-	"gregor/broker/internal/zookeeper"
 )
 
 // services holds what the coordinators and share fetches have in common, and then these parts themselves.
@@ -212,7 +212,7 @@ func (b *Broker) serveConfigs(
 
 func (b *Broker) newGroupConfig(levels *features.Levels) (*groupconfig.Source, groupconfig.Cluster) {
 	allowed := groupconfig.Cluster{Levels: levels}
-	if _, shared := b.tree.(zookeeper.Tree); shared {
+	if _, shared := b.tree.(sharedtree.Tree); shared {
 		allowed.Brokers = features.NewBrokers(b.control, b.replicas.Catalog(), b.logger)
 	}
 	source := groupconfig.New(b.settings.Current())

@@ -14,11 +14,11 @@ import (
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/repair"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
-	"gregor/broker/internal/zookeeper"
 	"gregor/log/logdir"
 )
 
@@ -57,7 +57,7 @@ func (b *Broker) serveCluster(
 ) (*membership.Member, *control.Fence) {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test)
-	session, shared := b.tree.(zookeeper.Tree)
+	session, shared := b.tree.(sharedtree.Tree)
 	if !shared && !test.Controlled {
 		return nil, nil
 	}

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/access"
 	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/scram"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/tokens"
-	"gregor/broker/internal/zookeeper"
 )
 
 // serveCredentials gives the SASL mechanisms the users and tokens of the metadata, and serves the requests for them.
@@ -71,7 +71,7 @@ func (b *Broker) openTokens(ctx context.Context) (*tokens.Store, error) {
 	if c.Secret == "" {
 		return nil, nil
 	}
-	if session, shared := b.tree.(zookeeper.Tree); shared {
+	if session, shared := b.tree.(sharedtree.Tree); shared {
 		c.SessionEnd = session.Expired
 	}
 	return tokens.Open(ctx, c)

@@ -16,16 +16,16 @@ import (
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/treewatch"
-	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )
 
 // Config is what a Controller uses.
 type Config struct {
-	Tree     zookeeper.Tree
+	Tree     sharedtree.Tree
 	Metadata *controller.Controller
 	Events   *treewatch.Queue
 	Replicas *replica.Manager
@@ -46,7 +46,7 @@ type Config struct {
 // topics.Assigner.
 type Controller struct {
 	nodeID   int32
-	tree     zookeeper.Tree
+	tree     sharedtree.Tree
 	control  *controller.Controller
 	events   *treewatch.Queue
 	replicas *replica.Manager

@@ -16,15 +16,15 @@ import (
 	"gregor/broker/internal/aclstore"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/treewatch"
-	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 )
 
 // Config is what an Authorizer uses.
 type Config struct {
 	Settings *config.Server
-	// Tree is shared with other brokers if it is a zookeeper.Tree.
+	// Tree is shared with other brokers if it is a sharedtree.Tree.
 	Tree meta.Tree
 	// SameCluster returns an error if the tree has been emptied or replaced, which would look as if there were no ACLs.
 	SameCluster func(context.Context) error
@@ -38,7 +38,7 @@ type Authorizer struct {
 	config  Config
 	policy  acl.Policy
 	rules   atomic.Pointer[acl.Set]
-	session zookeeper.Tree   // nil on the embedded tree
+	session sharedtree.Tree  // nil on the embedded tree
 	events  *treewatch.Queue // likewise
 
 	changing sync.Mutex
@@ -60,7 +60,7 @@ func Start(ctx context.Context, c Config) (*Authorizer, error) {
 		principal, _ := acl.ParsePrincipal(text)
 		a.policy.SuperUsers[principal] = true
 	}
-	a.session, _ = c.Tree.(zookeeper.Tree)
+	a.session, _ = c.Tree.(sharedtree.Tree)
 	if err := a.load(ctx); err != nil {
 		a.Close()
 		return nil, err

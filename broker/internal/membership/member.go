@@ -10,14 +10,14 @@ import (
 	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/treewatch"
-	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 )
 
 // Config is what a Member uses.
 type Config struct {
-	Tree     zookeeper.Tree
+	Tree     sharedtree.Tree
 	Metadata *controller.Controller
 	// Events is the queue that the Member shares with Active. Leave closes it.
 	Events       *treewatch.Queue
@@ -33,7 +33,7 @@ type Config struct {
 // Member is a broker's membership in a cluster.
 type Member struct {
 	nodeID       int32
-	tree         zookeeper.Tree
+	tree         sharedtree.Tree
 	control      *controller.Controller
 	events       *treewatch.Queue
 	active       *activecontroller.Controller

@@ -9,12 +9,12 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/control"
-	"gregor/broker/internal/zookeeper"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 
 // longSession is a session of a ZooKeeper with minSessionTimeout=60000.
-type longSession struct{ zookeeper.Tree }
+type longSession struct{ sharedtree.Tree }
 
 func (longSession) SessionTimeout() time.Duration               { return time.Minute }
 func (longSession) Born(context.Context, string) (int64, error) { return 1, nil }

@@ -10,14 +10,14 @@ import (
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/zookeeper"
+	"gregor/broker/internal/sharedtree"
 	"gregor/log"
 	"gregor/log/logdir"
 )
 
 // Config is what a Repairer uses.
 type Config struct {
-	Tree     zookeeper.Tree
+	Tree     sharedtree.Tree
 	Metadata *controller.Controller
 	Replicas *replica.Manager
 	Dirs     *logdir.Set

@@ -1,4 +1,4 @@
-package zookeeper
+package sharedtree
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"gregor/broker/meta"
 )
 
-// callTimeout is how long a call waits for ZooKeeper, so that clients learn of an outage.
+// callTimeout is how long a call waits for the servers, so that clients learn of an outage.
 const callTimeout = 5 * time.Second
 
 // WithTimeout limits each call of tree to five seconds. A write that has timed out may still have been made; the
