@@ -38,7 +38,7 @@ func (b *Broker) planAdoption(ctx context.Context, locked bool) (*adopt.Plan, er
 
 // lookForKafka makes the plan when there is no metadata file: what stands in the way is said before anything is made.
 func (b *Broker) lookForKafka(ctx context.Context, location metadatadir.Location) (*adopt.Plan, error) {
-	if b.conf.ZooKeeper.Connect != "" {
+	if b.conf.InCluster() {
 		return nil, nil // the topics are there
 	}
 	if _, err := os.Stat(location.File()); location.Exists || err != nil && !errors.Is(err, fs.ErrNotExist) {

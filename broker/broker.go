@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"math"
@@ -91,7 +92,7 @@ func New(c Config) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := conf.CheckHTTP(); err != nil {
+	if err := cmp.Or(conf.CheckHTTP(), conf.CheckCluster()); err != nil {
 		return nil, err
 	}
 	b := &Broker{
@@ -123,8 +124,8 @@ func New(c Config) (*Broker, error) {
 	b.conversions = conversion.NewCounter(b.logger)
 	b.monitor = b.newMonitor(c.Version)
 
-	if n := conf.Defaults.MinInsyncReplicas; n > 1 && conf.ZooKeeper.Connect == "" {
-		b.logger.Warn("acks=all waits for one replica only: more need a cluster, see zookeeper.connect",
+	if n := conf.Defaults.MinInsyncReplicas; n > 1 && !conf.InCluster() {
+		b.logger.Warn("acks=all waits for one replica only: more need a cluster, see gregor.cluster",
 			"min.insync.replicas", n)
 	}
 	for _, n := range report.Grouped() {

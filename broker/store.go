@@ -33,11 +33,11 @@ func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *treewatch.
 	if err != nil {
 		return nil, nil, err
 	}
-	plan := &logPlan{settings: b.settings, cluster: b.usesZooKeeper()}
+	plan := &logPlan{settings: b.settings, cluster: b.conf.InCluster()}
 	options := b.logDirOptions(plan, location.Dir)
 	options.Locked = func(d *logdir.Set) error { return b.planLogs(ctx, plan, d, location, found) }
 	var events *treewatch.Queue
-	if b.usesZooKeeper() {
+	if b.conf.InCluster() {
 		if options.ClusterID, options.BrokerID, err = b.openZooKeeper(ctx); err != nil {
 			return nil, nil, err
 		}
@@ -109,7 +109,7 @@ func (b *Broker) planLogs(
 ) (err error) {
 	b.nodeID = d.BrokerID()
 	var topics []controller.Topic
-	if b.usesZooKeeper() {
+	if b.conf.InCluster() {
 		topics, err = b.readZooKeeper(ctx, d)
 	} else {
 		topics, err = b.openEmbedded(ctx, d, location, found)
@@ -162,7 +162,7 @@ func (b *Broker) openEmbedded(
 
 func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 	var maxReplication int16 // as many as there are brokers
-	if !b.usesZooKeeper() {
+	if !b.conf.InCluster() {
 		maxReplication = 1
 	}
 	return controller.Config{
@@ -175,7 +175,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 		Replication:     b.conf.DefaultReplicationFactor,
 		CheckConfig:     b.checkTopicConfig,
 		CheckReplicable: b.checkReplicable,
-		Shared:          b.usesZooKeeper(),
+		Shared:          b.conf.InCluster(),
 		MaxReplication:  maxReplication,
 		Cordoned:        b.settings.AllCordoned,
 		KnownID:         b.replicas.KnownID,

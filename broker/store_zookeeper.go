@@ -22,8 +22,6 @@ import (
 // On ZooKeeper, the tree is opened before the log directories, because it says which cluster they must belong to. The
 // broker registers once it listens, and leads nothing until the controller, which may be this broker, says so.
 
-func (b *Broker) usesZooKeeper() bool { return b.conf.ZooKeeper.Connect != "" }
-
 // openZooKeeper starts the session and returns whom the log directories must belong to. The cluster id is empty, and
 // the node id is -1, if the directories decide.
 func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID int32, err error) {

@@ -59,7 +59,7 @@ type services struct {
 // startServices builds the packages that serve requests on top of the open store, gives each what it uses, and adds
 // their routes. It then binds the listeners and joins the cluster.
 func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, events *treewatch.Queue) error {
-	levels, err := features.Load(ctx, b.control, b.usesZooKeeper(), b.logger)
+	levels, err := features.Load(ctx, b.control, b.conf.InCluster(), b.logger)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	testhook.Visit(ctx, &others)
 	b.stops = append(b.stops, func() { others.Close() })
 	admin := b.serveTopics(others)
-	if !b.usesZooKeeper() { // there, the active controller does it
+	if !b.conf.InCluster() { // there, the active controller does it
 		if err := admin.ResumeDeletions(ctx, stored); err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	questions, recorder := b.serveQuestions(s)
 	testhook.Visit(ctx, &questions, &recorder)
 
-	if err := b.listeners.Open(ctx, b.server, b.control, b.usesZooKeeper()); err != nil {
+	if err := b.listeners.Open(ctx, b.server, b.control, b.conf.InCluster()); err != nil {
 		return err
 	}
 	if err := acls.CheckSuperUsers(b.listeners.SASL().MayLogIn); err != nil {

@@ -29,7 +29,7 @@ func (b *Broker) newPeerClient() cluster.Client {
 
 // watchBrokers starts the heartbeats to the other brokers. It returns nil if there can be none, or they are turned off.
 func (b *Broker) watchBrokers() *liveness.Monitor {
-	if !b.usesZooKeeper() {
+	if !b.conf.InCluster() {
 		return nil
 	}
 	dialer := b.listeners.Dialer("")

@@ -57,7 +57,7 @@ func (b *Broker) serveDelivery(ctx context.Context, s *services) {
 
 // registerDelivery answers what other brokers ask during delivery.
 func (b *Broker) registerDelivery(s *services, questions *relay.Registry) {
-	if b.usesZooKeeper() {
+	if b.conf.InCluster() {
 		s.deliveryState.Register(questions)
 		s.delivery.Register(questions)
 	}

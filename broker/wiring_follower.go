@@ -9,7 +9,7 @@ import (
 
 // startFetchers lets the replicas on this broker follow their leaders. It returns nil for a broker without ZooKeeper.
 func (b *Broker) startFetchers(fence *control.Fence, s *services) *follower.Manager {
-	if !b.usesZooKeeper() {
+	if !b.conf.InCluster() {
 		return nil
 	}
 	clientID := fmt.Sprintf("broker-%d-fetcher", b.nodeID)

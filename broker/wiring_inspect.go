@@ -50,7 +50,7 @@ func (b *Broker) newRelay() *relay.Registry {
 		Cluster:   b.cluster,
 		Peers:     b.newPeerPool(),
 		Listener:  b.listeners.InterBroker,
-		Clustered: b.usesZooKeeper(),
+		Clustered: b.conf.InCluster(),
 		Logger:    b.logger,
 	})
 }

@@ -9,7 +9,7 @@ import (
 // What happens instead of what a key of Kafka asks for.
 const (
 	noZooKeeper    = "gregor's ZooKeeper client has no such setting"
-	noQuorum       = "there is no KRaft quorum; metadata is in the data directory or in ZooKeeper"
+	noQuorum       = "there is no KRaft quorum; a cluster uses gregor.cluster or zookeeper.connect"
 	noTLS          = "gregor uses Go's cryptography, not Java's"
 	noSASL         = "gregor's SASL has no such setting; it has no Kerberos, and renews its own token when a login needs one"
 	noQuotas       = "only client quotas and throttled replication are sampled"

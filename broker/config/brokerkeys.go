@@ -43,7 +43,7 @@ func topicDefaultKeys() []key {
 		{name: "num.partitions", typ: Int, def: "1", rule: atLeast(1), doc: "Default number of partitions of a new topic."},
 		{name: "default.replication.factor", typ: Int, def: "1", rule: between{1, 32767},
 			doc: "Default number of replicas of a new topic. A cluster creates no such topic while fewer brokers are live. " +
-				"Without zookeeper.connect, larger values count as 1."},
+				"3 with gregor.cluster. On a single broker, larger values count as 1."},
 	}
 }
 
@@ -176,14 +176,15 @@ func messageKeys() []key {
 			doc: "Default of message.timestamp.difference.max.ms. It applies where log.message.timestamp.before.max.ms or log.message.timestamp.after.max.ms is not set."},
 		{name: "log.message.format.version", typ: String, def: "3.0-IV1", rule: formatVersion{}, doc: "Default of message.format.version."},
 		{name: "log.message.downconversion.enable", typ: Boolean, def: "true", dynamic: true, doc: "Default of message.downconversion.enable."},
-		{name: "min.insync.replicas", typ: Int, def: "1", rule: atLeast(1), dynamic: true, doc: "Default of the topic key of this name."},
+		{name: "min.insync.replicas", typ: Int, def: "1", rule: atLeast(1), dynamic: true,
+			doc: "Default of the topic key of this name. 2 with gregor.cluster."},
 		{name: "unclean.leader.election.enable", typ: Boolean, def: "false", dynamic: true, doc: "Default of the topic key of this name."},
 	}
 }
 
 // internalFactor describes the replication factor of an internal topic.
 const internalFactor = " If it is set, a cluster waits for that many brokers. The default is lowered to the " +
-	"number of live brokers. Without zookeeper.connect there is one replica."
+	"number of live brokers. A single broker has one replica."
 
 // internalTopicKeys shape topics that a broker makes for itself. Tools read them from DescribeConfigs.
 func internalTopicKeys() []key {

@@ -103,14 +103,15 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.controllers = listItems(strings.ToUpper(b.static.Values["controller.listener.names"]))
 	b.readStatic()
 	b.nodeID()
+	b.clusterNodes()
 	sort.SliceStable(dynamic, func(i, j int) bool { return dynamic[i].Source < dynamic[j].Source })
 	b.server.layers = append(dynamic, b.static)
 	b.effective()
 	b.server.fill()
-	b.unsupported()
 	b.logDir()
 	b.cordonedLogDirs()
 	b.listeners()
+	b.unsupported()
 	b.retentionTime()
 	b.orderedPairs()
 	b.groupProtocols()
@@ -120,6 +121,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.listenerLimits()
 	b.protection()
 	b.zookeeper()
+	b.clusterTimeouts()
 	b.authorization()
 	b.http()
 	b.listenerSecurity()
@@ -235,7 +237,7 @@ func (b *builder) unused(name string) {
 func (b *builder) effective() {
 	for name, k := range brokerCatalog().byName {
 		if !k.null {
-			b.server.values[name], _, _ = k.parse(k.def)
+			b.server.values[name], _, _ = k.parse(b.server.defaultOf(k))
 		}
 		for _, l := range b.server.layers {
 			text, given := l.Values[name]

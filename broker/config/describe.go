@@ -147,7 +147,7 @@ func (s *Server) synonyms(name string) []Synonym {
 	}
 	for _, other := range fallbacks(name) {
 		if k := brokerCatalog().byName[other]; !k.null {
-			all = append(all, Synonym{Name: other, Value: &k.def, Source: SourceDefault})
+			all = append(all, Synonym{Name: other, Value: new(s.defaultOf(k)), Source: SourceDefault})
 		}
 	}
 	for i := range all {

@@ -68,7 +68,10 @@ func (b *builder) legacyListener() {
 		return
 	}
 	l := &s.Listeners[0]
-	l.Host, l.Port = cmp.Or(s.text("host.name"), l.Host), int32(s.integer("port"))
+	l.Host = cmp.Or(s.text("host.name"), l.Host)
+	if s.given("port") {
+		l.Port = int32(s.integer("port"))
+	}
 }
 
 // legacyAdvertised applies advertised.host.name and advertised.port. It returns the key that errors should name.
@@ -140,7 +143,7 @@ func (b *builder) interBrokerListener() {
 	problem := fmt.Sprintf("is not in %s, so other brokers could not reach this one; add %s://HOST:PORT there", from, s.InterBrokerListener)
 	switch {
 	case named == "":
-	case s.text("zookeeper.connect") == "":
+	case !s.InCluster():
 		b.warn("inter.broker.listener.name", problem)
 	default:
 		b.fail("inter.broker.listener.name", problem)

@@ -9,7 +9,7 @@ import (
 func (b *builder) interBrokerSecurity() {
 	const protocolKey, controlPlaneKey = "security.inter.broker.protocol", "control.plane.listener.name"
 	s, report := b.server, b.fail
-	clustered := s.text("zookeeper.connect") != ""
+	clustered := s.InCluster()
 	if !clustered || s.boolean(allowUnsupported) {
 		report = b.warn
 	}

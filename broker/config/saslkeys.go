@@ -79,7 +79,7 @@ func tokenKeys() []key {
 func passwordEncoderKeys() []key {
 	return []key{
 		{name: "password.encoder.secret", typ: Password, null: true,
-			doc: "Encrypts the passwords and JAAS lines that are set at run time. On ZooKeeper they need it."},
+			doc: "Encrypts the passwords and JAAS lines that are set at run time. In a cluster they need it."},
 		{name: "password.encoder.old.secret", typ: Password, null: true,
 			doc: "The previous password.encoder.secret. The next start encrypts the stored values with the new one."},
 		{name: "password.encoder.cipher.algorithm", typ: String, def: "AES/CBC/PKCS5Padding",

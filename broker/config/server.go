@@ -121,7 +121,8 @@ type Server struct {
 	// Replication is how partitions are copied between the brokers of a cluster.
 	Replication Replication
 
-	// ZooKeeper is where the metadata is, if not in the data directory.
+	// Cluster and ZooKeeper are where the metadata is, if the broker is not alone.
+	Cluster   Cluster
 	ZooKeeper ZooKeeper
 
 	// Defaults is the configuration of a topic without keys of its own.

@@ -17,32 +17,39 @@ type guard struct {
 	matches func(value string) bool
 	// result completes "is not supported: ".
 	result string
+	// kraft marks the keys of a KRaft cluster, whose place gregor.cluster takes.
+	kraft bool
 }
 
 // guardOf returns the guard of a key, or nil.
 func guardOf(name string) *guard {
-	const alone = "gregor cannot join a KRaft cluster, so this broker runs on its own (a cluster needs zookeeper.connect)"
 	switch name {
 	case authorizerClass:
 		custom := func(class string) bool { return !isKafkaAuthorizer(class) }
-		return &guard{"a custom class", custom, noPlugins + ", so every client can read and delete everything " +
+		return &guard{when: "a custom class", matches: custom, result: noPlugins + ", so every client can read and delete everything " +
 			"(for ACLs, set it to " + StandardAuthorizer + ")"}
 	case "principal.builder.class":
-		return &guard{"a custom class", isCustomPrincipalBuilder, noPlugins + ", so users get the names that Kafka's own class gives them"}
+		return &guard{when: "a custom class", matches: isCustomPrincipalBuilder,
+			result: noPlugins + ", so users get the names that Kafka's own class gives them"}
 	case "ssl.engine.factory.class":
 		return anyClass(noPlugins + ", so TLS follows only the other ssl.* keys")
 	case "create.topic.policy.class.name", "alter.config.policy.class.name", "client.quota.callback.class":
 		return anyClass(noPlugins + ", so the rules of this class are not enforced")
 	case "controller.quorum.voters", "controller.quorum.bootstrap.servers":
-		return &guard{"more than one entry", func(value string) bool { return len(listItems(value)) > 1 }, alone}
+		return kraftGuard("more than one entry", func(value string) bool { return len(listItems(value)) > 1 })
 	case "process.roles":
-		return &guard{"a single role", func(value string) bool { return len(listItems(value)) == 1 }, alone}
+		return kraftGuard("a single role", func(value string) bool { return len(listItems(value)) == 1 })
 	}
 	return nil
 }
 
 func anyClass(result string) *guard {
-	return &guard{"any class", func(string) bool { return true }, result}
+	return &guard{when: "any class", matches: func(string) bool { return true }, result: result}
+}
+
+func kraftGuard(when string, matches func(string) bool) *guard {
+	return &guard{when: when + " and no gregor.cluster", matches: matches, kraft: true,
+		result: "gregor cannot join a KRaft cluster, so this broker runs on its own"}
 }
 
 func isCustomPrincipalBuilder(class string) bool {
@@ -60,8 +67,13 @@ func (b *builder) unsupported() {
 		g, value := guardOf(cmp.Or(ofListener(name), name)), strings.TrimSpace(values[name])
 		switch {
 		case g == nil || value == "" || !g.matches(value):
+		case g.kraft && b.server.InQuorum():
 		case b.server.boolean(allowUnsupported):
 			b.warn(name, "is ignored because "+allowUnsupported+"=true: "+g.result)
+		case g.kraft && !b.server.InCluster():
+			b.fail(name, "is not supported: gregor cannot join a KRaft cluster; for a cluster of gregor nodes, start "+
+				"each with --cluster "+b.server.equivalentCluster()+"; for a single broker, remove the key or set "+
+				allowUnsupported+"=true")
 		default:
 			b.fail(name, "is not supported: "+g.result+"; remove the key, or set "+allowUnsupported+"=true to accept that")
 		}

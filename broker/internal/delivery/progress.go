@@ -74,7 +74,7 @@ func (s *session) claim(ctx context.Context) (progress, error) {
 	switch {
 	case stored.Format != progressFormat:
 		return progress{}, fmt.Errorf("the stored progress has format %d; upgrade this broker", stored.Format)
-	case stored.LeaderEpoch > epoch && s.engine.config.Settings().ZooKeeper.Connect != "":
+	case stored.LeaderEpoch > epoch && s.engine.config.Settings().InCluster():
 		return progress{}, kafkaerr.New(kerr.FencedLeaderEpoch,
 			"the partition has had a leader with epoch %d, and this broker's is %d", stored.LeaderEpoch, epoch)
 	}

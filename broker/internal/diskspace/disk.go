@@ -129,7 +129,7 @@ func (d *disk) logLevel(was level, usage vfs.Usage) {
 	switch {
 	case d.level == open:
 		logger.Info("the disk has enough space again: produce requests are accepted")
-	case d.level == copyingStopped && d.guard.Settings().ZooKeeper.Connect != "":
+	case d.level == copyingStopped && d.guard.Settings().InCluster():
 		logger.Error("half of the disk's reserve is used: followers on it stop copying, except for internal topics")
 	}
 }

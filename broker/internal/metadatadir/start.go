@@ -11,7 +11,7 @@ import (
 
 // ForStart returns the location that a starting broker uses, which is empty with ZooKeeper. It changes nothing on disk.
 func ForStart(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (Location, error) {
-	if conf.ZooKeeper.Connect != "" {
+	if conf.InCluster() {
 		return Location{}, checkDistinct(conf.LogDirs)
 	}
 	l, err := FindConfigured(fsys, conf)

@@ -18,7 +18,7 @@ type Peers struct {
 // Connect makes the broker replicate. It must be called before the broker joins its cluster.
 func (m *Manager) Connect(peers Peers) { m.peers = &peers }
 
-func (m *Manager) inCluster() bool { return m.peers != nil || m.settings().ZooKeeper.Connect != "" }
+func (m *Manager) inCluster() bool { return m.peers != nil || m.settings().InCluster() }
 
 // ISRChanges counts the followers that have left and joined the ISRs of partitions while this broker led them.
 func (m *Manager) ISRChanges() (shrinks, expands int64) {

@@ -37,7 +37,7 @@ func (c *checker) checkListeners() {
 		}
 	}
 	c.checkConsole(stores)
-	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.ZooKeeper.Connect != "" {
+	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.InCluster() {
 		mechanism := c.conf.Lookup(c.conf.InterBrokerListener, "", "sasl.mechanism.inter.broker.protocol")
 		_, err := l.Client(strings.ToUpper(mechanism.Value))
 		c.fail(err)

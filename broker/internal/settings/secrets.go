@@ -88,8 +88,8 @@ func (m *Manager) encrypt(keys configsync.Keys) (configsync.Keys, error) {
 			err = errors.New("its value is encrypted with an unknown secret; set it again, or delete it")
 		case secret != "":
 			stored[key], err = parameters.Encode(secret, keys[key])
-		case m.Current().ZooKeeper.Connect != "":
-			err = errors.New("secrets in ZooKeeper are encrypted; set " + secretKey + " and restart the broker")
+		case m.Current().InCluster():
+			err = errors.New("secrets in the metadata of a cluster are encrypted; set " + secretKey + " and restart the broker")
 		}
 		if err != nil {
 			return nil, kafkaerr.New(kerr.InvalidRequest, "Cannot store %s: %v", key, err)
@@ -117,7 +117,7 @@ func (m *Manager) reencrypt(ctx context.Context) error {
 	})
 }
 
-// CheckEncrypted returns an error if a tree holds a dynamic secret in the clear, so that it must not go to ZooKeeper.
+// CheckEncrypted returns an error if a tree holds a dynamic secret in the clear, so that it must not go to a cluster.
 func CheckEncrypted(ctx context.Context, tree meta.Tree) error {
 	names, err := tree.Children(ctx, path.Dir(meta.DefaultBrokerConfigPath))
 	if err != nil && !errors.Is(err, meta.ErrNoNode) {
@@ -138,7 +138,7 @@ func CheckEncrypted(ctx context.Context, tree meta.Tree) error {
 		}
 		for _, key := range filter(slices.Sorted(maps.Keys(keys)), config.IsSecret) {
 			if !passwordencoder.IsEncoded(keys[key]) {
-				return fmt.Errorf("the dynamic setting %s of broker %s is not encrypted, as secrets in ZooKeeper must be; "+
+				return fmt.Errorf("the dynamic setting %s of broker %s is not encrypted, as secrets in a cluster must be; "+
 					"set %s, start and stop the broker once and keep that key, or delete the setting", key, name, secretKey)
 			}
 		}

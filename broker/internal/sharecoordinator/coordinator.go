@@ -59,7 +59,7 @@ func Topic(s *config.Server) controller.NewTopic {
 			"segment.bytes":    new(strconv.Itoa(int(s.ShareCoordinator.SegmentBytes))),
 		},
 	}
-	if s.ZooKeeper.Connect != "" {
+	if s.InCluster() {
 		t.Config["min.insync.replicas"] = new(strconv.Itoa(int(s.ShareCoordinator.MinISR)))
 	}
 	return t

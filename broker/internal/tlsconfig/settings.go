@@ -54,7 +54,7 @@ func settingsOf(conf *config.Server, l config.Listener) settings {
 		listener:    l.Name,
 		protocol:    conf.Protocol(l.Name),
 		values:      map[string]config.Setting{},
-		interBroker: conf.ZooKeeper.Connect != "" && conf.InterBrokerListener == l.Name,
+		interBroker: conf.InCluster() && conf.InterBrokerListener == l.Name,
 	}
 	for _, key := range keys() {
 		s.values[key] = conf.Lookup(l.Name, "", key)

@@ -45,7 +45,7 @@ func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by sl
 // replicationKey returns the setting for the replication factor of an internal topic, and whether the user gave it.
 func (a *Admin) replicationKey(topic string) (key string, set bool) {
 	s := a.settings()
-	inCluster := s.ZooKeeper.Connect != ""
+	inCluster := s.InCluster()
 	switch topic {
 	case replica.TransactionsTopic:
 		return "transaction.state.log.replication.factor", inCluster && s.TransactionReplicationSet

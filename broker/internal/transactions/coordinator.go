@@ -65,7 +65,7 @@ func txnConfig(s *config.Server) txn.Config {
 		ExpireEvery: s.TransactionIDCheck,
 		Patience:    s.TransactionPatience,
 
-		PreferVersion0: s.ZooKeeper.Connect != "", // the next coordinator may be an old Kafka
+		PreferVersion0: s.InCluster(), // the next coordinator may be an old Kafka, even after an export
 	}
 }
 
@@ -82,7 +82,7 @@ func Topic(s *config.Server) controller.NewTopic {
 			"segment.bytes":                  new(strconv.Itoa(int(s.TransactionSegmentBytes))),
 		},
 	}
-	if s.ZooKeeper.Connect != "" {
+	if s.InCluster() {
 		t.Config["min.insync.replicas"] = new(strconv.Itoa(int(s.TransactionMinISR)))
 	}
 	return t

@@ -1,0 +1,210 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	clusterKey         = "gregor.cluster"
+	electionTimeoutKey = "gregor.cluster.election.timeout.ms"
+	sessionTimeoutKey  = "gregor.cluster.session.timeout.ms"
+
+	maxClusterNodes = 100
+	maxHostLength   = 253 // of a name in the DNS
+	defaultPort     = "9092"
+)
+
+// Cluster configures a node of a cluster that keeps its metadata in the built-in quorum.
+type Cluster struct {
+	// Nodes are the entries of gregor.cluster as host:port: in lower case, sorted and distinct, so that the lists of
+	// two nodes can be compared. It is empty for a single broker, and for one on ZooKeeper.
+	Nodes []string
+	// ElectionTimeout is how long a node waits for a silent leader of the quorum before it stands for election.
+	ElectionTimeout time.Duration
+	// SessionTimeout is how long a silent node stays registered as a broker.
+	SessionTimeout time.Duration
+}
+
+// InCluster reports whether the broker shares its metadata with others, in the built-in quorum or in ZooKeeper.
+func (s *Server) InCluster() bool { return s.InQuorum() || s.text("zookeeper.connect") != "" }
+
+// InQuorum reports whether the metadata is in the built-in quorum.
+func (s *Server) InQuorum() bool { return len(s.Cluster.Nodes) > 0 }
+
+func clusterKeys() []key {
+	return []key{
+		{name: clusterKey, typ: String, null: true, hidden: true, rule: nodeList{},
+			doc: "Nodes of a cluster with the built-in quorum, by the addresses of their inter-broker listeners. " +
+				"The port is 9092 unless given. With it, default.replication.factor defaults to 3, " +
+				"min.insync.replicas to 2, and the listener to the port of this node's entry."},
+		{name: electionTimeoutKey, typ: Int, def: "500", hidden: true, rule: between{50, 60_000},
+			doc: "Milliseconds without a heartbeat from the leader of the quorum after which a node starts an election."},
+		{name: sessionTimeoutKey, typ: Int, def: "2000", hidden: true, rule: between{100, 600_000},
+			doc: "Milliseconds without a heartbeat after which the quorum considers a node dead."},
+	}
+}
+
+// nodeList is the rule for gregor.cluster.
+type nodeList struct{}
+
+func (nodeList) problem(v any) (string, string) {
+	if _, err := parseNodes(format(v)); err != nil {
+		return "", err.Error()
+	}
+	return "", ""
+}
+
+func (nodeList) allowed() string {
+	return fmt.Sprintf("HOST:PORT,HOST:PORT,HOST:PORT, with at most %d entries", maxClusterNodes)
+}
+
+// parseNodes reads a list whose entries are separated by commas or spaces.
+func parseNodes(text string) ([]string, error) {
+	var nodes []string
+	for _, entry := range strings.Fields(strings.ReplaceAll(text, ",", " ")) {
+		node, err := parseNode(entry)
+		if err != nil {
+			return nil, fmt.Errorf("entry %q %w", entry, err)
+		}
+		nodes = append(nodes, node)
+	}
+	slices.Sort(nodes)
+	if nodes = slices.Compact(nodes); len(nodes) > maxClusterNodes {
+		return nil, fmt.Errorf("it has %d entries", len(nodes))
+	}
+	return nodes, nil
+}
+
+// parseNode returns the canonical form of [NAME://]HOST[:PORT].
+func parseNode(entry string) (string, error) {
+	address := strings.ToLower(entry)
+	if _, rest, named := strings.Cut(address, "://"); named {
+		address = rest
+	}
+	if strings.Contains(address, "@") {
+		return "", errors.New("has a node id; leave it out, and set node.id on that node")
+	}
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		host, port = strings.TrimSuffix(strings.TrimPrefix(address, "["), "]"), defaultPort
+	}
+	if ip, err := netip.ParseAddr(host); err == nil {
+		host = ip.Unmap().String()
+	} else if host != "" && !isHostName(host) {
+		return "", errors.New("is not a host name or an address, with or without a port")
+	}
+	if isWildcard(host) {
+		return "", errors.New("names no host that the other nodes could connect to")
+	}
+	n, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || n == 0 {
+		return "", errors.New("does not have a port from 1 to 65535")
+	}
+	return net.JoinHostPort(host, strconv.FormatUint(n, 10)), nil
+}
+
+// isHostName allows underscores, because the names of containers have them.
+func isHostName(host string) bool {
+	return len(host) <= maxHostLength && strings.Trim(host, "abcdefghijklmnopqrstuvwxyz0123456789.-_") == ""
+}
+
+// clusterNodes reads the list before the other keys, since it changes their defaults.
+func (b *builder) clusterNodes() {
+	text := b.static.Values[clusterKey]
+	nodes, err := parseNodes(text) // readStatic has reported an error
+	if err == nil && len(nodes) == 0 && strings.TrimSpace(text) != "" {
+		b.fail(clusterKey, "names no node; allowed: "+nodeList{}.allowed())
+	}
+	b.server.Cluster.Nodes = nodes
+}
+
+func (b *builder) clusterTimeouts() {
+	c := &b.server.Cluster
+	c.ElectionTimeout, c.SessionTimeout = b.server.duration(electionTimeoutKey), b.server.duration(sessionTimeoutKey)
+	if b.server.InQuorum() && c.SessionTimeout < 2*c.ElectionTimeout {
+		b.warn(sessionTimeoutKey, fmt.Sprintf("is less than twice %s=%d, so a short delay can end the session of a "+
+			"healthy node; raise it", electionTimeoutKey, c.ElectionTimeout.Milliseconds()))
+	}
+}
+
+// defaultOf returns the default of a broker key. A cluster with the built-in quorum has some of its own.
+func (s *Server) defaultOf(k *key) string {
+	if !s.InQuorum() {
+		return k.def
+	}
+	switch k.name {
+	case "default.replication.factor":
+		return "3"
+	case "min.insync.replicas":
+		return "2"
+	case "listeners":
+		return listenerFor(s.Cluster.Nodes[0])
+	}
+	return k.def
+}
+
+// listenerFor returns the listener of a node that has only its entry in the list. It is on every interface, because
+// a machine's own name often resolves to a loopback address there. A loopback entry keeps the node to its machine.
+func listenerFor(entry string) string {
+	host, port, _ := net.SplitHostPort(entry)
+	switch {
+	case host == "localhost":
+		host = "127.0.0.1"
+	case !isLoopback(host):
+		host = ""
+	}
+	return "PLAINTEXT://" + net.JoinHostPort(host, port)
+}
+
+// CheckCluster returns a *ValueError if the settings name two places for the metadata. A broker needs one, but the
+// commands that move metadata need both.
+func (s *Server) CheckCluster() error {
+	if !s.InQuorum() || s.ZooKeeper.Connect == "" {
+		return nil
+	}
+	return s.Lookup("", "", "zookeeper.connect").Errorf("cannot be used together with %s (--cluster): remove one of "+
+		"them; to move a cluster from ZooKeeper to the built-in quorum, stop it and run gregor meta import", clusterKey)
+}
+
+// kraftControllers returns the entries of the key that lists the controllers of a KRaft cluster.
+func (s *Server) kraftControllers() []string {
+	values := s.static.Values
+	return listItems(cmp.Or(values["controller.quorum.voters"], values["controller.quorum.bootstrap.servers"]))
+}
+
+// equivalentCluster returns the gregor.cluster that takes the place of a KRaft quorum: the hosts of its controllers,
+// with the port of the inter-broker listener. If the hosts are not distinct, the ports cannot be known.
+func (s *Server) equivalentCluster() string {
+	port := defaultPort
+	for _, l := range slices.Concat(s.Listeners, s.Advertised) {
+		if l.Name == s.InterBrokerListener && l.Port != 0 {
+			port = strconv.Itoa(int(l.Port))
+		}
+	}
+	var hosts, nodes []string
+	for _, controller := range s.kraftControllers() {
+		node, _ := parseNode(controller[strings.IndexByte(controller, '@')+1:])
+		if host, _, err := net.SplitHostPort(node); err == nil {
+			hosts = append(hosts, host)
+		}
+	}
+	distinct := len(slices.Compact(slices.Sorted(slices.Values(hosts)))) == len(hosts)
+	for i, host := range hosts {
+		if !distinct {
+			port = fmt.Sprint("PORT", i+1)
+		}
+		nodes = append(nodes, net.JoinHostPort(host, port))
+	}
+	for len(nodes) < 3 {
+		nodes = append(nodes, net.JoinHostPort(fmt.Sprint("HOST", len(nodes)+1), port))
+	}
+	return strings.Join(nodes, ",")
+}
