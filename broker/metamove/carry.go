@@ -104,11 +104,31 @@ func (m *Move) idsBehind(ctx context.Context) (int32, error) {
 	return max(versions[0]-versions[1], 0), nil
 }
 
-// Carry plans the move and carries it out. From the first change on, at every moment one of the trees is marked at least, so that a broker starts on the
-// other only, or on none. After an error, or when the process was killed, it may be repeated until it ends.
-//
-// The plan is made twice: nothing may be marked in a target that is others', and what was found before the mark was there may have changed.
+// Carry plans the move and carries it out. From the first change on, at least one of the trees is marked, so that a
+// broker starts on the other only, or on none. After an error or a kill, it may be repeated until it ends.
 func (m *Move) Carry(ctx context.Context) (*Plan, error) {
+	p, err := m.Copy(ctx)
+	if err != nil || p.Done {
+		return p, err
+	}
+	undo, err := mark(ctx, m.Source, MovedPath, m.To)
+	if err != nil {
+		return nil, fmt.Errorf("marking %s; repeat the command: %w", m.From, err)
+	}
+	if err := m.unused(ctx, p.nodes); err != nil {
+		return nil, takeBack(ctx, m.Source, undo, err)
+	}
+	if err := p.end(ctx, m.Target); err != nil {
+		return nil, fmt.Errorf("ending the move to %s; repeat the command: %w", m.To, err)
+	}
+	return p, nil
+}
+
+// Copy is the first half of Carry. It only reads the source, and leaves the target marked as unfinished.
+//
+// The plan is made twice: a target that belongs to others must not be marked, and what was found before the mark was
+// there may have changed.
+func (m *Move) Copy(ctx context.Context) (*Plan, error) {
 	p, err := m.Plan(ctx)
 	if err != nil || p.Done {
 		return p, err
@@ -126,15 +146,6 @@ func (m *Move) Carry(ctx context.Context) (*Plan, error) {
 	}
 	if err := p.write(ctx, m.Target, m.OneStep); err != nil {
 		return nil, fmt.Errorf("writing to %s, which is unfinished until the command is repeated: %w", m.To, err)
-	}
-	if undo, err = mark(ctx, m.Source, MovedPath, m.To); err != nil {
-		return nil, fmt.Errorf("marking %s; repeat the command: %w", m.From, err)
-	}
-	if err := m.unused(ctx, p.nodes); err != nil {
-		return nil, takeBack(ctx, m.Source, undo, err)
-	}
-	if err := p.end(ctx, m.Target); err != nil {
-		return nil, fmt.Errorf("ending the move to %s; repeat the command: %w", m.To, err)
 	}
 	return p, nil
 }

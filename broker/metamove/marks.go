@@ -15,6 +15,8 @@ const (
 	// UnfinishedPath marks a tree into which a move has begun and not ended. It holds where from.
 	UnfinishedPath = markParent + "/unfinished"
 	markParent     = "/gregor"
+	// quorumPath holds what is true of one quorum or of one move only, such as the tombstones of removed nodes.
+	quorumPath = markParent + "/quorum"
 )
 
 // undoLimit is how long taking a mark away may last, also when the caller has given up.

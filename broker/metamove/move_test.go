@@ -55,7 +55,7 @@ func put(t *testing.T, tree meta.Tree, nodes ...string) {
 func cluster(t *testing.T) *place {
 	t.Helper()
 	tree := plainCluster(t)
-	put(t, tree, "/gregor", "/gregor/features={}")
+	put(t, tree, "/gregor", "/gregor/features={}", "/gregor/quorum", "/gregor/quorum/removed=x")
 	return tree
 }
 
@@ -89,7 +89,7 @@ func nodesOf(t *testing.T, tree meta.Tree) []Node {
 
 func TestReadLeavesSessionsOut(t *testing.T) {
 	got := text(nodesOf(t, cluster(t)))
-	for _, path := range []string{"/brokers/ids/1=", "/controller=", "/consumers/g/ids/c", "/consumers/g/owners/a", "config_change_"} {
+	for _, path := range []string{"/brokers/ids/1=", "/controller=", "/consumers/g/ids/c", "/consumers/g/owners/a", "config_change_", "/gregor/quorum"} {
 		if strings.Contains(got, path) {
 			t.Errorf("%s is moved", path)
 		}

@@ -18,7 +18,7 @@ type Node struct {
 }
 
 // Read returns the nodes of a tree that outlive sessions, parents before children. Left out are brokers and the controller that live, consumers of
-// Kafka 0.8 that do, notifications, marks of moves, and what is not of the cluster.
+// Kafka 0.8 that do, notifications, marks of moves, the built-in quorum's own nodes, and what is not of the cluster.
 func Read(ctx context.Context, tree meta.Tree) ([]Node, error) {
 	var all []Node
 	level := []string{"/"}
@@ -95,7 +95,7 @@ func ours(name string) bool {
 
 // moved says whether a node, and what is below it, is of the cluster and outlives the sessions of those who made it.
 func moved(path string) bool {
-	if path == MovedPath || path == UnfinishedPath {
+	if path == MovedPath || path == UnfinishedPath || path == quorumPath {
 		return false
 	}
 	parent := path[:strings.LastIndexByte(path, '/')]
