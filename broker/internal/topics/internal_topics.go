@@ -23,6 +23,7 @@ func (a *Admin) Ensure(ctx context.Context, t controller.NewTopic) error {
 
 // createInternal creates a coordinator's topic. In a cluster with too few brokers, a default replication factor is
 // lowered until the controller accepts it. One that the user has set is protection that was asked for, so it stays.
+// So does the default with the built-in quorum, which has at least three nodes: the missing one will return.
 func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
 	wanted := t.Replication
 	for {
@@ -35,29 +36,32 @@ func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by sl
 		if !errors.Is(err, kerr.InvalidReplicationFactor) || t.Replication <= 1 {
 			return err
 		}
-		if key, set := a.replicationKey(t.Name); set {
+		if key, required := a.replicationKey(t.Name); required {
 			return a.awaitBrokers(t, key)
 		}
 		t.Replication--
 	}
 }
 
-// replicationKey returns the setting for the replication factor of an internal topic, and whether the user gave it.
-func (a *Admin) replicationKey(topic string) (key string, set bool) {
+// replicationKey returns the setting for the replication factor of an internal topic, and whether it must be met.
+func (a *Admin) replicationKey(topic string) (key string, required bool) {
 	s := a.settings()
-	inCluster := s.InCluster()
+	key, set := "offsets.topic.replication.factor", s.OffsetsTopicReplicationSet
 	switch topic {
 	case replica.TransactionsTopic:
-		return "transaction.state.log.replication.factor", inCluster && s.TransactionReplicationSet
+		key, set = "transaction.state.log.replication.factor", s.TransactionReplicationSet
 	case replica.ShareStateTopic:
-		return "share.coordinator.state.topic.replication.factor", inCluster && s.ShareCoordinator.ReplicationSet
+		key, set = "share.coordinator.state.topic.replication.factor", s.ShareCoordinator.ReplicationSet
 	}
-	return "offsets.topic.replication.factor", inCluster && s.OffsetsTopicReplicationSet
+	return key, s.InQuorum() || s.InCluster() && set
 }
 
 // awaitBrokers logs why a topic is not created yet, and returns an error on which clients ask again.
 func (a *Admin) awaitBrokers(t controller.NewTopic, key string) error {
 	why := fmt.Sprintf("%s=%d needs %[2]d brokers; start more, or lower or remove the setting", key, t.Replication)
+	if a.settings().InQuorum() {
+		why = fmt.Sprintf("%s=%d needs %[2]d brokers; start the missing nodes, or lower the setting", key, t.Replication)
+	}
 	if a.brokerWaits.Allow() {
 		a.logger.Warn("internal topic waits for more brokers, and so do its clients", "topic", t.Name, "reason", why)
 	}
