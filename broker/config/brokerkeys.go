@@ -183,7 +183,7 @@ func messageKeys() []key {
 }
 
 // internalFactor describes the replication factor of an internal topic.
-const internalFactor = " If it is set, a cluster waits for that many brokers. The default is lowered to the " +
+const internalFactor = " A cluster waits for that many brokers, but on ZooKeeper the default is lowered to the " +
 	"number of live brokers. A single broker has one replica."
 
 // internalTopicKeys shape topics that a broker makes for itself. Tools read them from DescribeConfigs.

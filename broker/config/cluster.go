@@ -14,6 +14,7 @@ import (
 
 const (
 	clusterKey         = "gregor.cluster"
+	addressKey         = "gregor.cluster.address"
 	electionTimeoutKey = "gregor.cluster.election.timeout.ms"
 	sessionTimeoutKey  = "gregor.cluster.session.timeout.ms"
 
@@ -27,6 +28,11 @@ type Cluster struct {
 	// Nodes are the entries of gregor.cluster as host:port: in lower case, sorted and distinct, so that the lists of
 	// two nodes can be compared. It is empty for a single broker, and for one on ZooKeeper.
 	Nodes []string
+	// Address is where the other nodes reach this one, in the same form. It is empty if the settings do not say, and
+	// the node has to look for itself in Nodes.
+	Address string
+	// Port is the port of the inter-broker listener, or 0 if the node takes that of its entry.
+	Port int32
 	// ElectionTimeout is how long a node waits for a silent leader of the quorum before it stands for election.
 	ElectionTimeout time.Duration
 	// SessionTimeout is how long a silent node stays registered as a broker.
@@ -45,6 +51,9 @@ func clusterKeys() []key {
 			doc: "Nodes of a cluster with the built-in quorum, by the addresses of their inter-broker listeners. " +
 				"The port is 9092 unless given. With it, default.replication.factor defaults to 3, " +
 				"min.insync.replicas to 2, and the listener to the port of this node's entry."},
+		{name: addressKey, typ: String, null: true, hidden: true, rule: oneNode{},
+			doc: "Address at which the other nodes reach this one, if advertised.listeners is not set. " +
+				"Defaults to the entry of gregor.cluster that is on this machine."},
 		{name: electionTimeoutKey, typ: Int, def: "500", hidden: true, rule: between{50, 60_000},
 			doc: "Milliseconds without a heartbeat from the leader of the quorum after which a node starts an election."},
 		{name: sessionTimeoutKey, typ: Int, def: "2000", hidden: true, rule: between{100, 600_000},
@@ -96,13 +105,17 @@ func parseNode(entry string) (string, error) {
 	if err != nil {
 		host, port = strings.TrimSuffix(strings.TrimPrefix(address, "["), "]"), defaultPort
 	}
-	if ip, err := netip.ParseAddr(host); err == nil {
+	ip, err := netip.ParseAddr(host)
+	if err == nil {
 		host = ip.Unmap().String()
-	} else if host != "" && !isHostName(host) {
-		return "", errors.New("is not a host name or an address, with or without a port")
 	}
-	if isWildcard(host) {
+	switch {
+	case isWildcard(host):
 		return "", errors.New("names no host that the other nodes could connect to")
+	case strings.Trim(host, "0123456789") == "":
+		return "", fmt.Errorf("names no host; on one machine, write 127.0.0.1:%s", host)
+	case !ip.IsValid() && !isHostName(host) || !isHostName(ip.Zone()):
+		return "", errors.New("is not a host name or an address, with or without a port")
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || n == 0 {
@@ -124,6 +137,7 @@ func (b *builder) clusterNodes() {
 		b.fail(clusterKey, "names no node; allowed: "+nodeList{}.allowed())
 	}
 	b.server.Cluster.Nodes = nodes
+	b.server.Cluster.Address, _ = parseNode(strings.TrimSpace(b.static.Values[addressKey]))
 }
 
 func (b *builder) clusterTimeouts() {
@@ -146,22 +160,9 @@ func (s *Server) defaultOf(k *key) string {
 	case "min.insync.replicas":
 		return "2"
 	case "listeners":
-		return listenerFor(s.Cluster.Nodes[0])
+		return s.Cluster.defaultListener()
 	}
 	return k.def
-}
-
-// listenerFor returns the listener of a node that has only its entry in the list. It is on every interface, because
-// a machine's own name often resolves to a loopback address there. A loopback entry keeps the node to its machine.
-func listenerFor(entry string) string {
-	host, port, _ := net.SplitHostPort(entry)
-	switch {
-	case host == "localhost":
-		host = "127.0.0.1"
-	case !isLoopback(host):
-		host = ""
-	}
-	return "PLAINTEXT://" + net.JoinHostPort(host, port)
 }
 
 // CheckCluster returns a *ValueError if the settings name two places for the metadata. A broker needs one, but the
@@ -197,14 +198,14 @@ func (s *Server) equivalentCluster() string {
 		}
 	}
 	distinct := len(slices.Compact(slices.Sorted(slices.Values(hosts)))) == len(hosts)
+	for len(hosts) < 3 {
+		hosts = append(hosts, fmt.Sprint("HOST", len(hosts)+1))
+	}
 	for i, host := range hosts {
 		if !distinct {
 			port = fmt.Sprint("PORT", i+1)
 		}
 		nodes = append(nodes, net.JoinHostPort(host, port))
-	}
-	for len(nodes) < 3 {
-		nodes = append(nodes, net.JoinHostPort(fmt.Sprint("HOST", len(nodes)+1), port))
 	}
 	return strings.Join(nodes, ",")
 }

@@ -36,6 +36,7 @@ func (b *builder) listeners() {
 	b.advertised(b.legacyAdvertised())
 	b.interBrokerListener()
 	b.interBrokerSecurity()
+	b.clusterAddress()
 }
 
 func (b *builder) distinctAddresses() {

@@ -35,6 +35,9 @@ func New(static *config.Server, bound *listeners.Set, logger *slog.Logger) *Mana
 // Current returns the settings in effect, which must not be modified. It never waits.
 func (m *Manager) Current() *config.Server { return m.current.Load() }
 
+// SetStatic replaces the settings that New was given. It is called before any dynamic settings are read.
+func (m *Manager) SetStatic(static *config.Server) { m.current.Store(static) }
+
 // Subscribe calls apply with the current settings, and again after each change. Calls do not overlap.
 func (m *Manager) Subscribe(apply func(*config.Server)) {
 	m.mu.Lock()
