@@ -256,7 +256,7 @@ func (w *busy) orders(id int32) (ask func()) {
 func (w *busy) fenced(id int32) {
 	w.t.Helper()
 	w.wait("the end of its session", func(context.Context) error {
-		if !strings.Contains(w.broker(id).Log(), "the session with ZooKeeper has ended; clients are served on") {
+		if !strings.Contains(w.broker(id).Log(), "the metadata session has ended; clients are served on") {
 			return fmt.Errorf("broker %d has not heard of it", id)
 		}
 		return nil

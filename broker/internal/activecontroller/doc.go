@@ -1,4 +1,4 @@
-// Package activecontroller does the controller's work while this broker has won the election of a ZooKeeper cluster. It
+// Package activecontroller does the controller's work while this broker has won the election of a cluster. It
 // moves leaders when brokers or disks fail, stop or return, carries out elections and reassignments, tells the other
 // brokers, and serves their AlterPartition, AllocateProducerIds and ControlledShutdown requests. Package election has
 // the rules, and package broker/controller reads and writes the tree.

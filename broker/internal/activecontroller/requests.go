@@ -96,7 +96,7 @@ func (t *term) await(r *request) error {
 		return controller.ErrNotController
 	}
 	return kafkaerr.New(kerr.RequestTimedOut, "The controller did not finish the change of %s in time, and may or may "+
-		"not have made it. Check its connection to ZooKeeper and try again.", r.TopicPartition)
+		"not have made it. Check the quorum or ZooKeeper, and try again.", r.TopicPartition)
 }
 
 // lookUp returns a partition from the catalog, if it is there.

@@ -23,7 +23,7 @@ const GroupProtocols = "group-protocols"
 // CapablePath is the node whose keys are the ids of the brokers that had GroupProtocols when they last registered.
 const CapablePath = "/gregor/" + GroupProtocols
 
-// Brokers finds out whether every broker of a ZooKeeper cluster has consumer groups and share groups. Any broker may
+// Brokers finds out whether every broker of a cluster has consumer groups and share groups. Any broker may
 // become a group's coordinator, and one that lacks them cannot read their records.
 //
 // A broker that is down counts for as long as it has replicas, and is taken to be what it was when it last registered.

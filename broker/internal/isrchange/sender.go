@@ -195,7 +195,7 @@ func (s *Sender) sendProposals(ctx context.Context) {
 		changes := s.takeDue()
 		if err := s.store(ctx, changes); err != nil && ctx.Err() == nil && backoff == maxBackoff && s.failures.Allow() {
 			s.config.Logger.Warn("cannot change the ISR, and producers with acks=all may have to wait; "+
-				"check the controller and ZooKeeper", "partitions", len(changes), "error", err)
+				"check the controller, and the quorum or ZooKeeper", "partitions", len(changes), "error", err)
 		}
 		if s.keepPending(changes) {
 			retry, backoff = time.After(backoff), min(2*backoff, maxBackoff)

@@ -135,7 +135,7 @@ func (m *Member) watchSession(ctx context.Context, expired <-chan struct{}) {
 		case <-expired:
 		}
 		expired = m.tree.Expired()
-		m.logger.Warn("the session with ZooKeeper has ended; clients are served on, and the broker registers again")
+		m.logger.Warn("the metadata session has ended; clients are served on, and the broker registers again")
 		m.control.Resign()
 		m.events.Notify(meta.ControllerPath)
 		m.events.Notify(meta.BrokerPath(m.nodeID))

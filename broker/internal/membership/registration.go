@@ -26,7 +26,7 @@ type Registration struct {
 	ConnectionTimeout time.Duration
 }
 
-// maxSessionWaits limits how often the wait for an earlier session starts over because ZooKeeper was unreachable.
+// maxSessionWaits limits how often the wait for an earlier session starts over after an outage.
 const maxSessionWaits = 4
 
 // register creates the broker's node. It waits for an earlier session of this broker to expire.
@@ -37,7 +37,7 @@ func (m *Member) register(ctx context.Context) error {
 		if !errors.Is(err, controller.ErrRegistered) || n == maxSessionWaits || !m.wasDisconnected(ctx, reconnected) {
 			return err
 		}
-		m.logger.Info("ZooKeeper was away meanwhile and gives the older session its whole time again: waiting once more")
+		m.logger.Info("the metadata was unreachable, so the older session has its whole timeout again: waiting once more")
 	}
 }
 
@@ -101,8 +101,8 @@ func longestExpiry(timeout time.Duration) time.Duration {
 	return max(timeout, 6*time.Second)*3/2 + 2*time.Second
 }
 
-// wasDisconnected reports whether the client has reconnected. If ZooKeeper is unreachable now, it waits for it as long
-// as at the start.
+// wasDisconnected reports whether the client has reconnected. If the metadata is unreachable now, it waits for it as
+// long as at the start.
 func (m *Member) wasDisconnected(ctx context.Context, reconnected <-chan struct{}) bool {
 	select {
 	case <-reconnected:

@@ -93,7 +93,7 @@ func (f *follower) catchUp(ctx context.Context) error {
 	}
 	select {
 	case <-sessionEnd:
-		return errors.New("the session with ZooKeeper has ended")
+		return errors.New("the metadata session has ended")
 	default:
 	}
 	f.firstSeen, f.sessionEnd = firstSeen, sessionEnd

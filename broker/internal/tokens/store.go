@@ -21,7 +21,7 @@ import (
 // Config is what a Store needs.
 type Config struct {
 	Tree meta.Tree
-	// SessionEnd returns a channel that is closed when the current session with ZooKeeper ends. It is nil if no other
+	// SessionEnd returns a channel that is closed when the current metadata session ends. It is nil if no other
 	// broker uses the tree.
 	SessionEnd func() <-chan struct{}
 	// Secret must be the same on all brokers.
