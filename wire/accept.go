@@ -91,6 +91,9 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 		return false
 	}
 	s.conns[c] = l
+	if s.gate != nil {
+		s.gate.add(c)
+	}
 	s.running.Add(1)
 	s.mu.Unlock()
 	s.count.connections.Add(1)
@@ -99,9 +102,14 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 		c.serve()
 		s.mu.Lock()
 		delete(s.conns, c)
+		if s.gate != nil {
+			s.gate.remove(c)
+		}
 		s.mu.Unlock()
-		s.leave(l.name)
-		s.leaveIP(ip)
+		if !c.priority { // which has given its places back
+			s.leave(l.name)
+			s.leaveIP(ip)
+		}
 		s.count.connections.Add(-1) // last: who sees it gone may take its place
 	}()
 	return true

@@ -159,13 +159,13 @@ func (c *conn) ask(s *slot) (bool, *ending) {
 
 // impatient reports whether nobody waits for the pending answers any more.
 func (c *conn) impatient() bool {
-	return c.hangup || c.srv.stopping.Load()
+	return c.hangup || c.stopping.Load()
 }
 
 // giveUp is for a pending answer that nobody waits for and that is not ready. When the server stops the connection ends. When the peer
 // has closed, the whole frames that it sent before are still handled, but nothing is written any more: the answers would be in the wrong order.
 func (c *conn) giveUp(s *slot) (bool, *ending) {
-	if c.srv.stopping.Load() {
+	if c.stopping.Load() {
 		return false, end(reasonShutdown, "while an answer was pending")
 	}
 	s.pending.Cancel()
@@ -177,7 +177,7 @@ func (c *conn) giveUp(s *slot) (bool, *ending) {
 // renewContext ends the context of the requests so far. Requests that are still to be handled get another.
 func (c *conn) renewContext() {
 	c.cancel()
-	c.ctx, c.cancel = context.WithCancel(c.srv.base)
+	c.ctx, c.cancel = context.WithCancel(c.base)
 }
 
 // complete encodes the reply of the oldest slot and takes it out of the queue.

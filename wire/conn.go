@@ -21,9 +21,17 @@ type conn struct {
 	budget *budget    // the server's, or the one for clients that have not logged in
 	info   ConnInfo
 	usage  usage
+	base   context.Context // parent of ctx
 	ctx    context.Context // of the requests being handled; renewed when pending answers are asked for the last time
 	cancel context.CancelFunc
 	wakeFn func() // c.wake, bound once
+
+	stopping atomic.Bool // Shutdown or Restrict ends the connection; set before it is woken
+	aborting atomic.Bool // their time is over: it ends whatever is pending
+
+	cohort     *cohort // nil without ServeOnly, and once the connection has priority
+	restricted bool    // only the keys of ServeOnly are served
+	priority   bool    // see Reply.Prioritize
 
 	woken   atomic.Bool   // somebody asked for a look at the pending answers
 	parked  atomic.Bool   // the goroutine blocks, or is about to, and must be interrupted
@@ -72,7 +80,7 @@ type frameState struct {
 }
 
 func newConn(s *Server, nc net.Conn, l listener) *conn {
-	c := &conn{srv: s, nc: nc, budget: &s.budget, first: true, lastActive: time.Now()}
+	c := &conn{srv: s, nc: nc, base: s.base, budget: &s.budget, first: true, lastActive: time.Now()}
 	if l.protection != nil {
 		c.guard = &guard{Protection: l.protection}
 	}
@@ -127,8 +135,8 @@ func (c *conn) run() *ending {
 		if e := c.settle(); e != nil {
 			return e
 		}
-		if c.srv.stopping.Load() {
-			if c.srv.aborting.Load() {
+		if c.stopping.Load() {
+			if c.aborting.Load() {
 				return end(reasonShutdown, "with answers outstanding")
 			}
 			if c.last == nil {
@@ -235,7 +243,7 @@ func (c *conn) frameSize(b []byte) *ending {
 	if c.guard != nil && c.guard.phase != LoggedIn {
 		return c.loginFrameSize(size)
 	}
-	if size < minFrame || size > c.srv.cfg.MaxFrame {
+	if size < minFrame || size > c.srv.cfg.MaxFrame && (!c.priority || size > maxControlFrame) {
 		return end(reasonBadFrame, fmt.Sprintf("length %d, allowed are %d to %d (socket.request.max.bytes)", size, minFrame, c.srv.cfg.MaxFrame))
 	}
 	return nil
@@ -261,6 +269,9 @@ func (c *conn) checkFrame() *ending {
 	f := &c.frame
 	h := peekHeader(c.in.buf.b[c.in.r+4:])
 	f.key, f.fallback = h.key, false
+	if c.restricted && !c.passGate(h.key) {
+		return &ending{reasonRestricted, "", h.key, h.version}
+	}
 	low, high, ok := c.srv.cfg.Supports(h.key)
 	var e *ending
 	switch {
@@ -306,6 +317,9 @@ func (c *conn) handle() {
 	}
 	reply := c.srv.cfg.Handler.Handle(c.ctx, &s.req)
 	c.consume()
+	if reply.Prioritize {
+		c.prioritize()
+	}
 	c.place(s, reply)
 }
 

@@ -24,11 +24,14 @@
 // memory of clients that have not logged in. Under TLS, sections are copied through pooled buffers, and many records
 // share one system call.
 //
+// Starting and stopping: a server whose peers must reach it before and after it serves clients begins with
+// [Server.ServeOnly], and calls [Server.Restrict] before Shutdown. See also Reply.Prioritize.
+//
 // Goroutines: Server owns one per listener, one per connection and one per TLS handshake in progress;
 // Shutdown ends and awaits all.
 //
 // Locks, none of which is held with another, or over a read, a write or a call of the Handler:
-//   - Server.mu: the sets of listeners and connections
+//   - Server.mu: the sets of listeners and connections, and the gate
 //   - budget.mu: the queue for request memory
 //   - limiter.mu: the log windows
 //   - usage.mu: the client id, software and user of one connection

@@ -10,6 +10,9 @@ type Limits struct {
 	PerIP map[netip.Addr]int
 	// PerListener is the most connections of listeners of these names (listener.name.NAME.max.connections). The Server keeps it.
 	PerListener map[string]int
+	// Exempt names a listener whose connections count for MaxConns but do not wait for it, so that clients cannot lock
+	// other brokers out.
+	Exempt string
 }
 
 // SetLimits changes the limits. Connections that wait for a place are looked at again.
@@ -34,7 +37,7 @@ func (s *Server) place(listener string) (wait chan struct{}, limit int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit = s.limits.MaxConns
-	full := limit > 0 && s.open >= limit
+	full := limit > 0 && s.open >= limit && (s.limits.Exempt == "" || listener != s.limits.Exempt)
 	if own, ok := s.limits.PerListener[listener]; ok && !full {
 		limit, full = own, s.openOn[listener] >= own
 	}

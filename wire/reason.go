@@ -27,6 +27,7 @@ const (
 	reasonLoginFailed
 	reasonLoginTimeout
 	reasonNotAdmitted
+	reasonRestricted
 	reasonMaxConns // nothing ends by it; it limits a log line
 	reasonCount
 )
@@ -76,6 +77,8 @@ func (r reason) String() string {
 		return "login took too long"
 	case reasonNotAdmitted:
 		return "not logged in"
+	case reasonRestricted:
+		return "starting or stopping"
 	case reasonMaxConns:
 		return "connection limit"
 	}
@@ -85,7 +88,8 @@ func (r reason) String() string {
 // quiet says that the end goes to the log at debug level only: it is part of normal life, or Protection reports it.
 func (r reason) quiet() bool {
 	switch r {
-	case reasonPeerClosed, reasonConnError, reasonIdle, reasonShutdown, reasonHandshake, reasonLoginFailed:
+	case reasonPeerClosed, reasonConnError, reasonIdle, reasonShutdown, reasonHandshake, reasonLoginFailed,
+		reasonRestricted:
 		return true
 	}
 	return false

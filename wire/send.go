@@ -45,7 +45,7 @@ func (c *conn) flush() *ending {
 		return end(reasonShortSection, err.Error())
 	case errors.Is(err, errSlow):
 		return end(reasonSlowReader, fmt.Sprintf("took no bytes for %v (connections.max.idle.ms, less while others wait for its request's memory)", c.patience()))
-	case c.srv.stopping.Load():
+	case c.stopping.Load():
 		return end(reasonShutdown, err.Error())
 	}
 	return end(reasonConnError, err.Error())

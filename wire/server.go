@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,8 +52,7 @@ type Server struct {
 	base   context.Context // parent of the connections' contexts, ended by Shutdown
 	cancel context.CancelCauseFunc
 
-	stopping atomic.Bool    // set once, before connections are woken to see it
-	aborting atomic.Bool    // Shutdown's time is over: connections end whatever is pending
+	stopping atomic.Bool    // set once, by Shutdown
 	quit     chan struct{}  // closed with stopping
 	running  sync.WaitGroup // goroutines of listeners and connections
 	nextID   atomic.Uint64
@@ -59,6 +60,7 @@ type Server struct {
 	mu        sync.Mutex // guards what follows; taken alone
 	listeners []listener
 	serving   bool
+	gate      *gate              // nil without ServeOnly; set before the first connection
 	conns     map[*conn]listener // with the one that each came in on
 	perIP     map[netip.Addr]int // open connections
 	limits    Limits
@@ -120,10 +122,18 @@ func orDefault[T comparable](v, def T) T {
 	return v
 }
 
-// Serve starts to accept on every listener and returns at once.
+// Serve starts to accept on every listener and returns at once. After ServeOnly, it lets all requests through.
 func (s *Server) Serve() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.gate != nil {
+		s.gate.open()
+	}
+	s.startAccepting()
+}
+
+// startAccepting is called with mu held.
+func (s *Server) startAccepting() {
 	if s.serving || s.stopping.Load() {
 		return
 	}
@@ -147,14 +157,20 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	for _, l := range s.listeners {
 		l.Close() //nolint:errcheck // nothing is lost with a listener, and a second Shutdown closes it again
 	}
-	for c := range s.conns {
+	conns := slices.Collect(maps.Keys(s.conns))
+	s.mu.Unlock()
+	return stop(ctx, conns, &s.running)
+}
+
+// stop ends connections whose contexts have ended, and waits for running. Once ctx ends, it closes them.
+func stop(ctx context.Context, conns []*conn, running *sync.WaitGroup) error {
+	for _, c := range conns {
+		c.stopping.Store(true)
 		c.wake()
 	}
-	s.mu.Unlock()
-
 	done := make(chan struct{})
 	go func() {
-		s.running.Wait()
+		running.Wait()
 		close(done)
 	}()
 	select {
@@ -162,13 +178,11 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 	}
-	s.aborting.Store(true)
-	s.mu.Lock()
-	for c := range s.conns {
+	for _, c := range conns {
+		c.aborting.Store(true)
 		c.nc.Close() //nolint:errcheck // ends what blocks; the connection's goroutine reports the end
 		c.wake()     // for one that waits outside of the socket
 	}
-	s.mu.Unlock()
 	<-done
 	return fmt.Errorf("wire: shutdown: connections closed with answers outstanding: %w", ctx.Err())
 }

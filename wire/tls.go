@@ -80,7 +80,7 @@ func (c *conn) handshakeEnding(err error) *ending {
 	switch {
 	case err == nil:
 		return nil
-	case c.srv.stopping.Load():
+	case c.base.Err() != nil:
 		return end(reasonShutdown, "during the TLS handshake")
 	case errors.Is(err, net.ErrClosed), c.first && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
 		return end(reasonPeerClosed, "before the TLS handshake") // as health checks of the port do

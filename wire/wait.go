@@ -113,7 +113,7 @@ func (c *conn) received(n int, err error) *ending {
 			}
 		}
 		return nil
-	case c.srv.stopping.Load():
+	case c.stopping.Load():
 		return end(reasonShutdown, err.Error())
 	}
 	return end(reasonConnError, err.Error())
@@ -156,6 +156,9 @@ func (c *conn) takesMemory() bool {
 // expired looks at what a deadline can mean for the connection itself; those of pending answers are settle's.
 func (c *conn) expired(now time.Time) *ending {
 	f := &c.frame
+	if c.priority {
+		c.lastActive = now // it is never idle; TCP keepalive finds a peer that is gone
+	}
 	if c.answers.len() == 0 && !f.waiting && c.quietUntil.IsZero() && now.Sub(c.lastActive) >= c.srv.cfg.IdleTimeout {
 		return end(reasonIdle, fmt.Sprintf("no traffic for %v (connections.max.idle.ms)", c.srv.cfg.IdleTimeout))
 	}
