@@ -47,6 +47,9 @@ type Dialer struct {
 	DialContext func(ctx context.Context, network, address string) (net.Conn, error)
 	// Security must have the protocol of the listener; nil is PLAINTEXT.
 	Security *Security
+	// Quorum makes connections for QuorumRequest. They do not ask for versions, which a node that is starting does
+	// not tell, and are Broken as soon as the other side ends them, even while they are idle.
+	Quorum bool
 }
 
 func (d *Dialer) timeout() time.Duration { return cmp.Or(d.Timeout, defaultTimeout) }
@@ -63,15 +66,17 @@ type Conn struct {
 	limit    int
 	versions map[int16]span
 	highest  map[int16]int16
+	watched  bool // a goroutine reads while the connection is idle
 
 	turn   chan struct{} // holds one token while nobody's request is under way
 	broken atomic.Bool
 	// of who has the token
 	correlation int32
 	buf         []byte
-	used        time.Time // when it was used last
-	served      bool      // a caller has had a response
-	renewAt     time.Time // of the SASL session; zero if it has no end
+	used        time.Time  // when it was used last
+	served      bool       // a caller has had a response
+	renewAt     time.Time  // of the SASL session; zero if it has no end
+	arrival     chan error // the result of that goroutine; nil if there is none
 }
 
 // Dial connects, authenticates and asks for the broker's versions. Errors say where to, and wrap ErrNoListener,
@@ -116,7 +121,9 @@ func (d *Dialer) open(ctx context.Context, plain net.Conn, address string) (c *C
 		timeout: d.timeout(), limit: cmp.Or(d.MaxAnswer, defaultMaxAnswer), highest: d.Highest, turn: make(chan struct{}, 1),
 	}
 	c.turn <- struct{}{}
-	if err := c.askVersions(ctx); err != nil {
+	if d.Quorum {
+		c.versions, c.watched = quorumVersions(), true
+	} else if err := c.askVersions(ctx); err != nil {
 		return nil, fmt.Errorf("asking for its versions: %w", err)
 	}
 	c.served = false
@@ -200,7 +207,7 @@ func (c *Conn) Poll(ctx, abandon context.Context, req kmsg.Request, buf *[]byte)
 	case <-ctx.Done():
 		return nil, fmt.Errorf("waiting for the connection to %s: %w", c.address, ctx.Err())
 	}
-	if !c.Broken() && !c.used.IsZero() && time.Since(c.used) > probeAfter && c.ended() {
+	if !c.watched && !c.Broken() && !c.used.IsZero() && time.Since(c.used) > probeAfter && c.ended() {
 		_ = c.Close()
 	}
 	if c.Broken() {
@@ -211,14 +218,34 @@ func (c *Conn) Poll(ctx, abandon context.Context, req kmsg.Request, buf *[]byte)
 	}
 	resp, err := c.roundTrip(ctx, abandon, req, buf)
 	if err != nil {
+		if c.watched && !c.served && isAlert(err) { // under TLS 1.3, this is where a refused certificate shows
+			err = explainTLS(err)
+			c.security.report(c.address, err)
+		}
 		if cause := ctx.Err(); cause != nil { // what it did to the connection says less
 			err = cause
 		}
 		_ = c.Close() // the context may have done so
-		return nil, fmt.Errorf("%s %d to %s: %w", kmsg.NameForKey(req.Key()), req.GetVersion(), c.address, err)
+		return nil, fmt.Errorf("%s %d to %s: %w", requestName(req.Key()), req.GetVersion(), c.address, err)
 	}
 	c.used, c.served = time.Now(), true
+	if c.watched {
+		c.watch()
+	}
 	return resp, nil
+}
+
+// watch waits in the background for the first byte of the next response, and so notices when the connection ends.
+func (c *Conn) watch() {
+	arrival := make(chan error, 1)
+	c.arrival = arrival
+	go func() {
+		_, err := c.r.Peek(1)
+		if err != nil {
+			_ = c.Close()
+		}
+		arrival <- err
+	}()
 }
 
 // ended looks whether the broker has ended the connection, or sent what nobody asked for.
@@ -255,12 +282,16 @@ func (c *Conn) roundTrip(ctx, abandon context.Context, req kmsg.Request, buf *[]
 }
 
 // awaitResponse waits for the first byte of a response, or until abandon ends.
-func (c *Conn) awaitResponse(abandon context.Context) error {
-	if abandon.Done() == nil {
+func (c *Conn) awaitResponse(abandon context.Context) (err error) {
+	if abandon.Done() == nil && c.arrival == nil {
 		return nil
 	}
 	stop := context.AfterFunc(abandon, func() { _ = c.Close() })
-	_, err := c.r.Peek(1)
+	if c.arrival != nil {
+		err, c.arrival = <-c.arrival, nil
+	} else {
+		_, err = c.r.Peek(1)
+	}
 	if !stop() {
 		return abandon.Err()
 	}

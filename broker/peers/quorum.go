@@ -15,6 +15,14 @@ func quorumVersions() map[int16]span {
 	return map[int16]span{QuorumKey: {0, 0}, kmsg.SASLAuthenticate.Int16(): {0, 1}}
 }
 
+// requestName is kmsg.NameForKey, which does not know QuorumKey.
+func requestName(key int16) string {
+	if key == QuorumKey {
+		return "Quorum"
+	}
+	return kmsg.NameForKey(key)
+}
+
 // NotSent reports whether an error of a Conn says that the connection had ended before the request was written. The
 // request may then go on another connection.
 func NotSent(err error) bool { return errors.Is(err, errNotSent) }

@@ -186,6 +186,9 @@ func (c *Conn) chooseMechanism(ctx context.Context, name string) error {
 	// Version 0 would continue with raw tokens. Every Kafka since 1.0 has version 1.
 	req := &kmsg.SASLHandshakeRequest{Version: 1, Mechanism: name}
 	kresp, err := c.roundTrip(ctx, context.Background(), req, new([]byte))
+	if isAlert(err) { // on a connection that has not asked for versions, this is the first response
+		return explainTLS(err)
+	}
 	if err != nil {
 		return fmt.Errorf("SaslHandshake: %w", cmp.Or(ctx.Err(), err))
 	}
@@ -224,8 +227,9 @@ func loginFix(mechanism string) string {
 	const jaas = "the inter-broker listener's sasl.jaas.config"
 	switch {
 	case strings.HasPrefix(mechanism, "SCRAM"):
-		return "the username and password in " + jaas + " must be those of a " + mechanism + " user that is in " +
-			"ZooKeeper before the brokers start; add it with gregor user add, or with kafka-configs --zookeeper"
+		return "the username and password in " + jaas + " must be those of a " + mechanism + " user of the " +
+			"cluster, and the same on all nodes that have not joined it yet; correct them, or set the user's password " +
+			"with gregor user add (on ZooKeeper, before the brokers start)"
 	case mechanism == "PLAIN":
 		return "the username and password in " + jaas + " must match a user_NAME option in that broker's"
 	}
