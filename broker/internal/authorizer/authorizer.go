@@ -41,6 +41,8 @@ type Authorizer struct {
 	session sharedtree.Tree  // nil on the embedded tree
 	events  *treewatch.Queue // likewise
 
+	withoutMetadata bool // see Interim
+
 	changing sync.Mutex
 	// The rest is guarded by changing.
 	inSync    bool            // no notification has been missed
@@ -50,22 +52,26 @@ type Authorizer struct {
 
 // Start loads the ACLs and follows their changes. It returns nil if the settings ask for no authorizer.
 func Start(ctx context.Context, c Config) (*Authorizer, error) {
-	settings := c.Settings.Authorization
-	if !settings.Enabled {
+	if !c.Settings.Authorization.Enabled {
 		return nil, warnIfUnenforced(ctx, c)
 	}
-	a := &Authorizer{config: c}
-	a.policy = acl.Policy{SuperUsers: map[acl.Principal]bool{}, AllowIfNoRule: settings.AllowIfNoACL}
-	for _, text := range settings.SuperUsers {
-		principal, _ := acl.ParsePrincipal(text)
-		a.policy.SuperUsers[principal] = true
-	}
+	a := newAuthorizer(c)
 	a.session, _ = c.Tree.(sharedtree.Tree)
 	if err := a.load(ctx); err != nil {
 		a.Close()
 		return nil, err
 	}
 	return a, nil
+}
+
+func newAuthorizer(c Config) *Authorizer {
+	a := &Authorizer{config: c}
+	a.policy = acl.Policy{SuperUsers: map[acl.Principal]bool{}, AllowIfNoRule: c.Settings.Authorization.AllowIfNoACL}
+	for _, text := range c.Settings.Authorization.SuperUsers {
+		principal, _ := acl.ParsePrincipal(text)
+		a.policy.SuperUsers[principal] = true
+	}
+	return a
 }
 
 // Close stops following changes. The authorizer may be nil.
@@ -89,7 +95,7 @@ func (a *Authorizer) Authorize(req api.Request, op kmsg.ACLOperation, on api.Res
 	if !d.Allowed {
 		a.config.Audit.Denied(audit.Denial{
 			Client: client(req), Request: kmsg.Key(req.Key), Principal: req.Principal.String(),
-			Operation: op, ResourceType: on.Type, ResourceName: on.Name, Reason: a.policy.Reason(d),
+			Operation: op, ResourceType: on.Type, ResourceName: on.Name, Reason: a.reason(d),
 		})
 	}
 	return d.Allowed

@@ -49,7 +49,11 @@ func (s *Set) peerLogin() (sasl.Mechanism, error) {
 	if l == nil {
 		return nil, s.errNoPeerListener()
 	}
-	return l.Client(strings.ToUpper(s.settings().Lookup(s.initial.InterBrokerListener, "", interBrokerMechanismKey).Value))
+	return l.Client(s.peerMechanism())
+}
+
+func (s *Set) peerMechanism() string {
+	return strings.ToUpper(s.settings().Lookup(s.initial.InterBrokerListener, "", interBrokerMechanismKey).Value)
 }
 
 func (s *Set) errNoPeerListener() error {

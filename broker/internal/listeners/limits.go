@@ -20,6 +20,9 @@ func Limits(conf *config.Server, logger *slog.Logger) wire.Limits {
 		MaxConnsPerIP: int(conf.MaxConnectionsPerIP),
 		PerListener:   map[string]int{},
 	}
+	if reservedForNodes(conf) {
+		limits.Exempt = conf.InterBrokerListener
+	}
 	for name, l := range conf.OfListener {
 		if l.MaxConnections > 0 {
 			limits.PerListener[name] = int(l.MaxConnections)
@@ -39,6 +42,15 @@ func Limits(conf *config.Server, logger *slog.Logger) wire.Limits {
 		}
 	}
 	return limits
+}
+
+// reservedForNodes reports whether the inter-broker listener is free of the limits of the whole broker, so that clients
+// cannot lock the quorum out. As in Kafka, it is if clients have another listener.
+func reservedForNodes(conf *config.Server) bool { return conf.InQuorum() && len(conf.Listeners) > 1 }
+
+// Unpaced reports whether a listener is free of max.connection.creation.rate.
+func Unpaced(conf *config.Server, listener string) bool {
+	return listener == conf.InterBrokerListener && reservedForNodes(conf) && conf.OfListener[listener].ConnectionRate <= 0
 }
 
 func resolve(host string) ([]netip.Addr, error) {

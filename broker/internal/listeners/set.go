@@ -53,6 +53,8 @@ type Set struct {
 	control   *controller.Controller
 	clustered bool
 
+	early *listener // bound by OpenInterBroker, until Open takes it over
+
 	bound atomic.Pointer[[]listener] // in the order of the configuration
 }
 
@@ -82,6 +84,9 @@ func New(c Config) *Set {
 // one that shares its metadata with others.
 func (s *Set) Open(ctx context.Context, server *wire.Server, control *controller.Controller, clustered bool) error {
 	s.server, s.control, s.clustered = server, control, clustered
+	if s.early != nil {
+		return s.openRest()
+	}
 	wanted := s.settings()
 	protected := func(l config.Listener) bool { return wanted.Protocol(l.Name) != config.ProtocolPlaintext }
 	err := s.open(wanted)

@@ -133,7 +133,7 @@ func (b *builder) scram(s *site) (mechanism, error) {
 	m := mechanism{
 		begin: func() Exchange {
 			return &scramExchange{
-				mechanism: variant, users: &set.users, tokens: *set.tokens.Load(), decoyKey: *set.decoyKey.Load(),
+				mechanism: variant, users: set.loginUsers(), tokens: *set.tokens.Load(), decoyKey: *set.decoyKey.Load(),
 			}
 		},
 		knows: func(user string) bool { _, ok := set.users.Get(user, variant); return ok },
@@ -145,6 +145,9 @@ func (b *builder) scram(s *site) (mechanism, error) {
 		}
 		if m.client = auth.AsSha256Mechanism(); variant == scram.SHA512 {
 			m.client = auth.AsSha512Mechanism()
+		}
+		if !auth.IsToken {
+			m.login = &Login{Mechanism: variant, User: auth.User, Password: auth.Pass}
 		}
 	}
 	return m, nil

@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -25,6 +26,7 @@ type Set struct {
 	cancel context.CancelFunc
 
 	users    scram.Users
+	interim  atomic.Pointer[scram.Users] // takes the place of users unless it is nil
 	tokens   atomic.Pointer[Tokens]
 	decoyKey atomic.Pointer[[]byte]
 	current  atomic.Pointer[generation]
@@ -51,6 +53,12 @@ func NewSet(logger *slog.Logger, now func() time.Time) *Set {
 
 // Users returns the SCRAM users, which the caller keeps equal to the metadata.
 func (s *Set) Users() *scram.Users { return &s.users }
+
+// SetInterimUsers has logins checked against other users than those of Users, until it is called with nil. It is for a
+// node that has not reached its cluster's metadata yet.
+func (s *Set) SetInterimUsers(users *scram.Users) { s.interim.Store(users) }
+
+func (s *Set) loginUsers() *scram.Users { return cmp.Or(s.interim.Load(), &s.users) }
 
 // SetTokens lets clients log in with delegation tokens.
 func (s *Set) SetTokens(tokens Tokens) { s.tokens.Store(&tokens) }
@@ -117,6 +125,7 @@ type mechanism struct {
 	knows  func(user string) bool
 	signed bool // OAUTHBEARER that checks signatures
 	client sasl.Mechanism
+	login  *Login // what client logs in with, if that is a SCRAM password
 	// noClient says why there is no client. That only matters if brokers use this listener and mechanism.
 	noClient error
 }
@@ -149,3 +158,12 @@ func (l *Listener) Client(mechanism string) (sasl.Mechanism, error) {
 	}
 	return m.client, m.noClient
 }
+
+// Login is the SCRAM password with which a broker logs in at the others.
+type Login struct {
+	Mechanism      scram.Mechanism
+	User, Password string
+}
+
+// SCRAMLogin returns what Client logs in with, or nil if that is not a SCRAM password.
+func (l *Listener) SCRAMLogin(mechanism string) *Login { return l.mechanisms[mechanism].login }

@@ -64,6 +64,21 @@ func (o Offline) List(ctx context.Context) (map[string][]string, error) {
 	return users, nil
 }
 
+// Load copies all users into users. It leaves out the credentials that cannot be read or used.
+func (o Offline) Load(ctx context.Context, users *Users) error {
+	nodes, err := o.Tree.Children(ctx, usersPath)
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return err
+	}
+	for _, node := range nodes {
+		config, _, err := o.read(ctx, usersPath+"/"+node)
+		if user, ok := UserAt(usersPath + "/" + node); ok && err == nil {
+			_ = users.Set(user, config)
+		}
+	}
+	return ctx.Err()
+}
+
 // Set replaces all credentials of a user with those of a password, one for each of the mechanisms, so that an earlier
 // password stops working. The user's quotas stay.
 func (o Offline) Set(ctx context.Context, user, password string, mechanisms []Mechanism) error {

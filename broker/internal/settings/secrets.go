@@ -30,13 +30,18 @@ const (
 
 func (m *Manager) encoderSetting(key string) config.Setting { return m.Current().Lookup("", "", key) }
 
-// readScope reads and decrypts the dynamic settings of a scope. To go on without a secret would bring back the static
-// one, which may have been withdrawn, so that takes the user's consent.
+// readScope reads and decrypts the dynamic settings of a scope.
 func (m *Manager) readScope(ctx context.Context, scope Scope) (configsync.Keys, error) {
 	stored, err := m.Stored(ctx, scope)
 	if err != nil {
 		return nil, err
 	}
+	return m.decryptOrDrop(stored)
+}
+
+// decryptOrDrop decrypts stored keys. To go on without a secret would bring back the static one, which may have been
+// withdrawn, so that takes the user's consent.
+func (m *Manager) decryptOrDrop(stored configsync.Keys) (configsync.Keys, error) {
 	keys, _, err := m.decrypt(stored)
 	if err == nil || !m.encoderSetting(consentKey).Bool() {
 		return keys, err

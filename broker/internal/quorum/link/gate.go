@@ -1,0 +1,158 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/audit"
+	"gregor/broker/internal/authn"
+	"gregor/broker/internal/authorizer"
+	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/internal/settings"
+	"gregor/broker/meta"
+	"gregor/broker/peers"
+	"gregor/broker/quota"
+	"gregor/wire"
+)
+
+// GateConfig has what a Gate uses. All fields are required.
+type GateConfig struct {
+	Mux *rpc.Mux
+	// Router serves all other requests. It gets none before wire.Server.Serve, so routes may be added until then.
+	Router    *api.Router
+	Quotas    *quota.Manager
+	Listeners *listeners.Set
+	Settings  *settings.Manager
+	Audit     *audit.Log
+	Logger    *slog.Logger
+	Now       func() time.Time
+}
+
+// Gate serves the quorum's messages and the logins that they need, from before the broker starts until after it has
+// stopped. A node calls, in this order:
+//
+//  1. Wrap, to make its server
+//  2. Listen, and then starts its quorum
+//  3. SeedLogin and SetAuthorizer, once it has the metadata
+//  4. listeners.Set.Open and wire.Server.Serve, which lets clients in
+//  5. wire.Server.Restrict to stop serving clients, and wire.Server.Shutdown after it has left the quorum
+type Gate struct {
+	config   GateConfig
+	listener string                     // the inter-broker listener
+	early    atomic.Pointer[api.Router] // serves earlyKeys; replaced when the authorizer is
+	isNew    bool                       // the node had no cluster's metadata at Listen
+}
+
+// earlyKeys returns the requests that are served while the broker is not.
+func earlyKeys() []int16 {
+	return []int16{peers.QuorumKey, kmsg.SASLHandshake.Int16(), kmsg.SASLAuthenticate.Int16()}
+}
+
+// NewGate returns a gate that does not listen yet.
+func NewGate(c GateConfig) *Gate {
+	g := &Gate{config: c, listener: c.Settings.Current().InterBrokerListener}
+	c.Router.Add(g.route()) // so that ApiVersions lists it
+	return g
+}
+
+// Wrap returns the configuration of a server with the gate in front of GateConfig.Router.
+func (g *Gate) Wrap(c wire.Config) wire.Config {
+	newBody, pace := c.NewBody, c.Pace
+	c.Handler = g
+	c.Supports = func(key int16) (int16, int16, bool) { return g.router(key).Supports(key) }
+	c.NewBody = func(key, version int16) kmsg.Request {
+		if key == peers.QuorumKey {
+			return new(peers.QuorumRequest)
+		} else if newBody != nil {
+			return newBody(key, version)
+		}
+		return nil
+	}
+	c.Pace = func(listener string) time.Duration {
+		if pace == nil || listeners.Unpaced(g.config.Settings.Current(), listener) {
+			return 0
+		}
+		return pace(listener)
+	}
+	return c
+}
+
+// Handle implements wire.Handler.
+func (g *Gate) Handle(ctx context.Context, req *wire.Request) wire.Reply {
+	return g.router(req.Key).Handle(ctx, req)
+}
+
+func (g *Gate) router(key int16) *api.Router {
+	if slices.Contains(earlyKeys(), key) {
+		return g.early.Load()
+	}
+	return g.config.Router
+}
+
+// Listen binds the inter-broker listener and serves the quorum on it. It takes dynamic settings, users and ACLs from
+// local, the node's own copy of the metadata, which is nil if there is none. The node id is -1 if it is not known yet.
+func (g *Gate) Listen(ctx context.Context, server *wire.Server, local meta.Tree, nodeID int32) (net.Addr, error) {
+	c := g.config
+	if g.isNew = !hasCluster(ctx, local); local != nil {
+		if err := c.Settings.Preload(ctx, local, nodeID); err != nil {
+			return nil, fmt.Errorf("reading the broker's configuration: %w", err)
+		}
+	}
+	conf := c.Settings.Current()
+	if err := g.loadACLs(ctx, conf, local); err != nil {
+		return nil, fmt.Errorf("reading the ACLs: %w", err)
+	}
+	server.SetLimits(listeners.Limits(conf, c.Logger))
+	c.Quotas.SetAcceptRates(listeners.AcceptRates(conf))
+	addr, err := c.Listeners.OpenInterBroker(server)
+	if err != nil {
+		return nil, err
+	}
+	if err := g.loadUsers(ctx, local); err != nil {
+		return nil, fmt.Errorf("reading the users: %w", err)
+	}
+	server.ServeOnly(earlyKeys()...)
+	return addr, nil
+}
+
+func hasCluster(ctx context.Context, tree meta.Tree) bool {
+	if tree == nil {
+		return false
+	}
+	_, _, err := tree.Get(ctx, meta.ClusterIDPath)
+	return err == nil
+}
+
+func (g *Gate) loadACLs(ctx context.Context, conf *config.Server, local meta.Tree) error {
+	if !conf.Authorization.Enabled {
+		g.SetAuthorizer(nil)
+		return nil
+	}
+	if g.isNew {
+		local = nil
+	}
+	acls, err := authorizer.Interim(ctx, conf, local, g.config.Audit)
+	if err == nil {
+		g.SetAuthorizer(acls)
+	}
+	return err
+}
+
+// SetAuthorizer replaces the ACLs that Listen has read, also for the connections that are open. Nil allows everything.
+func (g *Gate) SetAuthorizer(acls api.Authorizer) {
+	router := api.NewRouter(g.config.Quotas)
+	router.SetAuthorizer(acls)
+	router.Add(authn.Routes()...)
+	router.Add(g.route())
+	g.early.Store(router)
+}
