@@ -151,6 +151,8 @@ type Config struct {
 	ReceiveBuffer int
 	// Limits bound open connections at first; see SetLimits.
 	Limits Limits
+	// Listen opens a listener at a TCP address, which the server then owns. nil: as net.Listen does.
+	Listen func(addr string) (net.Listener, error)
 	// Pace is asked after each accepted connection how long the next of the listener is to wait. nil: not at all.
 	Pace func(listener string) time.Duration
 	// Delay is asked for each accepted connection; one that it gives a time for is closed after that and not served. nil: all are served.

@@ -42,7 +42,7 @@ func (s *Server) ListenProtected(name, addr string, protection *Protection) (net
 	if s.stopping.Load() {
 		return nil, &ListenError{name, addr, "make a new server", errors.New("server is stopped")}
 	}
-	l, err := new(net.ListenConfig).Listen(context.Background(), "tcp", addr)
+	l, err := s.listen(addr)
 	if err != nil {
 		return nil, &ListenError{name, addr, listenFix(err), err}
 	}
@@ -53,6 +53,13 @@ func (s *Server) ListenProtected(name, addr string, protection *Protection) (net
 		go s.acceptLoop(bound)
 	}
 	return l.Addr(), nil
+}
+
+func (s *Server) listen(addr string) (net.Listener, error) {
+	if s.cfg.Listen != nil {
+		return s.cfg.Listen(addr)
+	}
+	return new(net.ListenConfig).Listen(context.Background(), "tcp", addr)
 }
 
 // lingering is how long connections outlive their listener: what asked for its end is to be answered.
