@@ -23,8 +23,8 @@ func Command(streams terminal.Streams) *cobra.Command {
 		Short:      "Show replication, balance and drain brokers, and elect leaders",
 	}
 	s := admin.NewSession(c, streams)
-	return usage.Parent(c,
-		statusCommand(s), balanceCommand(s), drainCommand(s), waitCommand(s), cancelCommand(s), electCommand(s))
+	return usage.Parent(c, statusCommand(s), balanceCommand(s), drainCommand(s), removeCommand(s),
+		waitCommand(s), cancelCommand(s), electCommand(s))
 }
 
 // selectTopics checks that the named topics exist, and returns a test for them. No names select all topics.

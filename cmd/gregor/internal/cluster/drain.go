@@ -18,10 +18,12 @@ import (
 func drainCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "drain ID...",
-		SuggestFor: []string{"remove", "decommission"},
+		SuggestFor: []string{"decommission"},
 		Short:      "Move all replicas off brokers, to remove them for good",
 		Long: `Moves the replicas of the brokers to the others, and keeps the replication factor
-of every partition. The brokers may be down. A restart needs no drain.`,
+of every partition. The brokers may be down. A restart needs no drain.
+
+On the built-in quorum, stop each broker afterwards and run gregor cluster remove.`,
 		Example: `  gregor cluster drain 3 --dry-run
   gregor cluster drain 3 4 --throttle 50MB`,
 		ValidArgsFunction: s.Connection.CompleteBrokers,
@@ -30,11 +32,11 @@ of every partition. The brokers may be down. A restart needs no drain.`,
 	var ids []int32
 	c.Args = func(c *cobra.Command, args []string) error {
 		for _, arg := range args {
-			id, err := strconv.ParseUint(arg, 10, 31)
+			id, err := parseBrokerID(arg)
 			if err != nil {
-				return fmt.Errorf("%q is not the ID of a broker; gregor cluster status lists them", arg)
+				return err
 			}
-			ids = append(ids, int32(id))
+			ids = append(ids, id)
 		}
 		slices.Sort(ids)
 		ids = slices.Compact(ids)
@@ -42,6 +44,14 @@ of every partition. The brokers may be down. A restart needs no drain.`,
 	}
 	c.RunE = s.Run(func(ctx context.Context, _ []string) error { return m.drain(ctx, ids) })
 	return c
+}
+
+func parseBrokerID(arg string) (int32, error) {
+	id, err := strconv.ParseUint(arg, 10, 31)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not the ID of a broker; gregor cluster status lists them", arg)
+	}
+	return int32(id), nil
 }
 
 func (m *mover) drain(ctx context.Context, ids []int32) error {

@@ -30,6 +30,7 @@ type fakeCluster struct {
 	configs    map[string]map[string]string // by topic name or broker ID
 	submitted  []string                     // the topic of each accepted move, and "|" wherever a client has waited
 	lagging    bool                         // only the controller knows the topics
+	quorum     *fakeQuorum                  // nil as on ZooKeeper
 	// onList is called when a client lists moves that are in progress. At first it finishes them.
 	onList func()
 }
@@ -177,12 +178,22 @@ func (f *fakeCluster) handle(req kmsg.Request, broker int32) kmsg.Response {
 		return f.describeConfigs(req)
 	case *kmsg.IncrementalAlterConfigsRequest:
 		return f.alterConfigs(req)
+	case *kmsg.DescribeQuorumRequest:
+		return f.quorum.describe(broker)
+	case *kmsg.UnregisterBrokerRequest:
+		return f.quorum.remove(req.BrokerID)
 	}
 	resp := kmsg.NewPtrApiVersionsResponse()
+	if f.quorum != nil {
+		resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{
+			{ApiKey: kmsg.DescribeQuorum.Int16(), MaxVersion: 2}, {ApiKey: kmsg.UnregisterBroker.Int16()},
+		}
+	}
 	for key, version := range map[kmsg.Key]int16{
 		kmsg.ApiVersions: req.MaxVersion(), kmsg.Metadata: 9, kmsg.AlterPartitionAssignments: 0, kmsg.ElectLeaders: 2,
 		kmsg.ListPartitionReassignments: 0, kmsg.DescribeLogDirs: 2, kmsg.DescribeConfigs: 4,
 		kmsg.IncrementalAlterConfigs: 1,
+		kmsg.Produce:                 3, // without it, the client also sends requests that are not listed
 	} {
 		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: version})
 	}

@@ -33,6 +33,7 @@ type status struct {
 	ClusterID       string               `json:"cluster_id"`
 	Controller      *int32               `json:"controller"`
 	Brokers         []brokerStatus       `json:"brokers"`
+	Quorum          *topology.Quorum     `json:"quorum"`
 	Partitions      int                  `json:"partitions"`
 	Offline         []topology.Partition `json:"offline_partitions"`
 	UnderMinISR     []topology.Partition `json:"under_min_isr_partitions"`
@@ -58,14 +59,14 @@ func statusCommand(s *admin.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:        "status",
 		SuggestFor: []string{"show", "describe", "list", "info", "health"},
-		Short:      "Show brokers, replication problems and moves in progress",
+		Short:      "Show brokers, the quorum, replication problems and moves in progress",
 		Long: `Ends with a verdict, and exits with 0 only for the first of these:
 
-  healthy      every broker is up and every replica is in sync
-  degraded     a broker, the controller or a replica is missing, but every
-               partition takes writes
-  unavailable  a partition has no running leader, or too few replicas for
-               acks=all
+  healthy      every broker and voter is up and every replica is in sync
+  degraded     a broker, a voter, the controller or a replica is missing, but
+               every partition takes writes
+  unavailable  a partition has no running leader or too few replicas for
+               acks=all, or the quorum has no leader
 
 Replicas that a move is still adding do not count as missing.`,
 		Example: `  gregor cluster status
@@ -92,7 +93,11 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 		return nil, err
 	}
 	c.Probe(ctx, s)
-	ctx, cancel := s.BestEffort(ctx)
+	quorum, err := c.ReadQuorum(context.WithoutCancel(ctx), s)
+	if err != nil {
+		s.Warnf("the state of the quorum is unknown: %v", s.Connection.Explain(err))
+	}
+	ctx, cancel := s.BestEffort(context.WithoutCancel(ctx))
 	defer cancel()
 	var (
 		requests             sync.WaitGroup
@@ -100,7 +105,7 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 		settings             map[string]topology.Settings
 		movesErr, settingErr error
 	)
-	if c.IsUp(c.Controller) {
+	if c.IsUp(c.Controller) && quorum.CheckLeader() == nil {
 		requests.Go(func() { moves, movesErr = topology.Reassignments(ctx, s) })
 	}
 	requests.Go(func() { settings, settingErr = topology.ReadSettings(ctx, s, c.Topics()) })
@@ -111,16 +116,17 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 	if settingErr != nil {
 		s.Warnf("%s is unknown: %v", topology.MinISRKey, s.Connection.Explain(settingErr))
 	}
-	return assess(c, moves, settings, c.Sizes(context.WithoutCancel(ctx), s, nil)), nil
+	return assess(c, quorum, moves, settings, c.Sizes(context.WithoutCancel(ctx), s, nil)), nil
 }
 
 func assess(
-	c *topology.Cluster, moves []placement.Move, settings map[string]topology.Settings, sizes topology.Sizes,
+	c *topology.Cluster, quorum *topology.Quorum, moves []placement.Move, settings map[string]topology.Settings,
+	sizes topology.Sizes,
 ) *status {
 	none := []topology.Partition{}
 	st := &status{
 		ClusterID: c.ID, Partitions: len(c.Partitions), Offline: none, UnderMinISR: none, UnderReplicated: none,
-		Reassignments: []moveStatus{}, ThrottledTopics: append([]string{}, reassign.Throttled(settings)...),
+		Reassignments: []moveStatus{}, ThrottledTopics: append([]string{}, reassign.Throttled(settings)...), Quorum: quorum,
 	}
 	if c.Controller >= 0 {
 		st.Controller = &c.Controller
@@ -168,8 +174,16 @@ func totalSize(replicas map[placement.ID]int64) *inventory.Size {
 func (st *status) judge(c *topology.Cluster) {
 	st.Problems = []string{}
 	problem := func(format string, args ...any) { st.Problems = append(st.Problems, fmt.Sprintf(format, args...)) }
-	if st.Controller == nil {
-		problem("there is no controller; check ZooKeeper or the controller quorum")
+	leaderless := st.Quorum.CheckLeader()
+	if err := cmp.Or(leaderless, st.Quorum.CheckVoters()); err != nil {
+		problem("%v", err)
+	}
+	switch {
+	case st.Controller != nil || leaderless != nil:
+	case st.Quorum != nil:
+		problem("there is no controller, although the quorum has a leader; if this lasts, see the logs of the brokers")
+	default:
+		problem("there is no controller; check ZooKeeper or the quorum")
 	}
 	for _, b := range c.Brokers {
 		if b.State != topology.Up {
@@ -188,7 +202,7 @@ func (st *status) judge(c *topology.Cluster) {
 		problem("replicas of %s are not in sync; stop no other broker until they are", terminal.Count(n, "partition"))
 	}
 	switch {
-	case len(st.Offline)+len(st.UnderMinISR) > 0:
+	case len(st.Offline)+len(st.UnderMinISR) > 0 || leaderless != nil:
 		st.Verdict = unavailable
 	case len(st.Problems) > 0:
 		st.Verdict = degraded
@@ -214,6 +228,10 @@ func (st *status) show(p *terminal.Page) {
 	p.Row("BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE")
 	for _, b := range st.Brokers {
 		p.Row(b.ID, b.Address, b.Rack, b.State, b.Leaders, b.Replicas, b.Bytes)
+	}
+	if st.Quorum != nil {
+		p.Linef("")
+		showQuorum(p, st.Quorum)
 	}
 	st.showProblems(p)
 	if len(st.Reassignments) > 0 {

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/connect"
 	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/topology"
 )
 
 var errUnhealthy = errors.New("unhealthy")
@@ -53,7 +55,13 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 		if metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed); err != nil {
 			continue
 		}
-		if r, err = assess(metadata, strict); err == nil {
+		r, err = assess(metadata, strict)
+		// What the metadata says is out of date while the quorum has no leader, so that comes first.
+		quorum := askQuorum(ctx, seed, connection.Timeout/3)
+		if err = cmp.Or(quorum.CheckLeader(), err); err == nil && strict {
+			err = quorum.CheckVoters()
+		}
+		if err == nil {
 			err = checkGroupsLoaded(ctx, seed)
 		}
 		break
@@ -62,6 +70,14 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 		return r, fmt.Errorf("%w: %w", errUnhealthy, err)
 	}
 	return r, nil
+}
+
+// askQuorum returns nil if the broker does not tell in time. Kafka does not while its controllers have no leader.
+func askQuorum(ctx context.Context, broker kmsg.Requestor, limit time.Duration) *topology.Quorum {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	quorum, _ := topology.AskQuorum(ctx, broker)
+	return quorum
 }
 
 func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
@@ -87,7 +103,7 @@ func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
 	case r.Brokers == 0:
 		return r, errors.New("the broker has not joined its cluster yet")
 	case metadata.Version > 0 && metadata.ControllerID < 0:
-		return r, errors.New("the cluster has no controller; check ZooKeeper or the controller quorum")
+		return r, errors.New("the cluster has no controller; check ZooKeeper or the quorum")
 	case len(r.Offline) > 0:
 		return r, fmt.Errorf("no leader for %s; gregor topic describe shows which brokers have the replicas",
 			abridge(r.Offline))

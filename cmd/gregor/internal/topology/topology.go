@@ -63,7 +63,7 @@ func LoadForPlan(ctx context.Context, s *admin.Session) (*Cluster, error) {
 		return nil, err
 	}
 	if resp.ControllerID < 0 {
-		return nil, errors.New("the cluster has no controller; check ZooKeeper or the controller quorum")
+		return nil, errors.New("the cluster has no controller; gregor cluster status shows what is missing")
 	}
 	c, err := load(ctx, s.Client.Broker(int(resp.ControllerID)))
 	if err != nil {
