@@ -21,6 +21,9 @@ type MetadataTools struct {
 type Moved struct {
 	*metamove.Plan
 	From, To string
+	// Next says what is left to do after a move to or from the built-in quorum, and is empty after others. Plan.Done
+	// then means only that this run had nothing to copy.
+	Next string
 }
 
 // ErrRunning reports that brokers use the metadata.
@@ -33,15 +36,27 @@ func (m *MetadataTools) View(ctx context.Context, do func(meta.Tree) error) erro
 }
 
 // Export moves the metadata from the data directory into ZooKeeper. Without carryOut it says what would change. The
-// broker must be stopped; ErrRunning says that it is not.
+// broker must be stopped; ErrRunning says that it is not. In a cluster with the built-in quorum, call it for each node.
 func (m *MetadataTools) Export(ctx context.Context, carryOut bool) (Moved, error) {
 	moved, err := offline.Tools(*m).Export(ctx, carryOut)
 	return Moved(moved), err
 }
 
-// Import is the reverse of Export. The data directory's broker must have all replicas.
+// CancelExport takes a node out of an export from the built-in quorum that is not complete, so that it starts again.
+func (m *MetadataTools) CancelExport(ctx context.Context) error {
+	return offline.Tools(*m).CancelExport(ctx)
+}
+
+// Import is the reverse of Export. The broker must have all replicas, unless gregor.cluster is set: then it founds the
+// built-in quorum at its next start.
 func (m *MetadataTools) Import(ctx context.Context, carryOut bool) (Moved, error) {
 	moved, err := offline.Tools(*m).Import(ctx, carryOut)
+	return Moved(moved), err
+}
+
+// ImportLastNode makes the only node of a cluster with the built-in quorum a single broker.
+func (m *MetadataTools) ImportLastNode(ctx context.Context, carryOut bool) (Moved, error) {
+	moved, err := offline.Tools(*m).ImportLastNode(ctx, carryOut)
 	return Moved(moved), err
 }
 

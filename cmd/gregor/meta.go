@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -18,28 +19,26 @@ type metaOptions struct {
 	options
 	zookeeper string
 	dryRun    bool
+	nodes     string // of import --cluster
 }
+
+// metaMove is a method of broker.MetadataTools that moves metadata.
+type metaMove func(tools *broker.MetadataTools, ctx context.Context, carryOut bool) (broker.Moved, error)
 
 func metaCommand(s streams) *cobra.Command {
 	var o metaOptions
 	c := &cobra.Command{
 		Use:   "meta",
 		Short: "Read a stopped broker's metadata, or move it to ZooKeeper and back",
-		Long: "Topics, settings, users and quotas are in the data directory, or in ZooKeeper when zookeeper.connect is set. These commands read them there, and\n" +
-			"move them from the one to the other while no broker runs. Where they came from is marked as old: a broker does not start on it.",
+		Long: `Topics, settings, users and quotas are in the data directory, or in ZooKeeper when
+zookeeper.connect is set. In a cluster with the built-in quorum, every node has a
+copy. These commands read the metadata, and move it while no broker runs. The place
+that it came from is marked as old, and no broker starts on it.`,
 		Example: "  gregor meta ls /brokers/topics",
 		Args:    usage.UnknownCommand,
 		RunE:    func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	o.persistentFlags(c)
-	move := func(use, short, long, example string, do func(*broker.MetadataTools, context.Context, bool) (broker.Moved, error)) *cobra.Command {
-		m := &cobra.Command{
-			Use: use, Short: short, Long: long, Example: example, Args: cobra.NoArgs,
-			RunE: func(c *cobra.Command, _ []string) error { return o.move(c.Context(), s, do) },
-		}
-		m.Flags().BoolVar(&o.dryRun, "dry-run", false, "only look: say what would change")
-		return m
-	}
 	c.AddCommand(
 		&cobra.Command{
 			Use: "ls PATH", Short: "List the children of a node", Args: cobra.ExactArgs(1),
@@ -51,15 +50,59 @@ func metaCommand(s streams) *cobra.Command {
 			Example: "  gregor meta get /config/topics/orders",
 			RunE:    func(c *cobra.Command, args []string) error { return o.get(c.Context(), s, args[0]) },
 		},
-		move("export", "Move the metadata of the data directory to ZooKeeper",
-			"Moves the metadata from the data directory to ZooKeeper, into a path that is empty or holds the same. Everything is compared before anything is\n"+
-				"written. When the command was cut short, a broker starts on one of the two places at most: repeat the same command until it says that it is done.\n"+
-				"Then start the broker with zookeeper.connect.",
-			"  gregor meta export --data-dir /var/lib/gregor --zookeeper zk1:2181/kafka --dry-run", (*broker.MetadataTools).Export),
-		move("import", "Move the metadata of ZooKeeper to the data directory",
-			"Moves the metadata from ZooKeeper to the data directory of the one broker that has all replicas. See export. Then start the broker without\n"+
-				"zookeeper.connect.",
-			"  gregor meta import --data-dir /var/lib/gregor --zookeeper zk1:2181/kafka --dry-run", (*broker.MetadataTools).Import))
+		o.exportCommand(s), o.importCommand(s))
+	return c
+}
+
+func (o *metaOptions) exportCommand(s streams) *cobra.Command {
+	c := &cobra.Command{
+		Use: "export", Short: "Move the metadata of the data directory to ZooKeeper", Args: cobra.NoArgs,
+		Long: `Moves the metadata from the data directory to a path in ZooKeeper that is empty or
+holds the same. Everything is compared before anything is written. If the command is
+interrupted, brokers start in at most one of the two places; run it again. Then start
+the broker with zookeeper.connect.
+
+In a cluster with the built-in quorum, stop all nodes and run the command on each. The
+export is complete when a majority has run it. Until then, --cancel undoes it for a node.`,
+		Example: "  gregor meta export --data-dir /var/lib/gregor --zookeeper zk1:2181/kafka --dry-run",
+	}
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only say what would change")
+	cancel := c.Flags().Bool("cancel", false, "take this node out of an export that is not complete")
+	c.MarkFlagsMutuallyExclusive("cancel", "dry-run")
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		if *cancel {
+			return o.cancelExport(c.Context(), s)
+		}
+		return o.move(c.Context(), s, (*broker.MetadataTools).Export)
+	}
+	return c
+}
+
+func (o *metaOptions) importCommand(s streams) *cobra.Command {
+	c := &cobra.Command{
+		Use: "import", Short: "Move the metadata of ZooKeeper to the data directory", Args: cobra.NoArgs,
+		Long: `Moves the metadata from ZooKeeper to the data directory of a broker that has all
+replicas. Then start the broker without zookeeper.connect. If the command is
+interrupted, run it again.
+
+With --cluster it moves a whole cluster to the built-in quorum. Stop all brokers, run
+the command on one of them, and start them all with --cluster.`,
+		Example: `  gregor meta import --data-dir /var/lib/gregor --zookeeper zk1:2181/kafka --dry-run
+  gregor meta import --config server.properties --cluster a:9092,b:9092,c:9092`,
+	}
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only say what would change")
+	c.Flags().StringVar(&o.nodes, "cluster", "", "HOST:PORT of every broker, separated by commas, as gregor.cluster")
+	lastNode := c.Flags().Bool("last-node", false, "make the only node of a cluster a single broker; needs no ZooKeeper")
+	c.MarkFlagsMutuallyExclusive("cluster", "last-node")
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		if c.Flags().Changed("cluster") && o.nodes == "" {
+			return errors.New("--cluster is empty; give a value or leave it out")
+		}
+		if *lastNode {
+			return o.move(c.Context(), s, (*broker.MetadataTools).ImportLastNode)
+		}
+		return o.move(c.Context(), s, (*broker.MetadataTools).Import)
+	}
 	return c
 }
 
@@ -85,6 +128,9 @@ func (o *metaOptions) tools(s streams) (*broker.MetadataTools, error) {
 	}
 	if o.zookeeper != "" {
 		layers = append([]config.Layer{{Origin: "--zookeeper", Values: map[string]string{"zookeeper.connect": o.zookeeper}}}, layers...)
+	}
+	if o.nodes != "" {
+		layers = append([]config.Layer{{Origin: "--cluster", Values: map[string]string{"gregor.cluster": o.nodes}}}, layers...)
 	}
 	return &broker.MetadataTools{Layers: layers, Logger: logger}, nil
 }
@@ -122,7 +168,7 @@ func (o *metaOptions) get(ctx context.Context, s streams, path string) error {
 	})
 }
 
-func (o *metaOptions) move(ctx context.Context, s streams, do func(*broker.MetadataTools, context.Context, bool) (broker.Moved, error)) error {
+func (o *metaOptions) move(ctx context.Context, s streams, do metaMove) error {
 	tools, err := o.tools(s)
 	if err != nil {
 		return err
@@ -131,15 +177,39 @@ func (o *metaOptions) move(ctx context.Context, s streams, do func(*broker.Metad
 	if err != nil {
 		return err
 	}
-	if m.Done {
-		_, err = fmt.Fprintf(s.out, "from %s to %s: cluster %s was moved before, and nothing is left to do\n", m.From, m.To, m.ClusterID)
+	_, err = fmt.Fprintf(s.out, "from %s to %s: %s\n", m.From, m.To, describeMove(m, o.dryRun))
+	return err
+}
+
+func describeMove(m broker.Moved, dryRun bool) string {
+	copied := fmt.Sprintf("cluster %s, %d topics, %d nodes to be made, %d set, %d removed, %d there already\n",
+		m.ClusterID, m.Topics, len(m.Create), len(m.Set), len(m.Delete), m.Same)
+	const unchanged = "nothing is in the way; nothing was changed (--dry-run)"
+	switch {
+	case m.Done && m.Next == "":
+		return "cluster " + m.ClusterID + " was moved before, and nothing is left to do"
+	case m.Done:
+		copied = "cluster " + m.ClusterID + ", nothing to copy\n"
+	}
+	switch {
+	case m.Next != "" && dryRun:
+		return copied + unchanged + "\nafter a real run: " + m.Next
+	case m.Next != "":
+		return copied + m.Next
+	case dryRun:
+		return copied + unchanged
+	}
+	return copied + "done; the metadata in " + m.From + " is old now"
+}
+
+func (o *metaOptions) cancelExport(ctx context.Context, s streams) error {
+	tools, err := o.tools(s)
+	if err != nil {
 		return err
 	}
-	outcome := "done; the metadata in " + m.From + " is old now"
-	if o.dryRun {
-		outcome = "nothing is in the way; nothing was changed (--dry-run)"
+	if err := tools.CancelExport(ctx); err != nil {
+		return err
 	}
-	_, err = fmt.Fprintf(s.out, "from %s to %s: cluster %s, %d topics, %d nodes to be made, %d set, %d removed, %d there already\n%s\n",
-		m.From, m.To, m.ClusterID, m.Topics, len(m.Create), len(m.Set), len(m.Delete), m.Same, outcome)
+	_, err = fmt.Fprintln(s.out, "this node starts with --cluster again; cancel on every other node that has run the export")
 	return err
 }

@@ -20,6 +20,9 @@ func Leave(ctx context.Context, fsys vfs.FS, dirs []string, kafka string, do fun
 	if len(dirs) == 0 {
 		return errors.New("no directory is named")
 	}
+	if err := CheckNotNode(dirs); err != nil {
+		return err
+	}
 	location, err := metadatadir.Require(fsys, dirs)
 	if err != nil {
 		return err
@@ -34,7 +37,7 @@ func Leave(ctx context.Context, fsys vfs.FS, dirs []string, kafka string, do fun
 	if err != nil {
 		return err
 	}
-	if err = CheckNotMoved(ctx, tree, file); err == nil {
+	if err = CheckSingle(ctx, tree, file); err == nil {
 		err = location.CheckCurrent(ctx, fsys, tree)
 	}
 	if err == nil {

@@ -8,9 +8,10 @@ import (
 	"log/slog"
 	"os"
 
-	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/sharedtree"
+	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
@@ -30,16 +31,22 @@ func (t Tools) settings() (*config.Server, error) {
 }
 
 // View calls do with the tree in ZooKeeper if zookeeper.connect is set, and otherwise with the one in the data
-// directory.
+// directory. On a node of a cluster that is its read-only copy.
 func (t Tools) View(ctx context.Context, do func(meta.Tree) error) error {
 	conf, err := t.settings()
 	if err != nil {
 		return err
 	}
-	if conf.ZooKeeper.Connect == "" {
-		return withEmbedded(conf, false, do)
+	if conf.ZooKeeper.Connect != "" {
+		return t.withZooKeeper(ctx, conf, false, do)
 	}
-	return t.withZooKeeper(ctx, conf, false, do)
+	switch n, err := findNode(conf); {
+	case err != nil:
+		return err
+	case n != nil:
+		return n.view(do)
+	}
+	return withEmbedded(conf, false, do)
 }
 
 // ViewOrEmpty is View, but shows an empty tree for a broker that has never started.
@@ -48,7 +55,7 @@ func (t Tools) ViewOrEmpty(ctx context.Context, do func(meta.Tree) error) error 
 	if err != nil {
 		return err
 	}
-	if conf.ZooKeeper.Connect == "" {
+	if n, err := findNode(conf); conf.ZooKeeper.Connect == "" && n == nil && err == nil {
 		location, err := metadatadir.FindConfigured(vfs.OS(), conf)
 		if err == nil && !location.Exists && errors.Is(location.NotFound(), fs.ErrNotExist) {
 			return do(EmptyTree{})
@@ -70,7 +77,7 @@ func withEmbedded(conf *config.Server, create bool, do func(meta.Tree) error) er
 		}
 		return location.NotFound()
 	}
-	release, err := adopt.Lock(adopt.Options{FS: vfs.OS(), Dirs: metadatadir.Existing(vfs.OS(), location.Searched)})
+	release, err := lock(location.Searched)
 	if err != nil {
 		return err
 	}
@@ -84,12 +91,24 @@ func withEmbedded(conf *config.Server, create bool, do func(meta.Tree) error) er
 
 // withZooKeeper calls do with the tree in ZooKeeper. With create, its path may be a new one.
 func (t Tools) withZooKeeper(ctx context.Context, conf *config.Server, create bool, do func(meta.Tree) error) error {
-	tree, err := zookeeper.Open(ctx, conf, t.Logger, create)
-	if err != nil {
-		return err
+	var tree sharedtree.Tree
+	if testhook.Visit(ctx, &tree); tree == nil {
+		session, err := zookeeper.Open(ctx, conf, t.Logger, create)
+		if err != nil {
+			return err
+		}
+		tree = session
 	}
-	return errors.Join(do(tree), tree.Close())
+	// The last command may have written through another server of the ensemble.
+	err := tree.Sync(ctx)
+	if err == nil {
+		err = do(tree)
+	}
+	return errors.Join(err, tree.Close())
 }
+
+// zooKeeperName names the configured ZooKeeper in marks and messages.
+func zooKeeperName(conf *config.Server) string { return "ZooKeeper at " + conf.ZooKeeper.Connect }
 
 // EmptyTree is a read-only tree without nodes.
 type EmptyTree struct{ meta.Tree }

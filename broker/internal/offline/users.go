@@ -10,6 +10,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/scram"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
@@ -80,12 +81,27 @@ func (t Tools) withUsers(ctx context.Context, create bool, do func(scram.Offline
 	if shared {
 		return t.withZooKeeper(ctx, conf, create, use)
 	}
+	switch n, err := findNode(conf); {
+	case err != nil:
+		return err
+	case n != nil:
+		return n.view(func(tree meta.Tree) error { return explainReadOnly(use(tree), n) })
+	}
 	if create {
 		if err := prepareMetadataDir(conf); err != nil {
 			return err
 		}
 	}
 	return withEmbedded(conf, create, use)
+}
+
+// explainReadOnly names the fix for a change of users on a node, where it would bypass the quorum.
+func explainReadOnly(err error, n *node) error {
+	if !errors.Is(err, state.ErrReadOnly) {
+		return err
+	}
+	return fmt.Errorf("%s belongs to a node of a cluster, whose users can be changed only while it runs: start the "+
+		"cluster, and run gregor user with -b or -F in place of --config and --data-dir", n.dir)
 }
 
 // prepareMetadataDir creates the directory of a broker that has never started. It refuses those of Apache Kafka, which

@@ -18,6 +18,9 @@ import (
 // the next quorum gets a later one.
 const GenerationPath = "/gregor/generation"
 
+// From names the source in marks and messages. It is the same on every node.
+const From = "the built-in quorum"
+
 // maxAttempts bounds how often a run starts again because another has overtaken it.
 const maxAttempts = 32
 
@@ -54,9 +57,6 @@ type Result struct {
 	// Earlier reports that the export was complete before this run.
 	Earlier bool
 }
-
-// From names the quorum in marks and messages. It is the same on every node.
-func (e *Export) From() string { return "the built-in quorum of cluster " + e.Log.Quorum.Cluster }
 
 // Finished reports whether the export of q to tree is complete, so that its members' logs are no longer needed.
 func Finished(ctx context.Context, tree meta.Tree, q rpc.Quorum) (bool, error) {
@@ -219,7 +219,7 @@ func (e *Export) finish(ctx context.Context, l *ledger) error {
 }
 
 func (e *Export) move(target meta.Tree) *metamove.Move {
-	return &metamove.Move{Source: e.Log.Tree, Target: target, From: e.From(), To: e.To, Idle: e.Idle}
+	return &metamove.Move{Source: e.Log.Tree, Target: target, From: From, To: e.To, Idle: e.Idle}
 }
 
 func (e *Export) describeCopy() *logCopy {

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )
@@ -78,11 +79,8 @@ func (l *ledger) save(ctx context.Context, tree meta.Tree, ops ...meta.Op) error
 	write := meta.SetOp(ledgerPath, data, l.version)
 	if l.version == absent {
 		write = meta.CreateOp(ledgerPath, data, meta.Persistent)
-		for _, parent := range []string{path.Dir(path.Dir(ledgerPath)), path.Dir(ledgerPath)} {
-			err := tree.Multi(ctx, meta.CreateOp(parent, nil, meta.Persistent))
-			if err != nil && !errors.Is(err, meta.ErrNodeExists) {
-				return err
-			}
+		if err := treepath.Ensure(ctx, tree, path.Dir(ledgerPath), nil); err != nil {
+			return err
 		}
 	}
 	if err := tree.Multi(ctx, append([]meta.Op{write}, ops...)...); err != nil {
