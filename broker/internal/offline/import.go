@@ -119,8 +119,8 @@ func (i importer) into(ctx context.Context, local meta.Tree, dir string, carryOu
 		return done, err
 	}
 	if !i.conf.InQuorum() {
-		if err := allOn(ctx, i.shared, id); err != nil {
-			return done, fmt.Errorf("%w, or import for a cluster with --cluster", err)
+		if err := allOn(ctx, i.shared, id, "move its replicas first, or import for a cluster with --cluster"); err != nil {
+			return done, err
 		}
 	}
 	if !carryOut {

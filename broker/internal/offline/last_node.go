@@ -52,7 +52,7 @@ func planLastNode(ctx context.Context, c *store.Contents) (*metamove.Plan, []met
 		return nil, nil, errors.New("this node is not the only one of its cluster: start the cluster, and take the " +
 			"others out with gregor cluster drain and gregor cluster remove")
 	}
-	if err := allOn(ctx, tree, self.Node); err != nil {
+	if err := allOn(ctx, tree, self.Node, "move its replicas first"); err != nil {
 		return nil, nil, err
 	}
 	generation := strconv.AppendInt(nil, c.Identity.Quorum.Generation, 10)

@@ -51,7 +51,7 @@ func noBrokers(ctx context.Context, tree meta.Tree, where string) error {
 }
 
 // allOn refuses partitions that have replicas on other brokers than id, since a single broker could not lead them.
-func allOn(ctx context.Context, tree meta.Tree, id int32) error {
+func allOn(ctx context.Context, tree meta.Tree, id int32, fix string) error {
 	names, err := tree.Children(ctx, meta.TopicsPath)
 	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return err
@@ -67,8 +67,8 @@ func allOn(ctx context.Context, tree meta.Tree, id int32) error {
 		}
 		for p, replicas := range n.Replicas {
 			if !slices.Equal(replicas, []int32{id}) {
-				return fmt.Errorf("partition %s-%d is on brokers %v, not on %d alone: it cannot be brought to one broker; "+
-					"move its replicas first", name, p, replicas, id)
+				return fmt.Errorf("partition %s-%d is on brokers %v, not on %d alone: it cannot be brought to one broker; %s",
+					name, p, replicas, id, fix)
 			}
 		}
 	}
