@@ -24,10 +24,10 @@ func (t *Transport) AppendEntries(
 	id raft.ServerID, address raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	to := target{id, address}
+	if err := t.config.LogProblem(); err != nil {
+		return err
+	}
 	if isHeartbeat(req) {
-		if err := t.config.Stalled(); err != nil {
-			return err
-		}
 		return t.call(to, rpc.AppendEntries, t.shortTimeout(), req, resp)
 	}
 	piece, rest := *req, req.Entries

@@ -23,9 +23,9 @@ type Config struct {
 	ElectionTimeout time.Duration
 	// Replicates reports whether this node is the leader of term, and has this server in its configuration.
 	Replicates func(term uint64, id raft.ServerID, address raft.ServerAddress) bool
-	// Stalled returns an error while this node cannot write its log. It then sends no heartbeats, so that the others
-	// elect a leader that can.
-	Stalled func() error
+	// LogProblem returns an error while this node cannot write its log. It then neither stands for election nor
+	// asserts its leadership, so that the others elect a leader that can.
+	LogProblem func() error
 }
 
 // Transport implements raft.Transport.
@@ -102,6 +102,9 @@ func (t *Transport) RequestVote(
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, address raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	if err := t.config.LogProblem(); err != nil {
+		return err
+	}
 	return t.call(target{id, address}, rpc.RequestPreVote, t.shortTimeout(), req, resp)
 }
 

@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// ErrNoMajority is a call that has timed out while this node knew no leader.
+var ErrNoMajority = errors.New("the cluster's quorum has no majority")
+
+var errNoLeader = errors.New("no leader is known")
+
+// timeoutError matches context.DeadlineExceeded, so that clients get REQUEST_TIMED_OUT, without having its text.
+type timeoutError struct{ error }
+
+func (e timeoutError) Unwrap() []error { return []error{e.error, context.DeadlineExceeded} }
+
+// explain returns the error of a call whose context has ended with ctxErr. lastErr is that of its last attempt, or nil.
+func (n *Node) explain(ctxErr, lastErr error) error {
+	switch {
+	case n.Err() != nil:
+		return n.Err()
+	case errors.Is(ctxErr, context.Canceled):
+		return ctxErr
+	}
+	return timeoutError{n.diagnose(lastErr)}
+}
+
+// diagnose says why the quorum does not make progress, as far as this node can tell.
+func (n *Node) diagnose(lastErr error) error {
+	if err := n.log.problem(); err != nil {
+		return err
+	}
+	leader, known := n.Leader()
+	switch {
+	case !n.isMember(n.Self()):
+		return fmt.Errorf("node %d is not a member of the quorum; it waits for the leader to add it", n.Self().Node)
+	case !known:
+		return n.noMajority()
+	case lastErr != nil && !errors.Is(lastErr, errNoLeader):
+		return fmt.Errorf("the quorum's leader, node %d at %s, does not take requests from node %d: %v",
+			leader.Node, leader.Address, n.Self().Node, lastErr)
+	}
+	return fmt.Errorf("the quorum's leader, node %d at %s, has not committed in time; check the disks of the voters "+
+		"and the network between them", leader.Node, leader.Address)
+}
+
+func (n *Node) noMajority() error {
+	var voters int
+	var unreachable []string
+	for _, s := range n.Status().Servers {
+		if !s.Voter {
+			continue
+		}
+		voters++
+		if s.Err != nil {
+			unreachable = append(unreachable, fmt.Sprintf("node %d at %s (%v)", s.Node, s.Address, s.Err))
+		}
+	}
+	if len(unreachable) == 0 {
+		return fmt.Errorf("%w that node %d can see: no leader is in contact with it; check that %d of the %d voters run "+
+			"and can reach each other and this node", ErrNoMajority, n.Self().Node, voters/2+1, voters)
+	}
+	return fmt.Errorf("%w: it needs %d of its %d voters, and node %d cannot reach %s; start them or repair the network",
+		ErrNoMajority, voters/2+1, voters, n.Self().Node, strings.Join(unreachable, " and "))
+}

@@ -1,0 +1,134 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/internal/quorum/state"
+)
+
+// WaitReady waits until the node has a session. It has then applied all that was committed before it started. If ctx
+// ends first, the error says what is missing.
+func (n *Node) WaitReady(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(n.ctx, cancel)()
+	if _, err := n.awaitSession(ctx); err != nil {
+		return n.explain(err, nil)
+	}
+	return nil
+}
+
+// Expired implements sharedtree.Tree.
+func (n *Node) Expired() <-chan struct{} {
+	n.checkSession() // a watch may have told the caller of the session's end already
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.expired
+}
+
+// Reconnected is closed when a leader is next elected or found. A new leader gives each session its full timeout.
+func (n *Node) Reconnected() <-chan struct{} {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.reconnected
+}
+
+// SessionTimeout implements sharedtree.Tree.
+func (n *Node) SessionTimeout() time.Duration { return n.config.SessionTimeout }
+
+// currentSession returns the id of this node's session according to the local state, or 0.
+func (n *Node) currentSession() uint64 {
+	if s, ok := n.machine.SessionOf(n.Self().Node); ok && s.Incarnation == n.incarnation {
+		return s.ID
+	}
+	return 0
+}
+
+func (n *Node) awaitSession(ctx context.Context) (session uint64, err error) {
+	if err := errors.Join(n.Err(), ctx.Err()); err != nil {
+		return 0, err
+	}
+	err = n.await(ctx, func() bool {
+		session = n.currentSession()
+		return session != 0
+	})
+	return session, err
+}
+
+// checkSession closes the channel of Expired if the session has ended.
+func (n *Node) checkSession() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	current := n.currentSession()
+	if n.session != 0 && n.session != current && !n.leaving.Load() {
+		close(n.expired)
+		n.expired = make(chan struct{})
+	}
+	n.session = current
+}
+
+// keepSession begins a session whenever the node has none.
+func (n *Node) keepSession() {
+	begin := state.BeginSession(n.Self(), n.incarnation)
+	for n.await(n.ctx, func() bool { return n.currentSession() == 0 }) == nil && !n.leaving.Load() {
+		if n.propose(n.ctx, begin, func() bool { return n.currentSession() != 0 || n.leaving.Load() }) != nil {
+			return
+		}
+	}
+}
+
+// endOwnSession saves the others from waiting for the session timeout.
+func (n *Node) endOwnSession() {
+	session := n.currentSession()
+	if session == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, 2*n.config.ElectionTimeout)
+	defer cancel()
+	ended := func() bool { return n.currentSession() != session || n.majorityIsGone() }
+	if err := n.propose(ctx, state.EndSession(session), ended); err != nil {
+		n.logger.Debug("the session is left to expire", "error", err)
+	}
+}
+
+// majorityIsGone reports whether too many voters have stopped for anything to be committed.
+func (n *Node) majorityIsGone() bool {
+	var voters, left int
+	for _, s := range n.Status().Servers {
+		if s.Voter {
+			voters++
+			if !s.Gone() {
+				left++
+			}
+		}
+	}
+	return left <= voters/2
+}
+
+// sendHeartbeats tells the leader that this node is alive and can call it.
+func (n *Node) sendHeartbeats() {
+	ticker := time.NewTicker(n.config.SessionTimeout / 8)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-n.ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		// A failure needs no action here: the leader ends the session, or there is an election.
+		_, _ = n.callLeaderOnce(n.ctx, n.currentLeadership(), n.config.SessionTimeout/3, rpc.Heartbeat, nil)
+	}
+}
+
+func (n *Node) serveHeartbeat(_ context.Context, m rpc.Message) ([]byte, error) {
+	if !n.IsLeader() {
+		return nil, rpc.ErrNotLeader
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.heard[m.From] = true
+	return nil, nil
+}
