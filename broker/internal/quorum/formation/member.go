@@ -1,0 +1,199 @@
+package formation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/quorum/node"
+	"gregor/broker/internal/quorum/roster"
+	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/internal/quorum/store"
+	"gregor/broker/meta"
+)
+
+const (
+	// A running node asks the others every watchInterval while it has no leader. A leader asks every leaderInterval,
+	// to learn if the cluster has been recovered without it.
+	watchInterval, leaderInterval = 500 * time.Millisecond, 5 * time.Second
+	// votersTimeout is how long a new member waits for the quorum to have three voters.
+	votersTimeout = 5 * time.Second
+)
+
+// errMustJoin is a member whose quorum directory has turned out to be out of date.
+var errMustJoin = errors.New("start this node again, and it will join as a new member")
+
+// Member is a running node of a quorum.
+type Member struct {
+	Identity store.Identity
+	Node     *node.Node
+	Roster   *roster.Roster
+
+	mux     *rpc.Mux
+	stop    context.CancelFunc
+	stopped chan struct{}
+	failed  chan error
+}
+
+// Failed delivers one error if this node must not go on, for example because it has been removed.
+func (m *Member) Failed() <-chan error { return m.failed }
+
+// Close ends the node's session and hands over the leadership.
+func (m *Member) Close() error { return m.close(m.Node.Close) }
+
+// Abandon stops the node as a crash would.
+func (m *Member) Abandon() error { return m.close(m.Node.Abandon) }
+
+func (m *Member) close(closeNode func() error) error {
+	m.stop()
+	<-m.stopped
+	if m.Roster != nil {
+		m.Roster.Close()
+	}
+	defer m.mux.Handle(rpc.Hello, nil)
+	return closeNode()
+}
+
+// run starts raft on the quorum directory, and waits until the node is ready.
+func (s *starter) run(ctx context.Context) (*Member, error) {
+	n, err := s.startNode()
+	if err != nil {
+		return nil, err
+	}
+	s.greeter.setNode(n)
+	starting, endStart := context.WithCancelCause(ctx)
+	defer endStart(nil)
+	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
+	m := &Member{
+		Identity: store.Identity{Quorum: n.Quorum(), Self: n.Self()}, Node: n,
+		mux: s.Mux, stop: stop, stopped: make(chan struct{}), failed: make(chan error, 1),
+	}
+	isNew := s.isNew
+	go func() {
+		defer close(m.stopped)
+		if err := s.watch(watching, starting); err != nil {
+			m.failed <- err
+			endStart(err)
+		}
+	}()
+	if err = s.finish(starting, m, isNew); err == nil {
+		return m, nil
+	}
+	if ctx.Err() == nil && starting.Err() != nil {
+		err = context.Cause(starting)
+	}
+	_ = m.Abandon() // err says more
+	s.greeter.setNode(nil)
+	s.Mux.Handle(rpc.Hello, s.greeter.serve)
+	if ctx.Err() != nil {
+		return nil, s.interrupted(ctx)
+	}
+	return nil, err
+}
+
+// finish does what is left once raft runs.
+func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
+	if err := m.Node.WaitReady(ctx); err != nil {
+		return err
+	}
+	self := s.greeter.current()
+	m.Roster = roster.Start(roster.Config{
+		Node: m.Node, Mux: s.Mux, Process: self.Process, Logger: s.Logger,
+		Identify: func(ctx context.Context, address string) (roster.Occupant, error) {
+			a := ask(ctx, s.Network, address)
+			return roster.Occupant{Process: a.Process, Member: a.Member}, a.err
+		},
+	})
+	if err := ensureClusterID(ctx, m.Node, self.Cluster); err != nil {
+		return err
+	}
+	if !isNew {
+		return nil
+	}
+	if self.Users {
+		if missing, err := s.usersNotIn(ctx, m.Node); err != nil || len(missing) > 0 {
+			s.Logger.Warn("users that were created on this node before it joined are not in the cluster; create them "+
+				"again with gregor user set", "users", missing, "error", err)
+		}
+	}
+	return awaitVoters(ctx, m.Node)
+}
+
+// ensureClusterID gives the tree of a new quorum its root paths. Any node may be the first to get here.
+func ensureClusterID(ctx context.Context, tree meta.Tree, id string) error {
+	for {
+		have, err := clusterID(ctx, tree)
+		if err != nil || have != "" {
+			return err
+		}
+		_, err = controller.Open(ctx, tree, controller.Config{Shared: true, ClusterID: id})
+		if err == nil || errors.Is(err, meta.ErrClosed) || sleep(ctx, maxInterval) != nil {
+			return err
+		}
+	}
+}
+
+// awaitVoters delays the start of a new cluster until it can lose a node. It gives up after a while, because a
+// quorum with fewer voters works too.
+func awaitVoters(ctx context.Context, n *node.Node) error {
+	timeout := time.After(votersTimeout)
+	for {
+		changed := n.Changed()
+		voters := slices.DeleteFunc(n.Servers(), func(s rpc.Server) bool { return !s.Voter })
+		if len(voters) >= minNodes {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-timeout:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// watch returns an error when the node must stop, and nil when ctx ends. Until starting ends, it reports why the node
+// waits.
+func (s *starter) watch(ctx, starting context.Context) error {
+	var conflicts loglimit.Limiter
+	for asked := time.Now(); sleep(ctx, watchInterval) == nil; {
+		self := s.greeter.current()
+		hasLeader := self.Leader != rpc.Server{}
+		if hasLeader && s.confirmed && (!self.leads() || time.Since(asked) < leaderInterval) {
+			continue
+		}
+		asked = time.Now()
+		now := s.look(ctx)
+		d := decide(now)
+		if d.action == refuse {
+			return errors.New(d.reason)
+		}
+		if d.action != resume {
+			return fmt.Errorf("cluster %s has been recovered or imported on another node: %w", self.Cluster, errMustJoin)
+		}
+		if d.reason != "" && conflicts.Allow() {
+			s.Logger.Warn("a listed node belongs to another quorum", "reason", d.reason)
+		}
+		if now.self.leads() {
+			d.leader = rpc.Server{Member: self.Member, Address: s.Address}
+		}
+		if !hasLeader || !s.confirmed {
+			if err := s.checkIn(ctx, d, now.self); errors.Is(err, rpc.ErrRejected) {
+				return err
+			}
+		}
+		if s.discarded {
+			return fmt.Errorf("node %d has been replaced in the quorum: %w", self.Node, errMustJoin)
+		}
+		if starting.Err() == nil && !hasLeader {
+			members := filter(now.answers, func(a answer) bool { return a.Quorum == self.Quorum })
+			s.progress.report(waitf("%s", noLeader(self.Quorum, append(members, answer{hello: now.self}))))
+		}
+	}
+	return nil
+}

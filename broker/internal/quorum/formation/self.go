@@ -1,0 +1,83 @@
+package formation
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const lookupTimeout = 5 * time.Second
+
+// FindSelf returns the entry of nodes that is this node: its advertised address, which may be empty, or else the one
+// address of this machine with the port of the inter-broker listener. Port 0 matches every port.
+func FindSelf(ctx context.Context, nodes []string, advertised string, port int) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	return findSelf(nodes, advertised, port, func(host string) (bool, error) { return isLocal(ctx, host) })
+}
+
+func findSelf(nodes []string, advertised string, port int, isLocal func(host string) (bool, error)) (string, error) {
+	if i := slices.IndexFunc(nodes, func(n string) bool { return strings.EqualFold(n, advertised) }); i >= 0 {
+		return nodes[i], nil
+	}
+	local, errs := make([]bool, len(nodes)), make([]error, len(nodes))
+	var lookups sync.WaitGroup
+	for i, address := range nodes {
+		if host, p, err := net.SplitHostPort(address); err == nil && (port == 0 || p == strconv.Itoa(port)) {
+			lookups.Go(func() { local[i], errs[i] = isLocal(host) })
+		}
+	}
+	lookups.Wait()
+	var found, unresolved []string
+	for i, address := range nodes {
+		if local[i] {
+			found = append(found, address)
+		} else if errs[i] != nil {
+			unresolved = append(unresolved, address)
+		}
+	}
+	if len(found) == 1 {
+		return found[0], nil
+	}
+	list, here := strings.Join(nodes, ","), "this machine"
+	if port != 0 {
+		here += fmt.Sprint(" with port ", port)
+	}
+	if len(found) > 1 {
+		return "", fmt.Errorf("--cluster %s has several addresses of %s (%s): list each node once, and choose "+
+			"this node's entry with --listen PORT or advertised.listeners", list, here, strings.Join(found, ", "))
+	}
+	cause := "no entry is an address of " + here
+	if advertised != "" {
+		cause += ", or the advertised address " + advertised
+	}
+	if unresolved != nil {
+		cause += " (cannot resolve " + strings.Join(unresolved, ", ") + ")"
+	}
+	return "", fmt.Errorf("this node is not in --cluster %s: %s; add it to the list, or set advertised.listeners "+
+		"to its entry", list, cause)
+}
+
+func isLocal(ctx context.Context, host string) (bool, error) {
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	if err != nil {
+		return false, err
+	}
+	if slices.ContainsFunc(ips, netip.Addr.IsLoopback) {
+		return true, nil
+	}
+	own, err := net.InterfaceAddrs()
+	for _, address := range own {
+		prefix, _ := netip.ParsePrefix(address.String())
+		if slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().WithZone("") == prefix.Addr() }) {
+			return true, nil
+		}
+	}
+	return false, err
+}

@@ -1,0 +1,44 @@
+package formation
+
+import (
+	"errors"
+	"strings"
+	"testing"
+)
+
+func TestFindSelf(t *testing.T) {
+	isLocal := func(host string) (bool, error) {
+		if host == "unknown" {
+			return false, errors.New("no such host")
+		}
+		return strings.HasPrefix(host, "here"), nil
+	}
+	for _, c := range []struct {
+		list, advertised string
+		port             int
+		want, wantError  string
+	}{
+		{list: "a:1,here:1,c:1", advertised: "C:1", port: 1, want: "c:1"},
+		{list: "a:1,here:1,unknown:1", port: 1, want: "here:1"},
+		{list: "a:1,here:1,c:1", advertised: "alias:1", port: 1, want: "here:1"},
+		{list: "a:1,here:2,c:1", want: "here:2"},
+		{list: "here:1,here:2,here:3", port: 2, want: "here:2"},
+		{list: "here:1,here:2,here:3", wantError: "--listen PORT"},
+		{list: "here:1,here-too:1,c:1", port: 1, wantError: "list each node once"},
+		{list: "a:1,here:1,c:1", port: 2, wantError: "no entry is an address of this machine with port 2"},
+		{list: "a:1,b:1,unknown:1", port: 1, wantError: "cannot resolve unknown:1"},
+	} {
+		got, err := findSelf(strings.Split(c.list, ","), c.advertised, c.port, isLocal)
+		if got != c.want || (err != nil) != (c.wantError != "") || err != nil && !strings.Contains(err.Error(), c.wantError) {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+}
+
+func TestFindSelfKnowsTheAddressesOfThisMachine(t *testing.T) {
+	// Only the text of these addresses is used. 192.0.2.0/24 is reserved for documentation.
+	got, err := FindSelf(t.Context(), []string{"127.0.0.2:9092", "192.0.2.201:9092", "192.0.2.202:9092"}, "", 9092)
+	if got != "127.0.0.2:9092" || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

@@ -1,0 +1,234 @@
+package formation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/quorum/roster"
+	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/internal/quorum/store"
+	"gregor/log/vfs"
+)
+
+const (
+	// requestTimeout bounds a request to the leader, which may have to ask two nodes and commit three entries.
+	requestTimeout = 15 * time.Second
+	// lingerPeriod is how long a node that refuses still answers, so that the other nodes learn of the problem too.
+	lingerPeriod = 3 * maxInterval
+)
+
+// Config says who a node is and where it looks for the others.
+type Config struct {
+	Nodes   []string // the list, sorted
+	Address string   // this node's entry; see FindSelf
+	NodeID  int32    // -1 if it is not configured
+
+	// The caller has locked the directories. MetadataDir holds the quorum directory and the embedded metadata, which
+	// must not be open.
+	FS          vfs.FS
+	LogDirs     []string
+	MetadataDir string
+
+	Network rpc.Network
+	Mux     *rpc.Mux
+
+	ElectionTimeout, SessionTimeout time.Duration
+
+	Logger *slog.Logger
+	// Waiting, if not nil, is told why Start has not returned yet.
+	Waiting func(reason string)
+}
+
+// starter is the state of one Start. Once raft runs, it belongs to the goroutine of the Member.
+type starter struct {
+	Config
+	greeter  greeter
+	progress *progress
+
+	answers   []answer     // of the last round
+	directory string       // of the member that it applies as; the same in every attempt
+	store     *store.Store // the quorum directory, until the node takes it over
+	frozen    error        // why that cannot be opened
+	discarded bool
+	confirmed bool // the leader has said that it is a member, at this address
+	isNew     bool // its member was created by this Start
+}
+
+// Start returns once this node is a member of a quorum, has a session and has caught up. It waits for as long as
+// other nodes can still make that possible.
+func Start(ctx context.Context, c Config) (*Member, error) {
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	s := &starter{Config: c, progress: newProgress(c.Logger, c.Waiting), directory: newID()}
+	defer s.closeStore()
+	if err := s.inspect(ctx); err != nil {
+		return nil, err
+	}
+	c.Mux.Handle(rpc.Hello, s.greeter.serve)
+	m, err := s.start(ctx)
+	if err != nil {
+		c.Mux.Handle(rpc.Hello, nil)
+	}
+	return m, err
+}
+
+func (s *starter) start(ctx context.Context) (*Member, error) {
+	for {
+		if err := s.form(ctx); err != nil {
+			return nil, err
+		}
+		if m, err := s.run(ctx); !errors.Is(err, errMustJoin) {
+			return m, err
+		}
+	}
+}
+
+// form returns once the quorum directory is one that this node may run on.
+func (s *starter) form(ctx context.Context) error {
+	for {
+		now := s.look(ctx)
+		if ctx.Err() != nil {
+			return s.interrupted(ctx)
+		}
+		d := decide(now)
+		s.greeter.update(func(h *hello) { h.Founding = d.action == announce || d.action == found })
+		var err error
+		switch d.action {
+		case announce:
+			continue
+		case refuse:
+			_ = sleep(ctx, lingerPeriod)
+			return errors.New(d.reason)
+		case found:
+			return s.found(ctx, d.quorum, now.founderID())
+		case join:
+			var self rpc.Member
+			if self, err = s.apply(ctx, d, now); err == nil {
+				return s.becomeJoiner(store.Identity{Quorum: d.quorum, Self: self})
+			}
+		case resume:
+			err = s.checkIn(ctx, d, now.self)
+			if s.discarded {
+				continue
+			}
+			if err == nil || !errors.Is(err, rpc.ErrRejected) && !now.self.needsApproval() {
+				return nil
+			}
+		}
+		if errors.Is(err, rpc.ErrRejected) {
+			return err
+		}
+		if err != nil {
+			d = waitf("the leader at %s has not accepted this node yet: %v", d.leader.Address, err)
+		}
+		s.progress.report(d)
+		if s.progress.pause(ctx) != nil {
+			return s.interrupted(ctx)
+		}
+	}
+}
+
+func (s *starter) interrupted(ctx context.Context) error {
+	if s.progress.reason == "" {
+		return ctx.Err()
+	}
+	return fmt.Errorf("%w: %s", ctx.Err(), s.progress.reason)
+}
+
+// look asks the listed nodes, and the members that this node knows of.
+func (s *starter) look(ctx context.Context) situation {
+	now := situation{self: s.greeter.current(), previous: s.answers, discarded: s.discarded, frozen: s.frozen}
+	addresses := slices.Clone(s.Nodes)
+	for _, server := range now.self.Servers {
+		if !slices.Contains(addresses, server.Address) {
+			addresses = append(addresses, server.Address)
+		}
+	}
+	s.answers = askAll(ctx, s.Network, addresses)
+	now.answers = s.answers
+	return now
+}
+
+func (s *starter) found(ctx context.Context, q rpc.Quorum, nodeID int32) error {
+	machine, err := s.seed(ctx)
+	if err != nil {
+		return err
+	}
+	q.Cluster, q.Founder = cmp.Or(q.Cluster, newID()), s.directory
+	id := store.Identity{Quorum: q, Self: rpc.Member{Node: nodeID, Directory: s.directory}}
+	if err := s.setAside(); err != nil {
+		return err
+	}
+	if err := store.CreateFounder(s.MetadataDir, id, s.Address, machine); err != nil {
+		return err
+	}
+	s.Logger.Info("founded the quorum of the cluster", "cluster", q.Cluster, "node", nodeID,
+		"topics", s.greeter.current().Topics)
+	s.become(id)
+	s.greeter.update(func(h *hello) { h.Users = false }) // the quorum has them
+	return s.markMoved(ctx)
+}
+
+func (s *starter) apply(ctx context.Context, d decision, now situation) (rpc.Member, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return s.leader(d).Apply(ctx, roster.Application{
+		Process: now.self.Process, Address: s.Address, Directory: s.directory, Node: now.self.Node,
+		Position: position(s.Nodes, s.Address), Reserved: now.reservedIDs(), Used: now.self.Cluster != "",
+	})
+}
+
+func (s *starter) becomeJoiner(id store.Identity) error {
+	if err := s.setAside(); err != nil {
+		return err
+	}
+	if err := store.CreateJoiner(s.MetadataDir, id); err != nil {
+		return err
+	}
+	s.Logger.Info("joined the quorum of the cluster", "cluster", id.Quorum.Cluster, "node", id.Self.Node)
+	s.become(id)
+	return nil
+}
+
+// become records that the quorum directory is now that of a new member.
+func (s *starter) become(id store.Identity) {
+	s.directory, s.frozen, s.discarded, s.confirmed, s.isNew = newID(), nil, false, true, true
+	s.greeter.update(func(h *hello) {
+		h.Quorum, h.Member, h.Node, h.Cluster = id.Quorum, id.Self, id.Self.Node, id.Quorum.Cluster
+		h.Servers, h.Metadata, h.Founding = nil, false, false
+	})
+}
+
+// checkIn asks the leader, if there is one, whether this node is the member that it takes itself for.
+func (s *starter) checkIn(ctx context.Context, d decision, self hello) error {
+	if d.leader == (rpc.Server{}) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	request := roster.CheckIn{Process: self.Process, Address: s.Address, Member: self.Member}
+	if !self.Running && s.store != nil {
+		request.LastIndex, request.Stopped = s.store.LastIndex, true
+	}
+	standing, err := s.leader(d).CheckIn(ctx, request)
+	switch standing {
+	case roster.Current:
+		s.confirmed = true
+	case roster.Replaced:
+		s.discarded = true
+		s.Logger.Warn("another data directory has taken this node's place in the quorum", "node", self.Node)
+	case roster.Behind:
+		s.discarded = true
+		s.Logger.Warn("the quorum's log on this node lacks entries that it once had, as after a restore from a backup; "+
+			"joining as a new member", "node", self.Node)
+	}
+	return err
+}
+
+func (s *starter) leader(d decision) roster.Leader {
+	return roster.Leader{Network: s.Network, Quorum: d.quorum, Server: d.leader}
+}
