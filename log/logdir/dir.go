@@ -271,7 +271,7 @@ func (d *Dir) list() ([]TopicPartition, error) {
 			names = append(names, tp)
 		case deleted:
 			d.removal.add(path, d.opts.Now())
-		case metadata:
+		case metadata, quorum:
 		case future:
 			d.futures = append(d.futures, futureDir{tp, path})
 		case stray:

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"gregor/log"
+	"gregor/log/vfs"
 )
 
 // MissingRecords returns how many committed records a replicated log has lost: how far it ends below the high watermark
@@ -47,4 +48,10 @@ func (s *Set) SetAside(tp TopicPartition) (path string, err error) {
 	}
 	d.Touch()
 	return path, d.opts.FS.SyncDir(d.Path())
+}
+
+// SetAside is like [Set.SetAside] for a log directory that is locked and not open. The caller syncs that directory.
+func (f Found) SetAside(fsys vfs.FS) (path string, err error) {
+	path = filepath.Join(filepath.Dir(f.Path), retiredName(f.TopicPartition, straySuffix))
+	return path, fsys.Rename(f.Path, path)
 }

@@ -41,16 +41,23 @@ const (
 	future
 	stray
 	metadata // KRaft's own log, which is Kafka's alone
+	quorum   // the built-in quorum's files
 )
 
 // metadataDir is the log of Kafka's controllers in KRaft mode. It is left as it is: Kafka goes on with it when the directory goes back.
 const metadataDir = "__cluster_metadata-0"
 
+// quorumDir holds the metadata of a node of a cluster. The broker manages it.
+const quorumDir = "gregor-quorum"
+
 // parseName takes the name of a directory apart. The partition is what follows the last hyphen, as in Kafka; a number that
 // String would not write, such as 00 or +1, is foreign, so that no two directories are one partition.
 func parseName(name string) (TopicPartition, dirKind) {
-	if name == metadataDir {
+	switch name {
+	case metadataDir:
 		return TopicPartition{}, metadata
+	case quorumDir:
+		return TopicPartition{}, quorum
 	}
 	suffixes := []struct {
 		suffix string

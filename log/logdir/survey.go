@@ -24,7 +24,7 @@ type Survey struct {
 	RecoveryPoints, HighWatermarks, LogStarts, Cleaned map[TopicPartition]int64
 	// Ignored are checkpoints that do not parse.
 	Ignored []error
-	// Partitions are the directories of live logs, sorted; Others is all else.
+	// Partitions are the directories of live logs, sorted; Others is all else but the built-in quorum's.
 	Partitions []Found
 	Others     []Other
 }
@@ -120,6 +120,9 @@ func (s *Survey) lookAtDirectories(fsys vfs.FS) error {
 		tp, kind := parseName(e.Name())
 		if err := checkLink(path); err != nil && (kind == live || kind == metadata) {
 			return err
+		}
+		if kind == quorum {
+			continue
 		}
 		if kind != live {
 			names := map[dirKind]string{foreign: "foreign", deleted: "delete", future: "future", stray: "stray", metadata: "metadata"}
