@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	bolterrors "go.etcd.io/bbolt/errors"
@@ -29,6 +28,7 @@ const (
 	databaseFile = "raft.db"
 	snapshotsDir = "snapshots" // raft chooses this name
 	frozenFile   = "frozen"
+	reviewedFile = "reviewed" // only in a directory that was set aside
 )
 
 // Find returns the one of dirs that has a quorum directory, or "" if none has.
@@ -90,23 +90,6 @@ func promote(dir, path string) (string, error) {
 	return current, rename(path, current)
 }
 
-// SetAside renames the quorum directory, so that the node can join anew, and returns its new path.
-func SetAside(dir string) (string, error) {
-	if _, err := claim(dir); err != nil {
-		return "", err
-	}
-	return moveAside(dir)
-}
-
-func moveAside(dir string) (string, error) {
-	for n := 1; ; n++ {
-		path := filepath.Join(dir, asidePrefix+strconv.Itoa(n))
-		if _, err := os.Lstat(path); err != nil {
-			return path, rename(filepath.Join(dir, DirName), path)
-		}
-	}
-}
-
 // Remove deletes the quorum directory, if there is one, and all that were set aside. Apache Kafka does not start with
 // them in a log directory.
 func Remove(dir string) error {
@@ -130,8 +113,7 @@ func Remove(dir string) error {
 		return err
 	}
 	for _, e := range entries {
-		number, aside := strings.CutPrefix(e.Name(), asidePrefix)
-		if _, err := strconv.ParseUint(number, 10, 32); aside && err == nil || e.Name() == scratchName {
+		if isAside(e.Name()) || e.Name() == scratchName {
 			if err := os.RemoveAll(filepath.Join(dir, e.Name())); err != nil {
 				return err
 			}
