@@ -55,10 +55,11 @@ func openDatabase(path string, mode openMode) (*database, error) {
 	db := &database{path: path, failed: make(chan struct{})}
 	err := guard(func() (err error) {
 		db.bolt, err = raftboltdb.New(raftboltdb.Options{Path: file, MsgpackUseNewTimeFormat: true, BoltOptions: &bbolt.Options{
-			ReadOnly:     mode == readOnly,
-			Timeout:      time.Nanosecond, // try once: whoever has the file open keeps it
-			FreelistType: bbolt.FreelistMapType,
-			NoStatistics: true,
+			ReadOnly:        mode == readOnly,
+			Timeout:         time.Nanosecond, // try once: whoever has the file open keeps it
+			FreelistType:    bbolt.FreelistMapType,
+			NoStatistics:    true,
+			PreLoadFreelist: true, // so that reading finds the same damage as writing
 		}})
 		return err
 	})
