@@ -70,6 +70,8 @@ func decide(s situation) decision {
 	case len(members) > 0:
 		return s.decideToJoin(members)
 	}
+	listed := func(a answer) bool { return slices.Contains(s.self.List, a.asked) }
+	s.answers, s.previous = filter(s.answers, listed), filter(s.previous, listed)
 	return s.decideToFound()
 }
 
@@ -212,8 +214,11 @@ func noLeader(q rpc.Quorum, members []answer) string {
 	if missing != nil {
 		text += ", and these voters are down or have lost their data: " + strings.Join(slices.Compact(missing), ", ")
 	}
-	return text + "; start a majority of the voters; if their data is lost for good, stop the node that still has " +
-		"its own and run gregor cluster recover there"
+	text += "; start a majority of the voters; if their data is lost for good, stop a node that still has its own"
+	if len(members) > 0 {
+		text += " (" + addresses(members) + ")"
+	}
+	return text + " and run gregor cluster recover there"
 }
 
 // unanswered explains which nodes have not answered.

@@ -129,7 +129,7 @@ func (c *Config) seed(ctx context.Context) (*state.Machine, error) {
 // markMoved keeps a single broker from starting on metadata that has become the quorum's.
 func (c *Config) markMoved(ctx context.Context) error {
 	return c.withEmbedded(func(tree meta.Tree) error {
-		where := "the quorum of --cluster " + strings.Join(c.Nodes, ",")
+		where := "the built-in quorum of --cluster " + strings.Join(c.Nodes, ",")
 		return treepath.Ensure(ctx, tree, metamove.MovedPath, []byte(where))
 	})
 }

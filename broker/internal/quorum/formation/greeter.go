@@ -3,17 +3,22 @@ package formation
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"sync"
 
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/rpc"
 )
 
+// maxCallers bounds the addresses that other nodes can make this one ask.
+const maxCallers = 16
+
 // greeter answers Hello.
 type greeter struct {
-	mu    sync.Mutex
-	hello hello
-	node  *node.Node // nil unless raft is running
+	mu      sync.Mutex
+	hello   hello
+	node    *node.Node // nil unless raft is running
+	callers []string   // nodes that take this one for a member of their quorum
 }
 
 func (g *greeter) update(change func(*hello)) {
@@ -39,6 +44,25 @@ func (g *greeter) current() hello {
 	return h
 }
 
-func (g *greeter) serve(context.Context, rpc.Message) ([]byte, error) {
+// fellows returns the callers, while this node is in no quorum. If all listed nodes have been wiped, they are the only
+// sign that the cluster lives on in nodes that were added later.
+func (g *greeter) fellows() []string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.hello.inQuorum() {
+		return nil
+	}
+	return slices.Clone(g.callers)
+}
+
+func (g *greeter) serve(_ context.Context, m rpc.Message) ([]byte, error) {
+	var request greeting
+	if json.Unmarshal(m.Body, &request) == nil && request.Fellow != "" {
+		g.mu.Lock()
+		if len(g.callers) < maxCallers && !slices.Contains(g.callers, request.Fellow) {
+			g.callers = append(g.callers, request.Fellow)
+		}
+		g.mu.Unlock()
+	}
 	return json.Marshal(g.current())
 }

@@ -67,11 +67,20 @@ type answer struct {
 	err   error
 }
 
+// greeting is the body of a Hello request, which may also be empty.
+type greeting struct {
+	// Fellow is the sender's address, if its quorum has a member at the receiver's.
+	Fellow string
+}
+
 // ask sends Hello to one address.
-func ask(ctx context.Context, network rpc.Network, address string) answer {
+func ask(ctx context.Context, network rpc.Network, address string, g greeting) answer {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	body, err := network.Call(ctx, address, rpc.Message{Kind: rpc.Hello})
+	body, err := json.Marshal(g)
+	if err == nil {
+		body, err = network.Call(ctx, address, rpc.Message{Kind: rpc.Hello, Body: body})
+	}
 	var h hello
 	if err == nil {
 		h, err = decodeHello(body)
@@ -90,7 +99,7 @@ func decodeHello(body []byte) (h hello, err error) {
 }
 
 // askAll asks the addresses at the same time, and returns their answers in order.
-func askAll(ctx context.Context, network rpc.Network, addresses []string) []answer {
+func askAll(ctx context.Context, network rpc.Network, self hello, addresses []string) []answer {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	hurry := time.AfterFunc(helloTimeout, cancel)
@@ -98,8 +107,12 @@ func askAll(ctx context.Context, network rpc.Network, addresses []string) []answ
 	answers := make([]answer, len(addresses))
 	var calls sync.WaitGroup
 	for i, address := range addresses {
+		var g greeting
+		if slices.ContainsFunc(self.Servers, func(s rpc.Server) bool { return s.Address == address }) {
+			g.Fellow = self.Address
+		}
 		calls.Go(func() {
-			if answers[i] = ask(ctx, network, address); answers[i].leads() {
+			if answers[i] = ask(ctx, network, address, g); answers[i].leads() {
 				hurry.Reset(stragglerTimeout)
 			}
 		})

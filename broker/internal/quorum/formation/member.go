@@ -104,7 +104,7 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 	m.Roster = roster.Start(roster.Config{
 		Node: m.Node, Mux: s.Mux, Process: self.Process, Logger: s.Logger,
 		Identify: func(ctx context.Context, address string) (roster.Occupant, error) {
-			a := ask(ctx, s.Network, address)
+			a := ask(ctx, s.Network, address, greeting{})
 			return roster.Occupant{Process: a.Process, Member: a.Member}, a.err
 		},
 	})
@@ -191,8 +191,8 @@ func (s *starter) watch(ctx, starting context.Context) error {
 			return fmt.Errorf("node %d has been replaced in the quorum: %w", self.Node, errMustJoin)
 		}
 		if starting.Err() == nil && !hasLeader {
-			members := filter(now.answers, func(a answer) bool { return a.Quorum == self.Quorum })
-			s.progress.report(waitf("%s", noLeader(self.Quorum, append(members, answer{hello: now.self}))))
+			members := filter(now.answers, func(a answer) bool { return a.Quorum == self.Quorum && a.Process != self.Process })
+			s.progress.report(waitf("%s", noLeader(self.Quorum, append(members, answer{hello: self, asked: s.Address}))))
 		}
 	}
 	return nil

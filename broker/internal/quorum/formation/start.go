@@ -142,13 +142,12 @@ func (s *starter) interrupted(ctx context.Context) error {
 // look asks the listed nodes, and the members that this node knows of.
 func (s *starter) look(ctx context.Context) situation {
 	now := situation{self: s.greeter.current(), previous: s.answers, discarded: s.discarded, frozen: s.frozen}
-	addresses := slices.Clone(s.Nodes)
+	addresses := slices.Concat(s.Nodes, s.greeter.fellows())
 	for _, server := range now.self.Servers {
-		if !slices.Contains(addresses, server.Address) {
-			addresses = append(addresses, server.Address)
-		}
+		addresses = append(addresses, server.Address)
 	}
-	s.answers = askAll(ctx, s.Network, addresses)
+	slices.Sort(addresses)
+	s.answers = askAll(ctx, s.Network, now.self, slices.Compact(addresses))
 	now.answers = s.answers
 	return now
 }

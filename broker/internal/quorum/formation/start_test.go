@@ -93,7 +93,7 @@ func TestSingleBrokerFoundsTheCluster(t *testing.T) {
 		must(t, store.Remove(c.b.MetadataDir))
 		c.a.launch()
 		c.c.launch()
-		c.b.launch().expectRefusal("the metadata was moved to the quorum of --cluster a,b,c")
+		c.b.launch().expectRefusal("the metadata was moved to the built-in quorum of --cluster a,b,c")
 	})
 }
 
@@ -172,6 +172,19 @@ func TestTwoWipedNodesWaitForARecovery(t *testing.T) {
 		if c.b.self().Node != 2 || c.c.self().Node != 3 {
 			t.Errorf("they have returned as %v and %v", c.b.self(), c.c.self())
 		}
+	})
+}
+
+func TestWipedNodesWaitForAMemberThatTheyDoNotList(t *testing.T) {
+	inRunningCluster(t, func(t *testing.T, c *testCluster) {
+		up(c.add("d", "a,b,c,d"))
+		for _, m := range []*machine{c.a, c.b, c.c} {
+			m.wipe()
+		}
+		c.a.launch().expectWaiting("still has its own (d)")
+		c.b.launch()
+		c.c.launch()
+		c.b.expectWaiting("still has its own (d)")
 	})
 }
 
