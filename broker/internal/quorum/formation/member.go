@@ -10,6 +10,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/quorum/node"
+	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
@@ -111,13 +112,21 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 	if err := ensureClusterID(ctx, m.Node, self.Cluster); err != nil {
 		return err
 	}
+	disk := recovery.Disk{FS: s.FS, MetadataDir: s.MetadataDir, LogDirs: s.LogDirs}
+	if err := recovery.KeepReplicas(ctx, disk, m.Node, self.Node, s.Logger); err != nil {
+		return err
+	}
 	if !isNew {
 		return nil
 	}
 	if self.Users {
-		if missing, err := s.usersNotIn(ctx, m.Node); err != nil || len(missing) > 0 {
+		missing, err := s.usersNotIn(ctx, m.Node)
+		if err != nil {
+			return err
+		}
+		if len(missing) > 0 {
 			s.Logger.Warn("users that were created on this node before it joined are not in the cluster; create them "+
-				"again with gregor user set", "users", missing, "error", err)
+				"again with gregor user add", "users", missing)
 		}
 	}
 	return awaitVoters(ctx, m.Node)
