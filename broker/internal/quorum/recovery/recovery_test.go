@@ -53,8 +53,9 @@ func seed(t *testing.T) *state.Machine {
 	return m
 }
 
-// newNode returns the disk of a node whose log registers a broker, and ends at term 2 and the given index.
-func newNode(t *testing.T, nodeID int32, lastIndex uint64, partitions ...string) Disk {
+// newNode returns the disk of a node whose log registers a broker. Its last change is at the given index, and a barrier
+// follows.
+func newNode(t *testing.T, nodeID int32, lastChange uint64, partitions ...string) Disk {
 	t.Helper()
 	dir := t.TempDir()
 	check(t, store.CreateFounder(dir, identity(nodeID), "a:9092", seed(t)))
@@ -63,9 +64,10 @@ func newNode(t *testing.T, nodeID int32, lastIndex uint64, partitions ...string)
 	logs := []*raft.Log{
 		{Index: 2, Term: 2, Data: state.BeginSession(identity(2).Self, 1)}, {Index: 3, Term: 2, Data: register},
 	}
-	for index := uint64(4); index <= lastIndex; index++ {
-		logs = append(logs, &raft.Log{Index: index, Term: 2, Type: raft.LogBarrier})
+	for index := uint64(4); index <= lastChange; index++ {
+		logs = append(logs, &raft.Log{Index: index, Term: 2, Data: state.EndSession(1)})
 	}
+	logs = append(logs, &raft.Log{Index: lastChange + 1, Term: 2, Type: raft.LogBarrier})
 	s, err := store.Open(dir)
 	check(t, err)
 	check(t, errors.Join(s.Log.StoreLogs(logs), s.Close()))
@@ -76,7 +78,7 @@ func newNode(t *testing.T, nodeID int32, lastIndex uint64, partitions ...string)
 }
 
 // survivor is node 1. It has lost t-3, and has t-2 and new-0 from changes that its metadata lacks.
-func survivor(t *testing.T) Disk { return newNode(t, 1, 5, "t-0", "t-1", "t-2", "t-4", "new-0") }
+func survivor(t *testing.T) Disk { return newNode(t, 1, 4, "t-0", "t-1", "t-2", "t-4", "new-0") }
 
 func recovered(t *testing.T, disk Disk) *store.Contents {
 	t.Helper()
@@ -173,16 +175,16 @@ func TestKeepReplicas(t *testing.T) {
 		t.Errorf("the survivor set aside %v", got)
 	}
 	for name, test := range map[string]struct {
-		lastIndex uint64
-		tree      meta.Tree
-		want      []string
+		lastChange uint64
+		tree       meta.Tree
+		want       []string
 	}{
 		"knew the same": {5, tree, []string{"t-2", "t-3", "t-9"}},
 		"knew more":     {6, tree, []string{"t-0", "t-2", "t-3", "t-9"}},
 		"no recovery":   {6, seed(t).ReadOnly(), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			disk := newNode(t, 2, test.lastIndex, "t-0", "t-1", "t-2", "t-3", "t-9")
+			disk := newNode(t, 2, test.lastChange, "t-0", "t-1", "t-2", "t-3", "t-9")
 			otherTopic := "version: 0\ntopic_id: AgAAAAAAAAAAAAAAAAAAAA"
 			check(t, os.WriteFile(filepath.Join(disk.LogDirs[0], "t-3", "partition.metadata"), []byte(otherTopic), 0o644))
 			_, err := store.SetAside(disk.MetadataDir)

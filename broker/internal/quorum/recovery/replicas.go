@@ -57,14 +57,14 @@ func KeepReplicas(ctx context.Context, disk Disk, tree meta.Tree, nodeID int32, 
 	return nil
 }
 
-// knewMore reports whether an old log may have entries that came after the origin.
+// knewMore reports whether an old log may have changes that came after the origin.
 func knewMore(aside store.Aside, origin []byte) bool {
 	var term, index uint64
 	if _, err := fmt.Sscan(string(origin), &term, &index); err != nil {
 		return true
 	}
 	old, err := aside.Read()
-	return err != nil || old.LastTerm > term || old.LastTerm == term && old.LastIndex > index
+	return err != nil || old.ChangeTerm > term || old.ChangeTerm == term && old.ChangeIndex > index
 }
 
 type keeper struct {

@@ -23,6 +23,8 @@ type Contents struct {
 	// LastTerm and LastIndex are those of the last entry. Of two members, the one with the greater LastTerm, and then
 	// the greater LastIndex, has the newer log.
 	LastTerm, LastIndex uint64
+	// ChangeTerm and ChangeIndex are the same without the entries at the end that are raft's own, such as barriers.
+	ChangeTerm, ChangeIndex uint64
 	// Machine has the snapshot and the whole log applied, including entries that the quorum may not have committed.
 	Machine *state.Machine
 	// MovedTo is what Freeze was given, or "".
@@ -82,6 +84,7 @@ func (c *Contents) restoreSnapshot(db *database) error {
 	}
 	if c.snapshot != nil {
 		c.LastTerm, c.LastIndex = c.snapshot.Term, c.snapshot.Index
+		c.ChangeTerm, c.ChangeIndex = c.LastTerm, c.LastIndex
 	}
 	if c.LastIndex < recorded {
 		return missing(fmt.Sprint("the snapshot at index ", recorded))
@@ -128,6 +131,7 @@ func (c *Contents) applyLog(db *database) error {
 		var err error
 		switch l.Type {
 		case raft.LogCommand:
+			c.ChangeTerm, c.ChangeIndex = l.Term, index
 			c.Machine.Apply(index, l.Data)
 			err = c.Machine.Err()
 		case raft.LogConfiguration:
