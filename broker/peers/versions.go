@@ -45,7 +45,7 @@ func choose(req kmsg.Request, theirs map[int16]span, highest map[int16]int16) (i
 	}
 	s, ok := theirs[req.Key()]
 	if !ok {
-		return 0, fmt.Errorf("%w: the broker does not know %s; is it one of a ZooKeeper cluster?", ErrUnsupported, kmsg.NameForKey(req.Key()))
+		return 0, fmt.Errorf("%w: the broker does not know %s; is it a node of this cluster?", ErrUnsupported, kmsg.NameForKey(req.Key()))
 	}
 	v := min(high, s.high)
 	if v < max(low, s.low) {

@@ -72,7 +72,7 @@ func (a *Authorizer) checkNew(r acl.Rule) error {
 		return kafkaerr.New(kerr.InvalidRequest, "the resource name, the principal or the host is not valid UTF-8")
 	}
 	if a.session != nil && !aclstore.Portable(r.Pattern) {
-		return kafkaerr.New(kerr.InvalidRequest, "ZooKeeper cannot hold ACLs for the name %.200q; "+
+		return kafkaerr.New(kerr.InvalidRequest, "a cluster's metadata cannot hold ACLs for the name %.200q; "+
 			"use a prefix of it without slashes and control characters", r.Name)
 	}
 	return nil
@@ -166,7 +166,7 @@ func (a *Authorizer) logEdit(what string, by slog.Attr, e *aclstore.Edit) {
 func explainFailure(e *aclstore.Edit) error {
 	switch {
 	case errors.Is(e.Err, meta.ErrTooLarge):
-		return kafkaerr.New(kerr.InvalidRequest, "the ACLs of %s would be larger than the 1 MiB of a ZooKeeper node; "+
+		return kafkaerr.New(kerr.InvalidRequest, "the ACLs of %s would be larger than the 1 MiB of a metadata node; "+
 			"use fewer principals or hosts on this resource", e.Pattern)
 	case errors.Is(e.Err, aclstore.ErrUnreadable):
 		return kafkaerr.New(kerr.InvalidRequest, "%v", e.Err)

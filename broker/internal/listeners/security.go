@@ -121,6 +121,10 @@ func (s *Set) warnOfOpen(bound []listener, conf *config.Server) {
 	}
 	for _, l := range bound {
 		if l.isOpen(conf) {
+			what := what
+			if l.Name == conf.InterBrokerListener && conf.InQuorum() && !conf.Authorization.Enabled {
+				what += ", and change the cluster's metadata"
+			}
 			s.logger.Warn("listener without authentication: whoever can reach it can "+what, "listener", l.Name,
 				"address", l.addr.String(), "fix", "run gregor security init for the settings of a SASL_SSL listener")
 		}

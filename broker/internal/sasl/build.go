@@ -45,6 +45,12 @@ func (s *site) setting(key string) config.Setting {
 	return s.conf.Lookup(s.address.Name, s.mechanism, key)
 }
 
+// joinsQuorum reports whether the nodes of a quorum log in at each other with this listener and mechanism.
+func (s *site) joinsQuorum() bool {
+	return s.conf.InQuorum() && s.address.Name == s.conf.InterBrokerListener &&
+		strings.EqualFold(s.conf.Lookup(s.address.Name, "", "sasl.mechanism.inter.broker.protocol").Value, s.mechanism)
+}
+
 // fullKey returns a key with the prefix of the listener and the mechanism.
 func (s *site) fullKey(key string) string {
 	return strings.ToLower("listener.name."+s.address.Name+"."+s.mechanism+".") + key
@@ -117,14 +123,20 @@ func (b *builder) plain(s *site) (mechanism, error) {
 	var own map[string]string
 	if own, m.noClient = s.ownLogin(jaas.PlainModule); m.noClient == nil {
 		m.client = plain.Auth{User: own["username"], Pass: own["password"]}.AsMechanism()
+		m.user = own["username"]
 	}
 	return m, nil
 }
 
 // scram needs no login module unless brokers log in with it. Kafka asks for one all the same.
 func (b *builder) scram(s *site) (mechanism, error) {
-	for option := range s.options(jaas.SCRAMModule) {
-		if strings.HasPrefix(option, userOption) {
+	initial := map[string]string{}
+	for option, password := range s.options(jaas.SCRAMModule) {
+		switch name, isUser := strings.CutPrefix(option, userOption); {
+		case !isUser:
+		case s.joinsQuorum() && name != "" && password != "":
+			initial[name] = password
+		default:
 			b.warn(s.source.Key, "user_NAME has no effect in a ScramLoginModule; create the user with gregor user add")
 		}
 	}
@@ -147,7 +159,8 @@ func (b *builder) scram(s *site) (mechanism, error) {
 			m.client = auth.AsSha512Mechanism()
 		}
 		if !auth.IsToken {
-			m.login = &Login{Mechanism: variant, User: auth.User, Password: auth.Pass}
+			m.user = auth.User
+			m.login = &Login{Mechanism: variant, User: auth.User, Password: auth.Pass, InitialUsers: initial}
 		}
 	}
 	return m, nil

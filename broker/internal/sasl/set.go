@@ -125,6 +125,7 @@ type mechanism struct {
 	knows  func(user string) bool
 	signed bool // OAUTHBEARER that checks signatures
 	client sasl.Mechanism
+	user   string // whom client logs in as, if the settings tell
 	login  *Login // what client logs in with, if that is a SCRAM password
 	// noClient says why there is no client. That only matters if brokers use this listener and mechanism.
 	noClient error
@@ -159,10 +160,23 @@ func (l *Listener) Client(mechanism string) (sasl.Mechanism, error) {
 	return m.client, m.noClient
 }
 
+// ClientUser returns the user that Client logs in as, or "" if that depends on a token.
+func (l *Listener) ClientUser(mechanism string) string { return l.mechanisms[mechanism].user }
+
 // Login is the SCRAM password with which a broker logs in at the others.
 type Login struct {
 	Mechanism      scram.Mechanism
 	User, Password string
+	// InitialUsers has the passwords of the module's user_NAME options, by name. A new cluster with the built-in
+	// quorum begins with these users, because it has no metadata to write them into before it starts.
+	InitialUsers map[string]string
+}
+
+// Passwords returns InitialUsers together with the login itself.
+func (l *Login) Passwords() map[string]string {
+	all := maps.Clone(l.InitialUsers)
+	all[l.User] = l.Password
+	return all
 }
 
 // SCRAMLogin returns what Client logs in with, or nil if that is not a SCRAM password.

@@ -64,6 +64,19 @@ func (o Offline) List(ctx context.Context) (map[string][]string, error) {
 	return users, nil
 }
 
+// Unused reports whether the tree has never had a controller, so that nobody can have changed or deleted a user.
+func (o Offline) Unused(ctx context.Context) (bool, error) {
+	data, _, err := o.Tree.Get(ctx, meta.ControllerEpochPath)
+	if errors.Is(err, meta.ErrNoNode) {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	epoch, err := meta.DecodeEpoch(data)
+	return epoch == 0 && err == nil, err
+}
+
 // Load copies all users into users. It leaves out the credentials that cannot be read or used.
 func (o Offline) Load(ctx context.Context, users *Users) error {
 	nodes, err := o.Tree.Children(ctx, usersPath)
@@ -114,8 +127,7 @@ func (o Offline) Ensure(ctx context.Context, user, password string) (same bool, 
 		if err != nil {
 			return false, fmt.Errorf("user %s: %s %w", user, m, err)
 		}
-		derived, err := m.Derive(password, stored.Salt, stored.Iterations)
-		if err != nil || !hmac.Equal(derived.StoredKey, stored.StoredKey) {
+		if same, err := m.Matches(stored, password); !same {
 			return false, err
 		}
 	}
@@ -123,6 +135,12 @@ func (o Offline) Ensure(ctx context.Context, user, password string) (same bool, 
 		err = o.Set(ctx, user, password, Mechanisms())
 	}
 	return err == nil, err
+}
+
+// Matches reports whether a credential belongs to a password.
+func (m Mechanism) Matches(c Credential, password string) (bool, error) {
+	derived, err := m.Derive(password, c.Salt, c.Iterations)
+	return err == nil && hmac.Equal(derived.StoredKey, c.StoredKey), err
 }
 
 // Config returns the stored configuration of a user, as Users.Set takes it.

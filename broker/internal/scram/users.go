@@ -85,6 +85,19 @@ func (u *Users) remove(a account) {
 	}
 }
 
+// SetPassword replaces the credentials of a user with those of a password, one for each mechanism.
+func (u *Users) SetPassword(user, password string) error {
+	config := map[string]string{}
+	for _, m := range Mechanisms() {
+		c, err := m.Derive(password, NewSalt(), MinIterations)
+		if err != nil {
+			return err
+		}
+		config[m.String()] = c.Encode()
+	}
+	return u.Set(user, config)
+}
+
 // Get returns the credential of a user, which must not be modified.
 func (u *Users) Get(user string, m Mechanism) (Credential, bool) {
 	u.mu.RLock()

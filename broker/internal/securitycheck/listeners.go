@@ -38,9 +38,11 @@ func (c *checker) checkListeners() {
 	}
 	c.checkConsole(stores)
 	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.InCluster() {
-		mechanism := c.conf.Lookup(c.conf.InterBrokerListener, "", "sasl.mechanism.inter.broker.protocol")
-		_, err := l.Client(strings.ToUpper(mechanism.Value))
+		_, err := l.Client(c.peerMechanism())
 		c.fail(err)
+	}
+	if c.conf.InQuorum() && stores != nil && c.loginsBuilt {
+		c.checkPeerPrincipal(stores.Listener(c.conf.InterBrokerListener))
 	}
 }
 

@@ -50,7 +50,6 @@ type Gate struct {
 	config   GateConfig
 	listener string                     // the inter-broker listener
 	early    atomic.Pointer[api.Router] // serves earlyKeys; replaced when the authorizer is
-	isNew    bool                       // the node had no cluster's metadata at Listen
 }
 
 // earlyKeys returns the requests that are served while the broker is not.
@@ -103,7 +102,7 @@ func (g *Gate) router(key int16) *api.Router {
 // local, the node's own copy of the metadata, which is nil if there is none. The node id is -1 if it is not known yet.
 func (g *Gate) Listen(ctx context.Context, server *wire.Server, local meta.Tree, nodeID int32) (net.Addr, error) {
 	c := g.config
-	if g.isNew = !hasCluster(ctx, local); local != nil {
+	if local != nil {
 		if err := c.Settings.Preload(ctx, local, nodeID); err != nil {
 			return nil, fmt.Errorf("reading the broker's configuration: %w", err)
 		}
@@ -138,7 +137,7 @@ func (g *Gate) loadACLs(ctx context.Context, conf *config.Server, local meta.Tre
 		g.SetAuthorizer(nil)
 		return nil
 	}
-	if g.isNew {
+	if !hasCluster(ctx, local) {
 		local = nil
 	}
 	acls, err := authorizer.Interim(ctx, conf, local, g.config.Audit)

@@ -25,11 +25,7 @@ func (g *Gate) loadUsers(ctx context.Context, local meta.Tree) error {
 		}
 	}
 	if own := g.config.Listeners.PeerSCRAMLogin(); own != nil {
-		credential, err := own.Mechanism.Derive(own.Password, scram.NewSalt(), scram.MinIterations)
-		if err == nil {
-			err = users.Set(own.User, map[string]string{own.Mechanism.String(): credential.Encode()})
-		}
-		if err != nil {
+		if err := users.SetPassword(own.User, own.Password); err != nil {
 			return fmt.Errorf("user %s of the inter-broker listener's sasl.jaas.config: %w", own.User, err)
 		}
 	}
@@ -37,25 +33,37 @@ func (g *Gate) loadUsers(ctx context.Context, local meta.Tree) error {
 	return nil
 }
 
-// SeedLogin creates the SCRAM user with which the nodes log in at each other, if this node has started a new cluster
-// without it. Nobody could log in to create it otherwise. It must be called before the users are read from the tree.
+// SeedLogin gives a new cluster the SCRAM users of the inter-broker listener's JAAS line, unless it has them: nobody
+// could log in to create them otherwise. It must be called before the users are read from the tree.
 func (g *Gate) SeedLogin(ctx context.Context, tree meta.Tree) error {
 	own := g.config.Listeners.PeerSCRAMLogin()
-	if own == nil || !g.isNew {
+	if own == nil {
 		return nil
 	}
 	users := scram.Offline{Tree: tree, Shared: true}
-	stored, err := users.Config(ctx, own.User)
-	if err != nil || stored[own.Mechanism.String()] != "" {
-		return err
+	unused, err := users.Unused(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the controller epoch: %w", err)
 	}
-	if _, err = users.Ensure(ctx, own.User, own.Password); err != nil {
-		// The other nodes of a new cluster try the same, and one of them may have been first.
-		if stored, _ = users.Config(ctx, own.User); stored[own.Mechanism.String()] == "" {
-			return fmt.Errorf("creating the inter-broker user %s: %w", own.User, err)
+	if !unused {
+		if len(own.InitialUsers) > 0 {
+			g.config.Logger.Info("the cluster has its users; you can remove the user_NAME options from the " +
+				"inter-broker listener's sasl.jaas.config")
 		}
 		return nil
 	}
-	g.config.Logger.Info("created the user with which the nodes log in at each other", "user", own.User)
+	for user, password := range own.Passwords() {
+		same, err := users.Ensure(ctx, user, password)
+		if err != nil { // the other nodes do the same, and one of them may have been first
+			same, err = users.Ensure(ctx, user, password)
+		}
+		if err != nil {
+			return fmt.Errorf("creating the user %s: %w", user, err)
+		}
+		if !same {
+			g.config.Logger.Warn("the cluster has a user of the inter-broker listener's sasl.jaas.config with another "+
+				"password; correct the file, or run gregor user add --replace", "user", user)
+		}
+	}
 	return nil
 }

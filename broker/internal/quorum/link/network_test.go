@@ -1,0 +1,129 @@
+package link
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/quorum/rpc"
+	"gregor/wire"
+)
+
+func TestCallsShareAConnection(t *testing.T) {
+	from, to := listen(t, nil), listen(t, nil, "socket.request.max.bytes=200")
+	must(t, from.hello(to.address))
+	body, err := from.network.Call(t.Context(), to.address, rpc.Message{Body: make([]byte, rpc.MaxBody)})
+	if err != nil || len(body) != rpc.MaxBody {
+		t.Errorf("got %d bytes, %v", len(body), err)
+	}
+	to.open()
+	must(t, from.hello(to.address))
+	must(t, to.server.Restrict(t.Context()))
+	must(t, from.hello(to.address))
+	if n := to.server.Stats().Accepted; n != 1 {
+		t.Errorf("the calls have used %d connections", n)
+	}
+}
+
+func TestErrorsOfTheHandler(t *testing.T) {
+	from, to := listen(t, nil), listen(t, nil)
+	failure := fmt.Errorf("%w: node 2 is, but: %w", rpc.ErrNotLeader, rpc.ErrNotSent)
+	to.mux.Handle(rpc.Hello, func(context.Context, rpc.Message) ([]byte, error) { return nil, failure })
+	err := from.hello(to.address)
+	if !errors.Is(err, rpc.ErrNotLeader) || errors.Is(err, rpc.ErrNotSent) || err.Error() != failure.Error() {
+		t.Errorf("got %v", err)
+	}
+	to.mux.Handle(rpc.Hello, func(context.Context, rpc.Message) ([]byte, error) { panic("bug") })
+	if err := from.hello(to.address); err == nil || errors.Is(err, rpc.ErrNotSent) {
+		t.Errorf("a panic gives %v", err)
+	}
+}
+
+func TestStoppedNodeRefusesTheNextCall(t *testing.T) {
+	from, to := listen(t, nil), listen(t, nil)
+	must(t, from.hello(to.address))
+	to.stop()
+	until(t, from.network.nodes[to.address].idle[0].Broken)
+	err := from.hello(to.address)
+	wantNotSent(t, err, rpc.ErrRefused, to.address)
+}
+
+func TestSlowCallsAreBoundedAndDelayNoOtherKind(t *testing.T) {
+	from, to := listen(t, nil), listen(t, nil)
+	m := rpc.Message{Kind: rpc.Propose, To: rpc.Member{Node: 1, Directory: "d"}}
+	to.mux.SetIdentity(m.Quorum, m.To)
+	entered, left := make(chan struct{}, 2*maxCalls), make(chan struct{}, 2*maxCalls)
+	to.mux.Handle(rpc.Propose, func(ctx context.Context, _ rpc.Message) ([]byte, error) {
+		entered <- struct{}{}
+		<-ctx.Done()
+		left <- struct{}{}
+		return nil, nil
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	var calls sync.WaitGroup
+	for range 2 * maxCalls {
+		calls.Go(func() {
+			if _, err := from.network.Call(ctx, to.address, m); !errors.Is(err, context.Canceled) {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+	until(t, func() bool { return len(entered) == maxCalls })
+	must(t, from.hello(to.address))
+	if n := to.server.Stats().Accepted; n != maxCalls+1 {
+		t.Errorf("the calls have used %d connections", n)
+	}
+	cancel()
+	calls.Wait()
+	until(t, func() bool { return len(left) == maxCalls })
+}
+
+func TestCloseEndsCalls(t *testing.T) {
+	from, to := listen(t, nil), listen(t, nil)
+	to.mux.Handle(rpc.Hello, func(ctx context.Context, _ rpc.Message) ([]byte, error) {
+		from.network.Close()
+		<-ctx.Done()
+		return nil, nil
+	})
+	if err := from.hello(to.address); err == nil {
+		t.Error("the call has succeeded")
+	}
+	wantNotSent(t, from.hello(to.address), rpc.ErrNotSent, "")
+}
+
+func TestBrokerWithoutAQuorum(t *testing.T) {
+	from := listen(t, nil)
+	router := api.NewRouter(from.config.Quotas)
+	router.Add(api.Route{Key: kmsg.ApiVersions, MaxVersion: 3, Handle: api.Respond(noVersions)})
+	single, err := wire.New(wire.Config{Handler: router, Supports: router.Supports})
+	must(t, err)
+	defer single.Shutdown(context.Background())
+	addr, err := single.Listen("PLAINTEXT", "127.0.0.1:0")
+	must(t, err)
+	single.Serve()
+	until(t, func() bool { // on a starved machine, the question for its versions may time out
+		err = from.hello(addr.String())
+		return errors.Is(err, rpc.ErrUnsupported)
+	})
+	wantNotSent(t, err, rpc.ErrUnsupported, "start it with the same --cluster")
+}
+
+func TestServerOfAnotherProtocol(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	defer l.Close()
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			conn.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
+			<-t.Context().Done()
+			conn.Close()
+		}
+	}()
+	wantNotSent(t, listen(t, nil).hello(l.Addr().String()), rpc.ErrUnsupported, "inter-broker listener")
+}
