@@ -136,6 +136,26 @@ func TestSecurityInitAddsABrokerLater(t *testing.T) {
 	sh.expect(0, "security renew secure", "broker-1/broker.pem for kafka1", "broker-3/broker.pem for kafka3")
 }
 
+func TestSecurityInitForTheBuiltInQuorum(t *testing.T) {
+	sh := newShell(t)
+	const three = "security init secure --user ops@example.com --broker 1=a --broker 2=b --broker 3=c"
+	sh.expect(0, three, "created secure/broker-3/server.properties", "created secure/broker.password")
+	if _, err := os.Stat("gregor-data-1"); err == nil {
+		t.Error("a data directory was created, which belongs on another machine")
+	}
+	const check = "security check --strict secure/broker-2/server.properties "
+	sh.expect(0, check, "User:ops@example.com, can log in with SASL", "User:broker, can log in with SASL")
+	sh.expect(1, check+"-s super.users=User:ops@example.com", "add User:broker to super.users on all nodes")
+	sh.expect(0, three+" --broker 4=d", "kept secure/broker.password", "created secure/broker-4/server.properties")
+	if !strings.Contains(sh.read("secure/broker-4/server.properties"), "gregor.cluster=a:9093,b:9093,c:9093,d:9093\n") {
+		t.Error("the new node does not know the others")
+	}
+
+	sh.input("other").expect(0, "user add broker --password-file - -d gregor-data-2")
+	sh.expect(1, check, "has no such user with that password")
+	sh.expect(0, "security check -s gregor.cluster=a,b,c", "can change the cluster's metadata")
+}
+
 func TestSecurityInitRejectsFlagsBeforeItWrites(t *testing.T) {
 	sh := newShell(t)
 	for flags, want := range map[string]string{
@@ -144,7 +164,7 @@ func TestSecurityInitRejectsFlagsBeforeItWrites(t *testing.T) {
 		"--host=":                           "not a host name",
 		"--user ../x":                       "letters, digits",
 		"--user server":                     "another use",
-		"--broker 1=a":                      "needs ZooKeeper",
+		"--broker 1=a":                      "at least three nodes",
 		"-z zk:1 --broker a":                "must be ID=HOST",
 		"-z zk:1 --broker 1=a --broker 2=a": "same id or address",
 		"--password-file -":                 "no password",

@@ -41,10 +41,12 @@ func initCommand(streams terminal.Streams) *cobra.Command {
 		Short:      "Make certificates, a super user and the files for broker and clients",
 		Long: `Writes what a broker with SASL_SSL and ACLs needs into DIR: a certificate authority, a
 certificate, a server.properties, and client files for a super user, whom it adds to
-the metadata. It keeps every file that exists, so you can repeat it after an
-interruption, or to add a broker to a cluster.`,
+the metadata. With --broker, it writes a directory for each node of a cluster, all with
+the same authority and login. It keeps every file that exists, so you can repeat it
+after an interruption, or to add a broker to a cluster.`,
 		Example: `  gregor security init secure
   gregor security init /etc/gregor/secure --host kafka.example.com,10.0.0.5 --data-dir /var/lib/gregor
+  gregor security init secure --broker 1=kafka1 --broker 2=kafka2 --broker 3=kafka3
   gregor security init secure --zookeeper zk1:2181/kafka --broker 1=kafka1 --broker 2=kafka2`,
 		Args: usage.Args,
 	}
@@ -56,7 +58,7 @@ interruption, or to add a broker to a cluster.`,
 	f.StringVar(&s.passwordFile, "password-file", "", "`FILE` with its password, or - for standard input (default: a random one)")
 	f.StringVarP(&s.dataDir, "data-dir", "d", "", "the broker's data `DIR` (default ./gregor-data, in a cluster ./gregor-data-ID)")
 	f.StringArrayVar(&s.brokers, "broker", nil, "`ID=HOST[:PORT]` of a broker in a cluster, and further names with commas; once for each")
-	f.StringVarP(&s.zookeeper, "zookeeper", "z", "", "the cluster's `HOST:PORT/PATH`, as zookeeper.connect; it must be running")
+	f.StringVarP(&s.zookeeper, "zookeeper", "z", "", "`HOST:PORT/PATH` of a running ZooKeeper, for a cluster without the built-in quorum")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		s.dir = filepath.Clean(args[0])
 		nodes, err := s.nodes(s.dir)
@@ -85,7 +87,7 @@ func (s *setup) run(ctx context.Context, nodes []node) (err error) {
 		return err
 	}
 	logins, peer := []login{admin}, login{}
-	if s.zookeeper != "" {
+	if len(s.brokers) > 0 {
 		if peer, err = s.choosePassword(brokerUser, ""); err != nil {
 			return err
 		}
@@ -93,20 +95,23 @@ func (s *setup) run(ctx context.Context, nodes []node) (err error) {
 	}
 	var servers []string
 	for _, n := range nodes {
+		servers = append(servers, n.address())
+	}
+	bootstrap, trusted := strings.Join(servers, ","), s.absolute(s.path(authorityFile))
+	for _, n := range nodes {
 		if err := s.certify(n, authority); err != nil {
 			return err
 		}
-		if err := s.write(filepath.Join(n.dir, serverFile), s.serverProperties(n, peer), secretMode, "the broker's settings"); err != nil {
+		settings := s.serverProperties(n) + s.clusterProperties(n, bootstrap, peer, admin)
+		if err := s.write(filepath.Join(n.dir, serverFile), settings, secretMode, "the broker's settings"); err != nil {
 			return err
 		}
-		servers = append(servers, n.address())
 	}
 	for _, l := range logins {
-		if err := s.register(ctx, l, filepath.Join(nodes[0].dir, serverFile)); err != nil {
+		if err := s.register(ctx, l, nodes); err != nil {
 			return err
 		}
 	}
-	bootstrap, trusted := strings.Join(servers, ","), s.absolute(s.path(authorityFile))
 	if err := s.write(s.javaFile(), clientProperties(bootstrap, trusted, admin), secretMode, "for gregor's commands and Java"); err != nil {
 		return err
 	}
@@ -196,29 +201,18 @@ func (s *setup) choosePassword(user, chosen string) (l login, err error) {
 	return l, err
 }
 
-// register adds a user to the metadata that a broker's file names. The file is read back, because the user may have
-// added the settings for a secured ZooKeeper to it.
-func (s *setup) register(ctx context.Context, l login, serverFile string) error {
+// register adds a user to the metadata. A new cluster with the built-in quorum has none yet, and takes its users from
+// its settings, but a single broker that is to become one of its nodes has.
+func (s *setup) register(ctx context.Context, l login, nodes []node) error {
 	final, pending := s.passwordPaths(l.user)
 	created := !exists(final)
 	if created {
-		settings, err := config.ReadFile(serverFile)
-		if err != nil {
+		n, found := nodes[0], true
+		if s.inQuorum() {
+			n, found = s.nodeWithData(nodes)
+		}
+		if err := s.addUser(ctx, l, filepath.Join(n.dir, serverFile), found); err != nil {
 			return err
-		}
-		if !slices.Contains(strings.Split(strings.ReplaceAll(settings.Values["super.users"], " ", ""), ";"), "User:"+l.user) {
-			return fmt.Errorf("%s exists, and its super.users lacks User:%s; add that and repeat the command, or add "+
-				"an ordinary user with gregor user add", serverFile, l.user)
-		}
-		logger := slog.New(slog.NewTextHandler(s.streams.Err, &slog.HandlerOptions{Level: slog.LevelError}))
-		tools := broker.MetadataTools{Layers: []config.Layer{settings}, Logger: logger}
-		switch same, err := tools.EnsureUser(ctx, l.user, l.password); {
-		case err != nil:
-			return fmt.Errorf("cannot add the user %s with the settings in %s: %w\n"+
-				"when that is corrected, repeat the command", l.user, serverFile, err)
-		case !same:
-			return fmt.Errorf("the metadata already has a user %s with another password; write that password "+
-				"into %s and repeat the command", l.user, pending)
 		}
 		if err := os.Rename(pending, final); err != nil {
 			return err
@@ -228,12 +222,52 @@ func (s *setup) register(ctx context.Context, l login, serverFile string) error 
 	return nil
 }
 
+// nodeWithData returns the first node that has run on this machine before, or else the first of all and false.
+func (s *setup) nodeWithData(nodes []node) (node, bool) {
+	for _, n := range nodes {
+		for _, dir := range s.dataDirs(n) {
+			if exists(filepath.Join(dir, "meta.properties")) {
+				return n, true
+			}
+		}
+	}
+	return nodes[0], false
+}
+
+// addUser checks that a broker's file makes l a super user and, if store is true, adds l to the metadata that the file
+// names. The file is read back, because the user may have added the settings for a secured ZooKeeper to it.
+func (s *setup) addUser(ctx context.Context, l login, serverFile string, store bool) error {
+	settings, err := config.ReadFile(serverFile)
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(strings.Split(strings.ReplaceAll(settings.Values["super.users"], " ", ""), ";"), "User:"+l.user) {
+		return fmt.Errorf("%s exists, and its super.users lacks User:%s; add that and repeat the command, or add "+
+			"an ordinary user with gregor user add", serverFile, l.user)
+	}
+	if !store {
+		return nil
+	}
+	logger := slog.New(slog.NewTextHandler(s.streams.Err, &slog.HandlerOptions{Level: slog.LevelError}))
+	tools := broker.MetadataTools{Layers: []config.Layer{settings}, Logger: logger}
+	switch same, err := tools.EnsureUser(ctx, l.user, l.password); {
+	case err != nil:
+		return fmt.Errorf("cannot add the user %s with the settings in %s: %w\n"+
+			"when that is corrected, repeat the command", l.user, serverFile, err)
+	case !same:
+		_, pending := s.passwordPaths(l.user)
+		return fmt.Errorf("the metadata already has a user %s with another password; write that password "+
+			"into %s and repeat the command", l.user, pending)
+	}
+	return nil
+}
+
 func (s *setup) show(p *terminal.Page, nodes []node) {
 	for _, f := range s.files {
 		p.Row(f.status, f.path, f.purpose)
 	}
 	p.Linef("")
-	if s.zookeeper == "" {
+	if len(s.brokers) == 0 {
 		p.Linef("Start the broker:")
 	} else {
 		p.Linef("Copy each broker's directory to the same path on its machine, and start it there:")

@@ -23,6 +23,9 @@ type initFlags struct {
 	user, passwordFile, zookeeper, dataDir string
 }
 
+// inQuorum reports whether the flags describe a cluster with the built-in quorum.
+func (f initFlags) inQuorum() bool { return len(f.brokers) > 0 && f.zookeeper == "" }
+
 // node is one broker to set up.
 type node struct {
 	id      int      // -1 outside a cluster
@@ -71,8 +74,9 @@ func (f initFlags) nodes(dir string) ([]node, error) {
 		return nil, errors.New("--port 0: clients need a fixed port, such as 9093")
 	case len(f.brokers) > 0 && len(f.hosts) > 0:
 		return nil, errors.New("--host is for a single broker; in a cluster, give the names in --broker ID=HOST,HOST")
-	case len(f.brokers) > 0 && f.zookeeper == "":
-		return nil, errors.New("a cluster needs ZooKeeper; add --zookeeper HOST:PORT/PATH")
+	case f.inQuorum() && len(f.brokers) < 3:
+		return nil, errors.New("a cluster needs at least three nodes; name each with --broker ID=HOST, also those " +
+			"of an earlier run, or add --zookeeper HOST:PORT/PATH")
 	case len(f.brokers) == 0 && f.zookeeper != "":
 		return nil, errors.New("--zookeeper is for a cluster; name each broker with --broker ID=HOST")
 	case len(f.brokers) == 0:

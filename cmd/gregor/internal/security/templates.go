@@ -14,10 +14,19 @@ const mechanism = "SCRAM-SHA-512"
 // login is a user with its password.
 type login struct{ user, password string }
 
-func (l login) jaas() string {
+// jaas returns a JAAS line that logs in as l. A new cluster with the built-in quorum creates the initial users.
+func (l login) jaas(initial ...login) string {
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-	return fmt.Sprintf(`org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s";`,
+	line := fmt.Sprintf(`org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s"`,
 		l.user, quote.Replace(l.password))
+	for _, other := range initial {
+		option := "user_" + other.user
+		if strings.Contains(option, "@") {
+			option = `"` + option + `"`
+		}
+		line += fmt.Sprintf(` %s="%s"`, option, quote.Replace(other.password))
+	}
+	return line + ";"
 }
 
 // escape writes the value of a property in ASCII, since Java reads such files as ISO 8859-1.
@@ -36,17 +45,21 @@ func escape(value string) string {
 	return b.String()
 }
 
-// serverProperties returns a broker's configuration. The password of peer is empty outside a cluster.
-func (s *setup) serverProperties(n node, peer login) string {
+func (s *setup) dataDirs(n node) []string {
+	dirs := strings.Split(n.dataDir, ",")
+	for i, dir := range dirs {
+		dirs[i] = s.absolute(strings.TrimSpace(dir))
+	}
+	return dirs
+}
+
+// serverProperties returns the settings that a broker has whether or not it is in a cluster.
+func (s *setup) serverProperties(n node) string {
 	superUsers := "User:" + s.user
 	if n.id >= 0 {
-		superUsers += ";User:" + peer.user
+		superUsers += ";User:" + brokerUser
 	}
-	dataDirs := strings.Split(n.dataDir, ",")
-	for i, dir := range dataDirs {
-		dataDirs[i] = s.absolute(strings.TrimSpace(dir))
-	}
-	text := fmt.Sprintf(`# Written by gregor security init. After a change, run gregor security check on this file.
+	return fmt.Sprintf(`# Written by gregor security init. After a change, run gregor security check on this file.
 log.dirs=%s
 
 listeners=SASL_SSL://%s
@@ -68,13 +81,26 @@ super.users=%s
 
 # Remove the # for the web console and the HTTP API, with this certificate and these users.
 #gregor.http.listener=https://%s
-`, escape(strings.Join(dataDirs, ",")), n.listenAddress(), n.address(),
+`, escape(strings.Join(s.dataDirs(n), ",")), n.listenAddress(), n.address(),
 		escape(s.absolute(filepath.Join(n.dir, keyStoreFile))), escape(s.absolute(filepath.Join(n.dir, authorityFile))),
 		mechanism, config.StandardAuthorizer, superUsers, n.consoleAddress())
+}
+
+// clusterProperties returns the rest. The nodes log in at each other as peer.
+func (s *setup) clusterProperties(n node, addresses string, peer, admin login) string {
 	if n.id < 0 {
-		return text
+		return ""
 	}
-	return text + fmt.Sprintf(`
+	if s.inQuorum() {
+		return fmt.Sprintf(`
+node.id=%d
+gregor.cluster=%s
+# With this login the node connects to the others. A new cluster creates it and user_%s at
+# its first start; after that, you can remove user_%[3]s.
+listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=%s
+`, n.id, addresses, admin.user, escape(peer.jaas(admin)))
+	}
+	return fmt.Sprintf(`
 broker.id=%d
 zookeeper.connect=%s
 # With this login the broker connects to the others.
