@@ -1,5 +1,5 @@
 # `make help` lists the targets.
-.PHONY: run cluster help build test check policy unit e2e race cross apidiff apidiff-record fuzz clean
+.PHONY: run cluster help build test check policy unit e2e race race-core race-build cross apidiff apidiff-record fuzz clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -51,10 +51,23 @@ e2e: ## Test the real binary with a Go client, kill -9 included, and the command
 SEQUENTIAL = broker/group broker/metamove broker/txn cmd/gregor/internal/placement log/batch \
 	$(addprefix broker/internal/,archive assignor consumergroup election grouprecord isr sharegroup sharepartition \
 		sharestate timetable)
+RACE = $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
+# The commands that make one request after the other, and the console's pages, have little concurrency of their own.
+# Each of their tests links a whole broker, which takes longer than the test.
+RACE_CORE = $(filter-out gregor/cmd/gregor/internal/% gregor/broker/internal/console/%,$(RACE)) \
+	$(addprefix gregor/cmd/gregor/internal/,consume find perf produce) \
+	$(addprefix gregor/broker/internal/console/,login recordweb)
 # By default, each test binary sleeps for a second before it exits. -short runs fewer of the seeds that unit runs.
-race: export GORACE = atexit_sleep_ms=0
+race race-core: export GORACE = atexit_sleep_ms=0
 race: ## Run the unit tests with the race detector; needs a C compiler
-	go test -race -short $(TESTFLAGS) $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
+	go test -race -short $(TESTFLAGS) $(RACE)
+
+race-core: ## Run race without most commands and pages
+	go test -race -short $(TESTFLAGS) $(RACE_CORE)
+
+# Compiles what race-core links.
+race-build:
+	@go list -race -test -export -deps $(RACE_CORE) >/dev/null
 
 cross: ## Check that gregor builds for macOS
 	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor

@@ -16,6 +16,9 @@ compat-check: ## Run staticcheck on the modules below compat
 # Other projects' test suites and Kafka's checkers take minutes each, so compat-long runs them.
 COMPAT_LONG = compact dump suites
 
+# So do these single tests: the release packages, long outages of ZooKeeper, and the older Kafka of a pair.
+COMPAT_LONG_TESTS = ^TestPackages$$|^TestFaults$$|^TestTwoFaults$$|^TestMoveKilled$$|^Test(Obeys|SteersKafka|InSyncOfKafka)$$/2.8.2
+
 # Every other package that `make test` does not run. go test starts them in the order given, and the first two take longest.
 COMPAT = gregor/compat/zookeeper gregor/compat/replication \
 	$(filter-out $(addprefix gregor/compat/,zookeeper replication policy $(E2E) $(COMPAT_LONG)),$(shell go -C compat list ./...))
@@ -23,7 +26,7 @@ COMPAT = gregor/compat/zookeeper gregor/compat/replication \
 # GREGOR_RACE=1 builds the broker with the race detector.
 compat: compat-deps ## Test with other clients, Apache Kafka and the packages; installs what it needs
 	go -C compat vet ./...
-	go -C compat test -count=1 -timeout 25m $(COMPAT)
+	go -C compat test -count=1 -timeout 25m -skip '$(COMPAT_LONG_TESTS)' $(COMPAT)
 
 # Asks Apache Kafka 2.8.2, 3.9.1 and 4.4.0 again what the broker's tests compare with (broker/testdata); see what changed with git diff.
 record: ## Record Apache Kafka's responses again
@@ -33,6 +36,7 @@ record: ## Record Apache Kafka's responses again
 CAMPAIGN ?= -duration 30m
 compat-long: compat-deps ## Run the tests that take minutes each, and 30 minutes of faults in a cluster
 	go -C compat test -count=1 -timeout 15m $(addprefix ./,$(COMPAT_LONG))
+	go -C compat test -count=1 -timeout 15m -run '$(COMPAT_LONG_TESTS)' ./install ./zookeeper
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v -run 'TestStreamsSmoke|TestCopiers' ./txn
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v ./security
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 0 -v ./replication $(CAMPAIGN)
