@@ -81,13 +81,15 @@ func rootCommand(s streams) *cobra.Command {
 	root.SetErr(s.err)
 
 	t := s.terminal()
+	clusterCommand := cluster.Command(t)
+	clusterCommand.AddCommand(recoverCommand(s))
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
 		security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):",
 		produce.Command(t), consume.Command(t), find.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
-		cluster.Command(t), cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t))
+		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t))
 	addGroup(root, "Work with data directories:",
 		segments.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
 		metaCommand(s))
