@@ -13,6 +13,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/offline"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -115,6 +116,9 @@ func ImportKafka(ctx context.Context, i Import) (*adopt.Plan, error) {
 	}
 	if len(i.Dirs) == 0 {
 		return nil, errors.New("no directory is named")
+	}
+	if err := offline.CheckNotNode(i.Dirs); err != nil {
+		return nil, err
 	}
 	location, err := metadatadir.Find(i.FS, i.Dirs)
 	if err != nil {

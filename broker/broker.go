@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/monitoring"
+	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/settings"
 	"gregor/broker/loglevel"
@@ -43,6 +45,12 @@ type Config struct {
 	FS vfs.FS
 	// Now is the wall clock, nil for time.Now. Timers do not use it.
 	Now func() time.Time
+	// Listener, if set, is used in place of binding its address, and is the default of listeners. The nodes of a cluster
+	// must know each other's ports before they start, and this lets them have free ones. The broker closes it when it
+	// stops or fails to start.
+	Listener net.Listener
+	// Progress, if set, is told what the start of a broker in a cluster is doing or waiting for. It must not block.
+	Progress func(step string)
 }
 
 // Broker is one Kafka broker.
@@ -67,28 +75,32 @@ type Broker struct {
 
 	// Set by Start.
 	server      *wire.Server
-	nodeID      int32  // broker.id, or the id in the data directory
-	metadataDir string // the log directory that holds the embedded metadata
+	quorum      *quorum.Node // nil unless gregor.cluster is set
+	nodeID      int32        // broker.id, or the id in the data directory
+	metadataDir string       // the log directory that holds the embedded metadata or the quorum
 	tree        meta.Tree
 	control     *controller.Controller
 	dir         *logdir.Set
-	stops       []func()              // of the parts that run between the server and the logs, in the order of their start
-	handOver    func(context.Context) // the controlled shutdown; nil outside a cluster
 
 	lifecycle
 }
 
 // lifecycle lets a broker start once and stop once.
 type lifecycle struct {
-	started atomic.Bool
-	stop    sync.Once
-	done    chan struct{}
+	listener net.Listener      // Config.Listener
+	progress func(step string) // Config.Progress
+
+	started  atomic.Bool
+	stops    []func()              // of the parts between the server and the logs, in the order of their start
+	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
+	stop     sync.Once
+	done     chan struct{}
 }
 
 // New checks the configuration and returns a broker. It opens no file or socket: Start does that.
 func New(c Config) (*Broker, error) {
 	layers := append([]config.Layer{{Origin: "settings", Values: c.Settings}}, c.Layers...)
-	conf, report, err := config.NewServer(layers...)
+	conf, report, err := config.NewServer(append(layers, listenerLayer(c.Listener))...)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +116,7 @@ func New(c Config) (*Broker, error) {
 		cluster: new(cluster.Cache),
 		console: consoleState{version: c.Version},
 	}
-	b.done = make(chan struct{})
+	b.listener, b.progress, b.done = c.Listener, c.Progress, make(chan struct{})
 	if b.fs == nil {
 		b.fs = vfs.OS()
 	}

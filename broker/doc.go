@@ -20,6 +20,10 @@
 // server.properties, and [Broker.Reload] changes them at run time. A process may run any number of brokers. Each runs
 // once: to restart, call New again with the same directory.
 //
+// # Clusters
+//
+// Brokers with the same gregor.cluster form a cluster. The example of [Config] starts three on free ports.
+//
 // # Stopped brokers
 //
 // [ImportKafka] takes over the data directories of Apache Kafka, and [ExportKRaft] and [ExportZooKeeper] hand them
@@ -30,7 +34,8 @@
 // Start locks the directories, opens the metadata, recovers the logs, starts the coordinators and then listens, so a
 // client never reaches a broker that knows only some of its topics. With ZooKeeper, the metadata is opened first,
 // because it says which cluster the directories must belong to. The broker then registers once it listens, and leads
-// no partition until a controller tells it to.
+// no partition until a controller tells it to. A node of the built-in quorum does the same, but its inter-broker
+// listener serves the other nodes from before the metadata is opened until it has left the quorum.
 //
 // Shutdown stops retention and compaction, completes waiting requests, closes the connections, leaves the cluster and
 // stops the coordinators. It then syncs the logs, writes the checkpoints and the clean shutdown marker, and closes the

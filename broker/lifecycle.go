@@ -15,6 +15,9 @@ var ErrStarted = errors.New("broker was started or shut down before; make a new 
 
 // Start opens the data directories, recovers the logs and listens. When it returns, clients are being served. After
 // an error, nothing is left open. Cancelling ctx ends the start, but not a broker that has started.
+//
+// A node of a cluster waits for a majority of its quorum, or for all listed nodes if the cluster is new. Nodes in one
+// process must therefore be started concurrently.
 func (b *Broker) Start(ctx context.Context) (err error) {
 	if !b.started.CompareAndSwap(false, true) {
 		return ErrStarted
@@ -46,10 +49,24 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 		b.console.server.Serve()
 	}
 	b.maintenance.Start(b.dir)
+	if b.quorum != nil {
+		go b.stopWithQuorum()
+	}
 	return nil
 }
 
-// Done is closed when the broker has stopped.
+// starting tells health checks and Config.Progress which step the start is at.
+func (b *Broker) starting(step string) {
+	if b.monitor != nil {
+		b.monitor.Starting(step)
+	}
+	if b.progress != nil {
+		b.progress(step)
+	}
+}
+
+// Done is closed when the broker has stopped. A node stops by itself if it is removed from its cluster, or if it can no
+// longer write its copy of the metadata.
 func (b *Broker) Done() <-chan struct{} { return b.done }
 
 // Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
@@ -61,6 +78,9 @@ func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*
 func (b *Broker) kill() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
+	if b.quorum != nil {
+		b.quorum.Abandon()
+	}
 	err := b.shutdown(ctx, func(dir *logdir.Set) error {
 		dir.Abandon()
 		return nil
@@ -101,19 +121,31 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	if b.console.server != nil {
 		b.console.server.Shutdown(ctx)
 	}
+	if b.quorum != nil && b.server != nil { // the node needs its listener until it has left
+		keep("closing connections", b.server.Restrict(ctx))
+		b.stopServices()
+		keep("leaving the quorum", b.quorum.Close())
+	}
 	b.listeners.Close()
 	if b.server != nil {
 		keep("closing connections", b.server.Shutdown(ctx))
 	}
+	if b.listener != nil {
+		_ = b.listener.Close() // the server has closed it, unless it was never used
+	}
+	b.stopServices()
+	if b.dir != nil {
+		keep("closing "+b.conf.LogDir, closeLogs(b.dir))
+	}
+	if b.tree != nil && b.quorum == nil {
+		keep("closing the metadata tree", b.tree.Close())
+	}
+	return first
+}
+
+func (b *Broker) stopServices() {
 	for _, stop := range slices.Backward(b.stops) {
 		stop()
 	}
 	b.stops = nil
-	if b.dir != nil {
-		keep("closing "+b.conf.LogDir, closeLogs(b.dir))
-	}
-	if b.tree != nil {
-		keep("closing the metadata tree", b.tree.Close())
-	}
-	return first
 }

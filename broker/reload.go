@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"slices"
 
 	"gregor/broker/config"
 )
@@ -27,6 +28,10 @@ type Override struct {
 // applies those that can change without a restart. Dynamic settings, made through the Kafka protocol, still override
 // them. An invalid value is an error, and then nothing changes.
 func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
+	layers = append(slices.Clip(layers), listenerLayer(b.listener))
+	if b.quorum != nil {
+		layers = slices.Insert(layers, 0, b.quorum.Settings())
+	}
 	r, err := b.settings.Reload(ctx, layers...)
 	reloaded := Reloaded{Applied: r.Applied, Restart: r.Restart, Unknown: r.Unknown}
 	for _, o := range r.Overridden {

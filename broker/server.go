@@ -2,11 +2,13 @@ package broker
 
 import (
 	"context"
+	"net"
 	"net/netip"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/config"
 	"gregor/broker/peers"
 	"gregor/broker/twophase"
 	"gregor/wire"
@@ -19,7 +21,8 @@ func (b *Broker) Handle(ctx context.Context, req *wire.Request) wire.Reply {
 
 // newServer makes the front end. Its limits can change at run time, so subscribe sets them.
 func (b *Broker) newServer() (*wire.Server, error) {
-	return wire.New(wire.Config{
+	c := wire.Config{
+		Listen:        b.listen,
 		Handler:       b.router,
 		Logger:        b.levels.Logger(logOfWire),
 		Supports:      b.router.Supports,
@@ -32,7 +35,27 @@ func (b *Broker) newServer() (*wire.Server, error) {
 		ReceiveBuffer: int(b.conf.SocketReceiveBuffer),
 		IdleTimeout:   idleTimeout(b.conf.ConnectionsMaxIdle),
 		Pace:          func(listener string) time.Duration { return b.quotas.Accept(listener, time.Now()) },
-	})
+	}
+	if b.quorum = b.newQuorum(); b.quorum != nil {
+		c = b.quorum.Wrap(c)
+	}
+	return wire.New(c)
+}
+
+// listenerLayer makes the address of Config.Listener, which may be nil, the default of listeners.
+func listenerLayer(l net.Listener) config.Layer {
+	if l == nil {
+		return config.Layer{}
+	}
+	return config.Layer{Origin: "Config.Listener", Values: map[string]string{"listeners": "PLAINTEXT://" + l.Addr().String()}}
+}
+
+// listen returns Config.Listener for its address, and binds any other.
+func (b *Broker) listen(address string) (net.Listener, error) {
+	if b.listener != nil && b.listener.Addr().String() == address {
+		return b.listener, nil
+	}
+	return new(net.ListenConfig).Listen(context.Background(), "tcp", address)
 }
 
 // newBody returns an empty request for the versions that kmsg lacks or encodes differently from Kafka, and else nil.

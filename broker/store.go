@@ -15,6 +15,8 @@ import (
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/offline"
+	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/treewatch"
 	"gregor/broker/meta"
@@ -22,11 +24,16 @@ import (
 )
 
 // openStore locks the log directories, opens the metadata and then the logs, and fills the catalog. It returns the
-// topics as they are stored and, with ZooKeeper, the queue to which failed logs are reported.
+// topics as they are stored and, in a cluster, the queue to which failed logs are reported.
 func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *treewatch.Queue, error) {
 	location, err := metadatadir.ForStart(b.fs, b.conf, b.logger)
 	if err != nil {
 		return nil, nil, err
+	}
+	if b.quorum == nil {
+		if err := quorum.CheckNoNode(b.conf); err != nil {
+			return nil, nil, err
+		}
 	}
 	b.metadataDir = location.Dir
 	found, err := b.lookForKafka(ctx, location)
@@ -38,7 +45,13 @@ func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *treewatch.
 	options.Locked = func(d *logdir.Set) error { return b.planLogs(ctx, plan, d, location, found) }
 	var events *treewatch.Queue
 	if b.conf.InCluster() {
-		if options.ClusterID, options.BrokerID, err = b.openZooKeeper(ctx); err != nil {
+		if b.quorum != nil {
+			options.ClusterID, options.BrokerID, err = b.openQuorum(ctx)
+			options.MetadataDir = b.metadataDir
+		} else {
+			options.ClusterID, options.BrokerID, err = b.openZooKeeper(ctx)
+		}
+		if err != nil {
 			return nil, nil, err
 		}
 		events = treewatch.NewQueue(b.tree, b.logger)
@@ -110,7 +123,7 @@ func (b *Broker) planLogs(
 	b.nodeID = d.BrokerID()
 	var topics []controller.Topic
 	if b.conf.InCluster() {
-		topics, err = b.readZooKeeper(ctx, d)
+		topics, err = b.readShared(ctx, d)
 	} else {
 		topics, err = b.openEmbedded(ctx, d, location, found)
 	}
@@ -134,7 +147,7 @@ func (b *Broker) openEmbedded(
 		return nil, err
 	}
 	b.tree = tree
-	if err := checkMoved(ctx, tree, b.metaFile()); err != nil {
+	if err := offline.CheckSingle(ctx, tree, b.metaFile()); err != nil {
 		return nil, err
 	}
 	if err := location.CheckCurrent(ctx, b.fs, tree); err != nil {

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"strings"
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
 	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/offline"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/testhook"
@@ -39,7 +41,7 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 		tree = sharedtree.WithTimeout(session)
 	}
 	b.tree = tree
-	if err := checkMoved(ctx, tree, b.Metadata()); err != nil {
+	if err := offline.CheckNotMoved(ctx, tree, b.Metadata()); err != nil {
 		return "", nodeID, err
 	}
 	data, _, err := tree.Get(ctx, meta.ClusterIDPath)
@@ -100,8 +102,11 @@ func (b *Broker) chooseNodeID(ctx context.Context) (int32, error) {
 	return id, nil
 }
 
-// Metadata says where the topics and settings are: a file, or ZooKeeper.
+// Metadata says where the topics and settings are: a file, the built-in quorum or ZooKeeper.
 func (b *Broker) Metadata() string {
+	if b.conf.InQuorum() {
+		return "the quorum of " + strings.Join(b.conf.Cluster.Nodes, ",")
+	}
 	if connect := b.conf.ZooKeeper.Connect; connect != "" {
 		return "ZooKeeper at " + connect
 	}
@@ -129,8 +134,13 @@ func (b *Broker) checkNoLocalTopics() error {
 	return nil
 }
 
-// readZooKeeper reads the metadata. The topics that it returns do not name this broker as a leader.
-func (b *Broker) readZooKeeper(ctx context.Context, d *logdir.Set) ([]controller.Topic, error) {
+// readShared reads the metadata of a cluster. The topics that it returns do not name this broker as a leader.
+func (b *Broker) readShared(ctx context.Context, d *logdir.Set) ([]controller.Topic, error) {
+	if b.quorum == nil {
+		if err := offline.RetireQuorum(ctx, b.conf, b.tree); err != nil {
+			return nil, err
+		}
+	}
 	var err error
 	if b.control, err = controller.Open(ctx, b.tree, b.controllerConfig(d)); err != nil {
 		return nil, err

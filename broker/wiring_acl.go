@@ -18,6 +18,9 @@ func (b *Broker) serveACLs(ctx context.Context) (*authorizer.Authorizer, error) 
 	})
 	if acls != nil {
 		b.router.SetAuthorizer(acls)
+		if b.quorum != nil {
+			b.quorum.SetAuthorizer(acls)
+		}
 		b.stops = append(b.stops, acls.Close)
 	}
 	b.router.Add(acls.Routes()...)

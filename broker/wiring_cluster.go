@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
+	"gregor/broker/internal/offline"
 	"gregor/broker/internal/repair"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharedtree"
@@ -50,7 +51,7 @@ func (b *Broker) watchBrokers() *liveness.Monitor {
 	return health
 }
 
-// serveCluster builds the parts that only a broker on ZooKeeper has. It returns nil for any other.
+// serveCluster builds the parts that only a broker in a cluster has. It returns nil for any other.
 func (b *Broker) serveCluster(
 	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configs.Follower,
 	allowed groupconfig.Cluster, health *liveness.Monitor,
@@ -107,7 +108,7 @@ func (b *Broker) serveCluster(
 		Logger:   b.logger,
 		Registration: membership.Registration{
 			Endpoints:         b.listeners.Registered,
-			CheckNotMoved:     func(ctx context.Context) error { return checkMoved(ctx, session, b.Metadata()) },
+			CheckNotMoved:     func(ctx context.Context) error { return offline.CheckNotMoved(ctx, session, b.Metadata()) },
 			Prepare:           repairer.Prepare,
 			Fence:             fence,
 			ConnectionTimeout: b.conf.ZooKeeper.ConnectionTimeout,
@@ -147,9 +148,7 @@ func (b *Broker) controlledShutdown(health *liveness.Monitor) membership.Shutdow
 // joinCluster registers the broker. Clients that connect meanwhile wait, because a broker that is about to become the
 // controller would reject their requests.
 func (b *Broker) joinCluster(ctx context.Context, member *membership.Member) error {
-	if b.monitor != nil {
-		b.monitor.Starting("registering in the cluster")
-	}
+	b.starting("registering in the cluster")
 	if err := b.listeners.CheckPeers(ctx); err != nil {
 		return err
 	}
@@ -160,6 +159,9 @@ func (b *Broker) joinCluster(ctx context.Context, member *membership.Member) err
 	if testhook.Visit(ctx, &test); !test.Paused {
 		member.Start()
 		b.handOver = member.HandOver
+	}
+	if b.quorum != nil {
+		return b.quorum.AwaitBrokers(ctx)
 	}
 	return nil
 }

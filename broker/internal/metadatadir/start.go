@@ -9,11 +9,16 @@ import (
 	"gregor/log/vfs"
 )
 
-// ForStart returns the location that a starting broker uses, which is empty with ZooKeeper. It changes nothing on disk.
+// ForStart returns the location that a starting broker uses, which is empty in a cluster. It changes nothing on disk.
 func ForStart(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (Location, error) {
 	if conf.InCluster() {
 		return Location{}, checkDistinct(conf.LogDirs)
 	}
+	return ForEmbedded(fsys, conf, logger)
+}
+
+// ForEmbedded returns where the embedded metadata is or belongs. A new node of a cluster puts its quorum there too.
+func ForEmbedded(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (Location, error) {
 	l, err := FindConfigured(fsys, conf)
 	if err != nil {
 		return l, err

@@ -1,0 +1,17 @@
+// Package quorum runs a broker's node of the built-in quorum, which keeps the metadata of a cluster without ZooKeeper.
+// It puts the packages below it together:
+//
+//	rpc        identities and messages
+//	state      the metadata tree and its sessions, as a state machine
+//	store      the quorum's directory on disk
+//	transport  raft's transport over rpc
+//	node       raft, and the tree that the broker uses
+//	link       rpc over the inter-broker listener
+//	formation  whether a starting node resumes, joins, founds a cluster or refuses
+//	roster     adding, promoting, replacing and removing members
+//
+// The quorum needs the inter-broker listener, and the broker needs the quorum, so a [Node] starts before the rest of
+// the broker and stops after it. Clients are kept out in between.
+//
+// The package has no locks and no goroutines of its own.
+package quorum

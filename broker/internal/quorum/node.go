@@ -1,0 +1,183 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/quorum/formation"
+	"gregor/broker/internal/quorum/link"
+	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+	"gregor/wire"
+)
+
+// Config has what a Node uses. All fields are required, except Gate.Mux, which the Node sets.
+type Config struct {
+	Gate link.GateConfig
+	FS   vfs.FS
+	// Logger gets the log of the quorum.
+	Logger *slog.Logger
+	// Progress is told what the start waits for.
+	Progress func(step string)
+}
+
+// Node is a broker's part of the quorum. The broker calls, in this order: New, Wrap, Start, SetAuthorizer,
+// AwaitBrokers, and at the end Close. Close may also follow any of the others.
+type Node struct {
+	// Member is the running member of the quorum, and Dir the log directory that holds its data. Start sets them.
+	*formation.Member
+	Dir string
+
+	config  Config
+	gate    *link.Gate
+	network *link.Network
+	address config.Layer // what Start has found out, unless the settings say it
+	leave   sync.Once
+}
+
+// New returns a node that has not opened anything yet.
+func New(c Config) *Node {
+	c.Gate.Mux = new(rpc.Mux)
+	return &Node{config: c, gate: link.NewGate(c.Gate)}
+}
+
+// Wrap returns the configuration of a server that serves the quorum as well as the broker.
+func (n *Node) Wrap(c wire.Config) wire.Config { return n.gate.Wrap(c) }
+
+// SetAuthorizer applies the broker's ACLs to the messages of the quorum.
+func (n *Node) SetAuthorizer(acls api.Authorizer) { n.gate.SetAuthorizer(acls) }
+
+// Start listens for the other nodes, and waits until this one is a member with current metadata or ctx ends.
+//
+// The log directories are locked meanwhile. They are released on return, for the broker to open them; from then on
+// the lock of the raft log keeps a second process out.
+func (n *Node) Start(ctx context.Context, server *wire.Server) error {
+	conf, err := n.findAddress(ctx)
+	if err != nil {
+		return err
+	}
+	dirs, err := lockDirs(n.config.FS, conf, n.config.Logger)
+	if err != nil {
+		return err
+	}
+	defer dirs.unlock()
+	n.Dir = dirs.metadata.Dir
+	err = dirs.viewLocal(ctx, func(local meta.Tree, nodeID int32) error {
+		_, err := n.gate.Listen(ctx, server, local, nodeID)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	n.network = link.NewNetwork(n.config.Gate.Listeners.Dialer("gregor-quorum"))
+	n.Member, err = formation.Start(ctx, formation.Config{
+		Nodes:           conf.Cluster.Nodes,
+		Address:         conf.Cluster.Address,
+		NodeID:          conf.NodeID,
+		FS:              n.config.FS,
+		LogDirs:         conf.LogDirs,
+		MetadataDir:     n.Dir,
+		Network:         n.network,
+		Mux:             n.config.Gate.Mux,
+		ElectionTimeout: conf.Cluster.ElectionTimeout,
+		SessionTimeout:  conf.Cluster.SessionTimeout,
+		Waiting:         n.config.Progress,
+		Logger:          n.config.Logger,
+	})
+	if err != nil {
+		return err
+	}
+	n.config.Progress("recovering logs")
+	return n.gate.SeedLogin(ctx, n.Node)
+}
+
+// findAddress finds this node in gregor.cluster, and returns the settings with the listeners that follow from that.
+func (n *Node) findAddress(ctx context.Context) (*config.Server, error) {
+	settings := n.config.Gate.Settings
+	conf := settings.Current()
+	c := conf.Cluster
+	address, err := formation.FindSelf(ctx, c.Nodes, c.Address, int(c.Port))
+	if err != nil || c.Address == address {
+		return conf, err
+	}
+	if c.Address != "" {
+		return nil, fmt.Errorf("this node is %s in --cluster, but its inter-broker listener is advertised as %s: "+
+			"use the same name in both", address, c.Address)
+	}
+	n.address = config.Layer{Origin: "gregor.cluster", Values: map[string]string{"gregor.cluster.address": address}}
+	if conf, _, err = config.NewServer(n.address, conf.Static()); err == nil {
+		settings.SetStatic(conf)
+	}
+	return conf, err
+}
+
+// Settings returns what the node has added to the static settings. A reload must keep it.
+func (n *Node) Settings() config.Layer { return n.address }
+
+// brokersWait bounds AwaitBrokers. It is shorter than the time for which the other nodes hold their clients.
+const brokersWait = 3 * time.Second
+
+// AwaitBrokers waits briefly until a new cluster has the brokers that its first topic needs. The nodes finish their
+// start at slightly different times, and a client that is let in before would get INVALID_REPLICATION_FACTOR.
+func (n *Node) AwaitBrokers(ctx context.Context) error {
+	wanted := len(n.config.Gate.Settings.Current().Cluster.Nodes)
+	if topics, _ := n.Node.Children(ctx, meta.TopicsPath); len(topics) > 0 {
+		return nil
+	}
+	waiting, cancel := context.WithTimeout(ctx, brokersWait)
+	defer cancel()
+	changes, err := n.Node.Watch(waiting, meta.BrokersPath)
+	for open := err == nil; open; _, open = <-changes {
+		if ids, _ := n.Node.Children(ctx, meta.BrokersPath); len(ids) >= wanted {
+			break
+		}
+	}
+	return ctx.Err()
+}
+
+// AwaitFailure returns why the node can no longer take part in the quorum, or nil once it has been closed.
+func (n *Node) AwaitFailure() error {
+	select {
+	case err := <-n.Failed():
+		return err
+	case <-n.Node.Done():
+	}
+	if err := n.Node.Err(); !errors.Is(err, meta.ErrClosed) {
+		return err
+	}
+	return nil
+}
+
+// Close ends the node's session, and hands over the leadership of the quorum. The server must still be running.
+func (n *Node) Close() (err error) {
+	n.leave.Do(func() {
+		if n.Member != nil {
+			err = n.Member.Close()
+		}
+		n.closeNetwork()
+	})
+	return err
+}
+
+// Abandon stops the node without a word to the others, as kill -9 would.
+func (n *Node) Abandon() {
+	n.leave.Do(func() {
+		n.closeNetwork()
+		if n.Member != nil {
+			_ = n.Member.Abandon() // a killed process reports nothing
+		}
+	})
+}
+
+func (n *Node) closeNetwork() {
+	if n.network != nil {
+		n.network.Close()
+	}
+}
