@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
@@ -41,6 +43,25 @@ func announceReady(b *broker.Broker, layers []config.Layer, addressFile string, 
 		logger.Warn("standard output cannot be written", "error", err)
 	}
 	notifySystemd(daemon.SdNotifyReady, logger)
+}
+
+// systemdStatus is the line in systemctl status that says what a start waits for.
+type systemdStatus struct {
+	logger *slog.Logger
+	shown  atomic.Bool
+}
+
+// show also puts off the timeout of the start, because the other nodes need this one to be running when they come.
+func (s *systemdStatus) show(step string) {
+	s.shown.Store(true)
+	step = strings.ReplaceAll(step, "\n", " ")
+	notifySystemd(fmt.Sprintf("STATUS=%s\nEXTEND_TIMEOUT_USEC=%d", step, time.Minute.Microseconds()), s.logger)
+}
+
+func (s *systemdStatus) clear() {
+	if s.shown.Load() {
+		notifySystemd("STATUS=", s.logger)
+	}
 }
 
 // protection reports whether the first listener of valid settings uses TLS or SASL, and whether the console uses TLS.

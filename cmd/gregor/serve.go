@@ -48,8 +48,12 @@ func serveCommand(s streams) *cobra.Command {
 		Example: `  gregor serve
   gregor serve --http 9308
   gregor serve --listen 9093 --log-format json
+  gregor serve --cluster a:9092,b:9092,c:9092
   gregor serve --config server.properties --data-dir /var/lib/gregor --listen :9092 --set num.partitions=6`,
 		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 && len(o.cluster) > 0 {
+				return fmt.Errorf("serve takes no arguments; if %q belongs to --cluster, write the list without spaces", args[0])
+			}
 			if len(args) > 0 { // kafka-server-start.sh takes its file this way
 				return fmt.Errorf("serve takes no arguments; for a configuration file, use --config %q", args[0])
 			}
@@ -76,7 +80,8 @@ func serve(o *options, s streams) error {
 	signals, stop := s.signals()
 	defer stop()
 	raiseFileLimit(logger)
-	b, err := broker.New(broker.Config{Layers: layers, Logger: logger, Version: moduleVersion()})
+	status := &systemdStatus{logger: logger}
+	b, err := broker.New(broker.Config{Layers: layers, Logger: logger, Version: moduleVersion(), Progress: status.show})
 	if err != nil {
 		return err
 	}
@@ -93,6 +98,7 @@ func serve(o *options, s streams) error {
 		return err
 	}
 	close(reloads.started)
+	status.clear()
 	announceReady(b, layers, o.addressFile, s.out, logger)
 	return untilStopped(reloadingNode{b, stopReloads}, signals, logger, reloads.onSignal)
 }

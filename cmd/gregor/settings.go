@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,11 +16,14 @@ import (
 	"gregor/cmd/gregor/internal/kafkaenv"
 )
 
+const clusterKey = "gregor.cluster"
+
 // options are the flags of serve.
 type options struct {
 	file        string
 	dataDir     string
 	listen      []string
+	cluster     []string
 	http        string
 	set         []string
 	logLevel    string
@@ -34,6 +39,8 @@ func (o *options) flags(c *cobra.Command) {
 	f.StringVarP(&o.file, "config", "c", "", "Kafka's server.properties; unknown keys are reported, not fatal")
 	f.StringVarP(&o.dataDir, "data-dir", "d", "", "directory for the data, as log.dirs (default ./gregor-data)")
 	f.StringArrayVarP(&o.listen, "listen", "l", nil, "PORT or HOST:PORT to listen on, as listeners (default 127.0.0.1:9092); may be given more than once as NAME://HOST:PORT")
+	f.StringArrayVar(&o.cluster, "cluster", nil,
+		"HOST:PORT,HOST:PORT,HOST:PORT of the nodes of a cluster, the same on each, as gregor.cluster")
 	f.StringVar(&o.http, "http", "",
 		"PORT, HOST:PORT or https://HOST:PORT of the web console and the HTTP API, as gregor.http.listener (default off)")
 	f.StringArrayVarP(&o.set, "set", "s", nil, "key=value, any key of server.properties; may be given more than once")
@@ -54,8 +61,10 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	if o.dataDir != "" {
 		flags.Values["log.dirs"] = o.dataDir
 	}
-	if len(o.listen) > 0 {
-		flags.Values["listeners"] = strings.Join(o.listeners(), ",")
+	if len(o.cluster) > 0 {
+		if flags.Values[clusterKey] = strings.Join(o.cluster, ","); strings.TrimSpace(flags.Values[clusterKey]) == "" {
+			return nil, errors.New("--cluster is empty; list the nodes, or leave the flag out for a single broker")
+		}
 	}
 	if o.http != "" {
 		flags.Values["gregor.http.listener"] = o.http
@@ -74,6 +83,9 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 			return nil, err
 		}
 		layers = append(layers, file)
+	}
+	if len(o.listen) > 0 {
+		flags.Values["listeners"] = strings.Join(o.listeners(config.Merge(layers...)[clusterKey]), ",")
 	}
 	if jaas, ok := kafkaenv.JAASFile(environ, config.Merge(layers...)); ok {
 		layers = slices.Insert(layers, 0, jaas)
@@ -102,15 +114,11 @@ func (o *options) readFile(logger *slog.Logger) (config.Layer, error) {
 }
 
 // listeners completes the addresses of --listen: a bare port gets the default host, and the default name is PLAINTEXT.
-func (o *options) listeners() []string {
-	host := "127.0.0.1"
-	if o.kafkaEnv {
-		host = ""
-	}
+func (o *options) listeners(cluster string) []string {
 	named := make([]string, 0, len(o.listen))
 	for _, a := range o.listen {
 		if _, err := strconv.Atoi(a); err == nil {
-			a = host + ":" + a
+			a = net.JoinHostPort(o.defaultHost(cluster, a), a)
 		}
 		if !strings.Contains(a, "://") {
 			a = "PLAINTEXT://" + a
@@ -118,6 +126,23 @@ func (o *options) listeners() []string {
 		named = append(named, a)
 	}
 	return named
+}
+
+// defaultHost keeps a listener to this machine, unless that is a container or other machines are in its cluster.
+func (o *options) defaultHost(cluster, port string) string {
+	if o.kafkaEnv {
+		return ""
+	}
+	values := map[string]string{clusterKey: cluster}
+	conf, _, err := config.NewServer(config.Layer{Values: values})
+	if err != nil { // a reference to a config provider, or a mistake that is reported later
+		return ""
+	}
+	if i := slices.IndexFunc(conf.Cluster.Nodes, func(n string) bool { return strings.HasSuffix(n, ":"+port) }); i >= 0 {
+		values[clusterKey] = conf.Cluster.Nodes[i]
+		conf, _, _ = config.NewServer(config.Layer{Values: values})
+	}
+	return conf.Listeners[0].Host
 }
 
 func (o *options) level() (slog.Level, error) {
