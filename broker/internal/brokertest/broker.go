@@ -53,12 +53,14 @@ func New(t *testing.T, c broker.Config, dir string, settings ...string) *Broker 
 
 // Start starts the broker and collects its parts.
 func (b *Broker) Start(ctx context.Context) error {
-	err := b.Broker.Start(testhook.With(ctx, b.visit))
+	err := b.start(ctx)
 	if err == nil {
 		b.T.Cleanup(b.Stop)
 	}
 	return err
 }
+
+func (b *Broker) start(ctx context.Context) error { return b.Broker.Start(testhook.With(ctx, b.visit)) }
 
 // MustStart starts the broker or fails the test.
 func (b *Broker) MustStart() *Broker {

@@ -138,11 +138,19 @@ func (c *Cluster) CreateTopic(name string, replicas []int32, config ...string) {
 // State returns the stored state of a partition.
 func (c *Cluster) State(topic string, partition int32) meta.PartitionState {
 	c.T.Helper()
-	data, _, err := c.ZooKeeper.Get(c.T.Context(), meta.PartitionStatePath(topic, partition))
+	data, _, err := c.tree().Get(c.T.Context(), meta.PartitionStatePath(topic, partition))
 	Must(c.T, err)
 	state, err := meta.DecodePartitionState(data)
 	Must(c.T, err)
 	return state
+}
+
+// tree returns ZooKeeper, or else the copy of a running node, which may lag.
+func (c *Cluster) tree() meta.Tree {
+	if c.ZooKeeper != nil {
+		return c.ZooKeeper
+	}
+	return c.Running()[0].Tree()
 }
 
 // WaitForISR waits until a partition's leader has exactly these replicas in sync, and returns it.
