@@ -80,7 +80,3 @@ func (m *MetadataTools) EnsureUser(ctx context.Context, name, password string) (
 func (m *MetadataTools) DeleteUser(ctx context.Context, name string) (existed bool, err error) {
 	return offline.Tools(*m).DeleteUser(ctx, name)
 }
-
-func checkMoved(ctx context.Context, tree meta.Tree, where string) error {
-	return offline.CheckNotMoved(ctx, tree, where)
-}

@@ -107,7 +107,7 @@ func explainReadOnly(err error, n *node) error {
 // prepareMetadataDir creates the directory of a broker that has never started. It refuses those of Apache Kafka, which
 // could not be imported once they have metadata.
 func prepareMetadataDir(conf *config.Server) error {
-	location, err := metadatadir.ForStart(vfs.OS(), conf, slog.New(slog.DiscardHandler))
+	location, err := metadatadir.ForEmbedded(vfs.OS(), conf, slog.New(slog.DiscardHandler))
 	if err != nil || location.Exists {
 		return err
 	}
