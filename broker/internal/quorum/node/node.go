@@ -95,7 +95,7 @@ func Start(c Config) (*Node, error) {
 	c.Mux.SetIdentity(n.Quorum(), n.Self())
 	n.transport = transport.New(transport.Config{
 		Quorum: n.Quorum(), Self: n.Self(), Address: c.Address, Network: c.Network, Mux: c.Mux,
-		ElectionTimeout: c.ElectionTimeout, Replicates: n.replicates, LogProblem: n.log.problem,
+		ElectionTimeout: c.ElectionTimeout, Replicates: n.replicates, LogProblem: n.log.recentProblem,
 	})
 	if err := n.startRaft(); err != nil {
 		n.cancel(err)

@@ -31,15 +31,23 @@ func (l *watchedLog) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// problem returns why this node is unfit to lead, or nil. A failure is forgotten after a while, because only a leader
-// can find out that a disk has space again.
+// problem describes a write that hangs, or the last one if it has failed.
 func (l *watchedLog) problem() error {
 	switch w := l.last.Load(); {
 	case w == nil:
-	case w.err != nil && time.Since(w.at) < l.limit:
-		return fmt.Errorf("this node cannot write the quorum's log: %v", w.err)
-	case w.err == nil && time.Since(w.at) > l.limit:
+	case w.err != nil:
+		return fmt.Errorf("the last write of this node has failed: %v", w.err)
+	case time.Since(w.at) > l.limit:
 		return fmt.Errorf("a write to the quorum's log has taken more than %v; check this node's disk", l.limit)
 	}
 	return nil
+}
+
+// recentProblem is like problem, but forgets a failure after a while. If all disks were full, only a new leader can find
+// out that they have space again.
+func (l *watchedLog) recentProblem() error {
+	if w := l.last.Load(); w != nil && w.err != nil && time.Since(w.at) > l.limit {
+		return nil
+	}
+	return l.problem()
 }
