@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -119,6 +120,22 @@ func TestAllDisksFull(t *testing.T) {
 		}
 		quorumtest.Await(t, "a write", func() bool { return leader.Sync(t.Context()) == nil })
 		requireRegistered(t, c, c.IDs()...)
+	})
+}
+
+func TestChangeOfServersOnFullDiskLeavesNoTrace(t *testing.T) {
+	simulateDisks(t, func(t *testing.T, c *quorumtest.Cluster, disks map[int32]*disk) {
+		leader, other := c.Leader(), c.Node(c.Followers()[0])
+		disks[leader].full.Store(true)
+		if err := c.Node(leader).DemoteVoter(t.Context(), other.Self()); err == nil {
+			t.Fatal("the change has succeeded")
+		}
+		quorumtest.Await(t, "a write", func() bool { return other.Sync(t.Context()) == nil })
+		disks[leader].full.Store(false)
+		quorumtest.Await(t, "the node's return", func() bool { return c.Node(leader).Sync(t.Context()) == nil })
+		if got, want := c.Node(leader).Servers(), other.Servers(); !slices.Equal(got, want) {
+			t.Errorf("the former leader has the servers %#v, and the others %#v", got, want)
+		}
 	})
 }
 

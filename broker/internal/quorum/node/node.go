@@ -85,13 +85,13 @@ func Start(c Config) (*Node, error) {
 	n := &Node{
 		config: c, identity: c.Store.Identity, incarnation: rand.Uint64(), machine: state.New(),
 		logger:  cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
-		log:     &watchedLog{LogStore: c.Store.Log, limit: 6 * c.ElectionTimeout},
 		started: make(chan struct{}), committed: make(chan struct{}, 1), futureDone: make(chan struct{}, 1),
 		expired: make(chan struct{}), reconnected: make(chan struct{}), changed: make(chan struct{}),
 		heard: map[rpc.Member]bool{},
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	n.leadership, n.endLeadership = context.WithCancel(n.ctx)
+	n.log = &watchedLog{LogStore: c.Store.Log, limit: 6 * c.ElectionTimeout, stopped: n.ctx.Done()}
 	c.Mux.SetIdentity(n.Quorum(), n.Self())
 	n.transport = transport.New(transport.Config{
 		Quorum: n.Quorum(), Self: n.Self(), Address: c.Address, Network: c.Network, Mux: c.Mux,

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,8 +12,9 @@ import (
 // watchedLog notices that writes to raft's log hang or fail.
 type watchedLog struct {
 	raft.LogStore
-	limit time.Duration // how long a write may take, and how long a failure is remembered
-	last  atomic.Pointer[logWrite]
+	limit   time.Duration // how long a write may take, and how long a failure is remembered
+	stopped <-chan struct{}
+	last    atomic.Pointer[logWrite]
 }
 
 // logWrite is a write that is in progress or has failed.
@@ -21,7 +23,23 @@ type logWrite struct {
 	err error
 }
 
+// StoreLogs waits out a full disk if there is a configuration among the entries. A leader adopts its new configuration
+// even if it could not store it, and would keep it for good.
 func (l *watchedLog) StoreLogs(entries []*raft.Log) error {
+	for {
+		err := l.store(entries)
+		if err == nil || !slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }) {
+			return err
+		}
+		select {
+		case <-l.stopped:
+			return err
+		case <-time.After(l.limit / 10):
+		}
+	}
+}
+
+func (l *watchedLog) store(entries []*raft.Log) error {
 	l.last.Store(&logWrite{at: time.Now()})
 	if err := l.LogStore.StoreLogs(entries); err != nil {
 		l.last.Store(&logWrite{time.Now(), err})

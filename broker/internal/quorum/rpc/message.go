@@ -15,7 +15,6 @@ const (
 	Remove          Kind = 2
 	Describe        Kind = 3
 	Propose         Kind = 4
-	ReadIndex       Kind = 5
 	Heartbeat       Kind = 6 // keeps a session alive
 	AppendEntries   Kind = 7
 	RequestVote     Kind = 8
