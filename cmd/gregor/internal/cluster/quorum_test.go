@@ -94,7 +94,7 @@ func TestStatusWithoutAMajority(t *testing.T) {
 
 func TestStatusDoesWithoutTheQuorum(t *testing.T) {
 	f := startFakeQuorum(t)
-	for code, warns := range map[*kerr.Error]bool{kerr.ClusterAuthorizationFailed: false, kerr.RequestTimedOut: true} {
+	for code, warns := range map[*kerr.Error]bool{kerr.ClusterAuthorizationFailed: false, kerr.UnknownServerError: true} {
 		f.with(func() { f.quorum.errorCode = code.Code })
 		stdout, stderr, err := f.cluster.Run("status", "--format", "json")
 		contains(t, stdout, `"quorum":null`)
@@ -102,6 +102,13 @@ func TestStatusDoesWithoutTheQuorum(t *testing.T) {
 			t.Errorf("%s: got %v and the warning %q", code.Message, err, stderr)
 		}
 	}
+}
+
+// A Kafka broker whose controllers are down goes on serving its metadata.
+func TestStatusWhenTheQuorumTimesOut(t *testing.T) {
+	f := startFakeQuorum(t)
+	f.with(func() { f.quorum.errorCode = kerr.RequestTimedOut.Code })
+	f.cluster.Fails("the cluster is unavailable\nno leader of the quorum has answered", "status")
 }
 
 func TestRemove(t *testing.T) {

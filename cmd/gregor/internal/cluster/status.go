@@ -93,30 +93,39 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 		return nil, err
 	}
 	c.Probe(ctx, s)
-	quorum, err := c.ReadQuorum(context.WithoutCancel(ctx), s)
-	if err != nil {
-		s.Warnf("the state of the quorum is unknown: %v", s.Connection.Explain(err))
-	}
-	ctx, cancel := s.BestEffort(context.WithoutCancel(ctx))
-	defer cancel()
+	ctx = context.WithoutCancel(ctx) // each of the following has a limit of its own
 	var (
-		requests             sync.WaitGroup
-		moves                []placement.Move
-		settings             map[string]topology.Settings
-		movesErr, settingErr error
+		requests sync.WaitGroup
+		sizes    topology.Sizes
 	)
-	if c.IsUp(c.Controller) && quorum.CheckLeader() == nil {
-		requests.Go(func() { moves, movesErr = topology.Reassignments(ctx, s) })
-	}
-	requests.Go(func() { settings, settingErr = topology.ReadSettings(ctx, s, c.Topics()) })
+	requests.Go(func() { sizes = c.Sizes(ctx, s, nil) })
+	settings := bestEffort(ctx, s, topology.MinISRKey+" is", func(ctx context.Context) (map[string]topology.Settings, error) {
+		return topology.ReadSettings(ctx, s, c.Topics())
+	})
 	requests.Wait()
-	if movesErr != nil {
-		s.Warnf("the moves in progress are unknown: %v", s.Connection.Explain(movesErr))
+
+	// What needs the quorum or the controller comes last, because it may hold up other requests on its connection.
+	quorum := bestEffort(ctx, s, "the state of the quorum is", func(ctx context.Context) (*topology.Quorum, error) {
+		return c.ReadQuorum(ctx, s)
+	})
+	var moves []placement.Move
+	if c.IsUp(c.Controller) && quorum.CheckLeader() == nil {
+		moves = bestEffort(ctx, s, "the moves in progress are", func(ctx context.Context) ([]placement.Move, error) {
+			return topology.Reassignments(ctx, s)
+		})
 	}
-	if settingErr != nil {
-		s.Warnf("%s is unknown: %v", topology.MinISRKey, s.Connection.Explain(settingErr))
+	return assess(c, quorum, moves, settings, sizes), nil
+}
+
+// bestEffort turns a failure of read into a warning that begins with subject.
+func bestEffort[T any](ctx context.Context, s *admin.Session, subject string, read func(context.Context) (T, error)) T {
+	ctx, cancel := s.BestEffort(ctx)
+	defer cancel()
+	result, err := read(ctx)
+	if err != nil {
+		s.Warnf("%s unknown: %v", subject, s.Connection.Explain(err))
 	}
-	return assess(c, quorum, moves, settings, c.Sizes(context.WithoutCancel(ctx), s, nil)), nil
+	return result
 }
 
 func assess(
@@ -229,7 +238,7 @@ func (st *status) show(p *terminal.Page) {
 	for _, b := range st.Brokers {
 		p.Row(b.ID, b.Address, b.Rack, b.State, b.Leaders, b.Replicas, b.Bytes)
 	}
-	if st.Quorum != nil {
+	if st.Quorum != nil && len(st.Quorum.Members) > 0 {
 		p.Linef("")
 		showQuorum(p, st.Quorum)
 	}

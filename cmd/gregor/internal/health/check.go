@@ -55,14 +55,13 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 		if metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed); err != nil {
 			continue
 		}
-		r, err = assess(metadata, strict)
-		// What the metadata says is out of date while the quorum has no leader, so that comes first.
+		if r, err = assess(metadata, strict); err == nil {
+			err = checkGroupsLoaded(ctx, seed)
+		}
+		// What the metadata says is out of date while the quorum has no leader, so that problem comes first.
 		quorum := askQuorum(ctx, seed, connection.Timeout/3)
 		if err = cmp.Or(quorum.CheckLeader(), err); err == nil && strict {
 			err = quorum.CheckVoters()
-		}
-		if err == nil {
-			err = checkGroupsLoaded(ctx, seed)
 		}
 		break
 	}
@@ -72,8 +71,11 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 	return r, nil
 }
 
-// askQuorum returns nil if the broker does not tell in time. Kafka does not while its controllers have no leader.
+// askQuorum returns nil if the broker has no quorum or does not describe it.
 func askQuorum(ctx context.Context, broker kmsg.Requestor, limit time.Duration) *topology.Quorum {
+	if ctx.Err() != nil { // a timeout would be blamed on the quorum
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	quorum, _ := topology.AskQuorum(ctx, broker)

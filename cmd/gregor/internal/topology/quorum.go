@@ -52,6 +52,9 @@ type Member struct {
 
 // AskQuorum returns the quorum as one broker knows it. It returns nil if the cluster has none, or if the user may not
 // describe it.
+//
+// A Kafka broker waits for a leader instead of saying that there is none, so a timeout gives a quorum without a leader
+// or members. Later requests to that broker may then wait as well.
 func AskQuorum(ctx context.Context, broker kmsg.Requestor) (*Quorum, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{
@@ -61,6 +64,8 @@ func AskQuorum(ctx context.Context, broker kmsg.Requestor) (*Quorum, error) {
 	switch {
 	case admin.IsUnsupported(err):
 		return nil, nil
+	case errors.Is(err, context.DeadlineExceeded), err == nil && resp.ErrorCode == kerr.RequestTimedOut.Code:
+		return &Quorum{Members: []Member{}}, nil
 	case err != nil:
 		return nil, err
 	case resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code:
@@ -160,7 +165,7 @@ func (c *Cluster) ReadQuorum(ctx context.Context, s *admin.Session) (*Quorum, er
 }
 
 func (q *Quorum) supersedes(other *Quorum) bool {
-	return q.Leader != nil && (other.Leader == nil || q.Epoch > other.Epoch)
+	return len(other.Members) == 0 || q.Leader != nil && (other.Leader == nil || q.Epoch > other.Epoch)
 }
 
 // Voters returns the IDs of the voters, including the leader.
@@ -188,12 +193,12 @@ func (q *Quorum) CheckLeader() error {
 	if q == nil || q.Leader != nil {
 		return nil
 	}
-	const problem = "the quorum has no leader, so topics, partition leaders and ISRs cannot change"
 	if len(q.Members) == 0 {
-		return fmt.Errorf("%s; start a majority of its voters", problem)
+		return errors.New("no leader of the quorum has answered in time; check that a majority of its voters runs")
 	}
-	return fmt.Errorf("%s; %d of the voters %s must run and reach each other; if that many are gone for good, "+
-		"see gregor cluster recover --help", problem, q.Majority(), joinIDs(q.Voters()))
+	return fmt.Errorf("the quorum has no leader, so topics, partition leaders and ISRs cannot change; %d of the voters %s "+
+		"must run and reach each other; if they never will, see gregor cluster recover --help",
+		q.Majority(), joinIDs(q.Voters()))
 }
 
 // CheckVoters returns an error if a voter is away. A nil quorum has no problem.
