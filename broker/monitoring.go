@@ -81,6 +81,7 @@ func (b *Broker) attachMonitor(m monitored) {
 		ShareFetches:  m.shareFetches.Stats,
 		IsController:  b.control.Seated,
 		Controller:    m.member.ControllerStats,
+		Quorum:        b.quorumStatus(),
 		Following:     m.fetchers.Stats,
 		ISRChanges:    b.replicas.ISRChanges,
 		ACLs:          m.acls.Len,

@@ -98,6 +98,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.router.Add(s.finder.Routes()...)
 	b.serveRecords(s)
 	b.serveDiscovery(admin, levels, telemetry)
+	b.serveQuorumAdmin()
 	health := b.watchBrokers()
 	member, fence := b.serveCluster(ctx, events, admin, follower, allowed, health)
 	fetchers := b.startFetchers(fence, s)

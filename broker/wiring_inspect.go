@@ -18,6 +18,7 @@ func (b *Broker) serveQuestions(s *services) (*relay.Registry, *history.Recorder
 		Settings:      b.settings.Current,
 		Now:           b.now,
 		Cluster:       b.cluster,
+		Quorum:        b.quorumStatus(),
 		Leaders:       b.newPeerPool(),
 		Listeners:     b.listeners,
 		Connections:   b.server.Connections,

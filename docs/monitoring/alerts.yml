@@ -70,7 +70,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot reach a broker that is registered in ZooKeeper."
+          summary: "{{ $labels.instance }} cannot reach a broker that is registered in the cluster."
           description: Its log names the broker. Check the network and the address of the inter-broker listener.
 
       - alert: GregorControllerCount
@@ -79,7 +79,24 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The cluster has {{ $value }} active controllers."
-          description: Check the connections to ZooKeeper.
+          description: Run gregor cluster status. On ZooKeeper, check the connections to it.
+
+      - alert: GregorQuorumWithoutLeader
+        expr: gregor_quorum_has_leader == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader of the quorum."
+          description: A majority of the voters must run and reach each other. gregor cluster status names them.
+
+      - alert: GregorQuorumVoterAway
+        # Only the leader reports this, and the alert must outlast a change of leader.
+        expr: max by (job, node) (gregor_quorum_member_up{role="voter"}) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Voter {{ $labels.node }} does not respond to the leader of the quorum."
+          description: Start or replace it, and stop no other voter until then.
 
       - alert: GregorLogDirOffline
         expr: gregor_log_dir_offline == 1

@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/transactions"
@@ -31,7 +32,7 @@ import (
 	"gregor/wire"
 )
 
-// Parts are the parts of a broker that the views look into. All fields are required.
+// Parts are the parts of a broker that the views look into. All fields but Quorum are required.
 type Parts struct {
 	NodeID             int32
 	ClusterID, Version string
@@ -39,6 +40,7 @@ type Parts struct {
 	Now                func() time.Time
 
 	Cluster *cluster.Cache
+	Quorum  func() roster.Status
 	// Leaders asks other brokers for offsets. Their questions wait for that, so it must not be the relay's client.
 	Leaders     cluster.Client
 	Listeners   *listeners.Set
@@ -80,7 +82,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	groupview.Register(r, source, recorder)
 	groupexplain.Register(r, groupexplain.Config{Groups: p.Groups, Catalog: p.Catalog, Source: source})
 	brokerview.Register(r, brokerview.Config{
-		Version: p.Version, ClusterID: p.ClusterID, Catalog: p.Catalog, Dirs: p.Dirs, Disks: p.Disks,
+		Version: p.Version, ClusterID: p.ClusterID, Catalog: p.Catalog, Dirs: p.Dirs, Disks: p.Disks, Quorum: p.Quorum,
 		Listeners: p.Listeners, InterBrokerListener: conf.InterBrokerListener, History: recorder, Now: p.Now,
 	})
 	topicview.Register(r, topicview.Config{

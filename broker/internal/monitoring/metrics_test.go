@@ -189,6 +189,11 @@ func TestDocsMatchMetrics(t *testing.T) {
 	leader := brokertest.StartReplicated(t, broker.Config{}, listenerKey, anyPort)
 	leader.Claim(0, 1)
 	text += leader.Scrape()
+	q := brokertest.StartQuorum(t, 3, listenerKey, anyPort)
+	kafkatest.WaitFor(t, func() bool {
+		text += quorumLeader(t, q).Scrape()
+		return strings.Contains(text, "\ngregor_quorum_member_up{")
+	})
 	read := func(name string) string {
 		content, err := os.ReadFile("../../../docs/" + name)
 		if err != nil {

@@ -29,6 +29,7 @@ import (
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharefetch"
 	"gregor/broker/internal/tlsconfig"
@@ -70,6 +71,8 @@ type Sources struct {
 	ACLs         func() int
 	Denials      func(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, int64))
 	Disks        func() []diskspace.Stats
+	// Quorum is nil unless the broker is a node of the built-in quorum.
+	Quorum func() roster.Status
 	// ScheduledRuns counts the runs of gregor.retention.schedule.
 	ScheduledRuns func() int64
 	KeyIndexes    func() keyindex.Stats
@@ -189,7 +192,7 @@ func (s *Server) Close() {
 	s.serving.Wait()
 }
 
-// notReady returns why the broker is not ready, or "" if it is. A full or failed disk and a lost ZooKeeper session are
+// notReady returns why the broker is not ready, or "" if it is. A full or failed disk and a lost metadata session are
 // no reasons: the broker still serves what it can, and taking it out of service would not help.
 func (st *state) notReady() string {
 	if st.sources == nil {

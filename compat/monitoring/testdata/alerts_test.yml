@@ -26,6 +26,11 @@ tests:
       - {series: 'gregor_isr_expands_total{instance="flapping"}', values: 0+1x20}
       - {series: 'gregor_isr_shrinks_total{instance="one restart"}', values: 0+0x4 500+0x15}
       - {series: 'gregor_isr_expands_total{instance="one restart"}', values: 0+0x6 500+0x13}
+      - {series: 'gregor_quorum_has_leader{instance="cut off"}', values: 0+0x20}
+      - {series: 'gregor_quorum_has_leader{instance="one election"}', values: 1+0x14 0 1+0x4}
+      - {series: 'gregor_quorum_member_up{instance="old leader",node="3",role="voter"}', values: 0+0x13 stale}
+      - {series: 'gregor_quorum_member_up{instance="new leader",node="3",role="voter"}', values: _x14 0+0x6}
+      - {series: 'gregor_quorum_member_up{instance="new leader",node="4",role="observer"}', values: 0+0x20}
     promql_expr_test:
       - expr: count by (alertname, group, dir) (ALERTS{alertstate="firing"})
         eval_time: 15m
@@ -35,3 +40,5 @@ tests:
           - {labels: '{alertname="GregorProduceStopped",dir="/full"}', value: 1}
           - {labels: '{alertname="GregorDeletingForSpace",dir="/full"}', value: 1}
           - {labels: '{alertname="GregorISRFlapping"}', value: 1}
+          - {labels: '{alertname="GregorQuorumWithoutLeader"}', value: 1}
+          - {labels: '{alertname="GregorQuorumVoterAway"}', value: 1}

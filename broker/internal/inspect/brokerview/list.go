@@ -18,7 +18,7 @@ type State string
 const (
 	Running      State = "running"
 	Silent       State = "silent"       // registered, but it did not answer
-	Unregistered State = "unregistered" // known only from the replicas that are assigned to it
+	Unregistered State = "unregistered" // known only from its replicas, or as a member of the quorum
 )
 
 // Broker is one member of the cluster.
@@ -28,6 +28,7 @@ type Broker struct {
 	// Reason says why a broker is silent.
 	Reason     string     `json:"reason,omitempty"`
 	Controller bool       `json:"controller"`
+	QuorumRole Role       `json:"quorum_role,omitempty"`
 	Rack       string     `json:"rack,omitempty"`
 	Endpoints  []Endpoint `json:"endpoints"`
 	// Replicas counts the partitions that are assigned to the broker, and Leaders those that it leads.
@@ -83,6 +84,9 @@ func list(ctx context.Context, c relay.Caller, p placement) ([]Broker, []relay.S
 	}
 	for id, l := range p.Loads {
 		broker(id).Replicas, broker(id).Leaders = l.Replicas, l.Leaders
+	}
+	for id, role := range p.Roles {
+		broker(id).QuorumRole = role
 	}
 	for _, registered := range live.Brokers {
 		b := broker(registered.ID)

@@ -19,6 +19,7 @@ type placement struct {
 	Leaderless partitionSet
 	// Loads is nil unless the user may describe the cluster.
 	Loads map[int32]load
+	Roles roles
 }
 
 // load is the share of one broker.
@@ -29,6 +30,9 @@ func (a *answers) placement(_ context.Context, req api.Request, _ struct{}) (pla
 	out := placement{ClusterID: a.ClusterID}
 	if all {
 		out.Loads = make(map[int32]load)
+	}
+	if all && a.Quorum != nil {
+		out.Roles = rolesOf(a.Quorum())
 	}
 	for _, t := range a.Catalog.All() {
 		partitions, visible := t.Announced(), req.May(api.Describe, api.Topic(t.Name))

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/logdir"
@@ -24,7 +25,8 @@ type Config struct {
 	Listeners *listeners.Set
 	// InterBrokerListener is the name of the listener that clients should use only if there is no other.
 	InterBrokerListener string
-	History             *history.Recorder // nil without a console
+	History             *history.Recorder    // nil without a console
+	Quorum              func() roster.Status // nil without the built-in quorum
 	Now                 func() time.Time
 }
 

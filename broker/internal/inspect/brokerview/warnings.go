@@ -50,6 +50,9 @@ func SortWarnings(warnings []Warning) {
 
 func warningsOf(brokers []Broker, leaderless partitionSet) []Warning {
 	warnings := []Warning{}
+	if w, ok := quorumWarning(brokers); ok {
+		warnings = append(warnings, w)
+	}
 	var underReplicated, underMinISR partitionSet
 	for _, b := range brokers {
 		underReplicated.merge(b.status.UnderReplicated)
@@ -91,6 +94,10 @@ func warningsOf(brokers []Broker, leaderless partitionSet) []Warning {
 }
 
 func (b Broker) warnings() (all []Warning) {
+	lostSession := "It has stopped, or it has lost its ZooKeeper session."
+	if b.QuorumRole != "" {
+		lostSession = "It has stopped, or it has lost contact with the leader of the quorum."
+	}
 	switch {
 	case b.State == Silent:
 		all = append(all, Warning{
@@ -99,11 +106,18 @@ func (b Broker) warnings() (all []Warning) {
 			Reason:  fmt.Sprintf("It is registered in the cluster, but %s.", b.Reason),
 			Fix:     "Check its process and its log, and that the other brokers can reach its inter-broker listener.",
 		})
+	case b.State == Unregistered && b.Replicas == 0:
+		all = append(all, Warning{
+			Kind: "unregistered_broker", Severity: Attention,
+			Problem: fmt.Sprintf("Broker %d is a member of the quorum but is not registered.", b.ID),
+			Reason:  lostSession,
+			Fix:     fmt.Sprintf("Start it. If it is gone for good, remove it with gregor cluster remove %d.", b.ID),
+		})
 	case b.State == Unregistered:
 		all = append(all, Warning{
 			Kind: "unregistered_broker", Severity: Attention,
 			Problem: fmt.Sprintf("Broker %d has %s but is not registered.", b.ID, prose.Count(b.Replicas, "replica")),
-			Reason:  "It has stopped, or it has lost its ZooKeeper session.",
+			Reason:  lostSession,
 			Fix:     fmt.Sprintf("Start it. If it is gone for good, move its replicas with gregor cluster drain %d.", b.ID),
 		})
 	}
