@@ -106,7 +106,7 @@ func (n *Node) track(known map[rpc.Member]*health, status Status) map[rpc.Member
 		session, _ := n.machine.SessionOf(p.Node)
 		h := known[p.Member]
 		if h == nil || h.session != session.ID {
-			h = &health{session: session.ID, since: time.Now()}
+			h = &health{session: session.ID, since: time.Now(), last: p}
 		}
 		servers[p.Member] = h
 	}

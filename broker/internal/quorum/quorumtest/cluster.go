@@ -60,6 +60,10 @@ func StartOn(t testing.TB, network *Network, voters int, options ...func(*node.C
 		id := c.Add()
 		c.onLeader(func(leader *node.Node) error { return leader.AddVoter(t.Context(), c.Node(id).Self(), Address(id)) })
 	}
+	// A node that has not learned of the last promotion would not vote for the promoted node.
+	for _, id := range c.IDs() {
+		Await(t, "all nodes to know the voters", func() bool { return c.Node(id).Sync(t.Context()) == nil })
+	}
 	return c
 }
 
