@@ -85,6 +85,7 @@ func (b *Broker) serveCluster(
 	if !shared {
 		return nil, nil
 	}
+	b.replicas.SetCatchUp(session.Sync)
 	admin.SetAnnouncer(active)
 	admin.SetAssigner(active)
 	health.Subscribe(active.Recheck)

@@ -173,4 +173,4 @@ func (s *Session) Reconnected() <-chan struct{} { return nil }
 func (s *Session) SessionTimeout() time.Duration { return 18 * time.Second }
 
 // Sync implements sharedtree.Tree. Reads never lag.
-func (s *Session) Sync(context.Context) error { return nil }
+func (s *Session) Sync(context.Context) error { return s.before(Call{Method: "Sync"}) }

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/meta"
 	"gregor/wire"
 )
 
@@ -53,5 +54,25 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 	}
 	if got := b.Topic("new"); got == nil || !got.Partition(0).Leadership().IsLeader {
 		t.Error("the new topic is not led")
+	}
+}
+
+// A request can overtake the metadata that the controller wrote before it. A topic that was given the default
+// settings then would be trimmed by retention although it is compacted.
+func TestNewTopicGetsItsSettingsAlthoughTheMetadataLags(t *testing.T) {
+	b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
+	b.Controller().Resign()
+	brokertest.Part[*control.Fence](b.Broker).SetControllerEpoch(0)
+	b.Session.Intercept(func(c brokertest.Call) error {
+		if c.Method == "Sync" {
+			b.StoreConfig(meta.TopicConfigPath("new"), map[string]string{"cleanup.policy": "compact"})
+		}
+		return nil
+	})
+	r := kafkatest.LeaderAndISRRequest(7, "new", [16]byte{1}, kafkatest.SoleReplica(0, 0, 1))
+	r.Version, r.BrokerEpoch = 7, -1
+	b.Call(7, r)
+	if got := b.Topic("new").Overrides(); got["cleanup.policy"] != "compact" {
+		t.Errorf("the topic has the settings %v", got)
 	}
 }

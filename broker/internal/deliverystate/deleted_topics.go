@@ -19,7 +19,7 @@ func (s *Store) knows(key Key) bool {
 // lack a topic that another broker has just created.
 func (s *Store) Deleted(ctx context.Context, name, id string) (bool, error) {
 	if shared, ok := s.config.Metadata.(interface{ Sync(context.Context) error }); ok {
-		if err := shared.Sync(ctx); err != nil { // this broker's ZooKeeper server may be behind
+		if err := shared.Sync(ctx); err != nil { // this broker's copy of the metadata may be behind
 			return false, fmt.Errorf("reading topic %s: %w", name, err)
 		}
 	}

@@ -43,7 +43,8 @@ type Manager struct {
 	logger    *slog.Logger
 	locks     topiclock.Table
 	observers []Observer
-	peers     *Peers // nil without a cluster
+	peers     *Peers                      // nil without a cluster
+	catchUp   func(context.Context) error // nil without a cluster
 
 	isrShrinks, isrExpands atomic.Int64
 
@@ -73,6 +74,10 @@ func (m *Manager) Open(nodeID int32, dirs *logdir.Set, readConfig ConfigReader, 
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t controller.Topic) bool { return t.Deleting })
 	return m.create(topics, true)
 }
+
+// SetCatchUp sets the function that waits until this broker reads all that the controller has written to the metadata.
+// It must be called before the broker joins a cluster.
+func (m *Manager) SetCatchUp(wait func(context.Context) error) { m.catchUp = wait }
 
 // Catalog returns the catalog that m changes.
 func (m *Manager) Catalog() *Catalog { return m.catalog }

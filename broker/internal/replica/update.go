@@ -92,6 +92,12 @@ func (m *Manager) readMissingConfigs(ctx context.Context, updates []Update) erro
 			missing = append(missing, u)
 		}
 	}
+	// The controller's request can overtake its write, and a topic that is not found would get the default retention.
+	if len(missing) > 0 && m.catchUp != nil {
+		if err := m.catchUp(ctx); err != nil {
+			return fmt.Errorf("reading the configuration of topic %s: %w", missing[0].Name, err)
+		}
+	}
 	return controller.InParallel(len(missing), func(i int) (err error) {
 		u := missing[i]
 		u.Config, err = m.readConfig(ctx, u.Name)

@@ -65,6 +65,11 @@ func (p *shard) removeDeletedTopics() {
 
 // dropExisting takes the topics that the metadata has out of ids.
 func (c *Coordinator) dropExisting(ctx context.Context, ids topicSet) error {
+	if shared, ok := c.config.Metadata.(interface{ Sync(context.Context) error }); ok {
+		if err := shared.Sync(ctx); err != nil { // this broker's copy of the metadata may lack a new topic
+			return fmt.Errorf("listing topics: %w", err)
+		}
+	}
 	names, err := c.config.Metadata.Children(ctx, meta.TopicsPath)
 	if err != nil {
 		return fmt.Errorf("listing topics: %w", err)
