@@ -1,0 +1,3 @@
+// Package quorum tests clusters on the built-in quorum with the real binary: the mistakes that must never start a second
+// cluster, growing from a single broker, and adding, replacing and removing nodes under load. It needs only Go.
+package quorum
