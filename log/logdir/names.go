@@ -40,8 +40,9 @@ const (
 	deleted
 	future
 	stray
-	metadata // KRaft's own log, which is Kafka's alone
-	quorum   // the built-in quorum's files
+	metadata  // KRaft's own log, which is Kafka's alone
+	quorum    // the built-in quorum's files
+	oldQuorum // those that it has set aside
 )
 
 // metadataDir is the log of Kafka's controllers in KRaft mode. It is left as it is: Kafka goes on with it when the directory goes back.
@@ -77,11 +78,13 @@ func parseName(name string) (TopicPartition, dirKind) {
 		}
 		return tp, s.kind
 	}
-	tp, ok := parsePartition(name)
-	if !ok {
-		return TopicPartition{}, foreign
+	if tp, ok := parsePartition(name); ok {
+		return tp, live
 	}
-	return tp, live
+	if strings.HasPrefix(name, quorumDir+".old") {
+		return TopicPartition{}, oldQuorum
+	}
+	return TopicPartition{}, foreign
 }
 
 func parsePartition(name string) (TopicPartition, bool) {

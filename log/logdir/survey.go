@@ -121,7 +121,7 @@ func (s *Survey) lookAtDirectories(fsys vfs.FS) error {
 		if err := checkLink(path); err != nil && (kind == live || kind == metadata) {
 			return err
 		}
-		if kind == quorum {
+		if kind == quorum || kind == oldQuorum {
 			continue
 		}
 		if kind != live {

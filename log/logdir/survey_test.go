@@ -11,7 +11,8 @@ import (
 
 func TestLook(t *testing.T) {
 	mem := crashfs.New()
-	for _, d := range []string{"a-0", "a-1", "b-0.0123456789abcdef0123456789abcdef-delete", "c-0.0123456789abcdef0123456789abcdef-future", "x", metadataDir, quorumDir} {
+	for _, d := range []string{"a-0", "a-1", "b-0.0123456789abcdef0123456789abcdef-delete", "c-0.0123456789abcdef0123456789abcdef-future", "x", metadataDir,
+		quorumDir, quorumDir + ".old1"} {
 		if err := mem.MkdirAll("/d/" + d); err != nil {
 			t.Fatal(err)
 		}
