@@ -20,6 +20,7 @@ func brokerImports() map[string][]string {
 	maps.Copy(internal, consoleImports())
 	maps.Copy(internal, viewImports())
 	maps.Copy(internal, operationsImports())
+	maps.Copy(internal, quorumImports())
 	for name, row := range internal {
 		allowed := strings.Fields(row.public)
 		for _, sibling := range strings.Fields(row.internal) {
@@ -76,11 +77,11 @@ func internalImports() map[string]internalRow {
 
 		// Cluster.
 		"membership": {
-			"activecontroller cluster control election liveness replica transfer treewatch zookeeper",
+			"activecontroller cluster control election liveness replica sharedtree transfer treewatch",
 			"broker/controller broker/meta log/logdir",
 		},
 		"activecontroller": {
-			"api cluster control election kafkaerr liveness loglimit replica topics treewatch zookeeper",
+			"api cluster control election kafkaerr liveness loglimit replica sharedtree topics treewatch",
 			"broker/config broker/controller broker/meta broker/peers log/logdir",
 		},
 		"election": {"kafkaerr", "broker/controller"},
@@ -88,7 +89,7 @@ func internalImports() map[string]internalRow {
 			"api cluster kafkaerr loglimit replica",
 			"broker/controller broker/meta broker/peers log/logdir wire",
 		},
-		"repair":    {"cluster loglimit replica zookeeper", "broker/controller broker/meta log log/logdir"},
+		"repair":    {"cluster loglimit replica sharedtree", "broker/controller broker/meta log log/logdir"},
 		"liveness":  {"cluster replica", "broker/peers"},
 		"transfer":  {"api cluster replica syncbarrier", "log/logdir wire"},
 		"treepath":  {"", "broker/meta"},
@@ -133,16 +134,19 @@ func internalImports() map[string]internalRow {
 		"acl":      {"", ""},
 		"aclstore": {"acl treepath", "broker/controller broker/meta"},
 		"authorizer": {
-			"acl aclstore api audit kafkaerr treewatch zookeeper",
+			"acl aclstore api audit kafkaerr sharedtree treewatch",
 			"broker/config broker/controller broker/meta",
 		},
 
-		"securitycheck": {"authorizer sasl scram tlsconfig", "broker/config broker/controller broker/meta log/logdir"},
+		"securitycheck": {
+			"api authorizer sasl scram tlsconfig",
+			"broker/config broker/controller broker/meta log/logdir",
+		},
 
 		// Monitoring.
 		"monitoring": {
 			"acl activecontroller archiver cluster conversion deadletter delivery diskspace follower groups isr " +
-				"keyindex lag listeners liveness maintenance replica sharefetch tlsconfig",
+				"keyindex lag listeners liveness maintenance quorum/roster replica sharefetch tlsconfig",
 			"broker/config broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"lag": {"cluster replica", "log log/batch log/logdir"},
@@ -164,7 +168,7 @@ func internalImports() map[string]internalRow {
 
 		// Tests.
 		"brokertest": {
-			"cluster groups kafkatest membership replica settings testhook transactions treewatch zookeeper",
+			"cluster groups kafkatest membership replica settings sharedtree testhook transactions treewatch",
 			"broker broker/config broker/controller broker/meta log/batch log/vfs log/vfs/faultfs wire",
 		},
 		"kafkatest": {"", "broker/peers broker/quota broker/twophase log/batch"},
@@ -196,6 +200,9 @@ func brokerForbiddenImports() map[string][]string {
 		"broker/internal/transactions":       {"net/http", "os/exec"},
 		"broker/internal/relay":              {"net/http", "os/exec"},
 		"broker/internal/inspect/brokerview": {"net/http", "os/exec"},
+		"broker/internal/quorum/admin":       {"net/http", "os/exec"},
+		"broker/internal/quorum/formation":   {"net/http", "os/exec"},
+		"broker/internal/quorum/link":        {"net/http", "os/exec"},
 	}
 	for name := range consoleImports() {
 		rows["broker/internal/"+name] = []string{"os/exec"}

@@ -26,7 +26,7 @@ func commandImports() map[string][]string {
 			cli + "admin", cli + "connect", cli + "inventory", cli + "position", cli + "terminal",
 			cli + "usage",
 		},
-		cli + "health":     {cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
+		cli + "health":     {cli + "admin", cli + "connect", cli + "terminal", cli + "topology", cli + "usage"},
 		cli + "interrupt":  {},
 		cli + "inventory":  {cli + "admin", cli + "connect", cli + "position", cli + "terminal"},
 		cli + "kafkaenv":   {"broker/config"},

@@ -37,11 +37,11 @@ func viewImports() map[string]internalRow {
 		"inspect": {
 			"archiver audit cluster delivery diskspace groups inspect/brokerview inspect/clientview " +
 				"inspect/groupexplain inspect/groupview inspect/history inspect/recordview inspect/topicview " +
-				"inspect/txnview keyindex listeners maintenance relay replica transactions",
+				"inspect/txnview keyindex listeners maintenance quorum/roster relay replica transactions",
 			"broker/config broker/quota log/logdir log/vfs wire",
 		},
 		"inspect/brokerview": {
-			"api diskspace inspect/history inspect/prose listeners relay replica",
+			"api diskspace inspect/history inspect/prose listeners quorum/roster relay replica",
 			"broker/meta log/logdir",
 		},
 		"inspect/clientview": {"api inspect/listing relay", "broker/peers wire"},

@@ -33,9 +33,11 @@ func bannedImports() map[string]string {
 // exceptions are "rule file[:name]" with the reason.
 func exceptions() map[string]string {
 	return map[string]string{
-		"import broker/config/listener.go:net": "takes host and port apart; opens nothing",
-		"import broker/config/http.go:net":     "puts host and port together; opens nothing",
-		"import broker/meta/brokernode.go:net": "puts host and port together; opens nothing",
+		"import broker/config/listener.go:net":        "takes host and port apart; opens nothing",
+		"import broker/config/http.go:net":            "puts host and port together; opens nothing",
+		"import broker/config/cluster.go:net":         "takes host and port apart; opens nothing",
+		"import broker/config/cluster_address.go:net": "puts host and port together; opens nothing",
+		"import broker/meta/brokernode.go:net":        "puts host and port together; opens nothing",
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
 		"variable compat/deps/deps.go:pythonPackages":   "a list that nothing assigns",
