@@ -17,7 +17,8 @@ func (n *Node) propose(ctx context.Context, entry []byte, applied func() bool) e
 	var lastErr error
 	for ctx.Err() == nil {
 		leadership := n.currentLeadership()
-		pause := patience
+		// A leader that has taken the entry seldom drops it and stays the leader. Early repeats would burden a slow disk.
+		pause := n.callTimeout() / 2
 		if _, err := n.callLeaderOnce(ctx, leadership, patience, rpc.Propose, entry); err != nil {
 			pause = n.retryPause()
 			if ctx.Err() == nil {
@@ -63,7 +64,11 @@ func (n *Node) servePropose(_ context.Context, m rpc.Message) ([]byte, error) {
 	if err := state.Check(m.Body); err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrRejected, err)
 	}
-	n.raft.Apply(m.Body, 2*n.config.ElectionTimeout)
+	// Only waiting for the future would tell whether it has timed out, and that may never return after a shutdown.
+	start, limit := time.Now(), 2*n.config.ElectionTimeout
+	if n.raft.Apply(m.Body, limit); time.Since(start) >= limit {
+		return nil, errors.New("it is waiting for its disk")
+	}
 	return nil, nil
 }
 
