@@ -2,10 +2,8 @@ package formation
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"gregor/broker/internal/quorum/rpc"
 )
@@ -128,7 +126,10 @@ func (s situation) decideAsMember(members []answer) decision {
 
 // yieldsTo reports whether this node is the one to stop of two with the same directory.
 func (s situation) yieldsTo(twin answer) bool {
-	if s.self.Running != twin.Running {
+	switch {
+	case s.self.Leader != rpc.Server{}: // the leader replicates to only one of them
+		return false
+	case s.self.Running != twin.Running:
 		return twin.Running
 	}
 	return s.self.moved() || !twin.moved()
@@ -196,42 +197,4 @@ func (s situation) decideToJoin(members []answer) decision {
 		return waitf("%s", noLeader(q, members))
 	}
 	return decision{action: join, quorum: q, leader: leader}
-}
-
-// noLeader explains why a quorum, of which members have answered, has no leader.
-func noLeader(q rpc.Quorum, members []answer) string {
-	var missing []string
-	for _, a := range members {
-		for _, server := range a.Servers {
-			present := slices.ContainsFunc(members, func(b answer) bool { return b.Member == server.Member })
-			if name := fmt.Sprintf("node %d at %s", server.Node, server.Address); server.Voter && !present {
-				missing = append(missing, name)
-			}
-		}
-	}
-	slices.Sort(missing)
-	text := fmt.Sprintf("cluster %s has no leader", q.Cluster)
-	if missing != nil {
-		text += ", and these voters are down or have lost their data: " + strings.Join(slices.Compact(missing), ", ")
-	}
-	text += "; start a majority of the voters; if their data is lost for good, stop a node that still has its own"
-	if len(members) > 0 {
-		text += " (" + addresses(members) + ")"
-	}
-	return text + " and run gregor cluster recover there"
-}
-
-// unanswered explains which nodes have not answered.
-func unanswered(silent []answer) decision {
-	for _, a := range silent {
-		switch {
-		case errors.Is(a.err, rpc.ErrUnsupported):
-			return blockedf("%s is not a node of a cluster: restart it with the same --cluster, or correct the list (%v)",
-				a.asked, a.err)
-		case errors.Is(a.err, rpc.ErrDenied):
-			return blockedf("%s does not let this node in: %v", a.asked, a.err)
-		}
-	}
-	return waitf("a new cluster needs all listed nodes, and there is no answer from %s: start them with the same "+
-		"--cluster, or correct the list (%v)", addresses(silent), silent[0].err)
 }

@@ -146,6 +146,7 @@ func TestDecisionsOfAMember(t *testing.T) {
 		"working":              {[]trait{leaderOf("x", 1), memberOf("y", 1), leaderOf("y", 1)}, resume, "cluster y"},
 		"copy":                 {[]trait{copyOfB, member, member}, refuse, "node 2 is already running at b"},
 		"original":             {[]trait{member, copyOfA, member}, resume, ""},
+		"stale original runs":  {[]trait{leaderOf("x", 1), with(copyOfA, func(a *answer) { a.Running, a.Servers = true, nil }), member}, resume, ""},
 		"moved with leader":    {[]trait{copyOfB, refused, leaderOf("x", 1)}, resume, ""},
 		"moved without leader": {[]trait{copyOfB, refused, member}, wait, "change one address at a time"},
 		"missed the export":    {[]trait{member, imported, empty}, wait, "imported on another node"},

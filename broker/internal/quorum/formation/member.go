@@ -76,7 +76,7 @@ func (s *starter) run(ctx context.Context) (*Member, error) {
 	isNew := s.isNew
 	go func() {
 		defer close(m.stopped)
-		if err := s.watch(watching, starting); err != nil {
+		if err := s.watch(watching, starting, n); err != nil {
 			m.failed <- err
 			endStart(err)
 		}
@@ -166,18 +166,19 @@ func awaitVoters(ctx context.Context, n *node.Node) error {
 	}
 }
 
-// watch returns an error when the node must stop, and nil when ctx ends. Until starting ends, it reports why the node
-// waits.
-func (s *starter) watch(ctx, starting context.Context) error {
+// watch returns an error when the node must stop, and nil when ctx ends or the node has failed. Until starting ends,
+// it reports why the node waits.
+func (s *starter) watch(ctx, starting context.Context, n *node.Node) error {
 	var conflicts loglimit.Limiter
-	for asked := time.Now(); sleep(ctx, watchInterval) == nil; {
+	for asked := time.Now(); sleep(ctx, watchInterval) == nil && n.Err() == nil; {
 		self := s.greeter.current()
 		hasLeader := self.Leader != rpc.Server{}
-		if hasLeader && s.confirmed && (!self.leads() || time.Since(asked) < leaderInterval) {
+		settled := hasLeader && s.confirmed && starting.Err() != nil
+		if settled && (!self.leads() || time.Since(asked) < leaderInterval) {
 			continue
 		}
 		asked = time.Now()
-		now := s.look(ctx)
+		now := s.look(ctx, helloTimeout)
 		d := decide(now)
 		if d.action == refuse {
 			return errors.New(d.reason)
@@ -192,16 +193,15 @@ func (s *starter) watch(ctx, starting context.Context) error {
 			d.leader = rpc.Server{Member: self.Member, Address: s.Address}
 		}
 		if !hasLeader || !s.confirmed {
-			if err := s.checkIn(ctx, d, now.self); errors.Is(err, rpc.ErrRejected) {
+			if err := s.checkIn(ctx, d, now.self, requestTimeout); errors.Is(err, rpc.ErrRejected) {
 				return err
 			}
 		}
 		if s.discarded {
 			return fmt.Errorf("node %d has been replaced in the quorum: %w", self.Node, errMustJoin)
 		}
-		if starting.Err() == nil && !hasLeader {
-			members := filter(now.answers, func(a answer) bool { return a.Quorum == self.Quorum && a.Process != self.Process })
-			s.progress.report(waitf("%s", noLeader(self.Quorum, append(members, answer{hello: self, asked: s.Address}))))
+		if starting.Err() == nil {
+			s.progress.report(now.whyNotReady(d))
 		}
 	}
 	return nil

@@ -18,6 +18,9 @@ import (
 const (
 	// requestTimeout bounds a request to the leader, which may have to ask two nodes and commit three entries.
 	requestTimeout = 15 * time.Second
+	// resumeTimeout bounds each question of a member that needs no answer to resume. The others may need its vote, and
+	// it asks again once it runs.
+	resumeTimeout = time.Second
 	// lingerPeriod is how long a node that refuses still answers, so that the other nodes learn of the problem too.
 	lingerPeriod = 3 * maxInterval
 )
@@ -90,7 +93,11 @@ func (s *starter) start(ctx context.Context) (*Member, error) {
 // form returns once the quorum directory is one that this node may run on.
 func (s *starter) form(ctx context.Context) error {
 	for {
-		now := s.look(ctx)
+		helloLimit, checkInLimit := helloTimeout, requestTimeout
+		if self := s.greeter.current(); self.inQuorum() && !self.needsApproval() && !s.discarded && s.frozen == nil {
+			helloLimit, checkInLimit = resumeTimeout, resumeTimeout
+		}
+		now := s.look(ctx, helloLimit)
 		if ctx.Err() != nil {
 			return s.interrupted(ctx)
 		}
@@ -111,7 +118,7 @@ func (s *starter) form(ctx context.Context) error {
 				return s.becomeJoiner(store.Identity{Quorum: d.quorum, Self: self})
 			}
 		case resume:
-			err = s.checkIn(ctx, d, now.self)
+			err = s.checkIn(ctx, d, now.self, checkInLimit)
 			if s.discarded {
 				continue
 			}
@@ -140,7 +147,9 @@ func (s *starter) interrupted(ctx context.Context) error {
 }
 
 // look asks the listed nodes, and the members that this node knows of.
-func (s *starter) look(ctx context.Context) situation {
+func (s *starter) look(ctx context.Context, limit time.Duration) situation {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	now := situation{self: s.greeter.current(), previous: s.answers, discarded: s.discarded, frozen: s.frozen}
 	addresses := slices.Concat(s.Nodes, s.greeter.fellows())
 	for _, server := range now.self.Servers {
@@ -203,11 +212,11 @@ func (s *starter) become(id store.Identity) {
 }
 
 // checkIn asks the leader, if there is one, whether this node is the member that it takes itself for.
-func (s *starter) checkIn(ctx context.Context, d decision, self hello) error {
+func (s *starter) checkIn(ctx context.Context, d decision, self hello, limit time.Duration) error {
 	if d.leader == (rpc.Server{}) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	request := roster.CheckIn{Process: self.Process, Address: s.Address, Member: self.Member}
 	if !self.Running && s.store != nil {

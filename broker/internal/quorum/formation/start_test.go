@@ -77,6 +77,25 @@ func TestNodesWaitForAllAndResumeWithAMajority(t *testing.T) {
 	})
 }
 
+func TestSilentLeaderDoesNotDelayTheMemberThatMakesAMajority(t *testing.T) {
+	inRunningCluster(t, func(t *testing.T, c *testCluster) {
+		c.b.kill()
+		c.network.Isolate("a")
+		began := time.Now()
+		if up(c.b); time.Since(began) > 4*time.Second {
+			t.Errorf("the start has taken %v", time.Since(began))
+		}
+	})
+}
+
+func TestMemberSaysThatTheLeaderCannotReachIt(t *testing.T) {
+	inRunningCluster(t, func(t *testing.T, c *testCluster) {
+		c.b.kill()
+		c.network.Cut("a", "b")
+		c.b.launch().expectWaiting("the leader at a does not reach this node at b")
+	})
+}
+
 func TestSingleBrokerFoundsTheCluster(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *testCluster) {
 		c.b.runAsSingleBroker("single")

@@ -1,0 +1,65 @@
+package formation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/broker/internal/quorum/rpc"
+)
+
+// noLeader explains why a quorum, of which members have answered, has no leader.
+func noLeader(q rpc.Quorum, members []answer) string {
+	var missing []string
+	for _, a := range members {
+		for _, server := range a.Servers {
+			present := slices.ContainsFunc(members, func(b answer) bool { return b.Member == server.Member })
+			if name := fmt.Sprintf("node %d at %s", server.Node, server.Address); server.Voter && !present {
+				missing = append(missing, name)
+			}
+		}
+	}
+	slices.Sort(missing)
+	text := fmt.Sprintf("cluster %s has no leader", q.Cluster)
+	if missing != nil {
+		text += ", and these voters are down or have lost their data: " + strings.Join(slices.Compact(missing), ", ")
+	}
+	text += "; start a majority of the voters; if their data is lost for good, stop a node that still has its own"
+	if len(members) > 0 {
+		text += " (" + addresses(members) + ")"
+	}
+	return text + " and run gregor cluster recover there"
+}
+
+// whyNotReady explains what a member that runs is waiting for.
+func (s situation) whyNotReady(d decision) decision {
+	self := s.self
+	denied := filter(s.answers, func(a answer) bool { return errors.Is(a.err, rpc.ErrDenied) })
+	switch {
+	case len(denied) > 0:
+		return unanswered(denied)
+	case self.Leader != rpc.Server{}:
+		return waitf("catching up with the leader, node %d at %s", self.Leader.Node, self.Leader.Address)
+	case d.leader != rpc.Server{}:
+		return waitf("the leader at %s does not reach this node at %s yet; if that lasts, check the address, the "+
+			"firewall and the leader's log", d.leader.Address, self.Address)
+	}
+	members := filter(s.answers, func(a answer) bool { return a.Quorum == self.Quorum && a.Process != self.Process })
+	return waitf("%s", noLeader(self.Quorum, append(members, answer{hello: self, asked: self.Address})))
+}
+
+// unanswered explains which nodes have not answered.
+func unanswered(silent []answer) decision {
+	for _, a := range silent {
+		switch {
+		case errors.Is(a.err, rpc.ErrUnsupported):
+			return blockedf("%s is not a node of a cluster: restart it with the same --cluster, or correct the list (%v)",
+				a.asked, a.err)
+		case errors.Is(a.err, rpc.ErrDenied):
+			return blockedf("%s does not let this node in: %v", a.asked, a.err)
+		}
+	}
+	return waitf("a new cluster needs all listed nodes, and there is no answer from %s: start them with the same "+
+		"--cluster, or correct the list (%v)", addresses(silent), silent[0].err)
+}
