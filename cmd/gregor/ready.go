@@ -26,7 +26,8 @@ func announceReady(b *broker.Broker, layers []config.Layer, addressFile string, 
 	if secured {
 		line += " -F CLIENT.properties"
 	}
-	if !slices.ContainsFunc(addrs, acceptsRemoteClients) {
+	// The list of a cluster has said where its nodes are.
+	if config.Merge(layers...)[clusterKey] == "" && !slices.ContainsFunc(addrs, acceptsRemoteClients) {
 		_, port, _ := net.SplitHostPort(addrs[0])
 		fix := "use --listen :" + port + " or set listeners"
 		if secured { // --listen would replace the listener with a PLAINTEXT one
