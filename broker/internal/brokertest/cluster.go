@@ -11,6 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 
@@ -145,12 +146,14 @@ func (c *Cluster) State(topic string, partition int32) meta.PartitionState {
 	return state
 }
 
-// tree returns ZooKeeper, or else the copy of a running node, which may lag.
+// tree returns ZooKeeper, or else the copy of a running node once that is current.
 func (c *Cluster) tree() meta.Tree {
 	if c.ZooKeeper != nil {
 		return c.ZooKeeper
 	}
-	return c.Running()[0].Tree()
+	tree := c.Running()[0].Tree().(sharedtree.Tree)
+	kafkatest.WaitFor(c.T, func() bool { return tree.Sync(c.T.Context()) == nil })
+	return tree
 }
 
 // WaitForISR waits until a partition's leader has exactly these replicas in sync, and returns it.
