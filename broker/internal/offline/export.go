@@ -98,8 +98,8 @@ func nextExportStep(r export.Result) string {
 	const notYet = "the export is not complete, and no broker starts on ZooKeeper yet: run the same command on "
 	switch {
 	case r.Needed == 0:
-		return "the export is complete: start the brokers with zookeeper.connect and without --cluster; " +
-			"before Apache Kafka starts on a node, repeat this command there if it still has " + store.DirName
+		return "the export is complete: run it on any node that has not run it yet, and start the brokers with " +
+			"zookeeper.connect and without --cluster; for Apache Kafka, repeat it on nodes that still have " + store.DirName
 	case len(r.Candidates) == 0:
 		return notYet + "the other nodes"
 	case len(r.Candidates) == 1:
