@@ -87,7 +87,9 @@ func (n *Node) expireWhile(leadership context.Context) {
 				return
 			}
 		}
-		n.endFailedSessions(servers, status)
+		if n.takesEntries() {
+			n.endFailedSessions(servers, status)
+		}
 		select {
 		case <-leadership.Done():
 			return

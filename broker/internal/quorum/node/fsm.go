@@ -71,7 +71,7 @@ func (n *Node) announceCommits() {
 			return
 		case <-n.committed:
 		}
-		if n.IsLeader() && len(n.Servers()) > 1 {
+		if n.takesEntries() && len(n.Servers()) > 1 {
 			n.raft.Barrier(0)
 		}
 	}

@@ -58,12 +58,13 @@ type Node struct {
 	committed   chan struct{} // has a value after an entry was applied
 	writes      sequencer
 
-	ctx      context.Context // ends when the node stops, with the reason as its cause
-	cancel   context.CancelCauseFunc
-	leaving  atomic.Bool // the session is to end for good
-	running  sync.WaitGroup
-	stopOnce sync.Once
-	stopErr  error
+	ctx         context.Context // ends when the node stops, with the reason as its cause
+	cancel      context.CancelCauseFunc
+	leaving     atomic.Bool // the session is to end for good
+	handingOver atomic.Bool // TransferLeadership is running
+	running     sync.WaitGroup
+	stopOnce    sync.Once
+	stopErr     error
 
 	mu            sync.Mutex
 	session       uint64 // the session that expired belongs to, or 0
@@ -168,7 +169,7 @@ func (n *Node) Abandon() error {
 		n.cancel(meta.ErrClosed)
 		n.machine.Close()
 		n.disconnect()
-		n.awaitFutures()
+		n.drainFutures()
 		n.stopErr = n.raft.Shutdown().Error()
 		n.running.Wait()
 		n.stopErr = errors.Join(n.stopErr, n.config.Store.Close())

@@ -54,7 +54,7 @@ func (n *Node) await(ctx context.Context, holds func() bool) error {
 
 // servePropose responds as soon as raft has taken the entry. The sender finds the outcome in its own state.
 func (n *Node) servePropose(_ context.Context, m rpc.Message) ([]byte, error) {
-	if !n.IsLeader() {
+	if !n.takesEntries() {
 		return nil, rpc.ErrNotLeader
 	}
 	if !n.isMember(m.From) {

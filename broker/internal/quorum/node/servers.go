@@ -16,71 +16,38 @@ import (
 // Like the other changes of the configuration, it returns when the change is committed, and fails with
 // rpc.ErrNotLeader unless this node leads. After an error the change may still be made.
 func (n *Node) AddNonvoter(ctx context.Context, m rpc.Member, address string) error {
-	return n.lead(ctx, func() raft.Future {
+	return n.reconfigure(ctx, func() raft.Future {
 		return n.raft.AddNonvoter(serverID(m), raft.ServerAddress(address), 0, n.callTimeout())
 	})
 }
 
 // AddVoter adds a server with a vote, or gives one to a member.
 func (n *Node) AddVoter(ctx context.Context, m rpc.Member, address string) error {
-	return n.lead(ctx, func() raft.Future {
+	return n.reconfigure(ctx, func() raft.Future {
 		return n.raft.AddVoter(serverID(m), raft.ServerAddress(address), 0, n.callTimeout())
 	})
 }
 
 // DemoteVoter takes the vote from a member.
 func (n *Node) DemoteVoter(ctx context.Context, m rpc.Member) error {
-	return n.lead(ctx, func() raft.Future { return n.raft.DemoteVoter(serverID(m), 0, n.callTimeout()) })
+	return n.reconfigure(ctx, func() raft.Future { return n.raft.DemoteVoter(serverID(m), 0, n.callTimeout()) })
 }
 
 // RemoveServer removes a member. Its session ends soon after.
 func (n *Node) RemoveServer(ctx context.Context, m rpc.Member) error {
-	return n.lead(ctx, func() raft.Future { return n.raft.RemoveServer(serverID(m), 0, n.callTimeout()) })
+	return n.reconfigure(ctx, func() raft.Future { return n.raft.RemoveServer(serverID(m), 0, n.callTimeout()) })
 }
 
-// TransferLeadership makes the most up-to-date voter stand for election, and returns when this node has stepped down.
-func (n *Node) TransferLeadership(ctx context.Context) error {
-	if !n.IsLeader() {
+func (n *Node) reconfigure(ctx context.Context, change func() raft.Future) error {
+	if !n.takesEntries() {
 		return rpc.ErrNotLeader
 	}
-	var best *Progress
-	for _, p := range n.Status().Servers {
-		// Raft's own choice could be a node that is down, or one that has ended its session because it is stopping.
-		_, alive := n.machine.SessionOf(p.Node)
-		if p.Voter && p.Member != n.Self() && alive && p.Err == nil && (best == nil || p.Match > best.Match) {
-			best = &p
-		}
-	}
-	if best == nil {
-		return errors.New("no other voter can take over the quorum's leadership")
-	}
-	return n.lead(ctx, func() raft.Future {
-		return n.raft.LeadershipTransferToServer(serverID(best.Member), raft.ServerAddress(best.Address))
-	})
+	return n.awaitFuture(ctx, change)
 }
 
-// resign hands over the leadership, and stays for the election because this node's vote may be needed.
-func (n *Node) resign() {
-	ctx, cancel := context.WithTimeout(n.ctx, 2*n.config.ElectionTimeout)
-	defer cancel()
-	if n.TransferLeadership(ctx) != nil {
-		return
-	}
-	for ctx.Err() == nil {
-		changed := n.Changed()
-		if leader, known := n.Leader(); known && leader.Member != n.Self() {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-}
-
-// lead runs an operation of raft's leader. Raft's futures know no context, so it waits in a goroutine.
-func (n *Node) lead(ctx context.Context, operation func() raft.Future) error {
-	if !n.IsLeader() || !n.beginFuture() {
+// awaitFuture runs an operation of raft's leader. Raft's futures know no context, so it waits in a goroutine.
+func (n *Node) awaitFuture(ctx context.Context, operation func() raft.Future) error {
+	if !n.beginFuture() {
 		return rpc.ErrNotLeader
 	}
 	done := make(chan error, 1)
@@ -94,8 +61,7 @@ func (n *Node) lead(ctx context.Context, operation func() raft.Future) error {
 	case <-ctx.Done():
 		return n.explain(ctx.Err(), nil)
 	case err := <-done:
-		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) ||
-			errors.Is(err, raft.ErrLeadershipTransferInProgress) || errors.Is(err, raft.ErrRaftShutdown) {
+		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) || errors.Is(err, raft.ErrRaftShutdown) {
 			return fmt.Errorf("%w: %v", rpc.ErrNotLeader, err)
 		}
 		return err
@@ -119,9 +85,9 @@ func (n *Node) endFuture() {
 	notify(n.futureDone)
 }
 
-// awaitFutures lets the goroutines of lead end before raft shuts down, after which it may never answer them. A leader
-// without its transport steps down within an election timeout, and answers them all.
-func (n *Node) awaitFutures() {
+// drainFutures lets the goroutines of awaitFuture end before raft shuts down, after which it may never answer them.
+// A leader without its transport steps down within an election timeout, and answers them all.
+func (n *Node) drainFutures() {
 	limit := time.After(3 * n.config.ElectionTimeout)
 	for {
 		n.mu.Lock()

@@ -147,6 +147,29 @@ func TestLeaderCanRemoveItself(t *testing.T) {
 	})
 }
 
+func TestFailedTransfersLeaveTheLeaderWorking(t *testing.T) {
+	simulate(t, 2, func(t *testing.T, c *quorumtest.Cluster) {
+		leader, follower := c.Node(c.Leader()), c.Followers()[0]
+		c.Network.Intercept(func(_, _ string, m rpc.Message) quorumtest.Fate {
+			return quorumtest.Fate{LoseRequest: bytes.Contains(m.Body, []byte(`"Entries":[{`))}
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), electionTimeout/10)
+		defer cancel()
+		_ = leader.Sync(ctx) // puts the leader ahead
+		for range 2 {
+			if leader.TransferLeadership(t.Context()) == nil {
+				t.Fatal("a follower that gets no entries has taken over")
+			}
+			synctest.Wait()
+		}
+		c.Kill(follower)
+		pass(sessionTimeout)
+		c.Network.Intercept(nil)
+		c.Restart(follower)
+		create(t, leader, "/a")
+	})
+}
+
 func TestStatusShowsProgress(t *testing.T) {
 	simulate(t, 3, func(t *testing.T, c *quorumtest.Cluster) {
 		leader, victim := c.Node(c.Leader()), c.Followers()[0]
