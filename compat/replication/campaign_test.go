@@ -26,15 +26,24 @@ var flags campaignFlags
 
 func TestMain(m *testing.M) {
 	flag.Uint64Var(&flags.seed, "seed", 0, "the seed of the campaign; 0 picks one")
-	flag.DurationVar(&flags.duration, "duration", 2*time.Minute, "how long the campaign begins new faults")
+	flag.DurationVar(&flags.duration, "duration", 70*time.Second, "how long the campaign begins new faults")
 	flag.StringVar(&flags.faults, "faults", "", "use only the faults whose name matches this regular expression")
 	flag.BoolVar(&flags.keep, "keep", false, "keep the logs and directories of the brokers also after a success")
 	m.Run()
 }
 
-// TestCampaign hurts three gregors on ZooKeeper with one or two faults at a time. A short session lets a killed broker
-// return soon, and lets pauses and cuts outlast it.
-func TestCampaign(t *testing.T) { runCampaign(t, startZooKeeper(t, 3*time.Second)) }
+// TestCampaign hurts three gregors with one or two faults at a time, on each store.
+func TestCampaign(t *testing.T) {
+	t.Run("quorum", func(t *testing.T) {
+		t.Parallel()
+		runCampaign(t, quorum{})
+	})
+	t.Run("zookeeper", func(t *testing.T) {
+		t.Parallel()
+		// A short session lets a killed broker return soon, and lets pauses and cuts outlast it.
+		runCampaign(t, startZooKeeper(t, 3*time.Second))
+	})
+}
 
 type campaign struct {
 	*cluster
@@ -119,15 +128,18 @@ func (c *campaign) plan() (faults []fault, length time.Duration) {
 // round applies one or two faults, ends them, and usually waits for the recovery.
 func (c *campaign) round() {
 	faults, length := c.plan()
-	victims, startOrder := c.random.Perm(len(c.nodes)), c.random.Perm(len(c.nodes))
-	probe, hurry := c.random.IntN(2) == 0, c.random.IntN(4) == 0
+	victims, startOrder := c.shuffled(), c.shuffled()
+	probe, hurry, aim := c.random.IntN(2) == 0, c.random.IntN(4) == 0, c.random.IntN(2) == 0
 	if probe = probe && len(faults) == 1 && faults[0].tolerated; probe || faults[0].alone {
 		c.awaitRecovery()
+	}
+	if aim {
+		c.putLeaderFirst(victims)
 	}
 
 	var ends []func()
 	for i, f := range faults {
-		victim := c.nodes[victims[i]]
+		victim := victims[i]
 		if c.used[f.name]++; f.everywhere {
 			c.note("%s", f.name)
 		} else {
@@ -144,11 +156,7 @@ func (c *campaign) round() {
 	must(c.t, c.crashed())
 	inOrder(ends...)()
 	ended := time.Now()
-	for _, i := range startOrder {
-		if c.nodes[i].running == nil {
-			c.nodes[i].start(gregor)
-		}
-	}
+	c.start(gregor, startOrder)
 	for _, f := range faults {
 		if f.afterwards != nil {
 			f.afterwards()
@@ -161,6 +169,22 @@ func (c *campaign) round() {
 	c.awaitRecovery()
 	c.recoveries = append(c.recoveries, time.Since(ended).Round(10*time.Millisecond))
 	c.note("  ended after %v; recovered in %v", length, c.recoveries[len(c.recoveries)-1])
+}
+
+func (c *campaign) shuffled() []*node {
+	nodes := slices.Clone(c.nodes)
+	c.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	return nodes
+}
+
+// putLeaderFirst makes the leader of the store the first victim, if there is one at the moment.
+func (c *campaign) putLeaderFirst(victims []*node) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), requestTimeout)
+	defer cancel()
+	if i := slices.Index(victims, c.store.leader(ctx, c.cluster)); i >= 0 {
+		victims[0], victims[i] = victims[i], victims[0]
+		c.note("%v leads the quorum", victims[0])
+	}
 }
 
 // highestUsage returns the most goroutines and sockets that any broker has.
@@ -192,20 +216,23 @@ func (c *campaign) awaitNoLeaks(before usage) {
 	}
 }
 
-// leftoverDirectory finds a directory that is neither a replica of the broker nor a damaged one kept for the operator.
+// leftoverDirectory finds a directory that is not a replica of the broker, its part of the quorum, or a damaged one
+// kept for the operator.
 func (c *campaign) leftoverDirectory(ctx context.Context, n *node) error {
 	s, err := c.describe(ctx, n)
 	if err != nil {
 		return err
 	}
-	expected := map[string]bool{}
+	expected := map[string]bool{quorumDirectory: true}
 	for name, p := range s.partitions {
 		// A backup brings back replicas that have moved away since, and no controller knows of them.
 		expected[name.String()] = slices.Contains(p.Replicas, n.id) || n.backup != ""
 	}
 	entries, err := os.ReadDir(n.dir)
 	for _, entry := range entries {
-		if entry.IsDir() && !expected[entry.Name()] && !strings.HasSuffix(entry.Name(), "-stray") {
+		setAside := strings.HasSuffix(entry.Name(), "-stray") ||
+			n.backup != "" && strings.HasPrefix(entry.Name(), quorumDirectory+".old") // a backup has an outdated raft log
+		if entry.IsDir() && !expected[entry.Name()] && !setAside {
 			return fmt.Errorf("it has the directory %s", entry.Name())
 		}
 	}

@@ -14,12 +14,17 @@ func long() bool { return os.Getenv("GREGOR_COMPAT_LONG") == "1" }
 // TestChecksFindUnsyncedRecords shows that the power cut is real and that the checks notice its losses. Brokers that
 // acknowledge from the page cache, as Kafka does by default, lose records.
 func TestChecksFindUnsyncedRecords(t *testing.T) {
+	t.Parallel()
 	for _, software := range []string{gregor, "3.9.1"} {
 		t.Run(software, func(t *testing.T) {
-			if software != gregor && !long() {
-				t.Skip("starts Kafka six times; set GREGOR_COMPAT_LONG=1")
+			var store metadataStore = quorum{}
+			if software != gregor {
+				if !long() {
+					t.Skip("starts Kafka six times; set GREGOR_COMPAT_LONG=1")
+				}
+				store = startZooKeeper(t, 4*time.Second)
 			}
-			c := startCluster(t, clusterConfig{software: software, store: startZooKeeper(t, 4*time.Second), disks: true,
+			c := startCluster(t, clusterConfig{software: software, store: store, disks: true,
 				settings: []string{"log.flush.interval.messages=9223372036854775807",
 					"replica.high.watermark.checkpoint.interval.ms=500"}})
 			defer c.close()
@@ -32,9 +37,7 @@ func TestChecksFindUnsyncedRecords(t *testing.T) {
 			l.powerCut(nil)
 			c.note("power cut")
 			l.close()
-			for _, n := range c.nodes {
-				n.start(software)
-			}
+			c.start(software, c.nodes)
 			c.awaitHealthy()
 			var f final
 			var ends map[partition]int64

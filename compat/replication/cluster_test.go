@@ -86,11 +86,13 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 				t.Logf("no disk faults: %v", err)
 			}
 		}
-		c.nodes = append(c.nodes, newNode(t, id, disk, slices.Concat(common, config.store.settings(id), config.settings)))
+		c.nodes = append(c.nodes, newNode(t, id, disk))
 	}
 	for _, n := range c.nodes {
-		n.start(config.software)
+		n.settings = slices.Concat(n.settings, common, c.store.settings(c, n.id), config.settings)
+		n.launch(config.software) // a new quorum needs them all
 	}
+	c.awaitReady()
 	// OffsetFetch v10 names topics by id, which the client would then look up at any broker. Kafka 2.8 cannot do that.
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 9)
@@ -101,6 +103,29 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 	c.admin.SetTimeoutMillis(int32(patience.Milliseconds()))
 	c.awaitHealthy()
 	return c
+}
+
+// start starts the brokers that are down, in the given order. Each is ready before the next starts, if the store
+// allows that.
+func (c *cluster) start(software string, order []*node) {
+	c.t.Helper()
+	for _, n := range order {
+		if n.running != nil {
+			continue
+		}
+		n.launch(software)
+		running := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.running == nil })
+		if len(running) >= c.store.brokersNeeded() {
+			c.awaitReady()
+		}
+	}
+}
+
+func (c *cluster) awaitReady() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		n.awaitReady()
+	}
 }
 
 // close keeps the logs and directories of a failed test, with the goroutines of each gregor at the end of its log.
@@ -206,9 +231,10 @@ type snapshot struct {
 	partitions map[partition]kmsg.MetadataResponseTopicPartition
 }
 
+func (c *cluster) seed(n *node) *kgo.Broker { return c.client.SeedBrokers()[slices.Index(c.nodes, n)] }
+
 func (c *cluster) describe(ctx context.Context, n *node) (snapshot, error) {
-	seed := c.client.SeedBrokers()[slices.Index(c.nodes, n)]
-	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed)
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.seed(n))
 	if err != nil {
 		return snapshot{}, fmt.Errorf("%v: %w", n, err)
 	}
@@ -221,7 +247,8 @@ func (c *cluster) describe(ctx context.Context, n *node) (snapshot, error) {
 	return s, nil
 }
 
-// awaitHealthy waits until every broker says that all brokers are alive and all replicas are in sync.
+// awaitHealthy waits until every broker says that all brokers are alive and all replicas are in sync,
+// and the store has recovered.
 func (c *cluster) awaitHealthy() (last snapshot) {
 	c.t.Helper()
 	c.await("all replicas to be in sync", func(ctx context.Context) (err error) {
@@ -239,7 +266,7 @@ func (c *cluster) awaitHealthy() (last snapshot) {
 				}
 			}
 		}
-		return nil
+		return c.store.check(ctx, c)
 	})
 	return last
 }

@@ -6,9 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-	"time"
 
-	"gregor/compat/internal/proxy"
 	"gregor/compat/internal/volume"
 )
 
@@ -27,20 +25,13 @@ type fault struct {
 }
 
 func (c *campaign) faults() []fault {
-	return append([]fault{
+	return slices.Concat(c.networkFaults(), c.store.faults(c), []fault{
 		{name: "kill", begin: act((*node).kill), tolerated: true},
 		{name: "stop", begin: act((*node).stop), tolerated: true},
 		{name: "pause", begin: pause, tolerated: true},
 		{name: "rolling restart", begin: act(c.rollingRestart), everywhere: true, alone: true},
 		{name: "kill all", begin: act(c.killAll), everywhere: true},
 		{name: "power cut", begin: act(c.powerCut), everywhere: true, needsDisks: true},
-
-		{name: "isolate", begin: c.isolate, tolerated: true},
-		{name: "cut from the other brokers", begin: c.cutFromBrokers},
-		{name: "cut from one broker", begin: c.cutPair},
-		{name: "drop responses", begin: func(n *node) func() { return n.proxy.Stall(proxy.Responses, nil) }},
-		{name: "refuse connections", begin: refuse},
-		{name: "delay", begin: delay, tolerated: true},
 
 		{name: "wipe", begin: c.destroy(wipe), alone: true},
 		{name: "restore a backup", begin: c.restoreBackup, alone: true},
@@ -50,7 +41,7 @@ func (c *campaign) faults() []fault {
 		{name: "fail the disk", begin: failDisk, needsDisks: true, alone: true, tolerated: true},
 
 		{name: "recreate a topic", begin: act(c.beginDeletion), afterwards: c.recreate, everywhere: true},
-	}, c.store.faults()...)
+	})
 }
 
 // act makes a fault of something that needs no undoing.
@@ -100,32 +91,6 @@ func (l *load) powerCut(*node) {
 		n.disk.Remount(c.t)
 	}
 	l.checkDisks()
-}
-
-func separate(a, b *node) func() {
-	return inOrder(a.proxy.Stall(proxy.Both, b.dialed), b.proxy.Stall(proxy.Both, a.dialed))
-}
-
-func (c *campaign) cutPair(n *node) func() { return separate(n, c.others(n)[c.random.IntN(2)]) }
-
-func (c *campaign) cutFromBrokers(n *node) func() {
-	return inOrder(separate(n, c.others(n)[0]), separate(n, c.others(n)[1]))
-}
-
-// isolate leaves a broker nothing but its clients.
-func (c *campaign) isolate(n *node) func() {
-	return inOrder(c.cutFromBrokers(n), c.store.disconnect(n.id))
-}
-
-// refuse makes a live broker look dead to the others.
-func refuse(n *node) func() {
-	n.proxy.SetRefusing(true)
-	return func() { n.proxy.SetRefusing(false) }
-}
-
-func delay(n *node) func() {
-	n.proxy.SetDelay(200 * time.Millisecond)
-	return func() { n.proxy.SetDelay(0) }
 }
 
 func fillDisk(n *node) func() {

@@ -25,7 +25,8 @@ const (
 // and its state. Both groups must keep their members and epochs, no commit may be lost, and no accepted record may be
 // delivered again.
 func TestGroupsSurviveTheirCoordinators(t *testing.T) {
-	c := startCluster(t, clusterConfig{software: gregor, store: startZooKeeper(t, 6*time.Second), settings: []string{
+	t.Parallel()
+	c := startCluster(t, clusterConfig{software: gregor, store: quorum{session: 6 * time.Second}, settings: []string{
 		"broker.rack=", // a new coordinator may not know the rack of a dead broker, and then raises the epoch
 		"auto.leader.rebalance.enable=false", "share.coordinator.state.topic.num.partitions=3",
 		"group.consumer.min.heartbeat.interval.ms=200", "group.consumer.heartbeat.interval.ms=200",

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -12,11 +13,17 @@ import (
 // metadataStore is where a cluster keeps its metadata. Nothing else in this package knows what that is.
 type metadataStore interface {
 	// settings returns the settings that connect a broker to the store.
-	settings(id int32) []string
+	settings(c *cluster, id int32) []string
+	// brokersNeeded returns how many brokers must run before any of them gets ready.
+	brokersNeeded() int
 	// disconnect keeps a broker from reaching a store that is outside the brokers.
 	disconnect(id int32) (reconnect func())
 	// faults returns the faults of the store itself.
-	faults() []fault
+	faults(c *campaign) []fault
+	// leader returns the broker that leads the store, or nil if none does.
+	leader(ctx context.Context, c *cluster) *node
+	// check fails until the store has recovered from the faults of the brokers.
+	check(ctx context.Context, c *cluster) error
 }
 
 // zooKeeper is a real ZooKeeper that each broker reaches through a proxy of its own.
@@ -37,7 +44,7 @@ func startZooKeeper(t *testing.T, session time.Duration) *zooKeeper {
 	return z
 }
 
-func (z *zooKeeper) settings(id int32) []string {
+func (z *zooKeeper) settings(_ *cluster, id int32) []string {
 	return []string{
 		"zookeeper.connect=" + z.proxies[id].Addr + "/kafka",
 		fmt.Sprint("zookeeper.session.timeout.ms=", z.session.Milliseconds()),
@@ -47,7 +54,11 @@ func (z *zooKeeper) settings(id int32) []string {
 
 func (z *zooKeeper) disconnect(id int32) func() { return z.proxies[id].Stall(proxy.Both, nil) }
 
-func (z *zooKeeper) faults() []fault {
+func (*zooKeeper) brokersNeeded() int                     { return 1 }
+func (*zooKeeper) leader(context.Context, *cluster) *node { return nil }
+func (*zooKeeper) check(context.Context, *cluster) error  { return nil }
+
+func (z *zooKeeper) faults(*campaign) []fault {
 	// Both faults may be in effect at once, and the second then finds nothing to do.
 	away := false
 	interrupt := func(stop, resume func(testing.TB)) func(*node) func() {

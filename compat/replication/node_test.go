@@ -3,7 +3,6 @@ package replication
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -48,7 +47,7 @@ type node struct {
 	backup  string          // an earlier copy of dir, if one was made
 }
 
-func newNode(t *testing.T, id int32, disk *volume.Disk, settings []string) *node {
+func newNode(t *testing.T, id int32, disk *volume.Disk) *node {
 	t.Helper()
 	n := &node{t: t, id: id, disk: disk, addr: harness.FreeAddr(t), metrics: harness.FreeAddr(t)}
 	if n.dir = filepath.Join(t.TempDir(), "data"); disk != nil {
@@ -56,7 +55,7 @@ func newNode(t *testing.T, id int32, disk *volume.Disk, settings []string) *node
 	}
 	internal := harness.FreeAddr(t)
 	n.proxy = proxy.Start(t, internal)
-	n.settings = append([]string{
+	n.settings = []string{
 		fmt.Sprint("broker.id=", id),
 		"broker.rack=" + rack(id),
 		"log.dirs=" + n.dir,
@@ -64,7 +63,7 @@ func newNode(t *testing.T, id int32, disk *volume.Disk, settings []string) *node
 		fmt.Sprintf("advertised.listeners=CLIENT://%s,INTERNAL://%s", n.addr, n.proxy.Addr),
 		"listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT",
 		"inter.broker.listener.name=INTERNAL",
-	}, settings...)
+	}
 	return n
 }
 
@@ -72,8 +71,22 @@ func rack(id int32) string { return fmt.Sprint("rack-", id) }
 
 func (n *node) String() string { return fmt.Sprint("broker ", n.id) }
 
-// start starts gregor or a version of Kafka. After Kafka, gregor gets nothing but Kafka's own settings file.
+// start starts gregor or a version of Kafka, and waits until it is ready.
 func (n *node) start(software string) {
+	n.t.Helper()
+	n.launch(software)
+	n.awaitReady()
+}
+
+func (n *node) awaitReady() {
+	n.t.Helper()
+	if n.pid() > 0 {
+		n.gregor.AwaitReady(n.t)
+	}
+}
+
+// launch waits only for a Kafka to be ready. After Kafka, gregor gets nothing but Kafka's own settings file.
+func (n *node) launch(software string) {
 	n.t.Helper()
 	n.proxy.SetRefusing(false)
 	switch {
@@ -81,7 +94,7 @@ func (n *node) start(software string) {
 		kafka := peer.StartAt(n.t, n.addr, software, "", n.dir, n.settings...)
 		n.running, n.file = kafka, kafka.File
 	case n.gregor != nil:
-		n.gregor.Up(n.t)
+		n.gregor.Relaunch(n.t)
 		n.running = n.gregor
 	default:
 		config := harness.Config{File: n.file}
@@ -90,7 +103,7 @@ func (n *node) start(software string) {
 			settings := append(slices.Clone(n.settings), "gregor.metrics.listener="+n.metrics)
 			must(n.t, os.WriteFile(config.File, []byte(strings.Join(settings, "\n")), 0o644))
 		}
-		n.gregor = harness.Start(n.t, config)
+		n.gregor = harness.Launch(n.t, config)
 		n.running = n.gregor
 	}
 	if !slices.Contains(n.all, n.running) {
@@ -135,21 +148,6 @@ func (n *node) openFiles() (targets []string) {
 		}
 	}
 	return targets
-}
-
-// dialed reports whether gregor owns the socket at the given local address. All brokers connect from 127.0.0.1, so
-// this is how a proxy tells them apart.
-func (n *node) dialed(from net.Addr) bool {
-	table, _ := os.ReadFile("/proc/net/tcp")
-	port, files := fmt.Sprintf(":%04X", from.(*net.TCPAddr).Port), n.openFiles()
-	for line := range strings.Lines(string(table)) {
-		const localAddress, inode = 1, 9
-		f := strings.Fields(line)
-		if len(f) > inode && strings.HasSuffix(f[localAddress], port) && slices.Contains(files, "socket:["+f[inode]+"]") {
-			return true
-		}
-	}
-	return false
 }
 
 // usage is what a broker could leak.

@@ -19,13 +19,14 @@ import (
 // startCalmCluster starts gregors that move no leader by themselves, however slow the machine is.
 func startCalmCluster(t *testing.T) *cluster {
 	t.Helper()
-	return startCluster(t, clusterConfig{software: gregor, store: startZooKeeper(t, 30*time.Second),
+	return startCluster(t, clusterConfig{software: gregor, store: quorum{session: 30 * time.Second},
 		settings: []string{"auto.leader.rebalance.enable=false", "gregor.broker.heartbeat.timeout.ms=30000"}})
 }
 
 // TestPlannedMoves moves leaders by SIGTERM, preferred election and reassignment, and demands every acks=1 record.
 // A delay between the brokers makes sure that each leader has acknowledged records that no follower has yet.
 func TestPlannedMoves(t *testing.T) {
+	t.Parallel()
 	c := startCalmCluster(t)
 	defer c.close()
 	l := startLoad(c)
@@ -58,6 +59,7 @@ func TestKafkaTools(t *testing.T) {
 		leaderElection      = "org.apache.kafka.tools.LeaderElectionCommand"
 		records, recordSize = 80, 100_000
 	)
+	t.Parallel()
 	c := startCalmCluster(t)
 	defer c.close()
 	c.create(topic{name: name, replicas: 2})
