@@ -25,10 +25,19 @@ func (s *sitting) clusterStage(ctx context.Context) error {
 	return nil
 }
 
+func (o *options) clusterConfig() target.ClusterConfig {
+	conf := target.ClusterConfig{Dir: o.dir}
+	if o.zooKeeper {
+		conf.Keeper = o.keeper
+	}
+	return conf
+}
+
 func (s *sitting) onCluster(ctx context.Context, k *target.Kind, workloads []work.Workload) (err error) {
 	o := s.options
-	metrics := slices.ContainsFunc(workloads, func(w work.Workload) bool { return w.Name == work.FullLoad })
-	c, err := k.NewCluster(ctx, target.ClusterConfig{Dir: o.dir, Keeper: o.keeper, Metrics: metrics})
+	conf := o.clusterConfig()
+	conf.Metrics = slices.ContainsFunc(workloads, func(w work.Workload) bool { return w.Name == work.FullLoad })
+	c, err := k.NewCluster(ctx, conf)
 	if err != nil {
 		return err
 	}

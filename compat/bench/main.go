@@ -56,6 +56,7 @@ type options struct {
 	summary string
 
 	clusterRounds int
+	zooKeeper     bool          // three gregors use ZooKeeper, and not the built-in quorum
 	duration      time.Duration // of work.FullLoad; 0 leaves it out
 }
 
@@ -66,6 +67,7 @@ func parse(args []string) (*options, error) {
 	pattern := fs.String("run", ".", "only workloads that match this regular expression; see README.md for their names")
 	fs.IntVar(&o.rounds, "rounds", 0, "rounds of each workload (default 3; 1 with -quick, and on a cluster)")
 	fs.DurationVar(&o.duration, "duration", 0, "how long the workload "+work.FullLoad+" lasts; without this flag it is left out")
+	fs.BoolVar(&o.zooKeeper, "zookeeper", false, "run three gregors on ZooKeeper instead of their built-in quorum")
 	fs.BoolVar(&o.quick, "quick", false, "one round of half the length: a look, not a measurement")
 	fs.BoolVar(&o.noFill, "no-fill", false, "do not fill the page cache first; for machines that take unused memory back")
 	fs.StringVar(&o.dir, "dir", "", "folder on a disk for the brokers' data (default: in the cache folder)")
@@ -191,7 +193,7 @@ func (o *options) folders() error {
 func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 	var kinds []*target.Kind
 	onZooKeeper := func(w work.Workload) bool { return strings.HasPrefix(w.Name, "zookeeper-") }
-	if slices.ContainsFunc(o.workloads(work.Start), onZooKeeper) || len(o.workloads(work.Cluster)) > 0 {
+	if slices.ContainsFunc(o.workloads(work.Start), onZooKeeper) || o.zooKeeper {
 		var err error
 		if o.keeper, err = target.FetchKafka(ctx, o.cache, target.KafkaOld); err != nil {
 			return nil, err

@@ -67,6 +67,9 @@ func run(ctx context.Context, args []string) error {
 	if err := s.clusterStage(ctx); err != nil {
 		s.fail(err)
 	}
+	if o.zooKeeper {
+		s.About += "\nThree gregors keep their metadata in ZooKeeper."
+	}
 	s.About += fmt.Sprintf("\nMedians of %d round(s) on one broker and %d on three, %v in all.",
 		o.rounds, o.clusterRounds, time.Since(began).Round(time.Second))
 	err = errors.Join(s.checkpoint(), s.print(o), ctx.Err())
@@ -182,6 +185,7 @@ func (s *sitting) env(w work.Workload, round int, k *target.Kind) *work.Env {
 	return &work.Env{
 		Kind: k, Dir: o.dir, Warm: min(o.window/2, 2*time.Second), Window: o.window, WarmLimit: o.warm, Duration: o.duration,
 		Quick: o.quick, Perf: o.perf, Name: fmt.Sprintf("%s-%s-%d", w.Name, k.Name, round+1), Keeper: o.keeper,
+		ClusterConfig: o.clusterConfig(),
 	}
 }
 

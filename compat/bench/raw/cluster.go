@@ -42,22 +42,37 @@ func (c *Conn) Partitions(topic string) ([]kmsg.MetadataResponseTopicPartition, 
 	return resp.Topics[0].Partitions, nil
 }
 
-// QuorumLeader returns the active controller of a KRaft cluster, whose Metadata names a random broker instead.
+// Controller returns the controller as Metadata names it. A KRaft cluster names a random broker instead.
+func (c *Conn) Controller() (int32, error) {
+	resp, err := c.Do(&kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{}})
+	if err != nil {
+		return 0, err
+	}
+	return resp.(*kmsg.MetadataResponse).ControllerID, nil
+}
+
+// QuorumLeader returns the leader of the metadata quorum, which in a KRaft cluster is the active controller.
 func (c *Conn) QuorumLeader() (int32, error) {
+	q, err := c.Quorum()
+	return q.LeaderID, err
+}
+
+// Quorum describes the metadata quorum.
+func (c *Conn) Quorum() (q kmsg.DescribeQuorumResponseTopicPartition, err error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{
 		{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)},
 	}
 	resp, err := c.Do(req)
 	if err != nil {
-		return 0, err
+		return q, err
 	}
 	for _, t := range resp.(*kmsg.DescribeQuorumResponse).Topics {
 		for _, p := range t.Partitions {
-			return p.LeaderID, kerr.ErrorForCode(p.ErrorCode)
+			return p, kerr.ErrorForCode(p.ErrorCode)
 		}
 	}
-	return 0, errors.New("DescribeQuorum: no partition in the response")
+	return q, errors.New("DescribeQuorum: no partition in the response")
 }
 
 // CreateAssigned creates a topic with the given replicas for each partition. It does not wait for the leaders.

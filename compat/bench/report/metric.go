@@ -60,7 +60,7 @@ func (g *Goal) String() string {
 // Metrics are all rows in the order of the table.
 func Metrics() []Metric {
 	return slices.Concat(produceMetrics(), singleMetrics(), groupMetrics(), besideMetrics(), loadMetrics(),
-		securityMetrics(), clusterMetrics())
+		securityMetrics(), clusterMetrics(), clusterSizeMetrics())
 }
 
 func produceMetrics() []Metric {
@@ -163,7 +163,7 @@ func clusterMetrics() []Metric {
 		{"replication-kill-follower/ms", "… after kill -9 of a follower", "ms", most(0.1)},
 		{"replication-pause-follower/ms", "… after a follower is paused", "ms", most(0.2)},
 		{"replication-stop-leader/ms", "… after SIGTERM of the leader", "ms", most(0.5)},
-		{"replication-kill-controller/ms", "… after kill -9 of a leader that is the controller", "ms", nil},
+		{"replication-kill-controller/ms", "… after kill -9 of a leader that is the controller", "ms", most(0.25)},
 		{"replication-produce/mb", "3 replicas: produce 1 KiB, franz-go, 6 partitions", "MB/s", least(2)},
 		{"replication-produce/cpu", "… CPU of the three brokers", "s/GB", most(0.25)},
 		{"replication-produce/rss", "… memory (RSS) of the three brokers", "MB", most(0.1)},
@@ -176,4 +176,26 @@ func clusterMetrics() []Metric {
 		{"full-load/epochs", "… changes of leader epoch", "", lessThan(0)},
 		{"full-load/isr", "… changes of ISR", "", lessThan(0)},
 	}
+}
+
+func clusterSizeMetrics() []Metric {
+	idle := func(name string, rss, cpu *Goal) []Metric {
+		return []Metric{
+			{name + "/rss", "… memory (RSS) of an idle node, highest", "MB", rss},
+			{name + "/rss-lowest", "… lowest", "MB", nil},
+			{name + "/rss-anonymous", "… without pages of files, highest", "MB", nil},
+			{name + "/cpu", "… CPU of an idle node, highest", "% of a core", cpu},
+			{name + "/cpu-lowest", "… lowest", "% of a core", nil},
+		}
+	}
+	m := []Metric{{"cluster-empty/ms", "3 empty nodes: from the start to the first ack", "ms", most(0.2)}}
+	m = append(m, idle("cluster-empty", lessThan(30), lessThan(3))...)
+	for _, size := range []struct{ name, label string }{{"cluster-1000", "1,000"}, {"cluster-10000", "10,000"}} {
+		m = append(m,
+			Metric{size.name + "/create", "3 nodes, " + size.label + " partitions: create them and write to each", "ms", nil},
+			Metric{size.name + "/write", "… write to each again", "ms", nil},
+			Metric{size.name + "/failover", "… write to each after kill -9 of the controller", "ms", nil})
+		m = append(m, idle(size.name, nil, nil)...)
+	}
+	return m
 }

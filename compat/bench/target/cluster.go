@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,17 +17,18 @@ import (
 // ClusterSize is the number of brokers in a Cluster. Their ids start at 1.
 const ClusterSize = 3
 
-// Cluster is three gregors on a ZooKeeper, or three Kafkas that are also their KRaft controllers.
+// Cluster is three gregors on their built-in quorum or on a ZooKeeper, or three Kafkas that are also their KRaft
+// controllers.
 type Cluster struct {
 	Brokers []*Broker // in the order of their ids
-	Keeper  *Keeper   // nil for Kafka
+	Keeper  *Keeper   // nil without ZooKeeper
 	Metrics []string  // addresses of the metrics listeners, if there are any
 }
 
 // ClusterConfig says where a Cluster runs.
 type ClusterConfig struct {
 	Dir     string
-	Keeper  string // folder with the jars of ZooKeeper
+	Keeper  string // folder with the jars of ZooKeeper; empty: gregors use their built-in quorum
 	Metrics bool   // whether gregors get a metrics listener
 }
 
@@ -38,7 +40,7 @@ func (k *Kind) NewCluster(ctx context.Context, conf ClusterConfig) (_ *Cluster, 
 			_ = c.Remove()
 		}
 	}()
-	if k.formatVoter == nil {
+	if !k.JVM() && conf.Keeper != "" {
 		if c.Keeper, err = StartKeeper(conf.Keeper, filepath.Join(conf.Dir, k.Name+"-zookeeper")); err != nil {
 			return nil, err
 		}
@@ -68,7 +70,11 @@ func (k *Kind) NewCluster(ctx context.Context, conf ClusterConfig) (_ *Cluster, 
 			}
 			continue
 		}
-		set := []string{"zookeeper.connect=" + c.Keeper.Addr, fmt.Sprint("broker.id=", i+1), retentionCheck}
+		store := "gregor.cluster=" + strings.Join(addrs, ",")
+		if c.Keeper != nil {
+			store = "zookeeper.connect=" + c.Keeper.Addr
+		}
+		set := []string{store, fmt.Sprint("broker.id=", i+1), retentionCheck}
 		if conf.Metrics {
 			c.Metrics = append(c.Metrics, nextPort(addr))
 			set = append(set, "gregor.metrics.listener="+nextPort(addr))
@@ -81,7 +87,8 @@ func (k *Kind) NewCluster(ctx context.Context, conf ClusterConfig) (_ *Cluster, 
 // Broker returns the broker with an id.
 func (c *Cluster) Broker(id int32) *Broker { return c.Brokers[id-1] }
 
-// Heal starts the brokers that do not run, and waits until each knows the others and all replicas are in sync.
+// Heal starts the brokers that do not run, and waits until each knows the others, all vote, and all replicas
+// are in sync.
 func (c *Cluster) Heal() error {
 	for _, b := range c.Brokers {
 		if b.Running() {
@@ -91,8 +98,12 @@ func (c *Cluster) Heal() error {
 			return err
 		}
 	}
+	checks := []func(*raw.Conn) error{(*raw.Conn).Versions, whole}
+	if c.Keeper == nil {
+		checks = append(checks, allVote)
+	}
 	// Each broker is first asked about itself, so that an error shows the log of the one that has failed to start.
-	for _, check := range []func(*raw.Conn) error{(*raw.Conn).Versions, whole} {
+	for _, check := range checks {
 		for _, b := range c.Brokers {
 			if _, err := b.Ready(time.Now(), check); err != nil {
 				return err
@@ -120,24 +131,67 @@ func whole(c *raw.Conn) error {
 	return nil
 }
 
+// allVote fails while a new quorum would not yet survive the loss of a broker.
+func allVote(c *raw.Conn) error {
+	q, err := c.Quorum()
+	if err == nil && len(q.CurrentVoters) != ClusterSize {
+		err = fmt.Errorf("the quorum has %d voters", len(q.CurrentVoters))
+	}
+	return err
+}
+
 // Controller returns the id of the active controller. The cluster must be healed.
-func (c *Cluster) Controller() (id int32, err error) {
+func (c *Cluster) Controller() (int32, error) {
+	if c.Brokers[0].Kind.JVM() {
+		return c.askLeader((*raw.Conn).QuorumLeader)
+	}
+	return c.askLeader((*raw.Conn).Controller)
+}
+
+func (c *Cluster) askLeader(ask func(*raw.Conn) (int32, error)) (id int32, err error) {
 	_, err = c.Brokers[0].Ready(time.Now(), func(conn *raw.Conn) (err error) {
-		if c.Keeper == nil {
-			id, err = conn.QuorumLeader()
-		} else if resp, e := conn.Metadata(); e == nil {
-			id = resp.ControllerID
-		}
-		if err == nil && id < 1 {
-			err = errors.New("there is no controller")
+		if id, err = ask(conn); err == nil && id < 1 {
+			err = errors.New("none is elected")
 		}
 		return err
 	})
 	return id, err
 }
 
+// UniteLeaders restarts brokers until the controller also leads the quorum, as it always does in Kafka. Its death is
+// then the worst case, with two elections. The cluster must be healed, and is healed afterwards.
+func (c *Cluster) UniteLeaders() error {
+	if c.Keeper != nil {
+		return nil
+	}
+	const attempts = 30
+	for range attempts {
+		controller, err := c.Controller()
+		if err != nil {
+			return err
+		}
+		leader, err := c.askLeader((*raw.Conn).QuorumLeader)
+		if err != nil || leader == controller {
+			return err
+		}
+		// Each role may pass back and forth between the same two brokers, so the choice is random.
+		if err := c.Broker([]int32{controller, leader}[rand.IntN(2)]).Stop(); err != nil {
+			return err
+		}
+		if err := c.Heal(); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("the controller does not lead the quorum after %d restarts", attempts)
+}
+
 // Remove ends all processes and deletes their directories.
 func (c *Cluster) Remove() (err error) {
+	for _, b := range c.Brokers {
+		if b.Running() {
+			b.Kill() // all of them first, or the others would fail over while a directory is deleted
+		}
+	}
 	for _, b := range c.Brokers {
 		err = errors.Join(err, b.Remove())
 	}

@@ -63,16 +63,21 @@ func BusyCPU() (time.Duration, error) {
 }
 
 // RSS is the resident memory of a process in bytes.
-func RSS(pid int) (int64, error) {
+func RSS(pid int) (int64, error) { return memory(pid, "VmRSS") }
+
+// AnonymousRSS is the part of RSS that is not pages of files. Those of the executable are shared and can be reclaimed.
+func AnonymousRSS(pid int) (int64, error) { return memory(pid, "RssAnon") }
+
+func memory(pid int, field string) (int64, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0, err
 	}
 	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
+		if rest, ok := strings.CutPrefix(line, field+":"); ok {
 			kb, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimSpace(rest), " kB"), 10, 64)
 			return kb << 10, err
 		}
 	}
-	return 0, fmt.Errorf("process %d has no VmRSS: it has ended", pid)
+	return 0, fmt.Errorf("process %d has no %s: it has ended", pid, field)
 }

@@ -24,10 +24,6 @@ type fault struct {
 func failoverWorkloads() (all []Workload) {
 	const first, second, controller = 0, 1, 2
 	usual := [...]int{first, second, controller}
-	kill := func(b *target.Broker) error {
-		b.Kill()
-		return nil
-	}
 	for _, f := range []fault{
 		{"replication-stop-leader", usual, first, (*target.Broker).Stop},
 		{"replication-pause-follower", usual, second, (*target.Broker).Pause},
@@ -40,9 +36,17 @@ func failoverWorkloads() (all []Workload) {
 	return all
 }
 
+func kill(b *target.Broker) error {
+	b.Kill()
+	return nil
+}
+
 // run measures the longest time without an acknowledgement, from the fault until a while after the cluster has
 // replaced the victim.
 func (f fault) run(e *Env) (Values, error) {
+	if err := e.Cluster.UniteLeaders(); err != nil {
+		return nil, err
+	}
 	roles, err := e.roles()
 	if err != nil {
 		return nil, err

@@ -92,7 +92,7 @@ func All() []Workload {
 		{Name: "replication-produce", Stage: Cluster, Run: replicationProduce},
 		{Name: "replication-ack", Stage: Cluster, Run: replicationAck},
 		{Name: FullLoad, Stage: Cluster, Run: fullLoad},
-	}, failoverWorkloads())
+	}, failoverWorkloads(), clusterWorkloads())
 }
 
 // Env is what a run gets: the broker (or, in stage Start, the kind of broker and a directory) and the times.
@@ -107,8 +107,9 @@ type Env struct {
 	Name   string // of the run, for files
 	Keeper string // folder with the jars of a Kafka that has a ZooKeeper
 
-	Cluster  *target.Cluster // in stage Cluster, where Broker is one of its brokers
-	Duration time.Duration   // of FullLoad
+	ClusterConfig target.ClusterConfig // for a workload that starts three brokers itself
+	Cluster       *target.Cluster      // in stage Cluster, where Broker is one of its brokers
+	Duration      time.Duration        // of FullLoad
 
 	WarmLimit time.Duration // bounds the warm-up of a JVM; 0: none
 
