@@ -93,7 +93,8 @@ type lifecycle struct {
 	started  atomic.Bool
 	stops    []func()              // of the parts between the server and the logs, in the order of their start
 	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
-	stop     sync.Once
+	stop     sync.Once             // closes the broker
+	end      sync.Once             // closes the health checks and done
 	done     chan struct{}
 }
 

@@ -25,6 +25,7 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 	defer func() {
 		if err != nil {
 			b.closeAll(ctx, (*logdir.Set).Close)
+			b.closeMonitor()
 		}
 	}()
 	if b.monitor != nil { // first, so that health checks are answered during recovery
@@ -40,7 +41,8 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 		return err
 	}
 	testhook.Visit(ctx, &b.levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
-		&b.maintenance, &b.server, &b.tree, &b.control, &b.dir, new(b.replicas.Catalog()), new(testhook.Kill(b.kill)))
+		&b.maintenance, &b.server, &b.tree, &b.control, &b.dir, new(b.replicas.Catalog()), new(testhook.Kill(b.kill)),
+		new(testhook.Halt(b.halt)))
 	if err := b.startServices(ctx, stored, events); err != nil {
 		return err
 	}
@@ -65,8 +67,7 @@ func (b *Broker) starting(step string) {
 	}
 }
 
-// Done is closed when the broker has stopped. A node stops by itself if it is removed from its cluster, or if it can no
-// longer write its copy of the metadata.
+// Done is closed when the broker has stopped. A node stops by itself if it is removed from its cluster.
 func (b *Broker) Done() <-chan struct{} { return b.done }
 
 // Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
@@ -91,8 +92,14 @@ func (b *Broker) kill() error {
 	return err
 }
 
-func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error) (err error) {
+func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error) error {
 	b.started.Store(true) // no Start after this
+	defer b.finish()
+	return b.stopServing(ctx, closeLogs)
+}
+
+// stopServing closes everything but the listener for metrics and health checks.
+func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) error) (err error) {
 	b.stop.Do(func() {
 		if b.monitor != nil {
 			b.monitor.Detach() // not ready from here on
@@ -102,9 +109,21 @@ func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error
 		}
 		b.maintenance.Stop()
 		err = b.closeAll(ctx, closeLogs)
-		close(b.done)
 	})
 	return err
+}
+
+func (b *Broker) finish() {
+	b.end.Do(func() {
+		b.closeMonitor()
+		close(b.done)
+	})
+}
+
+func (b *Broker) closeMonitor() {
+	if b.monitor != nil {
+		b.monitor.Close()
+	}
 }
 
 // closeAll closes whatever is open, from the connections down to the disk, and returns the first error.
@@ -116,7 +135,6 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	}
 	if b.monitor != nil {
 		b.monitor.Detach()
-		defer b.monitor.Close()
 	}
 	if b.console.server != nil {
 		b.console.server.Shutdown(ctx)

@@ -2,14 +2,12 @@ package broker
 
 import (
 	"context"
-	"time"
+	"errors"
 
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/quorum/link"
+	"gregor/log/logdir"
 )
-
-// failureStopLimit bounds the clean stop of a node that has lost its place in the quorum.
-const failureStopLimit = 5 * time.Second
 
 // newQuorum returns nil unless the metadata is in the built-in quorum.
 func (b *Broker) newQuorum() *quorum.Node {
@@ -37,16 +35,33 @@ func (b *Broker) openQuorum(ctx context.Context) (clusterID string, nodeID int32
 	return b.quorum.Identity.Quorum.Cluster, b.quorum.Identity.Self.Node, nil
 }
 
-// stopWithQuorum stops the broker if its node fails. It would serve clients from metadata that no longer changes.
+// stopWithQuorum ends the broker's service with its node, because it would serve metadata that no longer changes.
 func (b *Broker) stopWithQuorum() {
-	cause := b.quorum.AwaitFailure()
-	if cause == nil {
-		return
+	switch broken, cause := b.quorum.AwaitEnd(); {
+	case broken:
+		b.halt(cause)
+	case cause != nil:
+		b.logger.Error("stopping, because this node has left the quorum", "error", cause)
+		b.stopNow()
+		b.finish()
 	}
-	b.logger.Error("stopping, because this node has left the quorum", "error", cause)
-	ctx, cancel := context.WithTimeout(context.Background(), failureStopLimit)
-	defer cancel()
-	if err := b.Shutdown(ctx); err != nil {
+}
+
+// halt closes everything but the health checks, which report the cause until Shutdown.
+func (b *Broker) halt(cause error) {
+	b.logger.Error("this node serves nothing, because its copy of the metadata has failed; repair the cause and restart "+
+		"it, or start it on an empty directory", "dir", b.metadataDir, "error", cause)
+	if b.monitor != nil {
+		b.monitor.Fail(cause.Error())
+	}
+	b.stopNow()
+}
+
+// stopNow skips the controlled shutdown, which needs the metadata. The others move the leaders once the port is closed.
+func (b *Broker) stopNow() {
+	now, cancel := context.WithCancel(context.Background())
+	cancel()
+	if err := b.stopServing(now, (*logdir.Set).Close); err != nil && !errors.Is(err, context.Canceled) {
 		b.logger.Error("the stop was not clean", "error", err)
 	}
 }

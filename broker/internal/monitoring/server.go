@@ -104,6 +104,7 @@ type Server struct {
 	scrapes chan struct{} // a semaphore
 
 	state    atomic.Pointer[state]
+	failure  atomic.Pointer[string]
 	requests *requestStats
 	syncs    *metrics.Set
 	lateness *metrics.Set
@@ -131,7 +132,7 @@ func New(c Config) *Server {
 	s.Starting("opening the metadata and recovering logs")
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", s.serveMetrics)
-	mux.HandleFunc("GET /health/live", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "live") })
+	mux.HandleFunc("GET /health/live", s.serveLive)
 	mux.HandleFunc("GET /health/ready", s.serveReady)
 	s.http = &http.Server{
 		Handler:      mux,
@@ -185,6 +186,9 @@ func (s *Server) Detach() {
 	}
 }
 
+// Fail reports the broker as neither live nor ready from now on.
+func (s *Server) Fail(reason string) { s.failure.Store(new("failed: " + reason)) }
+
 // Close closes the listener and its connections.
 func (s *Server) Close() {
 	s.Detach()
@@ -204,8 +208,20 @@ func (st *state) notReady() string {
 	return ""
 }
 
+func (s *Server) serveLive(w http.ResponseWriter, _ *http.Request) {
+	if failure := s.failure.Load(); failure != nil {
+		http.Error(w, *failure, http.StatusServiceUnavailable)
+		return
+	}
+	fmt.Fprintln(w, "live")
+}
+
 func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
-	if reason := s.state.Load().notReady(); reason != "" {
+	reason := s.state.Load().notReady()
+	if failure := s.failure.Load(); failure != nil {
+		reason = *failure
+	}
+	if reason != "" {
 		http.Error(w, reason, http.StatusServiceUnavailable)
 		return
 	}

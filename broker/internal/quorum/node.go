@@ -142,17 +142,17 @@ func (n *Node) AwaitBrokers(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// AwaitFailure returns why the node can no longer take part in the quorum, or nil once it has been closed.
-func (n *Node) AwaitFailure() error {
+// AwaitEnd waits until the node no longer takes part in the quorum. The cause is nil if it has been closed. Broken says
+// that its copy of the metadata has failed; otherwise the cluster has removed or replaced it.
+func (n *Node) AwaitEnd() (broken bool, cause error) {
 	select {
-	case err := <-n.Failed():
-		return err
+	case cause = <-n.Failed():
 	case <-n.Node.Done():
 	}
-	if err := n.Node.Err(); !errors.Is(err, meta.ErrClosed) {
-		return err
+	if err := n.Node.Err(); err != nil && !errors.Is(err, meta.ErrClosed) {
+		return true, err
 	}
-	return nil
+	return false, cause
 }
 
 // Close ends the node's session, and hands over the leadership of the quorum. The server must still be running.

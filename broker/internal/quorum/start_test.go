@@ -16,8 +16,32 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/testhook"
 	"gregor/log/logdir"
 )
+
+func wantUnhealthy(t *testing.T, b *brokertest.Broker, check, reason string) {
+	t.Helper()
+	resp, err := http.Get("http://" + b.MetricsAddr() + "/health/" + check)
+	brokertest.Must(t, err)
+	body, err := io.ReadAll(resp.Body)
+	brokertest.Must(t, err, resp.Body.Close())
+	if resp.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), reason) {
+		t.Errorf("/health/%s: %s, %q; want the reason %q", check, resp.Status, body, reason)
+	}
+}
+
+func TestNodeWithFailedMetadataOnlyReportsIt(t *testing.T) {
+	q := start(t, "gregor.metrics.listener", "127.0.0.1:0")
+	b := q.Leader("t", 0)
+	brokertest.Part[testhook.Halt](b)(errors.New("disk is gone"))
+	wantUnhealthy(t, b, "live", "disk is gone")
+	wantUnhealthy(t, b, "ready", "disk is gone")
+	produce(t, connect(t, q), "t", "to another leader")
+	if !slices.Contains(q.Running(), b) {
+		t.Error("the broker has ended")
+	}
+}
 
 func TestWaitingStartSaysWhyAndCanBeEnded(t *testing.T) {
 	t.Parallel()
@@ -41,13 +65,7 @@ func TestWaitingStartSaysWhyAndCanBeEnded(t *testing.T) {
 		t.Fatalf("the start has ended with %v", err)
 	}
 
-	resp, err := http.Get("http://" + b.MetricsAddr() + "/health/ready")
-	brokertest.Must(t, err)
-	body, err := io.ReadAll(resp.Body)
-	brokertest.Must(t, err, resp.Body.Close())
-	if resp.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), q.Addrs[1]) {
-		t.Errorf("health check: %s, %s", resp.Status, body)
-	}
+	wantUnhealthy(t, b, "ready", q.Addrs[1])
 	if err := brokertest.New(t, broker.Config{}, q.Dirs[0]).Start(ctx); !errors.Is(err, logdir.ErrInUse) {
 		t.Errorf("second broker on the directory: %v", err)
 	}

@@ -20,3 +20,6 @@ func Visit(ctx context.Context, pointers ...any) {
 
 // Kill stops a broker as kill -9 would: nothing is synced, checkpointed or marked clean.
 type Kill func() error
+
+// Halt does what a node of a cluster does when its copy of the metadata has failed.
+type Halt func(cause error)
