@@ -98,7 +98,7 @@ func TestPrepareDescribesAndChangesNothing(t *testing.T) {
 	text := plan.Describe() + plan.NextSteps()
 	for _, want := range []string{
 		"term 2, index 5", "in sync for 2 of 5 partitions", "returns with its data: t-1\n",
-		"returns with them: t-2, t-3\n", "*-stray: new-0, t-2\n", "elect --unclean before step 4.\n  4. Start the lost",
+		"returns with them: t-2, t-3\n", "*-stray: new-0, t-2\n", "before step 4.\n  4. Start the lost",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing from:\n%s", want, text)

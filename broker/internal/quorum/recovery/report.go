@@ -61,7 +61,8 @@ func (p *Plan) NextSteps() string {
 	}
 	if len(p.behind) > 0 {
 		// An unclean election takes the first replica that is alive, even an empty one.
-		steps = append(steps, "If partitions still have no leader, run gregor cluster elect --unclean before step 4.")
+		steps = append(steps, "If gregor cluster status still shows partitions without a leader, run\n"+
+			"     gregor cluster elect --unclean TOPIC for each of their topics, before step 4.")
 	}
 	steps = append(steps, "Start the lost nodes with empty data directories. Writes with acks=all fail\n"+
 		"     until min.insync.replicas nodes have caught up.")
