@@ -160,3 +160,11 @@ func TestUnregisterBroker(t *testing.T) {
 		}
 	}
 }
+
+func TestOneOfTwoNodesIsRemovedWhileItRuns(t *testing.T) {
+	h, f := newHandlers()
+	f.status.Members = f.status.Members[:2]
+	if err := h.remove(t.Context(), 1); err != nil || len(f.removed) != 1 {
+		t.Errorf("got %v after %d calls of Remove", err, len(f.removed))
+	}
+}

@@ -28,16 +28,17 @@ func (h *Handlers) handleUnregisterBroker(
 }
 
 func (h *Handlers) remove(ctx context.Context, id int32) error {
-	// The controller places new replicas on any registered broker, so a running node could get one at any moment.
-	if h.Cluster.Snapshot().IsLive(id) {
-		status, err := h.Roster.Describe(ctx)
-		if err != nil {
-			return err
-		}
-		// Without a leader, the registration of a stopped node cannot end.
-		if err := checkLeader(status, kerr.RequestTimedOut); err != nil {
-			return err
-		}
+	status, err := h.Roster.Describe(ctx)
+	if err != nil {
+		return err
+	}
+	// Without a leader, a stopped node stays registered, and would be reported as running.
+	if err := checkLeader(status, kerr.RequestTimedOut); err != nil {
+		return err
+	}
+	// The controller places new replicas on any registered broker, so a running node could get one at any moment. But
+	// one of two members cannot be stopped first, because the other alone is no majority.
+	if h.Cluster.Snapshot().IsLive(id) && len(status.Members) != 2 {
 		return kafkaerr.New(kerr.InvalidRequest,
 			"Node %d is running; move any replicas off it with gregor cluster drain %[1]d, then stop it.", id)
 	}

@@ -123,4 +123,7 @@ func TestRemove(t *testing.T) {
 	f.cluster.Prints("Dry run", "remove", "3", "--dry-run")
 	contains(t, f.cluster.Output("remove", "3"), "3 voter Removed node 3.")
 	f.cluster.Fails("the cluster has no node 3", "remove", "3")
+
+	f.with(func() { f.quorum.voters, f.quorum.observers = []int32{1, 4}, nil })
+	f.cluster.Prints("Removed node 4.", "remove", "4")
 }

@@ -27,6 +27,9 @@ func removeCommand(s *admin.Session) *cobra.Command {
 its replicas with gregor cluster drain, and stop it. To replace a node, do not
 remove it: start an empty one at its address.
 
+One of the last two nodes must be removed while it runs, because the other alone
+is no majority. It then stops by itself.
+
 On ZooKeeper there is nothing to remove. Kafka in KRaft mode unregisters the
 broker, and keeps its voters.`,
 		Example: `  gregor cluster drain 4
@@ -85,11 +88,12 @@ func checkRemovable(c *topology.Cluster, q *topology.Quorum, id int32) error {
 	if err := q.CheckLeader(); err != nil {
 		return err
 	}
+	isPair := len(q.Members) == 2 && len(q.Voters()) == 2 // neither can stop without the loss of the majority
 	switch b, _ := c.Broker(id); {
 	case b.Replicas > 0:
 		return fmt.Errorf("node %d still has %s; run gregor cluster drain %[1]d first",
 			id, terminal.Count(b.Replicas, "replica"))
-	case b.State == topology.Up:
+	case b.State == topology.Up && !isPair:
 		return fmt.Errorf("node %d is running; stop it first", id)
 	}
 	return nil

@@ -183,12 +183,16 @@ func totalSize(replicas map[placement.ID]int64) *inventory.Size {
 func (st *status) judge(c *topology.Cluster) {
 	st.Problems = []string{}
 	problem := func(format string, args ...any) { st.Problems = append(st.Problems, fmt.Sprintf(format, args...)) }
-	leaderless := st.Quorum.CheckLeader()
-	if err := cmp.Or(leaderless, st.Quorum.CheckVoters()); err != nil {
+	if err := st.Quorum.CheckLeader(); err != nil { // the other problems are out of date, and their fixes need a leader
+		problem("%v", err)
+		st.Verdict = unavailable
+		return
+	}
+	if err := st.Quorum.CheckVoters(); err != nil {
 		problem("%v", err)
 	}
 	switch {
-	case st.Controller != nil || leaderless != nil:
+	case st.Controller != nil:
 	case st.Quorum != nil:
 		problem("there is no controller, although the quorum has a leader; if this lasts, see the logs of the brokers")
 	default:
@@ -211,7 +215,7 @@ func (st *status) judge(c *topology.Cluster) {
 		problem("replicas of %s are not in sync; stop no other broker until they are", terminal.Count(n, "partition"))
 	}
 	switch {
-	case len(st.Offline)+len(st.UnderMinISR) > 0 || leaderless != nil:
+	case len(st.Offline)+len(st.UnderMinISR) > 0:
 		st.Verdict = unavailable
 	case len(st.Problems) > 0:
 		st.Verdict = degraded
