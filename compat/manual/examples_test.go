@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -82,9 +83,14 @@ func TestExampleConfiguration(t *testing.T) {
 }
 
 func TestEmbeddingExample(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "example_test.go")
-	check(t, os.WriteFile(file, []byte(readCode(t, "docs/embedding.md", "go")), 0o644))
-	cmd := exec.CommandContext(t.Context(), "go", "-C", root, "test", "-vet=off", "-timeout", hangLimit.String(), file)
+	const clause = "package orders\n"
+	dir, args := t.TempDir(), []string{"-C", root, "test", "-vet=off", "-timeout", hangLimit.String()}
+	for i, code := range strings.Split(readCode(t, "docs/embedding.md", "go"), clause)[1:] {
+		file := filepath.Join(dir, "example"+strconv.Itoa(i)+"_test.go")
+		check(t, os.WriteFile(file, []byte(clause+code), 0o644))
+		args = append(args, file)
+	}
+	cmd := exec.CommandContext(t.Context(), "go", args...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
