@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
 )
 
 func TestSingleBrokerGrowsIntoACluster(t *testing.T) {
@@ -103,4 +105,29 @@ func TestNodesAreAddedReplacedAndRemovedUnderLoad(t *testing.T) {
 	records.write(b, c)
 	stop()
 	records.verify(b, c)
+}
+
+func TestNodeMovesAndTheClusterShrinksToOne(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 3)
+	a, b, c := nodes[0], nodes[1], nodes[2]
+	start(nodes...)
+	records := newLedger(a)
+	records.write(nodes...)
+
+	a.Stop(t)
+	a.addr = harness.FreeAddr(t)
+	start(a)
+	a.expectHealthy("1 2 3")
+
+	a.gregor("config", "set", "--topic", topic, "min.insync.replicas=1", "--yes")
+	a.gregor("replicas", "1", "--yes")
+	a.gregor("cluster", "drain", "2", "3", "--yes")
+	c.Stop(t)
+	a.gregor("cluster", "remove", "3", "--yes")
+	a.gregor("cluster", "remove", "2", "--yes") // it must run, because it is half of the quorum
+	b.expectRefusal("node 2 was removed from the cluster")
+	a.expectHealthy("1")
+	records.write(a)
+	records.verify(a)
 }

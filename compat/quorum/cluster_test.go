@@ -124,7 +124,9 @@ func (n *node) expectNoQuorumDirectory() {
 }
 
 func client(nodes []*node, opts ...kgo.Opt) *kgo.Client {
-	return nodes[0].Client(nodes[0].t, append([]kgo.Opt{kgo.SeedBrokers(addresses(nodes)...)}, opts...)...)
+	// As in Kafka, the other nodes learn of a new topic a moment after its creation is confirmed.
+	base := []kgo.Opt{kgo.SeedBrokers(addresses(nodes)...), kgo.UnknownTopicRetries(-1)}
+	return nodes[0].Client(nodes[0].t, append(base, opts...)...)
 }
 
 // try runs a command of gregor against the node.

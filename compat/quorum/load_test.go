@@ -33,7 +33,7 @@ type ledger struct {
 func newLedger(n *node) *ledger {
 	n.t.Helper()
 	eventually(n.t, func() error { // the other brokers may not have registered yet
-		_, err := n.try("topic", "create", topic, "-p", fmt.Sprint(partitions))
+		_, err := n.try("topic", "create", topic, "-p", fmt.Sprint(partitions), "--if-not-exists")
 		return err
 	})
 	return &ledger{t: n.t, acked: map[position]string{}}
