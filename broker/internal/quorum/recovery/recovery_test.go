@@ -53,8 +53,8 @@ func seed(t *testing.T) *state.Machine {
 	return m
 }
 
-// newNode returns the disk of a node whose log registers a broker. Its last change is at the given index, and a barrier
-// follows.
+// newNode returns the disk of a node whose log registers a broker. Its last change is at the given index, and a
+// barrier follows.
 func newNode(t *testing.T, nodeID int32, lastChange uint64, partitions ...string) Disk {
 	t.Helper()
 	dir := t.TempDir()

@@ -179,7 +179,7 @@ func (m *Machine) publish(index uint64, c *change, updateSessions func()) {
 	m.wake()
 }
 
-// Advance records that the log up to index has been applied. It is for raft's own entries, which the machine never sees.
+// Advance records that the log up to index has been applied. It is for raft's own entries, which Apply never sees.
 func (m *Machine) Advance(index uint64) {
 	m.write.Lock()
 	defer m.write.Unlock()

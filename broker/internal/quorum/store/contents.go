@@ -152,7 +152,8 @@ func (c *Contents) setServers(configuration raft.Configuration) error {
 		if err != nil {
 			return err
 		}
-		c.Servers = append(c.Servers, rpc.Server{Member: member, Address: string(s.Address), Voter: s.Suffrage == raft.Voter})
+		voter := s.Suffrage == raft.Voter
+		c.Servers = append(c.Servers, rpc.Server{Member: member, Address: string(s.Address), Voter: voter})
 	}
 	if len(c.Servers) == 0 {
 		return missing("the list of members")

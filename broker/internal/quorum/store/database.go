@@ -53,14 +53,15 @@ func openDatabase(path string, mode openMode) (*database, error) {
 		}
 	}
 	db := &database{path: path, failed: make(chan struct{})}
+	options := &bbolt.Options{
+		ReadOnly:        mode == readOnly,
+		Timeout:         time.Nanosecond, // try once: whoever has the file open keeps it
+		FreelistType:    bbolt.FreelistMapType,
+		NoStatistics:    true,
+		PreLoadFreelist: true, // so that reading finds the same damage as writing
+	}
 	err := guard(func() (err error) {
-		db.bolt, err = raftboltdb.New(raftboltdb.Options{Path: file, MsgpackUseNewTimeFormat: true, BoltOptions: &bbolt.Options{
-			ReadOnly:        mode == readOnly,
-			Timeout:         time.Nanosecond, // try once: whoever has the file open keeps it
-			FreelistType:    bbolt.FreelistMapType,
-			NoStatistics:    true,
-			PreLoadFreelist: true, // so that reading finds the same damage as writing
-		}})
+		db.bolt, err = raftboltdb.New(raftboltdb.Options{Path: file, MsgpackUseNewTimeFormat: true, BoltOptions: options})
 		return err
 	})
 	return db, err

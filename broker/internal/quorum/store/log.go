@@ -106,7 +106,7 @@ func (db *database) isStale(index, term uint64) (bool, error) {
 	return l.Term != term, nil
 }
 
-// adoptSnapshot records a durable snapshot and discards a stale log. Raft itself would keep some stale entries, and send
+// adoptSnapshot records a durable snapshot and discards a stale log. Raft would keep some stale entries, and send
 // them to followers later. For a raft.MonotonicLogStore it would instead delete valid entries after the snapshot too.
 func (db *database) adoptSnapshot(index, term uint64) error {
 	db.write.Lock()

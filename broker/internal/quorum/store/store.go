@@ -80,5 +80,5 @@ func (s *Store) Failed() <-chan struct{} { return s.db.failed }
 // Err returns why Failed is closed, or nil.
 func (s *Store) Err() error { return s.db.err() }
 
-// Close releases the directory. Raft must have shut down. No method of the store waits for disk space, so it always can.
+// Close releases the directory. Raft must have shut down. It always can, because no write waits for disk space.
 func (s *Store) Close() error { return s.db.close() }

@@ -53,7 +53,7 @@ func servers() raft.Configuration {
 	}}
 }
 
-// founded returns a directory whose snapshot has /seed, and whose log, which ends at term 2 and index 5, creates /logged.
+// founded returns a directory whose snapshot has /seed. Its log creates /logged, and ends at term 2 and index 5.
 func founded(t *testing.T) string {
 	t.Helper()
 	dir, m := t.TempDir(), state.New()
