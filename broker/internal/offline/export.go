@@ -165,7 +165,8 @@ func afterExport(ctx context.Context, conf *config.Server, shared meta.Tree, car
 	}
 	cluster, err := clusterID(ctx, shared)
 	if err != nil {
-		return done, fmt.Errorf("the metadata was moved to %s, and is no longer there; restore ZooKeeper's data: %w", done.To, err)
+		return done, fmt.Errorf("the metadata was moved to %s, and is no longer there; restore ZooKeeper's data: %w",
+			done.To, err)
 	}
 	done.Plan = &metamove.Plan{ClusterID: cluster, Done: true}
 	if carryOut {

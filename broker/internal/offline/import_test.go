@@ -131,7 +131,8 @@ func TestImportLastNode(t *testing.T) {
 	_, err = newJoiner(t).tools().ImportLastNode(t.Context(), true)
 	wantError(t, err, "not the only one")
 
-	d := newNode(t, content(1)...)
+	generateID := meta.SetOp(meta.BrokerSequencePath, nil, meta.AnyVersion)
+	d := newNode(t, append(content(1), generateID, generateID)...)
 	if moved, err := d.tools().ImportLastNode(t.Context(), false); err != nil || moved.Topics != 1 || !d.canResume() || d.canFound(t) {
 		t.Fatalf("the dry run fails or changes something: %v", err)
 	}
@@ -142,6 +143,9 @@ func TestImportLastNode(t *testing.T) {
 	d.embedded(t, func(tree meta.Tree) {
 		if data, _, _ := tree.Get(t.Context(), "/gregor/generation"); string(data) != "1" || !has(t, tree, meta.TopicPath("orders")) {
 			t.Errorf("the topic is missing, or the generation is %q", data)
+		}
+		if _, generated, _ := tree.Get(t.Context(), meta.BrokerSequencePath); generated != 2 {
+			t.Errorf("%d broker ids count as generated, want 2", generated)
 		}
 	})
 }

@@ -71,11 +71,15 @@ func markSeed(ctx context.Context, local meta.Tree, nodes []string) error {
 		}
 		return nil
 	}
-	list := []byte(strings.Join(nodes, ","))
-	if err := treepath.Ensure(ctx, local, seedPath, list); err != nil {
+	return put(ctx, local, seedPath, strings.Join(nodes, ","))
+}
+
+// put creates or sets a node.
+func put(ctx context.Context, tree meta.Tree, path, text string) error {
+	if err := treepath.Ensure(ctx, tree, path, []byte(text)); err != nil {
 		return err
 	}
-	return local.Multi(ctx, meta.SetOp(seedPath, list, meta.AnyVersion))
+	return tree.Multi(ctx, meta.SetOp(path, []byte(text), meta.AnyVersion))
 }
 
 // leaveStub replaces embedded metadata with a mark that says where the metadata is. Without it, a start as a single
