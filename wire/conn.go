@@ -26,8 +26,9 @@ type conn struct {
 	cancel context.CancelFunc
 	wakeFn func() // c.wake, bound once
 
-	stopping atomic.Bool // Shutdown or Restrict ends the connection; set before it is woken
-	aborting atomic.Bool // their time is over: it ends whatever is pending
+	stopping  atomic.Bool // Shutdown or Restrict ends the connection; set before it is woken
+	aborting  atomic.Bool // their time is over: it ends whatever is pending
+	resetting atomic.Bool // see reset
 
 	cohort     *cohort // nil without ServeOnly, and once the connection has priority
 	restricted bool    // only the keys of ServeOnly are served
@@ -270,6 +271,7 @@ func (c *conn) checkFrame() *ending {
 	h := peekHeader(c.in.buf.b[c.in.r+4:])
 	f.key, f.fallback = h.key, false
 	if c.restricted && !c.passGate(h.key) {
+		c.reset()
 		return &ending{reasonRestricted, "", h.key, h.version}
 	}
 	low, high, ok := c.srv.cfg.Supports(h.key)

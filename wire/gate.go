@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -18,10 +19,11 @@ const (
 
 // gate is the state of a server that serves some keys for longer than the others.
 type gate struct {
-	keys   []int16
-	hold   time.Duration // holdTimeout; tests shorten it
-	opened chan struct{} // closed by the first Serve
-	budget budget        // of the connections with priority
+	keys      []int16
+	listeners []listener    // those that were bound at ServeOnly
+	hold      time.Duration // holdTimeout; tests shorten it
+	opened    chan struct{} // closed by the first Serve
+	budget    budget        // of the connections with priority
 
 	// Guarded by Server.mu.
 	restricted  bool
@@ -52,14 +54,16 @@ func (s *Server) ServeOnly(keys ...int16) {
 		return
 	}
 	s.gate = &gate{
-		keys: slices.Clone(keys), hold: holdTimeout, opened: make(chan struct{}), restricted: true, cohort: s.newCohort(),
+		keys: slices.Clone(keys), listeners: slices.Clone(s.listeners), hold: holdTimeout,
+		opened: make(chan struct{}), restricted: true, cohort: s.newCohort(),
 	}
 	s.gate.budget.limit = priorityBytes
 	s.startAccepting()
 }
 
 // Restrict ends all connections that do not have priority, as Shutdown does, and goes back to serving only the keys
-// of ServeOnly. If Serve has been called, other requests do not wait for it again. Without ServeOnly it does nothing.
+// of ServeOnly. If Serve has been called, other requests do not wait for it again, and the listeners that were bound
+// after ServeOnly are closed. Without ServeOnly it does nothing.
 func (s *Server) Restrict(ctx context.Context) error {
 	s.mu.Lock()
 	g := s.gate
@@ -69,13 +73,21 @@ func (s *Server) Restrict(ctx context.Context) error {
 	}
 	ending := g.cohort
 	g.restricted, g.cohort = true, s.newCohort()
-	ending.cancel(ErrShutdown)
+	if g.served() {
+		for _, l := range s.listeners {
+			if !slices.Contains(g.listeners, l) {
+				l.Close() //nolint:errcheck // nothing is lost with a listener
+			}
+		}
+	}
 	var conns []*conn
 	for c := range s.conns {
 		if c.cohort == ending {
 			conns = append(conns, c)
 		}
 	}
+	resetUnanswered(conns)
+	ending.cancel(ErrShutdown)
 	s.mu.Unlock()
 	return stop(ctx, conns, &ending.running)
 }
@@ -83,10 +95,35 @@ func (s *Server) Restrict(ctx context.Context) error {
 // open is called with Server.mu held.
 func (g *gate) open() {
 	g.restricted = false
+	if !g.served() {
+		close(g.opened)
+	}
+}
+
+func (g *gate) served() bool {
 	select {
 	case <-g.opened:
+		return true
 	default:
-		close(g.opened)
+		return false
+	}
+}
+
+// reset makes the connection end with a TCP reset. Clients try again after that, whereas franz-go takes an orderly end
+// before the first response for a sign that it lacks TLS, and fails the records that it has buffered.
+func (c *conn) reset() {
+	c.resetting.Store(true)
+	if tcp, ok := c.nc.(*net.TCPConn); ok {
+		tcp.SetLinger(0) //nolint:errcheck // fails when closed
+	}
+}
+
+// resetUnanswered must be called before the contexts end, since that closes a connection in its TLS handshake.
+func resetUnanswered(conns []*conn) {
+	for _, c := range conns {
+		if c.usage.bytesOut.Load() == 0 {
+			c.reset()
+		}
 	}
 }
 

@@ -2,6 +2,9 @@ package wire
 
 import (
 	"context"
+	"errors"
+	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,13 +27,23 @@ func gated(t *testing.T, cfg Config, hold time.Duration) (*Server, string) {
 		return reply
 	})
 	s := prepared(t, cfg, patience)
-	s.ServeOnly(kmsg.SASLAuthenticate.Int16())
-	s.gate.hold = hold
 	addr, err := s.Listen("PLAINTEXT", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.ServeOnly(kmsg.SASLAuthenticate.Int16())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.gate.hold = hold
 	return s, addr.String()
+}
+
+// wasReset checks for the end of a connection after which every client tries again.
+func (c client) wasReset() {
+	c.Helper()
+	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
+		c.Errorf("got %v, want a reset", err)
+	}
 }
 
 func dialWithPriority(t *testing.T, addr string) client {
@@ -58,13 +71,18 @@ func TestRequestsDoNotWaitLongForServe(t *testing.T) {
 	_, addr := gated(t, Config{}, time.Millisecond)
 	c := dial(t, addr)
 	c.send(frame(kmsg.NewPtrApiVersionsRequest(), 1))
-	c.closed()
+	c.wasReset()
 }
 
 func TestRestrictLeavesOnlyConnectionsWithPriority(t *testing.T) {
 	s, addr := gated(t, Config{}, patience)
 	s.Serve()
-	peer, busy := dialWithPriority(t, addr), dial(t, addr)
+	forClients, err := s.Listen("CLIENTS", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	silent, peer, busy := dial(t, addr), dialWithPriority(t, addr), dial(t, addr)
+	busy.alive(1)
 	busy.send(frame(kmsg.NewPtrCreateTopicsRequest(), 2))
 	until(t, func() bool { return s.Stats().Requests[kmsg.CreateTopics.Int16()] == 1 })
 	if err := s.Restrict(t.Context()); err != nil {
@@ -72,10 +90,14 @@ func TestRestrictLeavesOnlyConnectionsWithPriority(t *testing.T) {
 	}
 	busy.recvIDs(2)
 	busy.closed()
+	silent.wasReset()
+	if _, err := net.Dial("tcp", forClients.String()); err == nil {
+		t.Error("the listener of the clients is still open")
+	}
 
 	late := dial(t, addr)
 	late.send(frame(kmsg.NewPtrMetadataRequest(), 3))
-	late.closed()
+	late.wasReset()
 	peer.send(frame(essential(0), 4))
 	peer.recvIDs(4)
 	dialWithPriority(t, addr)

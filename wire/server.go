@@ -150,6 +150,10 @@ func (s *Server) startAccepting() {
 // ended when it returns.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
+	conns := slices.Collect(maps.Keys(s.conns))
+	if s.gate != nil { // its listener has stayed open, so clients are still arriving
+		resetUnanswered(conns)
+	}
 	s.cancel(ErrShutdown) // before a connection can see stopping, and end its context with another cause
 	if !s.stopping.Swap(true) {
 		close(s.quit)
@@ -157,7 +161,6 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	for _, l := range s.listeners {
 		l.Close() //nolint:errcheck // nothing is lost with a listener, and a second Shutdown closes it again
 	}
-	conns := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
 	return stop(ctx, conns, &s.running)
 }
