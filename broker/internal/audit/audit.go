@@ -2,6 +2,7 @@ package audit
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -92,6 +93,14 @@ type Denial struct {
 	Reason       string
 }
 
+// RequestName returns Kafka's name for the request. gregor's own requests have none, and are named by their keys.
+func (d Denial) RequestName() string {
+	if d.Request > kmsg.MaxKey {
+		return fmt.Sprint("gregor-", d.Request.Int16())
+	}
+	return d.Request.Name()
+}
+
 type denialKey struct {
 	principal, host, name string
 	operation             kmsg.ACLOperation
@@ -123,7 +132,7 @@ func (l *Log) Denied(d Denial) {
 	}
 	level := slog.LevelInfo
 	attrs := []any{"principal", d.Principal, "operation", acl.OperationName(d.Operation),
-		"resource", d.ResourceType.String(), "name", d.ResourceName, "request", d.Request.Name(),
+		"resource", d.ResourceType.String(), "name", d.ResourceName, "request", d.RequestName(),
 		"listener", d.Client.Listener, "host", key.host, "client", d.Client.ID, "reason", d.Reason}
 	if d.Operation == kmsg.ACLOperationClusterAction { // a cluster cannot work if its brokers are denied this
 		level = slog.LevelError
