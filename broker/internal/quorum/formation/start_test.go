@@ -311,6 +311,18 @@ func TestRemovedNodeStopsAndStaysOut(t *testing.T) {
 	})
 }
 
+func TestRemovalOutlastsASlowLeader(t *testing.T) {
+	inRunningCluster(t, func(t *testing.T, c *testCluster) {
+		c.c.kill()
+		recovers := time.Now().Add(6 * time.Second)
+		c.network.Intercept(func(_, _ string, m rpc.Message) quorumtest.Fate {
+			return quorumtest.Fate{LoseResponse: m.Kind == rpc.Remove && time.Now().Before(recovers)}
+		})
+		must(t, c.b.member.Roster.Remove(t.Context(), 3))
+		c.expectVoters(c.a, c.b)
+	})
+}
+
 func TestNonvoterTakesTheVoteOfANodeThatStaysAway(t *testing.T) {
 	inRunningCluster(t, func(t *testing.T, c *testCluster) {
 		d := c.add("d", "a,b,c,d")

@@ -5,9 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"gregor/broker/internal/quorum/rpc"
 )
+
+// removeTimeout is longer than the limit of one call to the leader, because a removal can take several commits and an
+// election.
+const removeTimeout = 15 * time.Second
 
 // ErrNoMember is a node id that the cluster has never had.
 var ErrNoMember = errors.New("not a member of the quorum")
@@ -15,11 +20,17 @@ var ErrNoMember = errors.New("not a member of the quorum")
 // Remove takes a node out of the quorum for good. It may be repeated. The error matches rpc.ErrRejected if the node
 // has replicas, or if the majority depends on it.
 func (r *Roster) Remove(ctx context.Context, nodeID int32) error {
-	response, err := call[removeResponse](ctx, r.node.CallLeader, rpc.Remove, removeRequest{Node: nodeID})
-	if err == nil && response.Unknown {
-		return fmt.Errorf("node %d is %w; gregor cluster status lists the members", nodeID, ErrNoMember)
+	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
+	defer cancel()
+	for {
+		response, err := call[removeResponse](ctx, r.node.CallLeader, rpc.Remove, removeRequest{Node: nodeID})
+		if err == nil && response.Unknown {
+			return fmt.Errorf("node %d is %w; gregor cluster status lists the members", nodeID, ErrNoMember)
+		}
+		if _, hasLeader := r.node.Leader(); !errors.Is(err, context.DeadlineExceeded) || !hasLeader || ctx.Err() != nil {
+			return err
+		}
 	}
-	return err
 }
 
 func (r *Roster) serveRemove(ctx context.Context, request removeRequest) (response removeResponse, err error) {
