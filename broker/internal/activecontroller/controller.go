@@ -136,5 +136,10 @@ func (c *Controller) Handle(ctx context.Context, path string) error {
 	return nil
 }
 
-// byTool is the log attribute of a change that was found in ZooKeeper, which does not say who has made it.
-func byTool() slog.Attr { return slog.String("source", "ZooKeeper") }
+// byTool is the log attribute of a change that was found in the metadata, which does not say who has made it.
+func (t *term) byTool() slog.Attr {
+	if t.settings().InQuorum() {
+		return slog.String("source", "metadata")
+	}
+	return slog.String("source", "ZooKeeper")
+}

@@ -59,7 +59,7 @@ func (t *term) deleteMarked(ctx context.Context, marked []string) error {
 			return err
 		}
 	}
-	return t.topics.DeleteLocked(ctx, names, byTool())
+	return t.topics.DeleteLocked(ctx, names, t.byTool())
 }
 
 // handleISRChanges reconciles the topics whose leaders have written a new ISR themselves.

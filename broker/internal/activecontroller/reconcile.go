@@ -182,7 +182,7 @@ func (t *term) logIfNew(stored *controller.Topic) {
 	if known := t.catalog.ByName(stored.Name); known != nil {
 		before = len(known.Partitions())
 	}
-	t.topics.LogCreated(stored, before, byTool())
+	t.topics.LogCreated(stored, before, t.byTool())
 }
 
 // updates returns the changed topics in the form of the replica manager.

@@ -173,7 +173,7 @@ func (t *term) replaceCatalog(ctx context.Context, stored []controller.Topic) er
 		topic := &stored[i]
 		found[topic.Name] = true
 		if topic.Deleting && t.topics.DeletionEnabled() { // otherwise handleDeletions removes the mark
-			t.topics.StartDeletion(topic, byTool())
+			t.topics.StartDeletion(topic, t.byTool())
 			continue
 		}
 		t.logIfNew(topic)
