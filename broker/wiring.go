@@ -59,7 +59,7 @@ type services struct {
 // startServices builds the packages that serve requests on top of the open store, gives each what it uses, and adds
 // their routes. It then binds the listeners and joins the cluster.
 func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, events *treewatch.Queue) error {
-	levels, err := features.Load(ctx, b.control, b.conf.InCluster(), b.logger)
+	levels, err := features.Load(ctx, b.control, b.conf.ZooKeeper.Connect != "", b.logger)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/features"
 	"gregor/broker/internal/kafkatest"
+	"gregor/log/batch"
 )
 
 // start starts three nodes with small internal topics, and creates the topic "t" with the defaults.
@@ -80,6 +82,9 @@ func wantReplicated(t *testing.T, q *brokertest.Quorum, topic string) {
 func TestNewClusterHasReplicatedDefaults(t *testing.T) {
 	q := start(t)
 	wantReplicated(t, q, "t")
+	if level := brokertest.Part[*features.Levels](q.Brokers[0]).Level("transaction.version"); level != 2 {
+		t.Errorf("transaction.version is %d, as if an Apache Kafka could join", level)
+	}
 	for _, b := range q.Brokers {
 		if b.ClusterID() != q.Brokers[0].ClusterID() {
 			t.Errorf("node %d has cluster id %s, and node 0 has %s", b.NodeID(), b.ClusterID(), q.Brokers[0].ClusterID())
@@ -99,6 +104,15 @@ func TestWritesContinueAfterTheControllerIsKilled(t *testing.T) {
 	q.Start(id)
 	q.WaitForISR("led", 0, 0, 1, 2)
 	wantValues(t, connect(t, q, kgo.ConsumeTopics("led")), "before", "after")
+}
+
+func TestPartitionIsServedWithoutAMajority(t *testing.T) {
+	q := start(t)
+	q.CreateTopic("own", []int32{0})
+	q.Brokers[1].Kill()
+	q.Brokers[2].Kill()
+	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
+	kafkatest.WantCode(t, "producing", q.Brokers[0].Dial().Produce("own", 0, records).ErrorCode, nil)
 }
 
 func TestAllNodesRestart(t *testing.T) {
