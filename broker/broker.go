@@ -90,7 +90,11 @@ type lifecycle struct {
 	listener net.Listener      // Config.Listener
 	progress func(step string) // Config.Progress
 
-	started  atomic.Bool
+	started    atomic.Bool
+	stopping   context.Context // ends when Shutdown is called
+	beginStop  context.CancelFunc
+	startEnded chan struct{} // closed when Start has returned, or can no longer be called
+
 	stops    []func()              // of the parts between the server and the logs, in the order of their start
 	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
 	stop     sync.Once             // closes the broker
@@ -117,7 +121,9 @@ func New(c Config) (*Broker, error) {
 		cluster: new(cluster.Cache),
 		console: consoleState{version: c.Version},
 	}
-	b.listener, b.progress, b.done = c.Listener, c.Progress, make(chan struct{})
+	b.listener, b.progress = c.Listener, c.Progress
+	b.stopping, b.beginStop = context.WithCancel(context.Background())
+	b.startEnded, b.done = make(chan struct{}), make(chan struct{})
 	if b.fs == nil {
 		b.fs = vfs.OS()
 	}

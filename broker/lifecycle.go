@@ -22,6 +22,10 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 	if !b.started.CompareAndSwap(false, true) {
 		return ErrStarted
 	}
+	defer close(b.startEnded)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(b.stopping, cancel)()
 	defer func() {
 		if err != nil {
 			b.closeAll(ctx, (*logdir.Set).Close)
@@ -73,6 +77,7 @@ func (b *Broker) Done() <-chan struct{} { return b.done }
 // Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
 // seconds at most. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
 // logs and marks them clean. ctx bounds the waits for the cluster and the connections; the logs are closed in any case.
+// A Start that has not returned yet is cancelled first.
 func (b *Broker) Shutdown(ctx context.Context) error { return b.shutdown(ctx, (*logdir.Set).Close) }
 
 // kill implements testhook.Kill.
@@ -93,7 +98,10 @@ func (b *Broker) kill() error {
 }
 
 func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error) error {
-	b.started.Store(true) // no Start after this
+	if b.beginStop(); b.started.CompareAndSwap(false, true) { // no Start after this
+		close(b.startEnded)
+	}
+	<-b.startEnded
 	defer b.finish()
 	return b.stopServing(ctx, closeLogs)
 }

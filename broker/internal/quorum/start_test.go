@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"gregor/broker"
@@ -75,6 +76,22 @@ func TestWaitingStartSaysWhyAndCanBeEnded(t *testing.T) {
 		t.Errorf("cancelled start: %v", err)
 	}
 	brokertest.Start(t, q.Dirs[0]) // nothing ties the directory to the cluster that never was
+}
+
+func TestShutdownEndsAWaitingStart(t *testing.T) {
+	t.Parallel()
+	q := brokertest.NewQuorum(t, 3)
+	q.ClosePorts(1, 2)
+	begun := make(chan struct{})
+	signal := sync.OnceFunc(func() { close(begun) })
+	q.Configs[0].Progress = func(string) { signal() }
+	b, ctx, ended := q.New(0), limited(t), make(chan error, 1)
+	go func() { ended <- b.Start(ctx) }()
+	<-begun
+	b.Stop()
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
 }
 
 func TestDirectoryInUseIsNotTouched(t *testing.T) {
