@@ -9,7 +9,8 @@ API_MODULES = gregor gregor/compat gregor/compat/bench
 E2E = crash manual
 FUZZTIME ?= 10s
 BROKER_PORTS ?= 9092,9093,9094
-ZOOKEEPER_PORT ?= 2181
+# With a port, such as 2181, the cluster runs on ZooKeeper instead of the built-in quorum. That needs Java.
+ZOOKEEPER_PORT ?=
 CLUSTER_DIR ?= gregor-cluster
 
 # With an empty build cache, the compiler and the analyzers spend much of their time collecting garbage.
@@ -21,7 +22,7 @@ TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 run: build ## Run the broker on 127.0.0.1:9092, with its console on port 9308 and its data in ./gregor-data
 	./bin/gregor serve --http 127.0.0.1:9308
 
-cluster: build ## Run ZooKeeper and three brokers on 127.0.0.1:9092 to 9094; needs Java
+cluster: build ## Run a cluster of three brokers on 127.0.0.1:9092 to 9094
 	@go -C compat build -o ../bin/localcluster ./localcluster
 	@exec bin/localcluster -dir "$(CLUSTER_DIR)" -broker-ports "$(BROKER_PORTS)" -zookeeper-port "$(ZOOKEEPER_PORT)"
 

@@ -49,13 +49,12 @@ func eventually(t *testing.T, pattern string, get func() string) []string {
 }
 
 // makeCluster runs the target in a process group of its own, as a shell would. ctrlC returns when it has ended.
-func makeCluster(t *testing.T, ports []string) (output func() string, ctrlC func()) {
-	dir := t.TempDir()
-	out, err := os.Create(filepath.Join(dir, "output"))
+func makeCluster(t *testing.T, c cluster) (output func() string, ctrlC func()) {
+	out, err := os.Create(filepath.Join(t.TempDir(), "output"))
 	check(t, err)
 	defer out.Close()
-	cmd := exec.Command("make", "-C", filepath.Dir(harness.CompatDir(t)), "cluster", "CLUSTER_DIR="+dir,
-		"ZOOKEEPER_PORT="+ports[0], "BROKER_PORTS="+strings.Join(ports[1:], ","))
+	cmd := exec.Command("make", "-C", filepath.Dir(harness.CompatDir(t)), "cluster", "CLUSTER_DIR="+c.dir,
+		"ZOOKEEPER_PORT="+c.zooKeeperPort, "BROKER_PORTS="+strings.Join(c.brokerPorts, ","))
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, &syscall.SysProcAttr{Setpgid: true}
 	check(t, cmd.Start())
 	ctrlC = func() {
@@ -65,22 +64,23 @@ func makeCluster(t *testing.T, ports []string) (output func() string, ctrlC func
 		}
 	}
 	t.Cleanup(ctrlC)
-	return func() string {
+	output = func() string {
 		text, _ := os.ReadFile(out.Name())
 		return string(text)
-	}, ctrlC
+	}
+	if eventually(t, `Ctrl-C stops everything|\*\*\*`, output)[0] == "***" {
+		t.Fatal(output())
+	}
+	return output, ctrlC
 }
 
 // TestMakeCluster follows a new user, and so also runs the cluster commands against real brokers.
 func TestMakeCluster(t *testing.T) {
-	ports := freePorts(t, 4)
-	output, ctrlC := makeCluster(t, ports)
-	if eventually(t, `Ctrl-C stops everything|\*\*\*`, output)[0] == "***" {
-		t.Fatal(output())
-	}
+	c := cluster{dir: t.TempDir(), brokerPorts: freePorts(t, 3)}
+	output, ctrlC := makeCluster(t, c)
 	gregor := func(stdin, command string) string {
 		cmd := exec.CommandContext(t.Context(), harness.Binary(t),
-			append(strings.Fields(command), "--timeout", "1m", "-b", strings.Join(ports[1:], ","))...)
+			append(strings.Fields(command), "--timeout", "1m", "-b", c.bootstrap())...)
 		cmd.Stdin = strings.NewReader(stdin)
 		out, _ := cmd.CombinedOutput()
 		return strings.Join(strings.Fields(string(out)), " ")
@@ -95,12 +95,12 @@ func TestMakeCluster(t *testing.T) {
 
 	prints("orders 6 3", "topic create orders -p 6")
 	gregor(strings.Repeat("record\n", 100), "produce orders")
-	eventually(t, `(up 2 6 .*){3}The cluster is healthy`, status)
+	eventually(t, `(up 2 6 .*){3}survives the loss of 1 .*The cluster is healthy`, status)
 	prints("gregor replicas 2 orders", "cluster drain 3")
 	prints("has 2 replicas", "replicas 2")
 	prints("No replicas are left on broker 3", "cluster drain 3 --throttle 10MB")
 	prints("The cluster is balanced", "cluster balance")
-	eventually(t, `(up 2 4 \S+ \d \S+ - ){2}up 2 4 \S+ The cluster is healthy`, status)
+	eventually(t, `(up 2 4 \S+ \d \S+ - ){2}up 2 4 .*The cluster is healthy`, status)
 	prints("has 3 replicas", "replicas 3 orders")
 
 	pid, err := strconv.Atoi(eventually(t, `kill -9 (\d+)`, output)[1])
@@ -114,9 +114,24 @@ func TestMakeCluster(t *testing.T) {
 	}
 
 	ctrlC()
-	c := cluster{zooKeeperPort: ports[0], brokerPorts: ports[1:]}
+	if err := c.checkPorts(); err != nil {
+		t.Fatalf("after Ctrl-C: %v\n%s", err, output())
+	}
+	makeCluster(t, c)
+	eventually(t, `(up \d 6 .*){3}The cluster is healthy`, status)
+}
+
+func TestMakeClusterOnZooKeeper(t *testing.T) {
+	ports := freePorts(t, 4)
+	c := cluster{dir: t.TempDir(), zooKeeperPort: ports[0], brokerPorts: ports[1:]}
+	output, ctrlC := makeCluster(t, c)
+	ctrlC()
 	if err := c.checkPorts(); err != nil {
 		t.Errorf("after Ctrl-C: %v\n%s", err, output())
+	}
+	again := cluster{dir: c.dir}
+	if err := again.followEarlierRun(); err != nil || !again.usesZooKeeper() {
+		t.Errorf("a run without ZOOKEEPER_PORT leaves ZooKeeper out, or fails: %v", err)
 	}
 }
 
@@ -141,4 +156,13 @@ func TestProblemsNameTheirFix(t *testing.T) {
 	check(t, err)
 	defer taken.Close()
 	fails("port " + ports[2] + " is not free")
+
+	check(t, os.MkdirAll(filepath.Join(c.dir, "broker-1", "gregor-quorum"), 0o755))
+	fails("leave out ZOOKEEPER_PORT")
+	_, err = c.writeSettings("broker-1", "log.dirs", "gregor.cluster="+c.bootstrap())
+	check(t, err)
+	c.zooKeeperPort, c.brokerPorts = "", ports
+	fails("set BROKER_PORTS=" + strings.Join(ports[1:], ","))
+	c.brokerPorts = append(ports[1:], ports[0])
+	check(t, c.followEarlierRun())
 }

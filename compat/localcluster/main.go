@@ -19,7 +19,7 @@ func main() {
 	var c cluster
 	flag.StringVar(&c.gregor, "gregor", "bin/gregor", "the broker's executable")
 	flag.StringVar(&c.dir, "dir", "gregor-cluster", "the folder for settings, data and logs")
-	flag.StringVar(&c.zooKeeperPort, "zookeeper-port", "2181", "the port of ZooKeeper")
+	flag.StringVar(&c.zooKeeperPort, "zookeeper-port", "", "run ZooKeeper on this port, instead of the built-in quorum")
 	ports := flag.String("broker-ports", "9092,9093,9094", "one port for each broker")
 	flag.Parse()
 	c.brokerPorts = strings.Split(*ports, ",")
@@ -37,13 +37,27 @@ func main() {
 
 type cluster struct {
 	gregor, dir   string
-	zooKeeperPort string
+	zooKeeperPort string // empty for the built-in quorum
 	brokerPorts   []string
 }
 
 func address(port string) string { return net.JoinHostPort("127.0.0.1", port) }
 
+func (c *cluster) usesZooKeeper() bool { return c.zooKeeperPort != "" }
+
+// bootstrap returns the addresses of all brokers, with commas.
+func (c *cluster) bootstrap() string {
+	var addresses []string
+	for _, port := range c.brokerPorts {
+		addresses = append(addresses, address(port))
+	}
+	return strings.Join(addresses, ",")
+}
+
 func (c *cluster) run(ctx context.Context) error {
+	if err := c.followEarlierRun(); err != nil {
+		return err
+	}
 	if err := c.checkPorts(); err != nil {
 		return err
 	}
@@ -53,13 +67,15 @@ func (c *cluster) run(ctx context.Context) error {
 	}
 	defer lock.Close()
 
-	zooKeeper, err := c.startZooKeeper(ctx)
-	if err != nil {
-		return err
-	}
-	defer stopAll(zooKeeper)
-	if err := zooKeeper.await(ctx, zooKeeper.takesSessions); err != nil {
-		return err
+	var zooKeeper *server
+	if c.usesZooKeeper() {
+		if zooKeeper, err = c.startZooKeeper(ctx); err != nil {
+			return err
+		}
+		defer stopAll(zooKeeper)
+		if err := await(ctx, []*server{zooKeeper}, (*server).takesSessions); err != nil {
+			return err
+		}
 	}
 	var brokers []*server
 	defer func() { stopAll(brokers...) }() // before ZooKeeper, so that they can end their sessions
@@ -70,10 +86,8 @@ func (c *cluster) run(ctx context.Context) error {
 		}
 		brokers = append(brokers, b)
 	}
-	for _, b := range brokers {
-		if err := b.await(ctx, func() bool { return c.seesAllBrokers(ctx, b) }); err != nil {
-			return err
-		}
+	if err := await(ctx, brokers, func(b *server) bool { return c.seesAllBrokers(ctx, b) }); err != nil {
+		return err
 	}
 	c.welcome(zooKeeper, brokers, c.victim(ctx, brokers))
 	return supervise(ctx, zooKeeper, brokers)
@@ -84,7 +98,10 @@ func (c *cluster) checkPorts() error {
 		return fmt.Errorf("BROKER_PORTS=%s: give at least %d ports, such as 19092,19093,19094",
 			strings.Join(c.brokerPorts, ","), replicationFactor)
 	}
-	ports := append(slices.Clone(c.brokerPorts), c.zooKeeperPort)
+	ports, others := slices.Clone(c.brokerPorts), "BROKER_PORTS=19092,19093,19094"
+	if c.usesZooKeeper() {
+		ports, others = append(ports, c.zooKeeperPort), others+" ZOOKEEPER_PORT=12181"
+	}
 	for i, port := range ports {
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 			return fmt.Errorf("%q is not a port; use numbers from 1 to 65535", port)
@@ -95,7 +112,7 @@ func (c *cluster) checkPorts() error {
 		listener, err := net.Listen("tcp", address(port))
 		if err != nil {
 			return fmt.Errorf("port %s is not free (%w); stop the program that uses it, or choose other ports:\n"+
-				"  make cluster BROKER_PORTS=19092,19093,19094 ZOOKEEPER_PORT=12181", port, errors.Unwrap(err))
+				"  make cluster %s", port, errors.Unwrap(err), others)
 		}
 		listener.Close()
 	}
@@ -123,14 +140,14 @@ func (c *cluster) lockDir() (*os.File, error) {
 
 func (c *cluster) welcome(zooKeeper *server, brokers []*server, victim *server) {
 	fmt.Println()
-	var addresses []string
 	for _, s := range append([]*server{zooKeeper}, brokers...) {
-		fmt.Printf("  %-10s %s  pid %-7d  log %s\n", s.name, s.address, s.cmd.Process.Pid, s.log)
-		addresses = append(addresses, s.address)
+		if s != nil {
+			fmt.Printf("  %-10s %s  pid %-7d  log %s\n", s.name, s.address, s.cmd.Process.Pid, s.log)
+		}
 	}
 	bootstrap := ""
 	if c.brokerPorts[0] != "9092" {
-		bootstrap = " -b " + addresses[1]
+		bootstrap = " -b " + brokers[0].address
 	}
 	fmt.Printf(`
 The cluster is ready. New topics get %[4]d replicas, of which %[5]d must be in sync.
@@ -139,14 +156,13 @@ Try this in another terminal:
   %[1]s topic create orders -p 6%[2]s
   seq 1000 | %[1]s produce orders%[2]s
   %[1]s cluster status%[2]s
-  kill -9 %[3]d
+  kill -9 %[3]d; sleep 1
   %[1]s consume orders --to end%[2]s | wc -l
   %[1]s cluster status%[2]s
 
 Applications connect to %[6]s.
 Ctrl-C stops everything. The data stays in %[7]s; remove it to start afresh.
-`, c.gregor, bootstrap, victim.cmd.Process.Pid, replicationFactor, minISR,
-		strings.Join(addresses[1:], ","), c.dir)
+`, c.gregor, bootstrap, victim.cmd.Process.Pid, replicationFactor, minISR, c.bootstrap(), c.dir)
 }
 
 // supervise reports brokers that end, and leaves them down: seeing the cluster cope is the point of killing one.
@@ -158,12 +174,16 @@ func supervise(ctx context.Context, zooKeeper *server, brokers []*server) error 
 			ended <- b
 		}()
 	}
+	var zooKeeperEnded <-chan struct{}
+	if zooKeeper != nil {
+		zooKeeperEnded = zooKeeper.done
+	}
 	for {
 		select {
 		case b := <-ended:
 			fmt.Printf("\n%s has ended (%v). To start it again, run this in another terminal:\n\n  %s\n",
 				b.name, b.cmd.ProcessState, strings.Join(b.cmd.Args, " "))
-		case <-zooKeeper.done:
+		case <-zooKeeperEnded:
 			return zooKeeper.failure("has ended")
 		case <-ctx.Done():
 			fmt.Println("\nStopping the cluster.")

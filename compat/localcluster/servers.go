@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -70,12 +71,14 @@ func zooKeeperClassPath(ctx context.Context) (string, error) {
 
 func (c *cluster) startBroker(id int, port string) (*server, error) {
 	name := fmt.Sprint("broker-", id)
-	settings, err := c.writeSettings(name, "log.dirs",
-		fmt.Sprint("broker.id=", id),
-		"listeners=PLAINTEXT://"+address(port),
-		"zookeeper.connect="+address(c.zooKeeperPort),
-		fmt.Sprint("default.replication.factor=", replicationFactor),
-		fmt.Sprint("min.insync.replicas=", minISR))
+	lines := []string{fmt.Sprint("broker.id=", id), "listeners=PLAINTEXT://" + address(port)}
+	if c.usesZooKeeper() {
+		lines = append(lines, "zookeeper.connect="+address(c.zooKeeperPort),
+			fmt.Sprint("default.replication.factor=", replicationFactor), fmt.Sprint("min.insync.replicas=", minISR))
+	} else { // which has those two as its defaults
+		lines = append(lines, "gregor.cluster="+c.bootstrap())
+	}
+	settings, err := c.writeSettings(name, "log.dirs", lines...)
 	if err != nil {
 		return nil, err
 	}
@@ -113,21 +116,33 @@ func start(name, port, log string, cmd *exec.Cmd) (*server, error) {
 	return s, nil
 }
 
-// await returns when ready reports true.
-func (s *server) await(ctx context.Context, ready func() bool) error {
+// await returns when all servers are ready. Each may be waiting for another, so it reports the one that has ended.
+func await(ctx context.Context, servers []*server, ready func(*server) bool) error {
 	limit := time.After(startLimit)
-	for !ready() {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-s.done:
-			return s.failure("did not start")
-		case <-limit:
-			return s.failure(fmt.Sprint("is not ready after ", startLimit))
-		case <-ctx.Done():
-			return ctx.Err()
+	for _, s := range servers {
+		for !ready(s) {
+			if i := slices.IndexFunc(servers, (*server).hasEnded); i >= 0 {
+				return servers[i].failure("did not start")
+			}
+			select {
+			case <-time.After(100 * time.Millisecond):
+			case <-limit:
+				return s.failure(fmt.Sprint("is not ready after ", startLimit))
+			case <-ctx.Done():
+				return ctx.Err()
+			}
 		}
 	}
 	return nil
+}
+
+func (s *server) hasEnded() bool {
+	select {
+	case <-s.done:
+		return true
+	default:
+		return false
+	}
 }
 
 func (s *server) failure(what string) error {
@@ -160,7 +175,7 @@ func (c *cluster) seesAllBrokers(ctx context.Context, b *server) bool {
 }
 
 // victim returns a broker for the user to kill. It is not the first, which the commands connect to, and not the
-// controller, whose successor has to wait for a ZooKeeper session to expire.
+// controller, whose successor has to wait, on ZooKeeper, for a session to expire.
 func (c *cluster) victim(ctx context.Context, brokers []*server) *server {
 	out, _ := exec.CommandContext(ctx, c.gregor, "cluster", "status", "--format", "json", "-b", brokers[0].address).Output()
 	var status struct{ Controller int }
