@@ -1,0 +1,49 @@
+# A cluster of three nodes: docker compose -f compose.cluster.yaml up --detach --wait
+# Programs on the host connect to localhost:9092 to 9094, and other services to gregor-1:19092 to gregor-3:19092.
+name: gregor-cluster
+
+x-environment: &environment
+  GREGOR_CLUSTER: gregor-1:19092,gregor-2:19092,gregor-3:19092
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,PLAINTEXT:PLAINTEXT
+
+# No node may depend on another: none is healthy until all have met.
+x-node: &node
+  build: .
+  restart: unless-stopped
+  stop_grace_period: 1m
+
+services:
+  gregor-1:
+    <<: *node
+    ports:
+      - 127.0.0.1:9092:9092
+    environment:
+      <<: *environment
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,PLAINTEXT://gregor-1:19092
+    volumes:
+      - data-1:/var/lib/kafka/data
+
+  gregor-2:
+    <<: *node
+    ports:
+      - 127.0.0.1:9093:9093
+    environment:
+      <<: *environment
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9093,PLAINTEXT://gregor-2:19092
+    volumes:
+      - data-2:/var/lib/kafka/data
+
+  gregor-3:
+    <<: *node
+    ports:
+      - 127.0.0.1:9094:9094
+    environment:
+      <<: *environment
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9094,PLAINTEXT://gregor-3:19092
+    volumes:
+      - data-3:/var/lib/kafka/data
+
+volumes:
+  data-1:
+  data-2:
+  data-3:
