@@ -39,6 +39,7 @@ func (o *Options) explainConnect(err error) error {
 		if o.ConfigFile == "" {
 			fix = "if the listener uses TLS or SASL, give a client.properties with its security.protocol by -F"
 		}
+		fix += "; a node that waits for the rest of its cluster also closes connections, and its log says so"
 	}
 	return fmt.Errorf("%w at %v: %w; %s", ErrNoBroker, o.servers(), err, fix)
 }
