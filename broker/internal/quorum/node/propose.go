@@ -17,7 +17,7 @@ func (n *Node) propose(ctx context.Context, entry []byte, applied func() bool) e
 	var lastErr error
 	for ctx.Err() == nil {
 		leadership := n.currentLeadership()
-		// A leader that has taken the entry seldom drops it and stays the leader. Early repeats would burden a slow disk.
+		// A leader seldom drops an entry that it has taken, and early repeats would burden a slow disk.
 		pause := n.callTimeout() / 2
 		if _, err := n.callLeaderOnce(ctx, leadership, patience, rpc.Propose, entry); err != nil {
 			pause = n.retryPause()

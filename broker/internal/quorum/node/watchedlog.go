@@ -61,8 +61,8 @@ func (l *watchedLog) problem() error {
 	return nil
 }
 
-// recentProblem is like problem, but forgets a failure after a while. If all disks were full, only a new leader can find
-// out that they have space again.
+// recentProblem is like problem, but forgets a failure after a while. If all disks were full, only a new leader can
+// find out that they have space again.
 func (l *watchedLog) recentProblem() error {
 	if w := l.last.Load(); w != nil && w.err != nil && time.Since(w.at) > l.limit {
 		return nil
