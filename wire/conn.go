@@ -250,18 +250,6 @@ func (c *conn) frameSize(b []byte) *ending {
 	return nil
 }
 
-// otherProtocol recognizes what else is often spoken to the port. b has at least four bytes.
-func otherProtocol(b []byte) *ending {
-	if b[0] == 0x16 && b[1] == 0x03 {
-		return end(reasonTLS, "TLS ClientHello: the client must use security.protocol=PLAINTEXT here, or SASL_PLAINTEXT if the listener has SASL")
-	}
-	switch string(b[:4]) {
-	case "GET ", "POST", "PUT ", "HEAD", "OPTI", "DELE", "CONN", "PATC", "TRAC", "PRI ":
-		return end(reasonHTTP, fmt.Sprintf("starts with %q: this port speaks the Kafka protocol", b[:4]))
-	}
-	return nil
-}
-
 // checkFrame judges key, version and their size limit.
 func (c *conn) checkFrame() *ending {
 	if e := c.admit(); e != nil {
