@@ -37,4 +37,6 @@
 //
 // Goroutines. One for each other live broker, started by SetBrokers, ended by the broker's leaving or Close, which waits for all of them. Conn and
 // Pool have none.
+//
+// A Conn of a Dialer with Quorum is the exception: while it is idle, one goroutine reads from it.
 package peers

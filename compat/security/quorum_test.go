@@ -187,9 +187,7 @@ func TestQuorumWithUsersThatWereAddedBeforeTheStart(t *testing.T) {
 	q, listener := newQuorum(t, newAuthority(t), "SASL_SSL", "User:admin;User:broker", "sasl.enabled.mechanisms="+scram256,
 		"sasl.mechanism.inter.broker.protocol="+scram256,
 		fmt.Sprintf(`scram-sha-256.sasl.jaas.config=%s username="broker" password=%q;`, scramModule, scramPassword))
-	for _, file := range q.files {
-		q.gregor("user add admin --password-file " + q.write("password", adminPassword) + " --config " + file)
-	}
+	q.gregor("user add admin --password-file " + q.write("password", adminPassword) + " --config " + q.files[1])
 	q.actAs(listener.as(scram256, "admin", adminPassword))
 	q.start(0, 1, 2)
 	q.works("founded")

@@ -4,6 +4,8 @@
 // It joins packages tlsconfig, sasl and authn into the protection of each listener. A socket has its protection before
 // it is bound, and no change at run time takes any away.
 //
+// A node of the built-in quorum binds its inter-broker listener before the others: see [Set.OpenInterBroker].
+//
 // The package has no locks and no goroutines of its own. Readers see an immutable list of listeners;
 // package settings makes one change at a time.
 package listeners
