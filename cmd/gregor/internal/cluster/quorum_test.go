@@ -127,3 +127,13 @@ func TestRemove(t *testing.T) {
 	f.with(func() { f.quorum.voters, f.quorum.observers = []int32{1, 4}, nil })
 	f.cluster.Prints("Removed node 4.", "remove", "4")
 }
+
+// Any other broker may be one that hangs, and that stays registered while the quorum has no leader.
+func TestStatusUsesTheMetadataOfTheBootstrapServer(t *testing.T) {
+	f := startFakeQuorum(t)
+	f.addTopic("orders", "1", []int32{1})
+	f.with(func() { f.lagging = true })
+	for range 5 {
+		f.cluster.Prints(`"partitions":1,`, "status", "--format", "json")
+	}
+}

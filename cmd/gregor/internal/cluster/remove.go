@@ -47,11 +47,10 @@ broker, and keeps its voters.`,
 }
 
 func remove(ctx context.Context, s *admin.Session, id int32) error {
-	c, err := topology.Load(ctx, s)
+	c, err := topology.Survey(ctx, s)
 	if err != nil {
 		return err
 	}
-	c.Probe(ctx, s)
 	q, err := c.ReadQuorum(ctx, s)
 	if err != nil {
 		return err

@@ -88,11 +88,10 @@ Replicas that a move is still adding do not count as missing.`,
 
 // readStatus needs only metadata. It does without the rest, because a cluster in trouble is the one that people look at.
 func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
-	c, err := topology.Load(ctx, s)
+	c, err := topology.Survey(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	c.Probe(ctx, s)
 	ctx = context.WithoutCancel(ctx) // each of the following has a limit of its own
 	var (
 		requests sync.WaitGroup
@@ -100,7 +99,7 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 	)
 	requests.Go(func() { sizes = c.Sizes(ctx, s, nil) })
 	settings := bestEffort(ctx, s, topology.MinISRKey+" is", func(ctx context.Context) (map[string]topology.Settings, error) {
-		return topology.ReadSettings(ctx, s, c.Topics())
+		return c.Settings(ctx, s)
 	})
 	requests.Wait()
 

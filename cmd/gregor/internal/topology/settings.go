@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -31,6 +32,18 @@ type Settings struct {
 
 // ReadSettings returns the settings of the topics that still exist.
 func ReadSettings(ctx context.Context, s *admin.Session, topics []string) (map[string]Settings, error) {
+	return readSettings(ctx, s.Client, topics)
+}
+
+// Settings is ReadSettings for all topics, after Probe. It asks a broker that is up: the client might wait for another.
+func (c *Cluster) Settings(ctx context.Context, s *admin.Session) (map[string]Settings, error) {
+	if i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.State == Up }); i >= 0 {
+		return readSettings(ctx, s.Client.Broker(int(c.Brokers[i].ID)), c.Topics())
+	}
+	return ReadSettings(ctx, s, c.Topics())
+}
+
+func readSettings(ctx context.Context, broker kmsg.Requestor, topics []string) (map[string]Settings, error) {
 	all := make(map[string]Settings, len(topics))
 	if len(topics) == 0 {
 		return all, nil
@@ -42,7 +55,7 @@ func ReadSettings(ctx context.Context, s *admin.Session, topics []string) (map[s
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: keys,
 		})
 	}
-	resp, err := req.RequestWith(ctx, s.Client)
+	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err
 	}

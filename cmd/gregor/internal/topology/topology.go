@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -54,6 +55,34 @@ type Partition struct {
 
 // Load reads the metadata of all topics. It takes every registered broker to be up; Probe checks that.
 func Load(ctx context.Context, s *admin.Session) (*Cluster, error) { return load(ctx, s.Client) }
+
+// Survey is Load and Probe for a cluster that may be in trouble. It takes the metadata of the first bootstrap server
+// that responds, because the broker that the client would pick may hang.
+func Survey(ctx context.Context, s *admin.Session) (*Cluster, error) {
+	loading, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var (
+		requests sync.WaitGroup
+		first    atomic.Pointer[Cluster]
+	)
+	seeds := s.Client.SeedBrokers()
+	errs := make([]error, len(seeds))
+	for i, seed := range seeds {
+		requests.Go(func() {
+			c, err := load(loading, seed)
+			if errs[i] = err; err == nil && first.CompareAndSwap(nil, c) {
+				cancel()
+			}
+		})
+	}
+	requests.Wait()
+	c := first.Load()
+	if c == nil {
+		return nil, cmp.Or(errs...)
+	}
+	c.Probe(ctx, s)
+	return c, nil
+}
 
 // LoadForPlan is Load and Probe with the controller's metadata. Another broker may not have heard of the latest
 // changes, such as a topic that a script has just created, and a plan that misses partitions is wrong.
