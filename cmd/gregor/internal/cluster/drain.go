@@ -12,6 +12,7 @@ import (
 	"gregor/cmd/gregor/internal/admin"
 	"gregor/cmd/gregor/internal/placement"
 	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/topology"
 	"gregor/cmd/gregor/internal/usage"
 )
 
@@ -79,17 +80,38 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 	if err != nil {
 		return err
 	}
+	quorum, _ := m.cluster.ReadQuorum(ctx, m.Session) // only for advice
+	change, err := m.change(ctx, moves, drained(m.cluster, quorum, ids))
+	if err != nil {
+		return err
+	}
+	return m.Execute(ctx, change)
+}
+
+// drained says what is left to do after a drain. It must not advise stopping so many voters that the majority is lost.
+func drained(c *topology.Cluster, q *topology.Quorum, ids []int32) string {
 	noun, pronoun := "broker", "it"
 	if len(ids) > 1 {
 		noun, pronoun = "brokers", "them"
 	}
 	done := fmt.Sprintf("No replicas are left on %s %s.", noun, list(ids))
-	if slices.ContainsFunc(ids, m.cluster.IsUp) {
+	var stopping int // voters that are up
+	if q != nil {
+		for _, id := range ids {
+			if c.IsUp(id) && slices.Contains(q.Voters(), id) {
+				stopping++
+			}
+		}
+		if stopping > q.FailureTolerance {
+			return done + fmt.Sprintf(" The quorum would lose its majority without %s; see gregor cluster remove --help.",
+				pronoun)
+		}
+	}
+	if slices.ContainsFunc(ids, c.IsUp) {
 		done += fmt.Sprintf(" Stop %s now, or new topics will be placed on %[1]s.", pronoun)
 	}
-	change, err := m.change(ctx, moves, done)
-	if err != nil {
-		return err
+	if q != nil {
+		done += fmt.Sprintf(" Then take %s out of the quorum with gregor cluster remove.", pronoun)
 	}
-	return m.Execute(ctx, change)
+	return done
 }

@@ -25,7 +25,7 @@ func removeCommand(s *admin.Session) *cobra.Command {
 		Short:      "Remove a drained and stopped node from the quorum",
 		Long: `Removes a node for good, so that the quorum no longer counts on it. First move
 its replicas with gregor cluster drain, and stop it. To replace a node, do not
-remove it: start an empty one at its address.
+remove it: start an empty one at its address. Stop and remove one node at a time.
 
 One of the last two nodes must be removed while it runs, because the other alone
 is no majority. It then stops by itself.
