@@ -87,12 +87,13 @@ func delay(n *node) func() {
 // the address does not tell them apart.
 func (c *cluster) owner(local, remote string) *node {
 	const attempts = 3 // the kernel skips lines of its table if other sockets close during the read
-	for range attempts {
-		socket := findSocket(local, remote)
-		for _, n := range c.nodes {
-			if slices.Contains(n.openFiles(), socket) {
-				return n
-			}
+	socket := ""
+	for i := 0; i < attempts && socket == ""; i++ {
+		socket = findSocket(local, remote)
+	}
+	for _, n := range c.nodes {
+		if slices.Contains(n.openFiles(), socket) {
+			return n
 		}
 	}
 	return nil

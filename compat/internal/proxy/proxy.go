@@ -107,14 +107,17 @@ func (p *Proxy) Stall(direction Direction, from func(client net.Addr) bool) (rel
 	}
 }
 
-func (s *stall) holds(client net.Conn, direction Direction) bool {
-	if s.direction&direction == 0 {
-		return false
+// selects reports whether a stall applies to a connection. The caller holds p.mu, which is released while the stall's
+// function runs, because that may be slow.
+func (p *Proxy) selects(s *stall, client net.Conn) bool {
+	matched, known := s.matched[client]
+	if !known {
+		p.mu.Unlock()
+		matched = s.from == nil || s.from(client.RemoteAddr())
+		p.mu.Lock()
+		s.matched[client] = matched
 	}
-	if _, known := s.matched[client]; !known {
-		s.matched[client] = s.from == nil || s.from(client.RemoteAddr())
-	}
-	return s.matched[client]
+	return matched
 }
 
 func (p *Proxy) closeAll() {
@@ -192,8 +195,13 @@ func (p *Proxy) pump(from, to net.Conn, hold func()) {
 // hold returns when data of a client's connection may pass.
 func (p *Proxy) hold(client net.Conn, direction Direction) {
 	p.mu.Lock()
-	for p.open[client] && slices.ContainsFunc(p.stalls, func(s *stall) bool { return s.holds(client, direction) }) {
-		p.changed.Wait()
+	for _, s := range slices.Clone(p.stalls) {
+		if s.direction&direction == 0 || !p.selects(s, client) {
+			continue
+		}
+		for p.open[client] && slices.Contains(p.stalls, s) {
+			p.changed.Wait()
+		}
 	}
 	delay := p.delay
 	p.mu.Unlock()
