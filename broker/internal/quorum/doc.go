@@ -10,6 +10,9 @@
 //	formation  whether a starting node resumes, joins, founds a cluster or refuses
 //	roster     adding, promoting, replacing and removing members
 //
+// Beside them, admin serves Kafka's requests about the quorum, recovery restarts a cluster that has lost its majority,
+// and export moves the metadata to ZooKeeper.
+//
 // The quorum needs the inter-broker listener, and the broker needs the quorum, so a [Node] starts before the rest of
 // the broker and stops after it. Clients are kept out in between.
 //
