@@ -1,3 +1,4 @@
-// Package quorum tests clusters on the built-in quorum with the real binary: the mistakes that must never start a second
-// cluster, growing from a single broker, and adding, replacing and removing nodes under load. It needs only Go.
+// Package quorum tests clusters on the built-in quorum with the real binary: the mistakes that must never start a
+// second cluster, growing from a single broker, adding, replacing and removing nodes under load, and the recovery from
+// a lost majority. It needs only Go.
 package quorum
