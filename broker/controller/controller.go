@@ -69,6 +69,7 @@ type Controller struct {
 	newest    atomic.Int32         // epoch that this broker heard of
 
 	complaints complaints
+	doubts     doubts
 
 	topicLocks    topiclock.Table
 	producerIDsMu sync.Mutex

@@ -4,11 +4,18 @@ import (
 	"context"
 	"errors"
 
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 
 // PartitionCount is how many partitions a topic has, 0 when there is no such topic or it is being deleted.
+//
+// In a cluster it first catches up with the other brokers, because callers drop what they hold for a partition that
+// is not counted.
 func (c *Controller) PartitionCount(ctx context.Context, name string) (int, error) {
+	if err := sharedtree.Sync(ctx, c.tree); err != nil {
+		return 0, err
+	}
 	data, _, err := c.tree.Get(ctx, meta.TopicPath(name))
 	if errors.Is(err, meta.ErrNoNode) {
 		return 0, nil

@@ -17,6 +17,9 @@ const readers = 64
 // Load returns all topics, sorted by name, also those that are marked for deletion. Partitions that have no state, because Kafka's old tools
 // wrote only the topic's assignment, and topics without an id get theirs first.
 func (c *Controller) Load(ctx context.Context) ([]Topic, error) {
+	if err := c.doubts.resolve(ctx, c.tree); err != nil {
+		return nil, err
+	}
 	names, err := c.tree.Children(ctx, meta.TopicsPath)
 	if err != nil {
 		return nil, err
@@ -40,6 +43,9 @@ func (c *Controller) Load(ctx context.Context) ([]Topic, error) {
 
 // LoadTopics is Load for some topics. Those that do not exist are left out.
 func (c *Controller) LoadTopics(ctx context.Context, names ...string) ([]Topic, error) {
+	if err := c.doubts.resolve(ctx, c.tree); err != nil {
+		return nil, err
+	}
 	topics, err := c.loadTopics(ctx, names)
 	if err != nil {
 		return nil, err

@@ -43,6 +43,7 @@ func (c *Controller) step(ctx context.Context, ops []meta.Op) error {
 		return ErrNotController
 	}
 	err := c.tree.Multi(ctx, append(ops, meta.CheckOp(meta.ControllerEpochPath, seat.version))...)
+	c.doubts.note(err)
 	if !errors.Is(err, meta.ErrBadVersion) && !errors.Is(err, meta.ErrNoNode) {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 
@@ -79,6 +80,18 @@ func (c *Controller) replaceConfig(ctx context.Context, path string, keys map[st
 	return c.UpdateConfig(ctx, path, func(_ map[string]string, store StoreConfig) error { return store(keys) })
 }
 
+// confirmMissing returns meta.ErrNodeExists for a node that was only missing because this broker's reads lag.
+func (c *Controller) confirmMissing(ctx context.Context, path string) error {
+	if err := sharedtree.Sync(ctx, c.tree); err != nil {
+		return fmt.Errorf("reading configuration %s: %w", path, err)
+	}
+	exists, err := c.exists(ctx, path)
+	if exists {
+		return meta.ErrNodeExists
+	}
+	return err
+}
+
 // writeConfig stores keys if the node still has the given version, which is -1 for a node that did not exist.
 func (c *Controller) writeConfig(
 	ctx context.Context, path string, keys map[string]string, version int32, guards ...meta.Op,
@@ -97,7 +110,7 @@ func (c *Controller) writeConfig(
 	unused := len(keys) == 0 && (Groups.contains(path) || ClientMetrics.contains(path))
 	switch {
 	case unused && version < 0:
-		return nil
+		return c.confirmMissing(ctx, path)
 	case unused && !c.conf.Shared:
 		// A shared tree keeps the node: one that is created again repeats its versions, which would hide a conflict.
 		ops = append(ops, meta.DeleteOp(path, version))
