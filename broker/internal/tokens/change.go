@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 
@@ -46,7 +47,7 @@ func (s *Store) Create(ctx context.Context, owner, requester string, renewers []
 
 // Renew lets a token expire after a period. One that is not positive asks for the longest.
 func (s *Store) Renew(ctx context.Context, hmac []byte, by string, periodMs int64) (Token, error) {
-	return s.update(ctx, s.idOf(hmac), func(t *Token, now int64) (keep bool, err error) {
+	return s.updateByHMAC(ctx, hmac, func(t *Token, now int64) (keep bool, err error) {
 		switch {
 		case t.expired(now):
 			return false, kerr.DelegationTokenExpired
@@ -60,7 +61,7 @@ func (s *Store) Renew(ctx context.Context, hmac []byte, by string, periodMs int6
 
 // Expire lets a token expire after a period. If that is negative, it deletes the token.
 func (s *Store) Expire(ctx context.Context, hmac []byte, by string, periodMs int64) (Token, error) {
-	return s.update(ctx, s.idOf(hmac), func(t *Token, now int64) (keep bool, err error) {
+	return s.updateByHMAC(ctx, hmac, func(t *Token, now int64) (keep bool, err error) {
 		switch {
 		case !t.Involves(by):
 			return false, kerr.DelegationTokenOwnerMismatch
@@ -104,8 +105,43 @@ func (s *Store) idOf(hmac []byte) string {
 	return ""
 }
 
+// updateByHMAC is update for a token that another broker may just have created or renewed.
+func (s *Store) updateByHMAC(ctx context.Context, hmac []byte, edit tokenEdit) (Token, error) {
+	if err := sharedtree.Sync(ctx, s.config.Tree); err != nil {
+		return Token{}, err
+	}
+	if s.idOf(hmac) == "" && s.config.SessionEnd != nil {
+		if err := s.readNew(ctx); err != nil {
+			return Token{}, err
+		}
+	}
+	return s.update(ctx, s.idOf(hmac), edit)
+}
+
+// readNew reads the tokens that the follower has not come to yet.
+func (s *Store) readNew(ctx context.Context) error {
+	ids, err := s.config.Tree.Children(ctx, Root)
+	if err != nil {
+		return err
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	for _, id := range ids {
+		if s.byID[id] != nil { // only changed under s.changing
+			continue
+		}
+		if _, _, err := s.read(ctx, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// tokenEdit changes a token, and reports whether it is to be kept.
+type tokenEdit func(t *Token, now int64) (keep bool, err error)
+
 // update edits the token as it is stored, and then stores or deletes it, unless another broker has come first.
-func (s *Store) update(ctx context.Context, id string, edit func(t *Token, now int64) (keep bool, err error)) (Token, error) {
+func (s *Store) update(ctx context.Context, id string, edit tokenEdit) (Token, error) {
 	if id == "" {
 		return Token{}, kerr.DelegationTokenNotFound
 	}
