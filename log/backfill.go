@@ -12,9 +12,11 @@ import (
 const backfillBytes = 4 << 20
 
 // backfill completes the windows of producers that come from the snapshot at offset at: it has only the last batch of each, and without the
-// others a client that repeats one of its last five would be refused, take a new epoch, and write them twice. After a clean stop nothing is repeated.
+// others a client that repeats one of its last five would be refused, take a new epoch, and write them twice.
+// A clean stop acknowledges all that is committed, so afterwards only batches above the high watermark are repeated.
 func (r *recovery) backfill(at int64) error {
-	if r.clean || r.fast || r.producers.Len() == 0 {
+	acknowledged := r.clean && (!r.replicated || r.committed >= at)
+	if acknowledged || r.fast || r.producers.Len() == 0 {
 		return nil
 	}
 	err := r.entries(r.backfillFrom(at), func(scan *scanner, _ vfs.File) (bool, error) {

@@ -31,3 +31,27 @@ func TestWindowsAfterCrash(t *testing.T) {
 		}
 	}
 }
+
+// TestWindowsAfterCleanStop: a leader stops while its followers lack its last batches. Their producer has had no
+// acknowledgement, and sends them again when the broker is back.
+func TestWindowsAfterCleanStop(t *testing.T) {
+	o := options(newFS(t))
+	o.Replicated = true
+	l := mustOpen(t, o)
+	numbered := func(seq int32) []byte {
+		return batchOf(t, 1, 300, 1000, batch.Options{Producer: &batch.Producer{ID: 9, Epoch: 2, Sequence: seq}})
+	}
+	must(t, l.Lead(0, 0))
+	for seq := range int32(5) {
+		mustAppend(t, l, numbered(seq))
+	}
+	must(t, l.Close())
+	l = mustOpen(t, reopened(o, l, true))
+	defer l.Abandon()
+	must(t, l.Lead(1, 0))
+	for seq := range int32(5) {
+		if a := mustAppend(t, l, numbered(seq)); !a.Duplicate || a.BaseOffset != int64(seq) {
+			t.Errorf("batch %d again: %+v, want a duplicate", seq, a)
+		}
+	}
+}
