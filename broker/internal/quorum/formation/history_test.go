@@ -99,7 +99,11 @@ func (h *history) act(n *simulated, d decision) {
 }
 
 func TestNoHistoryHasTwoQuorums(t *testing.T) {
-	for seed := range uint64(1500) {
+	seeds := uint64(1500)
+	if testing.Short() {
+		seeds = 50
+	}
+	for seed := range seeds {
 		h := &history{random: rand.New(rand.NewPCG(seed, 0)), leaders: map[rpc.Quorum]*simulated{}}
 		list := []string{"a", "b", "c", "d"}[:3+seed%2]
 		for _, address := range list {

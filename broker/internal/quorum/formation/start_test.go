@@ -324,6 +324,9 @@ func TestRemovalOutlastsASlowLeader(t *testing.T) {
 }
 
 func TestNonvoterTakesTheVoteOfANodeThatStaysAway(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates five minutes of heartbeats")
+	}
 	inRunningCluster(t, func(t *testing.T, c *testCluster) {
 		d := c.add("d", "a,b,c,d")
 		up(d)

@@ -22,12 +22,13 @@ var ErrNoMember = errors.New("not a member of the quorum")
 func (r *Roster) Remove(ctx context.Context, nodeID int32) error {
 	ctx, cancel := context.WithTimeout(ctx, removeTimeout)
 	defer cancel()
+	_, hadLeader := r.node.Leader() // the removal of a leader causes an election, which is worth waiting for
 	for {
 		response, err := call[removeResponse](ctx, r.node.CallLeader, rpc.Remove, removeRequest{Node: nodeID})
 		if err == nil && response.Unknown {
 			return fmt.Errorf("node %d is %w; gregor cluster status lists the members", nodeID, ErrNoMember)
 		}
-		if _, hasLeader := r.node.Leader(); !errors.Is(err, context.DeadlineExceeded) || !hasLeader || ctx.Err() != nil {
+		if !errors.Is(err, context.DeadlineExceeded) || !hadLeader || ctx.Err() != nil {
 			return err
 		}
 	}
