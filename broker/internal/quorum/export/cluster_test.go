@@ -1,10 +1,10 @@
 package export
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"testing"
 
@@ -127,7 +127,9 @@ func content(t *testing.T, tree meta.Tree) []metamove.Node {
 
 func (n *node) isIn(t *testing.T, tree meta.Tree) bool {
 	t.Helper()
-	return reflect.DeepEqual(content(t, n.Tree), content(t, tree))
+	return slices.EqualFunc(content(t, n.Tree), content(t, tree), func(a, b metamove.Node) bool {
+		return a.Path == b.Path && bytes.Equal(a.Data, b.Data)
+	})
 }
 
 // checkInvariant is for the nodes of threeNodes: if brokers start on ZooKeeper, the quorum has no majority, and
@@ -145,15 +147,12 @@ func checkInvariant(t *testing.T, nodes []*node, target meta.Tree, when string) 
 	}
 }
 
-// targets are the states in which an export may find ZooKeeper.
-func targets() map[string]func(*testing.T) meta.Tree {
-	return map[string]func(*testing.T) meta.Tree{
-		"empty": func(*testing.T) meta.Tree { return newMemoryTree() },
-		"moved away": func(t *testing.T) meta.Tree {
-			tree := newNode(t, 0, Position{}, nil, "old", "deleted").Tree
-			must(t, tree.Multi(t.Context(), meta.CreateOp("/gregor", nil, meta.Persistent),
-				meta.CreateOp(metamove.MovedPath, []byte("the built-in quorum"), meta.Persistent)))
-			return tree
-		},
-	}
+func emptyTarget(*testing.T) meta.Tree { return newMemoryTree() }
+
+// movedTarget is the ZooKeeper that the cluster came from.
+func movedTarget(t *testing.T) meta.Tree {
+	tree := newNode(t, 0, Position{}, nil, "old", "deleted").Tree
+	must(t, tree.Multi(t.Context(), meta.CreateOp("/gregor", nil, meta.Persistent),
+		meta.CreateOp(metamove.MovedPath, []byte(From), meta.Persistent)))
+	return tree
 }

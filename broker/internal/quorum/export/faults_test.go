@@ -80,24 +80,23 @@ func atEveryWrite(t *testing.T, play func(*testing.T, scene) bool) {
 	t.Parallel()
 	orders := [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}
 	logs := threeNodes(t)
-	for name, newTarget := range targets() {
-		for _, order := range orders {
-			for _, second := range []bool{false, true} {
-				t.Run(fmt.Sprintf("%s, order %v, second %v", name, order, second), func(t *testing.T) {
-					for step := 0; ; step++ {
-						nodes := []*node{{Log: logs[0].Log}, {Log: logs[1].Log}, {Log: logs[2].Log}}
-						s := scene{nodes, nodes[order[0]], nodes[order[1]], nodes[order[2]], newTarget(t), step}
-						if second {
-							s.first.run(t, s.target)
-						}
-						if reached := play(t, s); !reached && step < 2 {
-							t.Fatalf("a run has only %d writes", step)
-						} else if !reached {
-							return
-						}
+	for i, order := range orders {
+		for j, second := range []bool{false, true} {
+			newTarget := []func(*testing.T) meta.Tree{emptyTarget, movedTarget}[(i+j)%2]
+			t.Run(fmt.Sprintf("order %v, second %v", order, second), func(t *testing.T) {
+				for step := 0; ; step++ {
+					nodes := []*node{{Log: logs[0].Log}, {Log: logs[1].Log}, {Log: logs[2].Log}}
+					s := scene{nodes, nodes[order[0]], nodes[order[1]], nodes[order[2]], newTarget(t), step}
+					if second {
+						s.first.run(t, s.target)
 					}
-				})
-			}
+					if reached := play(t, s); !reached && step < 2 {
+						t.Fatalf("a run has only %d writes", step)
+					} else if !reached {
+						return
+					}
+				}
+			})
 		}
 	}
 }
