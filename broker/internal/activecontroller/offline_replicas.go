@@ -72,14 +72,17 @@ func (t *term) reportReplicas(a *peers.Answer, offline []peers.PartitionError) {
 		if !isRegistered(t.live.Load(), a.Broker, a.Epoch) {
 			return // it is asked again when it is back
 		}
+		var failed, usable []logdir.TopicPartition
 		for _, p := range offline {
-			t.setOffline(logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}, a.Broker, true)
+			failed = append(failed, logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition})
 		}
 		for _, p := range a.Partitions {
 			if !p.Failed() { // a stale epoch means that it has accepted the request before, and that response was lost
-				t.setOffline(logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}, a.Broker, false)
+				usable = append(usable, logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition})
 			}
 		}
+		t.setOffline(a.Broker, true, failed...)
+		t.setOffline(a.Broker, false, usable...)
 	})
 }
 
@@ -92,23 +95,29 @@ func (t *term) reportOwnReplica(p *replica.Partition) {
 		t.sawOffline.Store(true)
 	}
 	if t.sawOffline.Load() && slices.Contains(l.Replicas, t.nodeID) && offline != slices.Contains(l.Offline, t.nodeID) {
-		t.post(func() { t.setOffline(p.ID(), t.nodeID, offline) })
+		t.post(func() { t.setOffline(t.nodeID, offline, p.ID()) })
 	}
 }
 
-// setOffline puts a replica into the backlog if it has gone offline or come back.
-func (t *term) setOffline(id logdir.TopicPartition, broker int32, offline bool) {
-	r := replicaID{id.Partition, broker}
-	p, ok := t.lookUp(id, nil)
-	if !ok || !slices.Contains(p.state.Replicas, broker) || t.backlog[id.Topic].isOffline(r, p.conditions.Offline) == offline {
+// setOffline puts those of a broker's replicas into the backlog that have gone offline or come back.
+func (t *term) setOffline(broker int32, offline bool, partitions ...logdir.TopicPartition) {
+	var changed []logdir.TopicPartition
+	for _, id := range partitions {
+		r := replicaID{id.Partition, broker}
+		p, ok := t.lookUp(id, nil)
+		if ok && slices.Contains(p.state.Replicas, broker) && t.backlog[id.Topic].isOffline(r, p.conditions.Offline) != offline {
+			t.addToBacklog(id.Topic).offline[r] = offline
+			changed = append(changed, id)
+		}
+	}
+	if len(changed) == 0 {
 		return
 	}
-	attrs := []any{"broker", broker, "topic", id.Topic, "partition", id.Partition}
+	attrs := []any{"broker", broker, "partitions", len(changed), "first", changed[0].String()}
 	if offline {
-		t.logger.Error("broker cannot use its replica of a partition, which has another leader or none until the broker "+
-			"has rebuilt it or starts again; look at its log", attrs...)
+		t.logger.Error("broker cannot use its replicas of partitions, which have another leader or none until the broker "+
+			"has rebuilt them or starts again; look at its log", attrs...)
 	} else {
-		t.logger.Info("broker can use its replica of a partition again", attrs...)
+		t.logger.Info("broker can use its replicas of partitions again", attrs...)
 	}
-	t.addToBacklog(id.Topic).offline[r] = offline
 }

@@ -1,10 +1,12 @@
 package activecontroller_test
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -185,4 +187,27 @@ func TestReplicaIsBackAfterALostResponse(t *testing.T) {
 	respond(kerr.KafkaStorageError, other)
 	respond(kerr.StaleControllerEpoch)
 	b.Kill()
+}
+
+// The controller refers to the broker's log, so that must have the cause. Neither logs a line for each partition.
+func TestReplicasThatCannotBeCreatedAreLogged(t *testing.T) {
+	var controllerLog, brokerLog kafkatest.LogBuffer
+	faults := faultfs.New(vfs.OS())
+	c := testCluster{brokertest.NewCluster(t, 2)}
+	c.Start(0, broker.Config{Logger: slog.New(slog.NewTextHandler(&controllerLog, nil))})
+	c.Start(1, broker.Config{Logger: slog.New(slog.NewTextHandler(&brokerLog, nil)), FS: faults})
+	kafkatest.WaitFor(t, func() bool { return c.Controller().Cluster().Snapshot().IsLive(1) })
+	faults.Add(faultfs.Rule{Path: "/full-", Err: syscall.ENOSPC})
+
+	client := c.Controller().Dial()
+	kafkatest.Do[*kmsg.CreateTopicsResponse](client, 7, kafkatest.CreateTopicsRequest(kafkatest.NewTopic("full", 5, 2)))
+	kafkatest.WaitFor(t, func() bool { return slices.Equal(offlineNow(client, "full"), []int32{1}) })
+	if got := controllerLog.String(); strings.Count(got, "broker cannot use") != 1 {
+		t.Errorf("the controller has logged:\n%s", got)
+	}
+	for _, want := range []string{"restart this broker", "partitions=5", syscall.ENOSPC.Error()} {
+		if got := brokerLog.String(); !strings.Contains(got, want) {
+			t.Errorf("the broker's log lacks %q:\n%s", want, got)
+		}
+	}
 }

@@ -52,18 +52,21 @@ func (m *Manager) openLogs(partitions []*Partition) error {
 	return nil
 }
 
-// openEach is like openLogs, but a log that cannot be created takes only its own partition offline.
-func (m *Manager) openEach(partitions []*Partition) {
+// openEach is like openLogs, but a log that cannot be created takes only its own partition offline. It returns
+// those partitions.
+func (m *Manager) openEach(partitions []*Partition) (uncreated []*Partition) {
 	err := m.openLogs(partitions)
 	for _, p := range partitions {
 		switch {
 		case p.IsLocal():
 		case len(partitions) > 1:
-			m.openEach([]*Partition{p})
+			uncreated = append(uncreated, m.openEach([]*Partition{p})...)
 		default:
 			p.Err = err
+			uncreated = append(uncreated, p)
 		}
 	}
+	return uncreated
 }
 
 // attachLog gives a partition the log in dir, unless that holds the data of an earlier topic of the same name.

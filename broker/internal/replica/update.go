@@ -68,7 +68,10 @@ func (m *Manager) Apply(ctx context.Context, updates []Update) (Failures, error)
 		changes = append(changes, m.plan(t, u))
 	}
 	local := localPartitions(changes)
-	m.openEach(local)
+	if uncreated := m.openEach(local); len(uncreated) > 0 {
+		m.logger.Error("replicas cannot be created and are offline; correct the cause, then restart this broker",
+			"partitions", len(uncreated), "first", uncreated[0].ID().String(), "error", uncreated[0].Err)
+	}
 	for _, p := range local {
 		if l := p.Leadership(); p.Err == nil {
 			l.AppliedEpoch = l.Epoch // p is not published yet
