@@ -1,12 +1,14 @@
 package connect
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
@@ -49,6 +51,10 @@ func TestSilentBroker(t *testing.T) {
 	o := Options{Servers: []string{clitest.Listen(t).Addr().String()}, Timeout: 50 * time.Millisecond}
 	if _, err := o.Client(t.Context()); !errors.Is(err, ErrNoBroker) || !strings.Contains(err.Error(), "timed out") {
 		t.Errorf("got %v, want a timeout", err)
+	}
+	o.dials.OnBrokerConnect(kgo.BrokerMetadata{NodeID: -1}, 0, nil, nil) // on a slow machine, the dial was too late
+	if got := o.explainConnect(context.DeadlineExceeded).Error(); !strings.Contains(got, "waits for the rest of its cluster") {
+		t.Errorf("with an open port: %s", got)
 	}
 }
 

@@ -21,6 +21,8 @@ import (
 // ErrNoBroker marks a failure to connect that waiting may cure, unlike a wrong password or certificate.
 var ErrNoBroker = errors.New("no broker answers")
 
+const waitingNode = "a node that waits for the rest of its cluster serves no clients, and its log names the missing nodes"
+
 // explainConnect adds the likely fix to the error of the first request.
 func (o *Options) explainConnect(err error) error {
 	if fix := securityFix(err); fix != "" {
@@ -29,6 +31,9 @@ func (o *Options) explainConnect(err error) error {
 	fix := "check that it runs, or name another with -b"
 	network, _ := errors.AsType[*net.OpError](err)
 	switch {
+	case isTimeout(err) && o.dials.seedAccepted.Load():
+		err = errors.New("the port is open, but the request timed out")
+		fix = "the broker may still be starting; " + waitingNode
 	case isTimeout(err):
 		err = errors.New("timed out")
 	case network != nil && network.Op == "dial":
@@ -39,7 +44,7 @@ func (o *Options) explainConnect(err error) error {
 		if o.ConfigFile == "" {
 			fix = "if the listener uses TLS or SASL, give a client.properties with its security.protocol by -F"
 		}
-		fix += "; a node that waits for the rest of its cluster also closes connections, and its log says so"
+		fix += "; " + waitingNode
 	}
 	return fmt.Errorf("%w at %v: %w; %s", ErrNoBroker, o.servers(), err, fix)
 }
@@ -100,7 +105,10 @@ func (o *Options) Explain(err error) error {
 func Address(b kgo.BrokerMetadata) string { return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))) }
 
 // dialLog remembers which broker could not be reached. The client retries until the deadline and reports only that.
-type dialLog struct{ lastFailure atomic.Pointer[dialFailure] }
+type dialLog struct {
+	lastFailure  atomic.Pointer[dialFailure]
+	seedAccepted atomic.Bool
+}
 
 type dialFailure struct {
 	broker kgo.BrokerMetadata
@@ -111,6 +119,7 @@ type dialFailure struct {
 func (l *dialLog) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	switch last := l.lastFailure.Load(); {
 	case broker.NodeID < 0: // a seed
+		l.seedAccepted.CompareAndSwap(false, err == nil)
 	case err != nil:
 		l.lastFailure.Store(&dialFailure{broker, err})
 	case last != nil && last.broker.NodeID == broker.NodeID:
