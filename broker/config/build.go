@@ -122,6 +122,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.protection()
 	b.zookeeper()
 	b.clusterTimeouts()
+	b.unreplicatedInternalTopics()
 	b.authorization()
 	b.http()
 	b.listenerSecurity()

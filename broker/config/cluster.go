@@ -149,6 +149,23 @@ func (b *builder) clusterTimeouts() {
 	}
 }
 
+// unreplicatedInternalTopics warns of the lines in Kafka's sample file that protect offsets and transactions less than
+// the topics that they belong to.
+func (b *builder) unreplicatedInternalTopics() {
+	s := b.server
+	for _, k := range []struct{ name, ofTopics string }{
+		{"offsets.topic.replication.factor", "default.replication.factor"},
+		{"transaction.state.log.replication.factor", "default.replication.factor"},
+		{"transaction.state.log.min.isr", "min.insync.replicas"},
+		{"share.coordinator.state.topic.replication.factor", "default.replication.factor"},
+		{"share.coordinator.state.topic.min.isr", "min.insync.replicas"},
+	} {
+		if s.InQuorum() && s.integer(k.name) == 1 && s.integer(k.ofTopics) > 1 {
+			b.warn(k.name, "lets the loss of one disk lose what a new internal topic stores; remove the key")
+		}
+	}
+}
+
 // defaultOf returns the default of a broker key. A cluster with the built-in quorum has some of its own.
 func (s *Server) defaultOf(k *key) string {
 	if !s.InQuorum() {

@@ -67,6 +67,17 @@ func TestClusterDefaults(t *testing.T) {
 	}
 }
 
+func TestUnreplicatedInternalTopicsAreReported(t *testing.T) {
+	const sample = "offsets.topic.replication.factor=1\ntransaction.state.log.min.isr=1\n"
+	for more, want := range map[string]int{
+		"": 0, "gregor.cluster=a,b,c": 2, "gregor.cluster=a,b,c\ndefault.replication.factor=1\nmin.insync.replicas=1": 0,
+	} {
+		if _, report, err := fromFile(t, sample+more); err != nil || len(report.Warnings) != want {
+			t.Errorf("%q: got %v, %v; want %d warnings", more, report.Warnings, err, want)
+		}
+	}
+}
+
 func TestListenersFollowTheOwnEntry(t *testing.T) {
 	for _, c := range []struct{ file, want string }{
 		{"gregor.cluster=a,b,c", "0 [PLAINTEXT://:9092] []"},
