@@ -3,7 +3,6 @@ package quorum
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -70,7 +69,10 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 	defer dirs.unlock()
 	n.Dir = dirs.metadata.Dir
 	err = dirs.viewLocal(ctx, func(local meta.Tree, nodeID int32) error {
-		_, err := n.gate.Listen(ctx, server, local, nodeID)
+		bound, err := n.gate.Listen(ctx, server, local, nodeID)
+		if err == nil {
+			warnOfLoopback(n.config.Logger, bound, conf.Cluster)
+		}
 		return err
 	})
 	if err != nil {
@@ -97,29 +99,6 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 	n.config.Progress("recovering logs")
 	return n.gate.SeedLogin(ctx, n.Node)
 }
-
-// findAddress finds this node in gregor.cluster, and returns the settings with the listeners that follow from that.
-func (n *Node) findAddress(ctx context.Context) (*config.Server, error) {
-	settings := n.config.Gate.Settings
-	conf := settings.Current()
-	c := conf.Cluster
-	address, err := formation.FindSelf(ctx, c.Nodes, c.Address, int(c.Port))
-	if err != nil || c.Address == address {
-		return conf, err
-	}
-	if c.Address != "" {
-		return nil, fmt.Errorf("this node is %s in --cluster, but its inter-broker listener is advertised as %s: "+
-			"use the same name in both", address, c.Address)
-	}
-	n.address = config.Layer{Origin: "gregor.cluster", Values: map[string]string{"gregor.cluster.address": address}}
-	if conf, _, err = config.NewServer(n.address, conf.Static()); err == nil {
-		settings.SetStatic(conf)
-	}
-	return conf, err
-}
-
-// Settings returns what the node has added to the static settings. A reload must keep it.
-func (n *Node) Settings() config.Layer { return n.address }
 
 // brokersWait bounds AwaitBrokers. It is shorter than the time for which the other nodes hold their clients.
 const brokersWait = 3 * time.Second

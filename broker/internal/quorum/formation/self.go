@@ -2,6 +2,7 @@ package formation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -13,6 +14,9 @@ import (
 )
 
 const lookupTimeout = 5 * time.Second
+
+// ErrNoOwnName is a list that lacks this node, unless one of its host names comes to resolve to this machine.
+var ErrNoOwnName = errors.New("this node is not in --cluster")
 
 // FindSelf returns the entry of nodes that is this node: its advertised address, which may be empty, or else the one
 // address of this machine with the port of the inter-broker listener. Port 0 matches every port.
@@ -28,8 +32,11 @@ func findSelf(nodes []string, advertised string, port int, isLocal func(host str
 	}
 	local, errs := make([]bool, len(nodes)), make([]error, len(nodes))
 	var lookups sync.WaitGroup
+	hasNames := false
 	for i, address := range nodes {
 		if host, p, err := net.SplitHostPort(address); err == nil && (port == 0 || p == strconv.Itoa(port)) {
+			_, err := netip.ParseAddr(host)
+			hasNames = hasNames || err != nil
 			lookups.Go(func() { local[i], errs[i] = isLocal(host) })
 		}
 	}
@@ -60,8 +67,12 @@ func findSelf(nodes []string, advertised string, port int, isLocal func(host str
 	if unresolved != nil {
 		cause += " (cannot resolve " + strings.Join(unresolved, ", ") + ")"
 	}
-	return "", fmt.Errorf("this node is not in --cluster %s: %s; add it to the list, or set advertised.listeners "+
-		"to its entry", list, cause)
+	problem := fmt.Sprintf("%s: %s; add it to the list, or name its entry in gregor.cluster.address or "+
+		"advertised.listeners", list, cause)
+	if hasNames && advertised == "" {
+		return "", fmt.Errorf("%w %s", ErrNoOwnName, problem)
+	}
+	return "", errors.New("this node is not in --cluster " + problem)
 }
 
 func isLocal(ctx context.Context, host string) (bool, error) {

@@ -35,6 +35,15 @@ func TestFindSelf(t *testing.T) {
 	}
 }
 
+func TestOnlyNamesCanComeToBeThisNode(t *testing.T) {
+	elsewhere := func(string) (bool, error) { return false, nil }
+	for list, want := range map[string]bool{"a:1,b:1": true, "a:2,b:2": false, "192.0.2.1:1,192.0.2.2:1": false} {
+		if _, err := findSelf(strings.Split(list, ","), "", 1, elsewhere); err == nil || errors.Is(err, ErrNoOwnName) != want {
+			t.Errorf("%s: got %v", list, err)
+		}
+	}
+}
+
 func TestFindSelfKnowsTheAddressesOfThisMachine(t *testing.T) {
 	// Only the text of these addresses is used. 192.0.2.0/24 is reserved for documentation.
 	got, err := FindSelf(t.Context(), []string{"127.0.0.2:9092", "192.0.2.201:9092", "192.0.2.202:9092"}, "", 9092)
