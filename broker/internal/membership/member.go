@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/activecontroller"
@@ -45,8 +44,9 @@ type Member struct {
 	logger       *slog.Logger
 
 	configEvents  *treewatch.Queue
-	configsMissed atomic.Bool // a session has expired since the configurations were last read
-	stop          func()      // ends watchSession
+	configSession <-chan struct{} // the end of the session in which the configurations were last read
+	registering   bool            // the broker's node may exist, but the steps after its creation are not done
+	stop          func()          // ends watchSession
 	running       sync.WaitGroup
 }
 
@@ -139,7 +139,6 @@ func (m *Member) watchSession(ctx context.Context, expired <-chan struct{}) {
 		m.control.Resign()
 		m.events.Notify(meta.ControllerPath)
 		m.events.Notify(meta.BrokerPath(m.nodeID))
-		m.configsMissed.Store(true)
 		m.configEvents.Notify(meta.ConfigChangesPath)
 	}
 }

@@ -50,9 +50,15 @@ func (m *Member) registerOnce(ctx context.Context) error {
 		return err
 	}
 	endpoints := m.registration.Endpoints()
+	m.registering = true
 	if err := m.createNode(ctx, endpoints); err != nil {
 		return err
 	}
+	return m.finishRegistration(ctx, endpoints)
+}
+
+// finishRegistration follows the creation of the broker's node, with the endpoints that it is known to have.
+func (m *Member) finishRegistration(ctx context.Context, endpoints []meta.Endpoint) error {
 	path := meta.BrokerPath(m.nodeID)
 	if err := m.registration.CheckNotMoved(ctx); err != nil {
 		if e := m.tree.Multi(ctx, meta.DeleteOp(path, meta.AnyVersion)); e != nil {
@@ -65,7 +71,9 @@ func (m *Member) registerOnce(ctx context.Context) error {
 		return err
 	}
 	m.registration.Fence.SetBrokerEpoch(epoch)
-	return m.updateEndpoints(ctx, endpoints)
+	err = m.updateEndpoints(ctx, endpoints)
+	m.registering = err != nil
+	return err
 }
 
 // createNode prepares the broker, unless this process has been registered before, and registers it.
@@ -130,23 +138,28 @@ func (m *Member) stayRegistered(ctx context.Context) error {
 		return fmt.Errorf("%w: another process has registered as broker %d, and this one leads nothing until that ends; "+
 			"give one of the two another broker.id, and a log directory of its own", controller.ErrRegistered, m.nodeID)
 	}
-	if !errors.Is(err, meta.ErrNoNode) {
+	switch {
+	case errors.Is(err, meta.ErrNoNode):
+		err = m.register(ctx)
+	case err == nil && m.registering: // the write has timed out, and was made all the same
+		err = m.finishRegistration(ctx, nil)
+	default:
 		return err
 	}
-	if err := m.register(ctx); err != nil {
-		return err
+	if err == nil {
+		m.logger.Info("registered again")
 	}
-	m.logger.Info("registered again")
-	return nil
+	return err
 }
 
 // ownsRegistration reports whether the broker's node belongs to the current session.
 func (m *Member) ownsRegistration(ctx context.Context) (bool, error) {
 	path := meta.BrokerPath(m.nodeID)
-	if own, err := m.tree.Owns(ctx, path); own || err != nil {
+	if own, err := m.tree.Owns(ctx, path); own || err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return own, err
 	}
-	if err := m.tree.Sync(ctx); err != nil { // a lagging server may still have the node of the previous session
+	// A lagging copy may still have the node of the previous session, or lack that of a write that has timed out.
+	if err := m.tree.Sync(ctx); err != nil {
 		return false, err
 	}
 	return m.tree.Owns(ctx, path)

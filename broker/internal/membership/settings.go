@@ -47,7 +47,9 @@ func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
 	case meta.BrokersPath, m.settings.CapablePath:
 		return m.settings.RefreshBrokers(ctx)
 	}
-	if m.configsMissed.Swap(false) {
+	// A notification can come before watchSession has woken, and may be the only one left of those that were missed.
+	if session := m.tree.Expired(); session != m.configSession {
+		m.configSession = session
 		m.settings.Reset()
 	}
 	topics, err := m.settings.Follow(ctx)
