@@ -26,7 +26,7 @@ func (b *Broker) serveCredentials(ctx context.Context, entities *configsync.Mirr
 		}
 	})
 	b.loadDecoyKey(ctx)
-	handlers := &access.Handlers{Controller: b.control, Users: entities, Audit: b.audit, Logger: b.logger}
+	handlers := &access.Handlers{Controller: b.control, Tree: b.tree, Users: entities, Audit: b.audit, Logger: b.logger}
 	if handlers.Tokens, err = b.openTokens(ctx); err != nil {
 		return fmt.Errorf("reading the delegation tokens: %w", err)
 	}

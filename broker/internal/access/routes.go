@@ -11,11 +11,13 @@ import (
 	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/tokens"
+	"gregor/broker/meta"
 )
 
 // Handlers serves the requests. Its exported fields must be set, and do not change.
 type Handlers struct {
 	Controller *controller.Controller
+	Tree       meta.Tree
 	// Users mirrors the configuration nodes of users.
 	Users *configsync.Mirror
 	// Tokens is nil if delegation tokens are turned off.

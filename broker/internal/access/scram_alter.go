@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/configsync"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/scram"
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/quota"
 )
 
@@ -42,6 +43,12 @@ func (h *Handlers) handleAlterSCRAM(
 }
 
 func (h *Handlers) alterSCRAM(ctx context.Context, req api.Request, user string, change map[string]*string) error {
+	if slices.Contains(slices.Collect(maps.Values(change)), nil) {
+		// A credential that this broker has not seen yet must not be reported as gone.
+		if err := sharedtree.Sync(ctx, h.Tree); err != nil {
+			return err
+		}
+	}
 	path := quota.Entity{User: user}.Path()
 	edit := func(stored configsync.Keys) (configsync.Keys, error) {
 		for mechanism, value := range change {
