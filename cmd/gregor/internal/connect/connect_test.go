@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
@@ -52,7 +51,10 @@ func TestSilentBroker(t *testing.T) {
 	if _, err := o.Client(t.Context()); !errors.Is(err, ErrNoBroker) || !strings.Contains(err.Error(), "timed out") {
 		t.Errorf("got %v, want a timeout", err)
 	}
-	o.dials.OnBrokerConnect(kgo.BrokerMetadata{NodeID: -1}, 0, nil, nil) // on a slow machine, the dial was too late
+	for !o.dials.hasWritten.Load() && o.Timeout < 10*time.Second { // a slow machine has not connected in time
+		o.Timeout *= 2
+		_, _ = o.Client(t.Context())
+	}
 	if got := o.explainConnect(context.DeadlineExceeded).Error(); !strings.Contains(got, "waits for the rest of its cluster") {
 		t.Errorf("with an open port: %s", got)
 	}

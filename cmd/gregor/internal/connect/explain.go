@@ -31,7 +31,7 @@ func (o *Options) explainConnect(err error) error {
 	fix := "check that it runs, or name another with -b"
 	network, _ := errors.AsType[*net.OpError](err)
 	switch {
-	case isTimeout(err) && o.dials.seedAccepted.Load():
+	case isTimeout(err) && o.dials.hasWritten.Load():
 		err = errors.New("the port is open, but the request timed out")
 		fix = "the broker may still be starting; " + waitingNode
 	case isTimeout(err):
@@ -106,8 +106,8 @@ func Address(b kgo.BrokerMetadata) string { return net.JoinHostPort(b.Host, strc
 
 // dialLog remembers which broker could not be reached. The client retries until the deadline and reports only that.
 type dialLog struct {
-	lastFailure  atomic.Pointer[dialFailure]
-	seedAccepted atomic.Bool
+	lastFailure atomic.Pointer[dialFailure]
+	hasWritten  atomic.Bool
 }
 
 type dialFailure struct {
@@ -115,11 +115,15 @@ type dialFailure struct {
 	err    error
 }
 
+// OnBrokerWrite implements kgo.HookBrokerWrite. Unlike OnBrokerConnect, it does not wait for a response.
+func (l *dialLog) OnBrokerWrite(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time.Duration, err error) {
+	l.hasWritten.CompareAndSwap(false, err == nil)
+}
+
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (l *dialLog) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	switch last := l.lastFailure.Load(); {
 	case broker.NodeID < 0: // a seed
-		l.seedAccepted.CompareAndSwap(false, err == nil)
 	case err != nil:
 		l.lastFailure.Store(&dialFailure{broker, err})
 	case last != nil && last.broker.NodeID == broker.NodeID:
