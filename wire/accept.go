@@ -83,10 +83,10 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 	}
 	c := newConn(s, nc, l)
 	s.mu.Lock()
+	if s.gate != nil {
+		c.setReset(true)
+	}
 	if s.stopping.Load() || !slices.Contains(s.listeners, l) {
-		if s.gate != nil {
-			c.reset()
-		}
 		s.mu.Unlock()
 		s.leave(l.name)
 		s.leaveIP(ip)

@@ -184,6 +184,9 @@ func (c *conn) renewContext() {
 func (c *conn) complete(s *slot) *ending {
 	switch {
 	case s.reply.Body != nil:
+		if c.resetting && s.req.Key != keyAPIVersions {
+			c.setReset(false)
+		}
 		c.observe(s)
 		c.answers.pop()
 		if e := c.encode(s); e != nil {

@@ -28,7 +28,7 @@ type conn struct {
 
 	stopping  atomic.Bool // Shutdown or Restrict ends the connection; set before it is woken
 	aborting  atomic.Bool // their time is over: it ends whatever is pending
-	resetting atomic.Bool // see reset
+	resetting bool        // see setReset
 
 	cohort     *cohort // nil without ServeOnly, and once the connection has priority
 	restricted bool    // only the keys of ServeOnly are served
@@ -259,7 +259,7 @@ func (c *conn) checkFrame() *ending {
 	h := peekHeader(c.in.buf.b[c.in.r+4:])
 	f.key, f.fallback = h.key, false
 	if c.restricted && !c.passGate(h.key) {
-		c.reset()
+		c.setReset(true)
 		return &ending{reasonRestricted, "", h.key, h.version}
 	}
 	low, high, ok := c.srv.cfg.Supports(h.key)
@@ -353,6 +353,9 @@ func (c *conn) finish(e *ending) {
 		c.tls.release()
 	}
 	c.srv.count.closed[e.reason].Add(1)
+	if c.resetting && e.reason != reasonShutdown && e.reason != reasonRestricted {
+		c.setReset(false) // the client is at fault, and trying again would not help
+	}
 	c.farewell(e)
 	c.nc.Close() //nolint:errcheck // it ends either way
 	attrs := []slog.Attr{

@@ -86,7 +86,6 @@ func (s *Server) Restrict(ctx context.Context) error {
 			conns = append(conns, c)
 		}
 	}
-	resetUnanswered(conns)
 	ending.cancel(ErrShutdown)
 	s.mu.Unlock()
 	return stop(ctx, conns, &ending.running)
@@ -109,21 +108,17 @@ func (g *gate) served() bool {
 	}
 }
 
-// reset makes the connection end with a TCP reset. Clients try again after that, whereas franz-go takes an orderly end
-// before the first response for a sign that it lacks TLS, and fails the records that it has buffered.
-func (c *conn) reset() {
-	c.resetting.Store(true)
-	if tcp, ok := c.nc.(*net.TCPConn); ok {
-		tcp.SetLinger(0) //nolint:errcheck // fails when closed
+// setReset says whether the connection ends with a TCP reset, even if the process is killed. Clients try again after a
+// reset. franz-go takes an orderly end for a sign that it lacks TLS or SASL, and fails the records that it has buffered,
+// unless it has had a response other than ApiVersions. Connections therefore begin with a reset set.
+func (c *conn) setReset(reset bool) {
+	c.resetting = reset
+	linger := -1
+	if reset {
+		linger = 0
 	}
-}
-
-// resetUnanswered must be called before the contexts end, since that closes a connection in its TLS handshake.
-func resetUnanswered(conns []*conn) {
-	for _, c := range conns {
-		if c.usage.bytesOut.Load() == 0 {
-			c.reset()
-		}
+	if tcp, ok := c.nc.(*net.TCPConn); ok {
+		tcp.SetLinger(linger) //nolint:errcheck // fails when closed
 	}
 }
 

@@ -82,6 +82,9 @@ func TestRestrictLeavesOnlyConnectionsWithPriority(t *testing.T) {
 		t.Fatal(err)
 	}
 	silent, peer, busy := dial(t, addr), dialWithPriority(t, addr), dial(t, addr)
+	greeted := dial(t, addr)
+	greeted.send(frame(kmsg.NewPtrApiVersionsRequest(), 1))
+	greeted.recvIDs(1)
 	busy.alive(1)
 	busy.send(frame(kmsg.NewPtrCreateTopicsRequest(), 2))
 	until(t, func() bool { return s.Stats().Requests[kmsg.CreateTopics.Int16()] == 1 })
@@ -91,6 +94,7 @@ func TestRestrictLeavesOnlyConnectionsWithPriority(t *testing.T) {
 	busy.recvIDs(2)
 	busy.closed()
 	silent.wasReset()
+	greeted.wasReset()
 	if _, err := net.Dial("tcp", forClients.String()); err == nil {
 		t.Error("the listener of the clients is still open")
 	}

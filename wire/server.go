@@ -151,9 +151,6 @@ func (s *Server) startAccepting() {
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	conns := slices.Collect(maps.Keys(s.conns))
-	if s.gate != nil { // its listener has stayed open, so clients are still arriving
-		resetUnanswered(conns)
-	}
 	s.cancel(ErrShutdown) // before a connection can see stopping, and end its context with another cause
 	if !s.stopping.Swap(true) {
 		close(s.quit)

@@ -225,7 +225,7 @@ func (c *conn) farewell(e *ending) {
 	}
 	var last []byte
 	switch {
-	case e.reason == reasonSlowReader, e.reason == reasonConnError, e.reason == reasonPanic, c.resetting.Load():
+	case e.reason == reasonSlowReader, e.reason == reasonConnError, e.reason == reasonPanic, c.resetting:
 	case c.tls != nil:
 		last = c.tls.closeNotify()
 	case e.reason == reasonTLS:
