@@ -8,6 +8,9 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 
@@ -74,8 +77,18 @@ func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error
 	if n := len(cl.brokers); n > 1 {
 		cl.start = rand.IntN(n)
 	}
-	return planTopics(cl, topics), nil
+	plans := planTopics(cl, topics)
+	if slices.ContainsFunc(plans, func(p plan) bool { return lacksBrokers(p.err) }) {
+		if err := sharedtree.Sync(ctx, c.tree); err != nil {
+			return nil, err
+		}
+	}
+	return plans, nil
 }
+
+// lacksBrokers reports whether a refusal may be due to brokers that are down. The caller must then find out if the
+// metadata can be changed at all, because the advice to use fewer replicas is wrong without a majority.
+func lacksBrokers(err error) bool { return errors.Is(err, kerr.InvalidReplicationFactor) }
 
 // liveCluster reads the live brokers and their racks.
 func (c *Controller) liveCluster(ctx context.Context) (*cluster, error) {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 
@@ -39,6 +41,9 @@ func (c *Controller) CreatePartitions(ctx context.Context, name string, count in
 		return Topic{}, err
 	}
 	if err := grow(cl, &t, int(count)-first, assignment); err != nil || validateOnly {
+		if lacksBrokers(err) {
+			err = cmp.Or(sharedtree.Sync(ctx, c.tree), err)
+		}
 		return t, err
 	}
 	ops := []meta.Op{meta.SetOp(meta.TopicPath(name), encodeTopic(&t), version)}
