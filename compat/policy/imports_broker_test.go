@@ -110,7 +110,10 @@ func internalImports() map[string]internalRow {
 			"api configsync kafkaerr",
 			"broker/config broker/controller broker/telemetry log/batch",
 		},
-		"access":     {"api audit configsync kafkaerr loglimit scram tokens", "broker/controller broker/quota"},
+		"access": {
+			"api audit configsync kafkaerr loglimit scram sharedtree tokens",
+			"broker/controller broker/meta broker/quota",
+		},
 		"configsync": {"keylock", "broker/controller broker/meta broker/quota"},
 		"keylock":    {"", ""},
 
@@ -126,7 +129,7 @@ func internalImports() map[string]internalRow {
 		"jaas":   {"textfile", ""},
 		"oauth":  {"textfile", ""},
 		"scram":  {"treepath", "broker/meta broker/quota"},
-		"tokens": {"scram treepath", "broker/controller broker/meta broker/quota"},
+		"tokens": {"scram sharedtree treepath", "broker/controller broker/meta broker/quota"},
 
 		"passwordencoder": {"", ""},
 
@@ -168,7 +171,8 @@ func internalImports() map[string]internalRow {
 
 		// Tests.
 		"brokertest": {
-			"cluster groups kafkatest membership replica settings sharedtree testhook transactions treewatch",
+			"cluster groups kafkatest membership quorum/state replica settings sharedtree testhook transactions " +
+				"treewatch",
 			"broker broker/config broker/controller broker/meta log/batch log/vfs log/vfs/faultfs wire",
 		},
 		"kafkatest": {"", "broker/peers broker/quota broker/twophase log/batch"},
@@ -200,6 +204,7 @@ func brokerForbiddenImports() map[string][]string {
 		"broker/internal/transactions":       {"net/http", "os/exec"},
 		"broker/internal/relay":              {"net/http", "os/exec"},
 		"broker/internal/inspect/brokerview": {"net/http", "os/exec"},
+		"broker/internal/quorum":             {"net/http", "os/exec"},
 		"broker/internal/quorum/admin":       {"net/http", "os/exec"},
 		"broker/internal/quorum/formation":   {"net/http", "os/exec"},
 		"broker/internal/quorum/link":        {"net/http", "os/exec"},
