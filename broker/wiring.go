@@ -238,10 +238,11 @@ func (b *Broker) newServices(admin *topics.Admin, others cluster.Client, groupCo
 			PartitionCount: b.control.PartitionCount,
 		},
 		finder: &coordinator.Finder{
-			ByKeyType: map[int8]coordinator.Locator{},
-			Cluster:   b.cluster,
-			Node:      b.listeners.Node,
-			Logger:    b.logger,
+			ByKeyType:     map[int8]coordinator.Locator{},
+			Cluster:       b.cluster,
+			Node:          b.listeners.Node,
+			Logger:        b.logger,
+			StartingUntil: b.startingUntil(),
 		},
 	}
 }

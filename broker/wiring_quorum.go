@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"time"
 
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/quorum/link"
@@ -64,4 +65,13 @@ func (b *Broker) stopNow() {
 	if err := b.stopServing(now, (*logdir.Set).Close); err != nil && !errors.Is(err, context.Canceled) {
 		b.logger.Error("the stop was not clean", "error", err)
 	}
+}
+
+// startingUntil returns by when the controller should have told this broker who leads. It matters only on the built-in
+// quorum, where the requests that have waited for the start are all served before that.
+func (b *Broker) startingUntil() time.Time {
+	if b.quorum == nil {
+		return time.Time{}
+	}
+	return time.Now().Add(3 * time.Second)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,6 +44,9 @@ type Finder struct {
 	// Node returns where the client of a connection reaches a broker.
 	Node   func(conn *wire.ConnInfo, id int32) (listeners.Node, bool)
 	Logger *slog.Logger
+	// StartingUntil is the time until which a request waits for a coordinator that is not known. A broker that has just
+	// started knows no leaders before the controller's first UpdateMetadata, and some clients fail a transaction then.
+	StartingUntil time.Time
 
 	warnings loglimit.Limiter
 }
@@ -69,7 +73,7 @@ func (f *Finder) handle(ctx context.Context, req api.Request, r *kmsg.FindCoordi
 		}
 		locator, err := prepare()
 		if err == nil {
-			out.NodeID, out.Host, out.Port, err = f.locate(locator, key, req.Conn)
+			out.NodeID, out.Host, out.Port, err = f.locate(ctx, locator, key, req.Conn)
 		}
 		if err == nil {
 			continue
@@ -123,8 +127,26 @@ func (f *Finder) prepare(ctx context.Context, r *kmsg.FindCoordinatorRequest) (L
 	return nil, kafkaerr.New(kerr.CoordinatorNotAvailable, "%s could not be made: %v", l.Topic(), err)
 }
 
-func (f *Finder) locate(l Locator, key string, conn *wire.ConnInfo) (id int32, host string, port int32, err error) {
-	if id, err = l.LeaderFor(key, f.Cluster.Snapshot()); err != nil {
+// leader returns the coordinator of a key, for which it waits while this broker is starting.
+func (f *Finder) leader(ctx context.Context, l Locator, key string) (int32, error) {
+	const interval = 10 * time.Millisecond
+	for {
+		id, err := l.LeaderFor(key, f.Cluster.Snapshot())
+		if kafkaerr.Of(err) != kerr.CoordinatorNotAvailable || !time.Now().Before(f.StartingUntil) {
+			return id, err
+		}
+		select {
+		case <-ctx.Done():
+			return id, err
+		case <-time.After(interval):
+		}
+	}
+}
+
+func (f *Finder) locate(
+	ctx context.Context, l Locator, key string, conn *wire.ConnInfo,
+) (id int32, host string, port int32, err error) {
+	if id, err = f.leader(ctx, l, key); err != nil {
 		return 0, "", 0, err
 	}
 	if node, ok := f.Node(conn, id); ok {
