@@ -5,7 +5,7 @@ package policy
 func quorumImports() map[string]internalRow {
 	return map[string]internalRow{
 		"quorum": {
-			"api metadatadir offline quorum/formation quorum/link quorum/rpc quorum/store",
+			"api metadatadir offline quorum/formation quorum/link quorum/rpc quorum/store settings",
 			"broker/config broker/meta log/logdir log/vfs wire",
 		},
 		"quorum/admin":  {"api cluster kafkaerr quorum/roster quorum/rpc", ""},

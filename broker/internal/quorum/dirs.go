@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/settings"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -105,9 +106,9 @@ func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, n
 	if err != nil {
 		return err
 	}
-	// The metadata of a single broker may become that of the cluster, so it must pass that broker's checks.
+	// The metadata of a single broker may become that of the cluster, so it must pass the checks of both.
 	if !d.hasQuorum && offline.CheckSingle(ctx, embedded, d.metadata.File()) == nil {
-		err = d.metadata.CheckCurrent(ctx, d.fs, embedded)
+		err = cmp.Or(d.metadata.CheckCurrent(ctx, d.fs, embedded), settings.CheckEncrypted(ctx, embedded))
 	}
 	if err == nil {
 		err = view(embedded, nodeID)

@@ -14,10 +14,13 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/testhook"
+	"gregor/broker/internal/treepath"
+	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
 
@@ -143,6 +146,28 @@ func TestSingleBrokerGrowsIntoACluster(t *testing.T) {
 		t.Errorf("cluster id %s, want %s", got, single.ClusterID())
 	}
 	produce(t, connect(t, q), "t", "one replica is enough for a topic that has only one")
+}
+
+func TestSecretInTheClearIsNotCopiedToOtherNodes(t *testing.T) {
+	t.Parallel()
+	q := brokertest.NewQuorum(t, 3)
+	single := brokertest.Start(t, q.Dirs[0])
+	secret := meta.EncodeConfig(map[string]string{"listener.name.secure.ssl.key.password": "secret"})
+	brokertest.Must(t, treepath.Ensure(t.Context(), single.Tree(), controller.BrokerConfigPath("7"), secret))
+	single.Stop()
+
+	ctx, cancel := context.WithCancel(limited(t))
+	defer cancel()
+	endWait := func(step string) {
+		if strings.Contains(step, "no answer") {
+			cancel()
+		}
+	}
+	err := brokertest.New(t, broker.Config{Progress: endWait}, q.Dirs[0], "gregor.cluster", strings.Join(q.Addrs, ","),
+		"gregor.cluster.address", q.Addrs[0], "advertised.listeners", "PLAINTEXT://"+q.Addrs[0]).Start(ctx)
+	if err == nil || !strings.Contains(err.Error(), "set password.encoder.secret") {
+		t.Errorf("got %v, want the advice to encrypt the secret", err)
+	}
 }
 
 func TestReloadKeepsTheAddressThatTheNodeHasFound(t *testing.T) {
