@@ -146,22 +146,42 @@ func releasedAt(ctx context.Context, l *log.Log, limits log.Retention, then, now
 	if then.IsZero() {
 		return 0, nil
 	}
-	raise := func(limit *int64, by int64) {
-		if *limit >= 0 {
-			*limit += min(by, math.MaxInt64-*limit)
+	limits.Ms = raised(limits.Ms, now.Sub(then).Milliseconds())
+	size := limits.Bytes
+	if size < 0 {
+		return released(ctx, l, limits)
+	}
+	// Records that arrive between the two steps would count. Under constant writes the last attempt stands, which
+	// releases no more than retention.bytes does now.
+	const attempts = 4
+	later, err := bytesAfter(ctx, l, then)
+	for attempt := 1; err == nil; attempt++ {
+		limits.Bytes = raised(size, later)
+		offset, errReleased := released(ctx, l, limits)
+		counted := later
+		later, err = bytesAfter(ctx, l, then)
+		if errReleased != nil || later == counted || attempt == attempts {
+			return offset, errReleased
 		}
 	}
-	raise(&limits.Ms, now.Sub(then).Milliseconds())
-	if limits.Bytes >= 0 {
-		f, err := l.Forecast(ctx, log.Forever())
-		if err != nil {
-			return 0, err
-		}
-		for _, s := range f.Segments {
-			if s.NewestMs > then.UnixMilli() {
-				raise(&limits.Bytes, s.Bytes)
-			}
+	return 0, err
+}
+
+// raised adds to a limit of retention, unless that is turned off.
+func raised(limit, by int64) int64 {
+	if limit < 0 {
+		return limit
+	}
+	return limit + min(by, math.MaxInt64-limit)
+}
+
+// bytesAfter returns the size of the segments that have records later than t.
+func bytesAfter(ctx context.Context, l *log.Log, t time.Time) (bytes int64, err error) {
+	f, err := l.Forecast(ctx, log.Forever())
+	for _, s := range f.Segments {
+		if s.NewestMs > t.UnixMilli() {
+			bytes += s.Bytes
 		}
 	}
-	return released(ctx, l, limits)
+	return bytes, err
 }

@@ -1,7 +1,9 @@
 package maintenance_test
 
 import (
+	"runtime/debug"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -100,6 +102,33 @@ func TestScheduleDelaysRetention(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return b.CountFiles("age-0", ".log") == 2 })
 	c.MustAlter(kafkatest.TopicResource, "size", kafkatest.Delete(scheduleKey))
 	want(9, 9)
+}
+
+func TestRepeatedRunIgnoresRecordsThatArriveDuringIt(t *testing.T) {
+	var clock calendar
+	clock.set(5)
+	dir := t.TempDir()
+	b := brokertest.New(t, broker.Config{Now: clock.now}, dir).MustStart()
+	b.Dial().CreateTopic("a", 1, "segment.bytes", "100", "retention.bytes", "100", scheduleKey, atFour)
+	writeAt(b.Dial(), "a", 0, 1, 2, 3)
+	b.Stop()
+
+	// A log reads the clock just before it judges its segments.
+	writer := make(chan *kafkatest.Client, 1)
+	var once sync.Once
+	now := func() time.Time {
+		if stack := string(debug.Stack()); strings.Contains(stack, "retaining") &&
+			strings.Count(stack, "maintenance.released") == 2 {
+			once.Do(func() { writeAt(<-writer, "a", 5) })
+		}
+		return clock.now()
+	}
+	b = brokertest.New(t, broker.Config{Now: now}, dir).MustStart()
+	writer <- b.Dial()
+	wantStart(b, "a", 2)
+	if end := b.Partition("a", 0).Log.HighWatermark(); end != 5 {
+		t.Errorf("the log ends at %d, so nothing has arrived", end)
+	}
 }
 
 // What a run has released goes as soon as a keeper lets it, and no more than that.
