@@ -26,8 +26,9 @@ func (t Tools) Recover(ctx context.Context, out io.Writer, confirm func() error)
 		return err
 	}
 	if dir == "" {
-		return fmt.Errorf("%s has no %s directory; run this command on a node of the cluster that still has its data, "+
-			"with that node's --data-dir or --config", strings.Join(dirs, ","), store.DirName)
+		return fmt.Errorf("%s has no %s directory that this user can read; run this command on a node of the "+
+			"cluster that still has its data, with that node's --data-dir or --config",
+			strings.Join(dirs, ","), store.DirName)
 	}
 	release, err := adopt.Lock(adopt.Options{FS: fsys, Dirs: metadatadir.Existing(fsys, dirs)})
 	if err != nil {

@@ -50,7 +50,8 @@ func lockDirs(fsys vfs.FS, conf *config.Server, logger *slog.Logger) (_ *lockedD
 		return nil, err
 	}
 	if err := makeDir(fsys, d.metadata.Dir); err != nil {
-		return nil, fmt.Errorf("making the log directory: %w", err)
+		return nil, fmt.Errorf("making the log directory: %w; create it for this user, or name another (log.dirs, "+
+			"--data-dir)", err)
 	}
 	for _, dir := range metadatadir.Existing(fsys, all) {
 		switch lock, err := logdir.Lock(fsys, dir); {

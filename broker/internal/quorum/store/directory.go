@@ -31,14 +31,13 @@ const (
 	reviewedFile = "reviewed" // only in a directory that was set aside
 )
 
-// Find returns the one of dirs that has a quorum directory, or "" if none has.
+// Find returns the one of dirs that has a quorum directory, or "" if none has. It passes over those that cannot be
+// read: a broker runs without a failed disk, and reports by itself a directory that it cannot do without.
 func Find(dirs ...string) (string, error) {
 	var found string
 	for _, dir := range dirs {
 		switch _, err := locate(dir); {
-		case errors.Is(err, ErrNotFound):
 		case err != nil:
-			return "", err
 		case found != "":
 			return "", fmt.Errorf("%s is in both %s and %s; move the one that this node did not use last out of its directory",
 				DirName, found, dir)

@@ -145,6 +145,9 @@ func TestFind(t *testing.T) {
 	if dir, err := Find(empty, one); dir != one || err != nil {
 		t.Errorf("one: %q, %v", dir, err)
 	}
+	if dir, err := Find(filepath.Join(one, DirName, identityFile), one); dir != one || err != nil {
+		t.Errorf("beside a directory that cannot be read: %q, %v", dir, err)
+	}
 	if _, err := Find(one, two); err == nil || !strings.Contains(err.Error(), "in both") {
 		t.Errorf("two: %v", err)
 	}
