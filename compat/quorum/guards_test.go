@@ -133,13 +133,14 @@ func TestWithoutAMajorityChangesFailAndWipedNodesWait(t *testing.T) {
 	c.wipe()
 	b.launch()
 	c.launch()
-	_, err := a.try("topic", "create", "other")
-	if err == nil || !strings.Contains(err.Error(), "majority") {
-		t.Errorf("creating a topic: got %v, want an error that names the missing majority", err)
-	}
 	for _, n := range []*node{b, c} {
 		n.expectLog("has no leader", "gregor cluster recover")
 		n.expectNoQuorumDirectory()
+	}
+	// Only now, because a change that reaches a leader's log takes effect in a recovery although it has failed.
+	_, err := a.try("topic", "create", "other")
+	if err == nil || !strings.Contains(err.Error(), "majority") {
+		t.Errorf("creating a topic: got %v, want an error that names the missing majority", err)
 	}
 
 	a.Kill(t)
