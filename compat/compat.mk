@@ -16,8 +16,10 @@ compat-check: ## Run staticcheck on the modules below compat
 # Other projects' test suites and Kafka's checkers take minutes each, so compat-long runs them.
 COMPAT_LONG = compact dump suites
 
-# So do these single tests: the release packages, long outages of ZooKeeper, and the older Kafka of a pair.
-COMPAT_LONG_TESTS = ^TestPackages$$|^TestFaults$$|^TestTwoFaults$$|^TestMoveKilled$$|^Test(Obeys|SteersKafka|InSyncOfKafka)$$/2.8.2
+# So do these single tests: the release packages, long outages of ZooKeeper, and some that start Apache Kafka often.
+LONG_OUTAGES = Faults|TwoFaults|MoveKilled
+LONG_WITH_KAFKA = SteersKafka|InSyncOfKafka|LostDirectory|RoundTripZooKeeper|KilledKafkaWithTwoDirectories
+COMPAT_LONG_TESTS = ^Test(Packages|$(LONG_OUTAGES)|$(LONG_WITH_KAFKA))$$|^TestObeys$$/2.8.2
 
 # Every other package that `make test` does not run. go test starts them in the order given, and the first two take longest.
 COMPAT = gregor/compat/zookeeper gregor/compat/replication \
@@ -36,7 +38,7 @@ record: ## Record Apache Kafka's responses again
 CAMPAIGN ?= -duration 30m
 compat-long: compat-deps ## Run the tests that take minutes each, and 30 minutes of faults in a cluster
 	go -C compat test -count=1 -timeout 15m $(addprefix ./,$(COMPAT_LONG))
-	go -C compat test -count=1 -timeout 15m -run '$(COMPAT_LONG_TESTS)' ./install ./zookeeper
+	go -C compat test -count=1 -timeout 20m -run '$(COMPAT_LONG_TESTS)' ./install ./interop ./zookeeper
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v -run 'TestStreamsSmoke|TestCopiers' ./txn
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v ./security
 	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 0 -v ./replication $(CAMPAIGN)
