@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,8 +95,8 @@ func (n *Network) Call(ctx context.Context, address string, m rpc.Message) ([]by
 		case !peers.NotSent(err):
 			n.discard(ctx, to, conn)
 			return nil, err
-		case !reused:
-			return nil, fmt.Errorf("%w: %w", rpc.ErrNotSent, err)
+		case !reused: // the end of ctx may have closed the new connection
+			return nil, fmt.Errorf("%w: %w", rpc.ErrNotSent, cmp.Or(ctx.Err(), err))
 		}
 	}
 }

@@ -81,7 +81,8 @@ func TestSlowCallsAreBoundedAndDelayNoOtherKind(t *testing.T) {
 	}
 	cancel()
 	calls.Wait()
-	until(t, func() bool { return len(left) == maxCalls })
+	// The calls are cancelled one by one, so one that waited may still get the place of another.
+	until(t, func() bool { return len(left) >= maxCalls && len(left) == len(entered) })
 }
 
 func TestCloseEndsCalls(t *testing.T) {
