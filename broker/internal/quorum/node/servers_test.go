@@ -179,7 +179,7 @@ func TestStatusShowsProgress(t *testing.T) {
 		pass(electionTimeout)
 		status := leader.Status()
 		for _, p := range status.Servers {
-			if dead := p.Node == victim; p.Gone() != dead || (p.Match == status.LastIndex) == dead || !p.Voter || p.Regressed {
+			if dead := p.Node == victim; p.Gone() != dead || (p.Match == status.LastIndex) == dead || !p.Voter {
 				t.Errorf("last index %d, and %+v", status.LastIndex, p)
 			}
 		}
@@ -192,8 +192,8 @@ func TestStatusShowsProgress(t *testing.T) {
 		must(t, os.CopyFS(c.Dir(victim), os.DirFS(backup)))
 		c.Restart(victim)
 		c.AwaitReady(victim)
-		if !leader.Status().Servers[victim-1].Regressed || !exists(t, c.Node(victim), "/a") {
-			t.Error("a node that was restored from a backup is not noticed, or does not catch up")
+		if !exists(t, c.Node(victim), "/a") {
+			t.Error("a node that was restored from a backup does not catch up")
 		}
 	})
 }

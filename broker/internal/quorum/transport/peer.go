@@ -20,10 +20,8 @@ type Peer struct {
 	Match uint64
 	// LastCaughtUp is when it last had all committed entries, or zero.
 	LastCaughtUp time.Time
-	// Regressed says that it has lost entries that it acknowledged in this term, as after a restore from a backup.
-	Regressed bool
 
-	term uint64 // of Match, LastCaughtUp and Regressed
+	term uint64 // of Match and LastCaughtUp
 }
 
 // Gone reports whether the last call has shown that the server does not run at its address.
@@ -54,7 +52,7 @@ func (t *Transport) peer(id raft.ServerID) *Peer {
 // enter forgets the progress of earlier terms, in which the log may have had other entries.
 func (p *Peer) enter(term uint64) {
 	if term > p.term {
-		p.term, p.Match, p.LastCaughtUp, p.Regressed = term, 0, time.Time{}, false
+		p.term, p.Match, p.LastCaughtUp = term, 0, time.Time{}
 	}
 }
 
@@ -92,7 +90,7 @@ func (t *Transport) recordAppend(
 		if last >= req.LeaderCommitIndex {
 			p.LastCaughtUp = time.Now()
 		}
-	case resp.LastLog < p.Match:
-		p.Match, p.Regressed = 0, true
+	case resp.LastLog < p.Match: // it was restored from a backup
+		p.Match = 0
 	}
 }
