@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -124,7 +125,7 @@ func TestACLsBeforeAndAfterTheMetadata(t *testing.T) {
 			t.Fatalf("the open connection gives %v", err)
 		}
 	}
-	if n := to.log.count("msg=denied"); n == 0 || n > 10 {
+	if n := strings.Count(to.log.String(), "msg=denied"); n == 0 || n > 10 {
 		t.Errorf("the audit log has %d denials", n)
 	}
 }
@@ -132,7 +133,7 @@ func TestACLsBeforeAndAfterTheMetadata(t *testing.T) {
 func TestEmptyNodeAllowsOnlySuperUsers(t *testing.T) {
 	from, to := listen(t, nil), listen(t, newTree(t, nil), withAuthorizer, "allow.everyone.if.no.acl.found=true")
 	wantNotSent(t, from.hello(to.address), rpc.ErrDenied, "add User:ANONYMOUS to super.users")
-	if to.log.count("allows only super.users") != 1 {
+	if strings.Count(to.log.String(), "allows only super.users") != 1 {
 		t.Error("the audit log does not say why")
 	}
 }

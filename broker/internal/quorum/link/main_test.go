@@ -1,13 +1,11 @@
 package link
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
 	"net"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/settings"
@@ -36,7 +35,7 @@ type testNode struct {
 	server  *wire.Server
 	network *Network
 	address string
-	log     syncBuffer
+	log     kafkatest.LogBuffer
 }
 
 // listen starts a node up to Gate.Listen. The settings are key=value.
@@ -126,21 +125,4 @@ func until(t *testing.T, done func() bool) {
 			t.Fatal("the condition did not become true")
 		}
 	}
-}
-
-type syncBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *syncBuffer) count(text string) int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return strings.Count(b.text.String(), text)
 }
