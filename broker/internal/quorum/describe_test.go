@@ -1,0 +1,29 @@
+package quorum_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/kafkatest"
+)
+
+func TestDescribeQuorumAtEveryVersion(t *testing.T) {
+	c := start(t).Brokers[0].Dial()
+	for version := range int16(3) {
+		req := kmsg.NewPtrDescribeQuorumRequest()
+		req.Topics = []kmsg.DescribeQuorumRequestTopic{
+			{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+		}
+		var resp *kmsg.DescribeQuorumResponse
+		kafkatest.WaitFor(t, func() bool { // a starved machine may be in an election
+			resp = kafkatest.Do[*kmsg.DescribeQuorumResponse](c, version, req)
+			return len(resp.Topics) == 1 && resp.Topics[0].Partitions[0].ErrorCode == 0 &&
+				len(resp.Topics[0].Partitions[0].CurrentVoters) == 3
+		})
+		p := resp.Topics[0].Partitions[0]
+		if p.LeaderID < 0 || p.HighWatermark <= 0 || (len(resp.Nodes) == 3) != (version >= 2) {
+			t.Errorf("version %d: %+v", version, resp)
+		}
+	}
+}
