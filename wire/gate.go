@@ -109,8 +109,8 @@ func (g *gate) served() bool {
 }
 
 // setReset says whether the connection ends with a TCP reset, even if the process is killed. Clients try again after a
-// reset. franz-go takes an orderly end for a sign that it lacks TLS or SASL, and fails the records that it has buffered,
-// unless it has had a response other than ApiVersions. Connections therefore begin with a reset set.
+// reset. franz-go takes an orderly end for a sign that it lacks TLS or SASL, and fails its buffered records,
+// unless it has had a response other than ApiVersions. So a new connection is set to end with a reset.
 func (c *conn) setReset(reset bool) {
 	c.resetting = reset
 	linger := -1

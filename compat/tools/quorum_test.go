@@ -15,7 +15,7 @@ import (
 // The patterns have the form of what the tools print for Kafka 4.4.0.
 func TestQuorumTools(t *testing.T) {
 	if *against != "" || *only != "" {
-		t.Skip("not a script")
+		t.Skip("the flags choose among the scripts, and this test has none")
 	}
 	addresses := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}
 	launch := func(id int) *harness.Broker {
