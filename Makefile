@@ -5,6 +5,7 @@ STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 # The modules that have importable packages. A module's directory is its path without the leading "gregor".
 API_MODULES = gregor gregor/compat gregor/compat/bench
+API_RELEASES = 4f2363c 739ad72
 # The packages of compat that need nothing but Go.
 E2E = crash manual
 FUZZTIME ?= 10s
@@ -73,19 +74,19 @@ race-build:
 cross: ## Check that gregor builds for macOS
 	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor
 
-# Compares the Go API with the one recorded in testdata/api. apidiff exits with 0 whatever it finds, so its output decides.
-# The record lists a package at the root, which had only tests and so could never be imported.
+# Compares the Go API with each release in testdata/api. apidiff exits with 0 whatever it finds, so its output decides.
+# The first record lists a package at the root, which had only tests and so could never be imported.
 apidiff: ## Check that the Go API is still compatible
-	@set -e; for module in $(API_MODULES); do \
-		echo "apidiff $$module"; \
-		changes=$$(go -C .$${module#gregor} run $(APIDIFF) -m -incompatible "$(CURDIR)/testdata/api/$${module##*/}.apidiff" $$module); \
+	@set -e; for release in $(API_RELEASES); do for module in $(API_MODULES); do \
+		echo "apidiff $$module since $$release"; \
+		changes=$$(go -C .$${module#gregor} run $(APIDIFF) -m -incompatible "$(CURDIR)/testdata/api/$$release/$${module##*/}.apidiff" $$module); \
 		changes=$$(echo "$$changes" | sed '/^- package gregor: removed$$/d'); \
 		if [ -n "$$changes" ]; then echo "these changes break programs that import $$module; keep the old API beside the new:"; echo "$$changes"; exit 1; fi; \
-	done
+	done; done
 
 apidiff-record:
-	@set -e; cd "$${BASELINE:?run compat/promises/record.sh go}"; for module in $(API_MODULES); do \
-		go -C .$${module#gregor} run $(APIDIFF) -m -w "$(CURDIR)/testdata/api/$${module##*/}.apidiff" $$module; \
+	@set -e; cd "$${BASELINE:?run compat/promises/record.sh RELEASE go}"; for module in $(API_MODULES); do \
+		go -C .$${module#gregor} run $(APIDIFF) -m -w "$(CURDIR)/testdata/api/$(notdir $(BASELINE))/$${module##*/}.apidiff" $$module; \
 	done
 
 fuzz: ## Run every fuzz target for FUZZTIME

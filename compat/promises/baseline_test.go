@@ -1,6 +1,7 @@
 package promises
 
 import (
+	"cmp"
 	"flag"
 	"os"
 	"path/filepath"
@@ -12,6 +13,18 @@ import (
 )
 
 var baseline = flag.String("baseline", "", "source directory of the baseline: record testdata from it (see record.sh)")
+
+// The releases whose public interface is recorded in testdata/api.
+const (
+	firstRelease  = "4f2363c"
+	secondRelease = "739ad72"
+)
+
+// recordedRelease returns the commit that is being recorded, after which record.sh names its source directory.
+func recordedRelease() string { return filepath.Base(*baseline) }
+
+// sourceDir returns the source directory of the binary under test.
+func sourceDir() string { return cmp.Or(*baseline, "../..") }
 
 // waitLimit only catches a hang.
 const waitLimit = time.Minute

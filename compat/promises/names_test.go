@@ -47,38 +47,49 @@ func (n names) add(name string, properties ...string) {
 	n[name] = slices.DeleteFunc(slices.Compact(all), func(p string) bool { return p == "" })
 }
 
-// requireBaseline fails for each name or property in the file that n lacks. Additions are compatible.
-func (n names) requireBaseline(t *testing.T, file string) {
+// requireBaseline fails for each name or property that a release has recorded in the file and n lacks. Additions are
+// compatible.
+func (n names) requireBaseline(t *testing.T, file string, releases ...string) {
 	t.Helper()
-	path := testdata("api", file)
-	if recording(t) {
-		var lines []string
-		for _, name := range slices.Sorted(maps.Keys(n)) {
-			lines = append(lines, strings.Join(append([]string{name}, n[name]...), "\t"))
-		}
-		writeLines(t, path, lines)
-	}
-	for _, line := range readLines(t, path) {
-		fields := strings.Split(line, "\t")
-		name := fields[0]
-		got, ok := n[name]
-		if !ok {
-			t.Errorf("%s: %q is gone; users rely on it, so keep it beside any new name", file, name)
+	for _, release := range releases {
+		path := testdata("api", release, file)
+		if recording(t) {
+			if release == recordedRelease() {
+				n.write(t, path)
+			}
 			continue
 		}
-		for _, want := range fields[1:] {
-			if !slices.Contains(got, want) && intendedChanges()[name+": "+want] == "" {
-				t.Errorf("%s: %q had %q and now has %q; users rely on it, so restore it", file, name, want, got)
+		for _, line := range readLines(t, path) {
+			fields := strings.Split(line, "\t")
+			name := fields[0]
+			got, ok := n[name]
+			if !ok {
+				t.Errorf("%s: %q is gone; users rely on it, so keep it beside any new name", path, name)
+				continue
+			}
+			for _, want := range fields[1:] {
+				if !slices.Contains(got, want) && intendedChanges()[name+": "+want] == "" {
+					t.Errorf("%s: %q had %q and now has %q; users rely on it, so restore it", path, name, want, got)
+				}
 			}
 		}
 	}
+}
+
+func (n names) write(t *testing.T, path string) {
+	t.Helper()
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(n)) {
+		lines = append(lines, strings.Join(append([]string{name}, n[name]...), "\t"))
+	}
+	writeLines(t, path, lines)
 }
 
 func TestCommandsAndFlags(t *testing.T) {
 	commands := names{}
 	addCommand(t, commands)
 	addCommand(t, commands, "completion") // hidden from the list of commands
-	commands.requireBaseline(t, "commands.txt")
+	commands.requireBaseline(t, "commands.txt", firstRelease, secondRelease)
 }
 
 // addCommand adds a command, its flags and its subcommands as --help shows them.
@@ -105,8 +116,8 @@ func addCommand(t *testing.T, to names, path ...string) {
 // TestSettings reads the configuration reference, which TestTable in broker/config keeps equal to the code.
 // DescribeConfigs would omit hidden keys and does not say whether a key has an effect.
 func TestSettings(t *testing.T) {
-	page, refused, noEffect := "../../docs/configuration-reference.md", "Refused:", "No effect:"
-	if *baseline != "" { // the first release had another name and other words for these
+	page, refused, noEffect := filepath.Join(sourceDir(), "docs/configuration-reference.md"), "Refused:", "No effect:"
+	if recordedRelease() == firstRelease { // the first release had another name and other words for these
 		page, refused, noEffect = filepath.Join(*baseline, "CONFIG.md"), "refused", "accepted"
 	}
 	settings := names{}
@@ -129,7 +140,7 @@ func TestSettings(t *testing.T) {
 			settings.add(name, "honoured", "default="+fallback)
 		}
 	}
-	settings.requireBaseline(t, "settings.txt")
+	settings.requireBaseline(t, "settings.txt", firstRelease, secondRelease)
 }
 
 func TestMetricsAndRoutes(t *testing.T) {
@@ -149,7 +160,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 	}
 	request(http.MethodGet)
 	request(http.MethodHead)
-	if routes.requireBaseline(t, "routes.txt"); t.Failed() {
+	if routes.requireBaseline(t, "routes.txt", firstRelease, secondRelease); t.Failed() {
 		return
 	}
 
@@ -166,7 +177,7 @@ func TestMetricsAndRoutes(t *testing.T) {
 		metrics = metricNames(request(http.MethodGet))
 		return metrics["gregor_client_*"] != nil && metrics["gregor_connections_closed_total"] != nil
 	})
-	metrics.requireBaseline(t, "metrics.txt")
+	metrics.requireBaseline(t, "metrics.txt", firstRelease, secondRelease)
 }
 
 // metricNames returns the metrics of a scrape with their label names. Most go_ and process_ metrics depend on the Go
