@@ -43,6 +43,14 @@ func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, may check
 	l.mu.Lock()
 	out, err := l.append(b, &h, may)
 	l.mu.Unlock()
+	if errors.Is(err, producer.ErrOutOfOrder) {
+		// Another connection may have completed the state meanwhile, so the batch is checked again in any case.
+		if err = l.backfill(producerBatch(&h)); err == nil {
+			l.mu.Lock()
+			out, err = l.append(b, &h, may)
+			l.mu.Unlock()
+		}
+	}
 	if err == nil && !out.Duplicate {
 		l.appended(out.LastOffset + 1)
 	}

@@ -1,28 +1,88 @@
 package log
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
 
 	"gregor/log/batch"
+	"gregor/log/producer"
 	"gregor/log/vfs"
 )
 
-// backfillBytes is about how much of the log before a snapshot is read to complete the producers' windows. What a client may still repeat was in
-// flight when the broker ended, so it lies at the very end: five batches of a producer, of a size that clients send.
-const backfillBytes = 4 << 20
+// A client may retry any of its last five batches, and Kafka's snapshot holds only the last. A retry that is not
+// recognized is rejected as out of order, and the client then writes it again under a new epoch. So a .batches file
+// beside each snapshot holds the others, in the same format. It also outlasts the batches themselves, which retention
+// may delete. Where it is missing, as in a directory that Kafka wrote, the log is searched when a retry arrives.
+const batchesExt = ".batches"
 
-// backfill completes the windows of producers that come from the snapshot at offset at: it has only the last batch of each, and without the
-// others a client that repeats one of its last five would be refused, take a new epoch, and write them twice.
-// A clean stop acknowledges all that is committed, so afterwards only batches above the high watermark are repeated.
-func (r *recovery) backfill(at int64) error {
-	acknowledged := r.clean && (!r.replicated || r.committed >= at)
-	if acknowledged || r.fast || r.producers.Len() == 0 {
+// firstSearchStep is how many offsets the search for a retried batch reads first. Each further step is twice as long.
+const firstSearchStep = 1024
+
+// writeBatches writes the .batches file of the snapshot at offset, if it would have any content. Log.mu must be held.
+func (l *Log) writeBatches(offset int64) error {
+	list := l.producers.Batches()
+	if len(list) == 0 {
 		return nil
 	}
-	err := r.entries(r.backfillFrom(at), func(scan *scanner, _ vfs.File) (bool, error) {
-		if scan.entry.BaseOffset >= at {
-			return false, nil
+	return writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), producer.EncodeEntries(nil, list))
+}
+
+// restoreBatches completes the state that was just restored from the snapshot at offset. The file is a hint.
+func (l *Log) restoreBatches(offset int64) {
+	path := filepath.Join(l.Dir(), fileName(offset, batchesExt))
+	b, err := vfs.ReadFile(l.fs, path, maxSnapshotFile)
+	var list []producer.Entry
+	if err == nil {
+		list, err = producer.DecodeSnapshot(b)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.logger.Warn("the producers' recent batches cannot be read; retries are looked up in the log instead",
+			"file", path, "error", err)
+	}
+	l.producers.RestoreBatches(list)
+}
+
+// backfill searches the log backwards for the batch that b may repeat, and adds the batches of its producer to the
+// producer state. It reads without a lock.
+func (l *Log) backfill(b producer.Batch) error {
+	for {
+		l.mu.Lock()
+		below, missing := l.producers.Missing(b)
+		list, truncations := l.list.Load(), l.truncations.Load()
+		l.mu.Unlock()
+		if !missing {
+			return nil
 		}
+		found, err := list.lastBatchesOf(b.ProducerID, below)
+		if err != nil && !l.changedSince(list) {
+			return fmt.Errorf("searching %s for sequence %d of producer %d: %w", l.Dir(), b.BaseSequence,
+				b.ProducerID, err)
+		}
+		l.mu.Lock()
+		if err == nil && l.truncations.Load() == truncations {
+			for i := range found {
+				l.producers.Backfill(producerBatch(&found[i]), found[i].BaseOffset)
+			}
+			if now, _ := l.producers.Missing(b); now == below {
+				l.producers.EndBackfill(b.ProducerID)
+			}
+		}
+		err = l.writable()
+		l.mu.Unlock()
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// lastBatchesOf returns some of the last batches that a producer wrote below an offset, in any epoch. It
+// returns none only if there are none.
+func (list segments) lastBatchesOf(id, below int64) (found []batch.Header, err error) {
+	const enough = 4 // the state already has one of the five
+	visit := func(scan *scanner, _ vfs.File) (bool, error) {
 		if scan.entry.Magic < 2 {
 			return true, nil
 		}
@@ -31,30 +91,24 @@ func (r *recovery) backfill(at int64) error {
 			return false, err
 		}
 		h, err := batch.ReadHeader(head)
-		if err == nil && h.ProducerID >= 0 && !h.Control() {
-			r.producers.Backfill(producerBatch(&h), h.BaseOffset)
+		if err == nil && h.ProducerID == id && !h.Control() {
+			if len(found) == enough {
+				found = slices.Delete(found, 0, 1)
+			}
+			found = append(found, h)
 		}
 		return err == nil, err
-	})
-	if err != nil {
-		return fmt.Errorf("completing the producers of %s: %w", r.Dir(), err)
 	}
-	return nil
-}
-
-// backfillFrom is an offset about backfillBytes before at, in the segment that holds the batch before at. Offsets are taken to be spread evenly.
-func (r *recovery) backfillFrom(at int64) int64 {
-	s := r.list[max(r.list.find(at-1), 0)]
-	end, size := min(at, r.end), s.size.Load()
-	for _, next := range r.list {
-		if next.base > s.base {
-			end = next.base
-			break
+	for step := int64(firstSearchStep); len(found) == 0 && below > list[0].base; step = min(2*step, wideGap) {
+		s := list[list.find(below-1)]
+		from := max(s.base, below-step)
+		if err := s.ensure(); err != nil {
+			return nil, err
 		}
+		if err := s.scan(from, mark{offset: below}, visit); err != nil {
+			return nil, err
+		}
+		below = from
 	}
-	if size <= backfillBytes {
-		return s.base
-	}
-	records := float64(end - s.base)
-	return max(s.base, at-int64(records*backfillBytes/float64(size))-1)
+	return found, nil
 }

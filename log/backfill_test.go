@@ -1,34 +1,173 @@
 package log
 
 import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"gregor/log/batch"
+	"gregor/log/producer"
+	"gregor/log/vfs"
+	"gregor/log/vfs/crashfs"
 )
 
-// TestWindowsAfterCrash: a roll leaves a snapshot with one batch of each producer; after a crash right behind it a client repeats the last five
-// from before the roll, and each is answered with its first offset.
-func TestWindowsAfterCrash(t *testing.T) {
-	o := options(newFS(t))
-	o.Config.SegmentBytes = 4000
-	l := mustOpen(t, o)
-	var sent [][]byte
-	var at []int64
-	for seq := int32(0); len(*l.list.Load()) < 3; seq++ {
-		b := batchOf(t, 1, 300, 1000, batch.Options{Producer: &batch.Producer{ID: 9, Epoch: 2, Sequence: seq}})
-		sent = append(sent, append([]byte(nil), b...))
-		at = append(at, mustAppend(t, l, b).BaseOffset)
-	}
-	must(t, l.Flush())
-	crashed := reopened(o, l, false)
-	l.Abandon()
-	l = mustOpen(t, crashed)
-	defer l.Abandon()
-	for i := len(sent) - 5; i < len(sent); i++ {
-		a := mustAppend(t, l, sent[i])
-		if !a.Duplicate || a.BaseOffset != at[i] {
-			t.Errorf("batch %d of %d again: %+v, want a duplicate at %d", i, len(sent), a, at[i])
+// retrier is an idempotent producer that remembers its batches.
+type retrier struct {
+	sent [][]byte
+	at   []int64
+}
+
+// write appends n batches of two records. Each is followed by records of others, more than the first step of a search
+// reads, so that no two lie in one segment.
+func (r *retrier) write(t *testing.T, l *Log, first int32, n int) {
+	t.Helper()
+	for range n {
+		p := &batch.Producer{ID: 9, Epoch: 2, Sequence: batch.AddSequence(first, 2*int32(len(r.sent)))}
+		b := batchOf(t, 2, 10, 1000, batch.Options{Producer: p})
+		r.sent, r.at = append(r.sent, slices.Clone(b)), append(r.at, mustAppend(t, l, b).BaseOffset)
+		for range 3 {
+			mustAppend(t, l, batchOf(t, firstSearchStep/2, 1, 1000, batch.Options{}))
 		}
+	}
+}
+
+// retry checks that the last five batches are duplicates, and that the one before them is rejected as in Kafka.
+func (r *retrier) retry(t *testing.T, l *Log) {
+	t.Helper()
+	end := l.EndOffset()
+	for i := len(r.sent) - 5; i < len(r.sent); i++ {
+		if a, err := appendTo(l, r.sent[i], 0); err != nil || !a.Duplicate || a.BaseOffset != r.at[i] {
+			t.Errorf("retry of batch %d: %+v, %v, want a duplicate at %d", i, a, err, r.at[i])
+		}
+	}
+	if _, err := appendTo(l, r.sent[len(r.sent)-6], 0); !errors.Is(err, producer.ErrOutOfOrder) {
+		t.Errorf("retry of the sixth last batch: %v", err)
+	}
+	if l.EndOffset() != end {
+		t.Errorf("retries moved the end from %d to %d", end, l.EndOffset())
+	}
+}
+
+func batchesFiles(t *testing.T, fsys vfs.FS, dir string) (paths []string) {
+	t.Helper()
+	entries, err := fsys.List(dir)
+	must(t, err)
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), batchesExt) {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	return paths
+}
+
+func TestRetriesAfterRestart(t *testing.T) {
+	const moved = "/data/moved-0"
+	// What happens to the open log before it stops.
+	befores := map[string]func(*testing.T, *Log, *Options, *retrier){
+		"nothing": func(*testing.T, *Log, *Options, *retrier) {},
+		"truncation": func(t *testing.T, l *Log, _ *Options, r *retrier) {
+			must(t, l.TruncateTo(r.at[6]))
+			r.sent = r.sent[:6]
+			r.retry(t, l)
+		},
+		"retention": func(t *testing.T, l *Log, _ *Options, r *retrier) {
+			must(t, l.MoveStart(r.at[7]))
+			must(t, l.DeleteBelowStart())
+			if first := (*l.list.Load())[0].base; first <= r.at[6] {
+				t.Fatalf("the first segment begins at %d, so the batch at %d is still there", first, r.at[6])
+			}
+		},
+		"move": func(t *testing.T, l *Log, o *Options, r *retrier) {
+			must(t, errors.Join(o.FS.MkdirAll(moved), o.FS.SyncDir("/data")))
+			must(t, l.NewMove(moved).Finish(context.Background(), nil, func() (string, error) { return moved, nil }))
+			o.Dir = moved
+			r.retry(t, l)
+			if got, want := batchesFiles(t, o.FS, moved), batchesFiles(t, o.FS, testDir); len(got) != len(want) {
+				t.Errorf("the move copied %v of %v", got, want)
+			}
+		},
+	}
+	// What happens to the .batches files while the log is closed.
+	hints := map[string]func(vfs.FS, string) error{
+		"kept":    func(vfs.FS, string) error { return nil },
+		"missing": vfs.FS.Remove,
+		"damaged": func(fsys vfs.FS, path string) error { return writeFile(fsys, path, make([]byte, 100)) },
+	}
+	for before, change := range befores {
+		for hint, alter := range hints {
+			if before == "retention" && hint != "kept" {
+				continue // nothing tells of the deleted batches
+			}
+			for _, stop := range []string{"clean", "kill", "fast boot", "power cut"} {
+				t.Run(before+"/"+hint+"/"+stop, func(t *testing.T) {
+					fsys := newFS(t)
+					o := options(fsys)
+					o.Config.SegmentBytes = 12_000
+					l, r := mustOpen(t, o), &retrier{}
+					r.write(t, l, 1<<31-10, 8) // the sequence wraps within the last five
+					must(t, l.Flush())
+					change(t, l, &o, r)
+					must(t, l.Flush())
+					o = reopened(o, l, stop == "clean")
+					o.FastBoot = stop == "fast boot"
+					switch stop {
+					case "clean":
+						must(t, l.Close())
+					case "power cut":
+						o.FS = fsys.CrashClone(rng(1), crashfs.LoseAll())
+					}
+					l.Abandon()
+					for _, path := range batchesFiles(t, o.FS, o.Dir) {
+						must(t, alter(o.FS, path))
+					}
+					l = mustOpen(t, o)
+					defer l.Abandon()
+					r.retry(t, l)
+				})
+			}
+		}
+	}
+}
+
+// A producer that the log did not know may begin at any sequence. The batches before that one were never written.
+func TestUnwrittenBatchIsNoDuplicate(t *testing.T) {
+	o := options(newFS(t))
+	l, r := mustOpen(t, o), &retrier{}
+	r.write(t, l, 2, 2)
+	must(t, l.Close())
+	l = mustOpen(t, reopened(o, l, true))
+	defer l.Abandon()
+	unwritten := producer.Batch{ProducerID: 9, Epoch: 2, LastDelta: 1}
+	b := batchOf(t, 2, 10, 1000, batch.Options{Producer: &batch.Producer{ID: 9, Epoch: 2}})
+	if a, err := appendTo(l, b, 0); !errors.Is(err, producer.ErrOutOfOrder) {
+		t.Errorf("got %+v, %v, want ErrOutOfOrder", a, err)
+	}
+	if _, again := l.producers.Missing(unwritten); again {
+		t.Error("the next retry would search the log again")
+	}
+}
+
+// Kafka ignores .batches files, so it may replace or delete their snapshots.
+func TestStaleBatchesFile(t *testing.T) {
+	o := options(newFS(t))
+	l, r := mustOpen(t, o), &retrier{}
+	r.write(t, l, 0, 6)
+	must(t, l.Close())
+	path := filepath.Join(testDir, fileName(l.EndOffset(), batchesExt))
+	stale := l.producers.Batches()
+	for i := range stale {
+		stale[i].LastOffset++
+	}
+	must(t, writeFile(o.FS, path, producer.EncodeEntries(nil, stale)))
+	must(t, writeFile(o.FS, filepath.Join(testDir, fileName(7, batchesExt)), nil))
+	l = mustOpen(t, reopened(o, l, true))
+	defer l.Abandon()
+	r.retry(t, l)
+	if got := batchesFiles(t, o.FS, testDir); !slices.Equal(got, []string{path}) {
+		t.Errorf("files after the start: %v", got)
 	}
 }
 

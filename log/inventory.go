@@ -13,7 +13,7 @@ import (
 // inventory is what a log's directory holds.
 type inventory struct {
 	bases     []int64              // of the .log files, ascending
-	files     map[fileKey]struct{} // .index, .timeindex and .txnindex files
+	files     map[fileKey]struct{} // .index, .timeindex, .txnindex and .batches files
 	snapshots []int64              // ascending
 	links     []string             // paths of segment files that are symbolic links
 	epochs    bool                 // there is a leader-epoch-checkpoint
@@ -73,7 +73,7 @@ func (inv *inventory) add(l *Log, e fs.DirEntry) error {
 	switch ext {
 	case logExt:
 		inv.bases = append(inv.bases, offset)
-	case indexExt, timeExt, txnExt:
+	case indexExt, timeExt, txnExt, batchesExt:
 		inv.files[fileKey{offset, ext}] = struct{}{}
 	case snapshotExt:
 		inv.snapshots = append(inv.snapshots, offset)
@@ -103,14 +103,20 @@ func (inv *inventory) visitLinks(visit func(path string) error) error {
 	return nil
 }
 
-// removeOrphans removes indexes without a log.
+// removeOrphans removes indexes without a log, and .batches files without a snapshot.
 func (l *Log) removeOrphans(inv *inventory) error {
 	for key := range inv.files {
-		if _, ok := slices.BinarySearch(inv.bases, key.base); ok {
+		owners := inv.bases
+		if key.ext == batchesExt {
+			owners = inv.snapshots
+		}
+		if _, ok := slices.BinarySearch(owners, key.base); ok {
 			continue
 		}
 		path := filepath.Join(l.Dir(), fileName(key.base, key.ext))
-		l.logger.Warn("removing an index without its log file", "file", path)
+		if key.ext != batchesExt { // Kafka deletes snapshots without knowing of these
+			l.logger.Warn("removing an index without its log file", "file", path)
+		}
 		if err := l.fs.Remove(path); err != nil {
 			return err
 		}

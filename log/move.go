@@ -112,7 +112,7 @@ func (m *Move) forget(list segments) error {
 		return nil
 	}
 	for name := range m.files {
-		if filepath.Ext(name) == snapshotExt {
+		if ext := filepath.Ext(name); ext == snapshotExt || ext == batchesExt {
 			if err := m.remove(name); err != nil {
 				return err
 			}
@@ -144,7 +144,7 @@ func (m *Move) copySegment(ctx context.Context, s *segment, sealed bool) (did in
 	if err := m.copyData(ctx, s, c); err != nil || !sealed {
 		return c.bytes - from, err
 	}
-	for _, ext := range []string{indexExt, timeExt, txnExt, snapshotExt} {
+	for _, ext := range []string{indexExt, timeExt, txnExt, snapshotExt, batchesExt} {
 		if err := m.copyFile(s.name(ext)); err != nil {
 			return c.bytes - from, err
 		}
@@ -302,7 +302,8 @@ func (m *Move) complete(ctx context.Context) (segments, error) {
 		return nil, err
 	}
 	for _, offset := range l.snapshots.offsets {
-		if err := m.copyFile(fileName(offset, snapshotExt)); err != nil {
+		err := errors.Join(m.copyFile(fileName(offset, snapshotExt)), m.copyFile(fileName(offset, batchesExt)))
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -108,10 +108,14 @@ func (s *snapshotList) newest() (int64, bool) {
 }
 
 // writeSnapshot writes the producer state at offset, unless it is there. Log.mu must be held.
-func (l *Log) writeSnapshot(offset int64, content []byte) error {
+func (l *Log) writeSnapshot(offset int64) error {
 	if newest, ok := l.snapshots.newest(); ok && newest == offset {
 		return nil
 	}
+	if err := l.writeBatches(offset); err != nil {
+		return err
+	}
+	content := l.producers.EncodeSnapshot(nil)
 	if err := writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), content); err != nil {
 		return err
 	}
@@ -141,8 +145,10 @@ func (l *Log) removeSnapshot(offset int64, reason error) {
 	if reason != nil {
 		l.logger.Warn("producer snapshot is not usable, the batches are read instead", "file", path, "error", reason)
 	}
-	if err := l.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.logger.Warn("producer snapshot cannot be removed", "file", path, "error", err)
+	for _, path := range []string{path, filepath.Join(l.Dir(), fileName(offset, batchesExt))} {
+		if err := l.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			l.logger.Warn("producer snapshot cannot be removed", "file", path, "error", err)
+		}
 	}
 }
 
@@ -171,7 +177,7 @@ func (l *Log) snapshotIfDue() {
 	if l.snapshots.since < snapshotEvery {
 		return
 	}
-	if err := l.writeSnapshot(l.EndOffset(), l.producers.EncodeSnapshot(nil)); err != nil {
+	if err := l.writeSnapshot(l.EndOffset()); err != nil {
 		l.logger.Warn("producer snapshot cannot be written", "dir", l.Dir(), "error", err)
 		return
 	}

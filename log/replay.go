@@ -96,9 +96,6 @@ func (r *recovery) loadProducers() error {
 				// The snapshot does not say which transactions have their marker between, where it is not committed yet.
 				r.producers.Hold(r.start.Load(), offset-1)
 			}
-			if err := r.backfill(offset); err != nil {
-				return err
-			}
 			break
 		}
 		r.inv.snapshots = slices.Delete(r.inv.snapshots, i, i+1)
@@ -147,5 +144,8 @@ func (r *recovery) restore(offset, now int64) (bool, error) {
 		return false, nil
 	}
 	r.producers.Restore(entries, offset, r.idleSince(entries, offset, now))
+	if len(entries) > 0 {
+		r.restoreBatches(offset)
+	}
 	return true, nil
 }

@@ -85,6 +85,9 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 		l.needSync(&fileSync{l, old.name(ext)})
 	}
 	l.needSync(&fileSync{l, fileName(base, snapshotExt)})
+	if l.producers.Len() > 0 {
+		l.needSync(&fileSync{l, fileName(base, batchesExt)})
+	}
 	list := append(slices.Clip(*l.list.Load()), s)
 	l.list.Store(&list)
 	l.end.store(mark{offset: base, segment: s.base})
@@ -105,7 +108,7 @@ func (l *Log) sealForRoll(s *segment, end int64) error {
 			return fmt.Errorf("trimming %s: %w", s.path(logExt), err)
 		}
 	}
-	return errors.Join(s.seal(), l.writeSnapshot(end, l.producers.EncodeSnapshot(nil)))
+	return errors.Join(s.seal(), l.writeSnapshot(end))
 }
 
 // createSegment makes the file of a new segment. The directory is to be synced before bytes in it count as durable.

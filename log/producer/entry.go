@@ -39,6 +39,7 @@ type entry struct {
 	epoch     int16 // -1: none yet
 	n         uint8 // slots in use
 	next      uint8 // slot that the next batch goes to
+	partial   bool  // restored from a snapshot, so the log may have batches that ring lacks
 	ring      [window]slot
 }
 
@@ -49,6 +50,9 @@ func (e *entry) last() (slot, bool) {
 	return e.ring[(e.next+window-1)%window], true
 }
 
+// at returns the remembered batch number i, counted from the oldest.
+func (e *entry) at(i int) slot { return e.ring[(int(e.next)+window-int(e.n)+i)%window] }
+
 func (e *entry) add(b slot) {
 	e.ring[e.next] = b
 	e.next = (e.next + 1) % window
@@ -58,7 +62,7 @@ func (e *entry) add(b slot) {
 // setEpoch starts a new epoch: what was appended under the old one is no duplicate of anything now.
 func (e *entry) setEpoch(epoch int16) {
 	if e.epoch != epoch {
-		e.epoch, e.n, e.next = epoch, 0, 0
+		e.epoch, e.n, e.next, e.partial = epoch, 0, 0, false
 	}
 }
 

@@ -124,9 +124,10 @@ func (s *State) Restore(entries []Entry, logEnd, nowMillis int64) {
 		if !in.possible() || in.LastOffset >= logEnd || in.TxnFirstOffset >= logEnd || s.producers[in.ProducerID] != nil {
 			continue
 		}
-		e := &entry{seen: nowMillis, timestamp: in.Timestamp, txnFirst: -1, coord: in.CoordinatorEpoch, epoch: in.Epoch}
+		e := &entry{seen: nowMillis, timestamp: in.Timestamp, txnFirst: -1, coord: in.CoordinatorEpoch, epoch: in.Epoch,
+			partial: true}
 		if in.LastOffset >= 0 {
-			e.add(slot{lastOffset: in.LastOffset, timestamp: in.Timestamp, lastSeq: in.LastSequence, delta: in.OffsetDelta})
+			e.add(in.slot())
 		}
 		if in.TxnFirstOffset >= 0 {
 			e.txnFirst = in.TxnFirstOffset
@@ -135,6 +136,10 @@ func (s *State) Restore(entries []Entry, logEnd, nowMillis int64) {
 		s.producers[in.ProducerID] = e
 	}
 	slices.SortFunc(s.open, func(a, b txn) int { return int(min(max(a.first-b.first, -1), 1)) })
+}
+
+func (e *Entry) slot() slot {
+	return slot{lastOffset: e.LastOffset, timestamp: e.Timestamp, lastSeq: e.LastSequence, delta: e.OffsetDelta}
 }
 
 // possible reports if a producer can have such values; a file with a right checksum may still be someone else's.

@@ -104,7 +104,7 @@ func baseOffset(name string) (int64, bool) {
 // isCompanion recognizes the other files of a partition, which would look like damaged segments.
 func isCompanion(path string) bool {
 	switch filepath.Ext(path) {
-	case ".index", ".timeindex", ".txnindex", ".snapshot", ".metadata":
+	case ".index", ".timeindex", ".txnindex", ".snapshot", ".batches", ".metadata":
 		return true
 	}
 	return strings.HasSuffix(path, "-checkpoint")
