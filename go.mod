@@ -37,6 +37,7 @@ require (
 	github.com/twmb/franz-go/pkg/kadm v1.20.0
 	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78
 	github.com/zeebo/xxh3 v1.2.1
+	github.com/zmap/rc2 v0.0.0-20190804163417-abaa70531248
 	golang.org/x/term v0.49.0
 	golang.org/x/text v0.45.0
 	software.sslmate.com/src/go-pkcs12 v0.7.4

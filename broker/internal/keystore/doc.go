@@ -3,5 +3,7 @@
 // The content decides the format, not the name or the declared type, because keytool has written PKCS #12 into files
 // named .jks since Java 9. Errors never contain a password or a key.
 //
+// A trust store trusts exactly what Java trusts in it; see [Store.Trust].
+//
 // The package has no locks and starts no goroutines.
 package keystore

@@ -44,13 +44,13 @@ var (
 // Store holds certificates and, if it is a key store, a private key.
 type Store struct {
 	certificates []*x509.Certificate
-	// untrusted are those of the certificates that are only there as the issuers in a key's chain.
-	untrusted []*x509.Certificate
+	// trusted are those of the certificates that Java trusts, and keyCertificates those of them that belong to a key.
+	trusted, keyCertificates []*x509.Certificate
 	// keys decrypt on demand, since a key store can serve as a trust store without the key's password.
 	keys []func(password string) (any, error)
 }
 
-// ReadFile reads a store. PEM needs no password, and neither do the certificates in JKS.
+// ReadFile reads a store. PEM needs no password, and neither do certificates that are not encrypted, as in JKS.
 func ReadFile(path, password string) (*Store, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -75,7 +75,7 @@ func Parse(data []byte, password string) (store *Store, err error) {
 		err = errors.New("JCEKS is not supported; convert it with keytool -importkeystore -deststoretype PKCS12")
 	case isCertificate(data):
 		err = errors.New("this is a single certificate in DER; convert it to PEM with openssl x509 -inform DER")
-	case bytes.HasPrefix(data, []byte(asn1Sequence)) && !bytes.Contains(data, []byte(pemBegin)):
+	case isPKCS12(data):
 		store, err = parsePKCS12(data, password)
 	default:
 		store, err = parsePEM(data)
@@ -91,15 +91,12 @@ func isCertificate(der []byte) bool {
 	return err == nil
 }
 
-// Pool returns the roots to trust. As in Java, a key in JKS or PKCS12 adds its own certificate, but not its issuers.
-func (s *Store) Pool() *x509.CertPool {
-	pool := x509.NewCertPool()
-	for _, certificate := range s.certificates {
-		if !slices.Contains(s.untrusted, certificate) { // by pointer: a trusted entry may have the same certificate
-			pool.AddCert(certificate)
-		}
-	}
-	return pool
+// isPKCS12 tells PKCS #12 from text that begins with "0". Text never goes on with a long length, so a PKCS #12 file that
+// has PEM in one of its fields is not taken for PEM.
+func isPKCS12(data []byte) bool {
+	rest, isSequence := bytes.CutPrefix(data, []byte(asn1Sequence))
+	hasLongLength := len(rest) > 0 && rest[0] >= 0x80 && rest[0] <= 0x84
+	return isSequence && (hasLongLength || !bytes.Contains(data, []byte(pemBegin)))
 }
 
 // Identity returns the store's private key with its certificate chain.
@@ -108,29 +105,25 @@ func (s *Store) Identity(keyPassword string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	chain := s.chainOf(key)
-	if len(chain) == 0 {
+	leaf := slices.IndexFunc(s.certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
+	if leaf < 0 {
 		return tls.Certificate{}, errors.New("no certificate matches the private key; add the one issued for it")
 	}
-	identity := tls.Certificate{PrivateKey: key, Leaf: chain[0]}
-	for _, c := range chain {
+	identity := tls.Certificate{PrivateKey: key, Leaf: s.certificates[leaf]}
+	for _, c := range s.chainFrom(identity.Leaf) {
 		identity.Certificate = append(identity.Certificate, c.Raw)
 	}
 	return identity, nil
 }
 
-// chainOf returns the certificate of a key, if there is one, and then its issuers. Java rejects a chain that is out of
-// order or has unrelated certificates, and stores often contain some.
-func (s *Store) chainOf(key any) (chain []*x509.Certificate) {
-	leaf := slices.IndexFunc(s.certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
-	if leaf < 0 {
-		return nil
-	}
+// chainFrom returns a certificate and then its issuers. Java rejects a chain that is out of order or has unrelated
+// certificates, and stores often contain some.
+func (s *Store) chainFrom(leaf *x509.Certificate) (chain []*x509.Certificate) {
 	issuers := map[string]*x509.Certificate{}
 	for _, c := range slices.Backward(s.certificates) {
 		issuers[string(c.RawSubject)] = c
 	}
-	for c := s.certificates[leaf]; c != nil; c = issuers[string(c.RawIssuer)] {
+	for c := leaf; c != nil; c = issuers[string(c.RawIssuer)] {
 		chain = append(chain, c)
 		delete(issuers, string(c.RawSubject))
 	}

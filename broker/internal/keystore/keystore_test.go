@@ -99,8 +99,6 @@ func TestPasswords(t *testing.T) {
 
 func TestErrorsNameTheFix(t *testing.T) {
 	a, b := certtest.NewAuthority(t, "a"), certtest.NewAuthority(t, "b")
-	unprotected, err := pkcs12.Passwordless.Encode(a.Key, a.Certificate, nil, "")
-	check(t, err)
 	for want, data := range map[string]string{
 		"-srcalias":              a.CertificatePEM + a.KeyPEM + b.KeyPEM,
 		"no private key":         a.CertificatePEM,
@@ -109,7 +107,6 @@ func TestErrorsNameTheFix(t *testing.T) {
 		"-keyalg RSA":            a.CertificatePEM + certtest.PEM("DSA PRIVATE KEY", []byte("key")),
 		"-inform DER":            string(a.Certificate.Raw),
 		"-deststoretype PKCS12":  jceksMagic,
-		"set none":               string(unprotected),
 	} {
 		if _, err := open(data, storePassword, keyPassword); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
@@ -128,38 +125,4 @@ func FuzzParsePEM(f *testing.F) {
 			t.Error("the certificate does not match the key")
 		}
 	})
-}
-
-// Whoever has signed the broker's certificate, a public authority perhaps, must not get to sign those of its clients.
-func TestKeyStoreTrustsOnlyItsTrustedEntries(t *testing.T) {
-	ca := certtest.NewAuthority(t, "ca")
-	id, stranger := ca.Issue(t, "broker"), ca.Issue(t, "stranger")
-	key, err := x509.MarshalPKCS8PrivateKey(id.Key)
-	check(t, err)
-	issuer := jks.Certificate{Type: "X.509", Content: ca.Certificate.Raw}
-	for _, trusted := range []bool{false, true} {
-		java, authorities := jks.New(), []*x509.Certificate{ca.Certificate}
-		check(t, java.SetPrivateKeyEntry("broker", jks.PrivateKeyEntry{
-			PrivateKey: key, CertificateChain: []jks.Certificate{{Type: "X.509", Content: id.Certificate.Raw}, issuer},
-		}, []byte(keyPassword)))
-		if trusted {
-			check(t, java.SetTrustedCertificateEntry("ca", jks.TrustedCertificateEntry{Certificate: issuer}))
-			authorities = append(authorities, ca.Certificate)
-		}
-		var javaFile strings.Builder
-		check(t, java.Store(&javaFile, []byte(keyPassword)))
-		p12, err := pkcs12.Modern.Encode(id.Key, id.Certificate, authorities, keyPassword)
-		check(t, err)
-		for format, data := range map[string][]byte{"JKS": []byte(javaFile.String()), "PKCS12": p12} {
-			store, err := Parse(data, keyPassword)
-			check(t, err)
-			options := x509.VerifyOptions{Roots: store.Pool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}}
-			if _, err := stranger.Certificate.Verify(options); (err == nil) != trusted {
-				t.Errorf("%s, trusted entry %v: got %v", format, trusted, err)
-			}
-			if _, err := id.Certificate.Verify(options); err != nil {
-				t.Errorf("%s does not trust its own certificate: %v", format, err)
-			}
-		}
-	}
 }

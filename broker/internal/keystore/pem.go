@@ -38,6 +38,7 @@ func parsePEM(data []byte) (*Store, error) {
 			store.keys = append(store.keys, func(password string) (any, error) { return parseKey(label, der, password) })
 		}
 	}
+	store.trusted = store.certificates
 	return store, nil
 }
 

@@ -3,7 +3,6 @@ package sasl
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"strconv"
 	"strings"
@@ -92,7 +91,7 @@ func (b *builder) keys(s *site) (*oauth.Keys, error) {
 	}}
 	keys := cmp.Or(b.next.keys[source], b.set.current.Load().keys[source])
 	if keys == nil {
-		endpoint, err := endpointOf(s, address)
+		endpoint, err := b.endpointOf(s, address)
 		if err != nil {
 			return nil, err
 		}
@@ -104,14 +103,17 @@ func (b *builder) keys(s *site) (*oauth.Keys, error) {
 	return keys, nil
 }
 
-func endpointOf(s *site, address config.Setting) (oauth.Endpoint, error) {
-	var trust *tls.Config
+func (b *builder) endpointOf(s *site, address config.Setting) (oauth.Endpoint, error) {
 	options, err := trustOptionsOf(s)
 	if err != nil {
 		return oauth.Endpoint{}, err
 	}
-	if trust, err = options.load(); err != nil {
+	trust, warning, err := options.load()
+	if err != nil {
 		return oauth.Endpoint{}, s.source.Errorf("%v", err)
+	}
+	if warning != "" {
+		b.warn(s.source.Key, warning)
 	}
 	endpoint, err := oauth.NewEndpoint(address.Value, trust)
 	if err != nil {
@@ -181,7 +183,7 @@ type tokenFunc func(context.Context) (string, error)
 
 func (b *builder) endpointTokens(s *site) (tokenFunc, error) {
 	address := s.setting(bearerPrefix + "token.endpoint.url")
-	endpoint, err := endpointOf(s, address)
+	endpoint, err := b.endpointOf(s, address)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package sasl
 
 import (
 	"crypto/tls"
+	"fmt"
 	"strings"
 
 	"gregor/broker/internal/jaas"
@@ -31,20 +32,26 @@ func trustOptionsOf(s *site) (t trustOptions, err error) {
 	return t, nil
 }
 
-// load returns nil for the certificate authorities of the system.
-func (t trustOptions) load() (*tls.Config, error) {
+// load returns nil for the certificate authorities of the system. The warning names certificates that are not trusted.
+func (t trustOptions) load() (c *tls.Config, warning string, err error) {
 	var store *keystore.Store
-	var err error
 	switch {
 	case t.certificates != "":
 		store, err = keystore.Parse([]byte(t.certificates), "")
 	case t.location != "":
 		store, err = keystore.ReadFile(t.location, t.password)
 	default:
-		return nil, nil
+		return nil, "", nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	return &tls.Config{RootCAs: store.Pool()}, nil
+	roots, warning, err := store.Trust()
+	if err != nil {
+		return nil, "", fmt.Errorf("ssl.truststore.location=%s: %w", t.location, err)
+	}
+	if warning != "" {
+		warning = "the trust store " + t.location + " " + warning
+	}
+	return &tls.Config{RootCAs: roots}, warning, nil
 }

@@ -12,17 +12,21 @@ import (
 const hostCheckKey = "ssl.endpoint.identification.algorithm"
 
 // Client reads the stores of a client and returns its configuration. The caller sets ServerName. Without a trust store,
-// it trusts the certificate authorities of the system.
-func Client(get Lookup) (*tls.Config, error) {
-	roots, identity, err := get.stores()
+// it trusts the certificate authorities of the system. The warning names certificates in the store that are not trusted.
+func Client(get Lookup) (c *tls.Config, warning string, err error) {
+	roots, warning, err := get.roots()
 	if err != nil {
-		return nil, err
+		return nil, "", err
+	}
+	identity, err := get.identity()
+	if err != nil {
+		return nil, "", err
 	}
 	c, checkHost, err := get.client(roots, identity)
 	if err == nil && !checkHost {
 		verifyServer(c, "")
 	}
-	return c, err
+	return c, warning, err
 }
 
 func (get Lookup) client(roots *x509.CertPool, identity *tls.Certificate) (c *tls.Config, checkHost bool, err error) {

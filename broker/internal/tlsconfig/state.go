@@ -41,7 +41,14 @@ func load(s settings) (*state, error) {
 		return nil, s.get(rulesKey).Errorf("%v", err)
 	}
 	get := Lookup(s.get)
-	roots, identity, err := get.stores()
+	roots, warning, err := get.roots()
+	if err != nil {
+		return nil, err
+	}
+	if warning != "" {
+		st.warn("%s", warning)
+	}
+	identity, err := get.identity()
 	if err != nil {
 		return nil, err
 	}

@@ -22,19 +22,26 @@ const (
 	trustStore = "ssl.truststore"
 )
 
-// stores returns the certificates to trust and the private key with its chain. Each is nil if it is not configured.
-func (get Lookup) stores() (roots *x509.CertPool, identity *tls.Certificate, err error) {
-	trusted, err := get.store(trustStore, trustStore+".certificates")
-	if err != nil {
-		return nil, nil, err
+// roots returns the certificates to trust, or nil if there is no trust store. The warning names those that it ignores.
+func (get Lookup) roots() (roots *x509.CertPool, warning string, err error) {
+	store, err := get.store(trustStore, trustStore+".certificates")
+	if store == nil {
+		return nil, "", err
 	}
-	if trusted != nil {
-		roots = trusted.Pool()
+	source := get(trustStore + ".location")
+	if source.Value == "" {
+		source = get(trustStore + ".certificates")
 	}
-	identity, err = get.identity()
-	return roots, identity, err
+	if roots, warning, err = store.Trust(); err != nil {
+		return nil, "", source.Errorf("%v", err)
+	}
+	if warning != "" {
+		warning = "the trust store " + describe(source) + " " + warning
+	}
+	return roots, warning, nil
 }
 
+// identity returns the private key with its chain, or nil if there is no key store.
 func (get Lookup) identity() (*tls.Certificate, error) {
 	store, err := get.store(keyStore, keyStore+".key", keyStore+".certificate.chain")
 	if store == nil {

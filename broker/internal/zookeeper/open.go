@@ -11,9 +11,12 @@ import (
 // Open starts a session. With createChroot, it creates the path at the end of zookeeper.connect if that is missing.
 func Open(ctx context.Context, conf *config.Server, logger *slog.Logger, createChroot bool) (*zk.Tree, error) {
 	z := &conf.ZooKeeper
-	secure, err := loadTLS(conf)
+	secure, warning, err := loadTLS(conf)
 	if err != nil {
 		return nil, err
+	}
+	if warning != "" {
+		logger.Warn(warning, "key", "zookeeper.ssl.truststore.location")
 	}
 	login, err := loadLogin(conf)
 	if err != nil {

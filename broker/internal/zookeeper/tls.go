@@ -9,9 +9,9 @@ import (
 )
 
 // loadTLS reads the stores of zookeeper.ssl.*. It returns nil for a connection without TLS.
-func loadTLS(conf *config.Server) (*tls.Config, error) {
+func loadTLS(conf *config.Server) (c *tls.Config, warning string, err error) {
 	if conf.ZooKeeper.TLS == nil {
-		return nil, nil
+		return nil, "", nil
 	}
 	return tlsconfig.Client(func(key string) config.Setting {
 		s := conf.Lookup("", "", "zookeeper."+key)

@@ -43,7 +43,7 @@ func TestPEMFilesSavedOnWindows(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := loadTLS(conf); err != nil {
+		if _, _, err := loadTLS(conf); err != nil {
 			t.Errorf("%v: %v", e, err)
 		}
 	}

@@ -20,3 +20,5 @@ func (f file) tlsConfig() (*tls.Config, error) {
 	}
 	return nil, f.errorf(wrong.Key, "%s", wrong.Problem)
 }
+
+func (f file) trustWarning() string { return broker.ClientTrustWarning(f.Values) }

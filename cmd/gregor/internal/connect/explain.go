@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -26,6 +27,9 @@ const waitingNode = "a node that waits for the rest of its cluster serves no cli
 // explainConnect adds the likely fix to the error of the first request.
 func (o *Options) explainConnect(err error) error {
 	if fix := securityFix(err); fix != "" {
+		if errors.As(err, new(x509.UnknownAuthorityError)) && o.config.TrustWarning != nil {
+			fix = cmp.Or(o.config.TrustWarning(), fix)
+		}
 		return fmt.Errorf("cannot connect to %v: %w; %s", o.servers(), err, fix)
 	}
 	fix := "check that it runs, or name another with -b"

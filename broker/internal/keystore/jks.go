@@ -1,0 +1,74 @@
+package keystore
+
+import (
+	"bytes"
+	"crypto/x509"
+	"fmt"
+	"strings"
+
+	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
+	"golang.org/x/text/encoding/charmap"
+)
+
+// jksDigestMismatch is the text of the error that the library returns after it has loaded every entry.
+const jksDigestMismatch = "got invalid digest"
+
+func parseJKS(data []byte, password string) (*Store, error) {
+	entries := jks.New(jks.WithOrderedAliases(), jks.WithCaseExactAliases())
+	switch err := entries.Load(bytes.NewReader(data), jksPassword(password)); {
+	case err == nil:
+	case err.Error() != jksDigestMismatch:
+		return nil, fmt.Errorf("the JKS file is cut short or damaged (%w); copy it again", err)
+	case password != "": // without a password, Java does not check the digest either
+		return nil, ErrStorePassword
+	}
+	store := &Store{}
+	for _, alias := range entries.Aliases() {
+		if err := store.addJKSEntry(entries, alias); err != nil {
+			return nil, fmt.Errorf("entry %q: %w", alias, err)
+		}
+	}
+	return store, nil
+}
+
+func (s *Store) addJKSEntry(entries jks.KeyStore, alias string) error {
+	var chain []jks.Certificate
+	trusted, err := entries.GetTrustedCertificateEntry(alias)
+	isKey := err != nil
+	if !isKey {
+		chain = append(chain, trusted.Certificate)
+	} else {
+		s.keys = append(s.keys, func(password string) (any, error) {
+			entry, err := entries.GetPrivateKeyEntry(alias, jksPassword(password))
+			if err != nil {
+				return nil, ErrKeyPassword
+			}
+			return x509.ParsePKCS8PrivateKey(entry.PrivateKey)
+		})
+		if chain, err = entries.GetPrivateKeyEntryCertificateChain(alias); err != nil {
+			return err
+		}
+	}
+	first := len(s.certificates)
+	for _, certificate := range chain {
+		if err := s.addCertificate(certificate.Content); err != nil {
+			return err
+		}
+	}
+	// Java looks an alias up in lower case, so it never finds one that another tool has stored with capitals.
+	if len(chain) > 0 && alias == strings.ToLower(alias) {
+		s.trusted = append(s.trusted, s.certificates[first])
+		if isKey {
+			s.keyCertificates = append(s.keyCertificates, s.certificates[first])
+		}
+	}
+	return nil
+}
+
+// jksPassword encodes a password for the library, which takes each byte for one Java character.
+func jksPassword(password string) []byte {
+	if latin1, err := charmap.ISO8859_1.NewEncoder().String(password); err == nil {
+		password = latin1
+	}
+	return []byte(password)
+}
