@@ -15,7 +15,7 @@ func (c *Controller) ChangeInSync(ctx context.Context, changes []InSync) ([]Chan
 	all := make([]PartitionChange, len(changes))
 	for i, in := range changes {
 		all[i] = PartitionChange{Topic: in.Topic, Number: in.Partition, Next: in.Topic.Partitions[in.Partition]}
-		all[i].Next.ISR = in.Replicas
+		all[i].Next.ISR, all[i].Next.ELR, all[i].Next.LastKnownELR = in.Replicas, nil, nil
 	}
 	if err := c.ChangePartitions(ctx, all); err != nil {
 		return nil, err

@@ -77,7 +77,8 @@ func (c *Controller) elected(p *Partition, live, lost []int32) (next Partition, 
 	if next.Leader >= 0 {
 		next.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return !usable(id) || !c.follows(id, next.Leader) })
 	}
-	if next.Leader == p.Leader && len(next.ISR) == len(p.ISR) {
+	next.ELR, next.LastKnownELR, next.Unverified = nil, nil, nil // a broker without a cluster commits records whatever the ISR
+	if next.Leader == p.Leader && len(next.ISR) == len(p.ISR) && len(p.ELR) == 0 {
 		return *p, false
 	}
 	next.LeaderEpoch++

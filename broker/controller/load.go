@@ -167,9 +167,7 @@ func (c *Controller) loadState(ctx context.Context, t *Topic, p int) error {
 	if err != nil {
 		return at(path, err)
 	}
-	part := &t.Partitions[p]
-	part.Leader, part.LeaderEpoch, part.ISR, part.Version, part.ControllerEpoch = n.Leader, n.LeaderEpoch, n.ISR, version, n.ControllerEpoch
-	part.Recovering = n.LeaderRecoveryState != 0
+	t.Partitions[p].SetState(n, version)
 	return nil
 }
 
@@ -284,10 +282,8 @@ func lead(p *Partition, brokers []int32) {
 }
 
 func (c *Controller) encodeState(p *Partition) []byte {
-	n := meta.PartitionState{ControllerEpoch: c.Epoch(), Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, ISR: p.ISR}
-	if p.Recovering {
-		n.LeaderRecoveryState = 1
-	}
+	n := p.State()
+	n.ControllerEpoch = c.Epoch()
 	return n.Encode()
 }
 

@@ -37,6 +37,42 @@ type Partition struct {
 	Adding, Removing []int32
 	// Recovering says that the leader was elected uncleanly and has not reported its recovery yet (KIP-704).
 	Recovering bool
+	// ELR are the eligible leader replicas (KIP-966): they are outside the ISR but have every committed record, because
+	// nothing has been committed since they left. LastKnownELR were eligible until they lost records, or may have.
+	ELR, LastKnownELR []int32
+	// Unverified are members of the ISR or ELR whose brokers cannot prove that their logs are current. They lead only
+	// after a comparison with the log of another member.
+	Unverified []int32
+	// UncleanEpoch is the latest leader epoch that began with an unclean election, or may have: Apache Kafka and earlier
+	// releases keep no such record. All later elections were clean. It is not kept for a partition with one replica.
+	UncleanEpoch int32
+}
+
+// SetState replaces everything but the assignment with a stored state, whose node has the given version.
+func (p *Partition) SetState(s meta.PartitionState, version int32) {
+	p.Leader, p.LeaderEpoch, p.ISR, p.Recovering = s.Leader, s.LeaderEpoch, s.ISR, s.LeaderRecoveryState != 0
+	p.Version, p.ControllerEpoch = version, s.ControllerEpoch
+	p.ELR, p.LastKnownELR, p.Unverified, p.UncleanEpoch = s.ELR, s.LastKnownELR, s.Unverified, 0
+	if s.UncleanEpoch != nil {
+		p.UncleanEpoch = *s.UncleanEpoch
+	} else if len(p.Replicas) != 1 {
+		p.UncleanEpoch = s.LeaderEpoch
+	}
+}
+
+// State returns the partition's state as it is stored.
+func (p *Partition) State() meta.PartitionState {
+	s := meta.PartitionState{
+		ControllerEpoch: p.ControllerEpoch, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, ISR: p.ISR,
+		ELR: p.ELR, LastKnownELR: p.LastKnownELR, Unverified: p.Unverified,
+	}
+	if p.Recovering {
+		s.LeaderRecoveryState = 1
+	}
+	if p.UncleanEpoch != p.LeaderEpoch && len(p.Replicas) != 1 {
+		s.UncleanEpoch = new(p.UncleanEpoch)
+	}
+	return s
 }
 
 // NewID makes an id for a topic or a cluster: a random UUID (RFC 9562 version 4), which is never one of Kafka's reserved ids and whose text

@@ -110,7 +110,8 @@ func (t *term) decideISRs(
 			}
 			changed[&topic.Partitions[p.Partition]] = true
 			d := newDecision(topic, p.Partition)
-			d.Next.ISR, d.Next.Recovering = next, p.LeaderRecoveryState != 0
+			d.Next = election.Conditions{}.ChangeISR(d.Next, next)
+			d.Next.Recovering = p.LeaderRecoveryState != 0
 			d.reasons = []string{"the leader has changed the ISR"}
 			decisions = append(decisions, d)
 		}

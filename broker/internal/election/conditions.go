@@ -37,6 +37,12 @@ type Conditions struct {
 	Unclean bool
 	// OldFormat says that message.format.version is below 0.11.
 	OldFormat bool
+	// Legacy are the brokers that lack Capability.
+	Legacy []int32
+	// Logs has the ends of the replicas' logs, as far as the controller has asked for them and got a response.
+	Logs map[int32]LogEnd
+	// Comparing says that Logs is not complete yet. No election that depends on it takes place.
+	Comparing bool
 }
 
 // status returns the status of a partition's replica on a broker.
@@ -48,11 +54,11 @@ func (c Conditions) status(p controller.Partition, id int32) Status {
 }
 
 // fittest returns the fittest of the candidates that is at least as fit as least, or NoLeader. Among equals, the order
-// of the assignment decides.
+// of the assignment decides. It passes over unverified replicas.
 func (c Conditions) fittest(p controller.Partition, candidates []int32, least Status) int32 {
 	best := int32(NoLeader)
 	for _, id := range p.Replicas {
-		if s := c.status(p, id); s >= least && slices.Contains(candidates, id) {
+		if s := c.status(p, id); s >= least && slices.Contains(candidates, id) && !slices.Contains(p.Unverified, id) {
 			best, least = id, s+1
 		}
 	}
@@ -78,3 +84,6 @@ func without(ids, removed []int32) []int32 {
 func within(ids, allowed []int32) []int32 {
 	return filter(ids, func(id int32) bool { return slices.Contains(allowed, id) })
 }
+
+// union returns the ids of both lists, each once.
+func union(a, b []int32) []int32 { return slices.Concat(a, without(b, a)) }

@@ -23,29 +23,47 @@ func Preferred(p controller.Partition, c Conditions) (controller.Partition, erro
 	case c.status(p, preferred) != Healthy:
 		return p, kafkaerr.New(kerr.PreferredLeaderNotAvailable,
 			"The preferred leader cannot lead: %s. Try again when it is back and in sync.", c.describe(p, preferred))
-	case !slices.Contains(p.ISR, preferred):
+	case !slices.Contains(p.ISR, preferred) || slices.Contains(p.Unverified, preferred):
 		return p, kafkaerr.New(kerr.PreferredLeaderNotAvailable,
 			"The preferred leader, broker %d, is not in the ISR %v. Try again when it has caught up.", preferred, p.ISR)
 	}
 	p.Leader = preferred
 	p.LeaderEpoch++
-	return p, nil
+	return c.ChangeISR(p, p.ISR), nil
 }
 
-// Unclean makes the first healthy replica the leader of a partition whose whole ISR is offline. Records that this
-// replica lacks are lost.
+// Unclean gives a leader to a partition that has none available in its ISR. Unless a clean election is possible after
+// all, the healthy replica with the best log leads, and the records that it lacks are lost.
 func Unclean(p controller.Partition, c Conditions) (controller.Partition, error) {
-	if c.fittest(p, p.ISR, Down) != NoLeader {
-		return p, NotNeeded()
+	return UncleanTo(NoLeader)(p, c)
+}
+
+// UncleanTo returns Unclean with the leader that an operator has chosen. NoLeader leaves the choice to the logs.
+func UncleanTo(chosen int32) func(controller.Partition, Conditions) (controller.Partition, error) {
+	return func(p controller.Partition, c Conditions) (controller.Partition, error) {
+		if p.Leader != NoLeader && c.fittest(p, p.ISR, Down) != NoLeader {
+			return p, NotNeeded()
+		}
+		healthy := c.healthy(p, p.Replicas)
+		switch clean := c.cleanLeader(p); {
+		case clean != NoLeader && (chosen == NoLeader || chosen == clean):
+			return c.electCleanly(p, clean), nil
+		case len(healthy) == 0 || p.LeaderEpoch < 0:
+			return p, kafkaerr.New(kerr.EligibleLeadersNotAvailable,
+				"None of the replicas %v is available. Start one of these brokers and try again.", p.Replicas)
+		case chosen == NoLeader:
+			p.Leader = BestLog(healthy, c.Logs)
+		case slices.Contains(healthy, chosen):
+			p.Leader = chosen
+		default:
+			return p, kafkaerr.New(kerr.EligibleLeadersNotAvailable,
+				"Broker %d has no available replica of the partition. Choose one of the brokers %v.", chosen, healthy)
+		}
+		p.LeaderEpoch++
+		p.ISR, p.Recovering, p.UncleanEpoch = []int32{p.Leader}, true, p.LeaderEpoch
+		p.ELR, p.LastKnownELR, p.Unverified = nil, nil, nil
+		return p, nil
 	}
-	leader := c.fittest(p, p.Replicas, Healthy)
-	if leader == NoLeader || p.LeaderEpoch < 0 {
-		return p, kafkaerr.New(kerr.EligibleLeadersNotAvailable,
-			"None of the replicas %v is available. Start one of these brokers and try again.", p.Replicas)
-	}
-	p.Leader, p.ISR, p.Recovering = leader, []int32{leader}, true
-	p.LeaderEpoch++
-	return p, nil
 }
 
 // Balance counts, for each broker, the partitions that it should lead. The zero value is ready to use.

@@ -14,41 +14,66 @@ const UncleanReason = "no in-sync replica is available and unclean.leader.electi
 // change, or "" if there is none.
 //
 //   - An offline leader is replaced by the fittest member of the ISR. If all are offline, the partition has no leader
-//     and keeps its ISR, so that the first to return can lead, unless an unclean election is allowed.
+//     and keeps its ISR and ELR.
+//   - A partition without a leader gets the member of the ISR or ELR with the best log. If there is none, the
+//     election is unclean, provided that this is allowed.
 //   - Any other leader gives way only to a healthy member, so a suspicion never leaves a partition without a leader.
 //   - Silent replicas are left alone unless at least two healthy members, and min.insync.replicas, remain. The fault
 //     may be in the controller's own network.
 func Failover(p controller.Partition, c Conditions) (next controller.Partition, reason string) {
-	healthy := 0
-	for _, id := range p.ISR {
-		if c.status(p, id) == Healthy {
-			healthy++
-		}
-	}
-	if p.LeaderEpoch < 0 || healthy == len(p.ISR) && slices.Contains(p.ISR, p.Leader) {
+	if p.LeaderEpoch < 0 {
 		return p, ""
 	}
-	dropSilent := healthy >= max(2, c.MinISR)
-
 	next = p
-	next.LeaderEpoch++
-	next.Leader = c.nextLeader(p, dropSilent)
-	if next.Leader != NoLeader {
-		next.ISR = c.nextISR(next, dropSilent)
-	} else if c.Unclean {
-		if unclean, err := Unclean(p, c); err == nil {
-			return unclean, UncleanReason
-		}
+	if p.Leader != NoLeader {
+		next.Leader = c.nextLeader(p, c.dropsSilent(p))
 	}
+	if next.Leader != NoLeader {
+		next = c.ChangeISR(next, c.nextISR(next, c.dropsSilent(p)))
+	} else if elected, reason := c.fillVacancy(p); reason != "" {
+		return elected, reason
+	} else {
+		next = c.ChangeISR(next, p.ISR)
+	}
+	next.LeaderEpoch++
 	switch {
-	case next.Leader != p.Leader && p.Leader == NoLeader:
-		return next, fmt.Sprintf("broker %d is back", next.Leader)
 	case next.Leader != p.Leader:
 		return next, c.describe(p, p.Leader)
 	case len(next.ISR) < len(p.ISR):
 		return next, c.describe(p, without(p.ISR, next.ISR)[0])
+	case len(next.ELR) < len(p.ELR):
+		return next, fmt.Sprintf("brokers %v are no longer eligible to lead", without(p.ELR, next.ELR))
 	}
 	return p, ""
+}
+
+// fillVacancy elects a leader for a partition that has none, or loses it without a successor in the ISR. The reason is
+// "" if it cannot.
+func (c Conditions) fillVacancy(p controller.Partition) (next controller.Partition, reason string) {
+	if c.Comparing {
+		return p, ""
+	}
+	switch leader := c.cleanLeader(p); {
+	case slices.Contains(p.ELR, leader):
+		return c.electCleanly(p, leader), fmt.Sprintf("broker %d is an eligible leader replica", leader)
+	case leader != NoLeader:
+		return c.electCleanly(p, leader), fmt.Sprintf("broker %d is back", leader)
+	case c.Unclean:
+		if unclean, err := Unclean(p, c); err == nil {
+			return unclean, UncleanReason
+		}
+	}
+	return p, ""
+}
+
+func (c Conditions) dropsSilent(p controller.Partition) bool {
+	healthy := 0
+	for _, id := range p.ISR {
+		if c.status(p, id) == Healthy && !slices.Contains(p.Unverified, id) {
+			healthy++
+		}
+	}
+	return healthy >= max(2, c.MinISR)
 }
 
 func (c Conditions) nextLeader(p controller.Partition, dropSilent bool) int32 {
@@ -66,11 +91,15 @@ func (c Conditions) nextLeader(p controller.Partition, dropSilent bool) int32 {
 }
 
 // nextISR returns the members that stay under the leader of p. A suspected leader keeps its suspected followers,
-// because nothing says that it will be the first of them to return.
+// because nothing says that it will be the first of them to return. Unverified members leave under a healthy leader, and
+// are verified by joining again.
 func (c Conditions) nextISR(p controller.Partition, dropSilent bool) []int32 {
 	leaderSuspected := c.status(p, p.Leader) <= Silent
 	return filter(p.ISR, func(id int32) bool {
 		status := c.status(p, id)
+		if id != p.Leader && slices.Contains(p.Unverified, id) && c.status(p, p.Leader) == Healthy {
+			return false
+		}
 		return id == p.Leader || status == Healthy ||
 			status == Silent && !dropSilent || status == Down && leaderSuspected
 	})
@@ -80,6 +109,9 @@ func (c Conditions) nextISR(p controller.Partition, dropSilent bool) []int32 {
 func (c Conditions) describe(p controller.Partition, id int32) string {
 	if c.status(p, id) != c.Brokers[id] {
 		return fmt.Sprintf("the replica on broker %d is offline", id)
+	}
+	if c.Brokers[id] == Healthy && slices.Contains(p.Unverified, id) {
+		return fmt.Sprintf("the log of broker %d may not be current", id)
 	}
 	return fmt.Sprintf("broker %d is %s", id, c.Brokers[id])
 }

@@ -67,7 +67,7 @@ func randomRequest(random *rand.Rand, p controller.Partition, c election.Conditi
 func catchUp(p controller.Partition, joins func(int32) bool) controller.Partition {
 	for _, id := range p.Replicas {
 		if p.Leader != election.NoLeader && !slices.Contains(p.ISR, id) && joins(id) {
-			p.ISR = append(slices.Clone(p.ISR), id)
+			p = election.Conditions{MinISR: 2}.ChangeISR(p, append(slices.Clone(p.ISR), id))
 		}
 	}
 	return p
@@ -79,11 +79,11 @@ func subset(some, all []int32) bool {
 
 func violation(p, next controller.Partition, unclean bool) string {
 	switch {
-	case (show(p) != show(next)) != (next.LeaderEpoch > p.LeaderEpoch):
+	case (show(p) != show(next) || !slices.Equal(p.ELR, next.ELR)) != (next.LeaderEpoch > p.LeaderEpoch):
 		return "the leader epoch does not grow exactly with a change"
 	case len(next.ISR) == 0 || !subset(next.ISR, next.Replicas):
 		return "the ISR is empty or has others than replicas"
-	case !unclean && !subset(next.ISR, p.ISR):
+	case !unclean && !subset(next.ISR, slices.Concat(p.ISR, p.ELR)):
 		return "the ISR has a new member"
 	case next.Leader != election.NoLeader && !slices.Contains(next.ISR, next.Leader):
 		return "the leader is not in sync"

@@ -73,6 +73,9 @@ func (c Conditions) retarget(p controller.Partition, target []int32) (controller
 	next.Adding, next.Removing = without(target, original), without(original, target)
 	next.Replicas = slices.Concat(target, next.Removing)
 	next.ISR = within(p.ISR, next.Replicas)
+	if len(p.Replicas) == 1 { // no record of its elections was kept
+		next.UncleanEpoch = p.LeaderEpoch
+	}
 	next.LeaderEpoch++
 	leaderDropped := p.Leader != NoLeader && !slices.Contains(next.Replicas, p.Leader)
 	if leaderDropped {
@@ -82,7 +85,7 @@ func (c Conditions) retarget(p controller.Partition, target []int32) (controller
 		return p, invalid("None of the replicas %v is in sync and available, so dropping %v could lose records. "+
 			"Try again when one of them is in the ISR.", next.Replicas, without(p.Replicas, next.Replicas))
 	}
-	return next, nil
+	return c.ChangeISR(next, next.ISR), nil
 }
 
 // Complete ends a reassignment once the whole target is in sync, and reports whether it has. A leader outside the
@@ -92,7 +95,7 @@ func Complete(p controller.Partition, c Conditions) (next controller.Partition, 
 		return p, false
 	}
 	target := Target(p)
-	if len(without(target, p.ISR)) > 0 {
+	if len(without(target, p.ISR)) > 0 || len(within(target, p.Unverified)) > 0 {
 		return p, false
 	}
 	next = p
@@ -103,7 +106,7 @@ func Complete(p controller.Partition, c Conditions) (next controller.Partition, 
 	}
 	next.Replicas, next.Adding, next.Removing, next.ISR = target, nil, nil, within(p.ISR, target)
 	next.LeaderEpoch++
-	return next, true
+	return c.ChangeISR(next, next.ISR), true
 }
 
 // Removed reports whether a broker's copy of a partition may be deleted. An assignment that was edited by hand is not

@@ -1,0 +1,119 @@
+package election
+
+import (
+	"cmp"
+	"slices"
+
+	"gregor/broker/controller"
+)
+
+// UnknownEpoch is the epoch of a log that a broker describes without one, as Apache Kafka does.
+const UnknownEpoch = -2
+
+// LogEnd is where a replica's log ends.
+type LogEnd struct {
+	// Epoch is the leader epoch of the last record: -1 if there is none, or UnknownEpoch.
+	Epoch int32
+	// Offset is the log end offset, and HighWatermark is what the replica knows to be committed.
+	Offset, HighWatermark int64
+}
+
+// BestLog returns the candidate whose log has the latest leader epoch, and among those the longest. If one of the
+// epochs is unknown, the lengths decide alone. Candidates without an entry in logs come last, and the earlier of two
+// equals wins. There must be a candidate.
+func BestLog(candidates []int32, logs map[int32]LogEnd) int32 {
+	known := described(candidates, logs)
+	if len(known) == 0 {
+		return candidates[0]
+	}
+	byLength := slices.ContainsFunc(known, func(id int32) bool { return logs[id].Epoch == UnknownEpoch })
+	return slices.MaxFunc(known, func(a, b int32) int {
+		if !byLength && logs[a].Epoch != logs[b].Epoch {
+			return cmp.Compare(logs[a].Epoch, logs[b].Epoch)
+		}
+		return cmp.Compare(logs[a].Offset, logs[b].Offset)
+	})
+}
+
+func described(ids []int32, logs map[int32]LogEnd) []int32 {
+	return filter(ids, func(id int32) bool { _, ok := logs[id]; return ok })
+}
+
+// healthy returns the candidates that are healthy, in the order of the assignment.
+func (c Conditions) healthy(p controller.Partition, candidates []int32) []int32 {
+	return filter(p.Replicas, func(id int32) bool { return c.status(p, id) == Healthy && slices.Contains(candidates, id) })
+}
+
+// cleanCandidates returns the healthy members of the ISR, followed by those of the ELR.
+func (c Conditions) cleanCandidates(p controller.Partition) []int32 {
+	return slices.Concat(c.healthy(p, p.ISR), c.healthy(p, without(p.ELR, c.Legacy)))
+}
+
+// Comparison is what the controller should find out before it elects a leader for a partition that has none.
+type Comparison struct {
+	// Ask are the replicas whose logs decide. It is empty if there is no choice to make.
+	Ask []int32
+	// Absent are members of the ISR or ELR that are offline. They may have better logs, and may be starting.
+	Absent []int32
+}
+
+// Compare returns the comparison for the next election of a partition without a leader. It is empty if no replica
+// could be elected, whatever its log.
+func Compare(p controller.Partition, c Conditions) Comparison {
+	candidates := c.cleanCandidates(p)
+	clean := len(candidates) > 1 || len(without(candidates, p.Unverified)) > 0
+	if !clean && c.Unclean {
+		candidates = c.healthy(p, p.Replicas)
+	}
+	if !clean && !c.Unclean || len(candidates) == 0 || p.LeaderEpoch < 0 {
+		return Comparison{}
+	}
+	var next Comparison
+	if len(candidates) > 1 {
+		next.Ask = candidates
+	}
+	if clean {
+		next.Absent = filter(members(p), func(id int32) bool { return c.Brokers[id] == Offline })
+	}
+	return next
+}
+
+// cleanLeader returns the member of the ISR or ELR that should lead a partition without a leader, or NoLeader.
+//
+// Every member should have all committed records, but one may have been restored from a backup, and only the last
+// leader has what it acknowledged with acks=1. So the best log wins. An unverified member needs another to compare with.
+func (c Conditions) cleanLeader(p controller.Partition) int32 {
+	candidates := c.cleanCandidates(p)
+	compared := described(candidates, c.Logs)
+	verified := without(compared, p.Unverified)
+	trusted := c.fittest(p, p.ISR, Down)
+	if trusted == NoLeader && len(verified) == 0 {
+		trusted = c.fittest(p, candidates, Healthy)
+	}
+	switch {
+	case trusted != NoLeader && len(within(verified, p.ISR)) == 0:
+		return trusted // nothing says that another log is better than its own
+	case len(verified) == 0 && len(compared) < 2:
+		return NoLeader
+	}
+	return BestLog(union(verified, compared), c.Logs)
+}
+
+// electCleanly makes a member of the ISR or ELR the leader. Members whose logs end below what it knows to be committed
+// are dropped, and those whose logs equal its own need no further verification.
+func (c Conditions) electCleanly(p controller.Partition, leader int32) controller.Partition {
+	p.Leader = leader
+	p.LeaderEpoch++
+	if best, ok := c.Logs[leader]; ok {
+		others := without(described(members(p), c.Logs), []int32{leader})
+		short := filter(others, func(id int32) bool { return c.Logs[id].Offset < best.HighWatermark })
+		p.ISR, p.ELR, p.LastKnownELR = without(p.ISR, short), without(p.ELR, short), union(p.LastKnownELR, short)
+		p.Unverified = without(p.Unverified, filter(others, func(id int32) bool {
+			return best.Epoch != UnknownEpoch && c.Logs[id].Epoch == best.Epoch && c.Logs[id].Offset == best.Offset
+		}))
+	}
+	if !slices.Contains(p.ISR, leader) {
+		return c.ChangeISR(p, []int32{leader})
+	}
+	return c.ChangeISR(p, c.nextISR(p, c.dropsSilent(p)))
+}
