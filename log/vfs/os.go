@@ -19,7 +19,7 @@ const (
 	dirMode  = 0o755
 )
 
-// OS returns the real file system. A value keeps one descriptor open for each directory given to SyncAll or
+// OS returns the real file system. A value keeps up to two descriptors open for each directory given to SyncAll or
 // PrepareSyncAll, and one for DirtyBytes, until it is garbage.
 func OS() FS { return &osFS{} }
 
@@ -47,17 +47,25 @@ type osFS struct {
 type syncRoot struct {
 	dir *os.File
 
-	mu  sync.Mutex
-	err error // ErrUnsupported or the first failure, for good
+	mu    sync.Mutex
+	cache diskCache
+	err   error // ErrUnsupported or the first failure, for good
 }
 
 func (r *syncRoot) sync() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.err == nil {
-		r.err = syncfs(r.dir)
+	if r.err != nil {
+		return r.err
 	}
-	return r.err
+	err := syncfs(r.dir)
+	if err == nil {
+		err = r.cache.flush(r.dir)
+	}
+	if !errors.Is(err, ErrUnsupported) {
+		r.err = err
+	}
+	return err
 }
 
 // unsupported returns an error if the file system was found to have no usable syncfs.

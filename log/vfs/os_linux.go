@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -44,8 +45,8 @@ func releaseAtLeast(release string, major, minor int) bool {
 	return gotMajor > major || gotMajor == major && gotMinor >= minor
 }
 
-// fsReportsSyncfs knows the file systems whose syncfs both reaches the disk and reports what failed. Not overlayfs (errors stay
-// with the layer below), not FUSE (the server is never told), not network file systems.
+// fsReportsSyncfs knows the file systems whose syncfs both writes everything and reports what failed. Not overlayfs (errors stay
+// with the layer below), not FUSE (the server is never told), not network file systems. See diskCache for the last step.
 func fsReportsSyncfs(dir *os.File) bool {
 	var st unix.Statfs_t
 	if err := control(dir, func(fd int) error { return unix.Fstatfs(fd, &st) }); err != nil {
@@ -69,6 +70,10 @@ func syncfs(dir *os.File) error {
 	}
 	return nil
 }
+
+// blockSize is the unit of the block counts in st. Bsize is only the preferred size of a transfer, which is 256 times
+// as large on virtiofs.
+func blockSize(st *unix.Statfs_t) int64 { return int64(cmp.Or(st.Frsize, st.Bsize)) }
 
 // openPlain is os.OpenFile for regular files and directories, without the four system calls by which that finds out that they cannot be
 // polled: a start opens thousands.

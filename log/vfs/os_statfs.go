@@ -29,7 +29,7 @@ func usage(dir string) (Usage, error) {
 		if err != nil {
 			return Usage{}, &fs.PathError{Op: "statfs", Path: dir, Err: err}
 		}
-		size := int64(st.Bsize)
+		size := blockSize(&st)
 		return Usage{Total: int64(st.Blocks) * size, Free: int64(st.Bavail) * size}, nil
 	}
 }
