@@ -20,6 +20,9 @@ func Kcat(ctx context.Context) (string, error) { return system(ctx, "kcat", "kca
 // Burrow returns the path of Burrow, which watches groups by reading __consumer_offsets, and installs it by apt-get when it is missing.
 func Burrow(ctx context.Context) (string, error) { return system(ctx, "burrow", "Burrow") }
 
+// XFS returns the path of mkfs.xfs, and installs it by apt-get when it is missing.
+func XFS(ctx context.Context) (string, error) { return system(ctx, "xfsprogs", "mkfs.xfs") }
+
 // system returns the path of a program of a Debian package.
 func system(ctx context.Context, name, program string) (string, error) {
 	var path string

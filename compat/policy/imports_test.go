@@ -22,6 +22,8 @@ func mayImport() map[string][]string {
 		// Plays the controller of a real Kafka with the parts that a controller uses, which have no binary of their
 		// own.
 		"compat/zookeeper": {"compat", "broker/peers", "broker/meta"},
+		// The broker uses syncfs only on an idle machine, so the test of a power cut calls it directly.
+		"compat/disk": {"compat", "log/vfs"},
 		// No command shows the stored SCRAM keys, which must survive an upgrade.
 		"compat/promises": {"compat", "broker/meta"},
 	}

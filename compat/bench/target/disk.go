@@ -22,7 +22,7 @@ func CheckDir(dir string) error {
 	case unix.TMPFS_MAGIC, unix.RAMFS_MAGIC:
 		return fmt.Errorf("%s lies in memory (tmpfs): name a folder on a disk with -dir", dir)
 	}
-	if free := st.Bavail * uint64(st.Bsize); free < 20<<30 {
+	if free := st.Bavail * uint64(st.Frsize); free < 20<<30 {
 		return fmt.Errorf("%s has %d GB free, 20 are needed: name another folder with -dir", dir, free>>30)
 	}
 	return nil

@@ -25,7 +25,7 @@ func BackMemory(dir string) (remove func() error, err error) {
 		return nil, fmt.Errorf("free space of %s: %w", dir, err)
 	}
 	const reserve = 1 << 30
-	size := min(free-reserve, int64(fs.Bavail)*fs.Bsize/2)
+	size := min(free-reserve, int64(fs.Bavail)*fs.Frsize/2)
 	f, err := os.Create(filepath.Join(dir, "memory.fill"))
 	if err != nil {
 		return nil, err

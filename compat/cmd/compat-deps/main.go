@@ -29,6 +29,11 @@ func install(ctx context.Context) error {
 		return err
 	}
 	fmt.Println("Burrow:", burrow)
+	mkfs, err := deps.XFS(ctx)
+	if err != nil {
+		mkfs = "left out: " + err.Error() // only root can run the tests that need it
+	}
+	fmt.Println("mkfs.xfs:", mkfs)
 	promtool, err := deps.Promtool(ctx)
 	if err != nil {
 		return err

@@ -29,86 +29,6 @@ func Tmpfs(tb testing.TB, options string) string {
 	return dir
 }
 
-// Ext4 returns the directory of a new Disk. It skips a test that may not mount one.
-func Ext4(tb testing.TB, mib int) string {
-	tb.Helper()
-	d, err := NewDisk(tb, mib)
-	if err != nil {
-		tb.Skip(err)
-	}
-	return d.Dir
-}
-
-// Disk is an ext4 in a file. Unlike tmpfs it allocates late, has a journal, and can lose what was not synced.
-type Disk struct {
-	Dir string
-
-	image string
-}
-
-// NewDisk formats and mounts a disk. The error says why this machine or user cannot.
-func NewDisk(tb testing.TB, mib int) (*Disk, error) {
-	tb.Helper()
-	base := tb.TempDir()
-	d := &Disk{Dir: filepath.Join(base, "fs"), image: filepath.Join(base, "image")}
-	err := errors.Join(os.Mkdir(d.Dir, 0o755), os.WriteFile(d.image, nil, 0o600), os.Truncate(d.image, int64(mib)<<20))
-	if err != nil {
-		tb.Fatal(err)
-	}
-	if err = run("mkfs.ext4", "-q", "-F", "-m", "0", d.image); err == nil {
-		err = d.mount()
-	}
-	if err != nil {
-		return nil, fmt.Errorf("an ext4 in a file needs root, loop devices and e2fsprogs: %w", err)
-	}
-	tb.Cleanup(func() {
-		if err := run("umount", "--lazy", d.Dir); err != nil {
-			tb.Error(err)
-		}
-	})
-	return d, nil
-}
-
-func (d *Disk) mount() error { return run("mount", "-o", "loop", d.image, d.Dir) }
-
-// Fail stops the file system without writing its journal or its cached data, as xfstests do to imitate a power cut.
-// Writes and syncs fail from then on, until Remount.
-func (d *Disk) Fail(tb testing.TB) {
-	tb.Helper()
-	const (
-		shutdown   = 0x8004587d // EXT4_IOC_SHUTDOWN
-		noLogFlush = 2          // EXT4_GOING_FLAGS_NOLOGFLUSH
-	)
-	dir, err := os.Open(d.Dir)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	defer dir.Close()
-	// Were the disk not mounted, the call would stop the file system that the test itself runs on.
-	var inner, outer unix.Stat_t
-	if err := errors.Join(unix.Fstat(int(dir.Fd()), &inner), unix.Stat(filepath.Dir(d.Dir), &outer)); err != nil {
-		tb.Fatal(err)
-	}
-	if inner.Dev == outer.Dev {
-		tb.Fatalf("%s is not mounted", d.Dir)
-	}
-	if err := unix.IoctlSetPointerInt(int(dir.Fd()), shutdown, noLogFlush); err != nil {
-		tb.Fatalf("shut down %s: %v", d.Dir, err)
-	}
-}
-
-// Remount drops the page cache of a failed disk and replays its journal, as a reboot does. No file may be open.
-func (d *Disk) Remount(tb testing.TB) {
-	tb.Helper()
-	err := run("umount", d.Dir)
-	if err == nil {
-		err = d.mount()
-	}
-	if err != nil {
-		tb.Fatal(err)
-	}
-}
-
 // Fill takes all free space of a test's file system but some KiB, and returns the file that holds it.
 func Fill(tb testing.TB, dir string, leaveKiB int) string {
 	tb.Helper()
@@ -116,7 +36,7 @@ func Fill(tb testing.TB, dir string, leaveKiB int) string {
 	if err := unix.Statfs(dir, &st); err != nil {
 		tb.Fatal(err)
 	}
-	size := int64(st.Bavail)*st.Bsize - int64(leaveKiB)<<10
+	size := int64(st.Bavail)*st.Frsize - int64(leaveKiB)<<10
 	if size <= 0 {
 		tb.Fatalf("%s has no %d KiB left", dir, leaveKiB)
 	}
