@@ -43,7 +43,7 @@ func commandImports() map[string][]string {
 		},
 		cli + "progress": {cli + "terminal"},
 		cli + "reassign": {cli + "admin", cli + "placement", cli + "progress", cli + "terminal", cli + "topology"},
-		cli + "recordio": {cli + "terminal"},
+		cli + "recordio": {"internal/recordjson", cli + "terminal"},
 		cli + "segments": {"log", "log/batch", cli + "progress", cli + "recordio", cli + "terminal", cli + "usage"},
 		cli + "stats":    {cli + "admin", cli + "connect", cli + "inventory", cli + "terminal", cli + "usage"},
 		cli + "terminal": {},

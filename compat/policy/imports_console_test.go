@@ -22,7 +22,7 @@ func consoleImports() map[string]internalRow {
 				"inspect/shell inspect/topicview inspect/txnview relay",
 			"",
 		},
-		"console/recordweb": {"committed console/ui console/web inspect/recordview kafkaerr", "log/batch"},
+		"console/recordweb": {"committed console/ui console/web inspect/recordview kafkaerr", "internal/recordjson log/batch"},
 		"console/topicweb":  {"console/ui console/web inspect/history inspect/topicview relay", ""},
 		"console/txnweb":    {"console/ui console/web inspect/txnview", ""},
 		"console/ui":        {"console/web inspect/shell relay", ""},

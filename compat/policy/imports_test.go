@@ -19,6 +19,8 @@ func mayImport() map[string][]string {
 		"wire":   {"wire"},
 		"log":    {"log"},
 		"compat": {"compat"},
+		// What several of the other folders need, and no program outside may use.
+		"internal": {},
 		// Plays the controller of a real Kafka with the parts that a controller uses, which have no binary of their
 		// own.
 		"compat/zookeeper": {"compat", "broker/peers", "broker/meta"},
@@ -106,7 +108,7 @@ func checkArrows(f *source) []violation {
 }
 
 func TestTopLevelFolders(t *testing.T) {
-	allowed := []string{"broker", "cmd", "compat", "docs", "log", "testdata", "wire"}
+	allowed := []string{"broker", "cmd", "compat", "docs", "internal", "log", "testdata", "wire"}
 	gitignore, err := fs.ReadFile(repository(), ".gitignore")
 	if err != nil {
 		t.Fatal(err)

@@ -2,7 +2,6 @@ package recordweb
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"time"
 	"unicode/utf8"
 
@@ -15,7 +14,6 @@ import (
 const (
 	asText   = "text"
 	asBase64 = "base64"
-	asJSON   = "json" // only in requests: a response would lose the value's spacing, and JavaScript its long numbers
 )
 
 // pairJSON is the key and the value of a record or a header.
@@ -107,27 +105,6 @@ func timeOf(millis int64) *time.Time {
 		return nil
 	}
 	return new(time.UnixMilli(millis).UTC())
-}
-
-// decodeField returns the bytes of a key or a value in a request, and nil for null. Without an encoding, a string is
-// text and anything else is JSON, which is stored as it was written.
-func decodeField(name string, raw json.RawMessage, encoding string) ([]byte, error) {
-	switch encoding {
-	case "", asText, asBase64, asJSON:
-	default:
-		return nil, web.BadRequest("%s_encoding is %.100q; it must be text, json or base64", name, encoding)
-	}
-	if len(raw) == 0 || string(raw) == "null" && encoding != asJSON {
-		return nil, nil
-	}
-	if encoding == asJSON || encoding == "" && raw[0] != '"' {
-		return raw, nil
-	}
-	var text string
-	if json.Unmarshal(raw, &text) != nil {
-		return nil, web.BadRequest("%s must be a string in the encoding %s, but is %.100s", name, encoding, raw)
-	}
-	return decodeText(name, text, encoding)
 }
 
 func decodeText(name, text, encoding string) ([]byte, error) {

@@ -2,8 +2,6 @@ package recordweb
 
 import (
 	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -16,6 +14,7 @@ import (
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/inspect/recordview"
 	"gregor/broker/internal/kafkaerr"
+	"gregor/internal/recordjson"
 	"gregor/log/batch"
 )
 
@@ -28,46 +27,6 @@ const (
 
 	headerPrefix = "X-Record-"
 )
-
-type newPairJSON struct {
-	Key           json.RawMessage `json:"key"`
-	KeyEncoding   string          `json:"key_encoding"`
-	Value         json.RawMessage `json:"value"`
-	ValueEncoding string          `json:"value_encoding"`
-}
-
-type newRecordJSON struct {
-	newPairJSON
-	Partition *int32               `json:"partition"`
-	Timestamp json.RawMessage      `json:"timestamp"`
-	Headers   bounded[newPairJSON] `json:"headers"`
-}
-
-// bounded is an array whose decoding gives up when it is too long. Otherwise each "{}," of a body would cost a record.
-type bounded[T any] []T
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (list *bounded[T]) UnmarshalJSON(text []byte) error {
-	if text[0] != '[' {
-		return json.Unmarshal(text, (*[]T)(list))
-	}
-	limit, what := maxProduceRecords, "records"
-	if _, ok := any(list).(*bounded[newPairJSON]); ok {
-		limit, what = maxProduceHeaders, "headers"
-	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	_, err := d.Token()
-	for err == nil && d.More() {
-		if len(*list) == limit {
-			return fmt.Errorf("it has more than %d %s; send fewer at a time", limit, what)
-		}
-		var item T
-		err = d.Decode(&item)
-		*list = append(*list, item)
-	}
-	return err
-}
 
 type resultJSON struct {
 	Status    recordview.Status `json:"status"`
@@ -118,8 +77,10 @@ func produceValue(w http.ResponseWriter, r *web.Request) error {
 	if record.Partition, err = partitionParam(r, "partition"); err != nil {
 		return err
 	}
-	if record.Timestamp, err = r.Time("timestamp"); err != nil {
-		return err
+	if text := r.Param("timestamp"); strings.TrimSpace(text) != "" {
+		if record.Timestamp, err = web.ParseRecordTime(text, time.Now()); err != nil {
+			return err
+		}
 	}
 	limit := min(target.MaxMessageBytes(), maxProduceBytes)
 	if record.Value, err = r.ReadBody(int64(limit)); err != nil {
@@ -157,20 +118,13 @@ func produceBatch(w http.ResponseWriter, r *web.Request) error {
 	if err != nil {
 		return err
 	}
-	var body struct {
-		Records bounded[newRecordJSON] `json:"records"`
-	}
-	if err := r.ReadJSON(&body, maxProduceBytes); err != nil {
+	body, err := r.ReadBody(maxProduceBytes)
+	if err != nil {
 		return err
 	}
-	if len(body.Records) == 0 {
-		return web.BadRequest(`the body has no records; send {"records": [{"key": "a", "value": "b"}]}`)
-	}
-	records := make([]recordview.NewRecord, len(body.Records))
-	for i, in := range body.Records {
-		if records[i], err = in.decode(); err != nil {
-			return web.BadRequest("records[%d]: %v; nothing was written", i, err)
-		}
+	records, err := parseRecords(body)
+	if err != nil {
+		return err
 	}
 	results := target.Produce(r.Context(), records, timeout)
 	if problem := problemOf(results); problem != nil {
@@ -179,37 +133,30 @@ func produceBatch(w http.ResponseWriter, r *web.Request) error {
 	return web.JSON(w, http.StatusOK, map[string]any{"records": encodeResults(results)})
 }
 
-func (in newRecordJSON) decode() (r recordview.NewRecord, err error) {
-	if len(in.Value) == 0 { // by mistake, that would delete the key from a compacted topic
-		return r, errors.New(`it has no value; write "value": null for a tombstone`)
+func parseRecords(body []byte) (records []recordview.NewRecord, err error) {
+	now := time.Now()
+	limits := recordjson.Limits{
+		Records: maxProduceRecords, Headers: maxProduceHeaders,
+		Time: func(text string) (time.Time, error) { return web.ParseRecordTime(text, now) },
 	}
-	r.Partition = in.Partition
-	if r.Key, r.Value, err = in.newPairJSON.decode(); err != nil {
-		return r, err
-	}
-	if text := string(in.Timestamp); text != "" && text != "null" {
-		if r.Timestamp, err = web.ParseTime("timestamp", strings.Trim(text, `"`), time.Now()); err != nil {
-			return r, err
+	err = new(recordjson.Parser).Request(bytes.TrimPrefix(body, []byte("\uFEFF")), limits, func(in recordjson.Record) {
+		r := recordview.NewRecord{Key: in.Key, Value: in.Value, Timestamp: in.Timestamp}
+		if in.Partition >= 0 {
+			r.Partition = new(in.Partition)
 		}
-	}
-	for i, h := range in.Headers {
-		key, value, err := h.decode()
-		if err == nil && key == nil {
-			err = errors.New("it needs a key")
+		r.Headers = make([]batch.RecordHeader, len(in.Headers))
+		for i, h := range in.Headers {
+			r.Headers[i] = batch.RecordHeader(h)
 		}
-		if err != nil {
-			return r, fmt.Errorf("headers[%d]: %w", i, err)
-		}
-		r.Headers = append(r.Headers, batch.RecordHeader{Key: string(key), Value: value})
+		records = append(records, r)
+	})
+	switch {
+	case err != nil:
+		return nil, web.BadRequest("%v; nothing was written", err)
+	case len(records) == 0:
+		return nil, web.BadRequest(`the body has no records; send {"records": [{"key": "a", "value": "b"}]}`)
 	}
-	return r, nil
-}
-
-func (in newPairJSON) decode() (key, value []byte, err error) {
-	if key, err = decodeField("key", in.Key, in.KeyEncoding); err == nil {
-		value, err = decodeField("value", in.Value, in.ValueEncoding)
-	}
-	return key, value, err
+	return records, nil
 }
 
 func encodeResults(results []recordview.Result) []resultJSON {

@@ -73,3 +73,23 @@ func TestClosedPartitions(t *testing.T) {
 	f.Get(topic+"/0/records").Want(503, "t-0 is closed")
 	f.Get(topic+"/records?key=a").Want(200, `"complete":false`).Without("No record")
 }
+
+func TestInputIsNeverChanged(t *testing.T) {
+	f := start(t, 1)
+	for body, want := range map[string]string{
+		`{"key": "a\ud83d", "value": "x"}`:                  "surrogate",
+		`{"value": "paid", "value": null}`:                  "duplicate",
+		`{"value": "paid", "Value": null}`:                  "duplicate",
+		`{"value": 1, "timestamp": "0001-01-01T00:00:00Z"}`: "before 1970",
+	} {
+		f.Post(topic+"/records", `{"records": [`+body+`]}`).Want(400, want)
+	}
+	f.Post(topic+"?timestamp=1969-07-20", "x").Want(400, "before 1970")
+	f.Form("/topics/t", "record_value", "a", "record_value", "b").Want(400, "more than once")
+	f.With("Content-Type", "application/json").Post("/topics/t", `{"record_value": "a"}`).Want(415)
+	f.want(len(f.read("").Items), 0)
+
+	f.Post("/api/v1/topics", `{"name": "u\ud83d"}`).Want(400, "surrogate")
+	f.Do("PATCH", topic+"/settings", `{"settings": {"retention.ms": -1, "retention.ms": 1}}`).Want(400, "duplicate")
+	f.Post("/api/v1/groups/g/reset", `{"to": "latest", "dry_run": true, "DRY_RUN": false}`).Want(400, "duplicate")
+}

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"mime"
 	"net/http"
+	"net/url"
 	"reflect"
 	"strconv"
 	"strings"
@@ -50,20 +52,34 @@ func (r *Request) ReadBody(limit int64) ([]byte, error) {
 	return body, nil
 }
 
-// ReadForm parses a URL-encoded form of at most limit bytes, so that Param finds its fields.
+// ReadForm parses a URL-encoded form of at most limit bytes, so that Param finds its fields. It refuses a body of
+// another type and a repeated field, which would otherwise be dropped without a word.
 func (r *Request) ReadForm(limit int64) error {
-	if r.ContentLength > limit {
-		return tooLarge(limit)
+	body, err := r.ReadBody(limit)
+	if err != nil {
+		return err
 	}
-	r.Body = http.MaxBytesReader(nil, r.Body, limit)
-	if err := r.ParseForm(); err != nil {
+	const formType = "application/x-www-form-urlencoded"
+	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != formType && len(body) > 0 {
+		return Errorf(http.StatusUnsupportedMediaType, "this page takes a form as %s, not %.100q; scripts use %s",
+			formType, kind, API)
+	}
+	if _, err = url.ParseQuery(r.URL.RawQuery); err == nil {
+		r.PostForm, err = url.ParseQuery(string(body))
+	}
+	if err != nil {
 		return unreadable(err)
+	}
+	for name, values := range r.PostForm {
+		if len(values) > 1 {
+			return BadRequest("the field %.100q is given more than once; nothing was changed", name)
+		}
 	}
 	return nil
 }
 
-// ReadJSON decodes a body of at most limit bytes into v, and refuses unknown fields. It ignores the Content-Type, which
-// curl -d sets to that of a form, and a byte order mark.
+// ReadJSON decodes a body of at most limit bytes into v, and refuses unknown and repeated fields. It ignores the
+// Content-Type, which curl -d sets to that of a form, and a byte order mark.
 func (r *Request) ReadJSON(v any, limit int64) error {
 	body, err := r.ReadBody(limit)
 	if err != nil {
@@ -81,7 +97,7 @@ func (r *Request) ReadJSON(v any, limit int64) error {
 	if end := d.InputOffset(); len(bytes.TrimSpace(body[end:])) > 0 {
 		return BadRequest("the body goes on after the JSON value that ends at byte %d; send one value", end)
 	}
-	return nil
+	return checkUnambiguous(body)
 }
 
 func badJSON(err error) *Problem {

@@ -75,6 +75,15 @@ func ParseTime(name, text string, now time.Time) (time.Time, error) {
 	return t.UTC(), nil
 }
 
+// ParseRecordTime is ParseTime for the timestamp of a new record, which must not be moved to 1970.
+func ParseRecordTime(text string, now time.Time) (time.Time, error) {
+	if t, ok := parseTime(strings.TrimSpace(text), now); ok && t.Unix() < 0 {
+		return time.Time{}, BadRequest("timestamp=%.100q is before 1970, which Kafka cannot store; "+
+			"leave it out to use the current time", text)
+	}
+	return ParseTime("timestamp", text, now)
+}
+
 func parseTime(text string, now time.Time) (time.Time, bool) {
 	if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return time.UnixMilli(ms), ms >= 0
