@@ -16,7 +16,9 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/clustertime"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/health"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/monitoring"
@@ -43,7 +45,7 @@ type Config struct {
 	Version string
 	// FS is the file system of the logs, nil for the real one. Tests use it to inject faults.
 	FS vfs.FS
-	// Now is the wall clock, nil for time.Now. Timers do not use it.
+	// Now is the wall clock, nil for time.Now. Timers do not use it, and a cluster outvotes it if it is wrong.
 	Now func() time.Time
 	// Listener, if set, is used in place of binding its address, and is the default of listeners. The nodes of a cluster
 	// must know each other's ports before they start, and this lets them have free ones. The broker closes it when it
@@ -59,7 +61,9 @@ type Broker struct {
 	levels *loglevel.Levels
 	logger *slog.Logger
 	fs     vfs.FS
-	now    func() time.Time
+	now    func() time.Time   // this machine's clock, for logins, logs and durations
+	clock  *clustertime.Clock // for whatever is stored or expires
+	checks health.Checks
 
 	settings    *settings.Manager
 	listeners   *listeners.Set
@@ -130,6 +134,7 @@ func New(c Config) (*Broker, error) {
 	if b.now == nil {
 		b.now = time.Now
 	}
+	b.clock = clustertime.New(b.now, conf.InCluster())
 	b.logger = b.levels.Logger(logOfBroker)
 	b.audit = audit.New(b.levels.Logger(logOfAudit), b.now)
 	b.listeners = listeners.New(listeners.Config{
@@ -139,7 +144,7 @@ func New(c Config) (*Broker, error) {
 	b.settings = settings.New(conf, b.listeners, b.logger)
 	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
-	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.logger, b.now)
+	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.logger, b.clock.Now)
 	b.conversions = conversion.NewCounter(b.logger)
 	b.monitor = b.newMonitor(c.Version)
 

@@ -46,7 +46,7 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 	}
 	testhook.Visit(ctx, &b.levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
 		&b.maintenance, &b.server, &b.tree, &b.control, &b.dir, new(b.replicas.Catalog()), new(testhook.Kill(b.kill)),
-		new(testhook.Halt(b.halt)))
+		new(testhook.Halt(b.halt)), &b.clock, new(&b.checks))
 	if err := b.startServices(ctx, stored, events); err != nil {
 		return err
 	}

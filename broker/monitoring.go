@@ -30,7 +30,7 @@ func (b *Broker) newMonitor(version string) *monitoring.Server {
 		MaxSeries: int(b.conf.MetricsMaxSeries),
 		Version:   version,
 		Logger:    b.logger,
-		Now:       b.now,
+		Now:       b.clock.Now,
 	})
 }
 
@@ -86,6 +86,8 @@ func (b *Broker) attachMonitor(m monitored) {
 		ISRChanges:    b.replicas.ISRChanges,
 		ACLs:          m.acls.Len,
 		Denials:       b.audit.DenialCounts,
+		Clocks:        b.clock.Offsets,
+		Problems:      b.checks.Problems,
 		Liveness:      m.health,
 		Groups:        m.consumerGroups.ForEach,
 		ShareOffsets:  m.consumerGroups.ShareOffsets,

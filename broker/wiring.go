@@ -71,6 +71,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.router.Add(levels.Routes()...)
 	b.router.Add(telemetry.Routes()...)
 	b.subscribe()
+	b.compareClocks()
 
 	others := cluster.Concurrent(b.newPeerClient)
 	testhook.Visit(ctx, &others)
@@ -232,7 +233,9 @@ func (b *Broker) newServices(admin *topics.Admin, others cluster.Client, groupCo
 		runtime: coordinator.Config{
 			Catalog:        b.replicas.Catalog(),
 			Logger:         b.logger,
-			Now:            b.now,
+			Now:            b.clock.Now,
+			Earliest:       b.clock.Earliest,
+			AwaitClock:     b.clock.Await,
 			CommitTimeout:  b.conf.OffsetsCommitTimeout,
 			CreateTopic:    admin.Ensure,
 			PartitionCount: b.control.PartitionCount,
@@ -258,7 +261,7 @@ func (b *Broker) serveRecords(s *services) {
 		CountTraffic: b.countsTraffic(),
 		DiskAlarm:    s.diskAlarm,
 		Disks:        s.disks,
-		Now:          b.now,
+		Now:          b.clock.Stamp,
 	}).Routes()...)
 	b.router.Add(fetch.New(fetch.Config{
 		Catalog:     catalog,
@@ -279,6 +282,7 @@ func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, te
 		Router:         b.router,
 		Features:       levels,
 		WantsTelemetry: telemetry.Advertised,
+		TellTime:       b.clock.Tell,
 	}
 	handlers := &metadata.Handlers{
 		ClusterID:            b.ClusterID(),

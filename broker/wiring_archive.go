@@ -14,7 +14,8 @@ func (b *Broker) startArchiver(s *services) {
 		Broker:         b.nodeID,
 		CheckRetention: b.maintenance.CheckRetention,
 		Logger:         b.logger,
-		Now:            b.now,
+		Now:            b.clock.Now,
+		Earliest:       b.clock.Earliest,
 	})
 	b.stops = append(b.stops, s.archiver.Stop)
 	b.maintenance.AddKeeper(s.archiver.Keep)

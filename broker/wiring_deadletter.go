@@ -14,7 +14,7 @@ func (b *Broker) startDeadLetters(ctx context.Context, s *services) {
 	// Dead letters have their own connections, so that a slow topic does not hold up the coordinators' requests.
 	peers := cluster.Concurrent(b.newPeerClient)
 	local := produce.New(produce.Config{
-		Catalog: b.replicas.Catalog(), CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.now,
+		Catalog: b.replicas.Catalog(), CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.clock.Now,
 	})
 	s.deadLetters = deadletter.New(deadletter.Config{
 		Catalog:     b.replicas.Catalog(),
@@ -23,7 +23,7 @@ func (b *Broker) startDeadLetters(ctx context.Context, s *services) {
 		Peers:       peers,
 		CreateTopic: s.admin.Ensure,
 		Logger:      b.logger,
-		Now:         b.now,
+		Now:         b.clock.Stamp,
 	})
 	b.stops = append(b.stops, func() { peers.Close() }, s.deadLetters.Stop)
 	testhook.Visit(ctx, &s.deadLetters)

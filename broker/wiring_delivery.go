@@ -31,7 +31,7 @@ func (b *Broker) serveDelivery(ctx context.Context, s *services) {
 	self := func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) }
 	store := deliverystate.New(deliverystate.Config{Config: s.runtime, Settings: b.conf, Metadata: b.tree, Self: self})
 	local := produce.New(produce.Config{
-		Catalog: b.replicas.Catalog(), CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.now,
+		Catalog: b.replicas.Catalog(), CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.clock.Now,
 	})
 	conf := delivery.Config{
 		Catalog:             b.replicas.Catalog(),
@@ -42,7 +42,8 @@ func (b *Broker) serveDelivery(ctx context.Context, s *services) {
 		Self:                self,
 		AllocateProducerIDs: b.control.AllocateProducerIDs,
 		Logger:              b.logger,
-		Now:                 b.now,
+		Now:                 b.clock.Now,
+		Due:                 b.clock.Due,
 	}
 	if b.monitor != nil {
 		conf.ObserveLateness = b.monitor.LatenessObserver()

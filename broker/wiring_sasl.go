@@ -65,7 +65,8 @@ func (b *Broker) openTokens(ctx context.Context) (*tokens.Store, error) {
 		RenewalMs:     setting("expiry.time.ms").Int(),
 		LifetimeMs:    setting("max.lifetime.ms").Int(),
 		SweepInterval: setting("expiry.check.interval.ms").Duration(),
-		Now:           b.now,
+		Now:           b.clock.Now,
+		Earliest:      b.clock.Earliest,
 		Logger:        b.logger,
 	}
 	if c.Secret == "" {

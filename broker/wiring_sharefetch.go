@@ -23,7 +23,7 @@ func (b *Broker) serveShareFetch(ctx context.Context, s *services) {
 		State:        s.shareStateClient,
 		DeadLetters:  s.deadLetters,
 		Logger:       b.logger,
-		Now:          b.now,
+		Now:          b.clock.Due,
 		CountTraffic: b.countsTraffic(),
 	})
 	b.replicas.Observe(handler.Observer())

@@ -65,7 +65,7 @@ func (l *Log) append(b []byte, h *batch.Header, may check) (Appended, error) {
 	}
 	now := l.now().UnixMilli()
 	if h.ProducerID >= 0 {
-		dup, err := may(l.producers, producerBatch(h), now)
+		dup, err := may(l.producers, producerBatch(h), l.producerTime(now))
 		if err != nil {
 			return Appended{}, fmt.Errorf("append refused: %w", err)
 		}

@@ -22,6 +22,9 @@ type Log struct {
 	now     func() time.Time
 	lost    func() // Options.Offline
 
+	earliest func() time.Time // Options.Earliest
+	opened   time.Time
+
 	dir       atomic.Pointer[string]
 	cfg       atomic.Pointer[Config]
 	list      atomic.Pointer[segments]
@@ -84,6 +87,7 @@ func (e *offlineError) Is(target error) bool { return target == ErrOffline }
 
 func newLog(o Options) *Log {
 	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, lost: o.Offline, role: newRole()}
+	l.earliest, l.opened = o.Earliest, time.Now()
 	if l.handles == nil {
 		l.handles = NewHandleCache(o.FS, ownHandles)
 	}

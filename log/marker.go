@@ -50,7 +50,7 @@ func (l *Log) appendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 
 // rememberMarker notes a marker that is in the log at offset, in segment s. Log.mu must be held.
 func (l *Log) rememberMarker(s *segment, m producer.Marker, offset, now int64) {
-	done, ended := l.producers.AppendMarker(m, offset, now)
+	done, ended := l.producers.AppendMarker(m, offset, l.producerTime(now))
 	if !ended {
 		return
 	}

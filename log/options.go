@@ -70,6 +70,9 @@ type Options struct {
 	Committer interface{ Dirty(commit.Source) }
 	Logger    *slog.Logger     // nil: discard
 	Now       func() time.Time // nil: time.Now
+	// Earliest is set in a cluster, where Now may be wrong, and returns how late it is at least. Records expire by it,
+	// and producers then expire by the monotonic clock. nil: everything expires by Now.
+	Earliest func() time.Time
 	// Offline is called once, when a storage failure has taken the log offline. It is called with locks held: it neither waits nor uses the log.
 	// nil: nobody is told.
 	Offline func()

@@ -51,7 +51,7 @@ func (l *Log) HasOpenTxn(id int64, epoch int16) bool {
 
 // remember notes a batch of a producer that is in the log. Log.mu must be held.
 func (l *Log) remember(h *batch.Header, now int64) {
-	l.producers.Append(producerBatch(h), h.BaseOffset, now)
+	l.producers.Append(producerBatch(h), h.BaseOffset, l.producerTime(now))
 	if h.Transactional() {
 		l.publishFirstOpen()
 	}
@@ -78,9 +78,10 @@ func (l *Log) closeTransactions() {
 
 // idleSince returns the latest time at which a producer in the snapshot at offset can have written, so that a restart
 // does not give the producers of an idle partition a new lifetime. Timestamps alone do not tell, as clients choose
-// them; they only guard against a file time that is too old.
+// them; they only guard against a file time that is too old. In a cluster neither is trusted: the clock may have
+// been wrong when they were written, or be wrong now.
 func (l *Log) idleSince(entries []producer.Entry, offset, now int64) int64 {
-	if len(entries) == 0 {
+	if len(entries) == 0 || l.earliest != nil {
 		return now
 	}
 	info, err := l.fs.Stat(filepath.Join(l.Dir(), fileName(offset, snapshotExt)))
@@ -162,7 +163,7 @@ func (l *Log) Tick() error {
 	if err == nil {
 		due = l.flushDue(now)
 		due = l.trimIfCold(now.UnixMilli()) || due
-		l.producers.Expire(now.UnixMilli())
+		l.producers.Expire(l.producerTime(now.UnixMilli()))
 		l.snapshotIfDue()
 	}
 	l.mu.Unlock()

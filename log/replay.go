@@ -73,7 +73,7 @@ func (r *recovery) entries(from int64, visit func(*scanner, vfs.File) (bool, err
 
 // loadProducers restores the producer state from the newest good snapshot and the batches after it.
 func (r *recovery) loadProducers() error {
-	now := r.now().UnixMilli()
+	now := r.producerTime(r.now().UnixMilli())
 	from := r.list[0].base
 	r.producers.Reset()
 	for i := len(r.inv.snapshots) - 1; i >= 0; i-- {

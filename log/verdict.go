@@ -30,6 +30,7 @@ type retaining struct {
 	log    *Log
 	limits Retention
 	now    int64
+	least  int64 // how late it is at least
 	list   *segments
 	end    mark
 	high   int64
@@ -40,6 +41,7 @@ type retaining struct {
 
 func (l *Log) retaining(r Retention) retaining {
 	q := retaining{log: l, limits: r, now: l.now().UnixMilli(), list: l.list.Load(), end: l.end.load()}
+	q.least = l.earliestMs()
 	q.below, q.high = max(q.list.find(l.StartOffset()), 0), l.HighWatermark()
 	if list := *q.list; r.Bytes >= 0 {
 		q.newer = make([]int64, len(list))
@@ -90,7 +92,7 @@ func (q *retaining) judgeAge(s *segment, f SegmentForecast) (_ SegmentForecast, 
 	}
 	f.DueMs = later(f.NewestMs, q.limits.Ms)
 	switch {
-	case q.now > f.DueMs:
+	case q.least > f.DueMs:
 		f.Verdict = DeleteExpired
 	case f.NewestMs > q.now:
 		f.Verdict = KeepFuture

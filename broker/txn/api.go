@@ -21,6 +21,9 @@ type Config struct {
 	// PreferVersion0 writes records in the format that Kafka 2.8 reads, unless a transaction needs the newer one. That
 	// Kafka stops loading a partition at the first newer record, and then serves it as if the rest were not there.
 	PreferVersion0 bool
+	// Clock, if set, limits Instant.Wall where that is compared with a stored time, so that a wall clock that may be
+	// ahead ends no transaction and no id early.
+	Clock interface{ Earliest() time.Time }
 }
 
 // Instant is the time of an event on both clocks.

@@ -181,14 +181,22 @@ func (t *Txn) enter(s *step, to meta) {
 	t.deadline, t.expiry = never, never
 	switch {
 	case to.state == Ongoing && to.timeout != endless:
-		left := to.started + int64(to.timeout) - s.Wall // the clock may have been set meanwhile
+		left := to.started + int64(to.timeout) - t.earliest(s) // the clock may have been set meanwhile
 		t.deadline = roundUp(s.Timer+time.Duration(min(max(left, 0), int64(to.timeout)))*time.Millisecond, t.conf.AbortEvery)
 		t.wake(t.deadline)
 	case to.state == Empty || to.state == CompleteCommit || to.state == CompleteAbort:
-		left := to.updated + t.conf.ExpireAfter.Milliseconds() - s.Wall
+		left := to.updated + t.conf.ExpireAfter.Milliseconds() - t.earliest(s)
 		t.expiry = roundUp(s.Timer+time.Duration(min(max(left, 0), t.conf.ExpireAfter.Milliseconds()))*time.Millisecond, t.conf.ExpireEvery)
 		t.wake(t.expiry)
 	}
+}
+
+// earliest returns how late it is at least, in milliseconds since 1970.
+func (t *Txn) earliest(s *step) int64 {
+	if t.conf.Clock == nil {
+		return s.Wall
+	}
+	return min(s.Wall, t.conf.Clock.Earliest().UnixMilli())
 }
 
 // roundUp is the next multiple of every after at: what is due is looked for at intervals.

@@ -89,13 +89,14 @@ func internalImports() map[string]internalRow {
 			"api cluster kafkaerr loglimit replica",
 			"broker/controller broker/meta broker/peers log/logdir wire",
 		},
-		"repair":    {"cluster loglimit replica sharedtree", "broker/controller broker/meta log log/logdir"},
-		"liveness":  {"cluster replica", "broker/peers"},
-		"transfer":  {"api cluster replica syncbarrier", "log/logdir wire"},
-		"treepath":  {"", "broker/meta"},
-		"treewatch": {"loglimit", "broker/meta"},
-		"zookeeper": {"jaas tlsconfig", "broker/config broker/meta broker/meta/zk"},
-		"cluster":   {"", "broker/meta broker/peers"},
+		"repair":      {"cluster loglimit replica sharedtree", "broker/controller broker/meta log log/logdir"},
+		"clustertime": {"cluster inspect/prose", "broker/peers"},
+		"liveness":    {"cluster replica", "broker/peers"},
+		"transfer":    {"api cluster replica syncbarrier", "log/logdir wire"},
+		"treepath":    {"", "broker/meta"},
+		"treewatch":   {"loglimit", "broker/meta"},
+		"zookeeper":   {"jaas tlsconfig", "broker/config broker/meta broker/meta/zk"},
+		"cluster":     {"", "broker/meta broker/peers"},
 
 		// Configuration.
 		"configs": {
@@ -148,11 +149,12 @@ func internalImports() map[string]internalRow {
 
 		// Monitoring.
 		"monitoring": {
-			"acl activecontroller archiver cluster conversion deadletter delivery diskspace follower groups isr " +
-				"keyindex lag listeners liveness maintenance quorum/roster replica sharefetch tlsconfig",
+			"acl activecontroller archiver cluster clustertime conversion deadletter delivery diskspace follower " +
+				"groups health isr keyindex lag listeners liveness maintenance quorum/roster replica sharefetch tlsconfig",
 			"broker/config broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
-		"lag": {"cluster replica", "log log/batch log/logdir"},
+		"health": {"", ""},
+		"lag":    {"cluster replica", "log log/batch log/logdir"},
 
 		// Start.
 		"metadatadir": {

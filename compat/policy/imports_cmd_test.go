@@ -11,8 +11,8 @@ func commandImports() map[string][]string {
 		cli + "clientconfig": {"broker", "broker/config", cli + "usage"},
 		cli + "clitest":      {"broker", "broker/config", cli + "terminal"},
 		cli + "cluster": {
-			cli + "admin", cli + "connect", cli + "inventory", cli + "placement", cli + "reassign", cli + "terminal",
-			cli + "topology", cli + "usage",
+			cli + "admin", cli + "connect", cli + "inventory", cli + "placement", cli + "question", cli + "reassign",
+			cli + "terminal", cli + "topology", cli + "usage",
 		},
 		cli + "configs": {"broker/config", cli + "admin", cli + "connect", cli + "terminal", cli + "usage"},
 		cli + "connect": {cli + "clientconfig", cli + "usage"},
@@ -26,7 +26,9 @@ func commandImports() map[string][]string {
 			cli + "admin", cli + "connect", cli + "inventory", cli + "position", cli + "terminal",
 			cli + "usage",
 		},
-		cli + "health":     {cli + "admin", cli + "connect", cli + "terminal", cli + "topology", cli + "usage"},
+		cli + "health": {
+			cli + "admin", cli + "connect", cli + "question", cli + "terminal", cli + "topology", cli + "usage",
+		},
 		cli + "interrupt":  {},
 		cli + "inventory":  {cli + "admin", cli + "connect", cli + "position", cli + "terminal"},
 		cli + "kafkaenv":   {"broker/config"},

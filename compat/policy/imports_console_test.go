@@ -35,13 +35,13 @@ func consoleImports() map[string]internalRow {
 func viewImports() map[string]internalRow {
 	return map[string]internalRow{
 		"inspect": {
-			"archiver audit cluster delivery diskspace groups inspect/brokerview inspect/clientview " +
+			"archiver audit cluster delivery diskspace groups health inspect/brokerview inspect/clientview " +
 				"inspect/groupexplain inspect/groupview inspect/history inspect/recordview inspect/topicview " +
 				"inspect/txnview keyindex listeners maintenance quorum/roster relay replica transactions",
 			"broker/config broker/quota log/logdir log/vfs wire",
 		},
 		"inspect/brokerview": {
-			"api diskspace inspect/history inspect/prose listeners quorum/roster relay replica",
+			"api diskspace health inspect/history inspect/prose listeners quorum/roster relay replica",
 			"broker/meta log/logdir",
 		},
 		"inspect/clientview": {"api inspect/listing relay", "broker/peers wire"},

@@ -61,6 +61,7 @@ type Options struct {
 
 	Logger   *slog.Logger     // nil: discard
 	Now      func() time.Time // nil: time.Now
+	Earliest func() time.Time // see log.Options
 	Parallel int              // logs opened, made or closed at once; 0: twice the cores
 	FastBoot bool             // gregor.fast.boot: logs are not validated
 

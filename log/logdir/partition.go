@@ -95,7 +95,7 @@ func (p *Partition) startToCheckpoint() int64 {
 func (d *Dir) logOptions(p *Partition, together *gate) log.Options {
 	return log.Options{
 		FS: d.opts.FS, Dir: p.dir, Config: d.opts.Config(p.id.Topic), Handles: d.handles, Committer: together,
-		Logger: d.opts.Logger, Now: d.opts.Now, Offline: d.opts.Offline, LogStart: -1,
+		Logger: d.opts.Logger, Now: d.opts.Now, Earliest: d.opts.Earliest, Offline: d.opts.Offline, LogStart: -1,
 	}
 }
 

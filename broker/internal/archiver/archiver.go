@@ -31,7 +31,8 @@ type Config struct {
 	Broker         int32
 	CheckRetention func() // must not block
 	Logger         *slog.Logger
-	Now            func() time.Time
+	// Archived segments are stamped with Now, and expire by Earliest.
+	Now, Earliest func() time.Time
 }
 
 // Archiver archives the partitions that this broker leads.

@@ -220,7 +220,7 @@ func interrupted(err error) bool {
 
 func (a *Archiver) expire(ctx context.Context, keep time.Duration) {
 	defer a.busy()()
-	n, err := a.folder.Expire(ctx, a.config.Now().Add(-keep))
+	n, err := a.folder.Expire(ctx, a.config.Earliest().Add(-keep))
 	if n > 0 {
 		a.config.Logger.Info("archived segments deleted", "reason", "gregor.archive.retention.ms", "segments", n)
 		a.count(func(t *Totals) { t.Expired += int64(n) })

@@ -8,13 +8,26 @@ import (
 // Cache holds the latest Snapshot. It is safe for concurrent use, and readers never wait.
 type Cache struct {
 	current atomic.Pointer[Snapshot]
+	changed atomic.Pointer[func()]
 }
 
 // Snapshot returns the latest snapshot, or nil before the first Set.
 func (c *Cache) Snapshot() *Snapshot { return c.current.Load() }
 
 // Set replaces the snapshot.
-func (c *Cache) Set(s *Snapshot) { c.current.Store(s) }
+func (c *Cache) Set(s *Snapshot) {
+	c.current.Store(s)
+	c.notify()
+}
+
+// OnChange sets the one function that is called after the snapshot has been replaced. It must not block.
+func (c *Cache) OnChange(changed func()) { c.changed.Store(&changed) }
+
+func (c *Cache) notify() {
+	if changed := c.changed.Load(); changed != nil {
+		(*changed)()
+	}
+}
 
 // Update replaces the snapshot with a copy that change has modified. It calls change again if another update wins.
 func (c *Cache) Update(change func(*Snapshot)) {
@@ -24,6 +37,7 @@ func (c *Cache) Update(change func(*Snapshot)) {
 		next.Brokers = slices.Clone(old.Brokers)
 		change(&next)
 		if c.current.CompareAndSwap(old, &next) {
+			c.notify()
 			return
 		}
 	}

@@ -189,6 +189,7 @@ func (r *Runtime[S]) loadAll() {
 	begin := time.Now()
 	partitions, records := 0, 0
 	for p, ok := r.nextToLoad(); ok; p, ok = r.nextToLoad() {
+		r.config.AwaitClock()
 		l := p.StateLog()
 		n, err := p.Load(r.loop.ctx, func() bool {
 			r.unloadAll()

@@ -22,6 +22,10 @@ type Config struct {
 	Logger  *slog.Logger
 	// Now is the wall clock, for records. Timers do not use it.
 	Now func() time.Time
+	// Earliest returns how late it is at least. Stored state expires by it.
+	Earliest func() time.Time
+	// AwaitClock waits briefly for the first comparison of clocks. Nothing is loaded, and so nothing stamped, before it.
+	AwaitClock func()
 	// CommitTimeout is how long a request waits for the followers of a partition.
 	CommitTimeout time.Duration
 	// CreateTopic creates a topic, here or through the controller. It succeeds if the topic exists.

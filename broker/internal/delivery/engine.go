@@ -45,7 +45,8 @@ type Config struct {
 	// ObserveLateness, which may be nil, is told how long after its due time each record was committed.
 	ObserveLateness func(time.Duration)
 	Logger          *slog.Logger
-	Now             func() time.Time
+	// Now is for timestamps, and Due decides which records are delivered. They differ while clocks disagree.
+	Now, Due func() time.Time
 }
 
 // Engine runs a worker for each partition that delivers and that this broker leads.
@@ -161,7 +162,7 @@ func (e *Engine) startWorker(p *replica.Partition, settings config.Delivery) {
 
 func (e *Engine) budget() int { return max(minBudget, memoryBudget/int(max(1, e.holding.Load()))) }
 
-func (e *Engine) now() int64 { return e.config.Now().UnixMilli() }
+func (e *Engine) now() int64 { return e.config.Due().UnixMilli() }
 
 // producerIDs hands out the ids of one block after another.
 type producerIDs struct {

@@ -61,7 +61,7 @@ func (w *worker) write(ctx context.Context, in *intent, n int32, entries []timet
 	if err != nil {
 		return err
 	}
-	records, err := buildBatch(in, entries, target.Topic, e.now())
+	records, err := buildBatch(in, entries, target.Topic, e.config.Now().UnixMilli())
 	if err != nil {
 		return err
 	}

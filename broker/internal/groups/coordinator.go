@@ -155,7 +155,10 @@ func (c *Coordinator) expire() {
 			continue
 		}
 		for _, s := range p.Slots() {
-			s.Event((*machine).Expire)
+			s.Event(func(m *machine, at group.Instant) group.Effects {
+				at.Wall = c.config.Earliest().UnixMilli()
+				return m.Expire(at)
+			})
 		}
 	}
 }

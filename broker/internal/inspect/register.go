@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/groups"
+	"gregor/broker/internal/health"
 	"gregor/broker/internal/inspect/brokerview"
 	"gregor/broker/internal/inspect/clientview"
 	"gregor/broker/internal/inspect/groupexplain"
@@ -38,6 +39,7 @@ type Parts struct {
 	ClusterID, Version string
 	Settings           func() *config.Server
 	Now                func() time.Time
+	Problems           func() []health.Problem
 
 	Cluster *cluster.Cache
 	Quorum  func() roster.Status
@@ -84,6 +86,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	brokerview.Register(r, brokerview.Config{
 		Version: p.Version, ClusterID: p.ClusterID, Catalog: p.Catalog, Dirs: p.Dirs, Disks: p.Disks, Quorum: p.Quorum,
 		Listeners: p.Listeners, InterBrokerListener: conf.InterBrokerListener, History: recorder, Now: p.Now,
+		Problems: p.Problems,
 	})
 	topicview.Register(r, topicview.Config{
 		Catalog: p.Catalog, Cluster: p.Cluster, Settings: p.Settings, Maintenance: p.Maintenance,

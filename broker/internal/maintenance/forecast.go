@@ -77,7 +77,11 @@ func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecas
 	if expendable(p.Topic, f.Config) {
 		f.Disk = m.settings().Disk
 	}
-	if f.Forecast, err = p.Log.Forecast(ctx, latest.limit(m.protect(p, f.Config, Limits(f.Config)))); err != nil {
+	limits := latest.limit(m.protect(p, f.Config, Limits(f.Config)))
+	if limits.Bytes < 0 { // a limit on bytes does not wait for the leader
+		limits = behindLeader(p, limits)
+	}
+	if f.Forecast, err = p.Log.Forecast(ctx, limits); err != nil {
 		return Forecast{}, err
 	}
 	if f.Config.CleanupPolicy.Compact {

@@ -139,6 +139,18 @@ func Limits(conf *config.Topic) log.Retention {
 	return log.Retention{Ms: conf.RetentionMs, Bytes: conf.RetentionBytes}
 }
 
+// KeepForLeader is the verdict on an expired segment of a follower that the leader has not deleted yet.
+const KeepForLeader log.Verdict = "leader"
+
+// behindLeader keeps a follower from deleting by age what its leader still has. A follower stays in the ISR whatever its
+// log start is, and once it leads, the others adopt that start. Its start follows the leader's, which is enough.
+func behindLeader(p *replica.Partition, byAge log.Retention) log.Retention {
+	if l := p.Leadership(); l.Replicated() && !l.IsLeader {
+		return byAge.Keeping(p.Log.StartOffset(), KeepForLeader)
+	}
+	return byAge
+}
+
 // advanceStart moves the log start of p past the segments that its topic no longer keeps. It applies one limit at a
 // time, in Kafka's order, to learn which of them had an effect.
 func advanceStart(ctx context.Context, p *replica.Partition, limits log.Retention) (expiry, error) {
@@ -159,7 +171,7 @@ func advanceStart(ctx context.Context, p *replica.Partition, limits log.Retentio
 	bySize.Ms, byTime.Bytes = -1, -1
 	err := apply("retention.bytes", bySize)
 	if err == nil {
-		err = apply("retention.ms", byTime)
+		err = apply("retention.ms", behindLeader(p, byTime))
 	}
 	return e, err
 }

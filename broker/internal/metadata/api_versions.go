@@ -26,6 +26,8 @@ type Versions struct {
 	Features  *features.Levels
 	// WantsTelemetry reports whether the telemetry APIs are to be listed.
 	WantsTelemetry func() bool
+	// TellTime adds the broker's clock to the response for another gregor.
+	TellTime func(*kmsg.ApiVersionsResponse)
 }
 
 // Routes returns the route of ApiVersions. Package wire answers newer versions itself, with UNSUPPORTED_VERSION.
@@ -43,6 +45,7 @@ func (v *Versions) handle(_ context.Context, _ api.Request, r *kmsg.ApiVersionsR
 	routes := v.Router.Routes()
 	if r.ClientSoftwareName == peers.SoftwareName { // other clients may fail on a key that they do not know
 		routes = append(routes, v.Router.PrivateRoutes()...)
+		v.TellTime(resp)
 	}
 	for _, route := range routes {
 		if !telemetry && (route.Key == kmsg.GetTelemetrySubscriptions || route.Key == kmsg.PushTelemetry) {

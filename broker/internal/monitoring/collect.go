@@ -44,6 +44,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 		writeQuorum(p, src.Quorum(), src.Cluster.Snapshot().Self)
 	}
 	writeReplication(p, topics, src)
+	writeClocks(p, src.Clocks())
 	writeFollowing(p, src.Following())
 	writeAuthorization(p, src)
 	followers := readReplicaLags(topics)

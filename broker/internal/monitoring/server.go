@@ -18,12 +18,14 @@ import (
 	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/archiver"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/clustertime"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/deadletter"
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/groups"
+	"gregor/broker/internal/health"
 	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/lag"
 	"gregor/broker/internal/listeners"
@@ -71,6 +73,8 @@ type Sources struct {
 	ACLs         func() int
 	Denials      func(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, int64))
 	Disks        func() []diskspace.Stats
+	Clocks       func() []clustertime.Offset
+	Problems     func() []health.Problem
 	// Quorum is nil unless the broker is a node of the built-in quorum.
 	Quorum func() roster.Status
 	// ScheduledRuns counts the runs of gregor.retention.schedule.
@@ -205,6 +209,11 @@ func (st *state) notReady() string {
 	if n := st.sources.Loading(); n > 0 {
 		return fmt.Sprintf("loading groups and transactions (partitions left: %d)", n)
 	}
+	for _, p := range st.sources.Problems() {
+		if p.Fails {
+			return p.Text
+		}
+	}
 	return ""
 }
 
@@ -217,7 +226,8 @@ func (s *Server) serveLive(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
-	reason := s.state.Load().notReady()
+	st := s.state.Load()
+	reason := st.notReady()
 	if failure := s.failure.Load(); failure != nil {
 		reason = *failure
 	}
@@ -226,6 +236,9 @@ func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	fmt.Fprintln(w, "ready")
+	for _, p := range st.sources.Problems() {
+		fmt.Fprintln(w, "warning:", p.Text)
+	}
 }
 
 func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {

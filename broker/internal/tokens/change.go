@@ -80,7 +80,7 @@ func (s *Store) Expire(ctx context.Context, hmac []byte, by string, periodMs int
 func (s *Store) sweep(ctx context.Context) error {
 	errRenewed := errors.New("token was renewed")
 	for _, candidate := range s.All() {
-		if !candidate.expired(s.nowMs()) {
+		if !candidate.expired(s.config.Earliest().UnixMilli()) {
 			continue
 		}
 		_, err := s.update(ctx, candidate.ID, func(t *Token, now int64) (keep bool, err error) {

@@ -73,7 +73,7 @@ func (f *follower) catchUp(ctx context.Context) error {
 		return err
 	}
 	complete := sessionEnd == f.sessionEnd
-	now, firstSeen := f.store.config.Now(), make(map[string]time.Time, len(names))
+	now, firstSeen := time.Now(), make(map[string]time.Time, len(names))
 	for _, name := range names {
 		at, known := f.firstSeen[name]
 		switch {

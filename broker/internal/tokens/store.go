@@ -30,7 +30,8 @@ type Config struct {
 	RenewalMs, LifetimeMs int64
 	// SweepInterval is how often expired tokens are deleted.
 	SweepInterval time.Duration
-	Now           func() time.Time
+	// Tokens are issued and checked by Now, but deleted only once Earliest has passed their end too. nil means Now.
+	Now, Earliest func() time.Time
 	Logger        *slog.Logger
 }
 
@@ -64,6 +65,9 @@ type Issued struct {
 // Open reads the tokens and starts following their changes.
 func Open(ctx context.Context, c Config) (*Store, error) {
 	s := &Store{config: c, byID: map[string]*entry{}, byHMAC: map[string]*entry{}, requested: map[string]int{}}
+	if c.Earliest == nil {
+		s.config.Earliest = c.Now
+	}
 	if err := s.createPaths(ctx); err != nil {
 		return nil, err
 	}

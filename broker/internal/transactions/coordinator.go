@@ -3,6 +3,7 @@ package transactions
 import (
 	"context"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,10 +53,16 @@ type Coordinator struct {
 // New returns a coordinator that is not started yet.
 func New(conf Config) *Coordinator {
 	c := &Coordinator{config: conf, limits: txnConfig(conf.Settings())}
+	c.limits.Clock = earliestFunc(conf.Earliest)
 	c.markers.brokers = make(map[int32]*brokerQueue)
 	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings()), c.newShard)
 	return c
 }
+
+// earliestFunc implements txn.Config.Clock.
+type earliestFunc func() time.Time
+
+func (f earliestFunc) Earliest() time.Time { return f() }
 
 func txnConfig(s *config.Server) txn.Config {
 	return txn.Config{

@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/diskspace"
+	"gregor/broker/internal/health"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/roster"
@@ -28,10 +29,12 @@ type Config struct {
 	History             *history.Recorder    // nil without a console
 	Quorum              func() roster.Status // nil without the built-in quorum
 	Now                 func() time.Time
+	Problems            func() []health.Problem
 }
 
 const (
 	askStatus    = relay.Question[struct{}, status]("brokers.status")
+	askProblems  = relay.Question[struct{}, []health.Problem]("brokers.problems")
 	askPlacement = relay.Question[struct{}, placement]("brokers.placement")
 	askBootstrap = relay.Question[struct{}, Bootstrap]("brokers.bootstrap")
 )
@@ -40,6 +43,7 @@ const (
 func Register(registry *relay.Registry, c Config) {
 	a := &answers{c, registry, c.Now()}
 	relay.Answer(registry, askStatus, a.status)
+	relay.Answer(registry, askProblems, a.problems)
 	relay.AnswerLocally(registry, askPlacement, a.placement)
 	relay.AnswerLocally(registry, askBootstrap, a.bootstrap)
 }
@@ -59,6 +63,7 @@ type status struct {
 	UnderReplicated, UnderMinISR partitionSet
 	Failed                       partitionSet // replicas here that cannot be used
 	FailureCause                 string       // of the first that is named
+	Problems                     []health.Problem
 }
 
 // Process is what a broker that answers says about itself.
@@ -107,6 +112,7 @@ func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status
 		return status{}, err
 	}
 	s := status{Sample: a.History.Current(), Endpoints: endpointsOf(a.Listeners.Registered())}
+	s.Problems = a.Problems()
 	s.Process = Process{
 		Version: cmp.Or(a.Version, "unknown"), LogDirs: a.logDirs(req),
 		Started: a.started.UTC().Truncate(time.Millisecond), UptimeMs: max(a.Now().Sub(a.started).Milliseconds(), 0),
@@ -121,6 +127,17 @@ func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status
 		}
 	}
 	return s, nil
+}
+
+// problems tells every user whether the broker is healthy, but the details only to those who may describe the cluster.
+func (a *answers) problems(_ context.Context, req api.Request, _ struct{}) ([]health.Problem, error) {
+	problems := a.Problems()
+	if len(problems) > 0 && !req.May(api.Describe, api.Cluster()) {
+		for i, p := range problems {
+			problems[i].Text = "the broker reports " + p.Kind + "; the details need DESCRIBE on the cluster"
+		}
+	}
+	return problems, nil
 }
 
 func (s *status) inspect(req api.Request, p *replica.Partition) {

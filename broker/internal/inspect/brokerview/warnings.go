@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"gregor/broker/internal/health"
 	"gregor/broker/internal/inspect/prose"
 )
 
@@ -124,6 +126,9 @@ func (b Broker) warnings() (all []Warning) {
 	if b.Process == nil {
 		return all
 	}
+	for _, p := range b.status.Problems {
+		all = append(all, problemWarning(b.ID, p))
+	}
 	if failed := b.status.Failed; failed.Count > 0 {
 		all = append(all, Warning{
 			Kind: "failed_replicas", Severity: Critical,
@@ -138,6 +143,26 @@ func (b Broker) warnings() (all []Warning) {
 		}
 	}
 	return all
+}
+
+// problemWarning splits the text of a problem at its first semicolon, after which comes the fix.
+func problemWarning(broker int32, p health.Problem) Warning {
+	cause, fix, _ := strings.Cut(p.Text, "; ")
+	w := Warning{
+		Kind: p.Kind, Severity: Attention,
+		Problem: fmt.Sprintf("Broker %d reports a problem.", broker),
+		Reason:  sentence(cause),
+		Fix:     sentence(cmp.Or(fix, "see the broker's log")),
+	}
+	if p.Fails {
+		w.Severity = Critical
+	}
+	return w
+}
+
+func sentence(text string) string {
+	first := min(len(text), 1)
+	return strings.ToUpper(text[:first]) + text[first:] + "."
 }
 
 func (d LogDir) warning(broker int32) (Warning, bool) {

@@ -54,6 +54,8 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 		return "It is kept because retention is unlimited."
 	case maintenance.KeepUntilRun:
 		return "It is beyond the retention, and waits for the next scheduled run" + n.nextRun() + "."
+	case maintenance.KeepForLeader:
+		return "It is beyond the retention, and is kept until the leader has deleted its records."
 	case archiver.NotArchived:
 		return "It is beyond the retention, and is kept until it has been archived."
 	case maintenance.KeepUndelivered:

@@ -13,6 +13,7 @@ import (
 	"gregor/cmd/gregor/internal/admin"
 	"gregor/cmd/gregor/internal/inventory"
 	"gregor/cmd/gregor/internal/placement"
+	"gregor/cmd/gregor/internal/question"
 	"gregor/cmd/gregor/internal/reassign"
 	"gregor/cmd/gregor/internal/terminal"
 	"gregor/cmd/gregor/internal/topology"
@@ -30,6 +31,7 @@ const (
 type status struct {
 	Verdict         string               `json:"verdict"`
 	Problems        []string             `json:"problems"`
+	Warnings        []string             `json:"warnings,omitempty"`
 	ClusterID       string               `json:"cluster_id"`
 	Controller      *int32               `json:"controller"`
 	Brokers         []brokerStatus       `json:"brokers"`
@@ -73,6 +75,7 @@ Replicas that a move is still adding do not count as missing.`,
   gregor cluster status --format json | jq -r .verdict`,
 		Args:              usage.Args,
 		ValidArgsFunction: cobra.NoFileCompletions,
+		PreRun:            func(*cobra.Command, []string) { s.ClientOptions = question.ClientOptions() },
 		RunE: s.Run(func(ctx context.Context, _ []string) error {
 			st, err := readStatus(ctx, s)
 			if err != nil {
@@ -96,8 +99,10 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 	var (
 		requests sync.WaitGroup
 		sizes    topology.Sizes
+		reported []question.Problem
 	)
 	requests.Go(func() { sizes = c.Sizes(ctx, s, nil) })
+	requests.Go(func() { reported = askProblems(ctx, s, c) })
 	settings := bestEffort(ctx, s, topology.MinISRKey+" is", func(ctx context.Context) (map[string]topology.Settings, error) {
 		return c.Settings(ctx, s)
 	})
@@ -113,7 +118,9 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 			return topology.Reassignments(ctx, s)
 		})
 	}
-	return assess(c, quorum, moves, settings, sizes), nil
+	st := assess(c, quorum, moves, settings, sizes)
+	st.addReported(reported)
+	return st, nil
 }
 
 // bestEffort turns a failure of read into a warning that begins with subject.
@@ -252,6 +259,9 @@ func (st *status) show(p *terminal.Page) {
 	}
 	p.Linef("")
 	st.showAdvice(p)
+	for _, w := range st.Warnings {
+		p.Linef("Warning: %s.", w)
+	}
 	if st.Verdict == healthy {
 		p.Linef("The cluster is healthy.")
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/connect"
+	"gregor/cmd/gregor/internal/question"
 	"gregor/cmd/gregor/internal/terminal"
 	"gregor/cmd/gregor/internal/topology"
 )
@@ -27,6 +28,7 @@ type report struct {
 	Offline         []string `json:"offline_partitions,omitempty"`
 	Failed          []string `json:"failed_partitions,omitempty"`
 	UnderReplicated []string `json:"under_replicated_partitions,omitempty"`
+	Warnings        []string `json:"warnings,omitempty"`
 }
 
 func (r report) show(p *terminal.Page) {
@@ -37,12 +39,27 @@ func (r report) show(p *terminal.Page) {
 	if len(r.UnderReplicated) > 0 {
 		p.Linef("under-replicated: %s", abridge(r.UnderReplicated))
 	}
+	for _, w := range r.Warnings {
+		p.Linef("warning: %s", w)
+	}
+}
+
+// add adds the warnings among a broker's problems, and returns the first problem that makes it unhealthy.
+func (r *report) add(problems []question.Problem) (failure error) {
+	for _, p := range problems {
+		if p.Fails {
+			failure = cmp.Or(failure, errors.New(p.Text))
+		} else {
+			r.Warnings = append(r.Warnings, p.Text)
+		}
+	}
+	return failure
 }
 
 // check asks the first bootstrap server that responds. It avoids advertised addresses, which are often unreachable
 // from inside the broker's own container.
 func check(ctx context.Context, connection *connect.Options, strict bool) (report, error) {
-	client, err := connection.Client(ctx)
+	client, err := connection.Client(ctx, question.ClientOptions()...)
 	if err != nil {
 		return report{}, err
 	}
@@ -58,10 +75,15 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 		if r, err = assess(metadata, strict); err == nil {
 			err = checkGroupsLoaded(ctx, seed)
 		}
-		// What the metadata says is out of date while the quorum has no leader, so that problem comes first.
+		// The broker's own problems may be the cause of all others, and what the metadata says is out of date while
+		// the quorum has no leader, so these come first.
+		own := r.add(question.Problems(ctx, seed))
 		quorum := askQuorum(ctx, seed, connection.Timeout/3)
-		if err = cmp.Or(quorum.CheckLeader(), err); err == nil && strict {
+		if err = cmp.Or(own, quorum.CheckLeader(), err); err == nil && strict {
 			err = quorum.CheckVoters()
+		}
+		if err == nil && strict && len(r.Warnings) > 0 {
+			err = errors.New(r.Warnings[0])
 		}
 		break
 	}

@@ -37,7 +37,7 @@ to the bootstrap address.`,
 	s := admin.NewSession(c, streams)
 	wait := c.Flags().Duration("wait", 0, "keep trying for this long")
 	c.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
-	strict := c.Flags().Bool("strict", false, "also fail if a partition is under-replicated or a voter is away")
+	strict := c.Flags().Bool("strict", false, "also fail if a partition is under-replicated, a voter is away or clocks differ")
 	c.Args = func(c *cobra.Command, args []string) error {
 		// pflag takes the value in "--wait 30s" for an argument, because the value is optional.
 		if len(args) == 1 && c.Flags().Changed("wait") {

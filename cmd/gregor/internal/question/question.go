@@ -26,15 +26,20 @@ var ErrNotGregor = errors.New("the cluster runs Apache Kafka or an older gregor,
 // Run is like s.Run, and connects with a client that can ask questions.
 func Run(s *admin.Session, run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
-		versions := kversion.Stable()
-		versions.SetMaxKeyVersion(peers.QuestionKey, 0)
-		s.ClientOptions = []kgo.Opt{
-			kgo.MaxVersions(versions),
-			kgo.SoftwareNameAndVersion(peers.SoftwareName, "cli"), // brokers hide the request from other software
-			// The request has no timeout of its own for the library to add. These are the bounds that it accepts.
-			kgo.RequestTimeoutOverhead(min(max(s.Connection.Timeout, time.Second), 15*time.Minute)),
-		}
+		// The request has no timeout of its own for the library to add. These are the bounds that it accepts.
+		timeout := kgo.RequestTimeoutOverhead(min(max(s.Connection.Timeout, time.Second), 15*time.Minute))
+		s.ClientOptions = append(ClientOptions(), timeout)
 		return s.Run(run)(c, args)
+	}
+}
+
+// ClientOptions returns the options without which a client cannot ask questions.
+func ClientOptions() []kgo.Opt {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(peers.QuestionKey, 0)
+	return []kgo.Opt{
+		kgo.MaxVersions(versions),
+		kgo.SoftwareNameAndVersion(peers.SoftwareName, "cli"), // brokers hide the request from other software
 	}
 }
 

@@ -1,0 +1,84 @@
+package clustertime
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/inspect/prose"
+)
+
+// Offset is how far the clock of one broker is from the time of the cluster.
+type Offset struct {
+	Broker   int32
+	Millis   int64 // positive if the clock is ahead
+	observer int32
+	// disputed is set if no majority tells the time. Millis is then measured from the observer's clock or, for the
+	// observer itself, from the clock that it remembers.
+	disputed bool
+}
+
+// Large reports whether the difference is above Tolerance.
+func (o Offset) Large() bool { return !skew(o.Millis).near(0) }
+
+// String names the broker, the difference and the fix.
+func (o Offset) String() string {
+	difference := prose.Millis(o.Millis) + " ahead of"
+	if o.Millis < 0 {
+		difference = prose.Millis(-o.Millis) + " behind"
+	}
+	switch {
+	case !o.disputed:
+		return fmt.Sprintf("the clock of broker %d is %s the cluster's time, and is ignored; set it, and keep it "+
+			"synchronized with NTP", o.Broker, difference)
+	case o.Broker == o.observer:
+		return fmt.Sprintf("the clock of broker %d is %s the time that it has kept so far, and data expires by the "+
+			"earlier of the two; set the clock, or restart the broker if the clock is right", o.Broker, difference)
+	}
+	return fmt.Sprintf("the clock of broker %d is %s that of broker %d, and data expires by the earlier of the two; "+
+		"set the wrong one, and keep both synchronized with NTP", o.Broker, difference, o.observer)
+}
+
+// offsets returns the offsets of the broker's own clock and of its peers, by broker id.
+func (v *votes) offsets(self int32, own skew, peers map[int32]reading) []Offset {
+	reference, latest := v.bounds(own)
+	mine := Offset{Broker: self, Millis: int64(own - reference), observer: self, disputed: !reference.near(latest)}
+	if mine.disputed {
+		mine.Millis = 0
+		if len(peers) == 0 {
+			mine.Millis = int64(own-reference) + int64(own-latest) // one of the two is own
+		}
+		reference = own
+	}
+	all := []Offset{mine}
+	for id, r := range peers {
+		all = append(all, Offset{id, int64(r.skew - reference), self, mine.disputed})
+	}
+	slices.SortFunc(all, func(a, b Offset) int { return cmp.Compare(a.Broker, b.Broker) })
+	return all
+}
+
+// Differences returns the offsets that are large.
+func (c *Clock) Differences() []Offset {
+	return slices.DeleteFunc(c.Offsets(), func(o Offset) bool { return !o.Large() })
+}
+
+// differenceLog limits the log lines about wrong clocks.
+type differenceLog struct {
+	logged map[int32]time.Time
+}
+
+func (l *differenceLog) write(logger *slog.Logger, differences []Offset) {
+	for _, o := range differences {
+		if at, ok := l.logged[o.Broker]; ok && time.Since(at) < logInterval {
+			continue
+		}
+		if l.logged == nil {
+			l.logged = make(map[int32]time.Time)
+		}
+		l.logged[o.Broker] = time.Now()
+		logger.Warn("clocks differ", "broker", o.Broker, "ahead_ms", o.Millis, "problem", o.String())
+	}
+}
