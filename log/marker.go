@@ -48,6 +48,13 @@ func (l *Log) appendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 	return l.write(b, &h, now, &m)
 }
 
+// CoordinatorEpoch returns the coordinator epoch of a producer's last marker, or -1.
+func (l *Log) CoordinatorEpoch(producerID int64) int32 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.producers.CoordinatorEpoch(producerID)
+}
+
 // rememberMarker notes a marker that is in the log at offset, in segment s. Log.mu must be held.
 func (l *Log) rememberMarker(s *segment, m producer.Marker, offset, now int64) {
 	done, ended := l.producers.AppendMarker(m, offset, l.producerTime(now))

@@ -12,6 +12,9 @@ type End struct {
 	Bump bool
 	// Fresh is as in Init.
 	Fresh int64
+	// Confirm says that the coordinator may have been replaced without knowing it. Without Bump, the end of a later
+	// transaction then looks like a repetition, so a repetition is answered only once the state is stored again.
+	Confirm bool
 }
 
 // End is an EndTxn. Answered when the decision is durable, with the producer that the client is from then on.
@@ -46,17 +49,26 @@ func (t *Txn) endKeeping(s *step, w Waiter, r *End) *kerr.Error {
 		t.prepare(s, w, r, 0)
 		return nil
 	}
-	return t.endAgain(s, w, r.Commit, r.Producer)
+	return t.endAgain(s, w, r, r.Producer)
 }
 
 // endAgain is for an end that was decided before.
-func (t *Txn) endAgain(s *step, w Waiter, commit bool, p Producer) *kerr.Error {
+func (t *Txn) endAgain(s *step, w Waiter, r *End, p Producer) *kerr.Error {
 	switch {
-	case commit && t.meta.state == CompleteCommit, !commit && t.meta.state == CompleteAbort:
+	case r.Commit && t.meta.state != CompleteCommit, !r.Commit && t.meta.state != CompleteAbort:
+		return kerr.InvalidTxnState
+	case r.Bump || !r.Confirm:
 		s.done(w, p)
 		return nil
 	}
-	return kerr.InvalidTxnState
+	t.store(s, t.meta, func(s *step, err *kerr.Error) {
+		if err != nil {
+			s.refuse(w, storeError(err))
+			return
+		}
+		s.done(w, p)
+	})
+	return nil
 }
 
 // endBumping ends a transaction of version 2. The same epoch is another end, the one before a repeated one.
@@ -74,7 +86,7 @@ func (t *Txn) endBumping(s *step, w Waiter, r *End) *kerr.Error {
 	}
 	switch {
 	case again:
-		return t.endAgain(s, w, r.Commit, now)
+		return t.endAgain(s, w, r, now)
 	case now != p:
 		return kerr.ProducerFenced
 	case t.meta.state != Ongoing && r.Commit:

@@ -45,6 +45,14 @@ func (s *State) CheckMarker(m Marker) error {
 	return nil
 }
 
+// CoordinatorEpoch returns the coordinator epoch of a producer's last marker, or -1.
+func (s *State) CoordinatorEpoch(id int64) int32 {
+	if e := s.producers[id]; e != nil {
+		return e.coord
+	}
+	return -1
+}
+
 // AppendMarker ends the producer's transaction with the marker at offset. ok is false if there was none open: the marker then changes
 // nothing but the epochs. Until SetHighWatermark passes offset, the transaction counts as open for FirstOpenOffset.
 func (s *State) AppendMarker(m Marker, offset, nowMillis int64) (c Completed, ok bool) {

@@ -38,6 +38,9 @@ func (c *Coordinator) handleEndTxn(ctx context.Context, req api.Request) wire.Re
 		Bump:     r.Version >= endBumpVersion,
 		Fresh:    -1,
 	}
+	if p, err := c.Find(r.TransactionalID); err != nil || p.Partition.Leadership().Replicated() {
+		end.Confirm = true
+	}
 	if end.Bump && r.ProducerEpoch >= txn.LastEpochs {
 		var err *kerr.Error
 		if end.Fresh, err = c.freshProducerID(ctx, r.TransactionalID); err != nil {

@@ -25,6 +25,9 @@ type Write struct {
 // markers from overtaking them (KIP-890). If this broker is the coordinator, it locks the transactional id. If not, it
 // asks the coordinator and uses replica.Verifications.
 //
+// Either coordinator may have been replaced without knowing it, and still take the transaction for open. Its successor's
+// marker has a higher coordinator epoch, so a verdict counts only if the producer's last marker in the partition does not.
+//
 // The caller drives each step, from one goroutine:
 //
 //  1. If NeedsPrepare, call Prepare and wait until Prepared.
@@ -51,6 +54,8 @@ type preparation struct {
 
 	reply    atomic.Pointer[txn.Reply]     // from this broker's coordinator; empty for another broker's
 	rejected map[txn.Partition]*kerr.Error // by another broker's; may be read once reply is set
+
+	coordinatorEpoch int32 // of that broker, or an earlier one; may be read once reply is set
 }
 
 // verification lasts no longer than the leader epoch in which it began. Under another leader, the partition may have
@@ -142,6 +147,7 @@ func (g *Guard) prepareRemote(prep *preparation) {
 		}
 	}
 	g.c.Go(func(ctx context.Context) {
+		prep.coordinatorEpoch = g.c.coordinatorEpoch(first.TransactionalID)
 		prep.rejected = g.c.verifyRemote(ctx, first)
 		prep.receive(txn.Reply{})
 	})
@@ -171,14 +177,9 @@ func (g *Guard) Enter(p *replica.Partition, sender txn.Producer) *kerr.Error {
 		return g.err
 	}
 	at := txn.Partition{Topic: p.Topic.Name, Number: p.Index}
-	if g.shard != nil {
-		if _, err := g.shard.Epoch(); err != nil {
-			return kerr.NotCoordinator // the next coordinator's markers do not wait for this lock
-		}
-		return g.locked.Machine().Admit(sender, at)
-	}
+	prep := g.preparation
 	var current *replica.Verification
-	if prep := g.preparation; prep != nil {
+	if prep != nil {
 		if err := prep.rejected[at]; err != nil {
 			return err
 		}
@@ -186,16 +187,33 @@ func (g *Guard) Enter(p *replica.Partition, sender txn.Producer) *kerr.Error {
 			current = v.Verification
 		}
 	}
-	if valid := p.Verifications.BlockMarkers(current); valid || g.isOpenIn(p) {
-		return nil
+	// The markers of a later coordinator do not wait for the lock of the transactional id.
+	valid := p.Verifications.BlockMarkers(current)
+	var err *kerr.Error
+	switch {
+	case g.shard != nil:
+		err = g.admitLocally(p, at, sender)
+	case valid && p.Log.CoordinatorEpoch(sender.ID) <= prep.coordinatorEpoch, g.isOpenIn(p):
+	default:
+		err = kerr.CoordinatorNotAvailable // a marker may have come first; the retry gets the coordinator's verdict
 	}
-	p.Verifications.UnblockMarkers()
-	return kerr.CoordinatorNotAvailable // a marker may have come first; the retry gets the coordinator's verdict
+	if err != nil {
+		p.Verifications.UnblockMarkers()
+	}
+	return err
+}
+
+// admitLocally returns the verdict of this broker's coordinator.
+func (g *Guard) admitLocally(p *replica.Partition, at txn.Partition, sender txn.Producer) *kerr.Error {
+	if epoch, err := g.shard.Epoch(); err != nil || p.Log.CoordinatorEpoch(sender.ID) > epoch {
+		return kerr.NotCoordinator
+	}
+	return g.locked.Machine().Admit(sender, at)
 }
 
 // Leave ends the append that Enter admitted.
 func (g *Guard) Leave(p *replica.Partition) {
-	if g.shard == nil && !g.unverified {
+	if !g.unverified {
 		p.Verifications.UnblockMarkers()
 	}
 }

@@ -52,6 +52,17 @@ func (c *Coordinator) verifyRemote(ctx context.Context, w Write) map[txn.Partiti
 	return rejected
 }
 
+// coordinatorEpoch returns the epoch of a transactional id's coordinator as this broker knows it, or -1. A broker that
+// was elected under this epoch or a later one has every decision of earlier coordinators, even before it hears of its
+// election, because it was in the ISR.
+func (c *Coordinator) coordinatorEpoch(id string) int32 {
+	n, err := c.PartitionFor(id)
+	if p := c.partitionAt(txn.Partition{Topic: c.Topic(), Number: n}); err == nil && p != nil {
+		return p.LeaderEpoch()
+	}
+	return -1
+}
+
 // requestCoordinator sends a request to the coordinator of a transactional id.
 func (c *Coordinator) requestCoordinator(
 	ctx context.Context, id string, req *kmsg.AddPartitionsToTxnRequest,
