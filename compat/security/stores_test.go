@@ -61,6 +61,7 @@ func TestStores(t *testing.T) {
 	ca := newAuthority(t)
 	makeStores(ca)
 	t.Run("accepted", func(t *testing.T) { testAcceptedStores(t, ca) })
+	t.Run("trust", func(t *testing.T) { testTrustIsJavas(t, ca) })
 	t.Run("refused", func(t *testing.T) { testRefusedStarts(t, ca) })
 }
 

@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"software.sslmate.com/src/go-pkcs12"
 )
 
 const year = 365 * 24 * time.Hour
@@ -67,6 +69,14 @@ func create(t testing.TB, template *x509.Certificate, issuer *Identity) *Identit
 
 // KeyStore returns the key and the certificate as the content of a PEM key store.
 func (id *Identity) KeyStore() string { return id.KeyPEM + id.CertificatePEM }
+
+// PKCS12 returns a key store with an empty password that has further certificates, none of them marked as trusted.
+func (id *Identity) PKCS12(t testing.TB, more ...*x509.Certificate) string {
+	t.Helper()
+	data, err := pkcs12.Modern.Encode(id.Key, id.Certificate, more, "")
+	check(t, err)
+	return string(data)
+}
 
 // Client returns the configuration of a client that trusts ca and presents id, which may be nil.
 func (ca *Identity) Client(id *Identity) *tls.Config {

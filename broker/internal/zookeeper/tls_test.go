@@ -7,12 +7,14 @@ import (
 	"encoding/pem"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/certtest"
 )
 
 func TestPEMFilesSavedOnWindows(t *testing.T) {
@@ -46,5 +48,20 @@ func TestPEMFilesSavedOnWindows(t *testing.T) {
 		if _, _, err := loadTLS(conf); err != nil {
 			t.Errorf("%v: %v", e, err)
 		}
+	}
+}
+
+func TestTrustStoreIgnoresUnmarkedCertificates(t *testing.T) {
+	own, other := certtest.NewAuthority(t, "own"), certtest.NewAuthority(t, "other")
+	conf, _, err := config.NewServer(config.Layer{Values: map[string]string{
+		"zookeeper.connect": "localhost:2181", "zookeeper.ssl.client.enable": "true",
+		"zookeeper.ssl.truststore.location": certtest.File(t, own.PKCS12(t, other.Certificate)),
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, warning, err := loadTLS(conf)
+	if err != nil || !c.RootCAs.Equal(own.Client(nil).RootCAs) || !strings.Contains(warning, "CN=other") {
+		t.Errorf("got %q, %v, want trust in CN=own only and a warning about CN=other", warning, err)
 	}
 }
