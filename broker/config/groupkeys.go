@@ -52,7 +52,7 @@ func deliveryKeys() []key {
 		{name: "errors.deadletterqueue.topic.name", typ: String, def: "",
 			doc: "Topic for the records that a share group rejects or gives up. Empty for none."},
 		{name: "errors.deadletterqueue.copy.record.enable", typ: Boolean, def: "false",
-			doc: "Whether a dead letter has the key and the value of its record, or only headers that point to it."},
+			doc: "Whether a dead letter has the key, value and headers of its record, or only headers that point to it."},
 	}
 }
 

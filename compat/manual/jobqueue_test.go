@@ -2,9 +2,12 @@ package manual
 
 import (
 	"bufio"
+	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -41,4 +44,43 @@ func TestJobQueue(t *testing.T) {
 	}
 	check(t, cmd.Process.Signal(os.Interrupt))
 	check(t, cmd.Wait())
+}
+
+// TestReplayKeepsJobs runs the page's line for dead letters on jobs that lines of text cannot carry.
+func TestReplayKeepsJobs(t *testing.T) {
+	t.Parallel()
+	sh := newShell(t)
+	sh.run("gregor serve")
+	sh.run(`gregor topic create jobs
+gregor topic create dlq.jobs -c errors.deadletterqueue.group.enable=true
+gregor config set --group workers --yes share.auto.offset.reset=earliest \
+	errors.deadletterqueue.topic.name=dlq.jobs errors.deadletterqueue.copy.record.enable=true
+gregor produce jobs --format json <<'END'
+{"key":"a","value":"one\ntwo\r\nthree","headers":[{"key":"trace","value":"7"},{"key":"trace","value":null}]}
+{"key_base64":"/wA=","value_base64":"//4ACg0=","headers":[{"key":"sum","value_base64":"gA=="}]}
+{"key":"","value":""}
+{"key":"d","value":null}
+END
+gregor consume jobs --share workers --count 4 --ack reject
+gregor consume dlq.jobs --count 4`)
+	line := readCode(t, "docs/job-queue.md", "sh")
+	sh.run(line)
+	sh.run(line) // sends nothing twice
+
+	var jobs []string
+	for printed := range strings.Lines(sh.run("gregor consume jobs --to end --format json")) {
+		var job map[string]any
+		check(t, json.Unmarshal([]byte(printed), &job))
+		headers, _ := job["headers"].([]any)
+		job["headers"] = slices.DeleteFunc(headers, func(h any) bool { return strings.Contains(fmt.Sprint(h), "__dlq.") })
+		job["offset"], job["timestamp"] = nil, nil
+		jobs = append(jobs, fmt.Sprintf("%q", job))
+	}
+	if len(jobs) != 8 {
+		t.Fatalf("4 jobs and their replay are %d records:\n%s", len(jobs), strings.Join(jobs, "\n"))
+	}
+	sent, replayed := slices.Sorted(slices.Values(jobs[:4])), slices.Sorted(slices.Values(jobs[4:]))
+	if !slices.Equal(sent, replayed) {
+		t.Errorf("sent:\n%s\nreplayed:\n%s", strings.Join(sent, "\n"), strings.Join(replayed, "\n"))
+	}
 }

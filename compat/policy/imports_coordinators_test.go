@@ -36,7 +36,7 @@ func coordinatorImports() map[string]internalRow {
 			"broker/config broker/quota log wire",
 		},
 		"deadletter": {
-			"cluster groupconfig kafkaerr loglimit produce replica sharepartition sharestate",
+			"api cluster coordinator duetime groupconfig kafkaerr loglimit produce relay replica sharepartition sharestate",
 			"broker/config broker/controller log log/batch",
 		},
 	}

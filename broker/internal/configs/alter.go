@@ -92,7 +92,7 @@ func (h *Handlers) alter(ctx context.Context, req api.Request, res resource, val
 		if res.name == "" {
 			return kafkaerr.New(kerr.InvalidRequest, "Default group resources are not allowed.")
 		}
-		return h.Groups.Alter(ctx, res.name, validateOnly, validated(change, h.Settings.Current().ValidateGroup))
+		return h.alterGroup(ctx, req, res.name, validateOnly, change)
 	}
 	return kafkaerr.New(kerr.InvalidRequest, "Unknown resource type %d", res.kind)
 }

@@ -1,8 +1,10 @@
 // Package deadletter writes the records that a share group gives up on to the group's dead-letter topic (KIP-1191).
 //
 // The broker has one [Writer], and each share partition that it leads has a [Queue]. A dead letter names its record in
-// Kafka's headers, and has the record's key and value if the group asks for that. It goes to the source's partition
-// number modulo the number of partitions, on this broker or another.
+// Kafka's headers, and has the record's key, value and headers if the group asks for that. It goes to the source's
+// partition number modulo the number of partitions, on this broker or another.
+//
+// The broker writes in its own name. Rights are checked when a group is configured, with the help of [Rights].
 //
 // # Guarantees
 //

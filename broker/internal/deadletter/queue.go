@@ -150,6 +150,7 @@ func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLett
 		source:     source.Partition(q.key.Partition),
 		letters:    letters,
 		copy:       settings.CopyDeadLetters,
+		delayed:    target.Topic.Config().Delivery.To != "",
 		timestamp:  w.config.Now().UnixMilli(),
 		maxBytes:   min(int(target.Topic.Config().MaxMessageBytes), maxBatchBytes),
 		maxRecords: count(letters),

@@ -231,3 +231,37 @@ func TestDoneOnlyAfterTheSync(t *testing.T) {
 		t.Errorf("%d dead letters were done before the sync, and there are %d batches; want 0 and 2", early, batches)
 	}
 }
+
+func TestCopyKeepsTheHeadersOfTheRecord(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	f.client.CreateTopic("dlq.jobs", 1, acceptKey, "true")
+	f.client.CreateTopic("dlq.later", 1, acceptKey, "true", "gregor.deliver.to", "jobs", "gregor.deliver.after.ms", "86400000")
+	var builder batch.Builder
+	builder.Reset(batch.Options{})
+	var headers []batch.RecordHeader
+	for _, key := range []string{"trace", "__dlq.errors.offset", uncopied, "trace", "gregor-deliver-after"} {
+		headers = append(headers, batch.RecordHeader{Key: key, Value: []byte("1s")})
+	}
+	builder.Append(kafkatest.NowMillis(), nil, []byte("bad"), headers...)
+	builder.Append(kafkatest.NowMillis(), nil, []byte("bare"))
+	job, err := builder.Finish(nil)
+	brokertest.Must(t, err)
+	kafkatest.WantCode(t, "produce", f.client.Produce("jobs", 0, job).ErrorCode, nil)
+
+	for i, c := range []struct{ topic, want string }{
+		{"dlq.jobs", "trace=1s trace=1s gregor-deliver-after=1s"},
+		{"dlq.later", "trace=1s trace=1s"},
+	} {
+		configure(f.client, c.topic, true)
+		f.reject(0, 1)
+		f.awaitDone(int64(2 * (i + 1)))
+		letters := read(t, f.client, c.topic, 0)
+		wantLetters(t, letters, "0:bad 1:bare")
+		const kafkas = 6
+		if got := strings.Join(letters[0].headers[kafkas:], " "); got != c.want || len(letters[1].headers) != kafkas {
+			t.Errorf("%s has the headers %q and %q, want %q after Kafka's in the first only",
+				c.topic, letters[0].headers, letters[1].headers, c.want)
+		}
+	}
+}

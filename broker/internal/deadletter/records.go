@@ -3,6 +3,7 @@ package deadletter
 import (
 	"strconv"
 
+	"gregor/broker/internal/duetime"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharepartition"
 	"gregor/log/batch"
@@ -43,6 +44,8 @@ type batchPlan struct {
 	source  *replica.Partition
 	letters []sharepartition.DeadLetter
 	copy    bool
+	// delayed says that the dead-letter topic has gregor.deliver.to.
+	delayed bool
 	// whyUncopied, if set, replaces the copy.
 	whyUncopied string
 	timestamp   int64
@@ -81,6 +84,11 @@ letters:
 			offsetText = strconv.AppendInt(offsetText[:0], offset, 10)
 			headers[offsetHeader].Value = offsetText
 			own := headers
+			for h := range record.headers.All() {
+				if p.keeps(h.Key) {
+					own = append(own, h)
+				}
+			}
 			if record.missing != "" {
 				own = append(own, batch.RecordHeader{Key: headerUncopied, Value: []byte(record.missing)})
 			}
@@ -97,6 +105,17 @@ letters:
 	}
 	b.bytes, err = builder.Finish(nil)
 	return b, err
+}
+
+// keeps reports whether a header of a record goes into its dead letter.
+func (p *batchPlan) keeps(header string) bool {
+	switch header {
+	case headerTopic, headerPartition, headerOffset, headerGroup, headerDeliveryCount, headerMessage, headerUncopied:
+		return false // from an earlier dead letter that was sent to the queue again
+	case duetime.AtHeader, duetime.AfterHeader:
+		return !p.delayed // such a topic might reject the dead letter for ever
+	}
+	return true
 }
 
 func (b *built) note(offset int64, r original) {

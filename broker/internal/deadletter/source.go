@@ -15,6 +15,7 @@ const recordGone = "the record was removed by retention or compaction"
 // original is what a dead letter copies from its record.
 type original struct {
 	key, value []byte
+	headers    batch.Headers
 	codec      batch.Codec // of the record's batch
 	// missing says why there is nothing to copy. Trying again would not help.
 	missing string
@@ -45,7 +46,7 @@ func (c *cursor) read(offset int64) (original, error) {
 	if !c.more || c.record.Offset > offset {
 		return original{missing: cmp.Or(c.unusable, recordGone)}, nil
 	}
-	return original{key: c.record.Key, value: c.record.Value, codec: c.codec}, nil
+	return original{key: c.record.Key, value: c.record.Value, headers: c.record.Headers, codec: c.codec}, nil
 }
 
 // load moves to the first batch that ends at or after offset.

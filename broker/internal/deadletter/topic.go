@@ -13,8 +13,8 @@ import (
 	"gregor/broker/internal/replica"
 )
 
-// acceptKey is the setting with which a topic accepts dead letters. No ACL is checked for them, so without it anyone
-// who may configure a group could write to any topic.
+// acceptKey is the setting with which a topic accepts dead letters. Kafka checks no ACL for them, and relies on
+// this alone.
 const acceptKey = "errors.deadletterqueue.group.enable"
 
 // findTarget returns the partition for the dead letters of a source partition. It creates the topic if it may.

@@ -50,7 +50,7 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 		Example: `  gregor consume test
   gregor consume orders --from 10m --to end --format json
   gregor consume orders --partition 2 --from 1500 --count 1
-  gregor consume orders --group archive --to end >> orders.txt
+  gregor consume orders --group archive --to end --format json >> orders.jsonl
   gregor consume jobs --share workers --count 1`,
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(o.cluster.CompleteTopics, cobra.ShellCompDirectiveNoFileComp),

@@ -1,0 +1,130 @@
+package deadletter_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/acl"
+	"gregor/broker/internal/api"
+	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/kafkatest"
+)
+
+const groupResource = kmsg.ConfigResourceTypeGroupConfig
+
+func withAlice(more ...string) []string {
+	return quickShareGroups(append(brokertest.WithUsers("admin", "alice"), append(more,
+		"authorizer.class.name", config.StandardAuthorizer, "super.users", "User:admin")...)...)
+}
+
+func allowAlice(admin *kafkatest.Client, op kmsg.ACLOperation, on api.Resource) {
+	resp := kafkatest.Do[*kmsg.CreateACLsResponse](admin, 3, &kmsg.CreateACLsRequest{
+		Creations: []kmsg.CreateACLsRequestCreation{{
+			ResourceType: on.Type, ResourceName: on.Name, ResourcePatternType: acl.Literal,
+			Principal: "User:alice", Host: "*", Operation: op, PermissionType: acl.Allow,
+		}},
+	})
+	kafkatest.WantCode(admin.T, "create an ACL", resp.Results[0].ErrorCode, nil)
+}
+
+func set(c *kafkatest.Client, key, value string) string {
+	return c.IncrementalAlter(groupResource, group, false, kafkatest.Set(key, value))
+}
+
+func isDenial(result, text string) bool {
+	return strings.HasPrefix(result, fmt.Sprint(kerr.TopicAuthorizationFailed.Code, " ")) && strings.Contains(result, text)
+}
+
+func wantDenied(t *testing.T, result, text string) {
+	t.Helper()
+	if !isDenial(result, text) {
+		t.Errorf("got %q, want TOPIC_AUTHORIZATION_FAILED with %q", result, text)
+	}
+}
+
+func wantAllowed(t *testing.T, result string) {
+	t.Helper()
+	if !strings.HasPrefix(result, "0 ") {
+		t.Errorf("got %q, want no error", result)
+	}
+}
+
+func TestNamingTheTopicNeedsWrite(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, t.TempDir(), withAlice()...)
+	admin, alice := b.DialAs("admin"), b.DialAs("alice")
+	admin.CreateTopic("dlq.theirs", 1, acceptKey, "true")
+	allowAlice(admin, api.AlterConfigs, api.Group(group))
+	allowAlice(admin, api.Write, api.Topic("dlq.mine"))
+
+	for _, name := range []string{"dlq.theirs", " dlq.theirs ", "dlq.missing"} {
+		wantDenied(t, set(alice, topicKey, name), "needs WRITE")
+		wantDenied(t, alice.IncrementalAlter(groupResource, group, true, kafkatest.Set(topicKey, name)), "needs WRITE")
+		wantDenied(t, alice.AlterConfigs(groupResource, group, false, topicKey, name), "needs WRITE")
+	}
+	wantAllowed(t, set(alice, topicKey, "dlq.mine"))
+
+	// She may keep or stop what somebody else has set up, but not add her own bytes to it.
+	wantAllowed(t, set(admin, topicKey, "dlq.theirs"))
+	wantDenied(t, set(alice, copyKey, "true"), "needs WRITE")
+	wantAllowed(t, set(admin, copyKey, "true"))
+	wantAllowed(t, set(alice, "share.auto.offset.reset", "earliest"))
+	wantAllowed(t, alice.AlterConfigs(groupResource, group, false, topicKey, "dlq.theirs", copyKey, "true"))
+	wantAllowed(t, set(alice, copyKey, "false"))
+	wantAllowed(t, set(alice, topicKey, ""))
+}
+
+func TestAutomaticCreationNeedsCreate(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, t.TempDir(), withAlice(autoCreate, "true")...)
+	admin, alice := b.DialAs("admin"), b.DialAs("alice")
+	admin.CreateTopic("dlq.old", 1, acceptKey, "true")
+	allowAlice(admin, api.AlterConfigs, api.Group(group))
+	allowAlice(admin, api.Write, api.Topic("*"))
+
+	wantAllowed(t, set(alice, topicKey, "dlq.old"))
+	wantDenied(t, set(alice, topicKey, "dlq.new"), "needs CREATE")
+	allowAlice(admin, api.Create, api.Topic("dlq.new"))
+	wantAllowed(t, set(alice, topicKey, "dlq.new"))
+}
+
+// One of the two brokers has to ask the other, which coordinates the group.
+func TestCopyingNeedsRead(t *testing.T) {
+	t.Parallel()
+	cluster := brokertest.StartCluster(t, 2,
+		withAlice("offsets.topic.replication.factor", "1", "share.coordinator.state.topic.replication.factor", "1")...)
+	admin := cluster.Controller().DialAs("admin")
+	admin.CreateTopic("payroll", 1)
+	allowAlice(admin, api.AlterConfigs, api.Group(group))
+	allowAlice(admin, api.Write, api.Topic("dlq.mine"))
+	join := kmsg.NewPtrShareGroupHeartbeatRequest()
+	join.GroupID, join.MemberID, join.SubscribedTopicNames = group, "AAAAAAAAAAAAAAAAAAAAAQ", []string{"payroll"}
+	kafkatest.WaitFor(t, func() bool {
+		node, _, code := admin.Coordinator(4, 0, group)
+		return code == 0 && cluster.Brokers[node].Topic("payroll") != nil &&
+			kafkatest.Do[*kmsg.ShareGroupHeartbeatResponse](cluster.Brokers[node].DialAs("admin"), 1, join).ErrorCode == 0
+	})
+
+	// ACLs reach the other broker a moment later.
+	awaitEverywhere := func(want func(result string) bool) {
+		for _, b := range cluster.Running() {
+			alice := b.DialAs("alice")
+			kafkatest.WaitFor(t, func() bool {
+				return want(alice.AlterConfigs(groupResource, group, true, topicKey, "dlq.mine", copyKey, "true"))
+			})
+		}
+	}
+	awaitEverywhere(func(got string) bool { return isDenial(got, "needs READ on every topic of the group") })
+	allowAlice(admin, api.Describe, api.Topic("payroll"))
+	awaitEverywhere(func(got string) bool { return isDenial(got, "payroll") })
+	alice := cluster.Controller().DialAs("alice")
+	wantAllowed(t, set(alice, topicKey, "dlq.mine"))
+	wantDenied(t, set(alice, copyKey, "true"), "needs READ")
+	allowAlice(admin, api.Read, api.Topic("payroll"))
+	awaitEverywhere(func(got string) bool { return strings.HasPrefix(got, "0 ") })
+}
