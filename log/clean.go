@@ -98,11 +98,14 @@ func (l *Log) firstDirty(list segments) int64 {
 
 // cleanEnd is the number of the first segment that may not be cleaned.
 func (l *Log) cleanEnd(list segments, first, minLagMs int64) (int, error) {
+	if l.rebuild.Load() != nil {
+		return 0, nil
+	}
 	end := max(min(list.find(l.LastStable()), len(list)-1), 0)
 	if minLagMs <= 0 {
 		return end, nil
 	}
-	youngest := l.now().UnixMilli() - minLagMs
+	youngest := l.earliestMs() - minLagMs
 	for i := max(list.find(first), 0); i < end; i++ {
 		at, err := list[i].lastTime()
 		if err != nil {
@@ -186,7 +189,7 @@ func (l *Log) Clean(ctx context.Context, o CleanOptions) (Cleaned, error) {
 	c := &clean{Log: l, ctx: ctx, options: o, buf: make([]byte, max(o.BufferBytes, chunkBytes))}
 	c.truncationsBefore = l.truncations.Load()
 	err := c.run()
-	if errors.Is(err, errSegmentGone) || errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, errSegmentGone) || errors.Is(err, fs.ErrNotExist) || err != nil && c.truncated() {
 		err = ErrCleanAgain
 	}
 	if l.closed.Load() && err != nil {
@@ -261,7 +264,7 @@ func (c *clean) run() error {
 func (c *clean) advance(first int64) {
 	c.flush.Lock()
 	defer c.flush.Unlock()
-	if c.truncated() {
+	if c.truncated() || c.rebuild.Load() != nil {
 		return
 	}
 	if list := *c.Log.list.Load(); c.firstDirty(list) == first && c.done.Next <= min(list.active().base, c.synced.Load()) {
@@ -314,13 +317,19 @@ func (c *clean) makeFilter(first int64) error {
 	if err != nil {
 		return err
 	}
-	rules := compact.Rules{Now: c.now().UnixMilli(), DeleteRetentionMs: c.options.DeleteRetentionMs, RoundEnd: c.bound, Producers: c.lastBatches()}
+	now := c.now().UnixMilli()
+	earliest := min(c.earliestMs(), now)
+	rules := compact.Rules{Now: now, UncertaintyMs: now - earliest, DeleteRetentionMs: c.options.DeleteRetentionMs,
+		RoundEnd: c.bound, Producers: c.lastBatches()}
 	c.filter = compact.NewFilter(c.index, rules, aborted)
 	c.legacy = math.MinInt64
 	if i := c.list.find(first - 1); i >= 0 {
 		written, err := c.list[i].modified()
 		if err != nil {
 			return err
+		}
+		if c.earliest != nil { // in a cluster, the file may have been written under a clock that was ahead
+			written = min(written, earliest)
 		}
 		c.legacy = written - c.options.DeleteRetentionMs
 	}

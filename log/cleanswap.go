@@ -139,7 +139,7 @@ func (c *clean) exchange(fresh *segment, old segments) (snapshots []int64) {
 	next := list[i+len(old)]
 	c.liftHigh(old, next.base)
 	changed := slices.Concat(list[:i], segments{fresh}, list[i+len(old):])
-	c.Log.list.Store(&changed)
+	c.purges.add(c.filter.TakePurged(), func() { c.Log.list.Store(&changed) })
 	newest, _ := c.snapshots.newest()
 	c.snapshots.offsets = slices.DeleteFunc(c.snapshots.offsets, func(offset int64) bool {
 		if offset == newest || offset <= fresh.base || offset >= next.base {

@@ -110,6 +110,7 @@ func (c *clean) fill(out *output, old segments) error {
 			return err
 		}
 		c.filter.KeepLegacyDeletes = written > c.legacy
+		c.filter.KeepDeletesFrom(c.purges.heldFrom())
 		if err := c.entries(s, s.base, func(b []byte) (bool, error) { return true, c.pass(out, b) }); err != nil {
 			return err
 		}

@@ -38,12 +38,12 @@ func (l *Log) takeInventory() (*inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	swapped, err := l.endSwaps(entries)
-	if err != nil {
-		return nil, err
-	}
-	if swapped {
-		if entries, err = l.fs.List(dir); err != nil {
+	for _, finish := range []func([]fs.DirEntry) (bool, error){l.endRebuild, l.endSwaps} {
+		changed, err := finish(entries)
+		if err == nil && changed {
+			entries, err = l.fs.List(dir)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -48,6 +48,8 @@ type Log struct {
 	synced atomic.Int64
 	// cleanBelow is the first offset that compaction has not seen; a hint until firstDirty has looked at it.
 	cleanBelow atomic.Int64
+	// rebuild is the copy that is to replace the log, or nil. Stored under files.
+	rebuild atomic.Pointer[Rebuild]
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
 
@@ -75,6 +77,7 @@ type Log struct {
 	flush     flushState
 	waiters   waiters
 	suspicion suspicion
+	purges    purges
 	otherExts []string // see FoundAtOpen; written only by Open
 }
 

@@ -27,6 +27,7 @@ func Open(o Options) (*Log, error) {
 		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
 	l.snapshots.offsets = r.inv.snapshots
+	l.purges.add(l.EndOffset(), nil)
 	l.changed = l.changed || !r.clean
 	if err := r.proveUnsynced(); err != nil {
 		l.Abandon()

@@ -11,6 +11,8 @@ import (
 type Rules struct {
 	Now               int64 // milliseconds
 	DeleteRetentionMs int64 // delete.retention.ms
+	// UncertaintyMs is how far Now may be ahead of the true time. A delete horizon must have passed by that much.
+	UncertaintyMs int64
 	// RoundEnd is the first offset that the round may not touch: the batch that ends there stays.
 	RoundEnd int64
 	// Producers are the last batches of the producers that the log knows.
@@ -45,11 +47,35 @@ type Filter struct {
 	keep    []bool
 	still   []Aborted
 	stats   Stats
+
+	keepFrom    int64 // see KeepDeletesFrom
+	purgedBelow int64 // see TakePurged
 }
 
 // NewFilter makes a filter. aborted are the aborted transactions of the log from its first segment to the end of the index's last, by first offset.
 func NewFilter(x *Index, r Rules, aborted []Aborted) *Filter {
-	return &Filter{index: x, rules: r, txns: newTransactions(aborted)}
+	return &Filter{index: x, rules: r, txns: newTransactions(aborted), keepFrom: math.MaxInt64}
+}
+
+// KeepDeletesFrom keeps the tombstones and markers from offset on even after their delete horizon, for a replica that
+// has yet to copy them.
+func (f *Filter) KeepDeletesFrom(offset int64) { f.keepFrom = offset }
+
+// TakePurged returns the offset after the last tombstone or marker that was removed for its age since the last call, or
+// 0 if there was none.
+func (f *Filter) TakePurged() int64 {
+	below := f.purgedBelow
+	f.purgedBelow = 0
+	return below
+}
+
+// purge reports whether an expired tombstone or marker may be removed, and notes that it is.
+func (f *Filter) purge(offset int64) bool {
+	if offset >= f.keepFrom {
+		return false
+	}
+	f.purgedBelow = offset + 1
+	return true
 }
 
 // Stats returns the counts so far.
@@ -143,7 +169,7 @@ func (f *Filter) judge(h *batch.Header, b []byte) (v verdict, err error) {
 			return v, err
 		}
 		horizon, stamped := h.DeleteHorizon()
-		v.discard = v.free && stamped && horizon <= f.rules.Now
+		v.discard = v.free && stamped && f.passed(horizon) && f.purge(h.LastOffset())
 	} else {
 		v.free = f.txns.data(h)
 		v.discard = v.free
@@ -228,7 +254,7 @@ func (f *Filter) record(h *batch.Header, rec *batch.Record) bool {
 	case rec.Offset < f.index.offsets.get(rec.Key):
 		return false
 	}
-	return rec.Value != nil || f.keepsTombstone(h)
+	return rec.Value != nil || f.keepsTombstone(h) || !f.purge(rec.Offset)
 }
 
 func (f *Filter) keepsTombstone(h *batch.Header) bool {
@@ -236,8 +262,10 @@ func (f *Filter) keepsTombstone(h *batch.Header) bool {
 		return f.KeepLegacyDeletes
 	}
 	horizon, stamped := h.DeleteHorizon()
-	return !stamped || f.rules.Now < horizon
+	return !stamped || !f.passed(horizon)
 }
+
+func (f *Filter) passed(horizon int64) bool { return horizon <= f.rules.Now-f.rules.UncertaintyMs }
 
 // legacy passes a message of magic 0 or 1, or a compressed set of them.
 func (f *Filter) legacy(dst, b []byte, e *batch.Entry) ([]byte, error) {

@@ -116,12 +116,19 @@ func (f *fetcher) noteTruncation(p *partition, end, high int64) {
 // followStart raises the log start towards the leader's, while the partition goes on fetching.
 func (f *fetcher) followStart(ctx context.Context, p *partition) {
 	start := min(p.leaderStart, p.Log.HighWatermark())
-	if p.movingStart || !p.confirmed || start <= p.Log.StartOffset() {
+	if p.movingStart || !p.confirmed || start <= p.Log.StartOffset() || p.keepsOldState() && !p.hasRewrite() {
 		return
 	}
 	p.movingStart = true
 	f.movingStarts++
-	f.inBackground(ctx, p, startMoved, func() error { return f.Dirs.FollowStart(p.ID(), p.follower, start) })
+	f.inBackground(ctx, p, startMoved, func() error {
+		if p.keepsOldState() {
+			if err := p.Log.Flush(); err != nil { // flush.messages may be above 1
+				return err
+			}
+		}
+		return f.Dirs.FollowStart(p.ID(), p.follower, start)
+	})
 }
 
 // startMoved tells the leader of the new log start, for which a DeleteRecords may be waiting.

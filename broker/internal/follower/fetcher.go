@@ -61,6 +61,7 @@ type fetcher struct {
 
 	movingStarts int
 	diskSlots    map[string]chan struct{} // by log directory
+	copierSlots  chan struct{}
 
 	connectionLog, partitionLog loglimit.Limiter
 }
@@ -78,6 +79,8 @@ func newFetcher(s *shared, id fetcherID) *fetcher {
 		unverified: set{},
 		limited:    set{},
 		diskSlots:  map[string]chan struct{}{},
+
+		copierSlots: make(chan struct{}, copiersPerLeader),
 	}
 }
 

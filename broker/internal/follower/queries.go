@@ -108,11 +108,7 @@ func (f *fetcher) returnToRange(ctx context.Context, partitions []*partition) er
 	if len(partitions) == 0 {
 		return nil
 	}
-	ends, err := f.listOffsets(ctx, partitions, latestTimestamp)
-	if err != nil {
-		return err
-	}
-	starts, err := f.listOffsets(ctx, partitions, earliestTimestamp)
+	starts, ends, err := f.ranges(ctx, partitions)
 	if err != nil {
 		return err
 	}
@@ -121,6 +117,8 @@ func (f *fetcher) returnToRange(ctx context.Context, partitions []*partition) er
 		switch err := errors.Join(start.err, end.err); {
 		case err != nil:
 			f.fail(p, err)
+		case p.at.offset < start.offset && p.keepsOldState() && p.Log.StartOffset() < p.at.offset:
+			f.startCopier(ctx, p)
 		case p.at.offset < start.offset:
 			f.startOver(ctx, p, start.offset)
 		case p.at.offset > end.offset && end.offset >= 0:
@@ -133,6 +131,14 @@ func (f *fetcher) returnToRange(ctx context.Context, partitions []*partition) er
 		}
 	}
 	return nil
+}
+
+// ranges asks where the leader's logs start and end.
+func (f *fetcher) ranges(ctx context.Context, partitions []*partition) (starts, ends offsetResults, err error) {
+	if ends, err = f.listOffsets(ctx, partitions, latestTimestamp); err == nil {
+		starts, err = f.listOffsets(ctx, partitions, earliestTimestamp)
+	}
+	return starts, ends, err
 }
 
 // listOffsets asks as a replica, for which the latest offset is the log end and not the high watermark.

@@ -61,6 +61,9 @@ func (p *shard) compact(ctx context.Context) error {
 	if !p.AwaitCommitted(l.EndOffset(), func() bool { return ctx.Err() != nil }) {
 		return l.Err()
 	}
+	if err := l.Flush(); err != nil { // flush.messages may be above 1
+		return err
+	}
 	if err := l.AdvanceStart(start); err != nil {
 		return err
 	}

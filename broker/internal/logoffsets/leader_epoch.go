@@ -36,6 +36,9 @@ func (h *Handler) handleOffsetForLeaderEpoch(
 			leader, err := findLeader(t, p.Partition, p.CurrentLeaderEpoch)
 			if one.ErrorCode = kafkaerr.Code(cmp.Or(denied, err)); one.ErrorCode == 0 {
 				one.LeaderEpoch, one.EndOffset = endOfEpoch(leader, p.LeaderEpoch)
+				if fromBroker {
+					leader.ServePurgeQuery(r.ReplicaID, &p.UnknownTags, &one.UnknownTags)
+				}
 			}
 			out.Partitions = append(out.Partitions, one)
 		}

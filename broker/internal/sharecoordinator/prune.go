@@ -67,6 +67,9 @@ func (p *shard) prune(ctx context.Context) error {
 	if !p.IsCommitted(start) { // the leadership has ended, and the slots may have been unloaded before they were listed
 		return kerr.NotCoordinator
 	}
+	if err := p.Partition.Log.Flush(); err != nil { // flush.messages may be above 1
+		return err
+	}
 	if err := p.Partition.Log.AdvanceStart(start); err != nil {
 		return err
 	}

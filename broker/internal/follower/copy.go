@@ -1,0 +1,304 @@
+package follower
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// A gap in the leader's offsets may have held a tombstone or a transaction marker for records that this replica has. So
+// the fetcher never appends across one. It hands the partition to a copier, which asks the leader after every response
+// whether anything that it needs was purged. If so, or if the leader cannot tell, the copier rebuilds the replica beside
+// the old log, and replaces that only when the new one has all committed records.
+
+// copiersPerLeader bounds the copiers of one fetcher, each of which has a connection and a buffer.
+const copiersPerLeader = 8
+
+// copier brings one partition past the part of the leader's log that is compacted or rewritten.
+type copier struct {
+	*fetcher            // its own, for the connection
+	p        *partition // its own too, since the fields of the original belong to another goroutine
+	original *partition
+
+	begun      bool
+	start, end int64            // of the leader's log when the copy began
+	epochs     []log.EpochStart // of the leader, those that are still ahead
+	since      int64            // the generation of purges that the records so far are consistent with
+	committed  int64            // no fetch offset below it gets the replica into the ISR
+	rebuilding bool
+	rebuild    *log.Rebuild // nil until the first batch shows where it starts
+}
+
+// hasGap reports whether compaction may have removed something from records that are to follow the log end. A compressed
+// set of magic 0 or 1 does not show its first offset, so it is suspect wherever the cleaner can have been.
+func (p *partition) hasGap(records []byte, leaderHigh int64) bool {
+	compact := p.Topic.Config().CleanupPolicy.Compact
+	for next := p.at.offset; len(records) > 0; {
+		e, err := batch.ReadEntry(records)
+		if err != nil || e.Size > len(records) {
+			break
+		}
+		gap := e.BaseOffset > next
+		if e.Magic == 2 {
+			h, _ := batch.ReadHeader(records) // ReadEntry has checked it
+			// A restore from an archive writes empty batches without a timestamp for the offsets that it skips.
+			skipped := !compact && h.Count == 0 && h.MaxTimestamp < 0 && h.ProducerID < 0
+			gap = gap || int64(h.Count) <= e.LastOffset-e.BaseOffset && !skipped
+		} else if e.Codec != batch.None {
+			gap = gap && e.LastOffset < leaderHigh && compact
+		}
+		if gap {
+			return true
+		}
+		next, records = e.LastOffset+1, records[e.Size:]
+	}
+	return false
+}
+
+// keepsOldState reports whether the records below the leader's log start must stay until this replica has all that the
+// leader has committed. Coordinators move the start of their topics after they have written their state again.
+func (p *partition) keepsOldState() bool { return p.Topic.Internal }
+
+// hasRewrite reports whether the log has the rewrite that let the leader move its start. The high watermark of a new
+// leader may be too low to tell, but records of its epoch come after all that was committed before.
+func (p *partition) hasRewrite() bool {
+	return p.Log.HighWatermark() >= p.leaderHigh.Load() && p.lastEpoch() == p.epoch
+}
+
+// startCopier takes a partition out of the session until a copier has caught up.
+func (f *fetcher) startCopier(ctx context.Context, p *partition) {
+	p.confirmed = false
+	f.awaitDisk(p)
+	c := &copier{fetcher: newFetcher(f.shared, f.id), original: p}
+	c.interrupted = ctx
+	c.p = &partition{Partition: p.Partition, follower: p.follower, epoch: p.epoch}
+	c.p.topicID = p.topicID
+	f.goroutines.Go(func() {
+		select {
+		case f.copierSlots <- struct{}{}:
+			f.inbox.post(event{kind: truncated, partition: p, err: c.run(ctx)})
+			<-f.copierSlots
+		case <-ctx.Done():
+		}
+	})
+}
+
+// run keeps its progress when the connection fails, and gives up on any other error.
+func (c *copier) run(ctx context.Context) error {
+	defer c.disconnect()
+	defer c.discard()
+	for {
+		if c.p.Leadership().Follower != c.p.follower {
+			return log.ErrNotFollower
+		}
+		done, err := c.step(ctx)
+		var lost connectionError
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.As(err, &lost):
+			c.original.failed.Store(true)
+			c.connectionFailed(ctx, lost.error)
+		case err != nil && c.rebuilding:
+			return fmt.Errorf("rebuilding the replica beside its old log; if the disk cannot hold both, "+
+				"stop this broker and delete %s: %w", c.p.Log.Dir(), err)
+		case err != nil || done:
+			return err
+		default:
+			c.original.failed.Store(false)
+		}
+	}
+}
+
+// step copies one response, and reports whether the fetcher can take over again.
+func (c *copier) step(ctx context.Context) (done bool, err error) {
+	if c.conn == nil {
+		return false, asConnectionError(c.connect(ctx))
+	}
+	if !c.begun {
+		return false, c.begin(ctx)
+	}
+	offset := c.position()
+	if c.rebuilding && offset >= max(c.committed, c.p.Log.EndOffset()) {
+		return false, c.install() // before the leader sees a fetch offset that admits the old log to the ISR
+	}
+	if !c.rebuilding && offset >= max(c.committed, c.end) {
+		_, _, _ = c.askPurged(ctx, math.MaxInt64, c.since) // ends the leader's hold, which would also expire
+		return true, nil
+	}
+	r, err := c.fetch(ctx, offset)
+	if err != nil {
+		return false, err
+	}
+	purged, _, err := c.askPurged(ctx, offset, c.since)
+	if err != nil {
+		return false, err
+	}
+	if purged.Below > offset {
+		c.begun = false
+		c.discard()
+		return false, nil
+	}
+	c.committed = max(c.committed, r.HighWatermark)
+	c.original.leaderHigh.Store(r.HighWatermark)
+	if err := c.store(r.RecordBatches, r.HighWatermark); err != nil {
+		return false, err
+	}
+	c.connectionWorks()
+	c.pace(ctx, len(r.RecordBatches))
+	return false, nil
+}
+
+// begin decides whether the log can be continued or must be rebuilt.
+func (c *copier) begin(ctx context.Context) (err error) {
+	if c.start, c.end, err = c.leaderRange(ctx); err != nil {
+		return err
+	}
+	purged, known, err := c.askPurged(ctx, c.start, 0)
+	if err != nil {
+		return err
+	}
+	end := c.p.Log.EndOffset()
+	empty := c.p.Log.StartOffset() == end
+	c.rebuilding = end < c.start || !empty && (!known || purged.Below > end)
+	c.since, c.committed = purged.Generation, max(c.committed, c.start, purged.JoinFrom)
+	if !known && c.start < c.end {
+		c.committed = max(c.committed, c.start+1) // the first response brings the high watermark
+	}
+	if c.epochs, err = c.leaderEpochs(ctx, c.position()); err != nil {
+		return err
+	}
+	if c.rebuilding {
+		c.logger.Info("rebuilding a replica, because the leader may have removed records that it needs; "+
+			"the old log stays until the new one is complete", "partition", c.p.ID(), "end", end,
+			"leader_start", c.start, "leader_end", c.end)
+	}
+	c.begun = true
+	return nil
+}
+
+// position returns the next offset to fetch.
+func (c *copier) position() int64 {
+	switch {
+	case c.rebuild != nil:
+		return c.rebuild.Log.EndOffset()
+	case c.rebuilding:
+		return c.start
+	}
+	return c.p.Log.EndOffset()
+}
+
+// store durably appends a response, one leader epoch at a time.
+func (c *copier) store(records []byte, high int64) error {
+	for first := true; len(records) > 0; first = false {
+		e, err := batch.ReadEntry(records)
+		if err != nil || e.Size > len(records) {
+			if first {
+				return cmp.Or(err, errNoBatch)
+			}
+			break
+		}
+		begun := 0
+		for begun < len(c.epochs) && c.epochs[begun].Epoch <= e.LeaderEpoch {
+			begun++
+		}
+		size, end := epochRun(records, e.LeaderEpoch)
+		if err := c.append(records[:size], e.BaseOffset, end, c.epochs[:begun], high); err != nil {
+			return err
+		}
+		records, c.epochs = records[size:], c.epochs[begun:]
+	}
+	if c.rebuild != nil {
+		return c.rebuild.Log.Flush()
+	}
+	return c.p.Log.Flush()
+}
+
+// epochRun returns the size and the end offset of the whole batches of one epoch at the start of records.
+func epochRun(records []byte, epoch int32) (size int, end int64) {
+	for {
+		e, err := batch.ReadEntry(records[size:])
+		if err != nil || e.Size > len(records)-size || e.LeaderEpoch != epoch {
+			return size, end
+		}
+		size, end = size+e.Size, e.LastOffset+1
+	}
+}
+
+// append writes batches with the offsets from base up to end.
+func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart, high int64) error {
+	if !c.rebuilding {
+		if err := c.p.follower.ExpectCompacted(end, epochs); err != nil {
+			return err
+		}
+		return c.apply(write{partition: c.p, records: records, high: high, first: true})
+	}
+	if stop := c.Disks.AdmitCopy(c.p.Partition, len(records)); stop != nil {
+		return stop.Err()
+	}
+	if err := c.open(min(base, c.start)); err != nil { // the leader's log start may lie inside its first batch
+		return err
+	}
+	to := c.rebuild.Follower
+	if err := to.ExpectCompacted(end, epochs); err != nil {
+		return err
+	}
+	taken, err := to.Append(records)
+	c.DiskAlarm.NoteAppend(err)
+	c.fetchedBytes.Add(int64(taken))
+	return cmp.Or(err, to.SetHighWatermark(high))
+}
+
+// open creates the new log, unless it exists.
+func (c *copier) open(start int64) (err error) {
+	if c.rebuild == nil {
+		c.rebuild, err = c.p.follower.Rebuild(start)
+	}
+	return err
+}
+
+// install replaces the old log with the new one.
+func (c *copier) install() error {
+	if err := c.open(c.start); err != nil {
+		return err
+	}
+	if err := c.Dirs.Checkpoint(); err != nil { // the old cleaner checkpoint must not apply to the new log
+		return err
+	}
+	if err := c.rebuild.Install(); err != nil {
+		return err
+	}
+	c.discard()
+	c.truncations.Add(1)
+	c.logger.Info("replaced a replica with a new copy of the leader's log", "partition", c.p.ID(),
+		"start", c.p.Log.StartOffset(), "end", c.p.Log.EndOffset())
+	return nil
+}
+
+// discard ends a rebuild.
+func (c *copier) discard() {
+	if c.rebuild != nil {
+		c.rebuild.Discard()
+	}
+	c.rebuild, c.rebuilding = nil, false
+}
+
+// pace applies follower.replication.throttled.rate after a response of the given size.
+func (c *copier) pace(ctx context.Context, size int) {
+	if !c.throttled(c.p) {
+		return
+	}
+	c.throttle.Record(size, time.Now())
+	for c.position() < c.committed && !c.inSync(c.original) && c.throttle.Exceeded(time.Now()) && ctx.Err() == nil {
+		select {
+		case <-time.After(throttlePause):
+		case <-ctx.Done():
+		}
+	}
+}

@@ -1,0 +1,209 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+)
+
+// A rebuild is written to a subdirectory of the log, whose name tells Open how far it got. Apache Kafka ignores
+// subdirectories.
+const (
+	rebuildDir   = "rebuild"           // incomplete, and removed by Open
+	rebuiltDir   = "rebuild-complete"  // durable and valid; the old files are being removed
+	installedDir = "rebuild-replacing" // the old files are gone; the new ones are being moved up
+)
+
+// Rebuild is a new copy of a follower's log. The log keeps its records until Install replaces them with the copy, so a
+// crash or an election at any moment finds one or the other whole. One goroutine uses it, and ends it with Discard.
+type Rebuild struct {
+	// Log is the copy, and Follower writes to it.
+	Log      *Log
+	Follower *Follower
+	owner    *Follower
+}
+
+// Rebuild begins an empty copy that starts at the given offset, and discards an earlier one. The log is not compacted
+// meanwhile, and its CleanBelow is 0, which the caller must checkpoint before Install.
+func (f *Follower) Rebuild(start int64) (*Rebuild, error) {
+	l := f.log
+	l.files.Lock()
+	defer l.files.Unlock()
+	l.mu.Lock()
+	err := f.check()
+	l.mu.Unlock()
+	if err == nil {
+		err = l.discardRebuild()
+	}
+	if err != nil {
+		return nil, err
+	}
+	staged, err := Open(Options{FS: l.fs, Dir: filepath.Join(l.Dir(), rebuildDir), Config: *l.cfg.Load(),
+		Logger: l.logger, Now: l.now, LogStart: start, Replicated: true})
+	if err != nil {
+		return nil, err
+	}
+	r := &Rebuild{Log: staged, Follower: staged.Follow(f.epoch), owner: f}
+	l.flush.Lock()
+	l.rebuild.Store(r)
+	l.cleanBelow.Store(0)
+	l.flush.Unlock()
+	return r, nil
+}
+
+// Discard removes the copy, unless it was installed. What it cannot remove goes with the next Rebuild or Open.
+func (r *Rebuild) Discard() {
+	r.Log.Abandon()
+	l := r.owner.log
+	l.files.Lock()
+	defer l.files.Unlock()
+	if l.rebuild.Load() != r || l.closed.Load() { // the directory of a closed log may belong to another by now
+		return
+	}
+	if err := l.discardRebuild(); err != nil {
+		l.logger.Warn("an incomplete copy of a replica cannot be removed", "dir", r.Log.Dir(), "error", err)
+	}
+}
+
+// discardRebuild removes an incomplete copy. Log.files must be held.
+func (l *Log) discardRebuild() error {
+	if r := l.rebuild.Swap(nil); r != nil {
+		r.Log.Abandon()
+	}
+	return l.fs.RemoveAll(filepath.Join(l.Dir(), rebuildDir))
+}
+
+// Install durably replaces the records of the log with those of the copy, which must not end before the log does. The
+// log's checkpoints therefore stay valid.
+func (r *Rebuild) Install() error {
+	l := r.owner.log
+	if err := r.Log.Close(); err != nil {
+		return err
+	}
+	return l.change(r.owner.check, func() error {
+		switch {
+		case l.rebuild.Load() != r || filepath.Dir(r.Log.Dir()) != l.Dir():
+			return fmt.Errorf("the log was moved to %s while it was rebuilt in %s", l.Dir(), r.Log.Dir())
+		case r.Log.EndOffset() < l.EndOffset():
+			return fmt.Errorf("%w: the copy ends at %d, the log at %d", ErrOffsetOutOfRange, r.Log.EndOffset(), l.EndOffset())
+		}
+		if err := l.fs.SyncDir(r.Log.Dir()); err != nil {
+			return err
+		}
+		if err := l.fs.Rename(r.Log.Dir(), filepath.Join(l.Dir(), rebuiltDir)); err != nil {
+			return err
+		}
+		defer l.rebuild.Store(nil)
+		return l.offlineIf(l.adopt(r.Log))
+	})
+}
+
+// adopt replaces the files and the state of the log with those of a closed copy. It runs inside change.
+func (l *Log) adopt(from *Log) error {
+	high := max(l.HighWatermark(), from.HighWatermark())
+	start := max(l.StartOffset(), from.StartOffset())
+	for _, s := range slices.Concat(l.discards.segments, *l.list.Load()) {
+		s.loadMu.Lock()
+		s.discarded = true // a reader must not rebuild its indexes under a name that the copy uses
+		s.loadMu.Unlock()
+		s.retire()
+	}
+	l.discards.segments = nil
+	if err := l.replaceFiles(rebuiltDir); err != nil {
+		return err
+	}
+	var list segments
+	for _, s := range *from.list.Load() {
+		fresh := newSegment(l, s.base)
+		fresh.size.Store(s.size.Load())
+		list = append(list, fresh)
+	}
+	active := list.active()
+	if err := l.reopenCut(active, active.size.Load()); err != nil {
+		return err
+	}
+	l.flush.Lock()
+	l.start.Store(start)
+	l.flush.limit = high
+	l.high.store(list.unplaced(high))
+	l.flush.Unlock()
+	l.install(list, mark{offset: from.EndOffset(), segment: active.base, pos: active.size.Load()})
+	l.purges.add(from.EndOffset(), nil)
+	l.setEpochsInMemory(from.epochs())
+	l.snapshots = snapshotList{offsets: from.snapshots.offsets}
+	return l.reloadProducers()
+}
+
+// endRebuild removes or installs the copy that an earlier process left, and reports whether files have changed.
+func (l *Log) endRebuild(entries []fs.DirEntry) (changed bool, err error) {
+	for _, e := range entries {
+		switch e.Name() {
+		case rebuildDir:
+			err = l.fs.RemoveAll(filepath.Join(l.Dir(), rebuildDir))
+		case rebuiltDir, installedDir:
+			l.logger.Info("finishing the replacement of a replica with its new copy", "dir", l.Dir())
+			changed, err = true, l.replaceFiles(e.Name())
+		}
+		if err != nil {
+			return changed, err
+		}
+	}
+	return changed, nil
+}
+
+// replaceFiles puts the files of a complete copy in the place of the log's. stage is the copy's present directory. Each
+// step is durable before the next begins, and can be repeated.
+func (l *Log) replaceFiles(stage string) error {
+	dir := l.Dir()
+	from := filepath.Join(dir, installedDir)
+	if err := l.fs.SyncDir(dir); err != nil {
+		return err
+	}
+	if stage == rebuiltDir {
+		if err := l.removeLogFiles(); err != nil {
+			return err
+		}
+		if err := l.fs.Rename(filepath.Join(dir, rebuiltDir), from); err != nil {
+			return err
+		}
+		if err := l.fs.SyncDir(dir); err != nil {
+			return err
+		}
+	}
+	entries, err := l.fs.List(from)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if err := l.fs.Rename(filepath.Join(from, e.Name()), filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(l.fs.SyncDir(dir), l.fs.SyncDir(from)); err != nil {
+		return err
+	}
+	if err := l.fs.RemoveAll(from); err != nil {
+		return err
+	}
+	return l.fs.SyncDir(dir)
+}
+
+// removeLogFiles durably removes the segments, and every file that describes their records.
+func (l *Log) removeLogFiles() error {
+	entries, err := l.fs.List(l.Dir())
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		_, ext, ok := parseFileName(e.Name())
+		if e.Name() != epochFile && !(ok && slices.Contains([]string{logExt, indexExt, timeExt, txnExt, snapshotExt}, ext)) {
+			continue
+		}
+		if err := l.fs.Remove(filepath.Join(l.Dir(), e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return l.fs.SyncDir(l.Dir())
+}
