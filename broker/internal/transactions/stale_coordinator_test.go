@@ -51,6 +51,7 @@ func TestStaleCoordinatorAdmitsNothingAfterTheMarker(t *testing.T) {
 			commitAsSuccessor(t, leader, p, "out", 0)
 			commitAsSuccessor(t, leader, p, replica.OffsetsTopic, groups)
 
+			p.Producer.Sequence++
 			if got := p.Write(9, "out", 0, "late"); got != kerr.NotEnoughReplicas.Code {
 				t.Errorf("late write: error %d, want one that clients retry", got)
 			}
