@@ -118,7 +118,7 @@ func (m *Monitor) State(id int32) State {
 		return Healthy
 	}
 	s := m.conf.Cluster.Snapshot()
-	if i, live := s.Find(id); live && s.Brokers[i].Epoch != w.epoch {
+	if i, live := s.Find(id); live && m.registrationOf(&s.Brokers[i]) != w.registration {
 		return Healthy // it has registered again since the last tick
 	}
 	return w.state()
@@ -226,13 +226,22 @@ func (m *Monitor) registrations(s *cluster.Snapshot) (found []registration) {
 	if s == nil {
 		return nil
 	}
-	dialer := peers.Dialer{Listener: m.conf.Listener, Security: m.conf.Security}
-	for _, b := range s.Brokers {
-		if e, err := dialer.Endpoint(b.Node.Endpoints); err == nil && b.ID != s.Self {
-			found = append(found, registration{b.ID, b.Epoch, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))})
+	for i := range s.Brokers {
+		if r := m.registrationOf(&s.Brokers[i]); r.address != "" && r.id != s.Self {
+			found = append(found, r)
 		}
 	}
 	return found
+}
+
+// registrationOf leaves the address empty if b has no endpoint for this broker.
+func (m *Monitor) registrationOf(b *cluster.Broker) registration {
+	r := registration{id: b.ID, epoch: b.Epoch}
+	dialer := peers.Dialer{Listener: m.conf.Listener, Security: m.conf.Security}
+	if e, err := dialer.Endpoint(b.Node.Endpoints); err == nil {
+		r.address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	}
+	return r
 }
 
 // forget ends the suspicion of a registration that is no longer watched.

@@ -225,6 +225,20 @@ func TestStartingBrokerGetsGrace(t *testing.T) {
 	})
 }
 
+// Only the controller knows epochs, so on other brokers a new address may be the only sign of a restart.
+func TestSuspicionEndsWithANewAddress(t *testing.T) {
+	run(t, serving, func(f *fixture) {
+		f.become(killed)
+		f.after(10*time.Millisecond, Down, 1)
+		f.cache.Update(func(s *cluster.Snapshot) {
+			s.Brokers[1].Node.Endpoints = []meta.Endpoint{{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: "b", Port: 2}}
+		})
+		if got := f.State(other); got != Healthy {
+			f.t.Errorf("the broker at its new address is %v", got)
+		}
+	})
+}
+
 func TestOwnPauseIsNotHeldAgainstOthers(t *testing.T) {
 	run(t, serving, func(f *fixture) {
 		f.become(paused)
