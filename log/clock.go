@@ -1,6 +1,10 @@
 package log
 
-import "time"
+import (
+	"time"
+
+	"gregor/log/vfs"
+)
 
 // earliestMs returns how late it is at least, in Unix milliseconds. Whatever deletes by age must compare with this, and
 // whatever stamps must use now. It is 0 while the time is not known.
@@ -17,5 +21,38 @@ func (l *Log) producerTime(now int64) int64 {
 	if l.earliest == nil {
 		return now
 	}
-	return l.opened.UnixMilli() + time.Since(l.opened).Milliseconds()
+	return time.Since(l.opened).Milliseconds()
+}
+
+// fileTimeSlack is how far the machine's clock may be behind before the times of its files are distrusted.
+const fileTimeSlack = time.Second
+
+// machineBehind reports whether the kernel stamps files with a time that the cluster has long passed.
+func (l *Log) machineBehind() bool {
+	return l.earliest != nil && time.Until(l.now()) > fileTimeSlack
+}
+
+// fileTimesStale reports whether a segment may have been written since the last Tick with a clock that is behind.
+func (l *Log) fileTimesStale() bool { return l.wasBehind.Load() || l.machineBehind() }
+
+// writtenMs returns the time from which the age of a segment without timestamps is counted.
+func (s *segment) writtenMs() (int64, error) {
+	if s.log.fileTimesStale() {
+		return s.log.now().UnixMilli(), nil
+	}
+	return s.fileTime()
+}
+
+// correctFileTime gives the active segment the cluster's time if it has no timestamps and the machine's clock is behind.
+// Otherwise it would look old as soon as that clock is set. Log.mu must be held.
+func (s *segment) correctFileTime() {
+	l := s.log
+	setter, ok := l.fs.(vfs.ModTimeSetter)
+	if !ok || s.maxTime.Load() > noTime || s.size.Load() == 0 || !l.fileTimesStale() {
+		return
+	}
+	if err := setter.SetModTime(s.path(logExt), l.now()); err != nil {
+		l.logger.Warn("time of a segment cannot be set, so retention may take it for older than it is",
+			"file", s.path(logExt), "error", err)
+	}
 }

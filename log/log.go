@@ -24,6 +24,8 @@ type Log struct {
 
 	earliest func() time.Time // Options.Earliest
 	opened   time.Time
+	// wasBehind is what machineBehind reported at the last Tick.
+	wasBehind atomic.Bool
 
 	dir       atomic.Pointer[string]
 	cfg       atomic.Pointer[Config]

@@ -165,6 +165,8 @@ func (l *Log) Tick() error {
 		due = l.trimIfCold(now.UnixMilli()) || due
 		l.producers.Expire(l.producerTime(now.UnixMilli()))
 		l.snapshotIfDue()
+		l.list.Load().active().correctFileTime()
+		l.wasBehind.Store(l.machineBehind())
 	}
 	l.mu.Unlock()
 	if due {

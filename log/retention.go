@@ -130,7 +130,7 @@ func (s *segment) newestTime() (int64, error) {
 	if newest := s.maxTime.Load(); newest >= 0 {
 		return newest, nil
 	}
-	return s.fileTime()
+	return s.writtenMs()
 }
 
 // fileTime is when s was written last: only for segments without timestamps. What was recovered after an unclean stop is not taken to be

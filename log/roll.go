@@ -108,6 +108,7 @@ func (l *Log) sealForRoll(s *segment, end int64) error {
 			return fmt.Errorf("trimming %s: %w", s.path(logExt), err)
 		}
 	}
+	s.correctFileTime()
 	return errors.Join(s.seal(), l.writeSnapshot(end))
 }
 
