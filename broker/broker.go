@@ -86,6 +86,8 @@ type Broker struct {
 	control     *controller.Controller
 	dir         *logdir.Set
 
+	zooKeeperClock zooKeeperClock // nil without ZooKeeper
+
 	lifecycle
 }
 

@@ -30,7 +30,9 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 	// A metadata file is not used, but it shows that an empty ZooKeeper is the wrong one.
 	b.metadataDir = metadatadir.First(b.fs, b.conf)
 	var tree sharedtree.Tree
-	if testhook.Visit(ctx, &tree); tree == nil {
+	if testhook.Visit(ctx, &tree); tree != nil {
+		b.zooKeeperClock, _ = tree.(zooKeeperClock)
+	} else {
 		session, err := zookeeper.Open(ctx, b.conf, b.levels.Logger(logOfController), true)
 		if errors.Is(err, zk.ErrUnreachable) {
 			err = fmt.Errorf("%w; start ZooKeeper, or remove zookeeper.connect to run a single broker without it", err)
@@ -38,7 +40,7 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 		if err != nil {
 			return "", nodeID, err
 		}
-		tree = sharedtree.WithTimeout(session)
+		tree, b.zooKeeperClock = sharedtree.WithTimeout(session), session
 	}
 	b.tree = tree
 	if err := offline.CheckNotMoved(ctx, tree, b.Metadata()); err != nil {

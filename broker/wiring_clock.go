@@ -1,12 +1,14 @@
 package broker
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"gregor/broker/internal/clustertime"
 	"gregor/broker/internal/health"
+	"gregor/broker/meta"
 )
 
 // compareClocks starts to read the clocks of the other brokers, if there can be any.
@@ -23,6 +25,31 @@ func (b *Broker) compareClocks() {
 		}
 		return problems
 	})
+}
+
+// zooKeeperClock is the part of a zk.Tree that tells its time.
+type zooKeeperClock interface {
+	CreatedAt(ctx context.Context, path string) (time.Time, error)
+}
+
+// readZooKeeperClock compares the time that this broker has just put into its registration with the time at which
+// ZooKeeper has created it. After an error, the broker does without that clock.
+func (b *Broker) readZooKeeperClock(ctx context.Context) {
+	if b.zooKeeperClock == nil {
+		return
+	}
+	path := meta.BrokerPath(b.nodeID)
+	data, _, err := b.tree.Get(ctx, path)
+	if err != nil {
+		return
+	}
+	node, err := meta.DecodeBroker(data)
+	if err != nil {
+		return
+	}
+	if created, err := b.zooKeeperClock.CreatedAt(ctx, path); err == nil {
+		b.clock.Witness(created, time.UnixMilli(node.Timestamp))
+	}
 }
 
 // members returns the brokers that have a replica or belong to the quorum, whether they run or not.

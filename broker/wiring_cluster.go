@@ -112,6 +112,7 @@ func (b *Broker) serveCluster(
 			CheckNotMoved:     func(ctx context.Context) error { return offline.CheckNotMoved(ctx, session, b.Metadata()) },
 			Prepare:           repairer.Prepare,
 			Fence:             fence,
+			Created:           b.readZooKeeperClock,
 			ConnectionTimeout: b.conf.ZooKeeper.ConnectionTimeout,
 		},
 		Shutdown: b.controlledShutdown(health),

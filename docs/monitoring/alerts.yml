@@ -73,6 +73,14 @@ groups:
           summary: "{{ $labels.instance }} cannot reach a broker that is registered in the cluster."
           description: Its log names the broker. Check the network and the address of the inter-broker listener.
 
+      - alert: GregorClockDiffers
+        expr: max by (job, broker) (abs(gregor_clock_offset_seconds)) > 5
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of broker {{ $labels.broker }} is {{ $value | humanizeDuration }} off the cluster's time."
+          description: Set it, and keep all clocks synchronized with NTP. Of two brokers, either may be the wrong one.
+
       - alert: GregorControllerCount
         expr: sum by (job) (gregor_active_controller) != 1
         for: 2m

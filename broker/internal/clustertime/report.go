@@ -17,7 +17,8 @@ type Offset struct {
 	observer int32
 	// disputed is set if no majority tells the time. Millis is then measured from the observer's clock or, for the
 	// observer itself, from the clock that it remembers.
-	disputed bool
+	disputed  bool
+	witnessed bool // the remembered clock is that of ZooKeeper
 }
 
 // Large reports whether the difference is above Tolerance.
@@ -33,6 +34,9 @@ func (o Offset) String() string {
 	case !o.disputed:
 		return fmt.Sprintf("the clock of broker %d is %s the cluster's time, and is ignored; set it, and keep it "+
 			"synchronized with NTP", o.Broker, difference)
+	case o.witnessed:
+		return fmt.Sprintf("the clock of broker %d is %s that of ZooKeeper, and data expires by the earlier of the "+
+			"two; set the wrong one, and restart the broker if that was ZooKeeper's", o.Broker, difference)
 	case o.Broker == o.observer:
 		return fmt.Sprintf("the clock of broker %d is %s the time that it has kept so far, and data expires by the "+
 			"earlier of the two; set the clock, or restart the broker if the clock is right", o.Broker, difference)
@@ -46,7 +50,7 @@ func (v *votes) offsets(self int32, own skew, peers map[int32]reading) []Offset 
 	reference, latest := v.bounds(own)
 	mine := Offset{Broker: self, Millis: int64(own - reference), observer: self, disputed: !reference.near(latest)}
 	if mine.disputed {
-		mine.Millis = 0
+		mine.Millis, mine.witnessed = 0, v.witnessed
 		if len(peers) == 0 {
 			mine.Millis = int64(own-reference) + int64(own-latest) // one of the two is own
 		}
@@ -54,7 +58,7 @@ func (v *votes) offsets(self int32, own skew, peers map[int32]reading) []Offset 
 	}
 	all := []Offset{mine}
 	for id, r := range peers {
-		all = append(all, Offset{id, int64(r.skew - reference), self, mine.disputed})
+		all = append(all, Offset{Broker: id, Millis: int64(r.skew - reference), observer: self, disputed: mine.disputed})
 	}
 	slices.SortFunc(all, func(a, b Offset) int { return cmp.Compare(a.Broker, b.Broker) })
 	return all

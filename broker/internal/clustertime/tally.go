@@ -1,6 +1,7 @@
 package clustertime
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -43,6 +44,8 @@ type tally struct {
 	peers map[int32]reading
 	// agreed is the last time on which a majority of at least two clocks agreed. It settles a dispute between two.
 	agreed *reading
+	// witness is the clock of ZooKeeper, read once. It stands in for agreed until there is a majority.
+	witness *reading
 	// steady is this broker's own clock before any jump. It is kept only while there is no other evidence.
 	steady *reading
 }
@@ -63,10 +66,17 @@ func (t *tally) count(own reading, others company) votes {
 	}
 	slices.Sort(peers)
 	if middle, ok := majority(own.skew, peers); ok {
-		t.agreed = &reading{middle, own.at}
+		t.agreed, t.witness = &reading{middle, own.at}, nil
 	}
-	if len(peers) < 2 && t.agreed != nil {
-		peers = append(peers, t.agreed.skew)
+	if len(peers) == 0 && t.agreed == nil && t.witness != nil && others != nobody {
+		if t.witness.skew.near(own.skew) {
+			t.witness = &own // or else the drift of the monotonic clock would add up
+		}
+		return votes{others: []skew{t.witness.skew}, known: true, witnessed: true}
+	}
+	third := cmp.Or(t.agreed, t.witness)
+	if len(peers) < 2 && third != nil && others != nobody && own.at-third.at <= memory {
+		peers = append(peers, third.skew)
 		slices.Sort(peers)
 	}
 	if len(peers) > 0 || others == nobody {
@@ -117,6 +127,8 @@ func rank(own skew, others []skew, i int) skew {
 type votes struct {
 	others []skew // sorted
 	known  bool   // false while the broker waits for a second clock
+	// witnessed is set if the only other clock is that of ZooKeeper.
+	witnessed bool
 }
 
 // bounds returns the lower and the upper median of all clocks. One that is near own is replaced by own.

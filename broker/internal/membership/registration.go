@@ -20,6 +20,8 @@ type Registration struct {
 	CheckNotMoved func(context.Context) error
 	// Prepare runs before the first registration, once that of the broker's previous start is gone. It may be nil.
 	Prepare func(context.Context) error
+	// Created runs right after each registration. It may be nil.
+	Created func(context.Context)
 	// Fence gets the broker epoch of each registration.
 	Fence *control.Fence
 	// ConnectionTimeout is zookeeper.connection.timeout.ms.
@@ -53,6 +55,9 @@ func (m *Member) registerOnce(ctx context.Context) error {
 	m.registering = true
 	if err := m.createNode(ctx, endpoints); err != nil {
 		return err
+	}
+	if created := m.registration.Created; created != nil {
+		created(ctx)
 	}
 	return m.finishRegistration(ctx, endpoints)
 }

@@ -300,6 +300,15 @@ func (t *Tree) Born(ctx context.Context, path string) (int64, error) {
 	return stat.Czxid, nil
 }
 
+// CreatedAt returns when a node was created, by the clock of ZooKeeper's leader.
+func (t *Tree) CreatedAt(ctx context.Context, path string) (time.Time, error) {
+	_, stat, err := t.get(ctx, path)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("read %s: %w", path, known(err))
+	}
+	return time.UnixMilli(stat.Ctime), nil
+}
+
 // Sync waits until the server that this session reads from has all that was written before.
 func (t *Tree) Sync(ctx context.Context) error {
 	_, err := retry(ctx, t, func() (string, error) { return t.conn.Sync(t.full("/")) })

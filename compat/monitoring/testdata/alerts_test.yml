@@ -42,3 +42,13 @@ tests:
           - {labels: '{alertname="GregorISRFlapping"}', value: 1}
           - {labels: '{alertname="GregorQuorumWithoutLeader"}', value: 1}
           - {labels: '{alertname="GregorQuorumVoterAway"}', value: 1}
+  - interval: 1m
+    input_series:
+      - {series: 'gregor_clock_offset_seconds{instance="a",broker="1"}', values: 0.2+0x20}
+      - {series: 'gregor_clock_offset_seconds{instance="a",broker="2"}', values: -90+0x20}
+      - {series: 'gregor_clock_offset_seconds{instance="b",broker="2"}', values: -90+0x20}
+    promql_expr_test:
+      - expr: count by (alertname, broker) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="GregorClockDiffers",broker="2"}', value: 1}
