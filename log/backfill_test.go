@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/log/batch"
+	"gregor/log/compact"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
@@ -193,4 +194,33 @@ func TestWindowsAfterCleanStop(t *testing.T) {
 			t.Errorf("batch %d again: %+v, want a duplicate", seq, a)
 		}
 	}
+}
+
+// A replica that is rebuilt knows only what the leader's log holds, and all but the newest records here are superseded.
+func TestRetriesAtReplicaOfCompactedLog(t *testing.T) {
+	o := options(newFS(t))
+	o.Config = Config{SegmentBytes: 12_000, Compacted: true}
+	leader, r := mustOpen(t, o), &retrier{}
+	defer leader.Abandon()
+	r.write(t, leader, 0, 8)
+	must(t, leader.Flush())
+	limits := compact.Limits{Bytes: 1 << 20, Load: 0.9}
+	_, err := leader.Clean(t.Context(), CleanOptions{Bound: leader.RecoveryPoint(), Index: limits})
+	must(t, err)
+
+	o.FS = newFS(t)
+	replica := mustOpen(t, o)
+	defer replica.Abandon()
+	follower := replica.Follow(0)
+	for _, b := range readAll(t, leader, 0, ToLogEnd) {
+		h, err := batch.ReadHeader(b)
+		must(t, err)
+		if h.ProducerID >= 0 && (h.Count > 0 || h.BaseOffset < r.at[3]) {
+			t.Errorf("compaction left the batch at %d with %d records", h.BaseOffset, h.Count)
+		}
+		_, err = follower.Append(b)
+		must(t, err)
+	}
+	must(t, replica.Lead(1, 0))
+	r.retry(t, replica)
 }

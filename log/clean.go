@@ -353,11 +353,16 @@ func (c *clean) abortedFrom(offset int64) ([]compact.Aborted, error) {
 // lastBatches are the last batches of the producers that the log knows. A producer that writes meanwhile has its last batch above the bound.
 func (l *Log) lastBatches() map[int64]compact.LastBatch {
 	l.mu.Lock()
-	entries := l.producers.Entries()
+	entries, batches := l.producers.Entries(), l.producers.Batches()
 	l.mu.Unlock()
 	last := make(map[int64]compact.LastBatch, len(entries))
 	for _, e := range entries {
 		last[e.ProducerID] = compact.LastBatch{LastOffset: e.LastOffset, Epoch: e.Epoch}
+	}
+	for _, e := range batches {
+		b := last[e.ProducerID]
+		b.Reach = max(b.Reach, b.LastOffset-e.LastOffset)
+		last[e.ProducerID] = b
 	}
 	return last
 }

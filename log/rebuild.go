@@ -198,7 +198,8 @@ func (l *Log) removeLogFiles() error {
 	}
 	for _, e := range entries {
 		_, ext, ok := parseFileName(e.Name())
-		if e.Name() != epochFile && !(ok && slices.Contains([]string{logExt, indexExt, timeExt, txnExt, snapshotExt}, ext)) {
+		ours := ok && slices.Contains([]string{logExt, indexExt, timeExt, txnExt, snapshotExt, batchesExt}, ext)
+		if !ours && e.Name() != epochFile {
 			continue
 		}
 		if err := l.fs.Remove(filepath.Join(l.Dir(), e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
