@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -41,12 +42,12 @@ func findSelf(nodes []string, advertised string, port int, isLocal func(host str
 		}
 	}
 	lookups.Wait()
-	var found, unresolved []string
+	var found, unknown []string
 	for i, address := range nodes {
 		if local[i] {
 			found = append(found, address)
 		} else if errs[i] != nil {
-			unresolved = append(unresolved, address)
+			unknown = append(unknown, fmt.Sprintf("%s: %v", address, errs[i]))
 		}
 	}
 	if len(found) == 1 {
@@ -64,8 +65,8 @@ func findSelf(nodes []string, advertised string, port int, isLocal func(host str
 	if advertised != "" {
 		cause += ", or the advertised address " + advertised
 	}
-	if unresolved != nil {
-		cause += " (cannot resolve " + strings.Join(unresolved, ", ") + ")"
+	if unknown != nil {
+		cause += " (" + strings.Join(unknown, "; ") + ")"
 	}
 	problem := fmt.Sprintf("%s: %s; add it to the list, or name its entry in gregor.cluster.address or "+
 		"advertised.listeners", list, cause)
@@ -78,17 +79,44 @@ func findSelf(nodes []string, advertised string, port int, isLocal func(host str
 func isLocal(ctx context.Context, host string) (bool, error) {
 	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
-		return false, err
+		return false, fmt.Errorf("cannot resolve it: %w", err)
 	}
 	if slices.ContainsFunc(ips, netip.Addr.IsLoopback) {
 		return true, nil
 	}
-	own, err := net.InterfaceAddrs()
+	return hasAddress(ips, net.InterfaceAddrs)
+}
+
+// hasAddress reports whether one of ips is an address of this machine.
+func hasAddress(ips []netip.Addr, list func() ([]net.Addr, error)) (bool, error) {
+	own, err := list()
+	if err != nil { // on Linux the list needs a netlink socket, which a sandbox may forbid
+		local, errBind := canBind(ips)
+		if errBind != nil {
+			return false, fmt.Errorf("cannot list the addresses of this machine, which under systemd needs AF_NETLINK in "+
+				"RestrictAddressFamilies: %w, and %w", err, errBind)
+		}
+		return local, nil
+	}
 	for _, address := range own {
 		prefix, _ := netip.ParsePrefix(address.String())
 		if slices.ContainsFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().WithZone("") == prefix.Addr() }) {
 			return true, nil
 		}
 	}
-	return false, err
+	return false, nil
+}
+
+// canBind is only the second choice, because with net.ipv4.ip_nonlocal_bind every address can be bound.
+func canBind(ips []netip.Addr) (ok bool, failure error) {
+	for _, ip := range ips {
+		socket, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip.Unmap(), 0)))
+		if err == nil {
+			return true, socket.Close()
+		}
+		if !errors.Is(err, syscall.EADDRNOTAVAIL) {
+			failure = err
+		}
+	}
+	return false, failure
 }

@@ -2,7 +2,10 @@ package formation
 
 import (
 	"errors"
+	"net"
+	"net/netip"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -26,7 +29,7 @@ func TestFindSelf(t *testing.T) {
 		{list: "here:1,here:2,here:3", wantError: "--listen PORT"},
 		{list: "here:1,here-too:1,c:1", port: 1, wantError: "list each node once"},
 		{list: "a:1,here:1,c:1", port: 2, wantError: "no entry is an address of this machine with port 2"},
-		{list: "a:1,b:1,unknown:1", port: 1, wantError: "cannot resolve unknown:1"},
+		{list: "a:1,b:1,unknown:1", port: 1, wantError: "unknown:1: no such host"},
 	} {
 		got, err := findSelf(strings.Split(c.list, ","), c.advertised, c.port, isLocal)
 		if got != c.want || (err != nil) != (c.wantError != "") || err != nil && !strings.Contains(err.Error(), c.wantError) {
@@ -49,5 +52,14 @@ func TestFindSelfKnowsTheAddressesOfThisMachine(t *testing.T) {
 	got, err := FindSelf(t.Context(), []string{"127.0.0.2:9092", "192.0.2.201:9092", "192.0.2.202:9092"}, "", 9092)
 	if got != "127.0.0.2:9092" || err != nil {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestOwnAddressIsFoundWithoutNetlink(t *testing.T) {
+	forbidden := func() ([]net.Addr, error) { return nil, syscall.EAFNOSUPPORT }
+	for ip, want := range map[string]bool{"127.0.0.1": true, "::ffff:127.0.0.1": true, "192.0.2.201": false} {
+		if got, err := hasAddress([]netip.Addr{netip.MustParseAddr(ip)}, forbidden); got != want || err != nil {
+			t.Errorf("%s: got %v, %v", ip, got, err)
+		}
 	}
 }
