@@ -1,12 +1,13 @@
 package broker
 
 import (
+	"gregor/broker/internal/health"
 	"gregor/broker/internal/quorum/admin"
 	"gregor/broker/internal/quorum/roster"
 )
 
-// serveQuorumAdmin adds the requests that describe and change the built-in quorum. It must follow serveDiscovery,
-// whose route for UnregisterBroker it replaces.
+// serveQuorumAdmin adds the requests that describe and change the built-in quorum, and its health check. It must
+// follow serveDiscovery, whose route for UnregisterBroker it replaces.
 func (b *Broker) serveQuorumAdmin() {
 	if b.quorum == nil {
 		return
@@ -19,6 +20,12 @@ func (b *Broker) serveQuorumAdmin() {
 		Now:      b.now,
 	}
 	b.router.Add(handlers.Routes()...)
+	b.checks.Add(func() (problems []health.Problem) {
+		for _, text := range b.quorum.Diverged() {
+			problems = append(problems, health.Problem{Kind: "metadata_diverged", Fails: true, Text: text})
+		}
+		return problems
+	})
 }
 
 // quorumStatus returns the source of the metrics and the console, or nil without the built-in quorum.

@@ -93,6 +93,9 @@ func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, n
 	}
 	if d.hasQuorum {
 		contents, err := store.ReadOffline(d.metadata.Dir)
+		if _, copied := store.IsCopy(d.metadata.Dir); copied && errors.Is(err, meta.ErrDamaged) {
+			return view(nil, nodeID) // the node joins as a new member
+		}
 		if err != nil {
 			return err
 		}

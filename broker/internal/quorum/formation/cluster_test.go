@@ -163,6 +163,11 @@ func (m *machine) wipe() {
 // backUp stops the machine and returns a copy of its directory.
 func (m *machine) backUp() string {
 	m.kill()
+	return m.copyDir()
+}
+
+// copyDir returns a copy of the machine's directory, which may be in use.
+func (m *machine) copyDir() string {
 	dir := m.cluster.t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS(m.MetadataDir)); err != nil {
 		m.cluster.t.Fatal(err)

@@ -29,6 +29,8 @@ type decision struct {
 	// its generation, and its cluster id if there is one already.
 	quorum rpc.Quorum
 	leader rpc.Server
+	// floor is the last entry that a candidate needs for the vote of a copy that resumes.
+	floor rpc.Position
 }
 
 func waitf(format string, args ...any) decision {
@@ -55,6 +57,11 @@ type situation struct {
 	discarded bool
 	// frozen is why the quorum directory cannot be opened, if its metadata is being moved elsewhere.
 	frozen error
+	// copyMark is the file that shows the quorum directory to be a copy, and damaged is why that copy cannot be opened.
+	copyMark string
+	damaged  error
+	// diverged is why this node must not follow a leader that it has met.
+	diverged error
 }
 
 // decide says what a node does next.
@@ -103,6 +110,9 @@ func (s situation) decideAsMember(members []answer) decision {
 				"to add a node, start it with an empty data directory", self.Member.Node, twin.asked)
 		}
 	}
+	if s.diverged != nil {
+		return blockedf("%v", s.diverged)
+	}
 	if s.discarded {
 		return s.decideToJoin(own)
 	}
@@ -120,6 +130,9 @@ func (s situation) decideAsMember(members []answer) decision {
 		return blockedf("%s is not the address that node %d had, and no leader answers to accept the new one: start "+
 			"a majority of the nodes at their old addresses, and change one address at a time; if that is impossible, "+
 			"run gregor cluster recover on one node", self.Address, self.Member.Node)
+	}
+	if self.Copied && !self.Running {
+		return s.decideAsCopy(d, own)
 	}
 	return d
 }

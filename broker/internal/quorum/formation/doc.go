@@ -10,6 +10,8 @@
 //     then. A crash in between leaves a member that never answers, which the next start replaces.
 //   - A member that resumes first asks the leader, if there is one, whether it has been removed, replaced, copied or
 //     restored from a backup.
+//   - A member whose directory is a copy does not vote until all voters have answered, and then only for the best log.
+//   - A member with committed entries that the leader lacks keeps its directory, and waits for a recovery.
 //
 // greeter.mu is the only lock, and is a leaf. A [Member] has one goroutine, which keeps asking these questions while
 // its node has no leader, and ends with Close or Abandon.

@@ -38,8 +38,11 @@ func (g *greeter) current() hello {
 	h, n := g.hello, g.node
 	g.mu.Unlock()
 	if n != nil {
-		h.Running, h.Servers = true, n.Servers()
+		h.Running, h.Servers, h.History = true, n.Servers(), n.History()
 		h.Leader, _ = n.Leader()
+		if h.leads() && h.History.Last.Term != h.History.Term { // its leadership is not in its log yet
+			h.History.Leaderships = nil
+		}
 	}
 	return h
 }
@@ -64,5 +67,9 @@ func (g *greeter) serve(_ context.Context, m rpc.Message) ([]byte, error) {
 		}
 		g.mu.Unlock()
 	}
-	return json.Marshal(g.current())
+	h := g.current()
+	if !h.leads() {
+		h.History.Leaderships = nil
+	}
+	return json.Marshal(h)
 }

@@ -44,6 +44,11 @@ type hello struct {
 	Servers []rpc.Server
 	Running bool       // raft has been started
 	Leader  rpc.Server // zero if it knows none
+	Copied  bool       // the directory is a copy, and the node has not caught up since
+	// History is zero from earlier releases. Only a leader sends its leaderships.
+	History rpc.History
+	// Diverged is why it follows no leader, if it has committed entries that a leader lacked.
+	Diverged string
 }
 
 func (h *hello) inQuorum() bool { return h.Quorum != rpc.Quorum{} }

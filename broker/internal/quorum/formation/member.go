@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/controller"
@@ -34,10 +35,11 @@ type Member struct {
 	Node     *node.Node
 	Roster   *roster.Roster
 
-	mux     *rpc.Mux
-	stop    context.CancelFunc
-	stopped chan struct{}
-	failed  chan error
+	mux      *rpc.Mux
+	stop     context.CancelFunc
+	stopped  chan struct{}
+	failed   chan error
+	diverged atomic.Pointer[map[int32]string] // what the absent members have said last
 }
 
 // Failed delivers one error if this node must not go on, for example because it has been removed.
@@ -76,7 +78,7 @@ func (s *starter) run(ctx context.Context) (*Member, error) {
 	isNew := s.isNew
 	go func() {
 		defer close(m.stopped)
-		if err := s.watch(watching, starting, n); err != nil {
+		if err := s.watch(watching, starting, m); err != nil {
 			m.failed <- err
 			endStart(err)
 		}
@@ -89,6 +91,7 @@ func (s *starter) run(ctx context.Context) (*Member, error) {
 	}
 	_ = m.Abandon() // err says more
 	s.greeter.setNode(nil)
+	s.greeter.update(func(h *hello) { h.History = n.History() })
 	s.Mux.Handle(rpc.Hello, s.greeter.serve)
 	if ctx.Err() != nil {
 		return nil, s.interrupted(ctx)
@@ -101,6 +104,10 @@ func (s *starter) finish(ctx context.Context, m *Member, isNew bool) error {
 	if err := m.Node.WaitReady(ctx); err != nil {
 		return err
 	}
+	if err := store.MarkOriginal(s.MetadataDir); err != nil {
+		s.Logger.Warn("cannot mark the quorum directory as the original; a restore from a backup may go unnoticed", "error", err)
+	}
+	s.greeter.update(func(h *hello) { h.Copied = false })
 	self := s.greeter.current()
 	m.Roster = roster.Start(roster.Config{
 		Node: m.Node, Mux: s.Mux, Process: self.Process, Logger: s.Logger,
@@ -168,12 +175,17 @@ func awaitVoters(ctx context.Context, n *node.Node) error {
 
 // watch returns an error when the node must stop, and nil when ctx ends or the node has failed. Until starting ends,
 // it reports why the node waits.
-func (s *starter) watch(ctx, starting context.Context, n *node.Node) error {
+func (s *starter) watch(ctx, starting context.Context, m *Member) error {
 	var conflicts loglimit.Limiter
+	n, askedAbsent := m.Node, time.Now()
 	for asked := time.Now(); sleep(ctx, watchInterval) == nil && n.Err() == nil; {
 		self := s.greeter.current()
 		hasLeader := self.Leader != rpc.Server{}
 		settled := hasLeader && s.confirmed && starting.Err() != nil
+		if settled && time.Since(askedAbsent) >= leaderInterval {
+			s.askAbsent(ctx, m)
+			askedAbsent = time.Now()
+		}
 		if settled && (!self.leads() || time.Since(asked) < leaderInterval) {
 			continue
 		}
@@ -182,6 +194,10 @@ func (s *starter) watch(ctx, starting context.Context, n *node.Node) error {
 		d := decide(now)
 		if d.action == refuse {
 			return errors.New(d.reason)
+		}
+		if now.diverged != nil {
+			n.Fail(now.diverged)
+			return now.diverged
 		}
 		if d.action != resume {
 			return fmt.Errorf("cluster %s has been recovered or imported on another node: %w", self.Cluster, errMustJoin)

@@ -50,13 +50,16 @@ func (s *starter) inspectQuorum(h *hello, ids *claims) error {
 		return err
 	}
 	h.Quorum, h.Member = id.Quorum, id.Self
+	s.copyMark, h.Copied = store.IsCopy(s.MetadataDir)
 	switch s.store, err = store.Open(s.MetadataDir); {
 	case errors.Is(err, store.ErrFrozen):
 		s.frozen = err
+	case h.Copied && errors.Is(err, meta.ErrDamaged): // as a copy of a running node may be
+		s.damaged = err
 	case err != nil:
 		return err
 	default:
-		h.Servers = s.store.Servers
+		h.Servers, h.History = s.store.Servers, s.store.Summary().History
 	}
 	return ids.add(filepath.Join(s.MetadataDir, store.DirName), id.Self.Node, id.Quorum.Cluster)
 }
@@ -93,5 +96,6 @@ func (s *starter) startNode() (n *node.Node, err error) {
 	return node.Start(node.Config{
 		Store: opened, Network: s.Network, Mux: s.Mux, Address: s.Address,
 		ElectionTimeout: s.ElectionTimeout, SessionTimeout: s.SessionTimeout, Logger: s.Logger,
+		VoteFloor: s.floor,
 	})
 }

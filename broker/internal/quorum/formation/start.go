@@ -57,6 +57,10 @@ type starter struct {
 	directory string       // of the member that it applies as; the same in every attempt
 	store     *store.Store // the quorum directory, until the node takes it over
 	frozen    error        // why that cannot be opened
+	copyMark  string       // see situation
+	damaged   error
+	diverged  error
+	floor     rpc.Position // see decision
 	discarded bool
 	confirmed bool // the leader has said that it is a member, at this address
 	isNew     bool // its member was created by this Start
@@ -84,7 +88,9 @@ func (s *starter) start(ctx context.Context) (*Member, error) {
 		if err := s.form(ctx); err != nil {
 			return nil, err
 		}
-		if m, err := s.run(ctx); !errors.Is(err, errMustJoin) {
+		if m, err := s.run(ctx); errors.Is(err, rpc.ErrDiverged) {
+			s.diverged = err // the node waits, so that its health check can say why
+		} else if !errors.Is(err, errMustJoin) {
 			return m, err
 		}
 	}
@@ -94,7 +100,9 @@ func (s *starter) start(ctx context.Context) (*Member, error) {
 func (s *starter) form(ctx context.Context) error {
 	for {
 		helloLimit, checkInLimit := helloTimeout, requestTimeout
-		if self := s.greeter.current(); self.inQuorum() && !self.needsApproval() && !s.discarded && s.frozen == nil {
+		self := s.greeter.current()
+		needsAnswer := self.needsApproval() || self.Copied
+		if self.inQuorum() && !needsAnswer && !s.discarded && s.frozen == nil {
 			helloLimit, checkInLimit = resumeTimeout, resumeTimeout
 		}
 		now := s.look(ctx, helloLimit)
@@ -113,16 +121,17 @@ func (s *starter) form(ctx context.Context) error {
 		case found:
 			return s.found(ctx, d.quorum, now.founderID())
 		case join:
-			var self rpc.Member
-			if self, err = s.apply(ctx, d, now); err == nil {
-				return s.becomeJoiner(store.Identity{Quorum: d.quorum, Self: self})
+			var member rpc.Member
+			if member, err = s.apply(ctx, d, now); err == nil {
+				return s.becomeJoiner(store.Identity{Quorum: d.quorum, Self: member})
 			}
 		case resume:
 			err = s.checkIn(ctx, d, now.self, checkInLimit)
 			if s.discarded {
 				continue
 			}
-			if err == nil || !errors.Is(err, rpc.ErrRejected) && !now.self.needsApproval() {
+			if err == nil || !errors.Is(err, rpc.ErrRejected) && !needsAnswer {
+				s.floor = d.floor
 				return nil
 			}
 		}
@@ -150,7 +159,10 @@ func (s *starter) interrupted(ctx context.Context) error {
 func (s *starter) look(ctx context.Context, limit time.Duration) situation {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	now := situation{self: s.greeter.current(), previous: s.answers, discarded: s.discarded, frozen: s.frozen}
+	now := situation{
+		self: s.greeter.current(), previous: s.answers, discarded: s.discarded, frozen: s.frozen,
+		copyMark: s.copyMark, damaged: s.damaged,
+	}
 	addresses := slices.Concat(s.Nodes, s.greeter.fellows())
 	for _, server := range now.self.Servers {
 		addresses = append(addresses, server.Address)
@@ -158,6 +170,10 @@ func (s *starter) look(ctx context.Context, limit time.Duration) situation {
 	slices.Sort(addresses)
 	s.answers = askAll(ctx, s.Network, now.self, slices.Compact(addresses))
 	now.answers = s.answers
+	s.diverged = cmp.Or(s.diverged, now.checkLeader())
+	if now.diverged = s.diverged; s.diverged != nil {
+		s.greeter.update(func(h *hello) { h.Diverged = s.diverged.Error() })
+	}
 	return now
 }
 
@@ -205,9 +221,11 @@ func (s *starter) becomeJoiner(id store.Identity) error {
 // become records that the quorum directory is now that of a new member.
 func (s *starter) become(id store.Identity) {
 	s.directory, s.frozen, s.discarded, s.confirmed, s.isNew = newID(), nil, false, true, true
+	s.damaged, s.diverged, s.floor = nil, nil, rpc.Position{}
 	s.greeter.update(func(h *hello) {
 		h.Quorum, h.Member, h.Node, h.Cluster = id.Quorum, id.Self, id.Self.Node, id.Quorum.Cluster
 		h.Servers, h.Metadata, h.Founding = nil, false, false
+		h.Copied, h.History, h.Diverged = false, rpc.History{}, ""
 	})
 }
 
@@ -223,16 +241,16 @@ func (s *starter) checkIn(ctx context.Context, d decision, self hello, limit tim
 		request.LastIndex, request.Stopped = s.store.LastIndex, true
 	}
 	standing, err := s.leader(d).CheckIn(ctx, request)
-	switch standing {
-	case roster.Current:
-		s.confirmed = true
-	case roster.Replaced:
+	switch {
+	case standing == roster.Replaced:
 		s.discarded = true
 		s.Logger.Warn("another data directory has taken this node's place in the quorum", "node", self.Node)
-	case roster.Behind:
+	case standing == roster.Current && (!self.Copied || self.Running):
+		s.confirmed = true
+	case standing == roster.Current, standing == roster.Behind:
 		s.discarded = true
-		s.Logger.Warn("the quorum's log on this node lacks entries that it once had, as after a restore from a backup; "+
-			"joining as a new member", "node", self.Node)
+		s.Logger.Warn("the quorum's log on this node is a copy, or lacks entries that it once had, as after a restore "+
+			"from a backup; joining as a new member", "node", self.Node)
 	}
 	return err
 }

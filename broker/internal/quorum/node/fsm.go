@@ -21,7 +21,7 @@ func (f *fsm) Apply(entry *raft.Log) any {
 	n := f.node
 	n.machine.Apply(entry.Index, entry.Data)
 	if err := n.machine.Err(); err != nil {
-		n.fail(err)
+		n.Fail(err)
 	}
 	n.checkSession()
 	notify(n.committed)
@@ -43,7 +43,7 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	n := f.node
 	if f.restoreErr = n.machine.Restore(r); f.restoreErr != nil {
 		if errors.Is(f.restoreErr, state.ErrNewerFormat) {
-			n.fail(f.restoreErr)
+			n.Fail(f.restoreErr)
 		}
 		return f.restoreErr
 	}

@@ -41,7 +41,9 @@ type Config struct {
 	SessionTimeout time.Duration
 	// SnapshotThreshold is the number of entries after which the log is compacted. The default is 512.
 	SnapshotThreshold uint64
-	Logger            *slog.Logger
+	// VoteFloor is the last entry that a candidate needs for this node's vote, if its own log may have lost entries.
+	VoteFloor rpc.Position
+	Logger    *slog.Logger
 }
 
 // Node is a running server of a quorum. It implements sharedtree.Tree.
@@ -92,16 +94,18 @@ func Start(c Config) (*Node, error) {
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	n.leadership, n.endLeadership = context.WithCancel(n.ctx)
-	n.log = &watchedLog{LogStore: c.Store.Log, limit: 6 * c.ElectionTimeout, stopped: n.ctx.Done()}
+	n.log = &watchedLog{LogStore: c.Store.Log, limit: 6 * c.ElectionTimeout, stopped: n.ctx.Done(), annotate: n.annotate}
 	c.Mux.SetIdentity(n.Quorum(), n.Self())
 	n.transport = transport.New(transport.Config{
 		Quorum: n.Quorum(), Self: n.Self(), Address: c.Address, Network: c.Network, Mux: c.Mux,
-		ElectionTimeout: c.ElectionTimeout, Replicates: n.replicates, LogProblem: n.log.recentProblem,
+		ElectionTimeout: c.ElectionTimeout, Replicates: n.replicates, LogProblem: n.logProblem,
+		Log: transportLog{n}, VoteFloor: c.VoteFloor,
 	})
 	if err := n.startRaft(); err != nil {
 		n.cancel(err)
 		return nil, errors.Join(fmt.Errorf("starting the quorum: %w", err), n.transport.Close(), c.Store.Close())
 	}
+	n.transport.Listen()
 	c.Mux.Handle(rpc.Propose, n.servePropose)
 	c.Mux.Handle(rpc.Heartbeat, n.serveHeartbeat)
 	for _, run := range []func(){n.followRaft, n.keepSession, n.sendHeartbeats, n.announceCommits, n.expireSessions} {
@@ -177,8 +181,8 @@ func (n *Node) Abandon() error {
 	return n.stopErr
 }
 
-// fail takes the node out of the quorum for good. Its copy of the tree can still be read.
-func (n *Node) fail(err error) {
+// Fail takes the node out of the quorum for good. Its copy of the tree can still be read.
+func (n *Node) Fail(err error) {
 	if n.Err() != nil {
 		return
 	}

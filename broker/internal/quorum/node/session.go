@@ -39,6 +39,12 @@ func (n *Node) Reconnected() <-chan struct{} {
 // SessionTimeout implements sharedtree.Tree.
 func (n *Node) SessionTimeout() time.Duration { return n.config.SessionTimeout }
 
+// HasSession reports whether a node has a session according to the local state.
+func (n *Node) HasSession(id int32) bool {
+	_, alive := n.machine.SessionOf(id)
+	return alive
+}
+
 // currentSession returns the id of this node's session according to the local state, or 0.
 func (n *Node) currentSession() uint64 {
 	if s, ok := n.machine.SessionOf(n.Self().Node); ok && s.Incarnation == n.incarnation {

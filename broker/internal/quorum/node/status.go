@@ -155,7 +155,7 @@ func (n *Node) followRaft() {
 			case <-n.ctx.Done():
 				return
 			case <-n.config.Store.Failed():
-				n.fail(n.config.Store.Err())
+				n.Fail(n.config.Store.Err())
 				return
 			case <-leaderless.C:
 				if !known {

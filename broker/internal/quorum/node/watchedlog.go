@@ -12,9 +12,10 @@ import (
 // watchedLog notices that writes to raft's log hang or fail.
 type watchedLog struct {
 	raft.LogStore
-	limit   time.Duration // how long a write may take, and how long a failure is remembered
-	stopped <-chan struct{}
-	last    atomic.Pointer[logWrite]
+	limit    time.Duration // how long a write may take, and how long a failure is remembered
+	stopped  <-chan struct{}
+	annotate func([]*raft.Log) []*raft.Log // returns the entries as they are to be stored
+	last     atomic.Pointer[logWrite]
 }
 
 // logWrite is a write that is in progress or has failed.
@@ -26,6 +27,7 @@ type logWrite struct {
 // StoreLogs waits out a full disk if there is a configuration among the entries. A leader adopts its new configuration
 // even if it could not store it, and would keep it for good.
 func (l *watchedLog) StoreLogs(entries []*raft.Log) error {
+	entries = l.annotate(entries)
 	for {
 		err := l.store(entries)
 		if err == nil || !slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }) {

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/meta"
@@ -17,14 +19,19 @@ import (
 )
 
 // originsPath has a child for each generation that a recovery ended, named by its founder. The child holds the term and
-// index of the last entry that was recovered.
+// index of the last entry that was recovered, and then the last leaderships before it as JSON.
 const originsPath = "/gregor/quorum/recovered"
+
+// originLeaderships keeps that child small.
+const originLeaderships = 100
 
 func originPath(id store.Identity) string { return originsPath + "/" + id.Quorum.Founder }
 
 func writeOrigin(ctx context.Context, m *state.Machine, old *store.Contents) error {
 	return edit(ctx, m, originPath(old.Identity), func([]byte) ([]byte, error) {
-		return fmt.Appendf(nil, "%d %d", old.LastTerm, old.LastIndex), nil
+		all := old.Summary.Leaderships
+		leaderships, err := json.Marshal(all[max(0, len(all)-originLeaderships):])
+		return fmt.Appendf(nil, "%d %d %s", old.LastTerm, old.LastIndex, leaderships), err
 	})
 }
 
@@ -57,14 +64,24 @@ func KeepReplicas(ctx context.Context, disk Disk, tree meta.Tree, nodeID int32, 
 	return nil
 }
 
-// knewMore reports whether an old log may have changes that came after the origin.
+// knewMore reports whether an old log may have changes that came after the origin, or that its history never had.
 func knewMore(aside store.Aside, origin []byte) bool {
 	var term, index uint64
 	if _, err := fmt.Sscan(string(origin), &term, &index); err != nil {
 		return true
 	}
 	old, err := aside.Read()
-	return err != nil || old.ChangeTerm > term || old.ChangeTerm == term && old.ChangeIndex > index
+	if err != nil || old.ChangeTerm > term || old.ChangeTerm == term && old.ChangeIndex > index {
+		return true
+	}
+	var recovered rpc.History
+	if fields := strings.SplitN(string(origin), " ", 3); len(fields) == 3 { // earlier releases wrote two
+		if json.Unmarshal([]byte(fields[2]), &recovered.Leaderships) != nil {
+			return true
+		}
+	}
+	fork, found := old.Summary.Fork(recovered)
+	return found && fork <= old.ChangeIndex
 }
 
 type keeper struct {

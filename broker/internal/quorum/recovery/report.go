@@ -9,8 +9,9 @@ import (
 
 const warning = `
 Recover only if a majority of the voters is lost for good, and only on one node:
-the one with the highest term and, among those, the highest index. All other
-nodes must be stopped, or there will be two clusters.
+the one with the highest term and, among those, the highest index. If a node has
+instead reported changes that the leader lacks, choose the node whose metadata
+you want to keep. All other nodes must be stopped, or there will be two clusters.
 
 What may be lost:
   - Metadata changes that had not reached this node: topics, partitions,

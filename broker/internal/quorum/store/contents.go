@@ -25,6 +25,8 @@ type Contents struct {
 	LastTerm, LastIndex uint64
 	// ChangeTerm and ChangeIndex are the same without the entries at the end that are raft's own, such as barriers.
 	ChangeTerm, ChangeIndex uint64
+	// Summary has only what is durable of the commit index.
+	Summary Summary
 	// Machine has the snapshot and the whole log applied, including entries that the quorum may not have committed.
 	Machine *state.Machine
 	// MovedTo is what Freeze was given, or "".
@@ -68,7 +70,7 @@ func read(path string) (*Contents, error) {
 	if err := c.applyLog(db); err != nil {
 		return nil, err
 	}
-	if _, err := db.GetUint64([]byte(termKey)); err != nil {
+	if c.Summary.Term, err = db.GetUint64([]byte(termKey)); err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -109,6 +111,14 @@ func (c *Contents) restoreSnapshot(db *database) error {
 
 // applyLog checks every entry, and applies those after the snapshot.
 func (c *Contents) applyLog(db *database) error {
+	stored, err := db.readCompacted()
+	if err != nil {
+		return err
+	}
+	defer c.Summary.setSnapshot(rpc.Position{Term: c.LastTerm, Index: c.LastIndex})
+	if stored.Through == c.LastIndex {
+		c.Summary.Leaderships = stored.Leaderships
+	}
 	if stale, err := db.isStale(c.LastIndex, c.LastTerm); err != nil || stale {
 		return err
 	}
@@ -117,12 +127,18 @@ func (c *Contents) applyLog(db *database) error {
 	if err := errors.Join(errFirst, errLast); err != nil || last == 0 {
 		return err
 	}
+	if first <= stored.Through+1 { // the log continues it
+		c.Summary.Leaderships = stored.Leaderships
+	}
 	for index := min(first, c.LastIndex+1); index <= last; index++ {
 		var l raft.Log
 		if err := db.readLog(index, &l); err == raft.ErrLogNotFound {
 			return missing(fmt.Sprint("entry ", index, " of the log"))
 		} else if err != nil {
 			return err
+		}
+		if index > stored.Through {
+			c.Summary.add(&l)
 		}
 		if index <= c.LastIndex {
 			continue

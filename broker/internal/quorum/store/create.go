@@ -107,6 +107,9 @@ func fill(path string, id Identity, address string, machine *state.Machine) (err
 			return err
 		}
 	}
+	if err := markOriginal(path); err != nil {
+		return err
+	}
 	return syncDir(path)
 }
 

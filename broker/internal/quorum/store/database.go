@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -20,6 +21,7 @@ const (
 	termKey     = "CurrentTerm"     // raft's
 	identityKey = "gregor.identity" // ties the file to its directory
 	snapshotKey = "gregor.snapshot" // the index of the newest snapshot, so that its loss is noticed
+	historyKey  = "gregor.history"  // the leaderships up to a snapshot
 )
 
 // database is raft.db. It implements raft.StableStore here, and raft.LogStore in log.go.
@@ -30,6 +32,9 @@ type database struct {
 	write       sync.Mutex
 	pendingTerm uint64 // a term that raft has been told is stored, and is not yet; guarded by write
 	truncated   bool   // the last change removed the end of the log; guarded by write
+
+	summary  atomic.Pointer[Summary]   // replaced while write is held
+	expected atomic.Pointer[compacted] // of the snapshot that is being installed
 
 	failOnce sync.Once
 	failed   chan struct{}
@@ -53,6 +58,7 @@ func openDatabase(path string, mode openMode) (*database, error) {
 		}
 	}
 	db := &database{path: path, failed: make(chan struct{})}
+	db.summary.Store(new(Summary))
 	options := &bbolt.Options{
 		ReadOnly:        mode == readOnly,
 		Timeout:         time.Nanosecond, // try once: whoever has the file open keeps it

@@ -28,6 +28,7 @@ const (
 	databaseFile = "raft.db"
 	snapshotsDir = "snapshots" // raft chooses this name
 	frozenFile   = "frozen"
+	originalFile = "original" // see copy.go
 	reviewedFile = "reviewed" // only in a directory that was set aside
 )
 

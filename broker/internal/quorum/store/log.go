@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 	bolterrors "go.etcd.io/bbolt/errors"
 
+	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
 )
 
@@ -33,6 +34,11 @@ func (db *database) LastIndex() (uint64, error) { return readNumber(db.bolt.Last
 // If the file was damaged after Open, no return value is safe: raft panics on an error, and would replicate a made-up
 // entry. So the store fails and the calling goroutine ends, which raft's Shutdown allows for.
 func (db *database) GetLog(index uint64, l *raft.Log) error {
+	if s := db.summary.Load(); s.Snapshot.Index < index && index <= s.Discarded {
+		// Raft forgets these entries only when one conflicts with the leader's, as an entry of term 0 always does.
+		*l = raft.Log{Index: index, Type: raft.LogBarrier}
+		return nil
+	}
 	err := db.readLog(index, l)
 	if err != nil && err != raft.ErrLogNotFound && !errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		_ = db.fail(explain(db.path, err))
@@ -70,6 +76,14 @@ func (db *database) StoreLogs(logs []*raft.Log) error {
 		return db.fail(fmt.Errorf("%w: %w, and restart the node", meta.ErrFailed, err))
 	}
 	db.truncated = false
+	if err == nil {
+		db.update(func(s *Summary) {
+			s.Discarded = 0
+			for _, l := range logs {
+				s.add(l)
+			}
+		})
+	}
 	return err
 }
 
@@ -85,7 +99,10 @@ func (db *database) DeleteRange(from, to uint64) error {
 		if err := db.bolt.DeleteRange(from, to); err != nil {
 			return err
 		}
-		db.truncated = db.truncated || to > snapshot // a compaction never passes the snapshot
+		if to > snapshot { // a compaction never passes the snapshot
+			db.truncated = true
+			db.update(func(s *Summary) { s.truncate(max(from, snapshot+1) - 1) })
+		}
 		return nil
 	})
 }
@@ -119,9 +136,28 @@ func (db *database) adoptSnapshot(index, term uint64) error {
 				return err
 			}
 		}
-		if stale, err := db.isStale(index, term); err != nil || !stale {
+		stale, err := db.isStale(index, term)
+		if err != nil {
 			return err
 		}
-		return db.bolt.DeleteRange(0, ^uint64(0))
+		s := *db.summary.Load()
+		if s.Snapshot.Index < index && (stale || s.Last.Index < index) {
+			s.Discarded = max(s.Discarded, s.Last.Index)
+			if s.Discarded < index {
+				s.Discarded = 0
+			}
+			s.Last, s.Leaderships = rpc.Position{}, nil
+			if e := db.expected.Load(); e != nil && e.Through == index {
+				s.Leaderships = e.Leaderships
+			}
+		}
+		s.setSnapshot(rpc.Position{Term: term, Index: index})
+		if err = db.writeCompacted(s); err == nil && stale {
+			err = db.bolt.DeleteRange(0, ^uint64(0))
+		}
+		if err == nil {
+			db.summary.Store(&s)
+		}
+		return err
 	})
 }

@@ -48,6 +48,7 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, explain(path, err)
 	}
+	db.summary.Store(&contents.Summary)
 	snapshots, err := openSnapshots(path, db)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open %s: %w", path, err), db.close())

@@ -28,7 +28,7 @@ func (t *Transport) AppendEntries(
 		return err
 	}
 	if isHeartbeat(req) {
-		return t.call(to, rpc.AppendEntries, t.shortTimeout(), req, resp)
+		return t.callAppend(to, t.shortTimeout(), req, resp)
 	}
 	piece, rest := *req, req.Entries
 	for {
@@ -68,7 +68,7 @@ func (t *Transport) appendPiece(
 	to target, req *raft.AppendEntriesRequest, size int64, resp *raft.AppendEntriesResponse,
 ) error {
 	for {
-		err := t.call(to, rpc.AppendEntries, t.writeTimeout(size), req, resp)
+		err := t.callAppend(to, t.writeTimeout(size), req, resp)
 		if err == nil && !resp.Success && !resp.NoRetryBackoff && resp.Term <= req.Term {
 			// The logs match, but the follower's disk has failed it. Raft would go back entry by entry, and in the end
 			// replace entries that the follower has acknowledged with an older snapshot.
@@ -78,6 +78,30 @@ func (t *Transport) appendPiece(
 			return err
 		}
 	}
+}
+
+// callAppend sends a request, and repeats it with this node's history if the peer asks for that.
+func (t *Transport) callAppend(
+	to target, timeout time.Duration, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
+	m := appendRequest{AppendEntriesRequest: *req}
+	history, id, begun := t.leadership(req.Term)
+	if begun {
+		m.Leadership = id
+	} else if !isHeartbeat(req) { // a heartbeat changes no log, and must not wait for the disk
+		return errTermNotBegun
+	}
+	var r appendResponse
+	err := t.call(to, rpc.AppendEntries, timeout, m, &r)
+	if err == nil && r.NeedsHistory {
+		if !t.config.Replicates(req.Term, to.id, to.address) { // raft may send one more request after stepping down
+			return rpc.ErrNotLeader
+		}
+		m.History, r = &history, appendResponse{}
+		err = t.call(to, rpc.AppendEntries, timeout, m, &r)
+	}
+	*resp = r.AppendEntriesResponse
+	return err
 }
 
 // awaitPeer waits until raft's heartbeats reach a peer. It reports false if this node no longer replicates to it.

@@ -7,10 +7,13 @@
 //   - Large batches and snapshots are sent in pieces that fit into [rpc.MaxBody].
 //   - Heartbeats go through raft's main goroutine, because raft's fast path changes the term concurrently with it.
 //     While that goroutine waits for the disk, the transport answers them.
+//   - A follower accepts repeated entries and snapshots that its own snapshot covers, which raft would reject.
+//   - A follower compares its history with each new leader's, and stops rather than give up a committed entry.
 //
-// Locks, both leaves:
+// Locks, of which only the first is held while another is taken:
 //
-//   - Transport.mu guards the peers and the last accepted heartbeat.
+//   - Transport.turn is held while raft handles a request that may change the log.
+//   - Transport.mu guards the peers, the last accepted heartbeat and the last checked leadership.
 //   - staging.mu guards the snapshot that is arriving.
 //
 // The package starts no goroutines.

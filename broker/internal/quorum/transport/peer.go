@@ -2,6 +2,7 @@ package transport
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -20,6 +21,8 @@ type Peer struct {
 	Match uint64
 	// LastCaughtUp is when it last had all committed entries, or zero.
 	LastCaughtUp time.Time
+	// Diverged is the error with which it has refused to follow this node, until it responds without one.
+	Diverged error
 
 	term uint64 // of Match and LastCaughtUp
 }
@@ -61,7 +64,9 @@ func (t *Transport) recordCall(id raft.ServerID, sent time.Time, err error) {
 	defer t.mu.Unlock()
 	p := t.peer(id)
 	if err == nil {
-		p.LastContact = time.Now()
+		p.LastContact, p.Diverged = time.Now(), nil
+	} else if strings.Contains(err.Error(), rpc.ErrDiverged.Error()) { // the network keeps only the text
+		p.Diverged = err
 	}
 	if sent.Before(p.LastCall) {
 		return // a later call has overtaken this one

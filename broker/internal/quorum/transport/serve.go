@@ -18,9 +18,9 @@ func (t *Transport) handlers() map[rpc.Kind]rpc.Handler {
 	return map[rpc.Kind]rpc.Handler{
 		rpc.AppendEntries:   handler(t.serveAppend),
 		rpc.InstallSnapshot: handler(t.serveSnapshot),
-		rpc.RequestVote:     passThrough[raft.RequestVoteRequest](t),
-		rpc.RequestPreVote:  passThrough[raft.RequestPreVoteRequest](t),
-		rpc.TimeoutNow:      passThrough[raft.TimeoutNowRequest](t),
+		rpc.RequestVote:     handler(t.serveVote),
+		rpc.RequestPreVote:  handler(t.servePreVote),
+		rpc.TimeoutNow:      handler(t.serveTimeoutNow),
 	}
 }
 
@@ -38,10 +38,18 @@ func handler[Request any](serve func(context.Context, *Request) (any, error)) rp
 	}
 }
 
-func passThrough[Request any](t *Transport) rpc.Handler {
-	return handler(func(ctx context.Context, req *Request) (any, error) {
-		return t.deliver(ctx, raft.RPC{Command: req}, nil)
-	})
+func (t *Transport) serveVote(ctx context.Context, req *raft.RequestVoteRequest) (any, error) {
+	if err := t.checkCandidate(req.LastLogTerm, req.LastLogIndex); err != nil {
+		return nil, err
+	}
+	return t.deliver(ctx, raft.RPC{Command: req}, nil)
+}
+
+func (t *Transport) servePreVote(ctx context.Context, req *raft.RequestPreVoteRequest) (any, error) {
+	if err := t.checkCandidate(req.LastLogTerm, req.LastLogIndex); err != nil {
+		return nil, err
+	}
+	return t.deliver(ctx, raft.RPC{Command: req}, nil)
 }
 
 // deliver passes a request to raft and returns its response. It returns errBusy if giveUp fires before raft takes it.
@@ -64,15 +72,25 @@ func (t *Transport) deliver(ctx context.Context, call raft.RPC, giveUp <-chan ti
 	}
 }
 
-func (t *Transport) serveAppend(ctx context.Context, req *raft.AppendEntriesRequest) (any, error) {
+func (t *Transport) serveAppend(ctx context.Context, m *appendRequest) (any, error) {
+	req := &m.AppendEntriesRequest
 	if isHeartbeat(req) {
+		if admitted, err := t.admit(m); !admitted {
+			return appendResponse{NeedsHistory: true}, err
+		}
 		return t.serveHeartbeat(ctx, req)
 	}
 	if err := checkEntries(req); err != nil {
 		return nil, err
 	}
 	t.snapshot.discard() // the leader has given up on it
-	return t.deliver(ctx, raft.RPC{Command: req}, nil)
+	return t.inTurn(ctx, func(ctx context.Context) (any, error) {
+		if admitted, err := t.admit(m); !admitted {
+			return appendResponse{NeedsHistory: true}, err
+		}
+		t.skipSnapshotted(req)
+		return t.deliver(ctx, raft.RPC{Command: req}, nil)
+	})
 }
 
 // serveHeartbeat repeats raft's last response to the same leader while raft is busy, so that slow disks do not depose

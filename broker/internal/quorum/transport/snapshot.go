@@ -25,6 +25,7 @@ type snapshotMessage struct {
 	Offset   int64
 	Data     []byte                       `json:",omitempty"`
 	Request  *raft.InstallSnapshotRequest `json:",omitempty"`
+	History  *rpc.History                 `json:",omitempty"` // comes with Request, except from earlier releases
 }
 
 // InstallSnapshot implements raft.Transport. After a failure, it returns once another attempt is worth making.
@@ -43,6 +44,10 @@ func (t *Transport) InstallSnapshot(
 func (t *Transport) sendSnapshot(
 	to target, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	history, _, begun := t.leadership(req.Term)
+	if !begun {
+		return errTermNotBegun
+	}
 	m := snapshotMessage{Transfer: rand.Text()}
 	buffer := make([]byte, min(req.Size, maxPiece))
 	for ; m.Offset < req.Size; m.Offset += int64(len(m.Data)) {
@@ -54,7 +59,7 @@ func (t *Transport) sendSnapshot(
 			return err
 		}
 	}
-	m.Data, m.Request = nil, req
+	m.Data, m.Request, m.History = nil, req, &history
 	return t.call(to, rpc.InstallSnapshot, t.writeTimeout(req.Size), m, resp)
 }
 
@@ -72,7 +77,7 @@ func (t *Transport) serveSnapshot(ctx context.Context, m *snapshotMessage) (any,
 	if err != nil {
 		return nil, err
 	}
-	return t.deliver(ctx, raft.RPC{Command: m.Request, Reader: bytes.NewReader(data)}, nil)
+	return t.inTurn(ctx, func(ctx context.Context) (any, error) { return t.install(ctx, m, bytes.NewReader(data)) })
 }
 
 var errInterrupted = errors.New("the transfer of the snapshot was interrupted")

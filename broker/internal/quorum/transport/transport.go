@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,6 +27,9 @@ type Config struct {
 	// LogProblem returns an error while this node cannot write its log. It then neither stands for election nor
 	// asserts its leadership, so that the others elect a leader that can.
 	LogProblem func() error
+	Log        Log
+	// VoteFloor is the last entry that a candidate needs for this node's vote.
+	VoteFloor rpc.Position
 }
 
 // Transport implements raft.Transport.
@@ -35,11 +39,13 @@ type Transport struct {
 	cancel   context.CancelFunc
 	requests chan raft.RPC
 	failures chan struct{}
+	turn     chan struct{} // a lock; see inTurn
 	snapshot staging
 
 	mu        sync.Mutex
 	peers     map[raft.ServerID]*Peer
 	heartbeat raft.AppendEntriesResponse // raft's last response to a heartbeat
+	checked   string                     // the last leadership whose history has the committed entries
 }
 
 var (
@@ -48,16 +54,21 @@ var (
 	_ raft.WithClose   = (*Transport)(nil)
 )
 
-// New returns a transport that handles raft's kinds of messages on the Mux until it is closed.
+// New returns a transport that handles no messages yet.
 func New(c Config) *Transport {
 	t := &Transport{
 		config: c, requests: make(chan raft.RPC), failures: make(chan struct{}, 1), peers: map[raft.ServerID]*Peer{},
+		turn: make(chan struct{}, 1),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	for kind, handler := range t.handlers() {
-		c.Mux.Handle(kind, handler)
-	}
 	return t
+}
+
+// Listen handles raft's kinds of messages on the Mux until the transport is closed. Raft must be running.
+func (t *Transport) Listen() {
+	for kind, handler := range t.handlers() {
+		t.config.Mux.Handle(kind, handler)
+	}
 }
 
 // Close ends the calls in flight and removes the handlers.
@@ -95,6 +106,9 @@ func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (ra
 func (t *Transport) RequestVote(
 	id raft.ServerID, address raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
+	if err := cmp.Or(t.config.LogProblem(), t.checkCandidate(req.LastLogTerm, req.LastLogIndex)); err != nil {
+		return err // after a handover, no pre-vote has come first
+	}
 	return t.call(target{id, address}, rpc.RequestVote, t.shortTimeout(), req, resp)
 }
 
@@ -102,7 +116,7 @@ func (t *Transport) RequestVote(
 func (t *Transport) RequestPreVote(
 	id raft.ServerID, address raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
-	if err := t.config.LogProblem(); err != nil {
+	if err := cmp.Or(t.config.LogProblem(), t.checkCandidate(req.LastLogTerm, req.LastLogIndex)); err != nil {
 		return err
 	}
 	return t.call(target{id, address}, rpc.RequestPreVote, t.shortTimeout(), req, resp)
@@ -112,7 +126,8 @@ func (t *Transport) RequestPreVote(
 func (t *Transport) TimeoutNow(
 	id raft.ServerID, address raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
-	return t.call(target{id, address}, rpc.TimeoutNow, t.shortTimeout(), req, resp)
+	m := timeoutNowRequest{*req, t.config.Log.History().Term}
+	return t.call(target{id, address}, rpc.TimeoutNow, t.shortTimeout(), m, resp)
 }
 
 // target is the receiver of a call.

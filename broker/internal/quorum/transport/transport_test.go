@@ -31,7 +31,19 @@ type loopback struct {
 	down    atomic.Bool
 	deposed atomic.Bool
 	sent    []rpc.Message
+	log     fakeLog
 }
+
+// fakeLog has begun the term of the last request, and has committed nothing.
+type fakeLog struct{ term atomic.Uint64 }
+
+func (l *fakeLog) History() rpc.History {
+	term := l.term.Load()
+	return rpc.History{Term: term, Last: rpc.Position{Term: term, Index: 1}, Leaderships: []rpc.Leadership{{Term: term, Start: 1}}}
+}
+func (l *fakeLog) Applied() (snapshot, entry uint64)       { return 0, 0 }
+func (l *fakeLog) ExpectSnapshot(uint64, []rpc.Leadership) {}
+func (l *fakeLog) Diverged(error)                          {}
 
 func newLoopback(t *testing.T, respond func(raft.RPC) any) *loopback {
 	l := &loopback{}
@@ -40,7 +52,9 @@ func newLoopback(t *testing.T, respond func(raft.RPC) any) *loopback {
 	l.Transport = New(Config{
 		Self: self, Network: l, Mux: &l.mux, ElectionTimeout: time.Second, LogProblem: func() error { return nil },
 		Replicates: func(uint64, raft.ServerID, raft.ServerAddress) bool { return !l.deposed.Load() },
+		Log:        &l.log,
 	})
+	l.Listen()
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for {
@@ -69,6 +83,7 @@ func (l *loopback) Call(ctx context.Context, _ string, m rpc.Message) ([]byte, e
 }
 
 func (l *loopback) append(req raft.AppendEntriesRequest) (resp raft.AppendEntriesResponse, err error) {
+	l.log.term.Store(req.Term)
 	err = l.AppendEntries(peer, "address", &req, &resp)
 	return resp, err
 }

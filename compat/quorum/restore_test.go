@@ -1,0 +1,48 @@
+package quorum
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// A snapshot of a block device is not seen to be a copy, so the restored node votes for a leader that lacks a topic.
+func TestRecoverAfterARestoredNodeHasVoted(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 3)
+	restored, witness, away := nodes[0], nodes[1], nodes[2]
+	start(nodes...)
+	records := newLedger(witness)
+	records.write(nodes...)
+	witness.expectHealthy("1 2 3")
+	kill(away, restored)
+	backup := restored.copyDir()
+	must(t, os.RemoveAll(filepath.Join(backup, "gregor-quorum", "original")))
+
+	start(restored)
+	eventually(t, func() error {
+		_, err := witness.try("topic", "create", "late", "--replication-factor", "2", "--if-not-exists")
+		return err
+	})
+	kill(witness, restored)
+	restored.dir = backup
+	start(restored, away)
+
+	witness.launch().expectLog("that the quorum's leader lacks", "gregor cluster recover")
+	eventually(t, func() error {
+		if _, err := away.try("health"); err == nil || !strings.Contains(err.Error(), "gregor cluster recover on the one") {
+			return fmt.Errorf("the health check names no way out: %v", err)
+		}
+		return nil
+	})
+
+	kill(nodes...)
+	witness.recover()
+	start(witness)
+	start(restored, away)
+	witness.expectHealthy("1 2 3")
+	away.gregor("topic", "describe", "late")
+	records.verify(nodes...)
+}
