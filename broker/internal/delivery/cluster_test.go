@@ -42,13 +42,12 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// The new leader's clock says that the target may have forgotten the round, so it asks the target's leader.
-func TestNewLeaderWithAnotherClockRepeatsARound(t *testing.T) {
+// The round is so old that the target may have forgotten it, so the new leader asks the target's leader.
+func TestNewLeaderRepeatsAnOldRound(t *testing.T) {
 	t.Parallel()
 	c := brokertest.NewCluster(t, 3)
 	var ahead clock
-	ahead.move(48 * time.Hour)
-	c.Start(0, broker.Config{})
+	c.Start(0, broker.Config{Now: ahead.now})
 	c.Start(1, broker.Config{})
 	c.Start(2, broker.Config{Now: ahead.now})
 	c.CreateTopic(replica.DeliveryTopic, []int32{0}, "cleanup.policy", "compact")
@@ -58,9 +57,30 @@ func TestNewLeaderWithAnotherClockRepeatsARound(t *testing.T) {
 	p := c.Brokers[0].Partition(target, 0)
 	kafkatest.WaitFor(t, func() bool { return p.Log.EndOffset() > 0 })
 	c.Brokers[1].Kill()
+	ahead.move(48 * time.Hour)
 	kafkatest.WaitFor(t, func() bool { return p.Log.HighWatermark() >= 2 })
 	awaitWaiting(t, c.Brokers[2], 1)
 	wantOnce(t, []string{"a", "b"}, p)
+}
+
+func TestLeaderWithAClockAheadDeliversNothingEarly(t *testing.T) {
+	t.Parallel()
+	c := brokertest.NewCluster(t, 3)
+	var ahead clock
+	ahead.move(48 * time.Hour)
+	c.Start(0, broker.Config{})
+	c.Start(1, broker.Config{})
+	c.Start(2, broker.Config{Now: ahead.now})
+	c.CreateTopic(replica.DeliveryTopic, []int32{0}, "cleanup.policy", "compact")
+	c.CreateTopic(target, []int32{0})
+	c.CreateTopic(source, []int32{1, 2}, delivering()...)
+	send(t, c.Brokers[1].Dial(), 0, "later 1h")
+	c.Brokers[1].Kill()
+	send(t, c.Leader(source, 0).Dial(), 0, "now")
+	p := c.Brokers[0].Partition(target, 0)
+	kafkatest.WaitFor(t, func() bool { return p.Log.HighWatermark() >= 1 })
+	awaitWaiting(t, c.Brokers[2], 1)
+	wantOnce(t, []string{"now"}, p)
 }
 
 func TestFollowerDeletesOnlyWhatTheLeaderHas(t *testing.T) {
