@@ -66,7 +66,11 @@ func TestUnitAllowsTheSocketsOfTheBroker(t *testing.T) {
 func TestUnitShowsTheKernelFilesThatTheBrokerReads(t *testing.T) {
 	hidden := slices.Concat(unitSetting(t, "InaccessiblePaths"), unitSetting(t, "TemporaryFileSystem"))
 	onlyProcesses := slices.Contains(unitSetting(t, "ProcSubset"), "pid")
-	for path, file := range uses(t, `"/?((?:proc|sys)/[^"]*)"`) {
+	paths := uses(t, `"/?((?:proc|sys)/[^"]*)"`)
+	for _, path := range []string{"proc/self/cgroup", "proc/self/mountinfo", "sys/fs/cgroup/"} {
+		paths[path] = "the library that finds the memory limit"
+	}
+	for path, file := range paths {
 		below := func(dir string) bool {
 			dir, _, _ = strings.Cut(strings.TrimLeft(dir, "-+/"), ":")
 			return strings.HasPrefix(path, dir)

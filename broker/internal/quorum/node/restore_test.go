@@ -3,6 +3,7 @@ package node_test
 import (
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -85,4 +86,24 @@ func TestCommittedEntriesAreNeverGivenUp(t *testing.T) {
 			}, frequentSnapshots)
 		})
 	}
+}
+
+func TestHistoryTravelsWithASnapshotAndSurvivesARestart(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, c *quorumtest.Cluster) {
+		c.Restart(c.Leader())
+		c.AwaitReady(c.IDs()...)
+		leader := c.Node(c.Leader())
+		outgrowLog(t, leader, "/n")
+		id := c.Add()
+		create(t, c.Node(id), "/committed")
+		committed := c.Node(id).History().Committed
+		pass(electionTimeout)
+		c.Kill(id)
+		stored, err := store.ReadOffline(c.Dir(id))
+		must(t, err)
+		got, want := stored.Summary, leader.History().Leaderships
+		if len(want) < 3 || !slices.Equal(got.Leaderships, want) || got.Committed+1 < committed {
+			t.Errorf("the node has stored %+v, want the leaderships %+v and the commit index %d", got, want, committed)
+		}
+	}, frequentSnapshots)
 }

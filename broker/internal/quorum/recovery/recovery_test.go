@@ -199,3 +199,24 @@ func TestKeepReplicas(t *testing.T) {
 		})
 	}
 }
+
+// After a restored node has voted, a log that is shorter than the recovered one can still have changes of its own.
+func TestKeepReplicasOfAnotherHistory(t *testing.T) {
+	elect := func(disk Disk, last uint64) Disk {
+		logs := []*raft.Log{{Index: 6, Term: 3, Type: raft.LogNoop}}
+		for index := uint64(7); index <= last; index++ {
+			logs = append(logs, &raft.Log{Index: index, Term: 3, Data: state.EndSession(1)})
+		}
+		s, err := store.Open(disk.MetadataDir)
+		check(t, err)
+		check(t, errors.Join(s.Log.StoreLogs(store.Annotate(logs, 0)), s.Close()))
+		return disk
+	}
+	tree := recovered(t, elect(survivor(t), 9)).Machine.ReadOnly()
+	disk := elect(newNode(t, 2, 4, "t-0", "t-1"), 7)
+	_, err := store.SetAside(disk.MetadataDir)
+	check(t, err)
+	if got := keep(t, disk, 2, tree); !slices.Equal(got, []string{"t-0"}) {
+		t.Errorf("set aside %v", got)
+	}
+}
