@@ -51,7 +51,8 @@ type Log struct {
 	// cleanBelow is the first offset that compaction has not seen; a hint until firstDirty has looked at it.
 	cleanBelow atomic.Int64
 	// rebuild is the copy that is to replace the log, or nil. Stored under files.
-	rebuild atomic.Pointer[Rebuild]
+	rebuild      atomic.Pointer[Rebuild]
+	needsRebuild atomic.Bool
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
 

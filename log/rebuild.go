@@ -76,7 +76,7 @@ func (l *Log) discardRebuild() error {
 }
 
 // Install durably replaces the records of the log with those of the copy, which must not end before the log does. The
-// log's checkpoints therefore stay valid.
+// log's recovery point and high watermark therefore stay valid. The caller checkpoints the log start, which may be lower.
 func (r *Rebuild) Install() error {
 	l := r.owner.log
 	if err := r.Log.Close(); err != nil {
@@ -103,7 +103,6 @@ func (r *Rebuild) Install() error {
 // adopt replaces the files and the state of the log with those of a closed copy. It runs inside change.
 func (l *Log) adopt(from *Log) error {
 	high := max(l.HighWatermark(), from.HighWatermark())
-	start := max(l.StartOffset(), from.StartOffset())
 	for _, s := range slices.Concat(l.discards.segments, *l.list.Load()) {
 		s.loadMu.Lock()
 		s.discarded = true // a reader must not rebuild its indexes under a name that the copy uses
@@ -125,7 +124,7 @@ func (l *Log) adopt(from *Log) error {
 		return err
 	}
 	l.flush.Lock()
-	l.start.Store(start)
+	l.start.Store(from.StartOffset())
 	l.flush.limit = high
 	l.high.store(list.unplaced(high))
 	l.flush.Unlock()
@@ -140,6 +139,8 @@ func (l *Log) adopt(from *Log) error {
 func (l *Log) endRebuild(entries []fs.DirEntry) (changed bool, err error) {
 	for _, e := range entries {
 		switch e.Name() {
+		case rebuildMark:
+			l.needsRebuild.Store(true)
 		case rebuildDir:
 			err = l.fs.RemoveAll(filepath.Join(l.Dir(), rebuildDir))
 		case rebuiltDir, installedDir:
@@ -196,10 +197,9 @@ func (l *Log) removeLogFiles() error {
 	if err != nil {
 		return err
 	}
+	exts := []string{logExt, indexExt, timeExt, txnExt, snapshotExt, batchesExt}
 	for _, e := range entries {
-		_, ext, ok := parseFileName(e.Name())
-		ours := ok && slices.Contains([]string{logExt, indexExt, timeExt, txnExt, snapshotExt, batchesExt}, ext)
-		if !ours && e.Name() != epochFile {
+		if _, ext, ok := parseFileName(e.Name()); e.Name() != epochFile && (!ok || !slices.Contains(exts, ext)) {
 			continue
 		}
 		if err := l.fs.Remove(filepath.Join(l.Dir(), e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {

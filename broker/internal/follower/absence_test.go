@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 
@@ -32,6 +33,7 @@ type absences struct {
 	t       *testing.T
 	rng     *rand.Rand
 	cluster *brokertest.Cluster
+	backups map[int32]string
 
 	committed []entry
 	open      map[int64][]entry // by producer id
@@ -49,7 +51,7 @@ func TestReplicasReadAlikeAfterAbsences(t *testing.T) {
 			c.CreateTopic("a", []int32{0, 1, 2}, "cleanup.policy", "compact", "segment.bytes", "1024",
 				"min.cleanable.dirty.ratio", "1")
 			s := &absences{t: t, rng: rand.New(rand.NewPCG(seed, 1)), cluster: c, open: map[int64][]entry{},
-				sequences: map[int64]int32{}}
+				sequences: map[int64]int32{}, backups: map[int32]string{}}
 			defer s.describeFailure()
 			for range 3 {
 				s.absence()
@@ -64,6 +66,7 @@ func (s *absences) absence() {
 	s.awaitReplicas()
 	away := s.rng.Int32N(3)
 	s.cluster.Brokers[away].Stop()
+	s.backUpOrRestore(away)
 	others := []int32{(away + 1) % 3, (away + 2) % 3}
 	s.cluster.WaitForISR("a", 0, others...)
 	for range 3 {
@@ -93,6 +96,17 @@ func (s *absences) absence() {
 	}
 	s.awaitReplicas()
 	s.check()
+}
+
+// backUpOrRestore copies the directory of a stopped broker, or replaces it with an earlier copy.
+func (s *absences) backUpOrRestore(id int32) {
+	dir := s.cluster.Dirs[id]
+	if backup, ok := s.backups[id]; ok {
+		brokertest.Must(s.t, os.RemoveAll(dir), os.CopyFS(dir, os.DirFS(backup)))
+		return
+	}
+	s.backups[id] = s.t.TempDir()
+	brokertest.Must(s.t, os.CopyFS(s.backups[id], os.DirFS(dir)))
 }
 
 func (s *absences) describeFailure() {
@@ -188,7 +202,7 @@ func (s *absences) check() {
 	for _, b := range s.cluster.Running() {
 		l := b.Partition("a", 0).Log
 		if open := slices.IndexFunc(l.Producers(), func(e log.ProducerInfo) bool { return e.TxnFirstOffset >= 0 }); open >= 0 {
-			s.t.Fatalf("broker %d has an open transaction: %+v", b.NodeID(), l.Producers()[open])
+			s.t.Errorf("broker %d has an open transaction: %+v", b.NodeID(), l.Producers()[open])
 		}
 		if got := lastValues(s.readCommitted(l), s.start); !maps.Equal(got, want) {
 			s.t.Fatalf("broker %d has\n%v, want\n%v", b.NodeID(), got, want)
@@ -196,7 +210,7 @@ func (s *absences) check() {
 		for epoch := range s.epoch() {
 			_, got, _ := l.EpochEnd(epoch)
 			if _, want, _ := leader.EpochEnd(epoch); max(got, s.start) != max(want, s.start) {
-				s.t.Fatalf("epoch %d ends at %d on broker %d and at %d on the leader", epoch, got, b.NodeID(), want)
+				s.t.Errorf("epoch %d ends at %d on broker %d and at %d on the leader", epoch, got, b.NodeID(), want)
 			}
 		}
 	}

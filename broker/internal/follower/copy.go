@@ -71,6 +71,18 @@ func (p *partition) hasRewrite() bool {
 	return p.Log.HighWatermark() >= p.leaderHigh.Load() && p.lastEpoch() == p.epoch
 }
 
+// cut truncates the log. Committed records may have made compaction or a coordinator remove older ones, which the
+// leader still has. A log that loses such records is therefore rebuilt once it agrees with the leader's.
+func (f *fetcher) cut(p *partition, offset int64) error {
+	replaces := p.keepsOldState() || p.Topic.Config().CleanupPolicy.Compact
+	if replaces && offset < max(p.Log.HighWatermark(), p.Log.CleanBelow()) {
+		if err := p.follower.SetNeedsRebuild(true); err != nil {
+			return err
+		}
+	}
+	return f.Dirs.Truncate(p.ID(), p.follower, offset)
+}
+
 // startCopier takes a partition out of the session until a copier has caught up.
 func (f *fetcher) startCopier(ctx context.Context, p *partition) {
 	p.confirmed = false
@@ -165,8 +177,8 @@ func (c *copier) begin(ctx context.Context) (err error) {
 		return err
 	}
 	end := c.p.Log.EndOffset()
-	empty := c.p.Log.StartOffset() == end
-	c.rebuilding = end < c.start || !empty && (!known || purged.Below > end)
+	empty := c.p.Log.StartOffset() == end && len(c.p.Log.Producers()) == 0 // a transaction can outlast its records
+	c.rebuilding = end < c.start || c.p.Log.NeedsRebuild() || !empty && (!known || purged.Below > end)
 	c.since, c.committed = purged.Generation, max(c.committed, c.start, purged.JoinFrom)
 	if !known && c.start < c.end {
 		c.committed = max(c.committed, c.start+1) // the first response brings the high watermark
@@ -175,7 +187,7 @@ func (c *copier) begin(ctx context.Context) (err error) {
 		return err
 	}
 	if c.rebuilding {
-		c.logger.Info("rebuilding a replica, because the leader may have removed records that it needs; "+
+		c.logger.Info("rebuilding a replica, because it may differ from its compacted or rewritten leader; "+
 			"the old log stays until the new one is complete", "partition", c.p.ID(), "end", end,
 			"leader_start", c.start, "leader_end", c.end)
 	}
@@ -275,6 +287,12 @@ func (c *copier) install() error {
 		return err
 	}
 	c.discard()
+	if err := c.Dirs.Checkpoint(); err != nil { // nor must the old log start
+		return err
+	}
+	if err := c.p.follower.SetNeedsRebuild(false); err != nil {
+		return err
+	}
 	c.truncations.Add(1)
 	c.logger.Info("replaced a replica with a new copy of the leader's log", "partition", c.p.ID(),
 		"start", c.p.Log.StartOffset(), "end", c.p.Log.EndOffset())

@@ -179,3 +179,27 @@ func TestARebuildEndsWithItsLeaderEpoch(t *testing.T) {
 		}
 	})
 }
+
+func TestALogThatLosesItsRewriteIsRebuilt(t *testing.T) {
+	run(t, func(h *harness) {
+		s := newSource(h, offsetsTopic, nil)
+		s.start, s.end = 10, 20
+		s.send(10, 10, 20)
+		last := s.nextFetch(20)
+		h.wantOffsets(offsetsTopic, 10, 20, 20)
+
+		s.start, s.end = 0, 8 // a leader from outside the ISR, which never got the rewrite
+		last.reply(part{topic: offsetsTopic, diverging: diverging(5, 8)})
+		last = s.nextFetch(8)
+		cut := newHarness(h.t, h.disk.CrashClone(rand.New(rand.NewPCG(1, 1)), crashfs.LoseAll()))
+		cut.follow(offsetsTopic, replica.NoLeader, 6)
+		if !cut.log(offsetsTopic).NeedsRebuild() {
+			t.Error("a power cut makes the replica forget that it must be rebuilt")
+		}
+		last.reply(part{topic: offsetsTopic, high: 8})
+		s.send(0, 0, 8)
+		s.nextFetch(8).reply(part{topic: offsetsTopic, high: 8})
+		h.wantOffsets(offsetsTopic, 0, 8, 8)
+		h.wantLogged("rebuilding", 1)
+	})
+}

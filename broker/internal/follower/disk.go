@@ -71,7 +71,7 @@ func (f *fetcher) truncate(ctx context.Context, p *partition, offset int64) {
 	mustChange := !p.agrees // or the same question would get the same response for ever
 	f.inBackground(ctx, p, truncated, func() error {
 		end, high, epoch := p.Log.EndOffset(), p.Log.HighWatermark(), p.lastEpoch()
-		if err := f.Dirs.Truncate(p.ID(), p.follower, offset); err != nil {
+		if err := f.cut(p, offset); err != nil {
 			return fmt.Errorf("truncating to offset %d: %w", offset, err)
 		}
 		if p.Log.EndOffset() < end {

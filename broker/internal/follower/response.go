@@ -32,7 +32,7 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 				// The high watermark in this response may cover records that are about to go.
 				p.agrees = false
 				f.truncate(ctx, p, isr.Truncation(p.Log, r.DivergingEpoch.Epoch, r.DivergingEpoch.EndOffset))
-			case p.hasGap(r.RecordBatches, r.HighWatermark):
+			case p.Log.NeedsRebuild() || p.hasGap(r.RecordBatches, r.HighWatermark):
 				p.leaderHigh.Store(r.HighWatermark)
 				f.startCopier(ctx, p)
 			default:
