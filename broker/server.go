@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/workspace"
 	"gregor/broker/peers"
 	"gregor/broker/twophase"
 	"gregor/wire"
@@ -35,6 +36,8 @@ func (b *Broker) newServer() (*wire.Server, error) {
 		ReceiveBuffer: int(b.conf.SocketReceiveBuffer),
 		IdleTimeout:   idleTimeout(b.conf.ConnectionsMaxIdle),
 		Pace:          func(listener string) time.Duration { return b.quotas.Accept(listener, time.Now()) },
+
+		MaxDecodedBytes: workspace.MaxRequestBytes(b.conf),
 	}
 	if b.quorum = b.newQuorum(); b.quorum != nil {
 		c = b.quorum.Wrap(c)

@@ -32,6 +32,7 @@ import (
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/treewatch"
+	"gregor/broker/internal/workspace"
 )
 
 // services holds what the coordinators and share fetches have in common, and then these parts themselves.
@@ -267,6 +268,7 @@ func (b *Broker) serveRecords(s *services) {
 		DiskAlarm:    s.diskAlarm,
 		Disks:        s.disks,
 		Now:          b.clock.Stamp,
+		Workspace:    workspace.For(b.conf),
 	}).Routes()...)
 	b.router.Add(fetch.New(fetch.Config{
 		Catalog:     catalog,
@@ -277,6 +279,7 @@ func (b *Broker) serveRecords(s *services) {
 		Settings:    b.settings.Current,
 	}).Routes()...)
 	offsets := logoffsets.New(catalog, b.dir, b.maintenance.CheckRetention, b.logger)
+	offsets.Workspace = workspace.For(b.conf)
 	b.router.Add(transfer.Serve(catalog, offsets.Routes())...)
 }
 

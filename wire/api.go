@@ -143,6 +143,9 @@ type Config struct {
 	// was handled. So memory is bounded by QueuedBytes and one frame, and a frame larger than QueuedBytes passes. While others wait, a sender
 	// that stalls in the middle of a frame is closed.
 	QueuedBytes int64
+	// MaxDecodedBytes is the most that the decoded or converted form of one request may count for QueuedBytes. A larger
+	// request ends its connection before its body is read. 0 is no limit.
+	MaxDecodedBytes int64
 	// IdleTimeout ends a connection without traffic (connections.max.idle.ms), 10 minutes. A pending answer is not idle.
 	IdleTimeout time.Duration
 	// SendBuffer and ReceiveBuffer are the sizes of the sockets' buffers in bytes (socket.send.buffer.bytes, socket.receive.buffer.bytes); 0

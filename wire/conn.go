@@ -9,16 +9,18 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/budget"
 )
 
 // conn is one connection. All but usage, wake and the atomics it uses belongs to the connection's goroutine.
 type conn struct {
 	srv    *Server
 	nc     net.Conn
-	sock   sock       // how to read without blocking and notice a hangup; see read_linux.go
-	guard  *guard     // nil on a listener without Protection
-	tls    *transport // nil without TLS
-	budget *budget    // the server's, or the one for clients that have not logged in
+	sock   sock           // how to read without blocking and notice a hangup; see read_linux.go
+	guard  *guard         // nil on a listener without Protection
+	tls    *transport     // nil without TLS
+	budget *budget.Budget // the server's, or the one for clients that have not logged in
 	info   ConnInfo
 	usage  usage
 	base   context.Context // parent of ctx
@@ -72,9 +74,11 @@ type frameState struct {
 	fallback bool // ApiVersions at an unknown version
 	token    bool // a SASL token without a header
 	key      int16
+	decoded  int64 // what handling it takes from the budget; known once it is whole
+	measured bool  // decoded is known
 	short    int64 // what it lacks of the budget to go on
 	waiting  bool  // for that
-	waiter   waiter
+	waiter   budget.Waiter
 	window   time.Time // start of the current stall window, later by the time in which nothing was read
 	returned time.Time // end of the last blocking read
 	received int       // bytes since window
@@ -89,7 +93,7 @@ func newConn(s *Server, nc net.Conn, l listener) *conn {
 	c.usage.open(&c.info, c.lastActive, c.guard != nil)
 	c.setBuffers()
 	c.wakeFn = c.wake
-	c.frame.waiter.wake = c.wakeFn
+	c.frame.waiter.Wake = c.wakeFn
 	c.ctx, c.cancel = context.WithCancel(s.base)
 	if !c.attach(nc) {
 		c.wakeups = make(chan struct{}, 1)
@@ -174,7 +178,7 @@ func (c *conn) run() *ending {
 // frameReady reports whether a whole frame is there that may be handled now.
 func (c *conn) frameReady() bool {
 	f := &c.frame
-	return c.whole() && !f.waiting && c.held >= decodeCharge(f.key, f.size) && c.mayHandle()
+	return c.whole() && !f.waiting && c.held >= f.decoded && c.mayHandle()
 }
 
 // whole reports whether all of the frame at the front of in is there.
@@ -275,6 +279,9 @@ func (c *conn) checkFrame() *ending {
 	if e == nil && h.key != keyProduce && f.size > maxControlFrame {
 		e = end(reasonBadFrame, fmt.Sprintf("length %d, requests without records have at most %d", f.size, maxControlFrame))
 	}
+	if e == nil {
+		e = c.checkDecodable(h)
+	}
 	if e != nil {
 		e.key, e.version = h.key, h.version
 	}
@@ -326,12 +333,12 @@ func (c *conn) consume() {
 			c.srv.buffers.put(in.buf)
 			in.buf = nil
 		}
-	case len(in.buf.b) > chunkSize && (c.budget.waiting.Load() > 0 || !c.quietUntil.IsZero()), c.frame.waiter.favored:
+	case len(in.buf.b) > chunkSize && (c.budget.Waiting() > 0 || !c.quietUntil.IsZero()), c.frame.waiter.Favored():
 		c.vacate()
 	}
 	c.lower()
 	c.leaveBudget()
-	c.frame = frameState{waiter: waiter{wake: c.wakeFn}}
+	c.frame = frameState{waiter: budget.Waiter{Wake: c.wakeFn}}
 }
 
 // finish releases all that the connection holds, closes it and says why.

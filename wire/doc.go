@@ -13,7 +13,7 @@
 //
 // Buffers: a frame lives in a pooled buffer that belongs to the connection until Handle returned: whoever wants to keep bytes longer
 // copies them. Buffers grow with the bytes that arrive. Those of all frames being received or handled are bounded by Config.QueuedBytes and
-// one frame (see budget for why that holds, and why frames that wait for memory do not wait for ever), apart from the chunk of 16 KiB that a
+// one frame (see package budget for why that holds, and why frames that wait for memory do not wait for ever), apart from the chunk of 16 KiB that a
 // connection may read into: requests that fit it never wait for memory. What a frame only announces is not counted and hinders nobody.
 // An idle connection holds no buffer. Answers are built in pooled buffers; file sections go out by sendfile on plain TCP on Linux
 // and by a pooled copy elsewhere or when they are small. A section may also be a Stream, whose bytes are made on the connection's goroutine
@@ -32,7 +32,7 @@
 //
 // Locks, none of which is held with another, or over a read, a write or a call of the Handler:
 //   - Server.mu: the sets of listeners and connections, and the gate
-//   - budget.mu: the queue for request memory
+//   - budget.Budget.mu: the queue for request memory
 //   - limiter.mu: the log windows
 //   - usage.mu: the client id, software and user of one connection
 package wire

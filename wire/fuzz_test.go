@@ -161,7 +161,7 @@ func FuzzConnection(f *testing.F) {
 		c := newConn(s, far, listener{name: "FUZZ"})
 		c.serve()
 		<-answers
-		if q := s.budget.used.Load(); q != 0 {
+		if q := s.budget.Used(); q != 0 {
 			t.Fatalf("%d bytes are still reserved", q)
 		}
 		if n := s.count.closed[reasonPanic].Load(); n != 0 {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gregor/internal/budget"
 )
 
 const (
@@ -23,7 +25,7 @@ type gate struct {
 	listeners []listener    // those that were bound at ServeOnly
 	hold      time.Duration // holdTimeout; tests shorten it
 	opened    chan struct{} // closed by the first Serve
-	budget    budget        // of the connections with priority
+	budget    budget.Budget // of the connections with priority
 
 	// Guarded by Server.mu.
 	restricted  bool
@@ -57,7 +59,7 @@ func (s *Server) ServeOnly(keys ...int16) {
 		keys: slices.Clone(keys), listeners: slices.Clone(s.listeners), hold: holdTimeout,
 		opened: make(chan struct{}), restricted: true, cohort: s.newCohort(),
 	}
-	s.gate.budget.limit = priorityBytes
+	s.gate.budget.Limit = priorityBytes
 	s.startAccepting()
 }
 

@@ -123,10 +123,10 @@ func TestPriorityIsFreeOfTheLimitsOfClients(t *testing.T) {
 	peer := dialWithPriority(t, addr)
 	stalled := dial(t, addr) // gets the only place, and then all the memory
 	stalled.send(frame(produceRequest(7, -1, 150<<10), 1)[:100<<10])
-	until(t, func() bool { return s.budget.used.Load() > 0 })
+	until(t, func() bool { return s.budget.Used() > 0 })
 	peer.send(frame(essential(1<<20), 2))
 	peer.recvIDs(2)
-	until(t, func() bool { return s.gate.budget.used.Load() == 0 })
+	until(t, func() bool { return s.gate.budget.Used() == 0 })
 }
 
 func TestPriorityIsNeverIdle(t *testing.T) {

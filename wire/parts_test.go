@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -102,88 +100,6 @@ func TestNoTagsBeforeTheirVersion(t *testing.T) {
 				t.Errorf("%s version %d: tags are written: %v", tc.name, v, got)
 			}
 		}
-	}
-}
-
-func TestBudget(t *testing.T) {
-	b := budget{limit: 100}
-	first, favored := &waiter{}, &waiter{}
-	if !b.acquire(first, 60) || first.favored {
-		t.Fatal("the first frame has room")
-	}
-	if !b.acquire(favored, 60) || !favored.favored || b.used.Load() != 120 {
-		t.Fatal("nobody waits and no frame is favored: the second one may overdraw")
-	}
-	if !b.try(favored, 1000) || b.try(first, 1) {
-		t.Fatal("the favored frame goes on overdrawing, others do not")
-	}
-	b.release(1000)
-	var woken []int
-	second, third := &waiter{wake: func() { woken = append(woken, 2) }}, &waiter{wake: func() { woken = append(woken, 3) }}
-	if b.acquire(second, 500) || b.acquire(third, 1) {
-		t.Fatal("nothing is left")
-	}
-	b.release(60)
-	if b.release(1); len(woken) > 0 { // 59 of 100 are used, which is not enough for the second, and the third is behind it
-		t.Fatalf("woken %v", woken)
-	}
-	b.release(59)
-	b.leave(favored)
-	if fmt.Sprint(woken) != "[2 3]" && fmt.Sprint(woken) != "[2]" || !second.favored {
-		t.Fatalf("woken %v: the first in the queue is the next to be favored", woken)
-	}
-	b.leave(second) // it does not know of its grant: that goes back and lets the third in
-	if fmt.Sprint(woken) != "[2 3]" || b.used.Load() != 1 || second.favored || !b.granted(third) || b.granted(third) {
-		t.Fatalf("woken %v, used %d", woken, b.used.Load())
-	}
-	b.release(1)
-	b.leave(third)
-	if b.used.Load() != 0 || b.waiting.Load() != 0 {
-		t.Fatalf("used %d, waiting %d at the end", b.used.Load(), b.waiting.Load())
-	}
-}
-
-// TestBudgetUnderContention has frames that grow step by step, more than fit at once. All come to their end, and the bound holds: used is never
-// more than the limit and the favored frame, here 100 and 171.
-func TestBudgetUnderContention(t *testing.T) {
-	b := budget{limit: 100}
-	var most atomic.Int64
-	var wg sync.WaitGroup
-	for range 6 {
-		wg.Go(func() {
-			ch := make(chan struct{}, 1)
-			for i := range 2000 {
-				w := &waiter{wake: func() { ch <- struct{}{} }}
-				held := int64(0)
-				for step := range 3 {
-					n := int64(1 + i%25<<step)
-					if !b.acquire(w, n) {
-						<-ch
-						if i%7 == 0 {
-							break // and does not know of it
-						}
-						if !b.granted(w) {
-							t.Error("woken without a grant")
-						}
-					}
-					held += n
-					for used := b.used.Load(); ; {
-						if old := most.Load(); old >= used || most.CompareAndSwap(old, used) {
-							break
-						}
-					}
-				}
-				b.release(held)
-				b.leave(w)
-			}
-		})
-	}
-	wg.Wait()
-	if b.used.Load() != 0 || b.waiting.Load() != 0 || len(b.queue) != 0 || b.favored != nil {
-		t.Errorf("used %d, waiting %d, queue %d, favored %v at the end", b.used.Load(), b.waiting.Load(), len(b.queue), b.favored)
-	}
-	if most.Load() > 100+3+24*7 {
-		t.Errorf("used %d of 100: more than one frame too much", most.Load())
 	}
 }
 

@@ -5,12 +5,17 @@ import "encoding/binary"
 // checkProduce walks a Produce body (ProduceRequest.json) over its lengths without keeping anything, and bounds how many topics and
 // partitions it names: the decoder allocates for each of them, and a large frame of empty ones would cost gigabytes.
 func checkProduce(b []byte, version int16) error {
-	w := walker{b: b, flexible: version >= 9}
+	_, err := countParts(b, version)
+	return err
+}
+
+// countParts returns the number of topics and partitions in a Produce body.
+func countParts(b []byte, version int16) (parts int, err error) {
+	w := walker{b: b, flexible: version >= flexibleProduce}
 	if version >= 3 {
 		w.str() // transactional id
 	}
 	w.skip(2 + 4) // acks, timeout
-	parts := 0
 	for topics := w.array(); topics > 0 && !w.bad; topics-- {
 		if version >= 13 {
 			w.skip(16) // topic id
@@ -19,7 +24,7 @@ func checkProduce(b []byte, version int16) error {
 		}
 		partitions := w.array()
 		if parts += 1 + max(partitions, 0); parts > maxProduceParts {
-			return errTooMany
+			return 0, errTooMany
 		}
 		for ; partitions > 0 && !w.bad; partitions-- {
 			w.skip(4)
@@ -30,9 +35,9 @@ func checkProduce(b []byte, version int16) error {
 	}
 	w.tags()
 	if w.bad {
-		return errNotEnough
+		return 0, errNotEnough
 	}
-	return nil
+	return parts, nil
 }
 
 // walker steps over fields. Once bad it stays so.

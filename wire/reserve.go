@@ -11,15 +11,6 @@ func charge(n int) int64 {
 	return int64(n)
 }
 
-// decodeCharge is what a whole frame takes from the budget while it is handled: nothing beyond its buffer, unless it is a large one
-// without records, whose decoded form may take many times its size.
-func decodeCharge(key int16, size int) int64 {
-	if key != keyProduce && size > freeDecode {
-		return int64(size) * decodeCost
-	}
-	return 0
-}
-
 // wanted is the size of the buffer that the next bytes of a large frame go to. need is all of the frame that will be read.
 func (c *conn) wanted(need int) int {
 	first := min(need, max(chunkSize, c.earned))
@@ -40,7 +31,7 @@ func (c *conn) wanted(need int) int {
 // resize moves what was received to a buffer of size bytes if the budget has room for it. Otherwise it remembers what is short.
 func (c *conn) resize(size int) bool {
 	if more := charge(size) - c.held; more > 0 {
-		if !c.budget.try(&c.frame.waiter, more) {
+		if !c.budget.Try(&c.frame.waiter, more) {
 			c.frame.short = more
 			return false
 		}
@@ -54,32 +45,34 @@ func (c *conn) resize(size int) bool {
 func (c *conn) lower() {
 	if extra := c.held - charge(c.bufferSize()); extra > 0 {
 		c.held -= extra
-		c.budget.release(extra)
+		c.budget.Release(extra)
 	}
 }
 
 // reserve asks the budget for what room found short, and for what handling the frame takes beyond its buffer, or looks whether that was granted.
 func (c *conn) reserve() {
 	f := &c.frame
-	budget := c.budget
 	if f.waiting {
-		if !budget.granted(&f.waiter) {
+		if !c.budget.Granted(&f.waiter) {
 			return
 		}
-		c.held += f.waiter.size
+		c.held += f.waiter.Size()
 		f.waiting, f.short = false, 0
 		c.admitted()
 	}
 	if c.whole() {
 		f.short = 0
-		if more := decodeCharge(f.key, f.size) - c.held; more > 0 && c.mayHandle() {
+		if !f.measured && f.size > freeDecode && !f.token {
+			f.decoded, f.measured = decodeCharge(c.in.buf.b[c.in.r+4:][:f.size]), true
+		}
+		if more := f.decoded - c.held; more > 0 && c.mayHandle() {
 			f.short = more
 		}
 	}
 	if f.short == 0 {
 		return
 	}
-	if !budget.acquire(&f.waiter, f.short) {
+	if !c.budget.Acquire(&f.waiter, f.short) {
 		f.waiting = true
 		c.hurry(time.Now())
 		return
@@ -94,7 +87,7 @@ func (c *conn) admitted() {
 	f := &c.frame
 	now := time.Now()
 	f.window, f.returned, f.received = now, now, 0
-	if f.waiter.favored {
+	if f.waiter.Favored() {
 		c.hurry(now)
 	}
 }
@@ -107,16 +100,16 @@ func (c *conn) hurry(now time.Time) {
 // patience is how long the peer may take no bytes of an answer. While its frame is the favored one all that wait for memory wait for this
 // connection, and a frame in the queue can become that at any time, also while a write blocks.
 func (c *conn) patience() time.Duration {
-	if c.frame.waiting || c.frame.waiter.favored {
+	if c.frame.waiting || c.frame.waiter.Favored() {
 		return min(c.srv.cfg.IdleTimeout, c.srv.stall)
 	}
 	return c.srv.cfg.IdleTimeout
 }
 
 // enough is how many bytes the peer must send in a stall window to keep memory that others wait for: some, and all of the
-// favored frame within a few minutes.
+// favored frame within a minute.
 func (c *conn) enough() int {
-	if c.frame.waiter.favored {
+	if c.frame.waiter.Favored() {
 		return max(stallBytes, c.frame.size/stallWindows)
 	}
 	return stallBytes
@@ -124,8 +117,8 @@ func (c *conn) enough() int {
 
 // leaveBudget lets go of the frame's place in the budget. What its buffer holds stays charged.
 func (c *conn) leaveBudget() {
-	if f := &c.frame; f.waiting || f.waiter.favored {
-		c.budget.leave(&f.waiter)
+	if f := &c.frame; f.waiting || f.waiter.Favored() {
+		c.budget.Leave(&f.waiter)
 		f.waiting, f.short = false, 0
 	}
 }

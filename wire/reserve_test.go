@@ -99,8 +99,8 @@ func TestSmallRequestsNeverWait(t *testing.T) {
 	for range 20 {
 		dial(t, addr).send(announce(90<<20, 200<<10))
 	}
-	until(t, func() bool { return s.budget.waiting.Load() >= 15 }) // a few have all they want, one is favored
-	c := dial(t, addr)                                             // a request that waits is not answered as long as the frames hold what they have
+	until(t, func() bool { return s.budget.Waiting() >= 15 }) // a few have all they want, one is favored
+	c := dial(t, addr)                                        // a request that waits is not answered as long as the frames hold what they have
 	for i := range int32(100) {
 		c.send(frame(produceRequest(9, -1, 15<<10), i))
 		c.recvIDs(i)
@@ -137,8 +137,8 @@ func TestQueuedBytesBoundsAndProgresses(t *testing.T) {
 	if got, bound := most.end(), limit+charged(1<<20); got > bound {
 		t.Errorf("QueuedBytes reached %d, the limit and one frame are %d", got, bound)
 	}
-	if b := &s.budget; b.waiting.Load() != 0 {
-		t.Errorf("%d wait at the end", b.waiting.Load())
+	if b := &s.budget; b.Waiting() != 0 {
+		t.Errorf("%d wait at the end", b.Waiting())
 	}
 }
 
@@ -223,9 +223,9 @@ func TestWaitingIsNoStall(t *testing.T) {
 		}
 		var sender sync.WaitGroup
 		sender.Go(func() { waiting.Write(f) })
-		for sent := 20 << 10; sent < len(f); sent += 4 << 10 {
+		for sent := 20 << 10; sent < len(f); sent += 20 << 10 {
 			<-time.After(stall - time.Millisecond) // in the bubble
-			slow.send(f[sent:min(len(f), sent+4<<10)])
+			slow.send(f[sent:min(len(f), sent+20<<10)])
 		}
 		slow.recvIDs(1)
 		waiting.recvIDs(1)
@@ -281,12 +281,12 @@ func TestFavoredMustTakeAnswers(t *testing.T) {
 		}
 		for n := range int32(2) {
 			send(append(frame(produceRequest(9, -1, 10), 0), f[:20<<10]...))
-			if s.Stats().QueuedBytes == 0 || s.budget.waiting.Load() != n {
-				t.Fatalf("%d wait, want %d", s.budget.waiting.Load(), n)
+			if s.Stats().QueuedBytes == 0 || s.budget.Waiting() != n {
+				t.Fatalf("%d wait, want %d", s.budget.Waiting(), n)
 			}
 		}
 		waiting := send(f)
-		if n := s.budget.waiting.Load(); n != 2 {
+		if n := s.budget.Waiting(); n != 2 {
 			t.Fatalf("%d wait, want 2", n)
 		}
 		for range 2 {
@@ -308,10 +308,10 @@ func TestVanishedWaiterLeavesTheBudget(t *testing.T) {
 	holder.send(f[:20<<10])
 	until(t, func() bool { return s.Stats().QueuedBytes > 0 })
 	waiter.send(f[:20<<10])
-	until(t, func() bool { return s.budget.waiting.Load() == 1 })
+	until(t, func() bool { return s.budget.Waiting() == 1 })
 	waiter.Conn.(*net.TCPConn).SetLinger(0)
 	waiter.Close()
-	until(t, func() bool { return s.budget.waiting.Load() == 0 })
+	until(t, func() bool { return s.budget.Waiting() == 0 })
 	holder.send(f[20<<10:])
 	holder.recvIDs(1)
 }
@@ -324,7 +324,7 @@ func TestVanishedHolderLetsOthersIn(t *testing.T) {
 	holder.send(f[:20<<10])
 	until(t, func() bool { return s.Stats().QueuedBytes > 0 })
 	waiter.send(f)
-	until(t, func() bool { return s.budget.waiting.Load() == 1 })
+	until(t, func() bool { return s.budget.Waiting() == 1 })
 	holder.Close()
 	waiter.recvIDs(1)
 }

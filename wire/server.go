@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/budget"
 )
 
 // ErrShutdown is the context.Cause of a request's context that Shutdown has ended.
@@ -30,7 +32,7 @@ const (
 const (
 	stallWindow  = 10 * time.Second
 	stallBytes   = 4 << 10
-	stallWindows = 32
+	stallWindows = 6
 )
 
 // Server accepts connections and serves them. Its methods may be called from any goroutine.
@@ -38,7 +40,8 @@ type Server struct {
 	cfg     Config
 	log     *slog.Logger
 	quiet   limiter
-	budget  budget
+	budget  budget.Budget
+	bursts  budget.Budget // buffers of responses that are being sent over TLS
 	buffers buffers
 	slots   sync.Pool // *slot
 	produce sync.Pool // *kmsg.ProduceRequest
@@ -46,7 +49,7 @@ type Server struct {
 	stall   time.Duration // stallWindow; tests shorten it
 	plain   bool          // no raw sides, as on systems without; for tests
 
-	loginBudget                    budget        // for clients that have not logged in
+	loginBudget                    budget.Budget // for clients that have not logged in
 	handshakeTimeout, loginTimeout time.Duration // the constants; tests shorten them
 
 	base   context.Context // parent of the connections' contexts, ended by Shutdown
@@ -86,7 +89,8 @@ func New(cfg Config) (*Server, error) {
 		quit: make(chan struct{}), conns: map[*conn]listener{}, perIP: map[netip.Addr]int{}, openOn: map[string]int{},
 	}
 	s.quiet.log = cfg.Logger
-	s.budget.limit, s.loginBudget.limit = cfg.QueuedBytes, loginBytes
+	s.budget.Limit, s.loginBudget.Limit = cfg.QueuedBytes, loginBytes
+	s.bursts.Limit = cfg.QueuedBytes / 2
 	s.base, s.cancel = context.WithCancelCause(context.Background())
 	s.limits = cfg.Limits
 	return s, nil

@@ -112,7 +112,7 @@ func TestMemoryBeforeTheLoginIsBounded(t *testing.T) {
 			if each > int64(tc.limit) {
 				t.Errorf("a connection takes %d bytes, want at most %d", each, tc.limit)
 			}
-			if n := s.budget.used.Load(); n != 0 {
+			if n := s.budget.Used(); n != 0 {
 				t.Errorf("they hold %d bytes of the memory for clients that have logged in", n)
 			}
 		})

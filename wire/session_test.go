@@ -64,7 +64,7 @@ func TestPipelinedLogin(t *testing.T) {
 			t.Fatalf("got the token %q, %v", got, err)
 		}
 		c.recvIDs(2)
-		if n := s.loginBudget.used.Load(); n != 0 {
+		if n := s.loginBudget.Used(); n != 0 {
 			t.Errorf("a client that has logged in holds %d bytes of the login budget", n)
 		}
 	}

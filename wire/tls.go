@@ -249,6 +249,13 @@ type packer struct {
 // sendPacked sends out, which has so many bytes in sections, over TLS.
 func (c *conn) sendPacked(sectionBytes int) error {
 	size := min(len(c.out.Buf)+sectionBytes, tlsBurst)
+	// A burst takes its size twice, as plaintext and as records, for as long as the peer takes to read. When too many
+	// do, the others send record by record, which costs more system calls but never waits.
+	if cost := 2 * int64(size); size > maxRecord && c.srv.bursts.Take(cost) {
+		defer c.srv.bursts.Release(cost)
+	} else {
+		size = min(size, maxRecord)
+	}
 	buf := c.srv.buffers.get(size)
 	defer c.srv.buffers.put(buf)
 	p := packer{to: c.tls, buf: buf.b[:size]}

@@ -150,7 +150,7 @@ func (c *conn) arm(now time.Time, reading bool) {
 
 // takesMemory reports whether others may have to wait because of the frame that is being received.
 func (c *conn) takesMemory() bool {
-	return c.frame.size > 0 && (c.held > 0 || c.frame.waiter.favored)
+	return c.frame.size > 0 && (c.held > 0 || c.frame.waiter.Favored())
 }
 
 // expired looks at what a deadline can mean for the connection itself; those of pending answers are settle's.
@@ -165,7 +165,7 @@ func (c *conn) expired(now time.Time) *ending {
 	if !c.mayReceive() || !c.takesMemory() || now.Sub(f.window) < c.srv.stall {
 		return nil
 	}
-	if f.received < c.enough() && c.budget.waiting.Load() > 0 {
+	if f.received < c.enough() && c.budget.Waiting() > 0 {
 		return end(reasonStalled, fmt.Sprintf("%d of %d bytes of a frame in %v while others wait for memory (queued.max.request.bytes)",
 			f.received, f.size, c.srv.stall))
 	}

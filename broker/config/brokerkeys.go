@@ -62,7 +62,8 @@ func socketKeys() []key {
 			doc: "Security protocol between brokers, and the name of their listener when inter.broker.listener.name is not set."},
 		{name: "socket.request.max.bytes", typ: Int, def: "104857600", rule: atLeast(1), doc: "Largest request in bytes."},
 		{name: "queued.max.request.bytes", typ: Long, def: "-1", rule: atLeast(-1),
-			doc: "Memory for requests, over all connections. Large requests wait while it is used up. -1 is 256 MiB."},
+			doc: "Memory for requests, over all connections. Large requests wait while it is used up. -1 is 256 MiB, " +
+				"or less under gregor.memory.limit.bytes."},
 		{name: "socket.send.buffer.bytes", typ: Int, def: "102400", rule: atLeast(-1),
 			doc: "Send buffer of a connection. A small one uses less CPU; distant consumers may need -1, the system default."},
 		{name: "socket.receive.buffer.bytes", typ: Int, def: "-1", rule: atLeast(-1),

@@ -70,9 +70,11 @@ type builder struct {
 	resolved map[string]bool
 	// controllers are the listeners of a KRaft controller, which are left out.
 	controllers []string
-	notes       []Note
-	warnings    []Note
-	errs        []error
+	// fitted are the keys whose defaults were lowered to fit the memory limit.
+	fitted   []string
+	notes    []Note
+	warnings []Note
+	errs     []error
 }
 
 // NewServer makes a configuration from layers, the strongest first: NewServer(Layer{Values: settings}) for one map. The error
@@ -107,6 +109,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	sort.SliceStable(dynamic, func(i, j int) bool { return dynamic[i].Source < dynamic[j].Source })
 	b.server.layers = append(dynamic, b.static)
 	b.effective()
+	b.fitMemory()
 	b.server.fill()
 	b.logDir()
 	b.cordonedLogDirs()

@@ -1,6 +1,9 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // This file has the checks across keys. A combination that loses data or cannot work is an error. One that Apache Kafka
 // rejects but that works here is a warning, so that existing configurations keep starting.
@@ -43,7 +46,8 @@ func (b *builder) orderedPairs() {
 		{"replica.fetch.wait.max.ms", "replica.lag.time.max.ms", kafkaRejects},
 		{"group.min.session.timeout.ms", "group.max.session.timeout.ms", "no consumer can join a group"},
 	} {
-		if low, high := b.server.integer(pair.low), b.server.integer(pair.high); 0 < high && high < low {
+		if low, high := b.server.integer(pair.low), b.server.integer(pair.high); 0 < high && high < low &&
+			!slices.Contains(b.fitted, pair.high) {
 			b.warn(pair.high, fmt.Sprintf("is less than %s=%d, so %s; raise it", pair.low, low, pair.result))
 		}
 	}

@@ -71,7 +71,7 @@ var (
 		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
 			authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
-			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), diskKeys(), archiveKeys(),
+			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), memoryKeys(), diskKeys(), archiveKeys(),
 			clusterKeys(), acceptedKeys())
 	})
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })

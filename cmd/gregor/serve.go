@@ -73,7 +73,12 @@ func serve(o *options, s streams) error {
 	if !o.kafkaEnv {
 		kafkaenv.WarnUnused(s.environ, logger)
 	}
-	layers, err := o.layers(s.environ, logger)
+	detected := detectMemoryLimit(s.environ, logger)
+	read := func() ([]config.Layer, error) {
+		layers, err := o.layers(s.environ, logger)
+		return append(layers, detected), err
+	}
+	layers, err := read()
 	if err != nil {
 		return err
 	}
@@ -85,9 +90,10 @@ func serve(o *options, s streams) error {
 	if err != nil {
 		return err
 	}
+	limitMemory(layers, s.environ, logger)
 	reloads := &reloader{
 		broker:  b,
-		read:    func() ([]config.Layer, error) { return o.layers(s.environ, logger) },
+		read:    read,
 		logger:  logger,
 		started: make(chan struct{}),
 		current: config.Merge(layers...),

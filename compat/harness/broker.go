@@ -28,6 +28,7 @@ type Config struct {
 	Env    []string // further environment variables of Start, as NAME=value
 	// FileLimit is the soft and hard limit of open files; 0: that of the test.
 	FileLimit int
+	Cgroup    string // directory of the cgroup that the process starts in; empty: that of the test
 }
 
 // Broker is one gregor that outlives its processes: it keeps directory, address and log over Kill and Up.

@@ -37,6 +37,9 @@ func launch(bin string, cfg Config, log *os.File) (*process, error) {
 		limited := fmt.Sprintf(`ulimit -n %d && exec "$@"`, cfg.FileLimit)
 		cmd = exec.Command("sh", append([]string{"-c", limited, "sh"}, cmd.Args...)...)
 	}
+	if cfg.Cgroup != "" {
+		cmd = exec.Command("sh", append([]string{"-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, cfg.Cgroup}, cmd.Args...)...)
+	}
 	cmd.Stderr = log
 	cmd.Env = append(environment(), cfg.Env...)
 	stdout, err := cmd.StdoutPipe()

@@ -38,17 +38,18 @@ func internalImports() map[string]internalRow {
 	return map[string]internalRow{
 		// Requests about records.
 		"produce": {
-			"api cluster conversion diskspace duetime kafkaerr leaderhint replica transactions",
+			"api cluster conversion diskspace duetime kafkaerr leaderhint replica transactions workspace",
 			"broker/config broker/txn log log/batch log/producer wire",
 		},
 		"fetch": {
-			"api cluster conversion isr kafkaerr leaderhint listeners replica syncbarrier throttle",
-			"broker/config broker/fetchsession broker/quota log log/batch log/logdir wire",
+			"api cluster conversion isr kafkaerr leaderhint listeners replica syncbarrier throttle workspace",
+			"broker/config broker/fetchsession broker/quota internal/budget log log/batch log/logdir wire",
 		},
-		"logoffsets":  {"api kafkaerr replica syncbarrier", "broker/controller log log/logdir wire"},
+		"logoffsets":  {"api kafkaerr replica syncbarrier workspace", "broker/controller log log/logdir wire"},
 		"leaderhint":  {"listeners replica", "wire"},
 		"syncbarrier": {"api replica", "log wire"},
 		"conversion":  {"api", "wire"},
+		"workspace":   {"", "broker/config internal/budget log/batch"},
 
 		// Topics.
 		"metadata": {
@@ -150,7 +151,8 @@ func internalImports() map[string]internalRow {
 		// Monitoring.
 		"monitoring": {
 			"acl activecontroller archiver cluster clustertime conversion deadletter delivery diskspace follower " +
-				"groups health isr keyindex lag listeners liveness maintenance quorum/roster replica sharefetch tlsconfig",
+				"groups headerlimit health isr keyindex lag listeners liveness maintenance quorum/roster replica " +
+				"sharefetch tlsconfig",
 			"broker/config broker/controller broker/group broker/telemetry log log/commit log/logdir wire",
 		},
 		"health": {"", ""},

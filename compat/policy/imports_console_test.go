@@ -5,9 +5,9 @@ func consoleImports() map[string]internalRow {
 	return map[string]internalRow{
 		"console": {
 			"api audit console/clientweb console/groupweb console/login console/openapi console/overviewweb " +
-				"console/recordweb console/topicweb console/txnweb console/ui console/web loglimit relay scram " +
-				"tlsconfig",
-			"broker/config",
+				"console/recordweb console/topicweb console/txnweb console/ui console/web headerlimit loglimit " +
+				"relay scram tlsconfig",
+			"broker/config internal/budget",
 		},
 		"console/clientweb": {"console/ui console/web inspect/clientview", ""},
 		"console/groupweb": {
@@ -26,8 +26,9 @@ func consoleImports() map[string]internalRow {
 		"console/topicweb":  {"console/ui console/web inspect/history inspect/topicview relay", ""},
 		"console/txnweb":    {"console/ui console/web inspect/txnview", ""},
 		"console/ui":        {"console/web inspect/shell relay", ""},
-		"console/web":       {"inspect/listing kafkaerr relay", ""},
+		"console/web":       {"inspect/listing kafkaerr relay", "internal/budget"},
 		"console/webtest":   {"brokertest certtest kafkatest scram", "broker/config"},
+		"headerlimit":       {"", "internal/budget"},
 	}
 }
 

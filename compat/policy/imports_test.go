@@ -16,7 +16,7 @@ import (
 // packages below it. "broker/" stands for the packages below broker, without broker itself.
 func mayImport() map[string][]string {
 	rows := map[string][]string{
-		"wire":   {"wire"},
+		"wire":   {"wire", "internal/budget"},
 		"log":    {"log"},
 		"compat": {"compat"},
 		// What several of the other folders need, and no program outside may use.

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"sync"
 
+	"gregor/broker/internal/headerlimit"
 	"gregor/broker/internal/loglimit"
 )
 
@@ -28,6 +29,7 @@ type connections struct {
 
 // track implements http.Server.ConnState.
 func (c *connections) track(conn net.Conn, state http.ConnState) {
+	headerlimit.Track(conn, state)
 	from := conn.RemoteAddr().(*net.TCPAddr).AddrPort().Addr()
 	if c.update(conn, from, state) {
 		return

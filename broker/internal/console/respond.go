@@ -13,7 +13,8 @@ import (
 // response remembers whether a handler has begun to answer.
 type response struct {
 	http.ResponseWriter
-	begun bool
+	memory *web.Memory
+	begun  bool
 }
 
 func (w *response) WriteHeader(status int) {
@@ -23,7 +24,7 @@ func (w *response) WriteHeader(status int) {
 
 func (w *response) Write(b []byte) (int, error) {
 	w.begun = true
-	return w.ResponseWriter.Write(b)
+	return w.memory.Write(b)
 }
 
 // Unwrap is for http.ResponseController.
@@ -31,7 +32,10 @@ func (w *response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // respond runs a handler, and turns its error or panic into a response.
 func (h *handler) respond(writer http.ResponseWriter, request *http.Request, handle web.Handler) {
-	w, r := &response{ResponseWriter: writer}, &web.Request{Request: request, ReadOnly: h.settings.ReadOnly}
+	memory := web.NewMemory(&h.memory, writer)
+	defer memory.Release()
+	w := &response{ResponseWriter: writer, memory: memory}
+	r := &web.Request{Request: request, ReadOnly: h.settings.ReadOnly, Memory: memory}
 	err := h.contain(w, r, handle)
 	if err == nil {
 		return

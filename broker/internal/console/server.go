@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -15,9 +16,11 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/audit"
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/headerlimit"
 	"gregor/broker/internal/relay"
 	"gregor/broker/internal/scram"
 	"gregor/broker/internal/tlsconfig"
+	"gregor/internal/budget"
 )
 
 const (
@@ -57,6 +60,7 @@ type Server struct {
 	serving     sync.WaitGroup
 
 	connections       connections
+	memory            budget.Budget
 	requests, streams slots
 	stopping          context.Context // ends the streams
 	stop              context.CancelFunc
@@ -73,11 +77,13 @@ func Listen(c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	l = headerlimit.Listener(l)
 	s := &Server{
 		config: c, settings: conf.HTTP, listener: l,
 		requests: make(slots, maxRequests), streams: make(slots, maxStreams),
 	}
 	s.connections.logger = c.Logger
+	s.memory.Limit, _ = strconv.ParseInt(conf.Lookup("", "", "gregor.http.memory.bytes").Value, 10, 64) // it is checked
 	if s.settings.TLS {
 		s.certificate = c.Certificates.Listener(s.settings.Listener.Name)
 		s.listener = tls.NewListener(l, s.certificate.ServerConfig())

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -79,8 +80,18 @@ func (f *fetch) convert(p *partitionFetch, l *log.Log, slice log.Slice, left int
 		magic:   readableMagic(f.client.Version),
 		from:    p.FetchOffset,
 	}
+	keep, streams := maxKeptBytes-f.bytesKept, f.mayStream(c)
+	if !streams {
+		if f.bytesKept >= maxShortBytes {
+			c.release()
+			return nil
+		}
+		lease := f.handler.converting.Lease()
+		lease.Grow(context.Background(), conversionMemory(slice)) // the holders wait for no client
+		defer lease.Release()
+		keep = 0
+	}
 	for {
-		keep := maxKeptBytes - f.bytesKept
 		next, err := c.begin(keep)
 		if err != nil {
 			c.release()
@@ -89,21 +100,24 @@ func (f *fetch) convert(p *partitionFetch, l *log.Log, slice log.Slice, left int
 		if c.size > 0 {
 			break
 		}
-		c.release()
+		c.slice.Release()
 		p.resume = next
 		if c.slice, err = l.Read(next, left, f.limit, true); err != nil || c.slice.Size == 0 {
-			c.slice.Release()
+			c.release()
 			return err
 		}
 	}
-	f.bytesKept += len(c.first)
 	switch whole := c.slice.FirstBatch <= left; {
 	case f.client.Version < 3 && !whole:
 		c.size = min(c.size, left)
 	default:
 		c.size = max(c.size, c.slice.Size)
 	}
-	c.left = c.size
+	if c.left = c.size; !streams {
+		c.keepOneChunk()
+		f.urgent = true // waiting would not make it longer
+	}
+	f.bytesKept += len(c.first)
 	p.converted = c
 	return nil
 }
@@ -122,6 +136,7 @@ type downConversion struct {
 	firstRecords int64
 	skip         int // bytes of slice that need no conversion any more
 	current      *scratch
+	reserved     int64 // of Handler.streaming, for all conversions of the response
 }
 
 // scratch is the working memory of a conversion: about twice chunkBytes plus twice the largest batch.
@@ -255,6 +270,10 @@ func (c *downConversion) release() {
 		c.current = nil
 	}
 	c.slice.Release()
+	if c.reserved > 0 {
+		c.handler.streaming.Release(c.reserved)
+		c.reserved = 0
+	}
 }
 
 // conversionError maps a failed conversion to the error that the client gets.

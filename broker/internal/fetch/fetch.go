@@ -39,6 +39,8 @@ type fetch struct {
 	bytesRead int // by the last read
 	bytesOver int // available, but beyond the limits of the response
 	bytesKept int // converted and held in memory
+	// reserving is the conversion that holds the memory for all in the response, unless it has been released.
+	reserving *downConversion
 
 	bytesCopied int  // into memory, to free their files
 	outOfFiles  bool // the response takes no more records while files are short

@@ -18,7 +18,9 @@ import (
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/syncbarrier"
 	"gregor/broker/internal/throttle"
+	"gregor/broker/internal/workspace"
 	"gregor/broker/quota"
+	"gregor/internal/budget"
 	"gregor/log"
 	"gregor/wire"
 )
@@ -59,6 +61,8 @@ type Handler struct {
 	rackAware    bool
 	countTraffic bool
 	scratch      sync.Pool // of *scratch
+	// The memory of conversions for old clients: while they are sent, and of short ones while they are made.
+	streaming, converting budget.Budget
 }
 
 // New returns a Handler.
@@ -77,6 +81,8 @@ func New(c Config) *Handler {
 		rackAware:    s.Replication.RackAwareFetch,
 		countTraffic: s.MetricsListener != "" || s.HTTP.Address != "",
 		scratch:      sync.Pool{New: func() any { return new(scratch) }},
+		streaming:    budget.Budget{Limit: workspace.Bytes(s)},
+		converting:   budget.Budget{Limit: workspace.Bytes(s) / 2},
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/workspace"
 	"gregor/log/logdir"
 )
 
@@ -16,6 +17,8 @@ type Handler struct {
 	dirs        *logdir.Set
 	startsMoved func()
 	logger      *slog.Logger
+	// Workspace, if set, bounds the memory of searches by time, each of which reads and decompresses a batch.
+	Workspace *workspace.Pool
 }
 
 // New returns a handler for the partitions of catalog. It calls startsMoved, which must not block, when DeleteRecords

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/syncbarrier"
+	"gregor/broker/internal/workspace"
 	"gregor/log"
 	"gregor/wire"
 )
@@ -79,7 +80,7 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 				out.Partitions = append(out.Partitions, emptyResult(p, kerr.InvalidRequest))
 				continue
 			}
-			lookup := offsetLookup{topic: t, in: p, version: r.Version, limit: limit, debugger: debugger}
+			lookup := offsetLookup{topic: t, in: p, version: r.Version, limit: limit, debugger: debugger, workspace: h.Workspace}
 			var one offsetResult
 			if w, unsynced := lookup.syncWait(); unsynced {
 				topic, at := i, len(out.Partitions)
@@ -101,11 +102,12 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 
 // offsetLookup is one partition of a ListOffsets request.
 type offsetLookup struct {
-	topic    *replica.Topic
-	in       *offsetQuery
-	version  int16
-	limit    log.ReadLimit
-	debugger bool
+	workspace *workspace.Pool
+	topic     *replica.Topic
+	in        *offsetQuery
+	version   int16
+	limit     log.ReadLimit
+	debugger  bool
 }
 
 // partition returns the local replica to look at.
@@ -184,6 +186,13 @@ func (l offsetLookup) offset() offsetResult {
 	behind := l.limit != log.ToLogEnd && p.Leadership().Replicated() && p.Log.HighWatermark() < p.EpochStart()
 	if behind && (at == timeLatest || at == timeMax) {
 		return l.notAvailable()
+	}
+	if at >= 0 || at == timeMax {
+		lease, err := l.workspace.Reserve(workspace.ToSearch)
+		if err != nil {
+			return emptyResult(l.in, err)
+		}
+		defer lease.Release()
 	}
 	found, ok, err := offsetAt(p, at, l.limit)
 	if behind && at >= 0 && !ok && err == nil {

@@ -25,6 +25,7 @@ import (
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/groups"
+	"gregor/broker/internal/headerlimit"
 	"gregor/broker/internal/health"
 	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/lag"
@@ -140,6 +141,7 @@ func New(c Config) *Server {
 	mux.HandleFunc("GET /health/ready", s.serveReady)
 	s.http = &http.Server{
 		Handler:      mux,
+		ConnState:    headerlimit.Track,
 		ReadTimeout:  httpTimeout,
 		WriteTimeout: httpTimeout,
 		IdleTimeout:  2 * time.Minute,
@@ -157,7 +159,7 @@ func (s *Server) Listen() error {
 	}
 	s.addr = l.Addr().String()
 	s.serving.Go(func() {
-		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		if err := s.http.Serve(headerlimit.Listener(l)); !errors.Is(err, http.ErrServerClosed) {
 			c.Logger.Error("metrics are no longer served", "address", s.addr, "error", err)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/workspace"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -13,13 +14,7 @@ import (
 // producer is not an error.
 func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool, t *transaction) (log.Appended, error) {
 	conf := p.Topic.Config()
-	checker := h.checkers.Get().(*batch.Checker)
-	rules := batchRules(conf, noZstd, h.config.Now())
-	header, err := checker.Check(records, rules)
-	h.checkers.Put(checker)
-	if err == nil {
-		err = h.checkDeliverable(conf, records, rules.Now)
-	}
+	header, err := h.check(conf, records, batchRules(conf, noZstd, h.config.Now()))
 	if err != nil {
 		return log.Appended{}, err
 	}
@@ -46,8 +41,29 @@ func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool,
 	return appended, err
 }
 
+// check validates a batch against the rules of its topic.
+func (h *Handler) check(conf *config.Topic, records []byte, rules batch.Rules) (batch.Header, error) {
+	lease, err := h.config.Workspace.Reserve(workspace.ToDecompress(records))
+	if err != nil {
+		return batch.Header{}, err
+	}
+	defer lease.Release()
+	checker := h.checkers.Get().(*batch.Checker)
+	header, err := checker.Check(records, rules)
+	h.checkers.Put(checker)
+	if err == nil {
+		err = h.checkDeliverable(conf, records, rules.Now)
+	}
+	return header, err
+}
+
 // recompress returns a copy of a batch with the codec of the topic's compression.type.
 func (h *Handler) recompress(records []byte, codec batch.Codec, maxBytes int) ([]byte, batch.Header, error) {
+	lease, err := h.config.Workspace.Reserve(workspace.ToDecompress(records) + workspace.ToCompress)
+	if err != nil {
+		return nil, batch.Header{}, err
+	}
+	defer lease.Release()
 	c := h.converters.Get().(*batch.Converter)
 	defer h.converters.Put(c)
 	out, err := c.Recompress(nil, records, codec, maxBytes, 0)

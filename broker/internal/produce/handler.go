@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/transactions"
+	"gregor/broker/internal/workspace"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/wire"
@@ -44,6 +45,8 @@ type Config struct {
 	Now func() time.Time
 	// CountTraffic turns on the counters in replica.Topic.Traffic.
 	CountTraffic bool
+	// Workspace bounds the memory of codecs. Nil is no bound, for writers that have few goroutines.
+	Workspace *workspace.Pool
 }
 
 // Handler serves Produce.

@@ -7,6 +7,7 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/workspace"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -29,6 +30,15 @@ func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction
 		return h.appendBatch(p, records, true, t)
 	}
 	conf := p.Topic.Config()
+	need := workspace.ToDecompress(records)
+	if need > 0 || conf.Compression.Codec != config.CodecProducer {
+		need += workspace.ToCompress
+	}
+	lease, err := h.config.Workspace.Reserve(need)
+	if err != nil {
+		return nothingAppended(), err
+	}
+	defer lease.Release() // and before each append, so that a slow disk holds up no other
 	c := h.converters.Get().(*batch.Converter)
 	defer func() {
 		c.Release()
@@ -40,6 +50,7 @@ func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction
 		if err != nil || len(out) == 0 {
 			return nothingAppended(), err
 		}
+		lease.Release()
 		return h.storeSet(p, out, setOptions(conf, codec))
 	}
 	codec := batch.Codec(-1)
@@ -52,6 +63,7 @@ func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction
 			if err := h.checkDeliverable(conf, out, rules.Now); err != nil {
 				return nothingAppended(), err
 			}
+			lease.Release()
 			return h.storeBatches(p, out)
 		}
 	}
@@ -61,6 +73,7 @@ func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction
 	if err != nil || header.Count == 0 {
 		return nothingAppended(), err
 	}
+	lease.Release()
 	appended, err := p.Log.Append(out, header, p.LeaderEpoch())
 	h.config.DiskAlarm.NoteAppend(err)
 	return appended, err

@@ -89,7 +89,10 @@ func (p pages) show(w http.ResponseWriter, r *web.Request) error {
 // fix may be in one of them, and a user may be allowed to write only.
 func (p pages) render(w http.ResponseWriter, r *web.Request, form produceForm, refused error) error {
 	s := &screen{Topic: r.Name("topic"), Form: form}
-	err := s.load(r)
+	err := r.Reserve(readMemory)
+	if err == nil {
+		err = s.load(r)
+	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) && r.Param("partition") == "" {
 		return err
 	}

@@ -84,10 +84,13 @@ func produceValue(w http.ResponseWriter, r *web.Request) error {
 	}
 	limit := min(target.MaxMessageBytes(), maxProduceBytes)
 	if record.Value, err = r.ReadBody(int64(limit)); err != nil {
-		if web.ProblemOf(err).Status == http.StatusRequestEntityTooLarge && limit < maxProduceBytes {
+		if p := web.ProblemOf(err); p.Status == http.StatusRequestEntityTooLarge && p.Kafka == "" && limit < maxProduceBytes {
 			return kafkaerr.New(kerr.MessageTooLarge,
 				"the value is larger than the topic's max.message.bytes of %d; send less, or raise that setting", limit)
 		}
+		return err
+	}
+	if err := r.Reserve(recordview.ProduceMemory(len(record.Value), target.MaxMessageBytes())); err != nil {
 		return err
 	}
 	results := target.Produce(r.Context(), []recordview.NewRecord{record}, timeout)
@@ -122,6 +125,9 @@ func produceBatch(w http.ResponseWriter, r *web.Request) error {
 	if err != nil {
 		return err
 	}
+	if err := r.Reserve(parsedMemory(body) + recordview.ProduceMemory(len(body), target.MaxMessageBytes())); err != nil {
+		return err
+	}
 	records, err := parseRecords(body)
 	if err != nil {
 		return err
@@ -131,6 +137,17 @@ func produceBatch(w http.ResponseWriter, r *web.Request) error {
 		return problem
 	}
 	return web.JSON(w, http.StatusOK, map[string]any{"records": encodeResults(results)})
+}
+
+// parsedMemory estimates what the records of a body and their results take beyond the body itself.
+func parsedMemory(body []byte) int {
+	const perRecord, perHeader = 512, 64
+	objects := bytes.Count(body, []byte("{"))
+	n := min(objects, maxProduceRecords)*perRecord + objects*perHeader
+	if bytes.IndexByte(body, '\\') >= 0 || bytes.Contains(body, []byte(asBase64)) {
+		n += len(body) // other text is not copied
+	}
+	return n
 }
 
 func parseRecords(body []byte) (records []recordview.NewRecord, err error) {

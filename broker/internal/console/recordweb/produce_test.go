@@ -3,7 +3,10 @@ package recordweb_test
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
+
+	"gregor/broker/internal/console/webtest"
 )
 
 func TestProduceAValue(t *testing.T) {
@@ -92,4 +95,37 @@ func TestInputIsNeverChanged(t *testing.T) {
 	f.Post("/api/v1/topics", `{"name": "u\ud83d"}`).Want(400, "surrogate")
 	f.Do("PATCH", topic+"/settings", `{"settings": {"retention.ms": -1, "retention.ms": 1}}`).Want(400, "duplicate")
 	f.Post("/api/v1/groups/g/reset", `{"to": "latest", "dry_run": true, "DRY_RUN": false}`).Want(400, "duplicate")
+}
+
+// The batches of many partitions go in several requests, and posts that exceed the memory together take turns.
+func TestLargePostsShareMemory(t *testing.T) {
+	t.Parallel()
+	const posts, records = 4, 30
+	c := webtest.Start(t, "gregor.http.memory.bytes", "3200000")
+	kafka := c.Broker.Dial()
+	kafka.CreateTopic("t", 3)
+	var list []string
+	for i := range records {
+		list = append(list, fmt.Sprintf(`{"partition": %d, "value": "%03d%s"}`, i%3, i, strings.Repeat("x", 100_000)))
+	}
+	body := `{"records": [` + strings.Join(list, ",") + `]}`
+	var running sync.WaitGroup
+	for range posts {
+		running.Go(func() {
+			for c.Post(topic+"/records", body).Status == 503 { // the wait was too long, and nothing was written
+			}
+		})
+	}
+	running.Wait()
+	count := map[string]int{}
+	for partition := range int32(3) {
+		for _, value := range kafka.CommittedValues("t", partition) {
+			count[value[:3]]++
+		}
+	}
+	for i := range records {
+		if n := count[fmt.Sprintf("%03d", i)]; n != posts {
+			t.Errorf("record %d was written %d times by %d posts", i, n, posts)
+		}
+	}
 }

@@ -10,6 +10,10 @@ import (
 	"gregor/broker/internal/inspect/recordview"
 )
 
+// readMemory is what a read reserves until the size of its response is known: a full page as it is found, as the
+// leader encodes it, and as JSON or HTML.
+const readMemory = 4 * recordview.MaxPageBytes
+
 func apiDefaults() defaults {
 	return defaults{limit: 100, cut: maxCut, orders: []string{"oldest", "newest"}}
 }
@@ -31,6 +35,9 @@ type foundJSON struct {
 }
 
 func readJSON(w http.ResponseWriter, r *web.Request) error {
+	if err := r.Reserve(readMemory); err != nil {
+		return err
+	}
 	if r.URL.Query().Has("key") {
 		found, err := search(r, apiDefaults())
 		if err != nil {
@@ -98,6 +105,9 @@ func download(w http.ResponseWriter, r *web.Request) error {
 	}
 	if offset == nil || source.Partition == nil {
 		return web.BadRequest("the partition and the offset in the path must be whole numbers")
+	}
+	if err := r.Reserve(readMemory); err != nil {
+		return err
 	}
 	partition := *source.Partition
 	value, found, err := recordview.Value(r.Context(), r.Caller, source, *offset)

@@ -40,22 +40,10 @@ func writeJSON(w http.ResponseWriter, status int, contentType string, v any) err
 	return nil
 }
 
-// ReadBody returns the body. One of more than limit bytes is refused, unread if its length is declared.
-func (r *Request) ReadBody(limit int64) ([]byte, error) {
-	if r.ContentLength > limit {
-		return nil, tooLarge(limit)
-	}
-	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, limit))
-	if err != nil {
-		return nil, unreadable(err)
-	}
-	return body, nil
-}
-
 // ReadForm parses a URL-encoded form of at most limit bytes, so that Param finds its fields. It refuses a body of
 // another type and a repeated field, which would otherwise be dropped without a word.
 func (r *Request) ReadForm(limit int64) error {
-	body, err := r.ReadBody(limit)
+	body, err := r.readToDecode(limit)
 	if err != nil {
 		return err
 	}
@@ -81,7 +69,7 @@ func (r *Request) ReadForm(limit int64) error {
 // ReadJSON decodes a body of at most limit bytes into v, and refuses unknown and repeated fields. It ignores the
 // Content-Type, which curl -d sets to that of a form, and a byte order mark.
 func (r *Request) ReadJSON(v any, limit int64) error {
-	body, err := r.ReadBody(limit)
+	body, err := r.readToDecode(limit)
 	if err != nil {
 		return err
 	}

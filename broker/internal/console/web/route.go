@@ -57,6 +57,7 @@ type Request struct {
 	Caller   relay.Caller
 	User     string // empty if the console has no login
 	ReadOnly bool
+	Memory   *Memory
 }
 
 // Segment turns any name into one segment of a path. Browsers and routers give "", ".", ".." and "/" a meaning of

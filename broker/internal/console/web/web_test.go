@@ -15,10 +15,15 @@ import (
 
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/relay"
+
+	"gregor/internal/budget"
 )
 
 func request(target, body string) *Request {
-	return &Request{Request: httptest.NewRequest("POST", target, strings.NewReader(body))}
+	return &Request{
+		Request: httptest.NewRequest("POST", target, strings.NewReader(body)),
+		Memory:  NewMemory(&budget.Budget{Limit: MaxBody}, httptest.NewRecorder()),
+	}
 }
 
 func TestReadJSON(t *testing.T) {

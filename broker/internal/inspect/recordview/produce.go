@@ -23,6 +23,9 @@ const (
 	produceVersion = 9
 	// maxFraming is the most that the lengths and deltas of a record take, and maxHeaderFraming those of a header.
 	maxFraming, maxHeaderFraming = 36, 10
+	// requestBytes is the size at which a request takes no more batches, because it is copied several times on its way.
+	requestBytes  = 1 << 20
+	requestCopies = 6
 )
 
 // NewRecord is a record to write.
@@ -74,6 +77,11 @@ func NewTarget(ctx context.Context, c relay.Caller, topic string) (Target, error
 
 // MaxMessageBytes returns the topic's max.message.bytes.
 func (t Target) MaxMessageBytes() int { return t.layout.MaxMessageBytes }
+
+// ProduceMemory estimates what Produce allocates at a time for records of so many bytes.
+func ProduceMemory(size, maxMessageBytes int) int {
+	return requestCopies * min(size, requestBytes+maxMessageBytes)
+}
 
 // queue is the records that are still to be written to one partition, as indexes in their order.
 type queue struct {
@@ -161,13 +169,14 @@ func (t Target) checkWritable(partition int32) error {
 }
 
 // drain writes the queues of one leader. A request has one batch for each partition, so it takes several if the records
-// of a partition exceed max.message.bytes together.
+// of a partition exceed max.message.bytes together, or the batches exceed requestBytes.
 func (p *production) drain(ctx context.Context, leader int32, queues []*queue) {
 	for len(queues) > 0 {
 		topic := kmsg.ProduceRequestTopic{Topic: p.layout.Topic}
-		for _, q := range queues {
-			topic.Partitions = append(topic.Partitions,
-				kmsg.ProduceRequestTopicPartition{Partition: q.partition, Records: p.nextBatch(q)})
+		for size := 0; size < requestBytes && len(topic.Partitions) < len(queues); {
+			q := queues[len(topic.Partitions)]
+			part := kmsg.ProduceRequestTopicPartition{Partition: q.partition, Records: p.nextBatch(q)}
+			topic.Partitions, size = append(topic.Partitions, part), size+len(part.Records)
 		}
 		req := kmsg.NewPtrProduceRequest()
 		req.Version, req.Acks, req.Topics = produceVersion, -1, []kmsg.ProduceRequestTopic{topic}
@@ -182,6 +191,7 @@ func (p *production) drain(ctx context.Context, leader int32, queues []*queue) {
 		}
 		for _, q := range queues {
 			switch answer := answers[q.partition]; {
+			case q.inFlight == 0: // left for a later request
 			case err != nil:
 				p.fail(q, Unknown, err)
 			case answer == nil:

@@ -1,0 +1,48 @@
+package wire
+
+import "fmt"
+
+const (
+	// batchProduce is the first version of Produce without message sets, and flexibleProduce the first with tags.
+	batchProduce, flexibleProduce = 3, 9
+	// conversionCost is how many times its size a frame of message sets takes while they are turned into batches.
+	conversionCost = 4
+	// partCost is what a topic or a partition of a Produce request takes, decoded and as its result.
+	partCost = 512
+)
+
+// expansion is how many times its size a frame above freeDecode may take while it is handled. Batches are not copied.
+func expansion(h header) int64 {
+	switch {
+	case h.key != keyProduce:
+		return decodeCost
+	case h.version < batchProduce:
+		return conversionCost
+	}
+	return 1
+}
+
+// decodeCharge is what a whole frame above freeDecode takes from the budget while it is handled, its buffer included.
+func decodeCharge(frame []byte) int64 {
+	h := peekHeader(frame)
+	n := int64(len(frame)) * expansion(h)
+	if h.key != keyProduce {
+		return n
+	}
+	// A malformed frame has no parts here, and is refused when it is parsed.
+	_, body, _ := parseHeader(frame, h.version >= flexibleProduce)
+	if parts, _ := countParts(body, h.version); parts*partCost > freeDecode {
+		n += int64(parts) * partCost
+	}
+	return n
+}
+
+// checkDecodable refuses a frame that might not fit into memory even if it were alone.
+func (c *conn) checkDecodable(h header) *ending {
+	limit, times := c.srv.cfg.MaxDecodedBytes, expansion(h)
+	if limit <= 0 || times == 1 || c.priority || int64(c.frame.size) <= max(freeDecode, limit/times) {
+		return nil
+	}
+	return end(reasonBadFrame, fmt.Sprintf("length %d, but there is memory to decode only %d; send smaller requests, "+
+		"or give the broker more memory (gregor.memory.limit.bytes)", c.frame.size, limit/times))
+}
