@@ -53,7 +53,7 @@ func TestReplicasReadAlikeAfterAbsences(t *testing.T) {
 			s := &absences{t: t, rng: rand.New(rand.NewPCG(seed, 1)), cluster: c, open: map[int64][]entry{},
 				sequences: map[int64]int32{}, backups: map[int32]string{}}
 			defer s.describeFailure()
-			for range 3 {
+			for range 2 {
 				s.absence()
 			}
 		})
@@ -62,18 +62,18 @@ func TestReplicasReadAlikeAfterAbsences(t *testing.T) {
 
 // absence takes a broker away while transactions are open, and brings it back while the others compact.
 func (s *absences) absence() {
-	s.write(25)
+	s.write(40)
 	s.awaitReplicas()
-	away := s.rng.Int32N(3)
+	away := s.rng.Int32N(2) // broker 2 stays, so that a backup is often there to restore
 	s.cluster.Brokers[away].Stop()
 	s.backUpOrRestore(away)
 	others := []int32{(away + 1) % 3, (away + 2) % 3}
 	s.cluster.WaitForISR("a", 0, others...)
-	for range 3 {
-		s.write(20)
+	for range 6 {
+		s.write(18)
 		s.awaitReplicas()
 		s.clean()
-		switch s.rng.IntN(8) {
+		switch s.rng.IntN(14) {
 		case 0: // retention
 			l := s.leader()
 			s.start += s.rng.Int64N(l.HighWatermark() - s.start)
@@ -134,9 +134,9 @@ func (s *absences) write(n int) {
 			continue
 		}
 		l := s.leader()
-		e := entry{offset: l.EndOffset(), key: fmt.Sprint("key", l.EndOffset()/20+s.rng.Int64N(5))}
+		e := entry{offset: l.EndOffset(), key: fmt.Sprint("key", l.EndOffset()/6+s.rng.Int64N(10))}
 		var value []byte
-		if s.rng.IntN(3) > 0 {
+		if s.rng.IntN(2) > 0 {
 			e.value = fmt.Sprint("value", e.offset)
 			value = []byte(e.value)
 		}
@@ -179,7 +179,7 @@ func (s *absences) clean() {
 				continue
 			}
 			_, err := p.Log.Clean(s.t.Context(), log.CleanOptions{Bound: p.Log.RecoveryPoint(),
-				Index: compact.Limits{Bytes: 24 * (10 + s.rng.Int64N(20)), Load: 0.9}})
+				Index: compact.Limits{Bytes: 24 * (15 + s.rng.Int64N(30)), Load: 0.9}})
 			if !errors.Is(err, log.ErrCleanAgain) {
 				brokertest.Must(s.t, err)
 			}
