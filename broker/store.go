@@ -12,6 +12,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/election"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/metadatadir"
@@ -184,7 +185,7 @@ func (b *Broker) controllerConfig(d *logdir.Set) controller.Config {
 		ClusterID:       d.ClusterID(),
 		Endpoints:       b.listeners.Endpoints(),
 		Rack:            b.conf.Rack,
-		Capabilities:    []string{features.GroupProtocols, topics.DeliveryCapability},
+		Capabilities:    []string{features.GroupProtocols, topics.DeliveryCapability, election.Capability},
 		Partitions:      b.conf.NumPartitions,
 		Replication:     b.conf.DefaultReplicationFactor,
 		CheckConfig:     b.checkTopicConfig,

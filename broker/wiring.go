@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/logend"
 	"gregor/broker/internal/logoffsets"
 	"gregor/broker/internal/metadata"
 	"gregor/broker/internal/produce"
@@ -280,7 +281,7 @@ func (b *Broker) serveRecords(s *services) {
 	}).Routes()...)
 	offsets := logoffsets.New(catalog, b.dir, b.maintenance.CheckRetention, b.logger)
 	offsets.Workspace = workspace.For(b.conf)
-	b.router.Add(transfer.Serve(catalog, offsets.Routes())...)
+	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, offsets.Routes()))...)
 }
 
 func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, telemetry *clientmetrics.Receiver) {
@@ -297,6 +298,7 @@ func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, te
 		Catalog:              b.replicas.Catalog(),
 		Cluster:              b.cluster,
 		Listeners:            b.listeners,
+		Tree:                 b.tree,
 		MaxPartitionsPerPage: b.conf.DescribedPartitions,
 		AutoCreate:           admin.AutoCreate,
 	}

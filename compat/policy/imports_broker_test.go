@@ -54,7 +54,7 @@ func internalImports() map[string]internalRow {
 		// Topics.
 		"metadata": {
 			"api cluster features kafkaerr listeners replica",
-			"broker/controller broker/peers",
+			"broker/controller broker/meta broker/peers",
 		},
 		"topics": {
 			"api cluster election kafkaerr loglimit replica",
@@ -74,7 +74,7 @@ func internalImports() map[string]internalRow {
 
 		// Replication.
 		"isr":       {"", ""},
-		"isrchange": {"cluster isr liveness loglimit replica", "broker/controller broker/meta"},
+		"isrchange": {"cluster election isr liveness loglimit replica", "broker/controller broker/meta"},
 
 		// Cluster.
 		"membership": {
@@ -82,7 +82,7 @@ func internalImports() map[string]internalRow {
 			"broker/controller broker/meta log/logdir",
 		},
 		"activecontroller": {
-			"api cluster control election kafkaerr liveness loglimit replica sharedtree topics treewatch",
+			"api cluster control election kafkaerr liveness logend loglimit replica sharedtree topics treewatch",
 			"broker/config broker/controller broker/meta broker/peers log/logdir",
 		},
 		"election": {"kafkaerr", "broker/controller"},
@@ -94,6 +94,7 @@ func internalImports() map[string]internalRow {
 		"clustertime": {"cluster inspect/prose", "broker/peers"},
 		"liveness":    {"cluster replica", "broker/peers"},
 		"transfer":    {"api cluster replica syncbarrier", "log/logdir wire"},
+		"logend":      {"api cluster election kafkaerr replica", "log log/logdir wire"},
 		"treepath":    {"", "broker/meta"},
 		"treewatch":   {"loglimit", "broker/meta"},
 		"zookeeper":   {"jaas tlsconfig", "broker/config broker/meta broker/meta/zk"},

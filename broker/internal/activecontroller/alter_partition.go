@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/control"
@@ -69,7 +70,9 @@ func (c *Controller) alterPartitions(
 		if stored, err = c.control.LoadTopics(ctx, names...); err != nil {
 			return err
 		}
-		decisions, errs = t.decideISRs(r, stored)
+		if decisions, errs, err = t.decideISRs(r, stored); err != nil {
+			return err
+		}
 		return t.commit(ctx, decisions)
 	})
 	if err == nil {
@@ -91,13 +94,19 @@ func (c *Controller) alterPartitions(
 // decideISRs returns the changes that a request makes, and the error of each of its partitions.
 func (t *term) decideISRs(
 	r *kmsg.AlterPartitionRequest, stored []controller.Topic,
-) (decisions []decision, errs map[*kmsg.AlterPartitionRequestTopicPartition]error) {
+) (decisions []decision, errs map[*kmsg.AlterPartitionRequestTopicPartition]error, err error) {
 	brokers, topics := t.statuses(), indexTopics(stored)
 	errs = make(map[*kmsg.AlterPartitionRequestTopicPartition]error)
 	changed := make(map[*controller.Partition]bool)
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		topic := topics.find(in)
+		var effective config.Topic
+		if topic != nil {
+			if effective, err = replica.EffectiveConfig(t.settings(), topic.Config); err != nil {
+				return nil, nil, err
+			}
+		}
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
 			next, err := t.nextISR(r, topic, p, brokers)
@@ -110,13 +119,13 @@ func (t *term) decideISRs(
 			}
 			changed[&topic.Partitions[p.Partition]] = true
 			d := newDecision(topic, p.Partition)
-			d.Next = election.Conditions{}.ChangeISR(d.Next, next)
+			d.Next = t.conditions(brokers, &effective, nil).ChangeISR(d.Next, next)
 			d.Next.Recovering = p.LeaderRecoveryState != 0
 			d.reasons = []string{"the leader has changed the ISR"}
 			decisions = append(decisions, d)
 		}
 	}
-	return decisions, errs
+	return decisions, errs, nil
 }
 
 // publishISRs applies and announces the changed partitions only. If the other partitions of their topics differ from

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/election"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
@@ -71,7 +72,7 @@ func (t *term) refreshBrokers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	before := t.live.Swap(live)
+	before := t.setLive(live)
 	left := missingFrom(live, before)
 	changed := slices.Concat(left, missingFrom(before, live))
 	if len(changed) == 0 {
@@ -89,6 +90,18 @@ func (t *term) refreshBrokers(ctx context.Context) error {
 	}
 	t.events.Notify(backlogEvent)
 	return nil
+}
+
+// setLive replaces the reading of the brokers and returns the one before.
+func (t *term) setLive(live *cluster.Snapshot) (before *cluster.Snapshot) {
+	legacy := slices.DeleteFunc(slices.Clone(*t.legacy.Load()), live.IsLive)
+	for _, b := range live.Brokers {
+		if !slices.Contains(b.Node.Capabilities, election.Capability) {
+			legacy = append(legacy, b.ID)
+		}
+	}
+	t.legacy.Store(&legacy)
+	return t.live.Swap(live)
 }
 
 // missingFrom returns the brokers of other whose registration is not in s.

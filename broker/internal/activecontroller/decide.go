@@ -51,6 +51,7 @@ func retryConflicts(attempt func() error) (err error) {
 
 // elect writes the leaders, ISRs and assignments that the stored topics should have now, in one batch.
 func (t *term) elect(ctx context.Context, stored []controller.Topic, offline offlineFunc) error {
+	defer t.sendInquiries()
 	brokers := t.statuses()
 	var decisions []decision
 	for i := range stored {
@@ -60,7 +61,7 @@ func (t *term) elect(ctx context.Context, stored []controller.Topic, offline off
 			return err
 		}
 		for n := range int32(len(topic.Partitions)) {
-			if d := t.decide(topic, n, conditions(brokers, &effective, offline(topic, n))); d.reasons != nil {
+			if d := t.decide(topic, n, t.conditions(brokers, &effective, offline(topic, n))); d.reasons != nil {
 				decisions = append(decisions, d)
 			}
 		}
@@ -72,12 +73,12 @@ func (t *term) elect(ctx context.Context, stored []controller.Topic, offline off
 func (t *term) decide(topic *controller.Topic, n int32, c election.Conditions) decision {
 	d, w := newDecision(topic, n), t.backlog[topic.Name]
 	if w != nil && len(w.left) > 0 {
-		// These brokers may be back already, and then there is no need for an unclean election.
+		// These brokers may be back already, and then they are candidates if the partition is left without a leader.
 		gone := c
-		gone.Offline, gone.Unclean = slices.Concat(w.left, c.Offline), false
+		gone.Offline, gone.Comparing = slices.Concat(w.left, c.Offline), true
 		d.take(election.Failover(d.Next, gone))
 	}
-	d.take(election.Failover(d.Next, c))
+	d.take(t.failover(&d, c))
 	if w != nil {
 		for _, r := range w.requests[n] {
 			d.take(r.try(d.Next, c), r.reason)
@@ -122,9 +123,9 @@ func (t *term) statuses() map[int32]election.Status {
 	return statuses
 }
 
-func conditions(brokers map[int32]election.Status, topic *config.Topic, offline []int32) election.Conditions {
+func (t *term) conditions(brokers map[int32]election.Status, topic *config.Topic, offline []int32) election.Conditions {
 	return election.Conditions{
-		Brokers: brokers, Offline: offline,
+		Brokers: brokers, Offline: offline, Legacy: *t.legacy.Load(),
 		MinISR: int(topic.MinInsyncReplicas), Unclean: topic.UncleanElection, OldFormat: topic.Magic < 2,
 	}
 }
@@ -145,7 +146,7 @@ func (t *term) cachedOf(p *replica.Partition, brokers map[int32]election.Status)
 	moving := t.reassigning[p.Topic.Name][p.Index]
 	t.mu.Unlock()
 	state.Adding, state.Removing = moving.Adding, moving.Removing
-	return cached{p.ID(), state, conditions(brokers, p.Topic.Config(), l.Offline)}, len(l.Replicas) > 0
+	return cached{p.ID(), state, t.conditions(brokers, p.Topic.Config(), l.Offline)}, len(l.Replicas) > 0
 }
 
 // cachedPartitions returns the partitions of topics from the catalog.
@@ -161,8 +162,13 @@ func (t *term) cachedPartitions(topics ...*replica.Topic) (all []cached) {
 	return all
 }
 
-// unsettled reports whether the controller would change the partition without being asked.
+// unsettled reports whether the controller may change the partition without being asked.
 func (c *cached) unsettled() bool {
+	if c.state.Leader == election.NoLeader { // the catalog does not have the ELR
+		return slices.ContainsFunc(c.state.Replicas, func(id int32) bool {
+			return c.conditions.Brokers[id] != election.Offline
+		})
+	}
 	_, reason := election.Failover(c.state, c.conditions)
 	_, completes := election.Complete(c.state, c.conditions)
 	return reason != "" || completes

@@ -27,4 +27,5 @@
 //   - one of the peers.Announcer for each other broker
 //   - one that checks the balance of leaders
 //   - one for each batch of planned moves that no request waits for, while it prepares their leaders
+//   - one for each request that asks a broker where its logs end
 package activecontroller

@@ -7,29 +7,51 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/controller"
 	"gregor/broker/internal/election"
 	"gregor/log/logdir"
 )
 
 // Elect implements topics.Assigner.
 func (c *Controller) Elect(ctx context.Context, unclean bool, partitions []logdir.TopicPartition) ([]error, error) {
+	if unclean {
+		return c.ElectUnclean(ctx, election.NoLeader, partitions)
+	}
 	t, err := c.activeTerm()
 	if err != nil {
 		return nil, err
 	}
-	if unclean {
-		return t.electLeaders(ctx, partitions, election.Unclean, "unclean election requested"), nil
-	}
-	return t.electLeaders(ctx, partitions, election.Preferred, "preferred election requested"), nil
+	return t.electLeaders(ctx, partitions, preferred, "preferred election requested"), nil
 }
 
+// ElectUnclean implements topics.Assigner.
+func (c *Controller) ElectUnclean(ctx context.Context, leader int32, partitions []logdir.TopicPartition) ([]error, error) {
+	t, err := c.activeTerm()
+	if err != nil {
+		return nil, err
+	}
+	logs := t.gatherLogs(ctx, partitions)
+	unclean := func(id logdir.TopicPartition) rule {
+		return func(p controller.Partition, c election.Conditions) (controller.Partition, error) {
+			c.Logs = logs[id]
+			return election.UncleanTo(leader)(p, c)
+		}
+	}
+	return t.electLeaders(ctx, partitions, unclean, "unclean election requested"), nil
+}
+
+func preferred(logdir.TopicPartition) rule { return election.Preferred }
+
 // electLeaders returns a result for each partition. Those that need no election cost no reading of the tree.
-func (t *term) electLeaders(ctx context.Context, partitions []logdir.TopicPartition, elect rule, reason string) []error {
+func (t *term) electLeaders(
+	ctx context.Context, partitions []logdir.TopicPartition, ruleOf func(logdir.TopicPartition) rule, reason string,
+) []error {
 	brokers := t.statuses()
 	errs := make([]error, len(partitions))
 	var requests []*request
 	var positions []int
 	for i, id := range partitions {
+		elect := ruleOf(id)
 		if p, ok := t.lookUp(id, brokers); ok {
 			if _, errs[i] = elect(p.state, p.conditions); errors.Is(errs[i], kerr.ElectionNotNeeded) {
 				continue
@@ -59,7 +81,7 @@ func (t *term) balanceLeaders() {
 		case <-time.After(wait):
 		}
 		// A partition that fails is found again by the next check.
-		t.electLeaders(t.ctx, t.imbalanced(int(settings.ImbalancePercentage)), election.Preferred, "automatic leader balance")
+		t.electLeaders(t.ctx, t.imbalanced(int(settings.ImbalancePercentage)), preferred, "automatic leader balance")
 	}
 }
 

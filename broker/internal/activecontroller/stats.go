@@ -61,7 +61,7 @@ func (t *term) record(decisions []decision) {
 		if d.elected() {
 			t.elections.Add(1)
 		}
-		if d.elected() && !slices.Contains(d.before.ISR, d.Next.Leader) {
+		if d.Next.UncleanEpoch > d.before.LeaderEpoch && d.Next.Recovering {
 			t.uncleanElections.Add(1)
 			t.logDecision(slog.LevelWarn, "unclean leader election; records that the new leader lacks are lost", d)
 		} else {
@@ -90,6 +90,9 @@ func (t *term) logDecision(level slog.Level, message string, d *decision) {
 	}
 	if !slices.Equal(next.ISR, before.ISR) {
 		attrs = append(attrs, "isr before", before.ISR)
+	}
+	if len(next.ELR)+len(before.ELR) > 0 {
+		attrs = append(attrs, "elr", next.ELR)
 	}
 	if !slices.Equal(next.Replicas, before.Replicas) {
 		attrs = append(attrs, "replicas", next.Replicas, "replicas before", before.Replicas)

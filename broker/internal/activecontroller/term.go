@@ -24,6 +24,8 @@ type term struct {
 	announcer *peers.Announcer
 	// live is the latest reading of the brokers. Clients and brokers hear of it once the leaders follow it.
 	live atomic.Pointer[cluster.Snapshot]
+	// legacy are the brokers whose latest known registration lacks election.Capability.
+	legacy atomic.Pointer[[]int32]
 
 	// sawOffline says that a replica has been reported offline.
 	sawOffline atomic.Bool
@@ -33,12 +35,14 @@ type term struct {
 	running sync.WaitGroup
 
 	// Only the event goroutine uses these.
-	announced  *cluster.Snapshot
-	withheld   map[int32]bool                 // brokers of announced that the announcer does not have yet
-	backlog    map[string]*work               // by topic
-	removed    map[string]map[replicaID]bool  // replicas that are still to be deleted, by topic
-	completing map[logdir.TopicPartition]bool // reassignments whose leader is being prepared for its move
-	toolJobs   map[string]*toolJob            // by path
+	announced   *cluster.Snapshot
+	withheld    map[int32]bool                 // brokers of announced that the announcer does not have yet
+	backlog     map[string]*work               // by topic
+	removed     map[string]map[replicaID]bool  // replicas that are still to be deleted, by topic
+	completing  map[logdir.TopicPartition]bool // reassignments whose leader is being prepared for its move
+	toolJobs    map[string]*toolJob            // by path
+	comparisons map[logdir.TopicPartition]*comparison
+	unsent      map[int32][]*inquiry // by broker
 
 	mu          sync.Mutex
 	watches     map[string]func()                         // what stops the watch of each path; nil once the term has ended
@@ -52,8 +56,10 @@ func newTerm(c *Controller) *term {
 		Controller: c, epoch: c.control.Epoch(),
 		backlog: map[string]*work{}, removed: map[string]map[replicaID]bool{},
 		completing: map[logdir.TopicPartition]bool{}, toolJobs: map[string]*toolJob{},
+		comparisons: map[logdir.TopicPartition]*comparison{}, unsent: map[int32][]*inquiry{},
 		watches: map[string]func(){}, stopping: map[int32]int64{}, reassigning: map[string]map[int32]controller.Partition{},
 	}
+	t.legacy.Store(new([]int32))
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
 }
@@ -97,7 +103,7 @@ func (t *term) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.live.Store(live)
+	t.setLive(live)
 	var stored []controller.Topic
 	err = retryConflicts(func() (err error) {
 		stored, err = t.loadAndElectAll(ctx)

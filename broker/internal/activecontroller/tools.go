@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/election"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
@@ -89,7 +88,7 @@ func (t *term) electForTool(wanted []meta.TopicPartition) {
 	for i, p := range wanted {
 		partitions[i] = logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 	}
-	for i, err := range t.electLeaders(t.ctx, partitions, election.Preferred, "preferred election requested") {
+	for i, err := range t.electLeaders(t.ctx, partitions, preferred, "preferred election requested") {
 		if err != nil && !errors.Is(err, kerr.ElectionNotNeeded) && t.ctx.Err() == nil {
 			t.logger.Warn("preferred election of a partition is not carried out",
 				"topic", wanted[i].Topic, "partition", wanted[i].Partition, "error", err)

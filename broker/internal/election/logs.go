@@ -55,6 +55,8 @@ type Comparison struct {
 	Ask []int32
 	// Absent are members of the ISR or ELR that are offline. They may have better logs, and may be starting.
 	Absent []int32
+	// WithoutISR says that no candidate is in the ISR, so the last leader is not among them.
+	WithoutISR bool
 }
 
 // Compare returns the comparison for the next election of a partition without a leader. It is empty if no replica
@@ -62,17 +64,18 @@ type Comparison struct {
 func Compare(p controller.Partition, c Conditions) Comparison {
 	candidates := c.cleanCandidates(p)
 	clean := len(candidates) > 1 || len(without(candidates, p.Unverified)) > 0
+	anyMember := len(candidates) > 0
 	if !clean && c.Unclean {
 		candidates = c.healthy(p, p.Replicas)
 	}
 	if !clean && !c.Unclean || len(candidates) == 0 || p.LeaderEpoch < 0 {
 		return Comparison{}
 	}
-	var next Comparison
+	next := Comparison{WithoutISR: len(within(candidates, p.ISR)) == 0}
 	if len(candidates) > 1 {
 		next.Ask = candidates
 	}
-	if clean {
+	if anyMember {
 		next.Absent = filter(members(p), func(id int32) bool { return c.Brokers[id] == Offline })
 	}
 	return next

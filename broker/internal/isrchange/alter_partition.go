@@ -28,10 +28,10 @@ func (s *Sender) store(ctx context.Context, changes []change) error {
 	var visits []visit
 	for _, c := range changes {
 		switch {
-		case c.partition.Topic.ID == [16]byte{}, !reachable && c.Joining == nil:
-			visits = append(visits, visit{c, writeProposal})
+		case c.partition.Topic.ID == [16]byte{}, (!reachable || leavesForLoss(c)) && c.Joining == nil:
+			visits = append(visits, visit{change: c, action: writeProposal})
 		case !reachable && s.unanswered[c.Proposal]:
-			visits = append(visits, visit{c, invalidate}) // so that it does not keep removals waiting
+			visits = append(visits, visit{change: c, action: invalidate}) // so that it does not keep removals waiting
 		default:
 			ask = append(ask, c)
 		}
@@ -58,14 +58,14 @@ func (s *Sender) alterPartitions(ctx context.Context, controller int32, changes 
 		case err != nil || result == nil:
 			// A leader that was cut off may not have heard that it was replaced, or of the new controller.
 			if s.unanswered[c.Proposal] {
-				visits = append(visits, visit{c, readOnly})
+				visits = append(visits, visit{change: c, action: readOnly})
 			}
 		case result.ErrorCode == 0:
 			c.partition.SetISR(result.LeaderEpoch, result.PartitionEpoch, result.ISR)
 		case result.ErrorCode != kerr.IneligibleReplica.Code && result.ErrorCode != kerr.OperationNotAttempted.Code:
-			visits = append(visits, visit{c, readOnly})
+			visits = append(visits, visit{change: c, action: readOnly})
 		case s.unanswered[c.Proposal]:
-			visits = append(visits, visit{c, invalidate})
+			visits = append(visits, visit{change: c, action: invalidate})
 		default:
 			c.partition.Withdraw(c.Proposal)
 		}

@@ -5,13 +5,16 @@
 // known. A leader never waits for a control request that may not come: if the controller has another state, the
 // Sender reads it from the metadata tree.
 //
-// The Sender writes a partition's state itself, by version and with a notification as Kafka did before 2.7, in three
-// cases: to remove a follower while the controller is unreachable, for a topic without an id, and to invalidate a
-// request that may still be on its way.
+// The Sender writes a partition's state itself, by version and with a notification as Kafka did before 2.7:
+//   - to remove a follower while the controller is unreachable, or one that has lost records and must not stay eligible
+//   - for a topic without an id
+//   - to invalidate a request that may still be on its way
+//   - to take replicas out of the ELR before the leader commits records without them
 //
-// Sender.mu guards two sets of partitions. It is a leaf, taken under replica.Partition.mu.
+// Sender.mu guards three sets of partitions. It is a leaf, taken under replica.Partition.mu.
 //
 // Goroutines, which Stop ends:
 //   - one that checks followers
 //   - one that sends proposals
+//   - one that checks the stored ELR
 package isrchange

@@ -46,15 +46,17 @@ type Sender struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	checkNow, sendNow chan struct{}
+	checkNow, sendNow, excludeNow chan struct{}
 
-	mu  sync.Mutex
-	led map[*replica.Partition]struct{} // the replicated partitions that this broker leads
-	due map[*replica.Partition]struct{} // those that may have a proposal
+	mu        sync.Mutex
+	led       map[*replica.Partition]struct{} // the replicated partitions that this broker leads
+	due       map[*replica.Partition]struct{} // those that may have a proposal
+	excluding map[*replica.Partition]struct{} // those that may have a pending exclusion
 
 	// unanswered has the proposals that were sent without a result; for the sending goroutine only.
 	unanswered map[*isr.Proposal]bool
-	failures   loglimit.Limiter
+
+	failures, exclusionFailures loglimit.Limiter
 }
 
 // change is a proposal on its way.
@@ -70,8 +72,14 @@ func Start(c Config) *Sender {
 	s := &Sender{
 		config: c, stop: stop, checkNow: make(chan struct{}, 1), sendNow: make(chan struct{}, 1),
 		led: map[*replica.Partition]struct{}{}, due: map[*replica.Partition]struct{}{},
+		excludeNow: make(chan struct{}, 1), excluding: map[*replica.Partition]struct{}{},
 	}
-	c.Replicas.Connect(replica.Peers{Health: s.health, Propose: s.propose})
+	peers := replica.Peers{Health: s.health, Propose: s.propose}
+	if tree, shared := c.Tree.(syncer); shared {
+		peers.Exclude = s.exclude
+		s.running.Go(func() { s.storeExclusions(ctx, tree) })
+	}
+	c.Replicas.Connect(peers)
 	c.Replicas.Observe(replica.Observer{ReplicaChanged: s.replicaChanged, TopicRemoved: s.topicRemoved})
 	c.Liveness.Subscribe(func() { signal(s.checkNow) })
 	s.running.Go(func() { s.checkFollowers(ctx) })

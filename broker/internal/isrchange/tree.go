@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/election"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )
@@ -16,6 +17,8 @@ import (
 type visit struct {
 	change
 	action action
+	// excluded are the replicas that the action exclude takes out of the ELR.
+	excluded []int32
 }
 
 type action int8
@@ -24,15 +27,15 @@ const (
 	readOnly      action = iota
 	writeProposal        // store the proposed ISR
 	invalidate           // store the same ISR again, so that a request for the old version can no longer succeed
+	exclude              // store the state without some eligible leader replicas, if it has them
 )
 
 // partitionsPerWrite keeps a transaction well below ZooKeeper's limit of 1 MiB.
 const partitionsPerWrite = 500
 
 type storedState struct {
-	meta.PartitionState
-	version int32
-	found   bool
+	controller.Partition
+	found bool
 }
 
 func (s *Sender) visitTree(ctx context.Context, visits []visit) error {
@@ -87,7 +90,9 @@ func (s *Sender) readState(ctx context.Context, c change) (storedState, error) {
 		return storedState{}, unlessMissing(err)
 	}
 	state, err := meta.DecodePartitionState(data)
-	return storedState{PartitionState: state, version: version, found: err == nil}, err
+	stored := storedState{found: err == nil}
+	stored.SetState(state, version)
+	return stored, err
 }
 
 func (s *Sender) topicExists(ctx context.Context, t *replica.Topic) (bool, error) {
@@ -112,16 +117,21 @@ func (s *Sender) write(ctx context.Context, visits []visit, states []storedState
 	var changed []meta.TopicPartition
 	for i, v := range visits {
 		stored := &states[i]
-		if v.action == readOnly || !stored.found || stored.version != v.PartitionEpoch ||
+		if v.action == readOnly || !stored.found || stored.Version != v.PartitionEpoch ||
 			stored.LeaderEpoch != v.LeaderEpoch || stored.Leader != s.config.Replicas.NodeID() {
 			continue
 		}
-		if v.action == writeProposal {
-			stored.ISR, stored.LeaderRecoveryState = v.ISR, 0
+		switch {
+		case v.action == writeProposal:
+			applyProposal(stored, v.change)
+		case v.action == exclude && !listsAny(stored, v.excluded):
+			continue
+		case v.action == exclude:
+			stored.Partition = election.Disqualify(stored.Partition, v.excluded)
 		}
-		ops = append(ops, meta.SetOp(v.path(), stored.Encode(), stored.version))
+		ops = append(ops, meta.SetOp(v.path(), stored.State().Encode(), stored.Version))
 		changed = append(changed, meta.TopicPartition{Topic: v.partition.Topic.Name, Partition: v.partition.Index})
-		stored.version++
+		stored.Version++
 	}
 	if ops == nil {
 		return nil
@@ -136,7 +146,7 @@ func (s *Sender) adopt(c change, stored *storedState) {
 	switch {
 	case !stored.found:
 	case stored.Leader == replicas.NodeID():
-		p.SetISR(stored.LeaderEpoch, stored.version, stored.ISR)
+		p.SetISR(stored.LeaderEpoch, stored.Version, stored.ISR)
 	case stored.LeaderEpoch > c.LeaderEpoch:
 		defer replicas.Locks().Lock(p.Topic.Name)()
 		if l := p.Leadership(); l.IsLeader && l.Epoch < stored.LeaderEpoch {

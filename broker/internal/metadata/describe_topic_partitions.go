@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,13 +13,14 @@ import (
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
+	"gregor/broker/meta"
 )
 
 // handleDescribeTopicPartitions returns one page of partitions, ordered by topic name, and the cursor of the next page
 // (KIP-966). An empty list asks for all topics. It never creates a topic. Unlike in Metadata, a partition without a
 // leader has no error.
 func (h *Handlers) handleDescribeTopicPartitions(
-	_ context.Context, req api.Request, r *kmsg.DescribeTopicPartitionsRequest,
+	ctx context.Context, req api.Request, r *kmsg.DescribeTopicPartitionsRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	names, err := h.namesFromCursor(r)
@@ -54,6 +56,7 @@ func (h *Handlers) handleDescribeTopicPartitions(
 		}
 		left -= len(described.Partitions)
 	}
+	h.addEligible(ctx, resp.Topics)
 	resp.Topics = append(resp.Topics, denied...)
 	return resp
 }
@@ -153,4 +156,39 @@ func (h *Handlers) describePartitions(
 		return out, to
 	}
 	return out, -1
+}
+
+// eligibleWait bounds the reads of addEligible, so that an outage of ZooKeeper does not hold up the rest of a response.
+const eligibleWait = 2 * time.Second
+
+// addEligible fills in the ELR of the partitions that have replicas outside their ISR. Control requests do not carry
+// it, so it is read from the tree. It stays empty if that fails.
+func (h *Handlers) addEligible(ctx context.Context, topics []kmsg.DescribeTopicPartitionsResponseTopic) {
+	var paths []string
+	var partitions []*kmsg.DescribeTopicPartitionsResponseTopicPartition
+	for _, t := range topics {
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; len(p.Replicas) > 1 && len(p.ISR) < len(p.Replicas) {
+				paths, partitions = append(paths, meta.PartitionStatePath(*t.Topic, p.Partition)), append(partitions, p)
+			}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, eligibleWait)
+	defer cancel()
+	_ = controller.InParallel(len(paths), func(i int) error {
+		data, _, err := h.Tree.Get(ctx, paths[i])
+		if err != nil {
+			return ctx.Err()
+		}
+		if state, err := meta.DecodePartitionState(data); err == nil {
+			p := partitions[i]
+			for _, id := range state.ELR {
+				if !slices.Contains(p.ISR, id) { // the tree may be ahead of the catalog, or behind
+					p.EligibleLeaderReplicas = append(p.EligibleLeaderReplicas, id)
+				}
+			}
+			p.LastKnownELR = append(p.LastKnownELR, state.LastKnownELR...)
+		}
+		return nil
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/replica"
+	"gregor/broker/meta"
 )
 
 // Handlers serves the discovery requests. All fields are required.
@@ -17,6 +18,7 @@ type Handlers struct {
 	Catalog   *replica.Catalog
 	Cluster   *cluster.Cache
 	Listeners *listeners.Set
+	Tree      meta.Tree
 	// MaxPartitionsPerPage is max.request.partition.size.limit.
 	MaxPartitionsPerPage int32
 	// AutoCreate creates a missing topic if the client and the broker allow it, or returns the error for the client.

@@ -130,7 +130,7 @@ func (p *Partition) conditions() isr.Conditions {
 
 // evaluate moves the high watermark and proposes a change of the ISR if one is due. The caller holds mu.
 func (p *Partition) evaluate(c isr.Conditions) {
-	p.Log.LimitHighWatermark(p.followers.Limit(c))
+	p.Log.LimitHighWatermark(p.limit(c))
 	c.HighWatermark = p.Log.HighWatermark()
 	if p.followers.Propose(c) {
 		p.manager.peers.Propose(p)

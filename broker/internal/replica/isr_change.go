@@ -7,12 +7,14 @@ import (
 	"gregor/broker/internal/isr"
 )
 
-// Peers connects the leaders on this broker to the rest of the cluster. Both functions are called with Partition.mu
+// Peers connects the leaders on this broker to the rest of the cluster. The functions are called with Partition.mu
 // held, and must not block.
 type Peers struct {
 	Health func(broker int32) isr.Health
 	// Propose reports that a partition has a Proposal for the controller.
 	Propose func(*Partition)
+	// Exclude reports that a partition has a PendingExclusion. It is nil if the metadata has no eligible replicas.
+	Exclude func(*Partition)
 }
 
 // Connect makes the broker replicate. It must be called before the broker joins its cluster.

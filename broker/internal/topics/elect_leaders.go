@@ -3,7 +3,9 @@ package topics
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,9 +23,14 @@ import (
 //   - One that no replica can take over gets PREFERRED_LEADER_NOT_AVAILABLE, or ELIGIBLE_LEADERS_NOT_AVAILABLE for an
 //     unclean election.
 //   - An error of the whole request is repeated for each partition, because v0 has no other place for it.
+//   - A tagged field of our own names the leader of an unclean election. The response repeats it, so that a request
+//     without partitions shows whether the controller knows the field.
 
 // electUnclean is the election type that may lose records (KIP-460); 0 is the preferred leader.
 const electUnclean = 1
+
+// leaderTag is the tagged field that names a leader, as an int32. Kafka numbers its own tags from 0.
+const leaderTag = 0x6772
 
 func (a *Admin) handleElectLeaders(ctx context.Context, req api.Request, r *kmsg.ElectLeadersRequest) kmsg.Response {
 	ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
@@ -38,12 +45,18 @@ func (a *Admin) handleElectLeaders(ctx context.Context, req api.Request, r *kmsg
 			partitions = append(partitions, logdir.TopicPartition{Topic: asked[i].Topic, Partition: n})
 		}
 	}
+	resp, leader := kmsg.NewPtrElectLeadersResponse(), int32(election.NoLeader)
+	r.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == leaderTag && len(value) == 4 {
+			leader = int32(binary.BigEndian.Uint32(value))
+			resp.UnknownTags.Set(leaderTag, slices.Clone(value))
+		}
+	})
 	var errs map[logdir.TopicPartition]error
 	if err == nil {
-		errs, err = a.elect(ctx, r.ElectionType, api.Distinct(partitions))
+		errs, err = a.elect(ctx, r.ElectionType, leader, api.Distinct(partitions))
 	}
 
-	resp := kmsg.NewPtrElectLeadersResponse()
 	resp.ErrorCode, resp.Topics = kafkaerr.Code(err), []kmsg.ElectLeadersResponseTopic{}
 	for i := range asked {
 		out := kmsg.NewElectLeadersResponseTopic()
@@ -78,7 +91,7 @@ func electionResult(n int32, err error) kmsg.ElectLeadersResponseTopicPartition 
 
 // elect returns the result of each partition, or an error for all.
 func (a *Admin) elect(
-	ctx context.Context, kind int8, partitions []logdir.TopicPartition,
+	ctx context.Context, kind int8, leader int32, partitions []logdir.TopicPartition,
 ) (map[logdir.TopicPartition]error, error) {
 	if err := a.control.RequireActive(); err != nil {
 		return nil, err
@@ -103,7 +116,13 @@ func (a *Admin) elect(
 	if len(known) == 0 {
 		return results, nil
 	}
-	errs, err := a.assigner.Elect(ctx, kind == electUnclean, known)
+	var errs []error
+	var err error
+	if kind == electUnclean && leader != election.NoLeader {
+		errs, err = a.assigner.ElectUnclean(ctx, leader, known)
+	} else {
+		errs, err = a.assigner.Elect(ctx, kind == electUnclean, known)
+	}
 	for i := range errs {
 		results[known[i]] = errs[i]
 	}

@@ -1,0 +1,219 @@
+package activecontroller
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/election"
+	"gregor/broker/internal/logend"
+	"gregor/log/logdir"
+)
+
+// Before a partition without a leader gets one of several candidates, the controller asks them where their logs end.
+// The partition stays without a leader meanwhile, and returns to the backlog with each response.
+
+const (
+	// responseWait bounds the wait for a candidate that is registered but does not respond.
+	responseWait = 5 * time.Second
+	// memberWait is how long an election waits for the other members of the ISR and ELR to register, as they do when a
+	// cluster starts. lastLeaderWait applies if only the ELR is there: the last leader may have records that it has
+	// acknowledged with acks=1, which an election without it loses.
+	memberWait, lastLeaderWait = 2 * time.Second, 5 * time.Second
+	// reconnectDelay separates the attempts at one request, and compareAgainDelay the comparisons that have elected nobody.
+	reconnectDelay, compareAgainDelay = 100 * time.Millisecond, time.Second
+)
+
+// comparison is what is known about the logs of a partition under one leader epoch without a leader.
+type comparison struct {
+	topicID     [16]byte
+	leaderEpoch int32
+	began       time.Time
+	wakeAt      time.Time
+	inquiries   map[int32]*inquiry // by broker
+}
+
+// inquiry is the question to one registration of a broker about one partition.
+type inquiry struct {
+	partition   logdir.TopicPartition
+	brokerEpoch int64
+	done        bool
+	end         *election.LogEnd // nil if the broker has not described its log
+}
+
+// failover is election.Failover with the logs that it needs. It elects no leader for a partition until it has them.
+func (t *term) failover(d *decision, c election.Conditions) (controller.Partition, string) {
+	id := logdir.TopicPartition{Topic: d.Topic.Name, Partition: d.Number}
+	c.Comparing = true
+	held, reason := election.Failover(d.Next, c)
+	if held.Leader != election.NoLeader {
+		delete(t.comparisons, id)
+		return held, reason
+	}
+	needs := election.Compare(held, c)
+	if needs.Ask != nil || needs.Absent != nil {
+		known := t.comparisonOf(id, d.Topic.ID, held.LeaderEpoch)
+		c.Logs, c.Comparing = t.inquire(id, known, needs.Ask)
+		if t.awaitsAbsent(id, known, needs) || c.Comparing {
+			return held, reason
+		}
+	}
+	delete(t.comparisons, id)
+	c.Comparing = false
+	next, reason := election.Failover(d.Next, c)
+	if next.Leader == election.NoLeader && needs.Ask != nil {
+		t.revisitAfter(compareAgainDelay, id)
+	}
+	return next, reason
+}
+
+func (t *term) comparisonOf(id logdir.TopicPartition, topicID [16]byte, leaderEpoch int32) *comparison {
+	if c := t.comparisons[id]; c == nil || c.topicID != topicID || c.leaderEpoch != leaderEpoch {
+		t.comparisons[id] = &comparison{
+			topicID: topicID, leaderEpoch: leaderEpoch, began: time.Now(), inquiries: map[int32]*inquiry{},
+		}
+	}
+	return t.comparisons[id]
+}
+
+// inquire returns the logs that the brokers have described, and whether a response is still due. It queues the
+// questions that have not been asked.
+func (t *term) inquire(
+	id logdir.TopicPartition, c *comparison, brokers []int32,
+) (logs map[int32]election.LogEnd, waiting bool) {
+	live := t.live.Load()
+	logs = make(map[int32]election.LogEnd)
+	for _, broker := range brokers {
+		q := c.inquiries[broker]
+		if i, ok := live.Find(broker); ok && (q == nil || q.brokerEpoch != live.Brokers[i].Epoch) {
+			q = &inquiry{partition: id, brokerEpoch: live.Brokers[i].Epoch}
+			c.inquiries[broker], t.unsent[broker] = q, append(t.unsent[broker], q)
+		}
+		if q != nil && q.end != nil {
+			logs[broker] = *q.end
+		}
+		waiting = waiting || q != nil && !q.done
+	}
+	return logs, waiting
+}
+
+// awaitsAbsent reports whether the election still waits for brokers to register.
+func (t *term) awaitsAbsent(id logdir.TopicPartition, c *comparison, needs election.Comparison) bool {
+	until := c.began.Add(memberWait)
+	if needs.WithoutISR {
+		until = c.began.Add(lastLeaderWait)
+	}
+	if needs.Absent == nil || !time.Now().Before(until) {
+		return false
+	}
+	if !c.wakeAt.Equal(until) {
+		c.wakeAt = until
+		t.revisitAfter(time.Until(until), id)
+	}
+	return true
+}
+
+func (t *term) revisitAfter(delay time.Duration, id logdir.TopicPartition) {
+	time.AfterFunc(delay, func() {
+		if t.ctx.Err() == nil {
+			t.post(func() { t.revisit(id) })
+		}
+	})
+}
+
+func (t *term) revisit(id logdir.TopicPartition) {
+	if t.catalog.ByName(id.Topic) == nil || t.topics.Deleting(id.Topic) {
+		delete(t.comparisons, id)
+	}
+	t.addToBacklog(id.Topic)
+}
+
+// sendInquiries sends the queued questions, in one request for each broker.
+func (t *term) sendInquiries() {
+	for broker, inquiries := range t.unsent {
+		partitions := make([]logdir.TopicPartition, len(inquiries))
+		for i, q := range inquiries {
+			partitions[i] = q.partition
+		}
+		t.running.Go(func() {
+			ends := t.askForLogs(t.ctx, broker, partitions)
+			t.post(func() {
+				for _, q := range inquiries {
+					if end, ok := ends[q.partition]; ok {
+						q.end = &end
+					}
+					q.done = true
+					t.revisit(q.partition)
+				}
+			})
+		})
+	}
+	clear(t.unsent)
+}
+
+// askForLogs returns what a broker says within responseWait. One that has just registered may not be reachable at once.
+func (t *term) askForLogs(ctx context.Context, broker int32, partitions []logdir.TopicPartition) logend.Ends {
+	if broker == t.nodeID {
+		return logend.Local(t.catalog, partitions)
+	}
+	ctx, cancel := context.WithTimeout(ctx, responseWait)
+	defer cancel()
+	for {
+		ends, err := logend.Remote(ctx, t.peers, broker, partitions)
+		if err == nil {
+			return ends
+		}
+		select {
+		case <-time.After(reconnectDelay):
+			if t.live.Load().IsLive(broker) {
+				continue
+			}
+		case <-ctx.Done():
+		}
+		if t.ctx.Err() == nil {
+			t.logger.Warn("broker does not say where its logs end, so elections prefer other replicas",
+				"broker", broker, "partitions", len(partitions), "error", err)
+		}
+		return nil
+	}
+}
+
+// gatherLogs asks the healthy replicas of those partitions that have no leader, and waits for them. It is for
+// goroutines other than the event goroutine.
+func (t *term) gatherLogs(
+	ctx context.Context, partitions []logdir.TopicPartition,
+) map[logdir.TopicPartition]map[int32]election.LogEnd {
+	statuses := t.statuses()
+	var brokers []int32
+	asked := map[int32][]logdir.TopicPartition{}
+	for _, id := range partitions {
+		p, _ := t.lookUp(id, statuses)
+		if statuses[p.state.Leader] != election.Offline {
+			continue
+		}
+		for _, broker := range p.state.Replicas {
+			if statuses[broker] != election.Healthy {
+				continue
+			}
+			if asked[broker] = append(asked[broker], id); !slices.Contains(brokers, broker) {
+				brokers = append(brokers, broker)
+			}
+		}
+	}
+	responses := make([]logend.Ends, len(brokers))
+	_ = controller.InParallel(len(brokers), func(i int) error {
+		responses[i] = t.askForLogs(ctx, brokers[i], asked[brokers[i]])
+		return nil
+	})
+	logs := map[logdir.TopicPartition]map[int32]election.LogEnd{}
+	for i, ends := range responses {
+		for id, end := range ends {
+			if logs[id] == nil {
+				logs[id] = map[int32]election.LogEnd{}
+			}
+			logs[id][brokers[i]] = end
+		}
+	}
+	return logs
+}
