@@ -27,7 +27,7 @@ const (
 	noPlugins      = "Java plugins cannot be loaded"
 	noListenerKey  = "a listener has only its connection limits and its TLS and SASL settings of its own"
 	noControlPlane = "as the controller, gregor uses the inter-broker listener"
-	noEligible     = "eligible leader replicas (KIP-966) are not supported; leaders are elected from the ISR"
+	noEligible     = "a cluster always keeps eligible leader replicas (KIP-966)"
 	noLagCount     = "lag is measured in time; set replica.lag.time.max.ms instead"
 	noUncleanTimer = "an unclean election is held as soon as it is possible, not periodically"
 	noPeerTuning   = "gregor chooses these limits of the connections between brokers itself"

@@ -53,7 +53,8 @@ func (c Conditions) cleanCandidates(p controller.Partition) []int32 {
 type Comparison struct {
 	// Ask are the replicas whose logs decide. It is empty if there is no choice to make.
 	Ask []int32
-	// Absent are members of the ISR or ELR that are offline. They may have better logs, and may be starting.
+	// Absent are replicas that may have better logs and may be starting: members of the ISR or ELR that are not
+	// registered, and candidates that are still under suspicion.
 	Absent []int32
 	// WithoutISR says that no candidate is in the ISR, so the last leader is not among them.
 	WithoutISR bool
@@ -62,21 +63,26 @@ type Comparison struct {
 // Compare returns the comparison for the next election of a partition without a leader. It is empty if no replica
 // could be elected, whatever its log.
 func Compare(p controller.Partition, c Conditions) Comparison {
-	candidates := c.cleanCandidates(p)
-	clean := len(candidates) > 1 || len(without(candidates, p.Unverified)) > 0
-	anyMember := len(candidates) > 0
-	if !clean && c.Unclean {
-		candidates = c.healthy(p, p.Replicas)
-	}
-	if !clean && !c.Unclean || len(candidates) == 0 || p.LeaderEpoch < 0 {
+	candidates, pool := c.cleanCandidates(p), members(p)
+	awaitsMembers := len(candidates) > 0 || c.cleanLeader(p) != NoLeader
+	switch {
+	case p.LeaderEpoch < 0 || len(p.Replicas) == 1:
+		return Comparison{}
+	case len(candidates) > 1 || c.cleanLeader(p) != NoLeader:
+	case c.Unclean && len(c.healthy(p, p.Replicas)) > 0:
+		candidates, pool = c.healthy(p, p.Replicas), p.Replicas
+	default:
 		return Comparison{}
 	}
 	next := Comparison{WithoutISR: len(within(candidates, p.ISR)) == 0}
 	if len(candidates) > 1 {
 		next.Ask = candidates
 	}
-	if anyMember {
-		next.Absent = filter(members(p), func(id int32) bool { return c.Brokers[id] == Offline })
+	if len(pool) > 1 {
+		next.Absent = filter(pool, func(id int32) bool {
+			suspected := c.Brokers[id] == Down || c.Brokers[id] == Silent
+			return suspected || c.Brokers[id] == Offline && awaitsMembers && Electable(p, id)
+		})
 	}
 	return next
 }

@@ -38,7 +38,7 @@ type Plan struct {
 	address string
 	topics  int
 
-	led      []logdir.TopicPartition // the survivor is in the ISR
+	led      []logdir.TopicPartition // the survivor is in the ISR or ELR
 	behind   []logdir.TopicPartition // it has a replica, which is not in sync
 	absent   []logdir.TopicPartition // it has no replica
 	unlisted []logdir.TopicPartition // it has a directory that the metadata does not assign to it
@@ -168,7 +168,7 @@ func (p *Plan) rewritePartitions(ctx context.Context, replicas []logdir.Found) e
 				isr = partition.Replicas
 			}
 			switch {
-			case onDisk[id] && slices.Contains(isr, self):
+			case onDisk[id] && (slices.Contains(isr, self) || slices.Contains(partition.ELR, self)):
 				p.led, isr = append(p.led, id), []int32{self}
 			case onDisk[id]:
 				p.behind = append(p.behind, id)
@@ -183,7 +183,8 @@ func (p *Plan) rewritePartitions(ctx context.Context, replicas []logdir.Found) e
 	return nil
 }
 
-// writeState leaves the election to the controller, which knows who is alive.
+// writeState leaves the election to the controller, which knows who is alive. The new state has no ELR and no
+// record of clean elections, because the lost entries may have ended both.
 func (p *Plan) writeState(ctx context.Context, id logdir.TopicPartition, old controller.Partition, isr []int32) error {
 	return edit(ctx, p.old.Machine, meta.PartitionStatePath(id.Topic, id.Partition), func([]byte) ([]byte, error) {
 		epoch, err := raise(old.LeaderEpoch)

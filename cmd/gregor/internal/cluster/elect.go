@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -21,12 +20,14 @@ import (
 // election is a partition with the leader that the controller is expected to choose.
 type election struct {
 	topology.Partition
-	NewLeader int32 `json:"new_leader"`
+	NewLeader  int32       `json:"new_leader"`
+	Candidates []candidate `json:"candidates,omitempty"`
 }
 
 type elector struct {
 	*admin.Session
 	unclean    bool
+	leader     int32 // -1 leaves the choice to the controller
 	partitions []string
 }
 
@@ -39,20 +40,26 @@ func electCommand(s *admin.Session) *cobra.Command {
 		Long: `Makes the first replica of each partition its leader, if that replica is in sync.
 This copies no data.
 
-With --unclean, a partition without a leader gets one that is NOT in sync.
-Acknowledged records that this replica lacks are lost, also when the old leader
-returns. Use it only if no broker of the ISR can be brought back in time.`,
+With --unclean, a partition without a leader gets one that is NOT in sync: the
+running replica with the best log, or the one that --leader names. Acknowledged
+records that this replica lacks are lost, also when the old leader returns.
+--dry-run shows where each log ends. Use it only if no broker of the ISR or ELR
+can be brought back in time.`,
 		Example: `  gregor cluster elect
-  gregor cluster elect --unclean orders -p 3 --dry-run`,
+  gregor cluster elect --unclean orders -p 3 --dry-run
+  gregor cluster elect --unclean orders -p 3 --leader 2`,
 		ValidArgsFunction: s.Connection.CompleteTopics,
 		RunE:              s.Run(e.run),
 	}
 	c.Flags().BoolVar(&e.unclean, "unclean", false, "elect a replica that is not in sync, and lose the records it lacks")
+	c.Flags().Int32Var(&e.leader, "leader", -1, "with --unclean, elect the replica on this `BROKER`; -1 takes the best log")
 	c.Flags().StringArrayVarP(&e.partitions, "partitions", "p", nil, "only these `PARTITIONS`, such as 0-3,7")
 	c.Args = func(c *cobra.Command, args []string) error {
 		switch {
 		case e.unclean && len(args) == 0:
 			return errors.New("--unclean can lose records, so name the topics; gregor cluster status shows them")
+		case e.leader < -1 || e.leader >= 0 && !e.unclean:
+			return errors.New("--leader needs --unclean and the ID of a broker")
 		case len(e.partitions) > 0 && len(args) != 1:
 			return errors.New("--partitions needs exactly one topic")
 		}
@@ -85,17 +92,7 @@ func (e *elector) run(ctx context.Context, names []string) error {
 	if !e.unclean {
 		return e.Execute(ctx, electionChange(e.Session, kadm.ElectPreferredReplica, preferredElections(partitions)))
 	}
-	elections, err := e.uncleanElections(c, partitions)
-	if err != nil {
-		return err
-	}
-	change := electionChange(e.Session, kadm.ElectLiveReplica, elections)
-	if len(elections) > 0 {
-		e.Warnf("an unclean election loses every acknowledged record that the new leader lacks; " +
-			"starting a broker of the ISR instead loses none")
-		change.Question = "Give up those records of " + terminal.Count(len(elections), "partition") + "?"
-	}
-	return e.Execute(ctx, change)
+	return e.electUnclean(ctx, c, partitions)
 }
 
 func awaitsPreferredLeader(p topology.Partition) bool {
@@ -106,38 +103,10 @@ func preferredElections(partitions []topology.Partition) []election {
 	var elections []election
 	for _, p := range partitions {
 		if awaitsPreferredLeader(p) {
-			elections = append(elections, election{p, p.Replicas[0]})
+			elections = append(elections, election{Partition: p, NewLeader: p.Replicas[0]})
 		}
 	}
 	return elections
-}
-
-// uncleanElections covers the offline partitions that have a running replica. It fails if none of them has one.
-func (e *elector) uncleanElections(c *topology.Cluster, partitions []topology.Partition) ([]election, error) {
-	var elections []election
-	var hopeless []placement.ID
-	for _, p := range partitions {
-		switch i := slices.IndexFunc(p.Replicas, c.IsUp); {
-		case c.IsUp(p.Leader):
-		case p.Leader >= 0:
-			return nil, fmt.Errorf("broker %d does not answer, but is still the leader of %v; "+
-				"try again when its session has expired and gregor cluster status shows it as down", p.Leader, p.ID)
-		case i < 0:
-			hopeless = append(hopeless, p.ID)
-		default:
-			elections = append(elections, election{p, p.Replicas[i]})
-		}
-	}
-	if len(hopeless) == 0 {
-		return elections, nil
-	}
-	err := fmt.Errorf("no replica of %s is running; start one of the brokers that gregor cluster status lists",
-		list(hopeless))
-	if len(elections) == 0 {
-		return nil, err
-	}
-	e.Warnf("%v", err)
-	return elections, nil
 }
 
 func electionChange(s *admin.Session, how kadm.ElectLeadersHow, elections []election) admin.Change {

@@ -107,6 +107,7 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 		return c.Settings(ctx, s)
 	})
 	requests.Wait()
+	c.ReadEligible(ctx, s)
 
 	// What needs the quorum or the controller comes last, because it may hold up other requests on its connection.
 	quorum := bestEffort(ctx, s, "the state of the quorum is", func(ctx context.Context) (*topology.Quorum, error) {
@@ -210,8 +211,16 @@ func (st *status) judge(c *topology.Cluster) {
 		}
 	}
 	if n := len(st.Offline); n > 0 {
-		problem("no running leader for %s; start a broker that was in the ISR, or see gregor cluster elect --help",
+		problem("no running leader for %s; start a broker that was in the ISR or ELR, or see gregor cluster elect --help",
 			terminal.Count(n, "partition"))
+	}
+	for _, p := range st.Offline {
+		members := slices.Concat(p.ISR, p.ELR)
+		if i := slices.IndexFunc(members, c.IsUp); i >= 0 && p.Leader < 0 && len(members) > 1 {
+			problem("broker %d runs but does not lead %v; if it did not stop cleanly, its log must first be compared "+
+				"with that of another of the brokers %v", members[i], p.ID, members)
+			break
+		}
 	}
 	if n := len(st.UnderMinISR); n > 0 {
 		problem("writes with acks=all fail on %s with fewer in-sync replicas than %s; bring the other replicas back",
@@ -283,11 +292,18 @@ func (st *status) showProblems(page *terminal.Page) {
 	add("offline", st.Offline)
 	add("under-min-isr", st.UnderMinISR)
 	add("under-replicated", st.UnderReplicated)
-	if len(rows) > 0 {
-		page.Linef("")
-		page.Row("PARTITION", "PROBLEM", "LEADER", "REPLICAS", "ISR")
-		showRows(page, rows, func(r row) { page.Row(r.ID, r.problem, r.Leader, r.Replicas, r.ISR) })
+	if len(rows) == 0 {
+		return
 	}
+	columns := 5
+	if slices.ContainsFunc(rows, func(r row) bool { return len(r.ELR)+len(r.LastKnownELR) > 0 }) {
+		columns = 7
+	}
+	page.Linef("")
+	page.Row([]any{"PARTITION", "PROBLEM", "LEADER", "REPLICAS", "ISR", "ELR", "LAST-KNOWN-ELR"}[:columns]...)
+	showRows(page, rows, func(r row) {
+		page.Row([]any{r.ID, r.problem, r.Leader, r.Replicas, r.ISR, r.ELR, r.LastKnownELR}[:columns]...)
+	})
 }
 
 func showMoves(p *terminal.Page, moves []moveStatus) {

@@ -51,6 +51,9 @@ type Partition struct {
 	placement.Partition
 	Leader   int32 `json:"leader"`
 	Internal bool  `json:"-"`
+	// ELR and LastKnownELR are set by ReadEligible.
+	ELR          []int32 `json:"elr,omitempty"`
+	LastKnownELR []int32 `json:"last_known_elr,omitempty"`
 }
 
 // Load reads the metadata of all topics. It takes every registered broker to be up; Probe checks that.
@@ -141,7 +144,9 @@ func partitions(resp *kmsg.MetadataResponse) []Partition {
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			id := placement.ID{Topic: *cmp.Or(t.Topic, new("")), Partition: p.Partition}
-			partition := Partition{placement.Partition{ID: id, Replicas: p.Replicas, ISR: p.ISR}, p.Leader, t.IsInternal}
+			partition := Partition{
+				Partition: placement.Partition{ID: id, Replicas: p.Replicas, ISR: p.ISR}, Leader: p.Leader, Internal: t.IsInternal,
+			}
 			if slices.Contains(p.OfflineReplicas, p.Leader) {
 				partition.Leader = -1
 			}
