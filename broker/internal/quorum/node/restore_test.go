@@ -13,7 +13,8 @@ import (
 )
 
 // fork commits /acknowledged on two nodes, and then has the third elect a leader with an old copy of one of them.
-// It returns the node that has the entry, which is cut off but still runs. Package formation would not let the copy vote.
+// It returns the node that has the entry, which is cut off but still runs. Package formation would not let the
+// copy vote.
 func fork(t *testing.T, c *quorumtest.Cluster, elections int) (witness int32) {
 	const restored, away = 1, 3
 	witness = 2

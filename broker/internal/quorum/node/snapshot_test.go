@@ -108,14 +108,18 @@ func TestLeaderRepeatsEntriesThatAFollowerHasCompacted(t *testing.T) {
 			create(t, leader, fmt.Sprint("/n", i))
 		}
 		c.Network.Intercept(func(_, to string, m rpc.Message) quorumtest.Fate {
-			return quorumtest.Fate{LoseResponse: to == quorumtest.Address(id) && hasEntries(m)}
+			batch := to == quorumtest.Address(id) && hasEntries(m) && bytes.Count(m.Body, []byte(`"Index":`)) > 12
+			return quorumtest.Fate{LoseResponse: batch, LoseRequest: m.Kind == rpc.Propose} // the log grows no further
 		})
 		c.Restart(id)
 		pass(30 * electionTimeout)
-		c.Network.Intercept(nil)
+		var snapshots atomic.Int64
+		c.Network.Intercept(func(_, _ string, m rpc.Message) quorumtest.Fate {
+			return quorumtest.Fate{LoseRequest: installs(m) && snapshots.Add(1) > 10}
+		})
 		c.AwaitReady(id)
-		if !exists(t, c.Node(id), "/n11") {
-			t.Error("the follower lacks an entry")
+		if !exists(t, c.Node(id), "/n11") || snapshots.Load() > 0 {
+			t.Errorf("the follower lacks an entry, or has needed %d snapshots", snapshots.Load())
 		}
 	}, frequentSnapshots)
 }
