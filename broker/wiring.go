@@ -105,8 +105,8 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	b.serveDiscovery(admin, levels, telemetry)
 	b.serveQuorumAdmin()
 	health := b.watchBrokers()
-	member, fence := b.serveCluster(ctx, events, admin, follower, allowed, health)
-	fetchers := b.startFetchers(fence, s)
+	member, fence, repairer := b.serveCluster(ctx, events, admin, follower, allowed, health)
+	fetchers := b.startFetchers(fence, repairer, s)
 	acls, err := b.serveACLs(ctx)
 	if err != nil {
 		return err

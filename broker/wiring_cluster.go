@@ -55,12 +55,12 @@ func (b *Broker) watchBrokers() *liveness.Monitor {
 func (b *Broker) serveCluster(
 	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configs.Follower,
 	allowed groupconfig.Cluster, health *liveness.Monitor,
-) (*membership.Member, *control.Fence) {
+) (*membership.Member, *control.Fence, *repair.Repairer) {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test)
 	session, shared := b.tree.(sharedtree.Tree)
 	if !shared && !test.Controlled {
-		return nil, nil
+		return nil, nil, nil
 	}
 	fence := control.NewFence(b.control, b.cluster)
 	replicaClient := b.newPeerClient()
@@ -86,22 +86,14 @@ func (b *Broker) serveCluster(
 	b.startISRChanges(active, fence, health)
 	testhook.Visit(ctx, &fence, &active, &events)
 	if !shared {
-		return nil, nil
+		return nil, nil, nil
 	}
 	b.replicas.SetCatchUp(session.Sync)
 	admin.SetAnnouncer(active)
 	admin.SetAssigner(active)
 	health.Subscribe(active.Recheck)
 	b.settings.OnChange(active.Recheck) // for the default of unclean.leader.election.enable
-	repairer := repair.New(repair.Config{
-		Tree:             session,
-		Metadata:         b.control,
-		Replicas:         b.replicas,
-		Dirs:             b.dir,
-		Cluster:          b.cluster,
-		NotifyController: membership.LogFailureReporter(events),
-		Logger:           b.logger,
-	})
+	repairer := b.newRepairer(session, events)
 	member := membership.New(membership.Config{
 		Tree:     session,
 		Metadata: b.control,
@@ -130,7 +122,7 @@ func (b *Broker) serveCluster(
 	})
 	follower.Topics = configs.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
 	b.stops = append(b.stops, member.Leave, repairer.Stop)
-	return member, fence
+	return member, fence, repairer
 }
 
 // transferPreparer has connections of its own, because its requests wait for followers.

@@ -5,10 +5,15 @@ import (
 
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/follower"
+	"gregor/broker/internal/health"
+	"gregor/broker/internal/membership"
+	"gregor/broker/internal/repair"
+	"gregor/broker/internal/sharedtree"
+	"gregor/broker/internal/treewatch"
 )
 
 // startFetchers lets the replicas on this broker follow their leaders. It returns nil for a broker without ZooKeeper.
-func (b *Broker) startFetchers(fence *control.Fence, s *services) *follower.Manager {
+func (b *Broker) startFetchers(fence *control.Fence, repairer *repair.Repairer, s *services) *follower.Manager {
 	if !b.conf.InCluster() {
 		return nil
 	}
@@ -21,10 +26,31 @@ func (b *Broker) startFetchers(fence *control.Fence, s *services) *follower.Mana
 		Dirs:        b.dir,
 		DiskAlarm:   s.diskAlarm,
 		Disks:       s.disks,
+		Arbiter:     repairer,
 		Settings:    b.settings.Current,
 		Logger:      b.logger,
 	})
 	b.replicas.Observe(fetchers.Observer())
 	b.stops = append(b.stops, fetchers.Stop)
+	b.checks.Add(func() []health.Problem {
+		if err := fetchers.Problem(); err != nil {
+			return []health.Problem{{Kind: "disputed_records", Fails: true, Text: err.Error()}}
+		}
+		return nil
+	})
 	return fetchers
+}
+
+func (b *Broker) newRepairer(session sharedtree.Tree, events *treewatch.Queue) *repair.Repairer {
+	return repair.New(repair.Config{
+		Tree:             session,
+		Metadata:         b.control,
+		Replicas:         b.replicas,
+		Dirs:             b.dir,
+		FS:               b.fs,
+		Cluster:          b.cluster,
+		Peers:            b.newPeerClient(),
+		NotifyController: membership.LogFailureReporter(events),
+		Logger:           b.logger,
+	})
 }

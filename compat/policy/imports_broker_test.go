@@ -90,7 +90,7 @@ func internalImports() map[string]internalRow {
 			"api cluster kafkaerr loglimit replica",
 			"broker/controller broker/meta broker/peers log/logdir wire",
 		},
-		"repair":      {"cluster loglimit replica sharedtree", "broker/controller broker/meta log log/logdir"},
+		"repair":      {"cluster election logend loglimit replica sharedtree", "broker/controller broker/meta log log/logdir log/vfs"},
 		"clustertime": {"cluster inspect/prose", "broker/peers"},
 		"liveness":    {"cluster replica", "broker/peers"},
 		"transfer":    {"api cluster replica syncbarrier", "log/logdir wire"},

@@ -182,6 +182,7 @@ func TestARebuildEndsWithItsLeaderEpoch(t *testing.T) {
 
 func TestALogThatLosesItsRewriteIsRebuilt(t *testing.T) {
 	run(t, func(h *harness) {
+		h.arbiter.unclean.Store(true)
 		s := newSource(h, offsetsTopic, nil)
 		s.start, s.end = 10, 20
 		s.send(10, 10, 20)

@@ -66,11 +66,19 @@ func (f *fetcher) inBackground(ctx context.Context, p *partition, kind eventKind
 
 // truncate cuts the log so that it ends at offset or before, and then resumes the partition.
 func (f *fetcher) truncate(ctx context.Context, p *partition, offset int64) {
+	f.truncateBelow(ctx, p, offset, offset)
+}
+
+// truncateBelow is truncate for a leader whose epochs, up to the newest of this log, end at leaderEnd.
+func (f *fetcher) truncateBelow(ctx context.Context, p *partition, offset, leaderEnd int64) {
 	p.confirmed = false
 	f.awaitDisk(p)
 	mustChange := !p.agrees // or the same question would get the same response for ever
 	f.inBackground(ctx, p, truncated, func() error {
 		end, high, epoch := p.Log.EndOffset(), p.Log.HighWatermark(), p.lastEpoch()
+		if err := f.checkTruncation(ctx, p, offset, leaderEnd); err != nil {
+			return err
+		}
 		if err := f.cut(p, offset); err != nil {
 			return fmt.Errorf("truncating to offset %d: %w", offset, err)
 		}
@@ -78,6 +86,9 @@ func (f *fetcher) truncate(ctx context.Context, p *partition, offset int64) {
 			f.noteTruncation(p, end, high)
 		} else if mustChange && p.lastEpoch() == epoch {
 			return fmt.Errorf("the leader reports a divergence after offset %d, where the log ends", offset)
+		}
+		if p.Log.EndOffset() < min(end, leaderEnd) {
+			return f.outdateCopies(ctx)
 		}
 		return nil
 	})
@@ -106,8 +117,8 @@ func (f *fetcher) noteTruncation(p *partition, end, high int64) {
 	f.truncations.Add(1)
 	logger := f.logger.With("partition", p.ID(), "leader_epoch", p.epoch, "from", end, "to", p.Log.EndOffset())
 	if p.Log.EndOffset() < high {
-		logger.Warn("truncated committed records that the leader does not have; it was elected from outside the ISR, "+
-			"or has lost data", "high_watermark", high)
+		logger.Warn("truncated committed records that the leader does not have, after an unclean election "+
+			"or the loss of unsynced records", "high_watermark", high)
 	} else {
 		logger.Info("truncated uncommitted records that the leader does not have")
 	}

@@ -10,6 +10,8 @@
 //   - The leader takes a fetch offset as the acknowledgement of everything below it, so the offset is never above
 //     Log.DurableEnd.
 //   - A high watermark is only taken from a response that confirms that the log agrees with the leader's.
+//   - Records below the high watermark are truncated only if the Arbiter knows of an unclean election, or the topic
+//     does not sync them. Otherwise the partition keeps them and stops following, and Manager.Problem says so.
 //   - A response cannot change a log after its leader epoch has ended, because every write goes through the
 //     log.Follower of that epoch.
 //   - No error stops another partition, or stops a partition for good. It leaves the session and returns after a

@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,7 +45,23 @@ type harness struct {
 	replicas *replica.Manager
 	cluster  cluster.Cache
 	fetchers *follower.Manager
+	arbiter  arbiter
 	logged   kafkatest.LogBuffer
+}
+
+// arbiter stands in for the cluster's metadata.
+type arbiter struct {
+	unclean  atomic.Bool // the leader was elected uncleanly
+	outdated atomic.Int32
+}
+
+func (a *arbiter) MayDiscard(context.Context, *replica.Partition, int32, int64) (bool, error) {
+	return a.unclean.Load(), nil
+}
+
+func (a *arbiter) OutdateCopies(context.Context) error {
+	a.outdated.Add(1)
+	return nil
 }
 
 // run runs a test with a new harness. Settings are alternating keys and values.
@@ -80,6 +97,7 @@ func newHarness(t *testing.T, disk *crashfs.FS, settings ...string) *harness {
 		Dialer:      peers.Dialer{DialContext: dialer(h.leader, h.other)},
 		Dirs:        h.dirs,
 		DiskAlarm:   replica.NewDiskAlarm(logger, "/disk1", time.Now),
+		Arbiter:     &h.arbiter,
 		Settings:    current,
 		Logger:      logger,
 	})

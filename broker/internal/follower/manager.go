@@ -26,6 +26,7 @@ type Config struct {
 	Dirs        *logdir.Set
 	DiskAlarm   *replica.DiskAlarm
 	Disks       *diskspace.Guard
+	Arbiter     Arbiter
 	Settings    func() *config.Server
 	Logger      *slog.Logger
 }
@@ -169,6 +170,8 @@ type Stats struct {
 	MaxLag int64
 	// FailedPartitions counts those whose last attempt failed, or whose leader cannot be reached.
 	FailedPartitions int
+	// Disputed counts those that keep committed records which their leader lacks.
+	Disputed int
 	// FetchedBytes and Truncations count since the start.
 	FetchedBytes int64
 	Truncations  int64
@@ -186,6 +189,9 @@ func (m *Manager) Stats() Stats {
 		s.MaxLag = max(s.MaxLag, p.leaderHigh.Load()-p.Log.EndOffset())
 		if p.failed.Load() || p.fetcher.unreachable.Load() {
 			s.FailedPartitions++
+		}
+		if p.dispute.Load() != nil {
+			s.Disputed++
 		}
 	}
 	return s

@@ -27,6 +27,7 @@ type partition struct {
 	// Manager.Stats reads these.
 	leaderHigh atomic.Int64 // the high watermark of the last response that confirmed the log, -1 before it
 	failed     atomic.Bool
+	dispute    atomic.Pointer[disputeError] // set while the leader lacks committed records of this log
 
 	// The rest belongs to the goroutine of the fetcher.
 	sessionEntry
@@ -140,6 +141,8 @@ func (f *fetcher) fail(p *partition, err error) {
 	case errors.Is(err, log.ErrNoSpace), errors.Is(err, log.ErrOffline): // the disk alarm and the log report these
 	case transient(err) && !p.retry.persistent(now):
 	case !f.partitionLog.Allow():
+	case errors.As(err, new(*disputeError)):
+		f.logger.Error("replica does not follow its leader", "partition", p.ID(), "error", err)
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		f.logger.Error("the leader denies this follower CLUSTER_ACTION or DESCRIBE; add this broker's user to super.users there",
 			"partition", p.ID())

@@ -31,7 +31,8 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 			case r.DivergingEpoch.EndOffset >= 0:
 				// The high watermark in this response may cover records that are about to go.
 				p.agrees = false
-				f.truncate(ctx, p, isr.Truncation(p.Log, r.DivergingEpoch.Epoch, r.DivergingEpoch.EndOffset))
+				end := r.DivergingEpoch.EndOffset
+				f.truncateBelow(ctx, p, isr.Truncation(p.Log, r.DivergingEpoch.Epoch, end), end)
 			case p.Log.NeedsRebuild() || p.hasGap(r.RecordBatches, r.HighWatermark):
 				p.leaderHigh.Store(r.HighWatermark)
 				f.startCopier(ctx, p)

@@ -1,6 +1,7 @@
 package follower_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,6 +27,9 @@ func TestTruncatesUntilTheEpochsAgree(t *testing.T) {
 		h.expect("wait=500 a-0@10/1")
 		h.wantOffsets("a", 0, 10, 10)
 		h.wantLogged("level=WARN", 0)
+		if got := h.arbiter.outdated.Load(); got != 2 {
+			t.Errorf("copies were outdated %d times, want once for each cut that makes room for an older epoch", got)
+		}
 	})
 }
 
@@ -40,8 +44,59 @@ func TestFormerLeaderForgetsAnEpochWithoutRecords(t *testing.T) {
 	})
 }
 
-func TestTruncationOfCommittedRecordsIsAWarning(t *testing.T) {
+func TestCommittedRecordsStayWithoutAnUncleanElection(t *testing.T) {
+	for name, ask := range map[string]func(h *harness){
+		"diverging epoch": func(h *harness) { h.next().reply(part{topic: "a", diverging: diverging(0, 2)}) },
+		"older epoch":     func(h *harness) { h.next().reply(part{topic: "a", diverging: diverging(0, 9)}) },
+		"empty leader":    func(h *harness) { h.next().reply(part{topic: "a", diverging: diverging(1, 0)}) },
+		"out of range": func(h *harness) {
+			h.next().reply(part{topic: "a", err: kerr.OffsetOutOfRange})
+			h.replyRange(0, 2)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(h *harness) {
+				h.fill(4, records(0, 0, 2), records(1, 2, 4))
+				h.follow("a", 1, 5)
+				ask(h)
+				h.wantOffsets("a", 0, 4, 4)
+				h.wantStats(follower.Stats{FailedPartitions: 1, Disputed: 1})
+				h.wantLogged("move "+h.log("a").Dir(), 1)
+				if err := h.fetchers.Problem(); err == nil || !strings.Contains(err.Error(), h.log("a").Dir()) {
+					t.Errorf("the problem is %v, want the directory to move", err)
+				}
+
+				h.follow("a", 2, 6)
+				h.other.next().confirm()
+				h.wantStats(follower.Stats{})
+				h.must(h.fetchers.Problem())
+			})
+		})
+	}
+}
+
+func TestCommittedRecordsThatTheTopicLetsGo(t *testing.T) {
+	for key, tc := range map[string]struct {
+		value     string
+		leaderEnd int64
+	}{
+		"log.flush.interval.messages": {"1000", 2},
+		"log.cleanup.policy":          {"compact", 4}, // all records of epoch 1 are compacted away
+	} {
+		t.Run(key, func(t *testing.T) {
+			run(t, func(h *harness) {
+				h.fill(4, records(0, 0, 2), records(1, 2, 4))
+				h.follow("a", 1, 5)
+				h.next().reply(part{topic: "a", diverging: diverging(0, tc.leaderEnd)})
+				h.expect("full wait=0 a-0@2/0")
+			}, key, tc.value)
+		})
+	}
+}
+
+func TestTruncationAfterAnUncleanElectionIsAWarning(t *testing.T) {
 	run(t, func(h *harness) {
+		h.arbiter.unclean.Store(true)
 		h.fill(4, records(0, 0, 2), records(0, 2, 4))
 		h.follow("a", 1, 5)
 		h.next().reply(part{topic: "a", diverging: diverging(0, 3)}) // inside a batch

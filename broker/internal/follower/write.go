@@ -66,6 +66,7 @@ func (f *fetcher) written(ctx context.Context, p *partition, err error) {
 	default:
 		p.agrees, p.confirmed, p.retry = true, true, backoff{}
 		p.failed.Store(false)
+		p.dispute.Store(nil)
 		f.resume(ctx, p)
 	}
 }

@@ -4,7 +4,8 @@
 // After each event, the owner of a Leader applies Limit to its log and only then calls Propose, with the high
 // watermark as it is after that. The order keeps the high watermark from passing a follower that is about to join.
 //
-// The rules keep one invariant: every replica that the controller may elect has all records below the high watermark.
+// The rules keep one invariant: every replica that the controller may elect has had all records below the high
+// watermark on its disk. Package repair deals with disks that lose them.
 //   - A follower's fetch offset is its claim to have everything below on disk. A claim counts only under the leader
 //     epoch of its request, and only if the follower's log does not diverge.
 //   - A replica counts from the moment that it is proposed for the ISR until its removal is known to be stored

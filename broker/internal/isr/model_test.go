@@ -5,6 +5,7 @@ package isr_test
 import (
 	"slices"
 
+	"gregor/broker/controller"
 	"gregor/broker/internal/isr"
 )
 
@@ -58,20 +59,31 @@ func (l *modelLog) truncate(end int64) {
 	}
 }
 
-// stored is a partition's state in the metadata.
-type stored struct {
-	isr.State
-	leader int32
+// leaderState returns what a leader is told of a stored state.
+func leaderState(p controller.Partition) isr.State {
+	return isr.State{LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.Version, Replicas: p.Replicas, ISR: p.ISR}
+}
+
+// disk is what a broker keeps over a restart, and what a backup copies.
+type disk struct {
+	log   modelLog
+	run   int  // the number of the last run that used it
+	ended bool // that run stopped cleanly
 }
 
 // node is a broker with one replica.
 type node struct {
+	disk
 	id          int32
-	log         modelLog
 	up, wiped   bool
 	brokerEpoch int64
+	backups     []disk
+	restored    bool // from a backup, and it may be elected before it has caught up
+	// The metadata has these.
+	registered bool
+	lastRun    int
 
-	known   stored // as the controller has told it
+	known   controller.Partition // as the controller has told it
 	leader  *isr.Leader
 	limit   int64
 	sent    *isr.Proposal // the last one that was sent, and how often
@@ -90,13 +102,13 @@ func (n *node) alive(deliver func()) func() {
 }
 
 // tell is LeaderAndIsr.
-func (w *world) tell(n *node, s stored) {
+func (w *world) tell(n *node, s controller.Partition) {
 	if s.LeaderEpoch <= n.known.LeaderEpoch {
 		return
 	}
 	n.known = s
 	switch {
-	case s.leader != n.id:
+	case s.Leader != n.id:
 		n.leader = nil
 		if w.broken == truncateToHighWatermark {
 			n.log.truncate(n.log.high)
@@ -104,9 +116,9 @@ func (w *world) tell(n *node, s stored) {
 		}
 		return
 	case n.leader == nil:
-		n.leader = isr.NewLeader(n.id, s.State, n.log.EndOffset(), w.now)
+		n.leader = isr.NewLeader(n.id, leaderState(s), n.log.EndOffset(), w.now)
 	default:
-		n.leader.Update(s.State, w.now)
+		n.leader.Update(leaderState(s), w.now)
 	}
 	n.log.led.epoch, n.log.led.start = s.LeaderEpoch, n.log.EndOffset()
 	w.evaluate(n)
@@ -118,6 +130,9 @@ func (w *world) evaluate(n *node) {
 		return
 	}
 	c := isr.Conditions{Now: w.now, End: n.log.EndOffset(), MinISR: w.minISR, MaxLag: maxLag, Health: w.health}
+	if w.broken == commitBelowMinISR {
+		c.MinISR = 1
+	}
 	n.limit = n.leader.Limit(c)
 	durable := n.log.synced
 	if w.broken == leaderCountsUnsynced {
@@ -143,10 +158,10 @@ func (w *world) produce(n *node) {
 
 // fetch sends a follower's next request. As on a real follower, it waits for the sync of the last response.
 func (w *world) fetch(n *node) {
-	if n.known.leader < 0 || n.known.leader == n.id || n.log.synced < n.log.EndOffset() && w.broken != claimUnsynced {
+	if n.known.Leader < 0 || n.known.Leader == n.id || n.log.synced < n.log.EndOffset() && w.broken != claimUnsynced {
 		return
 	}
-	leader, lastEpoch := w.nodes[n.known.leader], n.log.lastEpoch()
+	leader, lastEpoch := w.nodes[n.known.Leader], n.log.lastEpoch()
 	f := isr.Fetch{Replica: n.id, BrokerEpoch: n.brokerEpoch, LeaderEpoch: n.known.LeaderEpoch, Offset: n.log.EndOffset()}
 	n.claimed = max(n.claimed, f.Offset)
 	respond := func(apply func()) func() {
@@ -179,8 +194,7 @@ func (w *world) serve(leader, n *node, f isr.Fetch, lastEpoch int32) func() {
 	if diverges {
 		return func() {
 			if ok {
-				n.log.truncate(isr.Truncation(&n.log, epoch, end))
-				n.claimed = min(n.claimed, n.log.EndOffset())
+				w.truncate(n, isr.Truncation(&n.log, epoch, end), end)
 			}
 		}
 	}
@@ -190,6 +204,18 @@ func (w *world) serve(leader, n *node, f isr.Fetch, lastEpoch int32) func() {
 		n.log.records = append(n.log.records, records...)
 		n.log.high = max(n.log.high, min(high, n.log.synced))
 	}
+}
+
+// truncate cuts a follower's log. The leader's epochs, up to the follower's newest, end at leaderEnd.
+func (w *world) truncate(n *node, offset, leaderEnd int64) {
+	if offset < n.log.high {
+		w.fail("broker %d is told to truncate to %d, and knows that %d records are committed", n.id, offset, n.log.high)
+	}
+	if offset < min(n.log.EndOffset(), leaderEnd) && w.broken != trustCopyOfTruncatedLog {
+		n.beginRun()
+	}
+	n.log.truncate(offset)
+	n.claimed = min(n.claimed, offset)
 }
 
 // alterPartition sends a leader's pending proposal, for the first time or again.
@@ -214,13 +240,13 @@ func (w *world) alterPartition(n *node) {
 		})
 	}
 	w.send(func() {
-		current := w.state.PartitionEpoch == p.PartitionEpoch
+		current := w.state.Version == p.PartitionEpoch
 		if current && !w.eligible(p) {
 			reply(func() { w.rejected(n, p) })
 			return
 		}
 		if current {
-			w.store(w.state.leader, p.ISR, false)
+			w.store(w.conditions().ChangeISR(w.state, p.ISR))
 		}
 		reply(func() { w.readState(n) })
 	})
@@ -241,14 +267,14 @@ func (w *world) rejected(n *node, p *isr.Proposal) {
 		n.leader.Rejected(p, w.now)
 		return
 	}
-	if w.state.PartitionEpoch == p.PartitionEpoch {
-		w.store(w.state.leader, w.state.ISR, false)
+	if w.state.Version == p.PartitionEpoch {
+		w.store(w.state)
 	}
 	w.readState(n)
 }
 
 func (w *world) readState(n *node) {
 	if w.state.LeaderEpoch == n.known.LeaderEpoch {
-		n.leader.Update(w.state.State, w.now)
+		n.leader.Update(leaderState(w.state), w.now)
 	}
 }

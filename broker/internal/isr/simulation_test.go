@@ -10,12 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker/controller"
+	"gregor/broker/internal/election"
 	"gregor/broker/internal/isr"
 )
 
 // The simulation runs three to five replicas and a controller over a network that delays, reorders and loses messages,
-// while brokers crash, lose their unsynced records or their whole disk, and are wrongly suspected. It has one
-// goroutine, so the race detector would only slow it down.
+// while brokers stop, crash, lose their unsynced records or their whole disk, return to a backup, and are wrongly
+// suspected. The controller decides with package election. There is one goroutine, so the race detector would only
+// slow it down.
 
 var seeds = flag.Uint64("seeds", 10_000, "the number of simulated histories")
 
@@ -34,10 +37,16 @@ const (
 	keepEpochAfterRestart   rule = "a restarted leader goes on under its old epoch"
 	stayInISRWhenWiped      rule = "a wiped replica stays in the ISR"
 	truncateToHighWatermark rule = "a follower truncates to its high watermark"
+	commitBelowMinISR       rule = "the leader commits records while others are eligible"
+	stayInELRWhenWiped      rule = "a wiped replica stays eligible"
+	trustAfterCrash         rule = "a replica leads after a crash without a comparison"
+	trustAnyCleanStop       rule = "a clean stop of an earlier run proves a log current"
+	ignoreLogs              rule = "a comparison elects the first replica instead of the best log"
+	trustCopyOfTruncatedLog rule = "a copy from before a truncation to an older epoch can win a comparison"
 )
 
 func TestSimulation(t *testing.T) {
-	var committed, elections, changes int
+	var committed, elections, changes, restores, eligible int
 	for seed := range *seeds {
 		w := simulate(seed, "")
 		if w.violation != nil {
@@ -45,16 +54,18 @@ func TestSimulation(t *testing.T) {
 		}
 		committed += len(w.committed)
 		elections += int(w.state.LeaderEpoch)
-		changes += int(w.state.PartitionEpoch - w.state.LeaderEpoch)
+		changes += int(w.state.Version - w.state.LeaderEpoch)
+		restores, eligible = restores+w.restores, eligible+w.electedFromELR
 	}
-	t.Logf("%d seeds: %d records committed, %d leader epochs, %d changes of the ISR by leaders",
-		*seeds, committed, elections, changes)
+	t.Logf("%d seeds: %d records committed, %d leader epochs, %d changes of the ISR by leaders, %d restores, "+
+		"%d elections from the ELR", *seeds, committed, elections, changes, restores, eligible)
 }
 
 func TestSimulationFindsBrokenRules(t *testing.T) {
 	for _, broken := range []rule{
 		claimUnsynced, leaderCountsUnsynced, claimWhileDiverging, forgetProposal, trustAnyRejection, ignoreBrokerEpoch,
-		keepEpochAfterRestart, stayInISRWhenWiped, truncateToHighWatermark,
+		keepEpochAfterRestart, stayInISRWhenWiped, truncateToHighWatermark, commitBelowMinISR, stayInELRWhenWiped,
+		trustAfterCrash, trustAnyCleanStop, ignoreLogs,
 	} {
 		t.Run(string(broken), func(t *testing.T) {
 			for seed := range uint64(100_000) {
@@ -68,6 +79,37 @@ func TestSimulationFindsBrokenRules(t *testing.T) {
 	}
 }
 
+// Random histories do not find this one. Broker 1 is copied with an uncommitted record of a newer epoch than the one
+// that is then committed in its place.
+func TestRestoreFromBeforeATruncation(t *testing.T) {
+	for _, broken := range []rule{"", trustCopyOfTruncatedLog} {
+		w := newWorld(0, broken)
+		for _, n := range w.nodes[:2] {
+			w.prefer(n)
+			w.tell(n, w.state)
+			w.produce(n)
+			n.log.synced = n.log.EndOffset()
+		}
+		backup := w.copyDisk(w.nodes[1])
+		w.prefer(w.nodes[0])
+		w.heal()
+		for _, n := range w.nodes {
+			w.crash(n)
+			n.registered = false
+		}
+		w.restart(w.nodes[0])
+		w.replaceDisk(w.nodes[1], &backup)
+		for _, n := range w.nodes[2:] {
+			w.restart(n)
+		}
+		w.heal()
+		if (w.violation != nil) != (broken != "") || len(w.committed) == 0 {
+			t.Errorf("with the broken rule %q: %d records are committed, and the violation is %v",
+				broken, len(w.committed), w.violation)
+		}
+	}
+}
+
 type world struct {
 	rand      *rand.Rand
 	broken    rule
@@ -76,20 +118,23 @@ type world struct {
 	nodes     []*node
 	suspected []bool
 	health    func(int32) isr.Health
-	state     stored
+	state     controller.Partition
 	messages  []func()
 
 	records   int32
 	committed []record
 	writers   map[int32][2]int64 // by leader epoch: broker and registration
 	violation error
+	healing   bool
+
+	restores, electedFromELR int
 }
 
-func simulate(seed uint64, broken rule) *world {
+func newWorld(seed uint64, broken rule) *world {
 	w := &world{rand: rand.New(rand.NewPCG(seed, 0)), broken: broken, now: time.Unix(1e9, 0), writers: map[int32][2]int64{}}
 	w.minISR = 1 + w.rand.IntN(2)
 	for id := range int32(3 + w.rand.IntN(3)) {
-		n := &node{id: id, up: true, known: stored{isr.State{LeaderEpoch: -1}, -1}}
+		n := &node{id: id, up: true, registered: true, known: unknown()}
 		n.log.led.epoch = -1
 		w.nodes, w.suspected, w.state.Replicas = append(w.nodes, n), append(w.suspected, false), append(w.state.Replicas, id)
 	}
@@ -99,7 +144,12 @@ func simulate(seed uint64, broken rule) *world {
 		}
 		return isr.Healthy
 	}
-	w.store(0, w.state.Replicas, true)
+	w.store(controller.Partition{Replicas: w.state.Replicas, ISR: w.state.Replicas, LeaderEpoch: 1})
+	return w
+}
+
+func simulate(seed uint64, broken rule) *world {
+	w := newWorld(seed, broken)
 	faults := 1 + w.rand.IntN(8) // in percent of the steps
 	for step := 0; step < 1000 && w.violation == nil; step++ {
 		if n := w.nodes[w.rand.IntN(len(w.nodes))]; w.rand.IntN(100) < faults {
@@ -148,11 +198,15 @@ func (w *world) work(n *node) {
 	default:
 		w.suspected[n.id] = false
 		w.alterPartition(n)
+		if !n.registered || w.state.Leader == election.NoLeader {
+			n.registered = true
+			w.failover(w.conditions())
+		}
 	}
 }
 
 func (w *world) fault(n *node) {
-	switch w.rand.IntN(10) {
+	switch w.rand.IntN(16) {
 	case 0, 1:
 		w.takeMessage() // lost
 	case 2:
@@ -164,101 +218,40 @@ func (w *world) fault(n *node) {
 			}
 		}
 	case 4:
-		w.wipe(n)
+		w.replaceDisk(n, nil)
 	case 5, 6:
 		w.suspected[n.id] = true
 	case 7:
 		w.now = w.now.Add(time.Duration(w.rand.Int64N(int64(2 * maxLag))))
 	case 8:
-		w.elect(func(id int32) bool { return id != n.id }) // the controller takes n for dead, rightly or not
+		w.unregister(n) // rightly or not
 	case 9:
-		if slices.Contains(w.state.ISR, n.id) { // a preferred election
-			w.store(n.id, w.state.ISR, true)
+		w.prefer(n)
+	case 10:
+		w.stop(n)
+	case 11:
+		w.endAll()
+	case 12, 13:
+		n.backups = append(n.backups, w.copyDisk(n))
+	case 14, 15:
+		if len(n.backups) > 0 {
+			w.replaceDisk(n, &n.backups[w.rand.IntN(len(n.backups))])
 		}
 	}
 }
 
-// store writes the next state. The controller announces a new leader epoch.
-func (w *world) store(leader int32, members []int32, newEpoch bool) {
-	w.state.leader, w.state.ISR = leader, members
-	w.state.PartitionEpoch++
-	if newEpoch {
-		w.state.LeaderEpoch++
-		w.announce()
-	}
-}
-
-func (w *world) announce() {
-	for _, n := range w.nodes {
-		s := w.state
-		w.send(n.alive(func() { w.tell(n, s) }))
-	}
-}
-
-// elect removes the brokers that are not usable from the ISR, but never the last.
-func (w *world) elect(usable func(int32) bool) {
-	members := slices.DeleteFunc(slices.Clone(w.state.ISR), func(id int32) bool { return !usable(id) })
-	switch {
-	case len(members) == 0:
-		w.store(-1, w.state.ISR, true)
-	case slices.Contains(members, w.state.leader):
-		w.store(w.state.leader, members, true)
-	default:
-		w.store(members[0], members, true)
-	}
-}
-
-func (w *world) crash(n *node) {
-	if !n.up {
-		return
-	}
-	n.up, n.leader, n.known = false, nil, stored{isr.State{LeaderEpoch: -1}, -1}
-	n.log.truncate(n.log.synced + w.rand.Int64N(n.log.EndOffset()-n.log.synced+1))
-	n.log.synced, n.log.high = n.log.EndOffset(), w.rand.Int64N(n.log.high+1) // the checkpoint lags
-	if n.log.EndOffset() < n.claimed {
-		w.fail("broker %d has claimed offset %d, and its log ends at %d after a crash", n.id, n.claimed, n.log.EndOffset())
-	}
-}
-
-// wipe takes the disk of a replica that is outside the ISR, or of a member once the broker is back. Until then nobody
-// can tell, and the controller would elect no broker that is down.
-func (w *world) wipe(n *node) {
-	if slices.Contains(w.state.ISR, n.id) && len(w.state.ISR) == 1 {
-		return
-	}
-	w.crash(n)
-	n.log.truncate(0)
-	n.claimed, n.wiped = 0, true
-	w.restart(n)
-}
-
-// restart does what a broker does before it registers. The controller need not have noticed that it was away.
-func (w *world) restart(n *node) {
-	n.up = true
-	n.brokerEpoch++
-	switch {
-	case n.wiped && slices.Contains(w.state.ISR, n.id) && w.broken != stayInISRWhenWiped:
-		w.elect(func(id int32) bool { return id != n.id })
-	case w.state.leader == n.id && w.broken != keepEpochAfterRestart:
-		w.store(n.id, w.state.ISR, true)
-	case w.state.leader < 0:
-		w.elect(func(id int32) bool { return w.nodes[id].up })
-	default:
-		w.announce()
-	}
-	n.wiped = false
-}
-
 // heal ends all faults. Every replica must then get back into the ISR, with the same log.
 func (w *world) heal() {
+	w.healing = true
 	for _, n := range w.nodes {
 		if w.suspected[n.id] = false; !n.up {
 			w.restart(n)
 		}
 	}
-	if w.state.leader < 0 {
-		w.elect(func(int32) bool { return true })
+	for _, n := range w.nodes {
+		n.registered = true
 	}
+	w.failover(w.conditions())
 	w.announce()
 	for round := 0; round < 200 && w.violation == nil; round++ {
 		w.now = w.now.Add(100 * time.Millisecond)
@@ -277,7 +270,7 @@ func (w *world) heal() {
 			return
 		}
 	}
-	w.fail("the replicas do not converge: leader %d, ISR %v", w.state.leader, w.state.ISR)
+	w.fail("the replicas do not converge: leader %d, ISR %v", w.state.Leader, w.state.ISR)
 }
 
 func (w *world) fail(format string, args ...any) {
@@ -295,17 +288,18 @@ func (w *world) commit(n *node) {
 	w.committed = append(w.committed, n.log.records[known:n.log.high]...)
 }
 
-// checkISR requires every replica that could be elected to have all committed records on disk, and every replica to
-// serve only those.
+// checkISR requires every replica that could be elected without a comparison to have all committed records on disk, and
+// every replica to serve only those.
 func (w *world) checkISR() {
 	for _, n := range w.nodes {
 		need := n.log.high
-		if slices.Contains(w.state.ISR, n.id) {
+		n.restored = n.restored && slices.Contains(w.state.Unverified, n.id)
+		if election.Electable(w.state, n.id) && !slices.Contains(w.state.Unverified, n.id) {
 			need = max(need, int64(len(w.committed)))
 		}
 		if need > n.log.synced || need > int64(len(w.committed)) || !slices.Equal(n.log.records[:need], w.committed[:need]) {
-			w.fail("broker %d lacks committed records: %d are committed, it has synced %d, and the ISR is %v",
-				n.id, len(w.committed), n.log.synced, w.state.ISR)
+			w.fail("broker %d lacks committed records: %d are committed, it has synced %d, and the state is %+v",
+				n.id, len(w.committed), n.log.synced, w.state)
 		}
 	}
 }

@@ -48,13 +48,13 @@ func describe(t *replica.Topic, n int32) (election.LogEnd, error) {
 	case p.Log == nil || p.Log.Err() != nil:
 		return election.LogEnd{}, kerr.KafkaStorageError
 	default:
-		return election.LogEnd{HighWatermark: p.Log.HighWatermark(), Epoch: lastEpoch(p.Log), Offset: p.Log.EndOffset()}, nil
+		return election.LogEnd{HighWatermark: p.Log.HighWatermark(), Epoch: LastEpoch(p.Log), Offset: p.Log.EndOffset()}, nil
 	}
 }
 
-// lastEpoch returns the leader epoch of the last record. An epoch in which this replica has led without writing does
+// LastEpoch returns the leader epoch of the last record. An epoch in which this replica has led without writing does
 // not make its log any better.
-func lastEpoch(l *log.Log) int32 {
+func LastEpoch(l *log.Log) int32 {
 	epoch, ok := l.LatestEpoch()
 	end := l.EndOffset()
 	switch {

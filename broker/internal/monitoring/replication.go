@@ -56,6 +56,8 @@ func writeFollowing(p *page, st follower.Stats) {
 		set(st.MaxLag)
 	p.gauge("gregor_follower_failed_partitions", "Replicas here whose last fetch has failed.").
 		set(int64(st.FailedPartitions))
+	p.gauge("gregor_follower_disputed_partitions", "Replicas here that keep committed records which their leader lacks.").
+		set(int64(st.Disputed))
 	p.counter("gregor_follower_fetched_bytes_total", "Bytes of batches copied from leaders.").set(st.FetchedBytes)
 	p.counter("gregor_follower_truncations_total", "Truncations of replicas here.").set(st.Truncations)
 }

@@ -20,10 +20,13 @@ type cluster struct {
 	replicas []int32
 }
 
-func startCluster(t *testing.T, replicas ...int32) cluster {
+func startCluster(t *testing.T, replicas ...int32) cluster { return startClusterWith(t, replicas) }
+
+// startClusterWith gives the topic a configuration, in alternating keys and values.
+func startClusterWith(t *testing.T, replicas []int32, config ...string) cluster {
 	t.Parallel()
 	c := cluster{brokertest.StartCluster(t, 3, "controlled.shutdown.enable", "false"), replicas}
-	c.CreateTopic(topic, replicas)
+	c.CreateTopic(topic, replicas, config...)
 	c.produce("first")
 	c.produce("second")
 	return c

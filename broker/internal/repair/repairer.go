@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/sharedtree"
 	"gregor/log"
 	"gregor/log/logdir"
+	"gregor/log/vfs"
 )
 
 // Config is what a Repairer uses.
@@ -21,7 +22,10 @@ type Config struct {
 	Metadata *controller.Controller
 	Replicas *replica.Manager
 	Dirs     *logdir.Set
+	FS       vfs.FS // that of Dirs
 	Cluster  *cluster.Cache
+	// Peers reaches the leaders of this broker's replicas. Stop closes it.
+	Peers cluster.Client
 	// NotifyController makes the controller send this broker all its partitions again. It must not block.
 	NotifyController func()
 	Logger           *slog.Logger
@@ -33,6 +37,7 @@ type Repairer struct {
 	nodeID  int32
 	catalog *replica.Catalog
 	logger  *slog.Logger
+	runs    *runs
 
 	stop    func()
 	running sync.WaitGroup
@@ -53,6 +58,7 @@ func New(c Config) *Repairer {
 		wake: make(chan struct{}, 1), reported: map[*replica.Partition]struct{}{},
 		suspended: map[logdir.TopicPartition]*loss{},
 	}
+	r.runs = newRuns(&r.config, r.nodeID)
 	c.Replicas.Observe(replica.Observer{ReplicaChanged: func(p *replica.Partition) {
 		if p.Log != nil && p.Leadership().Replicated() {
 			p.Log.OnDamage(func() { r.report(p) })
@@ -68,8 +74,15 @@ func (r *Repairer) start() {
 	r.running.Go(func() { r.run(ctx) })
 }
 
-// Stop ends the goroutine.
+// Stop ends the goroutine and the run. The broker must have stopped to serve and to fetch.
 func (r *Repairer) Stop() {
+	r.halt()
+	r.runs.end()
+	_ = r.config.Peers.Close() // no request is in flight
+}
+
+// halt ends the goroutine.
+func (r *Repairer) halt() {
 	r.stop()
 	r.running.Wait()
 }
@@ -98,12 +111,13 @@ const (
 	missing      kind = iota // there is no log
 	foreign                  // the directory is that of an earlier topic of the same name
 	short                    // the log is valid, but ends too early
+	replaced                 // the log is an old copy among the checkpoints of a newer one
 	unreadable               // the log is damaged and did not open
 	damagedInUse             // the log is damaged, but the rest of it can be served
 )
 
-// release destroys the evidence of a loss, so that the replica can follow its leader. The stored ISR must not have this
-// broker, and the caller holds the topic's lock.
+// release destroys the evidence of a loss, so that the replica can follow its leader. This broker must not be electable
+// by the stored state, and the caller holds the topic's lock.
 func (r *Repairer) release(l *loss) error {
 	dir, found := r.config.Dirs.Get(l.id)
 	switch {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/election"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
@@ -20,15 +21,27 @@ var errMissing = errors.New("its log is in none of log.dirs")
 
 // local is a replica on this broker of a partition that has others.
 type local struct {
-	id    logdir.TopicPartition
-	loss  *loss // nil if it has lost nothing
-	state controller.Partition
+	id       logdir.TopicPartition
+	loss     *loss // nil if it has lost nothing
+	evidence election.Evidence
+	logEpoch int32 // the newest leader epoch in its log
+	state    controller.Partition
+}
+
+// next returns the state that the partition must have before this broker registers, and whether that is a change.
+func (one *local) next(self int32, registered []int32) (controller.Partition, bool) {
+	next, changed := election.Restarted(one.state, self, one.evidence, registered)
+	if stored := one.state.LeaderEpoch; stored >= 0 && stored < one.logEpoch {
+		// The metadata is older than the log, and would give out epochs that have records already.
+		next.LeaderEpoch, changed = one.logEpoch+1, true
+	}
+	return next, changed
 }
 
 // Prepare makes it safe to elect this broker. It must be called when the broker's earlier registration is gone and
 // before the new one, and may be repeated. From then on the Repairer watches for damage.
 func (r *Repairer) Prepare(ctx context.Context) error {
-	r.Stop() // runs only after an earlier call
+	r.halt() // runs only after an earlier call
 	replicas, err := r.readReplicas(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the states of this broker's partitions: %w", err)
@@ -43,6 +56,10 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 			return fmt.Errorf("updating the states of this broker's partitions: %w", err)
 		}
 	}
+	if err := r.runs.begin(ctx); err != nil {
+		return fmt.Errorf("recording the start of this broker: %w", err)
+	}
+	r.reportOutdated(replicas)
 	var rebuilt []*loss
 	for _, one := range replicas {
 		if one.loss != nil && r.settle(one) {
@@ -57,11 +74,23 @@ func (r *Repairer) Prepare(ctx context.Context) error {
 	return nil
 }
 
+// reportOutdated names the way out for partitions whose only electable replica is an old copy.
+func (r *Repairer) reportOutdated(replicas []local) {
+	waiting := slices.DeleteFunc(slices.Clone(replicas), func(one local) bool {
+		return one.evidence != election.Outdated || !election.Electable(one.state, r.nodeID)
+	})
+	if len(waiting) > 0 {
+		r.logger.Error("partitions have no leader: their only in-sync replica, on this broker, is an old copy; start the "+
+			"other brokers, then elect the best log, which may lack the newest records", "partitions", len(waiting),
+			"first", waiting[0].id.String(), "command", "gregor cluster elect --unclean "+waiting[0].id.Topic)
+	}
+}
+
 // settle releases or suspends a replica with a loss, once its state is stored. It reports whether the replica can
 // follow.
 func (r *Repairer) settle(one local) bool {
 	defer r.config.Replicas.Locks().Lock(one.id.Topic)()
-	if slices.Contains(one.state.ISR, r.nodeID) {
+	if election.Electable(one.state, r.nodeID) {
 		r.suspend(one.loss)
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
 			"restore its directory and restart, keep what it has as docs/data-directories.md describes, or elect "+
@@ -69,17 +98,25 @@ func (r *Repairer) settle(one local) bool {
 			"command", fmt.Sprintf("gregor cluster elect --unclean %s -p %d", one.id.Topic, one.id.Partition))
 		return false
 	}
+	if one.loss.kind == replaced { // the catalog has its log, which is about to be closed
+		r.config.Replicas.Suspend(one.id, one.loss.cause)
+	}
 	err := r.release(one.loss)
 	if err != nil { // no reason to keep the other replicas from starting
 		r.logger.Error("damaged replica cannot be replaced and stays offline", "partition", one.id.String(), "error", err)
+		return false
 	}
-	return err == nil
+	r.config.Replicas.Resume(one.id)
+	return true
 }
 
 // readReplicas reads the current states. Those that the broker read at its start may be from before the end of its
 // earlier session.
 func (r *Repairer) readReplicas(ctx context.Context) (replicas []local, err error) {
 	if err := r.config.Tree.Sync(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.runs.examine(ctx); err != nil {
 		return nil, err
 	}
 	names, err := r.config.Tree.Children(ctx, meta.TopicsPath)
@@ -102,7 +139,7 @@ func (r *Repairer) readReplicas(ctx context.Context) (replicas []local, err erro
 	for _, t := range topics {
 		for n, state := range t.Partitions {
 			if id := (logdir.TopicPartition{Topic: t.Name, Partition: int32(n)}); r.shares(state.Replicas) {
-				replicas = append(replicas, local{id: id, loss: r.findLoss(id, t.ID), state: state})
+				replicas = append(replicas, r.examine(id, t.ID, state))
 			}
 		}
 	}
@@ -112,6 +149,18 @@ func (r *Repairer) readReplicas(ctx context.Context) (replicas []local, err erro
 // shares reports whether this broker is one of several replicas.
 func (r *Repairer) shares(replicas []int32) bool {
 	return len(replicas) > 1 && slices.Contains(replicas, r.nodeID)
+}
+
+// examine returns what is known of a replica. One that is offline counts as lost for the elections, though its files are
+// left alone: it would be elected and push the others out of the ISR before the controller learns that it cannot lead.
+func (r *Repairer) examine(id logdir.TopicPartition, topicID [16]byte, state controller.Partition) local {
+	one := local{id: id, loss: r.findLoss(id, topicID), evidence: r.runs.of(id), state: state}
+	if dir, found := r.config.Dirs.Get(id); one.loss != nil || !found || dir.Err() != nil {
+		one.evidence = election.Lost
+	} else {
+		one.logEpoch, _ = dir.Log().LatestEpoch()
+	}
+	return one
 }
 
 // findLoss examines a replica as it was opened. One that is offline for a reason that may pass, such as a missing disk
@@ -130,48 +179,25 @@ func (r *Repairer) findLoss(id logdir.TopicPartition, topicID [16]byte) *loss {
 	case dir.MissingRecords() > 0:
 		l.kind, l.cause = short, fmt.Errorf("log %s ends at offset %d, but everything below %d was committed",
 			dir.Dir(), dir.Log().EndOffset(), dir.CheckpointedHighWatermark())
+	case r.runs.of(id) == election.Lost:
+		l.kind, l.cause = replaced, fmt.Errorf("log %s is older than the one that this broker stopped with", dir.Dir())
 	default:
 		return nil
 	}
 	return l
 }
 
-// afterRestart returns the state that a partition must have before a restarted broker registers, and whether that is
-// a change. Each change raises the leader epoch, because brokers ignore a decision that does not.
-func afterRestart(p controller.Partition, self int32, lost bool, registered []int32) (controller.Partition, bool) {
-	leaves := lost && len(p.ISR) > 1 && slices.Contains(p.ISR, self)
-	if !leaves && p.Leader != self {
-		return p, false
-	}
-	// Followers may have records that this broker had not synced. It must not write others under the same epoch.
-	p.LeaderEpoch++
-	p.Version++
-	if leaves {
-		p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return id == self })
-	}
-	// Not every loss shows: an older copy of the directory does not, nor an unsynced tail with flush.messages above 1.
-	// So a member that has kept running takes over, as it would under a controller that had seen this broker gone.
-	successor := slices.IndexFunc(p.ISR, func(id int32) bool { return id != self && slices.Contains(registered, id) })
-	switch {
-	case p.Leader != self:
-	case lost:
-		p.Leader = replica.NoLeader
-	case successor >= 0:
-		p.Leader = p.ISR[successor]
-	}
-	return p, true
-}
-
-// writeStates applies afterRestart in one transaction, and starts over if a controller or leader was quicker. It leaves
-// no notification: a controller reads these states when it handles this broker's departure or arrival.
+// writeStates stores the next states in one transaction, and starts over if a controller or leader was quicker. It
+// leaves no notification: a controller reads these states when it handles this broker's departure or arrival.
 func (r *Repairer) writeStates(ctx context.Context, replicas []local, registered []int32) error {
 	for {
 		var ops []meta.Op
 		next := make([]controller.Partition, len(replicas))
 		for i, one := range replicas {
 			var changed bool
-			if next[i], changed = afterRestart(one.state, r.nodeID, one.loss != nil, registered); changed {
-				ops = append(ops, meta.SetOp(statePath(one.id), encodeState(&next[i]), one.state.Version))
+			if next[i], changed = one.next(r.nodeID, registered); changed {
+				// The controller epoch stays as it was read, as in a leader's own writes in Kafka.
+				ops = append(ops, meta.SetOp(statePath(one.id), next[i].State().Encode(), one.state.Version))
 			}
 		}
 		if ops == nil {

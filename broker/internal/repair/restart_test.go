@@ -182,7 +182,7 @@ func TestLeaderEpochRisesBeforeTheRegistration(t *testing.T) {
 		return err
 	})
 	brokertest.NewMember(t, session, broker.Config{}, c.Dirs[1], "broker.id", "1").MustStart()
-	if s := registering; s.Leader != 1 || s.LeaderEpoch != before.LeaderEpoch+1 ||
+	if s := registering; s.Leader != -1 || s.LeaderEpoch != before.LeaderEpoch+1 ||
 		s.ControllerEpoch != before.ControllerEpoch {
 		t.Errorf("state went from %+v to %+v", before, s)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/election"
 	"gregor/broker/internal/replica"
 )
 
@@ -129,10 +130,14 @@ func (r *Repairer) tryResume(ctx context.Context, l *loss) error {
 	defer r.config.Replicas.Locks().Lock(l.id.Topic)()
 	switch {
 	case deleted: // a suspended replica would hold up the deletion
-	case !slices.Contains(state.ISR, r.nodeID):
+	case !election.Electable(state, r.nodeID):
 		if err := r.release(l); err != nil {
 			return err
 		}
+	case slices.Contains(state.ELR, r.nodeID) && (l.kind != damagedInUse || state.Leader != replica.NoLeader):
+		// The controller keeps an offline replica eligible. It is released at the next check.
+		next, _ := election.Restarted(state, r.nodeID, election.Lost, nil)
+		return r.storeAndNotify(ctx, l.id, state.Version, next)
 	case l.kind == damagedInUse && state.Leader == replica.NoLeader:
 		r.logger.Error("no other replica has taken over from a damaged one, which serves what it can read again",
 			"partition", l.id.String(), "error", l.cause)

@@ -25,19 +25,17 @@ func (r *Repairer) readState(ctx context.Context, id logdir.TopicPartition) (con
 		return none, err
 	}
 	s, err := meta.DecodePartitionState(data)
-	return controller.Partition{
-		Leader: s.Leader, LeaderEpoch: s.LeaderEpoch, ISR: s.ISR, Version: version, ControllerEpoch: s.ControllerEpoch,
-		Recovering: s.LeaderRecoveryState != 0,
-	}, err
+	var p controller.Partition
+	p.SetState(s, version)
+	return p, err
 }
 
-// encodeState keeps the controller epoch that was read, as a leader's own writes do in Kafka.
-func encodeState(p *controller.Partition) []byte {
-	s := meta.PartitionState{ControllerEpoch: p.ControllerEpoch, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, ISR: p.ISR}
-	if p.Recovering {
-		s.LeaderRecoveryState = 1
-	}
-	return s.Encode()
+// storeAndNotify replaces a state of the given version while the broker is registered. The notification makes the
+// controller announce it.
+func (r *Repairer) storeAndNotify(ctx context.Context, id logdir.TopicPartition, version int32, next controller.Partition) error {
+	changed := meta.EncodeISRChange([]meta.TopicPartition{{Topic: id.Topic, Partition: id.Partition}})
+	return r.config.Tree.Multi(ctx, meta.SetOp(statePath(id), next.State().Encode(), version),
+		meta.SequentialOp(meta.ISRChangePrefix, changed))
 }
 
 // isDeleted reports whether a topic is marked for deletion, is gone, or has been created again with another id.
