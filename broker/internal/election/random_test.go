@@ -111,3 +111,80 @@ func failoverViolation(p, next controller.Partition, c election.Conditions) stri
 	}
 	return ""
 }
+
+// history is a partition with the logs of its replicas. A record is the leader epoch that wrote it.
+type history struct {
+	p         controller.Partition
+	logs      map[int32][]int32
+	committed []int32
+}
+
+func (h *history) ends() map[int32]election.LogEnd {
+	ends := map[int32]election.LogEnd{}
+	for id, records := range h.logs {
+		end := election.LogEnd{Epoch: -1, Offset: int64(len(records))}
+		if len(records) > 0 {
+			end.Epoch = records[len(records)-1]
+		}
+		ends[id] = end
+	}
+	return ends
+}
+
+func (h *history) isComplete(id int32) bool {
+	return len(h.logs[id]) >= len(h.committed) && slices.Equal(h.logs[id][:len(h.committed)], h.committed)
+}
+
+// lead lets followers join, appends a record, and commits it if the leader's own min.insync.replicas allows that.
+func (h *history) lead(random *rand.Rand, c election.Conditions, minISR int) {
+	leader := h.p.Leader
+	for _, id := range h.p.Replicas {
+		if c.Brokers[id] == election.Healthy && !slices.Contains(h.p.ISR, id) && random.IntN(2) == 0 {
+			h.logs[id] = slices.Clone(h.logs[leader])
+			h.p = c.ChangeISR(h.p, append(slices.Clone(h.p.ISR), id))
+		}
+	}
+	h.logs[leader] = append(h.logs[leader], h.p.LeaderEpoch)
+	if len(h.p.ISR) >= minISR {
+		h.p = election.Disqualify(h.p, h.p.ELR)
+		h.committed = slices.Clone(h.logs[leader])
+		for _, id := range h.p.ISR {
+			h.logs[id] = slices.Clone(h.committed)
+		}
+	}
+}
+
+// Whatever fails and however min.insync.replicas differs, every replica that a clean election may choose has all
+// committed records, and a partition has a leader whenever one of them is healthy.
+func TestEligibleReplicasHaveAllCommittedRecords(t *testing.T) {
+	fromELR := 0
+	for seed := range uint64(2000) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		h := history{p: parse("123 1 123"), logs: map[int32][]int32{1: nil, 2: nil, 3: nil}}
+		for step := range 40 {
+			c := randomConditions(random)
+			c.Unclean, c.Logs = false, h.ends()
+			if id := 1 + random.Int32N(30); id <= 3 && len(h.p.ISR)+len(h.p.ELR) > 1 { // it has lost its disk
+				h.p, _ = election.LostRecords(h.p, id)
+				h.logs[id] = nil
+			}
+			before := h.p
+			h.p, _ = election.Failover(h.p, c)
+			if slices.Contains(before.ELR, h.p.Leader) {
+				fromELR++
+			}
+			if h.p.Leader != election.NoLeader {
+				h.lead(random, c, []int{c.MinISR, c.MinISR, 1, 2}[random.IntN(4)])
+			}
+			for _, id := range slices.Concat(h.p.ISR, h.p.ELR) {
+				available := c.Brokers[id] == election.Healthy && !slices.Contains(c.Offline, id)
+				if !h.isComplete(id) || available && h.p.Leader == election.NoLeader || h.p.UncleanEpoch != 0 {
+					t.Fatalf("seed %d, step %d, broker %d: from %+v to %+v under %+v", seed, step, id, before, h, c)
+				}
+			}
+		}
+	}
+	if fromELR == 0 {
+		t.Error("no history has an election from the ELR")
+	}
+}

@@ -7,8 +7,8 @@
 //     epoch for each transaction. They pick up a new level when they next connect, and requests of the old level keep
 //     working. Level 0 is not offered: it differs only in the format of __transaction_state, which package txn chooses.
 //
-// There is no metadata.version or kraft.version, since there is no KRaft, and no streams.version or
-// eligible.leader.replicas.version, since those protocols are not implemented.
+// There is no metadata.version or kraft.version, since there is no KRaft, no streams.version, since that protocol
+// is not implemented, and no eligible.leader.replicas.version, since a cluster always keeps those replicas.
 //
 // On ZooKeeper, [Brokers] says whether all brokers can do what group.version and share.version allow.
 //
