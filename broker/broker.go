@@ -61,9 +61,8 @@ type Broker struct {
 	levels *loglevel.Levels
 	logger *slog.Logger
 	fs     vfs.FS
-	now    func() time.Time   // this machine's clock, for logins, logs and durations
-	clock  *clustertime.Clock // for whatever is stored or expires
 	checks health.Checks
+	clocks
 
 	settings    *settings.Manager
 	listeners   *listeners.Set
@@ -85,8 +84,6 @@ type Broker struct {
 	tree        meta.Tree
 	control     *controller.Controller
 	dir         *logdir.Set
-
-	zooKeeperClock zooKeeperClock // nil without ZooKeeper
 
 	lifecycle
 }
@@ -122,7 +119,7 @@ func New(c Config) (*Broker, error) {
 		conf:    conf,
 		levels:  newLevels(c.Logger),
 		fs:      c.FS,
-		now:     c.Now,
+		clocks:  clocks{now: c.Now},
 		quotas:  newQuotas(conf),
 		cluster: new(cluster.Cache),
 		console: consoleState{version: c.Version},

@@ -31,7 +31,7 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 	b.metadataDir = metadatadir.First(b.fs, b.conf)
 	var tree sharedtree.Tree
 	if testhook.Visit(ctx, &tree); tree != nil {
-		b.zooKeeperClock, _ = tree.(zooKeeperClock)
+		b.clock.UseZooKeeper(tree)
 	} else {
 		session, err := zookeeper.Open(ctx, b.conf, b.levels.Logger(logOfController), true)
 		if errors.Is(err, zk.ErrUnreachable) {
@@ -40,7 +40,8 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 		if err != nil {
 			return "", nodeID, err
 		}
-		tree, b.zooKeeperClock = sharedtree.WithTimeout(session), session
+		b.clock.UseZooKeeper(session)
+		tree = sharedtree.WithTimeout(session)
 	}
 	b.tree = tree
 	if err := offline.CheckNotMoved(ctx, tree, b.Metadata()); err != nil {

@@ -1,15 +1,18 @@
 package broker
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"gregor/broker/internal/clustertime"
-	"gregor/broker/internal/health"
-	"gregor/broker/meta"
 )
+
+// clocks are the two sources of wall time.
+type clocks struct {
+	now   func() time.Time   // this machine's clock, for logins, logs and durations
+	clock *clustertime.Clock // for whatever is stored or expires
+}
 
 // compareClocks starts to read the clocks of the other brokers, if there can be any.
 func (b *Broker) compareClocks() {
@@ -19,37 +22,7 @@ func (b *Broker) compareClocks() {
 	client := b.newPeerClient()
 	stop := b.clock.Compare(clustertime.Peers{Cluster: b.cluster, Client: client, Members: b.members, Logger: b.logger})
 	b.stops = append(b.stops, func() { client.Close() }, stop)
-	b.checks.Add(func() (problems []health.Problem) {
-		for _, o := range b.clock.Differences() {
-			problems = append(problems, health.Problem{Kind: "clock_difference", Text: o.String()})
-		}
-		return problems
-	})
-}
-
-// zooKeeperClock is the part of a zk.Tree that tells its time.
-type zooKeeperClock interface {
-	CreatedAt(ctx context.Context, path string) (time.Time, error)
-}
-
-// readZooKeeperClock compares the time that this broker has just put into its registration with the time at which
-// ZooKeeper has created it. After an error, the broker does without that clock.
-func (b *Broker) readZooKeeperClock(ctx context.Context) {
-	if b.zooKeeperClock == nil {
-		return
-	}
-	path := meta.BrokerPath(b.nodeID)
-	data, _, err := b.tree.Get(ctx, path)
-	if err != nil {
-		return
-	}
-	node, err := meta.DecodeBroker(data)
-	if err != nil {
-		return
-	}
-	if created, err := b.zooKeeperClock.CreatedAt(ctx, path); err == nil {
-		b.clock.Witness(created, time.UnixMilli(node.Timestamp))
-	}
+	b.checks.Add(b.clock.Problems)
 }
 
 // members returns the brokers that have a replica or belong to the quorum, whether they run or not.

@@ -107,7 +107,7 @@ func (b *Broker) serveCluster(
 			CheckNotMoved:     func(ctx context.Context) error { return offline.CheckNotMoved(ctx, session, b.Metadata()) },
 			Prepare:           repairer.Prepare,
 			Fence:             fence,
-			Created:           b.readZooKeeperClock,
+			Created:           b.clock.Registered,
 			ConnectionTimeout: b.conf.ZooKeeper.ConnectionTimeout,
 		},
 		Shutdown: b.controlledShutdown(health),

@@ -17,6 +17,7 @@ func (b *Broker) serveQuestions(s *services) (*relay.Registry, *history.Recorder
 		Version:       b.console.version,
 		Settings:      b.settings.Current,
 		Now:           b.clock.Now,
+		MachineNow:    b.now,
 		Problems:      b.checks.Problems,
 		Cluster:       b.cluster,
 		Quorum:        b.quorumStatus(),

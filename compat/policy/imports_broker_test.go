@@ -91,7 +91,7 @@ func internalImports() map[string]internalRow {
 			"broker/controller broker/meta broker/peers log/logdir wire",
 		},
 		"repair":      {"cluster election logend loglimit replica sharedtree", "broker/controller broker/meta log log/logdir log/vfs"},
-		"clustertime": {"cluster inspect/prose", "broker/peers"},
+		"clustertime": {"cluster health inspect/prose", "broker/meta broker/peers"},
 		"liveness":    {"cluster replica", "broker/peers"},
 		"transfer":    {"api cluster replica syncbarrier", "log/logdir wire"},
 		"logend":      {"api cluster election kafkaerr replica", "log log/logdir wire"},

@@ -8,10 +8,11 @@ import (
 
 // Clock is the time of a cluster as one broker knows it. It is safe for concurrent use.
 type Clock struct {
-	wall    func() time.Time
-	started time.Time             // the origin of uptime
-	votes   atomic.Pointer[votes] // nil outside a cluster
-	settled atomic.Bool           // Await has nothing to wait for any more
+	wall      func() time.Time
+	started   time.Time             // the origin of uptime
+	votes     atomic.Pointer[votes] // nil outside a cluster
+	settled   atomic.Bool           // Await has nothing to wait for any more
+	zooKeeper ZooKeeper             // nil if there is none
 
 	mu       sync.Mutex
 	tally    tally

@@ -159,20 +159,6 @@ func (c *Clock) request(ctx context.Context, id int32) (_ *reading, hasTime bool
 	return &reading{skew(millis - ((sent + received) / 2).Milliseconds()), received}, true, nil
 }
 
-// Witness adds a reading of ZooKeeper's clock, for when no other broker tells its time. ZooKeeper has stamped something
-// with theirs that was sent when this broker's own clock showed sent. It must not be called before Compare.
-func (c *Clock) Witness(theirs, sent time.Time) {
-	now, own := c.read()
-	roundTrip := now.Sub(sent)
-	if roundTrip < 0 || roundTrip > maxRoundTrip {
-		return
-	}
-	c.mu.Lock()
-	c.tally.witness = &reading{skew(theirs.Add(roundTrip/2).UnixMilli() - own.at.Milliseconds()), own.at}
-	c.mu.Unlock()
-	c.count()
-}
-
 // count publishes the votes.
 func (c *Clock) count() {
 	c.mu.Lock()

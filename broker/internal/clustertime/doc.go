@@ -6,7 +6,7 @@
 // more than [Tolerance]. Outside a cluster they are always the broker's own clock.
 //
 // [Clock.Compare] reads the clocks of the other brokers from a tagged field of their ApiVersions responses. Apache
-// Kafka and older versions of gregor do not send the field, and have no vote; [Clock.Witness] lets ZooKeeper stand in
+// Kafka and older versions of gregor do not send the field, and have no vote; ZooKeeper's clock stands in
 // for them. Readings are carried forward on the monotonic clock, so a jump of the broker's own clock is outvoted at
 // once. The rules are in type tally, without I/O.
 //

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/health"
 	"gregor/broker/internal/inspect/prose"
 )
 
@@ -67,6 +68,14 @@ func (v *votes) offsets(self int32, own skew, peers map[int32]reading) []Offset 
 // Differences returns the offsets that are large.
 func (c *Clock) Differences() []Offset {
 	return slices.DeleteFunc(c.Offsets(), func(o Offset) bool { return !o.Large() })
+}
+
+// Problems is a health check that warns of each difference.
+func (c *Clock) Problems() (problems []health.Problem) {
+	for _, o := range c.Differences() {
+		problems = append(problems, health.Problem{Kind: "clock_difference", Text: o.String()})
+	}
+	return problems
 }
 
 // differenceLog limits the log lines about wrong clocks.

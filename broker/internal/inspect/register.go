@@ -39,6 +39,7 @@ type Parts struct {
 	ClusterID, Version string
 	Settings           func() *config.Server
 	Now                func() time.Time
+	MachineNow         func() time.Time // for rates and the uptime, which a correction of Now would distort
 	Problems           func() []health.Problem
 
 	Cluster *cluster.Cache
@@ -76,7 +77,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	if conf.HTTP.Address != "" {
 		recorder = history.New(history.Config{
 			Topics: p.Catalog.All, LogBytes: replica.LogBytes, Syncs: p.Dirs.CommitStats,
-			LogDirs: conf.LogDirs, Usage: p.FS.Usage, Lags: source.Lags, Now: p.Now,
+			LogDirs: conf.LogDirs, Usage: p.FS.Usage, Lags: source.Lags, Now: p.MachineNow,
 		})
 		recorder.Start()
 	}
@@ -85,7 +86,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	groupexplain.Register(r, groupexplain.Config{Groups: p.Groups, Catalog: p.Catalog, Source: source})
 	brokerview.Register(r, brokerview.Config{
 		Version: p.Version, ClusterID: p.ClusterID, Catalog: p.Catalog, Dirs: p.Dirs, Disks: p.Disks, Quorum: p.Quorum,
-		Listeners: p.Listeners, InterBrokerListener: conf.InterBrokerListener, History: recorder, Now: p.Now,
+		Listeners: p.Listeners, InterBrokerListener: conf.InterBrokerListener, History: recorder, Now: p.MachineNow,
 		Problems: p.Problems,
 	})
 	topicview.Register(r, topicview.Config{

@@ -73,11 +73,12 @@ func stats(c *webtest.Client) (s brokerview.Summary) {
 	return s
 }
 
-// kinds lists the warnings, except those about the disk that the test happens to run on.
+// kinds lists the warnings, except those about the disk that the test happens to run on, and about its
+// clock, whose jumps the brokers notice in each other a moment later than in themselves.
 func kinds(s brokerview.Summary) string {
 	var all []string
 	for _, w := range s.Warnings {
-		if w.Kind != "disk_space" {
+		if w.Kind != "disk_space" && w.Kind != "clock_difference" {
 			all = append(all, w.Kind)
 		}
 	}
