@@ -12,6 +12,8 @@ const (
 	chunkSize = 16 << 10
 	// growth is how many times larger the next buffer of a frame is.
 	growth = 4
+	// provenBytes is the buffer from which the frame that may exceed the budget gets its whole size at once.
+	provenBytes = 1 << 20
 	// copyBuffer is what sections are copied through where sendfile is not possible.
 	copyBuffer = 64 << 10
 	// Pooled buffers have 4, 5, 6 or 7 eighths of a power of two of bytes, from smallestClass to largestClass; larger ones are not kept. So a
@@ -30,6 +32,8 @@ type buffer struct {
 // buffers is a pool of buffers by size class.
 type buffers struct {
 	pools [bufferClasses]sync.Pool
+	// keep, unless it is 0, is the size of the largest buffer that is kept. What lies in a pool counts for no budget.
+	keep int64
 }
 
 // classOf returns the class for n bytes, -1 if they are too many, and the size of its buffers.
@@ -56,7 +60,7 @@ func (p *buffers) get(n int) *buffer {
 
 // put takes a buffer back; nil is allowed.
 func (p *buffers) put(b *buffer) {
-	if b != nil && b.class >= 0 {
+	if b != nil && b.class >= 0 && (p.keep == 0 || int64(len(b.b)) <= p.keep) {
 		p.pools[b.class].Put(b)
 	}
 }

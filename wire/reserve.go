@@ -16,6 +16,8 @@ func (c *conn) wanted(need int) int {
 	first := min(need, max(chunkSize, c.earned))
 	size := c.bufferSize()
 	switch {
+	case c.frame.waiter.Favored() && size < need && max(size, c.earned) >= provenBytes:
+		_, size = classOf(need) // further steps would hold two large buffers at a time, both beyond the budget
 	case size < first, size > 4*need && size > chunkSize:
 		_, size = classOf(first)
 	case c.in.w-c.in.r == size && size < need:

@@ -90,7 +90,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.quiet.log = cfg.Logger
 	s.budget.Limit, s.loginBudget.Limit = cfg.QueuedBytes, loginBytes
-	s.bursts.Limit = cfg.QueuedBytes / 2
+	s.bursts.Limit, s.buffers.keep = cfg.QueuedBytes/2, max(cfg.QueuedBytes/4, 2*provenBytes)
 	s.base, s.cancel = context.WithCancelCause(context.Background())
 	s.limits = cfg.Limits
 	return s, nil

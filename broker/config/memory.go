@@ -39,7 +39,7 @@ func (b *builder) fitMemory() {
 		divisor, low int64
 	}{
 		{"queued.max.request.bytes", 16, 2 * mib},
-		{"socket.request.max.bytes", 5, max(2*mib, 2*s.integer("message.max.bytes"))},
+		{"socket.request.max.bytes", 8, max(2*mib, 2*s.integer("message.max.bytes"))},
 		{"gregor.http.memory.bytes", 16, 2 * mib},
 		{"log.cleaner.dedupe.buffer.size", 16, 2 * mib * max(1, s.integer("log.cleaner.threads"))},
 		{"replica.fetch.response.max.bytes", 64 * max(1, s.integer("num.replica.fetchers")), mib},

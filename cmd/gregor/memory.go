@@ -17,8 +17,9 @@ import (
 const (
 	memoryKey = "gregor.memory.limit.bytes"
 	// goPercent is the part of the limit that Go's runtime gets. The cgroup also counts the program's code, the buffers
-	// of sockets, and pages of files that are being written.
-	goPercent = 80
+	// of sockets, and pages of files that are being written, and a large request can take the heap above Go's limit
+	// until the next collection.
+	goPercent = 75
 )
 
 // detectMemoryLimit returns the weakest layer of settings, which has the limit of the process if there is one.

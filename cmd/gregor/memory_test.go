@@ -17,8 +17,8 @@ func TestMemoryLayer(t *testing.T) {
 	}{
 		{0, math.MaxInt64, ""},
 		{256e6, math.MaxInt64, "256000000"},
-		{0, 80e6, "100000000"},
-		{256e6, 80e6, "100000000"},
+		{0, 75e6, "100000000"},
+		{256e6, 75e6, "100000000"},
 		{256e6, 1e9, "256000000"},
 	} {
 		if got := memoryLayer(c.cgroup, c.goLimit).Values[memoryKey]; got != c.want {
@@ -35,7 +35,7 @@ func TestGoLimitFollowsTheSettingUnlessGiven(t *testing.T) {
 	if limitMemory(layers, []string{"GOMEMLIMIT=off"}, logger); debug.SetMemoryLimit(-1) != before {
 		t.Error("GOMEMLIMIT was overridden")
 	}
-	if limitMemory(layers, nil, logger); debug.SetMemoryLimit(-1) != 80e9 {
+	if limitMemory(layers, nil, logger); debug.SetMemoryLimit(-1) != 75e9 {
 		t.Errorf("the limit is %d", debug.SetMemoryLimit(-1))
 	}
 }

@@ -120,14 +120,16 @@ func startLimitedNode(t *testing.T) limitedNode {
 	var nodes []*harness.Broker
 	for i, addr := range addrs {
 		c := harness.Config{Listen: addr, Flags: []string{"--cluster", strings.Join(addrs, ",")}, Set: []string{
-			"default.replication.factor=3", "auto.create.topics.enable=false",
+			"auto.create.topics.enable=false",
 			"controlled.shutdown.enable=false", // all nodes stop
+			// The load may keep a node from the CPU for seconds, and its partitions must stay where they are.
+			"gregor.cluster.session.timeout.ms=120000", "gregor.broker.heartbeat.timeout.ms=120000",
 		}}
 		if i == 0 {
 			c.Flags = append(c.Flags, "--listen", "SSL://"+n.secure, "--http", n.console)
 			c.Set = append(c.Set, "gregor.metrics.listener="+n.metrics, "ssl.keystore.type=PEM", "ssl.keystore.location="+key)
 			if c.Cgroup = *cgroup; c.Cgroup == "" {
-				c.Env = []string{"GOMEMLIMIT=204MiB"} // what the broker chooses in such a cgroup
+				c.Env = []string{"GOMEMLIMIT=192MiB"} // what the broker chooses in such a cgroup
 			}
 		}
 		nodes = append(nodes, harness.Launch(t, c))
@@ -136,11 +138,22 @@ func startLimitedNode(t *testing.T) limitedNode {
 		node.AwaitReady(t)
 	}
 	n.Broker = nodes[0]
-	n.Create(t, 3, nil, "plain", "packed")
-	cluster, err := kadm.NewClient(n.Client(t)).Metadata(t.Context(), "plain", "packed")
-	if err != nil {
-		t.Fatal(err)
+	admin := kadm.NewClient(n.Client(t))
+	for deadline := time.Now().Add(time.Minute); len(n.partition) < 2; pause(t.Context(), 50*time.Millisecond) {
+		created, err := admin.CreateTopics(t.Context(), 3, 3, nil, "plain", "packed") // fails until all nodes are known
+		if time.Now().After(deadline) {
+			t.Fatalf("the node leads no partition of the topics: %v, %v", created, err)
+		}
+		cluster, _ := admin.Metadata(t.Context(), "plain", "packed")
+		n.notePartitions(cluster)
 	}
+	for range 20 { // something to read
+		dial(t, n.plain).ask(t, 1, n.produce("plain", packedBatch(t, kgo.NoCompression(), 900<<10)))
+	}
+	return n
+}
+
+func (n limitedNode) notePartitions(cluster kadm.Metadata) {
 	cluster.Topics.EachPartition(func(p kadm.PartitionDetail) {
 		for _, b := range cluster.Brokers {
 			if b.NodeID == p.Leader && fmt.Sprintf("%s:%d", b.Host, b.Port) == n.plain {
@@ -148,10 +161,6 @@ func startLimitedNode(t *testing.T) limitedNode {
 			}
 		}
 	})
-	for range 20 { // something to read
-		dial(t, n.plain).ask(t, 1, n.produce("plain", packedBatch(t, kgo.NoCompression(), 900<<10)))
-	}
-	return n
 }
 
 func (n limitedNode) produce(topic string, records []byte) *kmsg.ProduceRequest {
@@ -169,7 +178,7 @@ func (n limitedNode) fetch(version int16) *kmsg.FetchRequest {
 func (n limitedNode) clients(t *testing.T) []client {
 	plain, secure := dialer(n.plain, false), dialer(n.secure, true)
 	batch := n.produce("plain", packedBatch(t, kgo.NoCompression(), 900<<10))
-	huge := n.produce("plain", make([]byte, 50<<20)) // refused, but only once it is in memory
+	huge := n.produce("plain", make([]byte, 31<<20)) // refused, but only once it is in memory
 	names := kmsg.NewPtrMetadataRequest()
 	names.Version = 4
 	for i := range 50_000 {
@@ -185,7 +194,7 @@ func (n limitedNode) clients(t *testing.T) []client {
 	return []client{
 		{"producers of 900 KiB", 64, repeat(plain, batch, written)},
 		{"producers of 900 KiB over TLS", 64, repeat(secure, batch, written)},
-		{"senders of 50 MiB", 4, repeat(plain, huge, nil)},
+		{"senders of 31 MiB", 4, repeat(plain, huge, nil)},
 		{"zstd producers of 8 MiB", 64, repeat(plain, n.produce("packed", packedBatch(t, kgo.ZstdCompression(), 8<<20)), written)},
 		{"snappy producers of 8 MiB", 32, repeat(plain, n.produce("packed", packedBatch(t, kgo.SnappyCompression(), 8<<20)), written)},
 		{"askers for 50,000 topics", 8, repeat(plain, names, nil)},

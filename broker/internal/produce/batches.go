@@ -41,16 +41,25 @@ func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool,
 	return appended, err
 }
 
+// maxSmallDecoder divides the two pools of checkers. A checker keeps its decoders, so with one pool there would soon be
+// a large one for every request that runs at a time, and not only for those that the workspace lets in.
+const maxSmallDecoder = 512 << 10
+
 // check validates a batch against the rules of its topic.
 func (h *Handler) check(conf *config.Topic, records []byte, rules batch.Rules) (batch.Header, error) {
-	lease, err := h.config.Workspace.Reserve(workspace.ToDecompress(records))
+	need := workspace.ToDecompress(records)
+	lease, err := h.config.Workspace.Reserve(need)
 	if err != nil {
 		return batch.Header{}, err
 	}
 	defer lease.Release()
-	checker := h.checkers.Get().(*batch.Checker)
+	checkers := &h.checkers
+	if need > maxSmallDecoder {
+		checkers = &h.largeCheckers
+	}
+	checker := checkers.Get().(*batch.Checker)
 	header, err := checker.Check(records, rules)
-	h.checkers.Put(checker)
+	checkers.Put(checker)
 	if err == nil {
 		err = h.checkDeliverable(conf, records, rules.Now)
 	}

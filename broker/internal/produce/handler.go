@@ -51,17 +51,19 @@ type Config struct {
 
 // Handler serves Produce.
 type Handler struct {
-	config      Config
-	checkers    sync.Pool // of *batch.Checker
-	converters  sync.Pool // of *batch.Converter
-	readers     sync.Pool // of *batch.Reader
-	setBuilders sync.Pool // of *setBuilder
+	config        Config
+	checkers      sync.Pool // of *batch.Checker
+	largeCheckers sync.Pool // see maxSmallDecoder
+	converters    sync.Pool // of *batch.Converter
+	readers       sync.Pool // of *batch.Reader
+	setBuilders   sync.Pool // of *setBuilder
 }
 
 // New returns a Handler.
 func New(c Config) *Handler {
 	h := &Handler{config: c}
 	h.checkers.New = func() any { return new(batch.Checker) }
+	h.largeCheckers.New = h.checkers.New
 	h.converters.New = func() any { return new(batch.Converter) }
 	h.readers.New = func() any { return new(batch.Reader) }
 	h.setBuilders.New = func() any { return new(setBuilder) }

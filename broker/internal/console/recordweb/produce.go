@@ -57,7 +57,8 @@ func beginProduce(r *web.Request) (target recordview.Target, timeout time.Durati
 	if err != nil {
 		return target, 0, err
 	}
-	target, err = recordview.NewTarget(r.Context(), r.Caller, r.Name("topic"))
+	// Each request waits for a commit, so they are as large as the memory allows.
+	target, err = recordview.NewTarget(r.Context(), r.Caller, r.Name("topic"), int(r.Memory.Limit()/16))
 	return target, time.Duration(millis) * time.Millisecond, err
 }
 
@@ -90,7 +91,7 @@ func produceValue(w http.ResponseWriter, r *web.Request) error {
 		}
 		return err
 	}
-	if err := r.Reserve(recordview.ProduceMemory(len(record.Value), target.MaxMessageBytes())); err != nil {
+	if err := r.Reserve(target.ProduceMemory(len(record.Value))); err != nil {
 		return err
 	}
 	results := target.Produce(r.Context(), []recordview.NewRecord{record}, timeout)
@@ -125,7 +126,7 @@ func produceBatch(w http.ResponseWriter, r *web.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := r.Reserve(parsedMemory(body) + recordview.ProduceMemory(len(body), target.MaxMessageBytes())); err != nil {
+	if err := r.Reserve(parsedMemory(body) + target.ProduceMemory(len(body))); err != nil {
 		return err
 	}
 	records, err := parseRecords(body)

@@ -44,6 +44,9 @@ func NewMemory(b *budget.Budget, w http.ResponseWriter) *Memory {
 	return &Memory{budget: b, lease: b.Lease(), w: w}
 }
 
+// Limit returns the size of the budget.
+func (m *Memory) Limit() int64 { return m.budget.Limit }
+
 // Release gives everything back.
 func (m *Memory) Release() { m.lease.Release() }
 

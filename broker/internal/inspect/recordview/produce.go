@@ -23,8 +23,7 @@ const (
 	produceVersion = 9
 	// maxFraming is the most that the lengths and deltas of a record take, and maxHeaderFraming those of a header.
 	maxFraming, maxHeaderFraming = 36, 10
-	// requestBytes is the size at which a request takes no more batches, because it is copied several times on its way.
-	requestBytes  = 1 << 20
+	// requestCopies is how often a request is copied on its way to the leader's log.
 	requestCopies = 6
 )
 
@@ -65,22 +64,24 @@ type Result struct {
 
 // Target is a topic that a user may write to.
 type Target struct {
-	caller relay.Caller
-	layout layout
+	caller       relay.Caller
+	layout       layout
+	requestBytes int
 }
 
-// NewTarget checks that the user may write to a topic, so that a request can be refused before its body is read.
-func NewTarget(ctx context.Context, c relay.Caller, topic string) (Target, error) {
+// NewTarget checks that the user may write to a topic, so that a request can be refused before its body is read. A
+// Produce request takes no more batches once it has requestBytes, which must be positive.
+func NewTarget(ctx context.Context, c relay.Caller, topic string, requestBytes int) (Target, error) {
 	l, err := layoutOf(ctx, c, topic, toProduce)
-	return Target{c, l}, err
+	return Target{c, l, requestBytes}, err
 }
 
 // MaxMessageBytes returns the topic's max.message.bytes.
 func (t Target) MaxMessageBytes() int { return t.layout.MaxMessageBytes }
 
 // ProduceMemory estimates what Produce allocates at a time for records of so many bytes.
-func ProduceMemory(size, maxMessageBytes int) int {
-	return requestCopies * min(size, requestBytes+maxMessageBytes)
+func (t Target) ProduceMemory(size int) int {
+	return requestCopies * min(size, t.requestBytes+t.MaxMessageBytes())
 }
 
 // queue is the records that are still to be written to one partition, as indexes in their order.
@@ -173,7 +174,7 @@ func (t Target) checkWritable(partition int32) error {
 func (p *production) drain(ctx context.Context, leader int32, queues []*queue) {
 	for len(queues) > 0 {
 		topic := kmsg.ProduceRequestTopic{Topic: p.layout.Topic}
-		for size := 0; size < requestBytes && len(topic.Partitions) < len(queues); {
+		for size := 0; size < p.requestBytes && len(topic.Partitions) < len(queues); {
 			q := queues[len(topic.Partitions)]
 			part := kmsg.ProduceRequestTopicPartition{Partition: q.partition, Records: p.nextBatch(q)}
 			topic.Partitions, size = append(topic.Partitions, part), size+len(part.Records)
