@@ -49,8 +49,6 @@ type services struct {
 	keyIndexes    *keyindex.Indexer
 	searchedBytes atomic.Int64
 
-	deadLetterRights deadletter.Rights
-
 	// In the order of their start. Each may use those before it.
 	shareState
 	coordinators
@@ -87,11 +85,11 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 		}
 	}
 	groupConfig, allowed := b.newGroupConfig(levels)
-	s := b.newServices(admin, others, groupConfig)
-	follower, err := b.serveConfigs(ctx, s, telemetry)
+	follower, err := b.serveConfigs(ctx, admin, telemetry, groupConfig)
 	if err != nil {
 		return err
 	}
+	s := b.newServices(admin, others, groupConfig)
 	s.disks = b.serveDisks(ctx)
 	s.keyIndexes = b.startKeyIndexes(s.disks)
 	b.startShareState(ctx, s)
@@ -114,7 +112,6 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	testhook.Visit(ctx, &acls, &levels, &groupConfig, &telemetry, &admin, &follower, &member, &fetchers)
 	questions, recorder := b.serveQuestions(s)
 	testhook.Visit(ctx, &questions, &recorder)
-	s.deadLetterRights.Register(questions, b.replicas.Catalog(), s.consumerGroups)
 
 	if err := b.listeners.Open(ctx, b.server, b.control, b.conf.InCluster()); err != nil {
 		return err
@@ -179,13 +176,13 @@ func (b *Broker) checkReplicable(topic string, overrides map[string]string) erro
 
 // serveConfigs returns the follower that applies what other brokers of a cluster change.
 func (b *Broker) serveConfigs(
-	ctx context.Context, s *services, telemetry *clientmetrics.Receiver,
+	ctx context.Context, admin *topics.Admin, telemetry *clientmetrics.Receiver, groupConfig *groupconfig.Source,
 ) (*configs.Follower, error) {
 	clientQuotas, err := quotas.Load(ctx, b.control, b.quotas, b.logger)
 	if err != nil {
 		return nil, err
 	}
-	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, s.groupConfig.SetGroup, b.logger)
+	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, groupConfig.SetGroup, b.logger)
 	if err != nil {
 		return nil, err
 	}
@@ -193,13 +190,11 @@ func (b *Broker) serveConfigs(
 		NodeID:        b.nodeID,
 		Settings:      b.settings,
 		Catalog:       b.replicas.Catalog(),
-		AlterTopic:    s.admin.AlterConfig,
+		AlterTopic:    admin.AlterConfig,
 		Groups:        groupConfigs,
 		ClientMetrics: telemetry.Subscriptions,
 		Levels:        b.levels,
 		Logger:        b.logger,
-
-		CheckReadSources: s.deadLetterRights.CheckReadSources,
 	}
 	b.router.Add(handlers.Routes()...)
 	b.router.Add(clientQuotas.Routes()...)

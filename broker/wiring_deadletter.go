@@ -19,6 +19,7 @@ func (b *Broker) startDeadLetters(ctx context.Context, s *services) {
 	s.deadLetters = deadletter.New(deadletter.Config{
 		Catalog:     b.replicas.Catalog(),
 		Settings:    s.groupConfig,
+		As:          b.router.As,
 		Append:      local.Append,
 		Peers:       peers,
 		CreateTopic: s.admin.Ensure,

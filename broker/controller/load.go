@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/broker/internal/groupnode"
 	"gregor/broker/meta"
 )
 
@@ -299,7 +300,11 @@ func (c *Controller) readConfig(ctx context.Context, path string) (map[string]st
 	if len(data) == 0 { // made as the parent of another
 		return map[string]string{}, version, nil
 	}
-	own, err := meta.DecodeConfig(data)
+	decode := meta.DecodeConfig
+	if Groups.contains(path) {
+		decode = groupnode.Decode
+	}
+	own, err := decode(data)
 	return own, version, at(path, err)
 }
 

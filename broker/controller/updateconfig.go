@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/groupnode"
 	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
@@ -107,6 +108,10 @@ func (c *Controller) writeConfig(
 		}
 		ops = append(ops, meta.CheckOp(meta.TopicPath(topic), meta.AnyVersion))
 	}
+	encode := meta.EncodeConfig
+	if Groups.contains(path) {
+		encode = groupnode.Encode
+	}
 	unused := len(keys) == 0 && (Groups.contains(path) || ClientMetrics.contains(path))
 	switch {
 	case unused && version < 0:
@@ -118,9 +123,9 @@ func (c *Controller) writeConfig(
 		if err := c.makeParents(ctx, path); err != nil {
 			return err
 		}
-		ops = append(ops, meta.CreateOp(path, meta.EncodeConfig(keys), meta.Persistent))
+		ops = append(ops, meta.CreateOp(path, encode(keys), meta.Persistent))
 	default:
-		ops = append(ops, meta.SetOp(path, meta.EncodeConfig(keys), version))
+		ops = append(ops, meta.SetOp(path, encode(keys), version))
 	}
 	if err := c.change(ctx, ops...); err != nil {
 		return fmt.Errorf("writing configuration %s: %w", path, err)

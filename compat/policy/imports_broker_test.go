@@ -102,7 +102,7 @@ func internalImports() map[string]internalRow {
 
 		// Configuration.
 		"configs": {
-			"api configsync kafkaerr replica settings",
+			"api configsync groupnode kafkaerr replica settings",
 			"broker/config broker/controller broker/loglevel broker/meta",
 		},
 		"settings":  {"configsync kafkaerr listeners passwordencoder", "broker/config broker/controller broker/meta"},

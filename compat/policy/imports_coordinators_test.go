@@ -25,7 +25,8 @@ func coordinatorImports() map[string]internalRow {
 		"sharestate":     {"", ""},
 		"sharepartition": {"kafkaerr sharestate", ""},
 		"sharesession":   {"kafkaerr", "wire"},
-		"groupconfig":    {"features kafkaerr", "broker/config"},
+		"groupconfig":    {"features groupnode kafkaerr", "broker/config"},
+		"groupnode":      {"", "broker/meta"},
 		"sharecoordinator": {
 			"api cluster coordinator kafkaerr loglimit replica sharestate",
 			"broker/config broker/controller broker/meta log/batch wire",
@@ -36,7 +37,7 @@ func coordinatorImports() map[string]internalRow {
 			"broker/config broker/quota log wire",
 		},
 		"deadletter": {
-			"api cluster coordinator duetime groupconfig kafkaerr loglimit produce relay replica sharepartition sharestate",
+			"api cluster duetime groupconfig groupnode kafkaerr loglimit produce replica sharepartition sharestate",
 			"broker/config broker/controller log log/batch",
 		},
 	}

@@ -3,8 +3,6 @@ package authorizer
 import (
 	"context"
 	"log/slog"
-	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -114,17 +112,8 @@ func (a *Authorizer) PermitsSome(req api.Request, op kmsg.ACLOperation, t kmsg.A
 func question(req api.Request, op kmsg.ACLOperation, on api.Resource) acl.Question {
 	return acl.Question{
 		Principal: acl.Principal{Type: req.Principal.Type, Name: req.Principal.Name},
-		Host:      host(req), Operation: op, Type: on.Type, Name: on.Name,
+		Host:      req.Host(), Operation: op, Type: on.Type, Name: on.Name,
 	}
-}
-
-func host(req api.Request) netip.Addr {
-	if req.Conn != nil {
-		if remote, ok := req.Conn.Remote.(*net.TCPAddr); ok {
-			return remote.AddrPort().Addr()
-		}
-	}
-	return netip.Addr{}
 }
 
 func client(req api.Request) audit.Client {

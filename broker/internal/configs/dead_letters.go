@@ -2,48 +2,48 @@ package configs
 
 import (
 	"context"
-	"errors"
+	"maps"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/api"
 	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/groupnode"
 )
-
-// errSourcesUnchecked interrupts the change of a group, so that its coordinator is not asked while the node is locked.
-var errSourcesUnchecked = errors.New("the rights on the topics of the group are not checked yet")
 
 // alterGroup changes the keys of a group. Brokers write dead letters in their own name, so whoever sends them somewhere
 // needs the rights to do the same by hand. Stopping them, and changing other keys, needs none.
+//
+// The topics that the group will consume are not known yet. So the sender is stored as the group's copier, whose right
+// to read is checked with each copy.
 func (h *Handlers) alterGroup(ctx context.Context, req api.Request, group string, validateOnly bool, change change) error {
 	server := h.Settings.Current()
-	edit, mayCopy := validated(change, server.ValidateGroup), false
-	authorized := func(stored configsync.Keys) (configsync.Keys, error) {
-		before := server.ShareGroup(stored) // the edit may modify stored
+	edit := validated(change, server.ValidateGroup)
+	return h.Groups.Alter(ctx, group, validateOnly, func(stored configsync.Keys) (configsync.Keys, error) {
+		before, copier := server.ShareGroup(stored), stored[groupnode.CopierKey]
+		delete(stored, groupnode.CopierKey) // to the client's change, it is an unknown key
 		keys, err := edit(stored)
 		if err != nil {
 			return nil, err
 		}
 		next := server.ShareGroup(keys)
-		widened := next.DeadLetterTopic != before.DeadLetterTopic || next.CopyDeadLetters && !before.CopyDeadLetters
-		if next.DeadLetterTopic == "" || !widened {
+		if next.DeadLetterTopic == "" {
 			return keys, nil
 		}
-		if err := h.checkDeadLetterTopic(req, &next); err != nil {
-			return nil, err
+		if next.DeadLetterTopic != before.DeadLetterTopic || next.CopyDeadLetters && !before.CopyDeadLetters {
+			if req.Unrestricted() {
+				return keys, nil
+			}
+			if err := h.checkDeadLetterTopic(req, &next); err != nil {
+				return nil, err
+			}
+			copier = groupnode.Copier{Type: req.Principal.Type, Name: req.Principal.Name, Host: req.Host()}.String()
 		}
-		if next.CopyDeadLetters && !mayCopy {
-			return nil, errSourcesUnchecked
+		if next.CopyDeadLetters && copier != "" {
+			keys = maps.Clone(keys) // the original goes to the log
+			keys[groupnode.CopierKey] = copier
 		}
 		return keys, nil
-	}
-	if err := h.Groups.Alter(ctx, group, validateOnly, authorized); !errors.Is(err, errSourcesUnchecked) {
-		return err
-	}
-	if err := h.CheckReadSources(ctx, req, group); err != nil {
-		return err
-	}
-	mayCopy = true
-	return h.Groups.Alter(ctx, group, validateOnly, authorized)
+	})
 }
 
 // checkDeadLetterTopic asks for WRITE first, so that the sender learns nothing about a topic that is hidden from them.

@@ -28,8 +28,6 @@ type Handlers struct {
 	ClientMetrics *configsync.Resources
 	Levels        *loglevel.Levels
 	Logger        *slog.Logger
-	// CheckReadSources returns nil if the sender may read the topics of a share group.
-	CheckReadSources func(ctx context.Context, req api.Request, group string) error
 }
 
 // Routes returns the routes of the requests.

@@ -4,7 +4,8 @@
 // Kafka's headers, and has the record's key, value and headers if the group asks for that. It goes to the source's
 // partition number modulo the number of partitions, on this broker or another.
 //
-// The broker writes in its own name. Rights are checked when a group is configured, with the help of [Rights].
+// The broker writes in its own name. The right to write is checked when a group is configured. The right to read is
+// checked here, for each batch of copies, and is that of the group's groupnode.Copier.
 //
 // # Guarantees
 //
@@ -12,8 +13,8 @@
 //     restart it may be written twice.
 //   - If the topic is missing, breaks the rules for dead-letter topics or cannot be written, the queue logs why and
 //     tries again until it is closed. Only taking the topic out of the group's configuration discards dead letters.
-//   - A record that is gone, damaged or too large for the topic gets a dead letter without key and value. An extra
-//     header and the log give the reason.
+//   - A record that is gone, damaged, too large for the topic or not readable by the copier gets a dead letter without
+//     key and value. An extra header and the log give the reason.
 //
 // A queue holds ranges of offsets, not records. At most 16 queues read and write at a time, each with one batch of the
 // source and one of the dead-letter topic in memory.

@@ -49,7 +49,11 @@ func start(t *testing.T, settings ...string) *fixture {
 }
 
 func newFixture(b *brokertest.Broker, partition int32) *fixture {
-	f := &fixture{t: b.T, broker: b, client: b.Dial()}
+	return newFixtureWith(b, b.Dial(), partition)
+}
+
+func newFixtureWith(b *brokertest.Broker, client *kafkatest.Client, partition int32) *fixture {
+	f := &fixture{t: b.T, broker: b, client: client}
 	key := sharestate.Key{Group: group, TopicID: b.Topic("jobs").ID, Partition: partition}
 	f.queue = brokertest.Part[*deadletter.Writer](b).NewQueue(key, func(letters []sharepartition.DeadLetter) {
 		for _, l := range letters {

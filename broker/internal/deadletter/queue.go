@@ -123,7 +123,7 @@ func (q *Queue) take(
 // writeSome writes one batch, and returns for how many offsets from the start of letters it stands.
 func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLetter, c *counters) (int64, error) {
 	w := q.writer
-	settings := w.config.Settings.Share(q.key.Group)
+	settings, copier := w.config.Settings.ShareAndCopier(q.key.Group)
 	if settings.DeadLetterTopic == "" || !w.config.Settings.DeadLetters() {
 		if c.discardLog.Allow() {
 			q.logger().Warn("records are archived without dead letters, because the group has no topic for them",
@@ -154,6 +154,9 @@ func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLett
 		timestamp:  w.config.Now().UnixMilli(),
 		maxBytes:   min(int(target.Topic.Config().MaxMessageBytes), maxBatchBytes),
 		maxRecords: count(letters),
+	}
+	if plan.copy {
+		plan.whyUncopied = w.whyNotCopy(copier, source.Name)
 	}
 	b, err := w.produceFitting(ctx, target, plan)
 	if err != nil {

@@ -92,39 +92,3 @@ func TestAutomaticCreationNeedsCreate(t *testing.T) {
 	allowAlice(admin, api.Create, api.Topic("dlq.new"))
 	wantAllowed(t, set(alice, topicKey, "dlq.new"))
 }
-
-// One of the two brokers has to ask the other, which coordinates the group.
-func TestCopyingNeedsRead(t *testing.T) {
-	t.Parallel()
-	cluster := brokertest.StartCluster(t, 2,
-		withAlice("offsets.topic.replication.factor", "1", "share.coordinator.state.topic.replication.factor", "1")...)
-	admin := cluster.Controller().DialAs("admin")
-	admin.CreateTopic("payroll", 1)
-	allowAlice(admin, api.AlterConfigs, api.Group(group))
-	allowAlice(admin, api.Write, api.Topic("dlq.mine"))
-	join := kmsg.NewPtrShareGroupHeartbeatRequest()
-	join.GroupID, join.MemberID, join.SubscribedTopicNames = group, "AAAAAAAAAAAAAAAAAAAAAQ", []string{"payroll"}
-	kafkatest.WaitFor(t, func() bool {
-		node, _, code := admin.Coordinator(4, 0, group)
-		return code == 0 && cluster.Brokers[node].Topic("payroll") != nil &&
-			kafkatest.Do[*kmsg.ShareGroupHeartbeatResponse](cluster.Brokers[node].DialAs("admin"), 1, join).ErrorCode == 0
-	})
-
-	// ACLs reach the other broker a moment later.
-	awaitEverywhere := func(want func(result string) bool) {
-		for _, b := range cluster.Running() {
-			alice := b.DialAs("alice")
-			kafkatest.WaitFor(t, func() bool {
-				return want(alice.AlterConfigs(groupResource, group, true, topicKey, "dlq.mine", copyKey, "true"))
-			})
-		}
-	}
-	awaitEverywhere(func(got string) bool { return isDenial(got, "needs READ on every topic of the group") })
-	allowAlice(admin, api.Describe, api.Topic("payroll"))
-	awaitEverywhere(func(got string) bool { return isDenial(got, "payroll") })
-	alice := cluster.Controller().DialAs("alice")
-	wantAllowed(t, set(alice, topicKey, "dlq.mine"))
-	wantDenied(t, set(alice, copyKey, "true"), "needs READ")
-	allowAlice(admin, api.Read, api.Topic("payroll"))
-	awaitEverywhere(func(got string) bool { return strings.HasPrefix(got, "0 ") })
-}

@@ -5,12 +5,14 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/loglimit"
@@ -28,6 +30,8 @@ const (
 type Config struct {
 	Catalog  *replica.Catalog
 	Settings *groupconfig.Source
+	// As returns a request from a user at a host, for checking that user's rights.
+	As func(api.Principal, netip.Addr) api.Request
 	// Append writes a batch to a partition that this broker leads, and returns once it is committed.
 	Append func(context.Context, *replica.Partition, []byte) error
 	// Peers reaches the leaders of other partitions.

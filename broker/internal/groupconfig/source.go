@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/groupnode"
 )
 
 // Source holds the configuration of every group. It is safe for concurrent use.
@@ -40,6 +41,13 @@ func (s *Source) Consumer(groupID string) *config.ConsumerGroup { return &s.find
 
 // Share is like Consumer for a share group.
 func (s *Source) Share(groupID string) *config.ShareGroup { return &s.find(groupID).share }
+
+// ShareAndCopier is Share with the value of groupnode.CopierKey, which may be empty. It reads both at once, so that one
+// user's topic is never paired with another's rights.
+func (s *Source) ShareAndCopier(groupID string) (*config.ShareGroup, string) {
+	g := s.find(groupID)
+	return &g.share, g.own[groupnode.CopierKey]
+}
 
 // Server returns the broker's current settings.
 func (s *Source) Server() *config.Server {
