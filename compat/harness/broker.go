@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -29,6 +30,8 @@ type Config struct {
 	// FileLimit is the soft and hard limit of open files; 0: that of the test.
 	FileLimit int
 	Cgroup    string // directory of the cgroup that the process starts in; empty: that of the test
+	// Binary is the executable to run; empty: the one under test.
+	Binary string
 }
 
 // Broker is one gregor that outlives its processes: it keeps directory, address and log over Kill and Up.
@@ -81,7 +84,7 @@ func Launch(tb testing.TB, cfg Config) *Broker {
 	if cfg.Listen == "" {
 		cfg.Listen = freeAddr(tb)
 	}
-	b := &Broker{bin: Binary(tb), cfg: cfg, logPath: filepath.Join(tb.TempDir(), "broker.log")}
+	b := &Broker{bin: cmp.Or(cfg.Binary, Binary(tb)), cfg: cfg, logPath: filepath.Join(tb.TempDir(), "broker.log")}
 	b.Relaunch(tb)
 	tb.Cleanup(func() {
 		b.Stop(tb)

@@ -51,6 +51,7 @@ type campaign struct {
 	random      *rand.Rand
 	all, deck   []fault // deck has those that are left until all are shuffled again
 	incarnation incarnation
+	keys        keyHistory
 
 	used       map[string]int
 	recoveries []time.Duration
@@ -64,6 +65,10 @@ func runCampaign(t *testing.T, store metadataStore) {
 	cluster := startCluster(t, clusterConfig{software: gregor, store: store, disks: true, settings: []string{
 		"replica.lag.time.max.ms=5000", "controlled.shutdown.retry.backoff.ms=500",
 		"log.flush.offset.checkpoint.interval.ms=4000", "leader.imbalance.check.interval.seconds=7",
+		// Whatever expires by age is checked often, so that a wrong clock gets its chance.
+		"log.initial.task.delay.ms=500", "offsets.retention.check.interval.ms=1000",
+		"producer.id.expiration.check.interval.ms=1000", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
+		"transaction.remove.expired.transaction.cleanup.interval.ms=1000",
 	}})
 	defer cluster.close()
 	cluster.note("-seed %d -duration %v", seed, flags.duration)
@@ -71,6 +76,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 	c := &campaign{cluster: cluster, load: startLoad(cluster), random: rand.New(rand.NewPCG(seed, 0)), used: map[string]int{}}
 	c.selectFaults()
 	c.createIncarnation()
+	c.createAgingTopics()
 	before := c.highestUsage()
 
 	var administrator crew
@@ -83,6 +89,7 @@ func runCampaign(t *testing.T, store metadataStore) {
 
 	c.finish()
 	c.awaitIncarnation()
+	c.awaitHistoryOfKeys()
 	c.awaitNoLeaks(before)
 	c.report()
 }

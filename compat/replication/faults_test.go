@@ -25,16 +25,18 @@ type fault struct {
 }
 
 func (c *campaign) faults() []fault {
-	return slices.Concat(c.networkFaults(), c.store.faults(c), []fault{
+	return slices.Concat(c.networkFaults(), c.store.faults(c), c.restoreFaults(), c.clockFaults(), []fault{
 		{name: "kill", begin: act((*node).kill), tolerated: true},
 		{name: "stop", begin: act((*node).stop), tolerated: true},
 		{name: "pause", begin: pause, tolerated: true},
 		{name: "rolling restart", begin: act(c.rollingRestart), everywhere: true, alone: true},
+		{name: "stop all in order", begin: act(c.stopAll), alone: true},
+		{name: "stop all, and start two", begin: act(c.stopAllAndStartTwo), alone: true},
+		{name: "long absence", begin: act(c.longAbsence), afterwards: c.awaitHistoryOfKeys, alone: true},
 		{name: "kill all", begin: act(c.killAll), everywhere: true},
 		{name: "power cut", begin: act(c.powerCut), everywhere: true, needsDisks: true},
 
 		{name: "wipe", begin: c.destroy(wipe), alone: true},
-		{name: "restore a backup", begin: c.restoreBackup, alone: true},
 		{name: "corrupt a segment", begin: c.destroy(c.corrupt), alone: true},
 		{name: "shorten a segment", begin: c.destroy(c.shorten), alone: true},
 		{name: "fill the disk", begin: fillDisk, needsDisks: true},
@@ -68,6 +70,23 @@ func (l *load) rollingRestart(*node) {
 		n.start(gregor)
 		l.cluster.awaitHealthy()
 	}
+}
+
+// stopAll stops the brokers one after the other, and the victim last.
+func (c *campaign) stopAll(last *node) {
+	for _, n := range c.shuffled() {
+		if n != last {
+			n.stop()
+		}
+	}
+	last.stop()
+}
+
+// stopAllAndStartTwo requires that the cluster works without the broker that stopped last.
+func (c *campaign) stopAllAndStartTwo(last *node) {
+	c.stopAll(last)
+	c.start(gregor, c.others(last))
+	c.note("  acks=all gets through after %v", c.awaitProgress("all-1 to "+plainTopic))
 }
 
 // killAll signals all brokers before it waits for any, so that none sees another die.
@@ -135,27 +154,6 @@ func (c *campaign) destroy(damage func(*node)) func(*node) func() {
 }
 
 func wipe(n *node) { must(n.t, os.RemoveAll(n.dir)) }
-
-// restoreBackup puts back the copy of the directory that it made the last time.
-func (c *campaign) restoreBackup(n *node) func() {
-	backUp := func() {
-		n.backup = filepath.Join(c.t.TempDir(), "backup")
-		must(c.t, os.CopyFS(n.backup, os.DirFS(n.dir)))
-	}
-	if n.backup == "" {
-		n.stop()
-		backUp()
-		n.start(gregor)
-		c.awaitRecovery()
-	}
-	return c.destroy(func(n *node) {
-		earlier := n.backup
-		backUp()
-		wipe(n)
-		must(c.t, os.CopyFS(n.dir, os.DirFS(earlier)))
-		must(c.t, os.RemoveAll(earlier))
-	})(n)
-}
 
 // someSegments returns the segments of one partition that have data.
 func (c *campaign) someSegments(n *node) []string {

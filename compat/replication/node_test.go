@@ -39,6 +39,7 @@ type node struct {
 	proxy    *proxy.Proxy // in front of the listener for other brokers
 	disk     *volume.Disk // nil if dir is on the machine's own file system
 	settings []string
+	binary   string // a symbolic link to the gregor that it runs
 	file     string // the server.properties that Kafka last ran with, if it did
 
 	gregor  *harness.Broker // nil until it first runs
@@ -53,6 +54,8 @@ func newNode(t *testing.T, id int32, disk *volume.Disk) *node {
 	if n.dir = filepath.Join(t.TempDir(), "data"); disk != nil {
 		n.dir = filepath.Join(disk.Dir, "data")
 	}
+	n.binary = filepath.Join(t.TempDir(), "gregor")
+	n.use(harness.Binary(t))
 	internal := harness.FreeAddr(t)
 	n.proxy = proxy.Start(t, internal)
 	n.settings = []string{
@@ -65,6 +68,12 @@ func newNode(t *testing.T, id int32, disk *volume.Disk) *node {
 		"inter.broker.listener.name=INTERNAL",
 	}
 	return n
+}
+
+// use chooses the executable for the next start of gregor.
+func (n *node) use(binary string) {
+	must(n.t, os.RemoveAll(n.binary))
+	must(n.t, os.Symlink(binary, n.binary))
 }
 
 func rack(id int32) string { return fmt.Sprint("rack-", id) }
@@ -97,7 +106,7 @@ func (n *node) launch(software string) {
 		n.gregor.Relaunch(n.t)
 		n.running = n.gregor
 	default:
-		config := harness.Config{File: n.file}
+		config := harness.Config{File: n.file, Binary: n.binary}
 		if n.file == "" {
 			config.File = filepath.Join(n.t.TempDir(), "server.properties")
 			settings := append(slices.Clone(n.settings), "gregor.metrics.listener="+n.metrics)

@@ -142,6 +142,9 @@ func (c *cluster) awaitEqualReplicas() {
 		}
 		size, partitions = 0, len(s.partitions)
 		for name, p := range s.partitions {
+			if name.topic == tombstoneTopic {
+				continue // each replica drops tombstones in its own time; see awaitHistoryOfKeys
+			}
 			var first replica
 			for i, id := range p.Replicas {
 				r, err := c.node(id).readReplica(name)
