@@ -60,6 +60,7 @@ type clusterConfig struct {
 	software string // gregor, or a version of Kafka
 	store    metadataStore
 	disks    bool // give each broker a disk of its own, if this machine can
+	xfs      bool // give each broker an XFS of its own, or skip the test
 	settings []string
 }
 
@@ -80,7 +81,9 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 	}
 	for _, id := range brokerIDs() {
 		var disk *volume.Disk
-		if config.disks {
+		if config.xfs {
+			disk = volume.New(t, volume.FormatXFS, diskMiB)
+		} else if config.disks {
 			var err error
 			if disk, err = volume.NewDisk(t, diskMiB); err != nil {
 				t.Logf("no disk faults: %v", err)

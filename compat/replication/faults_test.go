@@ -90,26 +90,29 @@ func (c *campaign) stopAllAndStartTwo(last *node) {
 }
 
 // killAll signals all brokers before it waits for any, so that none sees another die.
-func (l *load) killAll(*node) {
-	for _, n := range l.cluster.nodes {
+func (c *cluster) killAll(*node) {
+	for _, n := range c.nodes {
 		n.signal(syscall.SIGKILL)
 	}
-	for _, n := range l.cluster.nodes {
+	for _, n := range c.nodes {
 		n.kill()
 	}
 }
 
-// powerCut kills all brokers and drops what their kernels had not yet written.
 func (l *load) powerCut(*node) {
-	c := l.cluster
-	l.killAll(nil)
+	l.cluster.cutPower()
+	l.checkDisks()
+}
+
+// cutPower kills all brokers and drops what their kernels and the caches of their disks had not yet written.
+func (c *cluster) cutPower() {
+	c.killAll(nil)
 	for _, n := range c.nodes {
 		n.disk.Fail(c.t)
 	}
 	for _, n := range c.nodes {
 		n.disk.Remount(c.t)
 	}
-	l.checkDisks()
 }
 
 func fillDisk(n *node) func() {
