@@ -63,8 +63,6 @@ func (b *Broker) serveCluster(
 		return nil, nil, nil
 	}
 	fence := control.NewFence(b.control, b.cluster)
-	replicaClient := b.newPeerClient()
-	b.stops = append(b.stops, func() { replicaClient.Close() })
 	active := activecontroller.New(activecontroller.Config{
 		Tree:            session,
 		Metadata:        b.control,
@@ -74,7 +72,6 @@ func (b *Broker) serveCluster(
 		Cluster:         b.cluster,
 		Fence:           fence,
 		Dialer:          b.listeners.Dialer(strconv.Itoa(int(b.nodeID))),
-		Peers:           replicaClient,
 		Health:          health,
 		Settings:        b.settings.Current,
 		PrepareTransfer: b.transferPreparer(),

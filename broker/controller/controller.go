@@ -282,7 +282,7 @@ func (c *Controller) elect(ctx context.Context) error {
 		return at(meta.ControllerEpochPath, err)
 	}
 	node := meta.ControllerNode{Broker: c.conf.BrokerID, Timestamp: c.conf.Now().UnixMilli()}
-	err = c.tree.Multi(ctx,
+	err = c.multiKeepingELRs(ctx, epoch,
 		meta.SetOp(meta.ControllerEpochPath, meta.EncodeEpoch(epoch+1), version),
 		meta.CreateOp(meta.ControllerPath, node.Encode(), meta.Ephemeral))
 	if err == nil {

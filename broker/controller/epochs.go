@@ -40,6 +40,21 @@ func (c *Controller) BumpLeaderEpochs(ctx context.Context, topics []Topic) error
 	return nil
 }
 
+// multiKeepingELRs carries out the election that ends a controller epoch. If the eligible leader replicas were valid in
+// that epoch, the same step makes them valid in the next, because the winner may stop before it writes anything else.
+func (c *Controller) multiKeepingELRs(ctx context.Context, ended int32, ops ...meta.Op) error {
+	if c.conf.Shared {
+		data, version, err := c.tree.Get(ctx, meta.ELREpochPath)
+		if err != nil && !errors.Is(err, meta.ErrNoNode) {
+			return err
+		}
+		if epoch, err := meta.DecodeEpoch(data); err == nil && epoch == ended {
+			ops = append(ops, meta.SetOp(meta.ELREpochPath, meta.EncodeEpoch(ended+1), version))
+		}
+	}
+	return c.tree.Multi(ctx, ops...)
+}
+
 // producerIDBlock is how many producer ids are taken from the tree at a time.
 const producerIDBlock = 1000
 

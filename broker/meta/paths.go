@@ -94,3 +94,7 @@ func EnsureRoot(ctx context.Context, t Tree, more ...Op) error {
 	}
 	return t.Multi(ctx, ops...)
 }
+
+// ELREpochPath has the latest controller epoch in which the stored eligible leader replicas are valid. It exists from
+// the first time that a partition has some.
+const ELREpochPath = "/gregor/elr-epoch"

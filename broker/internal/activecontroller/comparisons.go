@@ -21,7 +21,7 @@ const (
 	// cluster starts. lastLeaderWait applies if only the ELR is there: the last leader may have records that it has
 	// acknowledged with acks=1, which an election without it loses.
 	memberWait, lastLeaderWait = 2 * time.Second, 5 * time.Second
-	// reconnectDelay separates the attempts at one request, and compareAgainDelay the comparisons that have elected nobody.
+	// reconnectDelay separates the attempts at one request, and compareAgainDelay comparisons that elect nobody.
 	reconnectDelay, compareAgainDelay = 100 * time.Millisecond, time.Second
 )
 

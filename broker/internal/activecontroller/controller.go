@@ -33,7 +33,6 @@ type Config struct {
 	Cluster  *cluster.Cache
 	Fence    *control.Fence
 	Dialer   peers.Dialer
-	Peers    cluster.Client // asks other brokers where their logs end
 	Health   *liveness.Monitor
 	Settings func() *config.Server
 	// PrepareTransfer is called before a leader is moved by plan.
@@ -56,7 +55,6 @@ type Controller struct {
 	cluster  *cluster.Cache
 	fence    *control.Fence
 	dialer   peers.Dialer
-	peers    cluster.Client
 	health   *liveness.Monitor
 	settings func() *config.Server
 	logger   *slog.Logger
@@ -77,7 +75,7 @@ func New(c Config) *Controller {
 	return &Controller{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events,
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), topics: c.Topics, cluster: c.Cluster, fence: c.Fence,
-		dialer: c.Dialer, peers: c.Peers, health: c.Health, settings: c.Settings, logger: c.Logger,
+		dialer: c.Dialer, health: c.Health, settings: c.Settings, logger: c.Logger,
 		prepareTransfer: c.PrepareTransfer, bumpEpochs: c.UncleanStart,
 	}
 }

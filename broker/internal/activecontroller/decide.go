@@ -96,6 +96,11 @@ func (t *term) commit(ctx context.Context, decisions []decision) error {
 	changes := make([]controller.PartitionChange, len(decisions))
 	for i := range decisions {
 		changes[i] = decisions[i].PartitionChange
+		if len(changes[i].Next.ELR) > 0 {
+			if err := t.vouchForELRs(ctx); err != nil {
+				return err
+			}
+		}
 	}
 	if err := t.control.ChangePartitions(ctx, changes); err != nil {
 		return err

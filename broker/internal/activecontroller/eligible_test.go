@@ -13,6 +13,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/meta"
 )
 
 // In these tests broker 0 is the controller and has no replica, so that all replicas can stop.
@@ -138,4 +139,21 @@ func TestRestoredLastLeaderLosesToABetterLog(t *testing.T) {
 	c.waitForLeader(2, "first", "second")
 	kafkatest.WaitFor(t, func() bool { return slices.Contains(c.State("a", 0).ISR, 1) })
 	c.wantUncleanElections(0)
+}
+
+func TestELRSurvivesOnlyControllersThatMaintainIt(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, []int32{1, 2}, "min.insync.replicas", "2")
+	c.stop(2, 1)
+	c.waitForState("-1 [1] [2]")
+	c.Brokers[0].Stop()
+	c.start(0)
+	c.waitForState("-1 [1] [2]")
+
+	epoch, _ := c.active().Epoch()
+	c.Brokers[0].Stop()
+	electedKafka := meta.SetOp(meta.ControllerEpochPath, meta.EncodeEpoch(epoch+1), meta.AnyVersion)
+	brokertest.Must(t, c.ZooKeeper.Multi(t.Context(), electedKafka))
+	c.start(0)
+	c.waitForState("-1 [1] []")
 }

@@ -22,11 +22,14 @@ type term struct {
 	*Controller
 	epoch     int32
 	announcer *peers.Announcer
+	peers     cluster.Client // asks other brokers where their logs end
 	// live is the latest reading of the brokers. Clients and brokers hear of it once the leaders follow it.
 	live atomic.Pointer[cluster.Snapshot]
 	// legacy are the brokers whose latest known registration lacks election.Capability.
 	legacy atomic.Pointer[[]int32]
 
+	// vouched says that meta.ELREpochPath has the epoch of this term.
+	vouched atomic.Bool
 	// sawOffline says that a replica has been reported offline.
 	sawOffline atomic.Bool
 
@@ -53,7 +56,7 @@ type term struct {
 
 func newTerm(c *Controller) *term {
 	t := &term{
-		Controller: c, epoch: c.control.Epoch(),
+		Controller: c, epoch: c.control.Epoch(), peers: cluster.NewClient(c.cluster, c.dialer),
 		backlog: map[string]*work{}, removed: map[string]map[replicaID]bool{},
 		completing: map[logdir.TopicPartition]bool{}, toolJobs: map[string]*toolJob{},
 		comparisons: map[logdir.TopicPartition]*comparison{}, unsent: map[int32][]*inquiry{},
@@ -144,6 +147,9 @@ func (t *term) loadAndElectAll(ctx context.Context) ([]controller.Topic, error) 
 	if err != nil {
 		return nil, fmt.Errorf("reading the topics: %w", err)
 	}
+	if err := t.distrustForeignELRs(ctx, stored); err != nil {
+		return nil, fmt.Errorf("checking the eligible leader replicas: %w", err)
+	}
 	if t.bumpEpochs {
 		if err := t.control.BumpLeaderEpochs(ctx, stored); err != nil {
 			return nil, fmt.Errorf("beginning new leader epochs: %w", err)
@@ -160,6 +166,7 @@ func (t *term) end() {
 	t.term.Store(nil)
 	t.cancel()
 	t.running.Wait()
+	t.peers.Close()
 	t.mu.Lock()
 	for _, stop := range t.watches {
 		stop()
