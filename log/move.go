@@ -307,7 +307,7 @@ func (m *Move) complete(ctx context.Context) (segments, error) {
 			return nil, err
 		}
 	}
-	if err := m.writeEpochs(); err != nil {
+	if err := errors.Join(m.writeEpochs(), m.copyFile(rebuildMark)); err != nil {
 		return nil, err
 	}
 	base := old.active().base

@@ -138,3 +138,20 @@ func TestALongHistoryOfPurgesOnlyErrsUpwards(t *testing.T) {
 		}
 	}
 }
+
+func TestAMoveKeepsTheNeedForARebuild(t *testing.T) {
+	mem := newFS(t)
+	o, l, _ := movable(t, mem)
+	defer l.Abandon()
+	f, move := l.Follow(math.MaxInt32), l.NewMove(futureDir)
+	must(t, move.Copy(t.Context()))
+	must(t, f.SetNeedsRebuild(true))
+	must(t, move.Finish(t.Context(), nil, promotion(mem)))
+
+	o.FS, o.Dir = mem.CrashClone(rng(1), crashfs.LoseAll()), movedDir
+	moved := mustOpen(t, o)
+	defer moved.Abandon()
+	if !moved.NeedsRebuild() {
+		t.Error("after a power cut, the moved log no longer knows that it may lack records")
+	}
+}
