@@ -27,6 +27,10 @@ func (l *Log) writeBatches(offset int64) error {
 	if len(list) == 0 {
 		return nil
 	}
+	epoch := l.epochBefore(offset)
+	for i := range list {
+		list[i].CoordinatorEpoch = epoch // the format has no field for a leader epoch, and this one is free
+	}
 	return writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), producer.EncodeEntries(nil, list))
 }
 
@@ -42,7 +46,22 @@ func (l *Log) restoreBatches(offset int64) {
 		l.logger.Warn("the producers' recent batches cannot be read; retries are looked up in the log instead",
 			"file", path, "error", err)
 	}
+	// Kafka leaves the file in place when it truncates the log. It may then write a snapshot at the same offset, in which
+	// a producer has the same last batch although its earlier ones have moved. Only the leader epoch shows that.
+	if epoch := l.epochBefore(offset); len(list) > 0 && epoch >= 0 && list[0].CoordinatorEpoch != epoch {
+		return
+	}
 	l.producers.RestoreBatches(list)
+}
+
+// epochBefore returns the leader epoch of the last record below offset, or -1 if it is not known, as after retention
+// has deleted that record.
+func (l *Log) epochBefore(offset int64) int32 {
+	list := l.epochs().truncateEnd(offset)
+	if len(list) == 0 || offset <= l.StartOffset() {
+		return -1
+	}
+	return list[len(list)-1].Epoch
 }
 
 // backfill searches the log backwards for the batch that b may repeat, and adds the batches of its producer to the

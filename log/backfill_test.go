@@ -161,6 +161,7 @@ func TestStaleBatchesFile(t *testing.T) {
 	stale := l.producers.Batches()
 	for i := range stale {
 		stale[i].LastOffset++
+		stale[i].CoordinatorEpoch = l.epochBefore(l.EndOffset())
 	}
 	must(t, writeFile(o.FS, path, producer.EncodeEntries(nil, stale)))
 	must(t, writeFile(o.FS, filepath.Join(testDir, fileName(7, batchesExt)), nil))
@@ -169,6 +170,35 @@ func TestStaleBatchesFile(t *testing.T) {
 	r.retry(t, l)
 	if got := batchesFiles(t, o.FS, testDir); !slices.Equal(got, []string{path}) {
 		t.Errorf("files after the start: %v", got)
+	}
+}
+
+// Kafka has truncated the log, and a new leader has accepted the same batches in another order. The snapshot is the same.
+func TestBatchesFileOfATruncatedLog(t *testing.T) {
+	numbered := func(seq int32) []byte {
+		return batchOf(t, 1, 10, 1000, batch.Options{Producer: &batch.Producer{ID: 9, Sequence: seq}})
+	}
+	other := func() []byte { return batchOf(t, 1, 10, 1000, batch.Options{}) }
+	write := func(epoch int32, batches ...[]byte) Options {
+		o := options(newFS(t))
+		l := mustOpen(t, o)
+		for _, b := range batches {
+			_, err := appendTo(l, b, epoch)
+			must(t, err)
+		}
+		must(t, l.Close())
+		return reopened(o, l, true)
+	}
+	old := write(0, numbered(0), numbered(1), other(), numbered(2))
+	o := write(1, numbered(0), other(), numbered(1), numbered(2))
+	path := filepath.Join(testDir, fileName(4, batchesExt))
+	stale, err := vfs.ReadFile(old.FS, path, maxSnapshotFile)
+	must(t, err)
+	must(t, writeFile(o.FS, path, stale))
+	l := mustOpen(t, o)
+	defer l.Abandon()
+	if a, err := appendTo(l, numbered(1), 1); err != nil || !a.Duplicate || a.BaseOffset != 2 {
+		t.Errorf("the retry got %+v, %v, want a duplicate at 2", a, err)
 	}
 }
 
