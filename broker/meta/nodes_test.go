@@ -21,6 +21,11 @@ func TestNodesAsKafka(t *testing.T) {
 		{"state", PartitionState{ControllerEpoch: 1, Leader: 1, Version: 1, LeaderEpoch: 0, ISR: []int32{1}},
 			func(b []byte) (any, error) { return DecodePartitionState(b) },
 			`{"controller_epoch":1,"leader":1,"version":1,"leader_epoch":0,"isr":[1]}`},
+		{"state with gregor's fields", PartitionState{Leader: -1, Version: 1, LeaderEpoch: 6, ISR: []int32{1},
+			ELR: []int32{2}, LastKnownELR: []int32{3}, Unverified: []int32{1, 2}, UncleanEpoch: new(int32(4))},
+			func(b []byte) (any, error) { return DecodePartitionState(b) },
+			`{"controller_epoch":0,"leader":-1,"version":1,"leader_epoch":6,"isr":[1],"gregor_elr":[2],` +
+				`"gregor_last_known_elr":[3],"gregor_unverified":[1,2],"gregor_unclean_epoch":4}`},
 		{"controller", ControllerNode{Broker: 1, Timestamp: 1796078724207},
 			func(b []byte) (any, error) { return DecodeController(b) },
 			`{"version":2,"brokerid":1,"timestamp":"1796078724207","kraftControllerEpoch":-1}`},

@@ -10,12 +10,18 @@ import (
 	"gregor/compat/harness"
 )
 
-func TestFormat2(t *testing.T) {
+// unpack returns a directory with the content of a format's data.zip.
+func unpack(t *testing.T, format string) string {
 	root := t.TempDir()
-	stored, err := zip.OpenReader(testdata("format2", "data.zip"))
+	stored, err := zip.OpenReader(testdata(format, "data.zip"))
 	check(t, err)
 	defer stored.Close()
 	check(t, os.CopyFS(root, stored))
+	return root
+}
+
+func TestFormat2(t *testing.T) {
+	root := unpack(t, "format2")
 	want := func(output string, args ...string) {
 		t.Helper()
 		if code, got := harness.RunArgs(t, harness.Binary(t), args, time.Minute); code != 0 || got != output {

@@ -1,7 +1,6 @@
 package promises
 
 import (
-	"archive/zip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,11 +13,7 @@ import (
 // The node is not started, because it would call the address that it had. TestFormat3 of the package
 // broker/internal/quorum/store starts it on a network in memory, and compares the whole tree.
 func TestFormat3(t *testing.T) {
-	root := t.TempDir()
-	stored, err := zip.OpenReader(testdata("format3", "data.zip"))
-	check(t, err)
-	defer stored.Close()
-	check(t, os.CopyFS(root, stored))
+	root := unpack(t, "format3")
 	dir := filepath.Join(root, "data")
 	want := func(output string, args ...string) {
 		t.Helper()

@@ -38,14 +38,19 @@ func dump(t *testing.T, tree meta.Tree, at string) []string {
 	return lines
 }
 
-// Raft resumes on the stored directory. The network is in memory, because the fixture has the address of its node.
-func TestFormat3(t *testing.T) {
+// unpack returns a directory with the content of a fixture's data.zip.
+func unpack(t *testing.T, fixture string) string {
 	stored, err := zip.OpenReader(filepath.Join(fixture, "data.zip"))
 	check(t, err)
 	defer stored.Close()
 	root := t.TempDir()
 	check(t, os.CopyFS(root, stored))
-	dir := filepath.Join(root, "data")
+	return root
+}
+
+// Raft resumes on the stored directory. The network is in memory, because the fixture has the address of its node.
+func TestFormat3(t *testing.T) {
+	dir := filepath.Join(unpack(t, fixture), "data")
 	contents, err := store.ReadOffline(dir)
 	check(t, err)
 	got := dump(t, contents.Machine.ReadOnly(), "/")
