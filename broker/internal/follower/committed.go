@@ -13,8 +13,9 @@ import (
 type Arbiter interface {
 	// MayDiscard reports whether the committed records from offset on may go, which the leader under leaderEpoch lacks.
 	MayDiscard(ctx context.Context, p *replica.Partition, leaderEpoch int32, offset int64) (bool, error)
-	// OutdateCopies makes a restore of any existing copy of this broker's directories noticeable.
-	OutdateCopies(ctx context.Context) error
+	// OutdateCopies makes a restore of any existing copy of this broker's directories noticeable, and of a copy of the
+	// partition alone that ends in one of the leader epochs that it has discarded.
+	OutdateCopies(ctx context.Context, id logdir.TopicPartition, discarded []int32) error
 }
 
 // disputeError describes committed records that a replica keeps against its leader.
@@ -57,8 +58,8 @@ func (f *fetcher) checkTruncation(ctx context.Context, p *partition, offset, lea
 // outdateCopies follows the rare truncation that makes room for records of an older epoch than those that went. A copy
 // of the log from before would win a comparison with the logs that have these records, so the partition confirms none
 // of them until such a copy can be recognized.
-func (f *fetcher) outdateCopies(ctx context.Context) error {
-	for f.Arbiter.OutdateCopies(ctx) != nil {
+func (f *fetcher) outdateCopies(ctx context.Context, p *partition, discarded []int32) error {
+	for f.Arbiter.OutdateCopies(ctx, p.ID(), discarded) != nil {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -66,6 +67,21 @@ func (f *fetcher) outdateCopies(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// epochsFrom returns the leader epochs that begin at offset or later, which a truncation to offset discards whole.
+func (p *partition) epochsFrom(offset int64) (epochs []int32) {
+	for epoch := p.lastEpoch(); epoch > 0; {
+		earlier, start, ok := p.Log.EpochEnd(epoch - 1)
+		if !ok || start < offset {
+			break
+		}
+		if epochs = append(epochs, epoch); start == p.Log.StartOffset() {
+			break
+		}
+		epoch = earlier
+	}
+	return epochs
 }
 
 // Problem describes a replica that keeps committed records which its leader lacks, with the way out. It returns nil if

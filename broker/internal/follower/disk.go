@@ -79,6 +79,7 @@ func (f *fetcher) truncateBelow(ctx context.Context, p *partition, offset, leade
 		if err := f.checkTruncation(ctx, p, offset, leaderEnd); err != nil {
 			return err
 		}
+		discarded := p.epochsFrom(offset)
 		if err := f.cut(p, offset); err != nil {
 			return fmt.Errorf("truncating to offset %d: %w", offset, err)
 		}
@@ -88,7 +89,7 @@ func (f *fetcher) truncateBelow(ctx context.Context, p *partition, offset, leade
 			return fmt.Errorf("the leader reports a divergence after offset %d, where the log ends", offset)
 		}
 		if p.Log.EndOffset() < min(end, leaderEnd) {
-			return f.outdateCopies(ctx)
+			return f.outdateCopies(ctx, p, discarded)
 		}
 		return nil
 	})

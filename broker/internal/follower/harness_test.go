@@ -59,7 +59,7 @@ func (a *arbiter) MayDiscard(context.Context, *replica.Partition, int32, int64) 
 	return a.unclean.Load(), nil
 }
 
-func (a *arbiter) OutdateCopies(context.Context) error {
+func (a *arbiter) OutdateCopies(context.Context, logdir.TopicPartition, []int32) error {
 	a.outdated.Add(1)
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/election"
 	"gregor/broker/internal/replica"
+	"gregor/log/logdir"
 )
 
 // errSuperseded makes a follower ask again, by which time it has heard of the next leader.
@@ -69,5 +70,9 @@ func (r *Repairer) leaderEnd(ctx context.Context, p *replica.Partition, leader, 
 	return 0, fmt.Errorf("broker %d does not report the end of %s", leader, p.ID())
 }
 
-// OutdateCopies makes a restore of any existing copy of this broker's directories noticeable.
-func (r *Repairer) OutdateCopies(ctx context.Context) error { return r.runs.begin(ctx) }
+// OutdateCopies makes a restore of any existing copy of this broker's directories noticeable, and of a copy of the
+// partition alone that ends in one of the leader epochs that it has discarded.
+func (r *Repairer) OutdateCopies(ctx context.Context, id logdir.TopicPartition, discarded []int32) error {
+	r.runs.noteDiscarded(id, discarded)
+	return r.runs.begin(ctx)
+}

@@ -98,7 +98,14 @@ func (c cluster) wantRepaired(values ...string) {
 	c.T.Helper()
 	c.WaitForISR(topic, 0, c.replicas...)
 	for _, id := range c.replicas {
-		if got := kafkatest.Values(c.T, c.read(id), 0); !slices.Equal(got, values) {
+		var got []string
+		segments, _ := filepath.Glob(filepath.Join(c.dir(id), "*.log")) // the pattern is valid
+		for _, segment := range segments {
+			data, err := os.ReadFile(segment)
+			brokertest.Must(c.T, err)
+			got = append(got, kafkatest.Values(c.T, data, 0)...)
+		}
+		if !slices.Equal(got, values) {
 			c.T.Fatalf("broker %d has %q, want %q", id, got, values)
 		}
 	}

@@ -109,16 +109,44 @@ func TestRestoreOfOneLogDirectory(t *testing.T) {
 	c.wantRepaired("first", "second")
 }
 
+// produceUncommitted writes with acks=1 to a leader whose ISR is too small to commit.
+func (c cluster) produceUncommitted(leader int32, value string) {
+	c.T.Helper()
+	c.Leader(topic, 0)
+	records := kafkatest.Batch(c.T, batch.None, kafkatest.NewRecord("key", value, kafkatest.NowMillis()))
+	resp := kafkatest.Do[*kmsg.ProduceResponse](c.Brokers[leader].Dial(), 7, kafkatest.ProduceRequest(topic, 0, 1, records))
+	if code := resp.Topics[0].Partitions[0].ErrorCode; code != 0 {
+		c.T.Fatalf("producing with acks=1: error %d", code)
+	}
+}
+
+// The copy ends with a later epoch than the committed log, so it would win a comparison. No checkpoint knows better.
+func TestRestoreOfAPartitionWithADiscardedEpochAfterACrash(t *testing.T) {
+	c := startClusterWith(t, []int32{0, 1}, "min.insync.replicas", "2")
+	c.leave(0, (*brokertest.Broker).Stop)
+	c.produceUncommitted(1, "third")
+	c.Brokers[1].Stop()
+	c.start(0)
+	electUncleanly(c) // it is eligible, so this only ends the wait for the other
+	c.produceUncommitted(0, "stale")
+	c.Brokers[0].Stop()
+	restore := c.backUp(c.dir(0))
+	c.start(1)
+	electUncleanly(c)
+	c.Leader(topic, 0)
+	c.start(0)
+	c.wantRepaired("first", "second", "third")
+	c.killAll()
+	restore()
+	c.start(0, 1)
+	c.wantRepaired("first", "second", "third")
+}
+
 // The copy is as long as the log that it replaces, so the checkpoints fit it.
 func TestRestoreOfAPartitionWhoseTailWasTruncatedSince(t *testing.T) {
 	c := startClusterWith(t, []int32{0, 1}, "min.insync.replicas", "2")
 	c.leave(1, (*brokertest.Broker).Stop)
-	leader := c.Brokers[0].Dial()
-	records := kafkatest.Batch(t, batch.None, kafkatest.NewRecord("key", "stale", kafkatest.NowMillis()))
-	request := kafkatest.ProduceRequest(topic, 0, 1, records)
-	if code := kafkatest.Do[*kmsg.ProduceResponse](leader, 7, request).Topics[0].Partitions[0].ErrorCode; code != 0 {
-		t.Fatalf("producing with acks=1: error %d", code)
-	}
+	c.produceUncommitted(0, "stale")
 	c.Brokers[0].Stop()
 	restore := c.backUp(c.dir(0))
 	c.start(1)

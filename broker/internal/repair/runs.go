@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -39,6 +40,9 @@ type stamp struct {
 	// Epochs has the leader epoch of each partition's last record when the run ended. The checkpoints show a partition
 	// that was replaced by a shorter copy, and this shows one whose last records have been truncated since.
 	Epochs map[string]int32 `json:"epochs,omitempty"`
+	// Discarded has the leader epochs that a partition has truncated in favour of records of earlier ones. After a
+	// crash, nothing else shows that a log which ends in one of them is an old copy.
+	Discarded map[string][]int32 `json:"discarded,omitempty"`
 }
 
 // runs numbers the runs of a broker, in its log directories and in the metadata. The files of an old copy are
@@ -53,10 +57,13 @@ type runs struct {
 	stamps map[string]stamp // by log directory
 	latest int64            // the highest number in the directories and the metadata
 	begun  bool
+	// discarded goes into the stamp of every directory, because a partition can move.
+	discarded map[string][]int32
 }
 
 func newRuns(c *Config, nodeID int32) *runs {
-	return &runs{config: c, path: runsPath + "/" + strconv.Itoa(int(nodeID)), stamps: map[string]stamp{}}
+	return &runs{config: c, path: runsPath + "/" + strconv.Itoa(int(nodeID)), stamps: map[string]stamp{},
+		discarded: map[string][]int32{}}
 }
 
 // examine compares the directories with the metadata, which must be up to date. Only the first success counts, because
@@ -93,6 +100,12 @@ func (r *runs) examine(ctx context.Context) error {
 			r.evidence[p.ID()] = e
 			if e == election.Current {
 				r.evidence[p.ID()] = s.judgeLog(p)
+			}
+			if epochs := s.Discarded[p.ID().String()]; epochs != nil {
+				r.discarded[p.ID().String()] = epochs
+				if e == election.Unproven && slices.Contains(epochs, lastRecordEpoch(p.Log())) {
+					r.evidence[p.ID()] = election.Lost
+				}
 			}
 		}
 		if s.Directory == "" {
@@ -133,6 +146,15 @@ func (r *runs) of(id logdir.TopicPartition) election.Evidence {
 	return election.Unproven
 }
 
+// noteDiscarded has the next begin record that a partition has discarded these leader epochs.
+func (r *runs) noteDiscarded(id logdir.TopicPartition, epochs []int32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := slices.Concat(r.discarded[id.String()], epochs)
+	slices.Sort(all)
+	r.discarded[id.String()] = slices.Compact(all)
+}
+
 // begin starts a new run, after which every earlier copy of the directories is outdated. They are written before the
 // metadata, so that a crash in between makes none of them look like such a copy.
 func (r *runs) begin(ctx context.Context) error {
@@ -141,7 +163,7 @@ func (r *runs) begin(ctx context.Context) error {
 	r.latest, r.begun = r.latest+1, true
 	number := strconv.FormatInt(r.latest, 10)
 	for dir, s := range r.stamps {
-		r.write(dir, stamp{Directory: s.Directory, Run: r.latest})
+		r.write(dir, stamp{Directory: s.Directory, Run: r.latest, Discarded: r.discarded})
 	}
 	return r.config.Metadata.UpdateConfig(ctx, r.path, func(keys map[string]string, store controller.StoreConfig) error {
 		keys[latestKey] = number
