@@ -216,6 +216,11 @@ func (st *status) judge(c *topology.Cluster) {
 	}
 	for _, p := range st.Offline {
 		members := slices.Concat(p.ISR, p.ELR)
+		if len(members) == 1 && c.IsUp(members[0]) && p.Leader < 0 {
+			problem("broker %d runs but does not lead %v, of which it is the only in-sync replica; if its log says that "+
+				"the replica is damaged or an old copy, run gregor cluster elect --unclean for each offline topic", members[0], p.ID)
+			break
+		}
 		if i := slices.IndexFunc(members, c.IsUp); i >= 0 && p.Leader < 0 && len(members) > 1 {
 			problem("broker %d runs but does not lead %v; if it did not stop cleanly, its log must first be compared "+
 				"with that of another of the brokers %v", members[i], p.ID, members)
