@@ -259,7 +259,12 @@ func TestDecisionThatTimedOutStands(t *testing.T) {
 
 	l.replicate(txnLog, 0)
 	kafkatest.WantCode(t, "abort", p.End(false), kerr.InvalidTxnState)
-	kafkatest.WantCode(t, "commit again", p.End(true), nil)
+	stored := l.log(txnLog, 0).EndOffset()
+	again := l.Call(4, endRequest(p, true))
+	kafkatest.WaitFor(t, func() bool { return l.log(txnLog, 0).EndOffset() > stored })
+	again.WantWaiting("the coordinator has not shown that it still leads")
+	l.replicate(txnLog, 0)
+	l.want("commit again", again, nil)
 	if epoch := l.log("t", 0).Producers()[0].CoordinatorEpoch; epoch != 3 || l.LastStable("t", 0) != 2 {
 		t.Errorf("coordinator epoch %d, last stable offset %d", epoch, l.LastStable("t", 0))
 	}
