@@ -22,8 +22,6 @@ type Config struct {
 	ClientID string
 	TLS      *tls.Config
 	SASL     sasl.Mechanism
-	// TrustWarning names the certificates of the trust store that are not trusted, if any. It is nil without TLS.
-	TrustWarning func() string
 }
 
 // Protocol returns the value of security.protocol.
@@ -58,7 +56,6 @@ func Read(path string) (Config, error) {
 		if c.TLS, err = f.tlsConfig(); err != nil {
 			return Config{}, err
 		}
-		c.TrustWarning = f.trustWarning
 	}
 	if strings.HasPrefix(protocol, "SASL") {
 		c.SASL, err = f.mechanism()

@@ -20,5 +20,3 @@ func (f file) tlsConfig() (*tls.Config, error) {
 	}
 	return nil, f.errorf(wrong.Key, "%s", wrong.Problem)
 }
-
-func (f file) trustWarning() string { return broker.ClientTrustWarning(f.Values) }

@@ -1,7 +1,6 @@
 package connect
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -27,8 +26,9 @@ const waitingNode = "a node that waits for the rest of its cluster serves no cli
 // explainConnect adds the likely fix to the error of the first request.
 func (o *Options) explainConnect(err error) error {
 	if fix := securityFix(err); fix != "" {
-		if errors.As(err, new(x509.UnknownAuthorityError)) && o.config.TrustWarning != nil {
-			fix = cmp.Or(o.config.TrustWarning(), fix)
+		if errors.As(err, new(x509.UnknownAuthorityError)) {
+			fix += "; in a PKCS12 or JKS store, an authority that is not marked as trusted is ignored, so add it with " +
+				"keytool -importcert"
 		}
 		return fmt.Errorf("cannot connect to %v: %w; %s", o.servers(), err, fix)
 	}

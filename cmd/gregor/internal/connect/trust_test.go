@@ -14,7 +14,7 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 )
 
-func TestRefusedBrokerNamesTheIgnoredCertificate(t *testing.T) {
+func TestRefusedBrokerExplainsIgnoredCertificates(t *testing.T) {
 	server := httptest.NewTLSServer(nil) // the handshake is as far as the client gets
 	defer server.Close()
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
@@ -28,7 +28,7 @@ func TestRefusedBrokerNamesTheIgnoredCertificate(t *testing.T) {
 	file := clitest.WriteFile(t, "security.protocol=SSL\nssl.truststore.location="+clitest.WriteFile(t, string(store)))
 	o := Options{Servers: []string{server.Listener.Addr().String()}, ConfigFile: file, Timeout: time.Minute}
 	_, err = o.Client(t.Context())
-	for _, want := range []string{server.Certificate().Subject.String(), "not marked as trusted", "keytool -importcert"} {
+	for _, want := range []string{"not marked as trusted", "keytool -importcert"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
