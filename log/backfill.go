@@ -46,8 +46,8 @@ func (l *Log) restoreBatches(offset int64) {
 		l.logger.Warn("the producers' recent batches cannot be read; retries are looked up in the log instead",
 			"file", path, "error", err)
 	}
-	// Kafka leaves the file in place when it truncates the log. It may then write a snapshot at the same offset, in which
-	// a producer has the same last batch although its earlier ones have moved. Only the leader epoch shows that.
+	// Kafka leaves the file in place when it truncates the log. It may then write a snapshot at the same offset, in
+	// which a producer has the same last batch although its earlier ones have moved. Only the leader epoch shows that.
 	if epoch := l.epochBefore(offset); len(list) > 0 && epoch >= 0 && list[0].CoordinatorEpoch != epoch {
 		return
 	}

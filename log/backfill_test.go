@@ -173,7 +173,8 @@ func TestStaleBatchesFile(t *testing.T) {
 	}
 }
 
-// Kafka has truncated the log, and a new leader has accepted the same batches in another order. The snapshot is the same.
+// Kafka has truncated the log, and a new leader has accepted the same batches in another order. The snapshot is the
+// same.
 func TestBatchesFileOfATruncatedLog(t *testing.T) {
 	numbered := func(seq int32) []byte {
 		return batchOf(t, 1, 10, 1000, batch.Options{Producer: &batch.Producer{ID: 9, Sequence: seq}})

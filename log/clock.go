@@ -43,8 +43,8 @@ func (s *segment) writtenMs() (int64, error) {
 	return s.fileTime()
 }
 
-// correctFileTime gives the active segment the cluster's time if it has no timestamps and the machine's clock is behind.
-// Otherwise it would look old as soon as that clock is set. Log.mu must be held.
+// correctFileTime gives the active segment the cluster's time if it has no timestamps and the machine's clock is
+// behind. Otherwise it would look old as soon as that clock is set. Log.mu must be held.
 func (s *segment) correctFileTime() {
 	l := s.log
 	setter, ok := l.fs.(vfs.ModTimeSetter)

@@ -30,8 +30,8 @@
 // finds the disk full tries Log.mu of other logs to trim them. paddedSegments.mu is a leaf.
 //
 // Compaction (clean*.go, package compact) reads and writes without a lock; its swap is a change of files like a deletion. It keeps offsets, so that
-// there are gaps between batches and at the ends of segments. Purged tells a replica whether it has missed a tombstone or a marker, and a
-// Rebuild replaces its log if so. purges.mu is a leaf.
+// there are gaps between batches and at the ends of segments. Purged tells a replica whether it has missed a tombstone
+// or a marker, and a Rebuild replaces its log if so. purges.mu is a leaf.
 //
 // Goroutines: none. The committer (package commit) calls BeginSync and EndSync on its own goroutines.
 package log

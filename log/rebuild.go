@@ -76,7 +76,8 @@ func (l *Log) discardRebuild() error {
 }
 
 // Install durably replaces the records of the log with those of the copy, which must not end before the log does. The
-// log's recovery point and high watermark therefore stay valid. The caller checkpoints the log start, which may be lower.
+// log's recovery point and high watermark therefore stay valid. The caller checkpoints the log start, which may be
+// lower.
 func (r *Rebuild) Install() error {
 	l := r.owner.log
 	if err := r.Log.Close(); err != nil {

@@ -138,10 +138,11 @@ type Config struct {
 	MaxFrame int32
 	// QueuedBytes bounds the bytes of request buffers over all connections (queued.max.request.bytes), 256 MiB. What counts is the memory that
 	// a frame holds, which is at most five times what arrived of it, or the size of the largest frame (up to 32 MiB) that its connection
-	// has sent before, or all of it for the one frame that may exceed the bound; while it is handled, 32 times its size for one above 64 KiB that carries no records. Requests up to 16 KiB do not count.
-	// When the bytes are used up larger frames wait, first come, first served, but for one at a time that may exceed the bound until it
-	// was handled. So memory is bounded by QueuedBytes and one frame, and a frame larger than QueuedBytes passes. While others wait, a sender
-	// that stalls in the middle of a frame is closed.
+	// has sent before, or all of it for the one frame that may exceed the bound; while it is handled, 32 times its size
+	// for one above 64 KiB that carries no records. Requests up to 16 KiB do not count. When the bytes are used up
+	// larger frames wait, first come, first served, but for one at a time that may exceed the bound until it was
+	// handled. So memory is bounded by QueuedBytes and one frame, and a frame larger than QueuedBytes passes. While
+	// others wait, a sender that stalls in the middle of a frame is closed.
 	QueuedBytes int64
 	// MaxDecodedBytes is the most that the decoded or converted form of one request may count for QueuedBytes. A larger
 	// request ends its connection before its body is read. 0 is no limit.

@@ -13,11 +13,12 @@
 //
 // Buffers: a frame lives in a pooled buffer that belongs to the connection until Handle returned: whoever wants to keep bytes longer
 // copies them. Buffers grow with the bytes that arrive. Those of all frames being received or handled are bounded by Config.QueuedBytes and
-// one frame (see package budget for why that holds, and why frames that wait for memory do not wait for ever), apart from the chunk of 16 KiB that a
-// connection may read into: requests that fit it never wait for memory. What a frame only announces is not counted and hinders nobody.
-// An idle connection holds no buffer. Answers are built in pooled buffers; file sections go out by sendfile on plain TCP on Linux
-// and by a pooled copy elsewhere or when they are small. A section may also be a Stream, whose bytes are made on the connection's goroutine
-// while they are sent: it holds one piece at a time.
+// one frame (see package budget for why that holds, and why frames that wait for memory do not wait for ever), apart
+// from the chunk of 16 KiB that a connection may read into: requests that fit it never wait for memory. What a frame
+// only announces is not counted and hinders nobody. An idle connection holds no buffer. Answers are built in pooled
+// buffers; file sections go out by sendfile on plain TCP on Linux and by a pooled copy elsewhere or when they are
+// small. A section may also be a Stream, whose bytes are made on the connection's goroutine while they are sent: it
+// holds one piece at a time.
 //
 // Protection: a listener may have TLS, a login or both (see [Protection]). The package knows no SASL mechanism and no
 // principal. It asks the connection's [Session] before it parses a request, and limits the time, the frames and the

@@ -43,8 +43,9 @@ type Partition struct {
 	// Unverified are members of the ISR or ELR whose brokers cannot prove that their logs are current. They lead only
 	// after a comparison with the log of another member.
 	Unverified []int32
-	// UncleanEpoch is the latest leader epoch that began with an unclean election, or may have: Apache Kafka and earlier
-	// releases keep no such record. All later elections were clean. It is not kept for a partition with one replica.
+	// UncleanEpoch is the latest leader epoch that began with an unclean election, or may have: Apache Kafka and
+	// earlier releases keep no such record. All later elections were clean. It is not kept for a partition with one
+	// replica.
 	UncleanEpoch int32
 }
 

@@ -102,7 +102,8 @@ type PartitionState struct {
 	// LeaderRecoveryState is 1 from an unclean election until the leader reports its recovery (KIP-704).
 	LeaderRecoveryState int8 `json:"leader_recovery_state,omitempty"`
 
-	// The remaining fields are gregor's own; see controller.Partition. Kafka ignores them, and drops them when it writes.
+	// The remaining fields are gregor's own; see controller.Partition. Kafka ignores them, and drops them when it
+	// writes.
 	ELR          []int32 `json:"gregor_elr,omitempty"`
 	LastKnownELR []int32 `json:"gregor_last_known_elr,omitempty"`
 	Unverified   []int32 `json:"gregor_unverified,omitempty"`

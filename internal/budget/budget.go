@@ -63,8 +63,8 @@ func (b *Budget) Try(w *Waiter, n int64) bool {
 
 // Acquire reserves n bytes, or queues w and returns false; w.Wake is called when the bytes were granted.
 //
-// No grant is lost between acquire and release: acquire raises waiting before it looks at used for the last time, release lowers
-// used before it looks at waiting. Whichever comes second sees the other.
+// No grant is lost between acquire and release: acquire raises waiting before it looks at used for the last time,
+// release lowers used before it looks at waiting. Whichever comes second sees the other.
 func (b *Budget) Acquire(w *Waiter, n int64) bool {
 	if b.Try(w, n) {
 		return true
@@ -81,7 +81,8 @@ func (b *Budget) Acquire(w *Waiter, n int64) bool {
 	return false
 }
 
-// admit reserves n bytes for w, which is the first in line. If they are not left and no request is favored, w is from now on. mu is held.
+// admit reserves n bytes for w, which is the first in line. If they are not left and no request is favored, w is from
+// now on. mu is held.
 func (b *Budget) admit(w *Waiter, n int64) bool {
 	if b.take(n) {
 		return true
@@ -126,8 +127,8 @@ func (b *Budget) Granted(w *Waiter) bool {
 	return granted
 }
 
-// Leave ends what w has to do with the budget: it waits no more, gives back what it was granted and does not know of, and is not favored any
-// more. What it did know of must have been released before.
+// Leave ends what w has to do with the budget: it waits no more, gives back what it was granted and does not know of,
+// and is not favored any more. What it did know of must have been released before.
 func (b *Budget) Leave(w *Waiter) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -47,8 +47,8 @@ func TestBudget(t *testing.T) {
 	}
 }
 
-// TestBudgetUnderContention has requests that grow step by step, more than fit at once. All come to their end, and the bound holds: used is never
-// more than the limit and the favored request, here 100 and 171.
+// TestBudgetUnderContention has requests that grow step by step, more than fit at once. All come to their end, and the
+// bound holds: used is never more than the limit and the favored request, here 100 and 171.
 func TestBudgetUnderContention(t *testing.T) {
 	b := Budget{Limit: 100}
 	var most atomic.Int64

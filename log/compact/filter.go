@@ -23,8 +23,8 @@ type Rules struct {
 type LastBatch struct {
 	LastOffset int64 // -1: the producer has only a marker
 	Epoch      int16
-	// Reach is how far below LastOffset the oldest batch ends that the producer may still retry. Those batches stay too,
-	// so that a replica that copies the log recognizes the retry.
+	// Reach is how far below LastOffset the oldest batch ends that the producer may still retry. Those batches stay
+	// too, so that a replica that copies the log recognizes the retry.
 	Reach int64
 }
 
@@ -199,7 +199,8 @@ func (f *Filter) control(h *batch.Header, b []byte) (bool, error) {
 	return free, nil
 }
 
-// lastOfProducer says whether a batch has the state that its producer goes on from: the last sequences, or, where no records were seen since, the epoch.
+// lastOfProducer says whether a batch has the state that its producer goes on from: the last sequences, or, where no
+// records were seen since, the epoch.
 func (f *Filter) lastOfProducer(h *batch.Header) bool {
 	if h.ProducerID < 0 {
 		return false

@@ -10,7 +10,8 @@ import (
 
 // diskCache flushes the volatile write cache of a disk after syncfs, which can return with its writes still there:
 //
-//   - XFS only forces its log (xfs_fs_sync_fs). Overwriting allocated blocks may log nothing, and then nothing is flushed.
+//   - XFS only forces its log (xfs_fs_sync_fs). Overwriting allocated blocks may log nothing, and then nothing is
+//     flushed.
 //   - ext4 flushes in ext4_sync_fs, but without a journal sync_filesystem writes metadata blocks after that.
 //   - Btrfs needs no help: every completed write joins a transaction, whose commit flushes.
 //

@@ -45,8 +45,9 @@ func releaseAtLeast(release string, major, minor int) bool {
 	return gotMajor > major || gotMajor == major && gotMinor >= minor
 }
 
-// fsReportsSyncfs knows the file systems whose syncfs both writes everything and reports what failed. Not overlayfs (errors stay
-// with the layer below), not FUSE (the server is never told), not network file systems. See diskCache for the last step.
+// fsReportsSyncfs knows the file systems whose syncfs both writes everything and reports what failed. Not overlayfs
+// (errors stay with the layer below), not FUSE (the server is never told), not network file systems. See diskCache for
+// the last step.
 func fsReportsSyncfs(dir *os.File) bool {
 	var st unix.Statfs_t
 	if err := control(dir, func(fd int) error { return unix.Fstatfs(fd, &st) }); err != nil {

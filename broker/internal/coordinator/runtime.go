@@ -24,7 +24,8 @@ type Config struct {
 	Now func() time.Time
 	// Earliest returns how late it is at least. Stored state expires by it.
 	Earliest func() time.Time
-	// AwaitClock waits briefly for the first comparison of clocks. Nothing is loaded, and so nothing stamped, before it.
+	// AwaitClock waits briefly for the first comparison of clocks. Nothing is loaded, and so nothing stamped, before
+	// it.
 	AwaitClock func()
 	// CommitTimeout is how long a request waits for the followers of a partition.
 	CommitTimeout time.Duration

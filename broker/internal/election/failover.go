@@ -91,8 +91,8 @@ func (c Conditions) nextLeader(p controller.Partition, dropSilent bool) int32 {
 }
 
 // nextISR returns the members that stay under the leader of p. A suspected leader keeps its suspected followers,
-// because nothing says that it will be the first of them to return. Unverified members leave under a healthy leader, and
-// are verified by joining again.
+// because nothing says that it will be the first of them to return. Unverified members leave under a healthy leader,
+// and are verified by joining again.
 func (c Conditions) nextISR(p controller.Partition, dropSilent bool) []int32 {
 	leaderSuspected := c.status(p, p.Leader) <= Silent
 	return filter(p.ISR, func(id int32) bool {

@@ -90,7 +90,8 @@ func Compare(p controller.Partition, c Conditions) Comparison {
 // cleanLeader returns the member of the ISR or ELR that should lead a partition without a leader, or NoLeader.
 //
 // Every member should have all committed records, but one may have been restored from a backup, and only the last
-// leader has what it acknowledged with acks=1. So the best log wins. An unverified member needs another to compare with.
+// leader has what it acknowledged with acks=1. So the best log wins. An unverified member needs another to compare
+// with.
 func (c Conditions) cleanLeader(p controller.Partition) int32 {
 	candidates := c.cleanCandidates(p)
 	compared := described(candidates, c.Logs)

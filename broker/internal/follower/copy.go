@@ -14,8 +14,8 @@ import (
 
 // A gap in the leader's offsets may have held a tombstone or a transaction marker for records that this replica has. So
 // the fetcher never appends across one. It hands the partition to a copier, which asks the leader after every response
-// whether anything that it needs was purged. If so, or if the leader cannot tell, the copier rebuilds the replica beside
-// the old log, and replaces that only when the new one has all committed records.
+// whether anything that it needs was purged. If so, or if the leader cannot tell, the copier rebuilds the replica
+// beside the old log, and replaces that only when the new one has all committed records.
 
 // copiersPerLeader bounds the copiers of one fetcher, each of which has a connection and a buffer.
 const copiersPerLeader = 8
@@ -35,8 +35,8 @@ type copier struct {
 	rebuild    *log.Rebuild // nil until the first batch shows where it starts
 }
 
-// hasGap reports whether compaction may have removed something from records that are to follow the log end. A compressed
-// set of magic 0 or 1 does not show its first offset, so it is suspect wherever the cleaner can have been.
+// hasGap reports whether compaction may have removed something from records that are to follow the log end. A
+// compressed set of magic 0 or 1 does not show its first offset, so it is suspect wherever the cleaner can have been.
 func (p *partition) hasGap(records []byte, leaderHigh int64) bool {
 	compact := p.Topic.Config().CleanupPolicy.Compact
 	for next := p.at.offset; len(records) > 0; {

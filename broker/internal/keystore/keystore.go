@@ -91,8 +91,8 @@ func isCertificate(der []byte) bool {
 	return err == nil
 }
 
-// isPKCS12 tells PKCS #12 from text that begins with "0". Text never goes on with a long length, so a PKCS #12 file that
-// has PEM in one of its fields is not taken for PEM.
+// isPKCS12 tells PKCS #12 from text that begins with "0". Text never goes on with a long length, so a PKCS #12 file
+// that has PEM in one of its fields is not taken for PEM.
 func isPKCS12(data []byte) bool {
 	rest, isSequence := bytes.CutPrefix(data, []byte(asn1Sequence))
 	hasLongLength := len(rest) > 0 && rest[0] >= 0x80 && rest[0] <= 0x84

@@ -142,8 +142,8 @@ func Limits(conf *config.Topic) log.Retention {
 // KeepForLeader is the verdict on an expired segment of a follower that the leader has not deleted yet.
 const KeepForLeader log.Verdict = "leader"
 
-// behindLeader keeps a follower from deleting by age what its leader still has. A follower stays in the ISR whatever its
-// log start is, and once it leads, the others adopt that start. Its start follows the leader's, which is enough.
+// behindLeader keeps a follower from deleting by age what its leader still has. A follower stays in the ISR whatever
+// its log start is, and once it leads, the others adopt that start. Its start follows the leader's, which is enough.
 func behindLeader(p *replica.Partition, byAge log.Retention) log.Retention {
 	if l := p.Leadership(); l.Replicated() && !l.IsLeader {
 		return byAge.Keeping(p.Log.StartOffset(), KeepForLeader)

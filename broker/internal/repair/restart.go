@@ -151,8 +151,9 @@ func (r *Repairer) shares(replicas []int32) bool {
 	return len(replicas) > 1 && slices.Contains(replicas, r.nodeID)
 }
 
-// examine returns what is known of a replica. One that is offline counts as lost for the elections, though its files are
-// left alone: it would be elected and push the others out of the ISR before the controller learns that it cannot lead.
+// examine returns what is known of a replica. One that is offline counts as lost for the elections, though its files
+// are left alone: it would be elected and push the others out of the ISR before the controller learns that it cannot
+// lead.
 func (r *Repairer) examine(id logdir.TopicPartition, topicID [16]byte, state controller.Partition) local {
 	one := local{id: id, loss: r.findLoss(id, topicID), evidence: r.runs.of(id), state: state}
 	if dir, found := r.config.Dirs.Get(id); one.loss != nil || !found || dir.Err() != nil {

@@ -202,7 +202,8 @@ func TestOutdatedOnlyInSyncReplicaWaitsForTheOperator(t *testing.T) {
 	c.wantRepaired("first", "second", "third")
 }
 
-// restoreUnnoticed makes broker 0 the leader without the third record, which the stopped broker 1 knows to be committed.
+// restoreUnnoticed makes broker 0 the leader without the third record, which the stopped broker 1 knows to be
+// committed.
 func restoreUnnoticed(t *testing.T) cluster {
 	c := startCluster(t, 0, 1)
 	restore := c.backUp(c.Dirs[0])

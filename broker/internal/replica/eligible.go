@@ -65,7 +65,8 @@ func (p *Partition) fetchesBelowHighWatermark(id int32) bool {
 	})
 }
 
-// limit returns the offset that the high watermark must not pass, and asks for a pending exclusion. The caller holds mu.
+// limit returns the offset that the high watermark must not pass, and asks for a pending exclusion. The caller holds
+// mu.
 func (p *Partition) limit(c isr.Conditions) int64 {
 	if exclude := p.manager.peers.Exclude; exclude != nil && p.pendingExclusion(c.MinISR).Replicas != nil {
 		exclude(p)

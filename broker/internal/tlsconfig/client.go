@@ -12,7 +12,8 @@ import (
 const hostCheckKey = "ssl.endpoint.identification.algorithm"
 
 // Client reads the stores of a client and returns its configuration. The caller sets ServerName. Without a trust store,
-// it trusts the certificate authorities of the system. The warning names certificates in the store that are not trusted.
+// it trusts the certificate authorities of the system. The warning names certificates in the store that are not
+// trusted.
 func Client(get Lookup) (c *tls.Config, warning string, err error) {
 	roots, warning, err := get.roots()
 	if err != nil {

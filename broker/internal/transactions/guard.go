@@ -25,8 +25,9 @@ type Write struct {
 // markers from overtaking them (KIP-890). If this broker is the coordinator, it locks the transactional id. If not, it
 // asks the coordinator and uses replica.Verifications.
 //
-// Either coordinator may have been replaced without knowing it, and still take the transaction for open. Its successor's
-// marker has a higher coordinator epoch, so a verdict counts only if the producer's last marker in the partition does not.
+// Either coordinator may have been replaced without knowing it, and still take the transaction for open. Its
+// successor's marker has a higher coordinator epoch, so a verdict counts only if the producer's last marker in the
+// partition does not.
 //
 // The caller drives each step, from one goroutine:
 //
