@@ -68,17 +68,22 @@ func build() (string, error) {
 	return path, err
 }
 
-// moduleRoot finds the broker's module from where this file was compiled: two folders up.
+// moduleRoot finds the broker's module above this file. A build with -trimpath does not know where the file is, so it
+// looks above the working directory instead.
 func moduleRoot() (string, error) {
-	_, file, _, ok := runtime.Caller(0)
-	if !ok {
-		return "", fmt.Errorf("cannot tell where the harness was compiled")
+	_, start, _, _ := runtime.Caller(0)
+	if !filepath.IsAbs(start) {
+		var err error
+		if start, err = os.Getwd(); err != nil {
+			return "", err
+		}
 	}
-	root := filepath.Dir(filepath.Dir(filepath.Dir(file)))
-	if _, err := os.Stat(filepath.Join(root, "cmd", "gregor")); err != nil {
-		return "", fmt.Errorf("the broker's module is not beside compat: %w", err)
+	for dir := start; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "cmd", "gregor")); err == nil {
+			return dir, nil
+		}
 	}
-	return root, nil
+	return "", fmt.Errorf("no folder above %s holds cmd/gregor; run the tests in a checkout of gregor", start)
 }
 
 // CompatDir is the folder of the compat module, for files that tests read (Java and Python sources).
