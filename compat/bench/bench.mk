@@ -10,7 +10,7 @@ bench: ## Benchmark gregor beside Apache Kafka
 bench-quick: ## Benchmark the headline rows in under ten minutes
 	$(RUN_BENCH) -quick -suite headline $(BENCH)
 
-bench-summary: ## Measure the table and the chart of docs/benchmarks.md, into bin/
+bench-summary: ## Measure the table and the chart of docs/reference/benchmarks.md, into bin/
 	$(RUN_BENCH) -suite summary -save ../../bin/benchmark.json -summary ../../bin $(BENCH)
 
 # The benchmark's own parts: batches, answers, quantiles, table.

@@ -4,5 +4,5 @@ import "testing"
 
 func TestDelayedDeliveryTranscript(t *testing.T) {
 	t.Parallel()
-	replay(t, "docs/delayed-delivery.md", newShell(t).runAsShown)
+	replay(t, "docs/guides/delayed-delivery.md", newShell(t).runAsShown)
 }

@@ -23,7 +23,7 @@ func TestSecurityTranscript(t *testing.T) {
 	sh := newShell(t)
 	sh.prelude = securedPrelude
 	port := sh.addr[strings.LastIndexByte(sh.addr, ':'):]
-	replay(t, "docs/security.md", func(command string) (string, bool) {
+	replay(t, "docs/operations/security.md", func(command string) (string, bool) {
 		if _, err := exec.LookPath("kcat"); err != nil && strings.HasPrefix(command, "kcat") {
 			t.Logf("left out, because kcat is not installed (make compat installs it): %s", command)
 			return "", false
@@ -75,7 +75,7 @@ func TestMakeTargets(t *testing.T) {
 
 func TestExampleConfiguration(t *testing.T) {
 	sh := newShell(t)
-	example := readCode(t, "docs/configuration.md", "properties")
+	example := readCode(t, "docs/operations/configuration.md", "properties")
 	check(t, os.WriteFile(filepath.Join(sh.dir, "server.properties"), []byte(example), 0o644))
 	sh.run("gregor config check --strict server.properties")
 	sh.run("gregor serve --config server.properties --data-dir data --set gregor.metrics.listener=127.0.0.1:0")
@@ -85,7 +85,7 @@ func TestExampleConfiguration(t *testing.T) {
 func TestEmbeddingExample(t *testing.T) {
 	const clause = "package orders\n"
 	dir, args := t.TempDir(), []string{"-C", root, "test", "-vet=off", "-timeout", hangLimit.String()}
-	for i, code := range strings.Split(readCode(t, "docs/embedding.md", "go"), clause)[1:] {
+	for i, code := range strings.Split(readCode(t, "docs/guides/embedding.md", "go"), clause)[1:] {
 		file := filepath.Join(dir, "example"+strconv.Itoa(i)+"_test.go")
 		check(t, os.WriteFile(file, []byte(clause+code), 0o644))
 		args = append(args, file)

@@ -16,7 +16,7 @@ func TestHTTPTranscript(t *testing.T) {
 	const shown = "127.0.0.1:9308"
 	sh, addr := newShell(t), harness.FreeAddr(t)
 	sh.prelude += "curl() { command curl -q --noproxy '*' \"$@\"; }\n"
-	replay(t, "docs/http-api.md", func(command string) (string, bool) {
+	replay(t, "docs/reference/http-api.md", func(command string) (string, bool) {
 		output, ran := sh.runAsShown(strings.ReplaceAll(command, shown, addr))
 		return strings.ReplaceAll(output, addr, shown), ran
 	})

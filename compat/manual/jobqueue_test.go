@@ -15,7 +15,7 @@ import (
 // TestJobQueue replays the page's transcript, and then runs its worker on the same queue.
 func TestJobQueue(t *testing.T) {
 	t.Parallel()
-	const name = "docs/job-queue.md"
+	const name = "docs/guides/job-queue.md"
 	sh := newShell(t)
 	replay(t, name, sh.runAsShown)
 
@@ -63,7 +63,7 @@ gregor produce jobs --format json <<'END'
 END
 gregor consume jobs --share workers --count 4 --ack reject
 gregor consume dlq.jobs --count 4`)
-	line := readCode(t, "docs/job-queue.md", "sh")
+	line := readCode(t, "docs/guides/job-queue.md", "sh")
 	sh.run(line)
 	sh.run(line) // sends nothing twice
 

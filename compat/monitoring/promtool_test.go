@@ -21,7 +21,7 @@ import (
 	"gregor/compat/harness"
 )
 
-const docs = "../../docs/monitoring/"
+const docs = "../../docs/operations/monitoring/"
 
 func check(t *testing.T, err error) {
 	t.Helper()

@@ -116,9 +116,13 @@ func addCommand(t *testing.T, to names, path ...string) {
 // TestSettings reads the configuration reference, which TestTable in broker/config keeps equal to the code.
 // DescribeConfigs would omit hidden keys and does not say whether a key has an effect.
 func TestSettings(t *testing.T) {
-	page, refused, noEffect := filepath.Join(sourceDir(), "docs/configuration-reference.md"), "Refused:", "No effect:"
-	if recordedRelease() == firstRelease { // the first release had another name and other words for these
+	page := filepath.Join(sourceDir(), "docs/reference/configuration-reference.md")
+	refused, noEffect := "Refused:", "No effect:"
+	switch recordedRelease() {
+	case firstRelease: // the first release had another name and other words for these
 		page, refused, noEffect = filepath.Join(*baseline, "CONFIG.md"), "refused", "accepted"
+	case secondRelease:
+		page = filepath.Join(*baseline, "docs/configuration-reference.md")
 	}
 	settings := names{}
 	for _, line := range readLines(t, page) {

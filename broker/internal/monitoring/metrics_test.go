@@ -195,7 +195,7 @@ func TestDocsMatchMetrics(t *testing.T) {
 		return strings.Contains(text, "\ngregor_quorum_member_up{")
 	})
 	read := func(name string) string {
-		content, err := os.ReadFile("../../../docs/" + name)
+		content, err := os.ReadFile("../../../docs/operations/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

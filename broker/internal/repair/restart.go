@@ -93,8 +93,8 @@ func (r *Repairer) settle(one local) bool {
 	if election.Electable(one.state, r.nodeID) {
 		r.suspend(one.loss)
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
-			"restore its directory and restart, keep what it has as docs/data-directories.md describes, or elect "+
-			"another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
+			"restore its directory and restart, keep what it has as docs/operations/data-directories.md describes, "+
+			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
 			"command", fmt.Sprintf("gregor cluster elect --unclean %s -p %d", one.id.Topic, one.id.Partition))
 		return false
 	}
