@@ -1,18 +1,12 @@
 package jars
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"gregor/compat/harness"
+	"gregor/compat/internal/maven"
 )
 
 // Set is a group of jars that is fetched and put on the class path together.
@@ -96,97 +90,17 @@ func TxnVersions() []string { return []string{"0.11.0.3", "2.8.2", "3.9.1", "4.4
 
 // Ensure fetches the set unless it is there and returns its folder.
 func (s Set) Ensure(ctx context.Context) (string, error) {
-	var dir string
-	err := harness.Once(s.Name, func(cache string) error {
-		dir = filepath.Join(cache, "jars", s.Name)
-		if _, err := os.Stat(filepath.Join(dir, ".done")); err == nil {
-			return nil
-		}
-		if err := need("mvn", "java", "javac"); err != nil {
-			return err
-		}
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(filepath.Join(dir, "pom.xml"), s.pom(), 0o644); err != nil {
-			return err
-		}
-		cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory="+dir, "-DincludeScope=runtime")
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("fetch %s from Maven: %w\n%s", s.Name, err, out)
-		}
-		return os.WriteFile(filepath.Join(dir, ".done"), nil, 0o644)
-	})
-	return dir, err
+	return maven.Set{Name: s.Name, Artifacts: s.artifact}.Ensure(ctx)
 }
 
-func (s Set) pom() []byte {
-	// What the log4j of the oldest versions asks for is not on Maven and not needed.
-	unused := []string{"com.sun.jmx", "com.sun.jdmk", "javax.jms"}
-	var b bytes.Buffer
-	b.WriteString(`<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>` +
-		`<groupId>gregor.compat</groupId><artifactId>jars</artifactId><version>1</version><dependencies>`)
-	for _, a := range s.artifact {
-		p := strings.Split(a, ":")
-		fmt.Fprintf(&b, `<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version>`, p[0], p[1], p[2])
-		if len(p) > 3 {
-			fmt.Fprintf(&b, `<classifier>%s</classifier>`, p[3])
-		}
-		b.WriteString(`<exclusions>`)
-		for _, group := range unused {
-			fmt.Fprintf(&b, `<exclusion><groupId>%s</groupId><artifactId>*</artifactId></exclusion>`, group)
-		}
-		b.WriteString(`</exclusions></dependency>`)
-	}
-	b.WriteString(`</dependencies></project>`)
-	return b.Bytes()
-}
-
-// Compile compiles Java source files together against the set and returns the class path that runs them. The classes are
-// kept in the cache under a name made of the sources' content.
+// Compile compiles Java source files together against the set and returns the class path that runs them. The classes
+// are kept in the cache under a name made of the sources' content.
 func (s Set) Compile(ctx context.Context, sources ...string) (string, error) {
-	dir, err := s.Ensure(ctx)
-	if err != nil {
-		return "", err
-	}
-	sum := sha256.New()
-	for _, source := range sources {
-		text, err := os.ReadFile(source)
-		if err != nil {
-			return "", err
-		}
-		fmt.Fprintf(sum, "%d\n%s", len(text), text)
-	}
-	var classes string
-	err = harness.Once("classes-"+s.Name, func(cache string) error {
-		classes = filepath.Join(cache, "classes", s.Name+"-"+hex.EncodeToString(sum.Sum(nil)[:6]))
-		if _, err := os.Stat(filepath.Join(classes, ".done")); err == nil {
-			return nil
-		}
-		if err := os.MkdirAll(classes, 0o755); err != nil {
-			return err
-		}
-		cmd := exec.CommandContext(ctx, "javac", append([]string{"-nowarn", "-d", classes, "-cp", dir + "/*"}, sources...)...)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("javac %s against %s: %w\n%s", sources, s.Name, err, out)
-		}
-		return os.WriteFile(filepath.Join(classes, ".done"), nil, 0o644)
-	})
-	return classes + string(os.PathListSeparator) + dir + "/*", err
+	return maven.Set{Name: s.Name, Artifacts: s.artifact}.Compile(ctx, sources...)
 }
 
 // Java prepares a run of a class; opts start the JVM small and quick, since the tests' processes are short.
 func Java(ctx context.Context, classPath, class string, args ...string) *exec.Cmd {
 	opts := []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-cp", classPath, class}
 	return exec.CommandContext(ctx, "java", append(opts, args...)...)
-}
-
-func need(programs ...string) error {
-	for _, p := range programs {
-		if _, err := exec.LookPath(p); err != nil {
-			return fmt.Errorf("%s is not installed: on Debian `apt-get install default-jdk-headless maven`: %w", p, err)
-		}
-	}
-	return nil
 }
