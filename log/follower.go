@@ -74,6 +74,9 @@ func (f *Follower) Truncate(offset int64, prepare func(floor int64) error) error
 		if err := prepare(cut.offset); err != nil {
 			return err
 		}
+		if err := l.reserveCut(cut); err != nil {
+			return err
+		}
 		l.saveCommitted(cut)
 		return l.offlineIf(l.truncate(cut))
 	})

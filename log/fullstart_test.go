@@ -1,6 +1,8 @@
 package log
 
 import (
+	"bytes"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -35,4 +37,48 @@ func TestStartOnFullDisk(t *testing.T) {
 	must(t, l.Flush())
 	sameBatches(t, readAll(t, l, 0, ToHighWatermark), want, 0, end)
 	must(t, l.Close())
+}
+
+// The epochs below the log start are dropped at Open, which is no reason to need room.
+func TestStartOnFullDiskWithOutdatedEpochs(t *testing.T) {
+	seam := faultfs.New(newFS(t))
+	o := options(seam)
+	l := mustOpen(t, o)
+	mustFollow(t, l.Follow(2), slices.Concat(leaders(t, 1, 0), leaders(t, 2, 3)))
+	must(t, l.Close())
+	seam.Add(faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC})
+	o.Clean, o.RecoveryPoint, o.LogStart = true, 6, 4
+	l = mustOpen(t, o)
+	defer l.Abandon()
+	if want := (epochList{{2, 4}}); !slices.Equal(l.epochs(), want) {
+		t.Fatalf("epochs are %v, want %v", l.epochs(), want)
+	}
+}
+
+// A leader whose disk is full loses its partitions, and then has to remove the records that nobody has copied.
+func TestTruncationOnFullDisk(t *testing.T) {
+	for _, path := range []string{"*.tmp", "*.index", "*.timeindex"} {
+		seam := faultfs.New(newFS(t))
+		o := options(seam)
+		o.Replicated, o.Config.IndexIntervalBytes = true, 100
+		l := mustOpen(t, o)
+		f, kept := l.Follow(3), leaders(t, 1, 0, 3, 6)
+		mustFollow(t, f, slices.Concat(kept, leaders(t, 2, 9, 12)))
+		free := seam.Add(faultfs.Rule{Kind: faultfs.Write, Path: path, Err: syscall.ENOSPC})
+		if err := f.Truncate(9, noCheckpoints); err != nil {
+			wantErr(t, err, ErrNoSpace)
+		}
+		must(t, l.Err())
+		free()
+		must(t, f.Truncate(9, noCheckpoints))
+		next := leaders(t, 3, 9)
+		mustFollow(t, f, next)
+		if !bytes.Equal(stored(t, l), slices.Concat(kept, next)) {
+			t.Errorf("%s: the log has other records", path)
+		}
+		if got, want := filesOf(t, seam)[epochFile], (epochList{{1, 0}, {3, 9}}).encode(); got != string(want) {
+			t.Errorf("%s: the epoch checkpoint is %q, want %q", path, got, want)
+		}
+		l.Abandon()
+	}
 }

@@ -36,7 +36,12 @@ func (r *recovery) loadEpochs() error {
 	if slices.Equal(r.stored, list) && (r.stored != nil || empty) {
 		return nil
 	}
-	return r.writeEpochs(list)
+	err := r.writeEpochs(list)
+	if isNoSpace(err) && slices.Equal(r.stored.truncateEnd(r.end).truncateStart(r.start.Load()), list) {
+		r.setEpochsInMemory(list) // the next Open gets the same list from the old checkpoint
+		return nil
+	}
+	return err
 }
 
 // lacksFirstEpoch reports whether a replica's first batch is older than its epochs. Those below the log start are

@@ -102,6 +102,21 @@ func (l *Log) change(allowed, f func() error) error {
 	return f()
 }
 
+// reserveCut writes the index entries that a truncation at cut needs in their files. A full disk then stops the
+// truncation before it has changed anything. It runs inside change.
+func (l *Log) reserveCut(cut mark) error {
+	list := *l.list.Load()
+	s := list[list.find(cut.segment)]
+	err := errors.Join(s.offsets.seal(), s.times.seal())
+	if s.aborted.entries() > 0 {
+		err = errors.Join(err, s.aborted.seal())
+	}
+	if err != nil {
+		return l.storageFailed(fmt.Errorf("writing the indexes of %s: %w", s.path(logExt), err))
+	}
+	return nil
+}
+
 // truncate makes cut the end of the log. It runs inside change. What a crash in between leaves is cut less, or has
 // indexes that say less than they could.
 func (l *Log) truncate(cut mark) error {
@@ -130,7 +145,10 @@ func (l *Log) truncate(cut mark) error {
 	s.writer.truncated = cut.pos > 0
 	l.install(append(slices.Clone(list[:i]), s), cut)
 	old.retire()
-	if err := l.setEpochs(l.epochs().truncateEnd(cut.offset)); err != nil {
+	epochs := l.epochs().truncateEnd(cut.offset)
+	if err := l.setEpochs(epochs); isNoSpace(err) {
+		l.setEpochsInMemory(epochs)
+	} else if err != nil {
 		return err
 	}
 	if err := l.reloadProducers(); err != nil {
