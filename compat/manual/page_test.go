@@ -75,7 +75,7 @@ func TestLinks(t *testing.T) {
 	visit(t, pages, "README.md")
 	check(t, fs.WalkDir(os.DirFS(root), "docs", func(name string, _ fs.DirEntry, err error) error {
 		if _, reached := pages[name]; !reached && strings.HasSuffix(name, ".md") {
-			t.Errorf("no link leads to %s; add it to the table in README.md", name)
+			t.Errorf("no link leads to %s; add it to the index, docs/README.md", name)
 		}
 		return err
 	}))
