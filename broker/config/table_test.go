@@ -92,7 +92,10 @@ Their levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL. A level that is set 
 | --- | --- |
 | 'listener.name.NAME.max.connections' | Limits one listener. Changes at run time. |
 | 'listener.name.NAME.max.connection.creation.rate' | Limits one listener. Changes at run time. |
-| 'listener.name.NAME.KEY' | No effect, or refused if 'KEY' is. Passwords cannot be set at run time. |
+| 'listener.name.NAME.ssl.*', '.sasl.*', '.gregor.ssl.*', '.gregor.sasl.*' | Sets that key for one listener. |
+| 'listener.name.NAME.connections.max.reauth.ms' | Sets that key for one listener. |
+| 'listener.name.NAME.MECHANISM.sasl.*' | Sets that key for one SASL mechanism of a listener. |
+| Any other 'listener.name.NAME.KEY' | No effect, or refused if 'KEY' is. |
 | 'config.providers.NAME.KEY' | Configures a config provider. |
 | 'rsm.config.KEY', 'rlmm.config.KEY' | No effect. |
 `
