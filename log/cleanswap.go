@@ -42,6 +42,9 @@ func (c *clean) swap(out *output, old segments) error {
 			c.handles.release(f)
 		}
 	}
+	if isNoSpace(err) {
+		_ = c.Flush() // the log is opened again without its unsynced records; a failure takes it offline too
+	}
 	if err != nil {
 		return c.setOffline(fmt.Errorf("swapping in %s: %w; the next start ends it", fresh.path(logExt), err))
 	}

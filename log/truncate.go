@@ -36,7 +36,12 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 }
 
 // startOver does it with Log.mu held, alone.
-func (l *Log) startOver(offset int64) error {
+func (l *Log) startOver(offset int64) (err error) {
+	defer func() {
+		if err != nil {
+			l.lower(mark{}) // any segment may be gone, so the checkpoints must promise nothing
+		}
+	}()
 	old := *l.list.Load()
 	at := mark{offset: offset, segment: offset}
 	l.lower(at)

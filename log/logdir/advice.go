@@ -20,7 +20,7 @@ func advise(err error) error {
 		advice = "this user may not: change the owner or mode of the directory or of the one above it, or name another (log.dirs, --data-dir)"
 	case errors.Is(err, syscall.EMFILE):
 		advice = "too many open files: raise the limit (ulimit -n, LimitNOFILE=)"
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case isNoSpace(err):
 		advice = "the disk is full: make room, or name another directory (log.dirs, --data-dir)"
 	}
 	if advice == "" || strings.Contains(err.Error(), advice) { // a caller may have been told already

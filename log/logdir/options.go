@@ -56,7 +56,7 @@ type Options struct {
 	Handles   *log.HandleCache
 	Committer Committer
 
-	// Offline is log.Options.Offline of each log.
+	// Offline is log.Options.Offline of each log. A Set also calls it when it has opened such a log again.
 	Offline func()
 
 	Logger   *slog.Logger     // nil: discard

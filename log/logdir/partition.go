@@ -23,6 +23,8 @@ type Partition struct {
 	storedStart, openedStart int64
 	// lossAccepted is set for a log that was opened with less than its checkpointed high watermark promised.
 	lossAccepted *atomic.Bool
+	// retry is set while the log is closed because the disk was full.
+	retry *reopening
 }
 
 // ID names the partition.
@@ -62,14 +64,9 @@ func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
 	o.Replicated, o.HighWatermark = d.opts.Replicated != nil && d.opts.Replicated(tp), p.hw
 	o.Clean, o.FastBoot = d.clean, d.opts.FastBoot
 	o.KeepGaps, o.Link = d.lostRecoveryPoint(tp), d.followLink
-	if p.err = d.followLink(p.dir); p.err == nil {
-		p.store, p.err = d.opts.open(o)
-	}
-	if p.err == nil {
-		p.storedStart, p.openedStart = o.LogStart, p.store.StartOffset()
-	}
-	if l := p.Log(); l != nil && promisesHighWatermark(&o) && l.EndOffset() < p.hw {
-		p.lossAccepted = new(atomic.Bool)
+	d.open(p, o)
+	if isNoSpace(p.err) {
+		p.retry = &reopening{options: o}
 	}
 	if errors.Is(p.err, fs.ErrPermission) {
 		p.err = fmt.Errorf("%w; give %s to the broker's user (chown -R) and restart", p.err, p.dir)
@@ -81,6 +78,19 @@ func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
 		d.opts.Logger.Error("partition is offline: its log cannot be opened", "dir", p.dir, "error", p.err)
 	}
 	return p, nil
+}
+
+// open gives p, which is not published yet, its log or the reason why it has none.
+func (d *Dir) open(p *Partition, o log.Options) {
+	if p.err = d.followLink(p.dir); p.err == nil {
+		p.store, p.err = d.opts.open(o)
+	}
+	if p.err == nil {
+		p.storedStart, p.openedStart = o.LogStart, p.store.StartOffset()
+	}
+	if l := p.Log(); l != nil && promisesHighWatermark(&o) && l.EndOffset() < p.hw {
+		p.lossAccepted = new(atomic.Bool)
+	}
 }
 
 // startToCheckpoint is the log start, unless it rose only because the oldest segments were missing at Open. They may

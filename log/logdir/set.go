@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/log"
@@ -23,6 +24,9 @@ type Set struct {
 
 	handles    *log.HandleCache
 	committers []*commit.Committer // one for each device
+
+	// reopenDue says that reopenLogs is scheduled.
+	reopenDue atomic.Bool
 
 	moves   moves
 	placing sync.Mutex // held by Create, so that partitions made at a time are counted; above all locks of a Dir

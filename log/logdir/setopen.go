@@ -39,6 +39,13 @@ func OpenSet(o SetOptions) (*Set, error) {
 	s := &Set{opts: o}
 	s.moves.slot, s.moves.byID = make(chan struct{}, 1), make(map[TopicPartition]*move)
 	s.opts.Options = o.withDefaults()
+	s.opts.Offline = func() {
+		s.scheduleReopen()
+		if o.Offline != nil {
+			o.Offline()
+		}
+	}
+	s.reopenDue.Store(true) // nothing is scheduled before the Set is open
 	err := s.claimAll()
 	if err == nil {
 		err = s.first().format()
@@ -57,6 +64,10 @@ func OpenSet(o SetOptions) (*Set, error) {
 	}
 	s.chooseTwins()
 	s.resume()
+	s.reopenDue.Store(false)
+	if len(s.awaitingRoom()) > 0 {
+		s.scheduleReopen()
+	}
 	return s, nil
 }
 

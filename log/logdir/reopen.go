@@ -1,0 +1,147 @@
+package logdir
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"gregor/log"
+)
+
+// A full disk can stop a change of several files halfway, or fail a sync. The log is then offline, and its files are as
+// a crash would leave them, so opening it again puts them in order.
+
+// reopenInterval is how often a Set looks for room while logs wait for it.
+const reopenInterval = time.Second
+
+// reopening says how a log is opened again.
+type reopening struct {
+	options log.Options
+	// cut removes the records above the recovery point. After a failed sync the page cache still has them, and a second
+	// sync succeeds without writing them.
+	cut bool
+}
+
+func isNoSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// awaitsRoom reports whether p is to be opened again. With FlushMessages above 1, unsynced records may count as
+// committed. They can be neither trusted nor removed, so such a log stays offline.
+func (p *Partition) awaitsRoom() bool {
+	l := p.Log()
+	return p.retry != nil || l != nil && isNoSpace(l.Err()) && l.DurableEnd() <= max(l.RecoveryPoint(), l.StartOffset())
+}
+
+// awaitingRoom returns the partitions that are to be opened again, by directory.
+func (s *Set) awaitingRoom() map[*Dir][]TopicPartition {
+	waiting := map[*Dir][]TopicPartition{}
+	for _, d := range s.live() {
+		d.mu.RLock()
+		for tp, p := range d.mu.partitions {
+			if p.awaitsRoom() {
+				waiting[d] = append(waiting[d], tp)
+			}
+		}
+		d.mu.RUnlock()
+	}
+	return waiting
+}
+
+// scheduleReopen has reopenLogs run soon. It does not block.
+func (s *Set) scheduleReopen() {
+	if !s.reopenDue.Swap(true) {
+		time.AfterFunc(reopenInterval, s.reopenLogs)
+	}
+}
+
+// reopenLogs opens the logs again whose disks have room. Until then an offline log is left as it is, to be read.
+func (s *Set) reopenLogs() {
+	s.moves.changing.Lock() // Close waits for this lock
+	defer s.moves.changing.Unlock()
+	if s.moves.stopping.Load() {
+		return
+	}
+	s.reopenDue.Store(false)
+	reopened := false
+	for d, waiting := range s.awaitingRoom() {
+		if d.hasRoom() {
+			s.endMoves(waiting)
+			reopened = s.reopenIn(d, waiting) || reopened
+		}
+	}
+	if reopened {
+		s.opts.Offline()
+	}
+	if len(s.awaitingRoom()) > 0 {
+		s.scheduleReopen()
+	}
+}
+
+// reopenIn reports whether any of the partitions has a new log.
+func (s *Set) reopenIn(d *Dir, waiting []TopicPartition) (reopened bool) {
+	s.placing.Lock() // a Create that fails deletes what it has made
+	defer s.placing.Unlock()
+	for _, tp := range waiting {
+		if p, ok := d.Get(tp); ok && !s.moves.stopping.Load() && p.MissingRecords() == 0 {
+			reopened = d.reopen(p) || reopened
+		}
+	}
+	return reopened
+}
+
+// hasRoom tries a synced write, because a quota does not show in the free space.
+func (d *Dir) hasRoom() bool {
+	d.checkpoints.Lock()
+	d.checkpoints.unsure[recoveryPoints] = true
+	d.checkpoints.Unlock()
+	return d.Checkpoint() == nil
+}
+
+// reopen replaces old with a partition that has a new log, or the reason why it has none.
+func (d *Dir) reopen(old *Partition) bool {
+	retry := old.retry
+	if retry == nil {
+		retry = d.closeOffline(old)
+	}
+	together := &gate{dir: d}
+	defer together.release()
+	o := retry.options
+	o.Config, o.Committer, o.Clean, o.FastBoot = d.opts.Config(old.id.Topic), together, false, false
+	p := &Partition{id: old.id, dir: old.dir, topicID: old.topicID, hw: o.HighWatermark}
+	d.open(p, o)
+	if l := p.Log(); l != nil {
+		if missing := p.MissingRecords(); missing > 0 { // only a start can keep such a replica from being elected
+			p.err = fmt.Errorf("log %s lacks %d committed records; restart the broker", p.dir, missing)
+		} else if retry.cut {
+			p.err = l.TruncateTo(max(o.RecoveryPoint, l.StartOffset()))
+		}
+		if p.err != nil {
+			l.Abandon()
+			p.store, p.lossAccepted = nil, nil
+		}
+	}
+	switch {
+	case p.err == nil:
+		d.opts.Logger.Info("there is room on the disk, and an offline log is open again", "dir", p.dir)
+	case isNoSpace(p.err):
+		p.retry = retry
+	default:
+		d.opts.Logger.Error("partition is offline: its log cannot be opened", "dir", p.dir, "error", p.err)
+	}
+	d.enlist(p)
+	d.Touch()
+	return p.err == nil
+}
+
+// closeOffline closes the log of p and returns how to open it at the same offsets.
+func (d *Dir) closeOffline(p *Partition) *reopening {
+	l := p.Log()
+	l.Abandon()
+	o := d.logOptions(p, nil)
+	o.RecoveryPoint, o.LogStart, o.CleanBelow = l.RecoveryPoint(), p.startToCheckpoint(), l.CleanBelow()
+	// Options.Replicated may not know partitions that were created later. A leader lifts the limit if it is alone.
+	o.Replicated, o.HighWatermark, o.Link = d.opts.Replicated != nil, l.HighWatermark(), d.followLink
+	return &reopening{options: o, cut: l.EndOffset() > l.RecoveryPoint()}
+}
