@@ -12,6 +12,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/scram"
 	"gregor/broker/internal/tokens"
 	"gregor/broker/internal/treepath"
@@ -73,7 +74,7 @@ func (l *Leave) readACLs(ctx context.Context, release string, left *Left) ([]acl
 			return nil, fmt.Errorf("%w; start gregor, %w", n.Unreadable, aclstore.ErrUnreadable)
 		}
 		nodes[i].Entries = slices.DeleteFunc(n.Entries, func(e acl.Entry) bool {
-			return isOlder(release, "4.0") && e.Operation == acl.TwoPhaseCommit // no such request, and the name is rejected
+			return isOlder(release, "4.0") && e.Operation == api.TwoPhaseCommit // no such request, and the name is rejected
 		})
 		for j, e := range nodes[i].Entries {
 			host, isRange := acl.JavaHost(e.Host)

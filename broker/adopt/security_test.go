@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
+	"gregor/broker/internal/api"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 )
@@ -138,7 +139,7 @@ func TestExportWeakensNoDenial(t *testing.T) {
 
 func TestTheScriptIsForKafka3WhateverTheRelease(t *testing.T) {
 	s := someSecurity()
-	s.ACLs[0].Operation = int8(acl.TwoPhaseCommit)
+	s.ACLs[0].Operation = int8(api.TwoPhaseCommit)
 	script, err := (&Leave{Tree: adopted(t, s), Release: "4.4"}).script(t.Context(), new(Left))
 	if err != nil || strings.Contains(script, "TwoPhaseCommit") {
 		t.Errorf("got %v:\n%s", err, script)

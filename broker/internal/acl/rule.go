@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"strings"
 
+	"gregor/broker/internal/api"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -16,9 +18,6 @@ const (
 	Prefixed = kmsg.ACLResourcePatternTypePrefixed
 	Allow    = kmsg.ACLPermissionTypeAllow
 	Deny     = kmsg.ACLPermissionTypeDeny
-
-	// TwoPhaseCommit (KIP-939) is the last operation. kmsg has no name for it.
-	TwoPhaseCommit = kmsg.ACLOperation(15)
 )
 
 const (
@@ -29,14 +28,6 @@ const (
 
 	clusterName = "kafka-cluster"
 )
-
-// OperationName returns the name of an operation as Kafka spells it, such as DESCRIBE_CONFIGS.
-func OperationName(op kmsg.ACLOperation) string {
-	if op == TwoPhaseCommit {
-		return "TWO_PHASE_COMMIT"
-	}
-	return op.String()
-}
 
 // Principal is an identity, such as User:alice.
 type Principal struct{ Type, Name string }
@@ -89,7 +80,7 @@ type Rule struct {
 
 func (r Rule) String() string {
 	return fmt.Sprintf("%s %s %s on %s from host %s",
-		r.Permission, r.Principal, OperationName(r.Operation), r.Pattern, r.Host)
+		r.Permission, r.Principal, api.OperationName(r.Operation), r.Pattern, r.Host)
 }
 
 // CheckForm returns an error for a rule that has no meaning at all, in this broker or in Kafka.
@@ -145,7 +136,7 @@ func isResourceType(t kmsg.ACLResourceType) bool {
 }
 
 func isOperation(op kmsg.ACLOperation) bool {
-	return kmsg.ACLOperationAll <= op && op <= TwoPhaseCommit
+	return kmsg.ACLOperationAll <= op && op <= api.TwoPhaseCommit
 }
 
 // operationsOn returns the operations that some request needs on a type of resource, one bit for each.
@@ -163,7 +154,7 @@ func operationsOn(t kmsg.ACLResourceType) uint32 {
 	case kmsg.ACLResourceTypeCluster:
 		return describe | configs | administer | 1<<kmsg.ACLOperationClusterAction | 1<<kmsg.ACLOperationIdempotentWrite
 	case kmsg.ACLResourceTypeTransactionalId:
-		return describe | 1<<kmsg.ACLOperationWrite | 1<<TwoPhaseCommit
+		return describe | 1<<kmsg.ACLOperationWrite | 1<<api.TwoPhaseCommit
 	case kmsg.ACLResourceTypeUser:
 		return 1<<kmsg.ACLOperationCreateTokens | 1<<kmsg.ACLOperationDescribeTokens
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/acl"
+	"gregor/broker/internal/api"
 )
 
 const (
@@ -93,7 +94,7 @@ func Encode(entries []acl.Entry) []byte {
 	node := storedNode{Version: 1, ACLs: make([]storedEntry, len(entries))}
 	for i, e := range entries {
 		node.ACLs[i] = storedEntry{
-			e.Principal, pascalCase(e.Permission.String()), pascalCase(acl.OperationName(e.Operation)), &e.Host,
+			e.Principal, pascalCase(e.Permission.String()), pascalCase(api.OperationName(e.Operation)), &e.Host,
 		}
 	}
 	data, _ := json.Marshal(node) // strings and numbers cannot fail
@@ -133,7 +134,7 @@ func decode(p acl.Pattern, data []byte) ([]acl.Entry, error) {
 func parseOperation(name string) kmsg.ACLOperation {
 	op, err := kmsg.ParseACLOperation(name)
 	if err != nil && strings.EqualFold(strings.ReplaceAll(name, "_", ""), "TwoPhaseCommit") {
-		return acl.TwoPhaseCommit
+		return api.TwoPhaseCommit
 	}
 	return op
 }

@@ -7,8 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/broker/internal/acl"
 )
 
 // Authorizer decides what the sender of a request may do. It must be safe for concurrent use, and must not allocate
@@ -106,7 +104,7 @@ func (d *Denial) Error() string {
 	if len(on.Name) > maxNameInDenial {
 		on.Name = strings.ToValidUTF8(on.Name[:maxNameInDenial], "") + "..."
 	}
-	text := d.Principal.String() + " needs " + acl.OperationName(d.Operation) + " on " + on.String()
+	text := d.Principal.String() + " needs " + OperationName(d.Operation) + " on " + on.String()
 	if d.Principal == Anonymous() {
 		text += "; this client has not authenticated"
 	}

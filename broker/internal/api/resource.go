@@ -2,8 +2,6 @@ package api
 
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/broker/internal/acl"
 )
 
 // The operations that handlers ask for, under shorter names than kmsg has for them.
@@ -20,8 +18,18 @@ const (
 	IdempotentWrite = kmsg.ACLOperationIdempotentWrite
 	CreateTokens    = kmsg.ACLOperationCreateTokens
 	DescribeTokens  = kmsg.ACLOperationDescribeTokens
-	TwoPhaseCommit  = acl.TwoPhaseCommit
+
+	// TwoPhaseCommit (KIP-939) is the last operation. kmsg has no name for it.
+	TwoPhaseCommit = kmsg.ACLOperation(15)
 )
+
+// OperationName returns the name of an operation as Kafka spells it, such as DESCRIBE_CONFIGS.
+func OperationName(op kmsg.ACLOperation) string {
+	if op == TwoPhaseCommit {
+		return "TWO_PHASE_COMMIT"
+	}
+	return op.String()
+}
 
 // Resource is what an operation acts on.
 type Resource struct {

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"gregor/broker/internal/api"
 
-	"gregor/broker/internal/acl"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Log is the audit log of one broker. It is safe for concurrent use.
@@ -131,7 +131,7 @@ func (l *Log) Denied(d Denial) {
 		return
 	}
 	level := slog.LevelInfo
-	attrs := []any{"principal", d.Principal, "operation", acl.OperationName(d.Operation),
+	attrs := []any{"principal", d.Principal, "operation", api.OperationName(d.Operation),
 		"resource", d.ResourceType.String(), "name", d.ResourceName, "request", d.RequestName(),
 		"listener", d.Client.Listener, "host", key.host, "client", d.Client.ID, "reason", d.Reason}
 	if d.Operation == kmsg.ACLOperationClusterAction { // a cluster cannot work if its brokers are denied this

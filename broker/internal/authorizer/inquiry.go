@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/acl"
+	"gregor/broker/internal/api"
 	"gregor/broker/internal/kafkaerr"
 )
 
@@ -105,7 +106,7 @@ func (a *Authorizer) denials() []denial {
 	for _, d := range a.config.Audit.RecentDenials() {
 		all = append(all, denial{
 			Time: d.Time, Count: d.Count, Principal: d.Principal, Host: d.Client.Host(), ClientID: d.Client.ID,
-			Request: d.RequestName(), Operation: acl.OperationName(d.Operation),
+			Request: d.RequestName(), Operation: api.OperationName(d.Operation),
 			ResourceType: d.ResourceType.String(), ResourceName: d.ResourceName, Reason: d.Reason,
 		})
 	}
