@@ -96,8 +96,11 @@ func (g *Guard) Wake() {
 func (g *Guard) Admit(p *replica.Partition, size int) *Stop { return g.admit(p, size, produceStopped) }
 
 // AdmitCopy is Admit for a follower, which may use half of the reserve.
-func (g *Guard) AdmitCopy(p *replica.Partition, size int) *Stop {
-	return g.admit(p, size, copyingStopped)
+func (g *Guard) AdmitCopy(p *replica.Partition, size int) error {
+	if stop := g.admit(p, size, copyingStopped); stop != nil {
+		return stop.Err()
+	}
+	return nil
 }
 
 func (g *Guard) admit(p *replica.Partition, size int, stopsAt level) *Stop {

@@ -251,8 +251,8 @@ func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart
 		}
 		return c.apply(write{partition: c.p, records: records, high: high, first: true})
 	}
-	if stop := c.Disks.AdmitCopy(c.p.Partition, len(records)); stop != nil {
-		return stop.Err()
+	if err := c.AdmitCopy(c.p.Partition, len(records)); err != nil {
+		return err
 	}
 	if err := c.open(min(base, c.start)); err != nil { // the leader's log start may lie inside its first batch
 		return err

@@ -97,6 +97,7 @@ func newHarness(t *testing.T, disk *crashfs.FS, settings ...string) *harness {
 		Dialer:      peers.Dialer{DialContext: dialer(h.leader, h.other)},
 		Dirs:        h.dirs,
 		DiskAlarm:   replica.NewDiskAlarm(logger, "/disk1", time.Now),
+		AdmitCopy:   func(*replica.Partition, int) error { return nil },
 		Arbiter:     &h.arbiter,
 		Settings:    current,
 		Logger:      logger,

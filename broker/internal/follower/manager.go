@@ -9,7 +9,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/cluster"
-	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/throttle"
 	"gregor/broker/peers"
@@ -25,10 +24,11 @@ type Config struct {
 	Dialer      peers.Dialer
 	Dirs        *logdir.Set
 	DiskAlarm   *replica.DiskAlarm
-	Disks       *diskspace.Guard
-	Arbiter     Arbiter
-	Settings    func() *config.Server
-	Logger      *slog.Logger
+	// AdmitCopy returns an error if the disk of a partition has no room for size more bytes.
+	AdmitCopy func(p *replica.Partition, size int) error
+	Arbiter   Arbiter
+	Settings  func() *config.Server
+	Logger    *slog.Logger
 }
 
 // Manager assigns the partitions that this broker follows to fetchers. It is safe for concurrent use.

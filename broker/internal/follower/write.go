@@ -77,9 +77,9 @@ func (s *shared) apply(w write) error {
 	if len(w.records) == 0 {
 		return p.follower.SetHighWatermark(w.high)
 	}
-	if stop := s.Disks.AdmitCopy(p.Partition, len(w.records)); stop != nil {
+	if err := s.AdmitCopy(p.Partition, len(w.records)); err != nil {
 		// Retention deletes only below the high watermark.
-		return cmp.Or(p.follower.SetHighWatermark(w.high), stop.Err())
+		return cmp.Or(p.follower.SetHighWatermark(w.high), err)
 	}
 	if start := p.Log.StartOffset(); start == p.Log.EndOffset() {
 		// DeleteRecords can put the leader's log start inside a batch, which is copied as a whole. The batch must be
