@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/handover"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/kraft"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -40,21 +41,7 @@ type place struct {
 }
 
 // Empty reports if there is nothing to take over in the directories: they do not exist, or have no log.
-func Empty(o Options) (bool, error) {
-	for _, dir := range o.Dirs {
-		s, err := logdir.Look(o.FS, dir)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return false, err
-		}
-		if len(s.Partitions) > 0 || hasMetadata(s) {
-			return false, nil
-		}
-	}
-	return true, nil
-}
+func Empty(o Options) (bool, error) { return metadatadir.Empty(o.FS, o.Dirs) }
 
 // Inspect looks at the directories. An error says that they cannot be looked at; what stands in the way of taking them over is in the plan.
 func Inspect(ctx context.Context, o Options) (*Plan, error) {
@@ -213,7 +200,7 @@ func (in *inspection) readMetadata() error {
 		return nil
 	}
 	for _, s := range in.surveys {
-		if !hasMetadata(s) {
+		if !metadatadir.HasKRaftLog(s) {
 			continue
 		}
 		st, err := kraft.Read(in.FS, kraft.Path(s.Path))

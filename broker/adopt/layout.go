@@ -7,14 +7,11 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/handover"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
-
-func hasMetadata(s *logdir.Survey) bool {
-	return slices.ContainsFunc(s.Others, func(o logdir.Other) bool { return o.Kind == "metadata" })
-}
 
 func isKRaft(s *logdir.Survey) bool { return s.Identity.Version == 1 }
 
@@ -25,13 +22,13 @@ func isMetadataOnly(fsys vfs.FS, dirs []string, s *logdir.Survey) bool {
 		return false
 	}
 	_, err := fsys.Stat(filepath.Join(s.Path, meta.FileName))
-	return err == nil || hasMetadata(s)
+	return err == nil || metadatadir.HasKRaftLog(s)
 }
 
 // isMetadataLogDir recognizes a separate metadata.log.dir in any position: Kafka writes checkpoints only in log.dirs.
 // gregor may have added them since an earlier import.
 func (in *inspection) isMetadataLogDir(s *logdir.Survey) bool {
-	if len(in.Dirs) == 1 || !hasMetadata(s) || len(s.Partitions) > 0 {
+	if len(in.Dirs) == 1 || !metadatadir.HasKRaftLog(s) || len(s.Partitions) > 0 {
 		return false
 	}
 	_, err := in.FS.Stat(filepath.Join(s.Path, "recovery-point-offset-checkpoint"))

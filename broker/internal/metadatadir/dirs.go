@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/broker/adopt"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
 )
@@ -29,9 +28,31 @@ func formatted(fsys vfs.FS, dirs ...string) bool {
 	})
 }
 
+// Empty reports whether dirs hold neither a partition nor Kafka's metadata log. A missing directory is empty.
+func Empty(fsys vfs.FS, dirs []string) (bool, error) {
+	for _, dir := range dirs {
+		s, err := logdir.Look(fsys, dir)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return false, err
+		}
+		if len(s.Partitions) > 0 || HasKRaftLog(s) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// HasKRaftLog reports whether a directory holds Kafka's metadata log.
+func HasKRaftLog(s *logdir.Survey) bool {
+	return slices.ContainsFunc(s.Others, func(o logdir.Other) bool { return o.Kind == "metadata" })
+}
+
 // hasLogs reports whether any of dirs has a log, or cannot be read.
 func hasLogs(fsys vfs.FS, dirs ...string) bool {
-	empty, err := adopt.Empty(adopt.Options{FS: fsys, Dirs: dirs})
+	empty, err := Empty(fsys, dirs)
 	return err != nil || !empty
 }
 
