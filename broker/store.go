@@ -16,7 +16,6 @@ import (
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/metadatadir"
-	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/treewatch"
@@ -149,7 +148,7 @@ func (b *Broker) openEmbedded(
 		return nil, err
 	}
 	b.tree = tree
-	if err := offline.CheckSingle(ctx, tree, b.metaFile()); err != nil {
+	if err := metadatadir.CheckSingle(ctx, tree, b.metaFile()); err != nil {
 		return nil, err
 	}
 	if err := location.CheckCurrent(ctx, b.fs, tree); err != nil {

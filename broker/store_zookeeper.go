@@ -44,7 +44,7 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 		tree = sharedtree.WithTimeout(session)
 	}
 	b.tree = tree
-	if err := offline.CheckNotMoved(ctx, tree, b.Metadata()); err != nil {
+	if err := metadatadir.CheckNotMoved(ctx, tree, b.Metadata()); err != nil {
 		return "", nodeID, err
 	}
 	data, _, err := tree.Get(ctx, meta.ClusterIDPath)

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
-	"gregor/broker/internal/offline"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/repair"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharedtree"
@@ -101,7 +101,7 @@ func (b *Broker) serveCluster(
 		Logger:   b.logger,
 		Registration: membership.Registration{
 			Endpoints:         b.listeners.Registered,
-			CheckNotMoved:     func(ctx context.Context) error { return offline.CheckNotMoved(ctx, session, b.Metadata()) },
+			CheckNotMoved:     func(ctx context.Context) error { return metadatadir.CheckNotMoved(ctx, session, b.Metadata()) },
 			Prepare:           repairer.Prepare,
 			Fence:             fence,
 			Created:           b.clock.Registered,

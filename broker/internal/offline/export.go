@@ -87,7 +87,7 @@ func (n *node) export(ctx context.Context, e *export.Export, carryOut bool) (Mov
 	if err != nil {
 		return Moved{}, err
 	}
-	done := Moved{Plan: r.Plan, From: quorumName, To: e.To, Next: nextExportStep(r)}
+	done := Moved{Plan: r.Plan, From: metadatadir.QuorumName, To: e.To, Next: nextExportStep(r)}
 	if r.Plan == nil {
 		done.Plan = &metamove.Plan{ClusterID: e.Log.Quorum.Cluster, Done: true}
 	}
@@ -159,8 +159,8 @@ func isStubOfExport(ctx context.Context, local meta.Tree, to string) bool {
 
 // afterExport is an export that is repeated on a former node. It deletes what an interrupted run has left.
 func afterExport(ctx context.Context, conf *config.Server, shared meta.Tree, carryOut bool) (Moved, error) {
-	done := Moved{From: quorumName, To: zooKeeperName(conf), Next: nextExportStep(export.Result{})}
-	if err := CheckNotMoved(ctx, shared, done.To); err != nil {
+	done := Moved{From: metadatadir.QuorumName, To: zooKeeperName(conf), Next: nextExportStep(export.Result{})}
+	if err := metadatadir.CheckNotMoved(ctx, shared, done.To); err != nil {
 		return done, err
 	}
 	cluster, err := clusterID(ctx, shared)

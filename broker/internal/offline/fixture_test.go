@@ -14,6 +14,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
@@ -78,7 +79,7 @@ func (z zooKeeper) intercepted(t *testing.T, f func(brokertest.Call) error) cont
 func (z zooKeeper) usable(t *testing.T) bool { return usable(t, z) }
 
 func usable(t *testing.T, tree meta.Tree) bool {
-	return has(t, tree, meta.ClusterIDPath) && offline.CheckNotMoved(t.Context(), tree, "") == nil
+	return has(t, tree, meta.ClusterIDPath) && metadatadir.CheckNotMoved(t.Context(), tree, "") == nil
 }
 
 func has(t *testing.T, tree meta.Tree, path string) bool {
@@ -152,7 +153,7 @@ func (d dataDir) canResume() bool {
 // checkSingle returns what a start as a single broker says of the embedded metadata.
 func (d dataDir) checkSingle(t *testing.T) error {
 	err := errors.New("no embedded metadata")
-	d.embedded(t, func(tree meta.Tree) { err = offline.CheckSingle(t.Context(), tree, "the file") })
+	d.embedded(t, func(tree meta.Tree) { err = metadatadir.CheckSingle(t.Context(), tree, "the file") })
 	return err
 }
 

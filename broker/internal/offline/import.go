@@ -53,7 +53,7 @@ func (i importer) runOnNode(ctx context.Context, n *node, carryOut bool) (Moved,
 	if err := n.checkExported(ctx, i.shared); err != nil {
 		to, _ := metamove.Moved(ctx, i.shared) // err says enough
 		cluster, _ := clusterID(ctx, i.shared)
-		if id, _ := store.ReadIdentity(n.dir); !isQuorum(to) || !i.conf.InQuorum() || id.Quorum.Cluster != cluster {
+		if id, _ := store.ReadIdentity(n.dir); !metadatadir.IsQuorum(to) || !i.conf.InQuorum() || id.Quorum.Cluster != cluster {
 			return Moved{}, err
 		}
 		return Moved{Plan: &metamove.Plan{ClusterID: cluster, Done: true}, From: zooKeeperName(i.conf), To: to,
@@ -107,8 +107,8 @@ func (i importer) into(ctx context.Context, local meta.Tree, dir string, carryOu
 	}
 	if i.conf.InQuorum() {
 		// The path of the directory would not do as a name, because it is usually the same on every broker.
-		move.To, done.Next = fmt.Sprint(quorumName, " (through broker ", id, ")"), i.startLine()
-		if to, _ := metamove.Moved(ctx, i.shared); isQuorum(to) && to != move.To {
+		move.To, done.Next = fmt.Sprint(metadatadir.QuorumName, " (through broker ", id, ")"), i.startLine()
+		if to, _ := metamove.Moved(ctx, i.shared); metadatadir.IsQuorum(to) && to != move.To {
 			return i.afterAnother(ctx, local, to, carryOut)
 		}
 	} else if move.To, err = filepath.Abs(dir); err != nil {
@@ -137,7 +137,7 @@ func (i importer) into(ctx context.Context, local meta.Tree, dir string, carryOu
 // afterAnother is the import on a broker other than the one through which the metadata was moved. It also clears away
 // an interrupted import of this broker's own.
 func (i importer) afterAnother(ctx context.Context, local meta.Tree, to string, carryOut bool) (Moved, error) {
-	if _, err := clusterID(ctx, local); err == nil && CheckNotMoved(ctx, local, "") == nil {
+	if _, err := clusterID(ctx, local); err == nil && metadatadir.CheckNotMoved(ctx, local, "") == nil {
 		return Moved{}, fmt.Errorf("the metadata was moved to %s, and this broker has a %s of its own: "+
 			"move that file out of its directory", to, meta.FileName)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/offline"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
@@ -31,7 +32,7 @@ func TestImportForCluster(t *testing.T) {
 			t.Fatalf("the broker cannot found a quorum, or is told %q", moved.Next)
 		}
 	}
-	wantError(t, offline.CheckNotMoved(t.Context(), z, "ZooKeeper"), "start with --cluster")
+	wantError(t, metadatadir.CheckNotMoved(t.Context(), z, "ZooKeeper"), "start with --cluster")
 	wantError(t, first.checkSingle(t), "--cluster "+nodeList)
 
 	if moved := second.importForCluster(t, z); !strings.Contains(moved.Next, "not needed") || second.canFound(t) {

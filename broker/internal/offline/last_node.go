@@ -35,7 +35,7 @@ func (t Tools) ImportLastNode(ctx context.Context, carryOut bool) (done Moved, e
 		if err != nil {
 			return err
 		}
-		done = Moved{Plan: plan, From: quorumName, To: metadatadir.Absolute(n.dir)}
+		done = Moved{Plan: plan, From: metadatadir.QuorumName, To: metadatadir.Absolute(n.dir)}
 		done.Next = "start the broker without --cluster"
 		if !carryOut {
 			return nil

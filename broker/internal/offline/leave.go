@@ -37,7 +37,7 @@ func Leave(ctx context.Context, fsys vfs.FS, dirs []string, kafka string, do fun
 	if err != nil {
 		return err
 	}
-	if err = CheckSingle(ctx, tree, file); err == nil {
+	if err = metadatadir.CheckSingle(ctx, tree, file); err == nil {
 		err = location.CheckCurrent(ctx, fsys, tree)
 	}
 	if err == nil {

@@ -3,75 +3,24 @@ package offline
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/quorum/export"
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )
 
-const (
-	// quorumName begins every mark that names the built-in quorum.
-	quorumName = export.From
-	// seedPath marks embedded metadata that was imported for a cluster, and holds the list of its nodes.
-	seedPath = "/gregor/quorum/seed"
-)
-
-func isQuorum(mark string) bool { return strings.HasPrefix(mark, quorumName) }
-
-// CheckNotMoved refuses metadata that was moved away, or that has not arrived as a whole.
-func CheckNotMoved(ctx context.Context, tree meta.Tree, where string) error {
-	switch from, err := metamove.Unfinished(ctx, tree); {
-	case err != nil:
-		return err
-	case isQuorum(from):
-		return fmt.Errorf("the export from %s to %s is not complete: run gregor meta export on each node of the cluster",
-			from, where)
-	case from != "":
-		return fmt.Errorf("the metadata in %s is only a part of what was to be moved there from %s: "+
-			"repeat the gregor meta export or import that was cut short", where, from)
-	}
-	switch to, err := metamove.Moved(ctx, tree); {
-	case err != nil || to == "":
-		return err
-	case isQuorum(to):
-		return fmt.Errorf("the metadata in %s was moved to %s and is old: start with --cluster and without "+
-			"zookeeper.connect, or bring it back with gregor meta export", where, to)
-	default:
-		return fmt.Errorf("the metadata in %s was moved to %s and is old: "+
-			"use that, or bring it back with gregor meta import or export", where, to)
-	}
-}
-
-// CheckSingle is CheckNotMoved for a single broker. It also refuses metadata that was imported for a cluster.
-func CheckSingle(ctx context.Context, tree meta.Tree, file string) error {
-	nodes, _, err := tree.Get(ctx, seedPath)
-	if errors.Is(err, meta.ErrNoNode) {
-		return CheckNotMoved(ctx, tree, file)
-	}
-	to, errMoved := metamove.Moved(ctx, tree)
-	if err := errors.Join(err, errMoved); err != nil {
-		return err
-	}
-	if err := CheckNotMoved(ctx, tree, file); err != nil && !isQuorum(to) {
-		return err
-	}
-	return fmt.Errorf("the metadata in %s was imported for a cluster, not for a single broker: "+
-		"start every node with --cluster %s", file, nodes)
-}
-
 // markSeed records the cluster that embedded metadata is for. Without nodes, it is for a single broker.
 func markSeed(ctx context.Context, local meta.Tree, nodes []string) error {
 	if len(nodes) == 0 {
-		if err := local.Multi(ctx, meta.DeleteOp(seedPath, meta.AnyVersion)); !errors.Is(err, meta.ErrNoNode) {
+		if err := local.Multi(ctx, meta.DeleteOp(metadatadir.SeedPath, meta.AnyVersion)); !errors.Is(err, meta.ErrNoNode) {
 			return err
 		}
 		return nil
 	}
-	return put(ctx, local, seedPath, strings.Join(nodes, ","))
+	return put(ctx, local, metadatadir.SeedPath, strings.Join(nodes, ","))
 }
 
 // put creates or sets a node.

@@ -73,7 +73,7 @@ func (t Tools) withUsers(ctx context.Context, create bool, do func(scram.Offline
 	}
 	shared := conf.ZooKeeper.Connect != ""
 	use := func(tree meta.Tree) error {
-		if err := CheckNotMoved(ctx, tree, "this configuration's store"); err != nil {
+		if err := metadatadir.CheckNotMoved(ctx, tree, "this configuration's store"); err != nil {
 			return err
 		}
 		return do(scram.Offline{Tree: tree, Shared: shared})

@@ -14,7 +14,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/metadatadir"
-	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/settings"
 	"gregor/broker/meta"
@@ -111,7 +110,7 @@ func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, n
 		return err
 	}
 	// The metadata of a single broker may become that of the cluster, so it must pass the checks of both.
-	if !d.hasQuorum && offline.CheckSingle(ctx, embedded, d.metadata.File()) == nil {
+	if !d.hasQuorum && metadatadir.CheckSingle(ctx, embedded, d.metadata.File()) == nil {
 		err = cmp.Or(d.metadata.CheckCurrent(ctx, d.fs, embedded), settings.CheckEncrypted(ctx, embedded))
 	}
 	if err == nil {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
@@ -19,7 +20,7 @@ import (
 const GenerationPath = "/gregor/generation"
 
 // From names the source in marks and messages. It is the same on every node.
-const From = "the built-in quorum"
+const From = metadatadir.QuorumName
 
 // maxAttempts bounds how often a run starts again because another has overtaken it.
 const maxAttempts = 32
