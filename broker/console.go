@@ -3,7 +3,7 @@ package broker
 import (
 	"gregor/broker/config"
 	"gregor/broker/internal/console"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 )
 
 // consoleState is what a Broker keeps for the web console.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/internal/testhook"
+	"gregor/broker/internal/core/testhook"
 	"gregor/log/logdir"
 )
 

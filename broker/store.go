@@ -11,14 +11,14 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/election"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/topics"
-	"gregor/broker/internal/treewatch"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )

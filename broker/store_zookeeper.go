@@ -10,11 +10,11 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/sharedtree"
-	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/broker/meta/zk"

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/peers"
 	"gregor/broker/twophase"

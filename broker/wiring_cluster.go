@@ -5,9 +5,12 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/activecontroller"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/configs"
 	"gregor/broker/internal/control"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/liveness"
@@ -15,11 +18,8 @@ import (
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/repair"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/sharedtree"
-	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/topics"
 	"gregor/broker/internal/transfer"
-	"gregor/broker/internal/treewatch"
 	"gregor/log/logdir"
 )
 

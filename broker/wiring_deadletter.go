@@ -3,10 +3,10 @@ package broker
 import (
 	"context"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/deadletter"
 	"gregor/broker/internal/produce"
-	"gregor/broker/internal/testhook"
 )
 
 // startDeadLetters starts the writer of the share groups' dead-letter topics.

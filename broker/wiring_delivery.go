@@ -5,12 +5,12 @@ import (
 	"net/netip"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/deliverystate"
 	"gregor/broker/internal/produce"
-	"gregor/broker/internal/relay"
-	"gregor/broker/internal/testhook"
 )
 
 // delayedDelivery holds the engine of delayed delivery and the store of its progress.

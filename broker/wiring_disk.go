@@ -3,9 +3,9 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/logdirs"
-	"gregor/broker/internal/testhook"
 )
 
 // serveDisks starts the guard of the disk watermarks, and serves the requests about log directories.

@@ -4,12 +4,12 @@ import (
 	"fmt"
 
 	"gregor/broker/internal/control"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/follower"
-	"gregor/broker/internal/health"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/repair"
-	"gregor/broker/internal/sharedtree"
-	"gregor/broker/internal/treewatch"
 )
 
 // startFetchers lets the replicas on this broker follow their leaders. It returns nil for a broker without ZooKeeper.

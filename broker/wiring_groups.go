@@ -5,8 +5,8 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/groups"
-	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/transactions"
 )
 

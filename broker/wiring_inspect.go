@@ -1,10 +1,10 @@
 package broker
 
 import (
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/relay"
 )
 
 // serveQuestions answers what the console, the commands and other brokers ask. The history is nil without a console.

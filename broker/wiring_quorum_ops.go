@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"gregor/broker/internal/health"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/quorum/admin"
 	"gregor/broker/internal/quorum/roster"
 )

@@ -9,9 +9,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/access"
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/scram"
-	"gregor/broker/internal/sharedtree"
 	"gregor/broker/internal/tokens"
 )
 

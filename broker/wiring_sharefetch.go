@@ -3,9 +3,9 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/sharefetch"
-	"gregor/broker/internal/testhook"
 )
 
 // shareFetch holds the parts that deliver records to share groups.

@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/sharecoordinator"
-	"gregor/broker/internal/testhook"
 )
 
 // shareState holds the share coordinator and its client.

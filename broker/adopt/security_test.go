@@ -11,7 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 )

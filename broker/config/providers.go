@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"gregor/broker/internal/textfile"
+	"gregor/broker/internal/core/textfile"
 )
 
 // Kafka's own config providers (KIP-297, KIP-632, KIP-887).

@@ -1,6 +1,6 @@
 package config
 
-import "gregor/broker/internal/schedule"
+import "gregor/broker/internal/core/schedule"
 
 func topicScheduleKeys() []key {
 	return []key{{name: "gregor.retention.schedule", typ: String, hidden: true, rule: cronLine{},

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/topiclock"
+	"gregor/broker/internal/core/topiclock"
 	"gregor/broker/meta"
 )
 

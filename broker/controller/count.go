@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"gregor/broker/internal/sharedtree"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/meta"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/sharedtree"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/meta"
 )
 

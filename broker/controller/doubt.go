@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"gregor/broker/internal/sharedtree"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/meta"
 )
 

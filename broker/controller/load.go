@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/broker/internal/groupnode"
+	"gregor/broker/internal/core/groupnode"
 	"gregor/broker/meta"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/groupnode"
-	"gregor/broker/internal/sharedtree"
+	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/meta"
 )
 

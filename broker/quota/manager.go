@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/throttle"
+	"gregor/broker/internal/core/throttle"
 )
 
 // Manager holds the quotas and meters what is used of them. All methods may be called concurrently.

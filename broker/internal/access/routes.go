@@ -6,10 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
-	"gregor/broker/internal/configsync"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/tokens"
 	"gregor/broker/meta"
 )

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/configsync"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/scram"
-	"gregor/broker/internal/sharedtree"
 	"gregor/broker/quota"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/acl"
-	"gregor/broker/internal/treepath"
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/meta"
 )
 

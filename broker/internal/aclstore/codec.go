@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/acl"
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/acl"
-	"gregor/broker/internal/treepath"
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/meta"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/control"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
 // AllocateProducerIds (key 67), version 0, gives another broker a block of producer ids (KIP-730). Kafka's brokers ask

@@ -9,10 +9,10 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/control"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/election"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/election"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/control"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/election"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/election"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/log/logdir"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/topics"
 	"gregor/broker/meta"

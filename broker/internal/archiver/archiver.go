@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/archive"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/vfs"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/sasl"
 	"gregor/wire"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/sasl"
 	"gregor/wire"
 )

@@ -12,10 +12,10 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
-	"gregor/broker/internal/sharedtree"
-	"gregor/broker/internal/treewatch"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/meta"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/acl"
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/meta"
 	"gregor/wire"
 )

@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/meta"
 )
 

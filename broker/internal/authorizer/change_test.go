@@ -12,10 +12,10 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/acl"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
 	"gregor/broker/internal/authorizer"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/wire"

@@ -9,8 +9,8 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/treewatch"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/meta"
 )
 

@@ -6,8 +6,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/meta"
 )
 

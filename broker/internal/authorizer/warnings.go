@@ -8,7 +8,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/acl"
 	"gregor/broker/internal/aclstore"
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 )
 
 // warnIfUnenforced warns of stored ACLs on a broker without an authorizer, where someone may be relying on them.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/broker"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/testhook"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

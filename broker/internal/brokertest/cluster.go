@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 

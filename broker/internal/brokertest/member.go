@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/sharedtree"
-	"gregor/broker/internal/testhook"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/meta"
 )
 

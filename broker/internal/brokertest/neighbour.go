@@ -4,7 +4,7 @@ import (
 	"net"
 	"strconv"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/meta"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"

@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
 	"gregor/broker/telemetry"
 )
 

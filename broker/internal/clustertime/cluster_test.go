@@ -16,7 +16,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/clustertime"
-	"gregor/broker/internal/health"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/health"
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/prose"
 )
 
 // Offset is how far the clock of one broker is from the time of the cluster.

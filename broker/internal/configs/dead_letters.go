@@ -5,9 +5,9 @@ import (
 	"maps"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/configsync"
-	"gregor/broker/internal/groupnode"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/groupnode"
 )
 
 // alterGroup changes the keys of a group. Brokers write dead letters in their own name, so whoever sends them somewhere

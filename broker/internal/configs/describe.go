@@ -10,9 +10,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/configsync"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/settings"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
 // ListConfigResources (key 74), versions 0 and 1, lists the resources whose configuration can be described. v0 lists

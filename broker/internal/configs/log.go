@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
 )
 
 // alterAndLog changes one resource and logs the keys that changed, with the sender of the request.

@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"sync"
 
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/headerlimit"
-	"gregor/broker/internal/loglimit"
 )
 
 const (

@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/console/login"
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/loglimit"
 )
 
 // recheckInterval is how long a stream may outlast its user's login.

@@ -14,14 +14,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/console"
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/console/webtest"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/listeners"
-	"gregor/broker/internal/relay"
 	"gregor/broker/quota"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/grouprecord"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/rebalancelog"
 )
 

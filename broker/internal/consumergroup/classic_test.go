@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/grouprecord"
-	"gregor/broker/internal/kafkaerr"
 )
 
 const classicSession = 40 * time.Second

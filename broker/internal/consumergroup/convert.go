@@ -8,8 +8,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/assignor"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/grouprecord"
-	"gregor/broker/internal/kafkaerr"
 )
 
 // FromClassic converts a classic group of consumers. The members keep their partitions, and the generation becomes

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/grouprecord"
-	"gregor/broker/internal/kafkaerr"
 )
 
 func TestCheckHeartbeat(t *testing.T) {

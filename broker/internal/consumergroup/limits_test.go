@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/grouprecord"
-	"gregor/broker/internal/kafkaerr"
 )
 
 // wantStorable fails if the write of an event would take most of a segment of __consumer_offsets, which has 100 MiB by

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/grouprecord"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/rebalancelog"
 )
 

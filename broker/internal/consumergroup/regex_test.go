@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
 func TestRegexSubscription(t *testing.T) {

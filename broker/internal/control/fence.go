@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 )
 
 // NoBrokerEpoch is the broker epoch in requests of old brokers and tools, which know none.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/wire"
 )

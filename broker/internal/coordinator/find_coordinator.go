@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/listeners"
-	"gregor/broker/internal/loglimit"
 	"gregor/wire"
 )
 

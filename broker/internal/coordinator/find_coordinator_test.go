@@ -12,9 +12,9 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 )
 
 // lateLocator learns of the leader, broker 7, at a given time.

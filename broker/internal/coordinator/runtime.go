@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 )

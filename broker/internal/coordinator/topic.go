@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/cluster"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replica"
 )
 

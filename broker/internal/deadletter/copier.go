@@ -3,8 +3,8 @@ package deadletter
 import (
 	"fmt"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/groupnode"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/groupnode"
 )
 
 // whyNotCopy returns why the records of a topic must not be copied for a stored copier, or "" if they may be. A group

@@ -10,10 +10,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/acl"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/groupnode"
 	"gregor/broker/internal/groupconfig"
-	"gregor/broker/internal/groupnode"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/batch"

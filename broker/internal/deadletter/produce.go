@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/produce"
 	"gregor/broker/internal/replica"
 )

@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/acl"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/kafkatest"
 )
 

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/duetime"
 	"gregor/broker/internal/inspect/topicview"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/partitioner"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 )

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/committed"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/deliverystate"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 )
 

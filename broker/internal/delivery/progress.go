@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/deliverystate"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/partitioner"
 	"gregor/broker/internal/timetable"
 )

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replica"
 )
 

@@ -8,12 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/deliverystate"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 )

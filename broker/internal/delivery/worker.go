@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/deliverystate"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 )
 

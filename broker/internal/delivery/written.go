@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/committed"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/batch"

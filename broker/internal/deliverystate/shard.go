@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/log/batch"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )

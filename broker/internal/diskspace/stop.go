@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/log"
 	"gregor/log/vfs"
 )

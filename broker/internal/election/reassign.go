@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
 // During a reassignment (KIP-455), Replicas has the target followed by the replicas that are being removed. Nothing

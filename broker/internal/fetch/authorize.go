@@ -3,7 +3,7 @@ package fetch
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 )
 
 // authorize fails the partitions that the sender may not read, and detaches them from their logs. It runs before every

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gregor/broker/fetchsession"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/syncbarrier"
 	"gregor/broker/quota"

@@ -3,7 +3,7 @@ package fetch
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replica"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/isr"
 	"gregor/broker/internal/kafkatest"

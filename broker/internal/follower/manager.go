@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/throttle"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/throttle"
 	"gregor/broker/peers"
 	"gregor/log/logdir"
 )

@@ -3,8 +3,8 @@ package groupconfig
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/features"
-	"gregor/broker/internal/kafkaerr"
 )
 
 // Cluster is what the cluster as a whole allows. The zero value allows everything.

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/groupnode"
+	"gregor/broker/internal/core/groupnode"
 )
 
 // Source holds the configuration of every group. It is safe for concurrent use.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/consumergroup"
+	"gregor/broker/internal/core/api"
 	"gregor/wire"
 )
 

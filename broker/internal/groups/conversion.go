@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/consumergroup"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
 // A group moves between the classic and the consumer protocol in one write, which has the tombstones of the old kind

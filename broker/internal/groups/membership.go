@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/grouprecord"
 	"gregor/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/group"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/groupconfig"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/rebalancelog"
 	"gregor/broker/internal/sharegroup"
 )

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/internal/assignor"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replica"
 )
 

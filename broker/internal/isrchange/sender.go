@@ -10,10 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/isr"
 	"gregor/broker/internal/liveness"
-	"gregor/broker/internal/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"
 )

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/isr"
 	"gregor/broker/internal/isrchange"
 	"gregor/broker/internal/kafkatest"

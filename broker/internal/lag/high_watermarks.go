@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replica"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 )

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/lag"
 	"gregor/broker/internal/replica"

@@ -15,8 +15,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )

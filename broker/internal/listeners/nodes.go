@@ -7,7 +7,7 @@ import (
 	"os"
 	"strconv"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/wire"
 )
 

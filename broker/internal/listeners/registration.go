@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/meta"
 )
 

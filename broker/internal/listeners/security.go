@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/authn"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/sasl"
 	"gregor/broker/internal/tlsconfig"
 )

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 )

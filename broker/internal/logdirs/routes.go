@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/replica"
 	"gregor/log/logdir"

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/election"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/logdir"

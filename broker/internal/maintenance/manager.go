@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 	"gregor/log/logdir"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/schedule"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/schedule"
 	"gregor/log"
 	"gregor/log/logdir"
 )

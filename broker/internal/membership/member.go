@@ -7,10 +7,10 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/activecontroller"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/sharedtree"
-	"gregor/broker/internal/treewatch"
 	"gregor/broker/meta"
 )
 

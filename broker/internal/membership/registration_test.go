@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/control"
-	"gregor/broker/internal/sharedtree"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/meta"
 )
 

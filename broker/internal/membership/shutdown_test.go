@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 	"gregor/log/vfs"

@@ -7,8 +7,8 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/control"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/testhook"
 	"gregor/broker/meta"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/kafkatest"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/replica"
 	"gregor/broker/meta"

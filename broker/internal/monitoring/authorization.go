@@ -3,7 +3,7 @@ package monitoring
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 )
 
 func writeAuthorization(p *page, src *Sources) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 )

@@ -10,7 +10,7 @@ import (
 	"net/url"
 	"time"
 
-	"gregor/broker/internal/textfile"
+	"gregor/broker/internal/core/textfile"
 )
 
 const (

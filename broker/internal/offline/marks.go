@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/metadatadir"
-	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )

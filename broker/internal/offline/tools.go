@@ -9,9 +9,9 @@ import (
 	"os"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/metadatadir"
-	"gregor/broker/internal/sharedtree"
-	"gregor/broker/internal/testhook"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/log/vfs"

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/replica"

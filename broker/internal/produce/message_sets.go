@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/workspace"
 	"gregor/log"

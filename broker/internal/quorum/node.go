@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/link"
 	"gregor/broker/internal/quorum/rpc"

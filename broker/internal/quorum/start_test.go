@@ -16,10 +16,10 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/internal/testhook"
-	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )

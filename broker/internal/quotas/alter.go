@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/configsync"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/quota"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/quota"
 )
 

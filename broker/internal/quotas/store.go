@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
 	"gregor/broker/quota"
 )
 

@@ -7,10 +7,10 @@ import (
 	"sync"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/replica"
-	"gregor/broker/internal/sharedtree"
 	"gregor/log"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

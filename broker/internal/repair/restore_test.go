@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/health"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/batch"

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/log"
 )
 

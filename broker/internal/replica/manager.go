@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/topiclock"
+	"gregor/broker/internal/core/topiclock"
 	"gregor/log/logdir"
 )
 

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"path"
 
-	"gregor/broker/internal/treepath"
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
 )

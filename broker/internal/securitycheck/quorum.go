@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/scram"
 	"gregor/broker/internal/tlsconfig"
 )

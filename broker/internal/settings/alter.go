@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/configsync"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
 // Edit is like configsync.Edit. Effective is the configuration that the stored keys give, which may be newer than the

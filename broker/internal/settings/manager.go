@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/listeners"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/configsync"
 	"gregor/broker/meta"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/configsync"
 )
 
 // Reloaded sorts the keys whose static value a reload found changed.

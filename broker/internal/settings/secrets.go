@@ -13,8 +13,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/configsync"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/passwordencoder"
 	"gregor/broker/meta"
 )

@@ -7,10 +7,10 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/kafkaerr"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharestate"
 	"gregor/broker/meta"

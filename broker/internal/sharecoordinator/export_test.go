@@ -3,7 +3,7 @@ package sharecoordinator
 import (
 	"time"
 
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/cluster"
 )
 
 // WrapPeers must be called while no call is being made.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/quota"
 )
 

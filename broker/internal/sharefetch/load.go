@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/sharepartition"
 	"gregor/broker/internal/sharestate"
 	"gregor/broker/internal/syncbarrier"

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharepartition"
 	"gregor/broker/internal/sharesession"

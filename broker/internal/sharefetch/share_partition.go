@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/deadletter"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/sharepartition"
 	"gregor/broker/internal/sharesession"

@@ -3,7 +3,7 @@ package sharefetch
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/sharepartition"
 	"gregor/broker/internal/sharestate"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/sharedtree"
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/meta"
 )
 

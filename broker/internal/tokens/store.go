@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/scram"
-	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replica"
 	"gregor/broker/quota"
 )

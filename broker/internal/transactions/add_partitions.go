@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replica"
 	"gregor/broker/txn"
 	"gregor/wire"

@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/twophase"
 )
 

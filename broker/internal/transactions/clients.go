@@ -4,7 +4,7 @@ import (
 	"net"
 	"sync"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 )
 
 // Client is the sender of the latest request of a transactional id that succeeded. It is not stored, so it is zero

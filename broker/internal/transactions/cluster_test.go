@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 	"gregor/broker/txn"

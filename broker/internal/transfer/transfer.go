@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replica"
 	"gregor/broker/internal/syncbarrier"
 	"gregor/log/logdir"

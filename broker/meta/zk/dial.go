@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 )
 
 // firstGreeting is how long a server has for its first response. A ZooKeeper that is starting accepts connections

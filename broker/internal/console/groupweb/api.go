@@ -9,10 +9,10 @@ import (
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/groupexplain"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/relay"
 )
 
 // listedGroup has the path of a group, since JSON cannot carry an id that is not UTF-8.

@@ -8,9 +8,9 @@ import (
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/inspect/prose"
 )
 
 // maxTyped is the length of the longest group id that a user has to type to confirm a change.

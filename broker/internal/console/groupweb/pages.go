@@ -5,10 +5,10 @@ import (
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/groupexplain"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/relay"
 )
 
 // pages serves the HTML pages.

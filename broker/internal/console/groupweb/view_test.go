@@ -14,10 +14,10 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/console/webtest"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/vfs/faultfs"
 )

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/audit"
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/scram"
 )
 

@@ -4,9 +4,9 @@ import (
 	"net/http"
 
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/brokerview"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/relay"
 )
 
 func getStats(w http.ResponseWriter, r *web.Request) error {

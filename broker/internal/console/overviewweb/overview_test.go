@@ -17,8 +17,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/console/webtest"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/inspect/brokerview"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/kafkatest"

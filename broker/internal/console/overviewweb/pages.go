@@ -8,11 +8,11 @@ import (
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/brokerview"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/inspect/listing"
 	"gregor/broker/internal/inspect/topicview"
-	"gregor/broker/internal/relay"
 )
 
 // shownTopics is the length of the lists of the busiest and the largest topics.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/brokerview"
 	"gregor/broker/internal/inspect/groupexplain"
 	"gregor/broker/internal/inspect/txnview"
-	"gregor/broker/internal/relay"
 )
 
 // maxWarningsOfKind is how many groups, and how many transactions, get a warning of their own.

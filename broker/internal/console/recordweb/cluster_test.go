@@ -7,8 +7,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/console/webtest"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replica"
 )

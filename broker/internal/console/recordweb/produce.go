@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/inspect/recordview"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/internal/recordjson"
 	"gregor/log/batch"
 )

@@ -7,9 +7,9 @@ import (
 
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/inspect/topicview"
-	"gregor/broker/internal/relay"
 )
 
 // renderer draws a page. If refused is set, it is the page of a form that was submitted in vain.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/console/webtest"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/inspect/txnview"
 	"gregor/broker/internal/kafkatest"
 )

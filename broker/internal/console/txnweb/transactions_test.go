@@ -12,13 +12,13 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/console/webtest"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/txnview"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/relay"
 	"gregor/broker/twophase"
 	"gregor/log/batch"
 )

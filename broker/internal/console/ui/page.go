@@ -1,7 +1,7 @@
 package ui
 
 import (
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 )
 
 // Section is an entry of the navigation.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/console/web"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 )
 
 func request(target string) *web.Request {

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"strings"
 
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 )
 
 // API is the path below which the JSON routes are.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/kafkaerr"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 
 	"gregor/internal/budget"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 )
 
 // Bootstrap is how a client reaches this broker.

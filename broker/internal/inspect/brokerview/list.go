@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/meta"
 )
 

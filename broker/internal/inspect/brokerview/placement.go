@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replica"
 )
 

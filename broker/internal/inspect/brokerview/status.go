@@ -5,13 +5,13 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/diskspace"
-	"gregor/broker/internal/health"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/roster"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/logdir"
 )

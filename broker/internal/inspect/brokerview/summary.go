@@ -3,9 +3,9 @@ package brokerview
 import (
 	"context"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/relay"
 )
 
 // Summary is the state of the cluster as far as a user may see it.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/health"
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/prose"
 )
 
 // When a disk gets a warning.

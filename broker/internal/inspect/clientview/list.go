@@ -3,9 +3,9 @@ package clientview
 import (
 	"context"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/relay"
 	"gregor/wire"
 )
 

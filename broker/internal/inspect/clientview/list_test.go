@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/inspect/listing"
 	"gregor/wire"
 )

@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/groupview"
-	"gregor/broker/internal/kafkaerr"
-	"gregor/broker/internal/relay"
 	"gregor/log"
 	"gregor/log/batch"
 )

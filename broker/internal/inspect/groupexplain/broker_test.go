@@ -18,12 +18,12 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/groupexplain"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/broker/peers"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/inspect/groupview"
-	"gregor/broker/internal/inspect/prose"
 )
 
 const (

@@ -3,10 +3,10 @@ package groupexplain
 import (
 	"context"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/groupview"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 )
 

@@ -3,7 +3,7 @@ package groupexplain
 import (
 	"time"
 
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 )
 
 // Explanation says how a group's consumers are doing and why it has rebalanced. Every Text is one or more sentences.

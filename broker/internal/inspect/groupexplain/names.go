@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/rebalancelog"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/rebalancelog"
 )
 

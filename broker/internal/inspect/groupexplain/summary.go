@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/groups"
-	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/rebalancelog"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/inspect/groupview"
-	"gregor/broker/internal/inspect/prose"
 	"gregor/broker/internal/inspect/txnview"
 	"gregor/broker/internal/rebalancelog"
 )

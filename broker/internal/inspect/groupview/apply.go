@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/inspect/prose"
-	"gregor/broker/internal/kafkaerr"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
 )
 
 // A reset that creates the first group has to wait for the coordinator to load a new topic.

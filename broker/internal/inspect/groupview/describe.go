@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/relay"
 )
 
 // Detail is a Group with one page of its members and one of its partitions.

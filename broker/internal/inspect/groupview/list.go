@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/relay"
 )
 
 // MaxListedTopics limits the topics that a row of a list names.

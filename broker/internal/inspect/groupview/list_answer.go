@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/inspect/listing"

@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/relay"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/inspect/prose"
-	"gregor/broker/internal/kafkaerr"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
 )
 
 // MaxMoves limits the partitions of one reset.

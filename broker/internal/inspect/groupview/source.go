@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/lag"
 	"gregor/broker/internal/replica"

@@ -6,10 +6,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/groups"
-	"gregor/broker/internal/inspect/prose"
-	"gregor/broker/internal/kafkaerr"
 )
 
 // standing is what a change has to know about a group.

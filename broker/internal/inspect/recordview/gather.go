@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replica"
 )
 

@@ -12,13 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
-	"gregor/broker/internal/cluster"
 	"gregor/broker/internal/committed"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/keyindex"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/broker/quota"
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/partitioner"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log/batch"
 )

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/partitioner"
-	"gregor/broker/internal/relay"
 )
 
 // SearchQuestion has any one broker take a step of a Search in the whole cluster.

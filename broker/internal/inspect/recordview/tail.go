@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/kafkaerr"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 )
 
 // The limits of a tail, which keep its cost the same however fast the topic grows.

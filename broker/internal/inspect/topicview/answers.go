@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/archiver"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/kafkaerr"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/kafkaerr"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 )
 
 // NewTopic describes a topic to create. A count that is nil is the broker's default.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/txnview"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 )
 

@@ -3,9 +3,9 @@ package topicview
 import (
 	"time"
 
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/txnview"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/relay"
 	"gregor/log"
 )
 

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/listing"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 )
 

@@ -8,11 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/inspect/prose"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 	"gregor/log"
 )

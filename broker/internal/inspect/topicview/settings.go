@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replica"
 )
 

@@ -3,8 +3,8 @@ package topicview
 import (
 	"fmt"
 
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/delivery"
-	"gregor/broker/internal/inspect/prose"
 )
 
 // addDelivery says what waits in a partition that delivers its records.

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/maintenance"
 	"gregor/log"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/archiver"
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/maintenance"
 	"gregor/log"
 )

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/relay"
 	"gregor/broker/internal/replica"
 )
 

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/txn"
 )
 

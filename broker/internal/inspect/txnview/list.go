@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/relay"
 )
 
 // Listed is a page of the transactions that hold something back. The summary is about all of them.

@@ -3,7 +3,7 @@ package txnview
 import (
 	"time"
 
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 )
 
 // Report is an explanation of transactions.

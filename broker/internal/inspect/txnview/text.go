@@ -3,7 +3,7 @@ package txnview
 import (
 	"fmt"
 
-	"gregor/broker/internal/inspect/prose"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/txn"
 )
 

@@ -9,8 +9,8 @@ import (
 	"path"
 	"slices"
 
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/quorum/rpc"
-	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )

@@ -13,10 +13,10 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 	"gregor/log/logdir"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/roster"

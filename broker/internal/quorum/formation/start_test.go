@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 	"gregor/log/logdir"

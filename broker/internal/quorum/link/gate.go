@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
 	"gregor/broker/internal/authn"
 	"gregor/broker/internal/authorizer"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/settings"

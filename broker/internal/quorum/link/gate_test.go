@@ -14,9 +14,9 @@ import (
 	"gregor/broker/internal/aclstore"
 	"gregor/broker/internal/authorizer"
 	"gregor/broker/internal/certtest"
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/scram"
-	"gregor/broker/internal/treepath"
 	"gregor/broker/meta"
 )
 

@@ -13,9 +13,9 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/audit"
-	"gregor/broker/internal/cluster"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/rpc"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"gregor/broker/internal/api"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/peers"
 	"gregor/wire"

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 )
 
 // raftLogger passes raft's log to slog. Raft reports every election and every failed call, which the node sums up in

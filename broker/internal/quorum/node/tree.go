@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/internal/sharedtree"
 	"gregor/broker/meta"
 )
 

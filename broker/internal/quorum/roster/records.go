@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"gregor/broker/internal/treepath"
+	"gregor/broker/internal/core/treepath"
 	"gregor/broker/meta"
 )
 

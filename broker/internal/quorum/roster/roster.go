@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/rpc"
 )

@@ -14,11 +14,11 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/api"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkaerr"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/relay"
 	"gregor/broker/peers"
 	"gregor/broker/quota"
 )

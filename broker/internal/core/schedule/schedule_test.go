@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/schedule"
+	"gregor/broker/internal/core/schedule"
 )
 
 func TestLastAndNext(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/relay"
+	"gregor/broker/internal/core/relay"
 )
 
 func TestTogetherReturnsTheFirstErrorInTheList(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/loglimit"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/meta"
 )
 

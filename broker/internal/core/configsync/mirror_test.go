@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/configsync"
 	"gregor/broker/meta"
 )
 

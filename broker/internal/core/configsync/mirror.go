@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/keylock"
+	"gregor/broker/internal/core/keylock"
 	"gregor/broker/meta"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/configsync"
+	"gregor/broker/internal/core/configsync"
 )
 
 func TestLogLineIsBounded(t *testing.T) {
