@@ -13,7 +13,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/audit"
 	"gregor/broker/internal/clustertime"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/core/api"
@@ -24,6 +23,7 @@ import (
 	"gregor/broker/internal/monitoring"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/settings"
 	"gregor/broker/loglevel"
 	"gregor/broker/meta"

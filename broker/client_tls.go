@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/tlsconfig"
+	"gregor/broker/internal/security/tlsconfig"
 )
 
 // ClientTLS returns the TLS configuration that the ssl.* settings of a Kafka client describe, and reads their PEM,

@@ -1,6 +1,6 @@
 package broker
 
-import "gregor/broker/internal/jaas"
+import "gregor/broker/internal/security/sasl/jaas"
 
 // ParseJAAS reads the value of sasl.jaas.config, and returns the class of the login module with its options. The error
 // names the place of a mistake and holds no secret.

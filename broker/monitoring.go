@@ -3,12 +3,12 @@ package broker
 import (
 	"time"
 
-	"gregor/broker/internal/authorizer"
 	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/follower"
 	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/monitoring"
+	"gregor/broker/internal/security/acl/authorizer"
 )
 
 // MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless

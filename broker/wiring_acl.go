@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"gregor/broker/internal/authorizer"
+	"gregor/broker/internal/security/acl/authorizer"
 )
 
 // serveACLs puts the stored ACLs into force. It returns nil if the settings ask for no authorizer.

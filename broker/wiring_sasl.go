@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/access"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/sharedtree"
-	"gregor/broker/internal/scram"
-	"gregor/broker/internal/tokens"
+	"gregor/broker/internal/security/access"
+	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/security/sasl/tokens"
 )
 
 // serveCredentials gives the SASL mechanisms the users and tokens of the metadata, and serves the requests for them.

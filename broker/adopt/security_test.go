@@ -9,9 +9,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/acl"
-	"gregor/broker/internal/aclstore"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/security/acl"
+	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 )

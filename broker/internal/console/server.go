@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/audit"
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/headerlimit"
-	"gregor/broker/internal/scram"
-	"gregor/broker/internal/tlsconfig"
+	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/security/tlsconfig"
 	"gregor/internal/budget"
 )
 

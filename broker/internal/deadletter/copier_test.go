@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/acl"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/groupnode"
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/security/acl"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 )

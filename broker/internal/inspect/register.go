@@ -6,7 +6,6 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/archiver"
-	"gregor/broker/internal/audit"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
@@ -26,6 +25,7 @@ import (
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/transactions"
 	"gregor/broker/quota"
 	"gregor/log/logdir"

@@ -16,10 +16,10 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/certtest"
-	"gregor/broker/internal/jaas"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/listeners"
-	"gregor/broker/internal/scram"
+	"gregor/broker/internal/security/sasl/jaas"
+	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 )

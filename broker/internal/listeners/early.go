@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/sasl"
+	"gregor/broker/internal/security/sasl"
 	"gregor/wire"
 )
 

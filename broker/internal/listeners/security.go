@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/authn"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/sasl"
-	"gregor/broker/internal/tlsconfig"
+	"gregor/broker/internal/security/authn"
+	"gregor/broker/internal/security/sasl"
+	"gregor/broker/internal/security/tlsconfig"
 )
 
 // TLS returns the certificates of the listeners. It is empty before Open.

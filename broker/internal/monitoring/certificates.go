@@ -1,6 +1,6 @@
 package monitoring
 
-import "gregor/broker/internal/tlsconfig"
+import "gregor/broker/internal/security/tlsconfig"
 
 // writeCertificates writes nothing for a broker without TLS.
 func writeCertificates(p *page, stats []tlsconfig.Stats) {

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/state"
-	"gregor/broker/internal/scram"
+	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
 )

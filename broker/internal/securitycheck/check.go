@@ -13,9 +13,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/authorizer"
-	"gregor/broker/internal/sasl"
-	"gregor/broker/internal/scram"
+	"gregor/broker/internal/security/acl/authorizer"
+	"gregor/broker/internal/security/sasl"
+	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/tlsconfig"
+	"gregor/broker/internal/security/tlsconfig"
 )
 
 // checkConsole describes gregor.http.listener. stores is nil if they could not be read.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/scram"
-	"gregor/broker/internal/tlsconfig"
+	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/security/tlsconfig"
 )
 
 func (c *checker) checkListeners() {

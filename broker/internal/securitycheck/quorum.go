@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/scram"
-	"gregor/broker/internal/tlsconfig"
+	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/security/tlsconfig"
 )
 
 func (c *checker) peerMechanism() string {

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/passwordencoder"
+	"gregor/broker/internal/security/passwordencoder"
 	"gregor/broker/meta"
 )
 

@@ -2,7 +2,7 @@ package zookeeper
 
 import (
 	"gregor/broker/config"
-	"gregor/broker/internal/jaas"
+	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/meta/zk"
 )
 

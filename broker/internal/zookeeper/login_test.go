@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/certtest"
-	"gregor/broker/internal/jaas"
+	"gregor/broker/internal/security/sasl/jaas"
 )
 
 func TestClientSectionIsUsedOrRefused(t *testing.T) {

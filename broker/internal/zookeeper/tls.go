@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/tlsconfig"
+	"gregor/broker/internal/security/tlsconfig"
 )
 
 // loadTLS reads the stores of zookeeper.ssl.*. It returns nil for a connection without TLS.

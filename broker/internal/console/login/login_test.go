@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/console/web"
-	"gregor/broker/internal/scram"
+	"gregor/broker/internal/security/sasl/scram"
 )
 
 // fixture has the users alice and bob, whose password is "right", and a clock that stands still.

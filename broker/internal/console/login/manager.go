@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/audit"
 	"gregor/broker/internal/console/ui"
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/scram"
+	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/security/sasl/scram"
 )
 
 // maxCredentials limits the size of the login form, and of a user name with its password.

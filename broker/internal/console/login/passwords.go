@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/console/web"
-	"gregor/broker/internal/scram"
+	"gregor/broker/internal/security/sasl/scram"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/certtest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/scram"
+	"gregor/broker/internal/security/sasl/scram"
 )
 
 // Security is the TLS, the users and the authorizer of one broker or a cluster.

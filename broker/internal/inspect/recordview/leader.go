@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/audit"
 	"gregor/broker/internal/committed"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
@@ -20,6 +19,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/replica"
+	"gregor/broker/internal/security/audit"
 	"gregor/broker/quota"
 )
 

@@ -13,12 +13,12 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/audit"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/settings"
 	"gregor/broker/meta"
 	"gregor/broker/quota"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"gregor/broker/internal/scram"
+	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 )
 

@@ -1,0 +1,138 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/quota"
+)
+
+// AlterUserScramCredentials (key 51), version 0 (KIP-554). Only the controller accepts it. One invalid change fails all
+// changes of that user, and none of the other users.
+
+func (h *Handlers) handleAlterSCRAM(
+	ctx context.Context, req api.Request, r *kmsg.AlterUserSCRAMCredentialsRequest,
+) kmsg.Response {
+	resp := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
+	denied := req.Check(api.Alter, api.Cluster())
+	users := newScramChanges(r)
+	for _, name := range users.order {
+		err := users.failed[name]
+		if !h.Controller.Seated() {
+			err = controller.ErrNotController // takes precedence, as in Kafka
+		}
+		if err = cmp.Or(denied, err); err == nil {
+			err = h.alterSCRAM(ctx, req, name, users.changes[name])
+		}
+		out := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
+		out.User, out.ErrorCode, out.ErrorMessage = name, kafkaerr.Code(err), kafkaerr.Message(err)
+		resp.Results = append(resp.Results, out)
+	}
+	return resp
+}
+
+func (h *Handlers) alterSCRAM(ctx context.Context, req api.Request, user string, change map[string]*string) error {
+	if slices.Contains(slices.Collect(maps.Values(change)), nil) {
+		// A credential that this broker has not seen yet must not be reported as gone.
+		if err := sharedtree.Sync(ctx, h.Tree); err != nil {
+			return err
+		}
+	}
+	path := quota.Entity{User: user}.Path()
+	edit := func(stored configsync.Keys) (configsync.Keys, error) {
+		for mechanism, value := range change {
+			switch _, exists := stored[mechanism]; {
+			case value != nil:
+				stored[mechanism] = *value
+			case exists:
+				delete(stored, mechanism)
+			default:
+				return nil,
+					kafkaerr.New(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")
+			}
+		}
+		return stored, nil
+	}
+	if err := h.Users.Update(ctx, path, false, edit); err != nil {
+		return err
+	}
+	attrs := []any{"user", user}
+	for _, mechanism := range slices.Sorted(maps.Keys(change)) {
+		if change[mechanism] == nil {
+			attrs = append(attrs, mechanism, "removed")
+		} else {
+			attrs = append(attrs, mechanism, "set")
+		}
+	}
+	h.Audit.Changed("SCRAM credentials changed", req.Sender(), attrs...)
+	return nil
+}
+
+// scramChanges is a request grouped by user.
+type scramChanges struct {
+	order   []string
+	changes map[string]map[string]*string // by mechanism; nil removes
+	failed  map[string]error
+}
+
+func newScramChanges(r *kmsg.AlterUserSCRAMCredentialsRequest) *scramChanges {
+	s := &scramChanges{changes: make(map[string]map[string]*string), failed: make(map[string]error)}
+	for i := range r.Deletions {
+		d := &r.Deletions[i]
+		m, err := s.check(d.Name, d.Mechanism)
+		s.add(d.Name, m.String(), nil, err)
+	}
+	for i := range r.Upsertions {
+		u := &r.Upsertions[i]
+		m, err := s.check(u.Name, u.Mechanism)
+		switch {
+		case err != nil:
+			s.add(u.Name, m.String(), nil, err)
+			continue
+		case u.Iterations < scram.MinIterations:
+			err = kafkaerr.New(kerr.UnacceptableCredential, "Too few iterations")
+		case u.Iterations > scram.MaxIterations:
+			err = kafkaerr.New(kerr.UnacceptableCredential, "Too many iterations")
+		}
+		text := m.FromSalted(u.SaltedPassword, u.Salt, u.Iterations).Encode()
+		s.add(u.Name, m.String(), &text, err)
+	}
+	return s
+}
+
+func (s *scramChanges) check(user string, mechanism int8) (scram.Mechanism, error) {
+	m := scram.Mechanism(mechanism)
+	switch {
+	case user == "":
+		return m, kafkaerr.New(kerr.UnacceptableCredential, "Username must not be empty")
+	case !m.Valid():
+		return m, kafkaerr.New(kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
+	}
+	return m, nil
+}
+
+// add records one change. The first error of a user is kept.
+func (s *scramChanges) add(user, mechanism string, value *string, err error) {
+	if s.changes[user] == nil {
+		s.changes[user] = make(map[string]*string)
+		s.order = append(s.order, user)
+	}
+	if _, twice := s.changes[user][mechanism]; twice && err == nil {
+		err = kafkaerr.New(kerr.DuplicateResource, "A user credential cannot be altered twice in the same request")
+	}
+	s.changes[user][mechanism] = value
+	if s.failed[user] == nil && err != nil {
+		s.failed[user] = err
+	}
+}

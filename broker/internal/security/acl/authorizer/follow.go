@@ -1,0 +1,154 @@
+package authorizer
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/treewatch"
+	"gregor/broker/internal/security/acl"
+	"gregor/broker/internal/security/acl/aclstore"
+	"gregor/broker/meta"
+)
+
+// notificationRetention is how long a notification is kept for brokers that have not seen it, as in Kafka.
+const notificationRetention = 15 * time.Minute
+
+func notificationParents() []string {
+	return []string{aclstore.LiteralChanges, aclstore.PrefixedChanges}
+}
+
+// load reads all rules. On ZooKeeper it sets the watches first, so that no change is missed.
+func (a *Authorizer) load(ctx context.Context) error {
+	if a.session == nil {
+		return a.reload(ctx)
+	}
+	a.events = treewatch.NewQueue(a.session, a.config.Logger)
+	for _, parent := range notificationParents() {
+		if _, err := a.events.Watch(parent); err != nil {
+			return err
+		}
+	}
+	if err := a.catchUp(ctx); err != nil {
+		return err
+	}
+	a.events.Start(func(ctx context.Context, _ string) error {
+		a.changing.Lock()
+		defer a.changing.Unlock()
+		return a.catchUp(ctx)
+	})
+	return nil
+}
+
+func (a *Authorizer) reload(ctx context.Context) error {
+	nodes, err := aclstore.ReadAll(ctx, a.config.Tree)
+	if err != nil {
+		return err
+	}
+	return a.publishRead(ctx, new(acl.Set), nodes)
+}
+
+// publishRead checks the tree after the nodes were read, because it may have been emptied at any time before.
+func (a *Authorizer) publishRead(ctx context.Context, base *acl.Set, nodes []aclstore.Node) error {
+	if err := a.config.SameCluster(ctx); err != nil {
+		return err
+	}
+	a.publish(base, nodes)
+	a.report(nodes)
+	return nil
+}
+
+// catchUp applies what other brokers have changed. It reads all rules if notifications may have come and gone unseen:
+// at the start, in a new session, and after an error.
+func (a *Authorizer) catchUp(ctx context.Context) error {
+	complete := a.inSync
+	select {
+	case <-a.expired:
+		complete = false
+	default:
+	}
+	a.inSync = false
+	if !complete {
+		a.expired = a.session.Expired()
+	}
+	fresh, err := a.listNotifications(ctx)
+	if err != nil {
+		return err
+	}
+	if !complete || a.refresh(ctx, fresh) != nil {
+		if err := a.reload(ctx); err != nil {
+			return err
+		}
+	}
+	a.inSync = true
+	a.deleteOldNotifications(ctx)
+	return nil
+}
+
+type notification struct{ parent, name string }
+
+func (n notification) path() string { return n.parent + "/" + n.name }
+
+// listNotifications returns those that it has not seen before.
+func (a *Authorizer) listNotifications(ctx context.Context) (fresh []notification, err error) {
+	firstSeen, now := make(map[notification]time.Time, len(a.firstSeen)), a.config.Now()
+	for _, parent := range notificationParents() {
+		names, err := a.session.Children(ctx, parent)
+		if err != nil && !errors.Is(err, meta.ErrNoNode) {
+			return nil, err
+		}
+		for _, name := range names {
+			n := notification{parent, name}
+			at, known := a.firstSeen[n]
+			if !known {
+				at, fresh = now, append(fresh, n)
+			}
+			firstSeen[n] = at
+		}
+	}
+	a.firstSeen = firstSeen
+	return fresh, nil
+}
+
+// refresh reads the patterns that notifications name. It fails if one of them is gone or is not understood.
+func (a *Authorizer) refresh(ctx context.Context, fresh []notification) error {
+	if len(fresh) == 0 {
+		return nil
+	}
+	patterns := make([]acl.Pattern, len(fresh))
+	err := controller.InParallel(len(fresh), func(i int) error {
+		data, _, err := a.session.Get(ctx, fresh[i].path())
+		if err == nil {
+			patterns[i], err = aclstore.DecodeChange(fresh[i].parent, data)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	nodes, err := aclstore.Read(ctx, a.session, api.Distinct(patterns))
+	if err != nil {
+		return err
+	}
+	return a.publishRead(ctx, a.rules.Load(), nodes)
+}
+
+// deleteOldNotifications ignores errors: every broker deletes them, and tries again after the next change.
+func (a *Authorizer) deleteOldNotifications(ctx context.Context) {
+	const perStep = 1000
+	var ops []meta.Op
+	now := a.config.Now()
+	for n, at := range a.firstSeen {
+		if now.Sub(at) > notificationRetention {
+			ops = append(ops, meta.DeleteOp(n.path(), meta.AnyVersion))
+		}
+	}
+	for step := range slices.Chunk(ops, perStep) {
+		if a.session.Multi(ctx, step...) != nil {
+			return
+		}
+	}
+}

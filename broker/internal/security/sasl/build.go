@@ -1,0 +1,167 @@
+package sasl
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	scramclient "github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/security/sasl/jaas"
+	"gregor/broker/internal/security/sasl/scram"
+)
+
+const (
+	plainName  = "PLAIN"
+	bearerName = "OAUTHBEARER"
+	supported  = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
+
+	// userOption starts the options of a login module that define a user of PLAIN.
+	userOption = "user_"
+)
+
+// builder makes the listeners of one version of the settings.
+type builder struct {
+	set  *Set
+	conf *config.Server
+	file jaas.File // nil until a mechanism needs it
+	next generation
+}
+
+// site is one mechanism of one listener.
+type site struct {
+	conf      *config.Server
+	address   config.Listener
+	mechanism string
+	// The login modules, and the setting that has them or names their file.
+	modules []jaas.Module
+	source  config.Setting
+}
+
+func (s *site) setting(key string) config.Setting {
+	return s.conf.Lookup(s.address.Name, s.mechanism, key)
+}
+
+// joinsQuorum reports whether the nodes of a quorum log in at each other with this listener and mechanism.
+func (s *site) joinsQuorum() bool {
+	return s.conf.InQuorum() && s.address.Name == s.conf.InterBrokerListener &&
+		strings.EqualFold(s.conf.Lookup(s.address.Name, "", "sasl.mechanism.inter.broker.protocol").Value, s.mechanism)
+}
+
+// fullKey returns a key with the prefix of the listener and the mechanism.
+func (s *site) fullKey(key string) string {
+	return strings.ToLower("listener.name."+s.address.Name+"."+s.mechanism+".") + key
+}
+
+func (b *builder) warn(key, text string) {
+	if w := (warning{key, text}); !slices.Contains(b.next.warnings, w) {
+		b.next.warnings = append(b.next.warnings, w)
+	}
+}
+
+func (b *builder) listener(address config.Listener) (*Listener, error) {
+	l := &Listener{enabled: b.conf.Lookup(address.Name, "", "sasl.enabled.mechanisms"), mechanisms: map[string]mechanism{}}
+	if !l.enabled.Given() || len(l.enabled.List()) == 0 {
+		return nil, l.enabled.Errorf("listener %s uses SASL, and Kafka's default GSSAPI (Kerberos) is not supported; "+
+			"set this key to %s", address.Name, supported)
+	}
+	for _, name := range l.enabled.List() {
+		var build func(*site) (mechanism, error)
+		switch _, isSCRAM := scram.Named(name); {
+		case slices.Contains(l.names, name):
+			continue
+		case isSCRAM:
+			build = b.scram
+		case name == plainName:
+			build = b.plain
+		case name == bearerName:
+			build = b.bearer
+		case name == "GSSAPI":
+			return nil, l.enabled.Errorf("GSSAPI (Kerberos) is not supported; use %s", supported)
+		default:
+			return nil, l.enabled.Errorf("%s is not a SASL mechanism; use %s", name, supported)
+		}
+		s := &site{conf: b.conf, address: address, mechanism: name}
+		err := checkClasses(s)
+		if err == nil {
+			err = b.findModules(s)
+		}
+		if err == nil {
+			l.mechanisms[name], err = build(s)
+		}
+		if err != nil {
+			return nil, err
+		}
+		l.names = append(l.names, name)
+	}
+	return l, nil
+}
+
+func (b *builder) plain(s *site) (mechanism, error) {
+	if !s.hasModule(jaas.PlainModule) {
+		return mechanism{}, s.missingModule(jaas.PlainModule + ` required user_NAME="PASSWORD";`)
+	}
+	users := plainUsers{}
+	for option, password := range s.options(jaas.PlainModule) {
+		if name, ok := strings.CutPrefix(option, userOption); ok {
+			users[name] = sha256.Sum256([]byte(password))
+		}
+	}
+	if len(users) == 0 {
+		b.warn(s.source.Key, fmt.Sprintf(`defines no user of PLAIN for listener %s; add user_NAME="PASSWORD"`, s.address.Name))
+	}
+	if !b.conf.Protocol(s.address.Name).TLS() && !s.address.IsLoopback() {
+		b.warn("listeners", fmt.Sprintf("listener %s takes PLAIN passwords without encryption; use SASL_SSL", s.address.Name))
+	}
+	m := mechanism{
+		begin: func() Exchange { return users },
+		knows: func(user string) bool { _, ok := users[user]; return ok },
+	}
+	var own map[string]string
+	if own, m.noClient = s.ownLogin(jaas.PlainModule); m.noClient == nil {
+		m.client = plain.Auth{User: own["username"], Pass: own["password"]}.AsMechanism()
+		m.user = own["username"]
+	}
+	return m, nil
+}
+
+// scram needs no login module unless brokers log in with it. Kafka asks for one all the same.
+func (b *builder) scram(s *site) (mechanism, error) {
+	initial := map[string]string{}
+	for option, password := range s.options(jaas.SCRAMModule) {
+		switch name, isUser := strings.CutPrefix(option, userOption); {
+		case !isUser:
+		case s.joinsQuorum() && name != "" && password != "":
+			initial[name] = password
+		default:
+			b.warn(s.source.Key, "user_NAME has no effect in a ScramLoginModule; create the user with gregor user add")
+		}
+	}
+	set := b.set
+	variant, _ := scram.Named(s.mechanism)
+	m := mechanism{
+		begin: func() Exchange {
+			return &scramExchange{
+				mechanism: variant, users: set.loginUsers(), tokens: *set.tokens.Load(), decoyKey: *set.decoyKey.Load(),
+			}
+		},
+		knows: func(user string) bool { _, ok := set.users.Get(user, variant); return ok },
+	}
+	var own map[string]string
+	if own, m.noClient = s.ownLogin(jaas.SCRAMModule); m.noClient == nil {
+		auth := scramclient.Auth{
+			User: own["username"], Pass: own["password"], IsToken: strings.EqualFold(own["tokenauth"], "true"),
+		}
+		if m.client = auth.AsSha256Mechanism(); variant == scram.SHA512 {
+			m.client = auth.AsSha512Mechanism()
+		}
+		if !auth.IsToken {
+			m.user = auth.User
+			m.login = &Login{Mechanism: variant, User: auth.User, Password: auth.Pass, InitialUsers: initial}
+		}
+	}
+	return m, nil
+}

@@ -1,0 +1,222 @@
+package sasl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+	oauthclient "github.com/twmb/franz-go/pkg/sasl/oauth"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/security/sasl/jaas"
+	"gregor/broker/internal/security/sasl/oauth"
+)
+
+const (
+	bearerPrefix = "sasl.oauthbearer."
+	keysURLKey   = bearerPrefix + "jwks.endpoint.url"
+	unsecuredKey = "gregor.sasl.oauthbearer.allow.unsecured"
+)
+
+// keySource is everything that an oauth.Keys depends on.
+type keySource struct {
+	url      string
+	trust    trustOptions
+	schedule oauth.Schedule
+}
+
+// bearer checks signatures as soon as any setting speaks of them. Kafka would take unsecured tokens from a listener
+// that has keys but lacks the callback handler.
+func (b *builder) bearer(s *site) (m mechanism, err error) {
+	start := bearerExchange{ctx: b.set.ctx}
+	m.signed = s.setting(keysURLKey).Value != "" || kafkaClass(s.setting(serverHandlerKey)) == signedValidator ||
+		s.setting(validatorKey).Given()
+	switch running := b.set.Listener(s.address.Name); {
+	case m.signed:
+		start.validator, err = b.signed(s)
+	case running != nil && running.mechanisms[bearerName].signed:
+		err = s.setting(keysURLKey).Errorf("listener %s would stop checking the signatures of tokens; "+
+			"to remove protection, change the broker's file and restart it", s.address.Name)
+	default:
+		var u oauth.Unsecured
+		u, err = b.unsecured(s)
+		start.validator, start.scope = u, strings.Join(u.Scopes, " ")
+	}
+	if err != nil {
+		return m, err
+	}
+	m.begin = func() Exchange { return new(start) }
+	m.knows = func(string) bool { return true }
+	m.client, m.noClient = b.bearerClient(s)
+	return m, nil
+}
+
+func (b *builder) signed(s *site) (v oauth.Signed, err error) {
+	if s.setting(keysURLKey).Value == "" {
+		return v, s.setting(keysURLKey).Errorf("listener %s checks signed tokens; set this key to the address of "+
+			"the identity provider's keys", s.address.Name)
+	}
+	for _, claim := range []string{"audience", "issuer"} {
+		expected, waiver := s.setting(bearerPrefix+"expected."+claim), bearerPrefix+"allow.unverified."+claim
+		if len(expected.List()) == 0 && !s.setting(waiver).Bool() {
+			return v, expected.Errorf("listener %s would accept tokens of any %s; set this key, or set %s=true",
+				s.address.Name, claim, waiver)
+		}
+	}
+	v.Audiences = s.setting(bearerPrefix + "expected.audience").List()
+	v.Issuer = s.setting(bearerPrefix + "expected.issuer").Value
+	v.Rules = oauth.Rules{
+		NameClaim: cmp.Or(s.setting(bearerPrefix+"sub.claim.name").Value, "sub"),
+		Skew:      time.Duration(s.setting(bearerPrefix+"clock.skew.seconds").Int()) * time.Second,
+		Now:       b.set.now,
+	}
+	v.Keys, err = b.keys(s)
+	return v, err
+}
+
+func (b *builder) keys(s *site) (*oauth.Keys, error) {
+	address := s.setting(keysURLKey)
+	trust, err := trustOptionsOf(s)
+	if err != nil {
+		return nil, err
+	}
+	source := keySource{address.Value, trust, oauth.Schedule{
+		Refresh:    s.setting(bearerPrefix + "jwks.endpoint.refresh.ms").Duration(),
+		Backoff:    s.setting(bearerPrefix + "jwks.endpoint.retry.backoff.ms").Duration(),
+		MaxBackoff: s.setting(bearerPrefix + "jwks.endpoint.retry.backoff.max.ms").Duration(),
+	}}
+	keys := cmp.Or(b.next.keys[source], b.set.current.Load().keys[source])
+	if keys == nil {
+		endpoint, err := b.endpointOf(s, address)
+		if err != nil {
+			return nil, err
+		}
+		if keys, err = oauth.FetchKeys(b.set.ctx, endpoint, source.schedule, b.set.now, b.set.logger); err != nil {
+			return nil, address.Errorf("cannot fetch the identity provider's keys: %v", err)
+		}
+	}
+	b.next.keys[source] = keys
+	return keys, nil
+}
+
+func (b *builder) endpointOf(s *site, address config.Setting) (oauth.Endpoint, error) {
+	options, err := trustOptionsOf(s)
+	if err != nil {
+		return oauth.Endpoint{}, err
+	}
+	trust, warning, err := options.load()
+	if err != nil {
+		return oauth.Endpoint{}, s.source.Errorf("%v", err)
+	}
+	if warning != "" {
+		b.warn(s.source.Key, warning)
+	}
+	endpoint, err := oauth.NewEndpoint(address.Value, trust)
+	if err != nil {
+		return endpoint, address.Errorf("%v", err)
+	}
+	return endpoint, nil
+}
+
+func (b *builder) unsecured(s *site) (v oauth.Unsecured, err error) {
+	if allowed := s.setting(unsecuredKey); !allowed.Bool() && !s.address.IsLoopback() {
+		return v, s.setting(keysURLKey).Errorf("listener %s would accept OAUTHBEARER tokens without a signature, so "+
+			"that anyone could be any user; set this key to the address of the identity provider's keys, "+
+			"or for a test set %s=true", s.address.Name, unsecuredKey)
+	}
+	b.warn(keysURLKey, fmt.Sprintf("is not set, so anyone can log in at listener %s as any user", s.address.Name))
+	options := s.options(jaas.OAuthBearerModule)
+	skew, err := numberOption(s, "unsecuredValidatorAllowableClockSkewMs", 0)
+	return oauth.Unsecured{
+		Rules: oauth.Rules{
+			NameClaim: cmp.Or(options["unsecuredValidatorPrincipalClaimName"], "sub"),
+			Skew:      skew * time.Millisecond,
+			Now:       b.set.now,
+		},
+		ScopeClaim: cmp.Or(options["unsecuredValidatorScopeClaimName"], "scope"),
+		Scopes:     strings.Fields(options["unsecuredValidatorRequiredScope"]),
+	}, err
+}
+
+// numberOption returns an option of the login module, which the caller multiplies by its unit.
+func numberOption(s *site, name string, fallback time.Duration) (time.Duration, error) {
+	text, ok := s.options(jaas.OAuthBearerModule)[name]
+	if !ok {
+		return fallback, nil
+	}
+	n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
+	if err != nil {
+		return 0, s.source.Errorf("the option %s must be a whole number, 0 or more", name)
+	}
+	return time.Duration(n), nil
+}
+
+func (b *builder) bearerClient(s *site) (sasl.Mechanism, error) {
+	tokenSource := b.unsecuredTokens
+	address := s.setting(bearerPrefix + "token.endpoint.url")
+	if address.Value != "" || kafkaClass(s.setting(loginHandlerKey)) == endpointLogin {
+		tokenSource = b.endpointTokens
+	}
+	token, err := tokenSource(s)
+	if err != nil {
+		return nil, err
+	}
+	extensions := map[string]string{}
+	for option, value := range s.options(jaas.OAuthBearerModule) {
+		for _, prefix := range []string{"extension_", "unsecuredLoginExtension_"} {
+			if name, ok := strings.CutPrefix(option, prefix); ok {
+				extensions[name] = value
+			}
+		}
+	}
+	return oauthclient.Oauth(func(ctx context.Context) (oauthclient.Auth, error) {
+		text, err := token(ctx)
+		return oauthclient.Auth{Token: text, Extensions: extensions}, err
+	}), nil
+}
+
+type tokenFunc func(context.Context) (string, error)
+
+func (b *builder) endpointTokens(s *site) (tokenFunc, error) {
+	address := s.setting(bearerPrefix + "token.endpoint.url")
+	endpoint, err := b.endpointOf(s, address)
+	if err != nil {
+		return nil, err
+	}
+	options := s.options(jaas.OAuthBearerModule)
+	source := &oauth.Source{
+		Endpoint:     endpoint,
+		ClientID:     cmp.Or(s.setting(bearerPrefix+"client.credentials.client.id").Value, options["clientId"]),
+		ClientSecret: cmp.Or(s.setting(bearerPrefix+"client.credentials.client.secret").Value, options["clientSecret"]),
+		Scope:        cmp.Or(s.setting(bearerPrefix+"scope").Value, options["scope"]),
+		Now:          b.set.now,
+	}
+	if !strings.HasPrefix(address.Value, "file:") && (source.ClientID == "" || source.ClientSecret == "") {
+		return nil, s.missingModule(jaas.OAuthBearerModule + ` required clientId="ID" clientSecret="SECRET";`)
+	}
+	return source.Token, nil
+}
+
+func (b *builder) unsecuredTokens(s *site) (tokenFunc, error) {
+	claims := map[string]any{}
+	for option, value := range s.options(jaas.OAuthBearerModule) {
+		if name, ok := strings.CutPrefix(option, "unsecuredLoginStringClaim_"); ok {
+			claims[name] = value
+		} else if name, ok := strings.CutPrefix(option, "unsecuredLoginListClaim_"); ok && value != "" {
+			claims[name] = strings.Split(value[1:], value[:1]) // the first character is the separator
+		} else if name, ok := strings.CutPrefix(option, "unsecuredLoginNumberClaim_"); ok {
+			claims[name], _ = strconv.ParseFloat(value, 64)
+		}
+	}
+	if len(claims) == 0 {
+		return nil, s.setting(bearerPrefix+"token.endpoint.url").Errorf("this broker needs a token to log in at the "+
+			"others; set this key, and clientId and clientSecret in %s", s.fullKey(lineKey))
+	}
+	seconds, err := numberOption(s, "unsecuredLoginLifetimeSeconds", 3600)
+	now := b.set.now
+	return func(context.Context) (string, error) { return oauth.UnsecuredToken(claims, now(), seconds*time.Second) }, err
+}

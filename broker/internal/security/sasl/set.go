@@ -1,0 +1,183 @@
+package sasl
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/security/sasl/oauth"
+	"gregor/broker/internal/security/sasl/scram"
+)
+
+// Set has the listeners that use SASL, and what they share. It is safe for concurrent use.
+type Set struct {
+	logger *slog.Logger
+	now    func() time.Time
+	ctx    context.Context // of requests to identity providers
+	cancel context.CancelFunc
+
+	users    scram.Users
+	interim  atomic.Pointer[scram.Users] // takes the place of users unless it is nil
+	tokens   atomic.Pointer[Tokens]
+	decoyKey atomic.Pointer[[]byte]
+	current  atomic.Pointer[generation]
+}
+
+// generation is what was built from one version of the settings.
+type generation struct {
+	listeners map[string]*Listener
+	keys      map[keySource]*oauth.Keys // passed on, so that a change of other settings does not need the provider
+	warnings  []warning
+}
+
+type warning struct{ key, text string }
+
+// NewSet returns a set without listeners.
+func NewSet(logger *slog.Logger, now func() time.Time) *Set {
+	s := &Set{logger: logger, now: now}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.current.Store(new(generation))
+	s.SetTokens(nil)
+	s.SetDecoyKey([]byte(rand.Text()))
+	return s
+}
+
+// Users returns the SCRAM users, which the caller keeps equal to the metadata.
+func (s *Set) Users() *scram.Users { return &s.users }
+
+// SetInterimUsers has logins checked against other users than those of Users, until it is called with nil. It is for a
+// node that has not reached its cluster's metadata yet.
+func (s *Set) SetInterimUsers(users *scram.Users) { s.interim.Store(users) }
+
+func (s *Set) loginUsers() *scram.Users { return cmp.Or(s.interim.Load(), &s.users) }
+
+// SetTokens lets clients log in with delegation tokens.
+func (s *Set) SetTokens(tokens Tokens) { s.tokens.Store(&tokens) }
+
+// SetDecoyKey sets the secret from which the salts of unknown users are derived. Until then it is random.
+func (s *Set) SetDecoyKey(key []byte) { s.decoyKey.Store(&key) }
+
+// Prepare builds the listeners that the settings describe, and reads the files and keys that they name. Nothing changes
+// until commit is called. The error joins a *config.ValueError for each listener that cannot be built.
+func (s *Set) Prepare(conf *config.Server) (commit func(), err error) {
+	b := &builder{set: s, conf: conf}
+	b.next = generation{listeners: map[string]*Listener{}, keys: map[keySource]*oauth.Keys{}}
+	for _, address := range conf.Listeners {
+		if !conf.Protocol(address.Name).SASL() {
+			continue
+		}
+		l, problem := b.listener(address)
+		if problem != nil && (err == nil || problem.Error() != err.Error()) { // listeners often share a setting
+			err = errors.Join(err, problem)
+		}
+		b.next.listeners[address.Name] = l
+	}
+	if err != nil {
+		return nil, err
+	}
+	next := b.next // a copy, so that the builder with its passwords is not kept
+	return func() {
+		old := s.current.Swap(&next)
+		for _, w := range next.warnings {
+			if !slices.Contains(old.warnings, w) {
+				s.logger.Warn("check this setting", "key", w.key, "what", w.text)
+			}
+		}
+	}, nil
+}
+
+// Listener returns the current state of a listener, or nil if it does not use SASL.
+func (s *Set) Listener(name string) *Listener { return s.current.Load().listeners[name] }
+
+// MayLogIn reports whether some listener has a password for a user. With OAUTHBEARER, any user may log in.
+func (s *Set) MayLogIn(user string) bool {
+	for _, l := range s.current.Load().listeners {
+		for _, m := range l.mechanisms {
+			if m.knows(user) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Close ends the requests to identity providers that logins are waiting for.
+func (s *Set) Close() { s.cancel() }
+
+// Listener has the mechanisms of one listener.
+type Listener struct {
+	enabled    config.Setting // sasl.enabled.mechanisms
+	names      []string
+	mechanisms map[string]mechanism
+}
+
+type mechanism struct {
+	begin  func() Exchange
+	knows  func(user string) bool
+	signed bool // OAUTHBEARER that checks signatures
+	client sasl.Mechanism
+	user   string // whom client logs in as, if the settings tell
+	login  *Login // what client logs in with, if that is a SCRAM password
+	// noClient says why there is no client. That only matters if brokers use this listener and mechanism.
+	noClient error
+}
+
+// Mechanisms returns the names of the enabled mechanisms, which must not be modified.
+func (l *Listener) Mechanisms() []string { return l.names }
+
+// PlainUsers returns the sorted names of the users of PLAIN.
+func (l *Listener) PlainUsers() []string {
+	exchange, _ := l.Begin(plainName)
+	users, _ := exchange.(plainUsers)
+	return slices.Sorted(maps.Keys(users))
+}
+
+// Begin starts a login. It reports false if the mechanism is not enabled.
+func (l *Listener) Begin(mechanism string) (Exchange, bool) {
+	m, ok := l.mechanisms[mechanism]
+	if !ok {
+		return nil, false
+	}
+	return m.begin(), true
+}
+
+// Client returns this broker's own login at the same listener of other brokers.
+func (l *Listener) Client(mechanism string) (sasl.Mechanism, error) {
+	m, ok := l.mechanisms[mechanism]
+	if !ok {
+		return nil, l.enabled.Errorf("does not have %s, with which brokers are to log in at each other; "+
+			"set sasl.mechanism.inter.broker.protocol to one of these mechanisms", mechanism)
+	}
+	return m.client, m.noClient
+}
+
+// ClientUser returns the user that Client logs in as, or "" if that depends on a token.
+func (l *Listener) ClientUser(mechanism string) string { return l.mechanisms[mechanism].user }
+
+// Login is the SCRAM password with which a broker logs in at the others.
+type Login struct {
+	Mechanism      scram.Mechanism
+	User, Password string
+	// InitialUsers has the passwords of the module's user_NAME options, by name. A new cluster with the built-in
+	// quorum begins with these users, because it has no metadata to write them into before it starts.
+	InitialUsers map[string]string
+}
+
+// Passwords returns InitialUsers together with the login itself.
+func (l *Login) Passwords() map[string]string {
+	all := maps.Clone(l.InitialUsers)
+	all[l.User] = l.Password
+	return all
+}
+
+// SCRAMLogin returns what Client logs in with, or nil if that is not a SCRAM password.
+func (l *Listener) SCRAMLogin(mechanism string) *Login { return l.mechanisms[mechanism].login }

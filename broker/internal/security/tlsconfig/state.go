@@ -1,0 +1,162 @@
+package tlsconfig
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/security/tlsconfig/certname"
+)
+
+const (
+	clientAuthKey = "ssl.client.auth"
+	rulesKey      = "ssl.principal.mapping.rules"
+	allowDNKey    = "ssl.allow.dn.changes"
+	allowSANKey   = "ssl.allow.san.changes"
+)
+
+// state is what a listener's settings and files gave at one time. It never changes.
+type state struct {
+	settings
+	files     stamps              // from before the files were read
+	chain     []*x509.Certificate // the broker's own certificate comes first
+	server    *tls.Config
+	client    *tls.Config // without ServerName and verification
+	checkHost bool
+	rules     certname.Rules
+	warnings  []string
+	wrongHost string // the warning that the certificate lacks the advertised host, if it does
+}
+
+func load(s settings) (*state, error) {
+	st := &state{settings: s, files: stampFiles(s)}
+	if err := s.checkProviders(); err != nil {
+		return nil, err
+	}
+	var err error
+	if st.rules, err = certname.ParseRules(s.get(rulesKey).Value); err != nil {
+		return nil, s.get(rulesKey).Errorf("%v", err)
+	}
+	get := Lookup(s.get)
+	roots, warning, err := get.roots()
+	if err != nil {
+		return nil, err
+	}
+	if warning != "" {
+		st.warn("%s", warning)
+	}
+	identity, err := get.identity()
+	if err != nil {
+		return nil, err
+	}
+	if identity == nil {
+		return nil, get.keySource().Errorf("listener %s uses %s and needs a key store; name a PEM, PKCS12 or JKS file "+
+			"with its key and certificate, or make one with gregor security init", s.listener, s.protocol)
+	}
+	if st.chain, err = x509.ParseCertificates(slices.Concat(identity.Certificate...)); err != nil {
+		return nil, get.keySource().Errorf("%v", err)
+	}
+	if err := st.configureServer(roots, identity); err != nil {
+		return nil, err
+	}
+	if s.interBroker {
+		if st.client, st.checkHost, err = get.client(roots, identity); err != nil {
+			return nil, err
+		}
+		st.checkAsPeer()
+	}
+	st.checkAdvertised()
+	return st, nil
+}
+
+func (st *state) configureServer(roots *x509.CertPool, identity *tls.Certificate) error {
+	allowed, err := Lookup(st.get).serverProtocols()
+	if err != nil {
+		return err
+	}
+	if len(allowed.unknown) > 0 {
+		st.warn("gregor does not have %s; clients must support another of %s and %s",
+			strings.Join(allowed.unknown, ", "), protocolsKey, suitesKey)
+	}
+	if slices.Min(allowed.versions) < tls.VersionTLS12 {
+		st.warn("TLS 1.0 and 1.1 are no longer safe; remove them from %s unless a client needs them", protocolsKey)
+	}
+	st.server = allowed.config("client")
+	st.server.Certificates, st.server.ClientCAs = []tls.Certificate{*identity}, roots
+	// A resumed session would keep a certificate that the trust store may no longer accept.
+	st.server.SessionTicketsDisabled = true
+	// Small first records help a browser render early. Here they would only add system calls.
+	st.server.DynamicRecordSizingDisabled = true
+	st.server.ClientAuth, err = st.clientAuth(roots != nil)
+	return err
+}
+
+func (st *state) clientAuth(hasTrustStore bool) (tls.ClientAuthType, error) {
+	s := st.get(clientAuthKey)
+	mode, known := map[string]tls.ClientAuthType{
+		"none":      tls.NoClientCert,
+		"requested": tls.VerifyClientCertIfGiven,
+		"required":  tls.RequireAndVerifyClientCert,
+	}[strings.ToLower(s.Value)]
+	switch {
+	case !known:
+		return 0, s.Errorf("must be none, requested or required")
+	case mode == tls.NoClientCert:
+	case st.protocol.SASL() && s.Scope < config.ScopeListener: // KIP-684
+		st.warn("as in Kafka, %s=%s does not apply to a SASL_SSL listener; to ask for certificates here, set %s",
+			s.Key, s.Value, st.prefixed(clientAuthKey))
+		return tls.NoClientCert, nil
+	case !hasTrustStore:
+		return 0, s.Errorf("needs a trust store, or any certificate of a public authority would be let in; set %s",
+			trustStore+".location")
+	}
+	return mode, nil
+}
+
+func (st *state) warn(format string, args ...any) {
+	st.warnings = append(st.warnings, fmt.Sprintf(format, args...))
+}
+
+func (st *state) checkAdvertised() {
+	switch {
+	case st.console:
+	case st.host == "" && len(st.chain[0].IPAddresses) == 0:
+		st.warn("clients may be told an IP address, but the certificate is for %q; set advertised.listeners",
+			hostNames(st.chain[0]))
+	case st.host != "" && verifyHost(st.chain, st.host) != nil:
+		st.warn("clients are told to connect to %q, but the certificate is for %q, so they will refuse it; "+
+			"correct advertised.listeners or add the name to the certificate", st.host, hostNames(st.chain[0]))
+		st.wrongHost = st.warnings[len(st.warnings)-1]
+	}
+}
+
+// checkAsPeer warns of what would keep brokers with the same settings from connecting to each other.
+func (st *state) checkAsPeer() {
+	if err := st.verifyAsPeer(); err != nil {
+		st.warn("brokers with this trust store will refuse this certificate (%v); add its authority to %s, and allow "+
+			"both serverAuth and clientAuth in its extended key usage", err, trustStore+".location")
+	}
+}
+
+func (st *state) verifyAsPeer() error {
+	_, err := verifyChain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageServerAuth)
+	if err == nil && st.server.ClientAuth != tls.NoClientCert {
+		_, err = verifyChain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageClientAuth)
+	}
+	return err
+}
+
+// hostNames returns the hosts that a certificate is valid for.
+func hostNames(c *x509.Certificate) []string {
+	names := slices.Clone(c.DNSNames)
+	if len(names) == 0 && c.Subject.CommonName != "" {
+		names = append(names, c.Subject.CommonName)
+	}
+	for _, ip := range c.IPAddresses {
+		names = append(names, ip.String())
+	}
+	return names
+}

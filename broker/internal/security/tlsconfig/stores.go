@@ -1,0 +1,121 @@
+package tlsconfig
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/security/keystore"
+)
+
+// Lookup returns the value of a key such as ssl.keystore.location, or its default.
+type Lookup func(key string) config.Setting
+
+// The prefixes of the keys of the two stores.
+const (
+	keyStore   = "ssl.keystore"
+	trustStore = "ssl.truststore"
+)
+
+// roots returns the certificates to trust, or nil if there is no trust store. The warning names those that it ignores.
+func (get Lookup) roots() (roots *x509.CertPool, warning string, err error) {
+	store, err := get.store(trustStore, trustStore+".certificates")
+	if store == nil {
+		return nil, "", err
+	}
+	source := get(trustStore + ".location")
+	if source.Value == "" {
+		source = get(trustStore + ".certificates")
+	}
+	if roots, warning, err = store.Trust(); err != nil {
+		return nil, "", source.Errorf("%v", err)
+	}
+	if warning != "" {
+		warning = "the trust store " + describe(source) + " " + warning
+	}
+	return roots, warning, nil
+}
+
+// identity returns the private key with its chain, or nil if there is no key store.
+func (get Lookup) identity() (*tls.Certificate, error) {
+	store, err := get.store(keyStore, keyStore+".key", keyStore+".certificate.chain")
+	if store == nil {
+		return nil, err
+	}
+	password := get("ssl.key.password")
+	identity, err := store.Identity(cmp.Or(password.Value, get(keyStore+".password").Value))
+	switch source := get.keySource(); {
+	case errors.Is(err, keystore.ErrKeyPassword):
+		return nil, password.Errorf("missing or wrong: %v; set the password of the key in %s", err, describe(source))
+	case err != nil:
+		return nil, source.Errorf("%v", err)
+	}
+	return &identity, nil
+}
+
+// keySource returns the setting that holds or names the private key.
+func (get Lookup) keySource() config.Setting {
+	if inline := get(keyStore + ".key"); inline.Value != "" {
+		return inline
+	}
+	return get(keyStore + ".location")
+}
+
+// describe names a store in a message: by its path, or by the key that has it inline.
+func describe(source config.Setting) string {
+	if strings.HasSuffix(source.Key, ".location") {
+		return source.Value
+	}
+	return source.Key
+}
+
+// store reads the store whose keys begin with prefix, from its file or from the PEM text in inlineKeys. It returns nil
+// if there is neither.
+func (get Lookup) store(prefix string, inlineKeys ...string) (*keystore.Store, error) {
+	kind, path, password := get(prefix+".type"), get(prefix+".location"), get(prefix+".password")
+	var inline config.Setting
+	var text string
+	for _, key := range inlineKeys {
+		if s := get(key); s.Value != "" {
+			inline, text = cmp.Or(inline, s), text+s.Value
+		}
+	}
+	switch {
+	case !slices.Contains([]string{"", "JKS", "PKCS12", "PEM"}, strings.ToUpper(kind.Value)):
+		return nil, kind.Errorf("must be JKS, PKCS12 or PEM; convert the store with keytool -importkeystore")
+	case path.Value != "" && text != "":
+		return nil, path.Errorf("cannot be combined with %s; remove one", inline.Key)
+	case text != "":
+		store, err := keystore.Parse([]byte(text), "")
+		if err != nil {
+			return nil, inline.Errorf("%v (in %s)", err, strings.Join(inlineKeys, " and "))
+		}
+		return store, nil
+	case path.Value == "" && password.Value != "":
+		return nil, password.Errorf("there is no store to open; set %s", path.Key)
+	case path.Value == "":
+		return nil, nil
+	case strings.Contains(path.Value, "-----BEGIN"):
+		path.Value = "[hidden]"
+		return nil, path.Errorf("must be a path; PEM text belongs in %s", inlineKeys[0])
+	}
+	return readStore(path, password)
+}
+
+func readStore(path, password config.Setting) (*keystore.Store, error) {
+	store, err := keystore.ReadFile(path.Value, password.Value)
+	switch {
+	case errors.Is(err, keystore.ErrStorePassword):
+		return nil, password.Errorf("cannot open %s: %v", path.Value, err)
+	case errors.As(err, new(*fs.PathError)):
+		return nil, path.Errorf("%v; name a file that this process may read", err)
+	case err != nil:
+		return nil, path.Errorf("%v", err)
+	}
+	return store, nil
+}
