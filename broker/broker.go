@@ -22,7 +22,7 @@ import (
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/monitoring"
 	"gregor/broker/internal/quorum"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/settings"
 	"gregor/broker/loglevel"

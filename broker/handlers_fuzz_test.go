@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/peers"
 	"gregor/broker/twophase"
 	"gregor/wire"

@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"gregor/broker/internal/clientmetrics"
-	"gregor/broker/internal/follower"
-	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/monitoring"
+	"gregor/broker/internal/replication/follower"
+	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/security/acl/authorizer"
 )
 

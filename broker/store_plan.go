@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/settings"
 	"gregor/log"
 	"gregor/log/logdir"

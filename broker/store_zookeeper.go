@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/offline"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/broker/meta/zk"

@@ -24,15 +24,15 @@ import (
 	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/listeners"
-	"gregor/broker/internal/logend"
 	"gregor/broker/internal/logoffsets"
 	"gregor/broker/internal/metadata"
 	"gregor/broker/internal/produce"
 	"gregor/broker/internal/quotas"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/logend"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/transfer"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/topics"
-	"gregor/broker/internal/transfer"
 	"gregor/broker/internal/workspace"
 )
 

@@ -2,7 +2,7 @@ package broker
 
 import (
 	"gregor/broker/internal/archiver"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // startArchiver must come before the start of retention, which would otherwise delete what is not archived.

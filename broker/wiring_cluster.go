@@ -13,13 +13,13 @@ import (
 	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/groupconfig"
-	"gregor/broker/internal/liveness"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/metadatadir"
-	"gregor/broker/internal/repair"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/liveness"
+	"gregor/broker/internal/replication/repair"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/transfer"
 	"gregor/broker/internal/topics"
-	"gregor/broker/internal/transfer"
 	"gregor/log/logdir"
 )
 

@@ -7,9 +7,9 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/treewatch"
-	"gregor/broker/internal/follower"
 	"gregor/broker/internal/membership"
-	"gregor/broker/internal/repair"
+	"gregor/broker/internal/replication/follower"
+	"gregor/broker/internal/replication/repair"
 )
 
 // startFetchers lets the replicas on this broker follow their leaders. It returns nil for a broker without ZooKeeper.

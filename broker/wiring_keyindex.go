@@ -3,7 +3,7 @@ package broker
 import (
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/keyindex"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // startKeyIndexes keeps the indexes of topics with gregor.key.index.

@@ -3,8 +3,8 @@ package broker
 import (
 	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/control"
-	"gregor/broker/internal/isrchange"
-	"gregor/broker/internal/liveness"
+	"gregor/broker/internal/replication/isrchange"
+	"gregor/broker/internal/replication/liveness"
 )
 
 // startISRChanges lets the leaders on this broker change their ISRs. It has a connection of its own to the controller,

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/features"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharestate"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"

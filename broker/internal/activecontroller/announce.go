@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/liveness"
+	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/broker/peers"

@@ -8,8 +8,8 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/election"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )

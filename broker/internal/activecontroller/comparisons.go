@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/election"
-	"gregor/broker/internal/logend"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/logend"
 	"gregor/log/logdir"
 )
 

@@ -14,8 +14,8 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/election"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/replica"
 )
 
 // ControlledShutdown (key 7), versions 0 to 3: a broker that is about to stop asks the controller to move its

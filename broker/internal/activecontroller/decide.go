@@ -7,9 +7,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/election"
-	"gregor/broker/internal/liveness"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/liveness"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/election"
+	"gregor/broker/internal/replication/election"
 	"gregor/broker/meta"
 )
 

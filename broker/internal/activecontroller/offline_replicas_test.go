@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/log/batch"

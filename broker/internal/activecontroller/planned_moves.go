@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/election"
+	"gregor/broker/internal/replication/election"
 	"gregor/log/logdir"
 )
 

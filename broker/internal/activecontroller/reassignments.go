@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/election"
+	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/log/logdir"

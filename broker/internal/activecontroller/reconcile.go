@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/election"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/peers"
 	"gregor/log/logdir"
 )

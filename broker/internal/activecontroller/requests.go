@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/election"
+	"gregor/broker/internal/replication/election"
 	"gregor/log/logdir"
 )
 

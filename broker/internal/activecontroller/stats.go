@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/election"
+	"gregor/broker/internal/replication/election"
 )
 
 // Stats describes the controller's work. The counters run from the start of the broker. The gauges are zero unless it

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/broker/peers"

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // A new controller removes topics from the catalog for three reasons. Only a deletion takes the committed offsets.

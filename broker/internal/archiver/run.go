@@ -10,7 +10,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/archive"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // Totals count since the start of the broker.

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 )

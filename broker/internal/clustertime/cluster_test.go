@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/clustertime"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )
 

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/control"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 	"gregor/wire"
 )

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // TestMarkerOfGroupsIsTold: a marker in a partition of groups is answered when the groups know of it. The producer's

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
 )

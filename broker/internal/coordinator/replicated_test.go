@@ -10,9 +10,9 @@ import (
 	"gregor/broker"
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/isr"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/isr"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
 )

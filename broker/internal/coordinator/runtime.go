@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
 

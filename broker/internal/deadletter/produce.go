@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/produce"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // commitTimeout is how long another broker waits for its followers. It is long because each retry is a duplicate.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/duetime"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharepartition"
 	"gregor/log/batch"
 )

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // acceptKey is the setting with which a topic accepts dead letters. Kafka checks no ACL for them, and relies on

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/groupconfig"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs/crashfs"
 )
 

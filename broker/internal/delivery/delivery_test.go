@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/inspect/topicview"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/partitioner"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )
 

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/deliverystate"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // The workers share memoryBudget bytes for the records that are due next, but each gets minBudget.

@@ -19,7 +19,7 @@ import (
 	"gregor/broker/internal/deliverystate"
 	"gregor/broker/internal/duetime"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )
 

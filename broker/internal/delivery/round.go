@@ -10,7 +10,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/produce"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/timetable"
 	"gregor/log/batch"
 )

@@ -7,7 +7,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/committed"
 	"gregor/broker/internal/duetime"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/timetable"
 	"gregor/log"
 	"gregor/log/batch"

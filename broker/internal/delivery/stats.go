@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // Stats describes the partitions of one topic that this broker leads.

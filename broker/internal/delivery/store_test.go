@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/deliverystate"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )
 

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/deliverystate"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // The wait after a failure doubles from minBackoff to maxBackoff.

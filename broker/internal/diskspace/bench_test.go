@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/diskspace"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs"
 )
 

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/console/webtest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 const deleteKey = "gregor.disk.delete.percent"

@@ -10,7 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"gregor/broker/internal/isr"
+	"gregor/broker/internal/replication/isr"
 )
 
 // readForConsumer reads a partition up to the high watermark or the last stable offset of the local replica.

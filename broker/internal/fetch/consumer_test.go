@@ -9,7 +9,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 const rackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/leaderhint"
-	"gregor/broker/internal/syncbarrier"
+	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/quota"
 	"gregor/log"
 	"gregor/wire"

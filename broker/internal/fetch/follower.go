@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/isr"
+	"gregor/broker/internal/replication/isr"
 	"gregor/log"
 )
 

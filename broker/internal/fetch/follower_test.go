@@ -14,9 +14,9 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/isr"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/isr"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/quota"
 	"gregor/log/batch"
 	"gregor/log/vfs"

@@ -8,7 +8,7 @@ import (
 	"gregor/broker/fetchsession"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/leaderhint"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/syncbarrier"
+	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/log"
 	"gregor/wire"
 )

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // findAuthorized returns the shard that find gives for a group, if the sender may perform op on the group.

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // The log cleaner compacts __consumer_offsets like any topic, but not its active segment of up to 100 MiB, which every

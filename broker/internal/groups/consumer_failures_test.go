@@ -17,7 +17,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs/faultfs"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // quickConsumers returns settings with one partition of __consumer_offsets and no delay between assignments.

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // machine is what a slot holds for one group id: the offsets, and the members of one kind of group. An id that is not

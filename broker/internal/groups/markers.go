@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/producer"
 )
 

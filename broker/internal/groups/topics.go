@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/assignor"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // topicCache gives modern groups the topics of the whole cluster, in the form that assignors take. It holds only those

@@ -24,7 +24,7 @@ import (
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/quorum/roster"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/transactions"
 	"gregor/broker/quota"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/vfs"
 )

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // HighWatermarks returns the high watermark of each partition whose leader is available. It asks other leaders through

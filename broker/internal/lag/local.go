@@ -3,7 +3,7 @@ package lag
 import (
 	"context"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/diskspace"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/logdir"
 )
 

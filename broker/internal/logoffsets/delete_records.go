@@ -9,8 +9,8 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
-	"gregor/broker/internal/syncbarrier"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/wire"
 )
 

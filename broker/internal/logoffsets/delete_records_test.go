@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )

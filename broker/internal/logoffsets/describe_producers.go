@@ -11,7 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // DescribeProducers, version 0, returns the producer state of partitions (KIP-664). A hanging transaction shows in its

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // OffsetForLeaderEpoch, versions 0 to 4, returns where an epoch ended, so that a client can detect truncation. An epoch

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
 

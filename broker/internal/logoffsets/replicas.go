@@ -1,6 +1,6 @@
 package logoffsets
 
-import "gregor/broker/internal/replica"
+import "gregor/broker/internal/replication/replica"
 
 // Replica ids that are not brokers.
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
 

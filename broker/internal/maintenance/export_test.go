@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 func (m *Manager) Retain(ctx context.Context)                        { m.retain(ctx) }

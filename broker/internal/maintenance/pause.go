@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // SetPaused pauses or resumes retention and compaction. While the broker's defaults and the overrides of topics are

@@ -15,7 +15,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
 )

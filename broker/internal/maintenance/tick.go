@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // maxTickInterval applies when no topic sets flush.ms. Ticks also expire idle producers and snapshot producer state.

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/treewatch"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"gregor/broker/internal/election"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/logdir"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/liveness"
-	"gregor/broker/internal/replica"
-	"gregor/broker/internal/transfer"
+	"gregor/broker/internal/replication/liveness"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/transfer"
 )
 
 // Shutdown configures the controlled shutdown.

@@ -9,7 +9,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 func TestReplicasInMetadata(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"gregor/broker/internal/activecontroller"
-	"gregor/broker/internal/follower"
-	"gregor/broker/internal/isr"
-	"gregor/broker/internal/liveness"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/follower"
+	"gregor/broker/internal/replication/isr"
+	"gregor/broker/internal/replication/liveness"
+	"gregor/broker/internal/replication/replica"
 )
 
 // writeReplication writes the state of replication. Only its leader counts a partition, so that the sum over all

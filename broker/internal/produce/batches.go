@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/workspace"
 	"gregor/log"
 	"gregor/log/batch"

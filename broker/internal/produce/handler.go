@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/leaderhint"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/transactions"
 	"gregor/broker/internal/workspace"
 	"gregor/log"

@@ -6,7 +6,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/workspace"
 	"gregor/log"
 	"gregor/log/batch"

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // AppendRemote is like Handler.Append, for a partition that another broker leads. That broker waits for its followers

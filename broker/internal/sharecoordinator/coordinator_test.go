@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharestate"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharestate"
 	"gregor/broker/meta"
 )

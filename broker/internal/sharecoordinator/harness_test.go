@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharecoordinator"
 	"gregor/broker/internal/sharestate"
 	"gregor/log"

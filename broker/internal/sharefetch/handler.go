@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/deadletter"
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/leaderhint"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharecoordinator"
 	"gregor/broker/internal/sharesession"
 	"gregor/broker/internal/sharestate"

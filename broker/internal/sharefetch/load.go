@@ -9,9 +9,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/sharepartition"
 	"gregor/broker/internal/sharestate"
-	"gregor/broker/internal/syncbarrier"
 	"gregor/log"
 )
 

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/deadletter"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharepartition"
 	"gregor/broker/internal/sharesession"
 	"gregor/broker/internal/sharestate"

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 type silentPeers struct{ cluster.Client }

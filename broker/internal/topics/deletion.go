@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/logdir"
 )
 

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // This file has the rules of delayed delivery that involve more than one topic.

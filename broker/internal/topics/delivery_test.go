@@ -12,7 +12,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/meta"
 )

@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/election"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/logdir"
 )
 

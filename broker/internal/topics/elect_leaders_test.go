@@ -12,7 +12,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

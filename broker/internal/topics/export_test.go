@@ -4,7 +4,7 @@ import (
 	"context"
 	"log/slog"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 func (a *Admin) Delete(ctx context.Context, t *replica.Topic) error {

@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // Ensure creates a topic that the broker itself needs, unless it exists. If another broker is the controller, the

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
 	"gregor/wire"
 )

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // startThree starts three brokers with one partition in each internal topic and in topic "out", all with three replicas.

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // scriptedPeers hands each request to the test. A request that the test leaves alone is to a paused broker.

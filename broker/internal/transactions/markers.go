@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
 	"gregor/log/producer"
 )

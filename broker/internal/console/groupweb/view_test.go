@@ -18,7 +18,7 @@ import (
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs/faultfs"
 )
 

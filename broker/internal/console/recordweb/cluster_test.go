@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/console/webtest"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 func TestALeaderOnAnotherBroker(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/roster"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/logdir"
 )
 

@@ -24,7 +24,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/groupexplain"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/peers"
 )
 

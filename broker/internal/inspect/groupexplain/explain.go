@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/groupview"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // MaxConsumers limits the consumers in an Explanation.

@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/txnview"
 	"gregor/broker/internal/progress"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // maxLookups limits the partitions in whose logs one question searches, for a produce rate or for aborted records.

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // The time for reading batch headers: to sort all groups by lag, and for the groups on the page. Reading the header

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/groups"
 	"gregor/broker/internal/lag"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharestate"
 )
 

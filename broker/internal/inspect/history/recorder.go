@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/commit"
 	"gregor/log/vfs"
 )

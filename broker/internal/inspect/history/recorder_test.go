@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/commit"
 	"gregor/log/vfs"
 )

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // Rates is the traffic of clients per second. Replication does not count. Fetch sends batches without looking into

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/partitioner"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/committed"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/batch"
 )

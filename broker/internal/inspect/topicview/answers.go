@@ -16,7 +16,7 @@ import (
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // Config is what the answers are made from. Only History may be nil.

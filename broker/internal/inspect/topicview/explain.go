@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/txnview"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // Explain says why the segments of a topic are still there. It needs DESCRIBE and DESCRIBE_CONFIGS on the topic.

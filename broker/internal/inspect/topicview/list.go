@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/listing"
 	"gregor/broker/internal/maintenance"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // Topic is a row of the list of topics.

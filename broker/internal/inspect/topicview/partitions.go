@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 )
 
 // Partition is a row of the list of a topic's partitions.

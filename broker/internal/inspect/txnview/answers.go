@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/replica"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/transactions"
 	"gregor/broker/txn"
 	"gregor/log"

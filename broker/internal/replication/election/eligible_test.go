@@ -1,0 +1,77 @@
+package election_test
+
+import (
+	"fmt"
+	"testing"
+
+	"gregor/broker/internal/replication/election"
+)
+
+func TestAnyTwoOfThreeLeadAfterACleanStop(t *testing.T) {
+	for _, order := range []string{"123", "132", "213", "231", "312", "321"} {
+		p, running := parse("123 1 123"), []byte("HHH")
+		under := func(statuses string) election.Conditions {
+			c := brokers(statuses)
+			c.MinISR = 2
+			return c
+		}
+		for _, id := range ids(order) {
+			for _, running[id-1] = range []byte("S-") {
+				p, _ = election.Failover(p, under(string(running)))
+			}
+		}
+		for _, two := range []string{"-HH", "H-H", "HH-"} {
+			next, _ := election.Failover(p, under(two))
+			if next.Leader == election.NoLeader || next.Leader == ids(order)[0] || next.Recovering {
+				t.Errorf("stopped in the order %s, started %s: %+v", order, two, next)
+			}
+		}
+	}
+}
+
+func TestEligibleReplicas(t *testing.T) {
+	type logs = map[int32]election.LogEnd
+	for name, tt := range map[string]struct {
+		before, elr, unverified, brokers, legacy string
+		minISR                                   int
+		unclean                                  bool
+		logs                                     logs
+		want                                     string // leader, ISR and ELR
+	}{
+		"enough remain":        {before: "123 1 123", brokers: "HH-", minISR: 2, want: "1 [1 2] []"},
+		"two leave at once":    {before: "123 1 123", brokers: "H--", minISR: 2, want: "1 [1] [2 3]"},
+		"limited to replicas":  {before: "123 1 123 +3", brokers: "HH-", minISR: 3, want: "1 [1 2] []"},
+		"setting is lowered":   {before: "123 1 1", elr: "2", brokers: "H--", minISR: 1, want: "1 [1] []"},
+		"legacy leader":        {before: "123 1 12", brokers: "H--", legacy: "1", minISR: 2, want: "1 [1] []"},
+		"legacy follower":      {before: "123 1 12", brokers: "H--", legacy: "2", minISR: 2, want: "1 [1] []"},
+		"returns as legacy":    {before: "123 x 1", elr: "2", brokers: "-H-", legacy: "2", minISR: 2, want: "-1 [1] []"},
+		"suspected leader":     {before: "123 1 1", elr: "2", brokers: "DHH", minISR: 2, want: "1 [1] [2]"},
+		"clean before unclean": {before: "312 x 1", elr: "2", brokers: "-HH", minISR: 2, unclean: true, want: "2 [2] [1]"},
+		"epoch before length": {
+			before: "123 x 1", brokers: "-HH", unclean: true, want: "3 [3] []",
+			logs: logs{2: {Epoch: 1, Offset: 9}, 3: {Epoch: 2, Offset: 7}},
+		},
+		"length without an epoch": {
+			before: "123 x 1", brokers: "-HH", unclean: true, want: "3 [3] []",
+			logs: logs{2: {Epoch: 1, Offset: 7}, 3: {Epoch: election.UnknownEpoch, Offset: 9}},
+		},
+		"no response comes last": {before: "123 x 1", brokers: "-HH", unclean: true, logs: logs{3: {}}, want: "3 [3] []"},
+		"restored member": {
+			before: "123 x 123", brokers: "HHH", minISR: 2, want: "2 [2 3] []",
+			logs: logs{1: {Offset: 3}, 2: {Offset: 9, HighWatermark: 8}, 3: {Offset: 8}},
+		},
+		"unverified alone": {before: "123 x 12", unverified: "12", brokers: "H-H", logs: logs{1: {}}, want: "-1 [1 2] []"},
+		"unverified with the best log": {
+			before: "123 x 1", elr: "2", unverified: "1", brokers: "HH-", minISR: 2, want: "1 [1] [2]",
+			logs: logs{1: {Offset: 9}, 2: {Offset: 8}},
+		},
+	} {
+		p, c := parse(tt.before), brokers(tt.brokers)
+		p.ELR, p.Unverified = ids(tt.elr), ids(tt.unverified)
+		c.MinISR, c.Legacy, c.Unclean, c.Logs = tt.minISR, ids(tt.legacy), tt.unclean, tt.logs
+		next, _ := election.Failover(p, c)
+		if got := fmt.Sprint(next.Leader, next.ISR, next.ELR); got != tt.want {
+			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}

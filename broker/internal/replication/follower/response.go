@@ -1,0 +1,52 @@
+package follower
+
+import (
+	"context"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/replication/isr"
+)
+
+// handleResponse applies a Fetch response to its partitions. An error concerns the whole connection.
+func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) error {
+	f.rounds++
+	var outOfRange, unknownID []*partition
+	var writes []write
+	first := true // no partition before this one had records
+	for i := range resp.Topics {
+		t := &resp.Topics[i]
+		for j := range t.Partitions {
+			r := &t.Partitions[j]
+			switch p, err := f.session.find(t, r.Partition), kerr.ErrorForCode(r.ErrorCode); {
+			case p == nil:
+			case errors.Is(err, kerr.OffsetOutOfRange):
+				outOfRange = append(outOfRange, p)
+			case errors.Is(err, kerr.UnknownTopicID):
+				unknownID = append(unknownID, p)
+			case err != nil:
+				f.fail(p, err)
+			case r.DivergingEpoch.EndOffset >= 0:
+				// The high watermark in this response may cover records that are about to go.
+				p.agrees = false
+				end := r.DivergingEpoch.EndOffset
+				f.truncateBelow(ctx, p, isr.Truncation(p.Log, r.DivergingEpoch.Epoch, end), end)
+			case p.Log.NeedsRebuild() || p.hasGap(r.RecordBatches, r.HighWatermark):
+				p.leaderHigh.Store(r.HighWatermark)
+				f.startCopier(ctx, p)
+			default:
+				p.leaderStart = r.LogStartOffset
+				p.leaderHigh.Store(r.HighWatermark)
+				writes = append(writes, write{p, r.RecordBatches, r.HighWatermark, first})
+			}
+			first = first && len(r.RecordBatches) == 0
+		}
+	}
+	f.writeAll(ctx, writes)
+	if err := f.checkTopicIDs(ctx, unknownID); err != nil {
+		return err
+	}
+	return f.returnToRange(ctx, outOfRange)
+}

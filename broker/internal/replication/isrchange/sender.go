@@ -1,0 +1,269 @@
+package isrchange
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/replication/isr"
+	"gregor/broker/internal/replication/liveness"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+)
+
+const (
+	checkInterval = 250 * time.Millisecond
+	// suspectInterval applies to the partitions in which producers may be waiting for a broker that does not respond.
+	suspectInterval        = 25 * time.Millisecond
+	minBackoff, maxBackoff = 10 * time.Millisecond, 500 * time.Millisecond
+)
+
+// Config is what a Sender uses.
+type Config struct {
+	Replicas *replica.Manager
+	Cluster  *cluster.Cache
+	Liveness *liveness.Monitor // may be nil
+	Tree     meta.Tree
+	// Peers reaches a controller on another broker. Stop closes it.
+	Peers cluster.Client
+	// Local serves the request while this broker is the controller.
+	Local func(context.Context, *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse
+	// BrokerEpoch returns the epoch of this broker's registration.
+	BrokerEpoch func() int64
+	Logger      *slog.Logger
+}
+
+// Sender connects the leaders on this broker to the controller.
+type Sender struct {
+	config  Config
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	checkNow, sendNow, excludeNow chan struct{}
+
+	mu        sync.Mutex
+	led       map[*replica.Partition]struct{} // the replicated partitions that this broker leads
+	due       map[*replica.Partition]struct{} // those that may have a proposal
+	excluding map[*replica.Partition]struct{} // those that may have a pending exclusion
+
+	// unanswered has the proposals that were sent without a result; for the sending goroutine only.
+	unanswered map[*isr.Proposal]bool
+
+	failures, exclusionFailures loglimit.Limiter
+}
+
+// change is a proposal on its way.
+type change struct {
+	*isr.Proposal
+	partition *replica.Partition
+}
+
+// Start makes the replica manager replicate and returns its Sender. It must be called before the broker joins its
+// cluster.
+func Start(c Config) *Sender {
+	ctx, stop := context.WithCancel(context.Background())
+	s := &Sender{
+		config: c, stop: stop, checkNow: make(chan struct{}, 1), sendNow: make(chan struct{}, 1),
+		led: map[*replica.Partition]struct{}{}, due: map[*replica.Partition]struct{}{},
+		excludeNow: make(chan struct{}, 1), excluding: map[*replica.Partition]struct{}{},
+	}
+	peers := replica.Peers{Health: s.health, Propose: s.propose}
+	if tree, shared := c.Tree.(syncer); shared {
+		peers.Exclude = s.exclude
+		s.running.Go(func() { s.storeExclusions(ctx, tree) })
+	}
+	c.Replicas.Connect(peers)
+	c.Replicas.Observe(replica.Observer{ReplicaChanged: s.replicaChanged, TopicRemoved: s.topicRemoved})
+	c.Liveness.Subscribe(func() { signal(s.checkNow) })
+	s.running.Go(func() { s.checkFollowers(ctx) })
+	s.running.Go(func() { s.sendProposals(ctx) })
+	return s
+}
+
+// Stop ends the goroutines.
+func (s *Sender) Stop() {
+	s.stop()
+	s.running.Wait()
+	s.config.Peers.Close()
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (s *Sender) health(broker int32) isr.Health {
+	switch {
+	case !s.config.Cluster.Snapshot().IsLive(broker):
+		return isr.Unregistered
+	case s.config.Liveness.State(broker) != liveness.Healthy:
+		return isr.Suspected
+	}
+	return isr.Healthy
+}
+
+func (s *Sender) propose(p *replica.Partition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.due[p] = struct{}{}
+	signal(s.sendNow)
+}
+
+func (s *Sender) replicaChanged(p *replica.Partition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l := p.Leadership(); !l.IsLeader || !l.Replicated() {
+		delete(s.led, p)
+		return
+	}
+	if s.led[p] = struct{}{}; len(s.led) == 1 {
+		signal(s.checkNow)
+	}
+}
+
+func (s *Sender) topicRemoved(t *replica.Topic, _ bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range t.Partitions() {
+		delete(s.led, p)
+	}
+}
+
+// checkFollowers has no timer while this broker leads no replicated partition.
+func (s *Sender) checkFollowers(ctx context.Context) {
+	var withSuspects []*replica.Partition
+	var nextAll, nextSuspects <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.checkNow:
+			withSuspects, nextAll = s.checkAll(withSuspects)
+		case <-nextAll:
+			withSuspects, nextAll = s.checkAll(withSuspects)
+		case <-nextSuspects:
+			checkUncommitted(withSuspects)
+		}
+		if nextSuspects = nil; len(withSuspects) > 0 {
+			nextSuspects = time.After(suspectInterval)
+		}
+	}
+}
+
+// checkAll checks every partition that this broker leads. It returns those with a suspected broker in their ISR, in the
+// memory of spare, and the timer for the next check.
+func (s *Sender) checkAll(spare []*replica.Partition) (withSuspects []*replica.Partition, next <-chan time.Time) {
+	clear(spare)
+	s.mu.Lock()
+	led := slices.AppendSeq(spare[:0], maps.Keys(s.led))
+	s.mu.Unlock()
+	for _, p := range led {
+		p.CheckFollowers()
+	}
+	if len(led) > 0 {
+		next = time.After(checkInterval)
+	}
+	return slices.DeleteFunc(led, func(p *replica.Partition) bool {
+		return !slices.ContainsFunc(p.Leadership().ISR, s.suspected)
+	}), next
+}
+
+// checkUncommitted checks the partitions in which a producer may be waiting.
+func checkUncommitted(partitions []*replica.Partition) {
+	for _, p := range partitions {
+		if p.Log != nil && p.Log.HighWatermark() < p.Log.EndOffset() {
+			p.CheckFollowers()
+		}
+	}
+}
+
+func (s *Sender) suspected(broker int32) bool {
+	return s.config.Liveness.State(broker) != liveness.Healthy
+}
+
+func (s *Sender) sendProposals(ctx context.Context) {
+	backoff := minBackoff
+	var retry <-chan time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.sendNow:
+		case <-retry:
+		}
+		changes := s.takeDue()
+		if err := s.store(ctx, changes); err != nil && ctx.Err() == nil && backoff == maxBackoff && s.failures.Allow() {
+			s.config.Logger.Warn("cannot change the ISR, and producers with acks=all may have to wait; "+
+				"check the controller, and the quorum or ZooKeeper", "partitions", len(changes), "error", err)
+		}
+		if s.keepPending(changes) {
+			retry, backoff = time.After(backoff), min(2*backoff, maxBackoff)
+		} else {
+			retry, backoff = nil, minBackoff
+		}
+	}
+}
+
+// takeDue returns the waiting proposals, with those of a topic next to each other.
+func (s *Sender) takeDue() (changes []change) {
+	s.mu.Lock()
+	due := slices.Collect(maps.Keys(s.due))
+	clear(s.due)
+	s.mu.Unlock()
+	for _, p := range due {
+		if proposal := p.Proposal(); proposal != nil && s.config.Replicas.Catalog().ByName(p.Topic.Name) == p.Topic {
+			changes = append(changes, change{proposal, p})
+		}
+	}
+	slices.SortFunc(changes, compareChanges)
+	return changes
+}
+
+// keepPending logs the changes that are stored and makes the undecided ones due again. It reports whether there are any
+// of those.
+func (s *Sender) keepPending(changes []change) bool {
+	var settled []change
+	unanswered := map[*isr.Proposal]bool{}
+	for _, c := range changes {
+		if c.partition.Proposal() != c.Proposal {
+			settled = append(settled, c)
+			continue
+		}
+		unanswered[c.Proposal] = true
+		s.mu.Lock()
+		s.due[c.partition] = struct{}{}
+		s.mu.Unlock()
+	}
+	s.unanswered = unanswered
+	s.logRemovals(settled)
+	return len(unanswered) > 0
+}
+
+// logRemovals writes one line for each broker and reason, which only the leader knows.
+func (s *Sender) logRemovals(changes []change) {
+	type cause struct {
+		broker int32
+		reason isr.Reason
+	}
+	removed := map[cause][]*replica.Partition{}
+	for _, c := range changes {
+		for broker, reason := range c.Leaving {
+			if l := c.partition.Leadership(); l.Epoch == c.LeaderEpoch && !slices.Contains(l.ISR, broker) {
+				removed[cause{broker, reason}] = append(removed[cause{broker, reason}], c.partition)
+			}
+		}
+	}
+	for c, partitions := range removed {
+		s.config.Logger.Warn("follower is removed from the ISR", "broker", c.broker, "reason", c.reason,
+			"partitions", len(partitions), "first", partitions[0].ID().String())
+	}
+}

@@ -1,0 +1,286 @@
+package liveness
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/peers"
+)
+
+// State is what this broker thinks of another.
+type State int32
+
+// The states. Silent and Down end with the next response, or with a new registration.
+const (
+	Healthy State = iota
+	Silent        // no response for Config.Timeout: paused, cut off, or its machine is gone
+	Down          // the connection has ended and the listener refuses: the process is gone
+)
+
+func (s State) String() string { return [...]string{"healthy", "silent", "down"}[s] }
+
+const (
+	ticksPerTimeout      = 10
+	heartbeatsPerTimeout = 4
+	// startGrace is added to the timeout until a broker first responds. Brokers register before they serve, and Apache
+	// Kafka even before it listens.
+	startGrace = 10 * time.Second
+	// neededInterval is how often Config.Needed is called without a Refresh.
+	neededInterval = 5 * time.Second
+)
+
+// Config is what a Monitor uses.
+type Config struct {
+	Cluster *cluster.Cache
+	// Listener is inter.broker.listener.name.
+	Listener string
+	// Security is that of the listener; nil is PLAINTEXT.
+	Security *peers.Security
+	// Timeout is gregor.broker.heartbeat.timeout.ms.
+	Timeout time.Duration
+	// Needed reports whether any partition has several replicas. Otherwise nobody could take over from a failed broker,
+	// and no heartbeats are sent.
+	Needed func() bool
+	// Dial opens a connection; nil means that of a net.Dialer.
+	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	Logger *slog.Logger
+}
+
+// AnyReplicated reports whether a partition of the catalog has several replicas.
+func AnyReplicated(catalog *replica.Catalog) bool {
+	for _, t := range catalog.All() {
+		for _, p := range t.Partitions() {
+			if len(p.Leadership().Replicas) > 1 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Monitor watches the other brokers. A nil Monitor is valid and suspects nobody.
+type Monitor struct {
+	conf    Config
+	watched atomic.Pointer[map[int32]*watch] // replaced as a whole
+	refresh chan struct{}
+	stop    func()
+	running sync.WaitGroup
+
+	mu          sync.Mutex
+	subscribers []func()
+}
+
+// New returns a monitor that has not started, or nil if the timeout is 0.
+func New(c Config) *Monitor {
+	if c.Timeout <= 0 {
+		return nil
+	}
+	if c.Dial == nil {
+		c.Dial = new(net.Dialer).DialContext
+	}
+	m := &Monitor{conf: c, refresh: make(chan struct{}, 1), stop: func() {}}
+	m.watched.Store(new(map[int32]*watch))
+	return m
+}
+
+// Start starts the heartbeats.
+func (m *Monitor) Start() {
+	if m == nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	m.stop = cancel
+	m.running.Go(func() { m.run(ctx) })
+}
+
+// Stop ends the heartbeats. No subscriber is called after it returns.
+func (m *Monitor) Stop() {
+	if m != nil {
+		m.stop()
+		m.running.Wait()
+	}
+}
+
+// State returns the state of a broker's current registration. A broker that is not watched is Healthy.
+func (m *Monitor) State(id int32) State {
+	if m == nil {
+		return Healthy
+	}
+	w := (*m.watched.Load())[id]
+	if w == nil || w.state() == Healthy {
+		return Healthy
+	}
+	s := m.conf.Cluster.Snapshot()
+	if i, live := s.Find(id); live && m.registrationOf(&s.Brokers[i]) != w.registration {
+		return Healthy // it has registered again since the last tick
+	}
+	return w.state()
+}
+
+// Subscribe adds a function to call after any broker's state has changed. It may call State, and must not block.
+func (m *Monitor) Subscribe(changed func()) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.subscribers = append(m.subscribers, changed)
+}
+
+// Refresh tells the monitor that heartbeats may have become necessary. It does not block.
+func (m *Monitor) Refresh() {
+	if m == nil {
+		return
+	}
+	select {
+	case m.refresh <- struct{}{}:
+	default:
+	}
+}
+
+func (m *Monitor) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		if m.conf.Needed() {
+			m.watchFor(ctx, neededInterval)
+			continue
+		}
+		m.follow(ctx, nil)
+		select {
+		case <-ctx.Done():
+		case <-m.refresh:
+		case <-time.After(neededInterval):
+		}
+	}
+}
+
+// watchFor follows the list of brokers and counts their silence for about d.
+func (m *Monitor) watchFor(ctx context.Context, d time.Duration) {
+	tick := m.conf.Timeout / ticksPerTimeout
+	timer := time.NewTimer(tick)
+	defer timer.Stop()
+	var followed *cluster.Snapshot
+	for ; d > 0; d -= tick {
+		began := time.Now()
+		if s := m.conf.Cluster.Snapshot(); s != followed {
+			m.follow(ctx, s)
+			followed = s
+		}
+		timer.Reset(tick)
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		}
+		m.countSilence(tick, time.Since(began))
+	}
+}
+
+// countSilence adds a tick, which in fact took elapsed, to the silence of every broker.
+func (m *Monitor) countSilence(tick, elapsed time.Duration) {
+	for _, w := range *m.watched.Load() {
+		if elapsed > m.conf.Timeout/2 {
+			w.allow(m.conf.Timeout) // this process stood still, and may not have sent its heartbeats
+		} else if w.patience.Add(-int64(tick)) < 0 {
+			m.setState(w, Silent)
+		}
+	}
+}
+
+// follow watches the other brokers of s, or none if s is nil.
+func (m *Monitor) follow(ctx context.Context, s *cluster.Snapshot) {
+	before, after := *m.watched.Load(), map[int32]*watch{}
+	for _, r := range m.registrations(s) {
+		if w := before[r.id]; w != nil && w.registration == r {
+			after[r.id] = w
+			continue
+		}
+		w := &watch{registration: r}
+		w.allow(m.conf.Timeout + startGrace)
+		after[r.id] = w
+	}
+	m.watched.Store(&after)
+	for id, w := range before {
+		if after[id] != w {
+			w.cancel()
+			m.forget(w)
+		}
+	}
+	for id, w := range after {
+		if before[id] != w {
+			ctx, cancel := context.WithCancel(ctx)
+			w.cancel = cancel
+			m.running.Go(func() { m.probe(ctx, w) })
+		}
+	}
+}
+
+// registrations returns the other brokers of s that have an endpoint for this one.
+func (m *Monitor) registrations(s *cluster.Snapshot) (found []registration) {
+	if s == nil {
+		return nil
+	}
+	for i := range s.Brokers {
+		if r := m.registrationOf(&s.Brokers[i]); r.address != "" && r.id != s.Self {
+			found = append(found, r)
+		}
+	}
+	return found
+}
+
+// registrationOf leaves the address empty if b has no endpoint for this broker.
+func (m *Monitor) registrationOf(b *cluster.Broker) registration {
+	r := registration{id: b.ID, epoch: b.Epoch}
+	dialer := peers.Dialer{Listener: m.conf.Listener, Security: m.conf.Security}
+	if e, err := dialer.Endpoint(b.Node.Endpoints); err == nil {
+		r.address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	}
+	return r
+}
+
+// forget ends the suspicion of a registration that is no longer watched.
+func (m *Monitor) forget(w *watch) {
+	m.mu.Lock()
+	subscribers, suspected := m.subscribers, w.state() != Healthy
+	w.forgotten = true
+	m.mu.Unlock()
+	if suspected {
+		notify(subscribers)
+	}
+}
+
+func (m *Monitor) setState(w *watch, next State) {
+	m.mu.Lock()
+	subscribers, current := m.subscribers, w.state()
+	// Down says more than Silent. And a response may have arrived since the tick was counted.
+	if w.forgotten || next == current || next == Silent && (current == Down || w.patience.Load() >= 0) {
+		m.mu.Unlock()
+		return
+	}
+	w.current.Store(int32(next))
+	m.mu.Unlock()
+	notify(subscribers) // first, because the log may be on a slow disk
+
+	logger := m.conf.Logger.With("broker", w.id, "address", w.address)
+	switch next {
+	case Healthy:
+		logger.Info("broker responds again")
+	case Silent:
+		logger.Warn("broker does not respond to heartbeats", "gregor.broker.heartbeat.timeout.ms",
+			m.conf.Timeout.Milliseconds())
+	case Down:
+		logger.Warn("broker is down: its listener refuses connections")
+	}
+}
+
+func notify(subscribers []func()) {
+	for _, changed := range subscribers {
+		changed()
+	}
+}

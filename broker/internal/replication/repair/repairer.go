@@ -1,0 +1,145 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/replication/replica"
+	"gregor/log"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
+)
+
+// Config is what a Repairer uses.
+type Config struct {
+	Tree     sharedtree.Tree
+	Metadata *controller.Controller
+	Replicas *replica.Manager
+	Dirs     *logdir.Set
+	FS       vfs.FS // that of Dirs
+	Cluster  *cluster.Cache
+	// Peers reaches the leaders of this broker's replicas. Stop closes it.
+	Peers cluster.Client
+	// NotifyController makes the controller send this broker all its partitions again. It must not block.
+	NotifyController func()
+	Logger           *slog.Logger
+}
+
+// Repairer looks after the replicas of one broker.
+type Repairer struct {
+	config  Config
+	nodeID  int32
+	catalog *replica.Catalog
+	logger  *slog.Logger
+	runs    *runs
+
+	stop    func()
+	running sync.WaitGroup
+	wake    chan struct{}
+
+	mu       sync.Mutex
+	reported map[*replica.Partition]struct{} // their logs have met what looks like damage
+
+	// These belong to the goroutine, and to Prepare while that does not run.
+	suspended           map[logdir.TopicPartition]*loss
+	noSuccessor, failed loglimit.Limiter
+}
+
+// New returns a Repairer. It must be called before the broker joins its cluster.
+func New(c Config) *Repairer {
+	r := &Repairer{
+		config: c, nodeID: c.Replicas.NodeID(), catalog: c.Replicas.Catalog(), logger: c.Logger, stop: func() {},
+		wake: make(chan struct{}, 1), reported: map[*replica.Partition]struct{}{},
+		suspended: map[logdir.TopicPartition]*loss{},
+	}
+	r.runs = newRuns(&r.config, r.nodeID)
+	c.Replicas.Observe(replica.Observer{ReplicaChanged: func(p *replica.Partition) {
+		if p.Log != nil && p.Leadership().Replicated() {
+			p.Log.OnDamage(func() { r.report(p) })
+		}
+	}})
+	return r
+}
+
+// start starts the goroutine.
+func (r *Repairer) start() {
+	ctx, stop := context.WithCancel(context.Background())
+	r.stop = stop
+	r.running.Go(func() { r.run(ctx) })
+}
+
+// Stop ends the goroutine and the run. The broker must have stopped to serve and to fetch.
+func (r *Repairer) Stop() {
+	r.halt()
+	r.runs.end()
+	_ = r.config.Peers.Close() // no request is in flight
+}
+
+// halt ends the goroutine.
+func (r *Repairer) halt() {
+	r.stop()
+	r.running.Wait()
+}
+
+func (r *Repairer) report(p *replica.Partition) {
+	r.mu.Lock()
+	r.reported[p] = struct{}{}
+	r.mu.Unlock()
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// loss is a replica that lacks committed records, or cannot read them.
+type loss struct {
+	id      logdir.TopicPartition
+	topicID [16]byte
+	kind    kind
+	cause   error
+}
+
+type kind int8
+
+const (
+	missing      kind = iota // there is no log
+	foreign                  // the directory is that of an earlier topic of the same name
+	short                    // the log is valid, but ends too early
+	replaced                 // the log is an old copy among the checkpoints of a newer one
+	unreadable               // the log is damaged and did not open
+	damagedInUse             // the log is damaged, but the rest of it can be served
+)
+
+// release destroys the evidence of a loss, so that the replica can follow its leader. This broker must not be electable
+// by the stored state, and the caller holds the topic's lock.
+func (r *Repairer) release(l *loss) error {
+	dir, found := r.config.Dirs.Get(l.id)
+	switch {
+	case !found:
+	case l.kind == short:
+		dir.AcceptLoss()
+	case l.kind != missing:
+		path, err := r.config.Dirs.SetAside(l.id)
+		if err != nil {
+			return err
+		}
+		r.logger.Warn("damaged replica is set aside and copied from its leader again; delete the old directory when "+
+			"the replica is back in the ISR", "partition", l.id.String(), "dir", path, "error", l.cause)
+		// While another log directory is offline, the replica manager would assume that a missing log is there.
+		if _, err := r.config.Dirs.Create(logdir.Spec{TopicPartition: l.id, TopicID: l.topicID}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isDamage(err error) bool {
+	var damage *log.CorruptError
+	return errors.As(err, &damage)
+}

@@ -1,0 +1,224 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+)
+
+// statesPerWrite keeps a transaction well below ZooKeeper's limit of 1 MiB.
+const statesPerWrite = 500
+
+var errMissing = errors.New("its log is in none of log.dirs")
+
+// local is a replica on this broker of a partition that has others.
+type local struct {
+	id       logdir.TopicPartition
+	loss     *loss // nil if it has lost nothing
+	evidence election.Evidence
+	logEpoch int32 // the newest leader epoch in its log
+	state    controller.Partition
+}
+
+// next returns the state that the partition must have before this broker registers, and whether that is a change.
+func (one *local) next(self int32, registered []int32) (controller.Partition, bool) {
+	next, changed := election.Restarted(one.state, self, one.evidence, registered)
+	if stored := one.state.LeaderEpoch; stored >= 0 && stored < one.logEpoch {
+		// The metadata is older than the log, and would give out epochs that have records already.
+		next.LeaderEpoch, changed = one.logEpoch+1, true
+	}
+	return next, changed
+}
+
+// Prepare makes it safe to elect this broker. It must be called when the broker's earlier registration is gone and
+// before the new one, and may be repeated. From then on the Repairer watches for damage.
+func (r *Repairer) Prepare(ctx context.Context) error {
+	r.halt() // runs only after an earlier call
+	replicas, err := r.readReplicas(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the states of this broker's partitions: %w", err)
+	}
+	brokers, err := r.config.Metadata.Brokers(ctx)
+	if err != nil {
+		return fmt.Errorf("reading the registered brokers: %w", err)
+	}
+	registered := slices.Collect(maps.Keys(brokers))
+	for chunk := range slices.Chunk(replicas, statesPerWrite) {
+		if err := r.writeStates(ctx, chunk, registered); err != nil {
+			return fmt.Errorf("updating the states of this broker's partitions: %w", err)
+		}
+	}
+	if err := r.runs.begin(ctx); err != nil {
+		return fmt.Errorf("recording the start of this broker: %w", err)
+	}
+	r.reportOutdated(replicas)
+	var rebuilt []*loss
+	for _, one := range replicas {
+		if one.loss != nil && r.settle(one) {
+			rebuilt = append(rebuilt, one.loss)
+		}
+	}
+	if len(rebuilt) > 0 {
+		r.logger.Warn("replicas lack committed records; they are out of the ISR until they have copied them from "+
+			"their leaders", "partitions", len(rebuilt), "first", rebuilt[0].id.String(), "reason", rebuilt[0].cause)
+	}
+	r.start()
+	return nil
+}
+
+// reportOutdated names the way out for partitions whose only electable replica is an old copy.
+func (r *Repairer) reportOutdated(replicas []local) {
+	waiting := slices.DeleteFunc(slices.Clone(replicas), func(one local) bool {
+		return one.evidence != election.Outdated || !election.Electable(one.state, r.nodeID)
+	})
+	if len(waiting) > 0 {
+		r.logger.Error("partitions have no leader: their only in-sync replica, on this broker, is an old copy; start the "+
+			"other brokers, then elect the best log, which may lack the newest records", "partitions", len(waiting),
+			"first", waiting[0].id.String(), "command", "gregor cluster elect --unclean "+waiting[0].id.Topic)
+	}
+}
+
+// settle releases or suspends a replica with a loss, once its state is stored. It reports whether the replica can
+// follow.
+func (r *Repairer) settle(one local) bool {
+	defer r.config.Replicas.Locks().Lock(one.id.Topic)()
+	if election.Electable(one.state, r.nodeID) {
+		r.suspend(one.loss)
+		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
+			"restore its directory and restart, keep what it has as docs/operations/data-directories.md describes, "+
+			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
+			"command", fmt.Sprintf("gregor cluster elect --unclean %s -p %d", one.id.Topic, one.id.Partition))
+		return false
+	}
+	if one.loss.kind == replaced { // the catalog has its log, which is about to be closed
+		r.config.Replicas.Suspend(one.id, one.loss.cause)
+	}
+	err := r.release(one.loss)
+	if err != nil { // no reason to keep the other replicas from starting
+		r.logger.Error("damaged replica cannot be replaced and stays offline", "partition", one.id.String(), "error", err)
+		return false
+	}
+	r.config.Replicas.Resume(one.id)
+	return true
+}
+
+// readReplicas reads the current states. Those that the broker read at its start may be from before the end of its
+// earlier session.
+func (r *Repairer) readReplicas(ctx context.Context) (replicas []local, err error) {
+	if err := r.config.Tree.Sync(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.runs.examine(ctx); err != nil {
+		return nil, err
+	}
+	names, err := r.config.Tree.Children(ctx, meta.TopicsPath)
+	if err != nil {
+		return nil, err
+	}
+	deleting, err := r.config.Tree.Children(ctx, meta.DeleteTopicsPath)
+	if err != nil {
+		return nil, err
+	}
+	topics, err := r.config.Metadata.LoadTopics(ctx, slices.DeleteFunc(names, func(name string) bool {
+		t := r.catalog.ByName(name)
+		if t == nil {
+			return slices.Contains(deleting, name)
+		}
+		return !slices.ContainsFunc(t.Partitions(), func(p *replica.Partition) bool {
+			return r.shares(p.Leadership().Replicas)
+		})
+	})...)
+	for _, t := range topics {
+		for n, state := range t.Partitions {
+			if id := (logdir.TopicPartition{Topic: t.Name, Partition: int32(n)}); r.shares(state.Replicas) {
+				replicas = append(replicas, r.examine(id, t.ID, state))
+			}
+		}
+	}
+	return replicas, err
+}
+
+// shares reports whether this broker is one of several replicas.
+func (r *Repairer) shares(replicas []int32) bool {
+	return len(replicas) > 1 && slices.Contains(replicas, r.nodeID)
+}
+
+// examine returns what is known of a replica. One that is offline counts as lost for the elections, though its files
+// are left alone: it would be elected and push the others out of the ISR before the controller learns that it cannot
+// lead.
+func (r *Repairer) examine(id logdir.TopicPartition, topicID [16]byte, state controller.Partition) local {
+	one := local{id: id, loss: r.findLoss(id, topicID), evidence: r.runs.of(id), state: state}
+	if dir, found := r.config.Dirs.Get(id); one.loss != nil || !found || dir.Err() != nil {
+		one.evidence = election.Lost
+	} else {
+		one.logEpoch, _ = dir.Log().LatestEpoch()
+	}
+	return one
+}
+
+// findLoss examines a replica as it was opened. One that is offline for a reason that may pass, such as a missing disk
+// or wrong permissions, has lost nothing yet.
+func (r *Repairer) findLoss(id logdir.TopicPartition, topicID [16]byte) *loss {
+	l := &loss{id: id, topicID: topicID}
+	switch dir, found := r.config.Dirs.Get(id); {
+	case !found && r.config.Dirs.Offline() != nil:
+		return nil
+	case !found:
+		l.kind, l.cause = missing, errMissing
+	case !replica.SameID(dir.TopicID(), topicID):
+		l.kind, l.cause = foreign, replica.ErrOtherTopic
+	case isDamage(dir.Err()):
+		l.kind, l.cause = unreadable, dir.Err()
+	case dir.MissingRecords() > 0:
+		l.kind, l.cause = short, fmt.Errorf("log %s ends at offset %d, but everything below %d was committed",
+			dir.Dir(), dir.Log().EndOffset(), dir.CheckpointedHighWatermark())
+	case r.runs.of(id) == election.Lost:
+		l.kind, l.cause = replaced, fmt.Errorf("log %s is older than the one that this broker stopped with", dir.Dir())
+	default:
+		return nil
+	}
+	return l
+}
+
+// writeStates stores the next states in one transaction, and starts over if a controller or leader was quicker. It
+// leaves no notification: a controller reads these states when it handles this broker's departure or arrival.
+func (r *Repairer) writeStates(ctx context.Context, replicas []local, registered []int32) error {
+	for {
+		var ops []meta.Op
+		next := make([]controller.Partition, len(replicas))
+		for i, one := range replicas {
+			var changed bool
+			if next[i], changed = one.next(r.nodeID, registered); changed {
+				// The controller epoch stays as it was read, as in a leader's own writes in Kafka.
+				ops = append(ops, meta.SetOp(statePath(one.id), next[i].State().Encode(), one.state.Version))
+			}
+		}
+		if ops == nil {
+			return nil
+		}
+		err := r.config.Tree.Multi(ctx, ops...)
+		if err == nil {
+			for i := range replicas {
+				replicas[i].state = next[i]
+			}
+		}
+		if !errors.Is(err, meta.ErrBadVersion) && !errors.Is(err, meta.ErrNoNode) {
+			return err
+		}
+		err = controller.InParallel(len(replicas), func(i int) (err error) {
+			replicas[i].state, err = r.readState(ctx, replicas[i].id)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+}

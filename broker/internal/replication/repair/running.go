@@ -1,0 +1,150 @@
+package repair
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/replica"
+)
+
+// checkInterval is how often suspended replicas are looked at. It is also the least time that one stays suspended, in
+// which a leader's last request to add it to the ISR is decided.
+const checkInterval = time.Second
+
+// run has no timer while no replica is suspended.
+func (r *Repairer) run(ctx context.Context) {
+	var next <-chan time.Time
+	for {
+		if next == nil && len(r.suspended) > 0 {
+			next = time.After(checkInterval)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.wake:
+			if r.checkReports() {
+				next = nil
+			}
+		case <-next:
+			next = nil
+			if err := r.checkSuspended(ctx); err != nil && ctx.Err() == nil && r.failed.Allow() {
+				r.logger.Warn("a suspended replica cannot be repaired yet, trying again", "error", err)
+			}
+		}
+	}
+}
+
+// checkReports suspends the reported replicas that are indeed damaged, and returns whether there were any.
+func (r *Repairer) checkReports() (suspended bool) {
+	r.mu.Lock()
+	reported := r.reported
+	r.reported = map[*replica.Partition]struct{}{}
+	r.mu.Unlock()
+	for p := range reported {
+		if damage := p.Log.CheckDamage(); damage != nil && r.suspendDamaged(p, damage) {
+			suspended = true
+		}
+	}
+	if suspended {
+		r.config.NotifyController()
+	}
+	return suspended
+}
+
+// suspendDamaged suspends a replica unless the partition depends on it. Part of a log is better than none.
+func (r *Repairer) suspendDamaged(p *replica.Partition, damage error) bool {
+	defer r.config.Replicas.Locks().Lock(p.Topic.Name)()
+	if r.find(p.Topic.Name, p.Index) != p {
+		return false
+	}
+	l, live := p.Leadership(), r.config.Cluster.Snapshot()
+	isSuccessor := func(id int32) bool { return id != r.nodeID && live.IsLive(id) && !slices.Contains(l.Offline, id) }
+	if !l.Active() || l.IsLeader && !slices.ContainsFunc(l.ISR, isSuccessor) {
+		if r.noSuccessor.Allow() {
+			r.logger.Error("replica is damaged, and no other in-sync replica can take over; it serves what it can read",
+				"partition", p.ID().String(), "error", damage)
+		}
+		return false
+	}
+	r.logger.Error("replica is damaged and leaves the ISR; it will be copied from another replica",
+		"partition", p.ID().String(), "error", damage)
+	r.suspend(&loss{id: p.ID(), topicID: p.Topic.ID, kind: damagedInUse, cause: damage})
+	return true
+}
+
+// suspend takes a replica out of service. The caller holds the topic's lock.
+func (r *Repairer) suspend(l *loss) {
+	r.suspended[l.id] = l
+	r.config.Replicas.Suspend(l.id, l.cause)
+}
+
+// find returns a partition of the catalog, or nil.
+func (r *Repairer) find(topic string, index int32) *replica.Partition {
+	if t := r.catalog.ByName(topic); t != nil {
+		return t.Partition(index)
+	}
+	return nil
+}
+
+// checkSuspended resumes the replicas that need not stay suspended.
+func (r *Repairer) checkSuspended(ctx context.Context) error {
+	var errs []error
+	before := len(r.suspended)
+	for _, l := range r.suspended {
+		if ctx.Err() == nil && r.mayHaveChanged(l) {
+			errs = append(errs, r.tryResume(ctx, l))
+		}
+	}
+	if len(r.suspended) < before {
+		r.config.NotifyController()
+	}
+	return errors.Join(errs...)
+}
+
+// mayHaveChanged spares ZooKeeper the reads for replicas that wait for an operator, of which there can be thousands.
+func (r *Repairer) mayHaveChanged(l *loss) bool {
+	p := r.find(l.id.Topic, l.id.Partition)
+	if p == nil || l.kind == damagedInUse {
+		return true
+	}
+	known := p.Leadership()
+	return known.Deleting || !replica.SameID(p.Topic.ID, l.topicID) || !slices.Contains(known.ISR, r.nodeID)
+}
+
+// tryResume decides by the stored state, because what the controller has sent may be out of date.
+func (r *Repairer) tryResume(ctx context.Context, l *loss) error {
+	if err := r.config.Tree.Sync(ctx); err != nil {
+		return err
+	}
+	state, err := r.readState(ctx, l.id)
+	if err != nil {
+		return err
+	}
+	deleted, err := r.isDeleted(ctx, l.id.Topic, l.topicID)
+	if err != nil {
+		return err
+	}
+	defer r.config.Replicas.Locks().Lock(l.id.Topic)()
+	switch {
+	case deleted: // a suspended replica would hold up the deletion
+	case !election.Electable(state, r.nodeID):
+		if err := r.release(l); err != nil {
+			return err
+		}
+	case slices.Contains(state.ELR, r.nodeID) && (l.kind != damagedInUse || state.Leader != replica.NoLeader):
+		// The controller keeps an offline replica eligible. It is released at the next check.
+		next, _ := election.Restarted(state, r.nodeID, election.Lost, nil)
+		return r.storeAndNotify(ctx, l.id, state.Version, next)
+	case l.kind == damagedInUse && state.Leader == replica.NoLeader:
+		r.logger.Error("no other replica has taken over from a damaged one, which serves what it can read again",
+			"partition", l.id.String(), "error", l.cause)
+	default:
+		return nil
+	}
+	delete(r.suspended, l.id)
+	r.config.Replicas.Resume(l.id)
+	return nil
+}
