@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"gregor/broker/internal/archive"
+	"gregor/broker/internal/storage/archive"
 	"gregor/log/vfs"
 )
 

@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"gregor/broker/internal/archiver"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/archive/archiver"
 )
 
 // startArchiver must come before the start of retention, which would otherwise delete what is not archived.

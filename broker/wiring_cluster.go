@@ -14,11 +14,11 @@ import (
 	"gregor/broker/internal/features"
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/membership"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/topics"
 	"gregor/log/logdir"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/diskspace"
-	"gregor/broker/internal/logdirs"
+	"gregor/broker/internal/storage/diskspace"
+	"gregor/broker/internal/storage/logdirs"
 )
 
 // serveDisks starts the guard of the disk watermarks, and serves the requests about log directories.

@@ -1,9 +1,9 @@
 package broker
 
 import (
-	"gregor/broker/internal/diskspace"
-	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/diskspace"
+	"gregor/broker/internal/storage/keyindex"
 )
 
 // startKeyIndexes keeps the indexes of topics with gregor.key.index.

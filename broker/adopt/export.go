@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/handover"
+	"gregor/broker/internal/storage/handover"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/log/logdir"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/handover"
+	"gregor/broker/internal/storage/handover"
 	"gregor/broker/kraft"
 	"gregor/log/logdir"
 )

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/handover"
-	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/storage/handover"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/kraft"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/handover"
-	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/storage/handover"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

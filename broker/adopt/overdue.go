@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/internal/handover"
+	"gregor/broker/internal/storage/handover"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/committed"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/deliverystate"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/committed"
 )
 
 // The workers share memoryBudget bytes for the records that are due next, but each gets minBudget.

@@ -14,12 +14,12 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/committed"
 	"gregor/broker/internal/delivery"
 	"gregor/broker/internal/deliverystate"
 	"gregor/broker/internal/duetime"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/committed"
 	"gregor/log/batch"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/committed"
 	"gregor/broker/internal/duetime"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/timetable"
 	"gregor/log"
 	"gregor/log/batch"

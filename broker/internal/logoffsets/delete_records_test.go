@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log/batch"
 	"gregor/log/vfs/faultfs"
 )

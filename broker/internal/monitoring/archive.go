@@ -1,6 +1,6 @@
 package monitoring
 
-import "gregor/broker/internal/archiver"
+import "gregor/broker/internal/storage/archive/archiver"
 
 func writeArchive(p *page, s archiver.Stats) {
 	p.counter("gregor_archive_segments_total", "Segments written to the archive.").set(s.Segments)

@@ -1,6 +1,6 @@
 package monitoring
 
-import "gregor/broker/internal/diskspace"
+import "gregor/broker/internal/storage/diskspace"
 
 func writeDiskSpace(p *page, src *Sources) {
 	var disks []labeled[diskspace.Stats]

@@ -1,6 +1,6 @@
 package monitoring
 
-import "gregor/broker/internal/keyindex"
+import "gregor/broker/internal/storage/keyindex"
 
 func writeKeyIndexes(p *page, src *Sources) {
 	p.counter("gregor_search_read_bytes_total", "Bytes of segments and key indexes read for lookups by key.").

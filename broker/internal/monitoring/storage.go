@@ -5,7 +5,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log/commit"
 	"gregor/log/logdir"
 )

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/settings"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 	"gregor/log/vfs"

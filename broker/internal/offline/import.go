@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/handover"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/storage/handover"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 	"gregor/log/vfs"

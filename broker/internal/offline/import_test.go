@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/offline"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/broker/internal/handover"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/storage/handover"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 	"gregor/log/vfs"

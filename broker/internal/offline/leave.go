@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/adopt"
-	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
 )

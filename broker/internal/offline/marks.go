@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/treepath"
-	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )

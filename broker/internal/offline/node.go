@@ -8,9 +8,9 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/config"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
 )

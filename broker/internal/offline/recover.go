@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"gregor/broker/adopt"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/log/vfs"
 )
 

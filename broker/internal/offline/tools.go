@@ -11,7 +11,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/metadatadir"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/log/vfs"

@@ -9,9 +9,9 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/config"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
 )

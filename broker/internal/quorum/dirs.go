@@ -13,9 +13,9 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/settings"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

@@ -5,9 +5,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"gregor/broker/internal/committed"
 	"gregor/broker/internal/console/web"
 	"gregor/broker/internal/inspect/recordview"
+	"gregor/broker/internal/storage/committed"
 )
 
 // The encodings of keys and values in JSON.

@@ -12,7 +12,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/inspect/topicview"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )

@@ -8,11 +8,11 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/diskspace"
 	"gregor/log/logdir"
 )
 

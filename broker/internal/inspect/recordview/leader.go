@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/committed"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/keyindex"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/storage/committed"
+	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/quota"
 )
 

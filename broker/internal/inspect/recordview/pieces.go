@@ -6,8 +6,8 @@ import (
 	"iter"
 	"sync"
 
-	"gregor/broker/internal/committed"
-	"gregor/broker/internal/keyindex"
+	"gregor/broker/internal/storage/committed"
+	"gregor/broker/internal/storage/keyindex"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -3,7 +3,7 @@ package recordview
 import (
 	"bytes"
 
-	"gregor/broker/internal/committed"
+	"gregor/broker/internal/storage/committed"
 	"gregor/log/batch"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/committed"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/committed"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/txnview"
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
 )
 

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/listing"
-	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
 )
 
 // Topic is a row of the list of topics.

@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
 )
 

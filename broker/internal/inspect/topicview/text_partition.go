@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
 )
 

@@ -5,9 +5,9 @@ import (
 	"math"
 	"strings"
 
-	"gregor/broker/internal/archiver"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/archive/archiver"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
 )
 

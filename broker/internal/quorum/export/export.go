@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/rpc"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )

@@ -14,9 +14,9 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/treepath"
-	"gregor/broker/internal/metadatadir"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/state"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 	"gregor/log/logdir"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/archive"
-	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/archive"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
 )
 

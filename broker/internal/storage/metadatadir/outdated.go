@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/handover"
+	"gregor/broker/internal/storage/handover"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/log/vfs"

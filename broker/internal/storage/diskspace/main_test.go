@@ -14,8 +14,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/storage/diskspace"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )

@@ -14,8 +14,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
 	"gregor/log/batch"
 )

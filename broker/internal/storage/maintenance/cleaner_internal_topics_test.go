@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/maintenance"
 )
 
 // Groups, their offsets and transactional ids are the same after their topics were compacted and the broker came back:

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/diskspace"
 	"gregor/log/vfs"
 )
 

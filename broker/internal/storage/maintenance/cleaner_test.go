@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log/batch"
 )
 

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/console/webtest"
-	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/storage/diskspace"
 	"gregor/log/batch"
 )
 

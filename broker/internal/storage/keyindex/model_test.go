@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/committed"
+	"gregor/broker/internal/storage/committed"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"

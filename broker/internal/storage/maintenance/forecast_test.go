@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/maintenance"
 )
 
 func TestForecastThatOverlapsACompactionShowsItsResult(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/maintenance"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
 	"gregor/log/vfs"
 )
 

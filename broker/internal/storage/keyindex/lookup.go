@@ -8,7 +8,7 @@ import (
 	"iter"
 	"slices"
 
-	"gregor/broker/internal/committed"
+	"gregor/broker/internal/storage/committed"
 	"gregor/log"
 )
 

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/diskspace"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/diskspace"
 	"gregor/log/logdir"
 )
 

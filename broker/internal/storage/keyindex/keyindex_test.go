@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"gregor/broker/internal/committed"
+	"gregor/broker/internal/storage/committed"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/compact"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/archive"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/archive"
 	"gregor/log"
 	"gregor/log/vfs"
 )

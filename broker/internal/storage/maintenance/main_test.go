@@ -6,7 +6,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/maintenance"
+	"gregor/broker/internal/storage/maintenance"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
