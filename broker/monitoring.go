@@ -3,12 +3,12 @@ package broker
 import (
 	"time"
 
-	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/membership"
 	"gregor/broker/internal/monitoring"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/security/acl/authorizer"
+	"gregor/broker/internal/server/clientmetrics"
 )
 
 // MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless

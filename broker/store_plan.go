@@ -6,7 +6,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 	"gregor/log"
 	"gregor/log/logdir"
 )

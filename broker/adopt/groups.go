@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/features"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/sharestate"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"

@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 	"gregor/broker/meta"
 )
 

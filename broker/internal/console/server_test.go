@@ -21,7 +21,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/server/listeners"
 	"gregor/broker/quota"
 )
 

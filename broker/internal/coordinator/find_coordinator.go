@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/server/listeners"
 	"gregor/wire"
 )
 

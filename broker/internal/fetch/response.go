@@ -5,7 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/leaderhint"
-	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/server/listeners"
 	"gregor/wire"
 )
 

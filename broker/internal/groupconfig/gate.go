@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/features"
+	"gregor/broker/internal/server/features"
 )
 
 // Cluster is what the cluster as a whole allows. The zero value allows everything.

@@ -10,9 +10,9 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/features"
 	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/server/features"
 	"gregor/broker/meta"
 )
 

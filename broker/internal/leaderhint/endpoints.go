@@ -3,7 +3,7 @@ package leaderhint
 import (
 	"github.com/twmb/franz-go/pkg/kbin"
 
-	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/server/listeners"
 )
 
 // AppendEndpoints appends the array NodeEndpoints, which is the same in every response that has it.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/listeners"
 	"gregor/wire"
 )
 

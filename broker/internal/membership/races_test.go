@@ -11,7 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 )

@@ -2,7 +2,7 @@ package monitoring
 
 import (
 	"gregor/broker/config"
-	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/server/listeners"
 )
 
 func writeListeners(p *page, all []listeners.Stats) {

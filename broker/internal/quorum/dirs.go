@@ -14,7 +14,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/leaderhint"
-	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/server/listeners"
 	"gregor/broker/quota"
 	"gregor/wire"
 )

@@ -9,9 +9,9 @@ import (
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/log/logdir"
 )

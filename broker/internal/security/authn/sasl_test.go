@@ -16,8 +16,8 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/security/authn"
+	"gregor/broker/internal/server/listeners"
 )
 
 // start returns a broker with the users alice and bob, and a function that moves its clock forward.

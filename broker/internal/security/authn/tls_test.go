@@ -14,8 +14,8 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/certtest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/security/authn"
+	"gregor/broker/internal/server/listeners"
 )
 
 // stores returns the settings for a certificate of ca, and for trusting its clients.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/configs"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/server/configs"
 )
 
 // During a long outage, an operator exempts one topic from retention and lowers the default. The notifications have

@@ -257,7 +257,7 @@ func TestLoggers(t *testing.T) {
 }
 
 func TestLoggersAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/reference/configuration-reference.md")
+	page, err := os.ReadFile("../../../../docs/reference/configuration-reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}

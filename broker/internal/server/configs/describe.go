@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 )
 
 // DescribeConfigs (key 32), versions 0 to 4.

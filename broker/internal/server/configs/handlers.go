@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 	"gregor/broker/loglevel"
 )
 

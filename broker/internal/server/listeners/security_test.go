@@ -9,7 +9,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/certtest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 	"gregor/broker/meta"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/configs"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/server/configs"
 	"gregor/broker/meta"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/features"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/server/features"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
 )

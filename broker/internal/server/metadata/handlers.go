@@ -7,8 +7,8 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/listeners"
 	"gregor/broker/meta"
 )
 

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 )
 
 // AlterConfigs (key 33), versions 0 to 2, replaces all keys of a resource. IncrementalAlterConfigs (key 44), versions 0

@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/clientmetrics"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/server/clientmetrics"
 	"gregor/broker/telemetry"
 	"gregor/log/batch"
 )

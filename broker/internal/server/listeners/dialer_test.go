@@ -17,9 +17,9 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/certtest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/listeners"
 	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/server/listeners"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 )

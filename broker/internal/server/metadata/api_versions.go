@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/features"
+	"gregor/broker/internal/server/features"
 	"gregor/broker/peers"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/configs"
+	"gregor/broker/internal/server/configs"
 )
 
 func TestFollowAfterResetRefreshesTopicThatIsBeingAdded(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/settings"
+	"gregor/broker/internal/server/settings"
 	"gregor/log/batch"
 )
 

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/server/listeners"
 	"gregor/broker/meta"
 )
 

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/internal/listeners"
+	"gregor/broker/internal/server/listeners"
 )
 
 // Manager owns the configuration of one broker.
