@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/clustertime"
+	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"

@@ -3,7 +3,7 @@ package broker
 import (
 	"time"
 
-	"gregor/broker/internal/membership"
+	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/monitoring"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/liveness"

@@ -11,14 +11,14 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/membership"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/treewatch"
-	"gregor/broker/internal/membership"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )

@@ -10,12 +10,12 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/broker/meta/zk"
 	"gregor/log/logdir"

@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/configsync"
@@ -32,7 +33,6 @@ import (
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
-	"gregor/broker/internal/topics"
 	"gregor/broker/internal/workspace"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/clustertime"
+	"gregor/broker/internal/controlplane/clustertime"
 )
 
 // clocks are the two sources of wall time.

@@ -4,14 +4,15 @@ import (
 	"context"
 	"strconv"
 
-	"gregor/broker/internal/activecontroller"
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/activecontroller"
+	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/membership"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/groupconfig"
-	"gregor/broker/internal/membership"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/replication/replica"
@@ -19,7 +20,6 @@ import (
 	"gregor/broker/internal/server/configs"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/internal/topics"
 	"gregor/log/logdir"
 )
 

@@ -3,11 +3,11 @@ package broker
 import (
 	"fmt"
 
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/treewatch"
-	"gregor/broker/internal/membership"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/repair"
 )

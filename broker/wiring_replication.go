@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"gregor/broker/internal/activecontroller"
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/activecontroller"
+	"gregor/broker/internal/controlplane/control"
 	"gregor/broker/internal/replication/isrchange"
 	"gregor/broker/internal/replication/liveness"
 )

@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"gregor/broker"
+	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/membership"
 	"gregor/broker/meta"
 )
 

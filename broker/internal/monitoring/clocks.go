@@ -3,7 +3,7 @@ package monitoring
 import (
 	"strconv"
 
-	"gregor/broker/internal/clustertime"
+	"gregor/broker/internal/controlplane/clustertime"
 )
 
 func writeClocks(p *page, offsets []clustertime.Offset) {

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/activecontroller"
+	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/liveness"

@@ -15,8 +15,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/activecontroller"
-	"gregor/broker/internal/clustertime"
+	"gregor/broker/internal/controlplane/activecontroller"
+	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/conversion"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"

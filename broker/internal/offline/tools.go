@@ -9,10 +9,10 @@ import (
 	"os"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/storage/metadatadir"
-	"gregor/broker/internal/zookeeper"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
 )

@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/membership"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 	"gregor/broker/quota"

@@ -15,8 +15,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/controller"
-	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"

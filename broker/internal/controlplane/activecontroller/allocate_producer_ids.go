@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/control"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 )

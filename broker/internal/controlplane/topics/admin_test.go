@@ -15,8 +15,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 )
 

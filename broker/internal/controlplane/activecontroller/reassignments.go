@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
-	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/control"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/control"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/meta"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/topics"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/meta"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/control"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/replication/liveness"
-	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )

@@ -13,8 +13,8 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )

@@ -14,7 +14,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/control"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"

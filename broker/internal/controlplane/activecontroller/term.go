@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/log/logdir"

@@ -10,7 +10,8 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
@@ -18,7 +19,6 @@ import (
 	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/topics"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 )

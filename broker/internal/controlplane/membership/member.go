@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/activecontroller"
+	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/treewatch"

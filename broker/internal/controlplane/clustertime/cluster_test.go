@@ -15,7 +15,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/clustertime"
+	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/batch"

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/control"
+	"gregor/broker/internal/controlplane/control"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker"
-	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/activecontroller"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/batch"

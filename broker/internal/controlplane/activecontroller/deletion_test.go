@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/topics"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/meta"
 )
 
