@@ -5,9 +5,9 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/groups"
-	"gregor/broker/internal/transactions"
 )
 
 // coordinators are those of groups and of transactions.

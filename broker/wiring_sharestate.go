@@ -5,9 +5,9 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/sharecoordinator"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/sharecoordinator"
 )
 
 // shareState holds the share coordinator and its client.

@@ -12,9 +12,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/features"
-	"gregor/broker/internal/sharestate"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/broker/quota"

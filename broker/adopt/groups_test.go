@@ -9,8 +9,8 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/group"
-	"gregor/broker/internal/grouprecord"
-	"gregor/broker/internal/sharestate"
+	"gregor/broker/internal/coordinator/groups/grouprecord"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/log/batch"

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/grouprecord"
-	"gregor/broker/internal/sharestate"
+	"gregor/broker/internal/coordinator/groups/grouprecord"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs"

@@ -3,7 +3,7 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/progress"
+	"gregor/broker/internal/coordinator/groups/progress"
 )
 
 // entry is the offset of one partition.

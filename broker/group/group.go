@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/rebalancelog"
+	"gregor/broker/internal/coordinator/groups/rebalancelog"
 )
 
 // never is a time that does not come.

@@ -3,9 +3,9 @@ package brokertest
 import (
 	"testing"
 
-	"gregor/broker/internal/groups"
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/transactions"
 )
 
 // StartGroups starts a broker with kafkatest.QuickGroups and creates __consumer_offsets.

@@ -12,9 +12,9 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/transactions"
 	"gregor/broker/txn"
 	"gregor/log/vfs/faultfs"
 )

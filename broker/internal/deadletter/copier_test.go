@@ -10,9 +10,9 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/coordinator/groups/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/groupnode"
-	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/meta"

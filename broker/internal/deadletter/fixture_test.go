@@ -12,10 +12,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/deadletter"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/sharepartition"
-	"gregor/broker/internal/sharestate"
 	"gregor/log/batch"
 )
 

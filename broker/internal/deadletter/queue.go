@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/sharepartition"
-	"gregor/broker/internal/sharestate"
 )
 
 // The wait after a failure doubles from minBackoff to maxBackoff.

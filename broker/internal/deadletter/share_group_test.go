@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/groupconfig"
+	"gregor/broker/internal/coordinator/groups/groupconfig"
 	"gregor/broker/internal/kafkatest"
 	"gregor/log/batch"
 )

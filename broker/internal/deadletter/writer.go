@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/coordinator/groups/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/groupconfig"
 	"gregor/broker/internal/replication/replica"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/groups"
-	"gregor/broker/internal/lag"
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groups/lag"
 )
 
 // lagTimeout bounds the time that a scrape spends on lag. Prometheus gives up on a scrape after 10 seconds by default.

@@ -11,11 +11,11 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/leaderhint"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/diskspace"
-	"gregor/broker/internal/transactions"
 	"gregor/broker/internal/workspace"
 	"gregor/log"
 	"gregor/log/batch"

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/transactions"
 	"gregor/broker/txn"
 	"gregor/log/batch"
 	"gregor/wire"

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/sharepartition"
-	"gregor/broker/internal/sharestate"
 	"gregor/log/batch"
 )
 

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/sharepartition"
-	"gregor/broker/internal/sharestate"
 	"gregor/log"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/sharefetch"
-	"gregor/broker/internal/sharestate"
 )
 
 // A worker hangs on a job and keeps its session. An administrator skips the job, and starts another worker.

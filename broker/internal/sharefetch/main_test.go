@@ -10,10 +10,10 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/coordinator/sharecoordinator"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/sharecoordinator"
 	"gregor/broker/internal/sharefetch"
-	"gregor/broker/internal/sharestate"
 	"gregor/log/batch"
 )
 

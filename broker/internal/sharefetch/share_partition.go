@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/deadletter"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/sharepartition"
 	"gregor/broker/internal/sharesession"
-	"gregor/broker/internal/sharestate"
 	"gregor/log"
 )
 

@@ -3,9 +3,9 @@ package sharefetch
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/sharepartition"
-	"gregor/broker/internal/sharestate"
 )
 
 // knownState is what a share partition knows about its stored state. A group that was deleted and created again can

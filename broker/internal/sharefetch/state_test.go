@@ -11,9 +11,9 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/sharefetch"
-	"gregor/broker/internal/sharestate"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )

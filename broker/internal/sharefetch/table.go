@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/sharesession"
-	"gregor/broker/internal/sharestate"
 )
 
 // table holds the share partitions that are loaded or loading. The zero value is ready to use.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/sharestate"
 )
 
 // CheckAcknowledgements returns INVALID_REQUEST unless the acknowledgements are well formed. Renewals are allowed only

@@ -3,7 +3,7 @@ package sharepartition
 import (
 	"time"
 
-	"gregor/broker/internal/sharestate"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 )
 
 // Config is the settings of the share group.

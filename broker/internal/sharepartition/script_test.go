@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/sharestate"
 )
 
 // A script has one event a line, then "=>" and what it must return. Ranges are "3-5" or "3".

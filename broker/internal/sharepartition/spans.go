@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"gregor/broker/internal/sharestate"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 )
 
 // span is a range of offsets that have the same status.

@@ -14,8 +14,8 @@ import (
 
 	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/console/webtest"
+	"gregor/broker/internal/coordinator/groups"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"

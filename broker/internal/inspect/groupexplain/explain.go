@@ -3,9 +3,9 @@ package groupexplain
 import (
 	"context"
 
+	"gregor/broker/internal/coordinator/groups"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/replication/replica"
 )

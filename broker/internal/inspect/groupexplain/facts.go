@@ -9,13 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groups/progress"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/txnview"
-	"gregor/broker/internal/progress"
 	"gregor/broker/internal/replication/replica"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"gregor/broker/internal/coordinator/groups/rebalancelog"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/rebalancelog"
 )
 
 // idTail is how much of a member id tells members apart. The end of the id is random.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/broker/internal/coordinator/groups/rebalancelog"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/rebalancelog"
 )
 
 const (

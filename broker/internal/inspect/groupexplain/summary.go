@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groups/rebalancelog"
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/groups"
-	"gregor/broker/internal/rebalancelog"
 )
 
 const (

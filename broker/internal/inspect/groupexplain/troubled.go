@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groups/lag"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/groups"
-	"gregor/broker/internal/lag"
 )
 
 const (

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/coordinator/groups/rebalancelog"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/txnview"
-	"gregor/broker/internal/rebalancelog"
 )
 
 // The thresholds of the verdicts. docs/guides/explain.md states them.

@@ -10,11 +10,11 @@ import (
 	"unicode/utf8"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/groups"
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groups/progress"
+	"gregor/broker/internal/coordinator/groups/rebalancelog"
 	"gregor/broker/internal/inspect/groupview"
 	"gregor/broker/internal/inspect/txnview"
-	"gregor/broker/internal/progress"
-	"gregor/broker/internal/rebalancelog"
 )
 
 var (

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/groups"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/groups"
 	"gregor/broker/internal/inspect/history"
 	"gregor/broker/internal/inspect/listing"
 	"gregor/broker/internal/replication/replica"

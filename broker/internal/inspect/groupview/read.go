@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/coordinator/groups"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/groups"
 	"gregor/broker/internal/replication/replica"
 )
 

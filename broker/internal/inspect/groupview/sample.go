@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/groups"
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groups/lag"
 	"gregor/broker/internal/inspect/history"
-	"gregor/broker/internal/lag"
 )
 
 // samplePatience is the time for reading batch headers in one sample. What a sample has read, a list need not read.

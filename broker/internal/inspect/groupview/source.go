@@ -6,12 +6,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groups/lag"
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/groups"
-	"gregor/broker/internal/lag"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/sharestate"
 )
 
 // peerTimeout bounds each wait for the leaders of partitions or for share coordinators. An answer waits at most four

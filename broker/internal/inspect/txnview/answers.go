@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
+	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/transactions"
 	"gregor/broker/txn"
 	"gregor/log"
 )
