@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/workspace"
+	"gregor/broker/internal/records/workspace"
 	"gregor/broker/peers"
 	"gregor/broker/twophase"
 	"gregor/wire"

@@ -15,11 +15,12 @@ import (
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/core/treewatch"
-	"gregor/broker/internal/deadletter"
-	"gregor/broker/internal/fetch"
-	"gregor/broker/internal/leaderhint"
-	"gregor/broker/internal/logoffsets"
-	"gregor/broker/internal/produce"
+	"gregor/broker/internal/records/fetch"
+	"gregor/broker/internal/records/leaderhint"
+	"gregor/broker/internal/records/logoffsets"
+	"gregor/broker/internal/records/produce"
+	"gregor/broker/internal/records/sharefetch/deadletter"
+	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/logend"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
@@ -33,7 +34,6 @@ import (
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
-	"gregor/broker/internal/workspace"
 )
 
 // services holds what the coordinators and share fetches have in common, and then these parts themselves.

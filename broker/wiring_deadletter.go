@@ -5,8 +5,8 @@ import (
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/deadletter"
-	"gregor/broker/internal/produce"
+	"gregor/broker/internal/records/produce"
+	"gregor/broker/internal/records/sharefetch/deadletter"
 )
 
 // startDeadLetters starts the writer of the share groups' dead-letter topics.

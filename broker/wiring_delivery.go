@@ -8,9 +8,9 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/delivery"
-	"gregor/broker/internal/deliverystate"
-	"gregor/broker/internal/produce"
+	"gregor/broker/internal/records/delivery"
+	"gregor/broker/internal/records/delivery/deliverystate"
+	"gregor/broker/internal/records/produce"
 )
 
 // delayedDelivery holds the engine of delayed delivery and the store of its progress.

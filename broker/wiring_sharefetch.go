@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/leaderhint"
-	"gregor/broker/internal/sharefetch"
+	"gregor/broker/internal/records/leaderhint"
+	"gregor/broker/internal/records/sharefetch"
 )
 
 // shareFetch holds the parts that deliver records to share groups.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/conversion"
+	"gregor/broker/internal/records/conversion"
 	"gregor/broker/telemetry"
 )
 

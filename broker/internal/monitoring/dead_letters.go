@@ -1,6 +1,6 @@
 package monitoring
 
-import "gregor/broker/internal/deadletter"
+import "gregor/broker/internal/records/sharefetch/deadletter"
 
 func writeDeadLetters(p *page, stats []deadletter.Stats) {
 	var groups []labeled[deadletter.Stats]

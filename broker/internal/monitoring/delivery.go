@@ -6,7 +6,7 @@ import (
 
 	"github.com/VictoriaMetrics/metrics"
 
-	"gregor/broker/internal/delivery"
+	"gregor/broker/internal/records/delivery"
 )
 
 const deliveryLateness = "gregor_delivery_lateness_seconds"

@@ -1,6 +1,6 @@
 package monitoring
 
-import "gregor/broker/internal/sharefetch"
+import "gregor/broker/internal/records/sharefetch"
 
 func writeShareFetches(p *page, s sharefetch.Stats) {
 	p.gauge("gregor_share_sessions", "Open share sessions.").set(int64(s.Sessions))

@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/partitioner"
+	"gregor/broker/internal/records/partitioner"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/partitioner"
+	"gregor/broker/internal/records/partitioner"
 )
 
 // SearchQuestion has any one broker take a step of a Search in the whole cluster.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"gregor/broker/internal/core/prose"
-	"gregor/broker/internal/delivery"
+	"gregor/broker/internal/records/delivery"
 )
 
 // addDelivery says what waits in a partition that delivers its records.

@@ -1,0 +1,108 @@
+package delivery
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/records/delivery/deliverystate"
+	"gregor/broker/internal/records/delivery/timetable"
+	"gregor/broker/internal/records/partitioner"
+)
+
+// progressFormat is the format of progress that this version reads and writes.
+const progressFormat = 1
+
+// progress is what is stored for a partition.
+type progress struct {
+	Format int `json:"format"`
+	// LeaderEpoch is that of the partition. The records that Cursor and Round refer to are of this epoch or older.
+	LeaderEpoch int32            `json:"leader_epoch"`
+	Cursor      timetable.Cursor `json:"cursor"`
+	// Round is set if further records may have been delivered, all of them or some.
+	Round *intent `json:"round,omitempty"`
+}
+
+// intent has all that is needed to repeat a round, whatever has changed since.
+type intent struct {
+	Step timetable.Step `json:"step"`
+	Time int64          `json:"time"`
+
+	Target     string `json:"target"`
+	TargetID   string `json:"target_id"`
+	Partitions int    `json:"partitions"` // of the target
+	Aligned    bool   `json:"aligned"`    // the source had as many
+
+	// Each round has an epoch of its own, and writes one batch with sequence 0 to each partition.
+	ProducerID    int64 `json:"producer_id"`
+	ProducerEpoch int16 `json:"producer_epoch"`
+}
+
+// route returns the partition of the target for a record.
+func (in *intent) route(source int32, key []byte) int32 {
+	switch {
+	case in.Aligned:
+		return source
+	case key != nil:
+		return partitioner.Of(key, in.Partitions)
+	}
+	return int32((int(source) + int(in.ProducerEpoch)) % in.Partitions)
+}
+
+// claim loads the progress and saves it again, which ends the session of any earlier leader.
+func (s *session) claim(ctx context.Context) (progress, error) {
+	p := s.partition
+	if p.Topic.ID == [16]byte{} {
+		return progress{}, errors.New("the topic has no id; upgrade the cluster's controller and restart this broker")
+	}
+	value, err := s.engine.config.Store.Load(ctx, deliverystate.KeyOf(p))
+	if err != nil {
+		return progress{}, err
+	}
+	s.version = value.Version
+	stored := progress{Format: progressFormat}
+	if value.Version > 0 {
+		if err := json.Unmarshal(value.State, &stored); err != nil {
+			return progress{}, fmt.Errorf("the stored progress cannot be read: %w", err)
+		}
+	}
+	epoch := p.LeaderEpoch()
+	switch {
+	case stored.Format != progressFormat:
+		return progress{}, fmt.Errorf("the stored progress has format %d; upgrade this broker", stored.Format)
+	case stored.LeaderEpoch > epoch && s.engine.config.Settings().InCluster():
+		return progress{}, kafkaerr.New(kerr.FencedLeaderEpoch,
+			"the partition has had a leader with epoch %d, and this broker's is %d", stored.LeaderEpoch, epoch)
+	}
+	// An unclean election can have cut the log. Other records then have the offsets that were lost.
+	end := p.Log.EndOffset()
+	if _, epochEnd, ok := p.Log.EpochEnd(stored.LeaderEpoch); ok && stored.LeaderEpoch < epoch {
+		end = min(end, epochEnd)
+	}
+	if stored.Cursor = stored.Cursor.Below(end); stored.Round != nil {
+		stored.Round.Step.End = min(stored.Round.Step.End, end)
+	}
+	return stored, s.save(ctx, stored.Cursor, stored.Round)
+}
+
+// save stores the progress, trying for as long as it takes.
+func (s *session) save(ctx context.Context, cursor timetable.Cursor, round *intent) error {
+	leadership := s.partition.Leadership()
+	if !leadership.IsLeader {
+		return kerr.NotLeaderForPartition
+	}
+	state, err := json.Marshal(progress{progressFormat, leadership.Epoch, cursor, round})
+	if err == nil {
+		err = flush(s.partition)
+	}
+	if err != nil {
+		return err
+	}
+	s.version++
+	key, value := deliverystate.KeyOf(s.partition), deliverystate.Value{Version: s.version, State: state}
+	return s.retry(ctx, func() error { return s.engine.config.Store.Save(ctx, key, value) })
+}

@@ -1,0 +1,109 @@
+package delivery
+
+import (
+	"cmp"
+	"fmt"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/records/delivery/duetime"
+	"gregor/broker/internal/records/delivery/timetable"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/committed"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// One scan ends with the batch that passes either limit, so that it does not delay the next round.
+const (
+	scanBytes   = 1 << 20
+	scanRecords = 16 << 10
+)
+
+// read adds a piece of the log's end to the table, a piece of what is due soon, or both.
+func (s *session) read(scan, refill bool) error {
+	src := source{log: s.partition.Log, reader: s.engine.readers.Get().(*committed.Reader)}
+	defer s.engine.readers.Put(src.reader)
+	defer src.reader.Release()
+	now := s.engine.now()
+	if scan && src.log.LastStable() <= s.table.Scanned() { // a watch also ends when the log is closed or fails
+		return cmp.Or(src.log.Err(), log.ErrClosed)
+	}
+	s.trim()
+	if scan {
+		if err := s.table.Scan(src.scan, now); err != nil {
+			return err
+		}
+	}
+	if refill {
+		return s.table.Refill(src.read, now)
+	}
+	return nil
+}
+
+// source reads the committed records of a log for a table.
+type source struct {
+	log    *log.Log
+	reader *committed.Reader
+	record sourceRecord
+}
+
+// read implements timetable.Log.
+func (s *source) read(from, to int64, visit func(timetable.Record)) error {
+	s.reader.Forward(s.log, committed.Span{From: from, To: to}, committed.ReadCommitted)
+	for s.reader.NextBatch() {
+		s.visitBatch(visit)
+	}
+	return s.err()
+}
+
+// scan implements timetable.Tail.
+func (s *source) scan(from int64, visit func(timetable.Record)) (next int64, err error) {
+	r := s.reader
+	r.Forward(s.log, committed.Span{From: from, To: s.log.LastStable()}, committed.ReadCommitted)
+	for r.Bytes() < scanBytes && r.Rest().From-from < scanRecords && r.NextBatch() {
+		s.visitBatch(visit)
+	}
+	return r.Rest().From, s.err()
+}
+
+func (s *source) err() error {
+	err := s.reader.Err()
+	if err != nil { // if the log finds damage too, it has the replica rebuilt, and another one takes over meanwhile
+		_ = s.log.Verify(s.reader.Rest().From, scanBytes)
+		return fmt.Errorf("reading the waiting records: %w", err)
+	}
+	return nil
+}
+
+func (s *source) visitBatch(visit func(timetable.Record)) {
+	for s.reader.NextRecord(&s.record.record) {
+		visit(&s.record)
+	}
+}
+
+// sourceRecord implements timetable.Record.
+type sourceRecord struct {
+	record  batch.Record
+	scratch []byte
+}
+
+func (r *sourceRecord) Offset() int64 { return r.record.Offset }
+
+func (r *sourceRecord) Size() int { return len(r.record.Key) + len(r.record.Value) }
+
+func (r *sourceRecord) Due(rule timetable.Rule) int64 {
+	return duetime.Of(config.Delivery{AfterMs: rule.AfterMs}, &r.record)
+}
+
+func (r *sourceRecord) Payload() []byte {
+	r.scratch = appendPayload(r.scratch[:0], &r.record)
+	return append([]byte(nil), r.scratch...)
+}
+
+// flush syncs a log whose high watermark does not wait for syncs. The stored progress must not get ahead of the disk.
+func flush(p *replica.Partition) error {
+	if p.Topic.Config().FlushMessages == 1 {
+		return nil
+	}
+	return p.Log.Flush()
+}

@@ -1,0 +1,120 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/records/delivery/timetable"
+	"gregor/broker/internal/records/produce"
+	"gregor/broker/internal/replication/replica"
+)
+
+// maxWrites is how many batches of a round are written at a time.
+const maxWrites = 64
+
+// remoteTimeout is short because a repeated batch does no harm, and the partition may have another leader by then.
+const remoteTimeout = 2 * time.Second
+
+var errTargetDeleted = errors.New("the target was deleted during a write")
+
+// deliver writes the batches of a stored round, trying for as long as it takes.
+func (w *worker) deliver(ctx context.Context, r *round) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var writes sync.WaitGroup
+	slots := make(chan struct{}, maxWrites)
+	for n, entries := range r.shares {
+		slots <- struct{}{}
+		writes.Go(func() {
+			defer func() { <-slots }()
+			err := w.retry(ctx, func() error {
+				start := w.partition.Log.StartOffset() // DeleteRecords also takes records out of a round that is stuck
+				entries = slices.DeleteFunc(entries, func(e timetable.Entry) bool { return e.Offset < start })
+				return w.write(ctx, r.intent, n, entries)
+			})
+			if err != nil {
+				cancel(err)
+				return
+			}
+			w.countDelivered(entries)
+		})
+	}
+	writes.Wait()
+	return context.Cause(ctx)
+}
+
+// write returns nil once a partition of the target has committed its batch of a round, from this attempt or any other.
+func (w *worker) write(ctx context.Context, in *intent, n int32, entries []timetable.Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	e := w.engine
+	target, err := e.findTarget(ctx, in, n)
+	if err != nil {
+		return err
+	}
+	records, err := buildBatch(in, entries, target.Topic, e.config.Now().UnixMilli())
+	if err != nil {
+		return err
+	}
+	if e.mayBeForgotten(in) {
+		if written, err := e.isWritten(ctx, target, in); written || err != nil {
+			return err
+		}
+	}
+	err = e.append(ctx, target, records)
+	// The target recognizes a repeated batch only if it has as many records as before.
+	if code := kafkaerr.Of(err); code == kerr.OutOfOrderSequenceNumber || code == kerr.InvalidProducerEpoch {
+		if written, err := e.isWritten(ctx, target, in); written || err != nil {
+			return err
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("writing to %s: %w", target.ID(), err)
+	}
+	return nil
+}
+
+func (e *Engine) findTarget(ctx context.Context, in *intent, n int32) (*replica.Partition, error) {
+	t := e.config.Catalog.ByName(in.Target)
+	if t != nil && controller.FormatID(t.ID) == in.TargetID && t.Partition(n) != nil {
+		return t.Partition(n), checkTarget(t)
+	}
+	switch deleted, err := e.config.Store.Deleted(ctx, in.Target, in.TargetID); {
+	case err != nil:
+		return nil, err
+	case deleted:
+		return nil, errTargetDeleted
+	}
+	return nil, kafkaerr.New(kerr.UnknownTopicOrPartition, "this broker does not know %s-%d yet", in.Target, n)
+}
+
+func (e *Engine) append(ctx context.Context, target *replica.Partition, records []byte) error {
+	if !target.Leadership().IsLeader {
+		ctx, cancel := context.WithTimeout(ctx, 2*remoteTimeout)
+		defer cancel()
+		return produce.AppendRemote(ctx, e.config.Peers, target, records, remoteTimeout)
+	}
+	if err := e.config.Append(ctx, target, records); err != nil {
+		return err
+	}
+	return flush(target)
+}
+
+func (w *worker) countDelivered(entries []timetable.Entry) {
+	w.counters.delivered.Add(int64(len(entries)))
+	if observe := w.engine.config.ObserveLateness; observe != nil {
+		now := w.engine.config.Now()
+		for _, e := range entries {
+			observe(max(0, now.Sub(time.UnixMilli(e.Due))))
+		}
+	}
+}

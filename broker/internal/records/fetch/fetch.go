@@ -1,0 +1,202 @@
+package fetch
+
+import (
+	"errors"
+	"time"
+
+	"gregor/broker/fetchsession"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/records/conversion"
+	"gregor/broker/internal/records/leaderhint"
+	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/broker/quota"
+	"gregor/log"
+	"gregor/wire"
+)
+
+// fetch is a request in progress. Only its connection's goroutine uses it; other goroutines wake its watches.
+type fetch struct {
+	handler  *Handler
+	session  *fetchsession.Context
+	parts    []partitionFetch
+	followed []followerState // by index of parts; nil until one of them is read for a follower
+	sender   sender
+	req      api.Request // valid until the last Poll or Cancel
+	rack     string      // of a consumer that may be sent to a follower
+	wake     func()
+	client   conversion.Client
+	done     <-chan struct{} // closed when the client hangs up or the broker stops
+	arrived  time.Time
+	deadline time.Time
+	minBytes int
+	maxBytes int
+	barrier  *syncbarrier.Barrier // not nil while the first read waits for syncs
+	limit    log.ReadLimit        // for consumers
+	metered  bool                 // client quotas apply
+
+	// urgent ends the wait: a partition has an error, news other than records, or all that it can return at once.
+	urgent    bool
+	bytesRead int // by the last read
+	bytesOver int // available, but beyond the limits of the response
+	bytesKept int // converted and held in memory
+	// reserving is the conversion that holds the memory for all in the response, unless it has been released.
+	reserving *downConversion
+
+	bytesCopied int  // into memory, to free their files
+	outOfFiles  bool // the response takes no more records while files are short
+}
+
+// read reads every partition that is not current, in order, within the limits.
+func (f *fetch) read() {
+	f.bytesRead, f.bytesOver, f.bytesKept, f.urgent = 0, 0, 0, false
+	f.bytesCopied, f.outOfFiles = 0, false
+	for i := range f.parts {
+		p := &f.parts[i]
+		if p.partition != nil && !p.current {
+			f.readPart(i)
+		}
+		f.bytesRead += p.size()
+		if p.errorCode != 0 || p.diverging || p.redirected || p.size() >= int(p.MaxBytes) || p.inOlderSegment() {
+			f.urgent = true
+		}
+	}
+}
+
+func (f *fetch) readPart(i int) {
+	p := &f.parts[i]
+	p.errorCode, p.diverging, p.redirected = 0, false, false
+	p.leadership, p.limit = p.partition.Leadership(), f.limit
+	var err error
+	if f.sender.follows(p.leadership) {
+		p.limit = log.ToLogEnd
+		err = f.readForFollower(i)
+	} else {
+		err = f.readForConsumer(p)
+	}
+	if err != nil {
+		p.release()
+		p.fail(f.readError(p, err))
+	}
+}
+
+// readRecords reads at most maxBytes of a partition, up to p.limit.
+func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
+	l := p.partition.Log
+	// This is read before the slice, so that a watch from this offset misses no record.
+	p.readable = l.Readable(p.limit)
+	short := f.bytesRead > 0 && l.ShortOfFiles() && l.StartOffset() <= p.FetchOffset && p.FetchOffset < p.readable
+	if short && f.outOfFiles {
+		return nil
+	}
+	slice, err := f.slice(p, l, max(min(f.maxBytes-f.bytesRead, maxBytes), 0))
+	p.slice = slice
+	if short && err == nil {
+		f.giveUpFile(p)
+	}
+	if failed := l.Err(); err == nil && failed != nil {
+		f.urgent = true // a log whose disk has failed gets no more records
+		if p.size() == 0 {
+			return failed
+		}
+	}
+	return err
+}
+
+// readError reports the closed log of a deleted topic as an unknown topic.
+func (f *fetch) readError(p *partitionFetch, err error) error {
+	if errors.Is(err, log.ErrClosed) && p.partition.Topic.Deleted() {
+		return unknownTopic(f.client.Version, nil)
+	}
+	return err
+}
+
+// slice reads at most left bytes. Only the first partition with data may exceed that.
+func (f *fetch) slice(p *partitionFetch, l *log.Log, left int) (log.Slice, error) {
+	if f.client.Version < batchVersion {
+		return f.legacySlice(p, l, left)
+	}
+	first := f.bytesRead == 0
+	slice, err := l.Read(p.FetchOffset, left, p.limit, first)
+	if err == nil && !first && slice.Size < slice.FirstBatch {
+		f.bytesOver += slice.Size
+		slice.Release()
+		slice = log.Slice{}
+	}
+	return slice, err
+}
+
+// satisfied reports whether the response can be sent without waiting.
+func (f *fetch) satisfied() bool {
+	return f.urgent || f.bytesRead+f.bytesOver >= f.minBytes || len(f.parts) == 0
+}
+
+// finish builds the response from the last read: all partitions, or in a session those that changed. The response takes
+// over the slices.
+func (f *fetch) finish() *response {
+	body := &response{
+		sessionID: f.session.SessionID(),
+		committed: f.limit == log.ToLastStable,
+		parts:     make([]*partitionFetch, 0, len(f.parts)),
+	}
+	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.req.Conn}
+	for i := range f.parts {
+		p := &f.parts[i]
+		if body.committed && !p.forFollower() {
+			f.findAborted(p)
+		}
+		if p.errorCode != 0 && f.client.Version >= leaderHintVersion {
+			p.leader, p.hinted = hints.For(p.partition, p.errorCode)
+		}
+		include := f.session.Include(i, fetchsession.Answer{
+			HighWatermark: p.highWatermark, LastStableOffset: p.lastStable, LogStartOffset: p.logStart,
+			Error: p.errorCode != 0, Records: p.size() > 0, Redirect: p.diverging || p.redirected,
+		})
+		switch {
+		case p.size() == 0:
+		case p.forFollower():
+			f.noteReplicated(p)
+		case f.handler.countTraffic:
+			p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.size()))
+		}
+		if include {
+			body.parts = append(body.parts, p)
+		}
+	}
+	body.leaders = hints.Nodes
+	f.session.End()
+	return body
+}
+
+// findAborted looks up the aborted transactions among p's records. If that fails, the records are withheld, because the
+// client could not tell which of them to skip.
+func (f *fetch) findAborted(p *partitionFetch) {
+	p.aborted = nil
+	if p.slice.Size == 0 {
+		return
+	}
+	var err error
+	if p.aborted, err = p.partition.Log.AbortedFor(p.FetchOffset, &p.slice); err != nil {
+		p.release()
+		p.fail(f.readError(p, err))
+	}
+}
+
+func (f *fetch) releaseAll() {
+	for i := range f.parts {
+		f.parts[i].release()
+	}
+	f.bytesRead = 0
+}
+
+// reply responds with the last read, or without records if they would exceed the client's quota.
+func (f *fetch) reply() wire.Reply {
+	if f.metered && f.bytesRead > 0 && f.handler.quotas.Any(quota.Consume) {
+		now, quotas, user := time.Now(), f.handler.quotas, f.req.Principal.Name
+		if delay := quotas.Use(quota.Consume, user, f.client.ID, float64(f.bytesRead), now); delay > 0 {
+			quotas.Undo(quota.Consume, user, f.client.ID, float64(f.bytesRead), now)
+			f.releaseAll()
+			return wire.Reply{Body: &response{sessionID: f.session.Throttle()}, Mute: delay}
+		}
+	}
+	return wire.Reply{Body: f.finish()}
+}

@@ -1,0 +1,38 @@
+package logoffsets
+
+import (
+	"log/slog"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/records/workspace"
+	"gregor/broker/internal/replication/replica"
+	"gregor/log/logdir"
+)
+
+// Handler serves the requests of this package.
+type Handler struct {
+	catalog     *replica.Catalog
+	dirs        *logdir.Set
+	startsMoved func()
+	logger      *slog.Logger
+	// Workspace, if set, bounds the memory of searches by time, each of which reads and decompresses a batch.
+	Workspace *workspace.Pool
+}
+
+// New returns a handler for the partitions of catalog. It calls startsMoved, which must not block, when DeleteRecords
+// may have left segments to delete.
+func New(catalog *replica.Catalog, dirs *logdir.Set, startsMoved func(), logger *slog.Logger) *Handler {
+	return &Handler{catalog: catalog, dirs: dirs, startsMoved: startsMoved, logger: logger}
+}
+
+// Routes returns the routes of the handler.
+func (h *Handler) Routes() []api.Route {
+	return []api.Route{
+		{Key: kmsg.ListOffsets, MaxVersion: 11, Handle: h.handleListOffsets},
+		{Key: kmsg.DeleteRecords, MaxVersion: 2, Handle: h.handleDeleteRecords},
+		{Key: kmsg.OffsetForLeaderEpoch, MaxVersion: 4, Handle: api.Respond(h.handleOffsetForLeaderEpoch)},
+		{Key: kmsg.DescribeProducers, MaxVersion: 0, Handle: api.Respond(h.handleDescribeProducers)},
+	}
+}

@@ -1,0 +1,269 @@
+package logoffsets
+
+import (
+	"context"
+	"errors"
+	"sort"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/records/workspace"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/log"
+	"gregor/wire"
+)
+
+// ListOffsets, versions 0 to 11. Version 0 has its own rules, in list_offsets_v0.go.
+//
+//   - A timestamp of 0 or more asks for the first record at or after that time. Negative timestamps have special
+//     meanings; one that the version does not know is UNSUPPORTED_VERSION, even for a topic that does not exist.
+//   - Consumers see offsets below the high watermark, or with read_committed below the last stable offset. Brokers and
+//     debugging clients see the log end, and only the latter may ask a follower.
+//   - With one replica, a lookup that depends on the end waits for the sync of acknowledged records.
+//   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the
+//     start of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
+//   - If nothing is found, offset, timestamp and epoch are -1 and there is no error.
+//   - There is no tiered storage: the earliest local offset is the log start, and the tiered offsets are -1.
+
+// Special timestamps.
+const (
+	timeLatest        = -1
+	timeEarliest      = -2
+	timeMax           = -3 // KIP-734
+	timeEarliestLocal = -4 // KIP-405
+	timeLatestTiered  = -5 // KIP-1005
+	timePendingUpload = -6 // KIP-1023
+)
+
+type (
+	offsetQuery  = kmsg.ListOffsetsRequestTopicPartition
+	offsetResult = kmsg.ListOffsetsResponseTopicPartition
+)
+
+func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.Reply {
+	r := req.Body.(*kmsg.ListOffsetsRequest)
+	resp := kmsg.NewPtrListOffsetsResponse()
+	limit := log.ToHighWatermark
+	switch {
+	case r.ReplicaID != consumerID:
+		limit = log.ToLogEnd
+	case r.IsolationLevel == 1:
+		limit = log.ToLastStable
+	}
+	var duplicates map[topicPartition]bool
+	if r.Version > 0 {
+		duplicates = repeatedPartitions(r)
+	}
+	debugger := r.ReplicaID == debuggerID
+	seen := api.SeenPartitions{}
+	var waits []syncbarrier.Wait
+	for i := range r.Topics {
+		in := &r.Topics[i]
+		out := kmsg.NewListOffsetsResponseTopic()
+		out.Topic = in.Topic
+		denied := req.Check(api.Describe, api.Topic(in.Topic))
+		t := h.catalog.ByName(in.Topic)
+		for j := range in.Partitions {
+			p := &in.Partitions[j]
+			if r.Version == 0 && len(seen.Unseen(in.Topic, []int32{p.Partition})) == 0 {
+				continue
+			}
+			if denied != nil {
+				out.Partitions = append(out.Partitions, emptyResult(p, denied))
+				continue
+			}
+			if duplicates[topicPartition{in.Topic, p.Partition}] {
+				out.Partitions = append(out.Partitions, emptyResult(p, kerr.InvalidRequest))
+				continue
+			}
+			lookup := offsetLookup{topic: t, in: p, version: r.Version, limit: limit, debugger: debugger, workspace: h.Workspace}
+			var one offsetResult
+			if w, unsynced := lookup.syncWait(); unsynced {
+				topic, at := i, len(out.Partitions)
+				w.Done = func(err error) { resp.Topics[topic].Partitions[at] = lookup.result(err) }
+				waits = append(waits, w)
+			} else {
+				one = lookup.result(nil)
+			}
+			out.Partitions = append(out.Partitions, one)
+		}
+		resp.Topics = append(resp.Topics, out)
+	}
+	if len(waits) == 0 {
+		return wire.Reply{Body: wire.Message(resp)}
+	}
+	timeout := min(syncbarrier.Timeout(r.TimeoutMillis), syncbarrier.MaxWait)
+	return syncbarrier.New(ctx, req, waits, timeout).Then(func() kmsg.Response { return resp })
+}
+
+// offsetLookup is one partition of a ListOffsets request.
+type offsetLookup struct {
+	workspace *workspace.Pool
+	topic     *replica.Topic
+	in        *offsetQuery
+	version   int16
+	limit     log.ReadLimit
+	debugger  bool
+}
+
+// partition returns the local replica to look at.
+func (l offsetLookup) partition() (*replica.Partition, error) {
+	if l.debugger {
+		return findReplica(l.topic, l.in.Partition, l.in.CurrentLeaderEpoch)
+	}
+	return findLeader(l.topic, l.in.Partition, l.in.CurrentLeaderEpoch)
+}
+
+// syncWait reports whether acknowledged records that are not synced yet could change the result.
+func (l offsetLookup) syncWait() (w syncbarrier.Wait, unsynced bool) {
+	at := l.in.Timestamp
+	if l.limit == log.ToLogEnd || !knownTimestamp(at, l.version) || at < 0 && at != timeLatest && at != timeMax {
+		return w, false
+	}
+	p, err := l.partition()
+	if err != nil {
+		return w, false
+	}
+	end, unsynced := p.AcknowledgedEnd()
+	return syncbarrier.Wait{Partition: p, End: end}, unsynced
+}
+
+// result looks the offset up, unless the wait for the sync ended with err.
+func (l offsetLookup) result(err error) offsetResult {
+	switch {
+	case errors.Is(err, kerr.RequestTimedOut):
+		return l.notAvailable()
+	case err != nil:
+		return emptyResult(l.in, err)
+	case l.version == 0:
+		return l.segmentOffsets()
+	}
+	return l.offset()
+}
+
+// notAvailable is the result while the high watermark is behind what clients may have seen. They retry.
+func (l offsetLookup) notAvailable() offsetResult {
+	if l.version < 5 {
+		return emptyResult(l.in, kerr.LeaderNotAvailable)
+	}
+	return emptyResult(l.in, kerr.OffsetNotAvailable)
+}
+
+type topicPartition struct {
+	topic     string
+	partition int32
+}
+
+func repeatedPartitions(r *kmsg.ListOffsetsRequest) map[topicPartition]bool {
+	var all []topicPartition
+	for i := range r.Topics {
+		for j := range r.Topics[i].Partitions {
+			all = append(all, topicPartition{r.Topics[i].Topic, r.Topics[i].Partitions[j].Partition})
+		}
+	}
+	return api.Duplicates(all, func(tp *topicPartition) topicPartition { return *tp })
+}
+
+// offset is the result for version 1 and later.
+func (l offsetLookup) offset() offsetResult {
+	at := l.in.Timestamp
+	if !knownTimestamp(at, l.version) {
+		return emptyResult(l.in, kerr.UnsupportedVersion)
+	}
+	p, err := l.partition()
+	if err != nil {
+		return emptyResult(l.in, err)
+	}
+	byTime := at != timeLatest && at != timeEarliest && at != timeEarliestLocal
+	if byTime && l.topic.Config().Magic == 0 { // magic 0 has no timestamps
+		return emptyResult(l.in, kerr.UnsupportedForMessageFormat)
+	}
+	// This is decided before the lookup, because the high watermark may catch up meanwhile.
+	behind := l.limit != log.ToLogEnd && p.Leadership().Replicated() && p.Log.HighWatermark() < p.EpochStart()
+	if behind && (at == timeLatest || at == timeMax) {
+		return l.notAvailable()
+	}
+	if at >= 0 || at == timeMax {
+		lease, err := l.workspace.Reserve(workspace.ToSearch)
+		if err != nil {
+			return emptyResult(l.in, err)
+		}
+		defer lease.Release()
+	}
+	found, ok, err := offsetAt(p, at, l.limit)
+	if behind && at >= 0 && !ok && err == nil {
+		return l.notAvailable()
+	}
+	out := emptyResult(l.in, err)
+	if ok && err == nil {
+		out.Timestamp, out.Offset, out.LeaderEpoch = found.Timestamp, found.Offset, found.LeaderEpoch
+	}
+	return out
+}
+
+// knownTimestamp reports whether a request of that version may use the timestamp.
+func knownTimestamp(timestamp int64, version int16) bool {
+	switch timestamp {
+	case timeLatest, timeEarliest:
+		return true
+	case timeMax:
+		return version >= 7
+	case timeEarliestLocal:
+		return version >= 8
+	case timeLatestTiered:
+		return version >= 9
+	case timePendingUpload:
+		return version >= 11
+	}
+	return timestamp >= 0
+}
+
+// emptyResult returns a result without an offset. err may be nil.
+func emptyResult(in *offsetQuery, err error) offsetResult {
+	out := kmsg.NewListOffsetsResponseTopicPartition()
+	out.Partition = in.Partition
+	out.ErrorCode = kafkaerr.Code(err)
+	return out
+}
+
+// offsetAt finds the offset that a timestamp of ListOffsets stands for. It reports false if there is none.
+func offsetAt(p *replica.Partition, timestamp int64, limit log.ReadLimit) (log.TimestampOffset, bool, error) {
+	switch timestamp {
+	case timeLatest:
+		return log.TimestampOffset{Timestamp: -1, Offset: endFor(p, limit), LeaderEpoch: p.LeaderEpoch()}, true, nil
+	case timeEarliest, timeEarliestLocal:
+		start := p.Log.StartOffset()
+		return log.TimestampOffset{Timestamp: -1, Offset: start, LeaderEpoch: epochAt(p, start)}, true, nil
+	case timeLatestTiered, timePendingUpload:
+		return log.TimestampOffset{}, false, nil
+	case timeMax:
+		return p.Log.MaxTimestamp(limit)
+	}
+	return p.Log.SearchTimestamp(timestamp, limit)
+}
+
+// endFor is the offset that a reader with this limit can reach.
+func endFor(p *replica.Partition, limit log.ReadLimit) int64 {
+	switch limit {
+	case log.ToLogEnd:
+		return p.Log.EndOffset()
+	case log.ToLastStable:
+		return p.Log.LastStable()
+	}
+	return p.Log.HighWatermark()
+}
+
+// epochAt returns the leader epoch of the record at offset, or at the log end the epoch of the next record.
+func epochAt(p *replica.Partition, offset int64) int32 {
+	// End offsets grow with epochs, so the first epoch that ends above the offset contains it.
+	n := sort.Search(int(p.LeaderEpoch()), func(epoch int) bool {
+		_, end := endOfEpoch(p, int32(epoch))
+		return end > offset
+	})
+	floor, _ := endOfEpoch(p, int32(n))
+	return floor
+}

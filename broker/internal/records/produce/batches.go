@@ -1,0 +1,99 @@
+package produce
+
+import (
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/records/workspace"
+	"gregor/broker/internal/replication/replica"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// appendBatch checks one record batch and appends it. It modifies records in place. A duplicate from an idempotent
+// producer is not an error.
+func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool, t *transaction) (log.Appended, error) {
+	conf := p.Topic.Config()
+	header, err := h.check(conf, records, batchRules(conf, noZstd, h.config.Now()))
+	if err != nil {
+		return log.Appended{}, err
+	}
+	if header.Transactional() {
+		if err := t.enter(p, &header); err != nil {
+			return log.Appended{}, err
+		}
+		defer t.leave(p)
+	}
+	if conf.Magic < 2 {
+		return h.storeSet(p, records, setOptions(conf, header.Codec()))
+	}
+	if want := conf.Compression.Codec; want != config.CodecProducer && batch.Codec(want) != header.Codec() {
+		if records, header, err = h.recompress(records, batch.Codec(want), int(conf.MaxMessageBytes)); err != nil {
+			return log.Appended{}, err
+		}
+	}
+	write := p.Log.Append
+	if header.Transactional() && t.version >= addPartitionsVersion {
+		write = p.Log.AppendFromZero
+	}
+	appended, err := write(records, header, p.LeaderEpoch())
+	h.config.DiskAlarm.NoteAppend(err)
+	return appended, err
+}
+
+// maxSmallDecoder divides the two pools of checkers. A checker keeps its decoders, so with one pool there would soon be
+// a large one for every request that runs at a time, and not only for those that the workspace lets in.
+const maxSmallDecoder = 512 << 10
+
+// check validates a batch against the rules of its topic.
+func (h *Handler) check(conf *config.Topic, records []byte, rules batch.Rules) (batch.Header, error) {
+	need := workspace.ToDecompress(records)
+	lease, err := h.config.Workspace.Reserve(need)
+	if err != nil {
+		return batch.Header{}, err
+	}
+	defer lease.Release()
+	checkers := &h.checkers
+	if need > maxSmallDecoder {
+		checkers = &h.largeCheckers
+	}
+	checker := checkers.Get().(*batch.Checker)
+	header, err := checker.Check(records, rules)
+	checkers.Put(checker)
+	if err == nil {
+		err = h.checkDeliverable(conf, records, rules.Now)
+	}
+	return header, err
+}
+
+// recompress returns a copy of a batch with the codec of the topic's compression.type.
+func (h *Handler) recompress(records []byte, codec batch.Codec, maxBytes int) ([]byte, batch.Header, error) {
+	lease, err := h.config.Workspace.Reserve(workspace.ToDecompress(records) + workspace.ToCompress)
+	if err != nil {
+		return nil, batch.Header{}, err
+	}
+	defer lease.Release()
+	c := h.converters.Get().(*batch.Converter)
+	defer h.converters.Put(c)
+	out, err := c.Recompress(nil, records, codec, maxBytes, 0)
+	if err != nil {
+		return nil, batch.Header{}, err
+	}
+	header, err := batch.ReadHeader(out)
+	return out, header, err
+}
+
+// batchRules returns what a topic requires of a batch.
+func batchRules(t *config.Topic, noZstd bool, now time.Time) batch.Rules {
+	return batch.Rules{
+		RequireKey:    t.CleanupPolicy.Compact,
+		LogAppendTime: t.TimestampType == config.LogAppendTime,
+		Now:           now.UnixMilli(),
+		BeforeMax:     t.TimestampBeforeMaxMs,
+		AfterMax:      t.TimestampAfterMaxMs,
+		MaxBytes:      int(t.MaxMessageBytes),
+		// Kafka's default, 2 GiB, would not bound anything.
+		MaxDecompressed: min(int64(t.MaxDecompressedBytes), batch.DefaultMaxDecompressed),
+		NoZstd:          noZstd,
+	}
+}

@@ -1,0 +1,270 @@
+package produce
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/records/conversion"
+	"gregor/broker/internal/records/leaderhint"
+	"gregor/broker/internal/records/workspace"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/diskspace"
+	"gregor/log"
+	"gregor/log/batch"
+	"gregor/wire"
+)
+
+// The first versions of Produce with a feature.
+const (
+	batchVersion         = 3 // record batches instead of message sets
+	storageErrorVersion  = 4 // the client understands KAFKA_STORAGE_ERROR
+	zstdVersion          = 7
+	leaderHintVersion    = 10
+	abortableVersion     = 11 // the client understands TRANSACTION_ABORTABLE
+	addPartitionsVersion = 12 // the request adds its partitions to the transaction
+	topicIDVersion       = 13
+)
+
+// Config is what a Handler needs.
+type Config struct {
+	Catalog      *replica.Catalog
+	Brokers      leaderhint.Brokers
+	Transactions *transactions.Coordinator
+	Conversions  *conversion.Counter
+	DiskAlarm    *replica.DiskAlarm
+	Disks        *diskspace.Guard
+	// Now is the wall clock for record timestamps.
+	Now func() time.Time
+	// CountTraffic turns on the counters in replica.Topic.Traffic.
+	CountTraffic bool
+	// Workspace bounds the memory of codecs. Nil is no bound, for writers that have few goroutines.
+	Workspace *workspace.Pool
+}
+
+// Handler serves Produce.
+type Handler struct {
+	config        Config
+	checkers      sync.Pool // of *batch.Checker
+	largeCheckers sync.Pool // see maxSmallDecoder
+	converters    sync.Pool // of *batch.Converter
+	readers       sync.Pool // of *batch.Reader
+	setBuilders   sync.Pool // of *setBuilder
+}
+
+// New returns a Handler.
+func New(c Config) *Handler {
+	h := &Handler{config: c}
+	h.checkers.New = func() any { return new(batch.Checker) }
+	h.largeCheckers.New = h.checkers.New
+	h.converters.New = func() any { return new(batch.Converter) }
+	h.readers.New = func() any { return new(batch.Reader) }
+	h.setBuilders.New = func() any { return new(setBuilder) }
+	return h
+}
+
+// Routes returns the route of Produce.
+func (h *Handler) Routes() []api.Route {
+	return []api.Route{{Key: kmsg.Produce, MaxVersion: 13, Handle: h.handle}}
+}
+
+// request is a Produce request in progress.
+type request struct {
+	api.Request
+	body     *kmsg.ProduceRequest
+	txn      transaction
+	stopping <-chan struct{} // closed when the broker stops
+	waits    []commitWait    // the batches that the response must wait for
+}
+
+func (h *Handler) handle(ctx context.Context, in api.Request) wire.Reply {
+	body := in.Body.(*kmsg.ProduceRequest)
+	req := request{Request: in, body: body, txn: h.transactionOf(in, body), stopping: ctx.Done()}
+	if guard := req.txn.guard; guard != nil && guard.NeedsPrepare() {
+		return h.produceWhenPrepared(req)
+	}
+	return h.produce(&req)
+}
+
+// produce appends the batches of a request and responds as its acks ask.
+func (h *Handler) produce(req *request) wire.Reply {
+	resp := kmsg.NewPtrProduceResponse()
+	failed := h.appendAll(req, resp)
+	switch {
+	case req.body.Acks == 0 && failed != nil:
+		return wire.Reply{Close: fmt.Sprintf("produce with acks 0 failed: %v", failed)}
+	case req.body.Acks == 0:
+		return wire.Reply{Silent: true}
+	case len(req.waits) == 0:
+		return h.respond(req.Request.Request, resp)
+	}
+	// The timeout limits only the wait. The batches stay written when it passes.
+	now, timeout := time.Now(), time.Duration(max(req.body.TimeoutMillis, 0))*time.Millisecond
+	p := &pendingCommit{
+		handler: h, req: req.Request.Request, resp: resp, waits: req.waits, wake: req.Wake, stopping: req.stopping,
+		deadline: now.Add(timeout),
+	}
+	if reply, ready := p.Poll(now); ready {
+		return reply
+	}
+	return wire.Reply{Pending: p, Pipeline: true}
+}
+
+// appendAll appends to every partition and fills in resp. It returns one of the failures, for acks=0.
+func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed error) {
+	if guard := req.txn.guard; guard != nil {
+		guard.Begin()
+		defer guard.End()
+	}
+	r := req.body
+	resp.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
+	for i := range r.Topics {
+		in, out := &r.Topics[i], &resp.Topics[i]
+		out.Topic, out.TopicID = in.Topic, in.TopicID
+		out.Partitions = make([]result, len(in.Partitions))
+		t, err := h.findTopic(req, in)
+		for j := range in.Partitions {
+			res := &out.Partitions[j]
+			res.Default()
+			res.Partition = in.Partitions[j].Partition
+			appendErr := err
+			if err == nil {
+				appendErr = h.appendPartition(req, t, &in.Partitions[j], res)
+			}
+			if appendErr != nil {
+				setError(res, appendErr)
+				if r.Version < storageErrorVersion && res.ErrorCode == kerr.KafkaStorageError.Code {
+					res.ErrorCode = kerr.NotLeaderForPartition.Code // which old clients retry on
+				}
+				failed = appendErr
+			}
+		}
+	}
+	return failed
+}
+
+// findTopic returns the topic of one entry, after the checks that apply to all its partitions.
+func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replica.Topic, error) {
+	r := req.body
+	t, unknown := h.lookup(r.Version, in.Topic, in.TopicID)
+	if err := req.authorize(in, t); err != nil {
+		return nil, err
+	}
+	if r.Acks < -1 || r.Acks > 1 {
+		return nil, fmt.Errorf("acks is %d, allowed are -1, 0 and 1: %w", r.Acks, kerr.InvalidRequiredAcks)
+	}
+	if t == nil {
+		return nil, unknown
+	}
+	// Kafka's tools may write to Kafka's internal topics. A write to the progress of delivery could drop records.
+	if t.Internal && (req.ClientID != "__admin_client" || t.Name == replica.DeliveryTopic) {
+		return nil, fmt.Errorf("topic %s is internal: %w", t.Name, kerr.InvalidTopicException)
+	}
+	return t, nil
+}
+
+// authorize checks the right to write to the topic of one entry. t is nil if that does not exist.
+func (req *request) authorize(in *kmsg.ProduceRequestTopic, t *replica.Topic) error {
+	switch {
+	case req.Unrestricted():
+		return nil
+	case req.txn.denied != nil:
+		return req.txn.denied
+	case req.Version < topicIDVersion:
+		return req.Check(api.Write, api.Topic(in.Topic))
+	case t == nil:
+		return nil // an unknown id has no name that a rule could apply to
+	}
+	return req.CheckTopicID(api.Write, t.Name, t.ID)
+}
+
+// lookup finds a topic by id or by name. It also returns the error that applies if the topic is nil.
+func (h *Handler) lookup(version int16, name string, id [16]byte) (*replica.Topic, *kerr.Error) {
+	if version >= topicIDVersion {
+		return h.config.Catalog.ByID(id), kerr.UnknownTopicID
+	}
+	return h.config.Catalog.ByName(name), kerr.UnknownTopicOrPartition
+}
+
+// appendPartition appends the records for one partition, and fills in res on success.
+func (h *Handler) appendPartition(
+	req *request, t *replica.Topic, in *kmsg.ProduceRequestTopicPartition, res *result,
+) error {
+	r := req.body
+	part := t.Partition(in.Partition)
+	if part == nil {
+		return kerr.UnknownTopicOrPartition
+	}
+	if err := part.CheckOpen(t.Config().Writable, "gregor.write.enabled"); err != nil {
+		return err
+	}
+	if err := part.CheckLeader(); err != nil {
+		return err
+	}
+	if r.Acks == -1 {
+		if err := part.CheckMinISR(); err != nil {
+			res.LogStartOffset = part.Log.StartOffset()
+			return err
+		}
+	}
+	if stop := h.config.Disks.Admit(part, len(in.Records)); stop != nil {
+		return stop.ErrFor(req.Request)
+	}
+	var appended log.Appended
+	var err error
+	switch {
+	case t.Config().Restoring:
+		appended, err = h.appendRestored(part, in.Records, r.Version < zstdVersion)
+	case r.Version < batchVersion:
+		appended, err = h.appendSet(part, in.Records, &req.txn)
+	default:
+		appended, err = h.appendBatch(part, in.Records, r.Version < zstdVersion, &req.txn)
+	}
+	if err != nil {
+		if reportsLogStart(err) {
+			res.LogStartOffset = part.Log.StartOffset()
+		}
+		return err
+	}
+	h.noteConverted(req.Request, t, in.Records, appended)
+	h.countTraffic(t, appended, len(in.Records))
+	res.BaseOffset = appended.BaseOffset
+	res.LogAppendTime = -1
+	// For a duplicate Kafka sends the timestamp of the stored batch, whatever the topic's timestamp type.
+	if appended.Duplicate || t.Config().TimestampType == config.LogAppendTime && appended.LastOffset >= 0 {
+		res.LogAppendTime = appended.Timestamp
+	}
+	res.LogStartOffset = part.Log.StartOffset()
+	return req.acknowledge(part, appended, res)
+}
+
+func (h *Handler) countTraffic(t *replica.Topic, appended log.Appended, size int) {
+	if h.config.CountTraffic && appended.LastOffset >= 0 && !appended.Duplicate {
+		t.Traffic.ProducedRecords.Add(appended.LastOffset - appended.BaseOffset + 1)
+		t.Traffic.ProducedBytes.Add(int64(size))
+	}
+}
+
+// acknowledge decides whether the response has to wait for an appended batch.
+func (req *request) acknowledge(part *replica.Partition, appended log.Appended, res *result) error {
+	if appended.LastOffset < 0 {
+		return nil
+	}
+	// acks=0 counts as acknowledged too: in Kafka the next request on the same connection finds the records. While
+	// leadership is about to move, acks=1 waits like acks=all, so that the next leader has all that was acknowledged.
+	if acks := req.body.Acks; acks != -1 && (part.Acknowledge(appended.LastOffset+1) || acks == 0) {
+		return nil
+	}
+	committed, err := part.Committed(appended)
+	if err == nil && !committed {
+		req.waits = append(req.waits, commitWait{partition: part, appended: appended, res: res})
+	}
+	return err
+}

@@ -1,0 +1,168 @@
+package sharefetch
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/log"
+)
+
+// maxReads is how often one turn reads the log without finding a record to deliver, as in a long aborted transaction.
+// The request then queues again, which lets acknowledgements and other partitions in.
+const maxReads = 16
+
+// acquire locks records for p, within what is left of its request's limits. If there are none, or other requests have
+// waited for longer, p is queued, unless this is its last attempt.
+func (s *sharePartition) acquire(p *partitionRequest, last bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hadTurn := s.waiting.remove(&p.waiter)
+	if err := s.use(p); err != nil {
+		return err
+	}
+	if !s.ready() || !hadTurn && !last && !s.waiting.empty() {
+		s.enqueue(p, false)
+		return nil
+	}
+	defer s.settle()
+	// The records of a session are released once, when it ends. Later ones would stay locked.
+	if p.request.turn.Closed() {
+		return nil
+	}
+	err := s.acquireNext(p)
+	if err == nil && len(p.acquired) == 0 && !last {
+		s.enqueue(p, hadTurn)
+	}
+	return err
+}
+
+// enqueue lets p wait for its turn.
+//
+// A client that fetches ahead cannot acknowledge while its fetch waits. If its own records fill the window, the whole
+// group would stand still until the fetch expires. Such a fetch is therefore answered early, but the longer the member
+// has been working on its records, the later.
+func (s *sharePartition) enqueue(p *partitionRequest, front bool) {
+	var holder bool
+	if s.machine != nil {
+		var lockEnd time.Duration
+		if lockEnd, holder = s.machine.LockDeadline(p.request.turn.Member); holder && s.windowFull() {
+			held := s.handler.clock() - (lockEnd - s.settings.LockDuration)
+			p.request.answerWithin(max(held/4, time.Millisecond))
+			holder = false
+		}
+	}
+	s.waiting.add(&p.waiter, front, holder)
+}
+
+func (s *sharePartition) windowFull() bool {
+	_, ok := s.machine.NextOffset()
+	return !ok
+}
+
+// touch is use for a caller that does not hold the lock.
+func (s *sharePartition) touch(p *partitionRequest) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.use(p)
+}
+
+// use is refresh for a fetch.
+func (s *sharePartition) use(p *partitionRequest) error {
+	if p.partition != s.partition { // the catalog has replaced the replica
+		s.unload(kerr.NotLeaderForPartition)
+	}
+	if err := s.refresh(); err != nil {
+		return err
+	}
+	s.lastUsed, s.abandoned = s.handler.clock(), false
+	if p.unverified && s.machine != nil {
+		s.verify()
+	}
+	p.unverified = false
+	return nil
+}
+
+// acquireNext reads the log at the first available record and offers the batches to the machine.
+func (s *sharePartition) acquireNext(p *partitionRequest) error {
+	limits := p.request.limits
+	want := int64(min(limits.records, int(s.settings.MaxRecordLocks)))
+	for range maxReads {
+		offset, ok := s.machine.NextOffset()
+		if !ok {
+			return nil
+		}
+		slice, err := s.reader.read(s.partition.Log, offset, s.readLimit(), want, limits.bytes)
+		if errors.Is(err, log.ErrOffsetOutOfRange) { // retention has just moved the log start
+			s.apply(s.machine.MoveLogStart(s.partition.Log.StartOffset()))
+			continue
+		}
+		// Only the first partition with records may exceed the size limit, as in Fetch (KIP-74).
+		if err != nil || len(s.reader.batches) == 0 || p.request.bytes > 0 && slice.FirstBatch > limits.bytes {
+			slice.Release()
+			return err
+		}
+		var effects sharepartition.Effects
+		p.acquired, effects = s.machine.Acquire(s.handler.clock(), sharepartition.Fetch{
+			Member:      p.request.turn.Member,
+			MaxRecords:  limits.records,
+			BatchSize:   limits.batchSize,
+			RecordLimit: limits.exact,
+			Offset:      offset,
+			Batches:     s.reader.batches,
+		}, nil)
+		s.apply(effects)
+		if len(p.acquired) > 0 {
+			p.records = s.reader.keep(slice, p.acquired)
+			return nil
+		}
+		slice.Release()
+		want *= 2
+	}
+	return nil
+}
+
+// available returns how many bytes of records p could be given, and has it woken when that may have grown.
+func (s *sharePartition) available(p *partitionRequest) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	hadTurn := s.waiting.remove(&p.waiter)
+	if err := s.use(p); err != nil {
+		return 0, err
+	}
+	defer s.settle()
+	offset, ok := int64(0), false
+	if s.ready() {
+		offset, ok = s.machine.NextOffset()
+	}
+	if !ok {
+		s.enqueue(p, hadTurn)
+		return 0, nil
+	}
+	// The request stays out of the queue, where it would hold up those that are content with fewer bytes.
+	l, limit := s.partition.Log, s.readLimit()
+	if p.watching = true; l.Watch(p, l.Readable(limit)+1, limit) {
+		p.Wake()
+	}
+	slice, err := sliceFrom(l, offset, limit)
+	defer slice.Release()
+	if err != nil || slice.Older || l.Err() != nil {
+		return math.MaxInt32, nil // waiting is of no use, and acquire deals with errors
+	}
+	return slice.Size, nil
+}
+
+// leave ends the wait of p.
+func (s *sharePartition) leave(p *partitionRequest) {
+	if p.watching {
+		s.partition.Log.Unwatch(p)
+	}
+	if s.waiting.remove(&p.waiter) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.settle()
+	}
+}

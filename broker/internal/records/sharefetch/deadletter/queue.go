@@ -1,0 +1,206 @@
+package deadletter
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/records/sharefetch/sharepartition"
+)
+
+// The wait after a failure doubles from minBackoff to maxBackoff.
+const (
+	minBackoff = 10 * time.Millisecond
+	maxBackoff = time.Second
+)
+
+// Queue writes the dead letters of one share partition. It is safe for concurrent use.
+type Queue struct {
+	writer *Writer
+	key    sharestate.Key
+	done   func([]sharepartition.DeadLetter)
+
+	mu     sync.Mutex
+	added  []sharepartition.DeadLetter // not yet taken by run
+	cancel context.CancelFunc          // ends run; nil while that is not running
+	closed bool
+}
+
+// NewQueue returns the queue of a share partition that this broker leads. It calls done, on its own goroutine and with
+// no lock held, with ascending ranges whose dead letters are durable.
+func (w *Writer) NewQueue(key sharestate.Key, done func([]sharepartition.DeadLetter)) *Queue {
+	return &Queue{writer: w, key: key, done: done}
+}
+
+// Add queues dead letters, which must not overlap any that are waiting. It does not block.
+func (q *Queue) Add(letters []sharepartition.DeadLetter) {
+	if len(letters) == 0 {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.closed {
+		return
+	}
+	q.added = append(q.added, letters...)
+	counters := q.writer.noteWaiting(q.key.Group, count(letters))
+	if q.cancel == nil {
+		ctx, cancel := context.WithCancel(q.writer.ctx)
+		q.cancel = cancel
+		q.writer.start(func() { q.run(ctx, counters) })
+	}
+}
+
+// Close abandons the waiting dead letters, which whoever loads the share partition next finds again. It does not
+// block, so done may be called once more.
+func (q *Queue) Close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+	if q.cancel != nil {
+		q.cancel()
+	}
+}
+
+// run writes until the queue is empty. What is added during one write goes into the next together.
+func (q *Queue) run(ctx context.Context, c *counters) {
+	var waiting []sharepartition.DeadLetter
+	backoff := minBackoff
+	for {
+		if waiting = q.take(ctx, waiting, c); len(waiting) == 0 {
+			return
+		}
+		n, err := q.writeSome(ctx, waiting, c)
+		if err == nil {
+			var finished []sharepartition.DeadLetter
+			finished, waiting = cut(waiting, n)
+			c.waiting.Add(-n)
+			q.done(finished)
+			backoff = minBackoff
+			continue
+		}
+		if ctx.Err() != nil {
+			continue
+		}
+		c.failures.Add(1)
+		// A new topic or a new leader takes a moment, which is not worth a warning.
+		if (backoff == maxBackoff || !kerr.IsRetriable(kafkaerr.Of(err))) && c.failureLog.Allow() {
+			q.logger().Warn("dead letters cannot be written; they wait, and hold back the group's start offset",
+				"offset", waiting[0].First, "waiting", c.waiting.Load(), "error", err)
+		}
+		select {
+		case <-time.After(backoff):
+		case <-ctx.Done():
+		}
+		backoff = min(2*backoff, maxBackoff)
+	}
+}
+
+// take returns waiting with what was added, in ascending order. If it returns nothing, run must end.
+func (q *Queue) take(
+	ctx context.Context, waiting []sharepartition.DeadLetter, c *counters,
+) []sharepartition.DeadLetter {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	waiting, q.added = append(waiting, q.added...), nil
+	if len(waiting) == 0 || ctx.Err() != nil {
+		c.waiting.Add(-count(waiting))
+		q.cancel()
+		q.cancel = nil
+		return nil
+	}
+	slices.SortFunc(waiting, func(a, b sharepartition.DeadLetter) int { return cmp.Compare(a.First, b.First) })
+	return waiting
+}
+
+// writeSome writes one batch, and returns for how many offsets from the start of letters it stands.
+func (q *Queue) writeSome(ctx context.Context, letters []sharepartition.DeadLetter, c *counters) (int64, error) {
+	w := q.writer
+	settings, copier := w.config.Settings.ShareAndCopier(q.key.Group)
+	if settings.DeadLetterTopic == "" || !w.config.Settings.DeadLetters() {
+		if c.discardLog.Allow() {
+			q.logger().Warn("records are archived without dead letters, because the group has no topic for them",
+				"offset", letters[0].First, "records", count(letters))
+		}
+		return count(letters), nil
+	}
+	source := w.config.Catalog.ByID(q.key.TopicID)
+	if source == nil || source.Partition(q.key.Partition) == nil {
+		return 0, kafkaerr.New(kerr.UnknownTopicID, "the topic that the records are from is gone")
+	}
+	target, err := w.findTarget(ctx, settings, q.key.Partition)
+	if err != nil {
+		return 0, err
+	}
+	select {
+	case w.active <- struct{}{}:
+		defer func() { <-w.active }()
+	case <-ctx.Done():
+		return 0, ctx.Err()
+	}
+	plan := batchPlan{
+		group:      q.key.Group,
+		source:     source.Partition(q.key.Partition),
+		letters:    letters,
+		copy:       settings.CopyDeadLetters,
+		delayed:    target.Topic.Config().Delivery.To != "",
+		timestamp:  w.config.Now().UnixMilli(),
+		maxBytes:   min(int(target.Topic.Config().MaxMessageBytes), maxBatchBytes),
+		maxRecords: count(letters),
+	}
+	if plan.copy {
+		plan.whyUncopied = w.whyNotCopy(copier, source.Name)
+	}
+	b, err := w.produceFitting(ctx, target, plan)
+	if err != nil {
+		return 0, err
+	}
+	if c.written.Add(b.records) == b.records {
+		q.logger().Info("share group has written its first dead letter",
+			"offset", letters[0].First, "cause", cause(letters[0]), "to", target.Topic.Name)
+	}
+	if c.uncopied.Add(b.uncopied); b.uncopied > 0 && c.uncopiedLog.Allow() {
+		q.logger().Warn("a dead letter was written without the key and value of its record",
+			"offset", b.firstUncopied, "reason", b.whyUncopied, "to", target.Topic.Name)
+	}
+	return b.records, nil
+}
+
+func (q *Queue) logger() *slog.Logger {
+	logger := q.writer.config.Logger.With("group", q.key.Group)
+	if t := q.writer.config.Catalog.ByID(q.key.TopicID); t != nil {
+		logger = logger.With("topic", t.Name)
+	}
+	return logger.With("partition", q.key.Partition)
+}
+
+// count returns the number of offsets in letters.
+func count(letters []sharepartition.DeadLetter) (n int64) {
+	for _, l := range letters {
+		n += l.Last - l.First + 1
+	}
+	return n
+}
+
+// cut divides letters after n offsets.
+func cut(letters []sharepartition.DeadLetter, n int64) (before, after []sharepartition.DeadLetter) {
+	for n > 0 {
+		l := letters[0]
+		if l.Last-l.First+1 > n {
+			l.Last = l.First + n - 1
+			letters[0].First += n
+		} else {
+			letters = letters[1:]
+		}
+		before = append(before, l)
+		n -= l.Last - l.First + 1
+	}
+	return before, letters
+}

@@ -1,0 +1,150 @@
+package sharefetch
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+
+	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/log"
+)
+
+// maxBatches limits the batch headers of one read, and with them the time for which it holds the share partition.
+const maxBatches = 8192
+
+// reader finds the boundaries of batches for one share partition. It reuses its buffers.
+type reader struct {
+	// batches and places describe the same batches, those of the last read.
+	batches []sharepartition.Batch
+	places  []place
+	// delivered is the end of the records that were acquired so far. Few of those below it are available, so a read
+	// does not count them.
+	delivered int64
+}
+
+// place is a batch in its file.
+type place struct {
+	extent
+	producer int64 // of a transaction, otherwise -1
+}
+
+// extent is a range of bytes in a file.
+type extent struct {
+	pos  int64
+	size int
+}
+
+// read lists the batches from offset on, until they have the wanted number of records or exceed maxBytes. The first is
+// listed whatever its size. The caller must release the slice, also after an error.
+func (r *reader) read(l *log.Log, offset int64, limit log.ReadLimit, want int64, maxBytes int) (log.Slice, error) {
+	r.batches, r.places = r.batches[:0], r.places[:0]
+	end := l.Readable(limit)
+	slice, err := sliceFrom(l, offset, limit)
+	if err != nil {
+		return slice, err
+	}
+	if slice.Size == 0 && offset < end { // compaction has removed all records up to the end
+		r.batches = append(r.batches, sharepartition.Batch{First: offset, Last: end - 1, Kind: sharepartition.Skipped})
+	}
+	next, transactional := offset, false
+	for h, err := range slice.Headers() {
+		if err != nil && len(r.batches) == 0 {
+			return slice, err
+		}
+		if maxBytes -= h.Size; err != nil || maxBytes < 0 && len(r.batches) > 0 {
+			break
+		}
+		b := batchOf(h, next)
+		r.batches = append(r.batches, b)
+		r.places = append(r.places, place{extent{h.Pos, h.Size}, h.TransactionalProducer})
+		next, transactional = b.Last+1, transactional || h.TransactionalProducer >= 0
+		if want -= max(0, next-max(b.First, offset, r.delivered)); want <= 0 || len(r.batches) == maxBatches {
+			break
+		}
+	}
+	if transactional && limit == log.ToLastStable {
+		err = r.skipAborted(l)
+	}
+	return slice, err
+}
+
+// sliceFrom returns the readable batches of the segment that holds offset. An empty slice without an error means that
+// waiting for more is of use.
+func sliceFrom(l *log.Log, offset int64, limit log.ReadLimit) (log.Slice, error) {
+	slice, err := l.Read(offset, math.MaxInt, limit, true)
+	// An administrator can set the start offset of a group beyond the end of the log.
+	if slice.Size == 0 && (err == nil || errors.Is(err, log.ErrOffsetOutOfRange) && offset >= l.StartOffset()) {
+		return slice, l.Err()
+	}
+	return slice, err
+}
+
+// batchOf returns the offsets of an entry that follows the offset before next.
+func batchOf(h log.EntryHeader, next int64) sharepartition.Batch {
+	b := sharepartition.Batch{First: h.BaseOffset, Last: h.LastOffset}
+	switch {
+	case h.Control:
+		b.Kind = sharepartition.Control
+	case h.Magic < 2 && h.Codec != 0:
+		// A compressed message set states only its last offset. Members acknowledge those that it lacks as gaps.
+		b.First = next
+	}
+	return b
+}
+
+// skipAborted marks the batches of aborted transactions.
+func (r *reader) skipAborted(l *log.Log) error {
+	aborted, err := l.AbortedIn(r.batches[0].First, r.batches[len(r.batches)-1].Last+1)
+	if err != nil {
+		return err
+	}
+	compare := func(a, b log.AbortedTxn) int {
+		return cmp.Or(cmp.Compare(a.ProducerID, b.ProducerID), cmp.Compare(a.LastOffset, b.LastOffset))
+	}
+	slices.SortFunc(aborted, compare)
+	for i := range r.batches {
+		b, producer := &r.batches[i], r.places[i].producer
+		// Only the producer's next abort marker can end the transaction of this batch.
+		at, _ := slices.BinarySearchFunc(aborted, log.AbortedTxn{ProducerID: producer, LastOffset: b.Last}, compare)
+		if b.Kind == sharepartition.Data && at < len(aborted) &&
+			aborted[at].ProducerID == producer && aborted[at].FirstOffset <= b.Last {
+			b.Kind = sharepartition.Skipped
+		}
+	}
+	return nil
+}
+
+// keep returns those batches of the last read that hold acquired records. The result takes over the slice.
+func (r *reader) keep(slice log.Slice, acquired []sharepartition.Acquired) records {
+	r.delivered = max(r.delivered, acquired[len(acquired)-1].Last+1)
+	kept := records{slice: slice}
+	for i, b := range r.batches {
+		for len(acquired) > 0 && acquired[0].Last < b.First {
+			acquired = acquired[1:]
+		}
+		if len(acquired) == 0 {
+			break
+		}
+		if acquired[0].First <= b.Last {
+			kept.add(r.places[i].extent)
+		}
+	}
+	return kept
+}
+
+// records are the batches of one partition in a response: parts of a slice of the log.
+type records struct {
+	slice   log.Slice
+	extents []extent
+	size    int
+}
+
+func (r *records) add(e extent) {
+	r.size += e.size
+	if n := len(r.extents); n > 0 && r.extents[n-1].pos+int64(r.extents[n-1].size) == e.pos {
+		r.extents[n-1].size += e.size
+		return
+	}
+	r.extents = append(r.extents, e)
+}
