@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/internal/offline"
-	"gregor/broker/internal/securitycheck"
+	"gregor/broker/internal/offline/securitycheck"
 	"gregor/broker/meta"
 )
 
