@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/monitoring"
+	"gregor/broker/internal/observe/monitoring"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/replication/replica"

@@ -2,8 +2,8 @@ package broker
 
 import (
 	"gregor/broker/config"
-	"gregor/broker/internal/console"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/console"
 )
 
 // consoleState is what a Broker keeps for the web console.

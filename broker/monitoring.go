@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/controlplane/membership"
-	"gregor/broker/internal/monitoring"
+	"gregor/broker/internal/observe/monitoring"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/security/acl/authorizer"

@@ -3,8 +3,8 @@ package broker
 import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/inspect"
-	"gregor/broker/internal/inspect/history"
+	"gregor/broker/internal/observe/inspect"
+	"gregor/broker/internal/observe/inspect/history"
 )
 
 // serveQuestions answers what the console, the commands and other brokers ask. The history is nil without a console.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/console/webtest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/replication/replica"
 )
 

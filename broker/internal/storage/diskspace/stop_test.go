@@ -10,8 +10,8 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/console/webtest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/log/batch"
 )

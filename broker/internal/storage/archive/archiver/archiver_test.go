@@ -19,8 +19,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/console/webtest"
 	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/observe/console/webtest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"

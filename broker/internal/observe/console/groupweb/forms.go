@@ -1,0 +1,138 @@
+package groupweb
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/observe/console/ui"
+	"gregor/broker/internal/observe/console/web"
+	"gregor/broker/internal/observe/inspect/groupview"
+	"gregor/broker/internal/observe/inspect/listing"
+)
+
+// maxTyped is the length of the longest group id that a user has to type to confirm a change.
+const maxTyped = 64
+
+// formData is for the pages that change a group.
+type formData struct {
+	groupview.Summary
+	// Word is what has to be typed to confirm.
+	Word string
+	// Plan is the preview of a reset, or nil.
+	Plan *groupview.Plan
+}
+
+// confirmation returns the group's id, or the verb of the change if the id cannot well be typed.
+func confirmation(id, verb string) string {
+	if id == "" || len(id) > maxTyped || ui.Text(id) != id || strings.Join(strings.Fields(id), " ") != id {
+		return verb
+	}
+	return id
+}
+
+func checkConfirmed(r *web.Request, verb string) error {
+	if word := confirmation(r.Name("group"), verb); strings.TrimSpace(r.Param("confirm")) != word {
+		return web.BadRequest("nothing was changed; type %s to confirm", word)
+	}
+	return nil
+}
+
+// form shows the page of a change, with the reason why it was refused, if any.
+func (p pages) form(w http.ResponseWriter, r *web.Request, verb string, plan *groupview.Plan, refusal error) error {
+	id, one := r.Name("group"), listing.Query{Limit: 1}
+	g, err := groupview.Describe(r.Context(), r.Caller, id, one, one)
+	if err != nil {
+		return err
+	}
+	page := ui.Page{
+		Title:   map[string]string{"reset": "Reset offsets", "delete": "Delete group"}[verb],
+		Section: ui.Groups, Crumbs: []ui.Link{{Text: "Groups", URL: "/groups"}, {Text: id, URL: ui.GroupURL(id)}},
+		Silent: g.Silent, Data: formData{g.Summary, confirmation(id, verb), plan},
+	}
+	if refusal != nil {
+		problem := web.ProblemOf(refusal)
+		page.Problem, page.Status = problem.Detail, problem.Status
+	}
+	return p.templates.Render(w, r, verb+".html", page)
+}
+
+func (p pages) confirmDelete(w http.ResponseWriter, r *web.Request) error {
+	return p.form(w, r, "delete", nil, nil)
+}
+
+func (p pages) delete(w http.ResponseWriter, r *web.Request) error {
+	if err := r.ReadForm(web.MaxBody); err != nil {
+		return err
+	}
+	err := checkConfirmed(r, "delete")
+	if err == nil {
+		err = groupview.Delete(r.Context(), r.Caller, r.Name("group"))
+	}
+	if err != nil {
+		return p.form(w, r, "delete", nil, err)
+	}
+	return web.Redirect(w, r, "/groups", "Deleted group "+prose.Quote(r.Name("group"))+".")
+}
+
+// previewReset shows the form, and the preview once the form has been sent. A preview is a link that can be shared.
+func (p pages) previewReset(w http.ResponseWriter, r *web.Request) error {
+	if r.Param("to") == "" {
+		return p.form(w, r, "reset", nil, nil)
+	}
+	return p.preview(w, r, nil)
+}
+
+func (p pages) preview(w http.ResponseWriter, r *web.Request, refusal error) error {
+	reset, err := resetOf(r)
+	if err != nil {
+		return p.form(w, r, "reset", nil, err)
+	}
+	plan, err := groupview.Preview(r.Context(), r.Caller, r.Name("group"), reset)
+	if err != nil {
+		return p.form(w, r, "reset", nil, err)
+	}
+	return p.form(w, r, "reset", &plan, refusal)
+}
+
+func resetOf(r *web.Request) (reset groupview.Reset, err error) {
+	reset = groupview.Reset{To: groupview.Target(r.Param("to")), Topics: strings.Fields(r.Param("topics"))}
+	switch value := strings.TrimSpace(r.Param("value")); reset.To {
+	case groupview.ToTime:
+		reset.Time, err = web.ParseTime("time", value, time.Now())
+	case groupview.ToOffset:
+		reset.Offset, err = wholeNumber("offset", value)
+	case groupview.ToShift:
+		reset.Shift, err = wholeNumber("shift", value)
+	case groupview.ToEarliest, groupview.ToLatest:
+		if value != "" {
+			err = web.BadRequest("the %s offset takes no value; clear %.40q, or choose a time, an offset or a shift",
+				reset.To, value)
+		}
+	}
+	return reset, err
+}
+
+func wholeNumber(name, text string) (int64, error) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		return 0, web.BadRequest("%s=%.40q: enter a whole number as the value", name, text)
+	}
+	return n, nil
+}
+
+func (p pages) applyReset(w http.ResponseWriter, r *web.Request) error {
+	if err := r.ReadForm(maxResetBody); err != nil {
+		return err
+	}
+	if err := checkConfirmed(r, "reset"); err != nil {
+		return p.preview(w, r, err) // the URL of the form is that of its preview
+	}
+	plan, err := apply(r, r.Param("plan"))
+	if err != nil {
+		return p.form(w, r, "reset", nil, err)
+	}
+	return web.Redirect(w, r, ui.GroupURL(r.Name("group")), "Reset "+prose.Count(len(plan.Moves), "offset")+".")
+}

@@ -1,0 +1,27 @@
+package console
+
+import (
+	"slices"
+
+	"gregor/broker/internal/observe/console/clientweb"
+	"gregor/broker/internal/observe/console/groupweb"
+	"gregor/broker/internal/observe/console/openapi"
+	"gregor/broker/internal/observe/console/overviewweb"
+	"gregor/broker/internal/observe/console/recordweb"
+	"gregor/broker/internal/observe/console/topicweb"
+	"gregor/broker/internal/observe/console/txnweb"
+	"gregor/broker/internal/observe/console/web"
+)
+
+// Routes returns the pages and the JSON routes of all subjects.
+func Routes() []web.Route {
+	return slices.Concat(
+		clientweb.Routes(),
+		groupweb.Routes(),
+		openapi.Routes(),
+		overviewweb.Routes(),
+		recordweb.Routes(),
+		topicweb.Routes(),
+		txnweb.Routes(),
+	)
+}

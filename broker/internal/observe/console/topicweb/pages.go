@@ -1,0 +1,139 @@
+package topicweb
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/console/ui"
+	"gregor/broker/internal/observe/console/web"
+	"gregor/broker/internal/observe/inspect/history"
+	"gregor/broker/internal/observe/inspect/topicview"
+)
+
+// renderer draws a page. If refused is set, it is the page of a form that was submitted in vain.
+type renderer func(w http.ResponseWriter, r *web.Request, refused *web.Problem) error
+
+func page(render renderer) web.Handler {
+	return func(w http.ResponseWriter, r *web.Request) error { return render(w, r, nil) }
+}
+
+func (h *handlers) render(w http.ResponseWriter, r *web.Request, file string, p ui.Page, refused *web.Problem) error {
+	if refused != nil {
+		p.Problem, p.Status, p.Refresh = refused.Detail, refused.Status, false
+	}
+	return h.templates.Render(w, r, file, p)
+}
+
+type listData struct {
+	topicview.Topics
+	Internal bool
+	Creating bool
+	Form     url.Values
+}
+
+func (h *handlers) listPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) (err error) {
+	d := listData{Creating: refused != nil || r.Param("create") != "", Form: r.PostForm}
+	if d.Internal, err = r.Bool("internal"); err != nil {
+		return err
+	}
+	if d.Topics, err = topics(r, !d.Internal); err != nil {
+		return err
+	}
+	p := ui.Page{Title: "Topics", Section: ui.Topics, Silent: d.Silent, Refresh: true, Data: d}
+	return h.render(w, r, "list.html", p, refused)
+}
+
+func (h *handlers) deletePage(w http.ResponseWriter, r *web.Request, refused *web.Problem) error {
+	t, err := topicview.Get(r.Context(), r.Caller, r.Name("topic"))
+	if err != nil {
+		return err
+	}
+	p := ui.Page{
+		Title: "Delete " + t.Name, Section: ui.Topics, Silent: t.Silent, Data: t,
+		Crumbs: []ui.Link{{Text: "Topics", URL: "/topics"}, {Text: t.Name, URL: ui.TopicURL(t.Name)}},
+	}
+	return h.render(w, r, "delete.html", p, refused)
+}
+
+type partitionsData struct {
+	topicview.Partitions
+	Topic  topicview.Detail
+	Charts []ui.Chart
+}
+
+func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) error {
+	var d partitionsData
+	var traffic history.Traffic
+	var silent []relay.Silent
+	name := r.Name("topic")
+	err := relay.Together(
+		func() (err error) { d.Topic, err = topicview.Get(r.Context(), r.Caller, name); return err },
+		func() (err error) { d.Partitions, err = partitions(r); return err },
+		func() (err error) {
+			traffic, silent, err = history.TopicTraffic(r.Context(), r.Caller, name, history.Hour)
+			return err
+		},
+	)
+	if err != nil {
+		return err
+	}
+	d.Charts = trafficCharts(traffic)
+	p := ui.TopicPage(name, ui.PartitionsTab)
+	p.Silent, p.Refresh, p.Data = relay.JoinSilent(d.Topic.Silent, d.Silent, silent), true, d
+	return h.render(w, r, "partitions.html", p, refused)
+}
+
+func trafficCharts(t history.Traffic) []ui.Chart {
+	return []ui.Chart{{
+		Title: "Throughput", Format: ui.ByteRate, Binary: true, Start: t.BytesIn.Start, Step: t.BytesIn.Step,
+		Lines: []ui.Line{{Label: "In", Values: t.BytesIn.Values}, {Label: "Out", Values: t.BytesOut.Values}},
+	}, {
+		Title: "Records", Format: ui.Rate, Start: t.RecordsIn.Start, Step: t.RecordsIn.Step,
+		Lines: []ui.Line{{Label: "In", Values: t.RecordsIn.Values}},
+	}}
+}
+
+type settingsData struct {
+	topicview.Settings
+	Groups []settingGroup
+	// Editing is the setting whose form is shown, and Value what that form holds.
+	Editing, Value string
+}
+
+type settingGroup struct {
+	Title string
+	Items []topicview.Setting
+}
+
+func (h *handlers) settingsPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) (err error) {
+	d := settingsData{Editing: r.Param("name"), Value: r.PostForm.Get("value")}
+	if d.Settings, err = topicview.GetSettings(r.Context(), r.Caller, r.Name("topic")); err != nil {
+		return err
+	}
+	if current := d.Find(d.Editing).Value; current != nil && !r.PostForm.Has("value") {
+		d.Value = *current
+	}
+	differing := slices.IndexFunc(d.Items, func(s topicview.Setting) bool { return s.Source == topicview.FromDefault })
+	if differing < 0 {
+		differing = len(d.Items)
+	}
+	d.Groups = []settingGroup{
+		{"Set on the topic or the broker", d.Items[:differing]},
+		{"Defaults", d.Items[differing:]},
+	}
+	p := ui.TopicPage(r.Name("topic"), ui.SettingsTab)
+	p.Data = d
+	return h.render(w, r, "settings.html", p, refused)
+}
+
+func (h *handlers) whyPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) error {
+	e, err := explain(r)
+	if err != nil {
+		return err
+	}
+	p := ui.TopicPage(e.Topic, ui.WhyTab)
+	p.Silent, p.Data = e.Silent, e
+	return h.render(w, r, "why.html", p, refused)
+}

@@ -1,0 +1,77 @@
+package clientview
+
+import (
+	"context"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/listing"
+	"gregor/wire"
+)
+
+const askClients = relay.Question[listing.Query, listing.Page[Client]]("clients.list")
+
+// Config is what the answer reads.
+type Config struct {
+	NodeID      int32
+	Connections func() []wire.Connection
+}
+
+// Register makes this broker answer the question about its connections.
+func Register(r *relay.Registry, c Config) { relay.Answer(r, askClients, c.page) }
+
+func (c Config) page(_ context.Context, req api.Request, q listing.Query) (listing.Page[Client], error) {
+	if err := req.Check(api.Describe, api.Cluster()); err != nil {
+		return listing.Page[Client]{}, err
+	}
+	connections := c.Connections()
+	clients := make([]Client, len(connections))
+	for i := range connections {
+		clients[i] = newClient(c.NodeID, &connections[i])
+	}
+	return table().Page(clients, q)
+}
+
+// Clients is a page of connections.
+type Clients struct {
+	listing.Page[Client]
+	Silent []relay.Silent `json:"silent_brokers"`
+}
+
+// List returns a page of the connections of all brokers. The search looks at the client id, the software, the
+// principal, the address and the listener.
+func List(ctx context.Context, c relay.Caller, q listing.Query) (Clients, error) {
+	replies, silent, err := relay.AskAll(ctx, c, askClients, q)
+	if err != nil {
+		return Clients{}, err
+	}
+	pages := make([]listing.Page[Client], len(replies))
+	for i, r := range replies {
+		pages[i] = r.Value
+	}
+	page, err := table().Merge(pages, q)
+	return Clients{page, silent}, err
+}
+
+func table() listing.Table[Client] {
+	return listing.Table[Client]{
+		Name: (*Client).name,
+		Searched: func(c *Client) string {
+			return c.ClientID + "\n" + c.software() + "\n" + c.Principal + "\n" + c.Address + "\n" + c.Listener
+		},
+		Columns: map[string]func(*Client) listing.Value{
+			"software":          func(c *Client) listing.Value { return listing.Text(c.software()) },
+			"principal":         func(c *Client) listing.Value { return listing.Text(c.Principal) },
+			"address":           func(c *Client) listing.Value { return listing.Text(c.Address) },
+			"listener":          func(c *Client) listing.Value { return listing.Text(c.Listener) },
+			"broker":            func(c *Client) listing.Value { return listing.Number(c.Broker) },
+			"since":             func(c *Client) listing.Value { return listing.Number(c.Since.UnixMilli()) },
+			"last_request_at":   func(c *Client) listing.Value { return listing.Number(c.LastRequestAt.UnixMilli()) },
+			"bytes_in":          func(c *Client) listing.Value { return listing.Number(c.BytesIn) },
+			"bytes_out":         func(c *Client) listing.Value { return listing.Number(c.BytesOut) },
+			"produce_version":   func(c *Client) listing.Value { return listing.Number(c.ProduceVersion) },
+			"fetch_version":     func(c *Client) listing.Value { return listing.Number(c.FetchVersion) },
+			"converted_records": func(c *Client) listing.Value { return listing.Number(c.Converted) },
+		},
+	}
+}

@@ -1,0 +1,24 @@
+package txnview
+
+import (
+	"fmt"
+	"strings"
+
+	"gregor/broker/internal/observe/inspect/shell"
+)
+
+// abortCommand returns nothing for an id that is hidden, or that cannot be an argument of a program.
+func abortCommand(id string) string {
+	if id == "" || strings.Contains(id, "\x00") {
+		return ""
+	}
+	if id[0] == '-' {
+		return "gregor txn abort -- " + shell.Word(id)
+	}
+	return "gregor txn abort " + shell.Word(id)
+}
+
+func abortHangingCommand(p pin) string {
+	return fmt.Sprintf("gregor txn abort --topic %s --partition %d --start-offset %d",
+		shell.Word(p.Partition.Topic), p.Partition.Partition, p.FirstOffset)
+}
