@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/testkit/brokertest"
 )
 
 const adminFolder = "testdata/admin"

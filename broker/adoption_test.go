@@ -20,8 +20,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/adopt"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // TestClusterAsKafka compares answers about what this broker has not (ACLs, delegation tokens, other brokers) and about features with those of

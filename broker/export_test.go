@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/adopt"
-	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/kraft"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

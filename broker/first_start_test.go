@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 )
 

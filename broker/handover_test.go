@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/log/vfs"

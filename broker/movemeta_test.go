@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )

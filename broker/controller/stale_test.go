@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
 )
 
 // TestMarkerOfGroupsIsTold: a marker in a partition of groups is answered when the groups know of it. The producer's

@@ -9,10 +9,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/controller"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"
 	"gregor/log/batch"
 )

@@ -13,12 +13,12 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groups"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"gregor/broker/adopt"
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 )
 

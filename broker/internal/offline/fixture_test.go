@@ -13,7 +13,6 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline"
@@ -21,6 +20,7 @@ import (
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 	"gregor/log/vfs"

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
 )

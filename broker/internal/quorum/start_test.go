@@ -15,11 +15,11 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/core/treepath"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )

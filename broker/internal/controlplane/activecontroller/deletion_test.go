@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 )
 

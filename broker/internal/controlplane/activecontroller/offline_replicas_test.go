@@ -15,10 +15,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/controller"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/controlplane/activecontroller"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/log/batch"

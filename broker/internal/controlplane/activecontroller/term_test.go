@@ -10,9 +10,9 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/controller"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // A new controller removes topics from the catalog for three reasons. Only a deletion takes the committed offsets.

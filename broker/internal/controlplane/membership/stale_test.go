@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/controlplane/control"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 )
 

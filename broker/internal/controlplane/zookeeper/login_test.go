@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/certtest"
 	"gregor/broker/internal/security/sasl/jaas"
+	"gregor/broker/internal/testkit/certtest"
 )
 
 func TestClientSectionIsUsedOrRefused(t *testing.T) {

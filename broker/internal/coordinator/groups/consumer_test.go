@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // quickConsumers returns settings with one partition of __consumer_offsets and no delay between assignments.

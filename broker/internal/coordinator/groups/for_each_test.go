@@ -5,8 +5,8 @@ import (
 	"maps"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/testkit/brokertest"
 )
 
 func TestForEach(t *testing.T) {

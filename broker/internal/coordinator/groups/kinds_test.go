@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/groups/grouprecord"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 )
 

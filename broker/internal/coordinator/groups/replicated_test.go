@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 )
 

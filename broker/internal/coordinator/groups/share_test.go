@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/sharecoordinator"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/acl"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 func TestShareGroupSurvivesCompactionAndRestart(t *testing.T) {

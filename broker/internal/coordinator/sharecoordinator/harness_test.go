@@ -7,11 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/sharecoordinator"
 	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"

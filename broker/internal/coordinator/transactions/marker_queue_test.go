@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // scriptedPeers hands each request to the test. A request that the test leaves alone is to a paused broker.

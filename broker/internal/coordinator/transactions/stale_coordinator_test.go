@@ -8,10 +8,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/controller"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // successorEpoch is the epoch of a coordinator whose election the brokers have not heard of.

@@ -12,10 +12,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/certtest"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/certtest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 const brokers = "/api/v1/brokers"

@@ -14,14 +14,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/observe/console"
 	"gregor/broker/internal/observe/console/web"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/server/listeners"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/quota"
 )
 

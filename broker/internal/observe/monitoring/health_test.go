@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // quorumLeader waits until a running node leads three voters.

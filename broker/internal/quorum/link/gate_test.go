@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/certtest"
 	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/meta"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // Clients choose their ids, so only a limited number are counted separately.

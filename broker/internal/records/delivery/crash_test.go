@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/vfs/crashfs"
 )
 

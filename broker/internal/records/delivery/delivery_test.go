@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/observe/inspect/topicview"
 	"gregor/broker/internal/records/delivery/duetime"
 	"gregor/broker/internal/records/partitioner"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 )
 

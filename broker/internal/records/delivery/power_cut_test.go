@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"testing"
 
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
 )

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 )
 

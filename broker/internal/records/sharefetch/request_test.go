@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/records/sharefetch/sharesession"
 	"gregor/broker/internal/security/acl"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/quota"
 )
 

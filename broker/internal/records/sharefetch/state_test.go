@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/records/sharefetch"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 var workerBatches = flag.Int("worker-batches", 200, "batches of ten records for TestManyWorkers")

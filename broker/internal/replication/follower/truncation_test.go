@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/follower"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 func TestTruncatesUntilTheEpochsAgree(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // A follower that is being rebuilt is the first to read the leader's damaged batch.

@@ -9,11 +9,11 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 	"gregor/log/logdir"
 )

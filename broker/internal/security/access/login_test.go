@@ -14,9 +14,9 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	credentials "gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 func withSCRAM(settings ...string) []string {

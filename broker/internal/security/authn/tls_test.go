@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/certtest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/server/listeners"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/certtest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // stores returns the settings for a certificate of ca, and for trusting its clients.

@@ -11,7 +11,7 @@ import (
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/broker/internal/certtest"
+	"gregor/broker/internal/testkit/certtest"
 )
 
 const storePassword, keyPassword = "störe-secret", "key-secret"

@@ -9,7 +9,7 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/broker/internal/certtest"
+	"gregor/broker/internal/testkit/certtest"
 )
 
 func encoders() map[string]*pkcs12.Encoder {

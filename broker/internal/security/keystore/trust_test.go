@@ -17,7 +17,7 @@ import (
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/broker/internal/certtest"
+	"gregor/broker/internal/testkit/certtest"
 )
 
 var record = flag.Bool("record", false, "ask Java what it trusts, and rewrite "+javaAnswers)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/certtest"
+	"gregor/broker/internal/testkit/certtest"
 )
 
 func TestProviderTrustIgnoresUnmarkedCertificates(t *testing.T) {

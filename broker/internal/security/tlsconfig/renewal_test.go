@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/certtest"
+	"gregor/broker/internal/testkit/certtest"
 )
 
 // settle lets the Set look at its files until it has acted on them.

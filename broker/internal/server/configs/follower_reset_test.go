@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/server/configs"
+	"gregor/broker/internal/testkit/brokertest"
 )
 
 func TestFollowAfterResetRefreshesTopicThatIsBeingAdded(t *testing.T) {

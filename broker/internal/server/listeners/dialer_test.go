@@ -14,12 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/certtest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/server/listeners"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/certtest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 )

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/certtest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/certtest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 )
 

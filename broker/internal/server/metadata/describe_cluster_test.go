@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 func TestDescribeClusterAtEveryVersion(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 const deleteKey = "gregor.disk.delete.percent"

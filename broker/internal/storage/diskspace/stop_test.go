@@ -9,10 +9,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/storage/diskspace"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 	"gregor/log/batch"
 )
 

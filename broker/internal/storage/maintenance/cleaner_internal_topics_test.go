@@ -3,9 +3,9 @@ package maintenance_test
 import (
 	"testing"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // Groups, their offsets and transactional ids are the same after their topics were compacted and the broker came back:

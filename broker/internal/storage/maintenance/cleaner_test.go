@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 )
 

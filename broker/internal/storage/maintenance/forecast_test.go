@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/testkit/brokertest"
 )
 
 func TestForecastThatOverlapsACompactionShowsItsResult(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/testkit/brokertest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/server/configs"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // During a long outage, an operator exempts one topic from retention and lowers the default. The notifications have

@@ -3,7 +3,7 @@ package maintenance_test
 import (
 	"testing"
 
-	"gregor/broker/internal/brokertest"
+	"gregor/broker/internal/testkit/brokertest"
 )
 
 func TestSmallFlushMsTicksOnlyItsTopic(t *testing.T) {

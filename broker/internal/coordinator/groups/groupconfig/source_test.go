@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/groups/groupconfig"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 func TestChangesTakeEffect(t *testing.T) {

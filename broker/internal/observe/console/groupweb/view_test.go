@@ -12,13 +12,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/groups"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 	"gregor/log/vfs/faultfs"
 )
 

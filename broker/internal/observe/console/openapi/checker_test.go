@@ -17,9 +17,9 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/observe/console/web"
-	"gregor/broker/internal/observe/console/webtest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 // checker is a transport that checks every exchange against the description, and remembers what it has seen.

@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/observe/console"
 	"gregor/broker/internal/observe/console/web"
-	"gregor/broker/internal/observe/console/webtest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/observe/inspect/brokerview"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 func TestRolesInTheQuorum(t *testing.T) {

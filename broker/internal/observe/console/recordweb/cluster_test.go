@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 func TestALeaderOnAnotherBroker(t *testing.T) {

@@ -3,7 +3,7 @@ package recordweb_test
 import (
 	"testing"
 
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 func TestBadDeliveryHeaderNamesItsRecord(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 // writeLarge writes n batches of 200 KB. Each has the keys "every" and its number, with its number as the value.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"testing"
 
-	"gregor/broker/internal/observe/console/webtest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 // follow opens the link with a text.

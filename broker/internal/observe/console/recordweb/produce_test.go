@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"gregor/broker/internal/observe/console/webtest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 func TestProduceAValue(t *testing.T) {

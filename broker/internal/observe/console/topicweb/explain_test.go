@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/observe/inspect/topicview"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )

@@ -9,10 +9,10 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/observe/inspect/topicview"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"

@@ -8,11 +8,11 @@ import (
 	"sync"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/observe/inspect/txnview"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 )
 
 func setBrokers(b *brokertest.Broker, brokers []cluster.Broker) {

@@ -12,13 +12,13 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/observe/console/web"
-	"gregor/broker/internal/observe/console/webtest"
 	"gregor/broker/internal/observe/inspect/txnview"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 	"gregor/broker/twophase"
 	"gregor/log/batch"
 )

@@ -9,12 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/groups/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/groupnode"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/security/acl"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/log/batch"
 )

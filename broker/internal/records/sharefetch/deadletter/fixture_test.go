@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/records/sharefetch/deadletter"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
 )
 

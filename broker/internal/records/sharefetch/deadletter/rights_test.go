@@ -9,10 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/security/acl"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 const groupResource = kmsg.ConfigResourceTypeGroupConfig

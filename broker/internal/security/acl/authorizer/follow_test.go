@@ -11,10 +11,10 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/acl/authorizer"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/brokertest"
 	"gregor/broker/internal/security/sasl/tokens"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/meta"
 )
 

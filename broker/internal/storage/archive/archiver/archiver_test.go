@@ -18,9 +18,9 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
-	"gregor/broker/internal/observe/console/webtest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/webtest"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"

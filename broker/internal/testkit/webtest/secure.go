@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/certtest"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/certtest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // Security is the TLS, the users and the authorizer of one broker or a cluster.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/brokertest"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // Client sends requests to one console. It keeps cookies, follows no redirects, and fails its test if there is no

@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/vfs"
 	"gregor/log/vfs/faultfs"
 )

@@ -7,7 +7,7 @@ import (
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/core/treewatch"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 )
 

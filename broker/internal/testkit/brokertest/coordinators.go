@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/coordinator/groups"
 	"gregor/broker/internal/coordinator/transactions"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // StartGroups starts a broker with kafkatest.QuickGroups and creates __consumer_offsets.

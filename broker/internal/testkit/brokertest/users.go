@@ -3,7 +3,7 @@ package brokertest
 import (
 	"fmt"
 
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // WithUsers returns the settings of a broker whose only listener is SASL_PLAINTEXT, with the mechanism PLAIN and these

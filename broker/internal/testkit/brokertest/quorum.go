@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/kafkatest"
+	"gregor/broker/internal/testkit/kafkatest"
 )
 
 // Quorum is a cluster with the built-in quorum in one process. Its slices are indexed by node id, from 0. It has the

@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/core/sharedtree"
-	"gregor/broker/internal/kafkatest"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 )
 
