@@ -10,7 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/sharedtree"
-	"gregor/broker/internal/security/access"
+	"gregor/broker/internal/security/credentialapi"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/sasl/tokens"
 )
@@ -26,7 +26,7 @@ func (b *Broker) serveCredentials(ctx context.Context, entities *configsync.Mirr
 		}
 	})
 	b.loadDecoyKey(ctx)
-	handlers := &access.Handlers{Controller: b.control, Tree: b.tree, Users: entities, Audit: b.audit, Logger: b.logger}
+	handlers := &credentialapi.Handlers{Controller: b.control, Tree: b.tree, Users: entities, Audit: b.audit, Logger: b.logger}
 	if handlers.Tokens, err = b.openTokens(ctx); err != nil {
 		return fmt.Errorf("reading the delegation tokens: %w", err)
 	}
