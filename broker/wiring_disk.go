@@ -5,7 +5,7 @@ import (
 
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/storage/diskspace"
-	"gregor/broker/internal/storage/logdirs"
+	"gregor/broker/internal/storage/logdirapi"
 )
 
 // serveDisks starts the guard of the disk watermarks, and serves the requests about log directories.
@@ -21,7 +21,7 @@ func (b *Broker) serveDisks(ctx context.Context) *diskspace.Guard {
 	b.settings.OnChange(guard.Wake)
 	guard.Start()
 	b.stops = append(b.stops, guard.Stop)
-	b.router.Add(logdirs.Routes(b.dir, b.conf.LogDirs, b.replicas.Catalog(), b.settings.Cordoned, guard, b.logger)...)
+	b.router.Add(logdirapi.Routes(b.dir, b.conf.LogDirs, b.replicas.Catalog(), b.settings.Cordoned, guard, b.logger)...)
 	testhook.Visit(ctx, &guard)
 	return guard
 }

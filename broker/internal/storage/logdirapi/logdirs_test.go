@@ -1,4 +1,4 @@
-package logdirs_test
+package logdirapi_test
 
 import (
 	"fmt"

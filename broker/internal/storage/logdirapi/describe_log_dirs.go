@@ -1,4 +1,4 @@
-package logdirs
+package logdirapi
 
 import (
 	"context"

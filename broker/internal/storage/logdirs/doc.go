@@ -1,3 +1,0 @@
-// Package logdirs serves the requests about this broker's log directories: DescribeLogDirs and AlterReplicaLogDirs.
-// Package log/logdir does the work. This package has no locks and no goroutines.
-package logdirs
