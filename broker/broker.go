@@ -22,8 +22,8 @@ import (
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/server/listeners"
-	"gregor/broker/internal/server/settings"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/loglevel"
 	"gregor/broker/meta"
@@ -64,7 +64,7 @@ type Broker struct {
 	checks health.Checks
 	clocks
 
-	settings    *settings.Manager
+	settings    *dynconfig.Manager
 	listeners   *listeners.Set
 	quotas      *quota.Manager
 	router      *api.Router
@@ -140,7 +140,7 @@ func New(c Config) (*Broker, error) {
 		Initial: conf, Settings: func() *config.Server { return b.settings.Current() },
 		Cluster: b.cluster, Audit: b.audit, Logger: b.logger, Now: b.now,
 	})
-	b.settings = settings.New(conf, b.listeners, b.logger)
+	b.settings = dynconfig.New(conf, b.listeners, b.logger)
 	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
 	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.logger, b.clock.Now)

@@ -6,7 +6,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -14,7 +14,7 @@ import (
 // logPlan answers what the log directories need to know from the metadata. The embedded metadata can be opened only
 // once they are locked, so logdir.OpenSet gets an empty plan, and Broker.planLogs fills it before the first log opens.
 type logPlan struct {
-	settings *settings.Manager
+	settings *dynconfig.Manager
 	cluster  bool // other brokers may hold replicas
 
 	topics           []controller.Topic

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
@@ -77,7 +77,7 @@ func (t Tools) withExport(ctx context.Context, n *node, create bool, do func(*ex
 func (n *node) export(ctx context.Context, e *export.Export, carryOut bool) (Moved, error) {
 	r, err := e.Plan(ctx)
 	if err == nil && r.Plan != nil {
-		err = settings.CheckEncrypted(ctx, e.Log.Tree)
+		err = dynconfig.CheckEncrypted(ctx, e.Log.Tree)
 	}
 	if err == nil && carryOut {
 		if r, err = e.Run(ctx); err == nil && r.Needed == 0 {
@@ -124,7 +124,7 @@ func (t Tools) exportEmbedded(ctx context.Context, conf *config.Server, carryOut
 				return err
 			})
 		}
-		if err := settings.CheckEncrypted(ctx, local); err != nil {
+		if err := dynconfig.CheckEncrypted(ctx, local); err != nil {
 			return err
 		}
 		return t.withZooKeeper(ctx, conf, carryOut, func(shared meta.Tree) error {

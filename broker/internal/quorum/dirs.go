@@ -14,7 +14,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/quorum/store"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
@@ -111,7 +111,7 @@ func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, n
 	}
 	// The metadata of a single broker may become that of the cluster, so it must pass the checks of both.
 	if !d.hasQuorum && metadatadir.CheckSingle(ctx, embedded, d.metadata.File()) == nil {
-		err = cmp.Or(d.metadata.CheckCurrent(ctx, d.fs, embedded), settings.CheckEncrypted(ctx, embedded))
+		err = cmp.Or(d.metadata.CheckCurrent(ctx, d.fs, embedded), dynconfig.CheckEncrypted(ctx, embedded))
 	}
 	if err == nil {
 		err = view(embedded, nodeID)

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
@@ -43,7 +43,7 @@ func TestDefaultDoesNotOvertakeOverrideOfLockedTopic(t *testing.T) {
 	b := brokertest.StartPaused(t, broker.Config{}, t.TempDir()).Broker
 	b.Dial().CreateTopic("a", 1)
 	retention := make(chan int64, 1)
-	brokertest.Part[*settings.Manager](b).OnChange(func() { retention <- b.Topic("a").Config().RetentionMs })
+	brokertest.Part[*dynconfig.Manager](b).OnChange(func() { retention <- b.Topic("a").Config().RetentionMs })
 	unlock := sync.OnceFunc(b.Replicas().Locks().Lock("a"))
 	defer unlock()
 	configure(b, "topics/a", "retention.ms", "-1")

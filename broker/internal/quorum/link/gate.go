@@ -17,8 +17,8 @@ import (
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/authn"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/server/listeners"
-	"gregor/broker/internal/server/settings"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/broker/quota"
@@ -32,7 +32,7 @@ type GateConfig struct {
 	Router    *api.Router
 	Quotas    *quota.Manager
 	Listeners *listeners.Set
-	Settings  *settings.Manager
+	Settings  *dynconfig.Manager
 	Audit     *audit.Log
 	Logger    *slog.Logger
 	Now       func() time.Time

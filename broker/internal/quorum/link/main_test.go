@@ -17,8 +17,8 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/security/audit"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/server/listeners"
-	"gregor/broker/internal/server/settings"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
@@ -58,7 +58,7 @@ func listen(t *testing.T, local meta.Tree, pairs ...string) *testNode {
 		Initial: conf, Settings: func() *config.Server { return c.Settings.Current() }, Cluster: new(cluster.Cache),
 		Audit: c.Audit, Logger: c.Logger, Now: time.Now,
 	})
-	c.Settings = settings.New(conf, c.Listeners, c.Logger)
+	c.Settings = dynconfig.New(conf, c.Listeners, c.Logger)
 	n.Gate = NewGate(c)
 	n.server, err = wire.New(n.Wrap(wire.Config{MaxFrame: conf.SocketRequestMaxBytes, Listen: anyPort}))
 	must(t, err)

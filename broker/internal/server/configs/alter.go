@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 )
 
 // AlterConfigs (key 33), versions 0 to 2, replaces all keys of a resource. IncrementalAlterConfigs (key 44), versions 0
@@ -121,9 +121,9 @@ func (h *Handlers) alterTopic(ctx context.Context, req api.Request, name string,
 }
 
 func (h *Handlers) alterBroker(ctx context.Context, name string, validateOnly bool, change change) error {
-	scope := settings.AllBrokers
+	scope := dynconfig.AllBrokers
 	if name != "" {
-		scope = settings.ThisBroker
+		scope = dynconfig.ThisBroker
 		if err := h.checkNodeID(name, "Node id", "Unexpected broker id, expected %d, but received %s"); err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 )
 
 // DescribeConfigs (key 32), versions 0 to 4.
@@ -70,7 +70,7 @@ func (h *Handlers) describeResource(
 		return h.Settings.Current().DescribeTopic(t.Overrides(), names), nil
 	case kmsg.ConfigResourceTypeBroker:
 		if in.ResourceName == "" {
-			keys, err := h.Settings.Stored(ctx, settings.AllBrokers)
+			keys, err := h.Settings.Stored(ctx, dynconfig.AllBrokers)
 			return h.describeDefaults(keys, names), err
 		}
 		const mismatch = "Unexpected broker id, expected %d or empty string, but received %s"

@@ -13,14 +13,14 @@ import (
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/loglevel"
 )
 
 // Handlers serves the requests. All fields must be set.
 type Handlers struct {
 	NodeID   int32
-	Settings *settings.Manager
+	Settings *dynconfig.Manager
 	Catalog  *replica.Catalog
 	// AlterTopic edits, stores and applies the overrides of a topic.
 	AlterTopic    func(ctx context.Context, req api.Request, name string, validateOnly bool, edit configsync.Edit) error

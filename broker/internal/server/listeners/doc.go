@@ -7,5 +7,5 @@
 // A node of the built-in quorum binds its inter-broker listener before the others: see [Set.OpenInterBroker].
 //
 // The package has no locks and no goroutines of its own. Readers see an immutable list of listeners;
-// package settings makes one change at a time.
+// package dynconfig makes one change at a time.
 package listeners

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -147,7 +147,7 @@ func TestMistakeOfAToolDoesNotOpenARunningBroker(t *testing.T) {
 		{"listeners": saslPlaintext + ",SASL_PLAINTEXT://127.0.0.1:1"},
 	} {
 		b.StoreConfig("/config/brokers/0", keys)
-		brokertest.Must(t, brokertest.Part[*settings.Manager](b).RefreshAll(t.Context()))
+		brokertest.Must(t, brokertest.Part[*dynconfig.Manager](b).RefreshAll(t.Context()))
 		if got := b.Settings().Listeners; len(got) != 1 || got[0].String() != saslPlaintext {
 			t.Fatalf("%v: the listeners are %v", keys, got)
 		}

@@ -5,12 +5,12 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/meta"
 )
 
 // Settings returns the broker's current settings.
-func (b *Broker) Settings() *config.Server { return Part[*settings.Manager](b).Current() }
+func (b *Broker) Settings() *config.Server { return Part[*dynconfig.Manager](b).Current() }
 
 // MustReload reloads the settings that Start gives every broker, with further alternating keys and values.
 func (b *Broker) MustReload(keysAndValues ...string) broker.Reloaded {

@@ -1,4 +1,4 @@
-// Package settings holds the broker's current configuration: the static settings, overridden by the dynamic defaults
+// Package dynconfig holds the broker's current configuration: the static settings, overridden by the dynamic defaults
 // of the cluster, overridden by the dynamic settings of this broker.
 //
 // Most packages call [Manager.Current] whenever they need a value. One that keeps a copy uses [Manager.Subscribe], so
@@ -11,4 +11,4 @@
 //   - the locks that subscribers take
 //
 // The package starts no goroutines.
-package settings
+package dynconfig

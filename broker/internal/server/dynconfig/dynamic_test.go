@@ -1,4 +1,4 @@
-package settings_test
+package dynconfig_test
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/server/settings"
+	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
@@ -152,7 +152,7 @@ func TestProducerExpiryAtRunTime(t *testing.T) {
 			t.Errorf("%s still has the producers %v: %v", topic, p.Log.Producers(), err)
 		}
 	}
-	if got := brokertest.Part[*settings.Manager](b).RecoveryThreads(); got != 50 {
+	if got := brokertest.Part[*dynconfig.Manager](b).RecoveryThreads(); got != 50 {
 		t.Errorf("%d logs are closed at a time", got)
 	}
 }

@@ -1,4 +1,4 @@
-package settings_test
+package dynconfig_test
 
 import (
 	"fmt"
