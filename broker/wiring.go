@@ -26,7 +26,7 @@ import (
 	"gregor/broker/internal/replication/transfer"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/server/clientmetrics"
-	"gregor/broker/internal/server/configs"
+	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/metadata"
@@ -177,7 +177,7 @@ func (b *Broker) checkReplicable(topic string, overrides map[string]string) erro
 // serveConfigs returns the follower that applies what other brokers of a cluster change.
 func (b *Broker) serveConfigs(
 	ctx context.Context, admin *topics.Admin, telemetry *clientmetrics.Receiver, groupConfig *groupconfig.Source,
-) (*configs.Follower, error) {
+) (*configapi.Follower, error) {
 	clientQuotas, err := quotas.Load(ctx, b.control, b.quotas, b.logger)
 	if err != nil {
 		return nil, err
@@ -186,7 +186,7 @@ func (b *Broker) serveConfigs(
 	if err != nil {
 		return nil, err
 	}
-	handlers := &configs.Handlers{
+	handlers := &configapi.Handlers{
 		NodeID:        b.nodeID,
 		Settings:      b.settings,
 		Catalog:       b.replicas.Catalog(),
@@ -201,7 +201,7 @@ func (b *Broker) serveConfigs(
 	if err := b.serveCredentials(ctx, clientQuotas.Entities); err != nil {
 		return nil, err
 	}
-	return &configs.Follower{
+	return &configapi.Follower{
 		Tree:          b.tree,
 		Controller:    b.control,
 		Logger:        b.logger,

@@ -17,7 +17,7 @@ import (
 	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/transfer"
-	"gregor/broker/internal/server/configs"
+	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/log/logdir"
@@ -53,7 +53,7 @@ func (b *Broker) watchBrokers() *liveness.Monitor {
 
 // serveCluster builds the parts that only a broker in a cluster has. It returns nil for any other.
 func (b *Broker) serveCluster(
-	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configs.Follower,
+	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configapi.Follower,
 	allowed groupconfig.Cluster, health *liveness.Monitor,
 ) (*membership.Member, *control.Fence, *repair.Repairer) {
 	var test testhook.Cluster
@@ -117,7 +117,7 @@ func (b *Broker) serveCluster(
 			CapablePath:     features.CapablePath,
 		},
 	})
-	follower.Topics = configs.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
+	follower.Topics = configapi.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
 	b.stops = append(b.stops, member.Leave, repairer.Stop)
 	return member, fence, repairer
 }

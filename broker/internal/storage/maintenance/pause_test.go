@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"gregor/broker/internal/server/configs"
+	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 )
@@ -14,9 +14,9 @@ import (
 // expired, so the broker reads the default first, and its connection fails again before it has read the topics.
 func TestRetentionWaitsUntilAllConfigurationsAreRead(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
-	c, f := b.Dial(), brokertest.Part[*configs.Follower](b)
+	c, f := b.Dial(), brokertest.Part[*configapi.Follower](b)
 	follow := func(readTopics func() error) error {
-		f.Topics = configs.TopicRefresher{
+		f.Topics = configapi.TopicRefresher{
 			Catalog: b.Replicas().Catalog(),
 			ByName:  func(context.Context, []string) error { return readTopics() },
 		}

@@ -1,4 +1,4 @@
-package configs_test
+package configapi_test
 
 import (
 	"fmt"

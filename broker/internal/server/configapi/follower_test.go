@@ -1,4 +1,4 @@
-package configs_test
+package configapi_test
 
 import (
 	"context"
@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/server/configs"
+	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
@@ -14,9 +14,9 @@ import (
 
 func TestFollower(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
-	c, f, now := b.Dial(), brokertest.Part[*configs.Follower](b), time.Now()
+	c, f, now := b.Dial(), brokertest.Part[*configapi.Follower](b), time.Now()
 	noTopics := func(context.Context, []string) error { return nil }
-	f.Topics = configs.TopicRefresher{Catalog: b.Replicas().Catalog(), ByName: noTopics}
+	f.Topics = configapi.TopicRefresher{Catalog: b.Replicas().Catalog(), ByName: noTopics}
 	f.Now = func() time.Time { return now }
 	follow := func(when, want string, notifications int) {
 		t.Helper()

@@ -1,23 +1,23 @@
-package configs_test
+package configapi_test
 
 import (
 	"context"
 	"slices"
 	"testing"
 
-	"gregor/broker/internal/server/configs"
+	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/testkit/brokertest"
 )
 
 func TestFollowAfterResetRefreshesTopicThatIsBeingAdded(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
-	f := brokertest.Part[*configs.Follower](b)
+	f := brokertest.Part[*configapi.Follower](b)
 	var refreshed []string
 	record := func(_ context.Context, names []string) error {
 		refreshed = append(refreshed, names...)
 		return nil
 	}
-	f.Topics = configs.TopicRefresher{Catalog: b.Replicas().Catalog(), ByName: record}
+	f.Topics = configapi.TopicRefresher{Catalog: b.Replicas().Catalog(), ByName: record}
 	if _, err := f.Follow(t.Context()); err != nil {
 		t.Fatal(err)
 	}
