@@ -30,7 +30,7 @@ import (
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/metadata"
-	"gregor/broker/internal/server/quotas"
+	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
@@ -178,7 +178,7 @@ func (b *Broker) checkReplicable(topic string, overrides map[string]string) erro
 func (b *Broker) serveConfigs(
 	ctx context.Context, admin *topics.Admin, telemetry *clientmetrics.Receiver, groupConfig *groupconfig.Source,
 ) (*configapi.Follower, error) {
-	clientQuotas, err := quotas.Load(ctx, b.control, b.quotas, b.logger)
+	clientQuotas, err := quotaapi.Load(ctx, b.control, b.quotas, b.logger)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package quotas_test
+package quotaapi_test
 
 import (
 	"testing"
