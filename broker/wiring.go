@@ -27,9 +27,9 @@ import (
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/server/clientmetrics"
 	"gregor/broker/internal/server/configapi"
+	"gregor/broker/internal/server/discovery"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/server/listeners"
-	"gregor/broker/internal/server/metadata"
 	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/diskspace"
@@ -280,7 +280,7 @@ func (b *Broker) serveRecords(s *services) {
 }
 
 func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, telemetry *clientmetrics.Receiver) {
-	versions := &metadata.Versions{
+	versions := &discovery.Versions{
 		ClusterID:      b.ClusterID(),
 		NodeID:         b.nodeID,
 		Router:         b.router,
@@ -288,7 +288,7 @@ func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, te
 		WantsTelemetry: telemetry.Advertised,
 		TellTime:       b.clock.Tell,
 	}
-	handlers := &metadata.Handlers{
+	handlers := &discovery.Handlers{
 		ClusterID:            b.ClusterID(),
 		Catalog:              b.replicas.Catalog(),
 		Cluster:              b.cluster,

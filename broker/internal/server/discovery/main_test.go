@@ -1,4 +1,4 @@
-package metadata_test
+package discovery_test
 
 import (
 	"testing"
