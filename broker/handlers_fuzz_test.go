@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/replication/replica"
@@ -206,7 +206,7 @@ func appendToList() kmsg.IncrementalAlterConfigsRequestResourceConfig {
 type fuzzedBroker struct {
 	*broker.Broker
 	router *api.Router
-	fence  *control.Fence
+	fence  *controlapi.Fence
 }
 
 // fuzzBroker is a broker that is stopped at the end.
@@ -222,7 +222,7 @@ func fuzzBroker(f *testing.F, shared bool) *fuzzedBroker {
 			part.Controlled = shared
 		case **api.Router:
 			b.router = *part
-		case **control.Fence:
+		case **controlapi.Fence:
 			b.fence = *part
 		}
 	})

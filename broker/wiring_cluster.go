@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"gregor/broker/internal/controlplane/activecontroller"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator/groups/groupconfig"
@@ -55,14 +55,14 @@ func (b *Broker) watchBrokers() *liveness.Monitor {
 func (b *Broker) serveCluster(
 	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configapi.Follower,
 	allowed groupconfig.Cluster, health *liveness.Monitor,
-) (*membership.Member, *control.Fence, *repair.Repairer) {
+) (*membership.Member, *controlapi.Fence, *repair.Repairer) {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test)
 	session, shared := b.tree.(sharedtree.Tree)
 	if !shared && !test.Controlled {
 		return nil, nil, nil
 	}
-	fence := control.NewFence(b.control, b.cluster)
+	fence := controlapi.NewFence(b.control, b.cluster)
 	active := activecontroller.New(activecontroller.Config{
 		Tree:            session,
 		Metadata:        b.control,
@@ -78,7 +78,7 @@ func (b *Broker) serveCluster(
 		UncleanStart:    !b.dir.WasClean(),
 		Logger:          b.logger,
 	})
-	b.router.Add(control.Routes(b.replicas, fence, b.logger)...)
+	b.router.Add(controlapi.Routes(b.replicas, fence, b.logger)...)
 	b.router.Add(active.Routes()...)
 	b.startISRChanges(active, fence, health)
 	testhook.Visit(ctx, &fence, &active, &events)

@@ -3,7 +3,7 @@ package broker
 import (
 	"fmt"
 
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/sharedtree"
@@ -13,7 +13,7 @@ import (
 )
 
 // startFetchers lets the replicas on this broker follow their leaders. It returns nil for a broker without ZooKeeper.
-func (b *Broker) startFetchers(fence *control.Fence, repairer *repair.Repairer, s *services) *follower.Manager {
+func (b *Broker) startFetchers(fence *controlapi.Fence, repairer *repair.Repairer, s *services) *follower.Manager {
 	if !b.conf.InCluster() {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 )
@@ -49,7 +49,7 @@ func (c *Controller) checkSender(id int32, epoch int64) error {
 	if !live {
 		return fmt.Errorf("broker %d does not live: %w", id, kerr.BrokerIDNotRegistered)
 	}
-	if known := v.Brokers[i].Epoch; epoch != control.NoBrokerEpoch && epoch != known {
+	if known := v.Brokers[i].Epoch; epoch != controlapi.NoBrokerEpoch && epoch != known {
 		return fmt.Errorf("broker %d has epoch %d, not %d: %w", id, known, epoch, kerr.StaleBrokerEpoch)
 	}
 	return nil

@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/election"
@@ -268,7 +268,7 @@ func (c *Controller) proposedISR(
 		i, isLive := live.Find(id)
 		epoch, given := epochs[id]
 		return isLive && brokers[id] == election.Healthy && !slices.Contains(offline, id) &&
-			(!given || epoch == control.NoBrokerEpoch || epoch == live.Brokers[i].Epoch)
+			(!given || epoch == controlapi.NoBrokerEpoch || epoch == live.Brokers[i].Epoch)
 	}
 }
 

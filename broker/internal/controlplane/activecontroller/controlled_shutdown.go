@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
@@ -76,7 +76,7 @@ func (c *Controller) checkShutdown(r *kmsg.ControlledShutdownRequest) (*cluster.
 	if !live {
 		return nil, fmt.Errorf("broker %d does not live: %w", r.BrokerID, kerr.BrokerNotAvailable)
 	}
-	if known := v.Brokers[i].Epoch; r.BrokerEpoch != control.NoBrokerEpoch && r.BrokerEpoch < known {
+	if known := v.Brokers[i].Epoch; r.BrokerEpoch != controlapi.NoBrokerEpoch && r.BrokerEpoch < known {
 		return nil, fmt.Errorf("broker %d has epoch %d, not %d: %w", r.BrokerID, known, r.BrokerEpoch, kerr.StaleBrokerEpoch)
 	}
 	return &v.Brokers[i], nil

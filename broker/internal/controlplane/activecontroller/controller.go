@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
@@ -31,7 +31,7 @@ type Config struct {
 	Replicas *replica.Manager
 	Topics   *topics.Admin
 	Cluster  *cluster.Cache
-	Fence    *control.Fence
+	Fence    *controlapi.Fence
 	Dialer   peers.Dialer
 	Health   *liveness.Monitor
 	Settings func() *config.Server
@@ -53,7 +53,7 @@ type Controller struct {
 	catalog  *replica.Catalog
 	topics   *topics.Admin
 	cluster  *cluster.Cache
-	fence    *control.Fence
+	fence    *controlapi.Fence
 	dialer   peers.Dialer
 	health   *liveness.Monitor
 	settings func() *config.Server

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/meta"
 )
 
@@ -23,7 +23,7 @@ type Registration struct {
 	// Created runs right after each registration. It may be nil.
 	Created func(context.Context)
 	// Fence gets the broker epoch of each registration.
-	Fence *control.Fence
+	Fence *controlapi.Fence
 	// ConnectionTimeout is zookeeper.connection.timeout.ms.
 	ConnectionTimeout time.Duration
 }

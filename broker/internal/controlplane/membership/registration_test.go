@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/meta"
 )
@@ -29,7 +29,7 @@ func TestRegistrationWaitsForNegotiatedSessionTimeout(t *testing.T) {
 		m := &Member{tree: longSession{}, registration: Registration{
 			Endpoints:     func() []meta.Endpoint { return nil },
 			CheckNotMoved: func(context.Context) error { return nil },
-			Fence:         new(control.Fence),
+			Fence:         new(controlapi.Fence),
 		}}
 		// This registration stands for that of the process that was killed.
 		if m.control, err = controller.Start(t.Context(), local, controller.Config{}); err != nil {

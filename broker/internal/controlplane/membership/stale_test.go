@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -30,7 +30,7 @@ func TestRegistrationThatTimedOutIsCompleted(t *testing.T) {
 	}
 	want, err := session.Born(t.Context(), path)
 	brokertest.Must(t, err)
-	if got := brokertest.Part[*control.Fence](b.Broker).BrokerEpoch(); got != want {
+	if got := brokertest.Part[*controlapi.Fence](b.Broker).BrokerEpoch(); got != want {
 		t.Errorf("the broker epoch is %d, want %d", got, want)
 	}
 }

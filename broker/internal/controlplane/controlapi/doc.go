@@ -1,4 +1,4 @@
-// Package control serves the requests that the controller of a cluster sends to its brokers: LeaderAndIsr,
+// Package controlapi serves the requests that the controller of a cluster sends to its brokers: LeaderAndIsr,
 // StopReplica and UpdateMetadata.
 //
 // A request locks the topics that it names, passes the Fence, and is then applied by the replica manager. Because the
@@ -10,4 +10,4 @@
 //   - Fence.mu: held over nothing that blocks
 //
 // The package starts no goroutines.
-package control
+package controlapi

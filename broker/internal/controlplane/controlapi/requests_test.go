@@ -1,4 +1,4 @@
-package control_test
+package controlapi_test
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -78,7 +78,7 @@ func TestLiveBrokers(t *testing.T) {
 func TestStaleRequests(t *testing.T) {
 	b := brokertest.StartControlled(t, broker.Config{}, t.TempDir())
 	o := b.Dial().AsController()
-	brokertest.Part[*control.Fence](b).SetBrokerEpoch(100)
+	brokertest.Part[*controlapi.Fence](b).SetBrokerEpoch(100)
 	kafkatest.WantCode(t, "first", o.LeaderAndISR(7, "a", [16]byte{1}, kafkatest.SoleReplica(0, 0, 3)), nil)
 	for _, tc := range []struct {
 		epoch       int32

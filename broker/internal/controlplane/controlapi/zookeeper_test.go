@@ -1,4 +1,4 @@
-package control_test
+package controlapi_test
 
 import (
 	"errors"
@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/controlplane/control"
+	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
@@ -21,7 +21,7 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 	b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
 	errGone := errors.New("unreachable")
 	b.Controller().Resign()
-	brokertest.Part[*control.Fence](b.Broker).SetControllerEpoch(0)
+	brokertest.Part[*controlapi.Fence](b.Broker).SetControllerEpoch(0)
 	give := func(r kmsg.Request) wire.Reply {
 		return b.Handle(t.Context(), &wire.Request{Key: r.Key(), Version: r.GetVersion(), Body: r, Conn: &wire.ConnInfo{}, Wake: func() {}})
 	}
@@ -62,7 +62,7 @@ func TestRequestsWithoutZooKeeper(t *testing.T) {
 func TestNewTopicGetsItsSettingsAlthoughTheMetadataLags(t *testing.T) {
 	b := brokertest.StartPaused(t, broker.Config{}, t.TempDir())
 	b.Controller().Resign()
-	brokertest.Part[*control.Fence](b.Broker).SetControllerEpoch(0)
+	brokertest.Part[*controlapi.Fence](b.Broker).SetControllerEpoch(0)
 	b.Session.Intercept(func(c brokertest.Call) error {
 		if c.Method == "Sync" {
 			b.StoreConfig(meta.TopicConfigPath("new"), map[string]string{"cleanup.policy": "compact"})
