@@ -9,7 +9,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/coordinator/groups/groupconfig"
+	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/sharedtree"

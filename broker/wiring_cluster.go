@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/controlplane/topics"
-	"gregor/broker/internal/coordinator/groups/groupconfig"
+	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/sharedtree"
 	"gregor/broker/internal/core/testhook"

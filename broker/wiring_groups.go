@@ -5,19 +5,19 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/core/testhook"
 )
 
 // coordinators are those of groups and of transactions.
 type coordinators struct {
-	consumerGroups *groups.Coordinator
+	consumerGroups *groupcoord.Coordinator
 	txns           *transactions.Coordinator
 }
 
 func (b *Broker) coordinatorTopics() []controller.NewTopic {
-	return []controller.NewTopic{groups.Topic(b.conf), transactions.Topic(b.conf)}
+	return []controller.NewTopic{groupcoord.Topic(b.conf), transactions.Topic(b.conf)}
 }
 
 func (b *Broker) startCoordinators(ctx context.Context, s *services) {
@@ -29,9 +29,9 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) {
 		DiskAlarm:           s.diskAlarm,
 		AllocateProducerIDs: b.control.AllocateProducerIDs,
 	})
-	var shareState groups.ShareState = s.shareStateClient
+	var shareState groupcoord.ShareState = s.shareStateClient
 	testhook.Visit(ctx, &shareState)
-	consumerGroups := groups.New(groups.Config{
+	consumerGroups := groupcoord.New(groupcoord.Config{
 		Config:       s.runtime,
 		Settings:     b.conf,
 		GroupConfig:  s.groupConfig,

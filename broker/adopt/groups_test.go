@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groups/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groups/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
 	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/log"
 	"gregor/log/batch"

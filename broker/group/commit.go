@@ -3,7 +3,7 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groups/progress"
+	"gregor/broker/internal/coordinator/groupcoord/progress"
 )
 
 // entry is the offset of one partition.

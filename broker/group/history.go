@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groups/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // History returns the record of the group's rebalances, for the broker's own use. It is in the Store so that it

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groups/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // Versions that are written. Readers outside choke on version 4 of offsets, which has the topic's id.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groups/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // Delete removes an empty group with its offsets (DeleteGroups). The answer's Err says why not.

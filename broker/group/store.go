@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groups/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // Store is the part of a group that does not depend on its protocol: the committed offsets, those of open

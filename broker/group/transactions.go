@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groups/progress"
+	"gregor/broker/internal/coordinator/groupcoord/progress"
 )
 
 // Offsets that are committed in a transaction (KIP-98, KIP-447). They are in the log at once, as a transactional batch, and count when the

@@ -14,7 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
@@ -38,7 +38,7 @@ func TestOneMakesTheTopic(t *testing.T) {
 			}
 		}
 		conf := coordinator.Config{Catalog: replica.NewCatalog(), CreateTopic: slowFailure}
-		runtime := groups.New(groups.Config{Config: conf, Settings: new(config.Server)})
+		runtime := groupcoord.New(groupcoord.Config{Config: conf, Settings: new(config.Server)})
 		began := time.Now()
 		first, leave := context.WithCancel(t.Context())
 		gone := make(chan error)

@@ -13,7 +13,7 @@
 //
 //   - the slot of a transactional id, held over the appends of its records, batches, offsets and markers
 //   - the replica.Verifications of a partition
-//   - the locks of package groups
+//   - the locks of package groupcoord
 //   - markerQueue.mu, under which the catalog is read
 //
 // clientTable.mu is a leaf. producerIDs.mu is independent of these, and is held while the controller allocates a block.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
@@ -62,7 +62,7 @@ type Parts struct {
 	// SearchedBytes counts what searches read.
 	SearchedBytes *atomic.Int64
 
-	Groups       *groups.Coordinator
+	Groups       *groupcoord.Coordinator
 	Transactions *transactions.Coordinator
 }
 

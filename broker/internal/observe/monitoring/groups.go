@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/coordinator/groups"
-	"gregor/broker/internal/coordinator/groups/lag"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 )
 
 // lagTimeout bounds the time that a scrape spends on lag. Prometheus gives up on a scrape after 10 seconds by default.
@@ -38,7 +38,7 @@ func readGroups(ctx context.Context, src *Sources, meter *lag.Meter) groupReport
 	defer cancel()
 	shared := readShareOffsets(ctx, src)
 	var all []groupSummary
-	src.Groups(func(g groups.Summary, offsets groups.Offsets) {
+	src.Groups(func(g groupcoord.Summary, offsets groupcoord.Offsets) {
 		s := groupSummary{id: g.ID, state: g.State, members: g.Members, offsets: shared[g.ID]}
 		for at, committed := range offsets {
 			t := src.Catalog.ByName(at.Topic)

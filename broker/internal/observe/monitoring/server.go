@@ -17,8 +17,8 @@ import (
 
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/controlplane/clustertime"
-	"gregor/broker/internal/coordinator/groups"
-	"gregor/broker/internal/coordinator/groups/lag"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/observe/headerlimit"
@@ -84,9 +84,9 @@ type Sources struct {
 	// SearchedBytes counts what lookups by key have read.
 	SearchedBytes func() int64
 	// Groups visits the groups that this broker coordinates, each under its lock.
-	Groups func(visit func(groups.Summary, groups.Offsets))
+	Groups func(visit func(groupcoord.Summary, groupcoord.Offsets))
 	// ShareOffsets returns the start offsets of the share groups among them.
-	ShareOffsets func(context.Context) []groups.ShareOffset
+	ShareOffsets func(context.Context) []groupcoord.ShareOffset
 	// Loading returns the number of partitions that the coordinators have not loaded yet.
 	Loading func() int
 }

@@ -3,7 +3,7 @@ package brokertest
 import (
 	"testing"
 
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/transactions"
 	"gregor/broker/internal/testkit/kafkatest"
 )
@@ -33,7 +33,7 @@ func (b *Broker) LastStable(topic string, partition int32) int64 {
 }
 
 // Groups returns the group coordinator.
-func (b *Broker) Groups() *groups.Coordinator { return Part[*groups.Coordinator](b) }
+func (b *Broker) Groups() *groupcoord.Coordinator { return Part[*groupcoord.Coordinator](b) }
 
 // Transactions returns the transaction coordinator.
 func (b *Broker) Transactions() *transactions.Coordinator { return Part[*transactions.Coordinator](b) }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/replication/replica"
@@ -197,7 +197,7 @@ func TestHangingCoordinatorIsNamed(t *testing.T) {
 	f.commit("g", "t", 4)
 	locked, release := make(chan struct{}), make(chan struct{})
 	defer close(release)
-	go brokertest.Part[*groups.Coordinator](cluster.Brokers[1]).View("g", func(groups.View) {
+	go brokertest.Part[*groupcoord.Coordinator](cluster.Brokers[1]).View("g", func(groupcoord.View) {
 		close(locked)
 		<-release
 	})

@@ -3,7 +3,7 @@ package groupexplain
 import (
 	"context"
 
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/groupview"
@@ -32,7 +32,7 @@ const (
 
 // Config is what the answers read. All fields are required.
 type Config struct {
-	Groups  *groups.Coordinator
+	Groups  *groupcoord.Coordinator
 	Catalog *replica.Catalog
 	Source  *groupview.Source
 }

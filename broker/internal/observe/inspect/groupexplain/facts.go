@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groups"
-	"gregor/broker/internal/coordinator/groups/progress"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/progress"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
@@ -24,9 +24,9 @@ const maxLookups = 1000
 
 // facts are all that an explanation is made from. Judging them and putting them into words needs no I/O.
 type facts struct {
-	groups.Activity
+	groupcoord.Activity
 	view    groupview.Group // without hidden topics
-	commits map[group.Partition]groups.Commit
+	commits map[group.Partition]groupcoord.Commit
 	// assigned has the ids of the members that have partitions, hidden or not.
 	assigned    map[string]bool
 	mayDescribe func(topic string) bool
@@ -60,7 +60,7 @@ func (c Config) read(ctx context.Context, caller relay.Caller, id string) (*fact
 		view: view, silent: view.Silent, assigned: make(map[string]bool),
 		mayDescribe: func(topic string) bool { return req.May(api.Describe, api.Topic(topic)) },
 	}
-	if err := c.Groups.View(id, func(v groups.View) {
+	if err := c.Groups.View(id, func(v groupcoord.View) {
 		f.Activity, f.commits = v.Activity(), maps.Collect(v.Commits)
 		members, _ := v.Members()
 		for _, m := range members {

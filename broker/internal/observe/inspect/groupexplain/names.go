@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/internal/coordinator/groups/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 	"gregor/broker/internal/core/prose"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/coordinator/groups/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 	"gregor/broker/internal/core/prose"
 )
 

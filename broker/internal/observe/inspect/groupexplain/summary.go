@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/broker/internal/coordinator/groups"
-	"gregor/broker/internal/coordinator/groups/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 	"gregor/broker/internal/core/prose"
 )
 
@@ -101,7 +101,7 @@ func tally(consumers []Consumer) string {
 }
 
 // frequency returns a warning if the group rebalances often, and otherwise nothing.
-func frequency(a *groups.Activity) string {
+func frequency(a *groupcoord.Activity) string {
 	all, recent := a.History.Rebalances, 0
 	for i := range all {
 		if a.At.Timer-all[i].Began.Timer <= frequentWithin && !isSecondRound(all, i) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/coordinator/groups"
-	"gregor/broker/internal/coordinator/groups/lag"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 )
@@ -53,7 +53,7 @@ type suspect struct {
 func (c Config) suspects(ctx context.Context, req api.Request) []suspect {
 	var suspects, owners []suspect // owners has the group of each reading
 	var readings []lag.Reading
-	c.Groups.ViewAll(func(v groups.View) {
+	c.Groups.ViewAll(func(v groupcoord.View) {
 		if !req.May(api.Describe, api.Group(v.ID())) {
 			return
 		}
@@ -86,14 +86,14 @@ func (c Config) suspects(ctx context.Context, req api.Request) []suspect {
 	return slices.Compact(suspects)
 }
 
-func isRebalancingLong(a *groups.Activity) bool {
+func isRebalancingLong(a *groupcoord.Activity) bool {
 	r := a.History.Current()
 	return r != nil && a.At.Timer-r.Began.Timer >= longRebalance
 }
 
-func isUnsettled(a *groups.Activity) bool { return isRebalancingLong(a) || frequency(a) != "" }
+func isUnsettled(a *groupcoord.Activity) bool { return isRebalancingLong(a) || frequency(a) != "" }
 
-func hasSilentMember(a *groups.Activity) bool {
+func hasSilentMember(a *groupcoord.Activity) bool {
 	for i := range a.Members {
 		if isSilent(&a.Members[i]) {
 			return true

@@ -10,9 +10,9 @@ import (
 	"unicode/utf8"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groups"
-	"gregor/broker/internal/coordinator/groups/progress"
-	"gregor/broker/internal/coordinator/groups/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/progress"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/observe/inspect/txnview"
 )
@@ -37,7 +37,7 @@ func consumer(lag int64, age, still time.Duration, changes ...func(*facts)) *fac
 		Topic: "orders", Offset: new(int64(6000)), Start: new(int64), End: new(6000 + lag), Members: []string{"m"},
 		Lag: groupview.Lag{Records: &lag, Millis: new(age.Milliseconds())},
 	}}
-	f.commits = map[group.Partition]groups.Commit{orders: {
+	f.commits = map[group.Partition]groupcoord.Commit{orders: {
 		Point:   progress.Point{Offset: 6000, At: ago(still).Wall},
 		Tracker: progress.Tracker{Moved: ago(still).Wall, Base: progress.Point{At: ago(still + time.Minute).Wall}},
 	}}
@@ -121,7 +121,7 @@ func TestHostileValuesStayText(t *testing.T) {
 	f := consumer(9, time.Hour, time.Hour)
 	f.Members[0].ClientID, f.Members[0].InstanceID = hostile, hostile
 	f.History.Cause(ago(time.Second), rebalancelog.ByClient(rebalancelog.Left, f.Members[0].Member, &hostile))
-	f.commits[orders] = groups.Commit{
+	f.commits[orders] = groupcoord.Commit{
 		Point: progress.Point{At: math.MaxInt64}, Tracker: progress.Tracker{Moved: math.MinInt64},
 	}
 	e := f.explanation()

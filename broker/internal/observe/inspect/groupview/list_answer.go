@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/observe/inspect/history"
 	"gregor/broker/internal/observe/inspect/listing"
@@ -55,7 +55,7 @@ func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, ma
 	topic := s.config.Catalog.ByName(q.Topic)
 	sampled, ranks := s.sampleToSortBy(), make([]rank, 0, len(s.lastSample.Load().groups))
 	spans := make(map[int]span) // by index in ranks
-	unavailable := s.config.Groups.ViewAll(func(view groups.View) {
+	unavailable := s.config.Groups.ViewAll(func(view groupcoord.View) {
 		g := view.Summary()
 		if q.Type != "" && g.Type != q.Type || q.State != "" && !strings.EqualFold(g.State, q.State) ||
 			q.Topic != "" && !uses(view, g, topic) || !req.May(api.Describe, api.Group(g.ID)) {
@@ -84,7 +84,7 @@ func (s *Source) rank(ctx context.Context, req api.Request, q Query) ([]rank, ma
 }
 
 // uses reports whether a group has an offset or an assignment in a topic, which may be nil.
-func uses(view groups.View, g groups.Summary, t *replica.Topic) bool {
+func uses(view groupcoord.View, g groupcoord.Summary, t *replica.Topic) bool {
 	if t == nil {
 		return false
 	}
@@ -102,7 +102,7 @@ func uses(view groups.View, g groups.Summary, t *replica.Topic) bool {
 }
 
 // assignedTopics returns the topics in the assignments of a group, with repetitions.
-func assignedTopics(view groups.View) (topics []string) {
+func assignedTopics(view groupcoord.View) (topics []string) {
 	members, _ := view.Members()
 	for _, m := range members {
 		for _, a := range m.Assignment {
@@ -119,9 +119,9 @@ func (s *Source) rows(ctx context.Context, req api.Request, ranks []rank, record
 	v := s.newSurvey(req)
 	rows, spans := make([]rankedRow, len(ranks)), make([]span, len(ranks))
 	for i, r := range ranks {
-		g := groups.Summary{Type: r.Type, State: "Dead"} // if it has gone since it was ranked
+		g := groupcoord.Summary{Type: r.Type, State: "Dead"} // if it has gone since it was ranked
 		var assigned []string
-		s.config.Groups.View(string(r.ID), func(view groups.View) {
+		s.config.Groups.View(string(r.ID), func(view groupcoord.View) {
 			g, spans[i], assigned = view.Summary(), v.add(view), assignedTopics(view)
 		})
 		g.ID = ""

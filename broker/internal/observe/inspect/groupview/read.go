@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
@@ -90,8 +90,8 @@ func (p Partition) Deleted() bool { return p.Offset != nil && p.Start != nil && 
 func (s *Source) Read(ctx context.Context, req api.Request, id string) (Group, error) {
 	v := s.newSurvey(req)
 	var g Group
-	var members []groups.Member
-	err := s.view(req, id, func(view groups.View) {
+	var members []groupcoord.Member
+	err := s.view(req, id, func(view groupcoord.View) {
 		v.add(view)
 		g.Summary = s.summary(view.Summary())
 		members, g.Assignor = view.Members()
@@ -113,7 +113,7 @@ func (s *Source) Read(ctx context.Context, req api.Request, id string) (Group, e
 	return g, nil
 }
 
-func (s *Source) summary(g groups.Summary) Summary {
+func (s *Source) summary(g groupcoord.Summary) Summary {
 	return Summary{
 		ID: g.ID, Type: g.Type, State: g.State, Protocol: g.ProtocolType, MemberCount: g.Members,
 		Coordinator: s.config.Cluster.Snapshot().Self,
@@ -125,7 +125,7 @@ func comparePartitions(a, b Partition) int {
 }
 
 // view calls visit with a locked group, if the sender of req may describe it and this broker coordinates it.
-func (s *Source) view(req api.Request, id string, visit func(groups.View)) error {
+func (s *Source) view(req api.Request, id string, visit func(groupcoord.View)) error {
 	if err := req.Check(api.Describe, api.Group(id)); err != nil {
 		return err
 	}
@@ -148,10 +148,10 @@ func notFound(id string) error {
 }
 
 // hostOf returns a member's address without the slash that Java puts before it.
-func hostOf(m groups.Member) string { return strings.TrimPrefix(m.Host, "/") }
+func hostOf(m groupcoord.Member) string { return strings.TrimPrefix(m.Host, "/") }
 
 // visibleMembers leaves hidden topics out of the assignments.
-func (v *survey) visibleMembers(members []groups.Member) []Member {
+func (v *survey) visibleMembers(members []groupcoord.Member) []Member {
 	out := make([]Member, len(members))
 	for i, m := range members {
 		out[i] = Member{m.ID, m.InstanceID, m.ClientID, hostOf(m), []Assignment{}}

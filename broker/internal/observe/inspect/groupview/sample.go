@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/coordinator/groups"
-	"gregor/broker/internal/coordinator/groups/lag"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/observe/inspect/history"
 )
 
@@ -34,7 +34,7 @@ func (s *Source) Lags(ctx context.Context) []history.Lag {
 	v, last := s.surveyOf(func(string) bool { return true }), s.lastSample.Load()
 	v.readings, v.notes = make([]lag.Reading, 0, last.offsets), make([]note, 0, last.offsets)
 	lags, spans := make([]history.Lag, 0, len(last.groups)), make([]span, 0, len(last.groups))
-	s.config.Groups.ViewAll(func(g groups.View) {
+	s.config.Groups.ViewAll(func(g groupcoord.View) {
 		lags, spans = append(lags, history.Lag{Group: g.ID()}), append(spans, v.add(g))
 	})
 	v.measure(ctx, samplePatience)

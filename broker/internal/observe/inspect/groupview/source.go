@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/internal/coordinator/groups"
-	"gregor/broker/internal/coordinator/groups/lag"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
@@ -20,7 +20,7 @@ const peerTimeout = 400 * time.Millisecond
 
 // Config is what a Source needs. All fields are required.
 type Config struct {
-	Groups  *groups.Coordinator
+	Groups  *groupcoord.Coordinator
 	Catalog *replica.Catalog
 	Cluster *cluster.Cache
 	// Peers reaches the leaders of partitions. It must not be shared with replication or the coordinators.
@@ -93,7 +93,7 @@ func (v *survey) topic(name string) *replica.Topic {
 }
 
 // add takes the offsets of a group.
-func (v *survey) add(g groups.View) span {
+func (v *survey) add(g groupcoord.View) span {
 	s := span{from: len(v.readings)}
 	var t *replica.Topic
 	for at, o := range g.Offsets {

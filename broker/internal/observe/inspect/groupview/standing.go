@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groups"
+	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
@@ -32,8 +32,8 @@ func (g standing) offset(topic string, partition int32) int64 {
 func (s *Source) standing(ctx context.Context, req api.Request, id rawID) (standing, error) {
 	v := s.newSurvey(req)
 	var g standing
-	var members []groups.Member
-	err := s.view(req, string(id), func(view groups.View) {
+	var members []groupcoord.Member
+	err := s.view(req, string(id), func(view groupcoord.View) {
 		v.add(view)
 		g.Type = view.Summary().Type
 		members, _ = view.Members()

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/coordinator/groups/groupconfig"
+	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"

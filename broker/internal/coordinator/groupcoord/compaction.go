@@ -1,0 +1,107 @@
+package groupcoord
+
+import (
+	"context"
+	"fmt"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/replication/replica"
+)
+
+// The log cleaner compacts __consumer_offsets like any topic, but not its active segment of up to 100 MiB, which every
+// start would have to read for just a few groups. So when a partition has grown well beyond its live records, the
+// coordinator appends them again and, once they are committed, moves the log start up to them. That keeps the next load
+// short even before the segments below are deleted. Followers copy the rewrite and adopt the leader's log start.
+//
+// Every suffix of the log that includes such a rewrite yields the same groups, so it does no harm if a crash loses the
+// new log start. A partition with records of streams groups, transactions or newer versions is left alone.
+
+const (
+	// compactMin is the least growth that is worth a rewrite, in bytes.
+	compactMin = 16 << 20
+	// compactRatio is how large a partition may grow, as a multiple of its live bytes.
+	compactRatio = 3
+	// compactBatch is the approximate size of the batches of a rewrite, in bytes.
+	compactBatch = 64 << 10
+)
+
+func (p *shard) requestCompaction() {
+	if p.foreign.Load() || p.grown.Load() < compactMin || !p.compacting.CompareAndSwap(false, true) {
+		return
+	}
+	// Each shard has its own goroutine, because the wait for a partition's followers can be long.
+	p.c.Go(func(ctx context.Context) {
+		defer p.compacting.Store(false)
+		if err := p.compact(ctx); err != nil && !coordinator.HasMoved(err) {
+			p.c.config.Logger.Warn("partition of "+replica.OffsetsTopic+" was not compacted",
+				"partition", p.Partition.Index, "error", err)
+		}
+	})
+}
+
+// compact rewrites the live records and moves the log start to them.
+func (p *shard) compact(ctx context.Context) error {
+	if p.Err() != nil {
+		return nil // groups that are not loaded yet would be lost; a later append asks again
+	}
+	l := p.Partition.Log
+	start, size := l.EndOffset(), int64(0)
+	for _, s := range p.Slots() {
+		n, err := p.rewrite(s)
+		if err != nil {
+			return err
+		}
+		size += n
+	}
+	if p.foreign.Load() {
+		return nil // a transaction began meanwhile, and its offsets were not rewritten
+	}
+	// The rewrite leaves out what has a tombstone in flight, so those must be committed too.
+	if !p.AwaitCommitted(l.EndOffset(), func() bool { return ctx.Err() != nil }) {
+		return l.Err()
+	}
+	if err := l.Flush(); err != nil { // flush.messages may be above 1
+		return err
+	}
+	if err := l.AdvanceStart(start); err != nil {
+		return err
+	}
+	p.grown.Store(size)
+	p.compactAt.Store(max(compactMin, compactRatio*size))
+	return nil
+}
+
+// rewrite appends a group's records again. It returns their size. The group stays locked, so that no newer record
+// can come before them in the log.
+func (p *shard) rewrite(s *slot) (size int64, err error) {
+	if !s.Acquire() {
+		return 0, nil
+	}
+	defer s.Release()
+	if p.foreign.Load() { // the rewritten offsets would override those that a transaction has yet to commit
+		return 0, nil
+	}
+	if s.Machine().failedSeq != 0 {
+		return 0, fmt.Errorf("a write of group %q has just failed", s.Key) // its memory is not what the log says
+	}
+	var records []group.Record
+	pending := 0
+	flush := func() {
+		if err != nil || len(records) == 0 {
+			return
+		}
+		if _, err = p.appendRecords(records); err == nil {
+			size += int64(pending)
+		}
+		records, pending = records[:0], 0
+	}
+	for r := range s.Machine().snapshot {
+		records = append(records, r)
+		if pending += len(r.Key) + len(r.Value); pending >= compactBatch {
+			flush()
+		}
+	}
+	flush()
+	return size, err
+}

@@ -1,0 +1,164 @@
+package groupcoord
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/group"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
+	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/replication/replica"
+)
+
+// Config is what a Coordinator needs.
+type Config struct {
+	coordinator.Config
+	// Settings are those at the start. The coordinator uses none that can change at run time.
+	Settings     *config.Server
+	GroupConfig  *groupconfig.Source
+	Cluster      *cluster.Cache
+	Transactions *transactions.Coordinator
+
+	ShareState ShareState
+	// Peers reaches the leaders of partitions, for the lag of share groups.
+	Peers cluster.Client
+	// LoadTopics reads topics from the metadata, and leaves out those that do not exist.
+	LoadTopics func(ctx context.Context, names ...string) ([]controller.Topic, error)
+}
+
+// Coordinator is a broker's group coordinator.
+type Coordinator struct {
+	*coordinator.Runtime[*shard]
+	config Config
+	limits group.Config
+	topics *topicCache
+	resets resetFilter
+
+	resolvers chan struct{} // has an element for each running match of regular expressions
+}
+
+// New returns a coordinator that is not started yet.
+func New(conf Config) *Coordinator {
+	c := &Coordinator{
+		config:    conf,
+		limits:    groupConfig(conf.Settings),
+		topics:    newTopicCache(conf.Catalog, conf.Cluster),
+		resolvers: make(chan struct{}, maxResolvers),
+	}
+	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings), c.newShard)
+	return c
+}
+
+func groupConfig(s *config.Server) group.Config {
+	return group.Config{
+		MinSession:   s.GroupMinSession,
+		MaxSession:   s.GroupMaxSession,
+		InitialDelay: s.GroupInitialDelay,
+		MaxSize:      int(s.GroupMaxSize),
+		Retention:    s.OffsetsRetention,
+	}
+}
+
+// Topic returns the definition of __consumer_offsets, which is the same as Kafka's.
+func Topic(s *config.Server) controller.NewTopic {
+	return controller.NewTopic{
+		Name:        replica.OffsetsTopic,
+		Partitions:  s.OffsetsTopicPartitions,
+		Replication: s.OffsetsTopicReplication,
+		Config: map[string]*string{
+			"cleanup.policy":   new("compact"),
+			"compression.type": new("producer"),
+			"segment.bytes":    new(strconv.Itoa(int(s.OffsetsTopicSegmentBytes))),
+		},
+	}
+}
+
+// Start begins to load the stored groups.
+func (c *Coordinator) Start() {
+	c.Runtime.Start()
+	c.Go(c.runExpiry)
+}
+
+// Routes returns the requests that the coordinator serves.
+func (c *Coordinator) Routes() []api.Route {
+	return []api.Route{
+		{Key: kmsg.JoinGroup, MaxVersion: 9, Handle: c.handleJoinGroup},
+		{Key: kmsg.SyncGroup, MaxVersion: 5, Handle: c.handleSyncGroup},
+		{Key: kmsg.Heartbeat, MaxVersion: 4, Handle: c.handleHeartbeat},
+		{Key: kmsg.LeaveGroup, MaxVersion: 5, Handle: c.handleLeaveGroup},
+		{Key: kmsg.ConsumerGroupHeartbeat, MaxVersion: 1, Handle: c.handleConsumerHeartbeat},
+		{Key: kmsg.ConsumerGroupDescribe, MaxVersion: 1, Handle: api.Respond(c.handleConsumerDescribe)},
+		{Key: kmsg.ShareGroupHeartbeat, MinVersion: 1, MaxVersion: 1, Handle: c.handleShareHeartbeat},
+		{Key: kmsg.ShareGroupDescribe, MinVersion: 1, MaxVersion: 1, Handle: api.Respond(c.handleShareDescribe)},
+		{Key: kmsg.DescribeShareGroupOffsets, MaxVersion: 1, Handle: api.Respond(c.handleDescribeShareOffsets)},
+		{Key: kmsg.AlterShareGroupOffsets, MaxVersion: 0, Handle: c.handleAlterShareOffsets},
+		{Key: kmsg.DeleteShareGroupOffsets, MaxVersion: 0, Handle: c.handleDeleteShareOffsets},
+		{Key: kmsg.OffsetCommit, MaxVersion: 10, Handle: c.handleOffsetCommit},
+		{Key: kmsg.TxnOffsetCommit, MaxVersion: 6, Handle: c.handleTxnOffsetCommit},
+		{Key: kmsg.OffsetFetch, MaxVersion: 10, Handle: api.Respond(c.handleOffsetFetch)},
+		{Key: kmsg.OffsetDelete, MaxVersion: 0, Handle: c.handleOffsetDelete},
+		{Key: kmsg.DescribeGroups, MaxVersion: 6, Handle: api.Respond(c.handleDescribe)},
+		{Key: kmsg.ListGroups, MaxVersion: 5, Handle: api.Respond(c.handleList)},
+		{Key: kmsg.DeleteGroups, MaxVersion: 3, Handle: c.handleDelete},
+	}
+}
+
+// Observer returns the runtime's observer, extended to follow the topics that groups use.
+func (c *Coordinator) Observer() replica.Observer {
+	o := c.Runtime.Observer()
+	o.PartitionsChanged = c.topics.invalidate
+	dropShards := o.TopicRemoved
+	o.TopicRemoved = func(t *replica.Topic, deleted bool) {
+		dropShards(t, deleted)
+		c.topics.invalidate(t)
+		if deleted {
+			c.removeTopic(t)
+		}
+	}
+	return o
+}
+
+func (c *Coordinator) removeTopic(t *replica.Topic) {
+	for _, p := range c.Shards() {
+		for _, s := range p.Slots() {
+			s.Event(func(m *machine, at group.Instant) group.Effects { return m.removeTopic(at, t) })
+		}
+	}
+}
+
+// runExpiry expires offsets until ctx ends.
+func (c *Coordinator) runExpiry(ctx context.Context) {
+	ticker := time.NewTicker(c.config.Settings.OffsetsRetentionCheck)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			c.expire()
+		}
+	}
+}
+
+func (c *Coordinator) expire() {
+	c.resets.prune(time.Now())
+	for _, p := range c.Shards() {
+		if p.Err() != nil {
+			continue
+		}
+		for _, s := range p.Slots() {
+			s.Event(func(m *machine, at group.Instant) group.Effects {
+				at.Wall = c.config.Earliest().UnixMilli()
+				return m.Expire(at)
+			})
+		}
+	}
+}

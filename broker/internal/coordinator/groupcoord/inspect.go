@@ -1,0 +1,45 @@
+package groupcoord
+
+import (
+	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/progress"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+)
+
+// Activity is a copy of what the coordinator knows about the heartbeats and rebalances of a group.
+type Activity struct {
+	rebalancelog.Status
+	History rebalancelog.Log
+
+	// At is when the copy was made, and Loaded is when the coordinator began to serve the group's partition.
+	At, Loaded group.Instant
+}
+
+// Activity returns the group's heartbeats and rebalances.
+func (v View) Activity() Activity {
+	m, at := v.m, v.m.shard.Now()
+	a := Activity{History: m.History().Clone(), At: at, Loaded: m.shard.loadedAt}
+	if m.modern != nil {
+		a.Status = m.modern.Status(at)
+	} else {
+		a.Status = m.classic.Status(at)
+	}
+	return a
+}
+
+// Commit is the committed offset of a partition, and how it has moved.
+type Commit struct {
+	progress.Point
+	progress.Tracker
+	// InTransaction says that an open transaction has committed another offset.
+	InTransaction bool
+}
+
+// Commits yields the committed offsets with their progress.
+func (v View) Commits(yield func(group.Partition, Commit) bool) {
+	for p, o := range v.m.AllCommitted {
+		if !yield(p, Commit{progress.Point{Offset: o.Offset, At: o.Committed}, v.m.Progress(p), v.m.Unstable(p)}) {
+			return
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package groupcoord
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/coordinator"
+	"gregor/log"
+	"gregor/log/batch"
+)
+
+// shard is one partition of __consumer_offsets with its groups.
+type shard struct {
+	*coordinator.Shard[*machine, group.Instant, group.Effects]
+	c *Coordinator
+
+	loadedAt group.Instant // set before the shard serves requests
+
+	foreign    atomic.Bool  // the log has records that compact cannot rewrite
+	grown      atomic.Int64 // bytes appended since the last compaction began
+	compactAt  atomic.Int64 // the value of grown that makes the next one worthwhile
+	compacting atomic.Bool
+
+	openMu sync.Mutex
+	open   openTxns
+}
+
+type slot = coordinator.Slot[*machine, group.Instant, group.Effects]
+
+// receiver is implemented by every group.Waiter of this package. receive is called once and must not block.
+type receiver interface {
+	receive(group.Reply)
+}
+
+func (c *Coordinator) newShard(l *coordinator.Log) *shard {
+	p := &shard{c: c, open: make(openTxns)}
+	p.Shard = coordinator.NewShard(l, p.newMachine, p.apply)
+	p.loadedAt = p.Now() // for an empty partition, which is not loaded
+	return p
+}
+
+// Unload implements coordinator.Loadable.
+func (p *shard) Unload() {
+	p.Shard.Unload()
+	// The lock also waits for a marker that is being appended, so that the next load finds it.
+	p.openMu.Lock()
+	defer p.openMu.Unlock()
+	clear(p.open)
+}
+
+// apply delivers the replies of an event and starts its writes. The slot is locked.
+func (p *shard) apply(s *slot, e group.Effects) {
+	p.c.logChanges(s.Key, &e)
+	for _, r := range e.Replies {
+		r.To.(receiver).receive(r)
+	}
+	for _, w := range e.Writes {
+		appended, err := p.appendUnlessBlocked(s.Machine(), w)
+		if err != nil {
+			s.Machine().appendFailed(w.Seq)
+		}
+		p.Track(s, w.Seq, appended, err)
+	}
+}
+
+func (p *shard) appendUnlessBlocked(m *machine, w group.Write) (log.Appended, error) {
+	if m.blocked {
+		return log.Appended{}, kerr.CoordinatorNotAvailable
+	}
+	appended, err := p.appendWrite(m.ID(), w)
+	if err != nil && !coordinator.HasMoved(err) {
+		p.c.config.Logger.Warn("group could not be stored",
+			"group", m.ID(), "partition", p.Partition.Index, "error", err)
+	}
+	return appended, err
+}
+
+// appendWrite appends a write of the group id, as part of a transaction if it has a producer.
+func (p *shard) appendWrite(id string, w group.Write) (a log.Appended, err error) {
+	if w.Producer == nil {
+		return p.appendRecords(w.Records)
+	}
+	p.foreign.Store(true)
+	sender := &batch.Producer{ID: w.Producer.ID, Epoch: w.Producer.Epoch} // sequence 0, as in Kafka
+	options := batch.Options{Codec: p.codec(), Producer: sender, Transactional: true}
+	if a, _, err = coordinator.Append(p.Log, options, w.Records); err != nil {
+		return a, err
+	}
+	p.openMu.Lock()
+	defer p.openMu.Unlock()
+	p.open.add(sender.ID, id)
+	return a, nil
+}
+
+// appendRecords appends one batch outside any transaction.
+func (p *shard) appendRecords(records []group.Record) (log.Appended, error) {
+	a, size, err := coordinator.Append(p.Log, batch.Options{Codec: p.codec()}, records)
+	if err == nil && p.grown.Add(int64(size)) > p.compactAt.Load() {
+		p.requestCompaction()
+	}
+	return a, err
+}
+
+func (p *shard) codec() batch.Codec { return batch.Codec(p.c.config.Settings.OffsetsTopicCodec) }

@@ -1,0 +1,121 @@
+package groupcoord
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/sharegroup"
+	"gregor/broker/internal/core/kafkaerr"
+)
+
+// shareGroup is a share group (KIP-932) as a modernGroup.
+type shareGroup struct {
+	*sharegroup.Group
+	id    string
+	shard *shard
+	call  *shareCall // the newest one
+}
+
+// shareEnvironment implements sharegroup.Environment.
+type shareEnvironment struct {
+	*topicCache
+	source *groupconfig.Source
+	store  *group.Store
+}
+
+func (e shareEnvironment) Settings() *config.ShareGroup { return e.source.Share(e.store.ID()) }
+func (e shareEnvironment) History() *rebalancelog.Log   { return e.store.History() }
+
+func (m *machine) newShareGroup() *shareGroup {
+	c, id := m.shard.c, m.ID()
+	env := shareEnvironment{c.topics, c.config.GroupConfig, m.Store}
+	return &shareGroup{Group: sharegroup.New(id, env), id: id, shard: m.shard}
+}
+
+// share returns the machine's share group, or nil.
+func (m *machine) share() *shareGroup {
+	g, _ := m.modern.(*shareGroup)
+	return g
+}
+
+// shareEvent runs event on the share group, or on a new one if create is set and the id is not in use. Unlike a
+// consumer group, a share group never replaces an empty classic group, whose offsets would be of no use to it.
+func (m *machine) shareEvent(create bool, event func(*shareGroup) group.Effects) (group.Effects, error) {
+	if err := m.prepare(); err != nil {
+		return group.Effects{}, kafkaerr.New(err, "")
+	}
+	switch g := m.share(); {
+	case g != nil:
+		return m.update(event(g)), nil
+	case m.classic == nil || m.classic.State() != group.Dead:
+		return group.Effects{}, notShareGroup(m.ID())
+	case !create:
+		return group.Effects{}, groupNotFound(m.ID())
+	}
+	// When Kafka replays an offset, it creates a classic group that outlives the offset's tombstone, and then fails on
+	// the records of a share group of that id. So the tombstone of a classic group comes first.
+	g, tombstone := m.newShareGroup(), m.classic.Record()
+	return m.become(g, []group.Record{tombstone}, event(g)), nil
+}
+
+func notShareGroup(id string) error {
+	return kafkaerr.New(kerr.GroupIDNotFound, "Group %s is not a share group.", id)
+}
+
+func (*shareGroup) kind() kind      { return shareKind }
+func (g *shareGroup) state() string { return g.State().String() }
+
+// A share group has no committed offsets, and does not expire.
+
+func (*shareGroup) AdmitCommit(group.Instant, *group.Commit, bool) *kerr.Error {
+	return kerr.GroupIDNotFound
+}
+
+func (*shareGroup) RetentionStart(string, int64) (int64, bool) { return 0, false }
+func (*shareGroup) Abandoned() bool                            { return false }
+
+// Tick implements modernGroup.
+func (g *shareGroup) Tick(at group.Instant) group.Effects { return g.effects(g.Group.Tick(at), nil) }
+
+// RemoveTopic forgets a topic that was deleted.
+func (g *shareGroup) RemoveTopic(at group.Instant, id [16]byte) group.Effects {
+	return g.effects(g.Group.RemoveTopic(at, id), nil)
+}
+
+// Loaded implements modernGroup. It also looks for topics that were deleted while the group was not loaded.
+func (g *shareGroup) Loaded(at group.Instant) group.Effects {
+	e, c := g.effects(g.Group.Loaded(at), nil), g.shard.c
+	known := func(t sharegroup.Topic) bool { return c.config.Catalog.ByID(t.ID) != nil }
+	if unknown := slices.DeleteFunc(g.Topics(), known); len(unknown) > 0 {
+		e.Replies = append(e.Replies, c.afterCommit(func(ctx context.Context, _ *kerr.Error) {
+			g.shard.removeDeletedTopics(ctx, g.id, unknown)
+		}))
+	}
+	return e
+}
+
+// removeDeletedTopics removes from a share group those of the topics that the metadata does not have either.
+func (p *shard) removeDeletedTopics(ctx context.Context, id string, topics []sharegroup.Topic) {
+	for _, t := range topics {
+		stored, err := p.c.config.LoadTopics(ctx, t.Name)
+		if err != nil {
+			return // keeping a topic does no harm, and the next load asks again
+		}
+		if slices.ContainsFunc(stored, func(s controller.Topic) bool { return s.ID == t.ID }) {
+			continue
+		}
+		p.Event(id, func(m *machine, at group.Instant) group.Effects {
+			if g := m.share(); g != nil && m.Err() == nil {
+				return m.update(g.RemoveTopic(at, t.ID))
+			}
+			return group.Effects{}
+		})
+	}
+}
