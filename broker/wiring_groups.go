@@ -6,22 +6,22 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/testhook"
 )
 
 // coordinators are those of groups and of transactions.
 type coordinators struct {
 	consumerGroups *groupcoord.Coordinator
-	txns           *transactions.Coordinator
+	txns           *txncoord.Coordinator
 }
 
 func (b *Broker) coordinatorTopics() []controller.NewTopic {
-	return []controller.NewTopic{groupcoord.Topic(b.conf), transactions.Topic(b.conf)}
+	return []controller.NewTopic{groupcoord.Topic(b.conf), txncoord.Topic(b.conf)}
 }
 
 func (b *Broker) startCoordinators(ctx context.Context, s *services) {
-	txns := transactions.New(transactions.Config{
+	txns := txncoord.New(txncoord.Config{
 		Config:              s.runtime,
 		Settings:            b.settings.Current,
 		Cluster:             b.cluster,

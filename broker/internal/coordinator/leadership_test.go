@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -248,7 +248,7 @@ func TestFoundBeforeTheMove(t *testing.T) {
 	}
 	groups, txns := b.Groups().At("g"), b.Transactions().At("t")
 	sender, out := txn.Producer{ID: p.Producer.ID, Epoch: p.Producer.Epoch}, []txn.Partition{{Topic: "out"}}
-	guard, err := b.Transactions().Guard(transactions.Write{TransactionalID: "t", Producer: sender, Partitions: out})
+	guard, err := b.Transactions().Guard(txncoord.Write{TransactionalID: "t", Producer: sender, Partitions: out})
 	if err != nil {
 		t.Fatal(err)
 	}

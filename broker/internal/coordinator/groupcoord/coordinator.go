@@ -12,7 +12,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
@@ -25,7 +25,7 @@ type Config struct {
 	Settings     *config.Server
 	GroupConfig  *groupconfig.Source
 	Cluster      *cluster.Cache
-	Transactions *transactions.Coordinator
+	Transactions *txncoord.Coordinator
 
 	ShareState ShareState
 	// Peers reaches the leaders of partitions, for the lag of share groups.

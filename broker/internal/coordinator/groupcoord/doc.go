@@ -12,7 +12,7 @@
 //
 // Outermost first. None is held over a sync.
 //
-//   - those of a transactions.Guard, for offsets in a transaction
+//   - those of a txncoord.Guard, for offsets in a transaction
 //   - the slot of a group, held over its appends
 //   - shard.openMu, held over the append of a marker
 //   - the other locks of package coordinator, resetFilter.mu, and topicCache.mu, under which the catalog is read

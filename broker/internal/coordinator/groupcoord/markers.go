@@ -24,7 +24,7 @@ func (t openTxns) add(producer int64, id string) {
 // errNotLoaded rejects a marker whose groups are not loaded, with a code that makes Kafka's coordinators retry.
 var errNotLoaded = fmt.Errorf("groups of the partition are not there: %w", kerr.NotLeaderForPartition)
 
-// AppendMarker implements transactions.Offsets.
+// AppendMarker implements txncoord.Offsets.
 func (c *Coordinator) AppendMarker(part *replica.Partition, m producer.Marker, w coordinator.Waiter) error {
 	p := c.ShardOf(part)
 	if p == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
@@ -55,7 +55,7 @@ type pendingTxnCommit struct {
 	wake     func()
 	resp     *kmsg.TxnOffsetCommitResponse
 	shard    *shard
-	guard    *transactions.Guard
+	guard    *txncoord.Guard
 	offsets  []group.PartitionOffset
 	accepted []*kmsg.TxnOffsetCommitResponseTopicPartition // the results of offsets
 
@@ -102,7 +102,7 @@ func (c *Coordinator) guardTxnCommit(w *pendingTxnCommit) (err *kerr.Error) {
 	if w.shard, err = c.findForChange(r.Group); err != nil {
 		return err
 	}
-	w.guard, err = c.config.Transactions.Guard(transactions.Write{
+	w.guard, err = c.config.Transactions.Guard(txncoord.Write{
 		TransactionalID: r.TransactionalID,
 		Producer:        txn.Producer{ID: r.ProducerID, Epoch: r.ProducerEpoch},
 		Partitions:      []txn.Partition{{Topic: replica.OffsetsTopic, Number: w.shard.Partition.Index}},

@@ -6,7 +6,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
@@ -63,7 +63,7 @@ type Parts struct {
 	SearchedBytes *atomic.Int64
 
 	Groups       *groupcoord.Coordinator
-	Transactions *transactions.Coordinator
+	Transactions *txncoord.Coordinator
 }
 
 // Register makes the registry answer the questions of all views. It does so also without an HTTP listener, since a

@@ -7,5 +7,5 @@
 // as clients expect.
 //
 // The package has no locks or goroutines. Everything runs on the connection's goroutine, and transactional batches are
-// appended under a transactions.Guard.
+// appended under a txncoord.Guard.
 package produce

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
@@ -37,7 +37,7 @@ const (
 type Config struct {
 	Catalog      *replica.Catalog
 	Brokers      leaderhint.Brokers
-	Transactions *transactions.Coordinator
+	Transactions *txncoord.Coordinator
 	Conversions  *conversion.Counter
 	DiskAlarm    *replica.DiskAlarm
 	Disks        *diskspace.Guard

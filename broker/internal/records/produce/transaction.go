@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
@@ -18,10 +18,10 @@ import (
 
 // transaction decides whether the transactional batches of a request may be written (KIP-98, KIP-890).
 type transaction struct {
-	version int16               // of the request
-	guard   *transactions.Guard // nil if err is set or verification is off
-	err     error               // rejects every transactional batch
-	denied  error               // rejects the whole request, because the sender may not use the transactional id
+	version int16           // of the request
+	guard   *txncoord.Guard // nil if err is set or verification is off
+	err     error           // rejects every transactional batch
+	denied  error           // rejects the whole request, because the sender may not use the transactional id
 }
 
 // transactionOf returns the transaction of a request. Without transactional batches it allocates nothing.
@@ -49,7 +49,7 @@ func (h *Handler) transactionOf(req api.Request, r *kmsg.ProduceRequest) transac
 // name.
 func (h *Handler) transactionalWrite(
 	req api.Request, r *kmsg.ProduceRequest,
-) (w transactions.Write, found bool, err error) {
+) (w txncoord.Write, found bool, err error) {
 	w.AddPartitions = r.Version >= addPartitionsVersion
 	if r.TransactionID != nil {
 		w.TransactionalID = *r.TransactionID

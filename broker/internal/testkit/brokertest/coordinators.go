@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/testkit/kafkatest"
 )
 
@@ -36,7 +36,7 @@ func (b *Broker) LastStable(topic string, partition int32) int64 {
 func (b *Broker) Groups() *groupcoord.Coordinator { return Part[*groupcoord.Coordinator](b) }
 
 // Transactions returns the transaction coordinator.
-func (b *Broker) Transactions() *transactions.Coordinator { return Part[*transactions.Coordinator](b) }
+func (b *Broker) Transactions() *txncoord.Coordinator { return Part[*txncoord.Coordinator](b) }
 
 // AwaitCoordinators waits until both coordinators have loaded and unloaded what their leadership requires.
 func (b *Broker) AwaitCoordinators() {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/broker/internal/coordinator/transactions"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
@@ -34,7 +34,7 @@ const (
 // Config is what the answers read.
 type Config struct {
 	Catalog     *replica.Catalog
-	Coordinator *transactions.Coordinator
+	Coordinator *txncoord.Coordinator
 	Now         func() time.Time
 }
 
@@ -152,7 +152,7 @@ type coordinatorAnswer struct {
 	Partitions int
 }
 
-// coordinated is the part of a transactions.Snapshot that the user may see.
+// coordinated is the part of a txncoord.Snapshot that the user may see.
 type coordinated struct {
 	ID, ClientID           []byte
 	Address                string
@@ -176,7 +176,7 @@ func (c Config) coordinated(_ context.Context, req api.Request, q coordinatorQue
 	for _, p := range q.Producers {
 		producers[p] = true
 	}
-	var found []transactions.Snapshot
+	var found []txncoord.Snapshot
 	found, a.Searched = c.Coordinator.Inspect(func(t *txn.Txn) bool {
 		_, running := t.RunsSince()
 		return t.ID() == id || running && producers[t.Producer().ID]
@@ -194,7 +194,7 @@ func (c Config) coordinated(_ context.Context, req api.Request, q coordinatorQue
 
 // visiblePart gives a user who may not describe the transactional id only the fate of a transaction, and only if it
 // has a partition whose producers the user may see. Without that, the user would take it for a hanging one.
-func visiblePart(req api.Request, s transactions.Snapshot) (coordinated, bool) {
+func visiblePart(req api.Request, s txncoord.Snapshot) (coordinated, bool) {
 	one := coordinated{
 		Producer: s.Producer, State: s.State, TwoPhase: s.TwoPhase,
 		Now: s.Now.UTC(), Started: s.Started.UTC(), AbortsAt: s.AbortsAt.UTC(),

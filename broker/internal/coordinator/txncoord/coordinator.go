@@ -1,0 +1,127 @@
+package txncoord
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/twophase"
+	"gregor/broker/txn"
+	"gregor/log/producer"
+)
+
+// Config is what a Coordinator needs.
+type Config struct {
+	coordinator.Config
+	Settings  func() *config.Server
+	Cluster   *cluster.Cache
+	Peers     cluster.Client
+	DiskAlarm *replica.DiskAlarm
+	// AllocateProducerIDs reserves a block of ids that were never used before.
+	AllocateProducerIDs func(context.Context) (first, count int64, err error)
+}
+
+// Offsets is the group coordinator, whose offsets take part in transactions.
+type Offsets interface {
+	EnsureTopic(context.Context) error
+	PartitionFor(group string) (int32, *kerr.Error)
+	// AppendMarker writes a marker to a partition of __consumer_offsets, and tells w when the groups have applied it.
+	AppendMarker(p *replica.Partition, m producer.Marker, w coordinator.Waiter) error
+}
+
+// Coordinator is a broker's transaction coordinator.
+type Coordinator struct {
+	*coordinator.Runtime[*shard]
+	config      Config
+	limits      txn.Config
+	offsets     Offsets
+	producerIDs producerIDs
+	markers     markerQueue
+	warnings    loglimit.Limiter
+}
+
+// New returns a coordinator that is not started yet.
+func New(conf Config) *Coordinator {
+	c := &Coordinator{config: conf, limits: txnConfig(conf.Settings())}
+	c.limits.Clock = earliestFunc(conf.Earliest)
+	c.markers.brokers = make(map[int32]*brokerQueue)
+	c.Runtime = coordinator.New(conf.Config, Topic(conf.Settings()), c.newShard)
+	return c
+}
+
+// earliestFunc implements txn.Config.Clock.
+type earliestFunc func() time.Time
+
+func (f earliestFunc) Earliest() time.Time { return f() }
+
+func txnConfig(s *config.Server) txn.Config {
+	return txn.Config{
+		MaxTimeout:  s.TransactionMaxTimeout,
+		AbortEvery:  s.TransactionAbortCheck,
+		ExpireAfter: s.TransactionIDExpiration,
+		ExpireEvery: s.TransactionIDCheck,
+		Patience:    s.TransactionPatience,
+
+		PreferVersion0: s.InCluster(), // the next coordinator may be an old Kafka, even after an export
+	}
+}
+
+// Topic returns the definition of __transaction_state, which is the same as Kafka's.
+func Topic(s *config.Server) controller.NewTopic {
+	t := controller.NewTopic{
+		Name:        replica.TransactionsTopic,
+		Partitions:  s.TransactionTopicPartitions,
+		Replication: s.TransactionReplication,
+		Config: map[string]*string{
+			"cleanup.policy":                 new("compact"),
+			"compression.type":               new("uncompressed"),
+			"unclean.leader.election.enable": new("false"),
+			"segment.bytes":                  new(strconv.Itoa(int(s.TransactionSegmentBytes))),
+		},
+	}
+	if s.InCluster() {
+		t.Config["min.insync.replicas"] = new(strconv.Itoa(int(s.TransactionMinISR)))
+	}
+	return t
+}
+
+// Start begins to load the stored transactions, and completes those that were decided.
+func (c *Coordinator) Start(offsets Offsets) {
+	c.offsets = offsets
+	c.Runtime.Start()
+}
+
+// Routes returns the requests that the coordinator serves.
+func (c *Coordinator) Routes() []api.Route {
+	maxInitVersion := int16(5)
+	if c.config.Settings().TransactionTwoPhase {
+		maxInitVersion = twophase.Version
+	}
+	return []api.Route{
+		{Key: kmsg.InitProducerID, MaxVersion: maxInitVersion, Handle: c.handleInitProducerID},
+		{Key: kmsg.AddPartitionsToTxn, MaxVersion: 5, Handle: c.handleAddPartitionsToTxn},
+		{Key: kmsg.AddOffsetsToTxn, MaxVersion: 4, Handle: c.handleAddOffsetsToTxn},
+		{Key: kmsg.EndTxn, MaxVersion: 5, Handle: c.handleEndTxn},
+		{Key: kmsg.WriteTxnMarkers, MaxVersion: 2, Handle: c.handleWriteTxnMarkers},
+		{Key: kmsg.DescribeTransactions, MaxVersion: 0, Handle: api.Respond(c.handleDescribe)},
+		{Key: kmsg.ListTransactions, MaxVersion: 2, Handle: api.Respond(c.handleList)},
+	}
+}
+
+// partitionAt returns a partition of the catalog, or nil.
+func (c *Coordinator) partitionAt(at txn.Partition) *replica.Partition {
+	if t := c.config.Catalog.ByName(at.Topic); t != nil {
+		return t.Partition(at.Number)
+	}
+	return nil
+}

@@ -1,0 +1,141 @@
+package txncoord
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/txn"
+	"gregor/log/producer"
+)
+
+const (
+	// The delay before a failed marker is written again doubles from firstRetry to lastRetry.
+	firstRetry = 10 * time.Millisecond
+	lastRetry  = 200 * time.Millisecond
+)
+
+// delivery brings one marker to its partition, wherever that is led, and tries until the marker is committed or the
+// shard is unloaded. Each marker is retried by itself, so that consumers of a healthy partition do not wait for the
+// other partitions of the transaction. One attempt is in progress at a time.
+type delivery struct {
+	shard  *shard
+	slot   *slot
+	round  uint64
+	at     txn.Partition
+	marker producer.Marker // without the coordinator epoch, which may grow between attempts
+	delay  time.Duration   // before the latest attempt
+}
+
+// writeMarkers starts to write the markers of a transaction. The slot is locked.
+func (p *shard) writeMarkers(s *slot, m *txn.Markers) {
+	marker := producer.Marker{ProducerID: m.Producer.ID, Epoch: m.Producer.Epoch, Commit: m.Commit, Version: m.Version}
+	for _, at := range m.Partitions {
+		d := &delivery{shard: p, slot: s, round: m.Round, at: at, marker: marker}
+		p.apply(s, d.attempt(s.Machine(), p.Now()))
+	}
+}
+
+// attempt is the event that appends the marker or queues it for the partition's leader.
+func (d *delivery) attempt(t *txn.Txn, now txn.Instant) txn.Effects {
+	c, marker := d.shard.c, d.marker
+	var err error
+	if marker.CoordinatorEpoch, err = d.shard.Epoch(); err != nil {
+		return txn.Effects{} // the next coordinator writes it
+	}
+	switch part := c.partitionAt(d.at); {
+	case part == nil:
+		c.sendMarker(unknownLeader, remoteMarker{d, marker})
+	case isLedElsewhere(part):
+		c.sendMarker(part.Leadership().Leader, remoteMarker{d, marker})
+	default:
+		if err := c.appendMarker(part, marker, d); err != nil && d.conclude(err) {
+			return d.marked(t, now)
+		}
+	}
+	return txn.Effects{}
+}
+
+func isLedElsewhere(p *replica.Partition) bool {
+	l := p.Leadership()
+	return !l.IsLeader && l.Leader >= 0
+}
+
+// marked is the event that tells the transaction of the marker.
+func (d *delivery) marked(t *txn.Txn, now txn.Instant) txn.Effects {
+	return t.Marked(now, d.round, d.at, nil)
+}
+
+// Stored implements coordinator.Waiter.
+func (d *delivery) Stored(_ uint64, err *kerr.Error) {
+	if err == nil {
+		d.end(nil)
+	} else {
+		d.end(err)
+	}
+}
+
+// end takes the outcome of an attempt. The slot is not locked.
+func (d *delivery) end(err error) {
+	if d.conclude(err) {
+		d.slot.Event(d.marked)
+	}
+}
+
+// conclude reports whether the marker is committed or not needed. Otherwise it schedules the next attempt.
+func (d *delivery) conclude(err error) (done bool) {
+	c := d.shard.c
+	switch code := kafkaerr.Of(err); {
+	case code == nil, code == kerr.UnsupportedForMessageFormat: // old message formats have no transactions
+		return true
+	case code == kerr.TransactionCoordinatorFenced && d.shard.Partition.Leadership().Replicated():
+		// The later coordinator's marker may not be committed yet. That coordinator is either this broker, under an
+		// epoch that the next attempt has, or another one, and then this shard is about to be unloaded.
+	case code == kerr.InvalidProducerEpoch, code == kerr.TransactionCoordinatorFenced:
+		// The partition has seen a later epoch, so the transaction already has its marker there.
+		c.config.Logger.Info("marker of an older epoch is not needed any more", d.logAttrs(err)...)
+		return true
+	}
+	d.delay = min(max(2*d.delay, firstRetry), lastRetry)
+	if d.delay == lastRetry && c.warnings.Allow() { // a few failures are normal while a leader changes
+		c.config.Logger.Warn("transaction marker could not be written and is tried again", d.logAttrs(err)...)
+	}
+	c.After(d.delay, d.retry)
+	return false
+}
+
+// retry makes the next attempt. The slot is not locked.
+func (d *delivery) retry() { d.slot.Event(d.attempt) }
+
+func (d *delivery) logAttrs(err error) []any {
+	return []any{"transactional.id", d.slot.Key, "topic", d.at.Topic, "partition", d.at.Number, "error", err}
+}
+
+// appendMarker ends a producer's transaction in a local partition. If it succeeds, w is told when the marker is
+// committed, which is also when read_committed consumers see it.
+func (c *Coordinator) appendMarker(p *replica.Partition, m producer.Marker, w coordinator.Waiter) error {
+	if err := p.CheckLeader(); err != nil {
+		return err
+	}
+	if m.ProducerID < 0 || m.Epoch < 0 {
+		return kerr.InvalidProducerEpoch
+	}
+	if err := p.CheckMinISR(); err != nil {
+		return err
+	}
+	err := p.Verifications.WriteMarker(m.ProducerID, func() error {
+		if p.Topic.Name == replica.OffsetsTopic {
+			return c.offsets.AppendMarker(p, m, w)
+		}
+		appended, err := p.Log.AppendMarker(m, p.LeaderEpoch())
+		if err == nil {
+			c.Track(p, w, appended)
+		}
+		return err
+	})
+	c.config.DiskAlarm.NoteAppend(err)
+	return err
+}

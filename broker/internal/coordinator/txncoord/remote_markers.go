@@ -1,0 +1,102 @@
+package txncoord
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/txn"
+	"gregor/log/producer"
+)
+
+// markerKey identifies a marker in a response.
+type markerKey struct {
+	producer int64
+	at       txn.Partition
+}
+
+// requestMarkers sends one request, and returns a function that gives the outcome of each of its markers.
+func (c *Coordinator) requestMarkers(ctx context.Context, to int32, markers []remoteMarker) func(remoteMarker) error {
+	if to == unknownLeader {
+		return c.resolveUnknown(ctx, markers)
+	}
+	codes := make(map[markerKey]int16, len(markers))
+	kresp, err := c.config.Peers.Request(ctx, to, markersRequest(markers))
+	if resp, ok := kresp.(*kmsg.WriteTxnMarkersResponse); ok {
+		for _, m := range resp.Markers {
+			for _, t := range m.Topics {
+				for _, p := range t.Partitions {
+					codes[markerKey{m.ProducerID, txn.Partition{Topic: t.Topic, Number: p.Partition}}] = p.ErrorCode
+				}
+			}
+		}
+	}
+	return func(m remoteMarker) error {
+		switch code, answered := codes[markerKey{m.marker.ProducerID, m.at}]; {
+		case err != nil:
+			return err
+		case !answered:
+			return fmt.Errorf("the response of broker %d leaves the partition out", to)
+		case code != 0:
+			return fmt.Errorf("broker %d: %w", to, kerr.ErrorForCode(code))
+		}
+		return nil
+	}
+}
+
+// resolveUnknown is requestMarkers for partitions that are not in the catalog. One that is not in the metadata either
+// has been deleted and needs no marker; the others are retried.
+func (c *Coordinator) resolveUnknown(ctx context.Context, markers []remoteMarker) func(remoteMarker) error {
+	counts := make(map[string]int)
+	for _, m := range markers {
+		if _, asked := counts[m.at.Topic]; asked {
+			continue
+		}
+		n, err := c.config.PartitionCount(ctx, m.at.Topic)
+		if err != nil {
+			n = math.MaxInt32 // assume that it exists
+		}
+		counts[m.at.Topic] = n
+	}
+	return func(m remoteMarker) error {
+		if int(m.at.Number) < counts[m.at.Topic] {
+			return kerr.UnknownTopicOrPartition
+		}
+		return nil
+	}
+}
+
+// markersRequest builds a request with one entry for each producer, as Kafka does.
+func markersRequest(markers []remoteMarker) *kmsg.WriteTxnMarkersRequest {
+	req := kmsg.NewPtrWriteTxnMarkersRequest()
+	entries := make(map[producer.Marker]int)
+	for i := range markers {
+		m := markers[i].stamped
+		n, ok := entries[m]
+		if !ok {
+			n = len(req.Markers)
+			entries[m] = n
+			one := kmsg.NewWriteTxnMarkersRequestMarker()
+			one.ProducerID, one.ProducerEpoch = m.ProducerID, m.Epoch
+			one.CoordinatorEpoch, one.Committed = m.CoordinatorEpoch, m.Commit
+			one.TransactionVersion = int8(m.Version)
+			req.Markers = append(req.Markers, one)
+		}
+		addMarker(&req.Markers[n], markers[i].at)
+	}
+	return req
+}
+
+func addMarker(to *kmsg.WriteTxnMarkersRequestMarker, at txn.Partition) {
+	for i := range to.Topics {
+		if to.Topics[i].Topic == at.Topic {
+			to.Topics[i].Partitions = append(to.Topics[i].Partitions, at.Number)
+			return
+		}
+	}
+	to.Topics = append(to.Topics,
+		kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: at.Topic, Partitions: []int32{at.Number}})
+}

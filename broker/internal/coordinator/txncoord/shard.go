@@ -1,0 +1,90 @@
+package txncoord
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/txn"
+	"gregor/log/batch"
+)
+
+// shard is one partition of __transaction_state with its transactional ids.
+type shard struct {
+	*coordinator.Shard[*txn.Txn, txn.Instant, txn.Effects]
+	c       *Coordinator
+	clients clientTable
+}
+
+type slot = coordinator.Slot[*txn.Txn, txn.Instant, txn.Effects]
+
+// receiver is implemented by every txn.Waiter of this package. receive is called once and must not block.
+type receiver interface {
+	receive(txn.Reply)
+}
+
+func (c *Coordinator) newShard(l *coordinator.Log) *shard {
+	p := &shard{c: c}
+	p.Shard = coordinator.NewShard(l, c.newTxn, p.apply)
+	return p
+}
+
+func (c *Coordinator) newTxn(id string) *txn.Txn { return txn.New(id, &c.limits) }
+
+// apply delivers the replies of an event and starts its writes. The slot is locked.
+func (p *shard) apply(s *slot, e txn.Effects) {
+	for _, r := range e.Replies {
+		if request, ok := r.To.(fromClient); ok && r.Err == nil {
+			p.clients.set(s.Key, request.sender())
+		}
+		r.To.(receiver).receive(r)
+	}
+	if !s.Machine().Exists() {
+		p.clients.forget(s.Key)
+	}
+	for _, w := range e.Writes {
+		appended, _, err := coordinator.Append(p.Log, batch.Options{}, w.Records)
+		if err != nil && !coordinator.HasMoved(err) && p.c.warnings.Allow() {
+			p.c.config.Logger.Warn("transaction could not be stored",
+				"transactional.id", s.Key, "partition", p.Partition.Index, "error", err)
+		}
+		p.Track(s, w.Seq, appended, err)
+	}
+	for i := range e.Markers {
+		p.writeMarkers(s, &e.Markers[i])
+	}
+}
+
+// missingIDError returns the error for a producer whose transactional id is not in the shard.
+func (p *shard) missingIDError() *kerr.Error {
+	if p.Resigned() {
+		return kerr.NotCoordinator
+	}
+	return kerr.InvalidProducerIDMapping
+}
+
+// Load implements coordinator.Loadable. An unreadable record fails the load: without its decision, the transaction
+// would stay open in its partitions or end the wrong way.
+func (p *shard) Load(_ context.Context, stop func() bool) (int, error) {
+	all := make(map[string]*txn.Txn)
+	_, err := p.Replay(stop, func(_ *batch.Header, rec *batch.Record) error {
+		id, ok, err := txn.ParseKey(rec.Key)
+		if err != nil || !ok {
+			return err
+		}
+		if all[id] == nil {
+			all[id] = p.c.newTxn(id)
+		}
+		return all[id].Replay(rec.Value)
+	})
+	if err != nil || stop() {
+		return 0, err
+	}
+	for id, t := range all {
+		if t.Exists() {
+			p.Restore(id, t).Event((*txn.Txn).Loaded)
+		}
+	}
+	return len(all), nil
+}
