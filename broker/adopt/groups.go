@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/kraft"

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
 	"gregor/log/batch"

@@ -8,15 +8,15 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/sharegroup"
-	"gregor/broker/internal/coordinator/sharecoordinator"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
-// ShareState is the share coordinator as groups use it. See sharecoordinator.Client.
+// ShareState is the share coordinator as groups use it. See sharecoord.Client.
 type ShareState interface {
-	Initialize(context.Context, []sharecoordinator.Initialization) []*kerr.Error
+	Initialize(context.Context, []sharecoord.Initialization) []*kerr.Error
 	Delete(context.Context, []sharestate.Key) []*kerr.Error
-	ReadSummary(context.Context, []sharestate.Key) []sharecoordinator.Summary
+	ReadSummary(context.Context, []sharestate.Key) []sharecoord.Summary
 }
 
 // task is a waiter that goes on in a goroutine of its own.
@@ -119,9 +119,9 @@ func (s *shareCall) initialize(ctx context.Context, o *sharegroup.Outcome) {
 	if len(s.Initialize) == 0 {
 		return
 	}
-	state, list := s.shard.c.config.ShareState, make([]sharecoordinator.Initialization, len(s.Initialize))
+	state, list := s.shard.c.config.ShareState, make([]sharecoord.Initialization, len(s.Initialize))
 	for i, p := range s.Initialize {
-		list[i] = sharecoordinator.Initialization{
+		list[i] = sharecoord.Initialization{
 			Key: s.key(p.Partition), StateEpoch: s.StateEpoch, StartOffset: p.Offset,
 		}
 	}

@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/sharecoordinator"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/log/batch"
@@ -65,7 +65,7 @@ func (f *faultyShareState) intercept(ctx context.Context, n int, call func() []*
 	return errs
 }
 
-func (f *faultyShareState) Initialize(ctx context.Context, list []sharecoordinator.Initialization) []*kerr.Error {
+func (f *faultyShareState) Initialize(ctx context.Context, list []sharecoord.Initialization) []*kerr.Error {
 	return f.intercept(ctx, len(list), func() []*kerr.Error { return f.ShareState.Initialize(ctx, list) })
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/coordinator/groupcoord/sharegroup"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"

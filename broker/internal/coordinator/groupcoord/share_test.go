@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/coordinator/sharecoordinator"
+	"gregor/broker/internal/coordinator/sharecoord"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/testkit/brokertest"
@@ -171,7 +171,7 @@ func TestShareGroupDeletionRemovesTheStateFirst(t *testing.T) {
 
 func TestShareInitializationIsRetried(t *testing.T) {
 	c := startShares(t)
-	leftover := []sharecoordinator.Initialization{{Key: c.key(), StateEpoch: 1000, StartOffset: 7}}
+	leftover := []sharecoord.Initialization{{Key: c.key(), StateEpoch: 1000, StartOffset: 7}}
 	if err := c.state.Initialize(t.Context(), leftover)[0]; err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // View is a locked group. It is valid only during the call that receives it, but what it returns may be kept.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
-	"gregor/broker/internal/coordinator/sharecoordinator"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/loglimit"
@@ -31,7 +31,7 @@ type Config struct {
 	Brokers     leaderhint.Brokers
 	Quotas      *quota.Manager
 	Groups      *groupconfig.Source
-	State       *sharecoordinator.Client
+	State       *sharecoord.Client
 	DeadLetters *deadletter.Writer
 	Logger      *slog.Logger
 	// Now is the wall clock, from which by_duration counts back.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/replication/syncbarrier"

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 
-	"gregor/broker/internal/coordinator/sharecoordinator"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/records/sharefetch"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -59,17 +59,17 @@ func (j *jobs) key(partition int32) sharestate.Key {
 	return sharestate.Key{Group: group, TopicID: j.id, Partition: partition}
 }
 
-func (j *jobs) store() *sharecoordinator.Client {
-	return brokertest.Part[*sharecoordinator.Client](j.Broker)
+func (j *jobs) store() *sharecoord.Client {
+	return brokertest.Part[*sharecoord.Client](j.Broker)
 }
 
 // initialize does to all partitions what the group coordinator does for a new subscription, or to alter offsets.
 func (j *jobs) initialize(stateEpoch int32, startOffset int64) {
 	j.T.Helper()
-	var list []sharecoordinator.Initialization
+	var list []sharecoord.Initialization
 	for _, p := range j.Topic(topic).Partitions() {
 		list = append(list,
-			sharecoordinator.Initialization{Key: j.key(p.Index), StateEpoch: stateEpoch, StartOffset: startOffset})
+			sharecoord.Initialization{Key: j.key(p.Index), StateEpoch: stateEpoch, StartOffset: startOffset})
 	}
 	for _, err := range j.store().Initialize(j.T.Context(), list) {
 		if err != nil {

@@ -3,7 +3,7 @@ package sharefetch
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 )

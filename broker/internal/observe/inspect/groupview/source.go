@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/records/sharefetch/deadletter"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/testkit/brokertest"

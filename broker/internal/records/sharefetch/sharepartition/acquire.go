@@ -4,7 +4,7 @@ import (
 	"sort"
 	"time"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // maxWindows limits the offsets after the start offset to this multiple of MaxLocks while writes are in flight.

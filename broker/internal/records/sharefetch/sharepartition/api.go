@@ -3,7 +3,7 @@ package sharepartition
 import (
 	"time"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // Config is the settings of the share group.

@@ -3,7 +3,7 @@ package sharepartition
 import (
 	"time"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // Deadline returns when Tick has work to do, which may be in the past. It reports false if there is none.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // model knows, offset by offset, what members were told and what the share coordinator has stored.

@@ -3,7 +3,7 @@ package sharepartition
 import (
 	"time"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // Partition is the state of one share group in one topic partition.

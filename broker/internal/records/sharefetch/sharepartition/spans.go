@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // span is a range of offsets that have the same status.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // retryDelay is how long the machine waits before it repeats a write of its own that failed.

@@ -1,4 +1,4 @@
-package sharecoordinator
+package sharecoord
 
 import (
 	"strconv"
@@ -8,7 +8,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/loglimit"

@@ -1,4 +1,4 @@
-package sharecoordinator
+package sharecoord
 
 import (
 	"time"

@@ -1,4 +1,4 @@
-package sharecoordinator_test
+package sharecoord_test
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"

@@ -1,11 +1,11 @@
-package sharecoordinator
+package sharecoord
 
 import (
 	"context"
 	"errors"
 	"fmt"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )

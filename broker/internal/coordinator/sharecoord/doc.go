@@ -1,4 +1,4 @@
-// Package sharecoordinator is the share coordinator. It runs the machines of package sharestate on the coordinator
+// Package sharecoord is the share coordinator. It runs the machines of package sharestate on the coordinator
 // runtime, stores them in __share_group_state, and serves the requests that brokers send each other for share state.
 //
 // The rest of the broker uses a [Client], which finds the coordinator of a share-partition, calls it directly if it is
@@ -21,4 +21,4 @@
 //
 // Besides those of the runtime, there is one for each share-partition with calls outstanding, one for each request in
 // flight to another broker, and one for each partition that is being pruned. An idle broker has none of these.
-package sharecoordinator
+package sharecoord

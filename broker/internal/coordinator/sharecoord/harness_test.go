@@ -1,4 +1,4 @@
-package sharecoordinator_test
+package sharecoord_test
 
 import (
 	"slices"
@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/sharecoordinator"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -23,18 +23,18 @@ func settings(more ...string) []string {
 // node is a broker with the client that its share groups use.
 type node struct {
 	*brokertest.Broker
-	client *sharecoordinator.Client
+	client *sharecoord.Client
 }
 
-func nodeOf(b *brokertest.Broker) node { return node{b, brokertest.Part[*sharecoordinator.Client](b)} }
+func nodeOf(b *brokertest.Broker) node { return node{b, brokertest.Part[*sharecoord.Client](b)} }
 
 func start(t *testing.T, dir string, more ...string) node {
 	t.Helper()
 	return nodeOf(brokertest.Start(t, dir, settings(more...)...))
 }
 
-func (n node) coordinator() *sharecoordinator.Coordinator {
-	return brokertest.Part[*sharecoordinator.Coordinator](n.Broker)
+func (n node) coordinator() *sharecoord.Coordinator {
+	return brokertest.Part[*sharecoord.Coordinator](n.Broker)
 }
 
 func (n node) stateLog() *log.Log { return n.Partition(replica.ShareStateTopic, 0).Log }
@@ -53,9 +53,9 @@ func (n node) newKeys(topic string, partitions int32) (keys []sharestate.Key) {
 
 func (n node) initialize(stateEpoch int32, keys ...sharestate.Key) {
 	n.T.Helper()
-	var list []sharecoordinator.Initialization
+	var list []sharecoord.Initialization
 	for _, key := range keys {
-		list = append(list, sharecoordinator.Initialization{Key: key, StateEpoch: stateEpoch})
+		list = append(list, sharecoord.Initialization{Key: key, StateEpoch: stateEpoch})
 	}
 	for _, err := range n.client.Initialize(n.T.Context(), list) {
 		wantError(n.T, "initialization", err, nil)

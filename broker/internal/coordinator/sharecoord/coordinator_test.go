@@ -1,4 +1,4 @@
-package sharecoordinator_test
+package sharecoord_test
 
 import (
 	"slices"
@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"

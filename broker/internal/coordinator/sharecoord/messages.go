@@ -1,10 +1,10 @@
-package sharecoordinator
+package sharecoord
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/sharecoordinator/sharestate"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
 )
 
 // messageBatch is the shape of a state batch in requests and responses.

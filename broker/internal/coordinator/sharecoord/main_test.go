@@ -1,4 +1,4 @@
-package sharecoordinator_test
+package sharecoord_test
 
 import (
 	"testing"
