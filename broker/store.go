@@ -14,7 +14,7 @@ import (
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/treewatch"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/server/features"
@@ -25,7 +25,7 @@ import (
 
 // openStore locks the log directories, opens the metadata and then the logs, and fills the catalog. It returns the
 // topics as they are stored and, in a cluster, the queue to which failed logs are reported.
-func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *treewatch.Queue, error) {
+func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *metatree.Queue, error) {
 	location, err := metadatadir.ForStart(b.fs, b.conf, b.logger)
 	if err != nil {
 		return nil, nil, err
@@ -43,7 +43,7 @@ func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *treewatch.
 	plan := &logPlan{settings: b.settings, cluster: b.conf.InCluster()}
 	options := b.logDirOptions(plan, location.Dir)
 	options.Locked = func(d *logdir.Set) error { return b.planLogs(ctx, plan, d, location, found) }
-	var events *treewatch.Queue
+	var events *metatree.Queue
 	if b.conf.InCluster() {
 		if b.quorum != nil {
 			options.ClusterID, options.BrokerID, err = b.openQuorum(ctx)
@@ -54,7 +54,7 @@ func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *treewatch.
 		if err != nil {
 			return nil, nil, err
 		}
-		events = treewatch.NewQueue(b.tree, b.logger)
+		events = metatree.NewQueue(b.tree, b.logger)
 		options.Offline = membership.LogFailureReporter(events)
 	}
 	unused := b.unusedLogDirs()

@@ -11,7 +11,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/zookeeper"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/replication/replica"
@@ -29,7 +29,7 @@ import (
 func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID int32, err error) {
 	// A metadata file is not used, but it shows that an empty ZooKeeper is the wrong one.
 	b.metadataDir = metadatadir.First(b.fs, b.conf)
-	var tree sharedtree.Tree
+	var tree metatree.Tree
 	if testhook.Visit(ctx, &tree); tree != nil {
 		b.clock.UseZooKeeper(tree)
 	} else {
@@ -41,7 +41,7 @@ func (b *Broker) openZooKeeper(ctx context.Context) (clusterID string, nodeID in
 			return "", nodeID, err
 		}
 		b.clock.UseZooKeeper(session)
-		tree = sharedtree.WithTimeout(session)
+		tree = metatree.WithTimeout(session)
 	}
 	b.tree = tree
 	if err := metadatadir.CheckNotMoved(ctx, tree, b.Metadata()); err != nil {

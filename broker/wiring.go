@@ -12,9 +12,8 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/records/fetch"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/records/logoffsets"
@@ -60,7 +59,7 @@ type services struct {
 
 // startServices builds the packages that serve requests on top of the open store, gives each what it uses, and adds
 // their routes. It then binds the listeners and joins the cluster.
-func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, events *treewatch.Queue) error {
+func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, events *metatree.Queue) error {
 	levels, err := features.Load(ctx, b.control, b.conf.ZooKeeper.Connect != "", b.logger)
 	if err != nil {
 		return err
@@ -216,7 +215,7 @@ func (b *Broker) serveConfigs(
 
 func (b *Broker) newGroupConfig(levels *features.Levels) (*groupconfig.Source, groupconfig.Cluster) {
 	allowed := groupconfig.Cluster{Levels: levels}
-	if _, shared := b.tree.(sharedtree.Tree); shared {
+	if _, shared := b.tree.(metatree.Tree); shared {
 		allowed.Brokers = features.NewBrokers(b.control, b.replicas.Catalog(), b.logger)
 	}
 	source := groupconfig.New(b.settings.Current())

@@ -10,9 +10,8 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/replication/replica"
@@ -53,12 +52,12 @@ func (b *Broker) watchBrokers() *liveness.Monitor {
 
 // serveCluster builds the parts that only a broker in a cluster has. It returns nil for any other.
 func (b *Broker) serveCluster(
-	ctx context.Context, events *treewatch.Queue, admin *topics.Admin, follower *configapi.Follower,
+	ctx context.Context, events *metatree.Queue, admin *topics.Admin, follower *configapi.Follower,
 	allowed groupconfig.Cluster, health *liveness.Monitor,
 ) (*membership.Member, *controlapi.Fence, *repair.Repairer) {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test)
-	session, shared := b.tree.(sharedtree.Tree)
+	session, shared := b.tree.(metatree.Tree)
 	if !shared && !test.Controlled {
 		return nil, nil, nil
 	}

@@ -6,8 +6,7 @@ import (
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/health"
-	"gregor/broker/internal/core/sharedtree"
-	"gregor/broker/internal/core/treewatch"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/repair"
 )
@@ -41,7 +40,7 @@ func (b *Broker) startFetchers(fence *controlapi.Fence, repairer *repair.Repaire
 	return fetchers
 }
 
-func (b *Broker) newRepairer(session sharedtree.Tree, events *treewatch.Queue) *repair.Repairer {
+func (b *Broker) newRepairer(session metatree.Tree, events *metatree.Queue) *repair.Repairer {
 	return repair.New(repair.Config{
 		Tree:             session,
 		Metadata:         b.control,

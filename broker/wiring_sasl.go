@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/configsync"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/credentialapi"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/sasl/tokens"
@@ -72,7 +72,7 @@ func (b *Broker) openTokens(ctx context.Context) (*tokens.Store, error) {
 	if c.Secret == "" {
 		return nil, nil
 	}
-	if session, shared := b.tree.(sharedtree.Tree); shared {
+	if session, shared := b.tree.(metatree.Tree); shared {
 		c.SessionEnd = session.Expired
 	}
 	return tokens.Open(ctx, c)

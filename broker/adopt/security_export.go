@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/sasl/scram"
@@ -170,7 +170,7 @@ func (l *Leave) securityNodes(ctx context.Context, put func(path string, data []
 		nodes[tokens.Path(t.ID)] = tokens.Encode(tokens.Token(t))
 	}
 	paths := slices.Sorted(maps.Keys(nodes))
-	for _, path := range append(treepath.Parents(paths), paths...) {
+	for _, path := range append(metatree.Parents(paths), paths...) {
 		word := path
 		if strings.Contains(path, " ") {
 			if word = "'" + path + "'"; strings.Contains(path, "'") {

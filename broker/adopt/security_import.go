@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/sasl/scram"
@@ -99,7 +99,7 @@ func (p *Plan) securityNodes() (ops []meta.Op) {
 		nodes[tokens.Path(t.ID)] = tokens.Encode(tokens.Token(t))
 	}
 	paths := slices.Sorted(maps.Keys(nodes))
-	for _, path := range append(treepath.Parents(paths), paths...) {
+	for _, path := range append(metatree.Parents(paths), paths...) {
 		ops = append(ops, meta.CreateOp(path, nodes[path], meta.Persistent))
 	}
 	return ops

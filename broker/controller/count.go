@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
@@ -13,7 +13,7 @@ import (
 // In a cluster it first catches up with the other brokers, because callers drop what they hold for a partition that
 // is not counted.
 func (c *Controller) PartitionCount(ctx context.Context, name string) (int, error) {
-	if err := sharedtree.Sync(ctx, c.tree); err != nil {
+	if err := metatree.Sync(ctx, c.tree); err != nil {
 		return 0, err
 	}
 	data, _, err := c.tree.Get(ctx, meta.TopicPath(name))

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
@@ -79,7 +79,7 @@ func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error
 	}
 	plans := planTopics(cl, topics)
 	if slices.ContainsFunc(plans, func(p plan) bool { return lacksBrokers(p.err) }) {
-		if err := sharedtree.Sync(ctx, c.tree); err != nil {
+		if err := metatree.Sync(ctx, c.tree); err != nil {
 			return nil, err
 		}
 	}

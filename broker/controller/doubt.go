@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
@@ -27,7 +27,7 @@ func (d *doubts) resolve(ctx context.Context, tree meta.Tree) error {
 	if d.resolved.Load() == raised {
 		return nil
 	}
-	if err := sharedtree.Sync(ctx, tree); err != nil {
+	if err := metatree.Sync(ctx, tree); err != nil {
 		return fmt.Errorf("finding the outcome of an earlier change: %w", err)
 	}
 	d.resolved.Store(raised)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
@@ -42,7 +42,7 @@ func (c *Controller) CreatePartitions(ctx context.Context, name string, count in
 	}
 	if err := grow(cl, &t, int(count)-first, assignment); err != nil || validateOnly {
 		if lacksBrokers(err) {
-			err = cmp.Or(sharedtree.Sync(ctx, c.tree), err)
+			err = cmp.Or(metatree.Sync(ctx, c.tree), err)
 		}
 		return t, err
 	}

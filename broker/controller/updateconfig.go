@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/groupnode"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
@@ -83,7 +83,7 @@ func (c *Controller) replaceConfig(ctx context.Context, path string, keys map[st
 
 // confirmMissing returns meta.ErrNodeExists for a node that was only missing because this broker's reads lag.
 func (c *Controller) confirmMissing(ctx context.Context, path string) error {
-	if err := sharedtree.Sync(ctx, c.tree); err != nil {
+	if err := metatree.Sync(ctx, c.tree); err != nil {
 		return fmt.Errorf("reading configuration %s: %w", path, err)
 	}
 	exists, err := c.exists(ctx, path)

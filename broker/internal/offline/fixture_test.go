@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/quorum/rpc"
@@ -71,7 +71,7 @@ func (z zooKeeper) intercepted(t *testing.T, f func(brokertest.Call) error) cont
 	return testhook.With(t.Context(), func(pointer any) {
 		session := z.Session()
 		session.Intercept(f)
-		*pointer.(*sharedtree.Tree) = session
+		*pointer.(*metatree.Tree) = session
 	})
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
@@ -25,7 +25,7 @@ func markSeed(ctx context.Context, local meta.Tree, nodes []string) error {
 
 // put creates or sets a node.
 func put(ctx context.Context, tree meta.Tree, path, text string) error {
-	if err := treepath.Ensure(ctx, tree, path, []byte(text)); err != nil {
+	if err := metatree.Ensure(ctx, tree, path, []byte(text)); err != nil {
 		return err
 	}
 	return tree.Multi(ctx, meta.SetOp(path, []byte(text), meta.AnyVersion))

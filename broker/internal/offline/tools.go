@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/controlplane/zookeeper"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -91,7 +91,7 @@ func withEmbedded(conf *config.Server, create bool, do func(meta.Tree) error) er
 
 // withZooKeeper calls do with the tree in ZooKeeper. With create, its path may be a new one.
 func (t Tools) withZooKeeper(ctx context.Context, conf *config.Server, create bool, do func(meta.Tree) error) error {
-	var tree sharedtree.Tree
+	var tree metatree.Tree
 	if testhook.Visit(ctx, &tree); tree == nil {
 		session, err := zookeeper.Open(ctx, conf, t.Logger, create)
 		if err != nil {

@@ -15,8 +15,8 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/core/treepath"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -153,7 +153,7 @@ func TestSecretInTheClearIsNotCopiedToOtherNodes(t *testing.T) {
 	q := brokertest.NewQuorum(t, 3)
 	single := brokertest.Start(t, q.Dirs[0])
 	secret := meta.EncodeConfig(map[string]string{"listener.name.secure.ssl.key.password": "secret"})
-	brokertest.Must(t, treepath.Ensure(t.Context(), single.Tree(), controller.BrokerConfigPath("7"), secret))
+	brokertest.Must(t, metatree.Ensure(t.Context(), single.Tree(), controller.BrokerConfigPath("7"), secret))
 	single.Stop()
 
 	ctx, cancel := context.WithCancel(limited(t))

@@ -15,8 +15,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/core/sharedtree"
-	"gregor/broker/internal/core/treewatch"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
@@ -25,9 +24,9 @@ import (
 
 // Config is what a Controller uses.
 type Config struct {
-	Tree     sharedtree.Tree
+	Tree     metatree.Tree
 	Metadata *controller.Controller
-	Events   *treewatch.Queue
+	Events   *metatree.Queue
 	Replicas *replica.Manager
 	Topics   *topics.Admin
 	Cluster  *cluster.Cache
@@ -46,9 +45,9 @@ type Config struct {
 // topics.Assigner.
 type Controller struct {
 	nodeID   int32
-	tree     sharedtree.Tree
+	tree     metatree.Tree
 	control  *controller.Controller
-	events   *treewatch.Queue
+	events   *metatree.Queue
 	replicas *replica.Manager
 	catalog  *replica.Catalog
 	topics   *topics.Admin

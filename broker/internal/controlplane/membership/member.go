@@ -8,18 +8,17 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/core/cluster"
-	"gregor/broker/internal/core/sharedtree"
-	"gregor/broker/internal/core/treewatch"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
 
 // Config is what a Member uses.
 type Config struct {
-	Tree     sharedtree.Tree
+	Tree     metatree.Tree
 	Metadata *controller.Controller
 	// Events is the queue that the Member shares with Active. Leave closes it.
-	Events       *treewatch.Queue
+	Events       *metatree.Queue
 	Active       *activecontroller.Controller
 	Replicas     *replica.Manager
 	Cluster      *cluster.Cache
@@ -32,9 +31,9 @@ type Config struct {
 // Member is a broker's membership in a cluster.
 type Member struct {
 	nodeID       int32
-	tree         sharedtree.Tree
+	tree         metatree.Tree
 	control      *controller.Controller
-	events       *treewatch.Queue
+	events       *metatree.Queue
 	active       *activecontroller.Controller
 	replicas     *replica.Manager
 	cluster      *cluster.Cache
@@ -43,7 +42,7 @@ type Member struct {
 	shutdown     Shutdown
 	logger       *slog.Logger
 
-	configEvents  *treewatch.Queue
+	configEvents  *metatree.Queue
 	configSession <-chan struct{} // the end of the session in which the configurations were last read
 	registering   bool            // the broker's node may exist, but the steps after its creation are not done
 	stop          func()          // ends watchSession
@@ -58,7 +57,7 @@ const (
 
 // LogFailureReporter returns the function to call when a local log goes offline. Logs are opened, and may fail, before
 // the Member that handles events exists.
-func LogFailureReporter(events *treewatch.Queue) func() {
+func LogFailureReporter(events *metatree.Queue) func() {
 	return func() { events.Notify(logFailureEvent) }
 }
 
@@ -71,7 +70,7 @@ func New(c Config) *Member {
 	return &Member{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events, active: c.Active,
 		replicas: c.Replicas, cluster: c.Cluster, registration: c.Registration, settings: c.Settings, logger: c.Logger,
-		shutdown: c.Shutdown, configEvents: treewatch.NewQueue(c.Tree, c.Logger), stop: func() {},
+		shutdown: c.Shutdown, configEvents: metatree.NewQueue(c.Tree, c.Logger), stop: func() {},
 	}
 }
 
@@ -107,7 +106,7 @@ func (m *Member) ControllerStats() activecontroller.Stats {
 // Start starts to handle events after Join.
 func (m *Member) Start() { m.events.Start(m.Handle) }
 
-func watchAll(q *treewatch.Queue, paths ...string) error {
+func watchAll(q *metatree.Queue, paths ...string) error {
 	for _, path := range paths {
 		if _, err := q.Watch(path); err != nil {
 			return err

@@ -9,12 +9,12 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/controlapi"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
 // longSession is a session of a ZooKeeper with minSessionTimeout=60000.
-type longSession struct{ sharedtree.Tree }
+type longSession struct{ metatree.Tree }
 
 func (longSession) SessionTimeout() time.Duration               { return time.Minute }
 func (longSession) Born(context.Context, string) (int64, error) { return 1, nil }

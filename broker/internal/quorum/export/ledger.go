@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
 	"gregor/broker/metamove"
@@ -79,7 +79,7 @@ func (l *ledger) save(ctx context.Context, tree meta.Tree, ops ...meta.Op) error
 	write := meta.SetOp(ledgerPath, data, l.version)
 	if l.version == absent {
 		write = meta.CreateOp(ledgerPath, data, meta.Persistent)
-		if err := treepath.Ensure(ctx, tree, path.Dir(ledgerPath), nil); err != nil {
+		if err := metatree.Ensure(ctx, tree, path.Dir(ledgerPath), nil); err != nil {
 			return err
 		}
 	}

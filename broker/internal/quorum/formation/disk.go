@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/storage/metadatadir"
@@ -130,7 +130,7 @@ func (c *Config) seed(ctx context.Context) (*state.Machine, error) {
 func (c *Config) markMoved(ctx context.Context) error {
 	return c.withEmbedded(func(tree meta.Tree) error {
 		where := "the built-in quorum of --cluster " + strings.Join(c.Nodes, ",")
-		return treepath.Ensure(ctx, tree, metamove.MovedPath, []byte(where))
+		return metatree.Ensure(ctx, tree, metamove.MovedPath, []byte(where))
 	})
 }
 

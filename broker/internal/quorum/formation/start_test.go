@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/quorumtest"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
@@ -31,7 +31,7 @@ func (m *machine) runAsSingleBroker(cluster string) {
 	tree, err := meta.OpenLocal(m.metadataFile())
 	must(t, err)
 	_, err = controller.Open(t.Context(), tree, controller.Config{ClusterID: cluster})
-	must(t, errors.Join(err, treepath.Ensure(t.Context(), tree, "/kept", nil), tree.Close()))
+	must(t, errors.Join(err, metatree.Ensure(t.Context(), tree, "/kept", nil), tree.Close()))
 }
 
 func TestEmptyNodesFormAClusterAtOnce(t *testing.T) {
@@ -293,7 +293,7 @@ func TestRemovedNodeStopsAndStaysOut(t *testing.T) {
 			t.Errorf("removing an unknown node: %v", err)
 		}
 		topic := meta.TopicNode{Replicas: meta.Replicas{0: {2}}}
-		must(t, treepath.Ensure(t.Context(), d.member.Node, meta.TopicPath("t"), topic.Encode()))
+		must(t, metatree.Ensure(t.Context(), d.member.Node, meta.TopicPath("t"), topic.Encode()))
 		if err := d.member.Roster.Remove(t.Context(), 2); !errors.Is(err, rpc.ErrRejected) {
 			t.Errorf("removing a node with a replica: %v", err)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
@@ -45,7 +45,7 @@ func newTree(t *testing.T, nodes map[string][]byte) meta.Tree {
 	must(t, err)
 	t.Cleanup(func() { tree.Close() })
 	for path, data := range nodes {
-		must(t, treepath.Ensure(t.Context(), tree, path, data))
+		must(t, metatree.Ensure(t.Context(), tree, path, data))
 	}
 	return tree
 }

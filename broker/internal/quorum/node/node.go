@@ -46,7 +46,7 @@ type Config struct {
 	Logger    *slog.Logger
 }
 
-// Node is a running server of a quorum. It implements sharedtree.Tree.
+// Node is a running server of a quorum. It implements metatree.Tree.
 type Node struct {
 	config      Config
 	identity    store.Identity

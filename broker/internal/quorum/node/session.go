@@ -21,7 +21,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	return nil
 }
 
-// Expired implements sharedtree.Tree.
+// Expired implements metatree.Tree.
 func (n *Node) Expired() <-chan struct{} {
 	n.checkSession() // a watch may have told the caller of the session's end already
 	n.mu.Lock()
@@ -36,7 +36,7 @@ func (n *Node) Reconnected() <-chan struct{} {
 	return n.reconnected
 }
 
-// SessionTimeout implements sharedtree.Tree.
+// SessionTimeout implements metatree.Tree.
 func (n *Node) SessionTimeout() time.Duration { return n.config.SessionTimeout }
 
 // HasSession reports whether a node has a session according to the local state.

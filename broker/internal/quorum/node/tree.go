@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/meta"
 )
 
-var _ sharedtree.Tree = (*Node)(nil)
+var _ metatree.Tree = (*Node)(nil)
 
 // Get implements meta.Tree.
 func (n *Node) Get(ctx context.Context, path string) ([]byte, int32, error) {
@@ -33,7 +33,7 @@ func (n *Node) Watch(ctx context.Context, path string) (<-chan meta.Event, error
 	return n.machine.Watch(ctx, path)
 }
 
-// Owns implements sharedtree.Tree.
+// Owns implements metatree.Tree.
 func (n *Node) Owns(ctx context.Context, path string) (bool, error) {
 	owner, err := n.machine.Owner(ctx, path)
 	return owner != 0 && owner == n.currentSession(), err
@@ -53,7 +53,7 @@ func (n *Node) Multi(ctx context.Context, ops ...meta.Op) error {
 	return err
 }
 
-// Sync implements sharedtree.Tree.
+// Sync implements metatree.Tree.
 func (n *Node) Sync(ctx context.Context) error {
 	ctx, cancel := bound(ctx, n.ctx, n.callTimeout())
 	defer cancel()
@@ -65,7 +65,7 @@ func (n *Node) Sync(ctx context.Context) error {
 }
 
 // callTimeout is how long a call waits for the quorum. It covers a few elections, and by default is less than the five
-// seconds of sharedtree.WithTimeout.
+// seconds of metatree.WithTimeout.
 func (n *Node) callTimeout() time.Duration { return max(4*time.Second, 8*n.config.ElectionTimeout) }
 
 // write makes a change in the current session.

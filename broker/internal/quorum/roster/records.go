@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
@@ -95,7 +95,7 @@ func writeRecords(ctx context.Context, tree meta.Tree, ops []meta.Op) error {
 		return nil
 	}
 	for _, parent := range []string{addressesPath, removedPath} {
-		if err := treepath.Ensure(ctx, tree, parent, nil); err != nil {
+		if err := metatree.Ensure(ctx, tree, parent, nil); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 	"gregor/log/logdir"
@@ -18,7 +18,7 @@ import (
 
 // Config is what a Repairer uses.
 type Config struct {
-	Tree     sharedtree.Tree
+	Tree     metatree.Tree
 	Metadata *controller.Controller
 	Replicas *replica.Manager
 	Dirs     *logdir.Set

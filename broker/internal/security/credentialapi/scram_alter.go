@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/quota"
 )
@@ -45,7 +45,7 @@ func (h *Handlers) handleAlterSCRAM(
 func (h *Handlers) alterSCRAM(ctx context.Context, req api.Request, user string, change map[string]*string) error {
 	if slices.Contains(slices.Collect(maps.Values(change)), nil) {
 		// A credential that this broker has not seen yet must not be reported as gone.
-		if err := sharedtree.Sync(ctx, h.Tree); err != nil {
+		if err := metatree.Sync(ctx, h.Tree); err != nil {
 			return err
 		}
 	}

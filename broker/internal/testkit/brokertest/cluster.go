@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
@@ -151,7 +151,7 @@ func (c *Cluster) tree() meta.Tree {
 	if c.ZooKeeper != nil {
 		return c.ZooKeeper
 	}
-	tree := c.Running()[0].Tree().(sharedtree.Tree)
+	tree := c.Running()[0].Tree().(metatree.Tree)
 	kafkatest.WaitFor(c.T, func() bool { return tree.Sync(c.T.Context()) == nil })
 	return tree
 }

@@ -50,7 +50,7 @@ func (l *Lagging) Children(ctx context.Context, path string) ([]string, error) {
 	return l.Session.Children(ctx, path)
 }
 
-// Owns implements sharedtree.Tree. Only the node's existence lags.
+// Owns implements metatree.Tree. Only the node's existence lags.
 func (l *Lagging) Owns(ctx context.Context, path string) (bool, error) {
 	if _, _, err := l.Get(ctx, path); err != nil {
 		return false, err
@@ -63,7 +63,7 @@ func (l *Lagging) Multi(ctx context.Context, ops ...meta.Op) error {
 	return l.catchUp(l.Session.Multi(ctx, ops...))
 }
 
-// Sync implements sharedtree.Tree.
+// Sync implements metatree.Tree.
 func (l *Lagging) Sync(ctx context.Context) error { return l.catchUp(l.Session.Sync(ctx)) }
 
 // catchUp ends the lag after a call, unless that has timed out. It returns the call's error.

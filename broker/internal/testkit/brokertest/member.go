@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/broker"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/meta"
 )
@@ -21,11 +21,11 @@ func StartControlled(t *testing.T, c broker.Config, dir string, settings ...stri
 
 // NewMember returns a broker, not started yet, that joins the cluster in session. Unless settings say otherwise, its
 // id is 0 and it stops without a controlled shutdown, which would wait for brokers that a test has only registered.
-func NewMember(t *testing.T, session sharedtree.Tree, c broker.Config, dir string, settings ...string) *Broker {
+func NewMember(t *testing.T, session metatree.Tree, c broker.Config, dir string, settings ...string) *Broker {
 	t.Helper()
 	defaults := []string{"broker.id", "0", "zookeeper.connect", "unused.invalid:2181", "controlled.shutdown.enable", "false"}
 	b := New(t, c, dir, append(defaults, settings...)...)
-	Replace(b, func(sharedtree.Tree) sharedtree.Tree { return session })
+	Replace(b, func(metatree.Tree) metatree.Tree { return session })
 	return b
 }
 

@@ -5,8 +5,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/internal/controlplane/membership"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
-	"gregor/broker/internal/core/treewatch"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 )
@@ -33,7 +33,7 @@ func StartPausedOn(t *testing.T, session *Session, c broker.Config, dir string, 
 }
 
 // Events returns the queue of pending events.
-func (p *Paused) Events() *treewatch.Queue { return Part[*treewatch.Queue](p.Broker) }
+func (p *Paused) Events() *metatree.Queue { return Part[*metatree.Queue](p.Broker) }
 
 // HandleEvent handles an event, whether or not it is pending.
 func (p *Paused) HandleEvent(path string) error {

@@ -53,7 +53,7 @@ func (z *ZooKeeper) multi(ctx context.Context, s *Session, ops []meta.Op) error 
 // Session returns a new session, for one broker.
 func (z *ZooKeeper) Session() *Session { return &Session{server: z, expired: make(chan struct{})} }
 
-// Session implements sharedtree.Tree.
+// Session implements metatree.Tree.
 type Session struct {
 	server    *ZooKeeper
 	expired   chan struct{} // guarded by server.mu
@@ -148,7 +148,7 @@ func (s *Session) Born(ctx context.Context, path string) (int64, error) {
 	return s.server.Born(ctx, path)
 }
 
-// Owns implements sharedtree.Tree.
+// Owns implements metatree.Tree.
 func (s *Session) Owns(ctx context.Context, path string) (bool, error) {
 	if err := s.before(Call{Method: "Owns", Path: path}); err != nil {
 		return false, err
@@ -159,18 +159,18 @@ func (s *Session) Owns(ctx context.Context, path string) (bool, error) {
 	return s.server.owners[path] == s, err
 }
 
-// Expired implements sharedtree.Tree.
+// Expired implements metatree.Tree.
 func (s *Session) Expired() <-chan struct{} {
 	s.server.mu.Lock()
 	defer s.server.mu.Unlock()
 	return s.expired
 }
 
-// Reconnected implements sharedtree.Tree. The connection is never lost.
+// Reconnected implements metatree.Tree. The connection is never lost.
 func (s *Session) Reconnected() <-chan struct{} { return nil }
 
 // SessionTimeout returns the default of zookeeper.session.timeout.ms.
 func (s *Session) SessionTimeout() time.Duration { return 18 * time.Second }
 
-// Sync implements sharedtree.Tree. Reads never lag.
+// Sync implements metatree.Tree. Reads never lag.
 func (s *Session) Sync(context.Context) error { return s.before(Call{Method: "Sync"}) }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/meta"
 )
@@ -55,7 +55,7 @@ func TestKafkasForm(t *testing.T) {
 		if got := fmt.Sprintf("%s %s %s", Path(p), prefix, data); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
-		if back, err := DecodeChange(treepath.Parents([]string{prefix})[0], data); err != nil || back != p {
+		if back, err := DecodeChange(metatree.Parents([]string{prefix})[0], data); err != nil || back != p {
 			t.Errorf("%s: got %v, %v", data, back, err)
 		}
 	}

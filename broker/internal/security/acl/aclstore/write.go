@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/meta"
 )
@@ -158,8 +158,8 @@ func (w Writer) createParents(ctx context.Context, edits []*Edit) error {
 			paths = append(paths, prefix)
 		}
 	}
-	for _, parent := range treepath.Parents(paths) {
-		if err := treepath.Ensure(ctx, w.Tree, parent, nil); err != nil {
+	for _, parent := range metatree.Parents(paths) {
+		if err := metatree.Ensure(ctx, w.Tree, parent, nil); err != nil {
 			return err
 		}
 	}

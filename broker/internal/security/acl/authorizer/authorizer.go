@@ -11,8 +11,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/sharedtree"
-	"gregor/broker/internal/core/treewatch"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/audit"
@@ -22,7 +21,7 @@ import (
 // Config is what an Authorizer uses.
 type Config struct {
 	Settings *config.Server
-	// Tree is shared with other brokers if it is a sharedtree.Tree.
+	// Tree is shared with other brokers if it is a metatree.Tree.
 	Tree meta.Tree
 	// SameCluster returns an error if the tree has been emptied or replaced, which would look as if there were no ACLs.
 	SameCluster func(context.Context) error
@@ -36,8 +35,8 @@ type Authorizer struct {
 	config  Config
 	policy  acl.Policy
 	rules   atomic.Pointer[acl.Set]
-	session sharedtree.Tree  // nil on the embedded tree
-	events  *treewatch.Queue // likewise
+	session metatree.Tree   // nil on the embedded tree
+	events  *metatree.Queue // likewise
 
 	withoutMetadata bool // see Interim
 
@@ -54,7 +53,7 @@ func Start(ctx context.Context, c Config) (*Authorizer, error) {
 		return nil, warnIfUnenforced(ctx, c)
 	}
 	a := newAuthorizer(c)
-	a.session, _ = c.Tree.(sharedtree.Tree)
+	a.session, _ = c.Tree.(metatree.Tree)
 	if err := a.load(ctx); err != nil {
 		a.Close()
 		return nil, err

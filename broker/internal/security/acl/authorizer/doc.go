@@ -5,5 +5,5 @@
 // last rules stay in force, and all rules are read again as soon as that is possible.
 //
 // Authorizer.changing orders changes and reloads. It is held while the metadata tree is read and written, and no check
-// takes it. On ZooKeeper an authorizer has the goroutines of a treewatch.Queue, which Close ends.
+// takes it. On ZooKeeper an authorizer has the goroutines of a metatree.Queue, which Close ends.
 package authorizer

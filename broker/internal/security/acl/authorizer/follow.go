@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/treewatch"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/acl"
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/meta"
@@ -26,7 +26,7 @@ func (a *Authorizer) load(ctx context.Context) error {
 	if a.session == nil {
 		return a.reload(ctx)
 	}
-	a.events = treewatch.NewQueue(a.session, a.config.Logger)
+	a.events = metatree.NewQueue(a.session, a.config.Logger)
 	for _, parent := range notificationParents() {
 		if _, err := a.events.Watch(parent); err != nil {
 			return err

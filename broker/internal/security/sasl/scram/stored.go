@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"path"
 
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 	"gregor/broker/quota"
 )
@@ -28,7 +28,7 @@ func UserAt(path string) (user string, ok bool) {
 
 // DecoyKey returns the cluster's secret for Users.Decoy, and creates it if there is none.
 func DecoyKey(ctx context.Context, tree meta.Tree) ([]byte, error) {
-	if err := treepath.Ensure(ctx, tree, DecoyKeyPath, []byte(rand.Text())); err != nil {
+	if err := metatree.Ensure(ctx, tree, DecoyKeyPath, []byte(rand.Text())); err != nil {
 		return nil, err
 	}
 	key, _, err := tree.Get(ctx, DecoyKeyPath)
@@ -103,7 +103,7 @@ func (o Offline) Set(ctx context.Context, user, password string, mechanisms []Me
 		}
 		credentials[m] = c.Encode()
 	}
-	if err := treepath.Ensure(ctx, o.Tree, quota.Entity{User: user}.Path(), meta.EncodeConfig(nil)); err != nil {
+	if err := metatree.Ensure(ctx, o.Tree, quota.Entity{User: user}.Path(), meta.EncodeConfig(nil)); err != nil {
 		return err
 	}
 	_, err := o.replace(ctx, user, credentials)
@@ -172,7 +172,7 @@ func (o Offline) replace(ctx context.Context, user string, credentials map[Mecha
 	}
 	ops := []meta.Op{meta.SetOp(node, meta.EncodeConfig(config), version)}
 	if o.Shared {
-		if err := treepath.Ensure(ctx, o.Tree, meta.ConfigChangesPath, nil); err != nil {
+		if err := metatree.Ensure(ctx, o.Tree, meta.ConfigChangesPath, nil); err != nil {
 			return false, err
 		}
 		change := meta.ConfigChange{Entity: "users/" + path.Base(node)}

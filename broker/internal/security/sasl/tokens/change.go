@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/sharedtree"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
 
@@ -107,7 +107,7 @@ func (s *Store) idOf(hmac []byte) string {
 
 // updateByHMAC is update for a token that another broker may just have created or renewed.
 func (s *Store) updateByHMAC(ctx context.Context, hmac []byte, edit tokenEdit) (Token, error) {
-	if err := sharedtree.Sync(ctx, s.config.Tree); err != nil {
+	if err := metatree.Sync(ctx, s.config.Tree); err != nil {
 		return Token{}, err
 	}
 	if s.idOf(hmac) == "" && s.config.SessionEnd != nil {

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/broker/internal/core/treepath"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
 )
@@ -90,7 +90,7 @@ func (s *Store) Close() {
 
 func (s *Store) createPaths(ctx context.Context) error {
 	for _, path := range []string{Root, ChangesPath} {
-		if err := treepath.Ensure(ctx, s.config.Tree, path, nil); err != nil {
+		if err := metatree.Ensure(ctx, s.config.Tree, path, nil); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package treewatch
+package metatree
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package sharedtree
+package metatree
 
 import (
 	"context"

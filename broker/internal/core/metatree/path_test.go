@@ -1,4 +1,4 @@
-package treepath
+package metatree
 
 import (
 	"slices"
