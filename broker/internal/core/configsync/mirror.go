@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/keylock"
 	"gregor/broker/meta"
 )
 
@@ -19,7 +18,7 @@ type Mirror struct {
 	list    List
 	apply   Apply
 	logger  *slog.Logger
-	nodes   keylock.Locks // by path
+	nodes   keyLocks // by path
 
 	mu      sync.Mutex
 	applied map[string]Keys // by path; nil keys mark a node that may just have been created

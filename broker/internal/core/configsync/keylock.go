@@ -1,23 +1,23 @@
-package keylock
+package configsync
 
 import (
 	"context"
 	"sync"
 )
 
-// Locks is a set of locks by key. The zero value is ready to use, and a key takes memory only while it is in use.
-type Locks struct {
+// keyLocks is a set of locks by key. The zero value is ready to use, and a key takes memory only while it is in use.
+type keyLocks struct {
 	mu    sync.Mutex
-	byKey map[string]*lock
+	byKey map[string]*keyLock
 }
 
-type lock struct {
+type keyLock struct {
 	held  chan struct{} // capacity 1
-	users int           // the holder and those who wait; guarded by Locks.mu
+	users int           // the holder and those who wait; guarded by keyLocks.mu
 }
 
 // Lock locks a key, unless ctx ends first. The caller must not hold another key.
-func (l *Locks) Lock(ctx context.Context, key string) (unlock func(), err error) {
+func (l *keyLocks) Lock(ctx context.Context, key string) (unlock func(), err error) {
 	k := l.enter(key)
 	select {
 	case k.held <- struct{}{}:
@@ -31,22 +31,22 @@ func (l *Locks) Lock(ctx context.Context, key string) (unlock func(), err error)
 	}
 }
 
-func (l *Locks) enter(key string) *lock {
+func (l *keyLocks) enter(key string) *keyLock {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.byKey == nil {
-		l.byKey = map[string]*lock{}
+		l.byKey = map[string]*keyLock{}
 	}
 	k := l.byKey[key]
 	if k == nil {
-		k = &lock{held: make(chan struct{}, 1)}
+		k = &keyLock{held: make(chan struct{}, 1)}
 		l.byKey[key] = k
 	}
 	k.users++
 	return k
 }
 
-func (l *Locks) leave(key string, k *lock) {
+func (l *keyLocks) leave(key string, k *keyLock) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if k.users--; k.users == 0 {

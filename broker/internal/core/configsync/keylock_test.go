@@ -1,4 +1,4 @@
-package keylock
+package configsync
 
 import (
 	"context"
@@ -10,7 +10,7 @@ import (
 
 func TestOnlyTheSameKeyWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var l Locks
+		var l keyLocks
 		lock := func(want error, key string) func() {
 			t.Helper()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
