@@ -3,7 +3,7 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groupcoord/progress"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // entry is the offset of one partition.
@@ -12,7 +12,7 @@ type entry struct {
 	has    bool   // there is a stored one
 	place  uint64 // of the stored one's record in the log: later ones have larger numbers
 
-	progress progress.Tracker // of the stored ones
+	progress grouphistory.Tracker // of the stored ones
 
 	// What was appended and is not known to be durable; newest 0 says that there is nothing.
 	newest uint64 // write that it is in
@@ -155,11 +155,11 @@ func (g *Store) Committed(p Partition) (Offset, bool) {
 }
 
 // Progress tells how the durable offset of a partition has moved, for the broker's own use.
-func (g *Store) Progress(p Partition) progress.Tracker {
+func (g *Store) Progress(p Partition) grouphistory.Tracker {
 	if e := g.offsets[p.Topic][p.Number]; e != nil && e.has {
 		return e.progress
 	}
-	return progress.Tracker{}
+	return grouphistory.Tracker{}
 }
 
 // AllCommitted calls yield with every durable offset, in no order, until that returns false.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // never is a time that does not come.
@@ -149,7 +149,7 @@ func (g *Group) abandonJoin(s *step, m *member) {
 	g.joining--
 	if m.fresh && !m.knowsID && m.instance == "" {
 		// Not expel, which would record that the others had waited for it.
-		g.cause(s, rebalancelog.Event{Kind: rebalancelog.Disconnected, Member: m.identity()})
+		g.cause(s, grouphistory.Event{Kind: grouphistory.Disconnected, Member: m.identity()})
 		g.remove(s, m.id)
 		g.shrunk(s)
 		return
@@ -187,7 +187,7 @@ func (g *Group) remove(s *step, id string) {
 }
 
 // drop records why a member goes, and removes it.
-func (g *Group) drop(s *step, m *member, why rebalancelog.Event) {
+func (g *Group) drop(s *step, m *member, why grouphistory.Event) {
 	why.Member = m.identity()
 	g.endWait(s, m)
 	g.cause(s, why)
@@ -195,7 +195,7 @@ func (g *Group) drop(s *step, m *member, why rebalancelog.Event) {
 }
 
 // expel removes a member that left or was lost, and goes on without it.
-func (g *Group) expel(s *step, m *member, why rebalancelog.Event) {
+func (g *Group) expel(s *step, m *member, why grouphistory.Event) {
 	g.drop(s, m, why)
 	g.shrunk(s)
 }

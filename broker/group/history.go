@@ -6,19 +6,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // History returns the record of the group's rebalances, for the broker's own use. It is in the Store so that it
 // outlasts a change of protocol.
-func (g *Store) History() *rebalancelog.Log { return &g.history }
+func (g *Store) History() *grouphistory.Log { return &g.history }
 
-func (m *member) identity() rebalancelog.Member {
-	return rebalancelog.Member{ID: m.id, InstanceID: m.instance, ClientID: m.clientID, Host: m.host}
+func (m *member) identity() grouphistory.Member {
+	return grouphistory.Member{ID: m.id, InstanceID: m.instance, ClientID: m.clientID, Host: m.host}
 }
 
 // cause records why the group has to rebalance. The broker's log gets the first cause of each generation.
-func (g *Group) cause(s *step, e rebalancelog.Event) {
+func (g *Group) cause(s *step, e grouphistory.Event) {
 	if g.state != PreparingRebalance && !s.caused {
 		g.reason, s.caused = e.String(), true
 	}
@@ -26,12 +26,12 @@ func (g *Group) cause(s *step, e rebalancelog.Event) {
 }
 
 // awaited returns what the rebalance in progress needs of m, or nothing.
-func (g *Group) awaited(m *member) rebalancelog.Task {
+func (g *Group) awaited(m *member) grouphistory.Task {
 	switch {
 	case g.state == PreparingRebalance && !g.join.initial && m.joinWaiter == nil:
-		return rebalancelog.Join
+		return grouphistory.Join
 	case g.state == CompletingRebalance && m == g.assigner:
-		return rebalancelog.Assignment
+		return grouphistory.Assignment
 	}
 	return ""
 }
@@ -51,26 +51,26 @@ func (g *Group) endIfSettled(at Instant) {
 }
 
 // rejoinKind tells what is new in the JoinGroup of a member.
-func (g *Group) rejoinKind(m *member, r *kmsg.JoinGroupRequest) rebalancelog.Kind {
+func (g *Group) rejoinKind(m *member, r *kmsg.JoinGroupRequest) grouphistory.Kind {
 	if m.speaks(r.Protocols) {
-		return rebalancelog.Rejoined
+		return grouphistory.Rejoined
 	}
 	if g.protocolType == consumerType && len(m.protocols) > 0 {
 		before, after := make(map[string]struct{}), make(map[string]struct{})
 		readable := addTopics(before, m.protocols[0].metadata) && addTopics(after, r.Protocols[0].Metadata)
 		if readable && !maps.Equal(before, after) {
-			return rebalancelog.NewSubscription
+			return grouphistory.NewSubscription
 		}
 	}
-	return rebalancelog.NewMetadata
+	return grouphistory.NewMetadata
 }
 
 // Status returns the members and what a rebalance is waiting for, for the broker's own use.
-func (g *Group) Status(at Instant) rebalancelog.Status {
-	var status rebalancelog.Status
-	wait := rebalancelog.Wait{Took: at.Timer - g.entered}
+func (g *Group) Status(at Instant) grouphistory.Status {
+	var status grouphistory.Status
+	wait := grouphistory.Wait{Took: at.Timer - g.entered}
 	limit := min(g.join.at, g.syncBy)
-	add := func(task rebalancelog.Task, who rebalancelog.Member) {
+	add := func(task grouphistory.Task, who grouphistory.Member) {
 		wait.Task, wait.Member = task, who
 		status.Waits = append(status.Waits, wait)
 	}
@@ -84,21 +84,21 @@ func (g *Group) Status(at Instant) rebalancelog.Status {
 	switch {
 	case g.state == PreparingRebalance && g.join.initial:
 		wait.Left = max(limit-at.Timer, 0)
-		add(rebalancelog.InitialDelay, rebalancelog.Member{})
+		add(grouphistory.InitialDelay, grouphistory.Member{})
 	case g.state == PreparingRebalance:
 		for _, id := range slices.Sorted(maps.Keys(g.pending)) {
 			wait.Left = max(min(limit, g.pending[id])-at.Timer, 0)
-			add(rebalancelog.Join, rebalancelog.Member{ID: id})
+			add(grouphistory.Join, grouphistory.Member{ID: id})
 		}
 	case g.state == CompletingRebalance && g.assigner == nil:
-		wait.Left = rebalancelog.NoLimit
-		add(rebalancelog.Storage, rebalancelog.Member{})
+		wait.Left = grouphistory.NoLimit
+		add(grouphistory.Storage, grouphistory.Member{})
 	}
 	return status
 }
 
-func (m *member) status(at Instant) rebalancelog.MemberStatus {
-	status := rebalancelog.MemberStatus{Member: m.identity(), Session: m.session, Parked: m.waits()}
+func (m *member) status(at Instant) grouphistory.MemberStatus {
+	status := grouphistory.MemberStatus{Member: m.identity(), Session: m.session, Parked: m.waits()}
 	if !status.Parked {
 		status.Silent = at.Timer - (m.deadline - m.session)
 	}

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // requiresMemberID is the first version of JoinGroup that is told its member id before it joins (KIP-394).
@@ -26,7 +26,7 @@ func (g *Group) Join(at Instant, w Waiter, c Caller, r *kmsg.JoinGroupRequest) E
 		s.reply(w, joinFailed(r.MemberID, kerr.UnknownMemberID))
 	case !g.hasRoom(r.MemberID):
 		if m := g.members[r.MemberID]; m != nil {
-			g.expel(&s, m, rebalancelog.Event{Kind: rebalancelog.NoRoom})
+			g.expel(&s, m, grouphistory.Event{Kind: grouphistory.NoRoom})
 		}
 		s.reply(w, joinFailed("", kerr.GroupMaxSizeReached))
 	case !g.compatible(r.ProtocolType, r.Protocols):
@@ -118,15 +118,15 @@ func (g *Group) addMember(s *step, w Waiter, id string, c Caller, r *kmsg.JoinGr
 	g.awaitJoin(s, m, w)
 	m.deadline = s.Timer + newMemberTimeout
 	g.wake(m.deadline)
-	g.cause(s, rebalancelog.ByClient(rebalancelog.Joined, m.identity(), r.Reason))
+	g.cause(s, grouphistory.ByClient(grouphistory.Joined, m.identity(), r.Reason))
 	g.proceed(s)
 }
 
 // rejoin lets a member join again and goes on.
 func (g *Group) rejoin(s *step, w Waiter, m *member, r *kmsg.JoinGroupRequest) {
 	// Every member rejoins during a rebalance, which is no further cause for it.
-	if kind := g.rejoinKind(m, r); g.state != PreparingRebalance || kind == rebalancelog.NewSubscription {
-		g.cause(s, rebalancelog.ByClient(kind, m.identity(), r.Reason))
+	if kind := g.rejoinKind(m, r); g.state != PreparingRebalance || kind == grouphistory.NewSubscription {
+		g.cause(s, grouphistory.ByClient(kind, m.identity(), r.Reason))
 	}
 	g.endWait(s, m)
 	m.update(r)
@@ -145,8 +145,8 @@ func (g *Group) proceed(s *step) {
 
 // replaceStatic gives a static member that came back a new id. The old id is fenced at once (KIP-345).
 func (g *Group) replaceStatic(s *step, w Waiter, m *member, id string, c Caller, r *kmsg.JoinGroupRequest) {
-	successor := rebalancelog.Member{ID: id, InstanceID: m.instance, ClientID: c.ClientID, Host: c.Host}
-	replaced := rebalancelog.ByClient(rebalancelog.Replaced, successor, r.Reason)
+	successor := grouphistory.Member{ID: id, InstanceID: m.instance, ClientID: c.ClientID, Host: c.Host}
+	replaced := grouphistory.ByClient(grouphistory.Replaced, successor, r.Reason)
 	g.endWait(s, m)
 	oldID, oldLeader := m.id, g.leader
 	g.answerJoin(s, m, joinFailed(oldID, kerr.FencedInstanceID))

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // leavesMany is the first version of LeaveGroup that names several members.
@@ -46,7 +46,7 @@ func (g *Group) leave(s *step, id, instance string, reason *string) *kerr.Error 
 		if instance == "" || m == nil {
 			return kerr.UnknownMemberID
 		}
-		g.drop(s, m, rebalancelog.Leave(id, reason))
+		g.drop(s, m, grouphistory.Leave(id, reason))
 		return nil
 	}
 	if _, ok := g.pending[id]; ok {
@@ -57,6 +57,6 @@ func (g *Group) leave(s *step, id, instance string, reason *string) *kerr.Error 
 	if err != nil {
 		return err
 	}
-	g.drop(s, m, rebalancelog.Leave(id, reason))
+	g.drop(s, m, grouphistory.Leave(id, reason))
 	return nil
 }

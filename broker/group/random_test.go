@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog/rebalancetest"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // leastWait is for members that ask for a rebalance timeout of next to nothing: an answer must reach a client before the next is expected of it.
@@ -74,10 +74,10 @@ func (g *Group) joinDue(s *step) {
 
 // completeJoin ends the wait: members that did not come are gone, unless they are static, and the rest is the next generation.
 func (g *Group) completeJoin(s *step) {
-	absent := rebalancelog.Event{Kind: rebalancelog.JoinTimeout, Limit: s.Timer - g.entered}
+	absent := grouphistory.Event{Kind: grouphistory.JoinTimeout, Limit: s.Timer - g.entered}
 	if g.join.initial {
-		absent = rebalancelog.Event{Kind: rebalancelog.Disconnected} // all its members had sent a JoinGroup
-		g.history.Waited(rebalancelog.InitialDelay, rebalancelog.Member{}, s.Timer-g.entered)
+		absent = grouphistory.Event{Kind: grouphistory.Disconnected} // all its members had sent a JoinGroup
+		g.history.Waited(grouphistory.InitialDelay, grouphistory.Member{}, s.Timer-g.entered)
 	}
 	for _, m := range append([]*member(nil), g.order...) {
 		if m.joinWaiter == nil && m.instance == "" {
@@ -164,7 +164,7 @@ func (g *Group) synced(m *member) {
 
 // syncDue removes members that did not sync in time, so that one cannot hold up the rest (KAFKA-12890).
 func (g *Group) syncDue(s *step) {
-	late := rebalancelog.Event{Kind: rebalancelog.SyncTimeout, Limit: max(g.rebalanceTimeout(), leastWait)}
+	late := grouphistory.Event{Kind: grouphistory.SyncTimeout, Limit: max(g.rebalanceTimeout(), leastWait)}
 	g.syncBy = never
 	for _, m := range append([]*member(nil), g.order...) {
 		if m.owesSync {
@@ -182,7 +182,7 @@ func (g *Group) Tick(at Instant) Effects {
 		if deadline <= at.Timer {
 			delete(g.pending, id)
 			if g.joinComplete() {
-				g.history.Waited(rebalancelog.Join, rebalancelog.Member{ID: id}, at.Timer-g.entered)
+				g.history.Waited(grouphistory.Join, grouphistory.Member{ID: id}, at.Timer-g.entered)
 			}
 			g.joinIfComplete(&s)
 		}
@@ -206,11 +206,11 @@ func (g *Group) Tick(at Instant) Effects {
 func (g *Group) sessionDue(s *step, m *member) {
 	switch {
 	case m.fresh:
-		g.expel(s, m, rebalancelog.Event{Kind: rebalancelog.JoinExpired})
+		g.expel(s, m, grouphistory.Event{Kind: grouphistory.JoinExpired})
 	case m.waits():
 		m.deadline = never
 	default:
-		g.expel(s, m, rebalancelog.Event{Kind: rebalancelog.SessionTimeout, Limit: m.session})
+		g.expel(s, m, grouphistory.Event{Kind: grouphistory.SessionTimeout, Limit: m.session})
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // Versions that are written. Readers outside choke on version 4 of offsets, which has the topic's id.
@@ -265,7 +265,7 @@ func (g *Group) Loaded(at Instant) Effects {
 		g.touch(&s, m)
 	}
 	if len(g.members) > g.conf.MaxSize {
-		g.cause(&s, rebalancelog.Event{Kind: rebalancelog.TooLarge})
+		g.cause(&s, grouphistory.Event{Kind: grouphistory.TooLarge})
 		g.prepareRebalance(&s)
 	}
 	return s.Effects

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // Delete removes an empty group with its offsets (DeleteGroups). The answer's Err says why not.
@@ -37,7 +37,7 @@ func (g *Store) dissolve(s *step, r Removal) {
 		g.removed(seq, all, err)
 		if err == nil {
 			g.clear()
-			g.history = rebalancelog.Log{}
+			g.history = grouphistory.Log{}
 			g.membership.Deleted()
 		}
 		s.finishRemoval(r, err)

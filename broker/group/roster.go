@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // Roster is a generation of consumers. It carries a live group from the classic protocol to the consumer protocol
@@ -100,7 +100,7 @@ func (g *Group) Adopt(at Instant, r Roster, rebalance bool) Record {
 	for _, m := range g.order {
 		g.touch(&s, m)
 	}
-	if downgraded := (rebalancelog.Event{Kind: rebalancelog.Downgraded}); rebalance {
+	if downgraded := (grouphistory.Event{Kind: grouphistory.Downgraded}); rebalance {
 		g.cause(&s, downgraded)
 		g.prepareRebalance(&s)
 	} else {

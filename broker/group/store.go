@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // Store is the part of a group that does not depend on its protocol: the committed offsets, those of open
@@ -22,7 +22,7 @@ type Store struct {
 	stored  int // offsets that are durable
 	txns    map[int64]map[Partition][]txnOffset
 
-	history rebalancelog.Log
+	history grouphistory.Log
 
 	inFlight []write
 	seq      uint64

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // namesProtocol is the first version of SyncGroup that must name protocol type and protocol (KIP-559).
@@ -73,7 +73,7 @@ func (g *Group) assign(s *step, in []kmsg.SyncGroupRequestGroupAssignment) {
 		if g.state != CompletingRebalance || g.generation != generation {
 			return // another rebalance began; all were told
 		}
-		g.history.Waited(rebalancelog.Storage, rebalancelog.Member{}, s.Timer-sent)
+		g.history.Waited(grouphistory.Storage, grouphistory.Member{}, s.Timer-sent)
 		if err != nil {
 			g.assignmentFailed(s, StoreError(err))
 			return
@@ -104,7 +104,7 @@ func (g *Group) assignmentFailed(s *step, err *kerr.Error) {
 			g.touch(s, m)
 		}
 	}
-	g.cause(s, rebalancelog.Event{Kind: rebalancelog.WriteFailed})
+	g.cause(s, grouphistory.Event{Kind: grouphistory.WriteFailed})
 	g.prepareRebalance(s)
 }
 

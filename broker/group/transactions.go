@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/internal/coordinator/groupcoord/progress"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // Offsets that are committed in a transaction (KIP-98, KIP-447). They are in the log at once, as a transactional batch, and count when the
@@ -135,10 +135,10 @@ func (g *Store) place(p Partition, o Offset, place uint64) {
 	if e.has && e.place > place {
 		return
 	}
-	if commit := (progress.Point{Offset: o.Offset, At: o.Committed}); e.has {
+	if commit := (grouphistory.Point{Offset: o.Offset, At: o.Committed}); e.has {
 		e.progress.Commit(e.stored.Offset, commit)
 	} else {
-		e.progress = progress.Start(commit)
+		e.progress = grouphistory.NewTracker(commit)
 		g.stored++
 	}
 	e.stored, e.has, e.place = o, true, place

@@ -7,7 +7,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/consumergroup"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // consumerGroup is a group of the consumer protocol (KIP-848) as a modernGroup.
@@ -24,7 +24,7 @@ type consumerEnvironment struct {
 }
 
 func (e consumerEnvironment) Settings() *config.ConsumerGroup { return e.source.Consumer(e.store.ID()) }
-func (e consumerEnvironment) History() *rebalancelog.Log      { return e.store.History() }
+func (e consumerEnvironment) History() *grouphistory.Log      { return e.store.History() }
 
 func (m *machine) consumerEnvironment() consumerEnvironment {
 	return consumerEnvironment{m.shard.c.topics, m.shard.c.config.GroupConfig, m.Store}

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // A modern group changes its memory before its records are durable, and each record builds on the earlier ones. The
@@ -91,7 +91,7 @@ func (m *machine) rollBack(at group.Instant, err *kerr.Error) (e group.Effects) 
 	for _, c := range slices.Backward(m.changes) {
 		m.records.restore(c.previous)
 	}
-	m.History().Incident(at, rebalancelog.Event{Kind: rebalancelog.WriteFailed})
+	m.History().Incident(at, grouphistory.Event{Kind: grouphistory.WriteFailed})
 	classic := m.changes[0].classic
 	e.Replies = m.abandonChanges(err)
 	if m.classic != nil {

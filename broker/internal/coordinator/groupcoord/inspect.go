@@ -2,14 +2,13 @@ package groupcoord
 
 import (
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groupcoord/progress"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // Activity is a copy of what the coordinator knows about the heartbeats and rebalances of a group.
 type Activity struct {
-	rebalancelog.Status
-	History rebalancelog.Log
+	grouphistory.Status
+	History grouphistory.Log
 
 	// At is when the copy was made, and Loaded is when the coordinator began to serve the group's partition.
 	At, Loaded group.Instant
@@ -29,8 +28,8 @@ func (v View) Activity() Activity {
 
 // Commit is the committed offset of a partition, and how it has moved.
 type Commit struct {
-	progress.Point
-	progress.Tracker
+	grouphistory.Point
+	grouphistory.Tracker
 	// InTransaction says that an open transaction has committed another offset.
 	InTransaction bool
 }
@@ -38,7 +37,7 @@ type Commit struct {
 // Commits yields the committed offsets with their progress.
 func (v View) Commits(yield func(group.Partition, Commit) bool) {
 	for p, o := range v.m.AllCommitted {
-		if !yield(p, Commit{progress.Point{Offset: o.Offset, At: o.Committed}, v.m.Progress(p), v.m.Unstable(p)}) {
+		if !yield(p, Commit{grouphistory.Point{Offset: o.Offset, At: o.Committed}, v.m.Progress(p), v.m.Unstable(p)}) {
 			return
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // kind is the type of a group, by the name that ListGroups gives it.
@@ -48,7 +48,7 @@ type modernGroup interface {
 	Tick(at group.Instant) group.Effects
 	// TopicsChanged reports that a topic may have changed since the last event.
 	TopicsChanged()
-	Status(at group.Instant) rebalancelog.Status
+	Status(at group.Instant) grouphistory.Status
 
 	offsetRules
 }

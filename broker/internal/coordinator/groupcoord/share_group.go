@@ -10,7 +10,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/sharegroup"
 	"gregor/broker/internal/core/kafkaerr"
 )
@@ -31,7 +31,7 @@ type shareEnvironment struct {
 }
 
 func (e shareEnvironment) Settings() *config.ShareGroup { return e.source.Share(e.store.ID()) }
-func (e shareEnvironment) History() *rebalancelog.Log   { return e.store.History() }
+func (e shareEnvironment) History() *grouphistory.Log   { return e.store.History() }
 
 func (m *machine) newShareGroup() *shareGroup {
 	c, id := m.shard.c, m.ID()

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // streamsGroup is a streams group (KIP-1071) that Kafka has left in the log. This broker does not serve it, but keeps
@@ -35,4 +35,4 @@ func (streamsGroup) AdmitCommit(_ group.Instant, c *group.Commit, _ bool) *kerr.
 	return nil
 }
 
-func (streamsGroup) Status(group.Instant) rebalancelog.Status { return rebalancelog.Status{} }
+func (streamsGroup) Status(group.Instant) grouphistory.Status { return grouphistory.Status{} }

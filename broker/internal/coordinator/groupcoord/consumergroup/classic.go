@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 	"gregor/broker/internal/core/kafkaerr"
 )
 
@@ -72,7 +72,7 @@ func (g *Group) join(s *step, c group.Caller, r *kmsg.JoinGroupRequest, resp *km
 	}
 
 	m = g.admit(s, m, id, c)
-	var causes []rebalancelog.Event
+	var causes []grouphistory.Event
 	resubscribed := false
 	if info := m.infoAfterJoin(c, r, subscription); !m.stored.info || !bytes.Equal(info.Encode(), m.info.Encode()) {
 		causes, resubscribed = g.updateInfo(s, m, info, r.Reason)
@@ -194,7 +194,7 @@ func (g *Group) Leave(at group.Instant, w group.Waiter, r *kmsg.LeaveGroupReques
 	var leaving []departure
 	named := make(map[*member]bool)
 	leave := func(id, instance string, reason *string) int16 {
-		why := rebalancelog.Leave(id, reason)
+		why := grouphistory.Leave(id, reason)
 		if holder := g.static[instance]; id == "" && holder != nil {
 			id = holder.id // an admin knows only the instance id
 		}

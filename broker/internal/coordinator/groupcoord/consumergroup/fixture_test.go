@@ -16,9 +16,9 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog/rebalancetest"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
 )
 
 const (
@@ -40,7 +40,7 @@ type fixture struct {
 	topics   map[string]*assignor.Topic
 	created  byte // topics so far
 	uniques  int
-	history  rebalancelog.Log
+	history  grouphistory.Log
 
 	log        map[grouprecord.Key][]byte // compacted
 	written    []string                   // the records of the last event; "-8 A" is a tombstone of type 8 for A
@@ -64,7 +64,7 @@ func newFixture(tb testing.TB) *fixture {
 }
 
 func (f *fixture) Topic(name string) *assignor.Topic { return f.topics[name] }
-func (f *fixture) History() *rebalancelog.Log        { return &f.history }
+func (f *fixture) History() *grouphistory.Log        { return &f.history }
 func (f *fixture) Settings() *config.ConsumerGroup   { return &f.settings }
 
 func (f *fixture) TopicName(id [16]byte) (string, bool) {
@@ -182,7 +182,7 @@ func (f *fixture) checkHistory() {
 // bystander is the environment of a copy of the group, which must not write to its history.
 type bystander struct{ *fixture }
 
-func (bystander) History() *rebalancelog.Log { return new(rebalancelog.Log) }
+func (bystander) History() *grouphistory.Log { return new(grouphistory.Log) }
 
 // wait lets time pass, and runs the timers on the way. f.written has the records of the last one that wrote any.
 func (f *fixture) wait(d time.Duration) {

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // Environment is what a group needs to know of the broker. Its methods must not block.
@@ -24,7 +24,7 @@ type Environment interface {
 	// Settings returns the group's current configuration.
 	Settings() *config.ConsumerGroup
 	// History returns the record of the group's rebalances. It outlasts a Group that is built again.
-	History() *rebalancelog.Log
+	History() *grouphistory.Log
 }
 
 // initialEpoch is the group epoch and the assignment epoch of a group that has not stored them yet.

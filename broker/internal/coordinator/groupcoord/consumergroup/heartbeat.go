@@ -10,8 +10,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 	"gregor/broker/internal/core/kafkaerr"
 )
 
@@ -47,13 +47,13 @@ func (g *Group) heartbeat(
 	}
 	if err != nil {
 		if m != nil && kafkaerr.Of(err) == kerr.FencedMemberEpoch {
-			g.env.History().Incident(s.Instant, m.event(rebalancelog.Fenced))
+			g.env.History().Incident(s.Instant, m.event(grouphistory.Fenced))
 		}
 		return err
 	}
 
 	m = g.admit(s, m, id, c)
-	var causes []rebalancelog.Event
+	var causes []grouphistory.Event
 	resubscribed := false
 	if info, changed := m.infoAfter(c, r); changed {
 		causes, resubscribed = g.updateInfo(s, m, info, nil)
@@ -109,7 +109,7 @@ func (g *Group) admit(s *step, m *member, id string, c group.Caller) *member {
 		m = g.replaceStatic(s, m, id)
 		successor := m.identity()
 		successor.ClientID, successor.Host = strings.Clone(c.ClientID), c.Host
-		g.env.History().Incident(s.Instant, rebalancelog.Event{Kind: rebalancelog.Replaced, Member: successor})
+		g.env.History().Incident(s.Instant, grouphistory.Event{Kind: grouphistory.Replaced, Member: successor})
 	}
 	return m
 }
@@ -150,7 +150,7 @@ func (m *member) infoAfter(
 // member's subscription has changed. Only a classic member gives a reason.
 func (g *Group) updateInfo(
 	s *step, m *member, info grouprecord.ConsumerMember, reason *string,
-) (causes []rebalancelog.Event, resubscribed bool) {
+) (causes []grouphistory.Event, resubscribed bool) {
 	old, joined, preferred := m.info, !m.stored.info, g.preferredAssignor()
 	if m.isClassic() && info.Classic == nil {
 		m.timer.rebalance = never // no JoinGroup or SyncGroup will come
@@ -162,20 +162,20 @@ func (g *Group) updateInfo(
 	_, resolved := g.matches[m.regex()]
 	// A new regular expression raises the epoch once it is resolved.
 	topicsKnown := !slices.Equal(old.Topics, info.Topics) || resubscribed && (resolved || m.regex() == "")
-	cause := rebalancelog.ByClient(rebalancelog.Joined, m.identity(), reason)
+	cause := grouphistory.ByClient(grouphistory.Joined, m.identity(), reason)
 	switch {
 	case topicsKnown && joined:
 	case topicsKnown:
-		cause.Kind = rebalancelog.NewSubscription
+		cause.Kind = grouphistory.NewSubscription
 	case g.preferredAssignor() != preferred:
-		cause.Kind = rebalancelog.NewAssignor
+		cause.Kind = grouphistory.NewAssignor
 	case joined:
 		g.env.History().Incident(s.Instant, cause)
 		return nil, resubscribed
 	default:
 		return nil, resubscribed
 	}
-	return []rebalancelog.Event{cause}, resubscribed
+	return []grouphistory.Event{cause}, resubscribed
 }
 
 // isFull reports whether a request has all its fields. Clients send such a request when they join and after an error,
@@ -204,14 +204,14 @@ func (g *Group) leave(s *step, r *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg
 	}
 	resp.MemberID, resp.MemberEpoch = &m.id, r.MemberEpoch
 	if r.MemberEpoch == leaveEpoch {
-		g.fence(s, []departure{{m, rebalancelog.Event{Kind: rebalancelog.Left}}})
+		g.fence(s, []departure{{m, grouphistory.Event{Kind: grouphistory.Left}}})
 		return nil
 	}
 	// The partitions stay reserved until the session ends. Epoch 0 lets the next incarnation commit for all of them.
 	away := m.current
 	away.Epoch, away.Pending, away.AssignedAt = staticLeaveEpoch, nil, allAssignedAt(away.Assigned, 0)
 	g.setCurrent(s, m, away)
-	g.env.History().Incident(s.Instant, m.event(rebalancelog.Away))
+	g.env.History().Incident(s.Instant, m.event(grouphistory.Away))
 	m.timer.rebalance = never
 	return nil
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // member is a member of either protocol. Whatever info, target and current refer to is replaced and never changed, so
@@ -90,7 +90,7 @@ func (g *Group) replaceStatic(s *step, old *member, id string) *member {
 // departure is a member that has to go, and why.
 type departure struct {
 	*member
-	why rebalancelog.Event // without its Member
+	why grouphistory.Event // without its Member
 }
 
 // fence removes members that have left or timed out. Their partitions are assigned in the next heartbeat of another.
@@ -102,7 +102,7 @@ func (g *Group) fence(s *step, members []departure) {
 		g.endRevocation(s, m.member)
 		g.removeMember(s, m.member)
 	}
-	causes := make([]rebalancelog.Event, len(members))
+	causes := make([]grouphistory.Event, len(members))
 	for i, m := range members {
 		g.dropUnusedRegex(s, m.regex())
 		causes[i], causes[i].Member = m.why, m.identity()

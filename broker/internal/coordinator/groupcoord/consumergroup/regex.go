@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 	"gregor/broker/internal/core/kafkaerr"
 )
 
@@ -141,7 +141,7 @@ func (g *Group) DueRegexes(at group.Instant) []string {
 func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) group.Effects {
 	s := step{Instant: at}
 	g.resolution.pending = false
-	var causes []rebalancelog.Event
+	var causes []grouphistory.Event
 	size := 0
 	for _, expr := range slices.Sorted(maps.Keys(matches)) {
 		if size > maxValueBytes {
@@ -155,7 +155,7 @@ func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) g
 			continue
 		}
 		if !same || g.hasTargetsFor(expr) {
-			causes = []rebalancelog.Event{{Kind: rebalancelog.NewMatches}}
+			causes = []grouphistory.Event{{Kind: grouphistory.NewMatches}}
 		}
 		g.indexTopics(topics, 1)
 		g.indexTopics(old, -1)

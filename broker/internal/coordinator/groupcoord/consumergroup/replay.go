@@ -2,8 +2,8 @@ package consumergroup
 
 import (
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // Replay applies a record of the group; a nil value is a tombstone. Records of different keys may come in any order, as
@@ -87,7 +87,7 @@ func (g *Group) Loaded(at group.Instant) group.Effects {
 			g.indexTopics(topics, 1)
 		}
 	}
-	loaded := rebalancelog.Event{Kind: rebalancelog.Loaded}
+	loaded := grouphistory.Event{Kind: grouphistory.Loaded}
 	g.reason = loaded.String()
 	if g.rebalancing() && g.env.History().Current() == nil {
 		g.env.History().Cause(at, loaded)

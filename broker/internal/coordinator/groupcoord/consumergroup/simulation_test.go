@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog/rebalancetest"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
 )
 
 var seeds = flag.Int("seeds", 50, "number of simulations to run")

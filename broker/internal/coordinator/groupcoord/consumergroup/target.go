@@ -6,8 +6,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // metadata is the group's own view of its subscribed topics. The hash, the assignor and the reconciliation all use it,
@@ -39,9 +39,9 @@ func (g *Group) refreshMetadata() {
 }
 
 // updateGroup brings the group epoch and the targets up to date. Any cause raises the epoch.
-func (g *Group) updateGroup(s *step, causes ...rebalancelog.Event) {
+func (g *Group) updateGroup(s *step, causes ...grouphistory.Event) {
 	if g.unbalanced {
-		causes, g.unbalanced = append(causes, rebalancelog.Event{Kind: rebalancelog.Upgraded}), false
+		causes, g.unbalanced = append(causes, grouphistory.Event{Kind: grouphistory.Upgraded}), false
 	}
 	if len(causes) > 0 || g.metadata.stale {
 		g.updateEpoch(s, causes...)
@@ -50,7 +50,7 @@ func (g *Group) updateGroup(s *step, causes ...rebalancelog.Event) {
 }
 
 // updateEpoch raises the group epoch if there is a cause, or if the subscribed topics have changed.
-func (g *Group) updateEpoch(s *step, causes ...rebalancelog.Event) {
+func (g *Group) updateEpoch(s *step, causes ...grouphistory.Event) {
 	before := g.metadata.byName
 	g.refreshMetadata()
 	if len(causes) == 0 {

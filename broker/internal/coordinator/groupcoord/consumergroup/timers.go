@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // never is a time that does not come.
@@ -105,15 +105,15 @@ func (g *Group) Tick(at group.Instant) group.Effects {
 }
 
 // missedTimeout returns the event for the earlier deadline of m.
-func (g *Group) missedTimeout(m *member) rebalancelog.Event {
-	e := rebalancelog.Event{Kind: rebalancelog.SyncTimeout, Limit: millis(m.info.RebalanceTimeoutMillis)}
+func (g *Group) missedTimeout(m *member) grouphistory.Event {
+	e := grouphistory.Event{Kind: grouphistory.SyncTimeout, Limit: millis(m.info.RebalanceTimeoutMillis)}
 	switch {
 	case m.timer.session <= m.timer.rebalance:
-		e.Kind, e.Limit = rebalancelog.SessionTimeout, m.timer.session-m.renewed
+		e.Kind, e.Limit = grouphistory.SessionTimeout, m.timer.session-m.renewed
 	case !m.isClassic():
-		e.Kind = rebalancelog.RevokeTimeout
+		e.Kind = grouphistory.RevokeTimeout
 	case g.mustRejoin(m):
-		e.Kind = rebalancelog.JoinTimeout
+		e.Kind = grouphistory.JoinTimeout
 	}
 	return e
 }

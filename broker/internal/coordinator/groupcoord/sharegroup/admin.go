@@ -9,7 +9,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // Offsets is the start offsets of some partitions of a topic.
@@ -46,7 +46,7 @@ func (g *Group) AlterOffsets(at group.Instant, topics []Offsets) Effects {
 		}
 	}
 	if len(call.Initialize) > 0 {
-		g.raiseEpoch(&s, rebalancelog.Event{Kind: rebalancelog.OffsetsAltered})
+		g.raiseEpoch(&s, grouphistory.Event{Kind: grouphistory.OffsetsAltered})
 	}
 	g.begin(&s, call)
 	return g.finish(&s)

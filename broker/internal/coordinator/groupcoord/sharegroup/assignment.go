@@ -7,12 +7,12 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // raiseEpoch starts a new group epoch, which is also above the state epoch of every call that has failed.
-func (g *Group) raiseEpoch(s *step, cause rebalancelog.Event) {
+func (g *Group) raiseEpoch(s *step, cause grouphistory.Event) {
 	g.env.History().Cause(s.Instant, cause)
 	g.epoch, g.reason = max(g.epoch, g.retry.stateEpoch)+1, cause.String()
 	g.store(s, grouprecord.ShareGroupType, "", grouprecord.ShareGroup{Epoch: g.epoch, MetadataHash: g.hash})

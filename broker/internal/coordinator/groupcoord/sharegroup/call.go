@@ -8,7 +8,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 )
 
 // NoStartOffset leaves the start offset of a partition to the group's share.auto.offset.reset, at the first fetch.
@@ -75,7 +75,7 @@ func (g *Group) startCall(s *step) {
 		}
 	}
 	if len(call.Initialize) > 0 && g.epoch <= g.retry.stateEpoch {
-		g.raiseEpoch(s, rebalancelog.Event{Kind: rebalancelog.Reinitialized})
+		g.raiseEpoch(s, grouphistory.Event{Kind: grouphistory.Reinitialized})
 	}
 	if g.begin(s, call); g.call != nil {
 		return

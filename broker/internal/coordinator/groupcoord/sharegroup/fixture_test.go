@@ -14,15 +14,15 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // environment has topics with names of one letter. A topic's id is that letter and a generation.
 type environment struct {
 	topics   map[string]*assignor.Topic
 	settings config.ShareGroup
-	history  rebalancelog.Log
+	history  grouphistory.Log
 }
 
 func newEnvironment() *environment {
@@ -33,7 +33,7 @@ func newEnvironment() *environment {
 }
 
 func (e *environment) Topic(name string) *assignor.Topic { return e.topics[name] }
-func (e *environment) History() *rebalancelog.Log        { return &e.history }
+func (e *environment) History() *grouphistory.Log        { return &e.history }
 func (e *environment) Settings() *config.ShareGroup      { return &e.settings }
 
 func (e *environment) setTopic(name string, generation byte, partitions int32) {

@@ -9,8 +9,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // never is the due time of a timer that is not running.
@@ -26,7 +26,7 @@ type Environment interface {
 	// Settings returns the group's current settings.
 	Settings() *config.ShareGroup
 	// History returns the record of the group's rebalances. It outlasts a Group that is built again.
-	History() *rebalancelog.Log
+	History() *grouphistory.Log
 }
 
 // Effects is what an event asks for. It has at most one write.
@@ -131,7 +131,7 @@ func (g *Group) expireSessions(s *step) {
 	g.nextExpiry = never
 	for _, m := range g.sortedMembers() {
 		if m.expires <= s.Timer {
-			missed := m.event(rebalancelog.SessionTimeout)
+			missed := m.event(grouphistory.SessionTimeout)
 			missed.Limit = m.expires - m.renewed
 			g.remove(s, m, missed)
 		} else {

@@ -11,8 +11,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 	"gregor/broker/internal/core/kafkaerr"
 )
 
@@ -78,11 +78,11 @@ func (g *Group) Heartbeat(
 	case err != nil:
 		resp = Rejection(err)
 		if resp.ErrorCode == kerr.FencedMemberEpoch.Code {
-			g.env.History().Incident(at, g.members[r.MemberID].event(rebalancelog.Fenced))
+			g.env.History().Incident(at, g.members[r.MemberID].event(grouphistory.Fenced))
 		}
 	case r.MemberEpoch == LeaveEpoch:
 		m := g.members[r.MemberID]
-		g.remove(&s, m, m.event(rebalancelog.Left))
+		g.remove(&s, m, m.event(grouphistory.Left))
 		resp = kmsg.NewPtrShareGroupHeartbeatResponse()
 		resp.MemberID, resp.MemberEpoch = new(r.MemberID), LeaveEpoch
 	default:
@@ -120,9 +120,9 @@ func (g *Group) heartbeat(
 	s *step, from group.Caller, r *kmsg.ShareGroupHeartbeatRequest,
 ) *kmsg.ShareGroupHeartbeatResponse {
 	m, cause := g.updateMember(s, from, r)
-	var initialized rebalancelog.Event
+	var initialized grouphistory.Event
 	if g.unassigned && g.targetEpoch.Epoch >= g.epoch {
-		initialized.Kind = rebalancelog.Initialized
+		initialized.Kind = grouphistory.Initialized
 	}
 	if cause.Kind != "" || initialized.Kind != "" || g.topicsStale {
 		cause = cmp.Or(cause, g.refreshTopics(s), initialized)
@@ -150,10 +150,10 @@ func (g *Group) heartbeat(
 // updateMember adds the member or stores what is new about it. It returns a cause if its subscription has changed.
 func (g *Group) updateMember(
 	s *step, from group.Caller, r *kmsg.ShareGroupHeartbeatRequest,
-) (m *member, cause rebalancelog.Event) {
-	m, kind := g.members[r.MemberID], rebalancelog.NewSubscription
+) (m *member, cause grouphistory.Event) {
+	m, kind := g.members[r.MemberID], grouphistory.NewSubscription
 	if m == nil {
-		m, kind = &member{id: r.MemberID, info: new(grouprecord.ShareMember)}, rebalancelog.Joined
+		m, kind = &member{id: r.MemberID, info: new(grouprecord.ShareMember)}, grouphistory.Joined
 		g.members[m.id] = m
 	}
 	info := m.info
@@ -178,7 +178,7 @@ func (g *Group) updateMember(
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 // remove takes a member out of the group.
-func (g *Group) remove(s *step, m *member, why rebalancelog.Event) {
+func (g *Group) remove(s *step, m *member, why grouphistory.Event) {
 	// Kafka fails to load these tombstones in any other order.
 	for _, t := range []grouprecord.Type{
 		grouprecord.ShareCurrentType, grouprecord.ShareTargetType, grouprecord.ShareMemberType,

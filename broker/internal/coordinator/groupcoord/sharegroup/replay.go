@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 // Replay applies a record of the group; a nil value is a tombstone. Compaction may have left the records in any order.
@@ -73,7 +73,7 @@ func (g *Group) Loaded(at group.Instant) Effects {
 		g.countSubscriber(m.info.Topics, 1)
 		g.renewSession(at, m)
 	}
-	loaded := rebalancelog.Event{Kind: rebalancelog.Loaded}
+	loaded := grouphistory.Event{Kind: grouphistory.Loaded}
 	g.topicsStale, g.unassigned, g.reason = true, g.hasUnassigned(), loaded.String()
 	if history := g.env.History(); g.epoch <= g.targetEpoch.Epoch {
 		history.End(at, g.epoch, len(g.members))

@@ -13,9 +13,9 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog/rebalancetest"
+	"gregor/broker/internal/coordinator/groupcoord/rebalancetest"
 )
 
 var seeds = flag.Uint64("seeds", 60, "number of simulations")
@@ -245,7 +245,7 @@ func (s *simulation) store(r group.Record) {
 // bystander is the environment of a copy of the group, which must not write to its history.
 type bystander struct{ *environment }
 
-func (bystander) History() *rebalancelog.Log { return new(rebalancelog.Log) }
+func (bystander) History() *grouphistory.Log { return new(grouphistory.Log) }
 
 // replay loads the live records in a random order, as compaction may leave them.
 func (s *simulation) replay(env Environment) *Group {

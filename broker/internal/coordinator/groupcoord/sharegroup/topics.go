@@ -7,8 +7,8 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
 )
 
 type topicID = [16]byte
@@ -60,26 +60,26 @@ func (g *Group) topicIDs() []topicID {
 
 // refreshTopics lists the new partitions of the subscribed topics as initializing. If the topics' hash has changed, it
 // returns one of the changes.
-func (g *Group) refreshTopics(s *step) rebalancelog.Event {
-	change := rebalancelog.Event{Kind: rebalancelog.TopicsChanged}
+func (g *Group) refreshTopics(s *step) grouphistory.Event {
+	change := grouphistory.Event{Kind: grouphistory.TopicsChanged}
 	if g.deleted != "" {
-		change = rebalancelog.Event{Kind: rebalancelog.TopicDeleted, Topic: g.deleted}
+		change = grouphistory.Event{Kind: grouphistory.TopicDeleted, Topic: g.deleted}
 	}
 	topics := g.subscribedTopics()
 	for _, t := range topics {
-		kind := rebalancelog.TopicGrew
+		kind := grouphistory.TopicGrew
 		if g.topics[t.ID] == nil {
-			kind = rebalancelog.TopicCreated
+			kind = grouphistory.TopicCreated
 		}
 		if g.listInitializing(s, t, firstPartitions(t.Partitions)) {
-			change = rebalancelog.Event{Kind: kind, Topic: t.Name, Partitions: t.Partitions}
+			change = grouphistory.Event{Kind: kind, Topic: t.Name, Partitions: t.Partitions}
 			g.retry.due = never // they need not wait for a topic that keeps failing
 		}
 	}
 	previous := g.hash
 	g.hash, g.topicsStale, g.deleted = assignor.MetadataHash(topics), false, ""
 	if g.hash == previous {
-		return rebalancelog.Event{}
+		return grouphistory.Event{}
 	}
 	return change
 }

@@ -1,7 +1,7 @@
 // Package groupexplain says why a group has rebalanced and whom it waited for, and whether each of its consumers is
 // healthy, slow, stuck or gone.
 //
-// The state machines record each rebalance where they decide on it (package rebalancelog), and this package only puts
+// The state machines record each rebalance where they decide on it (package grouphistory), and this package only puts
 // the record into words. The verdicts compare the coordinator's memory of heartbeats and commits with the ends of the
 // partitions at the time of the question, so nothing is sampled in between.
 //

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/groupcoord/progress"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
@@ -92,7 +92,7 @@ func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
 	f.silent = relay.JoinSilent(f.silent, report.Silent)
 }
 
-// measureProduceRates returns the records per second of each partition in the last progress.Window, by their
+// measureProduceRates returns the records per second of each partition in the last grouphistory.Window, by their
 // timestamps. It leaves out the partitions of leaders that do not answer, and all if the group has no lag.
 func (c Config) measureProduceRates(ctx context.Context, caller relay.Caller, f *facts) map[group.Partition]float64 {
 	if lag := f.view.Records; lag == nil || *lag == 0 {
@@ -100,7 +100,7 @@ func (c Config) measureProduceRates(ctx context.Context, caller relay.Caller, f 
 	}
 	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout)
 	defer cancel()
-	from := f.now().Add(-progress.Window)
+	from := f.now().Add(-grouphistory.Window)
 	asked, requests := c.offsetRequests(f.view.Partitions, from)
 	rates := make(map[group.Partition]float64, len(asked))
 	var mu sync.Mutex
@@ -168,7 +168,7 @@ func (f *facts) produceRate(p *groupview.Partition, offset, timestamp int64) flo
 	if offset < 0 || offset >= *p.End {
 		return 0
 	}
-	span := progress.Window
+	span := grouphistory.Window
 	if offset <= *p.Start { // the whole log is younger than the window
 		span = max(f.since(timestamp), minRateSpan)
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/prose"
 )
 
@@ -14,7 +14,7 @@ const idTail = 8
 // namer names members as an operator knows them, by client id and host. It counts the members that share both.
 type namer map[[2]string]int
 
-func newNamer(members []rebalancelog.MemberStatus) namer {
+func newNamer(members []grouphistory.MemberStatus) namer {
 	n := make(namer, len(members))
 	for _, m := range members {
 		n[[2]string{m.ClientID, m.Host}]++
@@ -22,7 +22,7 @@ func newNamer(members []rebalancelog.MemberStatus) namer {
 	return n
 }
 
-func (n namer) name(m rebalancelog.Member) string {
+func (n namer) name(m grouphistory.Member) string {
 	tail := prose.Quote("..." + m.ID[max(len(m.ID)-idTail, 0):])
 	if m.Host == "" {
 		return "a client that was given the member id " + tail
@@ -38,10 +38,10 @@ func (n namer) name(m rebalancelog.Member) string {
 }
 
 // hostOf drops the slash that Kafka puts before an address.
-func hostOf(m rebalancelog.Member) string { return strings.TrimPrefix(m.Host, "/") }
+func hostOf(m grouphistory.Member) string { return strings.TrimPrefix(m.Host, "/") }
 
 // memberOf returns nil for nobody.
-func memberOf(m rebalancelog.Member) *Member {
+func memberOf(m grouphistory.Member) *Member {
 	if m.ID == "" {
 		return nil
 	}
@@ -66,7 +66,7 @@ func mayShow(reason string, mayDescribe func(topic string) bool) bool {
 
 // withoutCutWord drops the last word of a reason that was cut short, since it may be the start of a topic name.
 func withoutCutWord(reason string) string {
-	if len(reason) < rebalancelog.MaxText {
+	if len(reason) < grouphistory.MaxText {
 		return reason
 	}
 	return strings.TrimRightFunc(reason, func(r rune) bool { return !isNotInTopicName(r) }) + "..."

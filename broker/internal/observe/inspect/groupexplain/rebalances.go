@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/prose"
 )
 
@@ -33,7 +33,7 @@ func (n narrator) rebalances() []Rebalance {
 	return all
 }
 
-func (n narrator) rebalance(r *rebalancelog.Rebalance) Rebalance {
+func (n narrator) rebalance(r *grouphistory.Rebalance) Rebalance {
 	out := Rebalance{
 		Began: time.UnixMilli(r.Began.Wall).UTC(), DurationMillis: r.Took.Milliseconds(), InProgress: r.InProgress,
 		Generation: r.Generation, Members: r.Members,
@@ -81,7 +81,7 @@ func (n narrator) rebalance(r *rebalancelog.Rebalance) Rebalance {
 	return out
 }
 
-func (n narrator) events(recorded []rebalancelog.Event) []Event {
+func (n narrator) events(recorded []grouphistory.Event) []Event {
 	events := make([]Event, len(recorded))
 	for i, e := range recorded {
 		events[i] = n.event(e)
@@ -89,7 +89,7 @@ func (n narrator) events(recorded []rebalancelog.Event) []Event {
 	return events
 }
 
-func (n narrator) event(e rebalancelog.Event) Event {
+func (n narrator) event(e grouphistory.Event) Event {
 	if e.Topic != "" && !n.mayDescribe(e.Topic) {
 		e.Topic = ""
 	}
@@ -114,17 +114,17 @@ func (n narrator) event(e rebalancelog.Event) Event {
 }
 
 // hint says what may be behind an event for which the client has given no reason.
-func (n narrator) hint(k rebalancelog.Kind) string {
+func (n narrator) hint(k grouphistory.Kind) string {
 	switch k {
-	case rebalancelog.Left:
+	case grouphistory.Left:
 		if n.view.Type != "share" {
 			return " without a reason, as a consumer does when it closes or exceeds max.poll.interval.ms"
 		}
-	case rebalancelog.Rejoined:
+	case grouphistory.Rejoined:
 		return " as the leader, which it does when the subscribed topics or their partitions change"
-	case rebalancelog.NewMetadata:
+	case grouphistory.NewMetadata:
 		return ", as a cooperative consumer does after it has given up partitions"
-	case rebalancelog.Fenced:
+	case grouphistory.Fenced:
 		return " because its member epoch was out of date"
 	}
 	return ""
@@ -133,10 +133,10 @@ func (n narrator) hint(k rebalancelog.Kind) string {
 // currentWaits returns the waits of the rebalance in progress: first those that keep partitions from other members, and
 // among them the longest.
 func (n narrator) currentWaits() []Wait {
-	blocking := func(w rebalancelog.Wait) int {
-		return slices.Index([]rebalancelog.Task{rebalancelog.Return, rebalancelog.Revocation}, w.Task)
+	blocking := func(w grouphistory.Wait) int {
+		return slices.Index([]grouphistory.Task{grouphistory.Return, grouphistory.Revocation}, w.Task)
 	}
-	sorted := slices.SortedStableFunc(slices.Values(n.Waits), func(a, b rebalancelog.Wait) int {
+	sorted := slices.SortedStableFunc(slices.Values(n.Waits), func(a, b grouphistory.Wait) int {
 		return cmp.Or(blocking(b)-blocking(a), cmp.Compare(b.Took, a.Took), cmp.Compare(a.Left, b.Left))
 	})
 	waits := make([]Wait, min(len(sorted), maxWaits))
@@ -146,7 +146,7 @@ func (n narrator) currentWaits() []Wait {
 	return waits
 }
 
-func (n narrator) wait(w rebalancelog.Wait, current bool) Wait {
+func (n narrator) wait(w grouphistory.Wait, current bool) Wait {
 	out := Wait{For: string(w.Task), Member: memberOf(w.Member), DurationMillis: w.Took.Milliseconds()}
 	took, what := prose.Duration(w.Took), n.awaited(w)
 	if !current {
@@ -155,31 +155,31 @@ func (n narrator) wait(w rebalancelog.Wait, current bool) Wait {
 	}
 	out.Text = fmt.Sprintf("The rebalance has been waiting %s for %s", took, what)
 	switch {
-	case w.Left == rebalancelog.NoLimit:
-	case w.Task == rebalancelog.InitialDelay:
+	case w.Left == grouphistory.NoLimit:
+	case w.Task == grouphistory.InitialDelay:
 		out.Text += ", and goes on in " + prose.Duration(w.Left) + " unless more come"
 	default:
 		out.Text += ", and gives up in " + prose.Duration(w.Left)
 	}
-	out.Text, out.Until = out.Text+".", known(n.now().Add(w.Left), w.Left != rebalancelog.NoLimit)
+	out.Text, out.Until = out.Text+".", known(n.now().Add(w.Left), w.Left != grouphistory.NoLimit)
 	return out
 }
 
-func (n narrator) awaited(w rebalancelog.Wait) string {
+func (n narrator) awaited(w grouphistory.Wait) string {
 	switch w.Task {
-	case rebalancelog.InitialDelay:
+	case grouphistory.InitialDelay:
 		return "more members (group.initial.rebalance.delay.ms)"
-	case rebalancelog.AssignmentInterval:
+	case grouphistory.AssignmentInterval:
 		return "a heartbeat in which the coordinator can compute the assignment"
-	case rebalancelog.Storage:
+	case grouphistory.Storage:
 		return "the assignment to be stored"
-	case rebalancelog.Assignment:
+	case grouphistory.Assignment:
 		return "the leader, " + n.name(w.Member) + ", to send the assignment"
-	case rebalancelog.Revocation:
+	case grouphistory.Revocation:
 		return n.name(w.Member) + " to give up partitions"
-	case rebalancelog.Heartbeat:
+	case grouphistory.Heartbeat:
 		return n.name(w.Member) + " to fetch its assignment with a heartbeat"
-	case rebalancelog.Return:
+	case grouphistory.Return:
 		return n.name(w.Member) + " to come back from its restart"
 	}
 	return n.name(w.Member) + " to join"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/prose"
 )
 
@@ -76,10 +76,10 @@ func (f *facts) latest(rebalances []Rebalance) string {
 }
 
 // isSecondRound reports whether a rebalance hands out the partitions that the one before it has freed or prepared.
-func isSecondRound(all []rebalancelog.Rebalance, i int) bool {
+func isSecondRound(all []grouphistory.Rebalance, i int) bool {
 	kind := all[i].Causes.Kept[0].Kind
-	return i > 0 && (kind == rebalancelog.Initialized ||
-		kind == rebalancelog.NewMetadata && all[i].Began.Timer-all[i-1].Ended() <= secondRoundWithin)
+	return i > 0 && (kind == grouphistory.Initialized ||
+		kind == grouphistory.NewMetadata && all[i].Began.Timer-all[i-1].Ended() <= secondRoundWithin)
 }
 
 // tally counts the verdicts, the worst first.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/observe/inspect/txnview"
@@ -43,10 +43,10 @@ func found(v Verdict, weight time.Duration, format string, args ...any) finding 
 
 // isSilent reports whether a member has missed so many heartbeats that it is probably gone. Clients send at least
 // three in a session timeout, unless the coordinator tells them otherwise.
-func isSilent(m *rebalancelog.MemberStatus) bool { return m.Silent > max(m.Session/2, 2*m.Interval) }
+func isSilent(m *grouphistory.MemberStatus) bool { return m.Silent > max(m.Session/2, 2*m.Interval) }
 
 // judgeMember returns the verdict on a member that has the given partitions.
-func (f *facts) judgeMember(m *rebalancelog.MemberStatus, partitions []*groupview.Partition) finding {
+func (f *facts) judgeMember(m *grouphistory.MemberStatus, partitions []*groupview.Partition) finding {
 	left := prose.Duration(m.Session - m.Silent)
 	switch {
 	case m.Away:
@@ -206,10 +206,10 @@ func (f *facts) activeFor() time.Duration {
 			before := &all[i-1]
 			resumed = before.Members == 0 && r.Began.Timer-before.Ended() >= stuckAfter
 		} else {
-			resumed = f.History.Count == len(all) && r.Causes.Kept[0].Kind == rebalancelog.Joined
+			resumed = f.History.Count == len(all) && r.Causes.Kept[0].Kind == grouphistory.Joined
 		}
-		resubscribed := slices.ContainsFunc(r.Causes.Kept, func(e rebalancelog.Event) bool {
-			return e.Kind == rebalancelog.NewSubscription
+		resubscribed := slices.ContainsFunc(r.Causes.Kept, func(e grouphistory.Event) bool {
+			return e.Kind == grouphistory.NewSubscription
 		})
 		if resumed || resubscribed {
 			return f.since(r.Began.Wall)

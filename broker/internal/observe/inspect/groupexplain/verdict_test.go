@@ -11,15 +11,14 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
-	"gregor/broker/internal/coordinator/groupcoord/progress"
-	"gregor/broker/internal/coordinator/groupcoord/rebalancelog"
+	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/observe/inspect/txnview"
 )
 
 var (
 	orders = group.Partition{Topic: "orders"}
-	app    = rebalancelog.Member{ID: "m", ClientID: "app", Host: "/192.0.2.1"}
+	app    = grouphistory.Member{ID: "m", ClientID: "app", Host: "/192.0.2.1"}
 )
 
 // ago returns an instant in the hour for which the coordinator of a test has been running.
@@ -31,15 +30,15 @@ func ago(d time.Duration) group.Instant {
 func consumer(lag int64, age, still time.Duration, changes ...func(*facts)) *facts {
 	f := &facts{mayDescribe: func(string) bool { return true }}
 	f.At, f.Loaded = ago(0), ago(time.Hour)
-	f.Members = []rebalancelog.MemberStatus{{Member: app, Silent: time.Second, Session: 45 * time.Second}}
+	f.Members = []grouphistory.MemberStatus{{Member: app, Silent: time.Second, Session: 45 * time.Second}}
 	f.view.Type, f.view.Protocol = "classic", "consumer"
 	f.view.Partitions = []groupview.Partition{{
 		Topic: "orders", Offset: new(int64(6000)), Start: new(int64), End: new(6000 + lag), Members: []string{"m"},
 		Lag: groupview.Lag{Records: &lag, Millis: new(age.Milliseconds())},
 	}}
 	f.commits = map[group.Partition]groupcoord.Commit{orders: {
-		Point:   progress.Point{Offset: 6000, At: ago(still).Wall},
-		Tracker: progress.Tracker{Moved: ago(still).Wall, Base: progress.Point{At: ago(still + time.Minute).Wall}},
+		Point:   grouphistory.Point{Offset: 6000, At: ago(still).Wall},
+		Tracker: grouphistory.Tracker{Moved: ago(still).Wall, Base: grouphistory.Point{At: ago(still + time.Minute).Wall}},
 	}}
 	for _, change := range changes {
 		change(f)
@@ -65,10 +64,10 @@ func restarting(times ...time.Duration) func(*facts) {
 	return func(f *facts) {
 		for i, d := range times {
 			if i > 0 {
-				f.History.Cause(ago(d+time.Second), rebalancelog.Event{Kind: rebalancelog.Left, Member: app})
+				f.History.Cause(ago(d+time.Second), grouphistory.Event{Kind: grouphistory.Left, Member: app})
 				f.History.End(ago(d+time.Second), 0, 0)
 			}
-			f.History.Cause(ago(d), rebalancelog.Event{Kind: rebalancelog.Joined, Member: app})
+			f.History.Cause(ago(d), grouphistory.Event{Kind: grouphistory.Joined, Member: app})
 			f.History.End(ago(d), 0, 1)
 		}
 	}
@@ -120,9 +119,9 @@ func TestHostileValuesStayText(t *testing.T) {
 	hostile := "\x1b[2J\n\u202e\xff" + strings.Repeat("x", 32<<10)
 	f := consumer(9, time.Hour, time.Hour)
 	f.Members[0].ClientID, f.Members[0].InstanceID = hostile, hostile
-	f.History.Cause(ago(time.Second), rebalancelog.ByClient(rebalancelog.Left, f.Members[0].Member, &hostile))
+	f.History.Cause(ago(time.Second), grouphistory.ByClient(grouphistory.Left, f.Members[0].Member, &hostile))
 	f.commits[orders] = groupcoord.Commit{
-		Point: progress.Point{At: math.MaxInt64}, Tracker: progress.Tracker{Moved: math.MinInt64},
+		Point: grouphistory.Point{At: math.MaxInt64}, Tracker: grouphistory.Tracker{Moved: math.MinInt64},
 	}
 	e := f.explanation()
 	if text := strings.Join(e.Summary, " "); strings.ContainsAny(text, "\x1b\n\u202e") || !utf8.ValidString(text) {
@@ -143,8 +142,8 @@ func TestReasonsNameNoHiddenTopic(t *testing.T) {
 	} {
 		f := consumer(0, 0, 0)
 		f.mayDescribe = func(topic string) bool { return topic != "secret" }
-		f.History.Cause(ago(0), rebalancelog.ByClient(rebalancelog.Left, app, &reason))
-		f.History.Cause(ago(0), rebalancelog.Event{Kind: rebalancelog.TopicGrew, Topic: "secret", Partitions: 9})
+		f.History.Cause(ago(0), grouphistory.ByClient(grouphistory.Left, app, &reason))
+		f.History.Cause(ago(0), grouphistory.Event{Kind: grouphistory.TopicGrew, Topic: "secret", Partitions: 9})
 		e := f.explanation()
 		if strings.Contains(fmt.Sprint(e), "secr") || (e.Rebalances[0].Causes[0].Reason != "") != shown {
 			t.Errorf("%q: got %+v", reason, e.Rebalances)

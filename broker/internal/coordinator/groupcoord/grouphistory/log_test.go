@@ -1,4 +1,4 @@
-package rebalancelog
+package grouphistory
 
 import (
 	"fmt"

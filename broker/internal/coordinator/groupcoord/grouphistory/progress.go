@@ -1,6 +1,4 @@
-// Package progress follows how a committed offset moves, so that a consumer can be told from a stuck one without
-// sampling. A Tracker has a fixed size and is updated by each commit.
-package progress
+package grouphistory
 
 import "time"
 
@@ -21,13 +19,13 @@ type Tracker struct {
 	next Point // becomes Base when it is a Window old
 }
 
-// Start returns the Tracker for a first commit.
-func Start(commit Point) Tracker { return Tracker{Moved: commit.At, Base: commit, next: commit} }
+// NewTracker returns the Tracker for a first commit.
+func NewTracker(commit Point) Tracker { return Tracker{Moved: commit.At, Base: commit, next: commit} }
 
 // Commit takes the next commit, which replaces the offset previous.
 func (t *Tracker) Commit(previous int64, commit Point) {
 	if commit.Offset < previous || commit.At < t.next.At {
-		*t = Start(commit) // the offset or the clock was set back, so the past says nothing about the rate
+		*t = NewTracker(commit) // the offset or the clock was set back, so the past says nothing about the rate
 		return
 	}
 	if commit.Offset != previous {

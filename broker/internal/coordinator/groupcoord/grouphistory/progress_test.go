@@ -1,11 +1,11 @@
-package progress
+package grouphistory
 
 import "testing"
 
 func TestTracker(t *testing.T) {
 	window := Window.Milliseconds()
 	last := Point{0, 1e12}
-	first, tracker := last, Start(last)
+	first, tracker := last, NewTracker(last)
 	commit := func(records int64) {
 		next := Point{last.Offset + records, last.At + 5000}
 		tracker.Commit(last.Offset, next)
@@ -22,7 +22,7 @@ func TestTracker(t *testing.T) {
 	if commit(0); tracker.Moved != moved {
 		t.Errorf("a commit of the same offset counts as a move: %+v", tracker)
 	}
-	if commit(-10); tracker != Start(last) {
+	if commit(-10); tracker != NewTracker(last) {
 		t.Errorf("the rate survives a reset: %+v", tracker)
 	}
 }
