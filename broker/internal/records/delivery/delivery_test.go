@@ -13,7 +13,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/topicview"
 	"gregor/broker/internal/records/delivery/duetime"
-	"gregor/broker/internal/records/partitioner"
+	"gregor/broker/internal/records/produce"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -94,7 +94,7 @@ func TestPartitionOfTheTarget(t *testing.T) {
 		kafkatest.WaitFor(t, func() bool { return len(values(t, n.Topic(target).Partitions()...)) == 30 })
 		for _, p := range n.Topic(target).Partitions() {
 			for _, key := range values(t, p) {
-				if partitions == 2 && p.Index != 1 || partitions == 3 && p.Index != partitioner.Of([]byte(key), 3) {
+				if partitions == 2 && p.Index != 1 || partitions == 3 && p.Index != produce.PartitionForKey([]byte(key), 3) {
 					t.Errorf("key %s is in partition %d of %d", key, p.Index, partitions)
 				}
 			}

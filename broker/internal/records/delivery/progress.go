@@ -11,7 +11,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/records/delivery/timetable"
-	"gregor/broker/internal/records/partitioner"
+	"gregor/broker/internal/records/produce"
 )
 
 // progressFormat is the format of progress that this version reads and writes.
@@ -48,7 +48,7 @@ func (in *intent) route(source int32, key []byte) int32 {
 	case in.Aligned:
 		return source
 	case key != nil:
-		return partitioner.Of(key, in.Partitions)
+		return produce.PartitionForKey(key, in.Partitions)
 	}
 	return int32((int(source) + int(in.ProducerEpoch)) % in.Partitions)
 }

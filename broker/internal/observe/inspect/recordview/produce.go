@@ -13,7 +13,7 @@ import (
 
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/records/partitioner"
+	"gregor/broker/internal/records/produce"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/batch"
 )
@@ -123,7 +123,7 @@ func (t Target) Produce(ctx context.Context, records []NewRecord, timeout time.D
 		case r.Partition != nil:
 			result.Partition = *r.Partition
 		case r.Key != nil:
-			result.Partition = partitioner.Of(r.Key, len(t.layout.Leaders))
+			result.Partition = produce.PartitionForKey(r.Key, len(t.layout.Leaders))
 		default:
 			result.Partition = anyPartition()
 		}

@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
-	"gregor/broker/internal/records/partitioner"
+	"gregor/broker/internal/records/produce"
 )
 
 // SearchQuestion has any one broker take a step of a Search in the whole cluster.
@@ -106,7 +106,7 @@ func (q SearchQuery) request(l layout) (stepRequest, error) {
 	}
 	if q.Partition == nil {
 		// Most producers put the key here. That is only a hint, because others choose in their own way.
-		likely := partitioner.Of(in.Key, len(partitions))
+		likely := produce.PartitionForKey(in.Key, len(partitions))
 		partitions[0], partitions[likely] = partitions[likely], partitions[0]
 	}
 	in.Partitions = cursor.positions(partitions, atEnd)

@@ -1,9 +1,9 @@
-package partitioner
+package produce
 
 import "encoding/binary"
 
-// Of returns the partition that the Java producer chooses for a key.
-func Of(key []byte, partitions int) int32 {
+// PartitionForKey returns the partition that the Java producer chooses for a key.
+func PartitionForKey(key []byte, partitions int) int32 {
 	return int32(murmur2(key) & 0x7fffffff % uint32(partitions))
 }
 

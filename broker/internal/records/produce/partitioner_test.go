@@ -1,4 +1,4 @@
-package partitioner
+package produce
 
 import (
 	"math/rand/v2"
@@ -12,7 +12,7 @@ func TestKeysGoWhereKafkasClientsPutThem(t *testing.T) {
 	for n := range 1000 {
 		key := make([]byte, n%40)
 		_, _ = random.Read(key) // never fails
-		if got, want := Of(key, n+1), client.Partition(&kgo.Record{Key: key}, n+1); int(got) != want {
+		if got, want := PartitionForKey(key, n+1), client.Partition(&kgo.Record{Key: key}, n+1); int(got) != want {
 			t.Fatalf("key %x goes to partition %d of %d, want %d", key, got, n+1, want)
 		}
 	}
