@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/observe/inspect/brokerview"
-	"gregor/broker/internal/observe/inspect/shell"
 )
 
 // firstSteps tells the user of a broker without topics how to get a record in and out.
@@ -22,7 +22,7 @@ type firstSteps struct {
 }
 
 func firstStepsFor(b brokerview.Bootstrap, user string) *firstSteps {
-	steps := &firstSteps{Bootstrap: b, Flags: "-b " + shell.Word(b.Address), TLS: strings.HasSuffix(b.Protocol, "SSL")}
+	steps := &firstSteps{Bootstrap: b, Flags: "-b " + prose.ShellWord(b.Address), TLS: strings.HasSuffix(b.Protocol, "SSL")}
 	if b.Protocol == "PLAINTEXT" {
 		return steps
 	}

@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"time"
 
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/observe/console/web"
-	"gregor/broker/internal/observe/inspect/shell"
 )
 
 const (
@@ -36,7 +36,7 @@ func functions() template.FuncMap {
 		"multiline": func(value any) string { return Multiline(stringOf(value)) },
 		"clip":      func(limit int, value any) string { return clip(limit, stringOf(value)) },
 		"name":      func(value any) template.HTML { return name(stringOf(value)) },
-		"shell":     shell.Word,
+		"shell":     prose.ShellWord,
 		"topicURL":  TopicURL,
 		"groupURL":  GroupURL,
 		"topicLink": func(topic string) template.HTML { return link(TopicURL(topic), topic) },

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gregor/broker/internal/observe/inspect/shell"
+	"gregor/broker/internal/core/prose"
 )
 
 // abortCommand returns nothing for an id that is hidden, or that cannot be an argument of a program.
@@ -13,12 +13,12 @@ func abortCommand(id string) string {
 		return ""
 	}
 	if id[0] == '-' {
-		return "gregor txn abort -- " + shell.Word(id)
+		return "gregor txn abort -- " + prose.ShellWord(id)
 	}
-	return "gregor txn abort " + shell.Word(id)
+	return "gregor txn abort " + prose.ShellWord(id)
 }
 
 func abortHangingCommand(p pin) string {
 	return fmt.Sprintf("gregor txn abort --topic %s --partition %d --start-offset %d",
-		shell.Word(p.Partition.Topic), p.Partition.Partition, p.FirstOffset)
+		prose.ShellWord(p.Partition.Topic), p.Partition.Partition, p.FirstOffset)
 }

@@ -1,4 +1,4 @@
-package shell
+package prose
 
 import (
 	"os/exec"
@@ -6,15 +6,15 @@ import (
 	"testing"
 )
 
-func TestWord(t *testing.T) {
+func TestShellWord(t *testing.T) {
 	for text, want := range map[string]string{
 		"orders.v2-eu": "orders.v2-eu",
 		"":             "''",
 		"a b$HOME":     "'a b$HOME'",
 		"it's\n":       `$'it\047s\012'`,
 	} {
-		if got := Word(text); got != want {
-			t.Errorf("Word(%q) = %s, want %s", text, got, want)
+		if got := ShellWord(text); got != want {
+			t.Errorf("ShellWord(%q) = %s, want %s", text, got, want)
 		}
 	}
 }
@@ -30,7 +30,7 @@ func TestBashReadsTheTextBack(t *testing.T) {
 	}
 	command, want := "printf '[%s]'", ""
 	for _, text := range texts {
-		command, want = command+" "+Word(text), want+"["+text+"]"
+		command, want = command+" "+ShellWord(text), want+"["+text+"]"
 	}
 	if strings.ContainsFunc(command, func(r rune) bool { return r < ' ' || r > '~' }) {
 		t.Fatalf("%q is not printable ASCII", command)

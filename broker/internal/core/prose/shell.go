@@ -1,15 +1,14 @@
-// Package shell quotes names for the commands that explanations and pages offer to copy.
-package shell
+package prose
 
 import (
 	"fmt"
 	"strings"
 )
 
-// Word quotes text as one word of printable ASCII, which looks the same in a page, a terminal and the clipboard.
+// ShellWord quotes text as one word of printable ASCII, which looks the same in a page, a terminal and the clipboard.
 // Other bytes need the $'...' form of POSIX.1-2024. It has no quote or backslash of the text in it, so an older shell
 // still reads one harmless word.
-func Word(text string) string {
+func ShellWord(text string) string {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:/@"
 	special := func(r rune) bool { return r < ' ' || r > '~' || r == '\'' || r == '\\' }
 	switch {
