@@ -17,7 +17,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/kraft"
-	"gregor/cmd/gregor/internal/progress"
+	"gregor/cmd/gregor/internal/term/progress"
 )
 
 // importOptions are the flags of import.

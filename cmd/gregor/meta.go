@@ -11,7 +11,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/broker/meta"
-	"gregor/cmd/gregor/internal/usage"
+	"gregor/cmd/gregor/internal/term/usage"
 )
 
 // metaOptions are the flags of the meta commands.

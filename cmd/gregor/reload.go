@@ -12,8 +12,8 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/control"
-	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/serve/control"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // reloadOptions are the flags of reload.

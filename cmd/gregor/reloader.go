@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/control"
+	"gregor/cmd/gregor/internal/serve/control"
 )
 
 // reloader reloads the settings of the broker in this process, for SIGHUP and for `gregor reload`.

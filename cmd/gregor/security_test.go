@@ -13,7 +13,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/clitest"
-	"gregor/cmd/gregor/internal/pki"
+	"gregor/cmd/gregor/internal/command/security/pki"
 )
 
 // shell runs command lines without quotes in an empty directory.

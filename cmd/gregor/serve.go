@@ -14,7 +14,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/kafkaenv"
+	"gregor/cmd/gregor/internal/serve/kafkaenv"
 )
 
 // stopLimit bounds the wait for connections at a clean stop.

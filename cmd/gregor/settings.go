@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/kafkaenv"
+	"gregor/cmd/gregor/internal/serve/kafkaenv"
 )
 
 const clusterKey = "gregor.cluster"

@@ -11,7 +11,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/terminal"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // Broker is a running broker that stops when its test ends.

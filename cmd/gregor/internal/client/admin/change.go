@@ -1,0 +1,91 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+// Change is a change that has been checked but not yet made.
+type Change struct {
+	// Plan is the list of what changes, for JSON, and Show prints it as text.
+	Plan any
+	Show func(*terminal.Page)
+	// Question is asked on a terminal. It is empty for a change that destroys nothing.
+	Question string
+	Apply    func(context.Context) error
+	// Long means that Apply limits each of its requests itself. Its context then ends at Ctrl-C, not after --timeout.
+	Long bool
+	// Done is printed after Apply has succeeded.
+	Done string
+}
+
+// AddDryRunFlag adds --dry-run to a command that calls Execute.
+func (s *Session) AddDryRunFlag(c *cobra.Command) {
+	c.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would change, and change nothing")
+}
+
+// Destructive adds --dry-run and --yes to a command that calls Execute with a question, and returns the command.
+func (s *Session) Destructive(c *cobra.Command) *cobra.Command {
+	s.AddDryRunFlag(c)
+	c.Flags().BoolVarP(&s.yes, "yes", "y", false, "do not ask for confirmation on a terminal")
+	return c
+}
+
+// Execute makes a change and reports it. If standard input is a terminal, it shows the plan and asks first.
+func (s *Session) Execute(ctx context.Context, change Change) error {
+	ask := change.Question != "" && s.InIsTerminal && !s.yes && !s.dryRun
+	if ask {
+		if err := terminal.WritePage(s.Err, change.Show); err != nil {
+			return err
+		}
+		if err := s.Confirm(change.Question); err != nil {
+			return err
+		}
+	}
+	outcome := "Dry run: nothing was changed."
+	if !s.dryRun {
+		if err := s.apply(ctx, change); err != nil {
+			return err
+		}
+		outcome = change.Done
+	}
+	result := struct {
+		DryRun  bool `json:"dry_run"`
+		Changes any  `json:"changes"`
+	}{s.dryRun, change.Plan}
+	return s.Print(result, func(p *terminal.Page) {
+		if !ask {
+			change.Show(p)
+		}
+		p.Linef("%s", outcome)
+	})
+}
+
+func (s *Session) apply(ctx context.Context, change Change) error {
+	if change.Long {
+		ctx, stop := s.UntilInterrupted()
+		defer stop()
+		return change.Apply(ctx)
+	}
+	ctx, cancel := s.RenewTimeout(ctx)
+	defer cancel()
+	err := change.Apply(ctx)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%w (the change may still take effect)", s.Connection.Explain(err))
+	}
+	return err
+}
+
+// NothingToChange is the Change for a cluster that already is as the user asked.
+func NothingToChange() Change {
+	return Change{
+		Plan:  []any{},
+		Show:  func(*terminal.Page) {},
+		Apply: func(context.Context) error { return nil },
+		Done:  "Nothing to change.",
+	}
+}

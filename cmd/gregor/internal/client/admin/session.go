@@ -1,0 +1,115 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/term/interrupt"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+// Session holds the flags of a command and, while the command runs, its client.
+type Session struct {
+	terminal.Streams
+	Connection connect.Options
+	Format     terminal.Format
+	// ClientOptions are added to those that the flags give.
+	ClientOptions []kgo.Opt
+
+	Client *kgo.Client
+	Admin  *kadm.Client
+
+	dryRun, yes bool
+	command     context.Context // without the --timeout
+}
+
+// NewSession adds the connection flags and --format to c and its subcommands.
+func NewSession(c *cobra.Command, streams terminal.Streams) *Session {
+	s := &Session{Streams: streams}
+	s.Connection.AddFlags(c)
+	s.Format.AddFlag(c)
+	return s
+}
+
+// Run returns a RunE function that connects and calls run. The context ends after --timeout.
+func (s *Session) Run(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		client, err := s.Connection.Client(c.Context(), s.ClientOptions...)
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		s.Client, s.Admin, s.command = client, kadm.NewClient(client), c.Context()
+		s.Admin.SetTimeoutMillis(int32(min(s.Connection.Timeout.Milliseconds(), math.MaxInt32)))
+		ctx, cancel := s.RenewTimeout(c.Context())
+		defer cancel()
+		return s.Connection.Explain(run(ctx, args))
+	}
+}
+
+// RenewTimeout returns a context with the whole --timeout, for work that follows a wait.
+func (s *Session) RenewTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), s.Connection.Timeout)
+}
+
+// UntilInterrupted returns a context for work that may take hours. It has no deadline, and ends at Ctrl-C.
+func (s *Session) UntilInterrupted() (context.Context, context.CancelFunc) {
+	return interrupt.Context(s.command)
+}
+
+// Within makes a request that is part of such work, and limits it to --timeout.
+func Within[T any](ctx context.Context, s *Session, request func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Connection.Timeout)
+	defer cancel()
+	return request(ctx)
+}
+
+// BestEffort returns a context for details that a command can do without. It ends early enough to print the rest.
+func (s *Session) BestEffort(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, s.Connection.Timeout/3)
+}
+
+// Print writes result as JSON, or the page that text fills.
+func (s *Session) Print(result any, text func(*terminal.Page)) error {
+	return s.Format.Print(s.Out, result, text)
+}
+
+// Warnf writes one line to standard error.
+func (s *Session) Warnf(format string, args ...any) {
+	fmt.Fprintln(s.Err, "gregor: warning: "+terminal.Escape(fmt.Sprintf(format, args...)))
+}
+
+// BrokerError returns the error of a response with the broker's own message, which says more than the general
+// description of the error code. It returns nil if err is nil.
+func BrokerError(err error, message string) error {
+	if code, ok := errors.AsType[*kerr.Error](err); ok && message != "" {
+		return fmt.Errorf("%s (%s)", terminal.Escape(strings.TrimSuffix(message, ".")), code.Message)
+	}
+	return err
+}
+
+// Unsupported rewords the error for a request that the broker does not know, and returns other errors as they are.
+func Unsupported(err error, feature, since string) error {
+	if IsUnsupported(err) {
+		return fmt.Errorf("the broker does not support %s, which came with Kafka %s", feature, since)
+	}
+	return err
+}
+
+// IsUnsupported reports whether the client has not sent a request because the broker does not know it.
+func IsUnsupported(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "broker is too old") // the library does not export this error
+}
+
+// Unique returns the names sorted and without repetitions.
+func Unique(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

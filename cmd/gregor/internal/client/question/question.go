@@ -1,0 +1,121 @@
+package question
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"gregor/broker/peers"
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+// ErrNotGregor means that no broker that was reached takes questions.
+var ErrNotGregor = errors.New("the cluster runs Apache Kafka or an older gregor, which cannot answer this")
+
+// Run is like s.Run, and connects with a client that can ask questions.
+func Run(s *admin.Session, run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
+	return func(c *cobra.Command, args []string) error {
+		// The request has no timeout of its own for the library to add. These are the bounds that it accepts.
+		timeout := kgo.RequestTimeoutOverhead(min(max(s.Connection.Timeout, time.Second), 15*time.Minute))
+		s.ClientOptions = append(ClientOptions(), timeout)
+		return s.Run(run)(c, args)
+	}
+}
+
+// ClientOptions returns the options without which a client cannot ask questions.
+func ClientOptions() []kgo.Opt {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(peers.QuestionKey, 0)
+	return []kgo.Opt{
+		kgo.MaxVersions(versions),
+		kgo.SoftwareNameAndVersion(peers.SoftwareName, "cli"), // brokers hide the request from other software
+	}
+}
+
+// Ask puts the named question to one broker, and decodes the answer into answer. It also returns the answer as the
+// broker has sent it. If the broker refuses, the error has its message and wraps its *kerr.Error.
+func Ask(ctx context.Context, s *admin.Session, name string, parameters, answer any) (json.RawMessage, error) {
+	body, err := json.Marshal(parameters)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := send(ctx, s.Client, &peers.QuestionRequest{Name: name, Body: body})
+	if err != nil {
+		return nil, err
+	}
+	if code := kerr.TypedErrorForCode(resp.ErrorCode); code != nil {
+		return nil, refusal{code, cmp.Or(resp.ErrorMessage, code.Description)}
+	}
+	if err := json.Unmarshal(resp.Body, answer); err != nil {
+		return nil, fmt.Errorf("cannot read the broker's answer (%w); use the gregor of the broker's version", err)
+	}
+	return resp.Body, nil
+}
+
+// send prefers the bootstrap servers, since the broker that the library would pick may be the one that is in trouble.
+// If those run Apache Kafka, the cluster may be in the middle of a migration, so it tries the other brokers.
+func send(ctx context.Context, client *kgo.Client, req *peers.QuestionRequest) (*peers.QuestionResponse, error) {
+	resp, err := sendToFirst(ctx, client.SeedBrokers(), req)
+	if !errors.Is(err, ErrNotGregor) {
+		return resp, err
+	}
+	noTopics := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+	if _, err := noTopics.RequestWith(ctx, client); err == nil {
+		if resp, err := sendToFirst(ctx, client.DiscoveredBrokers(), req); err == nil {
+			return resp, nil
+		}
+	}
+	return nil, ErrNotGregor
+}
+
+func sendToFirst(
+	ctx context.Context, brokers []*kgo.Broker, req *peers.QuestionRequest,
+) (*peers.QuestionResponse, error) {
+	var unsupported, failed error
+	for _, b := range brokers {
+		resp, err := b.Request(ctx, req)
+		switch {
+		case err == nil:
+			return resp.(*peers.QuestionResponse), nil
+		case admin.IsUnsupported(err):
+			unsupported = ErrNotGregor
+		case ctx.Err() != nil:
+			return nil, err
+		default:
+			failed = err
+		}
+	}
+	return nil, cmp.Or(unsupported, failed, ErrNotGregor)
+}
+
+type refusal struct {
+	code    *kerr.Error
+	message string
+}
+
+func (r refusal) Error() string { return terminal.Escape(strings.TrimSuffix(r.message, ".")) }
+func (r refusal) Unwrap() error { return r.code }
+
+// Silent is a broker whose part is missing from an answer.
+type Silent struct {
+	Broker int32  `json:"broker"`
+	Reason string `json:"reason"`
+}
+
+// WarnOfSilent names the silent brokers on standard error.
+func WarnOfSilent(s *admin.Session, brokers []Silent) {
+	for _, b := range brokers {
+		s.Warnf("broker %d did not answer, so its part is missing: %s", b.Broker, b.Reason)
+	}
+}

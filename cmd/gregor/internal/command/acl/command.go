@@ -1,0 +1,210 @@
+package acl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// Command returns "gregor acl".
+func Command(streams terminal.Streams) *cobra.Command {
+	c := &cobra.Command{Use: "acl", Aliases: []string{"acls"}, Short: "Grant and revoke access, and explain denials"}
+	s := admin.NewSession(c, streams)
+	return usage.Parent(c, addCommand(s), listCommand(s), deleteCommand(s), explainCommand(s), deniedCommand(s))
+}
+
+// perRequest keeps a request below the 10,000 changes that Kafka accepts in one.
+const perRequest = 5000
+
+func addCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "add",
+		Short: "Allow or deny operations",
+		Long: `Adds an ACL for each combination of user, host, operation and resource. An ACL that
+denies overrides every ACL that allows.`,
+		Example: `  gregor acl add --user alice --producer --topic orders
+  gregor acl add --user bob --consumer --topic orders --group billing
+  gregor acl add --user team-a --operation all --topic team-a. --prefix
+  gregor acl add --user '*' --deny --operation write --topic orders --host 10.9.0.0/16`,
+		Args: usage.Args,
+	}
+	var sel selection
+	sel.addFlags(c, "deny the operations instead of allowing them")
+	s.AddDryRunFlag(c)
+	var rules []rule
+	c.PreRunE = func(*cobra.Command, []string) (err error) {
+		rules, err = sel.rules()
+		return err
+	}
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+		return s.Execute(ctx, admin.Change{
+			Plan: rules, Show: table(rules), Done: "Added " + terminal.Count(len(rules), "ACL") + ".",
+			Apply: func(ctx context.Context) error { return create(ctx, s, rules) },
+		})
+	})
+	return c
+}
+
+func listCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List ACLs",
+		Long:    "Lists the ACLs that match the flags. For a resource, these include the ACLs on * and on its prefixes.",
+		Example: `  gregor acl list
+  gregor acl list --user alice
+  gregor acl list --topic orders`,
+		Args: usage.Args,
+	}
+	var sel selection
+	sel.addFilterFlags(c)
+	var filters []rule
+	c.PreRunE = func(*cobra.Command, []string) (err error) {
+		filters, err = sel.filters(kmsg.ACLResourcePatternTypeMatch)
+		return err
+	}
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+		rules, err := describe(ctx, s, filters)
+		if err != nil {
+			return err
+		}
+		return s.Print(rules, table(rules))
+	})
+	return c
+}
+
+func deleteCommand(s *admin.Session) *cobra.Command {
+	c := s.Destructive(&cobra.Command{
+		Use:     "delete",
+		Aliases: []string{"rm"},
+		Short:   "Delete ACLs",
+		Long: `Deletes the ACLs that match the flags, whether they allow or deny. A resource matches
+only the ACLs with exactly that name, not those on * or on its prefixes.`,
+		Example: `  gregor acl delete --user alice --producer --topic orders
+  gregor acl delete --user bob --dry-run`,
+		Args: usage.Args,
+	})
+	var sel selection
+	sel.addFilterFlags(c)
+	var filters []rule
+	c.PreRunE = func(*cobra.Command, []string) (err error) {
+		if len(sel.users) == 0 && len(sel.resources()) == 0 {
+			return errors.New("name the ACLs to delete with --user, or with a resource such as --topic")
+		}
+		filters, err = sel.filters(kmsg.ACLResourcePatternTypeLiteral)
+		return err
+	}
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+		rules, err := describe(ctx, s, filters)
+		if err != nil {
+			return err
+		}
+		if len(rules) == 0 {
+			return s.Execute(ctx, admin.NothingToChange())
+		}
+		count := terminal.Count(len(rules), "ACL")
+		return s.Execute(ctx, admin.Change{
+			Plan: rules, Show: table(rules), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
+			Apply: func(ctx context.Context) error { return remove(ctx, s, rules) },
+		})
+	})
+	return c
+}
+
+func create(ctx context.Context, s *admin.Session, rules []rule) error {
+	for chunk := range slices.Chunk(rules, perRequest) {
+		req := kmsg.NewPtrCreateACLsRequest()
+		for _, r := range chunk {
+			req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
+				ResourceType: r.Type, ResourceName: r.Name, ResourcePatternType: r.Pattern,
+				Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: r.Permission,
+			})
+		}
+		resp, err := req.RequestWith(ctx, s.Client)
+		if err != nil {
+			return err
+		}
+		var first error
+		failed := 0
+		for _, result := range resp.Results {
+			if err := responseError(result.ErrorCode, result.ErrorMessage); err != nil {
+				first, failed = cmp.Or(first, err), failed+1
+			}
+		}
+		if failed > 0 && failed < len(rules) {
+			return fmt.Errorf("not all of the ACLs were added (see gregor acl list): %w", first)
+		} else if failed > 0 {
+			return first
+		}
+	}
+	return nil
+}
+
+// describe returns the rules that match any of the filters, sorted.
+func describe(ctx context.Context, s *admin.Session, filters []rule) ([]rule, error) {
+	rules := []rule{}
+	for _, f := range filters {
+		resp, err := f.describeRequest().RequestWith(ctx, s.Client)
+		if err == nil {
+			err = responseError(resp.ErrorCode, resp.ErrorMessage)
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range resp.Resources {
+			for _, e := range r.ACLs {
+				rules = append(rules, rule{
+					resource{r.ResourceType, r.ResourcePatternType, r.ResourceName},
+					e.Principal, e.Host, operation(e.Operation), e.PermissionType,
+				})
+			}
+		}
+	}
+	return sorted(rules), nil
+}
+
+// remove deletes exactly the rules that the user has seen, and none that were added meanwhile.
+func remove(ctx context.Context, s *admin.Session, rules []rule) error {
+	for chunk := range slices.Chunk(rules, perRequest) {
+		req := kmsg.NewPtrDeleteACLsRequest()
+		for _, r := range chunk {
+			req.Filters = append(req.Filters, kmsg.DeleteACLsRequestFilter{
+				ResourceType: r.Type, ResourceName: &r.Name, ResourcePatternType: r.Pattern,
+				Principal: &r.Principal, Host: &r.Host, Operation: kmsg.ACLOperation(r.Operation), PermissionType: r.Permission,
+			})
+		}
+		resp, err := req.RequestWith(ctx, s.Client)
+		if err != nil {
+			return err
+		}
+		for _, result := range resp.Results {
+			err = cmp.Or(err, responseError(result.ErrorCode, result.ErrorMessage))
+			for _, match := range result.MatchingACLs {
+				err = cmp.Or(err, responseError(match.ErrorCode, match.ErrorMessage))
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func responseError(code int16, message *string) error {
+	err := kerr.ErrorForCode(code)
+	if errors.Is(err, kerr.SecurityDisabled) {
+		return errors.New("the broker has no authorizer, so it allows every request; " +
+			"set authorizer.class.name and super.users in its server.properties")
+	}
+	return admin.BrokerError(err, *cmp.Or(message, new(string)))
+}

@@ -1,0 +1,238 @@
+package acl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// The tagged fields with which a DescribeAcls request asks a gregor broker for more. The response has JSON in the same
+// field.
+const (
+	explainTag = 0x6772
+	denialsTag = 0x6773
+)
+
+var errNotGregor = errors.New("only a gregor broker can answer this; with Apache Kafka, use gregor acl list " +
+	"and the broker's kafka-authorizer.log")
+
+// inquire asks one broker, and decodes its answer.
+func inquire(ctx context.Context, s *admin.Session, broker int32, tag uint32, about rule, answer any) error {
+	req := about.describeRequest()
+	req.UnknownTags.Set(tag, []byte{0})
+	resp, err := req.RequestWith(ctx, s.Client.Broker(int(broker)))
+	if err == nil {
+		err = responseError(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return err
+	}
+	err = errNotGregor
+	resp.UnknownTags.Each(func(t uint32, data []byte) {
+		if t == tag {
+			err = json.Unmarshal(data, answer)
+		}
+	})
+	return err
+}
+
+func brokerIDs(ctx context.Context, s *admin.Session) ([]int32, error) {
+	brokers, err := s.Admin.BrokerMetadata(ctx)
+	return brokers.Brokers.NodeIDs(), err
+}
+
+type explanation struct {
+	Principal    string               `json:"principal"`
+	Operation    operation            `json:"operation"`
+	ResourceType kmsg.ACLResourceType `json:"resource_type"`
+	ResourceName string               `json:"resource_name"`
+	Host         string               `json:"host,omitempty"`
+	verdict
+	Fix string `json:"fix,omitempty"`
+}
+
+// verdict is the broker's part of an explanation.
+type verdict struct {
+	Allowed     bool   `json:"allowed"`
+	Reason      string `json:"reason"`
+	DeniedByACL bool   `json:"denied_by_acl"`
+	NearMisses  []struct {
+		ACL        string `json:"acl"`
+		Difference string `json:"difference"`
+	} `json:"near_misses,omitempty"`
+}
+
+func explainCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "explain",
+		Short: "Say whether a user may do something, and why",
+		Long: `Asks a gregor broker how it would decide, and shows the reason, the ACLs that almost
+fit, and the command that would allow it. Without --host, only the ACLs for all hosts count.`,
+		Example: `  gregor acl explain --user alice --operation write --topic orders
+  gregor acl explain --user bob --consumer --topic orders --group billing --host 10.0.0.7`,
+		Args: usage.Args,
+	}
+	var sel selection
+	sel.addQuestionFlags(c)
+	var questions []rule
+	c.PreRunE = func(*cobra.Command, []string) (err error) {
+		questions, err = sel.rules()
+		return err
+	}
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+		all, err := explain(ctx, s, questions)
+		if err != nil {
+			return err
+		}
+		return s.Print(all, func(p *terminal.Page) {
+			for _, e := range all {
+				e.show(p)
+			}
+		})
+	})
+	return c
+}
+
+// explain asks the first broker that can answer.
+func explain(ctx context.Context, s *admin.Session, questions []rule) (all []explanation, err error) {
+	brokers, err := brokerIDs(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	for _, q := range questions {
+		if q.Host == "*" {
+			q.Host = ""
+		}
+		e := explanation{Principal: q.Principal, Operation: q.Operation, ResourceType: q.Type, ResourceName: q.Name, Host: q.Host}
+		for err = errNotGregor; len(brokers) > 0; brokers = brokers[1:] {
+			if err = inquire(ctx, s, brokers[0], explainTag, q, &e.verdict); !errors.Is(err, errNotGregor) {
+				break
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !e.Allowed && !e.DeniedByACL {
+			e.Fix = addCommandLine(q)
+		}
+		all = append(all, e)
+	}
+	return all, nil
+}
+
+func (e *explanation) show(p *terminal.Page) {
+	outcome := "DENIED"
+	if e.Allowed {
+		outcome = "ALLOWED"
+	}
+	p.Linef("%s: %s %s on %s %s", outcome, e.Principal, e.Operation, e.ResourceType, e.ResourceName)
+	p.Linef("  because %s", e.Reason)
+	for _, miss := range e.NearMisses {
+		if !e.Allowed || strings.HasPrefix(miss.ACL, kmsg.ACLPermissionTypeDeny.String()) {
+			p.Linef("  does not fit: %s (%s)", miss.ACL, miss.Difference)
+		}
+	}
+	if e.Fix != "" {
+		p.Linef("  to allow it: %s", e.Fix)
+	} else if e.DeniedByACL {
+		p.Linef("  no other ACL can override that one; remove it with gregor acl delete --deny")
+	}
+}
+
+func addCommandLine(q rule) string {
+	line := fmt.Sprintf("gregor acl add --user %s --operation %s --%s",
+		terminal.ShellWord(strings.TrimPrefix(q.Principal, "User:")), q.Operation.word(), flagOf(q.Type).name)
+	if q.Type != kmsg.ACLResourceTypeCluster {
+		line += " " + terminal.ShellWord(q.Name)
+	}
+	return line
+}
+
+type denial struct {
+	Broker       int32     `json:"broker"`
+	Time         time.Time `json:"time"`
+	Count        int64     `json:"count"`
+	Principal    string    `json:"principal"`
+	Host         string    `json:"host"`
+	ClientID     string    `json:"client_id"`
+	Request      string    `json:"request"`
+	Operation    string    `json:"operation"`
+	ResourceType string    `json:"resource_type"`
+	ResourceName string    `json:"resource_name"`
+	Reason       string    `json:"reason"`
+}
+
+func deniedCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "denied",
+		Short: "List what the brokers have recently denied",
+		Long: `Lists denied operations with their reasons, the latest first. Each gregor broker remembers
+up to 1,000 different ones until it stops.`,
+		Example: `  gregor acl denied
+  gregor acl denied --user alice`,
+		Args: usage.Args,
+	}
+	user := c.Flags().String("user", "", "only the denials of the user with this `name`")
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+		denials, err := recentDenials(ctx, s)
+		if err != nil {
+			return err
+		}
+		denials = slices.DeleteFunc(denials, func(d denial) bool { return *user != "" && d.Principal != principalOf(*user) })
+		return s.Print(denials, func(p *terminal.Page) {
+			p.Row("AGE", "COUNT", "PRINCIPAL", "HOST", "CLIENT", "OPERATION", "RESOURCE", "NAME", "REASON")
+			for _, d := range denials {
+				p.Row(terminal.Age(d.Time.UnixMilli()), d.Count, d.Principal, d.Host, d.ClientID, d.Operation,
+					d.ResourceType, d.ResourceName, d.Reason)
+			}
+		})
+	})
+	return c
+}
+
+// recentDenials asks every broker. It fails only if none answers, and otherwise warns of those that do not.
+func recentDenials(ctx context.Context, s *admin.Session) ([]denial, error) {
+	brokers, err := brokerIDs(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	// Apache Kafka ignores the tag and applies this filter, which selects nothing.
+	nothing := rule{
+		resource:  resource{kmsg.ACLResourceTypeCluster, kmsg.ACLResourcePatternTypeLiteral, "none"},
+		Operation: anyOperation, Permission: kmsg.ACLPermissionTypeAny,
+	}
+	answers, errs := make([][]denial, len(brokers)), make([]error, len(brokers))
+	var asking sync.WaitGroup
+	for i, id := range brokers {
+		asking.Go(func() { errs[i] = inquire(ctx, s, id, denialsTag, nothing, &answers[i]) })
+	}
+	asking.Wait()
+	if !slices.Contains(errs, nil) {
+		return nil, cmp.Or(cmp.Or(errs...), errNotGregor)
+	}
+	all := []denial{}
+	for i, id := range brokers {
+		if errs[i] != nil {
+			s.Warnf("the denials of broker %d are missing: %v", id, errs[i])
+		}
+		for _, d := range answers[i] {
+			d.Broker = id
+			all = append(all, d)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b denial) int { return b.Time.Compare(a.Time) })
+	return all, nil
+}

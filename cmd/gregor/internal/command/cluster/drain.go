@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/placement"
+	"gregor/cmd/gregor/internal/client/topology"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+func drainCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "drain ID...",
+		SuggestFor: []string{"decommission"},
+		Short:      "Move all replicas off brokers, to remove them for good",
+		Long: `Moves the replicas of the brokers to the others, and keeps the replication factor
+of every partition. The brokers may be down. A restart needs no drain.
+
+On the built-in quorum, stop each broker afterwards and run gregor cluster remove.`,
+		Example: `  gregor cluster drain 3 --dry-run
+  gregor cluster drain 3 4 --throttle 50MB`,
+		ValidArgsFunction: s.Connection.CompleteBrokers,
+	}
+	m := newMover(c, s)
+	var ids []int32
+	c.Args = func(c *cobra.Command, args []string) error {
+		for _, arg := range args {
+			id, err := parseBrokerID(arg)
+			if err != nil {
+				return err
+			}
+			ids = append(ids, id)
+		}
+		slices.Sort(ids)
+		ids = slices.Compact(ids)
+		return usage.Args(c, args)
+	}
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error { return m.drain(ctx, ids) })
+	return c
+}
+
+func parseBrokerID(arg string) (int32, error) {
+	id, err := strconv.ParseUint(arg, 10, 31)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not the ID of a broker; gregor cluster status lists them", arg)
+	}
+	return int32(id), nil
+}
+
+func (m *mover) drain(ctx context.Context, ids []int32) error {
+	if err := m.load(ctx, ids...); err != nil {
+		return err
+	}
+	var known []int32
+	for _, b := range m.cluster.Brokers {
+		known = append(known, b.ID)
+	}
+	for _, id := range ids {
+		if !slices.Contains(known, id) {
+			return fmt.Errorf("broker %d is not running and has no replicas; the brokers are %v", id, known)
+		}
+	}
+	moves, err := placement.Drain(m.brokers, m.partitions, ids)
+	if few, ok := errors.AsType[*placement.TooFewBrokersError](err); ok {
+		fix := "start another broker first"
+		if few.Brokers > 0 {
+			fix += fmt.Sprintf(", or lower the replication factor with gregor replicas %d %s", few.Brokers, few.Topic)
+		}
+		return fmt.Errorf("topic %q has %s, but only %s would be left; %s",
+			few.Topic, terminal.Count(few.Replicas, "replica"), terminal.Count(few.Brokers, "running broker"), fix)
+	}
+	if err != nil {
+		return err
+	}
+	quorum, _ := m.cluster.ReadQuorum(ctx, m.Session) // only for advice
+	change, err := m.change(ctx, moves, drained(m.cluster, quorum, ids))
+	if err != nil {
+		return err
+	}
+	return m.Execute(ctx, change)
+}
+
+// drained says what is left to do after a drain. It must not advise stopping so many voters that the majority is lost.
+func drained(c *topology.Cluster, q *topology.Quorum, ids []int32) string {
+	noun, pronoun := "broker", "it"
+	if len(ids) > 1 {
+		noun, pronoun = "brokers", "them"
+	}
+	done := fmt.Sprintf("No replicas are left on %s %s.", noun, list(ids))
+	var stopping int // voters that are up
+	if q != nil {
+		for _, id := range ids {
+			if c.IsUp(id) && slices.Contains(q.Voters(), id) {
+				stopping++
+			}
+		}
+		if stopping > q.FailureTolerance {
+			return done + fmt.Sprintf(" The quorum would lose its majority without %s; see gregor cluster remove --help.",
+				pronoun)
+		}
+	}
+	if slices.ContainsFunc(ids, c.IsUp) {
+		done += fmt.Sprintf(" Stop %s now, or new topics will be placed on %[1]s.", pronoun)
+	}
+	if q != nil {
+		done += fmt.Sprintf(" Then take %s out of the quorum with gregor cluster remove.", pronoun)
+	}
+	return done
+}

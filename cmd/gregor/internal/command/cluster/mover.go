@@ -1,0 +1,171 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/placement"
+	"gregor/cmd/gregor/internal/client/reassign"
+	"gregor/cmd/gregor/internal/client/topology"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+const movingHelp = `
+
+The command waits until the new replicas are in sync, and clients keep working
+meanwhile. After Ctrl-C the moves go on; see gregor cluster wait and cancel.`
+
+// mover is what the commands that move replicas have in common.
+type mover struct {
+	*admin.Session
+	rate reassign.Rate
+
+	// Set by load.
+	cluster    *topology.Cluster
+	brokers    []placement.Broker // those that may be given replicas
+	partitions []placement.Partition
+}
+
+// newMover adds the flags and the help that such a command has to c.
+func newMover(c *cobra.Command, s *admin.Session) *mover {
+	m := &mover{Session: s}
+	c.Long += movingHelp
+	addThrottleFlag(c, &m.rate)
+	s.Destructive(c)
+	return m
+}
+
+func addThrottleFlag(c *cobra.Command, rate *reassign.Rate) {
+	c.Flags().Var(rate, "throttle", "limit the copying of each broker to `RATE` per second, such as 50MB")
+	_ = c.RegisterFlagCompletionFunc("throttle", cobra.NoFileCompletions) // fails only for a flag that does not exist
+}
+
+// load reads a cluster in which nothing is moving. The excluded brokers will get no replicas.
+func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
+	if m.cluster, err = topology.LoadForPlan(ctx, m.Session); err != nil {
+		return err
+	}
+	running, err := topology.Reassignments(ctx, m.Session)
+	if err != nil {
+		return err
+	}
+	if len(running) > 0 {
+		return fmt.Errorf("the cluster is still busy with %s; run gregor cluster wait or gregor cluster cancel first",
+			terminal.Count(len(running), "move"))
+	}
+	var rackless []int32
+	for _, b := range m.cluster.Brokers {
+		switch {
+		case b.State != topology.Up || slices.Contains(excluded, b.ID):
+		case b.Rack == nil || *b.Rack == "":
+			m.brokers, rackless = append(m.brokers, placement.Broker{ID: b.ID}), append(rackless, b.ID)
+		default:
+			m.brokers = append(m.brokers, placement.Broker{ID: b.ID, Rack: *b.Rack})
+		}
+	}
+	if len(rackless) > 0 && len(rackless) < len(m.brokers) {
+		return fmt.Errorf("some brokers have a rack, but broker %d has none; set broker.rack on all brokers or on none",
+			rackless[0])
+	}
+	for _, p := range m.cluster.Partitions {
+		m.partitions = append(m.partitions, p.Partition)
+	}
+	return nil
+}
+
+// requireAllUp returns an error for the first broker that is not up.
+func (m *mover) requireAllUp() error {
+	for _, b := range m.cluster.Brokers {
+		if b.State != topology.Up {
+			return notUpError(b)
+		}
+	}
+	return nil
+}
+
+// check rejects moves that could not finish: that takes a leader to copy from, and every new replica in the ISR.
+func (m *mover) check(moves []placement.Move, partitions map[placement.ID]topology.Partition) error {
+	for _, move := range moves {
+		if p := partitions[move.ID]; !m.cluster.IsUp(p.Leader) {
+			return fmt.Errorf("%v has no leader to copy from; start a broker of its ISR %v, "+
+				"or see gregor cluster elect --help", p.ID, p.ISR)
+		}
+		if i := slices.IndexFunc(move.To, func(id int32) bool { return !m.cluster.IsUp(id) }); i >= 0 {
+			b, _ := m.cluster.Broker(move.To[i])
+			return fmt.Errorf("the move of %v could not finish: %w", move.ID, notUpError(b))
+		}
+	}
+	return nil
+}
+
+// plannedMove is a move with the bytes that it will copy.
+type plannedMove struct {
+	placement.Move
+	Bytes inventory.Size `json:"bytes"`
+}
+
+// change returns the Change that carries out the moves. The internal topics finish before the others start, because
+// every group and transaction depends on them.
+func (m *mover) change(ctx context.Context, moves []placement.Move, done string) (admin.Change, error) {
+	if len(moves) == 0 {
+		return admin.NothingToChange(), nil
+	}
+	partitions := m.cluster.ByID()
+	if err := m.check(moves, partitions); err != nil {
+		return admin.Change{}, err
+	}
+	sizes := m.cluster.Sizes(ctx, m.Session, moves)
+	var plan []plannedMove
+	var internal, others []placement.Move
+	for _, move := range moves {
+		_, bytes := sizes.Progress(move)
+		if plan = append(plan, plannedMove{move, inventory.Size(bytes)}); partitions[move.ID].Internal {
+			internal = append(internal, move)
+		} else {
+			others = append(others, move)
+		}
+	}
+	return admin.Change{
+		Plan:     plan,
+		Show:     func(p *terminal.Page) { m.show(p, plan) },
+		Question: "Reassign " + terminal.Count(len(moves), "partition") + "?",
+		Apply:    func(ctx context.Context) error { return reassign.Run(ctx, m.Session, m.rate, internal, others) },
+		Long:     true,
+		Done:     done,
+	}, nil
+}
+
+func (m *mover) show(p *terminal.Page, plan []plannedMove) {
+	p.Row("PARTITION", "FROM", "TO", "COPY")
+	showRows(p, plan, func(move plannedMove) { p.Row(move.ID, move.From, move.To, move.Bytes) })
+
+	preferred, newPreferred, newReplicas := map[int32]int{}, map[int32]int{}, map[int32]int{}
+	for _, partition := range m.partitions {
+		preferred[partition.Replicas[0]]++
+	}
+	var copies int
+	var bytes inventory.Size
+	for _, move := range plan {
+		copies, bytes = copies+len(move.Added()), bytes+move.Bytes
+		newPreferred[move.From[0]]--
+		newPreferred[move.To[0]]++
+		for _, id := range move.From {
+			newReplicas[id]--
+		}
+		for _, id := range move.To {
+			newReplicas[id]++
+		}
+	}
+	p.Linef("")
+	p.Row("BROKER", "RACK", "REPLICAS", "AFTER", "LEADERS", "AFTER")
+	for _, b := range m.cluster.Brokers {
+		p.Row(b.ID, b.Rack, b.Replicas, b.Replicas+newReplicas[b.ID], preferred[b.ID], preferred[b.ID]+newPreferred[b.ID])
+	}
+	p.Linef("")
+	p.Linef("%s, %s, %v to copy.", terminal.Count(len(plan), "partition"), terminal.Count(copies, "new replica"), bytes)
+}

@@ -1,0 +1,116 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/placement"
+	"gregor/cmd/gregor/internal/client/reassign"
+	"gregor/cmd/gregor/internal/client/topology"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+func waitCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "wait",
+		SuggestFor: []string{"resume", "verify", "throttle"},
+		Short:      "Wait for the moves in progress, then remove their throttle",
+		Long: `Follows the moves that are in progress, whichever tool started them. When none is
+left, it removes the throttle from topics and brokers. With --throttle it first
+sets a new rate.`,
+		Example: `  gregor cluster wait
+  gregor cluster wait --throttle 200MB`,
+		Args:              usage.Args,
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	var rate reassign.Rate
+	addThrottleFlag(c, &rate)
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error { return wait(ctx, s, rate) })
+	return c
+}
+
+func wait(ctx context.Context, s *admin.Session, rate reassign.Rate) error {
+	moves, err := topology.Reassignments(ctx, s)
+	if err != nil {
+		return err
+	}
+	ctx, stop := s.UntilInterrupted()
+	defer stop()
+	if err := reassign.Throttle(ctx, s, rate, moves); err != nil {
+		return err
+	}
+	if err := reassign.Wait(ctx, s, moves); err != nil {
+		return err
+	}
+	result := struct {
+		Moves           []placement.Move `json:"moves"`
+		ThrottleRemoved bool             `json:"throttle_removed"`
+	}{Moves: append([]placement.Move{}, moves...)}
+	if result.ThrottleRemoved, err = reassign.Unthrottle(ctx, s); err != nil {
+		return err
+	}
+	return s.Print(result, func(p *terminal.Page) {
+		if len(moves) == 0 {
+			p.Linef("No moves are in progress.")
+		} else {
+			p.Linef("%s ended.", terminal.Count(len(moves), "move"))
+		}
+		if result.ThrottleRemoved {
+			p.Linef("Removed the throttle.")
+		}
+	})
+}
+
+func cancelCommand(s *admin.Session) *cobra.Command {
+	return s.Destructive(&cobra.Command{
+		Use:        "cancel [TOPIC...]",
+		SuggestFor: []string{"abort", "stop"},
+		Short:      "Cancel the moves in progress",
+		Long: `Returns the partitions that are moving to their old replicas, and deletes what
+was copied so far. Moves that have finished stay. When no move is left, it removes
+the throttle.`,
+		Example: `  gregor cluster cancel
+  gregor cluster cancel orders --dry-run`,
+		Args:              usage.Args,
+		ValidArgsFunction: s.Connection.CompleteTopics,
+		RunE:              s.Run(func(ctx context.Context, names []string) error { return cancel(ctx, s, names) }),
+	})
+}
+
+func cancel(ctx context.Context, s *admin.Session, names []string) error {
+	c, err := topology.Load(ctx, s)
+	if err != nil {
+		return err
+	}
+	selected, err := selectTopics(ctx, s, c, names)
+	if err != nil {
+		return err
+	}
+	moves, err := topology.Reassignments(ctx, s)
+	if err != nil {
+		return err
+	}
+	moves = slices.DeleteFunc(moves, func(m placement.Move) bool { return !selected(m.Topic) })
+	change := admin.NothingToChange()
+	change.Done = "No moves to cancel."
+	if count := terminal.Count(len(moves), "move"); len(moves) > 0 {
+		change = admin.Change{Plan: moves, Question: "Cancel " + count + "?", Done: "Cancelled " + count + "."}
+		change.Show = func(p *terminal.Page) {
+			p.Row("PARTITION", "FROM", "TO")
+			showRows(p, moves, func(m placement.Move) { p.Row(m.ID, m.From, m.To) })
+		}
+	}
+	change.Long = true
+	change.Apply = func(ctx context.Context) error {
+		if err := reassign.Cancel(ctx, s, moves); err != nil {
+			return err
+		}
+		_, err := reassign.Unthrottle(ctx, s)
+		return err
+	}
+	return s.Execute(ctx, change)
+}

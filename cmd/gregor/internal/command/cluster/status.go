@@ -1,0 +1,338 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/placement"
+	"gregor/cmd/gregor/internal/client/question"
+	"gregor/cmd/gregor/internal/client/reassign"
+	"gregor/cmd/gregor/internal/client/topology"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// The verdicts.
+const (
+	healthy     = "healthy"
+	degraded    = "degraded"
+	unavailable = "unavailable"
+)
+
+// status lists each partition under the worst of its problems only.
+type status struct {
+	Verdict         string               `json:"verdict"`
+	Problems        []string             `json:"problems"`
+	Warnings        []string             `json:"warnings,omitempty"`
+	ClusterID       string               `json:"cluster_id"`
+	Controller      *int32               `json:"controller"`
+	Brokers         []brokerStatus       `json:"brokers"`
+	Quorum          *topology.Quorum     `json:"quorum"`
+	Partitions      int                  `json:"partitions"`
+	Offline         []topology.Partition `json:"offline_partitions"`
+	UnderMinISR     []topology.Partition `json:"under_min_isr_partitions"`
+	UnderReplicated []topology.Partition `json:"under_replicated_partitions"`
+	Unreplicated    int                  `json:"partitions_with_one_replica"`
+	NotPreferred    int                  `json:"partitions_without_preferred_leader"`
+	Reassignments   []moveStatus         `json:"reassignments"`
+	ThrottledTopics []string             `json:"throttled_topics"`
+}
+
+type brokerStatus struct {
+	topology.Broker
+	Bytes *inventory.Size `json:"bytes"`
+}
+
+type moveStatus struct {
+	placement.Move
+	Copied inventory.Size `json:"copied_bytes"`
+	Total  inventory.Size `json:"total_bytes"`
+}
+
+func statusCommand(s *admin.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:        "status",
+		SuggestFor: []string{"show", "describe", "list", "info", "health"},
+		Short:      "Show brokers, the quorum, replication problems and moves in progress",
+		Long: `Ends with a verdict, and exits with 0 only for the first of these:
+
+  healthy      every broker and voter is up and every replica is in sync
+  degraded     a broker, a voter, the controller or a replica is missing, but
+               every partition takes writes
+  unavailable  a partition has no running leader or too few replicas for
+               acks=all, or the quorum has no leader
+
+Replicas that a move is still adding do not count as missing.`,
+		Example: `  gregor cluster status
+  gregor cluster status --format json | jq -r .verdict`,
+		Args:              usage.Args,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		PreRun:            func(*cobra.Command, []string) { s.ClientOptions = question.ClientOptions() },
+		RunE: s.Run(func(ctx context.Context, _ []string) error {
+			st, err := readStatus(ctx, s)
+			if err != nil {
+				return err
+			}
+			if err := s.Print(st, st.show); err != nil || st.Verdict == healthy {
+				return err
+			}
+			return fmt.Errorf("the cluster is %s\n%s", st.Verdict, strings.Join(st.Problems, "\n"))
+		}),
+	}
+}
+
+// readStatus needs only metadata. It does without the rest, because a cluster in trouble is the one that people look at.
+func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
+	c, err := topology.Survey(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	ctx = context.WithoutCancel(ctx) // each of the following has a limit of its own
+	var (
+		requests sync.WaitGroup
+		sizes    topology.Sizes
+		reported []question.Problem
+	)
+	requests.Go(func() { sizes = c.Sizes(ctx, s, nil) })
+	requests.Go(func() { reported = askProblems(ctx, s, c) })
+	settings := bestEffort(ctx, s, topology.MinISRKey+" is", func(ctx context.Context) (map[string]topology.Settings, error) {
+		return c.Settings(ctx, s)
+	})
+	requests.Wait()
+	c.ReadEligible(ctx, s)
+
+	// What needs the quorum or the controller comes last, because it may hold up other requests on its connection.
+	quorum := bestEffort(ctx, s, "the state of the quorum is", func(ctx context.Context) (*topology.Quorum, error) {
+		return c.ReadQuorum(ctx, s)
+	})
+	var moves []placement.Move
+	if c.IsUp(c.Controller) && quorum.CheckLeader() == nil {
+		moves = bestEffort(ctx, s, "the moves in progress are", func(ctx context.Context) ([]placement.Move, error) {
+			return topology.Reassignments(ctx, s)
+		})
+	}
+	st := assess(c, quorum, moves, settings, sizes)
+	st.addReported(reported)
+	return st, nil
+}
+
+// bestEffort turns a failure of read into a warning that begins with subject.
+func bestEffort[T any](ctx context.Context, s *admin.Session, subject string, read func(context.Context) (T, error)) T {
+	ctx, cancel := s.BestEffort(ctx)
+	defer cancel()
+	result, err := read(ctx)
+	if err != nil {
+		s.Warnf("%s unknown: %v", subject, s.Connection.Explain(err))
+	}
+	return result
+}
+
+func assess(
+	c *topology.Cluster, quorum *topology.Quorum, moves []placement.Move, settings map[string]topology.Settings,
+	sizes topology.Sizes,
+) *status {
+	none := []topology.Partition{}
+	st := &status{
+		ClusterID: c.ID, Partitions: len(c.Partitions), Offline: none, UnderMinISR: none, UnderReplicated: none,
+		Reassignments: []moveStatus{}, ThrottledTopics: append([]string{}, reassign.Throttled(settings)...), Quorum: quorum,
+	}
+	if c.Controller >= 0 {
+		st.Controller = &c.Controller
+	}
+	for _, b := range c.Brokers {
+		st.Brokers = append(st.Brokers, brokerStatus{b, totalSize(sizes[b.ID])})
+	}
+	before := map[placement.ID]int{} // the replication factor of the partitions that are moving
+	for _, m := range moves {
+		copied, total := sizes.Progress(m)
+		st.Reassignments = append(st.Reassignments, moveStatus{m, inventory.Size(copied), inventory.Size(total)})
+		before[m.ID] = len(m.From)
+	}
+	for _, p := range c.Partitions {
+		switch factor := cmp.Or(before[p.ID], len(p.Replicas)); {
+		case !c.IsUp(p.Leader):
+			st.Offline = append(st.Offline, p)
+		case len(p.ISR) < min(settings[p.Topic].MinISR, factor):
+			st.UnderMinISR = append(st.UnderMinISR, p)
+		case len(p.ISR) < factor:
+			st.UnderReplicated = append(st.UnderReplicated, p)
+		}
+		if len(p.Replicas) == 1 {
+			st.Unreplicated++
+		}
+		if before[p.ID] == 0 && awaitsPreferredLeader(p) {
+			st.NotPreferred++
+		}
+	}
+	st.judge(c)
+	return st
+}
+
+func totalSize(replicas map[placement.ID]int64) *inventory.Size {
+	if replicas == nil {
+		return nil
+	}
+	var total inventory.Size
+	for _, size := range replicas {
+		total += inventory.Size(size)
+	}
+	return &total
+}
+
+func (st *status) judge(c *topology.Cluster) {
+	st.Problems = []string{}
+	problem := func(format string, args ...any) { st.Problems = append(st.Problems, fmt.Sprintf(format, args...)) }
+	if err := st.Quorum.CheckLeader(); err != nil { // the other problems are out of date, and their fixes need a leader
+		problem("%v", err)
+		st.Verdict = unavailable
+		return
+	}
+	if err := st.Quorum.CheckVoters(); err != nil {
+		problem("%v", err)
+	}
+	switch {
+	case st.Controller != nil:
+	case st.Quorum != nil:
+		problem("there is no controller, although the quorum has a leader; if this lasts, see the logs of the brokers")
+	default:
+		problem("there is no controller; check ZooKeeper or the quorum")
+	}
+	for _, b := range c.Brokers {
+		if b.State != topology.Up {
+			problem("%v", notUpError(b))
+		}
+	}
+	if n := len(st.Offline); n > 0 {
+		problem("no running leader for %s; start a broker that was in the ISR or ELR, or see gregor cluster elect --help",
+			terminal.Count(n, "partition"))
+	}
+	for _, p := range st.Offline {
+		members := slices.Concat(p.ISR, p.ELR)
+		if len(members) == 1 && c.IsUp(members[0]) && p.Leader < 0 {
+			problem("broker %d runs but does not lead %v, of which it is the only in-sync replica; if its log says that "+
+				"the replica is damaged or an old copy, run gregor cluster elect --unclean for each offline topic", members[0], p.ID)
+			break
+		}
+		if i := slices.IndexFunc(members, c.IsUp); i >= 0 && p.Leader < 0 && len(members) > 1 {
+			problem("broker %d runs but does not lead %v; if it did not stop cleanly, its log must first be compared "+
+				"with that of another of the brokers %v", members[i], p.ID, members)
+			break
+		}
+	}
+	if n := len(st.UnderMinISR); n > 0 {
+		problem("writes with acks=all fail on %s with fewer in-sync replicas than %s; bring the other replicas back",
+			terminal.Count(n, "partition"), topology.MinISRKey)
+	}
+	if n := len(st.UnderReplicated); n > 0 {
+		problem("replicas of %s are not in sync; stop no other broker until they are", terminal.Count(n, "partition"))
+	}
+	switch {
+	case len(st.Offline)+len(st.UnderMinISR) > 0:
+		st.Verdict = unavailable
+	case len(st.Problems) > 0:
+		st.Verdict = degraded
+	default:
+		st.Verdict = healthy
+	}
+}
+
+// notUpError says what to do about a broker that is down or unreachable.
+func notUpError(b topology.Broker) error {
+	if b.State == topology.Unreachable {
+		return fmt.Errorf("broker %d does not answer at %s; check that it runs and its advertised.listeners",
+			b.ID, *b.Address)
+	}
+	return fmt.Errorf("broker %d is down and has %s; start it or, if it is gone for good, run gregor cluster drain %[1]d",
+		b.ID, terminal.Count(b.Replicas, "replica"))
+}
+
+func (st *status) show(p *terminal.Page) {
+	p.Row("CLUSTER", "CONTROLLER", "PARTITIONS", "UNDER-REPLICATED", "UNDER-MIN-ISR", "OFFLINE")
+	p.Row(st.ClusterID, st.Controller, st.Partitions, len(st.UnderReplicated), len(st.UnderMinISR), len(st.Offline))
+	p.Linef("")
+	p.Row("BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE")
+	for _, b := range st.Brokers {
+		p.Row(b.ID, b.Address, b.Rack, b.State, b.Leaders, b.Replicas, b.Bytes)
+	}
+	if st.Quorum != nil && len(st.Quorum.Members) > 0 {
+		p.Linef("")
+		showQuorum(p, st.Quorum)
+	}
+	st.showProblems(p)
+	if len(st.Reassignments) > 0 {
+		p.Linef("")
+		showMoves(p, st.Reassignments)
+	}
+	p.Linef("")
+	st.showAdvice(p)
+	for _, w := range st.Warnings {
+		p.Linef("Warning: %s.", w)
+	}
+	if st.Verdict == healthy {
+		p.Linef("The cluster is healthy.")
+	}
+}
+
+func (st *status) showProblems(page *terminal.Page) {
+	type row struct {
+		topology.Partition
+		problem string
+	}
+	var rows []row
+	add := func(problem string, partitions []topology.Partition) {
+		// The internal topics are first in the list, and their many partitions would fill the table.
+		i := max(slices.IndexFunc(partitions, func(p topology.Partition) bool { return !p.Internal }), 0)
+		for _, p := range slices.Concat(partitions[i:], partitions[:i]) {
+			rows = append(rows, row{p, problem})
+		}
+	}
+	add("offline", st.Offline)
+	add("under-min-isr", st.UnderMinISR)
+	add("under-replicated", st.UnderReplicated)
+	if len(rows) == 0 {
+		return
+	}
+	columns := 5
+	if slices.ContainsFunc(rows, func(r row) bool { return len(r.ELR)+len(r.LastKnownELR) > 0 }) {
+		columns = 7
+	}
+	page.Linef("")
+	page.Row([]any{"PARTITION", "PROBLEM", "LEADER", "REPLICAS", "ISR", "ELR", "LAST-KNOWN-ELR"}[:columns]...)
+	showRows(page, rows, func(r row) {
+		page.Row([]any{r.ID, r.problem, r.Leader, r.Replicas, r.ISR, r.ELR, r.LastKnownELR}[:columns]...)
+	})
+}
+
+func showMoves(p *terminal.Page, moves []moveStatus) {
+	var copied, total inventory.Size
+	for _, m := range moves {
+		copied, total = copied+m.Copied, total+m.Total
+	}
+	p.Row("PARTITION", "FROM", "TO", "COPIED", "OF")
+	showRows(p, moves, func(m moveStatus) { p.Row(m.ID, m.From, m.To, m.Copied, m.Total) })
+	p.Linef("%s in progress, %v of %v copied.", terminal.Count(len(moves), "move"), copied, total)
+}
+
+// showAdvice mentions what does not count against the verdict, but is rarely intended.
+func (st *status) showAdvice(p *terminal.Page) {
+	isMissing := func(b brokerStatus) bool { return b.State != topology.Up }
+	if st.Unreplicated > 0 && len(st.Brokers) > 1 && !slices.ContainsFunc(st.Brokers, isMissing) {
+		p.Linef("Only one replica: %s. Add more with gregor replicas %d.",
+			terminal.Count(st.Unreplicated, "partition"), min(len(st.Brokers), 3))
+	}
+	if st.NotPreferred > 0 {
+		p.Linef("Not on the preferred leader: %s. Move the leaders back with gregor cluster elect.",
+			terminal.Count(st.NotPreferred, "partition"))
+	}
+	if len(st.ThrottledTopics) > 0 {
+		p.Linef("Throttled: %s. gregor cluster wait removes the throttle when no move is left.", list(st.ThrottledTopics))
+	}
+}

@@ -1,0 +1,143 @@
+package configs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// hidden stands for the value of a secret.
+const hidden = "(hidden)"
+
+// Resource is something that has settings.
+type Resource struct {
+	kind kmsg.ConfigResourceType
+	name string
+}
+
+// Topic returns the resource of a topic.
+func Topic(name string) Resource { return Resource{kmsg.ConfigResourceTypeTopic, name} }
+
+func group(name string) Resource { return Resource{kmsg.ConfigResourceTypeGroupConfig, name} }
+
+func oneBroker(id int32) Resource {
+	return Resource{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))}
+}
+
+func allBrokers() Resource { return Resource{kind: kmsg.ConfigResourceTypeBroker} }
+
+func (r Resource) isBroker() bool { return r.kind == kmsg.ConfigResourceTypeBroker }
+
+// String names the resource in messages.
+func (r Resource) String() string {
+	switch {
+	case r.kind == kmsg.ConfigResourceTypeTopic:
+		return fmt.Sprintf("topic %q", r.name)
+	case r.kind == kmsg.ConfigResourceTypeGroupConfig:
+		return fmt.Sprintf("group %q", r.name)
+	case r == allBrokers():
+		return "all brokers"
+	}
+	return "broker " + r.name
+}
+
+// Setting is the value that a key has, and where it was set.
+type Setting struct {
+	Key    string  `json:"key"`
+	Value  *string `json:"value"`
+	Source string  `json:"source"`
+
+	secret bool
+}
+
+// IsDefault reports whether nobody has set the key.
+func (s Setting) IsDefault() bool { return s.Source == "default" }
+
+// Describe returns the settings in force, sorted by key. One broker answers for all brokers.
+func (r Resource) Describe(ctx context.Context, s *admin.Session) ([]Setting, error) {
+	if r == allBrokers() {
+		broker, err := kadm.FirstE(s.Admin.ListBrokers(ctx))
+		if err != nil {
+			return nil, err
+		}
+		r = oneBroker(broker.NodeID)
+	}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: r.kind, ResourceName: r.name}}
+	resp, err := req.RequestWith(ctx, s.Client)
+	if err != nil {
+		return nil, err
+	}
+	settings := []Setting{}
+	for _, resource := range resp.Resources {
+		if err := r.failure(resource.ErrorCode, resource.ErrorMessage); err != nil {
+			return nil, err
+		}
+		for _, c := range resource.Configs {
+			setting := Setting{c.Name, c.Value, sourceName(c), c.IsSensitive || config.IsSecret(c.Name)}
+			if setting.secret && !setting.IsDefault() {
+				setting.Value = new(hidden)
+			}
+			settings = append(settings, setting)
+		}
+	}
+	slices.SortFunc(settings, func(a, b Setting) int { return cmp.Compare(a.Key, b.Key) })
+	return settings, nil
+}
+
+func sourceName(c kmsg.DescribeConfigsResponseResourceConfig) string {
+	switch {
+	case c.IsDefault, c.Source == kmsg.ConfigSourceDefaultConfig:
+		return "default"
+	case c.Source == kmsg.ConfigSourceDynamicTopicConfig:
+		return "topic"
+	case c.Source == kmsg.ConfigSourceGroupConfig:
+		return "group"
+	case c.Source == kmsg.ConfigSourceDynamicBrokerConfig:
+		return "broker"
+	case c.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig:
+		return "cluster"
+	case c.Source == kmsg.ConfigSourceStaticBrokerConfig:
+		return "static"
+	}
+	return "unknown"
+}
+
+// failure returns the error in a response, if there is one.
+func (r Resource) failure(code int16, message *string) error {
+	if code == 0 {
+		return nil
+	}
+	return fmt.Errorf("%v: %w", r, admin.BrokerError(kerr.ErrorForCode(code), *cmp.Or(message, new(""))))
+}
+
+// ShowSettings prints a table of settings.
+func ShowSettings(p *terminal.Page, settings []Setting) {
+	p.Row("KEY", "SOURCE", "VALUE")
+	for _, s := range settings {
+		p.Row(s.Key, s.Source, s.Value)
+	}
+}
+
+// find returns the setting of a key or, if there is none, a suggestion.
+func find(settings []Setting, key string) (setting Setting, suggestion string, ok bool) {
+	var keys []string
+	for _, s := range settings {
+		if s.Key == key {
+			return s, "", true
+		}
+		keys = append(keys, s.Key)
+	}
+	return Setting{}, usage.Suggest(key, keys), false
+}

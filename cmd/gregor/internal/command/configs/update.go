@@ -1,0 +1,139 @@
+package configs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+// Difference is the change of one key. New is nil if the key goes back to the value that it inherits.
+type Difference struct {
+	Key string  `json:"key"`
+	Old *string `json:"old"`
+	New *string `json:"new"`
+}
+
+// ShowDifferences prints a table of differences.
+func ShowDifferences(p *terminal.Page, differences []Difference) {
+	p.Row("KEY", "OLD", "NEW")
+	for _, d := range differences {
+		p.Row(d.Key, d.Old, cmp.Or(d.New, new("(inherited)")))
+	}
+}
+
+// Update is a change of settings that the broker has validated.
+type Update struct {
+	// Differences are for display: secrets are hidden.
+	Differences []Difference
+
+	resource   Resource
+	operations []kmsg.IncrementalAlterConfigsRequestResourceConfig
+}
+
+// Values turns KEY=VALUE arguments, and keys to unset, into new values by key. A key to unset has the value nil.
+func Values(set, unset []string) (map[string]*string, error) {
+	layer, err := config.Settings("setting", set)
+	if err != nil {
+		return nil, err
+	}
+	values := map[string]*string{}
+	for key, value := range layer.Values {
+		values[key] = &value
+	}
+	for _, key := range unset {
+		if values[key] != nil {
+			return nil, fmt.Errorf("%s is both set and unset; choose one", key)
+		}
+		values[key] = nil
+	}
+	return values, nil
+}
+
+// Prepare compares new values with those in force and has the broker validate them.
+func (r Resource) Prepare(ctx context.Context, s *admin.Session, values map[string]*string) (Update, error) {
+	update := Update{resource: r}
+	if len(values) == 0 {
+		return update, nil
+	}
+	settings, err := r.Describe(ctx, s)
+	if err != nil {
+		return update, err
+	}
+	var warnings []string
+	var hint string
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		old, suggestion, known := find(settings, key)
+		switch {
+		case !r.isBroker() && !known && values[key] == nil: // the broker validates only the keys that are set
+			return update, fmt.Errorf("%v has no setting %q%s", r, key, suggestion)
+		case !r.isBroker():
+			hint = cmp.Or(hint, suggestion)
+		case !known && isTopicSetting(key, values[key]):
+			return update, fmt.Errorf("%s is a setting of topics and has no effect on brokers; add --topic TOPIC", key)
+		case suggestion != "" && !config.IsOfListener(key): // Kafka would store the typo without complaint
+			return update, fmt.Errorf("there is no setting %q%s", key, suggestion)
+		case !known: // brokers do not list every key that they use
+			warnings = append(warnings, fmt.Sprintf("the broker does not list %q, so it may have no effect", key))
+		case r == allBrokers() && old.Source == "broker":
+			warnings = append(warnings, key+" is also set for a single broker, which takes precedence; see --broker")
+		}
+		update.add(key, old.Value, values[key], old.secret || !known && r.isBroker())
+	}
+	if err := update.send(ctx, s, true); err != nil {
+		return update, fmt.Errorf("%w%s", err, hint)
+	}
+	for _, warning := range warnings {
+		s.Warnf("%s", warning)
+	}
+	return update, nil
+}
+
+func isTopicSetting(key string, value *string) bool {
+	err := config.ValidateTopic(map[string]string{key: *cmp.Or(value, new(""))})
+	return err == nil || !strings.HasPrefix(err.Error(), "Unknown topic config name") // Kafka's own words
+}
+
+func (u *Update) add(key string, old, value *string, maybeSecret bool) {
+	operation := kmsg.IncrementalAlterConfigsRequestResourceConfig{
+		Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: value,
+	}
+	if value == nil {
+		operation.Op = kmsg.IncrementalAlterConfigOpDelete
+	} else if maybeSecret {
+		value = new(hidden)
+	}
+	u.operations = append(u.operations, operation)
+	u.Differences = append(u.Differences, Difference{key, old, value})
+}
+
+// Apply changes the settings. Keys that the update does not name keep their values.
+func (u *Update) Apply(ctx context.Context, s *admin.Session) error {
+	if len(u.operations) == 0 {
+		return nil
+	}
+	return u.send(ctx, s, false)
+}
+
+func (u *Update) send(ctx context.Context, s *admin.Session, validateOnly bool) error {
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.ValidateOnly = validateOnly
+	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{
+		{ResourceType: u.resource.kind, ResourceName: u.resource.name, Configs: u.operations},
+	}
+	resp, err := req.RequestWith(ctx, s.Client)
+	if err != nil {
+		return err
+	}
+	result, err := kadm.FirstE(resp.Resources, nil)
+	return cmp.Or(err, u.resource.failure(result.ErrorCode, result.ErrorMessage))
+}

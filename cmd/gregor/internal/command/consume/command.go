@@ -1,0 +1,174 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/position"
+	"gregor/cmd/gregor/internal/term/interrupt"
+	"gregor/cmd/gregor/internal/term/recordio"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// writeGrace is how long a write may go on after an interrupt. A pager may never take the rest.
+const writeGrace = time.Second
+
+type options struct {
+	cluster   connect.Options
+	selection Selection
+	format    terminal.Format
+	separator recordio.Separator
+	protocol  string
+}
+
+// Command returns `gregor consume`.
+func Command(s terminal.Streams) *cobra.Command {
+	var o options
+	c := &cobra.Command{
+		Use:   "consume TOPIC",
+		Short: "Print the records of a topic",
+		Long: `Prints the value of each record from the start of the topic, then waits for more.
+--format json adds the key, headers, partition, offset and timestamp.
+
+--from and --to apply to each partition. A position is
+` + position.Forms + `.
+
+A group resumes at its committed offsets; --from applies where it has none.
+
+A share group is a queue: each record goes to one of the group's members, and is
+acknowledged once it has been printed. A new share group starts at the end.`,
+		Example: `  gregor consume test
+  gregor consume orders --from 10m --to end --format json
+  gregor consume orders --partition 2 --from 1500 --count 1
+  gregor consume orders --group archive --to end --format json >> orders.jsonl
+  gregor consume jobs --share workers --count 1`,
+		Args:              usage.Args,
+		ValidArgsFunction: connect.FirstArg(o.cluster.CompleteTopics, cobra.ShellCompDirectiveNoFileComp),
+		RunE: func(c *cobra.Command, args []string) error {
+			o.selection.Topic = args[0]
+			if err := cmp.Or(o.checkGroupFlags(c.Flags()), o.checkFlags(c.Flags())); err != nil {
+				return err
+			}
+			o.selection.ConsumerProtocol = o.protocol == "consumer"
+			ctx, stop := interrupt.Context(c.Context())
+			defer stop()
+			return o.run(ctx, s)
+		},
+	}
+	o.cluster.AddFlags(c)
+	o.format.AddFlag(c)
+	o.selection.From.AddFlag(c, "from", "o", "where to begin (default start)")
+	o.selection.To.AddFlag(c, "to", "", "stop before this position, at the latest at the present end")
+	f := c.Flags()
+	f.StringVarP(&o.selection.Group, "group", "g", "", "join this consumer group and commit what was printed")
+	f.StringVar(&o.protocol, "group-protocol", "classic", "the `PROTOCOL` of --group: classic or consumer")
+	f.StringVar(&o.selection.Share, "share", "", "join this share `GROUP` and acknowledge what was printed")
+	f.Var(&o.selection.Ack, "ack", "how --share acknowledges: accept, release (to be retried) or reject")
+	f.StringArrayVarP(&o.selection.Partitions, "partition", "p", nil, "read only these `PARTITIONS`, such as 0-3,7")
+	f.Int64VarP(&o.selection.Count, "count", "c", 0, "stop after this many records")
+	f.BoolVar(&o.selection.Uncommitted, "read-uncommitted", false, "include open and aborted transactions")
+	f.VarP(&o.separator, "key-separator", "K", `print the key and this text, such as : or '\t', before the value`)
+	for _, flag := range []string{"group", "share"} {
+		_ = c.RegisterFlagCompletionFunc(flag, o.cluster.CompleteGroups) // the flag exists
+	}
+	return c
+}
+
+func (o *options) checkFlags(f *pflag.FlagSet) error {
+	switch {
+	case f.Changed("count") && o.selection.Count < 1:
+		return fmt.Errorf("--count %d must be 1 or more", o.selection.Count)
+	case o.format == terminal.JSON && o.separator != nil:
+		return errors.New("--key-separator is for text; JSON always has the key")
+	}
+	return nil
+}
+
+func (o *options) checkGroupFlags(f *pflag.FlagSet) error {
+	s := &o.selection
+	switch {
+	case f.Changed("group") && s.Group == "":
+		return errors.New("--group is empty; name a group, or omit the flag to read without committing")
+	case f.Changed("share") && s.Share == "":
+		return errors.New("--share is empty; name a share group")
+	case s.Group != "" && s.Share != "":
+		return errors.New("--share names the group by itself; omit --group")
+	case s.Group != "" && len(s.Partitions) > 0:
+		return errors.New("a group assigns the partitions itself; omit --partition or --group")
+	case o.protocol != "classic" && o.protocol != "consumer":
+		return fmt.Errorf("--group-protocol %q must be classic or consumer", o.protocol)
+	case f.Changed("group-protocol") && s.Group == "":
+		return errors.New("--group-protocol needs --group")
+	case o.protocol == "consumer" && s.To.IsSet():
+		return errors.New("a member of the consumer protocol cannot tell when it has all its partitions; " +
+			"use --count in place of --to, or omit --group-protocol")
+	case s.Share == "" && f.Changed("ack"):
+		return errors.New("--ack needs --share")
+	case s.Share == "":
+	case f.Changed("from"):
+		return errors.New("a share group has one position for all members; omit --from, and use gregor group reset")
+	case f.Changed("to"), f.Changed("partition"):
+		return errors.New("the broker chooses the records of a share group's member; omit --to and --partition")
+	case s.Uncommitted:
+		return errors.New("share.isolation.level of the group decides that; omit --read-uncommitted")
+	}
+	return nil
+}
+
+func (o *options) run(ctx context.Context, s terminal.Streams) error {
+	finished, err := o.print(ctx, s)
+	// An interrupt is the usual way to stop following, but a script must not take part of an export for all of it.
+	if hasEnd := o.selection.To.IsSet() || o.selection.Count > 0; err == nil && ctx.Err() != nil && hasEnd && !finished {
+		return errors.New("interrupted; the output is incomplete")
+	}
+	return err
+}
+
+// print reports whether it has printed the whole selection.
+func (o *options) print(ctx context.Context, s terminal.Streams) (finished bool, err error) {
+	ctx, stop := interrupt.OnClosedPipe(ctx, s.Out)
+	defer stop()
+	reader, err := NewReader(ctx, &o.cluster, o.selection, s.Err)
+	if err != nil {
+		if ctx.Err() != nil {
+			return false, nil
+		}
+		return false, err
+	}
+	writer := recordio.NewWriter(s, o.format, o.separator)
+	err = reader.Run(ctx, func(records []*kgo.Record) error {
+		err := write(ctx, writer, records)
+		if errors.Is(err, syscall.EPIPE) {
+			return errStop
+		}
+		return err
+	})
+	return reader.complete, err
+}
+
+// write abandons a write that stays blocked after ctx has ended.
+func write(ctx context.Context, writer *recordio.Writer, records []*kgo.Record) error {
+	done := make(chan error, 1)
+	go func() { done <- writer.Write(records) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(writeGrace):
+		return errStop
+	}
+}

@@ -1,0 +1,204 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/position"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+const (
+	// fetchBytes limits a fetch response, and with it the memory that is used for each broker.
+	fetchBytes = 2 << 20
+	fetchWait  = 500 * time.Millisecond
+)
+
+// Selection says which records a [Reader] reads.
+type Selection struct {
+	Topic       string
+	Partitions  []string // lists such as 0-3,7; nil for all
+	Group       string
+	From, To    position.Position // without To, the Reader follows the topic
+	Count       int64             // 0 for no limit
+	Uncommitted bool              // include open and aborted transactions
+
+	// ConsumerProtocol lets the broker assign the partitions of Group (KIP-848). It excludes To.
+	ConsumerProtocol bool
+	// Share is a share group. Of the other fields, only Topic, Count and Ack can be used with it.
+	Share string
+	Ack   Acknowledgement
+}
+
+// Reader reads a [Selection] once.
+type Reader struct {
+	Selection
+	cluster  *connect.Options
+	warnings io.Writer
+
+	client *kgo.Client
+	abort  context.CancelFunc // ends the requests of client
+	// control has connections of its own, so that its requests do not queue behind a waiting fetch.
+	control *kgo.Client
+	admin   *kadm.Client
+
+	from, to map[int32]int64 // to is nil when following
+	cursors  cursors
+	count    int64
+	selected []*kgo.Record // reused between polls
+	complete bool          // Run has written the whole selection
+
+	checkedAt time.Time
+	refused   atomic.Pointer[error] // why the broker did not take an acknowledgement
+}
+
+// NewReader connects and turns the positions into offsets. The caller must call Run.
+func NewReader(ctx context.Context, cluster *connect.Options, s Selection, warnings io.Writer) (*Reader, error) {
+	control, err := cluster.Client(ctx, kgo.MetadataMinAge(idleAfter))
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{Selection: s, cluster: cluster, warnings: warnings, control: control, admin: kadm.NewClient(control)}
+	r.cursors.next, r.checkedAt = map[int32]int64{}, time.Now()
+	if err = r.resolve(ctx); err == nil {
+		err = r.startClient(ctx)
+	}
+	if err != nil {
+		control.Close()
+		return nil, cluster.Explain(err)
+	}
+	return r, nil
+}
+
+func (r *Reader) resolve(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, r.cluster.Timeout)
+	defer cancel()
+	bounds, err := r.listBounds(ctx)
+	for isLeaderChange(err) && ctx.Err() == nil {
+		<-time.After(idleAfter)
+		bounds, err = r.listBounds(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	r.warnOfOffsetBeyond(bounds)
+	if r.Share != "" {
+		r.warnOfSkippedRecords(ctx, bounds)
+		return r.checkShareGroup(ctx)
+	}
+	if r.from, err = r.From.Resolve(ctx, r.admin, r.Topic, bounds); err == nil && r.To.IsSet() {
+		r.to, err = r.To.Resolve(ctx, r.admin, r.Topic, bounds)
+	}
+	return err
+}
+
+// warnOfOffsetBeyond explains why --from selects none of the present records. Partitions differ in length, so it is
+// normal for an offset to lie beyond some of them.
+func (r *Reader) warnOfOffsetBeyond(bounds map[int32]position.Bounds) {
+	var end int64
+	for _, b := range bounds {
+		end = max(end, b.End)
+	}
+	if offset, ok := r.From.Offset(); ok && offset > end {
+		r.warn(fmt.Errorf("--from %d is beyond the end of every selected partition, the longest of which ends at %d; "+
+			"a number is an offset, so write a time as 2026-01-31T08:00", offset, end))
+	}
+}
+
+// isLeaderChange reports an error that passes by itself, as is common right after a topic was created.
+func isLeaderChange(err error) bool {
+	return kerr.IsRetriable(err) && !errors.Is(err, kerr.UnknownTopicOrPartition)
+}
+
+// listBounds returns the present bounds of the selected partitions.
+func (r *Reader) listBounds(ctx context.Context) (map[int32]position.Bounds, error) {
+	topic, err := connect.Topic(ctx, r.admin, r.Topic)
+	if err != nil {
+		return nil, err
+	}
+	partitions, err := position.Partitions(topic, r.Partitions...)
+	if err != nil {
+		return nil, err
+	}
+	return position.ListBounds(ctx, r.admin, r.Topic, partitions, !r.Uncommitted)
+}
+
+func (r *Reader) startClient(ctx context.Context) (err error) {
+	lifetime, abort := context.WithCancel(context.WithoutCancel(ctx))
+	opts := []kgo.Opt{
+		kgo.WithContext(lifetime),
+		kgo.WithPools(new(recordPool)),
+		kgo.FetchMaxBytes(fetchBytes),
+		kgo.FetchMaxPartitionBytes(fetchBytes),
+		kgo.FetchMaxWait(fetchWait),
+		kgo.MetadataMinAge(idleAfter),
+	}
+	if r.Share != "" {
+		opts = append(opts, r.shareOptions()...)
+	} else {
+		// Control records are kept because a partition may end with a transaction marker.
+		opts = append(opts, kgo.FetchIsolationLevel(r.isolation()), kgo.KeepControlRecords())
+	}
+	if r.Group != "" {
+		opts = append(opts, r.groupOptions()...)
+	}
+	if r.client, err = r.cluster.Client(ctx, opts...); err != nil {
+		abort()
+		return err
+	}
+	r.abort = abort
+	if r.groupName() == "" {
+		r.addPartitions(r.from)
+	}
+	return nil
+}
+
+// groupName returns the group of any kind, or "".
+func (s *Selection) groupName() string { return cmp.Or(s.Group, s.Share) }
+
+// addPartitions begins to read partitions at the given offsets, without a group.
+func (r *Reader) addPartitions(from map[int32]int64) {
+	offsets := map[int32]kgo.Offset{}
+	for partition, offset := range from {
+		r.cursors.assign([]int32{partition})
+		r.cursors.move(partition, offset)
+		if offset < r.end(partition) {
+			offsets[partition] = kgo.NewOffset().At(offset)
+		}
+	}
+	if len(offsets) > 0 {
+		r.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: offsets})
+	}
+}
+
+func (r *Reader) isolation() kgo.IsolationLevel {
+	if r.Uncommitted {
+		return kgo.ReadUncommitted()
+	}
+	return kgo.ReadCommitted()
+}
+
+// Expected returns an upper bound of the number of records in a selection that has an end.
+func (r *Reader) Expected() (n int64) {
+	for partition, end := range r.to {
+		n += max(end-r.from[partition], 0)
+	}
+	if r.Count > 0 {
+		return min(n, r.Count)
+	}
+	return n
+}
+
+func (r *Reader) warn(err error) {
+	fmt.Fprintln(r.warnings, "gregor: warning:", terminal.Escape(err.Error()))
+}

@@ -1,0 +1,112 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/question"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// shownEvents limits the rebalances, and the other events, in the text format.
+const shownEvents = 10
+
+func groupCommand(s *admin.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "group GROUP",
+		Short: "Say why a group rebalanced, and whether its consumers are slow, stuck or gone",
+		Long: `Says whether each consumer of a group is healthy, slow, stuck or gone, what caused
+the latest rebalances and whom they waited for. HEARTBEAT and COMMIT are the times
+since the last ones.`,
+		Example:           "  gregor explain group billing",
+		Args:              usage.Args,
+		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
+		RunE: question.Run(s, func(ctx context.Context, args []string) error {
+			err := show(ctx, s, "explain.group", subject{Name: args[0]}, &groupExplanation{})
+			if errors.Is(err, kerr.GroupIDNotFound) {
+				listed, _ := s.Admin.ListGroups(ctx) // a failure only means no suggestion
+				hint := cmp.Or(usage.Suggest(args[0], listed.Groups()), " (gregor group list shows the groups)")
+				return fmt.Errorf("group %q does not exist%s", args[0], hint)
+			}
+			return err
+		}),
+	}
+}
+
+type groupExplanation struct {
+	common
+	Consumers     []consumer `json:"consumers"`
+	ConsumerCount int        `json:"consumer_count"`
+	Rebalances    []struct {
+		Began time.Time `json:"began"`
+		Text  string    `json:"text"`
+	} `json:"rebalances"`
+	Incidents []struct {
+		Time time.Time `json:"time"`
+		Text string    `json:"text"`
+	} `json:"incidents"`
+}
+
+type consumer struct {
+	Member struct {
+		ClientID string `json:"client_id"`
+		Host     string `json:"host"`
+	} `json:"member"`
+	Verdict       string    `json:"verdict"`
+	Partitions    int       `json:"partitions"`
+	Lag           *int64    `json:"lag"`
+	LagTime       *millis   `json:"lag_ms"`
+	LastHeartbeat time.Time `json:"last_heartbeat"`
+	LastCommit    time.Time `json:"last_commit"`
+}
+
+func (e *groupExplanation) details(p *terminal.Page) {
+	if len(e.Consumers) > 0 {
+		header(p, "CLIENT-ID", "HOST", "VERDICT", "PARTITIONS", "LAG", "LAG-TIME", "HEARTBEAT", "COMMIT")
+	}
+	for _, c := range e.Consumers {
+		p.Row(short(c.Member.ClientID), c.Member.Host, c.Verdict, c.Partitions, c.Lag, c.LagTime,
+			ago(c.LastHeartbeat), ago(c.LastCommit))
+	}
+	if more := e.ConsumerCount - len(e.Consumers); more > 0 {
+		p.Linef("and %s, doing no worse", terminal.Count(more, "other consumer"))
+	}
+
+	var rebalances, incidents []event
+	for _, r := range e.Rebalances {
+		rebalances = append(rebalances, event{r.Began, r.Text})
+	}
+	for _, i := range e.Incidents {
+		incidents = append(incidents, event{i.Time, i.Text})
+	}
+	showEvents(p, "REBALANCE", rebalances)
+	showEvents(p, "EVENT", incidents)
+}
+
+type event struct {
+	time time.Time
+	text string
+}
+
+// showEvents takes the newest event first.
+func showEvents(p *terminal.Page, title string, events []event) {
+	if len(events) == 0 {
+		return
+	}
+	header(p, "TIME", title)
+	for _, e := range events[:min(len(events), shownEvents)] {
+		p.Row(clock(e.time), e.text)
+	}
+	if more := len(events) - shownEvents; more > 0 {
+		p.Linef("and %d older, which --format json includes", more)
+	}
+}

@@ -1,0 +1,90 @@
+package find
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/term/recordio"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+// record is a record as a broker sends it.
+type record struct {
+	pair
+	Partition   int32  `json:"partition"`
+	Offset      int64  `json:"offset,string"`
+	Timestamp   int64  `json:"timestamp,string"`
+	Headers     []pair `json:"headers"`
+	HeaderCount int    `json:"header_count"`
+	Transaction string `json:"transaction"`
+}
+
+type pair struct {
+	Key   field `json:"key"`
+	Value field `json:"value"`
+}
+
+// field is the beginning of a key or a value.
+type field struct {
+	Data []byte `json:"data"` // nil is null
+	Size int    `json:"size"`
+}
+
+func (p pair) cut() bool { return len(p.Key.Data) < p.Key.Size || len(p.Value.Data) < p.Value.Size }
+
+// printer prints records as gregor consume does.
+type printer struct {
+	session *admin.Session
+	writer  *recordio.Writer
+	topic   string
+	cut     int // records that were not printed in full
+}
+
+func (p *printer) print(records []record) error {
+	asJSON := p.session.Format == terminal.JSON
+	var pending []*kgo.Record
+	for _, r := range records {
+		pending = append(pending, p.convert(r))
+		cut := r.cut() || asJSON && (len(r.Headers) < r.HeaderCount || slices.ContainsFunc(r.Headers, pair.cut))
+		tombstone := r.Value.Data == nil && !asJSON // in text, it looks like an empty value
+		if !cut && !tombstone {
+			continue
+		}
+		if err := p.writer.Write(pending); err != nil {
+			return err
+		}
+		pending = pending[:0]
+		if tombstone {
+			fmt.Fprintf(p.session.Err, "gregor: offset %d of partition %d is a tombstone\n", r.Offset, r.Partition)
+		}
+		if cut {
+			p.cut++
+			p.session.Warnf("the record is too large to be printed in full; use gregor consume %s -p %d --from %d -c 1",
+				p.topic, r.Partition, r.Offset)
+		}
+	}
+	return p.writer.Write(pending)
+}
+
+func (p *printer) convert(r record) *kgo.Record {
+	out := &kgo.Record{Topic: p.topic, Partition: r.Partition, Offset: r.Offset, Key: r.Key.Data, Value: r.Value.Data}
+	if r.Timestamp >= 0 {
+		out.Timestamp = time.UnixMilli(r.Timestamp)
+	}
+	for _, h := range r.Headers {
+		out.Headers = append(out.Headers, kgo.RecordHeader{Key: string(h.Key.Data), Value: h.Value.Data})
+	}
+	return out
+}
+
+// complete returns an error if a part of a record was left out.
+func (p *printer) complete() error {
+	if p.cut > 0 {
+		return fmt.Errorf("the output is incomplete: %s could not be printed in full", terminal.Count(p.cut, "record"))
+	}
+	return nil
+}

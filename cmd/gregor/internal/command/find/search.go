@@ -1,0 +1,191 @@
+package find
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/question"
+	"gregor/cmd/gregor/internal/term/progress"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+const (
+	// The most that a broker gives: records in a step, and bytes of a key or a value.
+	stepRecords   = 1000
+	maxFieldBytes = 32 << 20
+
+	retryPause = 200 * time.Millisecond
+)
+
+// query asks for a step of a search.
+type query struct {
+	Topic       string    `json:"topic"`
+	Partition   *int32    `json:"partition"`
+	Uncommitted bool      `json:"uncommitted"`
+	Cut         int       `json:"cut"`
+	Key         []byte    `json:"key"`
+	Since       time.Time `json:"since,omitzero"`
+	Latest      bool      `json:"latest"`
+	Limit       int       `json:"limit"`
+	After       string    `json:"after"`
+}
+
+// found is the result of a step.
+type found struct {
+	Records     []record          `json:"items"`
+	Complete    bool              `json:"complete"`
+	Next        string            `json:"next"`
+	Total       int64             `json:"total_offsets,string"`
+	Remaining   int64             `json:"remaining_offsets,string"`
+	Held        int64             `json:"held_offsets,string"`
+	Silent      []question.Silent `json:"silent_brokers"`
+	Unavailable []struct {
+		Partition int32  `json:"partition"`
+		Detail    string `json:"detail"`
+	} `json:"unavailable_partitions"`
+}
+
+// errEnough ends a walk early.
+var errEnough = errors.New("enough records")
+
+// search is one run of the command.
+type search struct {
+	session *admin.Session
+	ask     func(context.Context, query) (found, error)
+	out     *printer
+	count   int64 // 0 for all
+
+	bar  *progress.Bar
+	held int64 // offsets behind open transactions, at most, in any step
+}
+
+func (s *search) run(ctx context.Context, q query) error {
+	if s.count > 0 {
+		q.Limit = int(min(s.count, stepRecords))
+	}
+	var latest []record
+	var printed int64
+	err := s.walk(ctx, q, func(records []record) error {
+		if q.Latest { // a later step may find a newer one
+			latest = records
+			return nil
+		}
+		if s.count > 0 {
+			records = records[:min(int64(len(records)), s.count-printed)]
+		}
+		s.eraseBar()
+		err := s.out.print(records)
+		if printed += int64(len(records)); err == nil && printed == s.count {
+			return errEnough
+		}
+		return err
+	})
+	if err != nil && !errors.Is(err, errEnough) {
+		return err
+	}
+	if err := s.out.print(latest); err != nil {
+		return err
+	}
+	if printed == 0 && latest == nil {
+		return s.none(ctx, q)
+	}
+	if s.held > 0 {
+		s.session.Warnf("open transactions hold back %s at the end, which were not searched",
+			terminal.Count(s.held, "offset"))
+	}
+	return s.out.complete()
+}
+
+// none returns ErrNone, unless the key is among the records that open transactions hold back. A topic with busy
+// transactional producers nearly always has some of those.
+func (s *search) none(ctx context.Context, q query) error {
+	if s.held > 0 {
+		q.Uncommitted, q.Latest, q.Cut, q.Limit = true, false, 1, stepRecords
+		err := s.walk(ctx, q, func(records []record) error {
+			if slices.ContainsFunc(records, func(r record) bool { return r.Transaction != "aborted" }) {
+				return errors.New("a record with this key is held back by an open transaction; try again when that " +
+					"has ended, or see gregor explain txn")
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	scope := ""
+	if q.Partition != nil {
+		scope += fmt.Sprintf(" in partition %d", *q.Partition)
+	}
+	if !q.Since.IsZero() {
+		scope += " since " + q.Since.Local().Format(time.RFC3339)
+	}
+	return fmt.Errorf("%w%s", ErrNone, scope)
+}
+
+// walk takes steps until everything has been searched, and passes on the records of each step that has some. It waits
+// for partitions that are unavailable, as during a change of leader, until nothing has moved for --timeout.
+func (s *search) walk(ctx context.Context, q query, each func([]record) error) error {
+	defer s.eraseBar()
+	for moved := time.Now(); ; {
+		f, err := s.ask(ctx, q)
+		if err != nil && !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
+			return err
+		}
+		if s.held = max(s.held, f.Held); len(f.Records) > 0 {
+			if err := each(f.Records); err != nil {
+				return err
+			}
+		}
+		if f.Complete {
+			return nil
+		}
+		if err == nil && f.Next != q.After {
+			q.After, moved = f.Next, time.Now()
+			s.show(f)
+			continue
+		}
+		if time.Since(moved) >= s.session.Connection.Timeout {
+			s.eraseBar()
+			return s.incomplete(f, err)
+		}
+		select {
+		case <-time.After(retryPause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+func (s *search) incomplete(f found, busy error) error {
+	if busy != nil {
+		return fmt.Errorf("the search is incomplete: %w", busy)
+	}
+	question.WarnOfSilent(s.session, f.Silent)
+	if len(f.Unavailable) == 0 {
+		return errors.New("the search is incomplete, because the brokers make no progress; try again")
+	}
+	first := f.Unavailable[0]
+	return fmt.Errorf("the search is incomplete: %s could not be searched; partition %d: %s",
+		terminal.Count(len(f.Unavailable), "partition"), first.Partition, first.Detail)
+}
+
+// show draws the progress in thousandths, since the total changes as records come and go.
+func (s *search) show(f found) {
+	if s.bar == nil {
+		s.bar = progress.New(s.session.Streams, "searching", progress.Share)
+	}
+	s.bar.Set(min(999, int64(1000*float64(f.Total-f.Remaining)/float64(max(f.Total, 1)))), 1000)
+}
+
+func (s *search) eraseBar() {
+	if s.bar != nil {
+		s.bar.Close()
+		s.bar = nil
+	}
+}

@@ -1,0 +1,78 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+const (
+	defaultWait  = time.Minute
+	pollInterval = 200 * time.Millisecond
+)
+
+// Command returns "gregor health".
+func Command(streams terminal.Streams) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "health",
+		SuggestFor: []string{"ping", "status"},
+		Short:      "Check that a broker is ready for clients",
+		Long: `Exits with 0 if the broker responds and has loaded its groups, there is a
+controller, the quorum (if any) has a leader, and every partition has a leader
+whose log is online. Otherwise it says why not and exits with 1. It connects only
+to the bootstrap address.`,
+		Example: `  gregor health
+  gregor health --wait 30s && gregor topic create orders`,
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	s := admin.NewSession(c, streams)
+	wait := c.Flags().Duration("wait", 0, "keep trying for this long")
+	c.Flags().Lookup("wait").NoOptDefVal = defaultWait.String()
+	strict := c.Flags().Bool("strict", false, "also fail if a partition is under-replicated, a voter is away or clocks differ")
+	c.Args = func(c *cobra.Command, args []string) error {
+		// pflag takes the value in "--wait 30s" for an argument, because the value is optional.
+		if len(args) == 1 && c.Flags().Changed("wait") {
+			return usage.FlagError(c, c.Flags().Set("wait", args[0]))
+		}
+		return usage.Args(c, args)
+	}
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		r, problem := await(c.Context(), &s.Connection, *wait, *strict)
+		if r.Healthy = problem == nil; !r.Healthy {
+			r.Problem = problem.Error()
+		}
+		return cmp.Or(s.Print(r, r.show), problem)
+	}
+	return c
+}
+
+// await checks until the broker is healthy, the wait is over, or the problem is one that waiting does not cure.
+func await(ctx context.Context, connection *connect.Options, wait time.Duration, strict bool) (report, error) {
+	if wait <= 0 {
+		return check(ctx, connection, strict)
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	r, problem := check(ctx, connection, strict)
+	for errors.Is(problem, connect.ErrNoBroker) || errors.Is(problem, errUnhealthy) {
+		select {
+		case <-ctx.Done():
+			return r, fmt.Errorf("after %v: %w", wait, problem)
+		case <-time.After(pollInterval):
+		}
+		// A check that the deadline cuts short says less than the one before it.
+		if next, err := check(ctx, connection, strict); err == nil || ctx.Err() == nil {
+			r, problem = next, err
+		}
+	}
+	return r, problem
+}

@@ -1,0 +1,138 @@
+package produce
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/term/interrupt"
+	"gregor/cmd/gregor/internal/term/recordio"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+type options struct {
+	cluster  connect.Options
+	settings Settings
+	format   terminal.Format
+
+	key                            string
+	headers                        []string
+	separator                      recordio.Separator
+	keepPartition, tombstones, raw bool
+
+	template kgo.Record // the key, headers and partition from the flags
+	parser   recordio.JSONParser
+
+	warnings     io.Writer
+	warnedExpiry bool
+}
+
+// Command returns `gregor produce`.
+func Command(s terminal.Streams) *cobra.Command {
+	o := options{warnings: s.Err}
+	c := &cobra.Command{
+		Use:   "produce TOPIC [FILE...]",
+		Short: "Write lines from standard input or files to a topic",
+		Long: `Writes one record for each line of the files, or of standard input.
+The exit code is 0 only if the broker acknowledged every record.
+
+With --format json a line describes a whole record, as consume prints it:
+  {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}`,
+		Example: `  echo hello | gregor produce test
+  gregor produce logs app.log --compression zstd
+  echo 'order-1:paid' | gregor produce orders -K : -H source=shop
+  gregor consume orders --to end --format json | gregor produce copy --format json`,
+		Args:              usage.Args,
+		ValidArgsFunction: connect.FirstArg(o.cluster.CompleteTopics, cobra.ShellCompDirectiveDefault),
+		RunE: func(c *cobra.Command, args []string) error {
+			o.settings.Topic = args[0]
+			if err := cmp.Or(o.readFlags(c), checkFiles(args[1:])); err != nil {
+				return err
+			}
+			ctx, stop := interrupt.Context(c.Context())
+			defer stop()
+			return o.run(ctx, s, args[1:])
+		},
+	}
+	o.cluster.AddFlags(c)
+	o.settings.AddFlags(c)
+	o.format.AddFlag(c)
+	f := c.Flags()
+	f.StringVarP(&o.key, "key", "k", "", "key for records that have none")
+	f.VarP(&o.separator, "key-separator", "K", `split each line into key and value at this text, such as : or '\t'`)
+	f.StringArrayVarP(&o.headers, "header", "H", nil, "add the header `NAME=VALUE` to every record (can be repeated)")
+	f.Int32VarP(&o.template.Partition, "partition", "p", 0, "write to this partition instead of choosing by key")
+	f.BoolVar(&o.keepPartition, "keep-partition", false, "write to the partition that each JSON line names")
+	f.BoolVarP(&o.tombstones, "tombstones", "Z", false, "send empty values as null")
+	f.BoolVar(&o.raw, "raw", false, "keep CR and byte order marks, and do not convert UTF-16")
+	c.MarkFlagsMutuallyExclusive("key", "key-separator")
+	c.MarkFlagsMutuallyExclusive("partition", "keep-partition")
+	return c
+}
+
+func (o *options) readFlags(c *cobra.Command) error {
+	switch {
+	case o.format == terminal.JSON && (o.separator != nil || o.tombstones):
+		return errors.New(`--key-separator and --tombstones are for text; in JSON, write "key" and "value":null`)
+	case o.format != terminal.JSON && o.keepPartition:
+		return errors.New("--keep-partition needs --format json")
+	case o.template.Partition < 0:
+		return fmt.Errorf("--partition %d must be 0 or more; omit it to choose by key", o.template.Partition)
+	}
+	o.settings.manualPartitions = o.keepPartition || c.Flags().Changed("partition")
+	if c.Flags().Changed("key") {
+		o.template.Key = []byte(o.key)
+	}
+	for _, header := range o.headers {
+		name, value, ok := strings.Cut(header, "=")
+		if !ok {
+			return fmt.Errorf("--header %q must have the form NAME=VALUE", header)
+		}
+		o.template.Headers = append(o.template.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+	}
+	return nil
+}
+
+func (o *options) run(ctx context.Context, s terminal.Streams, files []string) error {
+	sender, err := NewSender(ctx, &o.cluster, o.settings)
+	if err != nil {
+		return err
+	}
+	// A failure must end the command even while it waits for input.
+	reading, stopReading := context.WithCancel(ctx)
+	defer stopReading()
+	context.AfterFunc(sender.ctx, stopReading)
+
+	typed := len(files) == 0 && s.InIsTerminal
+	if typed {
+		fmt.Fprintln(s.Err, "Type one record on each line. Ctrl-D ends.")
+	}
+	if len(files) == 0 {
+		files = []string{stdinName}
+	}
+	for _, name := range files {
+		if err = o.sendFile(reading, sender, name, s.In); err != nil {
+			break
+		}
+	}
+	if typed && ctx.Err() != nil {
+		err = nil // Ctrl-C is as good as Ctrl-D: no input is left behind
+	}
+	err = cmp.Or(sender.Close(), err)
+	count := terminal.Count(sender.Acknowledged(), "record")
+	if err != nil {
+		return fmt.Errorf("%w (%s acknowledged)", err, count)
+	}
+	if s.ErrIsTerminal {
+		fmt.Fprintf(s.Err, "Wrote %s to %s.\n", count, terminal.Escape(o.settings.Topic))
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package produce
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/term/recordio"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+const (
+	stdinName = "-"
+	// jsonExpansion is the most that JSON makes of one byte: \u0000.
+	jsonExpansion = 6
+)
+
+// input is a file or the standard input. It reads the clock once for each read, instead of once for each record.
+type input struct {
+	ctx    context.Context
+	from   io.Reader
+	readAt time.Time
+}
+
+// Read returns as soon as the context ends, although a read from a terminal or pipe cannot be cancelled. That read
+// may still write to p, so the caller must not use p after such an error.
+func (in *input) Read(p []byte) (int, error) {
+	if in.ctx.Err() != nil {
+		return 0, context.Cause(in.ctx)
+	}
+	var n int
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		n, err = in.from.Read(p)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		in.readAt = time.Now()
+		return n, err
+	case <-in.ctx.Done():
+		return 0, context.Cause(in.ctx)
+	}
+}
+
+// checkFiles finds a mistyped name before anything is written.
+func checkFiles(names []string) error {
+	for _, name := range names {
+		if name == stdinName {
+			continue
+		}
+		info, err := os.Stat(name)
+		if err != nil {
+			return fmt.Errorf("%w (arguments after the topic are files; pipe text into standard input)", err)
+		}
+		if info.IsDir() {
+			return fmt.Errorf("%s is a directory; name the files in it", name)
+		}
+	}
+	return nil
+}
+
+func (o *options) sendFile(ctx context.Context, sender *Sender, name string, stdin io.Reader) error {
+	if name == stdinName {
+		return o.sendLines(sender, "standard input", &input{ctx: ctx, from: stdin})
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return o.sendLines(sender, name, &input{ctx: ctx, from: file})
+}
+
+func (o *options) sendLines(sender *Sender, name string, in *input) error {
+	limit, parse, isJSON := sender.topic.batchBytes, o.parseText, o.format == terminal.JSON
+	if isJSON {
+		limit, parse = limit*jsonExpansion, o.parseJSON
+	}
+	lines := recordio.NewLineReader(in, limit, o.raw)
+	var record kgo.Record
+	for number := 1; ; number++ {
+		line, err := lines.Next()
+		switch {
+		case err == io.EOF:
+			return nil
+		case errors.Is(err, recordio.ErrLineTooLong):
+			err = fmt.Errorf("%w; %s", err, sender.sizeAdvice())
+		case err == nil && isJSON && len(bytes.TrimSpace(line)) == 0:
+			continue
+		case err == nil:
+			record = o.template
+			record.Timestamp = in.readAt
+			if err = parse(line, &record); err != nil {
+				break
+			}
+			if isJSON && !o.warnedExpiry && sender.topic.hasExpired(record.Timestamp, in.readAt) {
+				o.warnOfExpiry(name, number, record.Timestamp)
+			}
+			err = sender.Send(&record, nil)
+		}
+		if err != nil {
+			return fmt.Errorf("%s, line %d: %w", name, number, err)
+		}
+	}
+}
+
+// warnOfExpiry reports the first record that the broker will acknowledge although retention may delete it at once.
+func (o *options) warnOfExpiry(name string, line int, timestamp time.Time) {
+	o.warnedExpiry = true
+	fix := `raise retention.ms, or omit "timestamp"`
+	if timestamp.UTC().Year() == 1970 {
+		fix = "write milliseconds, not seconds"
+	}
+	fmt.Fprintf(o.warnings, "gregor: warning: %s, line %d: timestamp %d (%s) is older than the topic's retention.ms, "+
+		"so the broker may delete such records at once; %s\n",
+		terminal.Escape(name), line, timestamp.UnixMilli(), timestamp.UTC().Format(time.RFC3339), fix)
+}
+
+// parseText adds a line to r, which has what the flags give every record.
+func (o *options) parseText(line []byte, r *kgo.Record) error {
+	r.Value = line
+	if o.separator != nil {
+		var found bool
+		if r.Key, r.Value, found = bytes.Cut(line, o.separator); !found {
+			return fmt.Errorf("the key separator %q is missing", []byte(o.separator))
+		}
+		if len(r.Key) == 0 {
+			r.Key = nil // as consume prints it; empty keys would all go to one partition
+		}
+	}
+	if o.tombstones && len(r.Value) == 0 {
+		r.Value = nil
+	}
+	return nil
+}
+
+// parseJSON is parseText for --format json.
+func (o *options) parseJSON(line []byte, r *kgo.Record) error {
+	parsed, err := o.parser.Parse(line)
+	if err != nil {
+		return fmt.Errorf(`%w; write lines like {"key":"k","value":"v"}, or omit --format json to send them as values`, err)
+	}
+	r.Value, r.Headers = parsed.Value, append(parsed.Headers, r.Headers...)
+	if parsed.Key != nil {
+		r.Key = parsed.Key
+	}
+	if !parsed.Timestamp.IsZero() {
+		r.Timestamp = parsed.Timestamp
+	}
+	if o.keepPartition {
+		if r.Partition = parsed.Partition; r.Partition < 0 {
+			return errors.New(`--keep-partition needs a "partition" of 0 or more in every line`)
+		}
+	}
+	return nil
+}

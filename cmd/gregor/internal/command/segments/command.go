@@ -1,0 +1,19 @@
+package segments
+
+import (
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// Command returns `gregor log`.
+func Command(s terminal.Streams) *cobra.Command {
+	return usage.Parent(&cobra.Command{
+		Use:   "log",
+		Short: "Print and verify segment files",
+		Long:  "Reads the segment files of gregor or Apache Kafka. It needs no broker and changes nothing.",
+		Example: `  gregor log verify /var/lib/gregor
+  gregor log dump /var/lib/gregor/orders-0 --records`,
+	}, dumpCommand(s), verifyCommand(s))
+}

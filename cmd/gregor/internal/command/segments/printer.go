@@ -1,0 +1,27 @@
+package segments
+
+import (
+	"fmt"
+	"io"
+
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/log/batch"
+)
+
+// PrintBatch writes the line that `gregor log dump` has for the batch at a position of a file. The caller has verified
+// its checksum.
+func PrintBatch(out io.Writer, format terminal.Format, file string, position int64, data []byte) error {
+	entry, err := batch.ReadEntry(data)
+	if err != nil {
+		return err
+	}
+	b := checkedBatch{Entry: entry, position: position, data: data}
+	if err := new(scanner).check(&b); err != nil {
+		return fmt.Errorf("%s at byte %d: %w", file, position, err)
+	}
+	if format == terminal.JSON {
+		return terminal.WriteJSON(out, summarize(file, &b))
+	}
+	_, err = fmt.Fprintln(out, summarize(file, &b))
+	return err
+}

@@ -1,0 +1,71 @@
+package topic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+func deleteCommand(s *admin.Session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "delete TOPIC...",
+		SuggestFor: []string{"rm", "remove", "drop"},
+		Short:      "Delete topics with all their records",
+		Example: `  gregor topic delete orders --dry-run
+  gregor topic delete orders prices --if-exists --yes`,
+		Args:              usage.Args,
+		ValidArgsFunction: s.Connection.CompleteTopics,
+	}
+	ifExists := c.Flags().Bool("if-exists", false, "skip topics that do not exist")
+	c.RunE = s.Run(func(ctx context.Context, args []string) error {
+		names, err := deletable(ctx, s, admin.Unique(args), *ifExists)
+		if err != nil {
+			return err
+		}
+		if len(names) == 0 {
+			return s.Execute(ctx, admin.NothingToChange())
+		}
+		topics, err := inventory.Load(ctx, s, names, false)
+		if err != nil {
+			return err
+		}
+		subject := terminal.Count(len(names), "topic")
+		return s.Execute(ctx, admin.Change{
+			Plan:     topics,
+			Show:     inventory.Table(topics),
+			Question: "Delete " + subject + " with all records?",
+			Apply: func(ctx context.Context) error {
+				responses, err := s.Admin.DeleteTopics(ctx, names...)
+				errs := []error{err}
+				for _, r := range responses.Sorted() {
+					errs = append(errs, topicError(r.Topic, r.Err, r.ErrMessage))
+				}
+				return errors.Join(errs...)
+			},
+			Done: "Deleted " + subject + ".",
+		})
+	})
+	return s.Destructive(c)
+}
+
+// deletable refuses internal topics, as Kafka's own tool does, and with ifExists drops the names that do not exist.
+func deletable(ctx context.Context, s *admin.Session, names []string, ifExists bool) ([]string, error) {
+	details, err := s.Admin.ListTopicsWithInternal(ctx, names...)
+	for _, name := range names {
+		if details[name].IsInternal {
+			return nil, fmt.Errorf("topic %q is internal: it holds the state of groups or transactions and cannot be deleted", name)
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool {
+		return ifExists && errors.Is(details[name].Err, kerr.UnknownTopicOrPartition)
+	}), err
+}

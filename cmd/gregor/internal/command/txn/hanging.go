@@ -1,0 +1,135 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+// location identifies a transaction within a partition.
+type location struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	StartOffset int64  `json:"start_offset"`
+}
+
+// openInLog is a transaction that has records in a partition and no marker yet.
+type openInLog struct {
+	location
+	ProducerID    int64             `json:"producer_id"`
+	ProducerEpoch int16             `json:"producer_epoch"`
+	Idle          *terminal.Seconds `json:"idle_seconds"`
+
+	coordinatorEpoch int32
+}
+
+func hangingTable(transactions []openInLog) func(*terminal.Page) {
+	return func(p *terminal.Page) {
+		p.Row("TOPIC", "PARTITION", "START-OFFSET", "PRODUCER", "EPOCH", "IDLE")
+		for _, t := range transactions {
+			p.Row(t.Topic, t.Partition, t.StartOffset, t.ProducerID, t.ProducerEpoch, t.Idle)
+		}
+	}
+}
+
+func listHanging(ctx context.Context, s *admin.Session) error {
+	hanging, err := findHanging(ctx, s.Admin, nil)
+	if err != nil {
+		return err
+	}
+	return s.Print(hanging, hangingTable(hanging))
+}
+
+// findHanging searches the given partitions, or all. It asks the partitions before and after the coordinators, so
+// that a transaction which begins or ends in between is not taken for a hanging one.
+func findHanging(ctx context.Context, client *kadm.Client, partitions kadm.TopicsSet) ([]openInLog, error) {
+	before, err := findOpen(ctx, client, partitions)
+	if err != nil || len(before) == 0 {
+		return before, err
+	}
+	known, err := describeInStates(ctx, client, openStates())
+	if err != nil {
+		return nil, err
+	}
+	coordinated := map[int64]kadm.TopicsSet{}
+	for _, t := range known {
+		coordinated[t.ProducerID] = t.Topics
+	}
+	suspects := map[location]bool{}
+	for _, t := range before {
+		suspects[t.location] = !coordinated[t.ProducerID].Lookup(t.Topic, t.Partition)
+	}
+	after, err := findOpen(ctx, client, partitions)
+	return slices.DeleteFunc(after, func(t openInLog) bool { return !suspects[t.location] }), err
+}
+
+func findOpen(ctx context.Context, client *kadm.Client, partitions kadm.TopicsSet) ([]openInLog, error) {
+	described, err := client.DescribeProducers(ctx, partitions)
+	open := []openInLog{}
+	for _, partition := range described.SortedPartitions() {
+		if partition.Err != nil {
+			return nil, fmt.Errorf("%s-%d: %w", partition.Topic, partition.Partition, partition.Err)
+		}
+		for _, p := range partition.ActiveProducers.Sorted() {
+			if p.CurrentTxnStartOffset >= 0 {
+				at := location{p.Topic, p.Partition, p.CurrentTxnStartOffset}
+				open = append(open, openInLog{
+					at, p.ProducerID, p.ProducerEpoch, terminal.Age(p.LastTimestamp), p.CoordinatorEpoch,
+				})
+			}
+		}
+	}
+	return open, err
+}
+
+// hangingAt refuses a transaction that a coordinator knows: after a marker in one partition, the rest could commit.
+func hangingAt(ctx context.Context, client *kadm.Client, at location) (openInLog, error) {
+	hanging, err := findHanging(ctx, client, kadm.TopicsSet{at.Topic: {at.Partition: {}}})
+	if err != nil {
+		return openInLog{}, err
+	}
+	for _, t := range hanging {
+		if t.location == at {
+			return t, nil
+		}
+	}
+	return openInLog{}, fmt.Errorf("no hanging transaction starts at offset %d of %s-%d; "+
+		"see gregor txn list --hanging, or abort an open one by its transactional ID", at.StartOffset, at.Topic, at.Partition)
+}
+
+func abortHanging(ctx context.Context, s *admin.Session, at location) error {
+	if _, err := inventory.Select(ctx, s, at.Topic, strconv.Itoa(int(at.Partition))); err != nil {
+		return err
+	}
+	shown, err := hangingAt(ctx, s.Admin, at)
+	if err != nil {
+		return err
+	}
+	plan := []openInLog{shown}
+	return s.Execute(ctx, admin.Change{
+		Plan:     plan,
+		Show:     hangingTable(plan),
+		Question: "Abort this hanging transaction?",
+		Apply: func(ctx context.Context) error {
+			t, err := hangingAt(ctx, s.Admin, at)
+			if err != nil {
+				return err
+			}
+			responses, err := s.Admin.WriteTxnMarkers(ctx, kadm.TxnMarkers{
+				ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: max(t.coordinatorEpoch, 0),
+				Topics: kadm.TopicsSet{at.Topic: {at.Partition: {}}},
+			})
+			response, err := kadm.FirstE(responses.SortedPartitions(), err)
+			return cmp.Or(err, response.Err)
+		},
+		Done: "Aborted the hanging transaction.",
+	})
+}

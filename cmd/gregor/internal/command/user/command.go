@@ -1,0 +1,234 @@
+package user
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"gregor/broker"
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/term/password"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// Offline are the flags that name a broker's own settings.
+type Offline interface {
+	AddFlags(c *cobra.Command)
+	// Given reports whether one of the flags was used.
+	Given() bool
+	Tools() (*broker.MetadataTools, error)
+}
+
+type session struct {
+	*admin.Session
+	offline Offline
+}
+
+// account is a user in the output.
+type account struct {
+	Name       string   `json:"name"`
+	Mechanisms []string `json:"mechanisms"`
+	Password   string   `json:"password,omitempty"` // only if it was generated
+}
+
+// Command returns "gregor user".
+func Command(streams terminal.Streams, offline Offline) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "user",
+		Aliases: []string{"users"},
+		Short:   "Add, list and delete SCRAM users",
+		Long: `Manages the users who log in with SCRAM, through a running broker. With --config,
+--data-dir or --zookeeper it works on the metadata itself instead, which needs no
+login. A broker without ZooKeeper must be stopped for that.`,
+	}
+	s := session{admin.NewSession(c, streams), offline}
+	offline.AddFlags(c)
+	return usage.Parent(c, addCommand(s), listCommand(s), deleteCommand(s))
+}
+
+// run returns a RunE function that calls do with the store that the flags name.
+func (s session) run(do func(context.Context, store, []string) error) func(*cobra.Command, []string) error {
+	online := s.Run(func(ctx context.Context, args []string) error { return do(ctx, cluster{s.Admin}, args) })
+	return func(c *cobra.Command, args []string) error {
+		if !s.offline.Given() {
+			return online(c, args)
+		}
+		if s.Connection.Servers != nil || s.Connection.ConfigFile != "" {
+			return errors.New("give either -b and -F for a running broker, or --config, --data-dir and --zookeeper " +
+				"for the metadata of a stopped one")
+		}
+		tools, err := s.offline.Tools()
+		if err != nil {
+			return err
+		}
+		return do(c.Context(), metadata{tools}, args)
+	}
+}
+
+func addCommand(s session) *cobra.Command {
+	c := &cobra.Command{
+		Use:        "add NAME",
+		SuggestFor: []string{"create", "set", "passwd"},
+		Short:      "Add a user, or change its password",
+		Long: `Adds a user. On a terminal it asks for the password; otherwise it reads one line from
+standard input. If the broker has an authorizer, grant access with gregor acl add.`,
+		Example: `  gregor user add alice -F admin.properties
+  gregor user add alice -F admin.properties --generate --replace
+  gregor user add admin --config server.properties --password-file admin.password`,
+		Args: usage.Args,
+	}
+	f := c.Flags()
+	file := f.String("password-file", password.Stdin, "`FILE` with the password, or - for standard input")
+	generate := f.Bool("generate", false, "make a random password and print it")
+	replace := f.Bool("replace", false, "if the user exists, replace its password")
+	wanted := f.StringSlice("mechanism", slices.Sorted(maps.Keys(mechanisms())), "the mechanisms that the password is for")
+	c.MarkFlagsMutuallyExclusive("password-file", "generate")
+	var a account
+	var secret string
+	c.PreRunE = func(_ *cobra.Command, args []string) (err error) { // a prompt must not count against --timeout
+		if a, err = newAccount(args[0], *wanted); err != nil {
+			return err
+		}
+		if *generate {
+			secret = password.Generate()
+			a.Password = secret
+		} else if secret, err = password.Read(*file, s.Streams); err != nil {
+			return fmt.Errorf("%w, or use --generate", err)
+		}
+		return nil
+	}
+	c.RunE = s.run(func(ctx context.Context, users store, _ []string) error {
+		return s.add(ctx, users, a, secret, *replace)
+	})
+	return c
+}
+
+func newAccount(name string, wanted []string) (account, error) {
+	if bare, ok := strings.CutPrefix(name, "User:"); ok {
+		return account{}, fmt.Errorf("%q is a principal; give the name that the client logs in with: %s", name, bare)
+	}
+	if strings.ContainsFunc(name, unicode.IsControl) || strings.TrimSpace(name) != name {
+		return account{}, fmt.Errorf("the name %q has a control character or a space around it; remove that", name)
+	}
+	if name == "ANONYMOUS" || name == "*" {
+		return account{}, fmt.Errorf("the name %s has a meaning of its own in ACLs; choose another", name)
+	}
+	wanted = admin.Unique(strings.Split(strings.ToUpper(strings.Join(wanted, ",")), ","))
+	for _, m := range wanted {
+		if _, ok := mechanisms()[m]; !ok {
+			return account{}, fmt.Errorf("--mechanism %q: must be SCRAM-SHA-256 or SCRAM-SHA-512; the users of PLAIN "+
+				"are in the broker's JAAS settings", m)
+		}
+	}
+	return account{Name: name, Mechanisms: wanted}, nil
+}
+
+func (s session) add(ctx context.Context, users store, a account, secret string, replace bool) error {
+	existing, err := users.list(ctx, a.Name)
+	if neverStarted(err) {
+		s.Warnf("no broker has used this metadata yet; if you meant an existing broker, check --config or --data-dir")
+	} else if err != nil {
+		return err
+	}
+	had, done := existing[a.Name], "Added the user %s."
+	if len(had) > 0 {
+		if done = "Changed the password of %s."; !replace {
+			return fmt.Errorf("the user %s exists; to change its password, add --replace", a.Name)
+		}
+	}
+	if err := users.set(ctx, a.Name, secret, a.Mechanisms, had); err != nil {
+		return err
+	}
+	return s.Print(a, func(p *terminal.Page) {
+		p.Linef(done, a.Name)
+		if a.Password != "" {
+			p.Linef("Its password cannot be shown again: %s", a.Password)
+		}
+	})
+}
+
+func listCommand(s session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List the users with their mechanisms",
+		Example: `  gregor user list -F admin.properties
+  gregor user list --config server.properties`,
+		Args: usage.Args,
+		RunE: s.run(func(ctx context.Context, users store, _ []string) error {
+			existing, err := users.list(ctx)
+			if err != nil {
+				return err
+			}
+			all := accounts(existing, slices.Sorted(maps.Keys(existing)))
+			return s.Print(all, table(all))
+		}),
+	}
+}
+
+func deleteCommand(s session) *cobra.Command {
+	c := s.Destructive(&cobra.Command{
+		Use:     "delete NAME...",
+		Aliases: []string{"rm"},
+		Short:   "Delete users",
+		Long: `Deletes the passwords of users. Their ACLs, quotas and delegation tokens stay, and so
+do their open connections until they have to log in again.`,
+		Example: "  gregor user delete alice -F admin.properties",
+		Args:    usage.Args,
+	})
+	ifExists := c.Flags().Bool("if-exists", false, "succeed if a user does not exist")
+	c.RunE = s.run(func(ctx context.Context, users store, args []string) error {
+		names := admin.Unique(args)
+		existing, err := users.list(ctx, names...)
+		if err != nil {
+			return err
+		}
+		missing := func(name string) bool { return len(existing[name]) == 0 }
+		if i := slices.IndexFunc(names, missing); i >= 0 && !*ifExists {
+			return fmt.Errorf("the user %s does not exist%s", names[i],
+				cmp.Or(usage.Suggest(names[i], slices.Sorted(maps.Keys(existing))), "; gregor user list shows the users"))
+		}
+		toDelete := accounts(existing, slices.DeleteFunc(names, missing))
+		if len(toDelete) == 0 {
+			return s.Execute(ctx, admin.NothingToChange())
+		}
+		count := terminal.Count(len(toDelete), "user")
+		return s.Execute(ctx, admin.Change{
+			Plan: toDelete, Show: table(toDelete), Question: "Delete " + count + "?", Done: "Deleted " + count + ".",
+			Apply: func(ctx context.Context) error {
+				for _, a := range toDelete {
+					if err := users.delete(ctx, a.Name, a.Mechanisms); err != nil {
+						return err
+					}
+				}
+				return nil
+			},
+		})
+	})
+	return c
+}
+
+func accounts(existing map[string][]string, names []string) []account {
+	all := make([]account, len(names))
+	for i, name := range names {
+		all[i] = account{Name: name, Mechanisms: existing[name]}
+	}
+	return all
+}
+
+func table(all []account) func(*terminal.Page) {
+	return func(p *terminal.Page) {
+		p.Row("USER", "MECHANISMS")
+		for _, a := range all {
+			p.Row(a.Name, a.Mechanisms)
+		}
+	}
+}

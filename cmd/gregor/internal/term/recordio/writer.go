@@ -1,0 +1,91 @@
+package recordio
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+// Separator is a flag for the text between key and value. It understands escapes such as \t.
+type Separator []byte
+
+// Set implements pflag.Value.
+func (s *Separator) Set(text string) error {
+	if unquoted, err := strconv.Unquote(`"` + text + `"`); err == nil {
+		text = unquoted
+	}
+	if text == "" || strings.Contains(text, "\n") {
+		return errors.New("must be at least one character, without a newline")
+	}
+	*s = Separator(text)
+	return nil
+}
+
+// String implements pflag.Value.
+func (s *Separator) String() string { return string(*s) }
+
+// Type implements pflag.Value.
+func (s *Separator) Type() string { return "text" }
+
+// Writer prints one record on each line. On a terminal it escapes control characters.
+type Writer struct {
+	out       *bufio.Writer
+	format    terminal.Format
+	separator Separator
+	escape    bool
+	encoder   *json.Encoder
+	scratch   JSON
+}
+
+// NewWriter writes to s.Out. In the text format it prints values, after their keys if there is a separator.
+func NewWriter(s terminal.Streams, format terminal.Format, separator Separator) *Writer {
+	w := &Writer{out: bufio.NewWriterSize(s.Out, bufferSize), format: format, separator: separator}
+	w.escape = s.OutIsTerminal
+	w.encoder = json.NewEncoder(w.out)
+	w.encoder.SetEscapeHTML(false)
+	return w
+}
+
+// Write prints the records. If it returns nil, none of them is left in a buffer.
+func (w *Writer) Write(records []*kgo.Record) error {
+	write := w.writeText
+	if w.format == terminal.JSON {
+		write = w.writeJSON
+	}
+	for _, r := range records {
+		if err := write(r); err != nil {
+			return err
+		}
+	}
+	return w.out.Flush()
+}
+
+func (w *Writer) writeJSON(r *kgo.Record) error {
+	w.scratch.Set(r)
+	if w.escape {
+		return terminal.WriteJSON(w.out, &w.scratch)
+	}
+	return w.encoder.Encode(&w.scratch)
+}
+
+func (w *Writer) writeText(r *kgo.Record) error {
+	if w.separator != nil {
+		w.writeField(r.Key)
+		w.out.Write(w.separator)
+	}
+	w.writeField(r.Value)
+	return w.out.WriteByte('\n') // also returns the error of an earlier write
+}
+
+func (w *Writer) writeField(b []byte) {
+	if w.escape {
+		b = terminal.AppendEscaped(w.out.AvailableBuffer(), b)
+	}
+	w.out.Write(b)
+}
