@@ -18,11 +18,11 @@ import (
 	"gregor/cmd/gregor/internal/command/find"
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/command/health"
+	"gregor/cmd/gregor/internal/command/logfiles"
 	"gregor/cmd/gregor/internal/command/partitions"
 	"gregor/cmd/gregor/internal/command/perf"
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/command/security"
-	"gregor/cmd/gregor/internal/command/segments"
 	"gregor/cmd/gregor/internal/command/stats"
 	"gregor/cmd/gregor/internal/command/topic"
 	"gregor/cmd/gregor/internal/command/txn"
@@ -91,7 +91,7 @@ func rootCommand(s streams) *cobra.Command {
 		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
 		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t))
 	addGroup(root, "Work with data directories:",
-		segments.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
+		logfiles.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
 		metaCommand(s))
 	return root
 }

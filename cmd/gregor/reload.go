@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/serve/control"
+	"gregor/cmd/gregor/internal/serve/reloadsocket"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
@@ -54,11 +54,11 @@ func (o *reloadOptions) reload(s streams) error {
 	if err != nil {
 		return err
 	}
-	result, err := control.Reload(pid, o.timeout)
+	result, err := reloadsocket.Reload(pid, o.timeout)
 	switch {
 	case err == nil:
 		return o.format.Print(s.out, result, func(p *terminal.Page) { printReload(p, result) })
-	case !errors.Is(err, control.ErrNoSocket):
+	case !errors.Is(err, reloadsocket.ErrNoSocket):
 		return err
 	case o.pid != 0:
 		return fmt.Errorf("--pid %d is not a running `gregor serve`; check the ID, or use --data-dir", pid)
@@ -84,7 +84,7 @@ func (o *reloadOptions) process() (int, error) {
 	return pid, err
 }
 
-func printReload(p *terminal.Page, r control.Result) {
+func printReload(p *terminal.Page, r reloadsocket.Result) {
 	if len(r.Applied)+len(r.NeedRestart)+len(r.Overridden) > 0 {
 		p.Row("SETTING", "OLD", "NEW", "RESULT")
 	} else {

@@ -12,7 +12,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
-	"gregor/cmd/gregor/internal/serve/control"
+	"gregor/cmd/gregor/internal/serve/reloadsocket"
 )
 
 // reloader reloads the settings of the broker in this process, for SIGHUP and for `gregor reload`.
@@ -28,12 +28,12 @@ type reloader struct {
 
 // listen answers `gregor reload` until stop is called. A request that arrives during the start waits for it.
 func (r *reloader) listen() (stop func()) {
-	server, err := control.Listen(func(ctx context.Context) (control.Result, error) {
+	server, err := reloadsocket.Listen(func(ctx context.Context) (reloadsocket.Result, error) {
 		select {
 		case <-r.started:
 			return r.reload(ctx, "gregor reload")
 		case <-ctx.Done():
-			return control.Result{}, errors.New("the broker has stopped; its log says why")
+			return reloadsocket.Result{}, errors.New("the broker has stopped; its log says why")
 		}
 	})
 	if err != nil {
@@ -47,7 +47,7 @@ func (r *reloader) onSignal() {
 	_, _ = r.reload(context.Background(), "SIGHUP") // the log has the result
 }
 
-func (r *reloader) reload(ctx context.Context, trigger string) (control.Result, error) {
+func (r *reloader) reload(ctx context.Context, trigger string) (reloadsocket.Result, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	layers, err := r.read()
@@ -57,13 +57,13 @@ func (r *reloader) reload(ctx context.Context, trigger string) (control.Result, 
 	}
 	if err != nil {
 		r.logger.Error(trigger+": the settings cannot be used, nothing changes", "error", err)
-		return control.Result{}, fmt.Errorf("%w\nthe broker keeps its previous settings", err)
+		return reloadsocket.Result{}, fmt.Errorf("%w\nthe broker keeps its previous settings", err)
 	}
 	r.logger.Info(trigger+": settings read again", "in force", strings.Join(keys.Applied, " "),
 		"need a restart", strings.Join(keys.Restart, " "), "without effect", strings.Join(keys.Unknown, " "))
 
 	next := config.Merge(layers...)
-	result := control.Result{
+	result := reloadsocket.Result{
 		Applied:     changedValues(keys.Applied, r.current, next),
 		NeedRestart: changedValues(keys.Restart, r.current, next),
 		NoEffect:    append([]string{}, keys.Unknown...),
@@ -71,7 +71,7 @@ func (r *reloader) reload(ctx context.Context, trigger string) (control.Result, 
 	fixes := unsetCommands(keys.Overridden)
 	overridden := slices.Sorted(maps.Keys(fixes))
 	for _, c := range changedValues(overridden, r.current, next) {
-		result.Overridden = append(result.Overridden, control.Overridden{Change: c, Fixes: fixes[c.Key]})
+		result.Overridden = append(result.Overridden, reloadsocket.Overridden{Change: c, Fixes: fixes[c.Key]})
 		r.logger.Warn(trigger+": a dynamic setting overrides the new value",
 			"key", c.Key, "fix", strings.Join(fixes[c.Key], " && "))
 	}
@@ -97,10 +97,10 @@ func unsetCommands(overrides []broker.Override) map[string][]string {
 	return commands
 }
 
-func changedValues(keys []string, old, next map[string]string) []control.Change {
-	changes := make([]control.Change, len(keys))
+func changedValues(keys []string, old, next map[string]string) []reloadsocket.Change {
+	changes := make([]reloadsocket.Change, len(keys))
 	for i, key := range keys {
-		changes[i] = control.Change{Key: key, Old: visibleValue(old, key), New: visibleValue(next, key)}
+		changes[i] = reloadsocket.Change{Key: key, Old: visibleValue(old, key), New: visibleValue(next, key)}
 	}
 	return changes
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/broker"
-	"gregor/cmd/gregor/internal/command/segments"
+	"gregor/cmd/gregor/internal/command/logfiles"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -93,7 +93,7 @@ func (pr *printer) print(ctx context.Context, s terminal.Streams, found broker.A
 
 func (pr *printer) printBatch(b *broker.ArchiveBatch, end int64) error {
 	if pr.batches {
-		return segments.PrintBatch(pr.out, pr.format, b.Segment.Path(), b.Position, b.Data)
+		return logfiles.PrintBatch(pr.out, pr.format, b.Segment.Path(), b.Position, b.Data)
 	}
 	if b.Marker || b.Aborted && !pr.uncommitted {
 		return nil

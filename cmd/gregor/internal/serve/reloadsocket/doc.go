@@ -1,4 +1,4 @@
-// Package control carries a reload request from `gregor reload` to `gregor serve`, and the result back.
+// Package reloadsocket carries a reload request from `gregor reload` to `gregor serve`, and the result back.
 //
 // The two meet at a Unix socket that is named after the broker's process. Each connection is one request with one
 // JSON response, so results cannot be stale or reach the wrong caller. Nothing is written to the data directory: a
@@ -6,4 +6,4 @@
 // is root or the broker's user, and let the caller verify which process answers.
 //
 // A Server owns one goroutine, which Close ends.
-package control
+package reloadsocket

@@ -1,4 +1,4 @@
-package segments
+package logfiles
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package segments
+package logfiles
 
 import (
 	"github.com/spf13/cobra"

@@ -1,6 +1,6 @@
 //go:build linux || darwin
 
-package control
+package reloadsocket
 
 import (
 	"context"
