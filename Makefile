@@ -7,7 +7,7 @@ APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 API_MODULES = gregor gregor/compat gregor/compat/bench
 API_RELEASES = 4f2363c 739ad72
 # The packages of compat that need nothing but Go.
-E2E = crash manual
+E2E = faults/crash product/manual
 FUZZTIME ?= 10s
 BROKER_PORTS ?= 9092,9093,9094
 # With a port, such as 2181, the cluster runs on ZooKeeper instead of the built-in quorum. That needs Java.
@@ -24,7 +24,7 @@ run: build ## Run the broker on 127.0.0.1:9092, with its console on port 9308 an
 	./bin/gregor serve --http 127.0.0.1:9308
 
 cluster: build ## Run a cluster of three brokers on 127.0.0.1:9092 to 9094
-	@go -C compat build -o ../bin/localcluster ./localcluster
+	@go -C compat build -o ../bin/localcluster ./cmd/localcluster
 	@exec bin/localcluster -dir "$(CLUSTER_DIR)" -broker-ports "$(BROKER_PORTS)" -zookeeper-port "$(ZOOKEEPER_PORT)"
 
 help: ## List the targets
@@ -41,7 +41,7 @@ check: ## Run gofmt, go vet and staticcheck
 	go run $(STATICCHECK) ./...
 
 policy: ## Check the rules for imports, file sizes and layout
-	go -C compat test -count=1 ./policy
+	go -C compat test -count=1 ./product/policy
 
 unit: ## Run the unit tests
 	go test $(TESTFLAGS) ./...
@@ -85,7 +85,7 @@ apidiff: ## Check that the Go API is still compatible
 	done; done
 
 apidiff-record:
-	@set -e; cd "$${BASELINE:?run compat/promises/record.sh RELEASE go}"; for module in $(API_MODULES); do \
+	@set -e; cd "$${BASELINE:?run compat/product/promises/record.sh RELEASE go}"; for module in $(API_MODULES); do \
 		go -C .$${module#gregor} run $(APIDIFF) -m -w "$(CURDIR)/testdata/api/$(notdir $(BASELINE))/$${module##*/}.apidiff" $$module; \
 	done
 

@@ -21,7 +21,7 @@ const (
 )
 
 // startSecured starts the only broker of a cluster, so that it serves the requests between brokers too. Its settings
-// are those that compat/record gives Kafka.
+// are those that compat/kafka/record gives Kafka.
 func startSecured(t *testing.T) *brokertest.Broker {
 	cluster := brokertest.NewCluster(t, 2, securedSettings()...)
 	cluster.Start(1, broker.Config{}) // the id that Kafka has

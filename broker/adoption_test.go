@@ -28,7 +28,7 @@ import (
 )
 
 // kafkaState is expected.json in the zip files of testdata: what Apache Kafka said of a directory before it was stopped. They are made by the
-// tests of compat/interop, with -keep.
+// tests of compat/kafka/interop, with -keep.
 type kafkaState struct {
 	Records map[string][]struct {
 		Offset     int64

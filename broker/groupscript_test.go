@@ -25,7 +25,7 @@ type groupScript struct {
 	run  func(*scriptRun)
 }
 
-// groupScriptSettings are those that compat/record gives Kafka. A new target assignment is computed by the heartbeat
+// groupScriptSettings are those that compat/kafka/record gives Kafka. A new target assignment is computed by the heartbeat
 // that makes it necessary, so that no response depends on time.
 func groupScriptSettings() []string {
 	return []string{

@@ -56,7 +56,7 @@ func TestEveryKeyOfKafka(t *testing.T) {
 	}
 }
 
-// compat/promises reads these prefixes of a description.
+// compat/product/promises reads these prefixes of a description.
 const (
 	noEffectPrefix = "No effect: "
 	refusedPrefix  = "Refused: "

@@ -17,14 +17,14 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// serverEnv names a running ZooKeeper, host:port, for the tests that need one; compat/zookeeper starts one and runs them.
+// serverEnv names a running ZooKeeper, host:port, for the tests that need one; compat/kafka/zookeeper starts one and runs them.
 const serverEnv = "GREGOR_TEST_ZOOKEEPER"
 
 func server(t *testing.T) string {
 	t.Helper()
 	addr := os.Getenv(serverEnv)
 	if addr == "" {
-		t.Skipf("%s names no ZooKeeper; compat/zookeeper starts one and runs this test", serverEnv)
+		t.Skipf("%s names no ZooKeeper; compat/kafka/zookeeper starts one and runs this test", serverEnv)
 	}
 	return addr
 }

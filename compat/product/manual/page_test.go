@@ -1,0 +1,112 @@
+package manual
+
+import (
+	"io/fs"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/ast"
+	"github.com/yuin/goldmark/parser"
+	"github.com/yuin/goldmark/text"
+)
+
+const root = "../../.."
+
+// page is what the tests need of a Markdown file.
+type page struct {
+	anchors []string
+	links   []string
+	code    map[string]string // the fenced blocks of each language, joined
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func readPage(t *testing.T, name string) page {
+	t.Helper()
+	source, err := os.ReadFile(filepath.Join(root, name))
+	check(t, err)
+	markdown := goldmark.New(goldmark.WithParserOptions(parser.WithAutoHeadingID()))
+	document := markdown.Parser().Parse(text.NewReader(source))
+	p := page{code: map[string]string{}}
+	check(t, ast.Walk(document, func(node ast.Node, entering bool) (ast.WalkStatus, error) {
+		if !entering {
+			return ast.WalkContinue, nil
+		}
+		switch node := node.(type) {
+		case *ast.Heading:
+			id, _ := node.AttributeString("id")
+			p.anchors = append(p.anchors, string(id.([]byte)))
+		case *ast.Link:
+			p.links = append(p.links, string(node.Destination))
+		case *ast.Image:
+			p.links = append(p.links, string(node.Destination))
+		case *ast.FencedCodeBlock:
+			p.code[string(node.Language(source))] += string(node.Lines().Value(source))
+		}
+		return ast.WalkContinue, nil
+	}))
+	return p
+}
+
+// readCode fails if the page has no such block, so that a reformatted page cannot silently go untested.
+func readCode(t *testing.T, name, language string) string {
+	t.Helper()
+	code := readPage(t, name).code[language]
+	if code == "" {
+		t.Fatalf("%s has no code block marked %q", name, language)
+	}
+	return code
+}
+
+// TestLinks follows the links from the README, and requires that they reach every page of the manual.
+func TestLinks(t *testing.T) {
+	pages := map[string]page{}
+	visit(t, pages, "README.md")
+	check(t, fs.WalkDir(os.DirFS(root), "docs", func(name string, _ fs.DirEntry, err error) error {
+		if _, reached := pages[name]; !reached && strings.HasSuffix(name, ".md") {
+			t.Errorf("no link leads to %s; add it to the index, docs/README.md", name)
+		}
+		return err
+	}))
+}
+
+// visit adds a page and those that it links to, and reports broken links.
+func visit(t *testing.T, pages map[string]page, name string) {
+	if _, seen := pages[name]; seen {
+		return
+	}
+	pages[name] = readPage(t, name)
+	for _, link := range pages[name].links {
+		u, err := url.Parse(link)
+		check(t, err)
+		if u.IsAbs() {
+			continue
+		}
+		target := name
+		if u.Path != "" {
+			target = path.Join(path.Dir(name), u.Path)
+		}
+		if _, err := os.Stat(filepath.Join(root, target)); err != nil {
+			t.Errorf("%s links to %s: %v", name, link, err)
+			continue
+		}
+		if !strings.HasSuffix(target, ".md") {
+			continue
+		}
+		visit(t, pages, target)
+		if u.Fragment != "" && !slices.Contains(pages[target].anchors, u.Fragment) {
+			t.Errorf("%s links to %s, but the headings there are %v", name, link, pages[target].anchors)
+		}
+	}
+}

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# Records files in testdata from a release, whose commit must be in this clone's history.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
+
+usage() {
+	echo "usage: $0 RELEASE names | RELEASE go | 4f2363c format1 FIXTURE" >&2
+	exit 2
+}
+[ $# -ge 2 ] || usage
+
+scratch=$(mktemp -d)
+trap 'rm -rf "$scratch"' EXIT
+baseline=$scratch/$1 # the tests and the Makefile take the release from this name
+mkdir "$baseline"
+git archive "$1" | tar -x -C "$baseline"
+export GOFLAGS="-trimpath -buildvcs=false" # keeps this machine's paths out of the files
+
+record() {
+	go -C "$baseline" build -o gregor ./cmd/gregor
+	GREGOR_COMPAT_BINARY=$baseline/gregor GOFLAGS='' go -C compat test -count=1 ./product/promises -run "$1" -baseline "$baseline"
+}
+
+case "$1 $2" in
+"4f2363c format1") record "TestFormat1\$/^${3:?name the fixture: see fixtures in compat/product/promises/format1_test.go}\$" ;;
+"4f2363c names") record 'TestCommands|TestSettings|TestMetrics' ;;
+*" names") record 'TestCommands|TestSettings|TestMetrics|TestHTTP|TestClusterMetrics' ;;
+*" go") make apidiff-record BASELINE="$baseline" ;;
+*) usage ;;
+esac
