@@ -50,15 +50,16 @@ e2e: ## Test the real binary with a Go client, kill -9 included, and the command
 	go -C compat test -count=1 -timeout 10m $(addprefix ./,$(E2E))
 
 # These start no goroutines, and their simulations are slow under the race detector.
-SEQUENTIAL = broker/group broker/metamove broker/txn cmd/gregor/internal/placement log/batch \
-	$(addprefix broker/internal/,archive assignor consumergroup election grouprecord isr sharegroup sharepartition \
-		sharestate timetable)
+SEQUENTIAL = broker/group broker/metamove broker/txn cmd/gregor/internal/client/placement log/batch \
+	$(addprefix broker/internal/,storage/archive replication/election replication/isr records/delivery/timetable \
+		records/sharefetch/sharepartition coordinator/sharecoord/sharestate \
+		$(addprefix coordinator/groupcoord/,assignor consumergroup grouprecord sharegroup))
 RACE = $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
 # The commands that make one request after the other, and the console's pages, have little concurrency of their own.
 # Each of their tests links a whole broker, which takes longer than the test.
-RACE_CORE = $(filter-out gregor/cmd/gregor/internal/% gregor/broker/internal/console/%,$(RACE)) \
-	$(addprefix gregor/cmd/gregor/internal/,consume find perf produce) \
-	$(addprefix gregor/broker/internal/console/,login recordweb)
+RACE_CORE = $(filter-out gregor/cmd/gregor/internal/% gregor/broker/internal/observe/console/%,$(RACE)) \
+	$(addprefix gregor/cmd/gregor/internal/command/,consume find perf produce) \
+	$(addprefix gregor/broker/internal/observe/console/,login recordweb)
 # By default, each test binary sleeps for a second before it exits. -short runs fewer of the seeds that unit runs.
 race race-core: export GORACE = atexit_sleep_ms=0
 race: ## Run the unit tests with the race detector; needs a C compiler

@@ -78,7 +78,7 @@ func (c *Cluster) Logs(ctx context.Context, s *admin.Session, partitions []Parti
 	return logs
 }
 
-// logsRequest is the request that the controller sends before an election; see broker/internal/logend.
+// logsRequest is the request that the controller sends before an election; see broker/internal/replication/logend.
 func logsRequest(broker int32, partitions []Partition) *kmsg.ListOffsetsRequest {
 	const debuggerID, latest = -2, -1
 	req := kmsg.NewPtrListOffsetsRequest()
