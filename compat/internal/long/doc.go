@@ -1,0 +1,2 @@
+// Package long marks the tests that take too much time to run for every change.
+package long
