@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"gregor/compat/deps"
+	"gregor/compat/internal/maven"
+	"gregor/compat/internal/postgres"
 	"gregor/compat/jars"
 )
 
@@ -76,6 +78,18 @@ func install(ctx context.Context) error {
 		return err
 	}
 	fmt.Println("axe-core:", axe)
+	postgresBin, err := postgres.Ensure(ctx)
+	if err != nil {
+		return err
+	}
+	fmt.Println("PostgreSQL:", postgresBin)
+	for _, set := range []maven.Set{maven.KafkaPrograms(), maven.Debezium()} {
+		dir, err := set.Ensure(ctx)
+		if err != nil {
+			return err
+		}
+		fmt.Println(set.Name+":", dir)
+	}
 	for _, set := range jars.All() {
 		dir, err := set.Ensure(ctx)
 		if err != nil {

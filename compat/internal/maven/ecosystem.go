@@ -1,0 +1,35 @@
+package maven
+
+// The page on the ecosystem in the manual names the versions of these sets.
+
+// logger prints what a program logs, so that a failed test can show it.
+const logger = "org.slf4j:slf4j-simple:1.7.36"
+
+// KafkaPrograms is Kafka Connect, MirrorMaker 2 and Kafka Streams, which also share one folder in Kafka's distribution.
+func KafkaPrograms() Set {
+	const version = "4.3.1"
+	return Set{"kafka-programs-" + version, []string{
+		"org.apache.kafka:connect-runtime:" + version,
+		"org.apache.kafka:connect-mirror:" + version,
+		"org.apache.kafka:kafka-streams:" + version,
+		logger,
+	}}
+}
+
+// Debezium is Debezium's connector for PostgreSQL. Its folder is a plugin for Kafka Connect.
+func Debezium() Set {
+	const version = "3.7.1.Final"
+	return Set{"debezium-postgres-" + version, []string{"io.debezium:debezium-connector-postgres:" + version}}
+}
+
+// Flink is Apache Flink with its Kafka connector.
+func Flink() Set {
+	const version, connector = "2.2.1", "5.0.0-2.2"
+	return Set{"flink-" + version + "-kafka-" + connector, []string{
+		"org.apache.flink:flink-clients:" + version,
+		"org.apache.flink:flink-streaming-java:" + version,
+		"org.apache.flink:flink-connector-base:" + version,
+		"org.apache.flink:flink-connector-kafka:" + connector,
+		logger,
+	}}
+}
