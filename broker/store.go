@@ -55,7 +55,10 @@ func (b *Broker) openStore(ctx context.Context) ([]controller.Topic, *metatree.Q
 			return nil, nil, err
 		}
 		events = metatree.NewQueue(b.tree, b.logger)
-		options.Offline = membership.LogFailureReporter(events)
+	}
+	options.Offline = func() {
+		b.replicas.LogsChanged()
+		membership.LogFailureReporter(events)()
 	}
 	unused := b.unusedLogDirs()
 	if b.dir, err = logdir.OpenSet(options); err != nil {

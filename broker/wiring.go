@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/coordinator"
 	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
@@ -127,6 +128,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 		}
 	}
 	s.delivery.Start()
+	b.stops = append(b.stops, b.replicas.RecoverFromFullDisks(membership.LogFailureReporter(events)))
 	b.attachMonitor(monitored{s, telemetry, member, fetchers, health, acls})
 	return nil
 }

@@ -53,7 +53,7 @@ func (c *Controller) Deleting(name string, id [16]byte) {
 		case errors.Is(r.Err, peers.ErrClosed) || errors.Is(r.Err, peers.ErrLeft):
 			// The broker is asked again by the next controller, or when it is back.
 		case r.Err != nil || r.Code != 0 || failed:
-			c.logger.Error("replicas of a deleted topic stay on a broker until it starts again",
+			c.logger.Error("replicas of a deleted topic stay on a broker until it has room or starts again",
 				"topic", name, "broker", r.Broker, "code", r.Code, "error", r.Err)
 		default:
 			c.topics.ReplicasDeleted(name, id, r.Broker)

@@ -79,7 +79,8 @@ func (t *term) handleISRChanges(ctx context.Context) error {
 }
 
 // handleLogDirEvents sends brokers with a failed directory all their partitions again. Their responses say which
-// replicas are offline.
+// replicas are offline. A broker also leaves such a notification when it has recovered from a full disk, so deletions
+// that have failed are repeated.
 func (t *term) handleLogDirEvents(ctx context.Context) error {
 	seen := map[int32]bool{} // a broker may leave a notification for each of its logs
 	return t.consume(ctx, meta.LogDirEventsPath, func(path string, data []byte) {
@@ -92,6 +93,7 @@ func (t *term) handleLogDirEvents(ctx context.Context) error {
 			return
 		}
 		seen[event.Broker] = true
+		t.topics.AnnounceDeletions()
 		for _, name := range t.topicsOn([]int32{event.Broker}) {
 			t.addToBacklog(name).announce = true
 		}

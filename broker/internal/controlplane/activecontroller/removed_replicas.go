@@ -60,7 +60,7 @@ func (t *term) deleteRemovedReplicas(names []string) {
 	}
 	for i, err := range t.replicas.StopReplicas(local) {
 		if err != nil {
-			t.logger.Error("a removed replica stays on this broker until it starts again",
+			t.logger.Error("a removed replica stays on this broker until it has room or starts again",
 				"topic", local[i].Topic, "partition", local[i].Partition, "error", err)
 		}
 	}

@@ -56,8 +56,11 @@ const (
 )
 
 // LogFailureReporter returns the function to call when a local log goes offline. Logs are opened, and may fail, before
-// the Member that handles events exists.
+// the Member that handles events exists. A broker without a cluster has no events, and nobody to tell.
 func LogFailureReporter(events *metatree.Queue) func() {
+	if events == nil {
+		return func() {}
+	}
 	return func() { events.Notify(logFailureEvent) }
 }
 

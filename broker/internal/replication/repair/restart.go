@@ -103,7 +103,8 @@ func (r *Repairer) settle(one local) bool {
 	}
 	err := r.release(one.loss)
 	if err != nil { // no reason to keep the other replicas from starting
-		r.logger.Error("damaged replica cannot be replaced and stays offline", "partition", one.id.String(), "error", err)
+		r.logger.Error("damaged replica cannot be replaced yet and stays offline", "partition", one.id.String(), "error", err)
+		r.suspend(one.loss)
 		return false
 	}
 	r.config.Replicas.Resume(one.id)

@@ -11,6 +11,6 @@
 //   - Partition.mu: keeps a replica's role, its ISR and the limit of its high watermark in step
 //   - Catalog.mu, Topic.mu and the lock of a log: leaves
 //
-// Produce and a consumer's Fetch take only the leaves; a follower's Fetch also takes Partition.mu. The package leaves
-// no goroutines running.
+// Produce and a consumer's Fetch take only the leaves; a follower's Fetch also takes Partition.mu. The only goroutine
+// is that of Manager.RecoverFromFullDisks.
 package replica

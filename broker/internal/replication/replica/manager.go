@@ -54,6 +54,9 @@ type Manager struct {
 	readConfig ConfigReader
 
 	suspended sync.Map // from logdir.TopicPartition to the cause; see Suspend
+	undeleted sync.Map // from logdir.TopicPartition to the topic id; see deleteLater
+
+	logsChanged chan struct{} // wakes RecoverFromFullDisks
 
 	mu sync.Mutex
 	// foreign has the topic ids of directories that an earlier topic of the same name has left behind.
@@ -62,7 +65,10 @@ type Manager struct {
 
 // NewManager returns the manager of an empty catalog. Topics can be changed after Open.
 func NewManager(catalog *Catalog, settings func() *config.Server, logger *slog.Logger) *Manager {
-	return &Manager{catalog: catalog, settings: settings, logger: logger, foreign: map[logdir.TopicPartition][16]byte{}}
+	return &Manager{
+		catalog: catalog, settings: settings, logger: logger, foreign: map[logdir.TopicPartition][16]byte{},
+		logsChanged: make(chan struct{}, 1),
+	}
 }
 
 // Open fills the catalog with the topics of the metadata, except those marked for deletion. It creates missing logs,
@@ -141,6 +147,9 @@ func (m *Manager) publish(c *change) {
 	}
 	for _, p := range c.local {
 		m.roleChanged(p, &Leadership{}, p.Leadership())
+	}
+	if slices.ContainsFunc(c.local, (*Partition).stoppedByFullDisk) {
+		m.LogsChanged()
 	}
 	for p, l := range c.leaders {
 		m.SetLeadership(p, l)

@@ -29,7 +29,7 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 			p = t.Partition(s.Partition)
 		}
 		if p != nil {
-			if errs[i] = checkStop(p, s.Epoch); errs[i] != nil {
+			if errs[i] = m.checkStop(p, s.Epoch); errs[i] != nil {
 				continue
 			}
 			if s.Epoch == EpochDeleting {
@@ -42,11 +42,16 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 			if p != nil {
 				m.detachLog(p)
 			}
+		} else if s.Delete && p != nil && p.stoppedByFullDisk() {
+			m.detachLog(p) // it must not be created any more
 		}
 	}
 	if err := m.DeleteLogs(logs); err != nil {
 		// Any of the deletions may not be durable, so all of them fail.
 		m.logger.Error("partitions cannot be removed", "partitions", len(logs), "error", err)
+		if isDiskFull(err) {
+			m.deleteLater(logs)
+		}
 		for i, s := range stops {
 			if s.Delete && errs[i] == nil {
 				errs[i] = fmt.Errorf("removing partition %s: %w: %w", s.TopicPartition, kerr.KafkaStorageError, err)
@@ -56,13 +61,15 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 	return errs
 }
 
-func checkStop(p *Partition, epoch int32) error {
+func (m *Manager) checkStop(p *Partition, epoch int32) error {
+	// A full disk must not keep a replica from being deleted, which makes room.
+	full := p.stoppedByFullDisk() && m.checkNotLost(p, true) == nil
 	switch applied := p.Leadership().AppliedEpoch; {
 	case errors.Is(p.Err, ErrOtherTopic):
 		return nil // there is no replica
-	case p.Err != nil:
+	case p.Err != nil && !full:
 		return p.StorageError()
-	case p.Log != nil && p.Log.Err() != nil:
+	case p.Log != nil && p.Log.Err() != nil && !full:
 		return p.Log.Err()
 	case epoch != NoEpoch && epoch != EpochDeleting && epoch < applied:
 		return fmt.Errorf("partition %s: leader epoch %d is older than %d: %w",

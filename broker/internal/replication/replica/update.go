@@ -69,7 +69,8 @@ func (m *Manager) Apply(ctx context.Context, updates []Update) (Failures, error)
 	}
 	local := localPartitions(changes)
 	if uncreated := m.openEach(local); len(uncreated) > 0 {
-		m.logger.Error("replicas cannot be created and are offline; correct the cause, then restart this broker",
+		m.logger.Error("replicas cannot be created and are offline; if the disk is full, make room; otherwise "+
+			"correct the cause, then restart this broker",
 			"partitions", len(uncreated), "first", uncreated[0].ID().String(), "error", uncreated[0].Err)
 	}
 	for _, p := range local {
