@@ -132,6 +132,7 @@ func (c *cluster) awaitReady() {
 }
 
 // close keeps the logs and directories of a failed test, with the goroutines of each gregor at the end of its log.
+// It also prints their problems, because CI keeps no files.
 func (c *cluster) close() {
 	if !c.t.Failed() && !flags.keep {
 		return
@@ -150,6 +151,7 @@ func (c *cluster) close() {
 		for _, p := range n.all {
 			log = append(log, p.Log()...)
 		}
+		c.t.Logf("the last warnings and errors of %v:\n%s", n, lastProblems(string(log), n.dir))
 		name := filepath.Join(dir, fmt.Sprint("broker-", n.id))
 		err = errors.Join(err, os.WriteFile(name+".log", log, 0o644), os.CopyFS(name, os.DirFS(n.dir)))
 	}
