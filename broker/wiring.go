@@ -300,4 +300,7 @@ func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, te
 	}
 	b.router.Add(versions.Routes()...)
 	b.router.Add(handlers.Routes()...)
+	if b.quorum == nil {
+		b.router.Add(handlers.UnregisterRoute())
+	}
 }

@@ -6,8 +6,7 @@ import (
 	"gregor/broker/internal/quorum/roster"
 )
 
-// serveQuorumAdmin adds the requests that describe and change the built-in quorum, and its health check. It must
-// follow serveDiscovery, whose route for UnregisterBroker it replaces.
+// serveQuorumAdmin adds the requests that describe and change the built-in quorum, and its health check.
 func (b *Broker) serveQuorumAdmin() {
 	if b.quorum == nil {
 		return

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -55,9 +56,13 @@ func NewRouter(quotas *quota.Manager) *Router {
 // SetAuthorizer sets the authorizer. It must not be called once requests are being served.
 func (r *Router) SetAuthorizer(authorizer Authorizer) { r.authorizer = authorizer }
 
-// Add adds routes. It must not be called once requests are being served.
+// Add adds routes. It must not be called once requests are being served. It panics if a key already has a route,
+// because the order of the calls would then decide which handler serves it.
 func (r *Router) Add(routes ...Route) {
 	for _, route := range routes {
+		if r.route(route.Key.Int16()).Handle != nil {
+			panic(fmt.Sprintf("api: key %d (%s) already has a route; add only one of them", route.Key, route.Key.Name()))
+		}
 		if route.Key > kmsg.MaxKey {
 			r.private = append(r.private, route)
 			continue

@@ -2,7 +2,9 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,5 +76,24 @@ func TestDispatchDoesNotAllocate(t *testing.T) {
 	r, req := routerTo(nil, new(Request)), &wire.Request{Key: kmsg.Fetch.Int16()}
 	if n := testing.AllocsPerRun(100, func() { r.Handle(t.Context(), req) }); n != 0 {
 		t.Errorf("%v allocations per request", n)
+	}
+}
+
+func TestSecondRouteForAKeyPanics(t *testing.T) {
+	silent := func(context.Context, Request) wire.Reply { return wire.Reply{Silent: true} }
+	for name, key := range map[string]kmsg.Key{"Kafka": kmsg.Metadata, "private": kmsg.MaxKey + 1} {
+		t.Run(name, func(t *testing.T) {
+			r := NewRouter(nil)
+			r.Add(Route{Key: key, MaxVersion: 1, Handle: silent})
+			defer func() {
+				if got, want := fmt.Sprint(recover()), fmt.Sprintf("key %d ", key); !strings.Contains(got, want) {
+					t.Errorf("panic = %s, want one that names %q", got, want)
+				}
+				if _, version, _ := r.Supports(key.Int16()); version != 1 {
+					t.Errorf("the first route was replaced by one with version %d", version)
+				}
+			}()
+			r.Add(Route{Key: key, MaxVersion: 2, Handle: silent})
+		})
 	}
 }

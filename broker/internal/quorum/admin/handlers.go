@@ -28,7 +28,7 @@ type Handlers struct {
 	Now      func() time.Time
 }
 
-// Routes returns the routes. That of UnregisterBroker replaces the one of package discovery, so add them after it.
+// Routes returns the APIs that h serves.
 func (h *Handlers) Routes() []api.Route {
 	return []api.Route{
 		{Key: kmsg.DescribeQuorum, MaxVersion: 2, Handle: api.Respond(h.handleDescribeQuorum)},

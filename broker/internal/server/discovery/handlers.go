@@ -25,12 +25,11 @@ type Handlers struct {
 	AutoCreate func(ctx context.Context, req api.Request, name string, clientAllows bool) error
 }
 
-// Routes returns the APIs that h serves.
+// Routes returns the APIs that h serves on every broker.
 func (h *Handlers) Routes() []api.Route {
 	return []api.Route{
 		{Key: kmsg.Metadata, MaxVersion: 13, Handle: api.Respond(h.handleMetadata)},
 		{Key: kmsg.DescribeCluster, MaxVersion: 2, Handle: api.Respond(h.handleDescribeCluster)},
-		{Key: kmsg.UnregisterBroker, MaxVersion: 0, Handle: api.Respond(h.handleUnregisterBroker)},
 		{Key: kmsg.DescribeTopicPartitions, MaxVersion: 0, Handle: api.Respond(h.handleDescribeTopicPartitions)},
 	}
 }

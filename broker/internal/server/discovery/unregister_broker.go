@@ -11,6 +11,11 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 )
 
+// UnregisterRoute returns the route of UnregisterBroker for a broker without the built-in quorum, which has its own.
+func (h *Handlers) UnregisterRoute() api.Route {
+	return api.Route{Key: kmsg.UnregisterBroker, MaxVersion: 0, Handle: api.Respond(h.handleUnregisterBroker)}
+}
+
 // handleUnregisterBroker always fails (KIP-631). As in Kafka with ZooKeeper, a broker is registered exactly as long as
 // it runs, so there is never a registration to remove.
 func (h *Handlers) handleUnregisterBroker(
