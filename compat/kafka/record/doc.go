@@ -1,2 +1,3 @@
-// Package record refreshes what tests of the broker compare with: the answers of real Apache Kafka, in broker/testdata. `make record` runs it.
+// Package record refreshes the responses of Apache Kafka that the tests in broker/internal/testkit/conformance
+// compare with. `make record` runs it.
 package record

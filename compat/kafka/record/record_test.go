@@ -11,6 +11,8 @@ import (
 	"gregor/compat/peer"
 )
 
+const conformance = "./broker/internal/testkit/conformance"
+
 var recordNow = flag.Bool("recording", false, "start Apache Kafka of each version and write its answers down")
 
 // recordings are the tests that write answers down, each with the versions that it asks and the settings that they need.
@@ -30,7 +32,7 @@ func recordings() []recording {
 	}
 }
 
-// groupScripts returns the settings for broker/testdata/consumergroups and sharegroups.
+// groupScripts returns the settings for the scripts of consumer groups and share groups.
 func groupScripts() []string {
 	return []string{
 		"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1",
@@ -43,7 +45,7 @@ func groupScripts() []string {
 	}
 }
 
-// secured returns the settings for the users of broker/testdata/access. The peer's listener keeps its name and gets
+// secured returns the settings for the users of the access script. The peer's listener keeps its name and gets
 // SASL.
 func secured(authorizer string) []string {
 	return []string{
@@ -59,14 +61,14 @@ func secured(authorizer string) []string {
 	}
 }
 
-// recording is one test of package broker.
+// recording is one test of package conformance.
 type recording struct {
 	test     string
 	versions []string
 	settings []string
 }
 
-// TestRecord runs the broker's TestRecord… tests, each against an Apache Kafka of its own of each version.
+// TestRecord runs the TestRecord… tests of package conformance, each against an Apache Kafka of its own of each version.
 func TestRecord(t *testing.T) {
 	if !*recordNow {
 		t.Skip("writes into the tree: run by `make record`")
@@ -84,7 +86,7 @@ func (r *recording) run(t *testing.T, version string) {
 		start = peer.Start
 	}
 	kafka := start(t, version, filepath.Join(t.TempDir(), "kafka"), r.settings...)
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-run=^"+r.test+"$", "-v", "./broker", "-record="+kafka.Addr(), "-record-to=kafka-"+version+".txt")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-run=^"+r.test+"$", "-v", conformance, "-record="+kafka.Addr(), "-record-to=kafka-"+version+".txt")
 	cmd.Dir = filepath.Dir(harness.CompatDir(t))
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	if err := cmd.Run(); err != nil {

@@ -1,4 +1,4 @@
-package broker_test
+package conformance_test
 
 import (
 	"path/filepath"

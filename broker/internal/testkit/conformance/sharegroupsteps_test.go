@@ -1,4 +1,4 @@
-package broker_test
+package conformance_test
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
