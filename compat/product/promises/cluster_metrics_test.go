@@ -60,7 +60,11 @@ func TestClusterMetrics(t *testing.T) {
 }
 
 func metricsInSource(t *testing.T) names {
-	files, err := filepath.Glob(filepath.Join(sourceDir(), "broker/internal/monitoring/*.go"))
+	dir := "broker/internal/observe/monitoring"
+	if *baseline != "" {
+		dir = "broker/internal/monitoring" // where the releases have it
+	}
+	files, err := filepath.Glob(filepath.Join(sourceDir(), dir, "*.go"))
 	check(t, err)
 	literal := regexp.MustCompile(`"(gregor_\w+[^_\W])"`)
 	metrics := names{}
