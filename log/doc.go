@@ -13,16 +13,6 @@
 // has no limit until Lead or Follow is called, or it is opened as replicated. A leader sets the limit with
 // LimitHighWatermark and asks Committed about its writes. After Follow, only the Follower that it returns can write.
 //
-// Locks. Log.mu serialises writers (append, roll, truncate) and is held over pwrite. Only rare steps sync under it:
-// truncation, the end of a move, and the trim before a roll or Close. Log.files serialises whoever deletes,
-// replaces or renames files of segments, and is held over that I/O, which appends and syncs do not wait for.
-// Readers take none of these locks: they work on an immutable snapshot of the segment list and on
-// atomic offsets, and wait for the writer only when a read failed that a truncation may have crossed. Order: Log.proving (held
-// while a transaction index is compared with the log) > Log.files > (exclude) > Log.mu > flush > waiters.mu and
-// HandleCache.mu; segment.loadMu is held over reads and takes only flush and HandleCache.mu. No Waiter and no
-// Committer.Dirty is called under any.
-// Besides the locks, a sync, a truncation and a close exclude each other (exclude, ready): whoever waits for that holds no lock.
-//
 // Open files. Logs that share a HandleCache with limits close each other's active segments once those are synced
 // (writers.go). The evicting goroutine only tries Log.mu, and waits for syncs with no lock of a log held.
 //
@@ -33,5 +23,37 @@
 // there are gaps between batches and at the ends of segments. Purged tells a replica whether it has missed a tombstone
 // or a marker, and a Rebuild replaces its log if so. purges.mu is a leaf.
 //
-// Goroutines: none. The committer (package commit) calls BeginSync and EndSync on its own goroutines.
+// # Files
+//
+// All files share the private state of [Log]. Start with api.go, options.go, log.go and segment.go.
+//
+//	append     append, appendset, marker, roll, padding, producers, backfill, clock
+//	sync       sync, writeback, mark, watch, life, handles, writers, reclaim
+//	read       read, entries, headers, scan, sparse, lastseek, load, timestamp, offsetsbefore, segmentid
+//	           aborted, txnindex
+//	replicate  role, follower, followerappend, highwatermark, epochs, truncate*, rebuild*
+//	recover    recover*, inventory, replay, survey, damage
+//	retain     retention, verdict, forecast, discard
+//	compact    clean*
+//	move       move, movepace
+//
+// # Locks
+//
+// Outermost first. No Waiter and no Committer.Dirty is called under any of them.
+//
+//   - Log.proving, held while a transaction index is compared with the log
+//   - Log.files, held while files of segments are deleted, replaced or renamed; appends and syncs do not wait for it
+//   - exclude, by which a sync, a truncation and a close exclude each other; whoever waits for it holds no lock
+//   - Log.mu, held over an append, a roll or a truncation, including the pwrite
+//   - flush
+//   - waiters.mu and HandleCache.mu
+//
+// Only rare steps sync under Log.mu: truncation, the end of a move, and the trim before a roll or Close. Readers take
+// none of these locks. They work on an immutable snapshot of the segment list and on atomic offsets, and wait for the
+// writer only when a read failed that a truncation may have crossed. segment.loadMu is held over reads, and only flush
+// and HandleCache.mu are taken under it.
+//
+// # Goroutines
+//
+// None. The committer (package commit) calls BeginSync and EndSync on its own goroutines.
 package log
