@@ -1,5 +1,21 @@
-// Package coordinator is the runtime that the group and transaction coordinators share. It keeps state machines in the
-// partitions of an internal topic, and answers FindCoordinator.
+// Package coordinator is the runtime that the group, transaction and share coordinators have in common. It keeps state
+// machines in the partitions of an internal topic, and answers FindCoordinator. See docs/design/coordinators.md.
+//
+// Read the runtime first, and then the coordinators in this area:
+//
+//	txncoord                  transactions, their markers and producer ids; the state machine is broker/txn
+//	groupcoord                membership, committed offsets and administration of all kinds of group
+//	groupcoord/consumergroup  the state machine of a consumer group; that of a classic group is broker/group
+//	groupcoord/sharegroup     the state machine of a share group's members
+//	groupcoord/assignor       sets of partitions, and the uniform, range and simple assignors
+//	groupcoord/grouprecord    the records of consumer and share groups in __consumer_offsets
+//	groupcoord/groupconfig    the settings of each group, and whether its kind is enabled
+//	groupcoord/grouphistory   recent rebalances and commits, for explanations; rebalancetest checks them in tests
+//	groupcoord/lag            consumer lag in records and seconds
+//	sharecoord                stores the state of share partitions, and is the client for it
+//	sharecoord/sharestate     the stored form of that state, and its state machine
+//
+// # Runtime
 //
 // A key, such as a group id, hashes to a partition of the topic. The [Runtime] has a [Shard] for each partition that
 // this broker leads, and the shard has a [Slot] for each key, which holds a [Machine] behind a lock of its own.

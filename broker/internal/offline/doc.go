@@ -1,6 +1,11 @@
 // Package offline reads, changes and moves the metadata of a stopped broker. It is the logic of gregor meta, of
 // gregor user without a running broker, and of the commands that hand directories over to Apache Kafka.
 //
+// Read it first, and then the other packages of this area, which also work before a broker serves:
+//
+//	bootstrap      opens the metadata and the log directories for a start, and adopts Kafka's data
+//	securitycheck  runs the security checks of a start without starting, and describes the result
+//
 // A broker with a quorum directory is a node of a cluster. Only a recovery changes its copy of the tree.
 // Package export decides when a move from the quorum to ZooKeeper is complete.
 //

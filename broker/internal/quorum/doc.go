@@ -1,5 +1,5 @@
 // Package quorum runs a broker's node of the built-in quorum, which keeps the metadata of a cluster without ZooKeeper.
-// It puts the packages below it together:
+// See docs/design/quorum.md. It connects the packages of this area, which are best read in this order:
 //
 //	rpc        identities and messages
 //	state      the metadata tree and its sessions, as a state machine
@@ -11,7 +11,7 @@
 //	roster     adding, promoting, replacing and removing members
 //
 // Beside them, admin serves Kafka's requests about the quorum, recovery restarts a cluster that has lost its majority,
-// and export moves the metadata to ZooKeeper.
+// and export moves the metadata to ZooKeeper. For tests, quorumtest runs nodes on a simulated network.
 //
 // The quorum needs the inter-broker listener, and the broker needs the quorum, so a [Node] starts before the rest of
 // the broker and stops after it. Clients are kept out in between.

@@ -1,0 +1,13 @@
+// Package controlplane is the area that decides which topics exist and which broker leads each partition. It sees only
+// a metadata tree, so the same code runs on one broker, on the built-in quorum and on ZooKeeper. See
+// docs/design/cluster.md.
+//
+// Read it in this order:
+//
+//	topics            creates, grows, configures and deletes topics
+//	membership        registers the broker, renews its session, stands for election and does the controlled shutdown
+//	activecontroller  elects leaders and tells the other brokers, while this broker is the controller
+//	controlapi        receives those decisions: LeaderAndIsr, StopReplica and UpdateMetadata
+//	clustertime       the time by which data is stamped and expires, from the clocks of all brokers
+//	zookeeper         opens a session with ZooKeeper, with TLS and a login
+package controlplane

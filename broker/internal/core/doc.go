@@ -1,0 +1,27 @@
+// Package core is the lowest area of the broker: what request handlers share, and their access to other brokers and to
+// the metadata tree. A package belongs here only if two other areas or a public package need it.
+//
+// Read these first, because every handler uses them:
+//
+//	api       a request with its sender and rights, and the router that finds its handler
+//	kafkaerr  Kafka's error codes and messages for Go errors
+//	cluster   the live brokers, and requests to them
+//	relay     requests and questions that run on any broker with the rights of one user
+//
+// These work with the metadata tree:
+//
+//	metatree    the tree that brokers share, with its session and its changes as a queue of events
+//	configsync  keeps memory equal to the stored configuration
+//	groupnode   the stored form of a group's settings
+//	topiclock   orders the changes of each topic
+//
+// The rest are small, and independent of each other:
+//
+//	health    the problems that only a broker itself can see
+//	throttle  rates for quotas, and the limit for replicas that catch up
+//	loglimit  a limit on repeated log lines
+//	schedule  the cron lines of retention schedules
+//	textfile  text with byte order marks, in UTF-16 and with any line endings
+//	prose     numbers and names in sentences and in shell commands
+//	testhook  lets tests reach the parts of a running broker
+package core

@@ -1,0 +1,29 @@
+// Package observe is the area that shows people and programs what the broker is doing. No other area depends on it. See
+// docs/design/console.md.
+//
+// Start with monitoring, which serves metrics and health checks over HTTP. Then read the views. Each answers questions
+// about one subject for the whole cluster, with the rights of one user, and knows nothing of HTTP:
+//
+//	inspect               connects the views to the broker
+//	inspect/brokerview    brokers and their disks
+//	inspect/topicview     topics and partitions
+//	inspect/recordview    reading, searching and producing records
+//	inspect/groupview     groups and their offsets
+//	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
+//	inspect/txnview       transactions
+//	inspect/clientview    connected clients
+//	inspect/history       the recent past, for charts
+//	inspect/listing       sorting and paging of lists
+//
+// The console gets its data only from the views and from package relay:
+//
+//	console          the HTTP listener, with its guards and limits
+//	console/login    passwords and sessions
+//	console/web      what handlers share
+//	console/ui       what pages share
+//	console/openapi  the description of the HTTP API
+//	headerlimit      bounds the memory of HTTP headers, also on the metrics listener
+//
+// The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb and
+// clientweb.
+package observe

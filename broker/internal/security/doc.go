@@ -1,0 +1,27 @@
+// Package security is the area that decides who a client is and what it may do. See docs/design/security.md.
+//
+// Read it in the order in which a connection meets it. First comes TLS:
+//
+//	tlsconfig           TLS configurations from the ssl.* settings, and renewed files
+//	tlsconfig/certname  user names from certificates
+//	keystore            PEM, PKCS #12 and JKS stores
+//
+// Then the login:
+//
+//	authn          the login of each connection, with re-authentication and expiry
+//	sasl           the steps of each mechanism, and the mechanisms of each listener
+//	sasl/jaas      JAAS lines and files
+//	sasl/scram     SCRAM credentials, and the cache of all users
+//	sasl/oauth     bearer tokens, checked against the keys of an identity provider
+//	sasl/tokens    delegation tokens in the metadata tree
+//	credentialapi  the requests that change SCRAM credentials and delegation tokens
+//
+// Then each request:
+//
+//	acl             ACLs, filters and the decision with its reason, without I/O
+//	acl/aclstore    ACLs and their notifications in the metadata tree
+//	acl/authorizer  keeps the stored ACLs in force, and serves the ACL requests
+//	audit           the log of logins, denials and changes of access
+//
+// Beside these, passwordencoder encrypts the secrets that are set at run time.
+package security

@@ -1,0 +1,16 @@
+// Package server is the area that presents one broker to its clients: where it listens, what it says about itself and
+// how it is configured. See docs/design/requests.md.
+//
+// Start with what a client meets first:
+//
+//	listeners  binds the listeners, and chooses the addresses to advertise
+//	discovery  ApiVersions, Metadata and the other requests by which clients find their way
+//
+// Then read what can change while the broker runs:
+//
+//	dynconfig      the broker's static and dynamic settings in effect
+//	configapi      the requests that describe and alter configurations
+//	quotaapi       the requests that describe and alter client quotas
+//	features       finalized feature levels
+//	clientmetrics  subscriptions, and the metrics that clients push
+package server

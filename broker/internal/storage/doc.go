@@ -1,0 +1,21 @@
+// Package storage is the area that looks after the logs of a broker and the disks that hold them. The logs themselves
+// are in package gregor/log. See docs/design/storage.md.
+//
+// Start with the work that goes on while the broker runs:
+//
+//	maintenance  timed syncs, retention and compaction
+//	diskspace    stops producers before a disk is full, and deletes to make room
+//	logdirapi    the requests that describe log directories and move partitions between them
+//
+// These read logs, and write files of their own:
+//
+//	committed         reads a local log as a consumer would see it
+//	keyindex          the index for lookup by key
+//	archive           the format of archived segments
+//	archive/archiver  copies expired segments to the archive, and tells retention what it must keep
+//
+// These look at the directories before a start:
+//
+//	metadatadir  finds the embedded metadata, and rejects it if it is outdated or was moved
+//	handover     tells whether gregor or Apache Kafka last ran on them
+package storage

@@ -1,0 +1,12 @@
+// Package testkit is the area that supports tests. Only tests may import it.
+//
+// Read it in this order:
+//
+//	kafkatest    a raw client that sends any request at any version
+//	brokertest   runs a whole broker, also on a simulated ZooKeeper or as a cluster
+//	webtest      runs a broker with its console, and is a client for it
+//	certtest     makes certificate authorities and certificates
+//	conformance  compares the broker's responses with those recorded from Apache Kafka
+//
+// Support for the tests of a single area stays there, as quorum/quorumtest does.
+package testkit

@@ -1,0 +1,20 @@
+// Package client is what the commands use to talk to a cluster.
+//
+// Every command starts with these:
+//
+//	connect               the connection flags, and the reason why a connection failed
+//	connect/clientconfig  the client.properties of Kafka's Java tools
+//	admin                 timeouts, --dry-run and confirmation
+//
+// These read from the cluster:
+//
+//	inventory  lists topics
+//	position   resolves positions such as 10m to offsets
+//	question   the private request for what only gregor can answer
+//
+// Replicas are moved in three steps:
+//
+//	topology   reads the cluster
+//	placement  plans the moves, without I/O
+//	reassign   carries them out
+package client

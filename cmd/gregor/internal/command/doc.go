@@ -1,0 +1,15 @@
+// Package command has one package for each command that works on a running cluster or on its files.
+//
+// Read topic first: it is a typical administrative command. These follow its pattern: group, txn, acl, user, configs,
+// partitions, health and stats. The others are:
+//
+//	cluster   gregor cluster and gregor replicas
+//	produce   writes records
+//	consume   reads records
+//	perf      measures both
+//	explain   asks the broker why something is as it is
+//	find      looks up records by key
+//	logfiles  gregor log, which reads segment files
+//	archives  gregor archive, which reads archived segments
+//	security  sets up a secured broker; security/pki is its certificate authority
+package command

@@ -1,0 +1,5 @@
+// Package serve is what gregor serve needs around the broker. Its packages are independent of each other:
+//
+//	kafkaenv      the defaults that Kafka's container images derive from their environment
+//	reloadsocket  carries gregor reload to the running broker
+package serve
