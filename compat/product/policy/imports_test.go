@@ -1,51 +1,80 @@
 package policy
 
 import (
-	"io/fs"
-	"maps"
 	"path"
 	"slices"
 	"strings"
-	"testing"
 )
 
-// mayImport says which of the module's packages a package may import.
-//
-// Each package below broker/internal and cmd/gregor/internal needs its own row, in which an entry names exactly one
-// package. Any other package without a row takes that of its top-level folder, and there an entry includes the
-// packages below it. "broker/" stands for the packages below broker, without broker itself.
+// mayImport lists the parts of this module that each folder may import, before the layers narrow that down. The
+// longest key that holds a package applies. "broker/" stands for the packages below broker, without broker itself.
 func mayImport() map[string][]string {
-	rows := map[string][]string{
-		"wire":   {"wire", "internal/budget"},
-		"log":    {"log"},
-		"compat": {"compat"},
-		// What several of the other folders need, and no program outside may use.
+	return map[string][]string{
 		"internal": {},
-		// Plays the controller of a real Kafka with the parts that a controller uses, which have no binary of their
-		// own.
-		"compat/kafka/zookeeper": {"compat", "broker/peers", "broker/meta"},
-		// The broker uses syncfs only on an idle machine, so the test of a power cut calls it directly.
-		"compat/faults/disk": {"compat", "log/vfs"},
-		// No command shows the stored SCRAM keys, which must survive an upgrade.
-		"compat/product/promises": {"compat", "broker/meta"},
+		"wire":     {"wire", "internal/budget"},
+		"log":      {"log"},
+
+		"broker":                 {"broker", "wire", "log"},
+		brokerAreas:              {"broker/", "wire", "log", "internal"},
+		brokerAreas + "/testkit": {"broker", "wire", "log"},
+		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
+		"broker/":      {"broker/"},
+		"broker/kraft": {"broker/", "log/batch", "log/vfs"},
+		"broker/adopt": {"broker/", "log"},
+
+		"cmd":        {"broker", commandAreas},
+		commandAreas: {"broker", "log", "internal", commandAreas},
+
+		// These tests see the broker from outside. The exceptions are for what no command does or shows.
+		"compat":                  {"compat"},
+		"compat/kafka/zookeeper":  {"compat", "broker/peers", "broker/meta"}, // acts as the controller of a real Kafka
+		"compat/faults/disk":      {"compat", "log/vfs"},                     // calls syncfs before a power cut
+		"compat/product/promises": {"compat", "broker/meta"},                 // reads stored SCRAM keys
 	}
-	maps.Copy(rows, brokerImports())
-	maps.Copy(rows, commandImports())
-	return rows
 }
 
-// mustNotImport names packages from outside the module that a package keeps away from. Tests may import them.
-func mustNotImport() map[string][]string {
-	rows := map[string][]string{
-		"log":  {"net", "net/http", "github.com/twmb/franz-go/pkg/kmsg"},
-		"wire": {"go.etcd.io/bbolt"},
-	}
-	maps.Copy(rows, brokerForbiddenImports())
-	return rows
+// socketUsers are the packages below broker that may import net, because they open connections or handle addresses.
+// Those below httpUsers may too.
+func socketUsers() []string {
+	return append(
+		below(brokerAreas, "core/relay", "security/audit", "security/tlsconfig", "replication/liveness",
+			"server/listeners", "server/clientmetrics", "coordinator/groupcoord", "coordinator/txncoord",
+			"records/conversion", "quorum", "quorum/admin", "quorum/formation", "quorum/link", "offline/securitycheck",
+			"observe/inspect/brokerview"),
+		"broker/meta/zk", "broker/peers")
 }
 
-func needsOwnRow(dir string) bool {
-	return within(dir, "broker/internal") || within(dir, "cmd/gregor/internal")
+// httpUsers are the folders below broker that may import net/http. The views in observe/inspect are not among them.
+func httpUsers() []string {
+	return below(brokerAreas,
+		"security/sasl/oauth", "observe/monitoring", "observe/console", "observe/headerlimit", "testkit")
+}
+
+// stateMachines hold rules and do no I/O, so that tests can drive them with a script and a fake clock.
+func stateMachines() []string {
+	return slices.Concat(
+		[]string{"broker/group", "broker/txn", "broker/fetchsession", commandAreas + "/client/placement"},
+		below(brokerAreas, "security/acl", "replication/isr", "replication/election", "quorum/state",
+			"coordinator/sharecoord/sharestate", "records/sharefetch/sharepartition", "records/delivery/timetable"),
+		below(brokerAreas+"/coordinator/groupcoord", "assignor", "consumergroup", "sharegroup", "grouprecord", "grouphistory"),
+	)
+}
+
+// pagesMayImport keeps the console from the broker's state, except through inspect and relay, which check the rights
+// of the user.
+func pagesMayImport() []string {
+	return append(
+		below(brokerAreas, "observe/inspect", "core/relay", "observe/console", "observe/headerlimit",
+			"core/api", "core/kafkaerr", "core/loglimit", "core/prose", "storage/committed",
+			"security/audit", "security/sasl/scram", "security/tlsconfig"),
+		"broker/config", "internal", "log/batch")
+}
+
+func below(parent string, names ...string) []string {
+	for i, name := range names {
+		names[i] = parent + "/" + name
+	}
+	return names
 }
 
 // within reports whether pkg is folder or lies below it. A trailing slash excludes the folder itself.
@@ -57,73 +86,78 @@ func withinAny(pkg string, folders ...string) bool {
 	return slices.ContainsFunc(folders, func(folder string) bool { return within(pkg, folder) })
 }
 
-// rowKey returns the key of the row that applies to the package in dir.
-func rowKey(table map[string][]string, dir string) string {
-	if _, ok := table[dir]; ok {
-		return dir
-	}
-	top, _, below := strings.Cut(dir, "/")
-	if _, ok := table[top+"/"]; ok && below {
-		return top + "/"
-	}
-	return top
+func isTestSupport(pkg string) bool {
+	return within(pkg, brokerAreas+"/testkit") || strings.HasSuffix(pkg, "test")
 }
 
-// testMayImport reports whether a test in dir may import pkg although its row does not name it. The tests of wire and
-// log stay independent of the broker, and those in compat see it only from outside.
-func testMayImport(dir, pkg string) bool {
-	if within(dir, "broker") && withinAny(pkg, brokerImports()["broker"]...) {
-		return true
+func (l layers) checkImports(f *source) []violation {
+	dir := path.Dir(f.name)
+	rows, key := mayImport(), ""
+	for folder := range rows {
+		if within(dir, folder) && len(folder) > len(key) {
+			key = folder
+		}
 	}
-	return withinAny(dir, "broker", "cmd") && (pkg == dir || pkg == "broker" || strings.HasSuffix(pkg, "test"))
-}
-
-func checkArrows(f *source) []violation {
-	dir, rows := path.Dir(f.name), mayImport()
-	key := rowKey(rows, dir)
-	allowed, known := rows[key]
-	if !known || needsOwnRow(dir) && key != dir {
-		return []violation{{1, dir + " needs a row in compat/product/policy/imports*_test.go", "import " + f.name}}
+	if _, known := l[areaOf(dir)]; key == "" || areaOf(dir) != "" && !known {
+		return []violation{{1, dir + " is in no area that " + designPage + " lists", "import " + f.name}}
 	}
-	forbidden := mustNotImport()[rowKey(mustNotImport(), dir)]
 	var found []violation
 	for _, imp := range f.syntax.Imports {
-		target := importPath(imp)
-		var ok bool
+		target, reason := importPath(imp), ""
 		switch pkg, ours := strings.CutPrefix(target, "gregor/"); {
-		case !ours:
-			ok = f.test || !slices.Contains(forbidden, target)
-		case f.test && testMayImport(dir, pkg):
-			ok = true
-		case needsOwnRow(dir):
-			ok = slices.Contains(allowed, pkg)
-		default:
-			ok = withinAny(pkg, allowed...)
+		case !ours && !f.test:
+			reason = objectionToLibrary(dir, target)
+		case !ours, f.test && testMayImport(dir, pkg):
+		case !withinAny(pkg, rows[key]...):
+			reason = "it is not in the row of " + key + " in mayImport"
+		case !f.test:
+			reason = l.objection(dir, pkg)
 		}
-		if !ok {
-			found = append(found, violation{f.line(imp), "must not import " + target, "import " + f.name + ":" + target})
+		if reason != "" {
+			text := "must not import " + target + ": " + reason
+			found = append(found, violation{f.line(imp), text, "import " + f.name + ":" + target})
 		}
 	}
 	return found
 }
 
-func TestTopLevelFolders(t *testing.T) {
-	allowed := []string{"broker", "cmd", "compat", "docs", "internal", "log", "testdata", "wire"}
-	gitignore, err := fs.ReadFile(repository(), ".gitignore")
-	if err != nil {
-		t.Fatal(err)
+// testMayImport lifts the rules for the tests of the broker and the commands. Those of wire and log stay independent
+// of the broker, and those in compat see it only from outside.
+func testMayImport(dir, pkg string) bool {
+	return withinAny(dir, "broker", "cmd") && !within(pkg, "compat")
+}
+
+// objection returns why the package in dir must not import pkg of this module, or "" if it may.
+func (l layers) objection(dir, pkg string) string {
+	switch {
+	case isTestSupport(pkg) && !isTestSupport(dir):
+		return "it is only for tests"
+	case !l.allow(dir, pkg):
+		return "its area is not in the row of " + path.Base(areaOf(dir)) + " in " + designPage
+	case slices.Contains(stateMachines(), dir) && (pkg == "log" || withinAny(pkg, "wire", "log/logdir", "log/vfs")):
+		return "a state machine does no I/O"
+	case within(dir, brokerAreas+"/observe/console") && !withinAny(pkg, pagesMayImport()...):
+		return "pages get their data through inspect and relay"
 	}
-	entries, err := fs.ReadDir(repository(), ".")
-	if err != nil {
-		t.Fatal(err)
+	return ""
+}
+
+// objectionToLibrary is objection for packages from outside this module.
+func objectionToLibrary(dir, library string) string {
+	inBroker, mayUseHTTP := within(dir, "broker/"), withinAny(dir, httpUsers()...)
+	switch {
+	case within(dir, "log") && slices.Contains([]string{"net", "net/http", "github.com/twmb/franz-go/pkg/kmsg"}, library):
+		return "the log knows nothing of sockets and requests"
+	case within(dir, "wire") && library == "go.etcd.io/bbolt":
+		return "wire stores nothing"
+	case slices.Contains(stateMachines(), dir) && slices.Contains([]string{"net", "os", "io/fs"}, library):
+		return "a state machine does no I/O"
+	case inBroker && library == "os/exec":
+		return "the broker starts no programs"
+	case inBroker && library == "net/http" && !mayUseHTTP:
+		return "the package is not in httpUsers"
+	case inBroker && library == "net" && !mayUseHTTP && !slices.Contains(socketUsers(), dir):
+		return "the package is not in socketUsers"
 	}
-	for _, entry := range entries {
-		name := entry.Name()
-		ignored := name[0] == '.' || slices.ContainsFunc(strings.Fields(string(gitignore)), func(pattern string) bool {
-			return strings.Trim(pattern, "/") == name
-		})
-		if entry.IsDir() && !ignored && !slices.Contains(allowed, name) {
-			t.Errorf("%s is a new top-level folder\n\tfix: move it below one of %v", name, allowed)
-		}
-	}
+	return ""
 }

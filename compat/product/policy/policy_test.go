@@ -5,6 +5,7 @@ package policy
 import (
 	"go/ast"
 	"go/token"
+	"go/types"
 	"path"
 	"regexp"
 	"slices"
@@ -37,7 +38,7 @@ func exceptions() map[string]string {
 		"import broker/config/http.go:net":            "puts host and port together; opens nothing",
 		"import broker/config/cluster.go:net":         "takes host and port apart; opens nothing",
 		"import broker/config/cluster_address.go:net": "puts host and port together; opens nothing",
-		"import broker/internal/api/host.go:net":      "converts the address of a client; opens nothing",
+		"import broker/internal/core/api/host.go:net": "converts the address of a client; opens nothing",
 		"import broker/meta/brokernode.go:net":        "puts host and port together; opens nothing",
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
@@ -61,7 +62,7 @@ func TestPolicy(t *testing.T) {
 		check func(*source) []violation
 		fix   string
 	}{
-		{"imports", checkArrows, "move the code to a package that may import it, or change the package's row"},
+		{"imports", readLayers(t).checkImports, "move the code to a package that may import it, or pass it a function"},
 		{"banned imports", checkBanned, "use what is named"},
 		{"file size", checkFileSize, "split the file by what its parts are about, or name it in exceptions (over 700 lines: no exception)"},
 		{"functions", checkFunctions, "take steps out into functions with names of their own, or parameters into a struct"},
@@ -261,7 +262,25 @@ func checkSleep(f *source) []violation {
 	if !f.test || strings.HasPrefix(f.name, "compat/") || fakeClock {
 		return nil
 	}
-	return f.calls("sleep", "sleeps", func(name string, _ *ast.CallExpr) bool { return name == "time.Sleep" })
+	found := f.calls("sleep", "sleeps", func(name string, _ *ast.CallExpr) bool { return name == "time.Sleep" })
+	// In a select, time.After is a deadline. As a statement of a block, it is a sleep.
+	for node := range ast.Preorder(f.syntax) {
+		var statements []ast.Stmt
+		switch node := node.(type) {
+		case *ast.BlockStmt:
+			statements = node.List
+		case *ast.CaseClause:
+			statements = node.Body
+		case *ast.CommClause:
+			statements = node.Body
+		}
+		for _, s := range statements {
+			if s, ok := s.(*ast.ExprStmt); ok && strings.HasPrefix(types.ExprString(s.X), "<-time.After(") {
+				found = append(found, violation{f.line(s), "sleeps: <-time.After", "sleep " + f.name})
+			}
+		}
+	}
+	return found
 }
 
 func checkSkips(f *source) []violation {

@@ -14,6 +14,11 @@ func TestRulesFind(t *testing.T) {
 	deep := "package p\nfunc f(a bool) {\nfor {\nif a {\nswitch {\ncase a:\nselect {\ndefault:\nif a {\n}\n}\n}\n}\n}\n}\n"
 	chain := "package p\nfunc f(a bool) {\nif a {\n} else if a {\n} else if a {\n} else if a {\n} else if a {\n} else if a {\n}\n}\n"
 	long := "package p\nfunc f() {\n" + strings.Repeat("println()\n", funcLimit) + "}\n"
+	const area = brokerAreas + "/"
+	imports := func(packages ...string) string {
+		return `package x; import (_ "gregor/` + area + strings.Join(packages, `"; _ "gregor/`+area) + `")`
+	}
+	checkArrows := readLayers(t).checkImports
 	for _, tc := range []struct {
 		what, file, text string
 		check            func(*source) []violation
@@ -32,13 +37,21 @@ func TestRulesFind(t *testing.T) {
 		{"cmd imports wire", "cmd/gregor/a.go", `package main; import _ "gregor/wire"`, checkArrows, 1},
 		{"broker imports compat", "broker/a.go", `package broker; import _ "gregor/compat/harness"`, checkArrows, 1},
 		{"compat imports broker", "compat/x/a_test.go", `package x; import _ "gregor/broker"`, checkArrows, 1},
-		{"internal package without a row", "broker/internal/x/a.go", `package x`, checkArrows, 1},
-		{"command without a row", "cmd/gregor/internal/x/a.go", `package x`, checkArrows, 1},
-		{"a row is not inherited", "broker/internal/handover/x/a.go", `package x`, checkArrows, 1},
-		{"an entry is one package", "broker/internal/handover/a.go", `package x; import (_ "gregor/log/vfs"; _ "gregor/log/vfs/x")`, checkArrows, 1},
-		{"test support outside a test", "broker/internal/textfile/a.go", `package x; import _ "gregor/broker/xtest"`, checkArrows, 1},
+		{"folder that is no area", "broker/internal/x/a.go", `package x`, checkArrows, 1},
+		{"command outside the areas", "cmd/gregor/internal/x/a.go", `package x`, checkArrows, 1},
+		{"own and lower area", area + "storage/x/a.go", imports("storage/y", "replication/replica", "core/api"), checkArrows, 0},
+		{"higher area", area + "replication/x/a.go", imports("storage/diskspace"), checkArrows, 1},
+		{"lower area outside the row", area + "controlplane/x/a.go", imports("storage/diskspace"), checkArrows, 1},
+		{"public package as core", "broker/config/a.go", imports("core/schedule", "security/acl"), checkArrows, 1},
+		{"adopt as offline", area + "storage/x/a.go", `package x; import _ "gregor/broker/adopt"`, checkArrows, 1},
+		{"area imports broker", area + "observe/x/a.go", `package x; import _ "gregor/broker"`, checkArrows, 1},
+		{"client imports a command", "cmd/gregor/internal/client/x/a.go", `package x; import _ "gregor/cmd/gregor/internal/command/topic"`, checkArrows, 1},
+		{"state machine with I/O", area + "replication/isr/a.go", `package x; import (_ "os"; _ "gregor/log")`, checkArrows, 2},
+		{"page reads replicas", area + "observe/console/x/a.go", imports("replication/replica", "observe/inspect/topicview"), checkArrows, 1},
+		{"view uses HTTP", area + "observe/inspect/x/a.go", `package x; import _ "net/http"`, checkArrows, 1},
+		{"test support outside a test", "broker/a.go", imports("testkit/x", "quorum/quorumtest"), checkArrows, 2},
 		{"test support in a test", "cmd/gregor/a_test.go", `package x; import _ "gregor/wire/xtest"`, checkArrows, 0},
-		{"test below broker", "broker/internal/textfile/a_test.go", `package x; import (_ "gregor/wire"; _ "gregor/broker")`, checkArrows, 0},
+		{"test below broker", "broker/internal/core/textfile/a_test.go", `package x; import (_ "gregor/wire"; _ "gregor/broker")`, checkArrows, 0},
 		{"new folder", "util/a.go", `package util`, checkArrows, 1},
 		{"std log", "broker/a.go", `package broker; import _ "log"`, checkBanned, 1},
 		{"slog", "broker/a.go", `package broker; import _ "log/slog"`, checkBanned, 0},
@@ -55,6 +68,8 @@ func TestRulesFind(t *testing.T) {
 		{"variables", "broker/a.go", "package p\nvar a = 1\nvar b map[string]int\nvar c = []int{1}", checkVariables, 3},
 		{"constant variables", "broker/a.go", "package p\nvar ErrA = errors.New(``)\nvar _ I = t{}\nvar o = sync.OnceValue(f)\n//go:embed x\nvar e string", checkVariables, 0},
 		{"sleep", "broker/a_test.go", "package p\nfunc f() { time.Sleep(1) }", checkSleep, 1},
+		{"sleep on a timer", "broker/a_test.go", "package p\nfunc f() { <-time.After(1) }", checkSleep, 1},
+		{"deadline", "broker/a_test.go", "package p\nfunc f() { select { case <-c: case <-time.After(1): } }", checkSleep, 0},
 		{"sleep on a fake clock", "broker/a_test.go", "package p\nimport _ `testing/synctest`\nfunc f() { time.Sleep(1) }", checkSleep, 0},
 		{"skip", "broker/a_test.go", "package p\nfunc f() { t.Skip(); t.SkipNow() }", checkSkips, 2},
 		{"skip with a reason", "broker/a_test.go", "package p\nfunc f() { t.Skip(`why`) }", checkSkips, 0},
