@@ -69,13 +69,15 @@ func readCode(t *testing.T, name, language string) string {
 	return code
 }
 
-// TestLinks follows the links from the README, and requires that they reach every page of the manual.
+// TestLinks follows the links from the README, and requires that the index lists every page of the manual.
 func TestLinks(t *testing.T) {
+	const index = "README.md"
 	pages := map[string]page{}
 	visit(t, pages, "README.md")
-	check(t, fs.WalkDir(os.DirFS(root), "docs", func(name string, _ fs.DirEntry, err error) error {
-		if _, reached := pages[name]; !reached && strings.HasSuffix(name, ".md") {
-			t.Errorf("no link leads to %s; add it to the index, docs/README.md", name)
+	listed := pages[path.Join("docs", index)].links
+	check(t, fs.WalkDir(os.DirFS(filepath.Join(root, "docs")), ".", func(name string, _ fs.DirEntry, err error) error {
+		if strings.HasSuffix(name, ".md") && name != index && !slices.Contains(listed, name) {
+			t.Errorf("docs/%s does not list %s; add it to the table of its part", index, name)
 		}
 		return err
 	}))
