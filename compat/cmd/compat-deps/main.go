@@ -51,7 +51,7 @@ func install(ctx context.Context) error {
 		return err
 	}
 	fmt.Println("confluent-kafka:", confluent)
-	program, err := deps.ConfluentGo(ctx, filepath.Join("admin", "confluent"))
+	program, err := deps.ConfluentGo(ctx, filepath.Join("clients", "admin", "confluent"))
 	if err != nil {
 		return err
 	}
