@@ -13,32 +13,25 @@ compat-check: ## Run staticcheck on the modules below compat
 		printf %s "$$findings" | sed "s|^|$$module/|" | { grep -vx -f compat/staticcheck.ignore && exit 1; [ $$? = 1 ]; }; \
 	done
 
-# Other projects' test suites and Kafka's checkers take minutes each, so compat-long runs them.
-COMPAT_LONG = kafka/compact kafka/dump clients/suites
+# go test starts packages in the order given. The slowest come first, so that none runs alone at the end.
+COMPAT_FIRST = ./faults/replication ./kafka/zookeeper ./clients/groups ./clients/matrix ./product/install ./kafka/interop
+COMPAT_ALL = $(COMPAT_FIRST) $(filter-out $(COMPAT_FIRST),$(patsubst gregor/compat%,.%,$(shell go -C compat list ./...)))
+COMPAT_TEST = go -C compat test -vet=off -count=1
 
-# So do these single tests: the release packages, long outages of ZooKeeper, and some that start Apache Kafka often.
-LONG_OUTAGES = Faults|TwoFaults|MoveKilled
-LONG_WITH_KAFKA = SteersKafka|InSyncOfKafka|LostDirectory|RoundTripZooKeeper|KilledKafkaWithTwoDirectories
-COMPAT_LONG_TESTS = ^Test(Packages|$(LONG_OUTAGES)|$(LONG_WITH_KAFKA))$$|^TestObeys$$/2.8.2
-
-# Every other package that `make test` does not run. go test starts them in the order given, and the first two take longest.
-COMPAT = gregor/compat/kafka/zookeeper gregor/compat/faults/replication \
-	$(filter-out $(addprefix gregor/compat/,kafka/zookeeper faults/replication product/policy $(E2E) $(COMPAT_LONG)),$(shell go -C compat list ./...))
-
-# GREGOR_RACE=1 builds the broker with the race detector.
+# Runs every package that `make test` does not. GREGOR_RACE=1 builds the broker with the race detector.
 compat: compat-deps ## Test with other clients, Apache Kafka and the packages; installs what it needs
 	go -C compat vet ./...
-	go -C compat test -count=1 -timeout 25m -skip '$(COMPAT_LONG_TESTS)' $(COMPAT)
+	$(COMPAT_TEST) -timeout 25m $(filter-out $(addprefix ./,product/policy $(E2E)),$(COMPAT_ALL))
 
 # Asks Apache Kafka 2.8.2, 3.9.1 and 4.4.0 again what the broker's tests compare with (broker/testdata); see what changed with git diff.
 record: ## Record Apache Kafka's responses again
 	cd compat && go test -count=1 -timeout 25m -v ./kafka/record -recording
 
-# make compat-long CAMPAIGN='-duration 2h -seed 7' runs another fault campaign.
+# A test becomes a long one by calling long.Only. Only the package of the fault campaign knows the flags in CAMPAIGN:
+# make compat-long CAMPAIGN='-duration 2h -seed 7' runs another campaign.
 CAMPAIGN ?= -duration 30m
-compat-long: compat-deps ## Run the tests that take minutes each, and 30 minutes of faults in a cluster
-	go -C compat test -count=1 -timeout 15m $(addprefix ./,$(COMPAT_LONG))
-	go -C compat test -count=1 -timeout 20m -run '$(COMPAT_LONG_TESTS)' ./product/install ./kafka/interop ./kafka/zookeeper
-	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v -run 'TestStreamsSmoke|TestCopiers' ./clients/txn
-	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 15m -v ./clients/security
-	cd compat && GREGOR_COMPAT_LONG=1 go test -count=1 -timeout 0 -v ./faults/replication $(CAMPAIGN)
+compat-long: export GREGOR_COMPAT_LONG = 1
+compat-long: compat-deps ## Run all of compat with the long tests, and 30 minutes of faults in a cluster
+	status=0; \
+	$(COMPAT_TEST) -timeout 45m $(filter-out ./faults/replication,$(COMPAT_ALL)) || status=$$?; \
+	$(COMPAT_TEST) -timeout 0 -v ./faults/replication $(CAMPAIGN) && exit $$status

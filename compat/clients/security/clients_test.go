@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 )
 
 // The ways to come in, which are the columns of the printed table.
@@ -91,7 +92,7 @@ func clients() []client {
 		}
 	}
 	return slices.DeleteFunc(all, func(c client) bool {
-		return !long() && slices.Contains([]string{"java-0.11.0.3", "java-2.0.1", "java-2.4.1"}, c.name)
+		return !long.Enabled() && slices.Contains([]string{"java-0.11.0.3", "java-2.0.1", "java-2.4.1"}, c.name)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -72,7 +73,7 @@ type cluster struct {
 
 // TestMixedCluster runs gregor beside Kafka 3.9.1, first with gregor as the controller and then with Kafka.
 func TestMixedCluster(t *testing.T) {
-	requireLong(t)
+	long.Only(t)
 	ca, zooKeeper := newAuthority(t), startZooKeeperWithSASL(t)
 	ca.pkcs12("broker", "broker.p12")
 	ca.trustStore("truststore.jks")

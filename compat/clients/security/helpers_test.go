@@ -14,15 +14,6 @@ import (
 // patience bounds every wait. It catches a hang and measures nothing.
 const patience = 2 * time.Minute
 
-func long() bool { return os.Getenv("GREGOR_COMPAT_LONG") == "1" }
-
-func requireLong(t *testing.T) {
-	t.Helper()
-	if !long() {
-		t.Skip("runs an Apache Kafka broker; set GREGOR_COMPAT_LONG=1")
-	}
-}
-
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -70,7 +71,7 @@ func TestTutorial(t *testing.T) {
 
 // TestTutorialOnKafka shows that what TestTutorial expects is what Apache Kafka does with the same files.
 func TestTutorialOnKafka(t *testing.T) {
-	requireLong(t)
+	long.Only(t)
 	u := newTutorial(t)
 	start := func() *peer.Kafka {
 		return peer.StartWithFile(t, "4.4.0", u.file, u.admin.Addr, u.admin.ca.path("data"), u.jaasOption)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 )
 
 // suiteLimit is how long one suite may take.
@@ -37,6 +38,7 @@ type suite struct {
 
 // TestSuites runs all suites side by side: they mostly wait.
 func TestSuites(t *testing.T) {
+	long.Only(t)
 	for _, s := range all() {
 		t.Run(cmp.Or(s.part, s.name), func(t *testing.T) {
 			t.Parallel()

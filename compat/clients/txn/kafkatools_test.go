@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -58,14 +59,9 @@ func TestTransactionalMessageCopier(t *testing.T) {
 // streamsTopics are what StreamsSmokeTest reads and writes.
 var streamsTopics = [...]string{"echo", "data", "min", "min-suppressed", "min-raw", "max", "sum", "sws-raw", "sws-suppressed", "dif", "cnt", "avg", "wcnt", "tagg", "fk"}
 
-// longVariable asks for tests that take minutes.
-const longVariable = "GREGOR_COMPAT_LONG"
-
 // TestStreamsSmoke: Kafka Streams' own smoke test with exactly_once_v2, two processors, one of them killed midway, as is the broker.
 func TestStreamsSmoke(t *testing.T) {
-	if os.Getenv(longVariable) == "" {
-		t.Skipf("takes minutes; set %s=1 to run it", longVariable)
-	}
+	long.Only(t)
 	lib, err := jars.StreamsTest().Ensure(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -2,12 +2,12 @@ package txn
 
 import (
 	"fmt"
-	"os"
 	"sync"
 	"testing"
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -198,7 +198,7 @@ func TestCopiers(t *testing.T) {
 		return err
 	})
 	step(t, runs, feeder, "undisturbed again", nil)
-	if os.Getenv(longVariable) != "" {
+	if long.Enabled() {
 		for i := range 30 {
 			step(t, runs, feeder, fmt.Sprintf("kill %d", i), brokerKiller(t, b))
 		}

@@ -3,13 +3,12 @@ package replication
 import (
 	"context"
 	"maps"
-	"os"
 	"slices"
 	"testing"
 	"time"
-)
 
-func long() bool { return os.Getenv("GREGOR_COMPAT_LONG") == "1" }
+	"gregor/compat/internal/long"
+)
 
 // TestChecksFindUnsyncedRecords shows that the power cut is real and that the checks notice its losses. Brokers that
 // acknowledge from the page cache, as Kafka does by default, lose records.
@@ -19,9 +18,7 @@ func TestChecksFindUnsyncedRecords(t *testing.T) {
 		t.Run(software, func(t *testing.T) {
 			var store metadataStore = quorum{}
 			if software != gregor {
-				if !long() {
-					t.Skip("starts Kafka six times; set GREGOR_COMPAT_LONG=1")
-				}
+				long.Only(t)
 				store = startZooKeeper(t, 4*time.Second)
 			}
 			c := startCluster(t, clusterConfig{software: software, store: store, disks: true,

@@ -3,6 +3,8 @@ package replication
 import (
 	"testing"
 	"time"
+
+	"gregor/compat/internal/long"
 )
 
 // TestRollingMigration replaces three Apache Kafkas under load by gregors, one by one, and then the gregors by Kafkas.
@@ -11,11 +13,13 @@ import (
 // The controller goes last, so on the way there Kafka controls one gregor and then two, and on the way back gregor
 // controls one Kafka and then two. Every broker leads a third of the partitions and follows the rest.
 func TestRollingMigration(t *testing.T) {
-	if !long() {
-		t.Skip("takes minutes; set GREGOR_COMPAT_LONG=1")
-	}
 	for _, version := range []string{"3.9.1", "2.8.2"} {
-		t.Run(version, func(t *testing.T) { migrate(t, version) })
+		t.Run(version, func(t *testing.T) {
+			if version == "2.8.2" {
+				long.Only(t)
+			}
+			migrate(t, version)
+		})
 	}
 }
 

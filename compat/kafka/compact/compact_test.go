@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 )
 
 // TestLogCompactionTester runs the tool of Kafka 4.4.0 on topics of small segments, so that several rounds of compaction run while it
 // writes.
 func TestLogCompactionTester(t *testing.T) {
+	long.Only(t)
 	sort, err := exec.LookPath("sort")
 	if err != nil {
 		t.Fatalf("LogCompactionTester sorts with it: %v", err)

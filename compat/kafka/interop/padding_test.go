@@ -9,16 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/peer"
 )
 
 // TestPaddedSegmentsInKafka kills gregor while its active segments end in the zeros that it writes ahead.
 func TestPaddedSegmentsInKafka(t *testing.T) {
+	long.Only(t)
 	if harness.Foreign(t, "that the padded segments of a killed gregor open in Apache Kafka") {
 		return
-	}
-	if os.Getenv("GREGOR_COMPAT_LONG") != "1" {
-		t.Skip("starts Kafka twice; set GREGOR_COMPAT_LONG=1")
 	}
 	ours := harness.Start(t, harness.Config{})
 	ours.Create(t, partitions, nil, topic)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 
@@ -64,6 +65,7 @@ func TestRoundTripKRaft(t *testing.T) {
 
 // TestRoundTripZooKeeper is the same with Kafka 3.9.1 and its ZooKeeper, which goes on meanwhile.
 func TestRoundTripZooKeeper(t *testing.T) {
+	long.Only(t)
 	if harness.Foreign(t, "that a data directory goes from Apache Kafka to gregor and back") {
 		return
 	}

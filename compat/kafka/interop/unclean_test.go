@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/peer"
 )
 
 // TestKilledKafkaWithTwoDirectories: Kafka 4.4.0 with two log directories is killed. What it had acknowledged is there in gregor, which may be killed as well, and
 // again in Kafka.
 func TestKilledKafkaWithTwoDirectories(t *testing.T) {
+	long.Only(t)
 	if harness.Foreign(t, "that the directories of a killed Apache Kafka open in gregor") {
 		return
 	}

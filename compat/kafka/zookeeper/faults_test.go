@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/internal/proxy"
 	"gregor/compat/peer"
 )
@@ -43,6 +44,7 @@ type fault struct {
 // TestFaults: ZooKeeper ends, stands still, loses the broker's session, its connection is cut and slow, under load: no acknowledged record is lost, clients
 // go on, and what others changed meanwhile is found.
 func TestFaults(t *testing.T) {
+	long.Only(t)
 	keeper := peer.StartZooKeeper(t)
 	f := &faulty{t: t, keeper: keeper, proxy: proxy.Start(t, keeper.Addr), root: "/faults"}
 	f.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(f.proxy.Addr+f.root, 1)})

@@ -12,12 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/peer"
 )
 
 // TestInSyncOfKafka: two Apache Kafkas have topics with two replicas while gregor is the controller. Their leaders have a replica that died taken out of the in-sync
 // ones, and in again when it is back, so that producers with acks=all go on, and whoever leads then has every acknowledged record.
 func TestInSyncOfKafka(t *testing.T) {
+	long.Only(t)
 	for _, version := range []string{"3.9.1", "2.8.2"} {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()

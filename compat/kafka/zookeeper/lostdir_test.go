@@ -11,12 +11,14 @@ import (
 	"testing"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/peer"
 )
 
 // TestLostDirectory: an Apache Kafka loses one of its log directories while gregor is the controller. What is in it has no leader any more and is offline, the rest
 // goes on, and all is led when Kafka has started again with the directory.
 func TestLostDirectory(t *testing.T) {
+	long.Only(t)
 	p := &pair{t: t, zk: peer.ZooKeeper(t) + "/lostdir", version: "3.9.1", have: map[string]int{}}
 	p.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(p.zk, ourID)})
 	good, bad := t.TempDir(), filepath.Join(t.TempDir(), "bad")

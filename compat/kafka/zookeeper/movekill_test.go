@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/peer"
 )
 
@@ -190,6 +191,7 @@ func (m *moved) killedOnce(verb, zk string, writes int, late bool) (killed bool)
 // TestMoveKilled kills gregor meta at each of its writes to ZooKeeper, once before it arrives and once after: a broker starts on one side at most, and the
 // command can be repeated.
 func TestMoveKilled(t *testing.T) {
+	long.Only(t)
 	m := &moved{t: t, dir: t.TempDir(), exec: startExecutioner(t, peer.ZooKeeper(t))}
 	embedded := harness.Config{Dir: m.dir, Set: []string{"broker.id=1", "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"}}
 	b := harness.Start(t, embedded)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -35,7 +36,12 @@ type pair struct {
 // TestObeys: with Apache Kafka as the controller gregor leads what it is told to, clients of either broker are sent to it for that, and what is deleted goes.
 func TestObeys(t *testing.T) {
 	for _, version := range []string{"3.9.1", "2.8.2"} {
-		t.Run(version, func(t *testing.T) { obeys(t, version) })
+		t.Run(version, func(t *testing.T) {
+			if version == "2.8.2" {
+				long.Only(t)
+			}
+			obeys(t, version)
+		})
 	}
 }
 

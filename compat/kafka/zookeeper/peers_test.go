@@ -17,6 +17,7 @@ import (
 
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
 )
@@ -216,6 +217,7 @@ func (s *seat) metadata(topic string) kmsg.MetadataResponseTopic {
 // TestSteersKafka plays the controller of a real Apache Kafka: topics that are announced are served to real clients, with every version of the requests that
 // it knows; leader epochs, stops, deletions, refusals of an old controller and an old broker epoch, markers, and a restart.
 func TestSteersKafka(t *testing.T) {
+	long.Only(t)
 	for _, version := range []string{"2.8.2", "3.9.1"} {
 		t.Run(version, func(t *testing.T) {
 			address := peer.ZooKeeper(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/long"
 	"gregor/compat/peer"
 )
 
@@ -202,7 +203,7 @@ func TestMoveToQuorumAndBack(t *testing.T) {
 	c.meta(1, 1, "the export is complete", "export", "--cancel")
 	c.meta(2, 0, "the export is complete", "export")
 	refused(t, limit, c.config(2), "was moved to ZooKeeper")
-	if os.Getenv("GREGOR_COMPAT_LONG") == "1" {
+	if long.Enabled() {
 		c.openInKafka(3)
 	}
 	c.start(c.onZooKeeper) // broker 1 still has its quorum directory

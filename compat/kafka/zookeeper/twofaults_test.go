@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/meta"
+
+	"gregor/compat/internal/long"
 )
 
 // busy are two gregors under load.
@@ -30,6 +32,7 @@ type busy struct {
 // TestTwoFaults: each of two gregors is killed, stopped and stands still while it is the controller, then both go at once, under load: the other takes the
 // seat and goes on with what it has, and when both are there again, all does. No acknowledged record is lost, transactions are whole.
 func TestTwoFaults(t *testing.T) {
+	long.Only(t)
 	w := &busy{twins: startTwins(t, "/faults", 4*time.Second)}
 	w.create("both", 1, 2)
 	for _, id := range []int32{1, 2} {
