@@ -1,7 +1,6 @@
 package produce
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -34,13 +33,8 @@ func (h *Handler) Append(ctx context.Context, p *replica.Partition, records []by
 	woken := make(log.Signal, 1)
 	defer p.Log.Unwatch(woken)
 	for {
-		// Watching comes first, so that whatever decides the wait is either seen below or wakes it.
-		decided := p.Log.Watch(woken, appended.LastOffset+1, log.ToHighWatermark)
-		if committed, err := p.Committed(appended); committed || err != nil {
+		if committed, err := p.WatchCommit(woken, appended); committed || err != nil {
 			return err
-		}
-		if decided {
-			return cmp.Or(p.Log.Err(), log.ErrClosed)
 		}
 		select {
 		case <-woken:

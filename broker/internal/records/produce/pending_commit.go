@@ -1,7 +1,6 @@
 package produce
 
 import (
-	"cmp"
 	"fmt"
 	"time"
 
@@ -59,15 +58,11 @@ func (p *pendingCommit) Poll(now time.Time) (wire.Reply, bool) {
 
 // watch watches the log of w, and then reports whether w is committed or why it is not worth waiting any longer.
 func (p *pendingCommit) watch(w *commitWait, now time.Time) (committed bool, err error) {
-	l, last := w.partition.Log, w.appended.LastOffset
-	// Watching comes first, so that whatever decides the wait is either seen below or wakes it.
-	p.watching = !l.Watch(p, last+1, log.ToHighWatermark)
-	if committed, err = w.partition.Committed(w.appended); committed || err != nil {
-		return committed, err
-	}
+	committed, err = w.partition.WatchCommit(p, w.appended)
+	p.watching = !committed && err == nil
 	switch {
 	case !p.watching:
-		return false, cmp.Or(l.Err(), log.ErrClosed)
+		return committed, err
 	case !now.Before(p.deadline):
 		return false, timeoutError(w)
 	case p.stops() && w.partition.Leadership().Replicated():

@@ -1,7 +1,6 @@
 package syncbarrier
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -11,7 +10,6 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replication/replica"
-	"gregor/log"
 	"gregor/wire"
 )
 
@@ -80,16 +78,8 @@ func (s *Barrier) Passed(now time.Time) bool {
 // watch reports whether w is still waiting, and if not, how it ended.
 func (s *Barrier) watch(w *Wait, now time.Time) (waiting bool, err error) {
 	p := w.Partition
-	// Watching comes first, so that a change of leadership is either seen below or wakes the barrier.
-	watching := !p.Log.Watch(s, w.End, log.ToHighWatermark)
-	if p.Topic.Deleted() {
-		return false, kerr.UnknownTopicOrPartition
-	}
-	if err := p.CheckLeader(); err != nil || p.Log.HighWatermark() >= w.End {
+	if reached, err := p.WatchHighWatermark(s, w.End); reached || err != nil {
 		return false, err
-	}
-	if !watching {
-		return false, cmp.Or(p.Log.Err(), log.ErrClosed)
 	}
 	select {
 	case <-s.over:
