@@ -2,6 +2,7 @@ package produce
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -202,20 +203,11 @@ func (h *Handler) appendPartition(
 	if part == nil {
 		return kerr.UnknownTopicOrPartition
 	}
-	if err := part.CheckOpen(t.Config().Writable, "gregor.write.enabled"); err != nil {
-		return err
-	}
-	if err := part.CheckLeader(); err != nil {
-		return err
-	}
-	if r.Acks == -1 {
-		if err := part.CheckMinISR(); err != nil {
+	if err := h.checkWritable(part, len(in.Records), r.Acks == -1, &req.Request); err != nil {
+		if errors.Is(err, kerr.NotEnoughReplicas) {
 			res.LogStartOffset = part.Log.StartOffset()
-			return err
 		}
-	}
-	if stop := h.config.Disks.Admit(part, len(in.Records)); stop != nil {
-		return stop.ErrFor(req.Request)
+		return err
 	}
 	var appended log.Appended
 	var err error
@@ -243,6 +235,30 @@ func (h *Handler) appendPartition(
 	}
 	res.LogStartOffset = part.Log.StartOffset()
 	return req.acknowledge(part, appended, res)
+}
+
+// checkWritable returns why size bytes cannot be appended to p now. The sender, which is nil for the broker's own
+// batches, decides which topics the error for a full disk may name.
+func (h *Handler) checkWritable(p *replica.Partition, size int, acksAll bool, sender *api.Request) error {
+	if err := p.CheckOpen(p.Topic.Config().Writable, "gregor.write.enabled"); err != nil {
+		return err
+	}
+	if err := p.CheckLeader(); err != nil {
+		return err
+	}
+	if acksAll {
+		if err := p.CheckMinISR(); err != nil {
+			return err
+		}
+	}
+	switch stop := h.config.Disks.Admit(p, size); {
+	case stop == nil:
+		return nil
+	case sender == nil:
+		return stop.Err()
+	default:
+		return stop.ErrFor(*sender)
+	}
 }
 
 func (h *Handler) countTraffic(t *replica.Topic, appended log.Appended, size int) {

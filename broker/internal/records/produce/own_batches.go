@@ -12,17 +12,8 @@ import (
 // Append writes a record batch that the broker itself has built, under the same rules as a Produce with acks=all, and
 // blocks until it is committed. It modifies records in place. After an error the batch may still be committed.
 func (h *Handler) Append(ctx context.Context, p *replica.Partition, records []byte) error {
-	if err := p.CheckOpen(p.Topic.Config().Writable, "gregor.write.enabled"); err != nil {
+	if err := h.checkWritable(p, len(records), true, nil); err != nil {
 		return err
-	}
-	if err := p.CheckLeader(); err != nil {
-		return err
-	}
-	if err := p.CheckMinISR(); err != nil {
-		return err
-	}
-	if stop := h.config.Disks.Admit(p, len(records)); stop != nil {
-		return stop.Err()
 	}
 	appended, err := h.appendBatch(p, records, false, &transaction{err: kerr.InvalidTxnState})
 	if err != nil {
