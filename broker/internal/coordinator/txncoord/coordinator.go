@@ -45,7 +45,7 @@ type Coordinator struct {
 	config      Config
 	limits      txn.Config
 	offsets     Offsets
-	producerIDs producerIDs
+	producerIDs ProducerIDs
 	markers     markerQueue
 	warnings    loglimit.Limiter
 }

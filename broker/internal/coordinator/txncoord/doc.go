@@ -16,7 +16,7 @@
 //   - the locks of package groupcoord
 //   - markerQueue.mu, under which the catalog is read
 //
-// clientTable.mu is a leaf. producerIDs.mu is independent of these, and is held while the controller allocates a block.
+// clientTable.mu is a leaf. ProducerIDs.mu is independent of these, and is held while the controller allocates a block.
 //
 // # Goroutines
 //

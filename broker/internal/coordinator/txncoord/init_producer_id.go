@@ -45,7 +45,7 @@ func (c *Coordinator) handleInitProducerID(ctx context.Context, req api.Request)
 	case r.TransactionalID != nil && *r.TransactionalID == "", (init.Expected.ID == -1) != (init.Expected.Epoch == -1):
 		return reject(kerr.InvalidRequest)
 	case r.TransactionalID == nil:
-		id, err := c.producerIDs.next(ctx, c.config.AllocateProducerIDs)
+		id, err := c.producerIDs.Next(ctx, c.config.AllocateProducerIDs)
 		if err != nil {
 			c.config.Logger.Warn("no producer id could be given", "error", err)
 			return reject(kafkaerr.Of(err))

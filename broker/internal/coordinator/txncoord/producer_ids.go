@@ -9,16 +9,16 @@ import (
 	"gregor/broker/txn"
 )
 
-// producerIDs hands out ids from the latest block. The rest of the block is lost when the process ends, which does not
+// ProducerIDs hands out ids from the latest block. The rest of the block is lost when the process ends, which does not
 // matter with 63 bits. The zero value is ready to use.
-type producerIDs struct {
+type ProducerIDs struct {
 	mu    sync.Mutex // held while a block is allocated, once in a thousand ids
 	first int64
 	left  int64
 }
 
-// next returns an unused id, and allocates a block if necessary.
-func (p *producerIDs) next(ctx context.Context, allocate func(context.Context) (int64, int64, error)) (int64, error) {
+// Next returns an unused id, and allocates a block if necessary.
+func (p *ProducerIDs) Next(ctx context.Context, allocate func(context.Context) (int64, int64, error)) (int64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.left == 0 {
@@ -45,7 +45,7 @@ func (c *Coordinator) freshProducerID(ctx context.Context, id string) (int64, *k
 	if p.Read(id, func(t *txn.Txn) { needed = t.NeedsID() }); !needed {
 		return -1, nil
 	}
-	fresh, failure := c.producerIDs.next(ctx, c.config.AllocateProducerIDs)
+	fresh, failure := c.producerIDs.Next(ctx, c.config.AllocateProducerIDs)
 	if failure == nil {
 		return fresh, nil
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 func TestProducerIDBlocks(t *testing.T) {
-	var p producerIDs
+	var p ProducerIDs
 	var mu sync.Mutex
 	blocks := int64(0)
 	allocate := func(context.Context) (int64, int64, error) {
@@ -25,7 +25,7 @@ func TestProducerIDBlocks(t *testing.T) {
 	for range 3 {
 		wg.Go(func() {
 			for range 10 {
-				id, err := p.next(t.Context(), allocate)
+				id, err := p.Next(t.Context(), allocate)
 				if err != nil {
 					t.Error(err)
 				}
@@ -42,7 +42,7 @@ func TestProducerIDBlocks(t *testing.T) {
 		}
 		seen[id] = true
 	}
-	if id, err := p.next(t.Context(), allocate); err == nil {
+	if id, err := p.Next(t.Context(), allocate); err == nil {
 		t.Errorf("id %d without a block", id)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/records/delivery/deliverystate"
@@ -58,7 +59,7 @@ type Engine struct {
 	running     sync.WaitGroup
 	reading     chan struct{} // has an element for each worker that is reading its log
 	readers     sync.Pool     // of *committed.Reader
-	producerIDs producerIDs
+	producerIDs txncoord.ProducerIDs
 	holding     atomic.Int64 // the number of workers with waiting records
 
 	mu       sync.Mutex
@@ -163,24 +164,3 @@ func (e *Engine) startWorker(p *replica.Partition, settings config.Delivery) {
 func (e *Engine) budget() int { return max(minBudget, memoryBudget/int(max(1, e.holding.Load()))) }
 
 func (e *Engine) now() int64 { return e.config.Due().UnixMilli() }
-
-// producerIDs hands out the ids of one block after another.
-type producerIDs struct {
-	mu        sync.Mutex // held while a block is allocated
-	next, end int64
-}
-
-func (e *Engine) newProducerID(ctx context.Context) (int64, error) {
-	ids := &e.producerIDs
-	ids.mu.Lock()
-	defer ids.mu.Unlock()
-	if ids.next == ids.end {
-		first, count, err := e.config.AllocateProducerIDs(ctx)
-		if err != nil {
-			return 0, err
-		}
-		ids.next, ids.end = first, first+count
-	}
-	ids.next++
-	return ids.next - 1, nil
-}

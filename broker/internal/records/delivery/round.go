@@ -64,7 +64,7 @@ func (s *session) plan(ctx context.Context, now int64) (*round, error) {
 		s.last = &intent{ProducerEpoch: math.MaxInt16}
 	}
 	if s.last.ProducerEpoch >= math.MaxInt16-1 { // as in Kafka, the last epoch is not used
-		id, err := s.engine.newProducerID(ctx)
+		id, err := s.engine.producerIDs.Next(ctx, s.engine.config.AllocateProducerIDs)
 		if err != nil {
 			return nil, fmt.Errorf("getting a producer id: %w", err)
 		}
