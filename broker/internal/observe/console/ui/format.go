@@ -1,11 +1,12 @@
 package ui
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/broker/internal/core/prose"
 )
 
 // missing stands for a value that is not known.
@@ -26,11 +27,32 @@ func Count(n float64) string {
 }
 
 // Compact formats a number with about three digits: 12.3k.
-func Compact(n float64) string { return scaled(n, 1000, "", "k", "M", "G", "T", "P", "E") }
+func Compact(n float64) string {
+	units := []string{"", "k", "M", "G", "T", "P", "E"}
+	for len(units) > 1 && math.Round(math.Abs(n)) >= 1000 {
+		n, units = n/1000, units[1:]
+	}
+	return short(n) + units[0]
+}
 
-// Bytes formats a size: 1.5 MiB.
-func Bytes(n float64) string {
-	return scaled(n, 1024, " B", " KiB", " MiB", " GiB", " TiB", " PiB", " EiB")
+// Bytes formats a size as explanations do: 1.5 MiB.
+func Bytes(n float64) string { return measure(n, " B", prose.Bytes) }
+
+// Millis formats a duration in milliseconds as explanations do: 2 h 5 min.
+func Millis(ms float64) string { return measure(ms, " ms", prose.Millis) }
+
+// measure adds what the means and rates of a page need to a format for whole numbers: a sign, and the fraction of a
+// small value.
+func measure(n float64, unit string, format func(int64) string) string {
+	switch {
+	case n < 0:
+		return "-" + measure(-n, unit, format)
+	case n >= math.MaxInt64: // the conversion would overflow
+		return format(math.MaxInt64)
+	case n >= 100:
+		return format(int64(math.Round(n)))
+	}
+	return short(n) + unit
 }
 
 // Rate formats a number per second: 12.3k/s.
@@ -38,13 +60,6 @@ func Rate(n float64) string { return Compact(n) + "/s" }
 
 // ByteRate formats bytes per second: 1.5 MiB/s.
 func ByteRate(n float64) string { return Bytes(n) + "/s" }
-
-func scaled(n, base float64, units ...string) string {
-	for len(units) > 1 && math.Round(math.Abs(n)) >= base {
-		n, units = n/base, units[1:]
-	}
-	return short(n) + units[0]
-}
 
 // short rounds to the few digits that a reader takes in at a glance.
 func short(n float64) string {
@@ -55,32 +70,6 @@ func short(n float64) string {
 		scale = 10
 	}
 	return strconv.FormatFloat(math.Round(n*scale)/scale, 'f', -1, 64)
-}
-
-// Millis formats a duration in milliseconds with its two largest units: 2 h 5 min.
-func Millis(ms float64) string {
-	const second, minute, hour, day = 1000, 60 * 1000, 60 * 60 * 1000, 24 * 60 * 60 * 1000
-	switch {
-	case ms < 0:
-		return "-" + Millis(-ms)
-	case ms < second:
-		return short(ms) + " ms"
-	case ms < minute:
-		return short(ms/second) + " s"
-	case ms < hour:
-		return twoUnits(ms/second, 60, "min", "s")
-	case ms < day:
-		return twoUnits(ms/minute, 60, "h", "min")
-	}
-	return twoUnits(ms/hour, 24, "d", "h")
-}
-
-func twoUnits(n, perLarge float64, large, small string) string {
-	text := Count(math.Floor(n/perLarge)) + " " + large
-	if rest := int(math.Mod(n, perLarge)); rest > 0 {
-		text += fmt.Sprintf(" %d %s", rest, small)
-	}
-	return text
 }
 
 // relative formats the time that has passed since a moment, which is negative for one in the future.
