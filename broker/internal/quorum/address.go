@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/formation"
 )
 
@@ -58,10 +59,8 @@ func awaitOwnName(
 			logger.Warn("waiting for a listed name to resolve to this machine", "limit", namesWait, "reason", err)
 		}
 		progress(err.Error())
-		select {
-		case <-time.After(namesInterval):
-		case <-ctx.Done():
-			return "", ctx.Err()
+		if err := ctxtime.Sleep(ctx, namesInterval); err != nil {
+			return "", err
 		}
 	}
 }

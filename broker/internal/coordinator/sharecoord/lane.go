@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/broker/internal/core/ctxtime"
 )
 
 // The delay before a retry doubles from minBackoff to maxBackoff.
@@ -144,10 +145,7 @@ func (l *lane) isTransient(err *kerr.Error) bool {
 func (l *lane) retry(cause sharestate.Reply) {
 	c := l.client
 	l.backoff = min(max(2*l.backoff, minBackoff), maxBackoff)
-	select {
-	case <-time.After(l.backoff):
-	case <-c.ctx.Done():
-	}
+	_ = ctxtime.Sleep(c.ctx, l.backoff)
 	var calls, expired []call
 	for _, a := range l.inFlight {
 		calls = append(calls, a.calls...)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -120,10 +121,8 @@ func (e *Export) withLedger(ctx context.Context, do func(*ledger) error) error {
 			return err
 		}
 		// Without a pause, two runs that both copy would overtake each other forever.
-		select {
-		case <-time.After(rand.N(1 + time.Duration(attempt)*time.Since(began))):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := ctxtime.Sleep(ctx, rand.N(1+time.Duration(attempt)*time.Since(began))); err != nil {
+			return err
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/recovery"
@@ -147,7 +148,7 @@ func ensureClusterID(ctx context.Context, tree meta.Tree, id string) error {
 			return err
 		}
 		_, err = controller.Open(ctx, tree, controller.Config{Shared: true, ClusterID: id})
-		if err == nil || errors.Is(err, meta.ErrClosed) || sleep(ctx, maxInterval) != nil {
+		if err == nil || errors.Is(err, meta.ErrClosed) || ctxtime.Sleep(ctx, maxInterval) != nil {
 			return err
 		}
 	}
@@ -178,7 +179,7 @@ func awaitVoters(ctx context.Context, n *node.Node) error {
 func (s *starter) watch(ctx, starting context.Context, m *Member) error {
 	var conflicts loglimit.Limiter
 	n, askedAbsent := m.Node, time.Now()
-	for asked := time.Now(); sleep(ctx, watchInterval) == nil && n.Err() == nil; {
+	for asked := time.Now(); ctxtime.Sleep(ctx, watchInterval) == nil && n.Err() == nil; {
 		self := s.greeter.current()
 		hasLeader := self.Leader != rpc.Server{}
 		settled := hasLeader && s.confirmed && starting.Err() != nil

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"gregor/broker/internal/core/ctxtime"
 )
 
 const (
@@ -50,16 +52,7 @@ func (p *progress) report(d decision) {
 
 // pause waits until the next attempt is due.
 func (p *progress) pause(ctx context.Context) error {
-	err := sleep(ctx, p.interval)
+	err := ctxtime.Sleep(ctx, p.interval)
 	p.interval = min(p.interval*5/4, maxInterval)
 	return err
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
@@ -116,7 +117,7 @@ func (s *starter) form(ctx context.Context) error {
 		case announce:
 			continue
 		case refuse:
-			_ = sleep(ctx, lingerPeriod)
+			_ = ctxtime.Sleep(ctx, lingerPeriod)
 			return errors.New(d.reason)
 		case found:
 			return s.found(ctx, d.quorum, now.founderID())

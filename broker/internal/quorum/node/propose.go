@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 )
@@ -86,10 +87,7 @@ func (n *Node) CallLeader(ctx context.Context, kind rpc.Kind, body []byte) ([]by
 		if ctx.Err() == nil {
 			lastErr = err
 		}
-		select {
-		case <-time.After(n.retryPause()):
-		case <-ctx.Done():
-		}
+		_ = ctxtime.Sleep(ctx, n.retryPause())
 	}
 	return nil, n.explain(ctx.Err(), lastErr)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/replica"
@@ -49,7 +50,7 @@ func (w *worker) run(ctx context.Context) {
 		if s.completed {
 			b = backoff{}
 		}
-		sleep(ctx, w.failed(&b, began, err))
+		_ = ctxtime.Sleep(ctx, w.failed(&b, began, err))
 	}
 }
 
@@ -100,17 +101,10 @@ func (w *worker) retry(ctx context.Context, attempt func() error) error {
 			return err
 		}
 		if ctx.Err() == nil {
-			sleep(ctx, w.failed(&b, began, err))
+			_ = ctxtime.Sleep(ctx, w.failed(&b, began, err))
 		}
 	}
 	return ctx.Err()
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 func (w *worker) report(waiting, nextDue int64) {

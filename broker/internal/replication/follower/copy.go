@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -314,9 +315,6 @@ func (c *copier) pace(ctx context.Context, size int) {
 	}
 	c.throttle.Record(size, time.Now())
 	for c.position() < c.committed && !c.inSync(c.original) && c.throttle.Exceeded(time.Now()) && ctx.Err() == nil {
-		select {
-		case <-time.After(throttlePause):
-		case <-ctx.Done():
-		}
+		_ = ctxtime.Sleep(ctx, throttlePause)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/replica"
@@ -41,10 +41,7 @@ func (s *Sender) storeExclusions(ctx context.Context, tree syncer) {
 				break
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(minBackoff):
-		}
+		_ = ctxtime.Sleep(ctx, minBackoff)
 	}
 }
 

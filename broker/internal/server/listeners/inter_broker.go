@@ -16,6 +16,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
@@ -151,9 +152,7 @@ func (s *Set) dialWhenReady(ctx context.Context, other *cluster.Broker) (*peers.
 		if err == nil || errors.Is(err, peers.ErrAuthentication) {
 			return conn, err
 		}
-		select {
-		case <-time.After(redialInterval):
-		case <-ctx.Done():
+		if ctxtime.Sleep(ctx, redialInterval) != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -195,14 +196,7 @@ func (m *Manager) deleteSegments(e expiry) (Deletion, error) {
 
 // pause waits after work that took d. It reports false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(min(max(pauseFactor*d, minPause), maxPause))
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
+	return ctxtime.Sleep(ctx, min(max(pauseFactor*d, minPause), maxPause)) == nil
 }
 
 // retentionFailed logs err, which may be nil, and adds it to the failures of a check.

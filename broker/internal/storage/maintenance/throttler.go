@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"gregor/broker/internal/core/ctxtime"
 )
 
 // throttler limits the cleaner's I/O to log.cleaner.io.max.bytes.per.second.
@@ -28,14 +30,7 @@ func (t *throttler) wait(ctx context.Context, bytes int) error {
 	if d <= 0 {
 		return ctx.Err()
 	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
+	return ctxtime.Sleep(ctx, d)
 }
 
 // minDelay saves timers: a shorter delay is carried over to the next call.

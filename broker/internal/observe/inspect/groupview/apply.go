@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
@@ -57,9 +58,7 @@ func awaitCoordinator(ctx context.Context, call func() error) error {
 		if !starting || attempt == loadAttempts {
 			return err
 		}
-		select {
-		case <-time.After(loadPause):
-		case <-ctx.Done():
+		if ctxtime.Sleep(ctx, loadPause) != nil {
 			return err
 		}
 	}

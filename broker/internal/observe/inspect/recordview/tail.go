@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 )
@@ -88,10 +89,8 @@ func (t *Tail) Next(ctx context.Context) (TailStep, error) {
 }
 
 func (t *Tail) pause(ctx context.Context) error {
-	select {
-	case <-time.After(max(time.Until(t.due), t.caller.Throttled())):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := ctxtime.Sleep(ctx, max(time.Until(t.due), t.caller.Throttled())); err != nil {
+		return err
 	}
 	// Other brokers are polled, because a waiting question would occupy a connection that all users share.
 	self := t.caller.Cluster().Self

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 )
@@ -95,10 +96,7 @@ func (q *Queue) run(ctx context.Context, c *counters) {
 			q.logger().Warn("dead letters cannot be written; they wait, and hold back the group's start offset",
 				"offset", waiting[0].First, "waiting", c.waiting.Load(), "error", err)
 		}
-		select {
-		case <-time.After(backoff):
-		case <-ctx.Done():
-		}
+		_ = ctxtime.Sleep(ctx, backoff)
 		backoff = min(2*backoff, maxBackoff)
 	}
 }
