@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
@@ -15,9 +16,6 @@ import (
 	"gregor/log/vfs"
 )
 
-// minNodes is the size of the smallest cluster that can be founded.
-const minNodes = 3
-
 // Import moves the metadata from ZooKeeper into the data directory: for a single broker, or, if gregor.cluster is set,
 // for the node that is to found the built-in quorum. Without carryOut it changes nothing.
 func (t Tools) Import(ctx context.Context, carryOut bool) (done Moved, err error) {
@@ -25,9 +23,9 @@ func (t Tools) Import(ctx context.Context, carryOut bool) (done Moved, err error
 	if err != nil {
 		return done, err
 	}
-	if nodes := conf.Cluster.Nodes; conf.InQuorum() && len(nodes) < minNodes {
+	if nodes := conf.Cluster.Nodes; conf.InQuorum() && len(nodes) < formation.MinNodes {
 		return done, fmt.Errorf("--cluster %s is too short: a new cluster needs at least %d nodes, so list them all, "+
-			"or leave out --cluster to import for a single broker", strings.Join(nodes, ","), minNodes)
+			"or leave out --cluster to import for a single broker", strings.Join(nodes, ","), formation.MinNodes)
 	}
 	err = t.withZooKeeper(ctx, conf, false, func(shared meta.Tree) error {
 		i := importer{conf: conf, shared: shared}

@@ -7,8 +7,8 @@ import (
 	"gregor/broker/internal/quorum/rpc"
 )
 
-// minNodes is the size of the smallest cluster that survives the loss of a node.
-const minNodes = 3
+// MinNodes is the size of the smallest cluster that survives the loss of a node.
+const MinNodes = 3
 
 // decideToFound is the decision when no node that has answered is in a quorum.
 //
@@ -67,9 +67,9 @@ func (s situation) checkList() (d decision, failed bool) {
 	if silent := filter(s.answers, func(a answer) bool { return a.err != nil }); len(silent) > 0 {
 		return unanswered(silent), true
 	}
-	if len(self.List) < minNodes {
+	if len(self.List) < MinNodes {
 		return refusef("--cluster %s names no running cluster, and a new one needs at least %d nodes: list them all, "+
-			"or leave out --cluster to run a single broker", list, minNodes), true
+			"or leave out --cluster to run a single broker", list, MinNodes), true
 	}
 	return decision{}, false
 }

@@ -161,7 +161,7 @@ func awaitVoters(ctx context.Context, n *node.Node) error {
 	for {
 		changed := n.Changed()
 		voters := slices.DeleteFunc(n.Servers(), func(s rpc.Server) bool { return !s.Voter })
-		if len(voters) >= minNodes {
+		if len(voters) >= MinNodes {
 			return nil
 		}
 		select {
