@@ -123,8 +123,8 @@ func TestNamesSurviveThePath(t *testing.T) {
 
 func TestReadOnly(t *testing.T) {
 	c := webtest.Start(t, "gregor.http.read.only", "true")
-	serve(c, web.Get("/api/x", ok), web.Post("/api/x", ok), web.Put("/api/x", ok), web.Patch("/api/x", ok),
-		web.Delete("/api/x", ok))
+	serve(c, web.Get("/api/x", ok), web.Post("/api/x", ok), web.Patch("/api/x", ok), web.Delete("/api/x", ok),
+		web.Route{Method: http.MethodPut, Path: "/api/x", Handle: ok})
 	c.Get("/api/x").Want(200)
 	for _, method := range []string{"POST", "PUT", "PATCH", "DELETE"} {
 		c.Do(method, "/api/x", "").Want(403, "gregor.http.read.only")

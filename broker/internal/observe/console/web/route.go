@@ -33,9 +33,6 @@ func Get(path string, h Handler) Route { return Route{Method: http.MethodGet, Pa
 // Post returns a route that changes something.
 func Post(path string, h Handler) Route { return Route{Method: http.MethodPost, Path: path, Handle: h} }
 
-// Put returns a route that replaces something.
-func Put(path string, h Handler) Route { return Route{Method: http.MethodPut, Path: path, Handle: h} }
-
 // Patch returns a route that changes a part of something.
 func Patch(path string, h Handler) Route {
 	return Route{Method: http.MethodPatch, Path: path, Handle: h}
