@@ -21,39 +21,39 @@ import (
 // GatherTimeout is how long AskEach waits for another broker. A page is late by this much when a broker hangs.
 const GatherTimeout = 2 * time.Second
 
-// Silent is a broker that did not answer. As an error, it is BROKER_NOT_AVAILABLE.
-type Silent struct {
+// Unreachable is a broker that did not answer. As an error, it is BROKER_NOT_AVAILABLE.
+type Unreachable struct {
 	Broker int32  `json:"broker"`
 	Reason string `json:"reason"`
 }
 
-func (s Silent) Error() string {
+func (s Unreachable) Error() string {
 	return fmt.Sprintf("broker %d did not answer: %s", s.Broker, s.Reason)
 }
 
 // Unwrap returns Kafka's error.
-func (Silent) Unwrap() error { return kerr.BrokerNotAvailable }
+func (Unreachable) Unwrap() error { return kerr.BrokerNotAvailable }
 
 // notGregor is the reason why Apache Kafka is silent.
 const notGregor = "it runs Apache Kafka or an older gregor"
 
-func silence(broker int32, err error) Silent {
+func unreachable(broker int32, err error) Unreachable {
 	switch {
 	case errors.Is(err, peers.ErrLeft):
-		return Silent{broker, "it is not registered in the cluster"}
+		return Unreachable{broker, "it is not registered in the cluster"}
 	case errors.Is(err, peers.ErrUnsupported):
-		return Silent{broker, notGregor}
+		return Unreachable{broker, notGregor}
 	case errors.Is(err, context.DeadlineExceeded):
-		return Silent{broker, "the request timed out"}
+		return Unreachable{broker, "the request timed out"}
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return Silent{broker, "it refuses connections"}
+		return Unreachable{broker, "it refuses connections"}
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return Silent{broker, "it has closed the connection"}
+		return Unreachable{broker, "it has closed the connection"}
 	}
-	return Silent{broker, err.Error()}
+	return Unreachable{broker, err.Error()}
 }
 
-// Ask puts a question to one broker. The error is a Silent if that broker did not answer. Otherwise it is the error of
+// Ask puts a question to one broker. The error is an Unreachable if that broker did not answer. Otherwise it is the error of
 // the answer, of which only Kafka's code and the message travel between brokers. If ctx has no deadline, another
 // broker is given cluster.RequestTimeout.
 func Ask[In, Out any](ctx context.Context, c Caller, broker int32, q Question[In, Out], in In) (out Out, err error) {
@@ -89,7 +89,7 @@ func (c Caller) askRemote(ctx context.Context, broker int32, name string, body [
 		return nil, err
 	}
 	if err != nil {
-		return nil, silence(broker, err)
+		return nil, unreachable(broker, err)
 	}
 	resp := answer.(*peers.QuestionResponse)
 	c.registry.throttles.extend(c.client(), time.Duration(resp.ThrottleMillis)*time.Millisecond)
@@ -97,7 +97,7 @@ func (c Caller) askRemote(ctx context.Context, broker int32, name string, body [
 	case nil:
 		return resp.Body, nil
 	case kerr.UnsupportedVersion, kerr.PrincipalDeserializationFailure: // no verdict on the user's question
-		return nil, Silent{broker, resp.ErrorMessage}
+		return nil, Unreachable{broker, resp.ErrorMessage}
 	default:
 		return nil, kafkaerr.New(code, "%s", resp.ErrorMessage)
 	}
@@ -110,7 +110,7 @@ type Reply[Out any] struct {
 }
 
 // AskAll is AskEach for all live brokers, with the same parameters for each.
-func AskAll[In, Out any](ctx context.Context, c Caller, q Question[In, Out], in In) ([]Reply[Out], []Silent, error) {
+func AskAll[In, Out any](ctx context.Context, c Caller, q Question[In, Out], in In) ([]Reply[Out], []Unreachable, error) {
 	return AskEach(ctx, c, c.Cluster().IDs(), q, func(int32) In { return in })
 }
 
@@ -119,7 +119,7 @@ func AskAll[In, Out any](ctx context.Context, c Caller, q Question[In, Out], in 
 // denial, AskEach returns the first one.
 func AskEach[In, Out any](
 	ctx context.Context, c Caller, brokers []int32, q Question[In, Out], in func(broker int32) In,
-) ([]Reply[Out], []Silent, error) {
+) ([]Reply[Out], []Unreachable, error) {
 	values, errs := make([]Out, len(brokers)), make([]error, len(brokers))
 	limited, cancel := context.WithTimeout(ctx, GatherTimeout)
 	defer cancel()
@@ -138,9 +138,9 @@ func AskEach[In, Out any](
 	}
 	others.Wait()
 
-	replies, silent := make([]Reply[Out], 0, len(brokers)), []Silent{}
+	replies, silent := make([]Reply[Out], 0, len(brokers)), []Unreachable{}
 	for i, err := range errs {
-		if s, ok := errors.AsType[Silent](err); ok {
+		if s, ok := errors.AsType[Unreachable](err); ok {
 			silent = append(silent, s)
 		} else if err != nil {
 			return nil, nil, err

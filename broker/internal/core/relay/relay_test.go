@@ -166,7 +166,7 @@ func TestSilentBrokersAreNamedAndTheirWorkIsCancelled(t *testing.T) {
 	replies, silent, err := relay.AskEach(t.Context(), c.caller("a"), []int32{0, 1, 9}, ask, func(int32) string {
 		return "hang"
 	})
-	want := []relay.Silent{
+	want := []relay.Unreachable{
 		{Broker: 1, Reason: "the request timed out"}, {Broker: 9, Reason: "it is not registered in the cluster"},
 	}
 	if err != nil || len(replies) != 1 || !slices.Equal(silent, want) {

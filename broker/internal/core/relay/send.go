@@ -39,18 +39,18 @@ func forwardable(key kmsg.Key) bool {
 
 // Send runs a Kafka request on a broker and returns its response, whose error codes the caller has to look at. The
 // request is sent at its own version if that is above 0, and otherwise at the highest that this broker supports. The
-// error is a Silent if the broker did not answer; a change may then have been made or not.
+// error is an Unreachable if the broker did not answer; a change may then have been made or not.
 func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg.Request) (resp R, err error) {
 	if req.GetVersion() == 0 {
 		_, highest, _ := c.registry.config.Router.Supports(req.Key())
 		req.SetVersion(min(highest, req.MaxVersion()))
 	}
 	body, err := Ask(ctx, c, broker, forwardRequest, encodedRequest{req.Key(), req.GetVersion(), req.AppendTo(nil)})
-	if s, ok := errors.AsType[Silent](err); ok && s.Reason == notGregor && c.Request().Unrestricted() {
+	if s, ok := errors.AsType[Unreachable](err); ok && s.Reason == notGregor && c.Request().Unrestricted() {
 		// Without ACLs it does not matter in whose name Apache Kafka gets the request.
 		direct, err := c.registry.config.Peers.Request(ctx, broker, req)
 		if err != nil {
-			return resp, silence(broker, err)
+			return resp, unreachable(broker, err)
 		}
 		return direct.(R), nil
 	}

@@ -54,7 +54,7 @@ func getGroup(w http.ResponseWriter, r *web.Request) error {
 		if err != nil {
 			return err
 		}
-		body.History, body.Silent = &lag, relay.JoinSilent(body.Silent, silent)
+		body.History, body.Silent = &lag, relay.JoinUnreachable(body.Silent, silent)
 	}
 	return web.JSON(w, http.StatusOK, body)
 }

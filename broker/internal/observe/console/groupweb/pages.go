@@ -59,7 +59,7 @@ func (p pages) group(w http.ResponseWriter, r *web.Request) (err error) {
 		return err
 	}
 	var lag history.Series
-	var silent []relay.Silent
+	var silent []relay.Unreachable
 	if err := relay.Together(
 		func() (err error) {
 			if d.Why, err = groupexplain.Explain(r.Context(), r.Caller, d.ID); err != nil {
@@ -79,6 +79,6 @@ func (p pages) group(w http.ResponseWriter, r *web.Request) (err error) {
 	}
 	return p.templates.Render(w, r, "group.html", ui.Page{
 		Title: d.ID, Section: ui.Groups, Crumbs: []ui.Link{{Text: "Groups", URL: "/groups"}},
-		Silent: relay.JoinSilent(d.Silent, d.Why.Silent, silent), Refresh: true, Data: d,
+		Silent: relay.JoinUnreachable(d.Silent, d.Why.Silent, silent), Refresh: true, Data: d,
 	})
 }

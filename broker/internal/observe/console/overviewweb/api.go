@@ -25,7 +25,7 @@ func getBrokers(w http.ResponseWriter, r *web.Request) error {
 	return web.JSON(w, http.StatusOK, struct {
 		Items  []brokerview.Broker `json:"items"`
 		Total  int                 `json:"total"`
-		Silent []relay.Silent      `json:"silent_brokers"`
+		Silent []relay.Unreachable `json:"silent_brokers"`
 	}{brokers, len(brokers), silent})
 }
 
@@ -36,9 +36,9 @@ func getHistory(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	answer := struct {
-		Span   history.Span   `json:"span"`
-		Series any            `json:"series"`
-		Silent []relay.Silent `json:"silent_brokers"`
+		Span   history.Span        `json:"span"`
+		Series any                 `json:"series"`
+		Silent []relay.Unreachable `json:"silent_brokers"`
 	}{Span: span}
 	switch query := r.URL.Query(); {
 	case query.Has("topic") && query.Has("group"):

@@ -42,7 +42,7 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 		return err
 	}
 	ctx, data := r.Context(), overview{Span: span}
-	var silent []relay.Silent
+	var silent []relay.Unreachable
 	topTopics := func(list *topicview.Topics, sort string) func() error {
 		return func() (err error) {
 			q := topicview.ListQuery{Query: listing.Query{Sort: sort, Limit: shownTopics}, HideInternal: true}
@@ -68,7 +68,7 @@ func (p pages) overview(w http.ResponseWriter, r *web.Request) error {
 	data.Busiest.Items = slices.DeleteFunc(data.Busiest.Items, func(t topicview.Topic) bool {
 		return t.Rates == history.Rates{}
 	})
-	silent = relay.JoinSilent(data.Silent, silent, data.Busiest.Silent, data.Largest.Silent)
+	silent = relay.JoinUnreachable(data.Silent, silent, data.Busiest.Silent, data.Largest.Silent)
 	if data.Topics == 0 {
 		bootstrap, err := brokerview.ClientBootstrap(ctx, r.Caller)
 		if err != nil {

@@ -18,7 +18,7 @@ func readSummary(ctx context.Context, c relay.Caller) (brokerview.Summary, error
 	var (
 		summary      brokerview.Summary
 		troubled     []groupexplain.Trouble
-		silent       []relay.Silent
+		silent       []relay.Unreachable
 		transactions txnview.Report
 	)
 	if err := relay.Together(
@@ -28,7 +28,7 @@ func readSummary(ctx context.Context, c relay.Caller) (brokerview.Summary, error
 	); err != nil {
 		return summary, err
 	}
-	summary.Silent = relay.JoinSilent(summary.Silent, silent, transactions.Silent)
+	summary.Silent = relay.JoinUnreachable(summary.Silent, silent, transactions.Silent)
 	summary.Warnings = append(summary.Warnings, transactionWarnings(transactions)...)
 	summary.Warnings = append(summary.Warnings, groupWarnings(troubled)...)
 	brokerview.SortWarnings(summary.Warnings)

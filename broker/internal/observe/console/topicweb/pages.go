@@ -66,7 +66,7 @@ type partitionsData struct {
 func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) error {
 	var d partitionsData
 	var traffic history.Traffic
-	var silent []relay.Silent
+	var silent []relay.Unreachable
 	name := r.Name("topic")
 	err := relay.Together(
 		func() (err error) { d.Topic, err = topicview.Get(r.Context(), r.Caller, name); return err },
@@ -81,7 +81,7 @@ func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused
 	}
 	d.Charts = trafficCharts(traffic)
 	p := ui.TopicPage(name, ui.PartitionsTab)
-	p.Silent, p.Refresh, p.Data = relay.JoinSilent(d.Topic.Silent, d.Silent, silent), true, d
+	p.Silent, p.Refresh, p.Data = relay.JoinUnreachable(d.Topic.Silent, d.Silent, silent), true, d
 	return h.render(w, r, "partitions.html", p, refused)
 }
 

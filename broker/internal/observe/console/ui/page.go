@@ -36,17 +36,17 @@ type Link struct {
 
 // Page is what a handler tells the layout.
 type Page struct {
-	Title   string         // the heading; it may come from a client
-	Section Section        // the marked entry of the navigation
-	Crumbs  []Link         // the pages above this one
-	Tabs    []Link         // the pages beside this one
-	Silent  []relay.Silent // brokers whose part is missing
-	Problem string         // why the submitted form was refused
-	Status  int            // the HTTP status, if not 200
-	Refresh bool           // reload the data-live elements every few seconds
-	Script  string         // the path of one more ES module, served by [Assets]
-	Bare    bool           // no navigation, for the login page
-	Data    any            // for the page's template
+	Title   string              // the heading; it may come from a client
+	Section Section             // the marked entry of the navigation
+	Crumbs  []Link              // the pages above this one
+	Tabs    []Link              // the pages beside this one
+	Silent  []relay.Unreachable // brokers whose part is missing
+	Problem string              // why the submitted form was refused
+	Status  int                 // the HTTP status, if not 200
+	Refresh bool                // reload the data-live elements every few seconds
+	Script  string              // the path of one more ES module, served by [Assets]
+	Bare    bool                // no navigation, for the login page
+	Data    any                 // for the page's template
 }
 
 // TopicPage returns the heading, breadcrumbs and tabs that the pages of a topic share.

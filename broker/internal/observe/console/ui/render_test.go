@@ -41,7 +41,7 @@ func TestLayout(t *testing.T) {
 	r := request("/topics/orders/why")
 	r.User, r.ReadOnly = "alice", true
 	page := TopicPage("orders", WhyTab)
-	page.Silent = []relay.Silent{{Broker: 3, Reason: "timed out"}}
+	page.Silent = []relay.Unreachable{{Broker: 3, Reason: "timed out"}}
 	wantPage(t, r, `{{define "page.html actions"}}ACTIONS{{end}}CONTENT`, page,
 		"<title>orders · Why · gregor</title>", `<a href="/topics" aria-current="page">`,
 		`<a href="/topics/orders/why" aria-current="page">`, "Broker 3 did not answer: timed out.",

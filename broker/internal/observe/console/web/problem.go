@@ -92,8 +92,8 @@ func ProblemOf(err error) *Problem {
 	if message := kafkaerr.Message(err); message != nil {
 		p.Detail = *message
 	}
-	if silent, ok := errors.AsType[relay.Silent](err); ok {
-		p.With("silent_brokers", []relay.Silent{silent})
+	if silent, ok := errors.AsType[relay.Unreachable](err); ok {
+		p.With("silent_brokers", []relay.Unreachable{silent})
 	}
 	return p
 }

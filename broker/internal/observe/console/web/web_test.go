@@ -116,7 +116,7 @@ func TestProblemOf(t *testing.T) {
 		{kafkaerr.New(kerr.GroupIDNotFound, "no <g>"),
 			`{"detail":"no \u003cg\u003e","error":"GROUP_ID_NOT_FOUND","status":404,"title":"Not Found"}`},
 		{fmt.Errorf("wrapped: %w", BadRequest("bad").With("nearest", Int64(1))), `"nearest":"1","status":400`},
-		{relay.Silent{Broker: 2, Reason: "gone"}, `"silent_brokers":[{"broker":2,"reason":"gone"}],"status":503`},
+		{relay.Unreachable{Broker: 2, Reason: "gone"}, `"silent_brokers":[{"broker":2,"reason":"gone"}],"status":503`},
 		{kerr.NotEnoughReplicas, `"status":503`},
 		{context.DeadlineExceeded, `"status":504`},
 		{io.ErrClosedPipe, `"status":500`},

@@ -56,7 +56,7 @@ func endpointsOf(registered []meta.Endpoint) []Endpoint {
 }
 
 // List returns all brokers, sorted by id. It needs DESCRIBE on the cluster.
-func List(ctx context.Context, c relay.Caller) ([]Broker, []relay.Silent, error) {
+func List(ctx context.Context, c relay.Caller) ([]Broker, []relay.Unreachable, error) {
 	p, err := ownPlacement(ctx, c)
 	if err != nil {
 		return nil, nil, err
@@ -64,7 +64,7 @@ func List(ctx context.Context, c relay.Caller) ([]Broker, []relay.Silent, error)
 	return list(ctx, c, p)
 }
 
-func list(ctx context.Context, c relay.Caller, p placement) ([]Broker, []relay.Silent, error) {
+func list(ctx context.Context, c relay.Caller, p placement) ([]Broker, []relay.Unreachable, error) {
 	live := c.Cluster()
 	ids := live.IDs()
 	if !live.IsLive(live.Self) { // it has lost its session, and can still say so

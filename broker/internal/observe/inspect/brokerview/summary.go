@@ -19,9 +19,9 @@ type Summary struct {
 	Topics     int `json:"topics"`
 	Partitions int `json:"partitions"`
 	// Totals is nil unless the user may describe the cluster.
-	Totals   *Totals        `json:"totals,omitempty"`
-	Warnings []Warning      `json:"warnings"`
-	Silent   []relay.Silent `json:"silent_brokers"`
+	Totals   *Totals             `json:"totals,omitempty"`
+	Warnings []Warning           `json:"warnings"`
+	Silent   []relay.Unreachable `json:"silent_brokers"`
 }
 
 // Totals are sums over the brokers that have answered. Rates are those of the last history.Interval.
@@ -60,7 +60,7 @@ func Summarize(ctx context.Context, c relay.Caller) (Summary, error) {
 	live := c.Cluster()
 	s := Summary{
 		ClusterID: p.ClusterID, Broker: live.Self, Brokers: len(live.Brokers), Topics: p.Topics, Partitions: p.Partitions,
-		Silent: []relay.Silent{},
+		Silent: []relay.Unreachable{},
 	}
 	var brokers []Broker
 	if p.Loads != nil {

@@ -35,7 +35,7 @@ func (c Config) page(_ context.Context, req api.Request, q listing.Query) (listi
 // Clients is a page of connections.
 type Clients struct {
 	listing.Page[Client]
-	Silent []relay.Silent `json:"silent_brokers"`
+	Silent []relay.Unreachable `json:"silent_brokers"`
 }
 
 // List returns a page of the connections of all brokers. The search looks at the client id, the software, the

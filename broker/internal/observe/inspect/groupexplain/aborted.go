@@ -60,7 +60,7 @@ func (c Config) skipAborted(ctx context.Context, caller relay.Caller, f *facts) 
 	}
 	// After an error there are no replies, and the ages stay unknown.
 	replies, silent, _ := relay.AskEach(ctx, caller, slices.Sorted(maps.Keys(doubtful)), nextRecords, positions)
-	f.silent = relay.JoinSilent(f.silent, silent)
+	f.silent = relay.JoinUnreachable(f.silent, silent)
 	for _, r := range replies {
 		for i, next := range r.Value {
 			switch p := doubtful[r.Broker][i]; {

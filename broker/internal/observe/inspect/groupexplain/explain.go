@@ -65,7 +65,7 @@ func Explain(ctx context.Context, caller relay.Caller, id string) (Explanation, 
 }
 
 // Troubled returns the groups of all brokers that need attention: at most MaxTroubled of each.
-func Troubled(ctx context.Context, caller relay.Caller) ([]Trouble, []relay.Silent, error) {
+func Troubled(ctx context.Context, caller relay.Caller) ([]Trouble, []relay.Unreachable, error) {
 	replies, silent, err := relay.AskAll(ctx, caller, troubledLocal, struct{}{})
 	all := []Trouble{}
 	for _, r := range replies {

@@ -29,7 +29,7 @@ type Explanation struct {
 	// Incidents are the latest events that needed no rebalance, such as the restart of a static member, newest first.
 	Incidents []Event `json:"incidents"`
 
-	Silent []relay.Silent `json:"silent_brokers"`
+	Silent []relay.Unreachable `json:"silent_brokers"`
 }
 
 // Verdict says how a consumer is doing.

@@ -35,7 +35,7 @@ type facts struct {
 	holds        map[txnview.TopicPartition]txnview.Hold
 	holdsUnknown bool
 	produceRates map[group.Partition]float64
-	silent       []relay.Silent
+	silent       []relay.Unreachable
 }
 
 func (f *facts) now() time.Time { return time.UnixMilli(f.At.Wall).UTC() }
@@ -89,7 +89,7 @@ func (c Config) askLeaders(ctx context.Context, caller relay.Caller, f *facts) {
 		},
 	)
 	f.holds, f.holdsUnknown = report.ByPartition(), err != nil || report.Truncated
-	f.silent = relay.JoinSilent(f.silent, report.Silent)
+	f.silent = relay.JoinUnreachable(f.silent, report.Silent)
 }
 
 // measureProduceRates returns the records per second of each partition in the last grouphistory.Window, by their

@@ -15,7 +15,7 @@ type Detail struct {
 	Assignor   string                  `json:"assignor"`
 	Members    listing.Page[Member]    `json:"members"`
 	Partitions listing.Page[Partition] `json:"partitions"`
-	Silent     []relay.Silent          `json:"silent_brokers"`
+	Silent     []relay.Unreachable     `json:"silent_brokers"`
 }
 
 type detailQuery struct {

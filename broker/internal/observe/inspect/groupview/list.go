@@ -51,8 +51,8 @@ type Row struct {
 // Listing is a page of groups, and what is missing from it.
 type Listing struct {
 	listing.Page[Row]
-	Silent      []relay.Silent `json:"silent_brokers"`
-	Unavailable []Unavailable  `json:"unavailable_coordinators"`
+	Silent      []relay.Unreachable `json:"silent_brokers"`
+	Unavailable []Unavailable       `json:"unavailable_coordinators"`
 }
 
 // Unavailable is partitions of __consumer_offsets whose groups cannot be listed.

@@ -46,7 +46,7 @@ type Group struct {
 	// Partitions are those with an offset or an assignment, sorted by topic and number.
 	Partitions []Partition `json:"partitions"`
 	// Silent are the leaders that have not told the ends of their partitions.
-	Silent []relay.Silent `json:"silent_brokers"`
+	Silent []relay.Unreachable `json:"silent_brokers"`
 }
 
 // Member is a member of a group.
@@ -212,13 +212,13 @@ func (v *survey) partition(i int, members []*Member) Partition {
 }
 
 // silentLeaders returns the other brokers that were asked in vain for the end of a partition.
-func (v *survey) silentLeaders() []relay.Silent {
-	silent, self := []relay.Silent{}, v.source.config.Cluster.Snapshot().Self
+func (v *survey) silentLeaders() []relay.Unreachable {
+	silent, self := []relay.Unreachable{}, v.source.config.Cluster.Snapshot().Self
 	for _, r := range v.readings {
-		named := func(s relay.Silent) bool { return s.Broker == r.Leader }
+		named := func(s relay.Unreachable) bool { return s.Broker == r.Leader }
 		if !r.Known && r.Leader != self && r.Leader != replica.NoLeader && !slices.ContainsFunc(silent, named) {
 			reason := fmt.Sprintf("it has not told the end of %s-%d", r.Partition.Topic.Name, r.Partition.Index)
-			silent = append(silent, relay.Silent{Broker: r.Leader, Reason: reason})
+			silent = append(silent, relay.Unreachable{Broker: r.Leader, Reason: reason})
 		}
 	}
 	return silent

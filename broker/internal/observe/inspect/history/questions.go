@@ -95,7 +95,7 @@ type Cluster struct {
 }
 
 // Totals returns the history of the cluster. It needs DESCRIBE on the cluster.
-func Totals(ctx context.Context, c relay.Caller, span Span) (Cluster, []relay.Silent, error) {
+func Totals(ctx context.Context, c relay.Caller, span Span) (Cluster, []relay.Unreachable, error) {
 	replies, silent, err := relay.AskAll(ctx, c, askTotals, span)
 	return Cluster{
 		Traffic: sumTraffic(span, replies, func(t brokerTotals) Traffic { return t.Traffic }),
@@ -108,14 +108,14 @@ func Totals(ctx context.Context, c relay.Caller, span Span) (Cluster, []relay.Si
 }
 
 // TopicTraffic returns the history of a topic, and has it recorded from now on. It needs DESCRIBE on the topic.
-func TopicTraffic(ctx context.Context, c relay.Caller, name string, span Span) (Traffic, []relay.Silent, error) {
+func TopicTraffic(ctx context.Context, c relay.Caller, name string, span Span) (Traffic, []relay.Unreachable, error) {
 	replies, silent, err := relay.AskAll(ctx, c, askTopic, subject{[]byte(name), span})
 	return sumTraffic(span, replies, func(t Traffic) Traffic { return t }), silent, err
 }
 
 // GroupLag returns the history of a group's lag in records, and has it recorded from now on. It needs DESCRIBE on the
 // group, and is empty unless the user may describe all of the group's topics.
-func GroupLag(ctx context.Context, c relay.Caller, id string, span Span) (Series, []relay.Silent, error) {
+func GroupLag(ctx context.Context, c relay.Caller, id string, span Span) (Series, []relay.Unreachable, error) {
 	replies, silent, err := relay.AskAll(ctx, c, askGroup, subject{[]byte(id), span})
 	return sumOf(span, replies, func(s Series) Series { return s }), silent, err
 }

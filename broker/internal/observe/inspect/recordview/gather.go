@@ -15,8 +15,8 @@ import (
 
 // Gaps names what could not be read. Its lists are never nil.
 type Gaps struct {
-	Unavailable []Unavailable  `json:"unavailable_partitions"`
-	Silent      []relay.Silent `json:"silent_brokers"`
+	Unavailable []Unavailable       `json:"unavailable_partitions"`
+	Silent      []relay.Unreachable `json:"silent_brokers"`
 }
 
 // Unavailable is a partition that could not be read, or not to the end of the step.

@@ -36,7 +36,7 @@ func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) 
 		return Explanation{}, err
 	}
 	e.Transactions = held.Transactions
-	e.Silent = relay.JoinSilent(e.Silent, held.Silent)
+	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
 	e.summarize(held)
 	return e, nil
 }
@@ -44,7 +44,7 @@ func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) 
 // chooseLargest returns the partitions to explain, and counts the others as omitted.
 func (e *Explanation) chooseLargest(ctx context.Context, c relay.Caller, all []Partition) ([]Partition, error) {
 	silent, err := askLeaders(ctx, c, e.Topic, all)
-	e.Silent = relay.JoinSilent(e.Silent, silent)
+	e.Silent = relay.JoinUnreachable(e.Silent, silent)
 	slices.SortStableFunc(all, func(a, b Partition) int { return cmp.Compare(b.figures().Bytes, a.figures().Bytes) })
 	for _, p := range all[MaxExplained:] {
 		e.Omitted.Partitions++
@@ -62,10 +62,10 @@ func (e *Explanation) addPlans(ctx context.Context, c relay.Caller, partitions [
 		}
 	}
 	reachable := slices.DeleteFunc(slices.Clone(partitions), func(p Partition) bool {
-		return slices.ContainsFunc(e.Silent, func(s relay.Silent) bool { return s.Broker == p.Leader })
+		return slices.ContainsFunc(e.Silent, func(s relay.Unreachable) bool { return s.Broker == p.Leader })
 	})
 	plans, silent, err := askByLeader(ctx, c, segmentsQuestion, e.Topic, reachable)
-	e.Silent = relay.JoinSilent(e.Silent, silent)
+	e.Silent = relay.JoinUnreachable(e.Silent, silent)
 	for _, p := range partitions {
 		plan := newPlan(p.Partition, p.Leader)
 		switch i := slices.IndexFunc(plans, func(plan PartitionPlan) bool { return plan.Partition == p.Partition }); {

@@ -34,7 +34,7 @@ type Explanation struct {
 	Omitted Omitted `json:"omitted"`
 	// Transactions hold back the read_committed consumers of the topic.
 	Transactions []txnview.Transaction `json:"transactions"`
-	Silent       []relay.Silent        `json:"silent_brokers"`
+	Silent       []relay.Unreachable   `json:"silent_brokers"`
 }
 
 // Omitted sums up partitions that are not explained.

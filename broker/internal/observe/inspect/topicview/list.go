@@ -75,7 +75,7 @@ type ListQuery struct {
 // Topics is a page of topics.
 type Topics struct {
 	listing.Page[Topic]
-	Silent []relay.Silent `json:"silent_brokers"`
+	Silent []relay.Unreachable `json:"silent_brokers"`
 }
 
 // List returns the topics that the user may describe.
@@ -159,7 +159,7 @@ func (r *Retention) rank() listing.Value {
 // Detail is one topic.
 type Detail struct {
 	Topic
-	Silent []relay.Silent `json:"silent_brokers"`
+	Silent []relay.Unreachable `json:"silent_brokers"`
 }
 
 // Get returns one topic.

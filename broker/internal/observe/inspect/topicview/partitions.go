@@ -63,7 +63,7 @@ func (p *Partition) figures() Log {
 // Partitions is a page of partitions.
 type Partitions struct {
 	listing.Page[Partition]
-	Silent []relay.Silent `json:"silent_brokers"`
+	Silent []relay.Unreachable `json:"silent_brokers"`
 }
 
 // ListPartitions returns a page of a topic's partitions. Sort is partition, leader, health, records, size or
@@ -91,7 +91,7 @@ func ListPartitions(ctx context.Context, c relay.Caller, topic string, q listing
 // PartitionDetail is one partition.
 type PartitionDetail struct {
 	Partition
-	Silent []relay.Silent `json:"silent_brokers"`
+	Silent []relay.Unreachable `json:"silent_brokers"`
 }
 
 // GetPartition returns one partition.
@@ -120,7 +120,7 @@ func partitionTable() listing.Table[Partition] {
 }
 
 // askLeaders replaces the partitions that other brokers lead with what those say about them.
-func askLeaders(ctx context.Context, c relay.Caller, topic string, partitions []Partition) ([]relay.Silent, error) {
+func askLeaders(ctx context.Context, c relay.Caller, topic string, partitions []Partition) ([]relay.Unreachable, error) {
 	byNumber := make(map[int32]*Partition)
 	var remote []Partition
 	for i, p := range partitions {
@@ -141,7 +141,7 @@ func askLeaders(ctx context.Context, c relay.Caller, topic string, partitions []
 // askByLeader asks each leader about its own partitions.
 func askByLeader[T any](
 	ctx context.Context, c relay.Caller, q relay.Question[partitionSet, []T], topic string, partitions []Partition,
-) (answers []T, silent []relay.Silent, err error) {
+) (answers []T, silent []relay.Unreachable, err error) {
 	led := make(map[int32][]int32)
 	for _, p := range partitions {
 		if p.Leader != replica.NoLeader {

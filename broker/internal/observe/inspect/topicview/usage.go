@@ -110,11 +110,11 @@ func readUsage(r *kbin.Reader) Usage {
 }
 
 // addRemoteUsage adds the shares of the other brokers to topics, which s must select, and sets their health.
-func addRemoteUsage(ctx context.Context, c relay.Caller, topics []Topic, s selection) ([]relay.Silent, error) {
+func addRemoteUsage(ctx context.Context, c relay.Caller, topics []Topic, s selection) ([]relay.Unreachable, error) {
 	view := c.Cluster()
 	others := slices.DeleteFunc(view.IDs(), func(id int32) bool { return id == view.Self })
 	if len(others) == 0 || len(topics) == 0 {
-		return []relay.Silent{}, nil
+		return []relay.Unreachable{}, nil
 	}
 	replies, silent, err := relay.AskEach(ctx, c, others, usageQuestion, func(int32) selection { return s })
 	if err != nil {

@@ -32,12 +32,12 @@ func Holding(ctx context.Context, c relay.Caller, scope Scope) (Report, error) {
 // search gathers the answers for one report.
 type search struct {
 	caller    relay.Caller
-	silent    map[int32]relay.Silent
+	silent    map[int32]relay.Unreachable
 	truncated bool
 }
 
 func newSearch(c relay.Caller) *search {
-	return &search{caller: c, silent: make(map[int32]relay.Silent)}
+	return &search{caller: c, silent: make(map[int32]relay.Unreachable)}
 }
 
 // ask puts a question to the brokers that have answered so far, so that a hanging one is waited for only once.
@@ -55,7 +55,7 @@ func ask[In, Out any](ctx context.Context, s *search, q relay.Question[In, Out],
 
 func (s *search) report(transactions []Transaction) Report {
 	r := Report{Transactions: append([]Transaction{}, transactions...), Truncated: s.truncated}
-	r.Silent = []relay.Silent{}
+	r.Silent = []relay.Unreachable{}
 	for _, broker := range slices.Sorted(maps.Keys(s.silent)) {
 		r.Silent = append(r.Silent, s.silent[broker])
 	}

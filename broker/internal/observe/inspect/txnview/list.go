@@ -14,8 +14,8 @@ import (
 type Listed struct {
 	Summary []string `json:"summary"`
 	listing.Page[Transaction]
-	Truncated bool           `json:"truncated"`
-	Silent    []relay.Silent `json:"silent_brokers"`
+	Truncated bool                `json:"truncated"`
+	Silent    []relay.Unreachable `json:"silent_brokers"`
 }
 
 // List returns one page of what Holding finds in all topics, by default the oldest first. The search looks at the

@@ -12,8 +12,8 @@ type Report struct {
 	// Transactions has the hanging ones first, and then the oldest.
 	Transactions []Transaction `json:"transactions"`
 	// Truncated reports that a broker leads more than MaxPartitions partitions that are held back.
-	Truncated bool           `json:"truncated"`
-	Silent    []relay.Silent `json:"silent_brokers"`
+	Truncated bool                `json:"truncated"`
+	Silent    []relay.Unreachable `json:"silent_brokers"`
 }
 
 // Status says what a transaction waits for.
