@@ -11,7 +11,7 @@ import (
 
 func TestFollowAfterResetRefreshesTopicThatIsBeingAdded(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
-	f := brokertest.Part[*configapi.Follower](b)
+	f := brokertest.Part[*configapi.ChangeListener](b)
 	var refreshed []string
 	record := func(_ context.Context, names []string) error {
 		refreshed = append(refreshed, names...)

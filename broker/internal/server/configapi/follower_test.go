@@ -14,7 +14,7 @@ import (
 
 func TestFollower(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
-	c, f, now := b.Dial(), brokertest.Part[*configapi.Follower](b), time.Now()
+	c, f, now := b.Dial(), brokertest.Part[*configapi.ChangeListener](b), time.Now()
 	noTopics := func(context.Context, []string) error { return nil }
 	f.Topics = configapi.TopicRefresher{Catalog: b.Replicas().Catalog(), ByName: noTopics}
 	f.Now = func() time.Time { return now }

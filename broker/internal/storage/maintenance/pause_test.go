@@ -14,7 +14,7 @@ import (
 // expired, so the broker reads the default first, and its connection fails again before it has read the topics.
 func TestRetentionWaitsUntilAllConfigurationsAreRead(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
-	c, f := b.Dial(), brokertest.Part[*configapi.Follower](b)
+	c, f := b.Dial(), brokertest.Part[*configapi.ChangeListener](b)
 	follow := func(readTopics func() error) error {
 		f.Topics = configapi.TopicRefresher{
 			Catalog: b.Replicas().Catalog(),

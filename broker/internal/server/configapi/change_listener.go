@@ -23,9 +23,9 @@ type Refresher interface {
 	RefreshAll(ctx context.Context) error
 }
 
-// Follower applies the changes that the notifications in /config/changes announce, and deletes old notifications. All
-// exported fields must be set. It is used by one goroutine at a time.
-type Follower struct {
+// ChangeListener applies the changes that the notifications in /config/changes announce, and deletes old notifications.
+// All exported fields must be set. It is used by one goroutine at a time.
+type ChangeListener struct {
 	Tree       meta.Tree
 	Controller *controller.Controller
 	Logger     *slog.Logger
@@ -39,53 +39,56 @@ type Follower struct {
 	inSync    bool                 // no notification has been missed
 }
 
+// Follower is the former name of ChangeListener.
+type Follower = ChangeListener
+
 // Reset makes the next Follow read every configuration. Notifications may have come and gone during a lost session.
-func (f *Follower) Reset() { f.inSync = false }
+func (l *ChangeListener) Reset() { l.inSync = false }
 
 // Follow applies what has changed since its last successful call, and returns the topics that notifications named. The
 // first call reads every configuration, so nothing is missed if the caller watches /config/changes by then.
-func (f *Follower) Follow(ctx context.Context) (topics []string, err error) {
-	if err := f.Controller.SameCluster(ctx); err != nil {
+func (l *ChangeListener) Follow(ctx context.Context) (topics []string, err error) {
+	if err := l.Controller.SameCluster(ctx); err != nil {
 		return nil, err // in an emptied tree every key would seem to be at its default, and retention would follow
 	}
-	firstSeen, fresh, err := f.listNotifications(ctx)
+	firstSeen, fresh, err := l.listNotifications(ctx)
 	if err != nil {
 		return nil, err
 	}
 	// Notifications also count after a Reset. They give the order of the changes, and may name a topic whose
 	// configuration has been read but which is not in the catalog yet.
-	if f.firstSeen != nil {
-		f.PauseCleanup(!f.inSync)
-		topics, err = f.refreshNotified(ctx, fresh)
+	if l.firstSeen != nil {
+		l.PauseCleanup(!l.inSync)
+		topics, err = l.refreshNotified(ctx, fresh)
 	}
-	if err == nil && !f.inSync {
-		err = f.refreshAll(ctx)
+	if err == nil && !l.inSync {
+		err = l.refreshAll(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	f.firstSeen, f.inSync = firstSeen, true
-	f.PauseCleanup(false)
+	l.firstSeen, l.inSync = firstSeen, true
+	l.PauseCleanup(false)
 	return topics, nil
 }
 
 // listNotifications deletes the expired notifications. It returns the others, and the paths of the new ones among them.
-func (f *Follower) listNotifications(ctx context.Context) (firstSeen map[string]time.Time, fresh []string, err error) {
-	names, err := f.Tree.Children(ctx, meta.ConfigChangesPath)
+func (l *ChangeListener) listNotifications(ctx context.Context) (firstSeen map[string]time.Time, fresh []string, err error) {
+	names, err := l.Tree.Children(ctx, meta.ConfigChangesPath)
 	if err != nil {
 		return nil, nil, err
 	}
-	now := f.Now()
+	now := l.Now()
 	firstSeen = make(map[string]time.Time, len(names))
 	for _, name := range names {
 		path := meta.ConfigChangesPath + "/" + name
-		switch at, known := f.firstSeen[name]; {
+		switch at, known := l.firstSeen[name]; {
 		case !known:
 			firstSeen[name], fresh = now, append(fresh, path)
 		case now.Sub(at) <= notificationRetention:
 			firstSeen[name] = at
 		default:
-			err := f.Tree.Multi(ctx, meta.DeleteOp(path, meta.AnyVersion))
+			err := l.Tree.Multi(ctx, meta.DeleteOp(path, meta.AnyVersion))
 			if err != nil && !errors.Is(err, meta.ErrNoNode) {
 				return nil, nil, err
 			}
@@ -94,10 +97,10 @@ func (f *Follower) listNotifications(ctx context.Context) (firstSeen map[string]
 	return firstSeen, fresh, nil
 }
 
-func (f *Follower) refreshNotified(ctx context.Context, notifications []string) (topics []string, err error) {
+func (l *ChangeListener) refreshNotified(ctx context.Context, notifications []string) (topics []string, err error) {
 	refreshed := map[string]bool{}
 	for _, path := range notifications {
-		data, _, err := f.Tree.Get(ctx, path)
+		data, _, err := l.Tree.Get(ctx, path)
 		if errors.Is(err, meta.ErrNoNode) {
 			continue // expired, and deleted by another broker
 		} else if err != nil {
@@ -105,14 +108,14 @@ func (f *Follower) refreshNotified(ctx context.Context, notifications []string) 
 		}
 		change, err := meta.DecodeConfigChange(data)
 		if err != nil {
-			f.Logger.Error("notification of a changed configuration cannot be read", "node", path, "error", err)
+			l.Logger.Error("notification of a changed configuration cannot be read", "node", path, "error", err)
 			continue
 		}
 		if refreshed[change.Entity] {
 			continue
 		}
 		refreshed[change.Entity] = true
-		if err := f.skipMalformed(f.refresh(ctx, change.Entity)); err != nil {
+		if err := l.skipMalformed(l.refresh(ctx, change.Entity)); err != nil {
 			return nil, err
 		}
 		if name, ok := strings.CutPrefix(change.Entity, "topics/"); ok {
@@ -122,27 +125,27 @@ func (f *Follower) refreshNotified(ctx context.Context, notifications []string) 
 	return topics, nil
 }
 
-func (f *Follower) refresh(ctx context.Context, entity string) error {
+func (l *ChangeListener) refresh(ctx context.Context, entity string) error {
 	path := "/config/" + entity
 	switch kind, _, _ := strings.Cut(entity, "/"); kind {
 	case "brokers":
-		return f.Brokers.Refresh(ctx, path)
+		return l.Brokers.Refresh(ctx, path)
 	case "topics":
-		return f.Topics.Refresh(ctx, path)
+		return l.Topics.Refresh(ctx, path)
 	case "users", "clients", "ips":
-		return f.Entities.Refresh(ctx, path)
+		return l.Entities.Refresh(ctx, path)
 	case string(controller.Groups):
-		return f.Groups.Refresh(ctx, path)
+		return l.Groups.Refresh(ctx, path)
 	case string(controller.ClientMetrics):
-		return f.ClientMetrics.Refresh(ctx, path)
+		return l.ClientMetrics.Refresh(ctx, path)
 	}
-	f.Logger.Warn("configuration of an unknown kind was changed", "entity", entity)
+	l.Logger.Warn("configuration of an unknown kind was changed", "entity", entity)
 	return nil
 }
 
-func (f *Follower) refreshAll(ctx context.Context) error {
-	for _, r := range []Refresher{f.Brokers, f.Entities, f.ClientMetrics, f.Groups, f.Topics} {
-		if err := f.skipMalformed(r.RefreshAll(ctx)); err != nil {
+func (l *ChangeListener) refreshAll(ctx context.Context) error {
+	for _, r := range []Refresher{l.Brokers, l.Entities, l.ClientMetrics, l.Groups, l.Topics} {
+		if err := l.skipMalformed(r.RefreshAll(ctx)); err != nil {
 			return err
 		}
 	}
@@ -151,11 +154,11 @@ func (f *Follower) refreshAll(ctx context.Context) error {
 
 // skipMalformed logs and drops the error for a node or a path that a tool wrote badly. Trying again would not help, and
 // would hold up all other changes.
-func (f *Follower) skipMalformed(err error) error {
+func (l *ChangeListener) skipMalformed(err error) error {
 	if !errors.Is(err, meta.ErrBadNode) && !errors.Is(err, meta.ErrBadPath) {
 		return err
 	}
-	f.Logger.Error("configuration cannot be read; what was in force stays in force", "error", err)
+	l.Logger.Error("configuration cannot be read; what was in force stays in force", "error", err)
 	return nil
 }
 
