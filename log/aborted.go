@@ -171,8 +171,8 @@ func (l *Log) prove(list segments, from int64) error {
 	if max(from, s.base) >= s.proven.Load() {
 		return nil
 	}
-	l.proving.Lock()
-	defer l.proving.Unlock()
+	l.txnIndexCheckMu.Lock()
+	defer l.txnIndexCheckMu.Unlock()
 	upTo := s.proven.Load()
 	if upTo == s.base {
 		return nil

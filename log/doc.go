@@ -41,7 +41,7 @@
 //
 // Outermost first. No Waiter and no Committer.Dirty is called under any of them.
 //
-//   - Log.proving, held while a transaction index is compared with the log
+//   - Log.txnIndexCheckMu, held while a transaction index is compared with the log
 //   - Log.files, held while files of segments are deleted, replaced or renamed; appends and syncs do not wait for it
 //   - exclude, by which a sync, a truncation and a close exclude each other; whoever waits for it holds no lock
 //   - Log.mu, held over an append, a roll or a truncation, including the pwrite

@@ -16,11 +16,11 @@ import (
 
 // Log is the log of one partition. All methods may be called concurrently.
 type Log struct {
-	fs      vfs.FS
-	handles *HandleCache
-	logger  *slog.Logger
-	now     func() time.Time
-	lost    func() // Options.Offline
+	fs        vfs.FS
+	handles   *HandleCache
+	logger    *slog.Logger
+	now       func() time.Time
+	onOffline func() // Options.Offline
 
 	earliest func() time.Time // Options.Earliest
 	opened   time.Time
@@ -35,8 +35,8 @@ type Log struct {
 	closed    atomic.Bool
 	// recovered says that Open has finished, and openedFile that keepFileLimit has something to do.
 	recovered, openedFile atomic.Bool
-	// toldFuture says that a timestamp in the future was told of.
-	toldFuture atomic.Bool
+	// warnedFutureTimestamp is set once a timestamp in the future has been logged.
+	warnedFutureTimestamp atomic.Bool
 
 	end   markBox // log end offset; stored under mu
 	high  markBox // high watermark; stored under flush.Mutex
@@ -72,10 +72,11 @@ type Log struct {
 	epochsAhead bool
 	role        role
 	firstTerm   term
-	judged      activity // when hot was last called
+	// lastActivitySample is from the last call of hot.
+	lastActivitySample activity
 
-	// proving is held while a transaction index is compared with the log.
-	proving sync.Mutex
+	// txnIndexCheckMu is held while a transaction index is compared with the log.
+	txnIndexCheckMu sync.Mutex
 
 	flush     flushState
 	waiters   waiters
@@ -92,7 +93,7 @@ func (e *offlineError) Unwrap() error        { return e.err }
 func (e *offlineError) Is(target error) bool { return target == ErrOffline }
 
 func newLog(o Options) *Log {
-	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, lost: o.Offline, role: newRole()}
+	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, onOffline: o.Offline, role: newRole()}
 	l.earliest, l.opened = o.Earliest, time.Now()
 	if l.handles == nil {
 		l.handles = NewHandleCache(o.FS, ownHandles)
@@ -103,8 +104,8 @@ func newLog(o Options) *Log {
 	if l.now == nil {
 		l.now = time.Now
 	}
-	if l.lost == nil {
-		l.lost = func() {}
+	if l.onOffline == nil {
+		l.onOffline = func() {}
 	}
 	cfg := o.Config.withDefaults()
 	l.cfg.Store(&cfg)
@@ -113,7 +114,7 @@ func newLog(o Options) *Log {
 	l.firstOpen.Store(math.MaxInt64)
 	l.cleanBelow.Store(o.CleanBelow)
 	l.producers = producer.New(cfg.ProducerExpiryMs)
-	l.judged.ms = l.now().UnixMilli()
+	l.lastActivitySample.ms = l.now().UnixMilli()
 	l.flush.limit = NoLimit
 	l.flush.idle.L = &l.flush
 	l.flush.source = newSource(l, o.Committer)
@@ -177,7 +178,7 @@ func (l *Log) setOffline(err error) error {
 	}
 	l.logger.Error("log is offline after a storage failure", "dir", l.Dir(), "error", err)
 	l.waiters.wakeAll()
-	l.lost()
+	l.onOffline()
 	return f
 }
 

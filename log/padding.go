@@ -44,8 +44,8 @@ type activity struct{ ms, syncs, bytes int64 }
 
 // hot reports whether the log has been hot since the previous call. Log.mu must be held.
 func (l *Log) hot() bool {
-	from, to := l.judged, activity{l.now().UnixMilli(), l.syncs.Load(), l.written.Load()}
-	l.judged = to
+	from, to := l.lastActivitySample, activity{l.now().UnixMilli(), l.syncs.Load(), l.written.Load()}
+	l.lastActivitySample = to
 	syncs := to.syncs - from.syncs
 	return syncs > 0 && to.ms-from.ms <= syncs*hotSyncMs && to.bytes-from.bytes <= syncs*hotSyncBytes
 }
@@ -115,7 +115,7 @@ func (l *Log) wantsPadding(s *segment, end int64) bool {
 		enough = nextSyncs
 	}
 	cfg := l.cfg.Load()
-	if l.syncs.Load()-l.judged.syncs < enough || !l.hot() || end+maxPadding+paddingMargin > cfg.SegmentBytes {
+	if l.syncs.Load()-l.lastActivitySample.syncs < enough || !l.hot() || end+maxPadding+paddingMargin > cfg.SegmentBytes {
 		return false
 	}
 	usage, err := l.fs.Usage(l.Dir())
@@ -168,7 +168,7 @@ func (s *segment) noteTrimmed() {
 // trimIfCold trims the active segment of a log that is no longer hot, and reports whether it has. Log.mu must be held.
 func (l *Log) trimIfCold(nowMs int64) bool {
 	s := l.list.Load().active()
-	if s.writer.paddedTo == 0 || nowMs-l.judged.ms < coldAfterMs || l.hot() {
+	if s.writer.paddedTo == 0 || nowMs-l.lastActivitySample.ms < coldAfterMs || l.hot() {
 		return false
 	}
 	if err := s.trim(); err != nil {

@@ -174,7 +174,7 @@ func (s *segment) proveNewest(ctx context.Context) error {
 
 // tellFuture says once that a log has a timestamp that time retention will wait for.
 func (l *Log) tellFuture(s *segment, newest int64) {
-	if l.toldFuture.CompareAndSwap(false, true) {
+	if l.warnedFutureTimestamp.CompareAndSwap(false, true) {
 		l.logger.Warn("segment has a timestamp in the future, and stays until retention.ms after it", "file", s.path(logExt), "timestamp", newest)
 	}
 }

@@ -1,6 +1,6 @@
-// Package peers is how a broker of a ZooKeeper cluster talks to the others: connections and requests (Dialer, Conn, Pool), and, for the
-// controller, what each other broker has to hear and has not answered yet (Announcer). Behaviour is that of Kafka 3.9's ControllerChannelManager
-// and ControllerBrokerRequestBatch.
+// Package peers connects a broker to the other brokers of its cluster, on ZooKeeper or the built-in quorum. Dialer,
+// Conn and Pool carry requests. The controller's Announcer keeps the control requests that each broker has not answered
+// yet, and behaves like ControllerChannelManager and ControllerBrokerRequestBatch of Kafka 3.9.
 //
 // # Announcer
 //

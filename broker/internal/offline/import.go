@@ -61,7 +61,7 @@ func (i importer) runOnNode(ctx context.Context, n *node, carryOut bool) (Moved,
 	if err != nil {
 		return Moved{}, err
 	}
-	done, err := i.into(ctx, EmptyTree{}, n.dir, false)
+	done, err := i.importInto(ctx, EmptyTree{}, n.dir, false)
 	if err == nil && carryOut {
 		err = n.retire(ctx, i.shared)
 	}
@@ -83,7 +83,7 @@ func (i importer) run(ctx context.Context, carryOut bool) (done Moved, err error
 		return done, err
 	}
 	err = withEmbedded(i.conf, carryOut, func(local meta.Tree) error {
-		if done, err = i.into(ctx, local, location.Dir, carryOut); err != nil || !carryOut {
+		if done, err = i.importInto(ctx, local, location.Dir, carryOut); err != nil || !carryOut {
 			return err
 		}
 		return handover.Read(vfs.OS(), location.Searched).Forget()
@@ -91,8 +91,8 @@ func (i importer) run(ctx context.Context, carryOut bool) (done Moved, err error
 	return done, err
 }
 
-// into imports into the embedded metadata in dir.
-func (i importer) into(ctx context.Context, local meta.Tree, dir string, carryOut bool) (done Moved, err error) {
+// importInto imports into the embedded metadata in dir.
+func (i importer) importInto(ctx context.Context, local meta.Tree, dir string, carryOut bool) (done Moved, err error) {
 	done.From = zooKeeperName(i.conf)
 	move := &metamove.Move{Source: i.shared, Target: local, From: done.From, OneStep: true}
 	move.Idle = func(ctx context.Context) error { return noBrokers(ctx, i.shared, done.From) }
@@ -107,7 +107,7 @@ func (i importer) into(ctx context.Context, local meta.Tree, dir string, carryOu
 		// The path of the directory would not do as a name, because it is usually the same on every broker.
 		move.To, done.Next = fmt.Sprint(metadatadir.QuorumName, " (through broker ", id, ")"), i.startLine()
 		if to, _ := metamove.Moved(ctx, i.shared); metadatadir.IsQuorum(to) && to != move.To {
-			return i.afterAnother(ctx, local, to, carryOut)
+			return i.importOnOtherBroker(ctx, local, to, carryOut)
 		}
 	} else if move.To, err = filepath.Abs(dir); err != nil {
 		return done, err
@@ -132,9 +132,9 @@ func (i importer) into(ctx context.Context, local meta.Tree, dir string, carryOu
 	return done, err
 }
 
-// afterAnother is the import on a broker other than the one through which the metadata was moved. It also clears away
-// an interrupted import of this broker's own.
-func (i importer) afterAnother(ctx context.Context, local meta.Tree, to string, carryOut bool) (Moved, error) {
+// importOnOtherBroker is the import on a broker other than the one through which the metadata was moved. It also clears
+// away an interrupted import of this broker's own.
+func (i importer) importOnOtherBroker(ctx context.Context, local meta.Tree, to string, carryOut bool) (Moved, error) {
 	if _, err := clusterID(ctx, local); err == nil && metadatadir.CheckNotMoved(ctx, local, "") == nil {
 		return Moved{}, fmt.Errorf("the metadata was moved to %s, and this broker has a %s of its own: "+
 			"move that file out of its directory", to, meta.FileName)

@@ -1,6 +1,7 @@
-// Package membership keeps a broker in its ZooKeeper cluster. It registers the broker, again after each expired
-// session, stands for election as the controller, reports failed logs, and follows the configurations that other
-// brokers and tools write. Before a clean stop, [Member.HandOver] has its partitions moved to other leaders.
+// Package membership keeps a broker in its cluster, on ZooKeeper or the built-in quorum. It registers the broker, again
+// after each expired session, stands for election as the controller, reports failed logs, and follows the
+// configurations that other brokers and tools write. Before a clean stop, [Member.HandOver] has its partitions moved to
+// other leaders.
 //
 // The package has no locks of its own. It takes the topic locks of replica.Manager: those of single topics while it
 // reads them, and all of them, without I/O, to give up leadership when another process has taken the broker's id.

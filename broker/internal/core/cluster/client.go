@@ -9,9 +9,6 @@ import (
 	"gregor/broker/peers"
 )
 
-// What only another broker can do: it is asked. Topics that are made because they are needed are made by the
-// controller.
-
 // Client sends requests to other live brokers, at the highest version that both support.
 type Client interface {
 	Request(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error)

@@ -53,9 +53,9 @@ func unreachable(broker int32, err error) Unreachable {
 	return Unreachable{broker, err.Error()}
 }
 
-// Ask puts a question to one broker. The error is an Unreachable if that broker did not answer. Otherwise it is the error of
-// the answer, of which only Kafka's code and the message travel between brokers. If ctx has no deadline, another
-// broker is given cluster.RequestTimeout.
+// Ask puts a question to one broker. The error is an Unreachable if that broker did not answer. Otherwise it is the
+// error of the answer, of which only Kafka's code and the message travel between brokers. If ctx has no deadline,
+// another broker is given cluster.RequestTimeout.
 func Ask[In, Out any](ctx context.Context, c Caller, broker int32, q Question[In, Out], in In) (out Out, err error) {
 	if broker == c.Cluster().Self {
 		f, ok := c.registry.get(string(q)).typed.(func(context.Context, api.Request, In) (Out, error))
@@ -110,7 +110,9 @@ type Reply[Out any] struct {
 }
 
 // AskAll is AskEach for all live brokers, with the same parameters for each.
-func AskAll[In, Out any](ctx context.Context, c Caller, q Question[In, Out], in In) ([]Reply[Out], []Unreachable, error) {
+func AskAll[In, Out any](
+	ctx context.Context, c Caller, q Question[In, Out], in In,
+) ([]Reply[Out], []Unreachable, error) {
 	return AskEach(ctx, c, c.Cluster().IDs(), q, func(int32) In { return in })
 }
 

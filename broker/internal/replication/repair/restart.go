@@ -134,12 +134,12 @@ func (r *Repairer) readReplicas(ctx context.Context) (replicas []local, err erro
 			return slices.Contains(deleting, name)
 		}
 		return !slices.ContainsFunc(t.Partitions(), func(p *replica.Partition) bool {
-			return r.shares(p.Leadership().Replicas)
+			return r.isOneOfSeveral(p.Leadership().Replicas)
 		})
 	})...)
 	for _, t := range topics {
 		for n, state := range t.Partitions {
-			if id := (logdir.TopicPartition{Topic: t.Name, Partition: int32(n)}); r.shares(state.Replicas) {
+			if id := (logdir.TopicPartition{Topic: t.Name, Partition: int32(n)}); r.isOneOfSeveral(state.Replicas) {
 				replicas = append(replicas, r.examine(id, t.ID, state))
 			}
 		}
@@ -147,8 +147,8 @@ func (r *Repairer) readReplicas(ctx context.Context) (replicas []local, err erro
 	return replicas, err
 }
 
-// shares reports whether this broker is one of several replicas.
-func (r *Repairer) shares(replicas []int32) bool {
+// isOneOfSeveral reports whether this broker is one of several replicas.
+func (r *Repairer) isOneOfSeveral(replicas []int32) bool {
 	return len(replicas) > 1 && slices.Contains(replicas, r.nodeID)
 }
 

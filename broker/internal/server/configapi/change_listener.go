@@ -73,7 +73,9 @@ func (l *ChangeListener) Follow(ctx context.Context) (topics []string, err error
 }
 
 // listNotifications deletes the expired notifications. It returns the others, and the paths of the new ones among them.
-func (l *ChangeListener) listNotifications(ctx context.Context) (firstSeen map[string]time.Time, fresh []string, err error) {
+func (l *ChangeListener) listNotifications(
+	ctx context.Context,
+) (firstSeen map[string]time.Time, fresh []string, err error) {
 	names, err := l.Tree.Children(ctx, meta.ConfigChangesPath)
 	if err != nil {
 		return nil, nil, err

@@ -175,7 +175,7 @@ func (g *Guard) run(ctx context.Context) {
 	}
 }
 
-// restFactor is how many times as long as a round took the goroutine rests after it.
+// After each round, the goroutine sleeps for restFactor times the round's duration.
 const restFactor = 4
 
 // Stats describes one file system.

@@ -8,9 +8,9 @@ import (
 	"gregor/log/batch"
 )
 
-// limits are the sizes of stretches.
+// limits are the sizes of chunks.
 type limits struct {
-	minBytes   int64 // of the active segment, before a stretch is built for them
+	minBytes   int64 // of the active segment, before a chunk is built for them
 	maxBytes   int64 // of the segment; the last batch may exceed it
 	maxEntries int
 }
@@ -19,7 +19,7 @@ func defaultLimits() limits {
 	return limits{minBytes: 512 << 10, maxBytes: 64 << 20, maxEntries: maxEntries}
 }
 
-// builder makes stretches, and keeps its buffers from one to the next.
+// builder makes chunks, and keeps its buffers from one to the next.
 type builder struct {
 	limits
 	source  source
@@ -28,8 +28,8 @@ type builder struct {
 	encoded []byte
 }
 
-// build makes the stretch that begins where s says, and returns its bytes, which are valid until the next call.
-func (b *builder) build(s *stretch) ([]byte, error) {
+// build makes the chunk that begins where s says, and returns its bytes, which are valid until the next call.
+func (b *builder) build(s *chunk) ([]byte, error) {
 	defer b.records.Release()
 	b.entries = b.entries[:0]
 	digest := sha256.New()
@@ -44,7 +44,7 @@ func (b *builder) build(s *stretch) ([]byte, error) {
 		if before := len(b.entries); !b.add(s, stored, entry.LastOffset) {
 			b.entries, s.Full = b.entries[:before], true
 			if s.End > s.Pos {
-				break // the batch gets another try at the beginning of the next stretch
+				break // the batch gets another try at the beginning of the next chunk
 			}
 			s.Opaque = true
 		}
@@ -57,9 +57,9 @@ func (b *builder) build(s *stretch) ([]byte, error) {
 	return b.encoded, nil
 }
 
-// add adds the keys of the stretch's next batch, and reports whether all could be decoded and fit. Aborted records are
+// add adds the keys of the chunk's next batch, and reports whether all could be decoded and fit. Aborted records are
 // added too, because the reader hides them.
-func (b *builder) add(s *stretch, stored []byte, last int64) bool {
+func (b *builder) add(s *chunk, stored []byte, last int64) bool {
 	if b.records.Reset(stored, batch.DefaultMaxDecompressed) != nil {
 		return false
 	}

@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// A stretch is stored as follows, in big-endian order:
+// A chunk is stored as follows, in big-endian order:
 //
 //	header     its fields and their checksum
 //	directory  for each bucket: its first entry, its number of entries, and a checksum; 4 bytes each
@@ -21,7 +21,7 @@ const (
 	slotSize   = 12
 	entrySize  = 8
 
-	// maxEntries bounds the memory for building a stretch, and for reading one of its buckets.
+	// maxEntries bounds the memory for building a chunk, and for reading one of its buckets.
 	maxEntries = 1 << 20
 	// bucketEntries is the most entries that a bucket has on average.
 	bucketEntries = 256
@@ -29,15 +29,15 @@ const (
 
 var errDamaged = errors.New("the key index is damaged")
 
-// header describes a stretch.
+// header describes a chunk.
 type header struct {
 	Version  uint32
-	From, To int64 // offsets; To is the first after the stretch
+	From, To int64 // offsets; To is the first after the chunk
 	Pos, End int64 // the same as positions in the segment
 	Digest   [sha256.Size]byte
 	Entries  uint32
 	Full     bool // it has reached a limit, and is never built again as part of a longer one
-	// Opaque is set if the stretch is a batch that could not be indexed. A search has to read it.
+	// Opaque is set if the chunk is a batch that could not be indexed. A search has to read it.
 	Opaque bool
 }
 
@@ -53,7 +53,7 @@ func (h *header) bucketBits() int { return bits.Len32((max(h.Entries, 1) - 1) / 
 
 func (h *header) entriesPos() int64 { return headerSize + slotSize<<h.bucketBits() }
 
-// size returns the bytes of the whole stretch in the index file.
+// size returns the bytes of the whole chunk in the index file.
 func (h *header) size() int64 { return h.entriesPos() + int64(h.Entries)*entrySize }
 
 // encode returns the header's bytes and the checksum at their end.
@@ -63,13 +63,13 @@ func (h *header) encode() ([]byte, uint32) {
 	return binary.BigEndian.AppendUint32(b, sum), sum
 }
 
-// readStretch reads the header of the stretch at a position of an index file.
-func readStretch(file io.ReaderAt, at int64) (*stretch, error) {
+// readChunk reads the header of the chunk at a position of an index file.
+func readChunk(file io.ReaderAt, at int64) (*chunk, error) {
 	b := make([]byte, headerSize)
 	if err := readFull(file, b, at); err != nil {
 		return nil, err
 	}
-	s := &stretch{at: at, sum: binary.BigEndian.Uint32(b[headerSize-4:])}
+	s := &chunk{at: at, sum: binary.BigEndian.Uint32(b[headerSize-4:])}
 	_, err := binary.Decode(b, binary.BigEndian, &s.header)
 	if err != nil || s.sum != checksum(0, b[:headerSize-4]) || s.Version != version || s.Entries > maxEntries ||
 		s.From < 0 || s.To <= s.From || s.Pos < 0 || s.End <= s.Pos {
@@ -90,20 +90,20 @@ func readFull(file io.ReaderAt, b []byte, at int64) error {
 	}
 }
 
-// stretch is a header with its place in the index file. It does not change.
-type stretch struct {
+// chunk is a header with its place in the index file. It does not change.
+type chunk struct {
 	header
 	at  int64
 	sum uint32 // of the header
 }
 
-// bucketSum ties a bucket to its stretch and its number, so that bytes from another place or time do not pass.
-func (s *stretch) bucketSum(bucket uint32, slot, entries []byte) uint32 {
+// bucketSum ties a bucket to its chunk and its number, so that bytes from another place or time do not pass.
+func (s *chunk) bucketSum(bucket uint32, slot, entries []byte) uint32 {
 	return checksum(checksum(s.sum+bucket, slot[:8]), entries)
 }
 
-// encode returns the whole stretch and sets s.sum. Each entry is a hash above a relative offset. It reuses buffer.
-func (s *stretch) encode(buffer []byte, entries []uint64) []byte {
+// encode returns the whole chunk and sets s.sum. Each entry is a hash above a relative offset. It reuses buffer.
+func (s *chunk) encode(buffer []byte, entries []uint64) []byte {
 	out := slices.Grow(buffer[:0], int(s.size()))[:s.size()]
 	var head []byte
 	head, s.sum = s.header.encode()
@@ -135,7 +135,7 @@ func (s *stretch) encode(buffer []byte, entries []uint64) []byte {
 }
 
 // readBucket returns the checked entries among which those with the hash are.
-func (s *stretch) readBucket(file io.ReaderAt, hash uint32) ([]byte, error) {
+func (s *chunk) readBucket(file io.ReaderAt, hash uint32) ([]byte, error) {
 	bucket := hash >> (32 - s.bucketBits())
 	slot := make([]byte, slotSize)
 	if err := readFull(file, slot, s.at+headerSize+int64(bucket)*slotSize); err != nil {

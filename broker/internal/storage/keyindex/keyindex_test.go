@@ -23,7 +23,7 @@ var seeds = flag.Int("seeds", 4, "histories for TestIndexEqualsScan")
 func (m *model) writeRandom(r *rand.Rand, producerID int64) {
 	all, keys := append(testKeys(), nil), make([][]byte, 1+r.IntN(8))
 	if r.IntN(20) == 0 {
-		keys = make([][]byte, 40) // too many for a stretch
+		keys = make([][]byte, 40) // too many for a chunk
 	}
 	for i := range keys {
 		keys[i] = all[r.IntN(len(all))]
@@ -140,7 +140,7 @@ func (m *model) wantRead(key string, want int64) {
 	}
 }
 
-func TestShortStretchesAreMerged(t *testing.T) {
+func TestShortChunksAreMerged(t *testing.T) {
 	m := newModel(t, crashfs.New())
 	for i := range 40 {
 		m.writeKeys(fmt.Sprint(i))
@@ -149,7 +149,7 @@ func TestShortStretchesAreMerged(t *testing.T) {
 	}
 	_, closed := m.indexOf(m.log.SegmentIDs()[0])
 	if len(closed) != 4 {
-		t.Errorf("a segment of 12,000 bytes has %d stretches", len(closed))
+		t.Errorf("a segment of 12,000 bytes has %d chunks", len(closed))
 	}
 
 	must(t, m.log.Close())
@@ -230,14 +230,14 @@ func TestAMovedLog(t *testing.T) {
 	m.wantRead("a", 1)
 }
 
-// FuzzFile changes a stretch with many buckets. It must give the same answer or none.
+// FuzzFile changes a chunk with many buckets. It must give the same answer or none.
 func FuzzFile(f *testing.F) {
 	const n = 600
 	var entries []uint64
 	for i := range uint64(n) {
 		entries = append(entries, uint64(hashOf(fmt.Append(nil, i%500)))<<32|i)
 	}
-	s := &stretch{header: header{Version: version, To: n, End: 1 << 30, Entries: n}}
+	s := &chunk{header: header{Version: version, To: n, End: 1 << 30, Entries: n}}
 	good := s.encode(nil, entries)
 	f.Add(uint16(0), []byte{}, uint16(7))
 	f.Add(uint16(0), good, uint16(499))
@@ -262,7 +262,7 @@ func FuzzFile(f *testing.F) {
 			sum := checksum(0, changed[:headerSize-4])
 			copy(changed[headerSize-4:], []byte{byte(sum >> 24), byte(sum >> 16), byte(sum >> 8), byte(sum)})
 		}
-		if other, err := readStretch(bytes.NewReader(changed), 0); err == nil {
+		if other, err := readChunk(bytes.NewReader(changed), 0); err == nil {
 			spans, _, _ := other.lookup(bytes.NewReader(changed), hash)
 			if slices.ContainsFunc(spans, func(c committed.Span) bool { return c.From < other.From || c.To > other.To }) {
 				t.Fatalf("%v is outside %+v", spans, other)

@@ -23,7 +23,7 @@ type Candidate struct {
 }
 
 // Candidates returns the parts of a segment outside which no record has the key, the newest first. Without an index
-// that is the whole. An empty part is returned after each stretch, so that the caller knows how far it has come and
+// that is the whole. An empty part is returned after each chunk, so that the caller knows how far it has come and
 // can stop there. x may be nil.
 func (x *Indexer) Candidates(l *log.Log, within committed.Segment, key []byte) iter.Seq[Candidate] {
 	return func(yield func(Candidate) bool) {
@@ -75,7 +75,7 @@ func (x *Indexer) Candidates(l *log.Log, within committed.Segment, key []byte) i
 	}
 }
 
-func (x *Indexer) indexOf(id log.SegmentID) (*segmentIndex, stretches) {
+func (x *Indexer) indexOf(id log.SegmentID) (*segmentIndex, chunks) {
 	if x == nil {
 		return nil, nil
 	}
@@ -84,18 +84,18 @@ func (x *Indexer) indexOf(id log.SegmentID) (*segmentIndex, stretches) {
 		return nil, nil
 	}
 	index := found.(*segmentIndex)
-	return index, index.stretches()
+	return index, index.chunks()
 }
 
-// suspect has the index built again, unless the stretch was unreadable only because it has just been replaced.
-func (x *segmentIndex) suspect(s *stretch) {
-	if slices.Contains(x.stretches(), s) {
+// suspect has the index built again, unless the chunk was unreadable only because it has just been replaced.
+func (x *segmentIndex) suspect(s *chunk) {
+	if slices.Contains(x.chunks(), s) {
 		x.damaged.Store(true)
 	}
 }
 
-// lookup returns the spans of the stretch that may have a key with the hash, the oldest first, and the bytes read.
-func (s *stretch) lookup(file io.ReaderAt, hash uint32) (spans []committed.Span, read int64, err error) {
+// lookup returns the spans of the chunk that may have a key with the hash, the oldest first, and the bytes read.
+func (s *chunk) lookup(file io.ReaderAt, hash uint32) (spans []committed.Span, read int64, err error) {
 	if s.Opaque {
 		return []committed.Span{{From: s.From, To: s.To}}, 0, nil
 	}

@@ -27,7 +27,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// model is a log with its indexes, whose stretches are tiny.
+// model is a log with its indexes, whose chunks are tiny.
 type model struct {
 	*partition
 	t       *testing.T

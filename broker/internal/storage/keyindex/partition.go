@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// turn is how many stretches a partition may build before the others get their turn.
+	// turn is how many chunks a partition may build before the others get their turn.
 	turn = 8
 	// retryAfter is how long a segment is left alone after a failure.
 	retryAfter = 30 * time.Second

@@ -23,7 +23,7 @@ type segmentIndex struct {
 	log *log.Log
 	id  log.SegmentID
 
-	published atomic.Pointer[stretches]
+	published atomic.Pointer[chunks]
 	damaged   atomic.Bool // set by a lookup
 
 	// For the indexer's goroutine.
@@ -31,12 +31,12 @@ type segmentIndex struct {
 	retryAt time.Time // after a failure
 }
 
-// stretches cover a segment from its beginning, without a gap.
-type stretches []*stretch
+// chunks cover a segment from its beginning, without a gap.
+type chunks []*chunk
 
-// next returns an empty stretch that follows the others in a segment with this base offset.
-func (list stretches) next(base int64) *stretch {
-	s := &stretch{header: header{Version: version, From: base}}
+// next returns an empty chunk that follows the others in a segment with this base offset.
+func (list chunks) next(base int64) *chunk {
+	s := &chunk{header: header{Version: version, From: base}}
 	if n := len(list); n > 0 {
 		last := list[n-1]
 		s.From, s.Pos, s.at = last.To, last.End, last.at+last.size()
@@ -47,16 +47,16 @@ func (list stretches) next(base int64) *stretch {
 
 func (x *segmentIndex) path() string { return filepath.Join(x.log.Dir(), fileName(x.id)) }
 
-func (x *segmentIndex) stretches() stretches {
+func (x *segmentIndex) chunks() chunks {
 	if list := x.published.Load(); list != nil {
 		return *list
 	}
 	return nil
 }
 
-func (x *segmentIndex) publish(list stretches) { x.published.Store(new(slices.Clip(list))) }
+func (x *segmentIndex) publish(list chunks) { x.published.Store(new(slices.Clip(list))) }
 
-// load publishes the stretches of the file up to the first that does not describe the segment, and removes the rest.
+// load publishes the chunks of the file up to the first that does not describe the segment, and removes the rest.
 func (x *segmentIndex) load(from *source) error {
 	if x.id.Size() == 0 {
 		return x.remove()
@@ -77,10 +77,10 @@ func (x *segmentIndex) load(from *source) error {
 		return err
 	}
 	defer from.close()
-	var list stretches
+	var list chunks
 	for {
 		want := list.next(x.id.Base())
-		s, err := readStretch(file, want.at)
+		s, err := readChunk(file, want.at)
 		valid := err == nil && s.From == want.From && s.Pos == want.Pos && s.at+s.size() <= size
 		if valid {
 			if valid, err = from.matches(&s.header); err != nil {
@@ -109,10 +109,10 @@ func (x *segmentIndex) remove() error {
 	return nil
 }
 
-// plan returns the stretches after which another is to be built, if one is due. The short ones at the end are replaced
+// plan returns the chunks after which another is to be built, if one is due. The short ones at the end are replaced
 // when they add up to a full one or the segment is closed, so that a batch is read about twice at most.
-func (x *segmentIndex) plan(l limits, closed bool) (keep stretches, due bool) {
-	list, size := x.stretches(), x.id.Size()
+func (x *segmentIndex) plan(l limits, closed bool) (keep chunks, due bool) {
+	list, size := x.chunks(), x.id.Size()
 	full, entries := len(list), 0
 	for ; full > 0 && !list[full-1].Full; full-- {
 		entries += int(list[full-1].Entries)
@@ -129,8 +129,8 @@ func (x *segmentIndex) plan(l limits, closed bool) (keep stretches, due bool) {
 	return list, true
 }
 
-// extend builds the stretch that follows keep, and puts it in the place of any others.
-func (x *segmentIndex) extend(b *builder, keep stretches) error {
+// extend builds the chunk that follows keep, and puts it in the place of any others.
+func (x *segmentIndex) extend(b *builder, keep chunks) error {
 	if err := b.source.open(x.log, x.id); err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (s *source) batchAt(pos int64) ([]byte, batch.Entry, error) {
 	return b, entry, err
 }
 
-// matches reports whether the segment has exactly the batches from which a stretch was built.
+// matches reports whether the segment has exactly the batches from which a chunk was built.
 func (s *source) matches(h *header) (bool, error) {
 	if h.End > s.end {
 		return false, nil

@@ -8,7 +8,7 @@ import (
 // Stats describes the indexes of a broker.
 type Stats struct {
 	Topics   []TopicStats // those with the setting, by name
-	Lookups  int64        // stretches that have answered for a search
+	Lookups  int64        // chunks that have answered for a search
 	Damaged  int64        // files that were built again because a lookup found damage
 	Failures int64        // attempts to build or remove a file
 }

@@ -153,7 +153,8 @@ func (g *Group) ClassicHeartbeat(at group.Instant, w group.Waiter, r *kmsg.Heart
 	s := step{Instant: at}
 	m, err := g.findClassic(r.MemberID, r.InstanceID, r.Generation)
 	if err == nil {
-		// Otherwise the targets wait for a join or a consumer heartbeat, as in Kafka. Here neither may ever come.
+		// Kafka updates the target assignment on a join or a consumer heartbeat. With only classic members neither may
+		// arrive, so update it here.
 		if g.classic == len(g.members) {
 			g.updateGroup(&s)
 		}

@@ -65,7 +65,7 @@ func awaitCoordinator(ctx context.Context, call func() error) error {
 }
 
 // confirm checks planned moves against the group and the logs, and completes them.
-func confirm(ctx context.Context, c relay.Caller, g standing, planned []Move) ([]Move, error) {
+func confirm(ctx context.Context, c relay.Caller, g groupStatus, planned []Move) ([]Move, error) {
 	topics := make([]string, len(planned))
 	for i, m := range planned {
 		topics[i] = m.Topic
@@ -74,14 +74,14 @@ func confirm(ctx context.Context, c relay.Caller, g standing, planned []Move) ([
 	if err != nil {
 		return nil, err
 	}
-	places := make([]place, len(planned))
+	selected := make([]resetPartition, len(planned))
 	for i, m := range planned {
 		if int(m.Partition) >= len(leaders[m.Topic]) {
 			return nil, fmt.Errorf("%s-%d does not exist any more; %w", m.Topic, m.Partition, ErrOutdated)
 		}
-		places[i] = place{m.Topic, m.Partition, leaders[m.Topic][m.Partition]}
+		selected[i] = resetPartition{m.Topic, m.Partition, leaders[m.Topic][m.Partition]}
 	}
-	moves, err := boundedMoves(ctx, c, places)
+	moves, err := boundedMoves(ctx, c, selected)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func commit(ctx context.Context, c relay.Caller, id string, share bool, moves []
 	failed, err := send(ctx, c, broker, id, moves)
 	switch {
 	case errors.Is(err, kerr.NonEmptyGroup) || failed.code == kerr.UnknownMemberID:
-		return hasMembers(id, "reset", standing{})
+		return hasMembers(id, "reset", groupStatus{})
 	case err != nil || failed.count == 0:
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 const (
 	askList     = relay.Question[Query, brokerList]("groups.list")
 	askDescribe = relay.Question[detailQuery, Detail]("groups.describe")
-	askOffsets  = relay.Question[rawID, standing]("groups.offsets")
+	askOffsets  = relay.Question[rawID, groupStatus]("groups.offsets")
 )
 
 // Register answers the questions of this package from s. Trends come from the recorder, which may be nil.
@@ -26,7 +26,7 @@ func Register(registry *relay.Registry, s *Source, recorder *history.Recorder) {
 		return s.list(ctx, req, q, recorder)
 	})
 	relay.Answer(registry, askDescribe, s.describe)
-	relay.Answer(registry, askOffsets, s.standing)
+	relay.Answer(registry, askOffsets, s.groupStatus)
 }
 
 // AskCoordinator puts a question to the coordinator of a group. Other brokers must answer it with the error of

@@ -92,11 +92,11 @@ func Preview(ctx context.Context, c relay.Caller, id string, r Reset) (Plan, err
 	if len(selectors) == 0 {
 		selectors = slices.Sorted(maps.Keys(g.Offsets))
 	}
-	places, err := selectPlaces(ctx, c, selectors)
+	selected, err := selectPartitions(ctx, c, selectors)
 	if err != nil {
 		return Plan{}, err
 	}
-	moves, err := r.moves(ctx, c, g, places)
+	moves, err := r.moves(ctx, c, g, selected)
 	if err != nil {
 		return Plan{}, err
 	}
@@ -134,7 +134,7 @@ func tooManyMoves() error {
 }
 
 // idleGroup returns a group whose offsets the user may change now, and whether it exists.
-func idleGroup(ctx context.Context, c relay.Caller, id string) (g standing, exists bool, err error) {
+func idleGroup(ctx context.Context, c relay.Caller, id string) (g groupStatus, exists bool, err error) {
 	if err := c.Request().Check(api.Read, api.Group(id)); err != nil {
 		return g, false, err
 	}
@@ -148,7 +148,7 @@ func idleGroup(ctx context.Context, c relay.Caller, id string) (g standing, exis
 	})
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
-		return standing{}, false, nil
+		return groupStatus{}, false, nil
 	case err == nil && g.Members > 0:
 		err = hasMembers(id, "reset", g)
 	}
@@ -156,17 +156,19 @@ func idleGroup(ctx context.Context, c relay.Caller, id string) (g standing, exis
 }
 
 // moves keeps every offset between the start and the end of its partition, as `gregor group reset` does.
-func (r Reset) moves(ctx context.Context, c relay.Caller, g standing, places []place) ([]Move, error) {
+func (r Reset) moves(ctx context.Context, c relay.Caller, g groupStatus, selected []resetPartition) ([]Move, error) {
 	if r.To == ToShift {
-		places = slices.DeleteFunc(places, func(p place) bool { return g.offset(p.topic, p.partition) == noOffset })
+		selected = slices.DeleteFunc(selected, func(p resetPartition) bool {
+			return g.offset(p.topic, p.partition) == noOffset
+		})
 	}
-	moves, err := boundedMoves(ctx, c, places)
+	moves, err := boundedMoves(ctx, c, selected)
 	if err != nil {
 		return nil, err
 	}
 	var byTime []int64
 	if r.To == ToTime { // ListOffsets gives negative times other meanings
-		if byTime, err = listOffsets(ctx, c, places, max(r.Time.UnixMilli(), 0)); err != nil {
+		if byTime, err = listOffsets(ctx, c, selected, max(r.Time.UnixMilli(), 0)); err != nil {
 			return nil, err
 		}
 	}

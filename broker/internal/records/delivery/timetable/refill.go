@@ -2,10 +2,10 @@ package timetable
 
 import "math"
 
-// lead is how long before it is due a record may enter the window. A refill starts when half of that time is left, or
-// later if the window is more than half full. So it has time to read the whole log, which it has to if due times are
-// scattered.
-const lead = 60_000
+// lookaheadMillis is how long before it is due a record may enter the window. A refill starts when half of that time is
+// left, or later if the window is more than half full. So it has time to read the whole log, which it has to if due
+// times are scattered.
+const lookaheadMillis = 60_000
 
 // These limit what one call of Refill reads.
 const (
@@ -28,7 +28,7 @@ func (t *Table) RefillAt() int64 {
 	case t.horizon == never(), t.window.bytes > t.room()/2:
 		return math.MaxInt64
 	}
-	return max(t.horizon.Due, math.MinInt64+lead) - lead/2
+	return max(t.horizon.Due, math.MinInt64+lookaheadMillis) - lookaheadMillis/2
 }
 
 // Refill reads some of the records that are due soon into the window. Rounds may be taken between the calls.
@@ -36,7 +36,7 @@ func (t *Table) Refill(log Log, now int64) error {
 	if !t.refilling {
 		t.refilling, t.refillFrom, t.kept = true, 0, 0
 		t.read, t.readBefore = 0, t.read
-		t.goal = later(t.goal, after(now+lead))
+		t.goal = later(t.goal, after(now+lookaheadMillis))
 	}
 	run := t.nextRun()
 	if len(run) == 0 {

@@ -77,7 +77,7 @@ func (t *Table) Restored() bool { return t.scanned >= t.cursor.end() }
 
 // Scan reads the log from Scanned on.
 func (t *Table) Scan(tail Tail, now int64) (err error) {
-	t.goal = later(t.goal, earlier(t.horizon, after(now+lead)))
+	t.goal = later(t.goal, earlier(t.horizon, after(now+lookaheadMillis)))
 	t.scanned, err = tail(t.scanned, func(r Record) {
 		switch u := t.unfinished; {
 		case !t.cursor.has(r):

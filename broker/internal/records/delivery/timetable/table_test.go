@@ -40,7 +40,7 @@ func TestRecordsThatAreNotDueSoonCostLittle(t *testing.T) {
 	log := &computed{end: 100_000, due: func(int64) int64 { return hour + rand.Int64N(hour) }}
 	table := New(Rule{}, Cursor{}, nil, 1<<20)
 	_ = table.Scan(log.tail, 0)
-	if table.window.bytes > 0 || len(table.blocks.all) > 400 || table.RefillAt() < hour-lead {
+	if table.window.bytes > 0 || len(table.blocks.all) > 400 || table.RefillAt() < hour-lookaheadMillis {
 		t.Errorf("%d bytes and %d blocks, refill at %d", table.window.bytes, len(table.blocks.all), table.RefillAt())
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"gregor/broker/internal/core/prose"
 )
 
-// standing is what a change has to know about a group.
-type standing struct {
+// groupStatus is what a change has to know about a group.
+type groupStatus struct {
 	Type        string
 	Coordinator int32
 	Members     int
@@ -22,16 +22,16 @@ type standing struct {
 	Offsets map[string]map[int32]int64
 }
 
-func (g standing) offset(topic string, partition int32) int64 {
+func (g groupStatus) offset(topic string, partition int32) int64 {
 	if offset, ok := g.Offsets[topic][partition]; ok {
 		return offset
 	}
 	return noOffset
 }
 
-func (s *Source) standing(ctx context.Context, req api.Request, id rawID) (standing, error) {
+func (s *Source) groupStatus(ctx context.Context, req api.Request, id rawID) (groupStatus, error) {
 	v := s.newSurvey(req)
-	var g standing
+	var g groupStatus
 	var members []groupcoord.Member
 	err := s.view(req, string(id), func(view groupcoord.View) {
 		v.add(view)
@@ -39,7 +39,7 @@ func (s *Source) standing(ctx context.Context, req api.Request, id rawID) (stand
 		members, _ = view.Members()
 	})
 	if err != nil {
-		return standing{}, err
+		return groupStatus{}, err
 	}
 	if g.Coordinator, g.Members = s.config.Cluster.Snapshot().Self, len(members); g.Members > 0 {
 		g.Example = fmt.Sprintf("client %s at %s", prose.Quote(members[0].ClientID), hostOf(members[0]))
@@ -49,7 +49,7 @@ func (s *Source) standing(ctx context.Context, req api.Request, id rawID) (stand
 	for i, r := range v.readings {
 		topic := r.Partition.Topic.Name
 		if v.notes[i].unread {
-			return standing{}, kafkaerr.New(kerr.CoordinatorNotAvailable,
+			return groupStatus{}, kafkaerr.New(kerr.CoordinatorNotAvailable,
 				"the share coordinator has not told the start offset of %s-%d; try again in a moment",
 				topic, r.Partition.Index)
 		}
@@ -62,7 +62,7 @@ func (s *Source) standing(ctx context.Context, req api.Request, id rawID) (stand
 }
 
 // hasMembers is the refusal of a change. g may be from before the members joined.
-func hasMembers(id, change string, g standing) error {
+func hasMembers(id, change string, g groupStatus) error {
 	who := "members"
 	if g.Members == 1 {
 		who = "1 member, " + g.Example

@@ -26,15 +26,15 @@ const (
 // maxRanges limits the numbers and ranges in the selectors of one topic.
 const maxRanges = 1000
 
-// place is a partition that a reset moves an offset in.
-type place struct {
+// resetPartition is a partition that a reset moves an offset in.
+type resetPartition struct {
 	topic     string
 	partition int32
 	leader    int32
 }
 
-// selectPlaces returns the partitions that selectors such as "orders" and "orders:0-3,7" name, sorted.
-func selectPlaces(ctx context.Context, c relay.Caller, selectors []string) ([]place, error) {
+// selectPartitions returns the partitions that selectors such as "orders" and "orders:0-3,7" name, sorted.
+func selectPartitions(ctx context.Context, c relay.Caller, selectors []string) ([]resetPartition, error) {
 	ranges := make(map[string][]string)
 	for _, selector := range selectors {
 		topic, list, found := strings.Cut(selector, ":")
@@ -52,7 +52,7 @@ func selectPlaces(ctx context.Context, c relay.Caller, selectors []string) ([]pl
 	if err != nil {
 		return nil, err
 	}
-	var places []place
+	var selected []resetPartition
 	for _, topic := range topics {
 		named, err := parseRanges(topic, ranges[topic], int32(len(leaders[topic])))
 		if err != nil {
@@ -60,14 +60,14 @@ func selectPlaces(ctx context.Context, c relay.Caller, selectors []string) ([]pl
 		}
 		for n, leader := range leaders[topic] {
 			if named.Has(int32(n)) {
-				places = append(places, place{topic, int32(n), leader})
+				selected = append(selected, resetPartition{topic, int32(n), leader})
 			}
 		}
-		if len(places) > MaxMoves {
+		if len(selected) > MaxMoves {
 			return nil, tooManyMoves()
 		}
 	}
-	return places, nil
+	return selected, nil
 }
 
 // parseRanges refuses a partition that the topic lacks, unless it lies in an open range such as "4-".
@@ -126,27 +126,27 @@ func readableTopics(ctx context.Context, c relay.Caller, topics []string) (map[s
 	return leaders, nil
 }
 
-// boundedMoves returns a move for each place, with the bounds of its partition but without offsets.
-func boundedMoves(ctx context.Context, c relay.Caller, places []place) ([]Move, error) {
-	starts, err := listOffsets(ctx, c, places, timeEarliest)
+// boundedMoves returns a move for each partition, with the bounds of its partition but without offsets.
+func boundedMoves(ctx context.Context, c relay.Caller, selected []resetPartition) ([]Move, error) {
+	starts, err := listOffsets(ctx, c, selected, timeEarliest)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := listOffsets(ctx, c, places, timeLatest)
+	ends, err := listOffsets(ctx, c, selected, timeLatest)
 	if err != nil {
 		return nil, err
 	}
-	moves := make([]Move, len(places))
-	for i, p := range places {
+	moves := make([]Move, len(selected))
+	for i, p := range selected {
 		moves[i] = Move{Topic: p.topic, Partition: p.partition, Start: starts[i], End: max(starts[i], ends[i])}
 	}
 	return moves, nil
 }
 
-// listOffsets returns the offset of a timestamp in each place, or -1 if no record is that new.
-func listOffsets(ctx context.Context, c relay.Caller, places []place, timestamp int64) ([]int64, error) {
-	requests, index := make(map[int32]*kmsg.ListOffsetsRequest), make(map[place]int, len(places))
-	for i, p := range places {
+// listOffsets returns the offset of a timestamp in each partition, or -1 if no record is that new.
+func listOffsets(ctx context.Context, c relay.Caller, selected []resetPartition, timestamp int64) ([]int64, error) {
+	requests, index := make(map[int32]*kmsg.ListOffsetsRequest), make(map[resetPartition]int, len(selected))
+	for i, p := range selected {
 		if p.leader < 0 {
 			return nil, unlisted(p.topic, p.partition, kerr.LeaderNotAvailable)
 		}
@@ -162,7 +162,7 @@ func listOffsets(ctx context.Context, c relay.Caller, places []place, timestamp 
 		query.Partition, query.Timestamp = p.partition, timestamp
 		t.Partitions, index[p] = append(t.Partitions, query), i
 	}
-	offsets := make([]int64, len(places))
+	offsets := make([]int64, len(selected))
 	for leader, req := range requests {
 		limited, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 		resp, err := relay.Send[*kmsg.ListOffsetsResponse](limited, c, leader, req)
@@ -175,7 +175,7 @@ func listOffsets(ctx context.Context, c relay.Caller, places []place, timestamp 
 				if code := kerr.TypedErrorForCode(p.ErrorCode); code != nil {
 					return nil, unlisted(t.Topic, p.Partition, code)
 				}
-				offsets[index[place{t.Topic, p.Partition, leader}]] = p.Offset
+				offsets[index[resetPartition{t.Topic, p.Partition, leader}]] = p.Offset
 			}
 		}
 	}
