@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -15,7 +16,7 @@ type loop struct {
 	now      func() time.Time
 	builders sync.Pool // of *batch.Builder
 	timers   timers
-	wakeups  signal // there is work in ready or tasks, or an earlier timer
+	wakeups  log.Signal // there is work in ready or tasks, or an earlier timer
 
 	mu    sync.Mutex
 	ready []*Log   // logs whose writes may have completed
@@ -27,7 +28,7 @@ type loop struct {
 }
 
 func newLoop(now func() time.Time) *loop {
-	l := &loop{start: time.Now(), now: now, wakeups: make(signal, 1)}
+	l := &loop{start: time.Now(), now: now, wakeups: make(log.Signal, 1)}
 	l.builders.New = func() any { return new(batch.Builder) }
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
@@ -76,16 +77,5 @@ func (l *loop) completeReady() {
 	l.mu.Unlock()
 	for _, p := range ready {
 		p.complete()
-	}
-}
-
-// signal wakes one goroutine. It has capacity 1.
-type signal chan struct{}
-
-// Wake implements log.Waiter.
-func (s signal) Wake() {
-	select {
-	case s <- struct{}{}:
-	default:
 	}
 }

@@ -42,7 +42,7 @@ func (l *Log) Replay(stop func() bool, visit func(*batch.Header, *batch.Record) 
 
 // AwaitCommitted blocks until IsCommitted(offset). It reports false if that never happens, or if stop says so.
 func (l *Log) AwaitCommitted(offset int64, stop func() bool) bool {
-	stored, w := l.Partition.Log, make(signal, 1)
+	stored, w := l.Partition.Log, make(log.Signal, 1)
 	defer stored.Unwatch(w)
 	for !stored.Watch(w, offset, log.ToHighWatermark) {
 		if _, lost := l.Epoch(); lost != nil || stop() {

@@ -61,7 +61,7 @@ type Runtime[S Loadable] struct {
 	mu       sync.Mutex // guards changes of current, and the queues
 	toUnload []S
 	toLoad   []S
-	changes  signal // wakes the loader
+	changes  log.Signal // wakes the loader
 }
 
 // assignment is the topic and the shards that this broker leads. It is replaced as a whole.
@@ -75,7 +75,7 @@ type assignment[S any] struct {
 
 // New returns a runtime that creates topic when it is first needed. newShard returns an empty shard.
 func New[S Loadable](c Config, topic controller.NewTopic, newShard func(*Log) S) *Runtime[S] {
-	return &Runtime[S]{config: c, topic: topic, newShard: newShard, loop: newLoop(c.Now), changes: make(signal, 1)}
+	return &Runtime[S]{config: c, topic: topic, newShard: newShard, loop: newLoop(c.Now), changes: make(log.Signal, 1)}
 }
 
 // Start starts the goroutines, which load the partitions that the Observer reports.
