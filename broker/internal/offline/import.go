@@ -30,9 +30,9 @@ func (t Tools) Import(ctx context.Context, carryOut bool) (done Moved, err error
 	err = t.withZooKeeper(ctx, conf, false, func(shared meta.Tree) error {
 		i := importer{conf: conf, shared: shared}
 		if n == nil {
-			done, err = i.run(ctx, carryOut)
+			done, err = i.run(ctx, !carryOut)
 		} else {
-			done, err = i.runOnNode(ctx, n, carryOut)
+			done, err = i.runOnNode(ctx, n, !carryOut)
 		}
 		return err
 	})
@@ -47,7 +47,7 @@ type importer struct {
 
 // runOnNode is run for a broker that has a quorum directory: either this import has founded it, or it is left over
 // from the last export.
-func (i importer) runOnNode(ctx context.Context, n *node, carryOut bool) (Moved, error) {
+func (i importer) runOnNode(ctx context.Context, n *node, dryRun bool) (Moved, error) {
 	if err := n.checkExported(ctx, i.shared); err != nil {
 		to, _ := metamove.Moved(ctx, i.shared) // err says enough
 		cluster, _ := clusterID(ctx, i.shared)
@@ -61,20 +61,20 @@ func (i importer) runOnNode(ctx context.Context, n *node, carryOut bool) (Moved,
 	if err != nil {
 		return Moved{}, err
 	}
-	done, err := i.importInto(ctx, EmptyTree{}, n.dir, false)
-	if err == nil && carryOut {
+	done, err := i.importInto(ctx, EmptyTree{}, n.dir, true)
+	if err == nil && !dryRun {
 		err = n.retire(ctx, i.shared)
 	}
 	release()
-	if err != nil || !carryOut {
+	if err != nil || dryRun {
 		return done, err
 	}
-	return i.run(ctx, true)
+	return i.run(ctx, false)
 }
 
-func (i importer) run(ctx context.Context, carryOut bool) (done Moved, err error) {
-	if carryOut { // what stands in the way is said before a file is created
-		if done, err = i.run(ctx, false); err != nil {
+func (i importer) run(ctx context.Context, dryRun bool) (done Moved, err error) {
+	if !dryRun { // a dry run reports problems before any file is created
+		if done, err = i.run(ctx, true); err != nil {
 			return done, err
 		}
 	}
@@ -82,8 +82,8 @@ func (i importer) run(ctx context.Context, carryOut bool) (done Moved, err error
 	if err != nil {
 		return done, err
 	}
-	err = withEmbedded(i.conf, carryOut, func(local meta.Tree) error {
-		if done, err = i.importInto(ctx, local, location.Dir, carryOut); err != nil || !carryOut {
+	err = withEmbedded(i.conf, !dryRun, func(local meta.Tree) error {
+		if done, err = i.importInto(ctx, local, location.Dir, dryRun); err != nil || dryRun {
 			return err
 		}
 		return handover.Read(vfs.OS(), location.Searched).Forget()
@@ -92,7 +92,7 @@ func (i importer) run(ctx context.Context, carryOut bool) (done Moved, err error
 }
 
 // importInto imports into the embedded metadata in dir.
-func (i importer) importInto(ctx context.Context, local meta.Tree, dir string, carryOut bool) (done Moved, err error) {
+func (i importer) importInto(ctx context.Context, local meta.Tree, dir string, dryRun bool) (done Moved, err error) {
 	done.From = zooKeeperName(i.conf)
 	move := &metamove.Move{Source: i.shared, Target: local, From: done.From, OneStep: true}
 	move.Idle = func(ctx context.Context) error { return noBrokers(ctx, i.shared, done.From) }
@@ -107,7 +107,7 @@ func (i importer) importInto(ctx context.Context, local meta.Tree, dir string, c
 		// The path of the directory would not do as a name, because it is usually the same on every broker.
 		move.To, done.Next = fmt.Sprint(metadatadir.QuorumName, " (through broker ", id, ")"), i.startLine()
 		if to, _ := metamove.Moved(ctx, i.shared); metadatadir.IsQuorum(to) && to != move.To {
-			return i.importOnOtherBroker(ctx, local, to, carryOut)
+			return i.importOnOtherBroker(ctx, local, to, dryRun)
 		}
 	} else if move.To, err = filepath.Abs(dir); err != nil {
 		return done, err
@@ -121,7 +121,7 @@ func (i importer) importInto(ctx context.Context, local meta.Tree, dir string, c
 			return done, err
 		}
 	}
-	if !carryOut {
+	if dryRun {
 		done.Plan, err = move.Plan(ctx)
 		return done, err
 	}
@@ -134,13 +134,13 @@ func (i importer) importInto(ctx context.Context, local meta.Tree, dir string, c
 
 // importOnOtherBroker is the import on a broker other than the one through which the metadata was moved. It also clears
 // away an interrupted import of this broker's own.
-func (i importer) importOnOtherBroker(ctx context.Context, local meta.Tree, to string, carryOut bool) (Moved, error) {
+func (i importer) importOnOtherBroker(ctx context.Context, local meta.Tree, to string, dryRun bool) (Moved, error) {
 	if _, err := clusterID(ctx, local); err == nil && metadatadir.CheckNotMoved(ctx, local, "") == nil {
 		return Moved{}, fmt.Errorf("the metadata was moved to %s, and this broker has a %s of its own: "+
 			"move that file out of its directory", to, meta.FileName)
 	}
 	cluster, err := clusterID(ctx, i.shared)
-	if err == nil && carryOut {
+	if err == nil && !dryRun {
 		if err = leaveStub(ctx, local, i.shared, to); err == nil {
 			err = markSeed(ctx, local, i.conf.Cluster.Nodes)
 		}
