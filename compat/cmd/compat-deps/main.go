@@ -3,9 +3,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"gregor/compat/deps"
 	"gregor/compat/internal/maven"
@@ -13,89 +15,80 @@ import (
 	"gregor/compat/jars"
 )
 
+// dependency is a program or a set of jars.
+type dependency struct {
+	name     string
+	ensure   func(context.Context) (path string, err error)
+	optional bool // the tests that need it are skipped without it, and say so
+}
+
 func main() {
-	if err := install(context.Background()); err != nil {
+	// The lists use different tools and run at the same time. Neither apt nor Maven may run twice at once.
+	lists := [][]dependency{packages(), goPrograms(), jarSets()}
+	errs := make([]error, len(lists))
+	var wg sync.WaitGroup
+	for i, list := range lists {
+		wg.Go(func() { errs[i] = install(context.Background(), list) })
+	}
+	wg.Wait()
+	if err := errors.Join(errs...); err != nil {
 		fmt.Fprintln(os.Stderr, "compat-deps:", err)
 		os.Exit(1)
 	}
 }
 
-func install(ctx context.Context) error {
-	kcat, err := deps.Kcat(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("kcat:", kcat)
-	burrow, err := deps.Burrow(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("Burrow:", burrow)
-	mkfs, err := deps.XFS(ctx)
-	if err != nil {
-		mkfs = "left out: " + err.Error() // only root can run the tests that need it
-	}
-	fmt.Println("mkfs.xfs:", mkfs)
-	promtool, err := deps.Promtool(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("promtool:", promtool)
-	python, err := deps.Python(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("kafka-python:", python)
-	confluent, err := deps.Confluent(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("confluent-kafka:", confluent)
-	program, err := deps.ConfluentGo(ctx, filepath.Join("clients", "admin", "confluent"))
-	if err != nil {
-		return err
-	}
-	fmt.Println("confluent-kafka-go:", program)
-	for name := range deps.Exporters() {
-		path, err := deps.Exporter(ctx, name)
+func install(ctx context.Context, list []dependency) error {
+	for _, d := range list {
+		path, err := d.ensure(ctx)
 		if err != nil {
-			path = "left out: " + err.Error() // its test says so too
+			if !d.optional {
+				return err
+			}
+			path = "left out: " + err.Error()
 		}
-		fmt.Println(name+":", path)
-	}
-	_, modules, err := deps.Node(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("kafkajs:", modules)
-	chromium, err := deps.Chromium(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("Chromium:", chromium)
-	axe, err := deps.Axe(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("axe-core:", axe)
-	postgresBin, err := postgres.Ensure(ctx)
-	if err != nil {
-		return err
-	}
-	fmt.Println("PostgreSQL:", postgresBin)
-	for _, set := range []maven.Set{maven.KafkaPrograms(), maven.Debezium()} {
-		dir, err := set.Ensure(ctx)
-		if err != nil {
-			return err
-		}
-		fmt.Println(set.Name+":", dir)
-	}
-	for _, set := range jars.All() {
-		dir, err := set.Ensure(ctx)
-		if err != nil {
-			return err
-		}
-		fmt.Println(set.Name+":", dir)
+		fmt.Println(d.name+":", path)
 	}
 	return nil
+}
+
+// packages come from apt, pip and npm.
+func packages() []dependency {
+	return []dependency{
+		{name: "kcat", ensure: deps.Kcat},
+		{name: "Burrow", ensure: deps.Burrow},
+		{name: "mkfs.xfs", ensure: deps.XFS, optional: true},
+		{name: "promtool", ensure: deps.Promtool},
+		{name: "kafka-python", ensure: deps.Python},
+		{name: "confluent-kafka", ensure: deps.Confluent},
+		{name: "kafkajs", ensure: func(ctx context.Context) (string, error) {
+			_, modules, err := deps.Node(ctx)
+			return modules, err
+		}},
+		{name: "Chromium", ensure: deps.Chromium},
+		{name: "axe-core", ensure: deps.Axe},
+		{name: "PostgreSQL", ensure: postgres.Ensure},
+	}
+}
+
+func goPrograms() []dependency {
+	list := []dependency{{name: "confluent-kafka-go", ensure: func(ctx context.Context) (string, error) {
+		return deps.ConfluentGo(ctx, filepath.Join("clients", "admin", "confluent"))
+	}}}
+	for name := range deps.Exporters() {
+		list = append(list, dependency{name: name, optional: true, ensure: func(ctx context.Context) (string, error) {
+			return deps.Exporter(ctx, name)
+		}})
+	}
+	return list
+}
+
+func jarSets() []dependency {
+	var list []dependency
+	for _, set := range []maven.Set{maven.KafkaPrograms(), maven.Debezium()} {
+		list = append(list, dependency{name: set.Name, ensure: set.Ensure})
+	}
+	for _, set := range jars.All() {
+		list = append(list, dependency{name: set.Name, ensure: set.Ensure})
+	}
+	return list
 }
