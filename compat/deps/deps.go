@@ -124,8 +124,8 @@ func Exporter(ctx context.Context, name string) (string, error) {
 		if _, err := os.Stat(path); err == nil {
 			return nil
 		}
-		cmd := exec.CommandContext(ctx, "go", "install", Exporters()[name])
-		cmd.Env = append(os.Environ(), "GOBIN="+filepath.Dir(path), "GOFLAGS=-buildvcs=false")
+		cmd := exec.CommandContext(ctx, "go", "install", "-buildvcs=false", Exporters()[name])
+		cmd.Env = append(os.Environ(), "GOBIN="+filepath.Dir(path))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%s is not in PATH and `go install %s` failed: %w\n%s", name, Exporters()[name], err, out)
 		}
@@ -140,7 +140,7 @@ func ConfluentGo(ctx context.Context, dir string) (string, error) {
 	err := harness.Once("confluent-go", func(cache string) error {
 		path = filepath.Join(cache, "bin", "confluent-go")
 		cmd := exec.CommandContext(ctx, "go", "build", "-o", path, ".")
-		cmd.Dir = dir
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=1")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("go build in %s (it needs cgo and a C compiler): %w\n%s", dir, err, out)
 		}

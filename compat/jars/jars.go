@@ -101,6 +101,10 @@ func (s Set) Compile(ctx context.Context, sources ...string) (string, error) {
 
 // Java prepares a run of a class; opts start the JVM small and quick, since the tests' processes are short.
 func Java(ctx context.Context, classPath, class string, args ...string) *exec.Cmd {
-	opts := []string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto", "-cp", classPath, class}
+	opts := []string{
+		"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
+		"-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", // -noverify, without its warning
+		"-cp", classPath, class,
+	}
 	return exec.CommandContext(ctx, "java", append(opts, args...)...)
 }

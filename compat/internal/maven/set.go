@@ -14,6 +14,12 @@ import (
 	"gregor/compat/harness"
 )
 
+// Maven and javac run for a few seconds, in which the JVM's optimizing compiler and parallel collector only cost CPU.
+const (
+	quickCompiler   = "-XX:TieredStopAtLevel=1"
+	serialCollector = "-XX:+UseSerialGC"
+)
+
 // Set is a group of jars that is fetched and put on the class path together.
 type Set struct {
 	Name      string   // folder name in the cache
@@ -39,6 +45,9 @@ func (s Set) Ensure(ctx context.Context) (string, error) {
 		}
 		cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory="+dir, "-DincludeScope=runtime")
 		cmd.Dir = dir
+		if os.Getenv("MAVEN_OPTS") == "" {
+			cmd.Env = append(os.Environ(), "MAVEN_OPTS="+quickCompiler+" "+serialCollector)
+		}
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("fetch %s from Maven: %w\n%s", s.Name, err, out)
 		}
@@ -93,7 +102,8 @@ func (s Set) Compile(ctx context.Context, sources ...string) (string, error) {
 		if err := os.MkdirAll(classes, 0o755); err != nil {
 			return err
 		}
-		cmd := exec.CommandContext(ctx, "javac", append([]string{"-nowarn", "-d", classes, "-cp", dir + "/*"}, sources...)...)
+		args := []string{"-J" + quickCompiler, "-J" + serialCollector, "-nowarn", "-d", classes, "-cp", dir + "/*"}
+		cmd := exec.CommandContext(ctx, "javac", append(args, sources...)...)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("javac %s against %s: %w\n%s", sources, s.Name, err, out)
 		}
