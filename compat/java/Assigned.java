@@ -57,7 +57,7 @@ final class Assigned {
     p.put("default.api.timeout.ms", "20000");
     p.put("session.timeout.ms", "6000"); // the oldest want it below the request's
     p.put("heartbeat.interval.ms", "2000");
-    p.put("fetch.max.wait.ms", "50"); // the last fetch of every topic waits that long
+    p.put("fetch.max.wait.ms", "20"); // the last fetch of every topic waits that long
     return new KafkaConsumer<>(p, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 

@@ -147,7 +147,7 @@ func (k kcatClient) consume(ctx context.Context, addr string, topics []*topic) (
 	for _, tp := range topics {
 		var stdout, stderr bytes.Buffer
 		cmd := exec.CommandContext(ctx, k.path, k.args(addr, "-C", "-t", tp.name, "-o", "beginning", "-e",
-			"-X", "fetch.wait.max.ms=50", "-f", `%p\t%o\t%T\t%K\t%S\t%k%s\t%h\n`)...)
+			"-X", "fetch.wait.max.ms=20", "-f", `%p\t%o\t%T\t%K\t%S\t%k%s\t%h\n`)...)
 		cmd.Stdout, cmd.Stderr = &stdout, &stderr
 		if err := cmd.Run(); err != nil {
 			v.failures[tp.name] = fmt.Sprintf("%v: %s", err, strings.TrimSpace(stderr.String()))

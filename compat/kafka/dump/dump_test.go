@@ -25,6 +25,7 @@ const partitions = 2
 
 // TestDumpLogSegments: several clients, several segments, two kinds of end, no complaint.
 func TestDumpLogSegments(t *testing.T) {
+	t.Parallel()
 	b := harness.Start(t, harness.Config{})
 	topics := []string{harness.Topic("dump-a"), harness.Topic("dump-b")}
 	b.Create(t, partitions, []string{"segment.bytes=1048576"}, topics...)
@@ -46,6 +47,7 @@ func TestDumpLogSegments(t *testing.T) {
 // TestDumpAfterKill looks at the logs as SIGKILL left them: every batch that was acked is whole. Indexes are left out:
 // they are hints, rebuilt at the next start.
 func TestDumpAfterKill(t *testing.T) {
+	t.Parallel()
 	b := harness.Start(t, harness.Config{})
 	topics := []string{harness.Topic("dump-k")}
 	b.Create(t, partitions, []string{"segment.bytes=1048576"}, topics...)

@@ -16,6 +16,7 @@ import (
 // TestDumpTransactions: transactions over several segments, committed, aborted and left open. The tools print every aborted one from the transaction
 // indexes, every producer from the snapshots, and the coordinator's own log.
 func TestDumpTransactions(t *testing.T) {
+	t.Parallel()
 	b := harness.Start(t, harness.Config{Set: []string{"transaction.state.log.num.partitions=1"}})
 	topic := harness.Topic("dump-txn")
 	b.Create(t, 1, []string{"segment.bytes=200000"}, topic)

@@ -3,12 +3,10 @@ package interop
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"gregor/compat/harness"
-	"gregor/compat/peer"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,38 +17,6 @@ const (
 	offsetsPartitions = 50
 	groupTopic        = "of-groups"
 )
-
-// TestGroupsExchange: groups that one side stored are those of the other, with their offsets and metadata, and go on there.
-func TestGroupsExchange(t *testing.T) {
-	if harness.Foreign(t, "that groups of gregor are taken over by Apache Kafka and the other way round") {
-		return
-	}
-	for _, version := range []string{"4.4.0", "3.9.1"} {
-		t.Run("to Kafka "+version, func(t *testing.T) {
-			ours := harness.Start(t, harness.Config{Set: []string{"group.initial.rebalance.delay.ms=0"}})
-			makeGroups(t, ours)
-			ours.Stop(t)
-			dir := filepath.Join(t.TempDir(), "kafka")
-			theirs := peer.Start(t, version, dir, "group.initial.rebalance.delay.ms=0")
-			makeGroups(t, theirs.Broker, "another")
-			theirs.Stop(t)
-			move(t, ours.Dir(), dir, offsetsTopic, offsetsPartitions)
-			theirs = peer.Start(t, version, dir, "group.initial.rebalance.delay.ms=0")
-			checkGroups(t, theirs.Broker)
-		})
-	}
-	t.Run("from Kafka 4.4.0", func(t *testing.T) {
-		theirs := peer.Start(t, "4.4.0", filepath.Join(t.TempDir(), "kafka"), "group.initial.rebalance.delay.ms=0")
-		makeGroups(t, theirs.Broker)
-		theirs.Stop(t)
-		ours := harness.Start(t, harness.Config{Set: []string{"group.initial.rebalance.delay.ms=0"}})
-		makeGroups(t, ours, "another")
-		ours.Stop(t)
-		move(t, theirs.Dir, ours.Dir(), offsetsTopic, offsetsPartitions)
-		ours.Up(t)
-		checkGroups(t, ours)
-	})
-}
 
 // makeGroups makes the topic, two groups that only commit and one that had a member; with names, only groups of these names that commit.
 func makeGroups(t *testing.T, b *harness.Broker, only ...string) {

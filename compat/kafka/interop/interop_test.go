@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,47 +28,73 @@ var codecs = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
-// TestExchange writes on one side, moves the partition's directories to the other, reads there, and goes on writing
-// there with the same topic. Both ends are made to check everything: no clean-shutdown marker goes along.
+// TestExchange writes records and groups on one side, moves the partitions' directories to the other, reads there, and
+// goes on with the same topic and groups. No clean-shutdown marker goes along, so both sides have to check everything.
+// Records and groups share the brokers, because most of the time goes into starting Kafka.
 func TestExchange(t *testing.T) {
-	if harness.Foreign(t, "that gregor's files open in Apache Kafka and the other way round") {
+	t.Parallel()
+	if harness.Foreign(t, "that gregor's records and groups open in Apache Kafka and the other way round") {
 		return
 	}
 	for _, version := range []string{"4.4.0", "3.9.1"} {
 		t.Run("to Kafka "+version, func(t *testing.T) {
-			ours := harness.Start(t, harness.Config{})
-			want := fill(t, ours)
+			t.Parallel()
+			ours := harness.Start(t, harness.Config{Set: []string{noInitialDelay}})
+			want := fillSource(t, ours)
 			ours.Stop(t)
-			toKafka(t, version, ours.Dir(), want)
+			dir := filepath.Join(t.TempDir(), "kafka")
+			theirs := peer.Start(t, version, dir, noInitialDelay)
+			prepareTarget(t, theirs.Broker)
+			theirs.Stop(t)
+			moveAll(t, ours.Dir(), dir)
+			theirs = peer.Start(t, version, dir, noInitialDelay)
+			checkTarget(t, theirs.Broker, want)
+			if out := theirs.Log(); strings.Contains(out, "CorruptRecord") || strings.Contains(out, "corrupted index") {
+				t.Errorf("Kafka %s complains:\n%s", version, out)
+			}
 		})
 	}
 	t.Run("from Kafka 4.4.0", func(t *testing.T) {
-		theirs := peer.Start(t, "4.4.0", filepath.Join(t.TempDir(), "kafka"))
-		want := fill(t, theirs.Broker)
+		t.Parallel()
+		theirs := peer.Start(t, "4.4.0", filepath.Join(t.TempDir(), "kafka"), noInitialDelay)
+		want := fillSource(t, theirs.Broker)
 		theirs.Stop(t)
-		ours := harness.Start(t, harness.Config{})
-		ours.Create(t, partitions, []string{"segment.bytes=1048576"}, topic)
+		ours := harness.Start(t, harness.Config{Set: []string{noInitialDelay}})
+		prepareTarget(t, ours)
 		ours.Stop(t)
-		move(t, theirs.Dir, ours.Dir(), topic, partitions)
+		moveAll(t, theirs.Dir, ours.Dir())
 		ours.Up(t)
-		readBack(t, ours, want)
-		goOn(t, ours, want)
+		checkTarget(t, ours, want)
 	})
 }
 
-func toKafka(t *testing.T, version, from string, want [][]string) {
+// fillSource writes the records and groups that will move, and returns the records as fill does.
+func fillSource(t *testing.T, b *harness.Broker) [][]string {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "kafka")
-	theirs := peer.Start(t, version, dir)
-	theirs.Create(t, partitions, []string{"segment.bytes=1048576"}, topic)
-	theirs.Stop(t)
-	move(t, from, dir, topic, partitions)
-	theirs = peer.Start(t, version, dir)
-	readBack(t, theirs.Broker, want)
-	goOn(t, theirs.Broker, want)
-	if out := theirs.Output(); bytes.Contains([]byte(out), []byte("CorruptRecord")) || bytes.Contains([]byte(out), []byte("corrupted index")) {
-		t.Errorf("Kafka %s complains:\n%s", version, out)
-	}
+	makeGroups(t, b)
+	return fill(t, b)
+}
+
+// prepareTarget creates the topics whose files moveAll replaces.
+func prepareTarget(t *testing.T, b *harness.Broker) {
+	t.Helper()
+	b.Create(t, partitions, []string{"segment.bytes=1048576"}, topic)
+	makeGroups(t, b, "another")
+}
+
+func moveAll(t *testing.T, from, to string) {
+	t.Helper()
+	move(t, from, to, topic, partitions)
+	move(t, from, to, offsetsTopic, offsetsPartitions)
+}
+
+func checkTarget(t *testing.T, b *harness.Broker, want [][]string) {
+	t.Helper()
+	t.Run("records", func(t *testing.T) {
+		readBack(t, b, want)
+		goOn(t, b, want)
+	})
+	t.Run("groups", func(t *testing.T) { checkGroups(t, b) })
 }
 
 // move replaces the partitions' files in one log directory by those of another. partition.metadata stays, since it ties

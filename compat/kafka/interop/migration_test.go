@@ -71,6 +71,7 @@ func readWithKcat(t *testing.T, addr, partition string, want *state) {
 
 // TestToKRaft exports a directory that Kafka never had, and starts Kafka on it with each way to name the quorum.
 func TestToKRaft(t *testing.T) {
+	t.Parallel()
 	if harness.Foreign(t, "that gregor's data directory opens in Apache Kafka") {
 		return
 	}

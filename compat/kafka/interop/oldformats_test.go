@@ -27,6 +27,7 @@ var keep = flag.String("keep", "", "folder for the data directories that Kafka m
 
 // TestOldFormats opens directories that Kafka 2.8.2 wrote in each message format.
 func TestOldFormats(t *testing.T) {
+	t.Parallel()
 	if harness.Foreign(t, "that directories with old message formats open in gregor") {
 		return
 	}

@@ -28,6 +28,7 @@ const noInitialDelay = "group.initial.rebalance.delay.ms=0"
 
 // TestRoundTripKRaft: Kafka 4.4.0 writes, gregor takes the directory over, Kafka 4.4.0 takes it back.
 func TestRoundTripKRaft(t *testing.T) {
+	t.Parallel()
 	if harness.Foreign(t, "that a data directory goes from Apache Kafka to gregor and back") {
 		return
 	}
@@ -66,6 +67,7 @@ func TestRoundTripKRaft(t *testing.T) {
 // TestRoundTripZooKeeper is the same with Kafka 3.9.1 and its ZooKeeper, which goes on meanwhile.
 func TestRoundTripZooKeeper(t *testing.T) {
 	long.Only(t)
+	t.Parallel()
 	if harness.Foreign(t, "that a data directory goes from Apache Kafka to gregor and back") {
 		return
 	}
@@ -83,6 +85,7 @@ func TestRoundTripZooKeeper(t *testing.T) {
 
 // TestToZooKeeper: what gregor wrote from the beginning opens in Kafka 3.9.1 and 2.8.2, each with a ZooKeeper that knows nothing.
 func TestToZooKeeper(t *testing.T) {
+	t.Parallel()
 	if harness.Foreign(t, "that gregor's data directory opens in Apache Kafka") {
 		return
 	}

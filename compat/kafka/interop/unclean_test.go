@@ -14,6 +14,7 @@ import (
 // again in Kafka.
 func TestKilledKafkaWithTwoDirectories(t *testing.T) {
 	long.Only(t)
+	t.Parallel()
 	if harness.Foreign(t, "that the directories of a killed Apache Kafka open in gregor") {
 		return
 	}

@@ -16,6 +16,7 @@ import (
 
 // TestBeside: gregor is the controller of a cluster with an Apache Kafka, then Kafka is, then gregor again.
 func TestBeside(t *testing.T) {
+	t.Parallel()
 	p := &pair{t: t, zk: peer.ZooKeeper(t) + "/beside", version: "3.9.1", have: map[string]int{}}
 	p.gregor = harness.Start(t, harness.Config{Set: onZooKeeper(p.zk, ourID)})
 	p.kafka = p.startKafka(t.TempDir())

@@ -59,6 +59,7 @@ func (o *owned) producerID(addr, id, topic string) int64 {
 // TestMoveMetadata takes a broker's metadata from its data directory to ZooKeeper with gregor meta, and back: the broker serves the same on either, and
 // does not start on what was moved away.
 func TestMoveMetadata(t *testing.T) {
+	t.Parallel()
 	server, dir := peer.ZooKeeper(t), t.TempDir()
 	zk := server + "/moved/here"
 	embedded := []string{"broker.id=1", "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"}
@@ -155,6 +156,7 @@ func TestMoveMetadata(t *testing.T) {
 
 // TestMoveBesideOthers: in a ZooKeeper that is used without a path, what others have there stays as they wrote it when the metadata is taken home and brought back.
 func TestMoveBesideOthers(t *testing.T) {
+	t.Parallel()
 	zk, dir := peer.ZooKeeper(t), t.TempDir()
 	run := func(verb string) {
 		t.Helper()

@@ -35,6 +35,7 @@ type pair struct {
 
 // TestObeys: with Apache Kafka as the controller gregor leads what it is told to, clients of either broker are sent to it for that, and what is deleted goes.
 func TestObeys(t *testing.T) {
+	t.Parallel()
 	for _, version := range []string{"3.9.1", "2.8.2"} {
 		t.Run(version, func(t *testing.T) {
 			if version == "2.8.2" {

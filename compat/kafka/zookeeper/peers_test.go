@@ -30,6 +30,7 @@ const (
 
 // TestControlRequests: the recorded requests that package peers is compared with are what Apache Kafka writes.
 func TestControlRequests(t *testing.T) {
+	t.Parallel()
 	path, err := jars.Tools("3.9.1").Compile(t.Context(), "../../java/ControlRequests.java")
 	if err != nil {
 		t.Fatal(err)

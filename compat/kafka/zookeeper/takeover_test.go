@@ -26,6 +26,7 @@ func onZooKeeper(connect string, id int, more ...string) []string {
 
 // TestTakeover: gregor serves the topics of an Apache Kafka with its broker id, its ZooKeeper and its log directory, and Kafka those of gregor.
 func TestTakeover(t *testing.T) {
+	t.Parallel()
 	zk, dir := peer.ZooKeeper(t)+"/over/there", t.TempDir()
 	kafka := peer.StartOn(t, "3.9.1", zk, dir, "zookeeper.session.timeout.ms=6000", "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0")
 	o := &owned{t: t, records: map[string]int{}}

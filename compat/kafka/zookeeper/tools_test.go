@@ -92,6 +92,7 @@ func (w *watched) quotas(ctx context.Context) (string, error) {
 
 // TestToolsOnZooKeeper: what Kafka 2.4's tools write to ZooKeeper is followed, and they see what gregor wrote.
 func TestToolsOnZooKeeper(t *testing.T) {
+	t.Parallel()
 	zk := peer.ZooKeeper(t) + "/tools"
 	b := harness.Start(t, harness.Config{Set: onZooKeeper(zk, 1)})
 	w := &watched{t: t, admin: kadm.NewClient(b.Client(t)), zk: zk, tools: jars.NewShell(t, "2.4.1")}
@@ -171,6 +172,7 @@ func (w *watched) reassign(topic string) {
 
 // TestOldConsumersOnZooKeeper: clients of Kafka 0.8 that look for brokers in ZooKeeper, and keep their offsets there.
 func TestOldConsumersOnZooKeeper(t *testing.T) {
+	t.Parallel()
 	zk := peer.ZooKeeper(t) + "/old"
 	b := harness.Start(t, harness.Config{Set: onZooKeeper(zk, 1)})
 	lib, err := jars.Tools("0.8.2.2").Ensure(t.Context())

@@ -22,6 +22,7 @@ import (
 
 // TestTree runs the tests of package broker/meta/zk that need a ZooKeeper: the contract that both metadata trees keep.
 func TestTree(t *testing.T) {
+	t.Parallel()
 	args := []string{"test", "-count=1", "-v", "./broker/meta/zk"}
 	if harness.Race() {
 		args = append(args, "-race")
@@ -107,6 +108,7 @@ func (a *authority) issue(name string) string {
 
 // TestSecured: TLS to ZooKeeper with and without a certificate of our own, digest authentication, and nodes that only their maker can change.
 func TestSecured(t *testing.T) {
+	t.Parallel()
 	ca := newAuthority(t)
 	secure := harness.FreeAddr(t)
 	_, port, _ := strings.Cut(secure, ":")

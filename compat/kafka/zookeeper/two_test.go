@@ -106,6 +106,7 @@ func (w *twins) ask(id int32, req kmsg.Request) kmsg.Response {
 
 // TestTwo: two gregors share the topics of a cluster, what is asked of the wrong one is refused as by Kafka, and each follows what the other was told.
 func TestTwo(t *testing.T) {
+	t.Parallel()
 	w := startTwins(t, "/two", 20*time.Second)
 	first, epoch := w.seat()
 	w.controller(first)

@@ -54,6 +54,7 @@ def produce(options, broker, jobs, records, out):
 
 
 def consume(options, broker, topics, out, when):
+    options = dict(options, fetch_max_wait_ms=20)  # the last fetch of every topic waits that long
     with open(out, "w") as w:
         consumer = KafkaConsumer(bootstrap_servers=broker, enable_auto_commit=False, **options)
         for (topic,) in rows(topics):
