@@ -1,15 +1,18 @@
 # Proof from outside, see compat/README.md. The root Makefile includes this file.
 .PHONY: compat compat-check compat-deps compat-long record
 
-# What the tests need: kcat, kafka-python, Kafka's jars. Does nothing when all is there.
+# What the tests need: kcat, kafka-python, Kafka's jars, the tool that builds the packages. Does nothing when all is there.
 compat-deps: ## Install what compat needs
 	cd compat && go run ./cmd/compat-deps
+	go run $(NFPM) --version >/dev/null
 
 # staticcheck on every module below compat. Any finding fails, unless it matches a line of staticcheck.ignore.
+# confluent-kafka-go does not compile without cgo.
 compat-check: ## Run staticcheck on the modules below compat
 	@set -e; for module in $$(find compat -name '.*' -prune -o -name go.mod -exec dirname {} \;); do \
 		echo "staticcheck $$module"; \
-		findings=$$(go -C $$module run $(STATICCHECK) -fail none ./...) || { echo "$$findings"; exit 1; }; \
+		case $$module in */confluent) cgo=1;; *) cgo=$$(go env CGO_ENABLED);; esac; \
+		findings=$$(CGO_ENABLED=$$cgo go -C $$module run $(STATICCHECK) -fail none ./...) || { echo "$$findings"; exit 1; }; \
 		printf %s "$$findings" | sed "s|^|$$module/|" | { grep -vx -f compat/staticcheck.ignore && exit 1; [ $$? = 1 ]; }; \
 	done
 

@@ -1,0 +1,45 @@
+# Every job is one stage of .ci/run, so a failure can be repeated on any machine with the same command.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  stage:
+    name: ${{ matrix.stage }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # The long tests and the fuzzers run at night, or when the workflow is started by hand.
+        stage: >-
+          ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
+          && '["nightly"]' || '["lint", "unit", "race", "compat"]') }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ matrix.stage == 'nightly' && 240 || 40 }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+          cache: false # it would not hold what root builds
+      - uses: actions/setup-java@v4
+        if: matrix.stage == 'compat' || matrix.stage == 'nightly'
+        with:
+          distribution: temurin
+          java-version: 17
+      # The tests install packages and mount file systems, which needs root.
+      - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" .ci/run ${{ matrix.stage }}
