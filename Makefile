@@ -76,12 +76,17 @@ cross: ## Check that gregor builds for macOS
 	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor
 
 # Compares the Go API with each release in testdata/api. apidiff exits with 0 whatever it finds, so its output decides.
-# The first record lists a package at the root, which had only tests and so could never be imported.
+# The records list packages that have since moved or gone. These exported nothing: they held only tests, or a command.
+API_EMPTY = gregor $(addprefix gregor/compat/,admin clients compact console crash delivery disk dump groups hostile \
+	install interop kcat localcluster manual monitoring old policy promises quorum record replication security suites \
+	tools txn zookeeper)
 apidiff: ## Check that the Go API is still compatible
-	@set -e; for release in $(API_RELEASES); do for module in $(API_MODULES); do \
+	@set -e; errors=$$(mktemp); trap 'rm -f "$$errors"' EXIT; \
+	for release in $(API_RELEASES); do for module in $(API_MODULES); do \
 		echo "apidiff $$module since $$release"; \
-		changes=$$(go -C .$${module#gregor} run $(APIDIFF) -m -incompatible "$(CURDIR)/testdata/api/$$release/$${module##*/}.apidiff" $$module); \
-		changes=$$(echo "$$changes" | sed '/^- package gregor: removed$$/d'); \
+		changes=$$(go -C .$${module#gregor} run $(APIDIFF) -m -incompatible "$(CURDIR)/testdata/api/$$release/$${module##*/}.apidiff" $$module 2>"$$errors") || { cat "$$errors"; exit 1; }; \
+		sed '/^Ignoring internal package /d' "$$errors"; \
+		changes=$$(echo "$$changes" | sed $(foreach package,$(API_EMPTY),-e '\|^- package $(package): removed$$|d')); \
 		if [ -n "$$changes" ]; then echo "these changes break programs that import $$module; keep the old API beside the new:"; echo "$$changes"; exit 1; fi; \
 	done; done
 
