@@ -2,6 +2,6 @@
 // under load, Apache Kafka's own tools on the files, hostile peers and bad disks. Nothing imports it, and it is a Go
 // module of its own, so that the clients it uses never become dependencies of the broker. README.md says how to run it.
 //
-// Folders: harness builds, starts, kills and restarts the binary; jars and deps bring the Java, Python and C clients;
-// clients, kcat, tools, crash, dump, interop, hostile and disk hold the tests; peer runs an Apache Kafka beside them.
+// The tests are in clients, ecosystem, faults, kafka and product. Package harness runs the binary, peer runs Apache
+// Kafka, and jars and deps bring the Java, Python and C clients.
 package compat

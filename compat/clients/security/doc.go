@@ -3,4 +3,8 @@
 //
 // GREGOR_COMPAT_LONG=1 adds more Java versions, and the tests that run an Apache Kafka broker. Those are not parallel,
 // so that only one such broker runs at a time.
+//
+// The tests cover right and wrong logins, expiring sessions, certificate names as Java prints them, starts that must be
+// refused, renewal through a half-written pair, a tutorial's server.properties and JAAS file, two brokers from "gregor
+// security init", and memory under 1,000 connections that never log in.
 package security
