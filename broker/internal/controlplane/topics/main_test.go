@@ -1,4 +1,4 @@
-package topics_test
+package topics
 
 import (
 	"testing"

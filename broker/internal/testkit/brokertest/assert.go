@@ -9,7 +9,7 @@ import (
 )
 
 // Must fails the test if any step of its setup has failed.
-func Must(t *testing.T, errs ...error) {
+func Must(t testing.TB, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)

@@ -1,0 +1,15 @@
+package topics
+
+import (
+	"context"
+	"log/slog"
+
+	"gregor/broker/internal/replication/replica"
+)
+
+// Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.
+
+// Delete deletes a topic that the caller has looked up, however long ago.
+func (a *Admin) Delete(ctx context.Context, t *replica.Topic) error {
+	return a.delete(ctx, []*replica.Topic{t}, slog.Attr{})
+}

@@ -1,0 +1,24 @@
+package groupcoord
+
+import (
+	"context"
+
+	"gregor/broker/group"
+	"gregor/log"
+)
+
+// Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.
+
+// Expire runs the periodic expiration now.
+func (c *Coordinator) Expire() { c.expire() }
+
+// Compact compacts the shard's log now.
+func (p *shard) Compact(ctx context.Context) error { return p.compact(ctx) }
+
+// AppendRecords appends records to the shard's log.
+func (p *shard) AppendRecords(records []group.Record) (log.Appended, error) {
+	return p.appendRecords(records)
+}
+
+// Foreign reports whether the log has records that Compact cannot rewrite.
+func (p *shard) Foreign() bool { return p.foreign.Load() }

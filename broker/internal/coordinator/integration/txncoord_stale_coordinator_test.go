@@ -1,0 +1,109 @@
+package integration_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker"
+	"gregor/broker/controller"
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
+)
+
+// successorEpoch is the epoch of a coordinator whose election the brokers have not heard of.
+const successorEpoch = 3
+
+// commitAsSuccessor writes the marker of that coordinator.
+func commitAsSuccessor(t *testing.T, b *brokertest.Broker, p *kafkatest.TxnClient, topic string, partition int32) {
+	t.Helper()
+	r := kafkatest.MarkerRequest(topic, p.Producer.ID, p.Producer.Epoch, successorEpoch, true)
+	r.Markers[0].Topics[0].Partitions = []int32{partition}
+	resp := kafkatest.Do[*kmsg.WriteTxnMarkersResponse](b.Dial(), 1, r)
+	if code := resp.Markers[0].Topics[0].Partitions[0].ErrorCode; code != 0 {
+		t.Fatalf("marker: error %d", code)
+	}
+}
+
+func TestStaleCoordinatorAdmitsNothingAfterTheMarker(t *testing.T) {
+	for _, where := range []string{"local", "remote"} {
+		t.Run(where, func(t *testing.T) {
+			var stale, leader *brokertest.Broker
+			if where == "remote" {
+				stale, leader, _ = apart(t)
+			} else {
+				stale, _ = brokertest.StartTxns(t, t.TempDir())
+				leader = stale
+				leader.Dial().AutoCreate("out")
+			}
+			p := stale.Dial().InitTxn("t", false)
+			if add, offsets := p.AddPartitions("out", 0), p.AddOffsets("g"); add != 0 || offsets != 0 {
+				t.Fatalf("add: errors %d and %d", add, offsets)
+			}
+			p.Client = leader.Dial()
+			if write, offset := p.Write(9, "out", 0, "a"), p.CommitTxnOffset(3, "g", "out", 1); write != 0 || offset != 0 {
+				t.Fatalf("writes in time: errors %d and %d", write, offset)
+			}
+			groups := int32(coordinator.PartitionForKey("g", len(leader.Topic(replica.OffsetsTopic).Partitions())))
+			commitAsSuccessor(t, leader, p, "out", 0)
+			commitAsSuccessor(t, leader, p, replica.OffsetsTopic, groups)
+
+			p.Producer.Sequence++
+			if got := p.Write(9, "out", 0, "late"); got != kerr.NotEnoughReplicas.Code {
+				t.Errorf("late write: error %d, want one that clients retry", got)
+			}
+			if got := p.CommitTxnOffset(3, "g", "out", 2); !kerr.IsRetriable(kerr.ErrorForCode(got)) {
+				t.Errorf("late offset commit: error %d, want one that clients retry", got)
+			}
+			for topic, n := range map[string]int32{"out": 0, replica.OffsetsTopic: groups} {
+				if leader.Topic(topic).Partition(n).Log.HasOpenTxn(p.Producer.ID, p.Producer.Epoch) {
+					t.Errorf("a transaction hangs in %s", topic)
+				}
+			}
+
+			// The verdict of a coordinator that is as new as the marker counts.
+			state := int32(coordinator.PartitionForKey("t", len(stale.Topic(replica.TransactionsTopic).Partitions())))
+			stale.SetLeader(replica.TransactionsTopic, state, stale.NodeID(), successorEpoch)
+			if leader != stale {
+				leader.SetLeader(replica.TransactionsTopic, state, stale.NodeID(), successorEpoch)
+			}
+			if got := p.Write(9, "out", 0, "next"); got != 0 {
+				t.Errorf("write under the new epoch: error %d", got)
+			}
+		})
+	}
+}
+
+// With transaction version 1, a replaced coordinator takes the end of a later transaction for a repetition. It cannot
+// commit a write, so it must make one before it answers.
+func TestRepeatedEndWaitsForTheFollowers(t *testing.T) {
+	b := brokertest.StartReplicated(t, broker.Config{}, "transaction.state.log.num.partitions", "1")
+	c := b.Dial()
+	c.FindTxnCoordinator("t")
+	c.AutoCreate("out")
+	p := c.InitTxn("t", false)
+	kafkatest.WantCode(t, "add", p.AddPartitions("out", 0), nil)
+	kafkatest.WantCode(t, "commit", p.End(true), nil)
+	kafkatest.WantCode(t, "repeated commit", p.End(true), nil)
+
+	state := b.Topic(replica.TransactionsTopic)
+	elect := func(leader, epoch int32) {
+		all := []int32{0, 1, 2}
+		part := controller.Partition{Replicas: all, ISR: all, Leader: leader, LeaderEpoch: epoch, Version: epoch}
+		b.Apply(replica.Update{
+			Name: state.Name, ID: state.ID, Lead: true, Partitions: map[int32]replica.PartitionUpdate{0: {Partition: part}},
+		})
+	}
+	elect(b.NodeID(), 1) // with followers that never fetch
+	stored := state.Partition(0).Log
+	end, result := stored.EndOffset(), make(chan int16, 1)
+	go func() { result <- p.End(true) }()
+	kafkatest.WaitFor(t, func() bool { return stored.EndOffset() > end || len(result) > 0 })
+	elect(1, 2)
+	if got := <-result; !kerr.IsRetriable(kerr.ErrorForCode(got)) {
+		t.Errorf("commit at a replaced coordinator: error %d, want one that clients retry", got)
+	}
+}

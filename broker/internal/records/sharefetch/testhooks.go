@@ -1,0 +1,16 @@
+package sharefetch
+
+// Only the tests of the area use this file. They run in a package of their own, so it cannot be an export_test.go.
+
+// PassIdleTimeout does to the share partitions of a group what their timers do after idleTimeout without a request.
+func (h *Handler) PassIdleTimeout(group string) {
+	for _, s := range h.loaded.ofGroup(group) {
+		s.mu.Lock()
+		s.lastUsed -= idleTimeout
+		s.mu.Unlock()
+		s.tick()
+	}
+}
+
+// LimitLoads lowers maxLoads to n. It must be called once, while nothing is loading.
+func (h *Handler) LimitLoads(n int32) { h.loads.Add(maxLoads - n) }
