@@ -1,4 +1,4 @@
-rule_files: [../../../docs/operations/monitoring/alerts.yml]
+rule_files: [../../../../docs/operations/monitoring/alerts.yml]
 tests:
   - interval: 1m
     input_series:
