@@ -66,7 +66,7 @@ func (f *follower) next(n int64) (records []byte) {
 	for offset := f.log.EndOffset(); offset < f.log.EndOffset()+n; offset++ {
 		var w batch.Builder
 		w.Reset(batch.Options{BaseOffset: offset, LeaderEpoch: f.epoch})
-		w.Append(1_700_000_000_000, nil, make([]byte, 100))
+		w.Append(1_700_000_000_000, []byte{byte(offset)}, make([]byte, 99))
 		b, err := w.Finish(nil)
 		must(f.t, err)
 		f.batches[offset], records = b, append(records, b...)

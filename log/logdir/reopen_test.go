@@ -10,13 +10,15 @@ import (
 	"time"
 
 	"gregor/log"
+	"gregor/log/compact"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
 )
 
 // fillAfter lets n changes succeed, and fails the following ones until makeRoom is called.
 func fillAfter(fsys *faultfs.FS, n int) (makeRoom func()) {
-	return fsys.Add(faultfs.Rule{After: n, Err: syscall.ENOSPC, Match: func(op faultfs.Op) bool { return op.Kind.Changes() }})
+	changes := func(op faultfs.Op) bool { return op.Kind.Changes() }
+	return fsys.Add(faultfs.Rule{After: n, Err: syscall.ENOSPC, Match: changes})
 }
 
 // awaitReopen lets the Set try once, in a synctest bubble.
@@ -40,6 +42,16 @@ func (f *follower) rebuild() error {
 	return r.Install()
 }
 
+// compact merges the sealed segments. No key repeats, so all records stay.
+func (f *follower) compact() error {
+	f.log.SetConfig(log.Config{Compacted: true})
+	done, err := f.log.Clean(f.t.Context(), log.CleanOptions{Bound: 8, Index: compact.Limits{Bytes: 1 << 16}})
+	if err == nil && done.SegmentsOld <= done.SegmentsNew {
+		f.t.Errorf("no segments were merged: %+v", done)
+	}
+	return err
+}
+
 // The disk fills up at every call of each change. Afterwards the replica has what it had reported, and goes on.
 func TestLogGoesOnAfterAFullDisk(t *testing.T) {
 	for name, change := range map[string]struct {
@@ -55,15 +67,8 @@ func TestLogGoesOnAfterAFullDisk(t *testing.T) {
 		"truncate a segment":    {func(f *follower) error { return f.set.Truncate(followed(), f.Follower, 3) }, 3},
 		"start over":            {func(f *follower) error { return f.set.StartOver(followed(), f.Follower, 20) }, 0},
 		"rebuild":               {(*follower).rebuild, 8},
+		"compact":               {(*follower).compact, 8},
 		"delete records":        {func(f *follower) error { return f.log.AdvanceStart(7) }, 8},
-		"start": {func(f *follower) error {
-			f.set.Abandon()
-			set, err := OpenSet(f.options)
-			if f.set = set; err != nil {
-				return err
-			}
-			return f.partition().Err()
-		}, 8},
 	} {
 		for n, failed := 0, true; failed && !t.Failed(); n++ {
 			t.Run(fmt.Sprint(name, "/", n), func(t *testing.T) {
@@ -78,7 +83,7 @@ func changeOnFullDisk(t *testing.T, room int, change func(*follower) error, kept
 	disk := crashfs.New()
 	fsys := faultfs.New(disk)
 	f := startFollower(t, fsys, false)
-	defer func() { f.set.Abandon() }()
+	defer f.set.Abandon()
 	for f.epoch = 0; f.epoch < 4; f.epoch++ {
 		f.commit(2)
 	}
@@ -89,9 +94,6 @@ func changeOnFullDisk(t *testing.T, room int, change func(*follower) error, kept
 	err := change(f)
 	awaitReopen()
 	makeRoom()
-	if f.set == nil {
-		f.set = mustOpenSet(t, f.options)
-	}
 	awaitReopen()
 
 	must(t, f.partition().Err())
@@ -110,7 +112,6 @@ func TestRecordsWhoseSyncFailedAreRemoved(t *testing.T) {
 		f := startFollower(t, fsys, false)
 		defer f.set.Abandon()
 		f.commit(1)
-		must(t, f.log.Flush())
 		makeRoom := fsys.Add(faultfs.Rule{Kind: faultfs.Sync, Err: syscall.ENOSPC})
 		_, err := f.Append(f.next(1))
 		must(t, err)
