@@ -12,4 +12,7 @@
 //	logfiles  gregor log, which reads segment files
 //	archives  gregor archive, which reads archived segments
 //	security  sets up a secured broker; security/pki is its certificate authority
+//
+// Tests that need only the arguments and the output of a command are in this folder, where they share one executable.
+// Tests that use unexported names are beside their command.
 package command

@@ -1,4 +1,4 @@
-package logfiles
+package command_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/logfiles"
 	"gregor/log/batch"
 )
 
@@ -42,8 +43,8 @@ func contains(t *testing.T, got string, wants ...string) {
 	}
 }
 
-func TestDumpAllFormats(t *testing.T) {
-	c := clitest.Command{T: t, Build: Command}
+func TestLogDumpAllFormats(t *testing.T) {
+	c := clitest.Command{T: t, Build: logfiles.Command}
 	marker := batch.AppendMarker(nil, batch.Producer{ID: 7}, 1000, 0, true)
 	batch.Stamp(marker, 6, 0)
 	file := put(t, t.TempDir(), 0, twoRecords(t, 0, 0), twoRecords(t, 2, 1), twoRecords(t, 4, 2), marker)
@@ -58,8 +59,8 @@ func TestDumpAllFormats(t *testing.T) {
 	}
 }
 
-func TestDamageIsLocated(t *testing.T) {
-	c := clitest.Command{T: t, Build: Command}
+func TestLogDamageIsLocated(t *testing.T) {
+	c := clitest.Command{T: t, Build: logfiles.Command}
 	for magic := range int8(3) {
 		good, second := twoRecords(t, 0, magic), twoRecords(t, 2, magic)
 		flipped := slices.Clone(second)
@@ -79,8 +80,8 @@ func TestDamageIsLocated(t *testing.T) {
 	}
 }
 
-func TestVerifyDirectories(t *testing.T) {
-	c := clitest.Command{T: t, Build: Command}
+func TestLogVerifyDirectories(t *testing.T) {
+	c := clitest.Command{T: t, Build: logfiles.Command}
 	dir, otherDisk := t.TempDir(), t.TempDir()
 	c.Fails("has no segments", "verify", dir)
 	file := put(t, filepath.Join(dir, "t-0"), 0, twoRecords(t, 0, 2))

@@ -1,18 +1,19 @@
-package acl
+package command_test
 
 import (
 	"strings"
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/acl"
 )
 
 const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
 func words(line string) []string { return strings.Fields(line) }
 
-func TestAddListDelete(t *testing.T) {
-	c := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(Command)
+func TestACLAddListDelete(t *testing.T) {
+	c := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
 	c.Prints("Dry run", words("add --user eve --operation all --cluster --dry-run")...)
 	c.Prints("Added 5 ACLs", words("add --user alice --producer --topic orders --transactional-id tx")...)
 	c.Prints("Added 3 ACLs", words("add --user User:CN=bob,O=Acme --consumer --topic ord --group b --prefix")...)
@@ -39,8 +40,8 @@ func TestAddListDelete(t *testing.T) {
 	c.Prints("User:* DENY", "list")
 }
 
-func TestMistakes(t *testing.T) {
-	c := clitest.StartBroker(t).Command(Command)
+func TestACLMistakes(t *testing.T) {
+	c := clitest.StartBroker(t).Command(acl.Command)
 	for line, want := range map[string]string{
 		"list":                                         "has no authorizer",
 		"denied":                                       "has no authorizer",
@@ -64,8 +65,8 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-func TestExplain(t *testing.T) {
-	c := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(Command)
+func TestACLExplain(t *testing.T) {
+	c := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
 	c.Output(words("add --user alice --operation write --topic orders")...)
 	c.Output(words("add --user alice --deny --operation all --topic ord --prefix --host 10.0.0.7")...)
 	const alice = "explain --user alice --topic orders --operation "
@@ -85,9 +86,9 @@ func TestExplain(t *testing.T) {
 	c.Fails("one operation", words(alice+"all")...)
 }
 
-func TestDeniedNeedsTheRightToDescribe(t *testing.T) {
+func TestACLDeniedNeedsTheRightToDescribe(t *testing.T) {
 	b := clitest.StartBroker(t, authorizer, "allow.everyone.if.no.acl.found=true")
-	c := b.Command(Command)
+	c := b.Command(acl.Command)
 	c.Output(words("add --user alice --operation read --group billing\x1b")...)
 	for range 2 {
 		_, _ = b.Admin.FetchOffsets(t.Context(), "billing\x1b") // is denied

@@ -1,4 +1,4 @@
-package configs
+package command_test
 
 import (
 	"encoding/json"
@@ -6,12 +6,13 @@ import (
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/configs"
 )
 
-func TestSetAndShow(t *testing.T) {
+func TestConfigsSetAndShow(t *testing.T) {
 	b := clitest.StartBroker(t, "log.retention.ms=1000000")
 	b.CreateTopic("orders", 1)
-	command := b.Command(Command)
+	command := b.Command(configs.Command)
 	command.Previews("set", "log.retention.ms=2000000")
 	command.Prints("log.retention.ms static 1000000", "show")
 	command.Prints("log.retention.ms 1000000 2000000", "set", "log.retention.ms=2000000")
@@ -32,8 +33,8 @@ func TestSetAndShow(t *testing.T) {
 	command.Prints(`"new":"(hidden)"`, "set", "plugin.token=secret", "--dry-run", "--format", "json")
 }
 
-func TestCheck(t *testing.T) {
-	command := clitest.Command{T: t, Build: Command}
+func TestConfigsCheck(t *testing.T) {
+	command := clitest.Command{T: t, Build: configs.Command}
 	command.Prints("is valid", "check", "--strict", clitest.WriteFile(t, "\ufeffnum.partitions=3\r\nnum.io.threads=8"))
 	typo := clitest.WriteFile(t, "num.partitons=3")
 	command.Prints("num.partitions", "check", typo)
@@ -41,16 +42,19 @@ func TestCheck(t *testing.T) {
 	command.Fails("1 error", "check", typo+".missing")
 
 	stdout, _, err := command.Run("check", clitest.WriteFile(t, "num.partitions=0\nnode.id=x"), "--format", "json")
-	var got verdict
+	var got struct {
+		Valid  bool
+		Errors []string
+	}
 	clitest.Check(t, json.Unmarshal([]byte(stdout), &got))
 	if err == nil || got.Valid || len(got.Errors) != 2 || !strings.Contains(stdout, "line 2") {
 		t.Errorf("want two errors with their lines, got %s, %v", stdout, err)
 	}
 }
 
-func TestGroup(t *testing.T) {
+func TestConfigsGroup(t *testing.T) {
 	const limit = "share.delivery.count.limit"
-	command := clitest.StartBroker(t).Command(Command)
+	command := clitest.StartBroker(t).Command(configs.Command)
 	command.Prints(limit+" 5 3\nChanged 1 setting of group \"workers\"", "set", "-g", "workers", limit+"=3")
 	command.Prints("VALUE\n"+limit+" group 3\n", "show", "-g", "workers")
 	command.Fails("range 2 to 10", "set", "-g", "workers", limit+"=11")

@@ -1,4 +1,4 @@
-package produce_test
+package command_test
 
 import (
 	"context"
@@ -26,7 +26,7 @@ func read(b *clitest.Broker, args ...string) string {
 	return b.Command(consume.Command).Output(append(args, "--to=end")...)
 }
 
-func TestFlagsShapeRecords(t *testing.T) {
+func TestProduceFlagsShapeRecords(t *testing.T) {
 	b := clitest.StartBroker(t)
 	for i, tc := range []struct{ flags, line, want string }{
 		{"", "hello\n", `"key":null,"value":"hello","headers":[]`},
@@ -44,7 +44,7 @@ func TestFlagsShapeRecords(t *testing.T) {
 	}
 }
 
-func TestJSONKeepsEverything(t *testing.T) {
+func TestProduceJSONKeepsEverything(t *testing.T) {
 	b := clitest.StartBroker(t, "num.partitions=3")
 	var lines string
 	for i, rest := range []string{
@@ -60,7 +60,7 @@ func TestJSONKeepsEverything(t *testing.T) {
 	}
 }
 
-func TestWarnsOfExpiredTimestamps(t *testing.T) {
+func TestProduceWarnsOfExpiredTimestamps(t *testing.T) {
 	b := clitest.StartBroker(t)
 	now := time.Now()
 	seconds, lastMonth := now.Unix(), now.AddDate(0, -1, 0).UnixMilli()
@@ -90,7 +90,7 @@ func TestWarnsOfExpiredTimestamps(t *testing.T) {
 	}
 }
 
-func TestInputLargerThanTheBuffers(t *testing.T) {
+func TestProduceInputLargerThanTheBuffers(t *testing.T) {
 	b := clitest.StartBroker(t, "message.max.bytes=3000000")
 	var text strings.Builder
 	for i := range 100_000 {
@@ -105,7 +105,7 @@ func TestInputLargerThanTheBuffers(t *testing.T) {
 	}
 }
 
-func TestStopsAtTheFirstBadLine(t *testing.T) {
+func TestProduceStopsAtTheFirstBadLine(t *testing.T) {
 	b := clitest.StartBroker(t, "message.max.bytes=1000")
 	piped(b, "k:1\nbad\nk:2\n").Fails(`line 2: the key separator ":" is missing (1 record acknowledged)`, "t", "-K:")
 	piped(b, "2\n"+strings.Repeat("x", 990)+"\n3\n").Fails("raise max.message.bytes", "t")
@@ -117,7 +117,7 @@ func TestStopsAtTheFirstBadLine(t *testing.T) {
 	}
 }
 
-func TestBrokerRejects(t *testing.T) {
+func TestProduceBrokerRejects(t *testing.T) {
 	t.Parallel()
 	b := clitest.StartBroker(t, "log.cleanup.policy=compact", "auto.create.topics.enable=false")
 	b.CreateTopic("orders", 1)
@@ -126,7 +126,7 @@ func TestBrokerRejects(t *testing.T) {
 	piped(b, "v").Fails("did you mean orders?", "ordes", "--timeout=4s")
 }
 
-func TestOldMessageFormats(t *testing.T) {
+func TestProduceOldMessageFormats(t *testing.T) {
 	for _, version := range []string{"0.8.2", "0.9.0", "0.10.2-IV0"} {
 		b := clitest.StartBroker(t, "log.message.format.version="+version)
 		piped(b, "a\nb").Output("t")
@@ -137,7 +137,7 @@ func TestOldMessageFormats(t *testing.T) {
 	}
 }
 
-func TestLastingRejectionIsNotReportedAsSilence(t *testing.T) {
+func TestProduceLastingRejectionIsNotReportedAsSilence(t *testing.T) {
 	t.Parallel()
 	b := clitest.StartBroker(t)
 	_, err := b.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"gregor.write.enabled": new("false")}, "t")
@@ -145,8 +145,8 @@ func TestLastingRejectionIsNotReportedAsSilence(t *testing.T) {
 	piped(b, "v").Fails("keeps rejecting the records: partition t-0 is closed", "t", "--timeout=3s")
 }
 
-// start runs produce on an input that stays open, and returns when its first record has arrived.
-func start(ctx context.Context, t *testing.T, b *clitest.Broker) (stdin io.Writer, result <-chan error) {
+// startProducing runs produce on an input that stays open, and returns when its first record has arrived.
+func startProducing(ctx context.Context, t *testing.T, b *clitest.Broker) (stdin io.Writer, result <-chan error) {
 	b.CreateTopic("t", 1)
 	r, w := io.Pipe()
 	t.Cleanup(func() { w.Close() })
@@ -164,10 +164,10 @@ func start(ctx context.Context, t *testing.T, b *clitest.Broker) (stdin io.Write
 	return w, done
 }
 
-func TestBrokerGoesAway(t *testing.T) {
+func TestProduceBrokerGoesAway(t *testing.T) {
 	t.Parallel()
 	b := clitest.StartBroker(t)
-	stdin, result := start(t.Context(), t, b)
+	stdin, result := startProducing(t.Context(), t, b)
 	clitest.Check(t, b.Shutdown(t.Context()))
 	fmt.Fprintln(stdin)
 	if err := <-result; err == nil || !strings.Contains(err.Error(), "acknowledged)") {
@@ -175,10 +175,10 @@ func TestBrokerGoesAway(t *testing.T) {
 	}
 }
 
-func TestInterrupt(t *testing.T) {
+func TestProduceInterrupt(t *testing.T) {
 	b := clitest.StartBroker(t)
 	ctx, interrupt := context.WithCancel(t.Context())
-	_, result := start(ctx, t, b)
+	_, result := startProducing(ctx, t, b)
 	interrupt()
 	if err := <-result; err == nil || !strings.Contains(err.Error(), "(1 record acknowledged)") {
 		t.Errorf("got %v", err)

@@ -1,4 +1,4 @@
-package group
+package command_test
 
 import (
 	"strings"
@@ -9,23 +9,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/group"
 )
 
-// start returns a broker with three records in orders-0, of which group billing has read one, and none in orders-1.
-func start(t *testing.T) (*clitest.Broker, clitest.Command) {
+// startWithGroup returns a broker with three records in orders-0, of which group billing has read one, and none in orders-1.
+func startWithGroup(t *testing.T) (*clitest.Broker, clitest.Command) {
 	b := clitest.StartBroker(t)
 	b.CreateTopic("orders", 2)
 	aged := func(hours time.Duration) *kgo.Record {
 		return &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-hours * time.Hour)}
 	}
 	b.Produce(aged(9), aged(5), aged(1))
-	command := b.Command(Command)
+	command := b.Command(group.Command)
 	command.Output("reset", "billing", "--topic", "orders:0", "--to", "1")
 	return b, command
 }
 
-func TestLag(t *testing.T) {
-	b, command := start(t)
+func TestGroupLag(t *testing.T) {
+	b, command := startWithGroup(t)
 	command.Prints("billing classic Empty 0 2 orders\n", "list")
 	command.Prints("orders 0 1 3 2 5h", "describe", "billing")
 	command.Fails("did you mean billing?", "describe", "biling")
@@ -35,8 +36,8 @@ func TestLag(t *testing.T) {
 	command.Prints("orders 0 1 3 2 1h", "describe", "billing")
 }
 
-func TestReset(t *testing.T) {
-	_, command := start(t)
+func TestGroupReset(t *testing.T) {
+	_, command := startWithGroup(t)
 	command.Previews("reset", "billing", "--to", "end")
 	command.Fails("did you mean billing?", "reset", "biling", "--to", "end")
 	command.Fails("give --to POSITION or --shift N", "reset", "billing")
@@ -50,8 +51,8 @@ func TestReset(t *testing.T) {
 	}
 }
 
-func TestDelete(t *testing.T) {
-	_, command := start(t)
+func TestGroupDelete(t *testing.T) {
+	_, command := startWithGroup(t)
 	command.Previews("delete", "billing")
 	command.Fails("does not exist", "delete", "billing", "shipping")
 	command.Prints("Deleted 1 group.", "delete", "billing")
@@ -59,7 +60,7 @@ func TestDelete(t *testing.T) {
 }
 
 func TestActiveGroup(t *testing.T) {
-	b, command := start(t)
+	b, command := startWithGroup(t)
 	consumer := b.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
 		kgo.ClientID("app\x1b[2J"), kgo.FetchMaxWait(100*time.Millisecond))
 	clitest.Check(t, consumer.PollFetches(t.Context()).Err())
@@ -69,8 +70,8 @@ func TestActiveGroup(t *testing.T) {
 	command.Fails("stop its consumers", "delete", "billing", "--dry-run")
 }
 
-func TestCompletionOmitsShellSyntax(t *testing.T) {
-	b, command := start(t)
+func TestGroupCompletionOmitsShellSyntax(t *testing.T) {
+	b, command := startWithGroup(t)
 	command.Output("reset", "b$HOME", "-t", "orders", "--to", "end")
 	command.Flags = nil
 	if got := command.Output("__complete", "describe", "-b", b.Addr(), "b"); got != "billing\n:4\n" {

@@ -1,4 +1,4 @@
-package txn
+package command_test
 
 import (
 	"hash/crc32"
@@ -11,16 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/txn"
 )
 
-func TestAbortOpen(t *testing.T) {
+func TestTxnAbortOpen(t *testing.T) {
 	b := clitest.StartBroker(t)
 	b.CreateTopic("orders", 1)
 	producer := b.Client(kgo.TransactionalID("payments"))
 	clitest.Check(t, producer.BeginTransaction())
 	clitest.Check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 
-	txn := b.Command(Command)
+	txn := b.Command(txn.Command)
 	txn.Previews("abort", "payments")
 	txn.Fails("did you mean payments?", "abort", "payment")
 	txn.Fails("give either", "abort")
@@ -38,12 +39,12 @@ func TestAbortOpen(t *testing.T) {
 	}
 }
 
-func TestAbortHanging(t *testing.T) {
+func TestTxnAbortHanging(t *testing.T) {
 	b := clitest.StartBroker(t, "transaction.partition.verification.enable=false")
 	b.CreateTopic("orders", 1)
 	produceWithoutCoordinator(t, b)
 
-	txn := b.Command(Command)
+	txn := b.Command(txn.Command)
 	abort := []string{"abort", "-t", "orders", "-p", "0", "--start-offset", "0"}
 	txn.Previews(abort...)
 	txn.Prints("orders 0 0 77 0", "list", "--hanging")

@@ -1,4 +1,4 @@
-package topic
+package command_test
 
 import (
 	"encoding/json"
@@ -9,10 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/topic"
 )
 
-// start returns a broker whose topic orders has five records in partition 0, one a day from 1970-01-01, and none in 1.
-func start(t *testing.T) (*clitest.Broker, clitest.Command) {
+// startTopicCommand returns a broker whose topic orders has five records in partition 0, one a day from 1970-01-01, and none in 1.
+func startTopicCommand(t *testing.T) (*clitest.Broker, clitest.Command) {
 	b := clitest.StartBroker(t, "log.retention.ms=-1")
 	b.CreateTopic("orders", 2)
 	var records []*kgo.Record
@@ -22,11 +23,11 @@ func start(t *testing.T) (*clitest.Broker, clitest.Command) {
 		})
 	}
 	b.Produce(records...)
-	return b, b.Command(Command)
+	return b, b.Command(topic.Command)
 }
 
-func TestCreate(t *testing.T) {
-	topic := clitest.StartBroker(t, "num.partitions=2").Command(Command)
+func TestTopicCreate(t *testing.T) {
+	topic := clitest.StartBroker(t, "num.partitions=2").Command(topic.Command)
 	topic.Prints("orders 2 1\nDry run", "create", "orders", "--dry-run")
 	topic.Fails("INVALID_TOPIC", "create", "orders", "not valid")
 	topic.Fails("did you mean retention.ms?", "create", "orders", "-c", "retention.sm=1")
@@ -41,16 +42,16 @@ func TestCreate(t *testing.T) {
 	topic.Prints("orders 3 1 0 0B\nprices 2 1 0 0B\n", "list")
 }
 
-func TestDescribe(t *testing.T) {
-	_, topic := start(t)
+func TestTopicDescribe(t *testing.T) {
+	_, topic := startTopicCommand(t)
 	topic.Prints(`"isr":[0],"start_offset":0,"end_offset":5,"records":5`, "describe", "orders", "--format", "json")
 	topic.Prints("cleanup.policy default delete", "describe", "orders", "--all")
 	topic.Fails("did you mean orders?", "describe", "odrers")
 	topic.Fails("is empty", "describe", "")
 }
 
-func TestAlter(t *testing.T) {
-	_, topic := start(t)
+func TestTopicAlter(t *testing.T) {
+	_, topic := startTopicCommand(t)
 	topic.Previews("alter", "orders", "-p", "3", "-c", "retention.bytes=9999")
 	topic.Fails("give -p N, -c KEY=VALUE or --unset KEY", "alter", "orders")
 	topic.Fails("cannot shrink", "alter", "orders", "-p", "0", "-c", "retention.bytes=9999")
@@ -61,8 +62,8 @@ func TestAlter(t *testing.T) {
 	topic.Prints("retention.bytes default", "describe", "orders", "--all")
 }
 
-func TestDelete(t *testing.T) {
-	b, topic := start(t)
+func TestTopicDelete(t *testing.T) {
+	b, topic := startTopicCommand(t)
 	clitest.Check(t, b.Admin.FindGroupCoordinators(t.Context(), "billing").Error())
 	topic.Previews("delete", "orders")
 	topic.Fails("does not exist", "delete", "orders", "prices")
@@ -78,8 +79,8 @@ func TestDelete(t *testing.T) {
 	topic.Prints("[]\n", "list", "--format", "json")
 }
 
-func TestTrim(t *testing.T) {
-	_, topic := start(t)
+func TestTopicTrim(t *testing.T) {
+	_, topic := startTopicCommand(t)
 	topic.Previews("trim", "orders", "--before", "end")
 	topic.Fails("--before is missing", "trim", "orders")
 	topic.Fails("orders-1 ends at offset 0", "trim", "orders", "--before", "2")

@@ -1,4 +1,4 @@
-package group
+package command_test
 
 import (
 	"encoding/json"
@@ -10,9 +10,13 @@ import (
 	"gregor/cmd/gregor/internal/clitest"
 )
 
-func describe(t *testing.T, command clitest.Command, name string) (g struct {
-	Epoch      int32
-	Members    []member
+func describeGroup(t *testing.T, command clitest.Command, name string) (g struct {
+	Epoch   int32
+	Members []struct {
+		ID       string `json:"member_id"`
+		Epoch    *int32
+		Protocol string
+	}
 	Partitions []struct {
 		Member   string   `json:"member_id"`
 		SharedBy []string `json:"member_ids"`
@@ -28,13 +32,13 @@ func describe(t *testing.T, command clitest.Command, name string) (g struct {
 
 func TestConsumerGroup(t *testing.T) {
 	t.Parallel()
-	b, command := start(t)
+	b, command := startWithGroup(t)
 	consumer := b.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
 		kgo.ServerSideBalancer(), kgo.FetchMaxWait(100*time.Millisecond))
 	clitest.Check(t, consumer.PollFetches(t.Context()).Err())
 	command.Prints("billing consumer Stable 1 2 orders\n", "list")
 	command.Prints(" uniform\n", "describe", "billing")
-	if g := describe(t, command, "billing"); g.Members[0].Protocol != consumerType || g.Partitions[0].Member != g.Members[0].ID {
+	if g := describeGroup(t, command, "billing"); g.Members[0].Protocol != "consumer" || g.Partitions[0].Member != g.Members[0].ID {
 		t.Errorf("got %+v", g)
 	}
 	command.Fails("stop its consumers", "reset", "billing", "--to", "end")
@@ -49,7 +53,7 @@ func TestConsumerGroup(t *testing.T) {
 
 func TestShareGroup(t *testing.T) {
 	t.Parallel()
-	b, command := start(t)
+	b, command := startWithGroup(t)
 	command.Output("reset", "workers", "--share", "--topic", "orders", "--to", "start")
 	command.Prints("workers share Empty 0 3 orders\n", "list")
 
@@ -63,7 +67,7 @@ func TestShareGroup(t *testing.T) {
 	}
 	clitest.Check(t, worker.FlushAcks(t.Context()))
 	command.Prints("START END LAG LAG-TIME MEMBERS\norders 0 1 3 2 5h", "describe", "workers")
-	if g := describe(t, command, "workers"); len(g.Partitions[0].SharedBy) != 1 {
+	if g := describeGroup(t, command, "workers"); len(g.Partitions[0].SharedBy) != 1 {
 		t.Errorf("got %+v", g)
 	}
 	command.Fails("stop its consumers", "delete", "workers")
