@@ -24,14 +24,14 @@ run: build ## Run the broker on 127.0.0.1:9092, with its console on port 9308 an
 	./bin/gregor serve --http 127.0.0.1:9308
 
 cluster: build ## Run a cluster of three brokers on 127.0.0.1:9092 to 9094
-	@go -C compat build -o ../bin/localcluster ./cmd/localcluster
+	@go -C compat build -ldflags -s -o ../bin/localcluster ./cmd/localcluster
 	@exec bin/localcluster -dir "$(CLUSTER_DIR)" -broker-ports "$(BROKER_PORTS)" -zookeeper-port "$(ZOOKEEPER_PORT)"
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## Build bin/gregor
-	go build -ldflags "$(STAMP)" -o bin/gregor ./cmd/gregor
+	go build -ldflags "$(LINKFLAGS)" -o bin/gregor ./cmd/gregor
 
 test: check policy unit e2e ## Run check, policy, unit and e2e; needs only Go and make
 

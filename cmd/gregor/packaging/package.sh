@@ -3,7 +3,7 @@
 # `make package` runs it from the root of the repository.
 set -eu
 umask 022
-: "${VERSION:?}" "${PLATFORMS:?}" "${DIST:?}" "${NFPM:?}" "${STAMP:?}"
+: "${VERSION:?}" "${PLATFORMS:?}" "${DIST:?}" "${NFPM:?}" "${LINKFLAGS:?}"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -28,7 +28,7 @@ for platform in $PLATFORMS; do
 	echo "building gregor $VERSION for $platform"
 	(
 		export CGO_ENABLED=0 GOOS="$os" GOARCH="$arch"
-		go build -trimpath -ldflags "-s $STAMP" -o "$STAGE/gregor" ./cmd/gregor
+		go build -trimpath -ldflags "$LINKFLAGS" -o "$STAGE/gregor" ./cmd/gregor
 		"$packaging/notices.sh" >"$STAGE/THIRD-PARTY-NOTICES"
 	)
 	chmod -R a+rX "$STAGE"

@@ -8,6 +8,8 @@ DIST = dist
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 VERSION = $(shell cmd/gregor/packaging/version.sh)
 STAMP = -X main.stampedVersion=$(VERSION)
+# -s leaves out what only a debugger needs. Stack traces and profiles keep their names and lines.
+LINKFLAGS = -s $(STAMP)
 NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
 # sudo often has no Go in its PATH. Then the binary of an earlier `make build` is installed.
@@ -20,5 +22,5 @@ uninstall: ## Remove gregor from PREFIX/bin
 	rm -f "$(BINDIR)/gregor"
 
 package: ## Build archives, .deb and .rpm packages for PLATFORMS in dist
-	VERSION="$(VERSION)" STAMP="$(STAMP)" PLATFORMS="$(PLATFORMS)" DIST="$(DIST)" NFPM="$(NFPM)" \
+	VERSION="$(VERSION)" LINKFLAGS="$(LINKFLAGS)" PLATFORMS="$(PLATFORMS)" DIST="$(DIST)" NFPM="$(NFPM)" \
 		cmd/gregor/packaging/package.sh
