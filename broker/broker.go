@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/observe/monitoring"
+	"gregor/broker/internal/offline/bootstrap"
 	"gregor/broker/internal/quorum"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/replication/replica"
@@ -26,9 +26,7 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/loglevel"
-	"gregor/broker/meta"
 	"gregor/broker/quota"
-	"gregor/log/logdir"
 	"gregor/log/vfs"
 	"gregor/wire"
 )
@@ -71,19 +69,15 @@ type Broker struct {
 	audit       *audit.Log
 	cluster     *cluster.Cache
 	replicas    *replica.Manager
+	store       *bootstrap.Store
 	maintenance *maintenance.Manager
 	conversions *conversion.Counter
 	monitor     *monitoring.Server // nil without a metrics listener
 	console     consoleState
 
 	// Set by Start.
-	server      *wire.Server
-	quorum      *quorum.Node // nil unless gregor.cluster is set
-	nodeID      int32        // broker.id, or the id in the data directory
-	metadataDir string       // the log directory that holds the embedded metadata or the quorum
-	tree        meta.Tree
-	control     *controller.Controller
-	dir         *logdir.Set
+	server *wire.Server
+	quorum *quorum.Node // nil unless gregor.cluster is set
 
 	lifecycle
 }
@@ -143,6 +137,7 @@ func New(c Config) (*Broker, error) {
 	b.settings = dynconfig.New(conf, b.listeners, b.logger)
 	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
+	b.store = b.newStore()
 	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.logger, b.clock.Now)
 	b.conversions = conversion.NewCounter(b.logger)
 	b.monitor = b.newMonitor(c.Version)
@@ -190,8 +185,15 @@ func (b *Broker) LogDirs() []string { return slices.Clone(b.conf.LogDirs) }
 
 // ClusterID returns the id of the cluster, once Start has returned.
 func (b *Broker) ClusterID() string {
-	if b.control == nil {
+	if b.store.Controller == nil {
 		return ""
 	}
-	return b.control.ClusterID()
+	return b.store.Controller.ClusterID()
 }
+
+// DataDir returns the directory that holds the broker's metadata, once Start has returned. Before that, it is the first
+// of log.dirs.
+func (b *Broker) DataDir() string { return b.store.DataDir() }
+
+// Metadata says where the topics and settings are: a file, the built-in quorum or ZooKeeper.
+func (b *Broker) Metadata() string { return b.store.Where() }

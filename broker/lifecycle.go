@@ -40,21 +40,20 @@ func (b *Broker) Start(ctx context.Context) (err error) {
 	if b.server, err = b.newServer(); err != nil {
 		return err
 	}
-	stored, events, err := b.openStore(ctx)
-	if err != nil {
+	if err := b.store.Open(ctx, b.joinQuorum); err != nil {
 		return err
 	}
 	testhook.Visit(ctx, &b.levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
-		&b.maintenance, &b.server, &b.tree, &b.control, &b.dir, new(b.replicas.Catalog()), new(testhook.Kill(b.kill)),
+		&b.maintenance, &b.server, &b.store.Tree, &b.store.Controller, &b.store.Dirs, new(b.replicas.Catalog()), new(testhook.Kill(b.kill)),
 		new(testhook.Halt(b.halt)), &b.clock, new(&b.checks))
-	if err := b.startServices(ctx, stored, events); err != nil {
+	if err := b.startServices(ctx, b.store.Topics, b.store.Events); err != nil {
 		return err
 	}
 	b.server.Serve()
 	if b.console.server != nil {
 		b.console.server.Serve()
 	}
-	b.maintenance.Start(b.dir)
+	b.maintenance.Start(b.store.Dirs)
 	if b.quorum != nil {
 		go b.stopWithQuorum()
 	}
@@ -160,11 +159,11 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 		_ = b.listener.Close() // the server has closed it, unless it was never used
 	}
 	b.stopServices()
-	if b.dir != nil {
-		keep("closing "+b.conf.LogDir, closeLogs(b.dir))
+	if b.store.Dirs != nil {
+		keep("closing "+b.conf.LogDir, closeLogs(b.store.Dirs))
 	}
-	if b.tree != nil && b.quorum == nil {
-		keep("closing the metadata tree", b.tree.Close())
+	if b.store.Tree != nil && b.quorum == nil {
+		keep("closing the metadata tree", b.store.Tree.Close())
 	}
 	return first
 }

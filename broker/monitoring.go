@@ -63,7 +63,7 @@ func (b *Broker) attachMonitor(m monitored) {
 	b.monitor.Attach(monitoring.Sources{
 		Catalog:       b.replicas.Catalog(),
 		Cluster:       b.cluster,
-		Dirs:          b.dir,
+		Dirs:          b.store.Dirs,
 		Telemetry:     m.telemetry.Clients,
 		Peers:         b.newPeerClient(),
 		Network:       b.server.Stats,
@@ -79,7 +79,7 @@ func (b *Broker) attachMonitor(m monitored) {
 		DeadLetters:   m.deadLetters.Stats,
 		Delivery:      m.delivery.Stats,
 		ShareFetches:  m.shareFetches.Stats,
-		IsController:  b.control.Seated,
+		IsController:  b.store.Controller.Seated,
 		Controller:    m.member.ControllerStats,
 		Quorum:        b.quorumStatus(),
 		Following:     m.fetchers.Stats,

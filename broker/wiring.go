@@ -61,11 +61,11 @@ type services struct {
 // startServices builds the packages that serve requests on top of the open store, gives each what it uses, and adds
 // their routes. It then binds the listeners and joins the cluster.
 func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, events *metatree.Queue) error {
-	levels, err := features.Load(ctx, b.control, b.conf.ZooKeeper.Connect != "", b.logger)
+	levels, err := features.Load(ctx, b.store.Controller, b.conf.ZooKeeper.Connect != "", b.logger)
 	if err != nil {
 		return err
 	}
-	telemetry, err := clientmetrics.Load(ctx, b.control, b.conf, b.logger)
+	telemetry, err := clientmetrics.Load(ctx, b.store.Controller, b.conf, b.logger)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (b *Broker) startServices(ctx context.Context, stored []controller.Topic, e
 	questions, recorder := b.serveQuestions(s)
 	testhook.Visit(ctx, &questions, &recorder)
 
-	if err := b.listeners.Open(ctx, b.server, b.control, b.conf.InCluster()); err != nil {
+	if err := b.listeners.Open(ctx, b.server, b.store.Controller, b.conf.InCluster()); err != nil {
 		return err
 	}
 	if err := acls.CheckSuperUsers(b.listeners.SASL().MayLogIn); err != nil {
@@ -138,7 +138,7 @@ func (b *Broker) subscribe() {
 	b.settings.Subscribe(func(s *config.Server) {
 		b.quotas.SetAcceptRates(listeners.AcceptRates(s))
 		b.server.SetLimits(listeners.Limits(s, b.logger))
-		b.dir.SetParallel(b.settings.RecoveryThreads())
+		b.store.Dirs.SetParallel(b.settings.RecoveryThreads())
 	})
 	b.settings.OnChange(b.replicas.ApplySettings)
 	b.settings.OnChange(b.maintenance.ConfigChanged)
@@ -151,7 +151,7 @@ func (b *Broker) subscribe() {
 func (b *Broker) serveTopics(others cluster.Client) *topics.Admin {
 	admin := topics.New(topics.Config{
 		Replicas:   b.replicas,
-		Controller: b.control,
+		Controller: b.store.Controller,
 		Cluster:    b.cluster,
 		Peers:      others,
 		Quotas:     b.quotas,
@@ -167,28 +167,20 @@ func (b *Broker) serveTopics(others cluster.Client) *topics.Admin {
 	return admin
 }
 
-func (b *Broker) checkReplicable(topic string, overrides map[string]string) error {
-	c, err := b.settings.Current().Topic(overrides)
-	if err != nil {
-		return err
-	}
-	return topics.CheckReplicable(topic, &c)
-}
-
 // serveConfigs returns the follower that applies what other brokers of a cluster change.
 func (b *Broker) serveConfigs(
 	ctx context.Context, admin *topics.Admin, telemetry *clientmetrics.Receiver, groupConfig *groupconfig.Source,
 ) (*configapi.Follower, error) {
-	clientQuotas, err := quotaapi.Load(ctx, b.control, b.quotas, b.logger)
+	clientQuotas, err := quotaapi.Load(ctx, b.store.Controller, b.quotas, b.logger)
 	if err != nil {
 		return nil, err
 	}
-	groupConfigs, err := configsync.LoadResources(ctx, b.control, controller.Groups, groupConfig.SetGroup, b.logger)
+	groupConfigs, err := configsync.LoadResources(ctx, b.store.Controller, controller.Groups, groupConfig.SetGroup, b.logger)
 	if err != nil {
 		return nil, err
 	}
 	handlers := &configapi.Handlers{
-		NodeID:        b.nodeID,
+		NodeID:        b.store.NodeID,
 		Settings:      b.settings,
 		Catalog:       b.replicas.Catalog(),
 		AlterTopic:    admin.AlterConfig,
@@ -203,8 +195,8 @@ func (b *Broker) serveConfigs(
 		return nil, err
 	}
 	return &configapi.Follower{
-		Tree:          b.tree,
-		Controller:    b.control,
+		Tree:          b.store.Tree,
+		Controller:    b.store.Controller,
 		Logger:        b.logger,
 		Now:           b.now,
 		PauseCleanup:  b.maintenance.SetPaused,
@@ -217,8 +209,8 @@ func (b *Broker) serveConfigs(
 
 func (b *Broker) newGroupConfig(levels *features.Levels) (*groupconfig.Source, groupconfig.Cluster) {
 	allowed := groupconfig.Cluster{Levels: levels}
-	if _, shared := b.tree.(metatree.Tree); shared {
-		allowed.Brokers = features.NewBrokers(b.control, b.replicas.Catalog(), b.logger)
+	if _, shared := b.store.Tree.(metatree.Tree); shared {
+		allowed.Brokers = features.NewBrokers(b.store.Controller, b.replicas.Catalog(), b.logger)
 	}
 	source := groupconfig.New(b.settings.Current())
 	source.SetCluster(allowed)
@@ -241,7 +233,7 @@ func (b *Broker) newServices(admin *topics.Admin, others cluster.Client, groupCo
 			AwaitClock:     b.clock.Await,
 			CommitTimeout:  b.conf.OffsetsCommitTimeout,
 			CreateTopic:    admin.Ensure,
-			PartitionCount: b.control.PartitionCount,
+			PartitionCount: b.store.Controller.PartitionCount,
 		},
 		finder: &coordinator.Finder{
 			ByKeyType:     map[int8]coordinator.Locator{},
@@ -255,7 +247,7 @@ func (b *Broker) newServices(admin *topics.Admin, others cluster.Client, groupCo
 
 func (b *Broker) serveRecords(s *services) {
 	catalog := b.replicas.Catalog()
-	brokers := leaderhint.Brokers{Self: b.nodeID, Node: b.listeners.Node}
+	brokers := leaderhint.Brokers{Self: b.store.NodeID, Node: b.listeners.Node}
 	b.router.Add(produce.New(produce.Config{
 		Catalog:      catalog,
 		Brokers:      brokers,
@@ -275,7 +267,7 @@ func (b *Broker) serveRecords(s *services) {
 		Conversions: b.conversions,
 		Settings:    b.settings.Current,
 	}).Routes()...)
-	offsets := logoffsets.New(catalog, b.dir, b.maintenance.CheckRetention, b.logger)
+	offsets := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetention, b.logger)
 	offsets.Workspace = workspace.For(b.conf)
 	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, offsets.Routes()))...)
 }
@@ -283,7 +275,7 @@ func (b *Broker) serveRecords(s *services) {
 func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, telemetry *clientmetrics.Receiver) {
 	versions := &discovery.Versions{
 		ClusterID:      b.ClusterID(),
-		NodeID:         b.nodeID,
+		NodeID:         b.store.NodeID,
 		Router:         b.router,
 		Features:       levels,
 		WantsTelemetry: telemetry.Advertised,
@@ -294,7 +286,7 @@ func (b *Broker) serveDiscovery(admin *topics.Admin, levels *features.Levels, te
 		Catalog:              b.replicas.Catalog(),
 		Cluster:              b.cluster,
 		Listeners:            b.listeners,
-		Tree:                 b.tree,
+		Tree:                 b.store.Tree,
 		MaxPartitionsPerPage: b.conf.DescribedPartitions,
 		AutoCreate:           admin.AutoCreate,
 	}

@@ -10,8 +10,8 @@ import (
 func (b *Broker) serveACLs(ctx context.Context) (*authorizer.Authorizer, error) {
 	acls, err := authorizer.Start(ctx, authorizer.Config{
 		Settings:    b.settings.Current(),
-		Tree:        b.tree,
-		SameCluster: b.control.SameCluster,
+		Tree:        b.store.Tree,
+		SameCluster: b.store.Controller.SameCluster,
 		Audit:       b.audit,
 		Logger:      b.logger,
 		Now:         b.now,

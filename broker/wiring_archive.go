@@ -11,7 +11,7 @@ func (b *Broker) startArchiver(s *services) {
 		Catalog:        b.replicas.Catalog(),
 		Settings:       b.conf,
 		FS:             b.fs,
-		Broker:         b.nodeID,
+		Broker:         b.store.NodeID,
 		CheckRetention: b.maintenance.CheckRetention,
 		Logger:         b.logger,
 		Now:            b.clock.Now,

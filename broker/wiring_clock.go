@@ -42,11 +42,3 @@ func (b *Broker) members() []int32 {
 	}
 	return slices.Collect(maps.Keys(found))
 }
-
-// earliestInCluster returns log.Options.Earliest.
-func (b *Broker) earliestInCluster() func() time.Time {
-	if !b.conf.InCluster() {
-		return nil
-	}
-	return b.clock.Earliest
-}

@@ -57,24 +57,24 @@ func (b *Broker) serveCluster(
 ) (*membership.Member, *controlapi.Fence, *repair.Repairer) {
 	var test testhook.Cluster
 	testhook.Visit(ctx, &test)
-	session, shared := b.tree.(metatree.Tree)
+	session, shared := b.store.Tree.(metatree.Tree)
 	if !shared && !test.Controlled {
 		return nil, nil, nil
 	}
-	fence := controlapi.NewFence(b.control, b.cluster)
+	fence := controlapi.NewFence(b.store.Controller, b.cluster)
 	active := activecontroller.New(activecontroller.Config{
 		Tree:            session,
-		Metadata:        b.control,
+		Metadata:        b.store.Controller,
 		Events:          events,
 		Replicas:        b.replicas,
 		Topics:          admin,
 		Cluster:         b.cluster,
 		Fence:           fence,
-		Dialer:          b.listeners.Dialer(strconv.Itoa(int(b.nodeID))),
+		Dialer:          b.listeners.Dialer(strconv.Itoa(int(b.store.NodeID))),
 		Health:          health,
 		Settings:        b.settings.Current,
 		PrepareTransfer: b.transferPreparer(),
-		UncleanStart:    !b.dir.WasClean(),
+		UncleanStart:    !b.store.Dirs.WasClean(),
 		Logger:          b.logger,
 	})
 	b.router.Add(controlapi.Routes(b.replicas, fence, b.logger)...)
@@ -92,7 +92,7 @@ func (b *Broker) serveCluster(
 	repairer := b.newRepairer(session, events)
 	member := membership.New(membership.Config{
 		Tree:     session,
-		Metadata: b.control,
+		Metadata: b.store.Controller,
 		Events:   events,
 		Active:   active,
 		Replicas: b.replicas,

@@ -29,7 +29,7 @@ func (b *Broker) serveDelivery(ctx context.Context, s *services) {
 	// progress. A question without a principal is from the user that this broker logs in as.
 	asking, peers := b.newRelay(), b.newPeerPool()
 	self := func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) }
-	store := deliverystate.New(deliverystate.Config{Config: s.runtime, Settings: b.conf, Metadata: b.tree, Self: self})
+	store := deliverystate.New(deliverystate.Config{Config: s.runtime, Settings: b.conf, Metadata: b.store.Tree, Self: self})
 	local := produce.New(produce.Config{
 		Catalog: b.replicas.Catalog(), CountTraffic: b.countsTraffic(), DiskAlarm: s.diskAlarm, Disks: s.disks, Now: b.clock.Now,
 	})
@@ -40,7 +40,7 @@ func (b *Broker) serveDelivery(ctx context.Context, s *services) {
 		Append:              local.Append,
 		Peers:               peers,
 		Self:                self,
-		AllocateProducerIDs: b.control.AllocateProducerIDs,
+		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
 		Logger:              b.logger,
 		Now:                 b.clock.Now,
 		Due:                 b.clock.Due,

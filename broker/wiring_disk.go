@@ -21,7 +21,7 @@ func (b *Broker) serveDisks(ctx context.Context) *diskspace.Guard {
 	b.settings.OnChange(guard.Wake)
 	guard.Start()
 	b.stops = append(b.stops, guard.Stop)
-	b.router.Add(logdirapi.Routes(b.dir, b.conf.LogDirs, b.replicas.Catalog(), b.settings.Cordoned, guard, b.logger)...)
+	b.router.Add(logdirapi.Routes(b.store.Dirs, b.conf.LogDirs, b.replicas.Catalog(), b.settings.Cordoned, guard, b.logger)...)
 	testhook.Visit(ctx, &guard)
 	return guard
 }

@@ -16,13 +16,13 @@ func (b *Broker) startFetchers(fence *controlapi.Fence, repairer *repair.Repaire
 	if !b.conf.InCluster() {
 		return nil
 	}
-	clientID := fmt.Sprintf("broker-%d-fetcher", b.nodeID)
+	clientID := fmt.Sprintf("broker-%d-fetcher", b.store.NodeID)
 	fetchers := follower.New(follower.Config{
-		NodeID:      b.nodeID,
+		NodeID:      b.store.NodeID,
 		BrokerEpoch: fence.BrokerEpoch,
 		Cluster:     b.cluster,
 		Dialer:      b.listeners.Dialer(clientID),
-		Dirs:        b.dir,
+		Dirs:        b.store.Dirs,
 		DiskAlarm:   s.diskAlarm,
 		AdmitCopy:   s.disks.AdmitCopy,
 		Arbiter:     repairer,
@@ -43,9 +43,9 @@ func (b *Broker) startFetchers(fence *controlapi.Fence, repairer *repair.Repaire
 func (b *Broker) newRepairer(session metatree.Tree, events *metatree.Queue) *repair.Repairer {
 	return repair.New(repair.Config{
 		Tree:             session,
-		Metadata:         b.control,
+		Metadata:         b.store.Controller,
 		Replicas:         b.replicas,
-		Dirs:             b.dir,
+		Dirs:             b.store.Dirs,
 		FS:               b.fs,
 		Cluster:          b.cluster,
 		Peers:            b.newPeerClient(),

@@ -27,7 +27,7 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) {
 		Cluster:             b.cluster,
 		Peers:               s.peers,
 		DiskAlarm:           s.diskAlarm,
-		AllocateProducerIDs: b.control.AllocateProducerIDs,
+		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
 	})
 	var shareState groupcoord.ShareState = s.shareStateClient
 	testhook.Visit(ctx, &shareState)
@@ -39,7 +39,7 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) {
 		Transactions: txns,
 		ShareState:   shareState,
 		Peers:        s.peers,
-		LoadTopics:   b.control.LoadTopics,
+		LoadTopics:   b.store.Controller.LoadTopics,
 	})
 	b.replicas.Observe(consumerGroups.Observer())
 	b.replicas.Observe(txns.Observer())

@@ -12,7 +12,7 @@ func (b *Broker) serveQuestions(s *services) (*relay.Registry, *history.Recorder
 	questions := b.newRelay()
 	b.router.Add(questions.Routes()...)
 	recorder := inspect.Register(questions, inspect.Parts{
-		NodeID:        b.nodeID,
+		NodeID:        b.store.NodeID,
 		ClusterID:     b.ClusterID(),
 		Version:       b.console.version,
 		Settings:      b.settings.Current,
@@ -28,7 +28,7 @@ func (b *Broker) serveQuestions(s *services) (*relay.Registry, *history.Recorder
 		Audit:         b.audit,
 		Catalog:       b.replicas.Catalog(),
 		FS:            b.fs,
-		Dirs:          b.dir,
+		Dirs:          b.store.Dirs,
 		Disks:         s.disks,
 		Maintenance:   b.maintenance,
 		Archiver:      s.archiver,

@@ -26,14 +26,10 @@ func (b *Broker) newQuorum() *quorum.Node {
 	})
 }
 
-// openQuorum joins the quorum and returns whom the log directories must belong to.
-func (b *Broker) openQuorum(ctx context.Context) (clusterID string, nodeID int32, err error) {
+// joinQuorum implements bootstrap.JoinQuorum.
+func (b *Broker) joinQuorum(ctx context.Context) (*quorum.Node, error) {
 	b.starting("looking for the other nodes")
-	if err := b.quorum.Start(ctx, b.server); err != nil {
-		return "", -1, err
-	}
-	b.tree, b.metadataDir = b.quorum.Node, b.quorum.Dir
-	return b.quorum.Identity.Quorum.Cluster, b.quorum.Identity.Self.Node, nil
+	return b.quorum, b.quorum.Start(ctx, b.server)
 }
 
 // stopWithQuorum ends the broker's service with its node, because it would serve metadata that no longer changes.
@@ -51,7 +47,7 @@ func (b *Broker) stopWithQuorum() {
 // halt closes everything but the health checks, which report the cause until Shutdown.
 func (b *Broker) halt(cause error) {
 	b.logger.Error("this node serves nothing, because its copy of the metadata has failed; repair the cause and restart "+
-		"it, or start it on an empty directory", "dir", b.metadataDir, "error", cause)
+		"it, or start it on an empty directory", "dir", b.DataDir(), "error", cause)
 	if b.monitor != nil {
 		b.monitor.Fail(cause.Error())
 	}

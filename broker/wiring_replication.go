@@ -14,7 +14,7 @@ func (b *Broker) startISRChanges(active *activecontroller.Controller, fence *con
 		Replicas:    b.replicas,
 		Cluster:     b.cluster,
 		Liveness:    health,
-		Tree:        b.tree,
+		Tree:        b.store.Tree,
 		Peers:       b.newPeerClient(),
 		Local:       active.AlterPartition,
 		BrokerEpoch: fence.BrokerEpoch,

@@ -26,7 +26,7 @@ func (b *Broker) serveCredentials(ctx context.Context, entities *configsync.Mirr
 		}
 	})
 	b.loadDecoyKey(ctx)
-	handlers := &credentialapi.Handlers{Controller: b.control, Tree: b.tree, Users: entities, Audit: b.audit, Logger: b.logger}
+	handlers := &credentialapi.Handlers{Controller: b.store.Controller, Tree: b.store.Tree, Users: entities, Audit: b.audit, Logger: b.logger}
 	if handlers.Tokens, err = b.openTokens(ctx); err != nil {
 		return fmt.Errorf("reading the delegation tokens: %w", err)
 	}
@@ -47,7 +47,7 @@ func (b *Broker) loadDecoyKey(ctx context.Context) {
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 		defer cancel()
-		key, err := scram.DecoyKey(ctx, b.tree)
+		key, err := scram.DecoyKey(ctx, b.store.Tree)
 		if loaded = err == nil; loaded {
 			b.listeners.SASL().SetDecoyKey(key)
 		} else {
@@ -60,7 +60,7 @@ func (b *Broker) loadDecoyKey(ctx context.Context) {
 func (b *Broker) openTokens(ctx context.Context) (*tokens.Store, error) {
 	setting := func(name string) config.Setting { return b.conf.Lookup("", "", "delegation.token."+name) }
 	c := tokens.Config{
-		Tree:          b.tree,
+		Tree:          b.store.Tree,
 		Secret:        cmp.Or(setting("secret.key").Value, setting("master.key").Value),
 		RenewalMs:     setting("expiry.time.ms").Int(),
 		LifetimeMs:    setting("max.lifetime.ms").Int(),
@@ -72,7 +72,7 @@ func (b *Broker) openTokens(ctx context.Context) (*tokens.Store, error) {
 	if c.Secret == "" {
 		return nil, nil
 	}
-	if session, shared := b.tree.(metatree.Tree); shared {
+	if session, shared := b.store.Tree.(metatree.Tree); shared {
 		c.SessionEnd = session.Expired
 	}
 	return tokens.Open(ctx, c)

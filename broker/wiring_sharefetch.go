@@ -17,7 +17,7 @@ type shareFetch struct {
 func (b *Broker) serveShareFetch(ctx context.Context, s *services) {
 	handler := sharefetch.New(sharefetch.Config{
 		Catalog:      b.replicas.Catalog(),
-		Brokers:      leaderhint.Brokers{Self: b.nodeID, Node: b.listeners.Node},
+		Brokers:      leaderhint.Brokers{Self: b.store.NodeID, Node: b.listeners.Node},
 		Quotas:       b.quotas,
 		Groups:       s.groupConfig,
 		State:        s.shareStateClient,

@@ -22,7 +22,7 @@ func (b *Broker) shareStateTopics() []controller.NewTopic {
 
 // startShareState starts the share coordinator. Groups and share fetches store their state through it.
 func (b *Broker) startShareState(ctx context.Context, s *services) {
-	local := sharecoord.New(sharecoord.Config{Config: s.runtime, Settings: b.conf, Metadata: b.tree})
+	local := sharecoord.New(sharecoord.Config{Config: s.runtime, Settings: b.conf, Metadata: b.store.Tree})
 	b.replicas.Observe(local.Observer())
 	local.Start()
 	// A busy share group keeps all its connections in use, so transaction markers must not have to share them.

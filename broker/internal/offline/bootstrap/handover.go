@@ -1,7 +1,6 @@
-package broker
+package bootstrap
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -12,20 +11,8 @@ import (
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/kraft"
-	"gregor/broker/meta"
 	"gregor/log/vfs"
 )
-
-// alreadyImported explains why directories with embedded metadata cannot be imported.
-func alreadyImported(l metadatadir.Location, ctx context.Context, fsys vfs.FS) error {
-	if tree, err := meta.OpenLocal(l.File()); err == nil {
-		defer tree.Close()
-		if err := l.CheckCurrent(ctx, fsys, tree); err != nil {
-			return fmt.Errorf("%w: %w", ErrImported, err)
-		}
-	}
-	return fmt.Errorf("%w: %s; gregor serve takes it as it is", ErrImported, l.File())
-}
 
 // markImported saves what later starts must know of an import.
 func markImported(fsys vfs.FS, dirs []string, plan *adopt.Plan, settings []config.Layer) error {
@@ -46,41 +33,41 @@ func markImported(fsys vfs.FS, dirs []string, plan *adopt.Plan, settings []confi
 
 // finishHandover is the last check before the logs are opened. It returns Kafka's separate metadata.log.dir, if any,
 // where Kafka would not find partitions.
-func (b *Broker) finishHandover(topics []controller.Topic) (kafkaMetadataDir string, err error) {
-	dirs := handover.Read(b.fs, metadatadir.SearchPath(b.conf))
+func (s *Store) finishHandover(topics []controller.Topic) (kafkaMetadataDir string, err error) {
+	dirs := handover.Read(s.config.FS, metadatadir.SearchPath(s.config.Initial))
 	imported := dirs.Import()
-	if imported.RetentionMs != 0 && !handover.HasRetention(b.settings.Current()) {
+	if imported.RetentionMs != 0 && !handover.HasRetention(s.config.Settings.Current()) {
 		return "", fmt.Errorf("the import saw a broker retention of %[1]d ms, but none is set now, and the default of 7 days "+
 			"would delete records: give Kafka's server.properties with --config at every start, or set log.retention.ms=%[1]d",
 			imported.RetentionMs)
 	}
-	if err := b.checkMetadataLogDir(topics); err != nil {
+	if err := s.checkMetadataLogDir(topics); err != nil {
 		return "", err
 	}
 	if err := dirs.MarkServed(); err != nil {
-		b.logger.Warn("cannot record that gregor has run after Kafka", "error", err)
+		s.config.Logger.Warn("cannot record that gregor has run after Kafka", "error", err)
 	}
-	if slices.Contains(b.conf.LogDirs, imported.MetadataLogDir) {
-		b.logger.Info("Kafka's metadata.log.dir gets no new partitions; to change that, delete "+handover.FileName+" from it",
-			"dir", imported.MetadataLogDir)
+	if slices.Contains(s.config.Initial.LogDirs, imported.MetadataLogDir) {
+		s.config.Logger.Info("Kafka's metadata.log.dir gets no new partitions; "+
+			"to change that, delete "+handover.FileName+" from it", "dir", imported.MetadataLogDir)
 	}
 	return imported.MetadataLogDir, nil
 }
 
 // checkMetadataLogDir keeps partitions from starting empty while their records are in a directory that is not opened.
-func (b *Broker) checkMetadataLogDir(topics []controller.Topic) error {
-	dir := b.conf.MetadataLogDir
-	if dir == "" || dir == b.metadataDir || metadatadir.Index(b.conf.LogDirs, dir) >= 0 {
+func (s *Store) checkMetadataLogDir(topics []controller.Topic) error {
+	dir := s.config.Initial.MetadataLogDir
+	if dir == "" || dir == s.metadataDir || metadatadir.Index(s.config.Initial.LogDirs, dir) >= 0 {
 		return nil
 	}
-	entries, _ := b.fs.List(dir) // the directory need not exist
+	entries, _ := s.config.FS.List(dir) // the directory need not exist
 	names := map[string]bool{}
 	for _, e := range entries {
 		names[e.Name()] = true
 	}
-	for _, id := range replicasOn(b.nodeID, topics) {
-		if name := id.String(); names[name] && !slices.ContainsFunc(b.conf.LogDirs, func(logDir string) bool {
-			_, err := b.fs.Stat(filepath.Join(logDir, name))
+	for _, id := range replicasOn(s.NodeID, topics) {
+		if name := id.String(); names[name] && !slices.ContainsFunc(s.config.Initial.LogDirs, func(logDir string) bool {
+			_, err := s.config.FS.Stat(filepath.Join(logDir, name))
 			return err == nil
 		}) {
 			return fmt.Errorf("partition %s is in metadata.log.dir %s and would start empty: add that directory to log.dirs, "+

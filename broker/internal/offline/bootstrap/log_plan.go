@@ -1,4 +1,4 @@
-package broker
+package bootstrap
 
 import (
 	"slices"
@@ -12,7 +12,7 @@ import (
 )
 
 // logPlan answers what the log directories need to know from the metadata. The embedded metadata can be opened only
-// once they are locked, so logdir.OpenSet gets an empty plan, and Broker.planLogs fills it before the first log opens.
+// once they are locked, so logdir.OpenSet gets an empty plan, and Store.planLogs fills it before the first log opens.
 type logPlan struct {
 	settings *dynconfig.Manager
 	cluster  bool // other brokers may hold replicas

@@ -1,0 +1,38 @@
+package broker
+
+import (
+	"context"
+	"io"
+
+	"gregor/broker/adopt"
+	"gregor/broker/config"
+	"gregor/broker/internal/offline/bootstrap"
+	"gregor/log/vfs"
+)
+
+// Import describes the data directories of a stopped Apache Kafka, and how to take them over.
+type Import struct {
+	// Dirs are Kafka's log.dirs, the first of which gets the metadata.
+	Dirs []string
+	// Configs has the topics' configurations, nil for none: see adopt.ReadConfigs.
+	Configs io.Reader
+	// Settings is Kafka's static broker configuration, nil if it is not known. Topics inherit their retention from it.
+	Settings []config.Layer
+	// DryRun only looks. Quick does not read every segment. AllowMissing begins partitions that are not there empty.
+	DryRun, Quick, AllowMissing bool
+	// NodeID is the broker's id where the directories have none; -1 is 0.
+	NodeID int32
+	// FS is the file system, nil for the real one.
+	FS vfs.FS
+	// Progress, if not nil, is told how many bytes of the segments have been checked.
+	Progress func(done, total int64)
+}
+
+// ErrImported reports an import into directories that already have gregor's metadata.
+var ErrImported = bootstrap.ErrImported
+
+// ImportKafka inspects the directories and, unless it finds a problem, writes their topics to the metadata in the first
+// of them. The plan describes what was found, and is also returned with an error that is a *adopt.BlockedError.
+func ImportKafka(ctx context.Context, i Import) (*adopt.Plan, error) {
+	return bootstrap.ImportKafka(ctx, bootstrap.Import(i))
+}

@@ -1,0 +1,131 @@
+package bootstrap
+
+import (
+	"context"
+	"fmt"
+
+	"gregor/broker/adopt"
+	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/offline"
+	"gregor/broker/internal/replication/election"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/features"
+	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+)
+
+// openEmbedded opens the embedded metadata, fills it with what was found in a directory of Apache Kafka, and makes this
+// broker the controller.
+func (s *Store) openEmbedded(
+	ctx context.Context, d *logdir.Set, location metadatadir.Location, found *adopt.Plan,
+) ([]controller.Topic, error) {
+	tree, err := location.Open(s.config.FS)
+	if err != nil {
+		return nil, err
+	}
+	s.Tree = tree
+	if err := metadatadir.CheckSingle(ctx, tree, s.metaFile()); err != nil {
+		return nil, err
+	}
+	if err := location.CheckCurrent(ctx, s.config.FS, tree); err != nil {
+		return nil, err
+	}
+	if err := s.adoptInto(ctx, tree, found, d.ClusterID()); err != nil {
+		return nil, err
+	}
+	if s.Controller, err = controller.Start(ctx, tree, s.controllerConfig(d)); err != nil {
+		return nil, err
+	}
+	topics, err := s.readMetadata(ctx, s.NodeID)
+	if err != nil {
+		return nil, err
+	}
+	if !d.WasClean() {
+		if err := s.Controller.BumpLeaderEpochs(ctx, topics); err != nil {
+			return nil, fmt.Errorf("beginning new leader epochs: %w", err)
+		}
+	}
+	// Metadata that was imported from a cluster may name other leaders.
+	_, err = s.Controller.ElectLeaders(ctx, topics, []int32{s.NodeID}, nil)
+	return topics, err
+}
+
+// readShared reads the metadata of a cluster. The topics that it returns do not name this broker as a leader.
+func (s *Store) readShared(ctx context.Context, d *logdir.Set) ([]controller.Topic, error) {
+	if !s.config.Initial.InQuorum() {
+		if err := offline.RetireQuorum(ctx, s.config.Initial, s.Tree); err != nil {
+			return nil, err
+		}
+	}
+	var err error
+	if s.Controller, err = controller.Open(ctx, s.Tree, s.controllerConfig(d)); err != nil {
+		return nil, err
+	}
+	topics, err := s.readMetadata(ctx, replica.NoLeader)
+	for i := range topics {
+		for n := range topics[i].Partitions {
+			if p := &topics[i].Partitions[n]; p.Leader == s.NodeID {
+				p.Leader = replica.NoLeader
+			}
+		}
+	}
+	return topics, err
+}
+
+// readMetadata applies the stored settings and reads the topics. The broker knows no other broker yet.
+func (s *Store) readMetadata(ctx context.Context, controllerID int32) ([]controller.Topic, error) {
+	node := meta.BrokerNode{Endpoints: s.config.Endpoints(), Rack: s.config.Initial.Rack}
+	self := cluster.Broker{ID: s.NodeID, Node: node}
+	s.config.Cluster.Set(&cluster.Snapshot{Self: s.NodeID, Controller: controllerID, Brokers: []cluster.Broker{self}})
+	if err := s.config.Settings.Load(ctx, s.Controller, s.NodeID); err != nil {
+		return nil, fmt.Errorf("reading the broker's configuration: %w", err)
+	}
+	topics, err := s.Controller.Load(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("reading the topics: %w", err)
+	}
+	return topics, nil
+}
+
+func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
+	var maxReplication int16 // as many as there are brokers
+	if !s.config.Initial.InCluster() {
+		maxReplication = 1
+	}
+	return controller.Config{
+		BrokerID:        s.NodeID,
+		ClusterID:       d.ClusterID(),
+		Endpoints:       s.config.Endpoints(),
+		Rack:            s.config.Initial.Rack,
+		Capabilities:    []string{features.GroupProtocols, topics.DeliveryCapability, election.Capability},
+		Partitions:      s.config.Initial.NumPartitions,
+		Replication:     s.config.Initial.DefaultReplicationFactor,
+		CheckConfig:     s.checkTopicConfig,
+		CheckReplicable: s.checkReplicable,
+		Shared:          s.config.Initial.InCluster(),
+		MaxReplication:  maxReplication,
+		Cordoned:        s.config.Settings.AllCordoned,
+		KnownID:         s.config.Replicas.KnownID,
+		Now:             s.config.Now,
+		Logger:          s.config.TreeLogger,
+	}
+}
+
+func (s *Store) checkTopicConfig(overrides map[string]string) error {
+	c, err := s.config.Settings.Current().Topic(overrides)
+	if err != nil {
+		return err
+	}
+	return topics.CheckArchivable(s.config.Initial, &c)
+}
+
+func (s *Store) checkReplicable(topic string, overrides map[string]string) error {
+	c, err := s.config.Settings.Current().Topic(overrides)
+	if err != nil {
+		return err
+	}
+	return topics.CheckReplicable(topic, &c)
+}

@@ -1,0 +1,192 @@
+package bootstrap
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/broker/adopt"
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/clustertime"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/quorum"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/dynconfig"
+	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/meta"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
+)
+
+// Config is what a Store needs. All fields are required.
+type Config struct {
+	// Initial has the static settings. Settings has those in effect, and Open adds the dynamic ones to it.
+	Initial  *config.Server
+	Settings *dynconfig.Manager
+	FS       vfs.FS
+	// Open gives the stored topics to Replicas, and this broker to Cluster.
+	Replicas *replica.Manager
+	Cluster  *cluster.Cache
+	// Endpoints returns the addresses that the broker advertises.
+	Endpoints func() []meta.Endpoint
+	// Now is this machine's clock, and Clock the cluster's.
+	Now   func() time.Time
+	Clock *clustertime.Clock
+	// DirLogger is for the log directories, TreeLogger for the metadata, and Logger for the rest.
+	Logger, DirLogger, TreeLogger *slog.Logger
+}
+
+// Store is the metadata and the logs of a broker. Open sets its fields.
+type Store struct {
+	NodeID     int32 // broker.id, or the id in the log directories
+	Tree       meta.Tree
+	Controller *controller.Controller
+	Dirs       *logdir.Set
+	// Topics are the topics as Open has read them, including those that are being deleted.
+	Topics []controller.Topic
+	// Events is the queue of changes in the cluster, to which Dirs reports failed logs. It is nil for a single broker.
+	Events *metatree.Queue
+
+	config      Config
+	metadataDir string // the log directory that holds the embedded metadata or the quorum
+}
+
+// New returns a store that has not opened anything yet.
+func New(c Config) *Store { return &Store{config: c} }
+
+// JoinQuorum starts a node of the built-in quorum, and returns it once its metadata is current.
+type JoinQuorum func(context.Context) (*quorum.Node, error)
+
+// Open locks the log directories, opens the metadata and the logs, and fills the catalog. It calls join if the
+// metadata is in the built-in quorum.
+//
+// The caller must close Dirs and Tree if they are set, even after an error. The tree of a quorum closes with its node.
+func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
+	location, err := metadatadir.ForStart(s.config.FS, s.config.Initial, s.config.Logger)
+	if err != nil {
+		return err
+	}
+	if !s.config.Initial.InQuorum() {
+		if err := quorum.CheckNoNode(s.config.Initial); err != nil {
+			return err
+		}
+	}
+	s.metadataDir = location.Dir
+	found, err := s.planKafkaImport(ctx, location)
+	if err != nil {
+		return err
+	}
+	plan := &logPlan{settings: s.config.Settings, cluster: s.config.Initial.InCluster()}
+	options := s.logDirOptions(plan, location.Dir)
+	options.Locked = func(d *logdir.Set) error { return s.planLogs(ctx, plan, d, location, found) }
+	if s.config.Initial.InCluster() {
+		if s.config.Initial.InQuorum() {
+			options.ClusterID, options.BrokerID, err = s.openQuorum(ctx, join)
+			options.MetadataDir = s.metadataDir
+		} else {
+			options.ClusterID, options.BrokerID, err = s.openZooKeeper(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		s.Events = metatree.NewQueue(s.Tree, s.config.Logger)
+	}
+	if err := s.openLogDirs(options); err != nil {
+		return err
+	}
+	if err := location.Record(s.config.FS); err != nil {
+		s.config.Logger.Warn("cannot record where the metadata is; the next start tries again", "error", err)
+	}
+	if err := s.openTopics(plan); err != nil {
+		return err
+	}
+	s.Topics = plan.topics
+	if n := len(s.Dirs.Partitions()); n > 0 && !s.Dirs.WasClean() {
+		s.config.Logger.Info("last stop was not clean: syncing what was recovered before clients are served",
+			"partitions", n)
+	}
+	// The sync lets the first client find the high watermarks where they were.
+	return s.Dirs.Sync(ctx)
+}
+
+// openQuorum joins the quorum and returns whom the log directories must belong to.
+func (s *Store) openQuorum(ctx context.Context, join JoinQuorum) (clusterID string, nodeID int32, err error) {
+	node, err := join(ctx)
+	if err != nil {
+		return "", -1, err
+	}
+	s.Tree, s.metadataDir = node.Node, node.Dir
+	return node.Identity.Quorum.Cluster, node.Identity.Self.Node, nil
+}
+
+// planLogs reads the metadata into plan. It runs when the directories are locked and no log is open yet.
+func (s *Store) planLogs(
+	ctx context.Context, plan *logPlan, d *logdir.Set, location metadatadir.Location, found *adopt.Plan,
+) (err error) {
+	s.NodeID = d.BrokerID()
+	var topics []controller.Topic
+	if s.config.Initial.InCluster() {
+		topics, err = s.readShared(ctx, d)
+	} else {
+		topics, err = s.openEmbedded(ctx, d, location, found)
+	}
+	if err != nil {
+		return err
+	}
+	if plan.kafkaMetadataDir, err = s.finishHandover(topics); err != nil {
+		return err
+	}
+	d.SetParallel(s.config.Settings.RecoveryThreads())
+	return plan.setTopics(topics, s.NodeID)
+}
+
+// openTopics fills the catalog.
+func (s *Store) openTopics(plan *logPlan) error {
+	s.warnOfMissing(plan.replicas)
+	if err := s.config.Replicas.Open(s.NodeID, s.Dirs, s.Controller.TopicConfig, plan.topics); err != nil {
+		return err
+	}
+	if strays := s.config.Replicas.StrayLogs(plan.hasTopicOf); len(strays) > 0 {
+		s.config.Logger.Warn("partitions in the log directories belong to no topic of the metadata; "+
+			"they stay on the disk and are not served",
+			"partitions", len(strays), "first", strays[0].String(), "metadata", s.Where())
+	}
+	return nil
+}
+
+// warnOfMissing logs replicas that are about to start empty: a crash has interrupted their creation, or their data is
+// elsewhere.
+func (s *Store) warnOfMissing(replicas []logdir.TopicPartition) {
+	missing := slices.DeleteFunc(slices.Clone(replicas), func(tp logdir.TopicPartition) bool {
+		_, found := s.Dirs.Get(tp)
+		return found
+	})
+	if len(missing) > 0 && s.Dirs.Offline() == nil {
+		s.config.Logger.Warn("partitions are in no log directory and begin empty; "+
+			"if log.dirs lacks a directory, stop and add it",
+			"partitions", len(missing), "first", missing[0].String(), "log.dirs", s.config.Initial.LogDirs)
+	}
+}
+
+// DataDir returns the directory that holds the metadata. Before Open, it is the first of log.dirs.
+func (s *Store) DataDir() string { return cmp.Or(s.metadataDir, s.config.Initial.LogDir) }
+
+// metaFile returns the path of the embedded metadata.
+func (s *Store) metaFile() string { return filepath.Join(s.DataDir(), meta.FileName) }
+
+// Where says where the topics and settings are: a file, the built-in quorum or ZooKeeper.
+func (s *Store) Where() string {
+	if s.config.Initial.InQuorum() {
+		return "the quorum of " + strings.Join(s.config.Initial.Cluster.Nodes, ",")
+	}
+	if connect := s.config.Initial.ZooKeeper.Connect; connect != "" {
+		return "ZooKeeper at " + connect
+	}
+	return s.metaFile()
+}
