@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"math"
 	"net"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"gregor/broker/config"
@@ -16,6 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/observe/console"
 	"gregor/broker/internal/observe/monitoring"
 	"gregor/broker/internal/offline/bootstrap"
 	"gregor/broker/internal/quorum"
@@ -55,48 +53,36 @@ type Config struct {
 
 // Broker is one Kafka broker.
 type Broker struct {
-	conf   *config.Server // the static settings as they were at the start; settings has those in effect
-	levels *loglevel.Levels
-	logger *slog.Logger
-	fs     vfs.FS
-	checks health.Checks
-	clocks
+	// From Config.
+	conf     *config.Server // the static settings as they were at the start; settings has those in effect
+	version  string
+	fs       vfs.FS
+	now      func() time.Time // this machine's clock, for logins, logs and durations
+	listener net.Listener
+	progress func(step string)
 
-	settings    *dynconfig.Manager
+	// Built by New. The parts that only requests and other parts need are built by Start, and are in services.
+	life        *lifecycle
+	logLevels   *loglevel.Levels
+	logger      *slog.Logger
+	audit       *audit.Log
+	checks      health.Checks
+	clock       *clustertime.Clock // the cluster's clock, for whatever is stored or expires
+	cluster     *cluster.Cache
 	listeners   *listeners.Set
+	settings    *dynconfig.Manager
 	quotas      *quota.Manager
 	router      *api.Router
-	audit       *audit.Log
-	cluster     *cluster.Cache
 	replicas    *replica.Manager
 	store       *bootstrap.Store
 	maintenance *maintenance.Manager
 	conversions *conversion.Counter
 	monitor     *monitoring.Server // nil without a metrics listener
-	console     consoleState
 
-	// Set by Start.
-	server *wire.Server
-	quorum *quorum.Node // nil unless gregor.cluster is set
-
-	lifecycle
-}
-
-// lifecycle lets a broker start once and stop once.
-type lifecycle struct {
-	listener net.Listener      // Config.Listener
-	progress func(step string) // Config.Progress
-
-	started    atomic.Bool
-	stopping   context.Context // ends when Shutdown is called
-	beginStop  context.CancelFunc
-	startEnded chan struct{} // closed when Start has returned, or can no longer be called
-
-	stops    []func()              // of the parts between the server and the logs, in the order of their start
-	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
-	stop     sync.Once             // closes the broker
-	end      sync.Once             // closes the health checks and done
-	done     chan struct{}
+	// Built by Start, and closed by closeAll.
+	server  *wire.Server
+	quorum  *quorum.Node    // nil unless gregor.cluster is set
+	console *console.Server // nil without an HTTP listener
 }
 
 // New checks the configuration and returns a broker. It opens no file or socket: Start does that.
@@ -110,37 +96,41 @@ func New(c Config) (*Broker, error) {
 		return nil, err
 	}
 	b := &Broker{
-		conf:    conf,
-		levels:  newLevels(c.Logger),
-		fs:      c.FS,
-		clocks:  clocks{now: c.Now},
-		quotas:  newQuotas(conf),
-		cluster: new(cluster.Cache),
-		console: consoleState{version: c.Version},
+		conf:     conf,
+		version:  c.Version,
+		fs:       c.FS,
+		now:      c.Now,
+		listener: c.Listener,
+		progress: c.Progress,
+		life:     newLifecycle(),
 	}
-	b.listener, b.progress = c.Listener, c.Progress
-	b.stopping, b.beginStop = context.WithCancel(context.Background())
-	b.startEnded, b.done = make(chan struct{}), make(chan struct{})
 	if b.fs == nil {
 		b.fs = vfs.OS()
 	}
 	if b.now == nil {
 		b.now = time.Now
 	}
+	b.logLevels = newLogLevels(c.Logger)
+	b.logger = b.logLevels.Logger(logOfBroker)
+	b.audit = audit.New(b.logLevels.Logger(logOfAudit), b.now)
 	b.clock = clustertime.New(b.now, conf.InCluster())
-	b.logger = b.levels.Logger(logOfBroker)
-	b.audit = audit.New(b.levels.Logger(logOfAudit), b.now)
+	b.cluster = new(cluster.Cache)
 	b.listeners = listeners.New(listeners.Config{
-		Initial: conf, Settings: func() *config.Server { return b.settings.Current() },
-		Cluster: b.cluster, Audit: b.audit, Logger: b.logger, Now: b.now,
+		Initial:  conf,
+		Settings: func() *config.Server { return b.settings.Current() },
+		Cluster:  b.cluster,
+		Audit:    b.audit,
+		Logger:   b.logger,
+		Now:      b.now,
 	})
 	b.settings = dynconfig.New(conf, b.listeners, b.logger)
+	b.quotas = newQuotas(conf)
 	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
 	b.store = b.newStore()
 	b.maintenance = maintenance.New(b.replicas.Catalog(), b.settings.Current, b.logger, b.clock.Now)
 	b.conversions = conversion.NewCounter(b.logger)
-	b.monitor = b.newMonitor(c.Version)
+	b.monitor = b.newMonitor()
 
 	if n := conf.Defaults.MinInsyncReplicas; n > 1 && !conf.InCluster() {
 		b.logger.Warn("acks=all waits for one replica only: more need a cluster, see gregor.cluster",
@@ -153,15 +143,9 @@ func New(c Config) (*Broker, error) {
 	return b, nil
 }
 
-func newQuotas(s *config.Server) *quota.Manager {
-	m := quota.New(int(s.QuotaWindows), s.QuotaWindow)
-	m.SetMutationBurst(s.MutationQuotaBurst)
-	for kind, rate := range map[quota.Kind]int64{quota.Produce: s.DefaultProducerQuota, quota.Consume: s.DefaultConsumerQuota} {
-		if rate != math.MaxInt64 {
-			m.SetFallback(kind, float64(rate))
-		}
-	}
-	return m
+// Handle implements wire.Handler for a broker that has started.
+func (b *Broker) Handle(ctx context.Context, req *wire.Request) wire.Reply {
+	return b.router.Handle(ctx, req)
 }
 
 // Addr returns the host:port of the first listener, once Start has returned.
@@ -178,6 +162,24 @@ func (b *Broker) Addrs() (addrs []string) {
 		addrs = append(addrs, addr.String())
 	}
 	return addrs
+}
+
+// HTTPAddr returns the host:port of the web console and the HTTP API, once Start has returned. It is empty unless
+// gregor.http.listener is set.
+func (b *Broker) HTTPAddr() string {
+	if b.console == nil {
+		return ""
+	}
+	return b.console.Addr()
+}
+
+// MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless
+// gregor.metrics.listener is set.
+func (b *Broker) MetricsAddr() string {
+	if b.monitor == nil {
+		return ""
+	}
+	return b.monitor.Addr()
 }
 
 // LogDirs returns the directories that hold the partitions.

@@ -41,6 +41,21 @@
 // stops the coordinators. It then syncs the logs, writes the checkpoints and the clean shutdown marker, and closes the
 // metadata. No goroutine of the broker outlives it.
 //
-// This package only connects the parts. Requests are handled by the packages below internal, each of which documents
-// its own locks and goroutines; docs/design has the map.
+// # Packages for embedding
+//
+// A program that embeds a broker needs only this package. A few others have types that appear in its API:
+//
+//   - [gregor/broker/config] reads server.properties, and has the layers that [Config] and [Broker.Reload] take.
+//   - [gregor/log/vfs] is the file system of the logs, and [gregor/log/vfs/faultfs] one that fails on demand.
+//   - [gregor/broker/adopt], [gregor/broker/meta] and [gregor/broker/metamove] describe the data of stopped brokers.
+//
+// The other packages below this one are parts of the broker, such as the state machines of groups and transactions.
+// Their APIs are kept compatible, but embedding does not need them. Nor does it need [ParseJAAS], [ClientTLS] and
+// [FindArchives], which exist for the gregor command.
+//
+// # Reading the source
+//
+// This package only connects the parts, which are in the areas below internal. The file start.go lists the steps of
+// the start, wiring_AREA.go builds the parts of one area, and stop.go closes them. Each area's package comment says in
+// which order to read it, and docs/design has the map.
 package broker

@@ -15,7 +15,7 @@ const (
 	logOfAudit      = "gregor.audit"      // logins, denials, and changes of users and ACLs
 )
 
-func newLevels(given *slog.Logger) *loglevel.Levels {
+func newLogLevels(given *slog.Logger) *loglevel.Levels {
 	if given == nil {
 		given = slog.New(slog.DiscardHandler)
 	}

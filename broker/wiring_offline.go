@@ -1,6 +1,11 @@
 package broker
 
-import "gregor/broker/internal/offline/bootstrap"
+import (
+	"context"
+
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/offline/bootstrap"
+)
 
 func (b *Broker) newStore() *bootstrap.Store {
 	return bootstrap.New(bootstrap.Config{
@@ -13,7 +18,18 @@ func (b *Broker) newStore() *bootstrap.Store {
 		Now:        b.now,
 		Clock:      b.clock,
 		Logger:     b.logger,
-		DirLogger:  b.levels.Logger(logOfStore),
-		TreeLogger: b.levels.Logger(logOfController),
+		DirLogger:  b.logLevels.Logger(logOfStore),
+		TreeLogger: b.logLevels.Logger(logOfController),
 	})
+}
+
+// openStore opens the metadata and recovers the logs. A node of the built-in quorum joins it first.
+func (b *Broker) openStore(ctx context.Context, _ *services) error {
+	if err := b.store.Open(ctx, b.joinQuorum); err != nil {
+		return err
+	}
+	testhook.Visit(ctx, &b.store.Tree, &b.store.Controller, &b.store.Dirs, &b.store.Events, new(b.replicas.Catalog()))
+	testhook.Visit(ctx, &b.logLevels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
+		&b.maintenance, &b.server, &b.clock, new(&b.checks), new(testhook.Kill(b.kill)), new(testhook.Halt(b.halt)))
+	return nil
 }

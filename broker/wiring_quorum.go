@@ -2,65 +2,69 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"time"
 
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/quorum"
+	"gregor/broker/internal/quorum/admin"
 	"gregor/broker/internal/quorum/link"
-	"gregor/log/logdir"
+	"gregor/broker/internal/quorum/roster"
 )
 
-// newQuorum returns nil unless the metadata is in the built-in quorum.
 func (b *Broker) newQuorum() *quorum.Node {
-	if !b.conf.InQuorum() {
-		return nil
-	}
 	return quorum.New(quorum.Config{
 		Gate: link.GateConfig{
-			Router: b.router, Quotas: b.quotas, Listeners: b.listeners, Settings: b.settings, Audit: b.audit,
-			Logger: b.logger, Now: b.now,
+			Router:    b.router,
+			Quotas:    b.quotas,
+			Listeners: b.listeners,
+			Settings:  b.settings,
+			Audit:     b.audit,
+			Logger:    b.logger,
+			Now:       b.now,
 		},
 		FS:       b.fs,
-		Logger:   b.levels.Logger(logOfController),
-		Progress: b.starting,
+		Logger:   b.logLevels.Logger(logOfController),
+		Progress: b.reportProgress,
 	})
 }
 
 // joinQuorum implements bootstrap.JoinQuorum.
 func (b *Broker) joinQuorum(ctx context.Context) (*quorum.Node, error) {
-	b.starting("looking for the other nodes")
-	return b.quorum, b.quorum.Start(ctx, b.server)
+	b.reportProgress("looking for the other nodes")
+	if err := b.quorum.Start(ctx, b.server); err != nil {
+		return nil, err
+	}
+	return b.quorum, nil
 }
 
-// stopWithQuorum ends the broker's service with its node, because it would serve metadata that no longer changes.
-func (b *Broker) stopWithQuorum() {
-	switch broken, cause := b.quorum.AwaitEnd(); {
-	case broken:
-		b.halt(cause)
-	case cause != nil:
-		b.logger.Error("stopping, because this node has left the quorum", "error", cause)
-		b.stopNow()
-		b.finish()
+// startQuorumAdmin serves the requests that describe and change the built-in quorum, and adds its health check.
+func (b *Broker) startQuorumAdmin(context.Context, *services) error {
+	if b.quorum == nil {
+		return nil
 	}
+	handlers := &admin.Handlers{
+		Roster:   b.quorum.Roster,
+		Cluster:  b.cluster,
+		Listener: b.conf.InterBrokerListener,
+		Logger:   b.logger,
+		Now:      b.now,
+	}
+	b.router.Add(handlers.Routes()...)
+	b.checks.Add(func() (problems []health.Problem) {
+		for _, text := range b.quorum.Diverged() {
+			problems = append(problems, health.Problem{Kind: "metadata_diverged", Fails: true, Text: text})
+		}
+		return problems
+	})
+	return nil
 }
 
-// halt closes everything but the health checks, which report the cause until Shutdown.
-func (b *Broker) halt(cause error) {
-	b.logger.Error("this node serves nothing, because its copy of the metadata has failed; repair the cause and restart "+
-		"it, or start it on an empty directory", "dir", b.DataDir(), "error", cause)
-	if b.monitor != nil {
-		b.monitor.Fail(cause.Error())
+// quorumStatus returns the source of the metrics and the console, or nil without the built-in quorum.
+func (b *Broker) quorumStatus() func() roster.Status {
+	if b.quorum == nil {
+		return nil
 	}
-	b.stopNow()
-}
-
-// stopNow skips the controlled shutdown, which needs the metadata. The others move the leaders once the port is closed.
-func (b *Broker) stopNow() {
-	now, cancel := context.WithCancel(context.Background())
-	cancel()
-	if err := b.stopServing(now, (*logdir.Set).Close); err != nil && !errors.Is(err, context.Canceled) {
-		b.logger.Error("the stop was not clean", "error", err)
-	}
+	return b.quorum.Roster.Local
 }
 
 // startingUntil returns by when the controller should have told this broker who leads. It matters only on the built-in

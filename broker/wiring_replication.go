@@ -1,24 +1,136 @@
 package broker
 
 import (
+	"context"
+	"fmt"
+
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/controlplane/controlapi"
+	"gregor/broker/internal/controlplane/membership"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/isrchange"
 	"gregor/broker/internal/replication/liveness"
+	"gregor/broker/internal/replication/repair"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/transfer"
+	"gregor/log/logdir"
 )
+
+// replicationParts holds what a broker in a cluster needs to keep its replicas in sync. A single broker has none of it.
+type replicationParts struct {
+	heartbeats *liveness.Monitor // also nil if heartbeats are turned off
+	fetchers   *follower.Manager
+}
+
+// startReplication builds the parts that only a broker in a cluster has. The active controller and the membership are
+// among them, because they and replication depend on each other in turn.
+func (b *Broker) startReplication(ctx context.Context, s *services) error {
+	session, inCluster := b.store.Tree.(metatree.Tree)
+	if inCluster {
+		s.replication.heartbeats = b.startHeartbeats()
+	} else if !clusterTest(ctx).Controlled {
+		return nil
+	}
+	fence := controlapi.NewFence(b.store.Controller, b.cluster)
+	active := b.newActiveController(session, fence, s)
+	b.startISRChanges(fence, active, s)
+	testhook.Visit(ctx, &fence, &active)
+	if !inCluster {
+		return nil // a test plays the controller and the followers
+	}
+	b.replicas.SetCatchUp(session.Sync)
+	b.connectController(active, s)
+	repairer := b.newRepairer(session)
+	s.controlPlane.member = b.newMember(session, fence, active, repairer, s)
+	b.onStop(s.controlPlane.member.Leave, repairer.Stop)
+	s.replication.fetchers = b.startFetchers(fence, repairer, s)
+	testhook.Visit(ctx, &s.replication.fetchers)
+	return nil
+}
+
+// startHeartbeats starts to watch the other brokers. It returns nil if heartbeats are turned off.
+func (b *Broker) startHeartbeats() *liveness.Monitor {
+	dialer := b.listeners.Dialer("")
+	heartbeats := liveness.New(liveness.Config{
+		Cluster:  b.cluster,
+		Listener: dialer.Listener,
+		Security: dialer.Security,
+		Timeout:  b.conf.Replication.HeartbeatTimeout,
+		Needed:   func() bool { return liveness.AnyReplicated(b.replicas.Catalog()) },
+		Logger:   b.logger,
+	})
+	b.replicas.Observe(replica.Observer{
+		TopicAdded:     func(*replica.Topic, bool) { heartbeats.Refresh() },
+		ReplicaChanged: func(*replica.Partition) { heartbeats.Refresh() },
+	})
+	heartbeats.Start()
+	b.onStop(heartbeats.Stop)
+	return heartbeats
+}
+
+// newTransferPreparer gives leader transfers connections of their own, because their requests wait for followers.
+func (b *Broker) newTransferPreparer() activecontroller.PrepareTransfer {
+	client := b.newPeerClient()
+	b.onStop(func() { client.Close() })
+	return func(ctx context.Context, leader int32, partitions []logdir.TopicPartition) error {
+		return transfer.Prepare(ctx, client, b.replicas.Catalog(), leader, partitions)
+	}
+}
 
 // startISRChanges lets the leaders on this broker change their ISRs. It has a connection of its own to the controller,
 // so that a change never waits behind another request.
-func (b *Broker) startISRChanges(active *activecontroller.Controller, fence *controlapi.Fence, health *liveness.Monitor) {
+func (b *Broker) startISRChanges(fence *controlapi.Fence, active *activecontroller.Controller, s *services) {
 	sender := isrchange.Start(isrchange.Config{
 		Replicas:    b.replicas,
 		Cluster:     b.cluster,
-		Liveness:    health,
+		Liveness:    s.replication.heartbeats,
 		Tree:        b.store.Tree,
 		Peers:       b.newPeerClient(),
 		Local:       active.AlterPartition,
 		BrokerEpoch: fence.BrokerEpoch,
 		Logger:      b.logger,
 	})
-	b.stops = append(b.stops, sender.Stop)
+	b.onStop(sender.Stop)
+}
+
+func (b *Broker) newRepairer(session metatree.Tree) *repair.Repairer {
+	return repair.New(repair.Config{
+		Tree:             session,
+		Metadata:         b.store.Controller,
+		Replicas:         b.replicas,
+		Dirs:             b.store.Dirs,
+		FS:               b.fs,
+		Cluster:          b.cluster,
+		Peers:            b.newPeerClient(),
+		NotifyController: membership.LogFailureReporter(b.store.Events),
+		Logger:           b.logger,
+	})
+}
+
+// startFetchers lets the replicas on this broker follow their leaders.
+func (b *Broker) startFetchers(fence *controlapi.Fence, repairer *repair.Repairer, s *services) *follower.Manager {
+	fetchers := follower.New(follower.Config{
+		NodeID:      b.store.NodeID,
+		BrokerEpoch: fence.BrokerEpoch,
+		Cluster:     b.cluster,
+		Dialer:      b.listeners.Dialer(fmt.Sprintf("broker-%d-fetcher", b.store.NodeID)),
+		Dirs:        b.store.Dirs,
+		DiskAlarm:   s.storage.diskAlarm,
+		AdmitCopy:   s.storage.disks.AdmitCopy,
+		Arbiter:     repairer,
+		Settings:    b.settings.Current,
+		Logger:      b.logger,
+	})
+	b.replicas.Observe(fetchers.Observer())
+	b.onStop(fetchers.Stop)
+	b.checks.Add(func() []health.Problem {
+		if err := fetchers.Problem(); err != nil {
+			return []health.Problem{{Kind: "disputed_records", Fails: true, Text: err.Error()}}
+		}
+		return nil
+	})
+	return fetchers
 }

@@ -9,7 +9,7 @@ import (
 
 // Package broker can import everything, so code would gather there if nothing stopped it.
 func TestBrokerOnlyConnectsTheParts(t *testing.T) {
-	const maxLines, maxFields = 3000, 25
+	const maxLines, maxFields = 2400, 25
 	lines, fields := 0, 0
 	for _, f := range scan(t) {
 		if f.test || path.Dir(f.name) != "broker" {
@@ -24,6 +24,10 @@ func TestBrokerOnlyConnectsTheParts(t *testing.T) {
 				}
 			case *ast.StructType:
 				for _, field := range node.Fields.List {
+					// Embedding would hide fields from the limit. A struct of another package is part of the API.
+					if _, local := field.Type.(*ast.Ident); local && field.Names == nil {
+						t.Errorf("%s:%d: a struct embeds %s\n\tfix: give the field a name", f.name, f.line(field), field.Type)
+					}
 					if types.ExprString(field.Type) == "*Broker" {
 						t.Errorf("%s:%d: a struct holds a *Broker\n\tfix: give it what it uses", f.name, f.line(field))
 					}

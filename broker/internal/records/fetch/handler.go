@@ -45,6 +45,8 @@ type Config struct {
 	Conversions *conversion.Counter
 	// Settings returns the settings in effect. Only leader.replication.throttled.rate is read again after New.
 	Settings func() *config.Server
+	// CountTraffic turns on the counters in replica.Topic.Traffic.
+	CountTraffic bool
 }
 
 // Handler serves Fetch requests.
@@ -79,7 +81,7 @@ func New(c Config) *Handler {
 		throttle:     throttle.New(rate, int(s.Replication.QuotaWindows), s.Replication.QuotaWindow),
 		maxBytes:     s.FetchMaxBytes,
 		rackAware:    s.Replication.RackAwareFetch,
-		countTraffic: s.MetricsListener != "" || s.HTTP.Address != "",
+		countTraffic: c.CountTraffic,
 		scratch:      sync.Pool{New: func() any { return new(scratch) }},
 		streaming:    budget.Budget{Limit: workspace.Bytes(s)},
 		converting:   budget.Budget{Limit: workspace.Bytes(s) / 2},

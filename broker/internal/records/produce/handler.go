@@ -46,7 +46,7 @@ type Config struct {
 	Now func() time.Time
 	// CountTraffic turns on the counters in replica.Topic.Traffic.
 	CountTraffic bool
-	// Workspace bounds the memory of codecs. Nil is no bound, for writers that have few goroutines.
+	// Workspace bounds the memory of codecs. Nil is no bound.
 	Workspace *workspace.Pool
 }
 

@@ -10,10 +10,24 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/security/acl/authorizer"
+	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/credentialapi"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/sasl/tokens"
 )
+
+// startSecurity serves logins, and puts the stored users, tokens and ACLs into force.
+func (b *Broker) startSecurity(ctx context.Context, s *services) (err error) {
+	b.router.Add(authn.Routes()...)
+	if err := b.serveCredentials(ctx, s.server.entityConfigs); err != nil {
+		return err
+	}
+	s.acls, err = b.serveACLs(ctx)
+	testhook.Visit(ctx, &s.acls)
+	return err
+}
 
 // serveCredentials gives the SASL mechanisms the users and tokens of the metadata, and serves the requests for them.
 func (b *Broker) serveCredentials(ctx context.Context, entities *configsync.Mirror) (err error) {
@@ -26,13 +40,19 @@ func (b *Broker) serveCredentials(ctx context.Context, entities *configsync.Mirr
 		}
 	})
 	b.loadDecoyKey(ctx)
-	handlers := &credentialapi.Handlers{Controller: b.store.Controller, Tree: b.store.Tree, Users: entities, Audit: b.audit, Logger: b.logger}
+	handlers := &credentialapi.Handlers{
+		Controller: b.store.Controller,
+		Tree:       b.store.Tree,
+		Users:      entities,
+		Audit:      b.audit,
+		Logger:     b.logger,
+	}
 	if handlers.Tokens, err = b.openTokens(ctx); err != nil {
 		return fmt.Errorf("reading the delegation tokens: %w", err)
 	}
 	if handlers.Tokens != nil {
 		logins.SetTokens(handlers.Tokens)
-		b.stops = append(b.stops, handlers.Tokens.Close)
+		b.onStop(handlers.Tokens.Close)
 	}
 	b.router.Add(handlers.Routes()...)
 	return nil
@@ -42,17 +62,19 @@ func (b *Broker) serveCredentials(ctx context.Context, entities *configsync.Mirr
 func (b *Broker) loadDecoyKey(ctx context.Context) {
 	loaded := false
 	b.settings.Subscribe(func(s *config.Server) {
-		if loaded || !slices.ContainsFunc(s.Listeners, func(l config.Listener) bool { return s.Protocol(l.Name).SASL() }) {
+		usesSASL := func(l config.Listener) bool { return s.Protocol(l.Name).SASL() }
+		if loaded || !slices.ContainsFunc(s.Listeners, usesSASL) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 		defer cancel()
 		key, err := scram.DecoyKey(ctx, b.store.Tree)
-		if loaded = err == nil; loaded {
-			b.listeners.SASL().SetDecoyKey(key)
-		} else {
+		if err != nil {
 			b.logger.Warn("cannot store a key; until it is stored, SCRAM may tell which users exist", "error", err)
+			return
 		}
+		b.listeners.SASL().SetDecoyKey(key)
+		loaded = true
 	})
 }
 
@@ -76,4 +98,25 @@ func (b *Broker) openTokens(ctx context.Context) (*tokens.Store, error) {
 		c.SessionEnd = session.Expired
 	}
 	return tokens.Open(ctx, c)
+}
+
+// serveACLs puts the stored ACLs into force. It returns nil if the settings ask for no authorizer.
+func (b *Broker) serveACLs(ctx context.Context) (*authorizer.Authorizer, error) {
+	acls, err := authorizer.Start(ctx, authorizer.Config{
+		Settings:    b.settings.Current(),
+		Tree:        b.store.Tree,
+		SameCluster: b.store.Controller.SameCluster,
+		Audit:       b.audit,
+		Logger:      b.logger,
+		Now:         b.now,
+	})
+	if acls != nil {
+		b.router.SetAuthorizer(acls)
+		if b.quorum != nil {
+			b.quorum.SetAuthorizer(acls)
+		}
+		b.onStop(acls.Close)
+	}
+	b.router.Add(acls.Routes()...)
+	return acls, err
 }

@@ -5,73 +5,38 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 
-	"gregor/broker/internal/core/testhook"
 	"gregor/log/logdir"
 )
 
-// ErrStarted is returned by a second Start, and by a Start after Shutdown.
-var ErrStarted = errors.New("broker was started or shut down before; make a new one")
+// lifecycle lets a broker start once and stop once.
+type lifecycle struct {
+	started    atomic.Bool
+	startEnded chan struct{}   // closed when Start has returned, or can no longer be called
+	stopping   context.Context // ends when Shutdown is called
+	beginStop  context.CancelFunc
 
-// Start opens the data directories, recovers the logs and listens. When it returns, clients are being served. After
-// an error, nothing is left open. Cancelling ctx ends the start, but not a broker that has started.
-//
-// A node of a cluster waits for a majority of its quorum, or for all listed nodes if the cluster is new. Nodes in one
-// process must therefore be started concurrently.
-func (b *Broker) Start(ctx context.Context) (err error) {
-	if !b.started.CompareAndSwap(false, true) {
-		return ErrStarted
-	}
-	defer close(b.startEnded)
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(b.stopping, cancel)()
-	defer func() {
-		if err != nil {
-			b.closeAll(ctx, (*logdir.Set).Close)
-			b.closeMonitor()
-		}
-	}()
-	if b.monitor != nil { // first, so that health checks are answered during recovery
-		if err := b.monitor.Listen(); err != nil {
-			return err
-		}
-	}
-	if b.server, err = b.newServer(); err != nil {
-		return err
-	}
-	if err := b.store.Open(ctx, b.joinQuorum); err != nil {
-		return err
-	}
-	testhook.Visit(ctx, &b.levels, &b.settings, &b.listeners, &b.quotas, &b.router, &b.cluster, &b.replicas,
-		&b.maintenance, &b.server, &b.store.Tree, &b.store.Controller, &b.store.Dirs, new(b.replicas.Catalog()), new(testhook.Kill(b.kill)),
-		new(testhook.Halt(b.halt)), &b.clock, new(&b.checks))
-	if err := b.startServices(ctx, b.store.Topics, b.store.Events); err != nil {
-		return err
-	}
-	b.server.Serve()
-	if b.console.server != nil {
-		b.console.server.Serve()
-	}
-	b.maintenance.Start(b.store.Dirs)
-	if b.quorum != nil {
-		go b.stopWithQuorum()
-	}
-	return nil
+	stops    []func()              // see onStop
+	handOver func(context.Context) // the controlled shutdown; nil outside a cluster
+	stop     sync.Once             // closes everything but the health checks
+	end      sync.Once             // closes the health checks and done
+	done     chan struct{}
 }
 
-// starting tells health checks and Config.Progress which step the start is at.
-func (b *Broker) starting(step string) {
-	if b.monitor != nil {
-		b.monitor.Starting(step)
-	}
-	if b.progress != nil {
-		b.progress(step)
-	}
+func newLifecycle() *lifecycle {
+	l := &lifecycle{startEnded: make(chan struct{}), done: make(chan struct{})}
+	l.stopping, l.beginStop = context.WithCancel(context.Background())
+	return l
 }
+
+// onStop adds functions that are called when the broker stops or fails to start. They are called in reverse order,
+// after the last request of a client and before the logs are closed.
+func (b *Broker) onStop(stops ...func()) { b.life.stops = append(b.life.stops, stops...) }
 
 // Done is closed when the broker has stopped. A node stops by itself if it is removed from its cluster.
-func (b *Broker) Done() <-chan struct{} { return b.done }
+func (b *Broker) Done() <-chan struct{} { return b.life.done }
 
 // Shutdown stops the broker cleanly. In a cluster it first has its partitions moved to other leaders, waiting a few
 // seconds at most. It then stops accepting connections, answers waiting requests, closes the connections, syncs the
@@ -97,22 +62,54 @@ func (b *Broker) kill() error {
 }
 
 func (b *Broker) shutdown(ctx context.Context, closeLogs func(*logdir.Set) error) error {
-	if b.beginStop(); b.started.CompareAndSwap(false, true) { // no Start after this
-		close(b.startEnded)
+	b.life.beginStop()
+	if b.life.started.CompareAndSwap(false, true) { // no Start after this
+		close(b.life.startEnded)
 	}
-	<-b.startEnded
+	<-b.life.startEnded
 	defer b.finish()
 	return b.stopServing(ctx, closeLogs)
 }
 
+// stopWithQuorum ends the broker's service with its node, because it would serve metadata that no longer changes.
+func (b *Broker) stopWithQuorum() {
+	switch broken, cause := b.quorum.AwaitEnd(); {
+	case broken:
+		b.halt(cause)
+	case cause != nil:
+		b.logger.Error("stopping, because this node has left the quorum", "error", cause)
+		b.stopNow()
+		b.finish()
+	}
+}
+
+// halt closes everything but the health checks, which report the cause until Shutdown.
+func (b *Broker) halt(cause error) {
+	b.logger.Error("this node serves nothing, because its copy of the metadata has failed; "+
+		"repair the cause and restart it, or start it on an empty directory", "dir", b.DataDir(), "error", cause)
+	if b.monitor != nil {
+		b.monitor.Fail(cause.Error())
+	}
+	b.stopNow()
+}
+
+// stopNow skips the controlled shutdown, which needs the metadata. The others move the leaders once the port is closed.
+func (b *Broker) stopNow() {
+	now, cancel := context.WithCancel(context.Background())
+	cancel()
+	if err := b.stopServing(now, (*logdir.Set).Close); err != nil && !errors.Is(err, context.Canceled) {
+		b.logger.Error("the stop was not clean", "error", err)
+	}
+}
+
 // stopServing closes everything but the listener for metrics and health checks.
 func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) error) (err error) {
-	b.stop.Do(func() {
+	b.life.stop.Do(func() {
 		if b.monitor != nil {
 			b.monitor.Detach() // not ready from here on
 		}
-		if b.handOver != nil {
-			b.handOver(ctx) // does nothing once ctx has ended, as it has for kill
+		if b.life.handOver != nil {
+			b.life.handOver(ctx) // does nothing once ctx has ended, as it has for kill
 		}
 		b.maintenance.Stop()
 		err = b.closeAll(ctx, closeLogs)
@@ -121,9 +118,9 @@ func (b *Broker) stopServing(ctx context.Context, closeLogs func(*logdir.Set) er
 }
 
 func (b *Broker) finish() {
-	b.end.Do(func() {
+	b.life.end.Do(func() {
 		b.closeMonitor()
-		close(b.done)
+		close(b.life.done)
 	})
 }
 
@@ -143,8 +140,8 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	if b.monitor != nil {
 		b.monitor.Detach()
 	}
-	if b.console.server != nil {
-		b.console.server.Shutdown(ctx)
+	if b.console != nil {
+		b.console.Shutdown(ctx)
 	}
 	if b.quorum != nil && b.server != nil { // the node needs its listener until it has left
 		keep("closing connections", b.server.Restrict(ctx))
@@ -169,8 +166,8 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 }
 
 func (b *Broker) stopServices() {
-	for _, stop := range slices.Backward(b.stops) {
+	for _, stop := range slices.Backward(b.life.stops) {
 		stop()
 	}
-	b.stops = nil
+	b.life.stops = nil
 }

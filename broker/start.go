@@ -1,0 +1,118 @@
+package broker
+
+import (
+	"context"
+	"errors"
+
+	"gregor/broker/internal/controlplane/membership"
+	"gregor/broker/internal/security/acl/authorizer"
+	"gregor/log/logdir"
+)
+
+// ErrStarted is returned by a second Start, and by a Start after Shutdown.
+var ErrStarted = errors.New("broker was started or shut down before; make a new one")
+
+// Start opens the data directories, recovers the logs and listens. When it returns, clients are being served. After
+// an error, nothing is left open. Cancelling ctx ends the start, but not a broker that has started.
+//
+// A node of a cluster waits for a majority of its quorum, or for all listed nodes if the cluster is new. Nodes in one
+// process must therefore be started concurrently.
+func (b *Broker) Start(ctx context.Context) error {
+	if !b.life.started.CompareAndSwap(false, true) {
+		return ErrStarted
+	}
+	defer close(b.life.startEnded)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(b.life.stopping, cancel)()
+
+	s := new(services)
+	for _, step := range b.startSteps() {
+		if err := step(ctx, s); err != nil {
+			b.closeAll(ctx, (*logdir.Set).Close)
+			b.closeMonitor()
+			return err
+		}
+	}
+	return nil
+}
+
+// A step is a part of the start. It uses what the steps before it have built, and passes to onStop whatever it starts.
+type step func(context.Context, *services) error
+
+// startSteps returns the steps of the start in their order.
+func (b *Broker) startSteps() []step {
+	return []step{
+		// Open the data. The monitor answers health checks during recovery, and the quorum needs the server.
+		b.openMonitor,
+		b.createServer,
+		b.openStore,
+
+		// Build the areas. The server takes two steps: the control plane must not change topics before the stored
+		// features are known to be supported, and the server's handlers change topics through the control plane.
+		b.loadServerState,
+		b.startControlPlane,
+		b.startServer,
+		b.startSecurity,
+		b.startStorage,
+		b.startCoordinators,
+		b.startRecords,
+		b.startQuorumAdmin,
+		b.startReplication,
+		b.startInspection,
+
+		// All routes and observers are in place, so the broker can be given partitions and requests.
+		b.listen,
+		b.joinCluster,
+		b.serve,
+	}
+}
+
+// services holds what one step of the start leaves for later ones, by area.
+type services struct {
+	server       serverParts
+	controlPlane controlPlaneParts
+	acls         *authorizer.Authorizer // nil unless the settings ask for an authorizer
+	storage      storageParts
+	coordinators coordinatorParts
+	records      recordParts
+	replication  replicationParts
+	inspection   inspectionParts
+}
+
+// listen binds the listeners. Clients can connect from here on, but their requests wait for serve.
+func (b *Broker) listen(ctx context.Context, s *services) error {
+	if err := b.listeners.Open(ctx, b.server, b.store.Controller, b.conf.InCluster()); err != nil {
+		return err
+	}
+	if err := s.acls.CheckSuperUsers(b.listeners.SASL().MayLogIn); err != nil {
+		return err
+	}
+	return b.openConsole(s)
+}
+
+// serve lets requests in, and starts the background work that must wait until the broker has joined its cluster.
+func (b *Broker) serve(_ context.Context, s *services) error {
+	s.records.delivery.Start()
+	b.onStop(b.replicas.RecoverFromFullDisks(membership.LogFailureReporter(b.store.Events)))
+	b.attachMonitor(s)
+	b.server.Serve()
+	if b.console != nil {
+		b.console.Serve()
+	}
+	b.maintenance.Start(b.store.Dirs)
+	if b.quorum != nil {
+		go b.stopWithQuorum()
+	}
+	return nil
+}
+
+// reportProgress tells health checks and Config.Progress what the start is doing.
+func (b *Broker) reportProgress(activity string) {
+	if b.monitor != nil {
+		b.monitor.Starting(activity)
+	}
+	if b.progress != nil {
+		b.progress(activity)
+	}
+}

@@ -1,0 +1,97 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/coordinator/sharecoord"
+	"gregor/broker/internal/coordinator/txncoord"
+	"gregor/broker/internal/core/testhook"
+)
+
+// coordinatorParts holds the coordinators.
+type coordinatorParts struct {
+	runtime    coordinator.Config // what all coordinators and the store of delayed delivery run on
+	groups     *groupcoord.Coordinator
+	txns       *txncoord.Coordinator
+	shareState *sharecoord.Client // reaches the share coordinator on whichever broker has it
+}
+
+// startCoordinators starts the coordinators of share state, groups and transactions, and serves FindCoordinator.
+func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
+	s.coordinators.runtime = coordinator.Config{
+		Catalog:        b.replicas.Catalog(),
+		Logger:         b.logger,
+		Now:            b.clock.Now,
+		Earliest:       b.clock.Earliest,
+		AwaitClock:     b.clock.Await,
+		CommitTimeout:  b.conf.OffsetsCommitTimeout,
+		CreateTopic:    s.controlPlane.topics.Ensure,
+		PartitionCount: b.store.Controller.PartitionCount,
+	}
+	shares := b.startShareCoordinator(ctx, s)
+	b.startGroupsAndTransactions(ctx, s)
+	finder := &coordinator.Finder{
+		ByKeyType: map[int8]coordinator.Locator{
+			coordinator.GroupKey:       s.coordinators.groups,
+			coordinator.TransactionKey: s.coordinators.txns,
+			coordinator.ShareKey:       shares,
+		},
+		Cluster:       b.cluster,
+		Node:          b.listeners.Node,
+		Logger:        b.logger,
+		StartingUntil: b.startingUntil(),
+	}
+	b.router.Add(finder.Routes()...)
+	return nil
+}
+
+// startShareCoordinator also makes the client through which groups and share fetches store their state.
+func (b *Broker) startShareCoordinator(ctx context.Context, s *services) *sharecoord.Coordinator {
+	local := sharecoord.New(sharecoord.Config{Config: s.coordinators.runtime, Settings: b.conf, Metadata: b.store.Tree})
+	b.replicas.Observe(local.Observer())
+	local.Start()
+	b.onStop(local.Stop)
+	b.router.Add(local.Routes()...)
+
+	// A busy share group keeps all its connections in use, so transaction markers must not have to share them.
+	client := sharecoord.NewClient(local, b.cluster, b.newPeerPool())
+	b.onStop(client.Stop)
+	s.coordinators.shareState = client
+	testhook.Visit(ctx, &local, &client)
+	return local
+}
+
+// startGroupsAndTransactions starts two coordinators that need each other for the offsets that transactions commit.
+func (b *Broker) startGroupsAndTransactions(ctx context.Context, s *services) {
+	txns := txncoord.New(txncoord.Config{
+		Config:              s.coordinators.runtime,
+		Settings:            b.settings.Current,
+		Cluster:             b.cluster,
+		Peers:               s.controlPlane.peers,
+		DiskAlarm:           s.storage.diskAlarm,
+		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
+	})
+	var shareState groupcoord.ShareState = s.coordinators.shareState
+	testhook.Visit(ctx, &shareState)
+	groups := groupcoord.New(groupcoord.Config{
+		Config:       s.coordinators.runtime,
+		Settings:     b.conf,
+		GroupConfig:  s.server.groupConfig,
+		Cluster:      b.cluster,
+		Transactions: txns,
+		ShareState:   shareState,
+		Peers:        s.controlPlane.peers,
+		LoadTopics:   b.store.Controller.LoadTopics,
+	})
+	b.replicas.Observe(groups.Observer())
+	b.replicas.Observe(txns.Observer())
+	groups.Start()
+	txns.Start(groups)
+	b.onStop(groups.Stop, txns.Stop)
+	b.router.Add(groups.Routes()...)
+	b.router.Add(txns.Routes()...)
+	s.coordinators.groups, s.coordinators.txns = groups, txns
+	testhook.Visit(ctx, &groups, &txns)
+}

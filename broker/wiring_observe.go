@@ -1,0 +1,159 @@
+package broker
+
+import (
+	"context"
+	"sync/atomic"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/observe/console"
+	"gregor/broker/internal/observe/inspect"
+	"gregor/broker/internal/observe/inspect/history"
+	"gregor/broker/internal/observe/monitoring"
+)
+
+// inspectionParts holds what the console and the commands get their answers from.
+type inspectionParts struct {
+	questions     *relay.Registry
+	history       *history.Recorder // nil without a console
+	searchedBytes atomic.Int64      // read by searches for records
+}
+
+// newMonitor returns nil if there is no metrics listener.
+func (b *Broker) newMonitor() *monitoring.Server {
+	if b.conf.MetricsListener == "" {
+		return nil
+	}
+	return monitoring.New(monitoring.Config{
+		Address:   b.conf.MetricsListener,
+		MaxSeries: int(b.conf.MetricsMaxSeries),
+		Version:   b.version,
+		Logger:    b.logger,
+		Now:       b.clock.Now,
+	})
+}
+
+// openMonitor binds the listener for metrics and health checks, if there is one.
+func (b *Broker) openMonitor(context.Context, *services) error {
+	if b.monitor == nil {
+		return nil
+	}
+	return b.monitor.Listen()
+}
+
+// countsTraffic reports whether anything reads the traffic counters of topics.
+func (b *Broker) countsTraffic() bool { return b.monitor != nil || b.conf.HTTP.Address != "" }
+
+// startInspection answers what the console, the commands and other brokers ask.
+func (b *Broker) startInspection(ctx context.Context, s *services) error {
+	questions := b.newRelay()
+	b.router.Add(questions.Routes()...)
+	recorder := inspect.Register(questions, inspect.Parts{
+		NodeID:        b.store.NodeID,
+		ClusterID:     b.ClusterID(),
+		Version:       b.version,
+		Settings:      b.settings.Current,
+		Now:           b.clock.Now,
+		MachineNow:    b.now,
+		Problems:      b.checks.Problems,
+		Cluster:       b.cluster,
+		Quorum:        b.quorumStatus(),
+		Leaders:       b.newPeerPool(),
+		Listeners:     b.listeners,
+		Connections:   b.server.Connections,
+		Quotas:        b.quotas,
+		Audit:         b.audit,
+		Catalog:       b.replicas.Catalog(),
+		FS:            b.fs,
+		Dirs:          b.store.Dirs,
+		Disks:         s.storage.disks,
+		Maintenance:   b.maintenance,
+		Archiver:      s.storage.archiver,
+		Delivery:      s.records.delivery,
+		KeyIndexes:    s.storage.keyIndexes,
+		SearchedBytes: &s.inspection.searchedBytes,
+		Groups:        s.coordinators.groups,
+		Transactions:  s.coordinators.txns,
+	})
+	if recorder != nil {
+		b.onStop(recorder.Stop)
+	}
+	if b.conf.InCluster() { // delayed delivery asks other brokers too
+		s.records.deliveryState.Register(questions)
+		s.records.delivery.Register(questions)
+	}
+	s.inspection.questions, s.inspection.history = questions, recorder
+	testhook.Visit(ctx, &questions, &recorder)
+	return nil
+}
+
+// openConsole binds the HTTP listener, if there is one. The Kafka listeners must be open, since they read its
+// certificate with their own.
+func (b *Broker) openConsole(s *services) (err error) {
+	if b.conf.HTTP.Address == "" {
+		return nil
+	}
+	b.console, err = console.Listen(console.Config{
+		Settings:     b.settings.Current,
+		Certificates: b.listeners.TLS(),
+		Users:        b.listeners.SASL().Users(),
+		Relay:        s.inspection.questions,
+		Routes:       console.Routes,
+		Used:         s.inspection.history.Wake,
+		Audit:        b.audit,
+		Logger:       b.logger,
+		Now:          b.now,
+	})
+	if err != nil {
+		return err
+	}
+	b.settings.Subscribe(func(current *config.Server) {
+		if err := current.CheckHTTP(); err != nil {
+			b.logger.Warn("the console is closed, and the broker will not start again with these settings",
+				"error", err)
+		}
+	})
+	return nil
+}
+
+// attachMonitor gives the metrics their sources, and reports the broker as started.
+func (b *Broker) attachMonitor(s *services) {
+	if b.monitor == nil {
+		return
+	}
+	groups, txns := s.coordinators.groups, s.coordinators.txns
+	b.monitor.Attach(monitoring.Sources{
+		Catalog:       b.replicas.Catalog(),
+		Cluster:       b.cluster,
+		Dirs:          b.store.Dirs,
+		Telemetry:     s.server.telemetry.Clients,
+		Peers:         b.newPeerClient(),
+		Network:       b.server.Stats,
+		Listeners:     b.listeners.Stats,
+		Certificates:  b.listeners.TLS().Stats,
+		Cleaner:       b.maintenance.CleanerStats,
+		ScheduledRuns: b.maintenance.ScheduledRuns,
+		Disks:         s.storage.disks.Stats,
+		Archive:       s.storage.archiver.Stats,
+		KeyIndexes:    s.storage.keyIndexes.Stats,
+		SearchedBytes: s.inspection.searchedBytes.Load,
+		Conversions:   b.conversions.Stats,
+		DeadLetters:   s.records.deadLetters.Stats,
+		Delivery:      s.records.delivery.Stats,
+		ShareFetches:  s.records.shareFetches.Stats,
+		IsController:  b.store.Controller.Seated,
+		Controller:    s.controlPlane.member.ControllerStats,
+		Quorum:        b.quorumStatus(),
+		Following:     s.replication.fetchers.Stats,
+		ISRChanges:    b.replicas.ISRChanges,
+		ACLs:          s.acls.Len,
+		Denials:       b.audit.DenialCounts,
+		Clocks:        b.clock.Offsets,
+		Problems:      b.checks.Problems,
+		Liveness:      s.replication.heartbeats,
+		Groups:        groups.ForEach,
+		ShareOffsets:  groups.ShareOffsets,
+		Loading:       func() int { return groups.Loading() + txns.Loading() },
+	})
+}

@@ -1,0 +1,155 @@
+package broker
+
+import (
+	"context"
+	"net/netip"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/records/delivery"
+	"gregor/broker/internal/records/delivery/deliverystate"
+	"gregor/broker/internal/records/fetch"
+	"gregor/broker/internal/records/leaderhint"
+	"gregor/broker/internal/records/logoffsets"
+	"gregor/broker/internal/records/produce"
+	"gregor/broker/internal/records/sharefetch"
+	"gregor/broker/internal/records/sharefetch/deadletter"
+	"gregor/broker/internal/records/workspace"
+	"gregor/broker/internal/replication/logend"
+	"gregor/broker/internal/replication/transfer"
+)
+
+// recordParts holds what writes records, and what delivers them to share groups or after a delay.
+type recordParts struct {
+	produce       *produce.Handler // also appends dead letters and delayed records
+	deadLetters   *deadletter.Writer
+	shareFetches  *sharefetch.Handler
+	delivery      *delivery.Engine
+	deliveryState *deliverystate.Store
+}
+
+// startRecords serves the requests that write and read records.
+func (b *Broker) startRecords(ctx context.Context, s *services) error {
+	s.records.produce = b.serveProduce(s)
+	b.serveFetch()
+	b.serveLogOffsets()
+	s.records.deadLetters = b.startDeadLetters(s)
+	s.records.shareFetches = b.serveShareFetch(s)
+	s.records.delivery, s.records.deliveryState = b.newDelivery(ctx, s)
+	testhook.Visit(ctx, &s.records.deadLetters, &s.records.shareFetches, &s.records.delivery)
+	return nil
+}
+
+func (b *Broker) serveProduce(s *services) *produce.Handler {
+	handler := produce.New(produce.Config{
+		Catalog:      b.replicas.Catalog(),
+		Brokers:      b.leaderHints(),
+		Transactions: s.coordinators.txns,
+		Conversions:  b.conversions,
+		CountTraffic: b.countsTraffic(),
+		DiskAlarm:    s.storage.diskAlarm,
+		Disks:        s.storage.disks,
+		Now:          b.clock.Stamp,
+		Workspace:    workspace.For(b.conf),
+	})
+	b.router.Add(handler.Routes()...)
+	return handler
+}
+
+func (b *Broker) serveFetch() {
+	handler := fetch.New(fetch.Config{
+		Catalog:      b.replicas.Catalog(),
+		Cluster:      b.cluster,
+		Brokers:      b.leaderHints(),
+		Quotas:       b.quotas,
+		Conversions:  b.conversions,
+		Settings:     b.settings.Current,
+		CountTraffic: b.countsTraffic(),
+	})
+	b.router.Add(handler.Routes()...)
+}
+
+// serveLogOffsets serves the requests about offsets, two of which also carry questions between brokers.
+func (b *Broker) serveLogOffsets() {
+	catalog := b.replicas.Catalog()
+	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetention, b.logger)
+	handler.Workspace = workspace.For(b.conf)
+	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, handler.Routes()))...)
+}
+
+// startDeadLetters starts the writer of the share groups' dead-letter topics. It has connections of its own, so that a
+// slow topic does not hold up the coordinators' requests.
+func (b *Broker) startDeadLetters(s *services) *deadletter.Writer {
+	writer := deadletter.New(deadletter.Config{
+		Catalog:     b.replicas.Catalog(),
+		Settings:    s.server.groupConfig,
+		As:          b.router.As,
+		Append:      s.records.produce.Append,
+		Peers:       b.newPeerPool(),
+		CreateTopic: s.controlPlane.topics.Ensure,
+		Logger:      b.logger,
+		Now:         b.clock.Stamp,
+	})
+	b.onStop(writer.Stop)
+	return writer
+}
+
+// serveShareFetch serves ShareFetch and ShareAcknowledge.
+func (b *Broker) serveShareFetch(s *services) *sharefetch.Handler {
+	handler := sharefetch.New(sharefetch.Config{
+		Catalog:      b.replicas.Catalog(),
+		Brokers:      b.leaderHints(),
+		Quotas:       b.quotas,
+		Groups:       s.server.groupConfig,
+		State:        s.coordinators.shareState,
+		DeadLetters:  s.records.deadLetters,
+		Logger:       b.logger,
+		Now:          b.clock.Due,
+		CountTraffic: b.countsTraffic(),
+	})
+	b.replicas.Observe(handler.Observer())
+	b.router.Add(handler.Routes()...)
+	b.onStop(handler.Stop)
+	return handler
+}
+
+// newDelivery returns the engine of delayed delivery, which serve starts, and the store of its progress.
+func (b *Broker) newDelivery(ctx context.Context, s *services) (*delivery.Engine, *deliverystate.Store) {
+	// Progress and records each have their own connections, so that a slow target does not hold up the other topics'
+	// progress. A question without a principal is from the user that this broker logs in as.
+	asking, peers := b.newRelay(), b.newPeerPool()
+	self := func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) }
+	state := deliverystate.New(deliverystate.Config{
+		Config:   s.coordinators.runtime,
+		Settings: b.conf,
+		Metadata: b.store.Tree,
+		Self:     self,
+	})
+	c := delivery.Config{
+		Catalog:             b.replicas.Catalog(),
+		Settings:            b.settings.Current,
+		Store:               state,
+		Append:              s.records.produce.Append,
+		Peers:               peers,
+		Self:                self,
+		AllocateProducerIDs: b.store.Controller.AllocateProducerIDs,
+		Logger:              b.logger,
+		Now:                 b.clock.Now,
+		Due:                 b.clock.Due,
+	}
+	if b.monitor != nil {
+		c.ObserveLateness = b.monitor.LatenessObserver()
+	}
+	testhook.Visit(ctx, &c.Store, &c.Append)
+	engine := delivery.New(c)
+	b.replicas.Observe(state.Observer())
+	b.replicas.Observe(engine.Observer())
+	b.onStop(state.Stop, engine.Stop)
+	return engine, state
+}
+
+// leaderHints returns what a handler needs to tell a client where a partition's new leader is.
+func (b *Broker) leaderHints() leaderhint.Brokers {
+	return leaderhint.Brokers{Self: b.store.NodeID, Node: b.listeners.Node}
+}

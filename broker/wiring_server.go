@@ -1,0 +1,230 @@
+package broker
+
+import (
+	"context"
+	"math"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/coordinator/groupcoord/groupconfig"
+	"gregor/broker/internal/core/configsync"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/records/workspace"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/clientmetrics"
+	"gregor/broker/internal/server/configapi"
+	"gregor/broker/internal/server/discovery"
+	"gregor/broker/internal/server/features"
+	"gregor/broker/internal/server/listeners"
+	"gregor/broker/internal/server/quotaapi"
+	"gregor/broker/peers"
+	"gregor/broker/quota"
+	"gregor/broker/twophase"
+	"gregor/wire"
+)
+
+// serverParts holds the features and the dynamic configuration.
+type serverParts struct {
+	featureLevels  *features.Levels
+	brokerFeatures *features.Brokers // what the other brokers support; nil for a single broker
+	telemetry      *clientmetrics.Receiver
+	groupConfig    *groupconfig.Source
+	entityConfigs  *configsync.Mirror  // the quotas and credentials of users, clients and addresses
+	configChanges  *configapi.Follower // applies what other brokers of a cluster change
+}
+
+// createServer makes the front end, and the node of the quorum that shares it. The limits that can change at run time
+// are set by followSettings.
+func (b *Broker) createServer(context.Context, *services) (err error) {
+	c := wire.Config{
+		Listen:          b.bind,
+		Handler:         b.router,
+		Logger:          b.logLevels.Logger(logOfWire),
+		Supports:        b.router.Supports,
+		NewBody:         newBody,
+		Delay:           func(peer netip.Addr) time.Duration { return b.quotas.Connect(peer.String(), time.Now()) },
+		Pace:            func(listener string) time.Duration { return b.quotas.Accept(listener, time.Now()) },
+		MaxFrame:        b.conf.SocketRequestMaxBytes,
+		MaxDecodedBytes: workspace.MaxRequestBytes(b.conf),
+		QueuedBytes:     b.conf.QueuedMaxRequestBytes,
+		SendBuffer:      int(b.conf.SocketSendBuffer),
+		ReceiveBuffer:   int(b.conf.SocketReceiveBuffer),
+		IdleTimeout:     idleTimeout(b.conf.ConnectionsMaxIdle),
+	}
+	if b.monitor != nil {
+		c.Observe = b.monitor.ObserveRequest
+	}
+	if b.conf.InQuorum() {
+		b.quorum = b.newQuorum()
+		c = b.quorum.Wrap(c)
+	}
+	b.server, err = wire.New(c)
+	return err
+}
+
+// loadServerState reads the feature levels and the subscriptions to client metrics, and applies the stored settings.
+func (b *Broker) loadServerState(ctx context.Context, s *services) error {
+	featureLevels, err := features.Load(ctx, b.store.Controller, b.conf.ZooKeeper.Connect != "", b.logger)
+	if err != nil {
+		return err
+	}
+	telemetry, err := clientmetrics.Load(ctx, b.store.Controller, b.conf, b.logger)
+	if err != nil {
+		return err
+	}
+	b.router.Add(featureLevels.Routes()...)
+	b.router.Add(telemetry.Routes()...)
+	b.followSettings()
+	s.server.featureLevels, s.server.telemetry = featureLevels, telemetry
+	testhook.Visit(ctx, &featureLevels, &telemetry)
+	return nil
+}
+
+// followSettings passes changes of settings and topics on to the parts that New and openStore have built.
+func (b *Broker) followSettings() {
+	b.settings.Subscribe(func(s *config.Server) {
+		b.quotas.SetAcceptRates(listeners.AcceptRates(s))
+		b.server.SetLimits(listeners.Limits(s, b.logger))
+		b.store.Dirs.SetParallel(b.settings.RecoveryThreads())
+	})
+	b.settings.OnChange(b.replicas.ApplySettings)
+	b.settings.OnChange(b.maintenance.ConfigChanged)
+	b.replicas.Observe(replica.Observer{
+		TopicAdded:    func(t *replica.Topic, _ bool) { b.maintenance.TopicAdded(t) },
+		ConfigChanged: func(*replica.Topic) { b.maintenance.ConfigChanged() },
+	})
+}
+
+// startServer serves the requests for configurations, quotas and discovery.
+func (b *Broker) startServer(ctx context.Context, s *services) error {
+	if b.conf.InCluster() {
+		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.replicas.Catalog(), b.logger)
+	}
+	s.server.groupConfig = b.newGroupConfig(s)
+	if err := b.serveConfigs(ctx, s); err != nil {
+		return err
+	}
+	b.serveDiscovery(s)
+	testhook.Visit(ctx, &s.server.groupConfig, &s.server.configChanges)
+	return nil
+}
+
+func (b *Broker) newGroupConfig(s *services) *groupconfig.Source {
+	source := groupconfig.New(b.settings.Current())
+	source.SetCluster(groupconfig.Cluster{Levels: s.server.featureLevels, Brokers: s.server.brokerFeatures})
+	b.settings.Subscribe(source.SetServer)
+	return source
+}
+
+func (b *Broker) serveConfigs(ctx context.Context, s *services) error {
+	clientQuotas, err := quotaapi.Load(ctx, b.store.Controller, b.quotas, b.logger)
+	if err != nil {
+		return err
+	}
+	groups, err := configsync.LoadResources(
+		ctx, b.store.Controller, controller.Groups, s.server.groupConfig.SetGroup, b.logger)
+	if err != nil {
+		return err
+	}
+	handlers := &configapi.Handlers{
+		NodeID:        b.store.NodeID,
+		Settings:      b.settings,
+		Catalog:       b.replicas.Catalog(),
+		AlterTopic:    s.controlPlane.topics.AlterConfig,
+		Groups:        groups,
+		ClientMetrics: s.server.telemetry.Subscriptions,
+		Levels:        b.logLevels,
+		Logger:        b.logger,
+	}
+	b.router.Add(handlers.Routes()...)
+	b.router.Add(clientQuotas.Routes()...)
+	s.server.entityConfigs = clientQuotas.Entities
+	s.server.configChanges = &configapi.Follower{ // newMember sets Topics
+		Tree:          b.store.Tree,
+		Controller:    b.store.Controller,
+		Logger:        b.logger,
+		Now:           b.now,
+		PauseCleanup:  b.maintenance.SetPaused,
+		Brokers:       b.settings,
+		Entities:      clientQuotas.Entities,
+		Groups:        groups,
+		ClientMetrics: s.server.telemetry.Subscriptions,
+	}
+	return nil
+}
+
+func (b *Broker) serveDiscovery(s *services) {
+	versions := &discovery.Versions{
+		ClusterID:      b.ClusterID(),
+		NodeID:         b.store.NodeID,
+		Router:         b.router,
+		Features:       s.server.featureLevels,
+		WantsTelemetry: s.server.telemetry.Advertised,
+		TellTime:       b.clock.Tell,
+	}
+	handlers := &discovery.Handlers{
+		ClusterID:            b.ClusterID(),
+		Catalog:              b.replicas.Catalog(),
+		Cluster:              b.cluster,
+		Listeners:            b.listeners,
+		Tree:                 b.store.Tree,
+		MaxPartitionsPerPage: b.conf.DescribedPartitions,
+		AutoCreate:           s.controlPlane.topics.AutoCreate,
+	}
+	b.router.Add(versions.Routes()...)
+	b.router.Add(handlers.Routes()...)
+	if b.quorum == nil {
+		b.router.Add(handlers.UnregisterRoute())
+	}
+}
+
+func newQuotas(s *config.Server) *quota.Manager {
+	m := quota.New(int(s.QuotaWindows), s.QuotaWindow)
+	m.SetMutationBurst(s.MutationQuotaBurst)
+	defaults := map[quota.Kind]int64{quota.Produce: s.DefaultProducerQuota, quota.Consume: s.DefaultConsumerQuota}
+	for kind, rate := range defaults {
+		if rate != math.MaxInt64 {
+			m.SetFallback(kind, float64(rate))
+		}
+	}
+	return m
+}
+
+// listenerLayer makes the address of Config.Listener, which may be nil, the default of listeners.
+func listenerLayer(l net.Listener) config.Layer {
+	if l == nil {
+		return config.Layer{}
+	}
+	values := map[string]string{"listeners": "PLAINTEXT://" + l.Addr().String()}
+	return config.Layer{Origin: "Config.Listener", Values: values}
+}
+
+// bind returns Config.Listener for its address, and binds any other.
+func (b *Broker) bind(address string) (net.Listener, error) {
+	if b.listener != nil && b.listener.Addr().String() == address {
+		return b.listener, nil
+	}
+	return new(net.ListenConfig).Listen(context.Background(), "tcp", address)
+}
+
+// newBody returns an empty request for the versions that kmsg lacks or encodes differently from Kafka, and else nil.
+func newBody(key, version int16) kmsg.Request {
+	if body := peers.NewBody(key, version); body != nil {
+		return body
+	}
+	return twophase.NewBody(key, version)
+}
+
+// idleTimeout is connections.max.idle.ms, where 0 and less mean never.
+func idleTimeout(d time.Duration) time.Duration {
+	const never = 100 * 365 * 24 * time.Hour
+	if d <= 0 {
+		return never
+	}
+	return d
+}

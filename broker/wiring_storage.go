@@ -1,0 +1,85 @@
+package broker
+
+import (
+	"context"
+
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/archive/archiver"
+	"gregor/broker/internal/storage/diskspace"
+	"gregor/broker/internal/storage/keyindex"
+	"gregor/broker/internal/storage/logdirapi"
+)
+
+// storageParts holds what watches the disks, and what is derived from the logs.
+type storageParts struct {
+	diskAlarm  *replica.DiskAlarm
+	disks      *diskspace.Guard
+	keyIndexes *keyindex.Indexer
+	archiver   *archiver.Archiver
+}
+
+// startStorage starts the work on the logs, except retention and compaction, which wait for serve.
+func (b *Broker) startStorage(ctx context.Context, s *services) error {
+	s.storage.diskAlarm = replica.NewDiskAlarm(b.logger, b.conf.LogDir, b.now)
+	s.storage.disks = b.startDiskGuard()
+	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)
+	s.storage.archiver = b.startArchiver()
+	testhook.Visit(ctx, &s.storage.disks)
+	return nil
+}
+
+// startDiskGuard enforces the disk watermarks, and serves the requests about log directories.
+func (b *Broker) startDiskGuard() *diskspace.Guard {
+	catalog := b.replicas.Catalog()
+	guard := diskspace.New(diskspace.Config{
+		FS:          b.fs,
+		Dirs:        b.conf.LogDirs,
+		Catalog:     catalog,
+		Maintenance: b.maintenance,
+		Settings:    b.settings.Current,
+		Logger:      b.logger,
+	})
+	b.settings.OnChange(guard.Wake)
+	guard.Start()
+	b.onStop(guard.Stop)
+	b.router.Add(logdirapi.Routes(b.store.Dirs, b.conf.LogDirs, catalog, b.settings.Cordoned, guard, b.logger)...)
+	return guard
+}
+
+// startKeyIndexes keeps the indexes of topics with gregor.key.index.
+func (b *Broker) startKeyIndexes(disks *diskspace.Guard) *keyindex.Indexer {
+	indexer := keyindex.New(keyindex.Config{
+		FS:       b.fs,
+		Catalog:  b.replicas.Catalog(),
+		DiskFull: func(dir string) bool { return disks.Stopped(dir) != nil },
+		Logger:   b.logger,
+		Now:      b.now,
+	})
+	b.onStop(indexer.Stop)
+	b.replicas.Observe(replica.Observer{
+		TopicAdded:        func(t *replica.Topic, _ bool) { indexer.TopicChanged(t) },
+		PartitionsChanged: indexer.TopicChanged,
+		ConfigChanged:     indexer.TopicChanged,
+	})
+	return indexer
+}
+
+// startArchiver must come before the start of retention, which would otherwise delete what is not archived.
+func (b *Broker) startArchiver() *archiver.Archiver {
+	a := archiver.Start(archiver.Config{
+		Catalog:        b.replicas.Catalog(),
+		Settings:       b.conf,
+		FS:             b.fs,
+		Broker:         b.store.NodeID,
+		CheckRetention: b.maintenance.CheckRetention,
+		Logger:         b.logger,
+		Now:            b.clock.Now,
+		Earliest:       b.clock.Earliest,
+	})
+	b.onStop(a.Stop)
+	b.maintenance.AddKeeper(a.Keep)
+	b.settings.OnChange(a.Check)
+	b.replicas.Observe(replica.Observer{ConfigChanged: func(*replica.Topic) { a.Check() }})
+	return a
+}
