@@ -34,8 +34,8 @@ type serverParts struct {
 	brokerFeatures *features.Brokers // what the other brokers support; nil for a single broker
 	telemetry      *clientmetrics.Receiver
 	groupConfig    *groupconfig.Source
-	entityConfigs  *configsync.Mirror  // the quotas and credentials of users, clients and addresses
-	configChanges  *configapi.Follower // applies what other brokers of a cluster change
+	entityConfigs  *configsync.Mirror        // the quotas and credentials of users, clients and addresses
+	configChanges  *configapi.ChangeListener // applies what other brokers of a cluster change
 }
 
 // createServer makes the front end, and the node of the quorum that shares it. The limits that can change at run time
@@ -144,7 +144,7 @@ func (b *Broker) serveConfigs(ctx context.Context, s *services) error {
 	b.router.Add(handlers.Routes()...)
 	b.router.Add(clientQuotas.Routes()...)
 	s.server.entityConfigs = clientQuotas.Entities
-	s.server.configChanges = &configapi.Follower{ // newMember sets Topics
+	s.server.configChanges = &configapi.ChangeListener{ // newMember sets Topics
 		Tree:          b.store.Tree,
 		Controller:    b.store.Controller,
 		Logger:        b.logger,

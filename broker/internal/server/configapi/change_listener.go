@@ -39,9 +39,6 @@ type ChangeListener struct {
 	inSync    bool                 // no notification has been missed
 }
 
-// Follower is the former name of ChangeListener.
-type Follower = ChangeListener
-
 // Reset makes the next Follow read every configuration. Notifications may have come and gone during a lost session.
 func (l *ChangeListener) Reset() { l.inSync = false }
 
