@@ -85,7 +85,12 @@ func (c Conditions) retarget(p controller.Partition, target []int32) (controller
 		return p, invalid("None of the replicas %v is in sync and available, so dropping %v could lose records. "+
 			"Try again when one of them is in the ISR.", next.Replicas, without(p.Replicas, next.Replicas))
 	}
-	return c.ChangeISR(next, next.ISR), nil
+	next = c.ChangeISR(next, next.ISR)
+	if left := members(next); len(left) == 1 && len(members(p)) > 1 && slices.Contains(next.Unverified, left[0]) {
+		return p, invalid("Broker %d has crashed, and can lead only after its log has been compared with that of %v, "+
+			"which would be dropped. Try again when the partition has a leader.", left[0], without(members(p), left))
+	}
+	return next, nil
 }
 
 // Complete ends a reassignment once the whole target is in sync, and reports whether it has. A leader outside the

@@ -50,3 +50,26 @@ func TestRestarted(t *testing.T) {
 		}
 	}
 }
+
+// After a crash of both members of the ISR, each can lead only when its log has been compared with the other's.
+func TestReassignmentKeepsTheLogToCompareWith(t *testing.T) {
+	type ids = []int32
+	p := controller.Partition{Leader: election.NoLeader, LeaderEpoch: 4, Replicas: ids{3, 1, 2}, Adding: ids{3},
+		Removing: ids{2}, ISR: ids{3, 1}, Unverified: ids{3, 1}}
+	c := election.Conditions{MinISR: 2, Brokers: map[int32]election.Status{
+		1: election.Healthy, 2: election.Healthy, 3: election.Healthy,
+	}}
+	if next, err := election.Cancel(p, c); err == nil {
+		t.Errorf("a cancellation leaves the ISR %v, of which %v are unverified", next.ISR, next.Unverified)
+	}
+	if next, err := election.Reassign(p, ids{2, 1}, c); err == nil {
+		t.Errorf("another target leaves the ISR %v, of which %v are unverified", next.ISR, next.Unverified)
+	}
+	if _, err := election.Reassign(p, ids{1, 3}, c); err != nil {
+		t.Errorf("a target that keeps both: %v", err)
+	}
+	p.Unverified = ids{3}
+	if _, err := election.Cancel(p, c); err != nil {
+		t.Errorf("a cancellation that keeps a verified replica: %v", err)
+	}
+}
