@@ -14,9 +14,12 @@ BROKER_PORTS ?= 9092,9093,9094
 ZOOKEEPER_PORT ?=
 CLUSTER_DIR ?= gregor-cluster
 
-# With an empty build cache, the compiler and the analyzers spend much of their time collecting garbage.
-check compat-check cross apidiff: export GOGC = 400
+# The compiler, the analyzers and the tests spend much of their time collecting garbage.
+check unit compat-check cross apidiff: export GOGC = 400
 check compat-check cross apidiff: export GOMEMLIMIT = 2GiB
+# No test reads debug information, which takes a sixth of the compiler's time. With the same flags, these targets share
+# what they compile.
+check policy unit e2e race race-build: export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
 # Many tests wait for the disk, so run more packages at once than there are cores. check has run vet already.
 TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
@@ -55,22 +58,16 @@ SEQUENTIAL = broker/group broker/metamove broker/txn cmd/gregor/internal/client/
 		records/sharefetch/sharepartition coordinator/sharecoord/sharestate \
 		$(addprefix coordinator/groupcoord/,assignor consumergroup grouprecord sharegroup))
 RACE = $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
-# The commands that make one request after the other, and the console's pages, have little concurrency of their own.
-# Each of their tests links a whole broker, which takes longer than the test.
-RACE_CORE = $(filter-out gregor/cmd/gregor/internal/% gregor/broker/internal/observe/console/%,$(RACE)) \
-	$(addprefix gregor/cmd/gregor/internal/command/,consume find perf produce) \
-	$(addprefix gregor/broker/internal/observe/console/,login recordweb)
 # By default, each test binary sleeps for a second before it exits. -short runs fewer of the seeds that unit runs.
-race race-core: export GORACE = atexit_sleep_ms=0
+race: export GORACE = atexit_sleep_ms=0
 race: ## Run the unit tests with the race detector; needs a C compiler
 	go test -race -short $(TESTFLAGS) $(RACE)
 
-race-core: ## Run race without most commands and pages
-	go test -race -short $(TESTFLAGS) $(RACE_CORE)
+race-core: race ## The same as race
 
-# Compiles what race-core links.
+# Compiles what race links.
 race-build:
-	@go list -race -test -export -deps $(RACE_CORE) >/dev/null
+	@go list -race -test -export -deps $(RACE) >/dev/null
 
 cross: ## Check that gregor builds for macOS
 	GOOS=darwin GOARCH=arm64 go build -o /dev/null ./cmd/gregor
