@@ -1,7 +1,8 @@
 // Package openapi serves the description of the HTTP API.
 //
-// openapi.json is edited by hand. The tests of this package fail if it lacks a route or has one too many, and check
-// every operation against a running broker, so a new field in an answer has to be described there.
+// openapi.json is edited by hand. A test of package observe fails if it lacks a route or has one too many, and
+// compat/product/openapi checks every operation against a running broker, so a new field in a response has to be
+// described there.
 package openapi
 
 import (

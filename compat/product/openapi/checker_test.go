@@ -1,4 +1,4 @@
-package openapi_test
+package openapi
 
 import (
 	"bytes"
@@ -16,10 +16,6 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
-
-	"gregor/broker/internal/observe/console/web"
-	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/webtest"
 )
 
 // checker is a transport that checks every exchange against the description, and remembers what it has seen.
@@ -39,23 +35,23 @@ type checker struct {
 type request struct{ method, path, body string }
 
 // check makes c and the clients that are derived from it use a checker.
-func check(c *webtest.Client) *checker {
-	doc, err := openapi3.NewLoader().LoadFromData([]byte(c.Get("/api/openapi.json").Want(200).Body))
-	brokertest.Must(c.T, err)
-	brokertest.Must(c.T, doc.Validate(c.T.Context())) // also validates the examples
+func check(c *client) *checker {
+	doc, err := openapi3.NewLoader().LoadFromData([]byte(c.send("GET", "/api/openapi.json", "").want(200).body))
+	must(c.t, err)
+	must(c.t, doc.Validate(c.t.Context())) // also validates the examples
 	k := &checker{
-		t: c.T, next: c.HTTP.Transport.(*http.Transport), doc: doc, mux: http.NewServeMux(),
+		t: c.t, next: c.http.Transport.(*http.Transport), doc: doc, mux: http.NewServeMux(),
 		routes: map[string]*routers.Route{}, statuses: map[string][]int{}, schemas: map[string]bool{},
 		succeeded: map[string]request{},
 	}
 	for path, item := range doc.Paths.Map() {
 		for method, operation := range item.Operations() {
-			pattern := method + " " + web.API + path
+			pattern := method + " " + api + path
 			k.routes[pattern] = &routers.Route{Spec: doc, Path: path, PathItem: item, Method: method, Operation: operation}
 			k.mux.HandleFunc(pattern, func(http.ResponseWriter, *http.Request) {})
 		}
 	}
-	c.HTTP.Transport = k
+	c.http.Transport = k
 	return k
 }
 
@@ -160,12 +156,12 @@ func (k *checker) checkResponse(in *openapi3filter.RequestValidationInput, resp 
 }
 
 // checkEvent checks a server-sent event against a schema, since OpenAPI 3.1 cannot describe the events of a stream.
-func (k *checker) checkEvent(e webtest.Event, name, schema string) {
+func (k *checker) checkEvent(e event, name, schema string) {
 	ref := openapi3.NewSchemaRef("#/components/schemas/"+schema, k.doc.Components.Schemas[schema].Value)
 	var value any
-	brokertest.Must(k.t, json.Unmarshal([]byte(e.Data), &value))
+	must(k.t, json.Unmarshal([]byte(e.data), &value))
 	err := errors.Join(ref.Value.VisitJSON(value, openapi3.EnableJSONSchema2020()), k.checkFields("", value, ref))
-	if err != nil || e.Name != name {
+	if err != nil || e.name != name {
 		k.t.Errorf("got %+v, want the event %s: %v", e, name, err)
 	}
 }
