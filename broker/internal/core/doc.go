@@ -19,6 +19,7 @@
 //
 //	health    the problems that only a broker itself can see
 //	throttle  rates for quotas, and the limit for replicas that catch up
+//	ctxtime   a sleep that ends with its context
 //	loglimit  a limit on repeated log lines
 //	schedule  the cron lines of retention schedules
 //	textfile  text with byte order marks, in UTF-16 and with any line endings
