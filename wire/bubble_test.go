@@ -48,3 +48,9 @@ func bubble(t *testing.T, cfg Config, stall time.Duration, test func(t *testing.
 		})
 	})
 }
+
+// pass lets fake time pass. It panics outside a synctest bubble.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}

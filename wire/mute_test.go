@@ -51,7 +51,7 @@ func TestMuteIsNotIdle(t *testing.T) {
 			t.Errorf("the answer came after %v", d)
 		}
 		c.recvIDs(2)
-		<-time.After(mute + idle - time.Millisecond) // in the bubble
+		pass(mute + idle - time.Millisecond)
 		c.send(frame(metadataRequest(), 3))
 		c.recvIDs(3)
 		for _, want := range []time.Duration{0, mute, 2*mute + idle - time.Millisecond} {
@@ -59,7 +59,7 @@ func TestMuteIsNotIdle(t *testing.T) {
 				t.Errorf("handled after %v, want %v", got, want)
 			}
 		}
-		<-time.After(mute + idle) // in the bubble
+		pass(mute + idle)
 		c.closed()
 	})
 }

@@ -209,7 +209,7 @@ func TestSlowReaderThatMovesStays(t *testing.T) {
 		var got []byte
 		chunk := make([]byte, 50<<10)
 		for len(got) < 4+5+6<<20 {
-			<-time.After(140 * time.Millisecond) // in the bubble
+			pass(140 * time.Millisecond)
 			n, err := c.Read(chunk)
 			if err != nil {
 				t.Fatalf("after %d bytes: %v", len(got), err)

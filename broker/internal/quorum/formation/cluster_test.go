@@ -37,6 +37,12 @@ type machine struct {
 	reason string
 }
 
+// pass lets fake time pass. It panics outside a synctest bubble.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
 // inCluster runs a test with the machines a, b and c, which have not been started.
 func inCluster(t *testing.T, test func(*testing.T, *testCluster)) {
 	t.Parallel()

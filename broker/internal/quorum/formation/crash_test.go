@@ -24,7 +24,7 @@ func TestCrashesWhileAClusterForms(t *testing.T) {
 					m.launch()
 				}
 				for range 8 {
-					<-time.After(time.Duration(random.IntN(500)) * time.Millisecond)
+					pass(time.Duration(random.IntN(500)) * time.Millisecond)
 					m := c.machines[random.IntN(3)]
 					m.kill()
 					m.launch()

@@ -46,7 +46,7 @@ func commitOnTwo(c *testCluster) (backup string) {
 	backup = c.a.backUp()
 	up(c.a)
 	c.b.write("/later")
-	<-time.After(time.Second)
+	pass(time.Second)
 	c.a.kill()
 	c.b.kill()
 	return backup
@@ -200,7 +200,7 @@ func (s *restoreSimulation) shuffled() (machines []*machine) {
 }
 
 func (s *restoreSimulation) pause() {
-	<-time.After(time.Duration(s.random.IntN(3000)) * time.Millisecond)
+	pass(time.Duration(s.random.IntN(3000)) * time.Millisecond)
 }
 
 func (s *restoreSimulation) writeAt(m *machine) {

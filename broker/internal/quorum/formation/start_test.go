@@ -169,7 +169,7 @@ func TestJoinerThatCrashesBeforeItHearsItsID(t *testing.T) {
 		c.eventually("a fourth member", func() bool { return len(c.a.member.Node.Servers()) == 4 })
 		d.kill()
 		d.launch()
-		<-time.After(time.Second)
+		pass(time.Second)
 		lose.Store(false)
 		if d.awaitReady(); d.self().Node != 4 || len(d.member.Node.Servers()) != 4 {
 			t.Errorf("d is %v among %v", d.self(), d.member.Node.Servers())

@@ -26,7 +26,7 @@ type disk struct {
 }
 
 func (d *disk) StoreLogs(entries []*raft.Log) error {
-	<-time.After(time.Duration(d.delay.Load()))
+	stall(time.Duration(d.delay.Load()))
 	if d.full.Load() {
 		return syscall.ENOSPC
 	}

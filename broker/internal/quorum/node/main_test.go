@@ -34,6 +34,9 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
+// stall is pass for the goroutines of a node, since only one goroutine may call synctest.Wait.
+func stall(d time.Duration) { time.Sleep(d) }
+
 // timeUntil returns how long a condition takes to hold.
 func timeUntil(t *testing.T, what string, holds func() bool) time.Duration {
 	t.Helper()
