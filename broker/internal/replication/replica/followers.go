@@ -61,12 +61,13 @@ func (p *Partition) NoteFetch(f isr.Fetch, now time.Time) error {
 	if p.followers == nil {
 		return p.claimError(f, isr.ErrNotReplica)
 	}
+	claim := f // the error depends on whether f has an epoch
 	if f.LeaderEpoch == NoEpoch {
-		f.LeaderEpoch = p.LeaderEpoch()
+		claim.LeaderEpoch = p.LeaderEpoch()
 	}
 	end := p.Log.EndOffset()
-	idle := p.followers.Idle(f, end)
-	if err := p.followers.Fetched(f, end, now); err != nil {
+	idle := p.followers.Idle(claim, end)
+	if err := p.followers.Fetched(claim, end, now); err != nil {
 		return p.claimError(f, err)
 	}
 	if !idle {
