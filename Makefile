@@ -7,7 +7,7 @@ APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
 API_MODULES = gregor gregor/compat gregor/compat/bench
 API_RELEASES = 4f2363c 739ad72
 # The packages of compat that need nothing but Go.
-E2E = faults/crash product/manual
+E2E = faults/crash product/manual product/openapi
 FUZZTIME ?= 10s
 BROKER_PORTS ?= 9092,9093,9094
 # With a port, such as 2181, the cluster runs on ZooKeeper instead of the built-in quorum. That needs Java.
