@@ -43,6 +43,12 @@ func exceptions() map[string]string {
 
 		"variable cmd/gregor/version.go:stampedVersion": "only the linker sets it",
 		"variable compat/deps/deps.go:pythonPackages":   "a list that nothing assigns",
+
+		// No condition tells these tests when to go on.
+		"sleep broker/internal/coordinator/integration/txncoord_crash_test.go": "lets a premature response arrive",
+		"sleep broker/internal/testkit/conformance/accessscript_test.go":       "only while recording Apache Kafka",
+		"sleep broker/internal/testkit/conformance/adminscript_test.go":        "only while recording Apache Kafka",
+		"sleep broker/internal/testkit/conformance/groupscript_test.go":        "only while recording Apache Kafka",
 	}
 }
 
