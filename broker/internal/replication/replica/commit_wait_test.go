@@ -70,6 +70,15 @@ func TestWhateverEndsACommitWaitWakesIt(t *testing.T) {
 	}
 }
 
+func TestChangeOfLeaderRightAfterTheCheckIsNotMissed(t *testing.T) {
+	inCluster(t, func(t *testing.T, n *node) {
+		p, woken := n.leaderAndISR(state(self, 1, 1, 2)), make(log.Signal, 1)
+		_, err := p.WatchCommitWithRace(woken, n.write(p), func() { n.leaderAndISR(state(2, 2, 1, 2)) })
+		must(t, err)
+		want(t, "wake-ups", len(woken), 1)
+	})
+}
+
 func TestReplacedRecordIsNeverCommitted(t *testing.T) {
 	inCluster(t, func(t *testing.T, n *node) {
 		p := n.leaderAndISR(state(self, 1, 1, 2))
@@ -121,7 +130,7 @@ func TestWaitingForACommitAllocatesNothing(t *testing.T) {
 	})
 }
 
-// A lost wake-up leaves a producer blocked, which synctest reports as a deadlock.
+// Every producer must get a result. One that stays blocked makes synctest report a deadlock.
 func TestProducersWhileLeadershipMoves(t *testing.T) {
 	inCluster(t, func(t *testing.T, n *node) {
 		p := n.leaderAndISR(state(self, 0, 1, 2))
