@@ -17,12 +17,16 @@ var tools = [...]struct{ version, class string }{
 	{"4.4.0", "org.apache.kafka.tools.DumpLogSegments"},
 }
 
-// complaints are what the tool prints when something is wrong; it ends with exit code 0 nevertheless.
-var complaints = regexp.MustCompile(`(?m)^.*(Mismatches in|is followed by|mismatch in|out of order timestamp|not found in|Non-consecutive|invalid bytes|isvalid: false|Error at|Exception|found log offset|Index timestamp).*$`)
+// complaints are what the tool prints when something is wrong; it ends with exit code 0 nevertheless. They are not a
+// regular expression, which would take most of the tests' time on these 100 MB of output.
+var complaints = [...]string{
+	"Mismatches in", "is followed by", "mismatch in", "out of order timestamp", "not found in", "Non-consecutive",
+	"invalid bytes", "isvalid: false", "Error at", "Exception", "found log offset", "Index timestamp",
+}
 
 // offsetsFromMinusOne is what 4.4.0 prints about every sound segment that does not begin at offset 0, of Apache Kafka's own
 // logs too: it counts from -1 to the segment's base offset. It is passed over when the offset is just that.
-var offsetsFromMinusOne = regexp.MustCompile(`(?m)^Non-consecutive offsets in \S*/0*(\d+)\.log\n\s+-1 is followed by (\d+)$`)
+var offsetsFromMinusOne = regexp.MustCompile(`(?m)\nNon-consecutive offsets in \S*/0*(\d+)\.log\n\s+-1 is followed by (\d+)$`)
 
 // stored is one record as the tool prints it.
 type stored struct {
@@ -74,14 +78,16 @@ func runTool(t *testing.T, tool struct{ version, class string }, files []string,
 		}
 		return section
 	})
-	for i, line := range complaints.FindAllStringIndex(text, 5) {
-		t.Errorf("DumpLogSegments %s, complaint %d: …%.900s", tool.version, i+1, text[max(0, line[0]-200):min(len(text), line[1]+300)])
+	for _, complaint := range complaints {
+		if at := strings.Index(text, complaint); at >= 0 {
+			t.Errorf("DumpLogSegments %s says %q: …%s", tool.version, complaint, text[max(0, at-300):min(len(text), at+600)])
+		}
 	}
 	return text
 }
 
 var (
-	recordLine = regexp.MustCompile(`^\| offset: (\d+) CreateTime: (\d+) keySize: (-?\d+) valueSize: (-?\d+) sequence: -?\d+ (headerKeys: .*)$`)
+	recordLine = regexp.MustCompile(`^\| offset: (\d+) CreateTime: (\d+) keySize: (-?\d+) valueSize: (-?\d+) sequence: -?\d+ headerKeys: `)
 	batchLine  = regexp.MustCompile(`^baseOffset: (\d+) lastOffset: (\d+) count: (\d+) .* magic: 2 compresscodec: (\S+) crc: \d+ isvalid: true$`)
 )
 
@@ -123,7 +129,7 @@ func (d *dump) add(line string) error {
 		if _, err := fmt.Sscan(strings.Join(m[1:5], " "), &r.offset, &r.timestamp, &r.keySize, &r.valueSize); err != nil {
 			return err
 		}
-		r.text = m[5]
+		r.text = line[len(m[0])-len("headerKeys: "):]
 		d.records = append(d.records, r)
 	case strings.HasPrefix(line, "baseOffset:"):
 		m := batchLine.FindStringSubmatch(line)
