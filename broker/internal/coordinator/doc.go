@@ -14,6 +14,7 @@
 //	groupcoord/lag            consumer lag in records and seconds
 //	sharecoord                stores the state of share partitions, and is the client for it
 //	sharecoord/sharestate     the stored form of that state, and its state machine
+//	integration               tests all of these in a running broker
 //
 // # Runtime
 //
