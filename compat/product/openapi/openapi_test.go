@@ -19,7 +19,8 @@ const maxBody = 1 << 20
 // examples sends every example that the description has for the body of an operation.
 func (s session) examples(method, pattern, path string, status int) {
 	s.t.Helper()
-	examples := s.checker.routes[method+" "+api+pattern].Operation.RequestBody.Value.Content.Get("application/json").Examples
+	operation := s.checker.routes[method+" "+api+pattern].Operation
+	examples := operation.RequestBody.Value.Content.Get("application/json").Examples
 	for _, name := range slices.Sorted(maps.Keys(examples)) {
 		body, err := json.Marshal(examples[name].Value.Value)
 		must(s.t, err)

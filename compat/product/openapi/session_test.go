@@ -46,7 +46,8 @@ func start(t *testing.T) (s session) {
 	s.broker = harness.Start(t, harness.Config{
 		File: filepath.Join(dir, "server.properties"), Flags: []string{"--http", "https://" + console},
 		Set: []string{
-			"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4", "transaction.state.log.num.partitions=1",
+			"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4",
+			"transaction.state.log.num.partitions=1",
 		},
 	})
 	read := func(name string) string {

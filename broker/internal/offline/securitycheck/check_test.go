@@ -53,7 +53,8 @@ func secure(t *testing.T, more ...string) []string {
 }
 
 func keyStore(t *testing.T, edits ...func(*x509.Certificate)) string {
-	return "ssl.keystore.location=" + certtest.File(t, certtest.NewAuthority(t, "ca").Issue(t, "broker", edits...).KeyStore())
+	id := certtest.NewAuthority(t, "ca").Issue(t, "broker", edits...)
+	return "ssl.keystore.location=" + certtest.File(t, id.KeyStore())
 }
 
 func has(list []string, text string) bool {

@@ -283,7 +283,8 @@ func TestDifferentTopicsChangeConcurrently(t *testing.T) {
 						n.Delete(old)
 						want(t, "deletion", n.DeleteLogs(n.LogsOf(name, old.ID, 1)), nil)
 					}
-					want(t, "creation", n.Create([]controller.Topic{topic(name, 1+i*generations+generation, alone(self))}), nil)
+					next := topic(name, 1+i*generations+generation, alone(self))
+					want(t, "creation", n.Create([]controller.Topic{next}), nil)
 					unlock()
 				}
 			})

@@ -125,7 +125,7 @@ func (f *fixture) save(version int64, state int) error {
 func (f *fixture) wantValue(version int64, state string) {
 	f.t.Helper()
 	if v, err := f.store.Load(f.t.Context(), f.key); err != nil || v.Version != version || string(v.State) != state {
-		f.t.Errorf("got version %d with %s and the error %v, want version %d with %s", v.Version, v.State, err, version, state)
+		f.t.Errorf("got version %d, state %s, error %v; want %d, %s", v.Version, v.State, err, version, state)
 	}
 }
 
