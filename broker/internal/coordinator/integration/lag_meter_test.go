@@ -51,14 +51,15 @@ func TestMeasure(t *testing.T) {
 	clock := func() time.Time { return now }
 	meter, remoteMeter := lag.NewMeter(nil, clock), lag.NewMeter(peers, clock)
 	measure := func(offset int64) map[lag.Position]lag.Lag {
-		lags := meter.Measure(t.Context(), []lag.Position{{local, offset}})
-		maps.Copy(lags, remoteMeter.Measure(t.Context(), []lag.Position{{remote, offset}}))
+		lags := meter.Measure(t.Context(), []lag.Position{{Partition: local, Offset: offset}})
+		maps.Copy(lags, remoteMeter.Measure(t.Context(), []lag.Position{{Partition: remote, Offset: offset}}))
 		return lags
 	}
 	expect := func(name string, offset, records int64, age time.Duration) {
 		t.Helper()
 		got, want := measure(offset), lag.Lag{Records: records, Age: age, HasAge: true}
-		here, there := got[lag.Position{local, offset}], got[lag.Position{remote, offset}]
+		here := got[lag.Position{Partition: local, Offset: offset}]
+		there := got[lag.Position{Partition: remote, Offset: offset}]
 		if here != want || there != want {
 			t.Errorf("%s: local %+v, remote %+v, want %+v", name, here, there, want)
 		}
