@@ -125,7 +125,7 @@ func TestRecordsWhoseSyncFailedAreRemoved(t *testing.T) {
 		makeRoom()
 		awaitReopen()
 		if l := f.partition().Log(); l.Err() != nil || l.EndOffset() != 1 || l.HighWatermark() != 1 {
-			t.Fatalf("the log ends at %d and is committed up to %d, want 1: %v", l.EndOffset(), l.HighWatermark(), l.Err())
+			t.Fatalf("end %d and high watermark %d, want 1: %v", l.EndOffset(), l.HighWatermark(), l.Err())
 		}
 	})
 }

@@ -34,7 +34,8 @@ func onFullDisk(t *testing.T, test func(c fullDiskCluster)) {
 		t.Run(fmt.Sprint("broker ", victim), func(t *testing.T) {
 			t.Parallel()
 			c := fullDiskCluster{victim: victim, disk: faultfs.New(vfs.OS()), lines: new(kafkatest.LogBuffer)}
-			c.repairCluster = repairCluster{brokertest.NewCluster(t, 2, "controlled.shutdown.enable", "false"), []int32{victim, 1 - victim}}
+			brokers := brokertest.NewCluster(t, 2, "controlled.shutdown.enable", "false")
+			c.repairCluster = repairCluster{brokers, []int32{victim, 1 - victim}}
 			for id := range int32(2) {
 				if id == victim {
 					c.startVictim()
