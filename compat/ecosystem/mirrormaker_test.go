@@ -24,6 +24,7 @@ func testMirrorMaker(t *testing.T, target *cluster, w *worker) {
 	admin, producer := source.admin(t), source.client(t)
 	source.create(t, ordersTopic, 2, map[string]*string{
 		"retention.ms": new("123456789"), "max.message.bytes": new("200000"),
+		"gregor.key.index": new("true"), // must not be copied
 	})
 
 	// The first records are deleted, so that the offsets of the copy differ and have to be translated.

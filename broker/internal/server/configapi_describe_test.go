@@ -150,3 +150,25 @@ func TestKeysWithoutEffect(t *testing.T) {
 		t.Errorf("got\n%s", got)
 	}
 }
+
+// MirrorMaker 2 copies every setting that is not read-only. A copy with gregor.deliver.to would deliver again what the
+// source has delivered, and one with gregor.write.enabled=false would stay empty.
+func TestOwnTopicSettingsAreNotOfferedForCopying(t *testing.T) {
+	c := brokertest.Start(t, t.TempDir()).Dial()
+	c.CreateTopic("orders", 1)
+	c.CreateTopic("later", 1, "gregor.deliver.to", "orders", "gregor.deliver.after.ms", "1", "retention.ms", "5")
+	if code := c.SetTopicConfig("later", "gregor.deliver.after.ms", "200"); code != 0 {
+		t.Fatalf("changing a setting: error %d", code)
+	}
+	r := kafkatest.DescribeConfigsRequest(kafkatest.TopicResource, "later")
+	values := map[string]string{}
+	for _, e := range kafkatest.Do[*kmsg.DescribeConfigsResponse](c, 4, r).Resources[0].Configs {
+		values[e.Name] = kafkatest.Text(e.Value)
+		if e.ReadOnly != strings.HasPrefix(e.Name, "gregor.") {
+			t.Errorf("%s has ReadOnly %t", e.Name, e.ReadOnly)
+		}
+	}
+	if values["gregor.deliver.to"] != "orders" || values["gregor.deliver.after.ms"] != "200" {
+		t.Errorf("the settings cannot be read: %v", values)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -67,7 +68,7 @@ func (h *Handlers) describeResource(
 		if err != nil {
 			return nil, err
 		}
-		return h.Settings.Current().DescribeTopic(t.Overrides(), names), nil
+		return h.describeTopic(t.Overrides(), names), nil
 	case kmsg.ConfigResourceTypeBroker:
 		if in.ResourceName == "" {
 			keys, err := h.Settings.Stored(ctx, dynconfig.AllBrokers)
@@ -99,6 +100,16 @@ func (h *Handlers) describeResource(
 		return h.describeLoggers(names), nil
 	}
 	return nil, kerr.InvalidRequest
+}
+
+// describeTopic marks gregor's own keys as read-only, although they can be changed, because MirrorMaker 2 copies all
+// other settings. A copy with these would deliver records a second time or reject writes, and Kafka refuses them.
+func (h *Handlers) describeTopic(overrides map[string]string, names []string) []config.Entry {
+	entries := h.Settings.Current().DescribeTopic(overrides, names)
+	for i := range entries {
+		entries[i].ReadOnly = strings.HasPrefix(entries[i].Name, "gregor.")
+	}
+	return entries
 }
 
 // describeBroker describes this broker. A generated id is shown as if it had been configured.
