@@ -8,7 +8,7 @@ DIST = dist
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 VERSION = $(shell cmd/gregor/packaging/version.sh)
 STAMP = -X main.stampedVersion=$(VERSION)
-# -s leaves out what only a debugger needs. Stack traces and profiles keep their names and lines.
+# -s leaves out what only a debugger or perf needs. Stack traces keep their names and lines.
 LINKFLAGS = -s $(STAMP)
 NFPM = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
