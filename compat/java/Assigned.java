@@ -58,6 +58,7 @@ final class Assigned {
     p.put("session.timeout.ms", "6000"); // the oldest want it below the request's
     p.put("heartbeat.interval.ms", "2000");
     p.put("fetch.max.wait.ms", "20"); // the last fetch of every topic waits that long
+    p.put("retry.backoff.ms", "10"); // the metadata request for every new topic waits that long
     return new KafkaConsumer<>(p, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 
@@ -91,12 +92,12 @@ final class Assigned {
   @SuppressWarnings("unchecked")
   private static ConsumerRecords<byte[], byte[]> poll(KafkaConsumer<byte[], byte[]> consumer) throws Exception {
     Method timed;
-    Object wait = Duration.ofMillis(500);
+    Object wait = Duration.ofMillis(50);
     try {
       timed = KafkaConsumer.class.getMethod("poll", Duration.class);
     } catch (NoSuchMethodException e) {
       timed = KafkaConsumer.class.getMethod("poll", long.class);
-      wait = 500L;
+      wait = 50L;
     }
     try {
       return (ConsumerRecords<byte[], byte[]>) timed.invoke(consumer, wait);

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -109,7 +112,25 @@ func saramaMessage(topic string, r record, i int) *sarama.ProducerMessage {
 	return m
 }
 
+// consume divides the topics among four clients, because sarama waits 100 ms before it fetches a new subscription.
 func (s saramaClient) consume(ctx context.Context, addr string, topics []*topic) (view, error) {
+	shares := slices.Collect(slices.Chunk(topics, len(topics)/4+1))
+	views, errs := make([]view, len(shares)), make([]error, len(shares))
+	var wg sync.WaitGroup
+	for i, share := range shares {
+		wg.Go(func() { views[i], errs[i] = s.consumeInTurn(ctx, addr, share) })
+	}
+	wg.Wait()
+	all := newView(nil)
+	for _, v := range views {
+		maps.Copy(all.lines, v.lines)
+		maps.Copy(all.spans, v.spans)
+		maps.Copy(all.failures, v.failures)
+	}
+	return all, errors.Join(errs...)
+}
+
+func (s saramaClient) consumeInTurn(ctx context.Context, addr string, topics []*topic) (view, error) {
 	v := newView(topics)
 	cl, err := sarama.NewClient([]string{addr}, s.config(false))
 	if err != nil {
