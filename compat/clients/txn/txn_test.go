@@ -28,6 +28,7 @@ type run struct {
 	fed    int
 	copier *copier
 	exits  []string // copiers that ended by themselves
+	spare  int      // how many of them may exceed maxExits
 	done   [2]int   // transactions committed and aborted by earlier copiers
 
 	mu   sync.Mutex
@@ -133,7 +134,7 @@ func (r *run) came(n int) error {
 		}
 		if failure, ok := r.copier.ended(5 * time.Millisecond); ok {
 			r.exits = append(r.exits, failure)
-			if len(r.exits) > maxExits {
+			if len(r.exits) > maxExits+r.spare {
 				return fmt.Errorf("copiers keep ending by themselves: %d of %d records came", have, n)
 			}
 			r.begin()
@@ -200,6 +201,9 @@ func TestCopiers(t *testing.T) {
 	step(t, runs, feeder, "undisturbed again", nil)
 	if long.Enabled() {
 		for i := range 30 {
+			for _, r := range runs {
+				r.spare++ // kafkajs ends if the broker is away for longer than it retries
+			}
 			step(t, runs, feeder, fmt.Sprintf("kill %d", i), brokerKiller(t, b))
 		}
 	}
