@@ -26,7 +26,7 @@ compat: compat-deps ## Test with other clients, Apache Kafka and the packages; i
 	go -C compat vet ./...
 	$(COMPAT_TEST) -timeout 25m $(filter-out $(addprefix ./,product/policy $(E2E)),$(COMPAT_ALL))
 
-# Asks Apache Kafka 2.8.2, 3.9.1 and 4.4.0 again what the broker's tests compare with (broker/testdata); see what changed with git diff.
+# Records the responses of Apache Kafka 2.8.2, 3.9.1 and 4.4.0 in broker/internal/testkit/conformance/testdata.
 record: ## Record Apache Kafka's responses again
 	cd compat && go test -count=1 -timeout 25m -v ./kafka/record -recording
 
