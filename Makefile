@@ -77,13 +77,15 @@ cross: ## Check that gregor builds for macOS
 API_EMPTY = gregor $(addprefix gregor/compat/,admin clients compact console crash delivery disk dump groups hostile \
 	install interop kcat localcluster manual monitoring old policy promises quorum record replication security suites \
 	tools txn zookeeper)
+# A few exported names have types of internal packages. No program can spell the path of those, so it may change.
+API_SAME_TYPE = -e 's|gregor/broker/internal/[a-z/]*\.||g' -e '/: changed from \(.*\) to \1$$/d'
 apidiff: ## Check that the Go API is still compatible
 	@set -e; errors=$$(mktemp); trap 'rm -f "$$errors"' EXIT; \
 	for release in $(API_RELEASES); do for module in $(API_MODULES); do \
 		echo "apidiff $$module since $$release"; \
 		changes=$$(go -C .$${module#gregor} run $(APIDIFF) -m -incompatible "$(CURDIR)/testdata/api/$$release/$${module##*/}.apidiff" $$module 2>"$$errors") || { cat "$$errors"; exit 1; }; \
 		sed '/^Ignoring internal package /d' "$$errors"; \
-		changes=$$(echo "$$changes" | sed $(foreach package,$(API_EMPTY),-e '\|^- package $(package): removed$$|d')); \
+		changes=$$(echo "$$changes" | sed $(API_SAME_TYPE) $(foreach package,$(API_EMPTY),-e '\|^- package $(package): removed$$|d')); \
 		if [ -n "$$changes" ]; then echo "these changes break programs that import $$module; keep the old API beside the new:"; echo "$$changes"; exit 1; fi; \
 	done; done
 
