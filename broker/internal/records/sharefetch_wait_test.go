@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/records/sharefetch"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 )
@@ -34,6 +35,8 @@ func (j *jobs) waiters(n int, options ...option) (list []*brokertest.Exchange) {
 func TestWaitersAreWokenOneAtATimeAndInOrder(t *testing.T) {
 	j, _ := startLoaded(t)
 	waiters := j.waiters(100, exactly(1))
+	// A new session has the stored state read. If that ended after the write, it would give a second waiter its turn.
+	kafkatest.WaitFor(t, func() bool { return !brokertest.Part[*sharefetch.Handler](j.Broker).Verifying("g") })
 	j.write("a b c")
 	for i := range 3 {
 		for _, later := range waiters[i+1:] {

@@ -12,5 +12,15 @@ func (h *Handler) PassIdleTimeout(group string) {
 	}
 }
 
+// Verifying reports whether a share partition of a group is still comparing itself with its stored state.
+func (h *Handler) Verifying(group string) (verifying bool) {
+	for _, s := range h.loaded.ofGroup(group) {
+		s.mu.Lock()
+		verifying = verifying || s.verifying
+		s.mu.Unlock()
+	}
+	return verifying
+}
+
 // LimitLoads lowers maxLoads to n. It must be called once, while nothing is loading.
 func (h *Handler) LimitLoads(n int32) { h.loads.Add(maxLoads - n) }
