@@ -7,13 +7,14 @@ compat-deps: ## Install what compat needs
 	go run $(NFPM) --version >/dev/null
 
 # staticcheck on every module below compat. Any finding fails, unless it matches a line of staticcheck.ignore.
+# With -trimpath, clones share staticcheck's cache, and a finding has the absolute path of the clone that was first.
 # confluent-kafka-go does not compile without cgo.
 compat-check: ## Run staticcheck on the modules below compat
 	@set -e; for module in $$(find compat -name '.*' -prune -o -name go.mod -exec dirname {} \;); do \
 		echo "staticcheck $$module"; \
 		case $$module in */confluent) cgo=1;; *) cgo=$$(go env CGO_ENABLED);; esac; \
 		findings=$$(CGO_ENABLED=$$cgo go -C $$module run $(STATICCHECK) -fail none ./...) || { echo "$$findings"; exit 1; }; \
-		printf %s "$$findings" | sed "s|^|$$module/|" | { grep -vx -f compat/staticcheck.ignore && exit 1; [ $$? = 1 ]; }; \
+		printf %s "$$findings" | sed "s|^|$$module/|" | { grep -v -f compat/staticcheck.ignore && exit 1; [ $$? = 1 ]; }; \
 	done
 
 # go test starts packages in the order given. The slowest come first, so that none runs alone at the end.
