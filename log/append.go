@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"syscall"
 
+	"gregor/internal/syserr"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )
@@ -142,16 +142,12 @@ func (l *Log) takeBack(s *segment, err error) error {
 	return err
 }
 
-func isNoSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
 // storageFailed tells a full disk and a process without file handles, which pass, from a failing disk, which takes the log offline.
 func (l *Log) storageFailed(err error) error {
-	if isNoSpace(err) {
+	if syserr.NoSpace(err) {
 		return fmt.Errorf("%w: %w", ErrNoSpace, err)
 	}
-	if errors.Is(err, io.ErrShortWrite) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+	if errors.Is(err, io.ErrShortWrite) || syserr.NoFiles(err) {
 		return err
 	}
 	return l.setOffline(err)

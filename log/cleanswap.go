@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/syserr"
 	"gregor/log/vfs"
 )
 
@@ -42,7 +43,7 @@ func (c *clean) swap(out *output, old segments) error {
 			c.handles.release(f)
 		}
 	}
-	if isNoSpace(err) {
+	if syserr.NoSpace(err) {
 		_ = c.Flush() // the log is opened again without its unsynced records; a failure takes it offline too
 	}
 	if err != nil {

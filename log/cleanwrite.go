@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"gregor/internal/syserr"
 	"gregor/log/batch"
 	"gregor/log/vfs"
 )
@@ -79,7 +80,7 @@ func (c *clean) group(old segments) error {
 
 // cannotWrite says where an error comes from; a full disk is told from others.
 func (c *clean) cannotWrite(err error) error {
-	if isNoSpace(err) {
+	if syserr.NoSpace(err) {
 		return fmt.Errorf("%w: cleaning %s: %w", ErrNoSpace, c.Dir(), err)
 	}
 	return fmt.Errorf("cleaning %s: %w", c.Dir(), err)

@@ -7,7 +7,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"syscall"
+
+	"gregor/internal/syserr"
 )
 
 // A sync of a file that has grown must also commit the new size and blocks, which takes longer than a small write
@@ -96,7 +97,7 @@ func (p *paddedSegments) reclaim() (trimmed bool) {
 func (l *Log) writeAtEnd(s *segment, b []byte) error {
 	pos := s.size.Load()
 	n, err := s.data.file.WriteAt(b, pos)
-	if isNoSpace(err) && l.handles.padded.reclaim() {
+	if syserr.NoSpace(err) && l.handles.padded.reclaim() {
 		n, err = s.data.file.WriteAt(b, pos)
 	}
 	if err != nil || n < len(b) {
@@ -193,7 +194,7 @@ func (s *segment) trimDurably() error {
 		return nil
 	}
 	err := (&trimSync{s}).Sync()
-	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+	if syserr.NoFiles(err) {
 		return err
 	}
 	return l.offlineIf(err)

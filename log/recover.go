@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"gregor/internal/syserr"
 	"gregor/log/batch"
 )
 
@@ -270,7 +271,7 @@ func (r *recovery) acceptsGap(base int64) bool {
 
 // sealRecovered seals a segment that turned out not to be the last. It is as unsynced as after a roll.
 func (r *recovery) sealRecovered(s *segment) error {
-	if err := s.seal(); isNoSpace(err) {
+	if err := s.seal(); syserr.NoSpace(err) {
 		r.logger.Warn("indexes cannot be written and stay in memory", "file", s.path(logExt), "error", err)
 	} else if err != nil {
 		return err

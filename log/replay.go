@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/syserr"
 	"gregor/log/producer"
 	"gregor/log/vfs"
 )
@@ -37,7 +38,7 @@ func (r *recovery) loadEpochs() error {
 		return nil
 	}
 	err := r.writeEpochs(list)
-	if isNoSpace(err) && slices.Equal(r.stored.truncateEnd(r.end).truncateStart(r.start.Load()), list) {
+	if syserr.NoSpace(err) && slices.Equal(r.stored.truncateEnd(r.end).truncateStart(r.start.Load()), list) {
 		r.setEpochsInMemory(list) // the next Open gets the same list from the old checkpoint
 		return nil
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"gregor/internal/syserr"
 )
 
 // TruncateTo cuts the log so that its end offset is at most offset; a batch that holds offset goes as a whole. The
@@ -151,7 +153,7 @@ func (l *Log) truncate(cut mark) error {
 	l.install(append(slices.Clone(list[:i]), s), cut)
 	old.retire()
 	epochs := l.epochs().truncateEnd(cut.offset)
-	if err := l.setEpochs(epochs); isNoSpace(err) {
+	if err := l.setEpochs(epochs); syserr.NoSpace(err) {
 		l.setEpochsInMemory(epochs)
 	} else if err != nil {
 		return err

@@ -8,8 +8,9 @@ import (
 	"io/fs"
 	"sort"
 	"sync"
-	"syscall"
 	"time"
+
+	"gregor/internal/syserr"
 
 	"go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
@@ -230,8 +231,7 @@ func (l *Local) run(s *stage, ops []Op) error {
 // canRetry tells a file that could not grow, where nothing is lost, from a failed sync, after which nothing is known.
 func canRetry(err error) bool {
 	var pe *fs.PathError
-	return errors.As(err, &pe) && (pe.Op == "write" || pe.Op == "truncate") &&
-		(errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT))
+	return errors.As(err, &pe) && (pe.Op == "write" || pe.Op == "truncate") && syserr.NoSpace(err)
 }
 
 // unwrapResize restores the cause when the file could not grow for lack of space, which bbolt reports only as text.
@@ -239,7 +239,7 @@ func (l *Local) unwrapResize(err error) error {
 	if err == nil {
 		return nil
 	}
-	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
+	for _, errno := range syserr.NoSpaceErrnos() {
 		cause := &fs.PathError{Op: "truncate", Path: l.path, Err: errno}
 		if err.Error() == "file resize error: "+cause.Error() {
 			return cause

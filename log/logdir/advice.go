@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"strings"
 	"syscall"
+
+	"gregor/internal/syserr"
 )
 
 // advise adds to an error of taking the directory what its operator can do about it.
@@ -20,7 +22,7 @@ func advise(err error) error {
 		advice = "this user may not: change the owner or mode of the directory or of the one above it, or name another (log.dirs, --data-dir)"
 	case errors.Is(err, syscall.EMFILE):
 		advice = "too many open files: raise the limit (ulimit -n, LimitNOFILE=)"
-	case isNoSpace(err):
+	case syserr.NoSpace(err):
 		advice = "the disk is full: make room, or name another directory (log.dirs, --data-dir)"
 	}
 	if advice == "" || strings.Contains(err.Error(), advice) { // a caller may have been told already

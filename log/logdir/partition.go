@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"gregor/internal/syserr"
 	"gregor/log"
 )
 
@@ -65,7 +66,7 @@ func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
 	o.Clean, o.FastBoot = d.clean, d.opts.FastBoot
 	o.KeepGaps, o.Link = d.lostRecoveryPoint(tp), d.followLink
 	d.open(p, o)
-	if isNoSpace(p.err) {
+	if syserr.NoSpace(p.err) {
 		p.retry = &reopening{options: o}
 	}
 	if errors.Is(p.err, fs.ErrPermission) {

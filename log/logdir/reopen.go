@@ -1,11 +1,10 @@
 package logdir
 
 import (
-	"errors"
 	"fmt"
-	"syscall"
 	"time"
 
+	"gregor/internal/syserr"
 	"gregor/log"
 )
 
@@ -23,15 +22,11 @@ type reopening struct {
 	cut bool
 }
 
-func isNoSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
 // awaitsRoom reports whether p is to be opened again. With FlushMessages above 1, unsynced records may count as
 // committed. They can be neither trusted nor removed, so such a log stays offline.
 func (p *Partition) awaitsRoom() bool {
 	l := p.Log()
-	return p.retry != nil || l != nil && isNoSpace(l.Err()) && l.DurableEnd() <= max(l.RecoveryPoint(), l.StartOffset())
+	return p.retry != nil || l != nil && syserr.NoSpace(l.Err()) && l.DurableEnd() <= max(l.RecoveryPoint(), l.StartOffset())
 }
 
 // awaitingRoom returns the partitions that are to be opened again, by directory.
@@ -125,7 +120,7 @@ func (d *Dir) reopen(old *Partition) bool {
 	switch {
 	case p.err == nil:
 		d.opts.Logger.Info("there is room on the disk, and an offline log is open again", "dir", p.dir)
-	case isNoSpace(p.err):
+	case syserr.NoSpace(p.err):
 		p.retry = retry
 	default:
 		d.opts.Logger.Error("partition is offline: its log cannot be opened", "dir", p.dir, "error", p.err)

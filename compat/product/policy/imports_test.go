@@ -12,13 +12,13 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal": {},
 		"wire":     {"wire", "internal/budget"},
-		"log":      {"log"},
+		"log":      {"log", "internal/syserr"},
 
 		"broker":                 {"broker", "wire", "log"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
-		"broker/":      {"broker/"},
+		"broker/":      {"broker/", "internal/syserr"},
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"},
 		"broker/adopt": {"broker/", "log"},
 

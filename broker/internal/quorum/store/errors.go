@@ -12,6 +12,7 @@ import (
 
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/meta"
+	"gregor/internal/syserr"
 )
 
 // Errors to match with errors.Is. Damage matches [meta.ErrDamaged], and a failed write [meta.ErrFailed].
@@ -45,7 +46,7 @@ func explain(path string, err error) error {
 // isDiskFull tells a file that could not grow, where nothing is lost, from a failed sync, after which nothing is known.
 func isDiskFull(err error) bool {
 	var pathErr *fs.PathError
-	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} {
+	for _, errno := range syserr.NoSpaceErrnos() {
 		if errors.As(err, &pathErr) && pathErr.Op != "sync" && errors.Is(err, errno) {
 			return true
 		}

@@ -2,12 +2,11 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
+	"gregor/internal/syserr"
 	"gregor/log/logdir"
 )
 
@@ -18,13 +17,9 @@ import (
 // fullDiskRetry is the pause between two attempts.
 const fullDiskRetry = time.Second
 
-func isDiskFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-}
-
 // stoppedByFullDisk reports whether the local replica is offline because its disk was full.
 func (p *Partition) stoppedByFullDisk() bool {
-	return isDiskFull(p.Err) || p.Log != nil && isDiskFull(p.Log.Err())
+	return syserr.NoSpace(p.Err) || p.Log != nil && syserr.NoSpace(p.Log.Err())
 }
 
 // LogsChanged says that a log has gone offline or was opened again. It needs no lock and does not block.
@@ -96,7 +91,7 @@ func (m *Manager) resumeTopic(t *Topic) (resumed, waiting bool) {
 		l.IsLeader = l.IsLeader && !l.Replicated() // a replica that has others waits for that decision
 		l.follow = false
 		next := m.newPartition(t, p.Index, &l)
-		if m.openEach([]*Partition{next}); isDiskFull(next.Err) {
+		if m.openEach([]*Partition{next}); syserr.NoSpace(next.Err) {
 			waiting = true
 			break
 		}
@@ -142,7 +137,7 @@ func (m *Manager) repeatDeletions() (deleted, waiting bool) {
 		t := m.catalog.ByName(tp.Topic)
 		assignedAgain := t != nil && t.Partition(tp.Partition) != nil && t.Partition(tp.Partition).IsLocal()
 		if dir, ok := m.dirs.Get(tp); ok && dir.TopicID() == topicID && !assignedAgain {
-			if waiting = isDiskFull(m.DeleteLogs([]logdir.TopicPartition{tp})); waiting {
+			if waiting = syserr.NoSpace(m.DeleteLogs([]logdir.TopicPartition{tp})); waiting {
 				return false
 			}
 			deleted = true

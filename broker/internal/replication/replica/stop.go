@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/syserr"
 	"gregor/log/logdir"
 )
 
@@ -49,7 +50,7 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 	if err := m.DeleteLogs(logs); err != nil {
 		// Any of the deletions may not be durable, so all of them fail.
 		m.logger.Error("partitions cannot be removed", "partitions", len(logs), "error", err)
-		if isDiskFull(err) {
+		if syserr.NoSpace(err) {
 			m.deleteLater(logs)
 		}
 		for i, s := range stops {

@@ -3,14 +3,13 @@ package maintenance
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strings"
-	"syscall"
 	"time"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/syserr"
 	"gregor/log"
 )
 
@@ -99,7 +98,7 @@ func (m *Manager) deleteAll(ctx context.Context, due []expiry, failures map[*rep
 		return nil
 	}
 	if err := m.dirs.CheckpointStarts(); err != nil {
-		if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+		if !syserr.NoSpace(err) {
 			m.logger.Warn("old segments stay: the log start offsets cannot be written", "error", err)
 			for _, e := range due {
 				failures[e.partition] = err

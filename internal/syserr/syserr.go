@@ -1,0 +1,22 @@
+package syserr
+
+import (
+	"errors"
+	"syscall"
+)
+
+// NoSpaceErrnos returns the errors of a full disk and of an exceeded quota, for libraries that report them only as text.
+func NoSpaceErrnos() [2]syscall.Errno { return [...]syscall.Errno{syscall.ENOSPC, syscall.EDQUOT} }
+
+// NoSpace reports whether err means that a disk is full or a quota is exceeded.
+func NoSpace(err error) bool {
+	for _, errno := range NoSpaceErrnos() {
+		if errors.Is(err, errno) {
+			return true
+		}
+	}
+	return false
+}
+
+// NoFiles reports whether err means that the process or the system has too many open files.
+func NoFiles(err error) bool { return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) }
