@@ -22,7 +22,7 @@ func (b *Broker) Start(ctx context.Context) error {
 		return ErrStarted
 	}
 	defer close(b.life.startEnded)
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(b.listeners.Attach(ctx, &b.checks))
 	defer cancel()
 	defer context.AfterFunc(b.life.stopping, cancel)()
 

@@ -58,6 +58,7 @@ func (b *Broker) startHeartbeats() *liveness.Monitor {
 		Cluster:  b.cluster,
 		Listener: dialer.Listener,
 		Security: dialer.Security,
+		Dial:     dialer.DialContext,
 		Timeout:  b.conf.Replication.HeartbeatTimeout,
 		Needed:   func() bool { return liveness.AnyReplicated(b.replicas.Catalog()) },
 		Logger:   b.logger,

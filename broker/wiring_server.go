@@ -209,7 +209,7 @@ func (b *Broker) bind(address string) (net.Listener, error) {
 	if b.listener != nil && b.listener.Addr().String() == address {
 		return b.listener, nil
 	}
-	return new(net.ListenConfig).Listen(context.Background(), "tcp", address)
+	return b.listeners.Hosts().Listen(context.Background(), "tcp", address)
 }
 
 // newBody returns an empty request for the versions that kmsg lacks or encodes differently from Kafka, and else nil.

@@ -6,6 +6,7 @@
 //	api       a request with its sender and rights, and the router that finds its handler
 //	kafkaerr  Kafka's error codes and messages for Go errors
 //	cluster   the live brokers, and requests to them
+//	network   listening and dialing, with the last known addresses of other hosts
 //	relay     requests and questions that run on any broker with the rights of one user
 //
 // These work with the metadata tree:

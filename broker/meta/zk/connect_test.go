@@ -5,20 +5,23 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"gregor/broker/internal/core/network"
 )
 
 // The behavior of a fake server depends on its address. They sort in this order.
 const (
-	deadAddress     = "1-dead"     // drops packets
-	silentAddress   = "2-silent"   // accepts connections and never responds
-	startingAddress = "3-starting" // is silent on the first connection
-	slowAddress     = "4-slow"     // responds after three seconds
-	goodAddress     = "5-good"
+	deadAddress     = "192.0.2.1" // drops packets
+	silentAddress   = "192.0.2.2" // accepts connections and never responds
+	startingAddress = "192.0.2.3" // is silent on the first connection
+	slowAddress     = "192.0.2.4" // responds after three seconds
+	goodAddress     = "192.0.2.5"
 )
 
 const grantedTimeout = time.Minute
@@ -38,13 +41,30 @@ func grantSession(c net.Conn, delay time.Duration) {
 	_, _ = io.Copy(io.Discard, c)
 }
 
+type fakeNetwork struct {
+	network.Network
+	lookup  func(ctx context.Context, host string) ([]string, error)
+	connect func(ctx context.Context, address string) (net.Conn, error)
+}
+
+func (f fakeNetwork) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
+	return f.connect(ctx, address)
+}
+
+func (f fakeNetwork) LookupNetIP(ctx context.Context, _, host string) (ips []netip.Addr, err error) {
+	addresses, err := f.lookup(ctx, host)
+	for _, address := range addresses {
+		ips = append(ips, netip.MustParseAddr(address))
+	}
+	return ips, err
+}
+
 // openFake opens a tree with the default timeouts on fake servers. It needs a synctest bubble.
 func openFake(t *testing.T, lookup func(context.Context, string) ([]string, error), servers ...string) (*Tree, error) {
 	o := Options{SessionTimeout: 18 * time.Second, ConnectTimeout: 18 * time.Second, NoChroot: true}
-	d := newDialer(o.SessionTimeout, len(servers), nil)
-	d.resolver.lookup = lookup
+	fake := fakeNetwork{lookup: lookup}
 	delays := map[string]time.Duration{silentAddress: time.Hour, startingAddress: time.Hour, slowAddress: 3 * time.Second}
-	d.connect = func(ctx context.Context, _, address string) (net.Conn, error) {
+	fake.connect = func(ctx context.Context, address string) (net.Conn, error) {
 		host, _, _ := net.SplitHostPort(address)
 		if host == deadAddress {
 			<-ctx.Done()
@@ -55,7 +75,7 @@ func openFake(t *testing.T, lookup func(context.Context, string) ([]string, erro
 		delete(delays, startingAddress)
 		return client, nil
 	}
-	tree, err := openWith(t.Context(), o, target{servers: servers}, d)
+	tree, err := openAt(network.With(t.Context(), fake), o, target{servers: servers})
 	if err == nil {
 		t.Cleanup(func() { _ = tree.Close() })
 	}

@@ -11,10 +11,12 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/network"
 )
 
 // firstGreeting is how long a server has for its first response. A ZooKeeper that is starting accepts connections
@@ -27,8 +29,7 @@ const firstGreeting = time.Second
 type dialer struct {
 	maxGreeting time.Duration // what greeting grows to
 	tls         *tls.Config   // nil: without
-	resolver    resolver
-	connect     func(ctx context.Context, network, address string) (net.Conn, error)
+	hosts       *network.Hosts
 	ctx         context.Context // ended by close
 	cancel      context.CancelFunc
 	tried       map[string]int // how many addresses of each server were tried; only the library's goroutine uses it
@@ -49,13 +50,12 @@ var (
 	errSilent       = errors.New("it takes connections and does not answer: is it ZooKeeper, and does it have a leader?")
 )
 
-func newDialer(sessionTimeout time.Duration, servers int, conf *tls.Config) *dialer {
+func newDialer(sessionTimeout time.Duration, servers int, conf *tls.Config, hosts *network.Hosts) *dialer {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &dialer{
 		maxGreeting:    max(sessionTimeout/time.Duration(servers), firstGreeting), // Java's client waits as long for each
 		tls:            conf,
-		resolver:       resolver{lookup: lookupHost, hosts: map[string]*resolved{}},
-		connect:        new(net.Dialer).DialContext,
+		hosts:          hosts,
 		ctx:            ctx,
 		cancel:         cancel,
 		refused:        make(chan error, 1),
@@ -90,21 +90,33 @@ func (d *dialer) connectAny(network, server string, timeout time.Duration) (c ne
 	if err != nil {
 		return nil, err
 	}
-	addresses := []string{host}
-	if host != "" { // ":2181" is this machine
-		addresses, err = d.resolver.resolve(d.ctx, host, timeout)
-	}
+	addresses, err := d.resolve(host, timeout)
 	for range addresses {
 		address := addresses[d.tried[server]%len(addresses)]
 		d.tried[server]++
 		ctx, cancel := context.WithTimeout(d.ctx, timeout)
-		c, err = d.connect(ctx, network, net.JoinHostPort(address, port))
+		c, err = d.hosts.DialContext(ctx, network, net.JoinHostPort(address, port))
 		cancel()
 		if err == nil {
 			break
 		}
 	}
 	return c, err
+}
+
+// resolve returns the addresses of a host. They are sorted, because name servers rotate them.
+func (d *dialer) resolve(host string, timeout time.Duration) (addresses []string, err error) {
+	if host == "" { // ":2181" is this machine
+		return []string{host}, nil
+	}
+	ctx, cancel := context.WithTimeout(d.ctx, timeout)
+	defer cancel()
+	ips, err := d.hosts.Resolve(ctx, host)
+	for _, ip := range ips {
+		addresses = append(addresses, ip.String())
+	}
+	slices.Sort(addresses)
+	return addresses, err
 }
 
 func (d *dialer) greetingDeadline() time.Time {

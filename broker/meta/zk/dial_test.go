@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"gregor/broker/internal/core/network"
 )
 
 // silent is a server that takes connections and says nothing.
@@ -37,7 +39,7 @@ func TestSilentServer(t *testing.T) {
 
 // TestGreetingIsBounded: the library asks for ten times too long, and for no limit between the length and the rest of the first answer.
 func TestGreetingIsBounded(t *testing.T) {
-	d := newDialer(3*time.Second, 3, nil)
+	d := newDialer(3*time.Second, 3, nil, network.NewHosts(network.System{}, nil))
 	c, err := d.dial("tcp", silent(t), time.Second)
 	if err != nil {
 		t.Fatal(err)

@@ -12,5 +12,5 @@
 // Goroutines: one for each watch, ended by its context or by Close, one for each call, which ends with the answer or the connection also when the caller
 // waits no longer, one for each DNS lookup, those of the library, and one that follows its events; Close waits for
 // ours.
-// Locks: Tree.mu, dialer.mu and resolver.mu are leaves.
+// Locks: Tree.mu and dialer.mu are leaves.
 package zk

@@ -17,6 +17,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"gregor/broker/internal/core/network"
 	"gregor/broker/meta"
 )
 
@@ -202,7 +203,7 @@ func TestTooLarge(t *testing.T) {
 
 // TestFailedWrite: the library must not hear of it. It ends the request twice, and for the user's again there is no room for the second end.
 func TestFailedWrite(t *testing.T) {
-	d := newDialer(time.Second, 1, nil)
+	d := newDialer(time.Second, 1, nil, network.NewHosts(network.System{}, nil))
 	raw, err := d.dial("tcp", silent(t), time.Second)
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sort"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"gregor/broker/internal/core/network"
 	"gregor/broker/meta"
 )
 
@@ -25,6 +27,8 @@ type Tree struct {
 	conn   *zk.Conn
 	dialer *dialer
 	logger *slog.Logger
+
+	ownHosts *network.Hosts // nil if the tree uses those of a broker
 
 	done    chan struct{} // closed by Close
 	running sync.WaitGroup
@@ -48,15 +52,26 @@ func Open(ctx context.Context, o Options) (*Tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openWith(ctx, o, at, newDialer(o.SessionTimeout, len(at.servers), o.TLS))
+	return openAt(ctx, o, at)
 }
 
-func openWith(ctx context.Context, o Options, at target, d *dialer) (*Tree, error) {
+func openAt(ctx context.Context, o Options, at target) (*Tree, error) {
 	t := &Tree{opts: o, at: at, logger: o.Logger, done: make(chan struct{}), expired: make(chan struct{}), up: make(chan struct{}), renewed: make(chan struct{})}
 	if t.logger == nil {
 		t.logger = slog.New(slog.DiscardHandler)
 	}
-	t.dialer, d.login, d.logger = d, o.SASL, t.logger
+	addresses, ofBroker := network.From(ctx).(*network.Hosts)
+	if !ofBroker {
+		addresses = network.NewHosts(network.From(ctx), t.logger)
+		t.ownHosts = addresses
+	}
+	for _, server := range at.servers {
+		if host, _, err := net.SplitHostPort(server); err == nil {
+			addresses.Keep(host)
+		}
+	}
+	t.dialer = newDialer(o.SessionTimeout, len(at.servers), o.TLS, addresses)
+	t.dialer.login, t.dialer.logger = o.SASL, t.logger
 	conn, events, err := zk.Connect(at.servers, o.SessionTimeout, zk.WithDialer(t.dialer.dial), zk.WithHostProvider(&hosts{}), zk.WithLogger(printer{t.logger}), zk.WithLogInfo(false),
 		zk.WithEventCallback(t.change)) // the channel drops what it has no room for
 	if err != nil {
@@ -233,7 +248,9 @@ func (t *Tree) Close() error {
 	t.conn.Close()
 	t.dialer.close()
 	t.running.Wait()
-	t.dialer.resolver.running.Wait() // the library has ended and starts no more lookups
+	if t.ownHosts != nil {
+		t.ownHosts.Close()
+	}
 	return nil
 }
 

@@ -37,7 +37,7 @@ func mayImport() map[string][]string {
 // Those below httpUsers may too.
 func socketUsers() []string {
 	return append(
-		below(brokerAreas, "core/relay", "security/audit", "security/tlsconfig", "replication/liveness",
+		below(brokerAreas, "core/network", "core/relay", "security/audit", "security/tlsconfig", "replication/liveness",
 			"server/listeners", "server/clientmetrics", "coordinator/groupcoord", "coordinator/txncoord",
 			"records/conversion", "quorum", "quorum/admin", "quorum/formation", "quorum/link", "offline/securitycheck",
 			"observe/inspect/brokerview"),

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"gregor/broker/internal/core/network"
 )
 
 const lookupTimeout = 5 * time.Second
@@ -77,7 +79,7 @@ func findSelf(nodes []string, advertised string, port int, isLocal func(host str
 }
 
 func isLocal(ctx context.Context, host string) (bool, error) {
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	ips, err := network.From(ctx).LookupNetIP(ctx, "ip", host)
 	if err != nil {
 		return false, fmt.Errorf("cannot resolve it: %w", err)
 	}

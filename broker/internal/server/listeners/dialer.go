@@ -1,6 +1,7 @@
 package listeners
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/peers"
 )
 
@@ -16,7 +19,40 @@ const interBrokerMechanismKey = "sasl.mechanism.inter.broker.protocol"
 // Dialer returns a dialer for the inter-broker listener of other brokers. It uses the certificate and the login that
 // this broker's own listener of that name has at the time.
 func (s *Set) Dialer(clientID string) peers.Dialer {
-	return peers.Dialer{Listener: s.initial.InterBrokerListener, ClientID: clientID, Security: s.peerSecurity}
+	return peers.Dialer{
+		Listener: s.initial.InterBrokerListener, ClientID: clientID, Security: s.peerSecurity,
+		DialContext: s.hosts.DialContext,
+	}
+}
+
+// Hosts returns the broker's network.
+func (s *Set) Hosts() *network.Hosts { return s.hosts }
+
+// Attach puts the broker on the network of ctx, and returns the context for the rest of its start. A broker in a
+// cluster keeps the addresses of the others current from then on, and adds a check of DNS.
+func (s *Set) Attach(ctx context.Context, checks *health.Checks) context.Context {
+	ctx = s.hosts.Attach(ctx)
+	if s.initial.InCluster() {
+		s.hosts.Follow(s.peerHosts)
+		checks.Add(func() []health.Problem {
+			if live := s.cluster.Snapshot(); live != nil {
+				return s.hosts.Outage().Problems(live.Self)
+			}
+			return nil
+		})
+	}
+	return ctx
+}
+
+// peerHosts returns the hosts at which the other live brokers are dialed.
+func (s *Set) peerHosts() (hosts []string) {
+	live, dialer := s.cluster.Snapshot(), s.Dialer("")
+	for i := 0; live != nil && i < len(live.Brokers); i++ {
+		if e, err := dialer.Endpoint(live.Brokers[i].Node.Endpoints); err == nil && live.Brokers[i].ID != live.Self {
+			hosts = append(hosts, e.Host)
+		}
+	}
+	return hosts
 }
 
 // newPeerSecurity returns nil for PLAINTEXT.

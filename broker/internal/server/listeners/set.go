@@ -17,6 +17,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/network"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/sasl"
@@ -46,6 +47,7 @@ type Set struct {
 	now          func() time.Time
 	tls          *tlsconfig.Set
 	sasl         *sasl.Set
+	hosts        *network.Hosts
 	peerSecurity *peers.Security // nil for PLAINTEXT
 
 	// Set by Open.
@@ -73,6 +75,7 @@ func New(c Config) *Set {
 	s := &Set{
 		initial: c.Initial, settings: c.Settings, cluster: c.Cluster, audit: c.Audit, logger: c.Logger, now: c.Now,
 		tls: tlsconfig.NewSet(c.Logger), sasl: sasl.NewSet(c.Logger, c.Now),
+		hosts: network.NewHosts(network.System{}, c.Logger),
 	}
 	s.peerSecurity = s.newPeerSecurity()
 	s.bound.Store(new([]listener))
