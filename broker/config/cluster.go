@@ -1,7 +1,6 @@
 package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -190,39 +189,4 @@ func (s *Server) CheckCluster() error {
 	}
 	return s.Lookup("", "", "zookeeper.connect").Errorf("cannot be used together with %s (--cluster): remove one of "+
 		"them; to move a cluster from ZooKeeper to the built-in quorum, stop it and run gregor meta import", clusterKey)
-}
-
-// kraftControllers returns the entries of the key that lists the controllers of a KRaft cluster.
-func (s *Server) kraftControllers() []string {
-	values := s.static.Values
-	return listItems(cmp.Or(values["controller.quorum.voters"], values["controller.quorum.bootstrap.servers"]))
-}
-
-// equivalentCluster returns the gregor.cluster that takes the place of a KRaft quorum: the hosts of its controllers,
-// with the port of the inter-broker listener. If the hosts are not distinct, the ports cannot be known.
-func (s *Server) equivalentCluster() string {
-	port := defaultPort
-	for _, l := range slices.Concat(s.Listeners, s.Advertised) {
-		if l.Name == s.InterBrokerListener && l.Port != 0 {
-			port = strconv.Itoa(int(l.Port))
-		}
-	}
-	var hosts, nodes []string
-	for _, controller := range s.kraftControllers() {
-		node, _ := parseNode(controller[strings.IndexByte(controller, '@')+1:])
-		if host, _, err := net.SplitHostPort(node); err == nil {
-			hosts = append(hosts, host)
-		}
-	}
-	distinct := len(slices.Compact(slices.Sorted(slices.Values(hosts)))) == len(hosts)
-	for len(hosts) < 3 {
-		hosts = append(hosts, fmt.Sprint("HOST", len(hosts)+1))
-	}
-	for i, host := range hosts {
-		if !distinct {
-			port = fmt.Sprint("PORT", i+1)
-		}
-		nodes = append(nodes, net.JoinHostPort(host, port))
-	}
-	return strings.Join(nodes, ",")
 }

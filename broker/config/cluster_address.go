@@ -51,6 +51,14 @@ func (b *builder) clusterAddress() {
 		c.Port = bound.Port
 	}
 	if i := slices.IndexFunc(s.Advertised, isInterBroker); i >= 0 {
+		// Without a host, Kafka advertises the machine's name. That of a container is not the one in the list.
+		if l := &s.Advertised[i]; s.advertisedWithoutHost(*l) && !slices.Contains(c.Nodes, l.node()) {
+			c.Port = l.Port
+			if c.Address == "" {
+				return
+			}
+			l.Host, _, _ = net.SplitHostPort(c.Address)
+		}
 		c.Address = s.Advertised[i].node()
 		return
 	}
@@ -67,6 +75,13 @@ func (b *builder) clusterAddress() {
 	if c.Address != "" && !slices.ContainsFunc(s.Listeners, picksPort) {
 		s.advertiseAt(c.Address)
 	}
+}
+
+func (s *Server) advertisedWithoutHost(l Listener) bool {
+	return slices.ContainsFunc(s.list("advertised.listeners"), func(text string) bool {
+		given, err := parseListener(text)
+		return err == nil && given.Name == l.Name && given.Host == ""
+	})
 }
 
 // advertiseAt advertises the inter-broker listener at address, and the others on its host unless they have their own.

@@ -88,6 +88,8 @@ func TestListenersFollowTheOwnEntry(t *testing.T) {
 			"127.0.0.2:9092 9092 [PLAINTEXT://127.0.0.2:9092] [PLAINTEXT://127.0.0.2:9092]"},
 		{"gregor.cluster=a,b,c\nlisteners=PLAINTEXT://:1\nadvertised.listeners=PLAINTEXT://B:9092",
 			"b:9092 1 [PLAINTEXT://:1] [PLAINTEXT://B:9092]"},
+		{"gregor.cluster=a,b,c\nadvertised.listeners=PLAINTEXT://:9092\ngregor.cluster.address=b",
+			"b:9092 9092 [PLAINTEXT://:9092] [PLAINTEXT://b:9092]"},
 		{"gregor.cluster=a,b,c\ngregor.cluster.address=b\nlisteners=OUT://:1,IN://:9092,LOCAL://127.0.0.1:2\n" +
 			"inter.broker.listener.name=IN\nlistener.security.protocol.map=OUT:PLAINTEXT,IN:PLAINTEXT,LOCAL:PLAINTEXT",
 			"b:9092 9092 [OUT://:1 IN://:9092 LOCAL://127.0.0.1:2] [OUT://b:1 IN://b:9092 LOCAL://127.0.0.1:2]"},
@@ -120,15 +122,18 @@ func TestKRaftQuorumIsAnsweredWithTheClusterLine(t *testing.T) {
 		inter.broker.listener.name=IN
 		`
 	for quorum, want := range map[string]string{
-		"controller.quorum.voters=1@a:9093,2@b:9093,3@[fd00::1]:9093":   "a:19092,b:19092,[fd00::1]:19092",
-		"controller.quorum.bootstrap.servers=a:9093,b:9093":             "a:19092,b:19092,HOST3:19092",
+		"controller.quorum.voters=1@a:9093,2@b:9093,3@[fd00::1]:9093":   "a:PORT1,b:PORT2,[fd00::1]:PORT3",
+		"controller.quorum.bootstrap.servers=a:9093,b:9093":             "a:PORT1,b:PORT2,HOST3:PORT3",
 		"controller.quorum.voters=1@localhost:9093,2@localhost:9095,3@": "localhost:PORT1,localhost:PORT2,HOST3:PORT3",
 	} {
-		wantRejected(t, file+quorum, "--cluster "+want+";")
+		wantRejected(t, file+quorum, "--cluster "+want+" and fill in")
 		if _, report, err := fromFile(t, file+quorum+"\ngregor.cluster=a,b,c"); err != nil || len(report.Warnings) > 0 {
 			t.Errorf("%s beside gregor.cluster: %v, %v", quorum, report.Warnings, err)
 		}
 	}
+	const voters = "controller.quorum.voters=1@a:9093,2@b:9093,3@c:9093"
+	wantRejected(t, file+voters, "listener IN (if all use port 19092 like this one, that is a:19092,b:19092,c:19092)")
+	wantRejected(t, strings.Replace(file, "broker,controller", "broker", 1)+voters, "--cluster HOST1:PORT1,HOST2:PORT2,")
 }
 
 func FuzzParseNodes(f *testing.F) {

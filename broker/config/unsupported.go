@@ -71,9 +71,8 @@ func (b *builder) unsupported() {
 		case b.server.boolean(allowUnsupported):
 			b.warn(name, "is ignored because "+allowUnsupported+"=true: "+g.result)
 		case g.kraft && !b.server.InCluster():
-			b.fail(name, "is not supported: gregor cannot join a KRaft cluster; for a cluster of gregor nodes, start "+
-				"each with --cluster "+b.server.equivalentCluster()+"; for a single broker, remove the key or set "+
-				allowUnsupported+"=true")
+			b.fail(name, "is not supported: gregor cannot join a KRaft cluster; for a cluster of gregor nodes, "+
+				b.server.clusterAdvice()+"; for a single broker, remove the key or set "+allowUnsupported+"=true")
 		default:
 			b.fail(name, "is not supported: "+g.result+"; remove the key, or set "+allowUnsupported+"=true to accept that")
 		}

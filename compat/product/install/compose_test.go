@@ -69,5 +69,5 @@ func TestSeveralVotersGetTheMatchingList(t *testing.T) {
 		export KAFKA_CONTROLLER_QUORUM_VOTERS=1@a.invalid:9093,2@b.invalid:9093,3@c.invalid:9093
 		port=${ADDRESS#*:}
 		KAFKA_LISTENERS=PLAINTEXT://$ADDRESS KAFKA_DATA_DIR=data "$BINARY" serve --kafka-env 2>&1 |
-			grep -F -e "--cluster a.invalid:$port,b.invalid:$port,c.invalid:$port"`)
+			grep -F -e "that is a.invalid:$port,b.invalid:$port,c.invalid:$port"`)
 }
