@@ -54,3 +54,20 @@ func TestEachChangeIsLoggedOnce(t *testing.T) {
 		t.Errorf("the log has\n%s", strings.Join(lines, "\n"))
 	}
 }
+
+func TestControllerLogsTheClientOfAnotherBroker(t *testing.T) {
+	t.Parallel()
+	var output kafkatest.LogBuffer
+	c := brokertest.NewCluster(t, 2, "default.replication.factor", "1")
+	c.Start(0, broker.Config{Logger: slog.New(slog.NewTextHandler(&output, nil))})
+	client := c.Start(1, broker.Config{}).Dial()
+	ask := kmsg.NewPtrMetadataRequest()
+	ask.Topics, ask.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: new("typo")}}, true
+	kafkatest.WaitFor(t, func() bool { return kafkatest.Do[*kmsg.MetadataResponse](client, 12, ask).Topics[0].ErrorCode == 0 })
+
+	line := regexp.MustCompile(`topic created.*`).FindString(output.String())
+	want := `topic=typo .* automatic=true by.principal=User:ANONYMOUS by.client=test by.address=127.* via.client=gregor`
+	if !regexp.MustCompile(want).MatchString(line) {
+		t.Errorf("the controller has logged %q", line)
+	}
+}

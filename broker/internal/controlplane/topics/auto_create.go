@@ -49,7 +49,7 @@ func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, al
 // createAtController creates a topic unless it exists, here or at the broker that is the controller.
 func (a *Admin) createAtController(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
 	if !a.control.Seated() {
-		return a.askController(ctx, t)
+		return a.askController(ctx, t, by)
 	}
 	return a.createIfMissing(ctx, t, by)
 }
@@ -63,14 +63,14 @@ func (a *Admin) createIfMissing(ctx context.Context, t controller.NewTopic, by s
 }
 
 // askController asks the controller, which is another broker, to create a topic unless it exists.
-func (a *Admin) askController(ctx context.Context, t controller.NewTopic) error {
+func (a *Admin) askController(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
 	id := a.cluster.Snapshot().Controller
 	if id < 0 || id == a.replicas.NodeID() {
 		return fmt.Errorf("no controller is known to make topic %s: %w", t.Name, kerr.CoordinatorNotAvailable)
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
-	kresp, err := a.peers.Request(ctx, id, createTopicRequest(t))
+	kresp, err := a.peers.Request(ctx, id, withOrigin(createTopicRequest(t), by))
 	if err != nil {
 		return fmt.Errorf("asking the controller to make topic %s: %w: %w", t.Name, err, kerr.CoordinatorNotAvailable)
 	}
@@ -79,7 +79,11 @@ func (a *Admin) askController(ctx context.Context, t controller.NewTopic) error 
 		return fmt.Errorf("controller %d does not answer for topic %s: %w", id, t.Name, kerr.CoordinatorNotAvailable)
 	}
 	switch rejection := kerr.TypedErrorForCode(resp.Topics[0].ErrorCode); rejection {
-	case nil, kerr.TopicAlreadyExists:
+	case nil:
+		// Apache Kafka and older controllers know only this broker as the sender.
+		a.logger.Info("asked the controller for a topic", "topic", t.Name, "controller", id, by)
+		return nil
+	case kerr.TopicAlreadyExists:
 		return nil
 	default:
 		// The first of the two errors is the one that clients get.

@@ -41,7 +41,7 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 	var results []controller.CreateResult
 	wanted, err := a.checkNewRoutes(ctx, req, wanted, resp)
 	if err == nil {
-		results, err = a.create(ctx, wanted, r.ValidateOnly, req.Sender())
+		results, err = a.create(ctx, wanted, r.ValidateOnly, originOf(req, r)...)
 	}
 	for i := range wanted {
 		res := controller.CreateResult{Err: err}
