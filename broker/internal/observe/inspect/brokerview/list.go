@@ -38,6 +38,8 @@ type Broker struct {
 	*Process
 
 	status status
+	// irreplaceable is set if the registered brokers are too few to take its replicas.
+	irreplaceable bool
 }
 
 // Endpoint is the advertised address of a listener.
@@ -84,6 +86,7 @@ func list(ctx context.Context, c relay.Caller, p placement) ([]Broker, []relay.U
 	}
 	for id, l := range p.Loads {
 		broker(id).Replicas, broker(id).Leaders = l.Replicas, l.Leaders
+		broker(id).irreplaceable = l.Widest > len(live.Brokers)
 	}
 	for id, role := range p.Roles {
 		broker(id).QuorumRole = role

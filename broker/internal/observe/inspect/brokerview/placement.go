@@ -23,7 +23,10 @@ type placement struct {
 }
 
 // load is the share of one broker.
-type load struct{ Replicas, Leaders int }
+type load struct {
+	Replicas, Leaders int
+	Widest            int // the highest replication factor among its partitions
+}
 
 func (a *answers) placement(_ context.Context, req api.Request, _ struct{}) (placement, error) {
 	live, all := a.registry.Caller(req).Cluster(), req.May(api.Describe, api.Cluster())
@@ -58,7 +61,7 @@ func (a *answers) placement(_ context.Context, req api.Request, _ struct{}) (pla
 func (p *placement) count(m replica.PartitionMetadata) {
 	for _, id := range m.Replicas {
 		l := p.Loads[id]
-		l.Replicas++
+		l.Replicas, l.Widest = l.Replicas+1, max(l.Widest, len(m.Replicas))
 		if id == m.Leader {
 			l.Leaders++
 		}

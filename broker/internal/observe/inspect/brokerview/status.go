@@ -35,6 +35,7 @@ type Config struct {
 const (
 	askStatus    = relay.Question[struct{}, status]("brokers.status")
 	askProblems  = relay.Question[struct{}, []health.Problem]("brokers.problems")
+	askHealth    = relay.Question[healthScope, []health.Problem]("brokers.health")
 	askPlacement = relay.Question[struct{}, placement]("brokers.placement")
 	askBootstrap = relay.Question[struct{}, Bootstrap]("brokers.bootstrap")
 )
@@ -44,6 +45,7 @@ func Register(registry *relay.Registry, c Config) {
 	a := &answers{c, registry, c.Now()}
 	relay.Answer(registry, askStatus, a.status)
 	relay.Answer(registry, askProblems, a.problems)
+	relay.Answer(registry, askHealth, a.health)
 	relay.AnswerLocally(registry, askPlacement, a.placement)
 	relay.AnswerLocally(registry, askBootstrap, a.bootstrap)
 }
@@ -127,17 +129,6 @@ func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status
 		}
 	}
 	return s, nil
-}
-
-// problems tells every user whether the broker is healthy, but the details only to those who may describe the cluster.
-func (a *answers) problems(_ context.Context, req api.Request, _ struct{}) ([]health.Problem, error) {
-	problems := a.Problems()
-	if len(problems) > 0 && !req.May(api.Describe, api.Cluster()) {
-		for i, p := range problems {
-			problems[i].Text = "the broker reports " + p.Kind + "; the details need DESCRIBE on the cluster"
-		}
-	}
-	return problems, nil
 }
 
 func (s *status) inspect(req api.Request, p *replica.Partition) {

@@ -82,7 +82,7 @@ func warningsOf(brokers []Broker, leaderless partitionSet) []Warning {
 			"replica the leader, without the records that it lacks.",
 	})
 	about(underMinISR, "below min.insync.replicas", Warning{
-		Kind: "under_min_isr_partitions", Severity: Critical,
+		Kind: underMinISRKind, Severity: Critical,
 		Reason: "Too few replicas are in sync, so writes with acks=all are rejected.",
 		Fix:    "Bring back the brokers that hold the other replicas, or lower the topic's min.insync.replicas.",
 	})
@@ -116,11 +116,16 @@ func (b Broker) warnings() (all []Warning) {
 			Fix:     fmt.Sprintf("Start it. If it is gone for good, remove it with gregor cluster remove %d.", b.ID),
 		})
 	case b.State == Unregistered:
+		fix := "Start it. If it is gone for good, move its replicas with gregor cluster drain %d."
+		if b.irreplaceable {
+			fix = "Start it, on an empty disk if its data is lost. The other brokers are too few to take its replicas: " +
+				"if it is gone for good, add a node first, and then run gregor cluster drain %d."
+		}
 		all = append(all, Warning{
 			Kind: "unregistered_broker", Severity: Attention,
 			Problem: fmt.Sprintf("Broker %d has %s but is not registered.", b.ID, prose.Count(b.Replicas, "replica")),
 			Reason:  lostSession,
-			Fix:     fmt.Sprintf("Start it. If it is gone for good, move its replicas with gregor cluster drain %d.", b.ID),
+			Fix:     fmt.Sprintf(fix, b.ID),
 		})
 	}
 	if b.Process == nil {

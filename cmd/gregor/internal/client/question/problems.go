@@ -18,8 +18,17 @@ type Problem struct {
 
 // Problems asks one broker for its problems, with a client that has ClientOptions. Apache Kafka, an older gregor and a
 // broker that does not respond have none.
-func Problems(ctx context.Context, broker kmsg.Requestor) (problems []Problem) {
-	resp, err := broker.Request(ctx, &peers.QuestionRequest{Name: "brokers.problems", Body: []byte("{}")})
+func Problems(ctx context.Context, broker kmsg.Requestor) []Problem {
+	return askProblems(ctx, broker, "brokers.problems")
+}
+
+// ClusterProblems is like Problems, but the broker adds what it knows of the others and what they tell it.
+func ClusterProblems(ctx context.Context, broker kmsg.Requestor) []Problem {
+	return askProblems(ctx, broker, "brokers.health")
+}
+
+func askProblems(ctx context.Context, broker kmsg.Requestor, question string) (problems []Problem) {
+	resp, err := broker.Request(ctx, &peers.QuestionRequest{Name: question, Body: []byte("{}")})
 	if err != nil {
 		return nil
 	}

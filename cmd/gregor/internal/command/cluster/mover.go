@@ -82,7 +82,7 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 func (m *mover) requireAllUp() error {
 	for _, b := range m.cluster.Brokers {
 		if b.State != topology.Up {
-			return notUpError(b)
+			return notUpError(m.cluster, b)
 		}
 	}
 	return nil
@@ -97,7 +97,7 @@ func (m *mover) check(moves []placement.Move, partitions map[placement.ID]topolo
 		}
 		if i := slices.IndexFunc(move.To, func(id int32) bool { return !m.cluster.IsUp(id) }); i >= 0 {
 			b, _ := m.cluster.Broker(move.To[i])
-			return fmt.Errorf("the move of %v could not finish: %w", move.ID, notUpError(b))
+			return fmt.Errorf("the move of %v could not finish: %w", move.ID, notUpError(m.cluster, b))
 		}
 	}
 	return nil

@@ -207,7 +207,7 @@ func (st *status) judge(c *topology.Cluster) {
 	}
 	for _, b := range c.Brokers {
 		if b.State != topology.Up {
-			problem("%v", notUpError(b))
+			problem("%v", notUpError(c, b))
 		}
 	}
 	if n := len(st.Offline); n > 0 {
@@ -245,10 +245,21 @@ func (st *status) judge(c *topology.Cluster) {
 }
 
 // notUpError says what to do about a broker that is down or unreachable.
-func notUpError(b topology.Broker) error {
+func notUpError(c *topology.Cluster, b topology.Broker) error {
 	if b.State == topology.Unreachable {
 		return fmt.Errorf("broker %d does not answer at %s; check that it runs and its advertised.listeners",
 			b.ID, *b.Address)
+	}
+	var running int
+	for _, other := range c.Brokers {
+		if other.State != topology.Down {
+			running++
+		}
+	}
+	tooWide := func(p topology.Partition) bool { return len(p.Replicas) > running && slices.Contains(p.Replicas, b.ID) }
+	if slices.ContainsFunc(c.Partitions, tooWide) {
+		return fmt.Errorf("broker %d is down and has %s; start it, on an empty disk if its data is lost, or add a node "+
+			"and then run gregor cluster drain %[1]d", b.ID, terminal.Count(b.Replicas, "replica"))
 	}
 	return fmt.Errorf("broker %d is down and has %s; start it or, if it is gone for good, run gregor cluster drain %[1]d",
 		b.ID, terminal.Count(b.Replicas, "replica"))

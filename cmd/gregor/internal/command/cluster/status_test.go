@@ -20,3 +20,18 @@ func TestStatusSaysWhyARunningBrokerDoesNotLead(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainIsAdvisedOnlyWhereItCanWork(t *testing.T) {
+	for factor, want := range map[int]string{2: "gone for good, run gregor cluster drain 3", 3: "add a node and then"} {
+		var p topology.Partition
+		p.Replicas = []int32{3, 2, 1}[:factor]
+		down := topology.Broker{ID: 3, State: topology.Down, Replicas: 1}
+		c := &topology.Cluster{
+			Brokers:    []topology.Broker{{ID: 1, State: topology.Up}, {ID: 2, State: topology.Up}, down},
+			Partitions: []topology.Partition{p},
+		}
+		if got := notUpError(c, down).Error(); !strings.Contains(got, want) {
+			t.Errorf("with %d replicas: %s", factor, got)
+		}
+	}
+}

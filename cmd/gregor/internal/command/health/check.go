@@ -77,7 +77,7 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 		}
 		// The broker's own problems may be the cause of all others, and what the metadata says is out of date while
 		// the quorum has no leader, so these come first.
-		own := r.add(question.Problems(ctx, seed))
+		own := r.add(question.ClusterProblems(ctx, seed))
 		quorum := askQuorum(ctx, seed, connection.Timeout/3)
 		if err = cmp.Or(own, quorum.CheckLeader(), err); err == nil && strict {
 			err = quorum.CheckVoters()

@@ -1,0 +1,98 @@
+package brokerview
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
+)
+
+// formingTime is how long after its start a broker without topics expects the other nodes to register.
+const formingTime = 30 * time.Second
+
+const underMinISRKind = "under_min_isr_partitions"
+
+// healthScope is the parameter of askHealth.
+type healthScope struct {
+	// Local leaves the other brokers out.
+	Local bool `json:"local"`
+}
+
+// problems returns what the checks of this broker have found.
+func (a *answers) problems(_ context.Context, req api.Request, _ struct{}) ([]health.Problem, error) {
+	return visibleTo(req, a.Problems()), nil
+}
+
+// health returns the problems of the whole cluster, for a command that can reach only this broker. The trouble of
+// another broker is a warning here, unless it keeps producers from writing.
+func (a *answers) health(ctx context.Context, req api.Request, scope healthScope) ([]health.Problem, error) {
+	c := a.registry.Caller(req)
+	live := c.Cluster()
+	all := visibleTo(req, append(a.Problems(), a.underMinISR(req)...))
+	if scope.Local {
+		return all, nil
+	}
+	all = append(all, visibleTo(req, a.unregistered(live))...)
+	others := slices.DeleteFunc(live.IDs(), func(id int32) bool { return id == live.Self })
+	// A broker that is silent may run Apache Kafka. If it has failed, its replicas fall out of sync, which shows.
+	replies, _, _ := relay.AskEach(ctx, c, others, askHealth, func(int32) healthScope { return healthScope{Local: true} })
+	for _, r := range replies {
+		for _, p := range r.Value {
+			p.Fails = p.Kind == underMinISRKind
+			if !slices.ContainsFunc(all, func(known health.Problem) bool { return known.Text == p.Text }) {
+				all = append(all, p)
+			}
+		}
+	}
+	return all, nil
+}
+
+// visibleTo tells every user whether there is a problem, but the details only to those who may describe the cluster.
+func visibleTo(req api.Request, problems []health.Problem) []health.Problem {
+	if len(problems) > 0 && !req.May(api.Describe, api.Cluster()) {
+		for i, p := range problems {
+			problems[i].Text = "the broker reports " + p.Kind + "; the details need DESCRIBE on the cluster"
+		}
+	}
+	return problems
+}
+
+// underMinISR reports the partitions that this broker leads and that reject writes.
+func (a *answers) underMinISR(req api.Request) []health.Problem {
+	var set partitionSet
+	for _, t := range a.Catalog.All() {
+		for _, p := range t.Partitions() {
+			if p.UnderMinISR() {
+				set.add(req, p)
+			}
+		}
+	}
+	if set.Count == 0 {
+		return nil
+	}
+	return []health.Problem{{Kind: underMinISRKind, Fails: true, Text: fmt.Sprintf(
+		"writes with acks=all fail on %s with fewer in-sync replicas than min.insync.replicas%s; bring the other "+
+			"replicas back", prose.Count(set.Count, "partition"), strings.TrimSuffix(set.examples(), "."))}}
+}
+
+// unregistered reports the members of the quorum that do not serve as brokers.
+func (a *answers) unregistered(live *cluster.Snapshot) (problems []health.Problem) {
+	if a.Quorum == nil {
+		return nil
+	}
+	forming := len(a.Catalog.All()) == 0 && a.Now().Sub(a.started) < formingTime
+	for _, m := range a.Quorum().Members {
+		if !live.IsLive(m.Node) {
+			problems = append(problems, health.Problem{Kind: "unregistered_broker", Fails: forming, Text: fmt.Sprintf(
+				"node %d is down or still starting; gregor cluster status says what to do", m.Node)})
+		}
+	}
+	return problems
+}
