@@ -53,7 +53,7 @@ func httpUsers() []string {
 // stateMachines hold rules and do no I/O, so that tests can drive them with a script and a fake clock.
 func stateMachines() []string {
 	return slices.Concat(
-		[]string{"broker/group", "broker/txn", "broker/fetchsession", commandAreas + "/client/placement"},
+		[]string{"broker/group", "broker/txn", "broker/fetchsession", "internal/placement"},
 		below(brokerAreas, "security/acl", "replication/isr", "replication/election", "quorum/state",
 			"coordinator/sharecoord/sharestate", "records/sharefetch/sharepartition", "records/delivery/timetable"),
 		below(brokerAreas+"/coordinator/groupcoord", "assignor", "consumergroup", "sharegroup", "grouprecord", "grouphistory"),

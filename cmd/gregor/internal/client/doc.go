@@ -12,9 +12,8 @@
 //	position   resolves positions such as 10m to offsets
 //	question   the private request for what only gregor can answer
 //
-// Replicas are moved in three steps:
+// Replicas are moved by the plans of gregor/internal/placement, which the controller uses too:
 //
-//	topology   reads the cluster
-//	placement  plans the moves, without I/O
-//	reassign   carries them out
+//	topology  reads the cluster
+//	reassign  carries a plan out
 package client

@@ -20,11 +20,11 @@ import (
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/client/reassign"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/placement"
 )
 
 // threeNodes is a cluster with the brokers 1, 2 and 3, and a session with it.

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/progress"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/placement"
 )
 
 // Small moves finish at once, and large ones should not load the controller.

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/placement"
 )
 
 // electionAttempts allows for a gregor controller, which times an election out while the followers lack records that

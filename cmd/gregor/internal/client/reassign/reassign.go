@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/placement"
 )
 
 // partitionsPerRequest keeps each request well within --timeout: a controller writes to its metadata for each of them.

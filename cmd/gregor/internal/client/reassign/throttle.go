@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/client/topology"
+	"gregor/internal/placement"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/placement"
+	"gregor/internal/placement"
 )
 
 // OwnTag is the number of the tagged fields that gregor adds to Kafka's requests, and that Apache Kafka ignores.

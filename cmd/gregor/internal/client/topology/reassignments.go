@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/placement"
+	"gregor/internal/placement"
 )
 
 // Reassignments asks the controller for the moves that are in progress, and returns them sorted by name.

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/placement"
+	"gregor/internal/placement"
 )
 
 // Cluster is the metadata of a cluster.

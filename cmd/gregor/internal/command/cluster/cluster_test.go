@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/placement"
 )
 
 func contains(t *testing.T, got any, wants ...string) {

@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/placement"
 )
 
 func drainCommand(s *admin.Session) *cobra.Command {

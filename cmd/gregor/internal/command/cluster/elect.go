@@ -10,11 +10,11 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/inventory"
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/client/reassign"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/placement"
 )
 
 // election is a partition with the leader that the controller is expected to choose.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/internal/placement"
 )
 
 // fakeCluster answers the administrative requests as a cluster would, and lets a test decide when moves finish. Its

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/cmd/gregor/internal/client/placement"
 	"gregor/cmd/gregor/internal/client/topology"
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/placement"
 )
 
 func TestCandidatesShowWhatIsLost(t *testing.T) {
