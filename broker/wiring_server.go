@@ -22,6 +22,7 @@ import (
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/quotaapi"
+	"gregor/broker/internal/server/turnaway"
 	"gregor/broker/peers"
 	"gregor/broker/quota"
 	"gregor/broker/twophase"
@@ -32,6 +33,7 @@ import (
 type serverParts struct {
 	featureLevels  *features.Levels
 	brokerFeatures *features.Brokers // what the other brokers support; nil for a single broker
+	turnAway       *turnaway.Gate
 	telemetry      *clientmetrics.Receiver
 	groupConfig    *groupconfig.Source
 	entityConfigs  *configsync.Mirror        // the quotas and credentials of users, clients and addresses
@@ -105,7 +107,7 @@ func (b *Broker) startServer(ctx context.Context, s *services) error {
 	if b.conf.InCluster() {
 		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.replicas.Catalog(), b.logger)
 	}
-	s.server.groupConfig = b.newGroupConfig(s)
+	s.server.groupConfig, s.server.turnAway = b.newGroupConfig(s), turnaway.New(b.server, b.logger)
 	if err := b.serveConfigs(ctx, s); err != nil {
 		return err
 	}

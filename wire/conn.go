@@ -309,6 +309,12 @@ func (c *conn) handle() {
 	}
 	c.srv.count.request(s.req.Key)
 	c.usage.noteRequest(s.req.Key, s.req.Version, c.lastActive)
+	if c.turnedAway(s.req.Key) {
+		c.setReset(true)
+		c.last = &ending{reasonRestricted, "", s.req.Key, s.req.Version}
+		c.consume()
+		return
+	}
 	if c.srv.cfg.Observe != nil {
 		s.began = time.Now()
 	}

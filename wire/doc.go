@@ -26,10 +26,11 @@
 // share one system call.
 //
 // Starting and stopping: a server whose peers must reach it before and after it serves clients begins with
-// [Server.ServeOnly], and calls [Server.Restrict] before Shutdown. See also Reply.Prioritize.
+// [Server.ServeOnly], and calls [Server.Restrict] before Shutdown. See also Reply.Prioritize and
+// [Server.TurnAway].
 //
 // Goroutines: Server owns one per listener, one per connection and one per TLS handshake in progress;
-// Shutdown ends and awaits all.
+// Shutdown ends and awaits all. TurnAway has one for each connection that it closes.
 //
 // Locks, none of which is held with another, or over a read, a write or a call of the Handler:
 //   - Server.mu: the sets of listeners and connections, and the gate

@@ -59,6 +59,7 @@ type Server struct {
 	quit     chan struct{}  // closed with stopping
 	running  sync.WaitGroup // goroutines of listeners and connections
 	nextID   atomic.Uint64
+	turnAway atomic.Pointer[func(key int16, software string) bool] // see TurnAway
 
 	mu        sync.Mutex // guards what follows; taken alone
 	listeners []listener
@@ -183,9 +184,7 @@ func stop(ctx context.Context, conns []*conn, running *sync.WaitGroup) error {
 	case <-ctx.Done():
 	}
 	for _, c := range conns {
-		c.aborting.Store(true)
-		c.nc.Close() //nolint:errcheck // ends what blocks; the connection's goroutine reports the end
-		c.wake()     // for one that waits outside of the socket
+		c.abort()
 	}
 	<-done
 	return fmt.Errorf("wire: shutdown: connections closed with answers outstanding: %w", ctx.Err())

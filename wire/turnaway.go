@@ -1,0 +1,44 @@
+package wire
+
+import (
+	"maps"
+	"net"
+	"slices"
+)
+
+// TurnAway sends clients to other servers, until it is called with nil. A request that match accepts, by its API key
+// and the software name of its client, ends its connection without a response. Connections whose latest request matches
+// are closed now, even if the Handler has not returned. TurnAway does not wait for that.
+func (s *Server) TurnAway(match func(key int16, software string) bool) {
+	if match == nil {
+		s.turnAway.Store(nil)
+		return
+	}
+	// A request is noted before it is checked, so it is either rejected or found below.
+	s.turnAway.Store(&match)
+	s.mu.Lock()
+	conns := slices.Collect(maps.Keys(s.conns))
+	s.mu.Unlock()
+	for _, c := range conns {
+		if used := c.usage.snapshot(); !used.LastRequest.IsZero() && match(used.LastKey, used.SoftwareName) {
+			if tcp, ok := c.nc.(*net.TCPConn); ok {
+				tcp.SetLinger(0) //nolint:errcheck // see setReset
+			}
+			go c.abort() // Close waits for a sendfile in progress, whose disk may hang
+		}
+	}
+}
+
+// abort closes the connection from another goroutine.
+func (c *conn) abort() {
+	c.aborting.Store(true)
+	c.stopping.Store(true)
+	c.nc.Close() //nolint:errcheck // ends what blocks; the connection's goroutine reports the end
+	c.wake()     // for one that waits outside of the socket
+}
+
+// turnedAway reports whether a request must end its connection.
+func (c *conn) turnedAway(key int16) bool {
+	match := c.srv.turnAway.Load()
+	return match != nil && (*match)(key, c.info.SoftwareName)
+}
