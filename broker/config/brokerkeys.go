@@ -31,7 +31,7 @@ func serverKeys() []key {
 		{name: "gregor.fast.boot", typ: Boolean, def: "false",
 			doc: "Open logs after a crash without checking their ends. Faster, and unsafe after a power cut."},
 		{name: "gregor.metrics.listener", typ: String, null: true, rule: hostPort{},
-			doc: "HOST:PORT that serves /metrics, /health/live and /health/ready. Off unless set. Port 0 picks a free port."},
+			doc: "HOST:PORT that serves /metrics and the health checks below /health. Off unless set. Port 0 picks a free port."},
 		{name: "gregor.metrics.max.series", typ: Int, def: "200000", rule: atLeast(0),
 			doc: "Most series about groups, topics, partitions and pushed client metrics in one scrape."},
 	}

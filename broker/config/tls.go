@@ -11,8 +11,8 @@ import (
 func tlsKeys() []key {
 	return []key{
 		{name: "ssl.keystore.location", typ: String, null: true, dynamic: true,
-			doc: "PEM, PKCS12 or JKS file with one private key and its certificates. " +
-				"A renewed file is used without a restart."},
+			doc: "PEM, PKCS12 or JKS file with one private key and its certificates, or a directory with " +
+				"tls.key and tls.crt. A renewed file is used without a restart."},
 		{name: "ssl.keystore.password", typ: Password, null: true, dynamic: true,
 			doc: "Password of a PKCS12 or JKS key store."},
 		{name: "ssl.key.password", typ: Password, null: true, dynamic: true,

@@ -51,17 +51,23 @@ type Store struct {
 }
 
 // ReadFile reads a store. PEM needs no password, and neither do certificates that are not encrypted, as in JKS.
-func ReadFile(path, password string) (*Store, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
+func ReadFile(path, password string) (*Store, error) { return ReadFiles([]string{path}, password) }
+
+// ReadFiles is like ReadFile, but also reads a PEM store that is split over several files.
+func ReadFiles(paths []string, password string) (*Store, error) {
+	parts := make([][]byte, len(paths))
+	for i, path := range paths {
+		f, err := os.Open(path)
+		if err != nil {
+			return nil, err
+		}
+		parts[i], err = io.ReadAll(io.LimitReader(f, maxSize+1))
+		f.Close()
+		if err != nil {
+			return nil, err
+		}
 	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxSize+1))
-	if err != nil {
-		return nil, err
-	}
-	return Parse(data, password)
+	return Parse(bytes.Join(parts, []byte("\n")), password)
 }
 
 // Parse is like ReadFile for a store in memory.

@@ -25,8 +25,10 @@ type stamps []os.FileInfo
 func stampFiles(s settings) (all stamps) {
 	for _, store := range []string{keyStore, trustStore} {
 		if path := s.get(store + ".location").Value; path != "" {
-			info, _ := os.Stat(path) // reading the file reports the error
-			all = append(all, info)
+			for _, file := range storeFiles(store, path) {
+				info, _ := os.Stat(file) // reading the file reports the error
+				all = append(all, info)
+			}
 		}
 	}
 	return all

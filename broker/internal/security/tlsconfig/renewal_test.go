@@ -3,6 +3,8 @@ package tlsconfig
 import (
 	"crypto/x509"
 	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +35,34 @@ func TestRenewedFilesAreTaken(t *testing.T) {
 		wantError(t, err, "")
 		_, _, err = f.handshake(oldClient)
 		wantError(t, err, "unknown authority")
+	})
+}
+
+// Kubernetes renews a mounted Secret by pointing the link ..data at a new directory.
+func TestMountedSecretIsRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, dir := newFixture(t), t.TempDir()
+		static := values{"ssl.keystore.location": dir}
+		wantError(t, f.apply(static), "tls.key")
+		mount := func(name string) {
+			id, version := f.ca.Issue(t, name), t.TempDir()
+			f.write(filepath.Join(version, "tls.key"), strings.TrimSpace(id.KeyPEM))
+			f.write(filepath.Join(version, "tls.crt"), id.CertificatePEM)
+			wantError(t, os.Symlink(version, filepath.Join(dir, "..new")), "")
+			wantError(t, os.Rename(filepath.Join(dir, "..new"), filepath.Join(dir, "..data")), "")
+		}
+		mount("first")
+		for _, name := range []string{"tls.key", "tls.crt"} {
+			wantError(t, os.Symlink(filepath.Join("..data", name), filepath.Join(dir, name)), "")
+		}
+		f.start(static)
+		if got := f.served(); got != "first" {
+			t.Errorf("got %s", got)
+		}
+		mount("renewed")
+		if settle(); f.served() != "renewed" {
+			t.Error("the renewed Secret is not used")
+		}
 	})
 }
 

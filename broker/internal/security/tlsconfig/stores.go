@@ -6,6 +6,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -104,12 +106,24 @@ func (get Lookup) store(prefix string, inlineKeys ...string) (*keystore.Store, e
 		path.Value = "[hidden]"
 		return nil, path.Errorf("must be a path; PEM text belongs in %s", inlineKeys[0])
 	}
-	return readStore(path, password)
+	return readStore(prefix, path, password)
 }
 
-func readStore(path, password config.Setting) (*keystore.Store, error) {
-	store, err := keystore.ReadFile(path.Value, password.Value)
+// storeFiles returns the files of the store at path. A key store may be a directory with the two files of a Kubernetes
+// TLS Secret, which has none with both the key and the certificates.
+func storeFiles(prefix, path string) []string {
+	if info, err := os.Stat(path); prefix == keyStore && err == nil && info.IsDir() {
+		return []string{filepath.Join(path, "tls.key"), filepath.Join(path, "tls.crt")}
+	}
+	return []string{path}
+}
+
+func readStore(prefix string, path, password config.Setting) (*keystore.Store, error) {
+	files := storeFiles(prefix, path.Value)
+	store, err := keystore.ReadFiles(files, password.Value)
 	switch {
+	case len(files) > 1 && errors.Is(err, fs.ErrNotExist):
+		return nil, path.Errorf("is a directory, and must then have tls.key and tls.crt: %v", err)
 	case errors.Is(err, keystore.ErrStorePassword):
 		return nil, password.Errorf("cannot open %s: %v", path.Value, err)
 	case errors.As(err, new(*fs.PathError)):
