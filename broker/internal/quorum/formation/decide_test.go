@@ -88,6 +88,7 @@ func TestDecisionsWithoutAQuorum(t *testing.T) {
 	checkDecisions(t, map[string]decisionCase{
 		"all empty":       {[]trait{empty, empty, empty}, found, ""},
 		"one is down":     {[]trait{empty, empty, down(rpc.ErrRefused)}, wait, "no answer from c"},
+		"ordered start":   {[]trait{empty, down(rpc.ErrRefused), down(rpc.ErrRefused)}, wait, "Policy: Parallel"},
 		"a single broker": {[]trait{empty, down(rpc.ErrUnsupported), empty}, wait, "restart it with the same --cluster"},
 		"denied":          {[]trait{empty, down(rpc.ErrDenied), empty}, wait, "b does not let this node in"},
 		"two nodes":       {[]trait{empty, empty}, refuse, "at least 3 nodes"},
@@ -123,6 +124,7 @@ func TestDecisionsOfANodeThatIsNoMember(t *testing.T) {
 		"two clusters":      {[]trait{empty, leaderOf("x", 1), leaderOf("y", 1)}, wait, "correct --cluster"},
 		"own of two":        {[]trait{logsOf("y"), leaderOf("x", 1), leaderOf("y", 1)}, join, ""},
 		"two recoveries":    {[]trait{empty, leaderOf("x", 2), recoveredTwice}, wait, "recovered or imported twice"},
+		"ordered restart":   {[]trait{empty, memberOf("x", 1), down(rpc.ErrRefused)}, wait, "Policy: Parallel"},
 		"old leader":        {[]trait{empty, leaderOf("x", 1), memberOf("x", 2)}, wait, "has no leader"},
 		"other cluster":     {[]trait{single("y", 1), leaderOf("x", 1), empty}, refuse, "a belongs to cluster y"},
 		"old single broker": {[]trait{single("x", 1), leaderOf("x", 1), empty}, refuse, "an old copy"},

@@ -9,6 +9,11 @@ import (
 	"gregor/broker/internal/quorum/rpc"
 )
 
+// startTogether is the way out of an ordered start, in which each node waits for the others to start and they wait for
+// it to be ready. The node must not report ready instead: one that has lost its disk and its network looks the same.
+const startTogether = "they must not wait for this node to be ready (on Kubernetes, set podManagementPolicy: " +
+	"Parallel and publishNotReadyAddresses: true)"
+
 // noLeader explains why a quorum, of which members have answered, has no leader.
 func noLeader(q rpc.Quorum, members []answer) string {
 	var missing []string
@@ -25,7 +30,8 @@ func noLeader(q rpc.Quorum, members []answer) string {
 	if missing != nil {
 		text += ", and these voters are down or have lost their data: " + strings.Join(slices.Compact(missing), ", ")
 	}
-	text += "; start a majority of the voters; if their data is lost for good, stop a node that still has its own"
+	text += "; start a majority of the voters; " + startTogether +
+		"; if their data is lost for good, stop a node that still has its own"
 	if len(members) > 0 {
 		text += " (" + addresses(members) + ")"
 	}
@@ -61,5 +67,5 @@ func unanswered(silent []answer) decision {
 		}
 	}
 	return waitf("a new cluster needs all listed nodes, and there is no answer from %s: start them with the same "+
-		"--cluster, or correct the list (%v)", addresses(silent), silent[0].err)
+		"--cluster, or correct the list (%v); %s", addresses(silent), silent[0].err, startTogether)
 }
