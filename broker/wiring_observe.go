@@ -16,8 +16,9 @@ import (
 // inspectionParts holds what the console and the commands get their answers from.
 type inspectionParts struct {
 	questions     *relay.Registry
-	history       *history.Recorder // nil without a console
-	searchedBytes atomic.Int64      // read by searches for records
+	history       *history.Recorder    // nil without a console
+	replicas      *monitoring.Replicas // nil without a metrics listener or a cluster
+	searchedBytes atomic.Int64         // read by searches for records
 }
 
 // newMonitor returns nil if there is no metrics listener.
@@ -82,6 +83,9 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	if b.conf.InCluster() { // delayed delivery asks other brokers too
 		s.records.deliveryState.Register(questions)
 		s.records.delivery.Register(questions)
+	}
+	if b.monitor != nil {
+		s.inspection.replicas = monitoring.NewReplicas(b.replicas, b.store.Tree, b.store.Controller)
 	}
 	s.inspection.questions, s.inspection.history = questions, recorder
 	testhook.Visit(ctx, &questions, &recorder)
@@ -151,6 +155,7 @@ func (b *Broker) attachMonitor(s *services) {
 		Denials:       b.audit.DenialCounts,
 		Clocks:        b.clock.Offsets,
 		Problems:      b.checks.Problems,
+		Replicas:      s.inspection.replicas,
 		Liveness:      s.replication.heartbeats,
 		Groups:        groups.ForEach,
 		ShareOffsets:  groups.ShareOffsets,

@@ -33,7 +33,10 @@ func get(addr, path string) string {
 
 func expectHealth(t *testing.T, addr, ready string) {
 	t.Helper()
-	for path, want := range map[string]string{"/health/live": "200 live", "/health/ready": ready, "/metrics": "200 #"} {
+	for path, want := range map[string]string{
+		"/health/live": "200 live", "/health/ready": ready, "/metrics": "200 #",
+		"/health/replicated": strings.Replace(ready, "200 ready", "200 replicated", 1),
+	} {
 		if got := get(addr, path); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: %q, want %q", path, got, want)
 		}

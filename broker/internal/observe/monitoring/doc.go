@@ -1,4 +1,4 @@
-// Package monitoring serves /metrics, /health/live and /health/ready on gregor.metrics.listener.
+// Package monitoring serves /metrics and the health checks below /health on gregor.metrics.listener.
 //
 // A scrape reads the state of the broker at that moment, so the series of a deleted topic or group disappear with it.
 // Only latencies and errors are recorded as they happen. The listener opens before log recovery and closes last.
@@ -6,6 +6,7 @@
 // Locks, outermost first:
 //   - Server.collecting: held while a scrape reads the broker, but not while it is sent. Health checks and Kafka
 //     requests never take it.
+//   - Replicas.confirming: held while one health check reads the metadata. The others do not wait for it.
 //   - the locks of the parts that are read, one at a time
 //   - requestStats.mu: a leaf
 //

@@ -76,6 +76,8 @@ type Sources struct {
 	Disks        func() []diskspace.Stats
 	Clocks       func() []clustertime.Offset
 	Problems     func() []health.Problem
+	// Replicas is nil for a single broker.
+	Replicas *Replicas
 	// Quorum is nil unless the broker is a node of the built-in quorum.
 	Quorum func() roster.Status
 	// ScheduledRuns counts the runs of gregor.retention.schedule.
@@ -139,6 +141,7 @@ func New(c Config) *Server {
 	mux.HandleFunc("GET /metrics", s.serveMetrics)
 	mux.HandleFunc("GET /health/live", s.serveLive)
 	mux.HandleFunc("GET /health/ready", s.serveReady)
+	mux.HandleFunc("GET /health/replicated", s.serveReplicated)
 	s.http = &http.Server{
 		Handler:      mux,
 		ConnState:    headerlimit.Track,
@@ -227,7 +230,8 @@ func (s *Server) serveLive(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprintln(w, "live")
 }
 
-func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
+// requireReady returns the sources of a broker that is ready. Otherwise it responds with the reason and returns nil.
+func (s *Server) requireReady(w http.ResponseWriter) *Sources {
 	st := s.state.Load()
 	reason := st.notReady()
 	if failure := s.failure.Load(); failure != nil {
@@ -235,11 +239,35 @@ func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
 	}
 	if reason != "" {
 		http.Error(w, reason, http.StatusServiceUnavailable)
+		return nil
+	}
+	return st.sources
+}
+
+func (s *Server) serveReady(w http.ResponseWriter, _ *http.Request) {
+	sources := s.requireReady(w)
+	if sources == nil {
 		return
 	}
 	fmt.Fprintln(w, "ready")
-	for _, p := range st.sources.Problems() {
+	for _, p := range sources.Problems() {
 		fmt.Fprintln(w, "warning:", p.Text)
+	}
+}
+
+func (s *Server) serveReplicated(w http.ResponseWriter, r *http.Request) {
+	sources := s.requireReady(w)
+	if sources == nil {
+		return
+	}
+	reason, warnings := sources.Replicas.check(r.Context(), sources.Quorum)
+	if reason != "" {
+		http.Error(w, reason, http.StatusServiceUnavailable)
+		return
+	}
+	fmt.Fprintln(w, "replicated")
+	for _, text := range warnings {
+		fmt.Fprintln(w, "warning:", text)
 	}
 }
 
