@@ -1,0 +1,120 @@
+package simnet
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/netip"
+	"sync"
+	"time"
+)
+
+// The delay of a packet lies between these.
+const (
+	minDelay = 100 * time.Microsecond
+	maxDelay = time.Millisecond
+)
+
+// Network connects hosts.
+type Network struct {
+	mu        sync.Mutex
+	random    *rand.Rand
+	names     map[string]netip.Addr
+	hosts     map[netip.Addr]*Host // the latest process at each address
+	cuts      map[link]bool
+	conns     map[*conn]struct{} // the ends that are not closed
+	silentDNS bool
+	changed   chan struct{} // closed and replaced when a dial or a lookup that waits may go on
+}
+
+// link is a direction between two machines.
+type link struct{ from, to netip.Addr }
+
+// New returns a network without hosts. The seed chooses the delays.
+func New(seed uint64) *Network {
+	return &Network{
+		random:  rand.New(rand.NewPCG(seed, 0)),
+		names:   map[string]netip.Addr{},
+		hosts:   map[netip.Addr]*Host{},
+		cuts:    map[link]bool{},
+		conns:   map[*conn]struct{}{},
+		changed: make(chan struct{}),
+	}
+}
+
+// Boot starts a process on the machine with this name. An earlier process there counts as killed from now on.
+func (n *Network) Boot(name string) (h *Host) {
+	n.change(func() {
+		ip := n.address(name)
+		if earlier := n.hosts[ip]; earlier != nil {
+			earlier.end(killed)
+		}
+		h = &Host{network: n, ip: ip, listeners: map[uint16]*listener{}}
+		n.hosts[ip] = h
+	})
+	return h
+}
+
+// Address returns the address of a machine without asking the name server.
+func (n *Network) Address(name string) netip.Addr {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.address(name)
+}
+
+// address assigns the addresses of a range that is reserved for documentation, in the order of first use.
+func (n *Network) address(name string) netip.Addr {
+	if _, known := n.names[name]; !known {
+		n.names[name] = netip.AddrFrom4([4]byte{192, 0, 2, byte(len(n.names) + 1)})
+	}
+	return n.names[name]
+}
+
+// Cut stops all packets between one machine and the others that are named.
+func (n *Network) Cut(name string, others ...string) {
+	n.change(func() {
+		for _, other := range others {
+			if a, b := n.address(name), n.address(other); a != b {
+				n.cuts[link{a, b}], n.cuts[link{b, a}] = true, true
+			}
+		}
+	})
+}
+
+// Heal ends all cuts.
+func (n *Network) Heal() { n.change(func() { clear(n.cuts) }) }
+
+// SilenceDNS makes the name server stop answering, or answer again.
+func (n *Network) SilenceDNS(silent bool) { n.change(func() { n.silentDNS = silent }) }
+
+// change applies a change, and lets everything that waits look at the network again.
+func (n *Network) change(apply func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	apply()
+	close(n.changed)
+	n.changed = make(chan struct{})
+	for c := range n.conns {
+		c.wakeReader()
+	}
+}
+
+// await waits until ready, which is called with the lock held, returns true.
+func (n *Network) await(ctx context.Context, ready func() bool) error {
+	for ctx.Err() == nil {
+		n.mu.Lock()
+		done, changed := ready(), n.changed
+		n.mu.Unlock()
+		if done {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+func (n *Network) delay() time.Duration {
+	return minDelay + time.Duration(n.random.Int64N(int64(maxDelay-minDelay)))
+}

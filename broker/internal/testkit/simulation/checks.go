@@ -1,0 +1,168 @@
+package simulation
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
+	"gregor/log/vfs"
+)
+
+// recoveryTime is how long the cluster may take to be whole again once a fault has ended.
+const recoveryTime = 2 * time.Minute
+
+// ErrNotRepaired is the violation of a cluster that does not become whole again by itself.
+var ErrNotRepaired = errors.New("not repaired")
+
+// awaitWhole waits until every node serves and is healthy, and says that every partition is in sync on three nodes.
+func (r *run) awaitWhole(limit time.Duration) {
+	r.await(ErrNotRepaired, "becoming whole", limit, func() error {
+		for _, n := range r.nodes {
+			if err := r.checkNode(n); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (r *run) checkNode(n *node) error {
+	if !n.process.serving.Load() {
+		return fmt.Errorf("%s is still starting", n.name())
+	}
+	for _, problem := range n.process.checks.Problems() {
+		if problem.Fails {
+			return fmt.Errorf("%s reports that %s", n.name(), problem.Text)
+		}
+	}
+	m, err := r.admin.metadata(r.ctx, n.id)
+	if err != nil {
+		return err
+	}
+	if len(m.Brokers) != len(r.nodes) || r.node(m.ControllerID) == nil || len(m.Topics) != len(r.topics) {
+		return fmt.Errorf("%s knows %d brokers, %d topics and the controller %d", n.name(), len(m.Brokers), len(m.Topics), m.ControllerID)
+	}
+	for _, p := range r.partitions() {
+		d := describe(m, p)
+		gone := slices.ContainsFunc(d.Replicas, func(id int32) bool { return r.node(id) == nil })
+		if gone || d.Leader < 0 || len(d.Replicas) != replicationFactor || len(d.ISR) != replicationFactor {
+			return fmt.Errorf("%s says that %s has leader %d, replicas %v and ISR %v", n.name(), p, d.Leader, d.Replicas, d.ISR)
+		}
+	}
+	r.layout = m
+	return nil
+}
+
+// checkServed reads every partition from its beginning, as a consumer does.
+func (r *run) checkServed() {
+	for _, p := range r.partitions() {
+		acked := p.acknowledged()
+		r.await(ErrRecords, fmt.Sprint("reading all of ", p), maxWait, func() error {
+			log, err := r.consume(p)
+			if err != nil {
+				return err
+			}
+			if err := p.verify(log, 0); err != nil {
+				r.failf("%w: a consumer finds that %w", ErrRecords, err)
+			}
+			return p.verify(log, acked) // the high watermark of a new leader may lag for a moment
+		})
+	}
+}
+
+// consume returns the batches of a partition up to its high watermark.
+func (r *run) consume(p *partition) (log []byte, err error) {
+	leader, err := r.admin.findLeader(r.ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	for offset := int64(0); ; {
+		resp, err := ask[*kmsg.FetchResponse](r.ctx, r.admin, leader, shortTimeout, kafkatest.FetchRequest(p.topic, p.index, offset, 0))
+		if err != nil {
+			return nil, err
+		}
+		got := resp.Topics[0].Partitions[0]
+		if got.ErrorCode != 0 || len(got.RecordBatches) == 0 {
+			return log, refusal(leader, got.ErrorCode)
+		}
+		log = append(log, got.RecordBatches...)
+		for rest := got.RecordBatches; len(rest) > 0; {
+			header, err := batch.ReadHeader(rest)
+			if err != nil || header.BaseOffset != offset || header.Size() > len(rest) {
+				return log, nil // for verify to explain
+			}
+			offset, rest = header.LastOffset()+1, rest[header.Size():]
+		}
+	}
+}
+
+// segments returns the names of the segment files of a replica, oldest first.
+func (n *node) segments(p *partition) (names []string, err error) {
+	dir := filepath.Join(n.dir, p.String())
+	entries, err := n.disk.stored.List(dir)
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), ".log") {
+			names = append(names, filepath.Join(dir, e.Name()))
+		}
+	}
+	return names, err
+}
+
+// read returns what the disk holds of a replica, without the help of the broker.
+func (n *node) read(p *partition) (log []byte, err error) {
+	names, err := n.segments(p)
+	for _, name := range names {
+		content, err := vfs.ReadFile(n.disk.stored, name, math.MaxInt32)
+		if err != nil {
+			return nil, err
+		}
+		log = append(log, content...)
+	}
+	return log, err
+}
+
+// checkStored compares the replicas of a partition with what was sent, and with each other, leader epochs included.
+func (r *run) checkStored(p *partition) error {
+	acked := p.acknowledged()
+	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
+	if err != nil {
+		return err
+	}
+	replicas := describe(m, p).Replicas
+	var longest []byte
+	for _, n := range r.nodes {
+		if !slices.Contains(replicas, n.id) {
+			continue
+		}
+		log, err := n.read(p)
+		if err == nil {
+			err = p.verify(log, acked)
+		}
+		if err != nil {
+			return fmt.Errorf("on the disk of %s: %v", n.name(), err)
+		}
+		if len(log) > len(longest) {
+			longest, log = log, longest
+		}
+		if !bytes.HasPrefix(longest, log) {
+			return fmt.Errorf("%s on %s has other leader epochs than another of the replicas %v", p, n.name(), replicas)
+		}
+	}
+	return nil
+}
+
+// awaitStored waits until all replicas are correct on their disks.
+func (r *run) awaitStored(limit time.Duration) {
+	for _, p := range r.partitions() {
+		r.await(ErrNotRepaired, "comparing the replicas", limit, func() error { return r.checkStored(p) })
+	}
+}

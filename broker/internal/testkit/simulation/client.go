@@ -1,0 +1,126 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/simnet"
+	"gregor/broker/meta"
+	"gregor/broker/peers"
+)
+
+const (
+	clientHost = "client"
+	// shortTimeout is for connecting, and for requests that a broker answers from memory.
+	shortTimeout = time.Second
+	// defaultTimeout is request.timeout.ms of Kafka's producer.
+	defaultTimeout = 30 * time.Second
+	retryBackoff   = 100 * time.Millisecond
+)
+
+// client is the machine of all producers, consumers and administrators. It needs no name server.
+type client struct {
+	network *simnet.Network
+	dialer  peers.Dialer
+	nodes   atomic.Pointer[[]int32]
+}
+
+func newClient(network *simnet.Network) *client {
+	return &client{network: network, dialer: peers.Dialer{
+		ClientID:    "simulation",
+		Timeout:     shortTimeout,
+		DialContext: network.Boot(clientHost).DialContext,
+		// Later versions name topics by id.
+		Highest: map[int16]int16{kmsg.Produce.Int16(): 9, kmsg.Fetch.Int16(): 12, kmsg.DeleteTopics.Int16(): 5},
+	}}
+}
+
+func (c *client) setNodes(ids []int32) { c.nodes.Store(&ids) }
+
+// session holds the connections of one goroutine.
+type session struct {
+	*client
+	conns map[int32]*peers.Conn
+	turn  int // of the nodes, for requests that any can answer
+}
+
+func (c *client) newSession(turn int) *session {
+	return &session{client: c, conns: map[int32]*peers.Conn{}, turn: turn}
+}
+
+func (s *session) close() {
+	for _, conn := range s.conns {
+		_ = conn.Close()
+	}
+}
+
+// anyNode returns the nodes in turn, whether they work or not, as a client that knows no better does.
+func (s *session) anyNode() int32 {
+	nodes := *s.nodes.Load()
+	s.turn++
+	return nodes[s.turn%len(nodes)]
+}
+
+// ask sends a request to a node.
+func ask[R kmsg.Response](ctx context.Context, s *session, id int32, timeout time.Duration, req kmsg.Request) (R, error) {
+	var none R
+	conn := s.conns[id]
+	if conn == nil || conn.Broken() {
+		var err error
+		at := meta.Endpoint{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: s.network.Address(hostName(id)).String(), Port: port}
+		if conn, err = s.dialer.Dial(ctx, []meta.Endpoint{at}); err != nil {
+			return none, fmt.Errorf("%s: %w", hostName(id), err)
+		}
+		s.conns[id] = conn
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	resp, err := conn.Request(ctx, req)
+	if err != nil {
+		return none, fmt.Errorf("%s: %w", hostName(id), err)
+	}
+	return resp.(R), nil
+}
+
+// refusal returns the error for a code in the response of a node, or nil.
+func refusal(id int32, code int16) error {
+	if code == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", hostName(id), kerr.ErrorForCode(code))
+}
+
+// metadata asks a node for all topics.
+func (s *session) metadata(ctx context.Context, id int32) (*kmsg.MetadataResponse, error) {
+	return ask[*kmsg.MetadataResponse](ctx, s, id, shortTimeout, kmsg.NewPtrMetadataRequest())
+}
+
+// describe finds a partition in a response. It has no leader and no replicas if it is missing.
+func describe(m *kmsg.MetadataResponse, p *partition) kmsg.MetadataResponseTopicPartition {
+	for _, t := range m.Topics {
+		i := slices.IndexFunc(t.Partitions, func(tp kmsg.MetadataResponseTopicPartition) bool { return tp.Partition == p.index })
+		if *t.Topic == p.topic && i >= 0 {
+			return t.Partitions[i]
+		}
+	}
+	return kmsg.MetadataResponseTopicPartition{Leader: -1}
+}
+
+// findLeader asks the next node who leads a partition.
+func (s *session) findLeader(ctx context.Context, p *partition) (int32, error) {
+	id := s.anyNode()
+	m, err := s.metadata(ctx, id)
+	if err != nil {
+		return -1, err
+	}
+	if leader := describe(m, p).Leader; leader >= 0 {
+		return leader, nil
+	}
+	return -1, fmt.Errorf("%s knows no leader", hostName(id))
+}

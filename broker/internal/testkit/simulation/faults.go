@@ -1,0 +1,248 @@
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/log/vfs/faultfs"
+)
+
+const (
+	minNodes = 3
+	maxNodes = 5
+)
+
+// fault is something that happens to a whole cluster. When inject returns, its cause has ended and all nodes run.
+type fault struct {
+	name   string
+	inject func(r *run, victim *node)
+	// silent means that a machine stops responding to clients.
+	silent bool
+	// multiple means that it is several faults at once, so that only the records must be safe.
+	multiple bool
+}
+
+func allFaults() []fault {
+	return []fault{
+		{name: "restart", inject: (*run).restart},
+		{name: "kill", inject: (*run).killNode},
+		{name: "power-cut", inject: (*run).powerCut, silent: true},
+		{name: "blackout", inject: (*run).blackout, multiple: true},
+		{name: "hung-syncs", inject: func(r *run, n *node) { r.hangDisk(n, isSync) }},
+		{name: "hung-writes", inject: func(r *run, n *node) { r.hangDisk(n, isChange) }},
+		{name: "brief-stall", inject: (*run).briefStall},
+		{name: "full-disk", inject: (*run).fullDisk},
+		{name: "isolation", inject: func(r *run, n *node) { r.cut(n, clientHost) }, silent: true},
+		{name: "cut-from-peers", inject: func(r *run, n *node) { r.cut(n) }},
+		{name: "silent-dns", inject: (*run).silentDNS},
+		{name: "flipped-bit", inject: (*run).flipBit},
+		{name: "topics-while-down", inject: (*run).topicsWhileDown},
+		{name: "new-disk", inject: (*run).newDisk, silent: true},
+		{name: "new-node", inject: (*run).newNode},
+		{name: "lost-node", inject: (*run).loseNode, silent: true},
+		{name: "storm", inject: (*run).storm, multiple: true},
+	}
+}
+
+// hold lets a fault last: mostly for longer than producers may wait, and sometimes for about as long as the timeouts that
+// detect it.
+func (r *run) hold() {
+	if r.random.IntN(4) == 0 && !r.options.LongFaults {
+		r.sleep(r.between(0, 5*time.Second))
+	} else {
+		r.sleep(r.between(maxWait+maxPause+time.Second, 40*time.Second))
+	}
+	r.rush()
+}
+
+func (r *run) restart(n *node) {
+	r.shutDown(n)
+	r.hold()
+	r.start(n)
+}
+
+func (r *run) killNode(n *node) {
+	r.kill(n)
+	r.hold()
+	r.start(n)
+}
+
+func (r *run) powerCut(n *node) {
+	r.cutPower(n)
+	r.hold()
+	r.start(n)
+}
+
+// blackout is the fault that shows whether acknowledged records were synced.
+func (r *run) blackout(*node) {
+	r.cutPower(r.nodes...)
+	for _, i := range r.random.Perm(len(r.nodes)) {
+		r.sleep(r.between(0, 3*time.Second))
+		r.start(r.nodes[i])
+	}
+}
+
+func (r *run) hangDisk(n *node, match func(faultfs.Op) bool) {
+	n.disk.hang(match)
+	r.hold()
+	n.disk.repair()
+}
+
+// briefStall stops all disks for a second, which must not move a leader.
+func (r *run) briefStall(*node) {
+	r.awaitWhole(recoveryTime)
+	before := r.layout
+	for _, n := range r.nodes {
+		n.disk.hang(isChange)
+	}
+	r.rush()
+	r.sleep(time.Second)
+	for _, n := range r.nodes {
+		n.disk.repair()
+	}
+	r.sleep(maxWait)
+	r.awaitWhole(recoveryTime)
+	for _, p := range r.partitions() {
+		// The controller may move a leader back to the preferred replica at any time.
+		if was, is := describe(before, p), describe(r.layout, p); is.Leader != was.Leader && is.Leader != is.Replicas[0] {
+			r.failf("a stall of one second has moved the leader of %s from %d to %d", p, was.Leader, is.Leader)
+		}
+	}
+}
+
+func (r *run) fullDisk(n *node) {
+	n.disk.fill()
+	r.hold()
+	n.disk.repair()
+}
+
+// cut separates a node from all other nodes, and from further hosts.
+func (r *run) cut(n *node, hosts ...string) {
+	for _, other := range r.nodes {
+		hosts = append(hosts, other.name())
+	}
+	r.network.Cut(n.name(), hosts...)
+	r.hold()
+	r.network.Heal()
+}
+
+// silentDNS kills a node while no name can be resolved.
+func (r *run) silentDNS(n *node) {
+	r.network.SilenceDNS(true)
+	r.hold()
+	r.kill(n)
+	r.hold()
+	r.network.SilenceDNS(false)
+	r.start(n)
+}
+
+// flipBit changes one bit of a replica on the disk, in any field of any batch.
+func (r *run) flipBit(*node) {
+	p := pick(r, r.partitions())
+	n := r.node(pick(r, describe(r.layout, p).Replicas))
+	names, err := n.segments(p)
+	if !r.check(err) {
+		return
+	}
+	name := pick(r, names)
+	f, err := n.disk.stored.Open(name)
+	if !r.check(err) {
+		return
+	}
+	defer f.Close()
+	size, err := f.Size()
+	share, bit := r.random.Float64(), r.random.IntN(8)
+	if !r.check(err) || size == 0 {
+		return
+	}
+	position, b := int64(share*float64(size)), []byte{0}
+	r.journal.printf("flip bit %d of byte %d of %s", bit, position, name)
+	_, err = f.ReadAt(b, position)
+	r.check(err)
+	b[0] ^= 1 << bit
+	_, err = f.WriteAt(b, position)
+	r.check(err)
+	r.check(f.Sync())
+	r.await(ErrNotRepaired, "repairing a flipped bit", scrubInterval+recoveryTime, func() error { return r.checkStored(p) })
+}
+
+// topicsWhileDown replaces a topic by another of the same name, of which the node must not serve the old records.
+func (r *run) topicsWhileDown(n *node) {
+	r.kill(n)
+	r.sleep(r.between(0, 5*time.Second))
+	old := pick(r, r.topics)
+	r.deleteTopic(old)
+	r.createTopic(old.name, 1+r.random.Int32N(3))
+	r.hold()
+	r.start(n)
+}
+
+// newDisk starts a node again on an empty disk.
+func (r *run) newDisk(n *node) {
+	r.cutPower(n)
+	r.emptyDisk(n)
+	r.hold()
+	r.start(n)
+}
+
+func (r *run) newNode(*node) {
+	if len(r.nodes) < maxNodes {
+		r.start(r.addNode())
+	}
+}
+
+// loseNode ends a node for good. Its replicas must be rebuilt before anybody tells the cluster that it is gone.
+func (r *run) loseNode(n *node) {
+	r.cutPower(n)
+	if len(r.nodes) == minNodes {
+		r.hold()
+		r.start(r.addNode())
+	}
+	r.nodes = slices.DeleteFunc(r.nodes, func(other *node) bool { return other == n })
+	r.client.setNodes(r.nodeIDs())
+	r.awaitWhole(replaceAfter + recoveryTime)
+	r.sleep(maxWait) // for a node that had no replicas to be missed
+	req := kmsg.NewPtrUnregisterBrokerRequest()
+	req.BrokerID = n.id
+	administer(r, "removing "+n.name(), req, func(resp *kmsg.UnregisterBrokerResponse) int16 { return resp.ErrorCode })
+}
+
+// storm lets crashes, cuts and failing disks overlap on any number of nodes.
+func (r *run) storm(*node) {
+	for range 12 {
+		n, other := pick(r, r.nodes), pick(r, r.nodes)
+		switch event := r.random.IntN(6); {
+		case n.process == nil:
+			r.journal.printf("start %s", n.name())
+			r.start(n)
+		case event == 0:
+			r.journal.printf("kill %s", n.name())
+			r.kill(n)
+		case event == 1:
+			r.journal.printf("cut the power of %s", n.name())
+			r.cutPower(n)
+		case event == 2:
+			r.journal.printf("hang the disk of %s", n.name())
+			n.disk.hang(isSync)
+		case event == 3:
+			r.journal.printf("repair the network, and the disk of %s", n.name())
+			n.disk.repair()
+			r.network.Heal()
+		default:
+			r.journal.printf("cut %s from %s", n.name(), other.name())
+			r.network.Cut(n.name(), other.name())
+		}
+		r.sleep(r.between(0, 4*time.Second))
+		r.rush()
+	}
+	r.journal.printf("the storm ends")
+	r.network.Heal()
+	for _, n := range r.nodes {
+		n.disk.repair()
+		if n.process == nil {
+			r.start(n)
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package simulation
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// journal is the log of all brokers and of the run itself, with the virtual time since the run began.
+type journal struct {
+	began time.Time
+
+	mu     sync.Mutex
+	text   bytes.Buffer
+	closed bool
+}
+
+// Write adds a line.
+func (j *journal) Write(line []byte) (int, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.closed {
+		return len(line), nil
+	}
+	fmt.Fprintf(&j.text, "%9.3f ", time.Since(j.began).Seconds())
+	return j.text.Write(line)
+}
+
+// close drops all further lines.
+func (j *journal) close() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.closed = true
+}
+
+func (j *journal) printf(format string, args ...any) { fmt.Fprintf(j, "=== "+format+"\n", args...) }
+
+func (j *journal) logger(host string) *slog.Logger {
+	withoutTime := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == slog.TimeKey {
+			return slog.Attr{}
+		}
+		return a
+	}
+	return slog.New(slog.NewTextHandler(j, &slog.HandlerOptions{ReplaceAttr: withoutTime})).With("on", host)
+}
+
+func (j *journal) String() string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.text.String()
+}

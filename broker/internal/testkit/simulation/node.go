@@ -1,0 +1,171 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"gregor/broker"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/network"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/testkit/simnet"
+	"gregor/log/vfs/crashfs"
+)
+
+const port = 9092
+
+// node is a machine with a disk, on which one process after the other runs a broker.
+type node struct {
+	id int32
+	// dir is the data directory. It exists twice: on the simulated disk for the logs, and on the real one for the quorum.
+	dir     string
+	disk    *disk
+	process *process // nil while the node is down
+}
+
+// process is one life of a broker.
+type process struct {
+	broker      *broker.Broker
+	host        *simnet.Host
+	cancelStart context.CancelFunc
+	startEnded  chan struct{}
+	serving     atomic.Bool
+	// These are set during the start.
+	kill   testhook.Kill
+	checks *health.Checks
+}
+
+func hostName(id int32) string { return fmt.Sprint("node", id) }
+
+func (n *node) name() string { return hostName(n.id) }
+
+func (n *node) address() string { return fmt.Sprint(n.name(), ":", port) }
+
+// addNode adds a machine with an empty disk, and does not start it.
+func (r *run) addNode() *node {
+	n := &node{id: r.nextID}
+	n.dir = filepath.Join(r.options.Dir, n.name())
+	r.nextID++
+	r.emptyDisk(n)
+	r.nodes = append(r.nodes, n)
+	r.client.setNodes(r.nodeIDs())
+	return n
+}
+
+func (r *run) emptyDisk(n *node) {
+	n.disk = newDisk(crashfs.New(), r.random.Uint64())
+	r.check(os.RemoveAll(n.dir))
+	r.check(os.Mkdir(n.dir, 0o700))
+}
+
+func (r *run) nodeIDs() (ids []int32) {
+	for _, n := range r.nodes {
+		ids = append(ids, n.id)
+	}
+	return ids
+}
+
+func (r *run) node(id int32) *node {
+	if i := slices.Index(r.nodeIDs(), id); i >= 0 {
+		return r.nodes[i]
+	}
+	return nil
+}
+
+// settings are the defaults, except that what takes many minutes or days in production happens sooner.
+func (r *run) settings(n *node) map[string]string {
+	var list []string
+	for _, member := range r.nodes {
+		list = append(list, member.address())
+	}
+	settings := map[string]string{
+		"node.id":                      strconv.Itoa(int(n.id)),
+		"log.dirs":                     n.dir,
+		"listeners":                    fmt.Sprint("PLAINTEXT://:", port),
+		"advertised.listeners":         "PLAINTEXT://" + n.address(),
+		"gregor.cluster":               strings.Join(list, ","),
+		"log.roll.ms":                  "60000",
+		"gregor.scrub.interval.ms":     fmt.Sprint(scrubInterval.Milliseconds()),
+		"gregor.auto.replace.after.ms": fmt.Sprint(replaceAfter.Milliseconds()),
+	}
+	maps.Copy(settings, r.options.Settings)
+	return settings
+}
+
+// start starts a broker on a node that is down, and does not wait for it.
+func (r *run) start(n *node) {
+	b, err := broker.New(broker.Config{Settings: r.settings(n), FS: n.disk, Logger: r.journal.logger(n.name())})
+	if !r.check(err) {
+		return
+	}
+	ctx, cancel := context.WithCancel(r.ctx)
+	p := &process{broker: b, host: r.network.Boot(n.name()), cancelStart: cancel, startEnded: make(chan struct{})}
+	n.process = p
+	hook := func(pointer any) {
+		p.visit(pointer)
+		if r.options.Hook != nil {
+			r.options.Hook(pointer)
+		}
+	}
+	go func() {
+		defer close(p.startEnded)
+		err := b.Start(testhook.With(network.With(ctx, p.host), hook))
+		if err != nil && ctx.Err() == nil {
+			r.failf("%s does not start: %w", n.name(), err)
+		}
+		p.serving.Store(err == nil)
+	}()
+}
+
+func (p *process) visit(pointer any) {
+	switch part := pointer.(type) {
+	case *testhook.Kill:
+		p.kill = *part
+	case **health.Checks:
+		p.checks = *part
+	}
+}
+
+// kill ends the processes of nodes at one instant, as kill -9 does.
+func (r *run) kill(nodes ...*node) { r.crash(nodes, (*simnet.Host).Kill, crashfs.KeepAll()) }
+
+// cutPower stops the machines of nodes at one instant. Their disks keep a random part of what was not synced.
+func (r *run) cutPower(nodes ...*node) { r.crash(nodes, (*simnet.Host).PowerOff, crashfs.Random()) }
+
+// crash first separates the processes from the network and from their disks. Nothing that they do while their goroutines
+// end can then reach another node or a later process.
+func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs.Policy) {
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.process == nil })
+	for _, n := range nodes {
+		disconnect(n.process.host)
+	}
+	for _, n := range nodes {
+		old := n.disk
+		n.disk = newDisk(old.stored.CrashClone(r.fork(), policy), r.random.Uint64())
+		old.repair()
+	}
+	for _, n := range nodes {
+		p := n.process
+		n.process = nil
+		p.cancelStart()
+		<-p.startEnded
+		if p.serving.Load() {
+			_ = p.kill() // a killed process reports nothing
+		}
+	}
+}
+
+// shutDown stops a node cleanly.
+func (r *run) shutDown(n *node) {
+	if err := n.process.broker.Shutdown(r.ctx); err != nil {
+		r.failf("%s does not stop cleanly: %w", n.name(), err)
+	}
+	r.kill(n)
+}

@@ -1,0 +1,100 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/log/batch"
+)
+
+const (
+	// maxPause limits the random pause between two batches. Long pauses make virtual time cheap.
+	maxPause = 4 * time.Second
+	// rushTime is how long producers write without a pause when a fault begins, so that it meets writes in flight.
+	rushTime = 50 * time.Millisecond
+)
+
+// producer is an idempotent producer with acks=all and one batch in flight.
+type producer struct {
+	run       *run
+	partition *partition
+	session   *session
+	random    *rand.Rand
+	id        int64
+	next      int64 // offset and sequence number
+	leader    int32 // -1 if unknown
+}
+
+// produce writes until stop ends and the last batch is acknowledged, or until the run fails.
+func (w *producer) produce(stop context.Context) {
+	defer w.session.close()
+	var rushUntil time.Time
+	for stop.Err() == nil {
+		w.deliver(w.nextBatch())
+		if time.Now().Before(rushUntil) {
+			continue
+		}
+		select {
+		case <-stop.Done():
+		case <-time.After(time.Duration(w.random.Int64N(int64(maxPause)))):
+		case <-w.partition.rush:
+			rushUntil = time.Now().Add(rushTime)
+		}
+	}
+}
+
+// nextBatch returns a batch that no other partition has, also not one of an earlier topic with the same name.
+func (w *producer) nextBatch() (b []byte, offset int64) {
+	offset = w.next
+	var builder batch.Builder
+	builder.Reset(batch.Options{LeaderEpoch: -1, Producer: &batch.Producer{ID: w.id, Sequence: int32(offset)}})
+	for range 1 + w.random.IntN(3) {
+		builder.Append(time.Now().UnixMilli(), nil, fmt.Appendf(nil, "%s %d %x", w.partition, w.next, w.random.Uint64()))
+		w.next++
+	}
+	b, err := builder.Finish(nil)
+	w.run.check(err)
+	return b, offset
+}
+
+// deliver repeats a batch until it is acknowledged, after any error. Even OUT_OF_ORDER_SEQUENCE_NUMBER does not prove a
+// loss, because it may come from a deposed leader.
+func (w *producer) deliver(b []byte, offset int64) {
+	stored := append([]byte(nil), b...)
+	batch.Stamp(stored, offset, -1)
+	w.partition.add(stored)
+	for began := time.Now(); w.run.ctx.Err() == nil; w.run.sleep(retryBackoff) {
+		got, err := w.send(b)
+		if err == nil && got != offset {
+			w.run.failf("%w: %s acknowledged the batch for offset %d at offset %d", ErrRecords, w.partition, offset, got)
+		}
+		w.partition.attempted(err)
+		if err == nil {
+			w.run.availability.waited(began)
+			return
+		}
+		w.leader = -1
+	}
+}
+
+func (w *producer) send(b []byte) (offset int64, err error) {
+	if w.leader < 0 {
+		if w.leader, err = w.session.findLeader(w.run.ctx, w.partition); err != nil {
+			return -1, err
+		}
+	}
+	timeout := w.run.availability.requestTimeout()
+	req := kafkatest.ProduceRequest(w.partition.topic, w.partition.index, -1, b)
+	req.TimeoutMillis = int32(timeout.Milliseconds())
+	resp, err := ask[*kmsg.ProduceResponse](w.run.ctx, w.session, w.leader, timeout, req)
+	if err != nil {
+		return -1, err
+	}
+	result := resp.Topics[0].Partitions[0]
+	return result.BaseOffset, refusal(w.leader, result.ErrorCode)
+}

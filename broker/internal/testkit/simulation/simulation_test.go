@@ -1,0 +1,80 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed")
+	seeds     = flag.Uint64("seeds", 4, "how many seeds to run")
+	faults    = flag.String("faults", "restart,kill,power-cut,blackout,brief-stall,isolation,silent-dns,new-disk,new-node,storm", "the faults of each run, separated by commas")
+	logDir    = flag.String("logs", "", "a directory that gets the whole log of each run that fails")
+)
+
+// simulate does one run in a bubble of its own.
+func simulate(t *testing.T, o Options) (result Result) {
+	letTimePassDuringMutexWaits(t)
+	// Few goroutines can run at one virtual instant, so more threads would only spend their time waking each other.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
+	o.Dir = memoryDir(t)
+	synctest.Test(t, func(*testing.T) { result = Run(o) })
+	return result
+}
+
+// memoryDir returns a directory in which the syncs of the quorum take no real time, if the system has one.
+func memoryDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/dev/shm", "gregor-simulation-")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return dir
+}
+
+func report(t *testing.T, seed uint64, result Result) {
+	t.Helper()
+	if *logDir != "" {
+		if err := os.WriteFile(filepath.Join(*logDir, fmt.Sprint("seed-", seed, ".log")), []byte(result.Log), 0o600); err != nil {
+			t.Error(err)
+		}
+	} else {
+		lines := strings.Split(result.Log, "\n")
+		t.Logf("the end of the log:\n%s", strings.Join(lines[max(0, len(lines)-200):], "\n"))
+	}
+	t.Errorf("seed %d after %v: %v", seed, result.Lifetime, result.Violation)
+}
+
+func TestClusterSurvivesFaults(t *testing.T) {
+	var lifetime time.Duration
+	count, longest := 0, map[string]time.Duration{}
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			o := Options{Seed: seed}
+			if *faults != "" {
+				o.Faults = strings.Split(*faults, ",")
+			}
+			result := simulate(t, o)
+			if result.Violation != nil {
+				report(t, seed, result)
+			}
+			lifetime += result.Lifetime
+			count += len(result.Faults)
+			for _, f := range result.Faults {
+				longest[f.Name] = max(longest[f.Name], f.LongestWait.Round(time.Millisecond))
+			}
+		})
+	}
+	t.Logf("%d faults in %v of virtual time; the longest waits of a producer: %v", count, lifetime.Round(time.Second), longest)
+}
