@@ -1,5 +1,5 @@
 # `make help` lists the targets.
-.PHONY: run cluster help build test check policy unit e2e race race-core race-build cross apidiff apidiff-record fuzz clean
+.PHONY: run cluster help build test check policy unit simulation e2e race race-core race-build cross apidiff apidiff-record fuzz clean
 
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 APIDIFF = golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5
@@ -15,11 +15,11 @@ ZOOKEEPER_PORT ?=
 CLUSTER_DIR ?= gregor-cluster
 
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
-check unit compat-check cross apidiff: export GOGC = 400
+check unit simulation compat-check cross apidiff: export GOGC = 400
 check compat-check cross apidiff: export GOMEMLIMIT = 2GiB
 # No test reads debug information, which takes a sixth of the compiler's time. With the same flags, these targets share
 # what they compile.
-check policy unit e2e race race-build: export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
+check policy unit simulation e2e race race-build: export GOFLAGS := $(shell go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
 # Many tests wait for the disk, so run more packages at once than there are cores. check has run vet already.
 TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
@@ -36,18 +36,22 @@ help: ## List the targets
 build: ## Build bin/gregor
 	go build -ldflags "$(LINKFLAGS)" -o bin/gregor ./cmd/gregor
 
-test: check policy unit e2e ## Run check, policy, unit and e2e; needs only Go and make
+test: check policy unit simulation e2e ## Run check, policy, unit, simulation and e2e; needs only Go and make
 
 check: ## Run gofmt, go vet and staticcheck
 	@unformatted=$$(gofmt -l . 2>/dev/null); if [ -n "$$unformatted" ]; then echo "not formatted, run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
-	go vet ./...
-	go run $(STATICCHECK) ./...
+	go vet -tags simulation ./...
+	go run $(STATICCHECK) -tags simulation ./...
 
 policy: ## Check the rules for imports, file sizes and layout
 	go -C compat test -count=1 ./product/policy
 
 unit: ## Run the unit tests
 	go test $(TESTFLAGS) ./...
+
+# mutex_test.go in the package explains the tag and the linker's flag.
+simulation: ## Run a cluster through faults on virtual time; SIMULATION='-seed 100 -seeds 50' runs other seeds
+	go test -vet=off -v -timeout 3h -tags simulation -ldflags=-checklinkname=0 ./broker/internal/testkit/simulation $(SIMULATION)
 
 e2e: ## Test the real binary with a Go client, kill -9 included, and the commands in the README
 	go -C compat test -count=1 -timeout 10m $(addprefix ./,$(E2E))

@@ -7,6 +7,8 @@
 //	webtest      runs a broker with its console, and is a client for it
 //	certtest     makes certificate authorities and certificates
 //	conformance  compares the broker's responses with those recorded from Apache Kafka
+//	simnet       is a network with cuts and a name server in memory, for virtual time
+//	simulation   runs a cluster through seeded faults on virtual time, and checks its records and availability
 //
 // Support for the tests of a single area stays there, as quorum/quorumtest does.
 package testkit
