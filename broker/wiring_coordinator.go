@@ -40,6 +40,7 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
 		},
 		Cluster:       b.cluster,
 		Node:          b.listeners.Node,
+		Gate:          s.server.turnAway,
 		Logger:        b.logger,
 		StartingUntil: b.startingUntil(),
 	}

@@ -107,7 +107,7 @@ func (b *Broker) startServer(ctx context.Context, s *services) error {
 	if b.conf.InCluster() {
 		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.replicas.Catalog(), b.logger)
 	}
-	s.server.groupConfig, s.server.turnAway = b.newGroupConfig(s), turnaway.New(b.server, b.logger)
+	s.server.groupConfig, s.server.turnAway = b.newGroupConfig(s), turnaway.New(b.server, b.replicas.Catalog(), b.logger)
 	if err := b.serveConfigs(ctx, s); err != nil {
 		return err
 	}
@@ -176,6 +176,7 @@ func (b *Broker) serveDiscovery(s *services) {
 		Listeners:            b.listeners,
 		Tree:                 b.store.Tree,
 		MaxPartitionsPerPage: b.conf.DescribedPartitions,
+		Gate:                 s.server.turnAway,
 		AutoCreate:           s.controlPlane.topics.AutoCreate,
 	}
 	b.router.Add(versions.Routes()...)

@@ -169,6 +169,9 @@ func (c *conn) run() *ending {
 			}
 			continue
 		}
+		if c.answers.len() == 0 && len(c.out.sections) == 0 {
+			c.usage.unanswered.Store(false)
+		}
 		if e := c.wait(); e != nil {
 			return e
 		}
@@ -309,7 +312,7 @@ func (c *conn) handle() {
 	}
 	c.srv.count.request(s.req.Key)
 	c.usage.noteRequest(s.req.Key, s.req.Version, c.lastActive)
-	if c.turnedAway(s.req.Key) {
+	if c.turnedAway(&s.req) {
 		c.setReset(true)
 		c.last = &ending{reasonRestricted, "", s.req.Key, s.req.Version}
 		c.consume()

@@ -59,6 +59,7 @@ type usage struct {
 	bytesIn, bytesOut, converted atomic.Int64
 	last                         atomic.Int64 // Unix milliseconds << 16 | API key
 	produce, fetch               atomic.Int32 // versions
+	unanswered                   atomic.Bool  // a response may be outstanding
 
 	mu    sync.Mutex // a request takes it only if it changes the client id or the software, or completes the login
 	fixed Connection // without the fields above
@@ -73,6 +74,7 @@ func (u *usage) open(info *ConnInfo, now time.Time, protected bool) {
 
 func (u *usage) noteRequest(key, version int16, arrived time.Time) {
 	u.last.Store(arrived.UnixMilli()<<16 | int64(uint16(key)))
+	u.unanswered.Store(true)
 	switch v := int32(version); {
 	case key == keyProduce && u.produce.Load() != v:
 		u.produce.Store(v)

@@ -59,7 +59,7 @@ type Server struct {
 	quit     chan struct{}  // closed with stopping
 	running  sync.WaitGroup // goroutines of listeners and connections
 	nextID   atomic.Uint64
-	turnAway atomic.Pointer[func(key int16, software string) bool] // see TurnAway
+	turnAway atomic.Pointer[func(*Request) bool] // see TurnAway
 
 	mu        sync.Mutex // guards what follows; taken alone
 	listeners []listener

@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// TurnAway sends clients to other servers, until it is called with nil. A request that match accepts, by its API key
-// and the software name of its client, ends its connection without a response. Connections whose latest request matches
-// are closed now, even if the Handler has not returned. TurnAway does not wait for that.
-func (s *Server) TurnAway(match func(key int16, software string) bool) {
+// TurnAway sends clients to other servers, until it is called with nil. A request that match accepts ends its
+// connection without a response. Connections that wait for a response are closed now if their latest request matches,
+// even if the Handler has not returned; such a request has only its Key and Conn.SoftwareName. TurnAway does not wait.
+func (s *Server) TurnAway(match func(*Request) bool) {
 	if match == nil {
 		s.turnAway.Store(nil)
 		return
@@ -20,7 +20,10 @@ func (s *Server) TurnAway(match func(key int16, software string) bool) {
 	conns := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
 	for _, c := range conns {
-		if used := c.usage.snapshot(); !used.LastRequest.IsZero() && match(used.LastKey, used.SoftwareName) {
+		if !c.usage.unanswered.Load() {
+			continue
+		}
+		if used := c.usage.snapshot(); match(&Request{Key: used.LastKey, Conn: &ConnInfo{SoftwareName: used.SoftwareName}}) {
 			if tcp, ok := c.nc.(*net.TCPConn); ok {
 				tcp.SetLinger(0) //nolint:errcheck // see setReset
 			}
@@ -38,7 +41,7 @@ func (c *conn) abort() {
 }
 
 // turnedAway reports whether a request must end its connection.
-func (c *conn) turnedAway(key int16) bool {
+func (c *conn) turnedAway(req *Request) bool {
 	match := c.srv.turnAway.Load()
-	return match != nil && (*match)(key, c.info.SoftwareName)
+	return match != nil && (*match)(req)
 }

@@ -29,7 +29,7 @@ func TestTurnAway(t *testing.T) {
 	spared.send(frame(essential(0), 2))
 	spared.recvIDs(2)
 
-	s.TurnAway(func(key int16, _ string) bool { return key != kmsg.SASLAuthenticate.Int16() })
+	s.TurnAway(func(req *Request) bool { return req.Key != kmsg.SASLAuthenticate.Int16() })
 	stuck.wasReset()
 	late := dial(t, addr)
 	late.send(frame(kmsg.NewPtrMetadataRequest(), 3))

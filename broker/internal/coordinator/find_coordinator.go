@@ -3,6 +3,8 @@ package coordinator
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/server/listeners"
+	"gregor/broker/internal/server/turnaway"
 	"gregor/wire"
 )
 
@@ -43,6 +46,7 @@ type Finder struct {
 	Cluster   *cluster.Cache
 	// Node returns where the client of a connection reaches a broker.
 	Node   func(conn *wire.ConnInfo, id int32) (listeners.Node, bool)
+	Gate   *turnaway.Gate
 	Logger *slog.Logger
 	// StartingUntil is the time until which a request waits for a coordinator that is not known. A broker that has just
 	// started knows no leaders before the controller's first UpdateMetadata, and some clients fail a transaction then.
@@ -73,7 +77,7 @@ func (f *Finder) handle(ctx context.Context, req api.Request, r *kmsg.FindCoordi
 		}
 		locator, err := prepare()
 		if err == nil {
-			out.NodeID, out.Host, out.Port, err = f.locate(ctx, locator, key, req.Conn)
+			out.NodeID, out.Host, out.Port, err = f.locate(ctx, locator, key, req.Request)
 		}
 		if err == nil {
 			continue
@@ -144,14 +148,27 @@ func (f *Finder) leader(ctx context.Context, l Locator, key string) (int32, erro
 }
 
 func (f *Finder) locate(
-	ctx context.Context, l Locator, key string, conn *wire.ConnInfo,
+	ctx context.Context, l Locator, key string, req *wire.Request,
 ) (id int32, host string, port int32, err error) {
 	if id, err = f.leader(ctx, l, key); err != nil {
 		return 0, "", 0, err
 	}
-	if node, ok := f.Node(conn, id); ok {
+	if live := f.Cluster.Snapshot(); id == live.Self && f.Gate.Diversion(req) != nil {
+		id = anyOther(live, req.Conn.Listener)
+	}
+	if node, ok := f.Node(req.Conn, id); ok {
 		return id, node.Host, node.Port, nil
 	}
 	return 0, "", 0, kafkaerr.New(kerr.CoordinatorNotAvailable,
-		"broker %d, which is the coordinator, has no listener %s", id, conn.Listener)
+		"broker %d, which is the coordinator, has no listener %s", id, req.Conn.Listener)
+}
+
+// anyOther returns another broker for a client that is turned away. That broker may well say that it is not the
+// coordinator. But after an error, franz-go would ask its bootstrap server again without learning of any other.
+func anyOther(live *cluster.Snapshot, listener string) int32 {
+	others := slices.DeleteFunc(live.IDs(), func(id int32) bool { return id == live.Self || !live.Reachable(id, listener) })
+	if len(others) == 0 {
+		return live.Self
+	}
+	return others[rand.IntN(len(others))]
 }

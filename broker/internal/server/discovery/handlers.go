@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/listeners"
+	"gregor/broker/internal/server/turnaway"
 	"gregor/broker/meta"
 )
 
@@ -19,6 +20,7 @@ type Handlers struct {
 	Cluster   *cluster.Cache
 	Listeners *listeners.Set
 	Tree      meta.Tree
+	Gate      *turnaway.Gate
 	// MaxPartitionsPerPage is max.request.partition.size.limit.
 	MaxPartitionsPerPage int32
 	// AutoCreate creates a missing topic if the client and the broker allow it, or returns the error for the client.

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/turnaway"
 )
 
 // handleMetadata serves Metadata.
@@ -22,6 +23,7 @@ import (
 //   - From v12, topics can be requested by id.
 //   - A topic that the client may not describe is left out of all topics, and otherwise denied whether or not it
 //     exists.
+//   - A broker that turns clients away does not name itself as a leader, and does not claim that a topic is missing.
 func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.MetadataRequest) kmsg.Response {
 	resp := kmsg.NewPtrMetadataResponse()
 	if err := validate(r); err != nil {
@@ -41,17 +43,18 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 	if r.IncludeClusterAuthorizedOperations {
 		resp.AuthorizedOperations = req.AuthorizedOperations(api.Cluster())
 	}
+	away := h.Gate.Diversion(req.Request)
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, t := range h.Catalog.All() {
 			if announced(t) && req.May(api.Describe, api.Topic(t.Name)) {
-				resp.Topics = append(resp.Topics, h.describeTopic(req, r, t))
+				resp.Topics = append(resp.Topics, h.describeTopic(req, r, t, away))
 			}
 		}
 		return resp
 	}
 	resp.Topics = make([]kmsg.MetadataResponseTopic, 0, len(r.Topics))
 	for _, in := range distinctTopics(r) {
-		resp.Topics = append(resp.Topics, h.metadataTopic(ctx, req, r, in))
+		resp.Topics = append(resp.Topics, h.metadataTopic(ctx, req, r, in, away))
 	}
 	return resp
 }
@@ -105,6 +108,7 @@ func failedTopic(
 // metadataTopic describes one topic that was requested by name or id.
 func (h *Handlers) metadataTopic(
 	ctx context.Context, req api.Request, r *kmsg.MetadataRequest, in *kmsg.MetadataRequestTopic,
+	away *turnaway.Diversion,
 ) kmsg.MetadataResponseTopic {
 	failure := func(err error) kmsg.MetadataResponseTopic { return failedTopic(req, r, in, err) }
 	if in.TopicID != [16]byte{} {
@@ -115,12 +119,15 @@ func (h *Handlers) metadataTopic(
 		if err := req.CheckTopicID(api.Describe, t.Name, t.ID); err != nil {
 			return failure(err)
 		}
-		return h.describeTopic(req, r, t)
+		return h.describeTopic(req, r, t, away)
 	}
 	if err := req.Check(api.Describe, api.Topic(*in.Topic)); err != nil {
 		return failure(err)
 	}
 	t := h.Catalog.ByName(*in.Topic)
+	if away != nil && !announced(t) {
+		return failure(kerr.LeaderNotAvailable)
+	}
 	if t == nil {
 		if err := h.AutoCreate(ctx, req, *in.Topic, r.Version < 4 || r.AllowAutoTopicCreation); err != nil {
 			return failure(err)
@@ -130,7 +137,7 @@ func (h *Handlers) metadataTopic(
 	if !announced(t) {
 		return failure(kerr.UnknownTopicOrPartition)
 	}
-	return h.describeTopic(req, r, t)
+	return h.describeTopic(req, r, t, away)
 }
 
 // announced reports whether clients may be told of a topic, which may be nil.
@@ -144,7 +151,9 @@ func unreachable(version int16) int16 {
 	return kerr.ListenerNotFound.Code
 }
 
-func (h *Handlers) describeTopic(req api.Request, r *kmsg.MetadataRequest, t *replica.Topic) kmsg.MetadataResponseTopic {
+func (h *Handlers) describeTopic(
+	req api.Request, r *kmsg.MetadataRequest, t *replica.Topic, away *turnaway.Diversion,
+) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
 	out.Topic, out.TopicID, out.IsInternal = &t.Name, t.ID, t.Internal
 	out.AuthorizedOperations = api.OperationsNotRequested
@@ -160,6 +169,9 @@ func (h *Handlers) describeTopic(req api.Request, r *kmsg.MetadataRequest, t *re
 		one.Replicas, one.ISR, one.OfflineReplicas = s.Replicas, s.ISR, offlineFor(&s, live, req.Conn.Listener)
 		if s.Err == nil && !live.Reachable(s.Leader, req.Conn.Listener) {
 			one.Leader, one.ErrorCode = replica.NoLeader, unreachable(r.Version)
+		}
+		if away != nil && s.Leader == live.Self && !away.Keeps(p) {
+			one.Leader, one.ErrorCode = replica.NoLeader, kerr.LeaderNotAvailable.Code
 		}
 		if r.Version == 0 {
 			hideUnreachable(&one, live, req.Conn.Listener)

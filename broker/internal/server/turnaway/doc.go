@@ -3,5 +3,10 @@
 // An error code would not be enough. A request that hangs in the kernel cannot be answered, and a client that is told
 // to refresh its metadata may ask the same broker again. Every client asks another broker once its connection closes.
 //
-// Gate.mu guards the reasons. It is held over wire.Server.TurnAway, which does not wait.
+// A client may know no other broker yet. So each connection can ask for Metadata and FindCoordinator for a moment, and
+// their handlers give responses that lead away from this broker; see [Gate.Diversion].
+//
+// Locks:
+//   - Gate.mu guards the reasons. It is held over wire.Server.TurnAway, which does not wait.
+//   - Diversion.mu guards the times of connections and clients, and is a leaf.
 package turnaway

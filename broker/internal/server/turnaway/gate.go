@@ -3,30 +3,42 @@ package turnaway
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/broker/peers"
+	"gregor/broker/internal/replication/replica"
 	"gregor/wire"
 )
 
+// Exceptions are what a broker still serves while it turns clients away.
+type Exceptions struct {
+	// Keeps reports whether a partition still works on this broker. If it is nil, none does.
+	Keeps func(*replica.Partition) bool
+	// Unsure says that there may be no other broker to go to. A client that comes back may then read from time to time.
+	Unsure bool
+}
+
 // Gate turns clients away while it has at least one reason to.
 type Gate struct {
-	server *wire.Server
-	logger *slog.Logger
+	server    *wire.Server
+	catalog   *replica.Catalog
+	logger    *slog.Logger
+	diversion atomic.Pointer[Diversion] // nil without a reason
 
 	mu      sync.Mutex
-	reasons map[string]bool
+	reasons map[string]Exceptions
 }
 
 // New returns a gate that lets clients in.
-func New(server *wire.Server, logger *slog.Logger) *Gate {
-	return &Gate{server: server, logger: logger, reasons: map[string]bool{}}
+func New(server *wire.Server, catalog *replica.Catalog, logger *slog.Logger) *Gate {
+	return &Gate{server: server, catalog: catalog, logger: logger, reasons: map[string]Exceptions{}}
 }
 
 // Set says whether a reason holds. The reason appears in the log, as in "its disk does not work".
-func (g *Gate) Set(reason string, holds bool) {
-	switch began, ended := g.set(reason, holds); {
+func (g *Gate) Set(reason string, holds bool) { g.SetExcept(reason, holds, Exceptions{}) }
+
+// SetExcept is Set with exceptions, which apply while there is no other reason.
+func (g *Gate) SetExcept(reason string, holds bool, except Exceptions) {
+	switch began, ended := g.set(reason, holds, except); {
 	case began:
 		g.logger.Warn("this broker closes the connections of clients, so that they use the other brokers", "reason", reason)
 	case ended:
@@ -34,33 +46,38 @@ func (g *Gate) Set(reason string, holds bool) {
 	}
 }
 
-func (g *Gate) set(reason string, holds bool) (began, ended bool) {
+func (g *Gate) set(reason string, holds bool, except Exceptions) (began, ended bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	before := len(g.reasons)
 	if holds {
-		g.reasons[reason] = true
-	} else {
-		delete(g.reasons, reason)
+		g.reasons[reason] = except
+	} else if delete(g.reasons, reason); len(g.reasons) == before {
+		return false, false
 	}
-	began, ended = before == 0 && len(g.reasons) > 0, before > 0 && len(g.reasons) == 0
-	if began {
-		g.server.TurnAway(rejected)
-	} else if ended {
+	if len(g.reasons) == 0 {
+		g.diversion.Store(nil)
 		g.server.TurnAway(nil)
+		return false, true
 	}
-	return began, ended
+	d := &Diversion{catalog: g.catalog}
+	for _, except := range g.reasons {
+		if len(g.reasons) == 1 {
+			d.except = except
+		}
+	}
+	g.diversion.Store(d)
+	g.server.TurnAway(d.rejects)
+	return before == 0, false
 }
 
-// rejected spares what the broker needs to rejoin its cluster, and what gregor's commands need to find the cause.
-func rejected(key int16, software string) bool {
-	switch kmsg.Key(key) {
-	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate,
-		kmsg.LeaderAndISR, kmsg.StopReplica, kmsg.UpdateMetadata:
-		return false
-	case kmsg.Metadata, kmsg.DescribeCluster, kmsg.DescribeQuorum, kmsg.DescribeLogDirs, kmsg.DescribeConfigs,
-		kmsg.Fetch, kmsg.OffsetForLeaderEpoch:
-		return software != peers.SoftwareName
+// Diversion returns nil unless the response to a request must lead its client to other brokers. A nil Gate has none.
+func (g *Gate) Diversion(req *wire.Request) *Diversion {
+	if g == nil {
+		return nil
 	}
-	return key <= kmsg.MaxKey // the others are gregor's own
+	if d := g.diversion.Load(); d != nil && req.Conn != nil && !d.spares(req) {
+		return d
+	}
+	return nil
 }
