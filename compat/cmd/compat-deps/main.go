@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"gregor/compat/deps"
+	"gregor/compat/internal/long"
 	"gregor/compat/internal/maven"
 	"gregor/compat/internal/postgres"
 	"gregor/compat/jars"
@@ -51,9 +52,9 @@ func install(ctx context.Context, list []dependency) error {
 	return nil
 }
 
-// packages come from apt, pip and npm.
+// packages come from apt, pip, npm and conda-forge.
 func packages() []dependency {
-	return []dependency{
+	list := []dependency{
 		{name: "kcat", ensure: deps.Kcat},
 		{name: "Burrow", ensure: deps.Burrow},
 		{name: "mkfs.xfs", ensure: deps.XFS, optional: true},
@@ -67,7 +68,12 @@ func packages() []dependency {
 		{name: "Chromium", ensure: deps.Chromium},
 		{name: "axe-core", ensure: deps.Axe},
 		{name: "PostgreSQL", ensure: postgres.Ensure},
+		{name: "Helm", ensure: deps.Helm},
 	}
+	if long.Enabled() {
+		list = append(list, dependency{name: "Kubernetes", ensure: deps.Kubernetes})
+	}
+	return list
 }
 
 func goPrograms() []dependency {

@@ -1,0 +1,65 @@
+{{/* What the schema cannot say, or cannot say with a fix. */}}
+{{- define "gregor.checks" -}}
+{{- $name := include "gregor.name" . }}
+{{- $replicas := int .Values.replicas }}
+{{- if or (gt (len $name) 48) (not (regexMatch "^[a-z][a-z0-9-]*$" $name)) }}
+  {{- fail (printf "%s cannot name the Services: choose a release name of up to 41 characters that begins with a letter and has no dot" $name) }}
+{{- end }}
+{{- if eq $replicas 2 }}
+  {{- fail "replicas is 2, and a quorum of two survives no failure: use 1, or 3 or more" }}
+{{- end }}
+{{- if and .Values.auth.secretName (not .Values.tls.secretName) }}
+  {{- fail "auth.secretName is set without TLS, which would leave the sessions unprotected: set tls.secretName" }}
+{{- end }}
+{{- if and .Values.console.enabled (not .Values.auth.secretName) }}
+  {{- fail "console.enabled is set, and the console needs TLS and a login: set tls.secretName and auth.secretName" }}
+{{- end }}
+
+{{- with .Values.external }}{{ if .enabled }}
+  {{- if not (or $.Values.auth.secretName .allowUnauthenticated) }}
+    {{- fail "external.enabled would give everyone who can connect full access: set tls.secretName and auth.secretName, or external.allowUnauthenticated" }}
+  {{- end }}
+  {{- if not .host }}
+    {{- fail "external.host is empty, and clients must be told an address for each pod: set it, as in kafka-{n}.example.com" }}
+  {{- end }}
+  {{- if and (eq .type "LoadBalancer") (gt $replicas 1) (not (contains "{n}" .host)) }}
+    {{- fail (printf "external.host is %s for all pods, and each has its own load balancer: put {n} into it, as in kafka-{n}.example.com" .host) }}
+  {{- end }}
+  {{- if and (eq .type "NodePort") (eq (int .port) 9094) }}
+    {{- fail "external.port is 9094, which is not a node port: choose the first of a free range, such as 30094" }}
+  {{- end }}
+{{- end }}{{ end }}
+
+{{- $own := list "node.id" "broker.id" "log.dir" "log.dirs" "listeners" "advertised.listeners" "listener.security.protocol.map" "inter.broker.listener.name" "security.inter.broker.protocol" "gregor.cluster" "gregor.cluster.address" "zookeeper.connect" "gregor.metrics.listener" "gregor.http.listener" "config.providers" }}
+{{- range $key, $value := .Values.config }}
+  {{- if has $key $own }}
+    {{- fail (printf "config has %s, which the chart decides: remove it" $key) }}
+  {{- end }}
+  {{- if or (kindIs "map" $value) (kindIs "slice" $value) (contains "\n" (toString $value)) }}
+    {{- fail (printf "config.%s is not a value of one line: write each key with its dots, as in --set 'config.num\\.partitions=6', and lists with commas" $key) }}
+  {{- end }}
+{{- end }}
+
+{{- /* lookup finds nothing in helm template. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+  {{- $running := int .spec.replicas }}
+  {{- if and (gt $running 1) (eq $replicas 1) }}
+    {{- fail (printf "replicas is 1, and the cluster has %d nodes, whose data a single broker cannot open: keep 3 or more" $running) }}
+  {{- end }}
+  {{- /* A rollout that is stuck, and a cluster that has never started, can be corrected without the flag. */}}
+  {{- $ready := int .status.readyReplicas }}
+  {{- if and (gt $ready 0) (lt $ready $running) (eq (toString .status.currentRevision) (toString .status.updateRevision)) (not $.Values.allowUnreadyUpgrade) }}
+    {{- fail (printf "only %d of %d pods are ready, and a rollout would stop another: wait for them, or set allowUnreadyUpgrade=true" $ready $running) }}
+  {{- end }}
+  {{- $mounted := dict }}
+  {{- range .spec.template.spec.volumes }}{{ $_ := set $mounted .name true }}{{ end }}
+  {{- range $what := list "tls" "auth" }}
+    {{- if and (gt $running 1) (eq (hasKey $mounted $what) (empty (get $.Values $what).secretName)) }}
+      {{- fail (printf "%s.secretName cannot be added to or removed from a running cluster, because a restarted node could not reach the others: keep it as it was, or install a new cluster" $what) }}
+    {{- end }}
+  {{- end }}
+  {{- if gt (sub $running $replicas) 2 }}
+    {{- fail (printf "replicas is %d, and stopping that many of %d nodes at once can cost the quorum its majority: drain and remove two at a time" $replicas $running) }}
+  {{- end }}
+{{- end }}
+{{- end }}

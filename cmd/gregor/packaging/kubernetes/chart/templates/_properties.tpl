@@ -1,0 +1,65 @@
+{{/* The server.properties of pod .n in a cluster of .size nodes. */}}
+{{- define "gregor.properties" -}}
+{{- $name := include "gregor.name" . }}
+{{- $domain := include "gregor.domain" . }}
+{{- $host := printf "%s-%d.%s" $name .n $domain }}
+{{- $protocol := "PLAINTEXT" }}
+{{- if .Values.auth.secretName }}{{ $protocol = "SASL_SSL" }}{{ else if .Values.tls.secretName }}{{ $protocol = "SSL" }}{{ end }}
+{{- $listeners := list "CLIENT://:9092" "INTERNAL://:9093" }}
+{{- $advertised := list (printf "CLIENT://%s:9092" $host) (printf "INTERNAL://%s:9093" $host) }}
+{{- $protocols := list (print "CLIENT:" $protocol) (print "INTERNAL:" $protocol) }}
+{{- if .Values.external.enabled }}
+  {{- $outside := replace "{n}" (toString .n) .Values.external.host }}
+  {{- $listeners = append $listeners "EXTERNAL://:9094" }}
+  {{- $advertised = append $advertised (printf "EXTERNAL://%s:%s" $outside (include "gregor.externalPort" .)) }}
+  {{- $protocols = append $protocols (print "EXTERNAL:" $protocol) }}
+{{- end -}}
+config.providers=env,dir
+config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+node.id={{ .n }}
+{{- /* The root of the volume may have a lost+found, and belongs to root. */}}
+log.dirs=/var/lib/kafka/data/gregor
+listeners={{ join "," $listeners }}
+advertised.listeners={{ join "," $advertised }}
+listener.security.protocol.map={{ join "," $protocols }}
+inter.broker.listener.name=INTERNAL
+gregor.metrics.listener=:9404
+{{- if gt .size 1 }}
+gregor.cluster={{ range $i := until .size }}{{ if $i }},{{ end }}\
+  {{ $name }}-{{ $i }}.{{ $domain }}:9093{{ end }}
+{{- end }}
+{{- if .Values.tls.secretName }}
+ssl.keystore.type=PEM
+ssl.keystore.location=/etc/gregor/tls
+ssl.truststore.type=PEM
+ssl.truststore.location=/etc/gregor/tls/ca.crt
+{{- end }}
+{{- if .Values.auth.secretName }}
+gregor.require.authentication=true
+sasl.enabled.mechanisms=SCRAM-SHA-512,SCRAM-SHA-256
+sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512
+listener.name.internal.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required \
+  username="broker" password="${dir:/etc/gregor/auth:broker-password}"{{ if gt .size 1 }} \
+  user_admin="${dir:/etc/gregor/auth:admin-password}"{{ end }};
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+super.users={{ join ";" (compact (list "User:admin;User:broker" (get .Values.config "super.users"))) }}
+{{- end }}
+{{- with .Values.console }}{{ if .enabled }}
+gregor.http.listener=https://:9308
+gregor.http.read.only={{ .readOnly }}
+gregor.http.allowed.hosts={{ join "," (prepend .allowedHosts (printf "%s-console.${env:POD_NAMESPACE}.svc.%s" $name $.Values.clusterDomain)) }}
+{{- end }}{{ end }}
+{{- range $key, $value := .Values.config }}
+{{- if not (or (kindIs "invalid" $value) (and $.Values.auth.secretName (eq $key "super.users"))) }}
+{{- /* Helm reads every number of a file as a float, and would print 604800000 as 6.048e+08. */}}
+{{- if and (kindIs "float64" $value) (eq $value (floor $value)) }}
+  {{- if or (gt $value 9e15) (lt $value -9e15) }}
+    {{- fail (printf "config.%s is too large for Helm to read exactly: put it in quotes" $key) }}
+  {{- end }}
+  {{- $value = int64 $value }}
+{{- end }}
+{{ $key }}={{ toString $value | replace "\\" "\\\\" }}
+{{- end }}
+{{- end }}
+{{- end }}

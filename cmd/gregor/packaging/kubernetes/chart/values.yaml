@@ -1,0 +1,74 @@
+# docs/operations/kubernetes.md explains these values.
+
+# 1 for a single broker, or 3 or more for a cluster. Read the manual before you lower it.
+replicas: 3
+
+# Build the image from the Dockerfile, and push it to your registry.
+image:
+  repository: gregor
+  tag: "" # the chart's appVersion
+  pullPolicy: IfNotPresent
+  pullSecrets: [] # names of Secrets
+
+# Further keys of server.properties, such as num.partitions: 6. A change restarts the pods one by one.
+config: {}
+
+# Kubernetes does not let these change after the installation.
+storage:
+  size: 10Gi
+  className: "" # the default class
+  # Use an emptyDir. A replaced pod then copies its replicas again, and losing all pods at once loses everything.
+  ephemeral: false
+
+# gregor sizes its buffers by the memory limit. The page cache counts towards it too.
+resources:
+  requests:
+    cpu: 250m
+    memory: 1Gi
+  limits:
+    memory: 1Gi
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt. Turns on TLS for clients and between the nodes.
+  secretName: ""
+
+auth:
+  # A Secret with admin-password and broker-password. Turns on SCRAM logins and ACLs. Needs tls.
+  secretName: ""
+
+# The web console and the HTTP API. Needs auth.
+console:
+  enabled: false
+  readOnly: false
+  allowedHosts: [] # names that are not in the certificate, such as that of an Ingress
+
+# A Service for each pod, for clients outside Kubernetes. In host and annotations, {n} stands for the pod's number.
+external:
+  enabled: false
+  type: LoadBalancer # or NodePort
+  host: "" # such as kafka-{n}.example.com
+  port: 9094 # of every load balancer; with NodePort, pod n gets this port plus n
+  annotations: {}
+  sourceRanges: [] # the networks that a load balancer admits
+  allowUnauthenticated: false
+
+# "required" never puts two pods on one machine. Use "preferred" to try a cluster on fewer machines.
+antiAffinity: required
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+
+# Set the three ids to null where the platform assigns them.
+podSecurityContext:
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+
+# Upgrade although a pod is not ready. Kubernetes may then stop a second one.
+allowUnreadyUpgrade: false
+# How long a pod must have been in sync before a rollout goes on. Clients find the new leaders meanwhile.
+minReadySeconds: 10
+terminationGracePeriodSeconds: 60
+clusterDomain: cluster.local

@@ -1,0 +1,135 @@
+package kubernetes
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"gregor/compat/deps"
+	"gregor/compat/harness"
+)
+
+var update = flag.Bool("update", false, "write the rendered manifests again")
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// packaged returns the path of the chart or of a manifest.
+func packaged(t *testing.T, name string) string {
+	return filepath.Join(harness.CompatDir(t), "..", "cmd", "gregor", "packaging", "kubernetes", name)
+}
+
+// helm runs helm on the chart with the values in a YAML text. It never sees the user's own clusters or settings.
+func helm(t *testing.T, kubeconfig, values string, args ...string) (string, error) {
+	t.Helper()
+	path, err := deps.Helm(t.Context())
+	must(t, err)
+	cmd := exec.CommandContext(t.Context(), path, append(args, packaged(t, "chart"), "--values", "-")...)
+	cmd.Env, cmd.Stdin = []string{"HOME=" + t.TempDir(), "KUBECONFIG=" + kubeconfig}, strings.NewReader(values)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// render uses no cluster.
+func render(t *testing.T, values string) (string, error) {
+	t.Helper()
+	return helm(t, filepath.Join(t.TempDir(), "none"), values, "template", "gregor")
+}
+
+func mustRender(t *testing.T, values string) string {
+	t.Helper()
+	out, err := render(t, values)
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return regexp.MustCompile(`\n\n+`).ReplaceAllString(out, "\n") // versions of helm differ in empty lines
+}
+
+func TestManifestsMatchTheChart(t *testing.T) {
+	t.Parallel()
+	for name, replicas := range map[string]int{"one-node.yaml": 1, "three-nodes.yaml": 3} {
+		want := fmt.Sprintf("# Generated from the chart with replicas=%d; see docs/operations/kubernetes.md.\n", replicas) +
+			mustRender(t, fmt.Sprint("replicas: ", replicas))
+		if *update {
+			must(t, os.WriteFile(packaged(t, name), []byte(want), 0o644))
+		}
+		if got, err := os.ReadFile(packaged(t, name)); string(got) != want {
+			t.Errorf("%s differs from the chart (%v); run this test with -update", name, err)
+		}
+	}
+}
+
+func TestImageHasTheVersionOfTheSource(t *testing.T) {
+	source, err := os.ReadFile(packaged(t, "../../version.go"))
+	must(t, err)
+	manifest, err := os.ReadFile(packaged(t, "one-node.yaml"))
+	must(t, err)
+	version := regexp.MustCompile(`const version = "(.*)"`).FindSubmatch(source)[1]
+	if !strings.Contains(string(manifest), fmt.Sprintf(`image: "gregor:%s"`, version)) {
+		t.Errorf("set appVersion in Chart.yaml to %s, and write the manifests again", version)
+	}
+}
+
+const secure = "tls: {secretName: tls}\nauth: {secretName: passwords}\n"
+
+func TestWrongValuesNameTheFix(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		"replicas: 2":                              "use 1, or 3 or more",
+		"replica: 3":                               "replica",
+		"storage: {size: 10GB}":                    "size",
+		"auth: {secretName: a}":                    "set tls.secretName",
+		"console: {enabled: true}":                 "needs TLS and a login",
+		"external: {enabled: true, host: 'k{n}'}":  "external.allowUnauthenticated",
+		"config: {log.dirs: /tmp}":                 "which the chart decides",
+		"config: {num: {partitions: 3}}":           "write each key with its dots",
+		"config: {log.roll.ms: 92233720368547758}": "put it in quotes",
+
+		secure + "external: {enabled: true}":                          "external.host is empty",
+		secure + "external: {enabled: true, host: k}":                 "put {n} into it",
+		secure + "external: {enabled: true, host: k, type: NodePort}": "not a node port",
+	} {
+		if out, err := render(t, values); err == nil || !strings.Contains(out, want) {
+			t.Errorf("%q: want an error with %q, got %v: %.300s", values, want, err, out)
+		}
+	}
+}
+
+func TestValuesReachTheSettings(t *testing.T) {
+	t.Parallel()
+	out := mustRender(t, secure+`
+external: {enabled: true, type: NodePort, host: nodes.example.test, port: 30094}
+config: {log.retention.ms: 604800000, log.cleaner.min.cleanable.ratio: 0.25, delete.topic.enable: false, super.users: "User:ops"}`)
+	for _, line := range []string{
+		"log.retention.ms=604800000", "log.cleaner.min.cleanable.ratio=0.25", "delete.topic.enable=false",
+		"super.users=User:admin;User:broker;User:ops", "EXTERNAL://nodes.example.test:30096", "nodePort: 30096",
+	} {
+		if !strings.Contains(out, line+"\n") {
+			t.Errorf("no line ends with %s", line)
+		}
+	}
+}
+
+func TestSettingsRestartThePodsAndScalingDoesNot(t *testing.T) {
+	t.Parallel()
+	podTemplate := func(values string) string {
+		_, template, _ := strings.Cut(mustRender(t, values), "\n  template:\n")
+		return template
+	}
+	three := podTemplate("replicas: 3")
+	if podTemplate("replicas: 5") != three {
+		t.Error("scaling changes the pods")
+	}
+	if podTemplate("config: {num.partitions: 2}") == three {
+		t.Error("a new setting does not change the pods")
+	}
+}
