@@ -15,6 +15,7 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
+	"gregor/cmd/gregor/internal/serve/logwriter"
 )
 
 // stopLimit bounds the wait for connections at a clean stop.
@@ -66,7 +67,13 @@ func serveCommand(s streams) *cobra.Command {
 }
 
 func serve(o *options, s streams) error {
-	logger, err := o.logger(s.err)
+	var logger *slog.Logger
+	output := logwriter.New(s.err, func(lines int) {
+		logger.Warn("log lines were dropped, because standard error did not take them; check its disk or its reader",
+			"lines", lines)
+	})
+	defer output.Flush(5 * time.Second)
+	logger, err := o.logger(output)
 	if err != nil {
 		return err
 	}
