@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/observe/console"
 	"gregor/broker/internal/observe/monitoring"
@@ -56,7 +57,7 @@ type Broker struct {
 	// From Config.
 	conf     *config.Server // the static settings as they were at the start; settings has those in effect
 	version  string
-	fs       vfs.FS
+	fs       *diskwatch.FS
 	now      func() time.Time // this machine's clock, for logins, logs and durations
 	listener net.Listener
 	progress func(step string)
@@ -98,14 +99,11 @@ func New(c Config) (*Broker, error) {
 	b := &Broker{
 		conf:     conf,
 		version:  c.Version,
-		fs:       c.FS,
+		fs:       diskwatch.New(cmp.Or(c.FS, vfs.OS()), conf.LogDirs, conf.Disk.StallTimeout),
 		now:      c.Now,
 		listener: c.Listener,
 		progress: c.Progress,
 		life:     newLifecycle(),
-	}
-	if b.fs == nil {
-		b.fs = vfs.OS()
 	}
 	if b.now == nil {
 		b.now = time.Now

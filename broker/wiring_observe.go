@@ -137,6 +137,7 @@ func (b *Broker) attachMonitor(s *services) {
 		Listeners:     b.listeners.Stats,
 		Certificates:  b.listeners.TLS().Stats,
 		Cleaner:       b.maintenance.CleanerStats,
+		Storage:       b.fs.Report,
 		ScheduledRuns: b.maintenance.ScheduledRuns,
 		Disks:         s.storage.disks.Stats,
 		Archive:       s.storage.archiver.Stats,

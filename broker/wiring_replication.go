@@ -30,7 +30,7 @@ type replicationParts struct {
 func (b *Broker) startReplication(ctx context.Context, s *services) error {
 	session, inCluster := b.store.Tree.(metatree.Tree)
 	if inCluster {
-		s.replication.heartbeats = b.startHeartbeats()
+		s.replication.heartbeats = b.startHeartbeats(s)
 	} else if !clusterTest(ctx).Controlled {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (b *Broker) startReplication(ctx context.Context, s *services) error {
 }
 
 // startHeartbeats starts to watch the other brokers. It returns nil if heartbeats are turned off.
-func (b *Broker) startHeartbeats() *liveness.Monitor {
+func (b *Broker) startHeartbeats(s *services) *liveness.Monitor {
 	dialer := b.listeners.Dialer("")
 	heartbeats := liveness.New(liveness.Config{
 		Cluster:  b.cluster,
@@ -61,6 +61,9 @@ func (b *Broker) startHeartbeats() *liveness.Monitor {
 		Dial:     dialer.DialContext,
 		Timeout:  b.conf.Replication.HeartbeatTimeout,
 		Needed:   func() bool { return liveness.AnyReplicated(b.replicas.Catalog()) },
+		Disks:    b.fs,
+		Leads:    func(id int32) bool { return liveness.LeadsWithFollowers(b.replicas.Catalog(), id) },
+		TurnAway: s.server.turnAway.Set,
 		Logger:   b.logger,
 	})
 	b.replicas.Observe(replica.Observer{
@@ -69,6 +72,7 @@ func (b *Broker) startHeartbeats() *liveness.Monitor {
 	})
 	heartbeats.Start()
 	b.onStop(heartbeats.Stop)
+	b.checks.Add(heartbeats.Problems)
 	return heartbeats
 }
 

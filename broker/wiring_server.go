@@ -168,6 +168,7 @@ func (b *Broker) serveDiscovery(s *services) {
 		Features:       s.server.featureLevels,
 		WantsTelemetry: s.server.telemetry.Advertised,
 		TellTime:       b.clock.Tell,
+		TellStorage:    func(r *kmsg.ApiVersionsResponse) { b.fs.Tell(r); s.replication.heartbeats.Tell(r) },
 	}
 	handlers := &discovery.Handlers{
 		ClusterID:            b.ClusterID(),

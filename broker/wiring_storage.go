@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive/archiver"
@@ -33,16 +34,18 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 func (b *Broker) startDiskGuard() *diskspace.Guard {
 	catalog := b.replicas.Catalog()
 	guard := diskspace.New(diskspace.Config{
-		FS:          b.fs,
-		Dirs:        b.conf.LogDirs,
-		Catalog:     catalog,
-		Maintenance: b.maintenance,
-		Settings:    b.settings.Current,
-		Logger:      b.logger,
+		FS:           b.fs,
+		Dirs:         b.conf.LogDirs,
+		Catalog:      catalog,
+		Maintenance:  b.maintenance,
+		LevelChanged: b.fs.SetWatermark,
+		Settings:     b.settings.Current,
+		Logger:       b.logger,
 	})
 	b.settings.OnChange(guard.Wake)
 	guard.Start()
-	b.onStop(guard.Stop)
+	watch := diskwatch.Config{NodeID: b.store.NodeID, MeasureSpace: guard.Wake, Checks: &b.checks, Logger: b.logger}
+	b.onStop(guard.Stop, b.fs.Start(watch))
 	b.router.Add(logdirapi.Routes(b.store.Dirs, b.conf.LogDirs, catalog, b.settings.Cordoned, guard, b.logger)...)
 	return guard
 }

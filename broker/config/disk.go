@@ -1,12 +1,16 @@
 package config
 
-import "strconv"
+import (
+	"strconv"
+	"time"
+)
 
 const (
 	diskStopPercent   = "gregor.disk.write.stop.percent"
 	diskStopFreeBytes = "gregor.disk.write.stop.free.bytes"
 	diskDeletePercent = "gregor.disk.delete.percent"
 	diskDeleteKeepMs  = "gregor.disk.delete.keep.ms"
+	diskStallTimeout  = "gregor.disk.stall.timeout.ms"
 
 	defaultDiskStopPercent = 97
 )
@@ -22,6 +26,9 @@ func diskKeys() []key {
 			doc: "While a disk is fuller than this, its oldest segments are deleted early. 0 is off."},
 		{name: diskDeleteKeepMs, typ: Long, def: "3600000", rule: atLeast(0), dynamic: true,
 			doc: "A segment with a record younger than this is not deleted because of " + diskDeletePercent + "."},
+		{name: diskStallTimeout, typ: Int, def: "3000", rule: stallTimeout{},
+			doc: "Milliseconds for which a broker's writes may hang, fail or be stopped before it reports that it cannot " +
+				"store records, and gives up its partitions. 0 is off."},
 	}
 }
 
@@ -31,6 +38,8 @@ type Disk struct {
 	StopFreeBytes int64 // -1 for no limit
 	DeletePercent int64
 	DeleteKeepMs  int64
+	// StallTimeout is how long a fault of a disk must last to count. 0 turns the check off.
+	StallTimeout time.Duration
 }
 
 func (b *builder) disk() {
@@ -38,6 +47,7 @@ func (b *builder) disk() {
 	s.Disk = Disk{
 		StopPercent: s.integer(diskStopPercent), StopFreeBytes: s.integer(diskStopFreeBytes),
 		DeletePercent: s.integer(diskDeletePercent), DeleteKeepMs: s.integer(diskDeleteKeepMs),
+		StallTimeout: s.duration(diskStallTimeout),
 	}
 	if p := s.Disk.StopPercent; p > 0 && p < defaultDiskStopPercent && !s.given(diskStopFreeBytes) {
 		b.warn(diskStopPercent,
@@ -56,3 +66,15 @@ func (watermark) problem(v any) (string, string) {
 }
 
 func (watermark) allowed() string { return "the percentage in use, from 10 to 99, or 0 for off" }
+
+// stallTimeout is the rule for gregor.disk.stall.timeout.ms. A low value is more likely meant as seconds.
+type stallTimeout struct{}
+
+func (stallTimeout) problem(v any) (string, string) {
+	if n, _ := v.(int64); n != 0 && n < 100 {
+		return "", "Value must be 0, or at least 100"
+	}
+	return "", ""
+}
+
+func (stallTimeout) allowed() string { return "at least 100, or 0 for off" }

@@ -19,6 +19,7 @@
 // The rest are small, and independent of each other:
 //
 //	health    the problems that only a broker itself can see
+//	diskwatch notices that a broker cannot store records
 //	throttle  rates for quotas, and the limit for replicas that catch up
 //	ctxtime   a sleep that ends with its context
 //	loglimit  a limit on repeated log lines

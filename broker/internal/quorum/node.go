@@ -9,18 +9,18 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/quorum/link"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/meta"
-	"gregor/log/vfs"
 	"gregor/wire"
 )
 
 // Config has what a Node uses. All fields are required, except Gate.Mux, which the Node sets.
 type Config struct {
 	Gate link.GateConfig
-	FS   vfs.FS
+	FS   *diskwatch.FS
 	// Logger gets the log of the quorum.
 	Logger *slog.Logger
 	// Progress is told what the start waits for.
@@ -84,6 +84,7 @@ func (n *Node) Start(ctx context.Context, server *wire.Server) error {
 		Address:         conf.Cluster.Address,
 		NodeID:          conf.NodeID,
 		FS:              n.config.FS,
+		Disks:           n.config.FS,
 		LogDirs:         conf.LogDirs,
 		MetadataDir:     n.Dir,
 		Network:         n.network,

@@ -129,6 +129,13 @@ groups:
           summary: "{{ $labels.instance }} rejects produce requests, because {{ $labels.dir }} is nearly full."
           description: Lower retention, delete topics or enlarge the disk. The broker's log names the largest topics.
 
+      - alert: GregorDiskStalled
+        expr: gregor_disk_state{state="stalled"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot store records."
+          description: A disk hangs, fails or is full. gregor health names the cause.
+
       - alert: GregorDeletingForSpace
         expr: increase(gregor_disk_deleted_segments_total[15m]) > 0
         labels: {severity: warning}

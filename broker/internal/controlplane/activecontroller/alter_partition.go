@@ -109,7 +109,7 @@ func (t *term) decideISRs(
 		}
 		for j := range in.Partitions {
 			p := &in.Partitions[j]
-			next, err := t.nextISR(r, topic, p, brokers)
+			next, err := t.nextISR(r, topic, p, t.conditions(brokers, &effective, nil))
 			if errs[p] = err; next == nil {
 				continue
 			}
@@ -212,7 +212,7 @@ func (x topicIndex) find(in *kmsg.AlterPartitionRequestTopic) *controller.Topic 
 // nextISR returns the new ISR of a partition, or nil if it does not change.
 func (t *term) nextISR(
 	r *kmsg.AlterPartitionRequest, topic *controller.Topic, in *kmsg.AlterPartitionRequestTopicPartition,
-	brokers map[int32]election.Status,
+	c election.Conditions,
 ) ([]int32, error) {
 	if topic == nil && r.Version > 1 {
 		return nil, kerr.UnknownTopicID
@@ -222,7 +222,8 @@ func (t *term) nextISR(
 		return nil, kerr.UnknownTopicOrPartition
 	}
 	current := &topic.Partitions[in.Partition]
-	next, eligible := t.proposedISR(r, in, t.offline(topic, in.Partition), brokers)
+	next, eligible := t.proposedISR(r, in, t.offline(topic, in.Partition), c.Brokers)
+	stalled := c.Stalled(*current, next) // they would be removed again at once
 	recovering := in.LeaderRecoveryState != 0
 	switch {
 	case in.LeaderEpoch > current.LeaderEpoch || in.PartitionEpoch > current.Version:
@@ -238,7 +239,9 @@ func (t *term) nextISR(
 	case in.PartitionEpoch < current.Version:
 		return nil, kerr.InvalidUpdateVersion
 	}
-	if slices.ContainsFunc(next, func(id int32) bool { return !slices.Contains(current.ISR, id) && !eligible(id) }) {
+	if slices.ContainsFunc(next, func(id int32) bool {
+		return !slices.Contains(current.ISR, id) && (!eligible(id) || slices.Contains(stalled, id))
+	}) {
 		if r.Version < 2 {
 			return nil, kerr.OperationNotAttempted
 		}

@@ -16,7 +16,7 @@ func (m *Member) elect(ctx context.Context) error {
 	if err := m.stayRegistered(ctx); err != nil { // an unregistered controller would lead nothing
 		return err
 	}
-	holder, err := m.control.Holder(ctx)
+	holder, err := m.deposeIfUnfit(ctx)
 	if err != nil {
 		return err
 	}
@@ -26,7 +26,7 @@ func (m *Member) elect(ctx context.Context) error {
 	if err := m.control.CheckSeat(ctx); err != nil && !errors.Is(err, controller.ErrNotController) {
 		return err
 	}
-	if !m.control.Seated() {
+	if !m.control.Seated() && !m.abstains(holder) {
 		if holder, err = m.control.Elect(ctx); err != nil {
 			return err
 		}

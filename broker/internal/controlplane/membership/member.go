@@ -45,7 +45,8 @@ type Member struct {
 	configEvents  *metatree.Queue
 	configSession <-chan struct{} // the end of the session in which the configurations were last read
 	registering   bool            // the broker's node may exist, but the steps after its creation are not done
-	stop          func()          // ends watchSession
+	unfit         unfitness
+	stop          func() // ends watchSession
 	running       sync.WaitGroup
 }
 
@@ -69,6 +70,12 @@ func New(c Config) *Member {
 	c.Registration.Fence.OnFirstRequest(func() {
 		c.Events.Notify(deletedTopicsEvent)
 		c.Events.Notify(removedReplicasEvent)
+	})
+	health := c.Shutdown.Liveness
+	health.Subscribe(func() { // not for every change, because an election writes to a quorum whose disks may all hang
+		if id := c.Cluster.Snapshot().Controller; health.Replaceable(id) || id < 0 && len(health.Troubled()) > 0 {
+			c.Events.Notify(meta.ControllerPath)
+		}
 	})
 	return &Member{
 		nodeID: c.Replicas.NodeID(), tree: c.Tree, control: c.Metadata, events: c.Events, active: c.Active,

@@ -10,16 +10,22 @@ import (
 func (s *Server) collect(ctx context.Context) *page {
 	s.collecting.Lock()
 	defer s.collecting.Unlock()
-	p := &page{room: s.config.MaxSeries}
 	st := s.state.Load()
-	p.gauge("gregor_build_info", "Always 1, with the versions as labels.").
-		add(labels("version", cmp.Or(s.config.Version, "unknown"), "goversion", runtime.Version()), 1)
-	p.gauge("gregor_ready", "Whether /health/ready succeeds.").set(oneIf(st.notReady() == ""))
+	p := s.newPage(st)
 	if st.sources != nil {
 		s.collectBroker(ctx, p, st.sources)
 		s.reportLimit(p)
 	}
 	writeProcess(p)
+	return p
+}
+
+// newPage returns a page with the metrics that need no source.
+func (s *Server) newPage(st *state) *page {
+	p := &page{room: s.config.MaxSeries}
+	p.gauge("gregor_build_info", "Always 1, with the versions as labels.").
+		add(labels("version", cmp.Or(s.config.Version, "unknown"), "goversion", runtime.Version()), 1)
+	p.gauge("gregor_ready", "Whether /health/ready succeeds.").set(oneIf(st.notReady() == ""))
 	return p
 }
 

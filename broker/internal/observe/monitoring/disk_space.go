@@ -1,8 +1,12 @@
 package monitoring
 
-import "gregor/broker/internal/storage/diskspace"
+import (
+	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/storage/diskspace"
+)
 
 func writeDiskSpace(p *page, src *Sources) {
+	writeDiskState(p, src.Storage().Level)
 	var disks []labeled[diskspace.Stats]
 	for _, s := range src.Disks() {
 		disks = append(disks, labeled[diskspace.Stats]{labels("dir", s.Dir), s})
@@ -19,4 +23,24 @@ func writeDiskSpace(p *page, src *Sources) {
 		disks, func(s diskspace.Stats) int64 { return s.DeletedBytes })
 	p.counter("gregor_retention_scheduled_runs_total", "Runs of gregor.retention.schedule, one for each partition.").
 		set(src.ScheduledRuns())
+}
+
+func writeDiskState(p *page, current diskwatch.Level) {
+	state := p.gauge("gregor_disk_state", "1 for the state of this broker's worst disk, 0 for the other states.")
+	for l := diskwatch.Working; l <= diskwatch.Stalled; l++ {
+		state.add(labels("state", l.String()), oneIf(l == current))
+	}
+}
+
+// pageIfHung returns nil unless a disk hangs. Most metrics would then wait for the locks that its writers hold, and so
+// may an earlier scrape.
+func (s *Server) pageIfHung() *page {
+	st := s.state.Load()
+	if st.sources == nil || st.sources.Storage().Cause != diskwatch.Hung {
+		return nil
+	}
+	p := s.newPage(st)
+	writeDiskState(p, diskwatch.Stalled)
+	writeProcess(p)
+	return p
 }

@@ -20,6 +20,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/observe/headerlimit"
 	"gregor/broker/internal/quorum/roster"
@@ -74,6 +75,7 @@ type Sources struct {
 	ACLs         func() int
 	Denials      func(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, int64))
 	Disks        func() []diskspace.Stats
+	Storage      func() diskwatch.Report
 	Clocks       func() []clustertime.Offset
 	Problems     func() []health.Problem
 	// Replicas is nil for a single broker.
@@ -272,12 +274,16 @@ func (s *Server) serveReplicated(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+	if p := s.pageIfHung(); p != nil {
+		_, _ = p.WriteTo(w)
+		return
+	}
 	select {
 	case s.scrapes <- struct{}{}:
 		defer func() { <-s.scrapes }()
 	case <-r.Context().Done():
 		return
 	}
-	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	_, _ = s.collect(r.Context()).WriteTo(w) // fails only if the scraper is gone
 }

@@ -96,6 +96,6 @@ func (s *starter) startNode() (n *node.Node, err error) {
 	return node.Start(node.Config{
 		Store: opened, Network: s.Network, Mux: s.Mux, Address: s.Address,
 		ElectionTimeout: s.ElectionTimeout, SessionTimeout: s.SessionTimeout, Logger: s.Logger,
-		VoteFloor: s.floor,
+		VoteFloor: s.floor, Disks: s.Disks,
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/store"
@@ -37,6 +38,7 @@ type Config struct {
 	FS          vfs.FS
 	LogDirs     []string
 	MetadataDir string
+	Disks       *diskwatch.FS // may be nil
 
 	Network rpc.Network
 	Mux     *rpc.Mux

@@ -73,6 +73,9 @@ func (n *Node) expireWhile(leadership context.Context) {
 	servers := map[rpc.Member]*health{}
 	for ticked := false; ; {
 		status := n.Status()
+		if n.log.recentProblem() != nil {
+			clear(servers) // this node does not call the others now, so their silence says nothing
+		}
 		servers = n.track(servers, status)
 		if ticked {
 			heard := n.takeHeard()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
@@ -43,7 +44,9 @@ type Config struct {
 	SnapshotThreshold uint64
 	// VoteFloor is the last entry that a candidate needs for this node's vote, if its own log may have lost entries.
 	VoteFloor rpc.Position
-	Logger    *slog.Logger
+	// Disks, which may be nil, watches the writes of the log.
+	Disks  *diskwatch.FS
+	Logger *slog.Logger
 }
 
 // Node is a running server of a quorum. It implements metatree.Tree.
@@ -94,7 +97,9 @@ func Start(c Config) (*Node, error) {
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	n.leadership, n.endLeadership = context.WithCancel(n.ctx)
-	n.log = &watchedLog{LogStore: c.Store.Log, limit: 6 * c.ElectionTimeout, stopped: n.ctx.Done(), annotate: n.annotate}
+	n.log = &watchedLog{
+		LogStore: c.Store.Log, limit: 6 * c.ElectionTimeout, disks: c.Disks, stopped: n.ctx.Done(), annotate: n.annotate,
+	}
 	c.Mux.SetIdentity(n.Quorum(), n.Self())
 	n.transport = transport.New(transport.Config{
 		Quorum: n.Quorum(), Self: n.Self(), Address: c.Address, Network: c.Network, Mux: c.Mux,

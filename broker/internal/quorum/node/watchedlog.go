@@ -1,18 +1,22 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"gregor/broker/internal/core/diskwatch"
 )
 
 // watchedLog notices that writes to raft's log hang or fail.
 type watchedLog struct {
 	raft.LogStore
 	limit    time.Duration // how long a write may take, and how long a failure is remembered
+	disks    *diskwatch.FS // may be nil
 	stopped  <-chan struct{}
 	annotate func([]*raft.Log) []*raft.Log // returns the entries as they are to be stored
 	last     atomic.Pointer[logWrite]
@@ -43,7 +47,7 @@ func (l *watchedLog) StoreLogs(entries []*raft.Log) error {
 
 func (l *watchedLog) store(entries []*raft.Log) error {
 	l.last.Store(&logWrite{at: time.Now()})
-	if err := l.LogStore.StoreLogs(entries); err != nil {
+	if err := l.disks.WriteQuorumLog(func() error { return l.LogStore.StoreLogs(entries) }); err != nil {
 		l.last.Store(&logWrite{time.Now(), err})
 		return err
 	}
@@ -59,6 +63,9 @@ func (l *watchedLog) problem() error {
 		return fmt.Errorf("the last write of this node has failed: %v", w.err)
 	case time.Since(w.at) > l.limit:
 		return fmt.Errorf("a write to the quorum's log has taken more than %v; check this node's disk", l.limit)
+	case time.Since(w.at) > l.limit/12 && l.disks.Report().Level == diskwatch.Stalled:
+		// The leader's partitions wait for this write, and have waited for the same disk already.
+		return errors.New("a write to the quorum's log hangs, and so do others; check this node's disk")
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/diskwatch"
 )
 
 // NoLeader is the leader of a partition that nobody leads.
@@ -29,6 +30,8 @@ func (s Status) String() string {
 type Conditions struct {
 	// Brokers has the status of each registered broker.
 	Brokers map[int32]Status
+	// Disks has the reports of the brokers whose disks do not simply work.
+	Disks map[int32]diskwatch.Report
 	// Offline are replicas that count as offline whatever the status of their brokers.
 	Offline []int32
 	// MinISR is min.insync.replicas.
@@ -53,13 +56,17 @@ func (c Conditions) status(p controller.Partition, id int32) Status {
 	return c.Brokers[id]
 }
 
-// fittest returns the fittest of the candidates that is at least as fit as least, or NoLeader. Among equals, the order
-// of the assignment decides. It passes over unverified replicas.
+// fittest returns the fittest of the candidates that is at least as fit as least, or NoLeader. Among equals, the disks
+// decide, and then the order of the assignment. It passes over unverified replicas.
 func (c Conditions) fittest(p controller.Partition, candidates []int32, least Status) int32 {
 	best := int32(NoLeader)
 	for _, id := range p.Replicas {
-		if s := c.status(p, id); s >= least && slices.Contains(candidates, id) && !slices.Contains(p.Unverified, id) {
-			best, least = id, s+1
+		s := c.status(p, id)
+		if s < least || !slices.Contains(candidates, id) || slices.Contains(p.Unverified, id) {
+			continue
+		}
+		if best == NoLeader || s > least || c.hasBetterDisk(id, best) {
+			best, least = id, s
 		}
 	}
 	return best

@@ -20,7 +20,7 @@ func Preferred(p controller.Partition, c Conditions) (controller.Partition, erro
 	switch {
 	case p.Leader == preferred:
 		return p, NotNeeded()
-	case c.status(p, preferred) != Healthy:
+	case c.status(p, preferred) != Healthy || c.unfit(preferred):
 		return p, kafkaerr.New(kerr.PreferredLeaderNotAvailable,
 			"The preferred leader cannot lead: %s. Try again when it is back and in sync.", c.describe(p, preferred))
 	case !slices.Contains(p.ISR, preferred) || slices.Contains(p.Unverified, preferred):

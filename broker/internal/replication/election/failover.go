@@ -20,6 +20,7 @@ const UncleanReason = "no in-sync replica is available and unclean.leader.electi
 //   - Any other leader gives way only to a healthy member, so a suspicion never leaves a partition without a leader.
 //   - Silent replicas are left alone unless at least two healthy members, and min.insync.replicas, remain. The fault
 //     may be in the controller's own network.
+//   - A leader that cannot store records gives way to a member whose disks work, and see Conditions.Stalled.
 func Failover(p controller.Partition, c Conditions) (next controller.Partition, reason string) {
 	if p.LeaderEpoch < 0 {
 		return p, ""
@@ -81,7 +82,10 @@ func (c Conditions) nextLeader(p controller.Partition, dropSilent bool) int32 {
 	if status == Offline || !slices.Contains(p.ISR, p.Leader) {
 		return c.fittest(p, p.ISR, Down)
 	}
-	if status == Healthy || status == Silent && !dropSilent {
+	if status == Healthy {
+		return c.storingSuccessor(p)
+	}
+	if status == Silent && !dropSilent {
 		return p.Leader
 	}
 	if successor := c.fittest(p, p.ISR, Healthy); successor != NoLeader {
@@ -95,7 +99,7 @@ func (c Conditions) nextLeader(p controller.Partition, dropSilent bool) int32 {
 // and are verified by joining again.
 func (c Conditions) nextISR(p controller.Partition, dropSilent bool) []int32 {
 	leaderSuspected := c.status(p, p.Leader) <= Silent
-	return filter(p.ISR, func(id int32) bool {
+	return filter(without(p.ISR, c.Stalled(p, p.ISR)), func(id int32) bool {
 		status := c.status(p, id)
 		if id != p.Leader && slices.Contains(p.Unverified, id) && c.status(p, p.Leader) == Healthy {
 			return false
@@ -112,6 +116,9 @@ func (c Conditions) describe(p controller.Partition, id int32) string {
 	}
 	if c.Brokers[id] == Healthy && slices.Contains(p.Unverified, id) {
 		return fmt.Sprintf("the log of broker %d may not be current", id)
+	}
+	if c.Brokers[id] == Healthy && c.unfit(id) {
+		return c.describeDisk(id)
 	}
 	return fmt.Sprintf("broker %d is %s", id, c.Brokers[id])
 }

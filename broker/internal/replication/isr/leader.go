@@ -38,6 +38,8 @@ const (
 	Healthy      Health = iota
 	Suspected           // it does not answer heartbeats
 	Unregistered        // the controller does not list it
+	Stalled             // it reports that it cannot store records
+	Recovering          // its disk has just had a fault
 )
 
 // Conditions are the inputs of a decision that a Leader does not keep.
@@ -189,7 +191,7 @@ func (l *Leader) Limit(c Conditions) int64 {
 		if f.InSync {
 			inSync++
 		}
-		if f.InSync || l.proposal != nil && slices.Contains(l.proposal.ISR, f.ID) || f.aboutToJoin(c) {
+		if f.InSync || l.proposal != nil && slices.Contains(l.proposal.ISR, f.ID) || l.aboutToJoin(f, c) {
 			limit = min(limit, max(f.End, 0))
 		}
 	}

@@ -34,6 +34,7 @@ type Reason string
 const (
 	Lagging     Reason = "has not caught up within replica.lag.time.max.ms"
 	Unreachable Reason = "does not respond"
+	CannotStore Reason = "cannot store records"
 	LostRecords Reason = "has lost committed records"
 )
 
@@ -84,7 +85,7 @@ func (l *Leader) endProposal(now time.Time) {
 
 func (l *Leader) joining(c Conditions) (joining map[int32]int64) {
 	for i := range l.followers {
-		if f := &l.followers[i]; !f.InSync && f.End >= max(c.HighWatermark, l.start) && f.aboutToJoin(c) {
+		if f := &l.followers[i]; !f.InSync && f.End >= max(c.HighWatermark, l.start) && l.aboutToJoin(f, c) {
 			if joining == nil {
 				joining = map[int32]int64{}
 			}
@@ -113,11 +114,9 @@ func (l *Leader) leaving(c Conditions) (leaving map[int32]Reason) {
 		}
 		leaving[f.ID] = reason
 	}
-	if remaining < max(2, c.MinISR) {
-		for id, reason := range leaving {
-			if reason == Unreachable {
-				delete(leaving, id)
-			}
+	for id, reason := range leaving {
+		if reason == Unreachable && remaining < max(2, c.MinISR) || reason == CannotStore && remaining < c.MinISR {
+			delete(leaving, id)
 		}
 	}
 	if len(leaving) == 0 {
@@ -136,13 +135,31 @@ func (f *follower) reasonToLeave(c Conditions) Reason {
 		return Lagging
 	case f.gone(c) && c.Now.Sub(f.CaughtUp) > fetchGrace:
 		return Unreachable
+	case c.Health(f.ID) == Stalled:
+		return CannotStore
 	}
 	return ""
 }
 
-// aboutToJoin reports whether a follower is caught up and the controller is likely to admit it.
-func (f *follower) aboutToJoin(c Conditions) bool {
-	return c.Now.Sub(f.CaughtUp) <= min(joinWindow, c.MaxLag) && !c.Now.Before(f.retryAt) && !f.gone(c)
+// aboutToJoin reports whether a follower is caught up and the controller is likely to admit it. One whose disk
+// has a fault, or has just had one, joins only if producers need it.
+func (l *Leader) aboutToJoin(f *follower, c Conditions) bool {
+	if c.Now.Sub(f.CaughtUp) > min(joinWindow, c.MaxLag) || c.Now.Before(f.retryAt) || f.gone(c) {
+		return false
+	}
+	health := c.Health(f.ID)
+	return health != Stalled && health != Recovering || l.storing(c) < c.MinISR
+}
+
+// storing counts the members of the ISR that can confirm records.
+func (l *Leader) storing(c Conditions) int {
+	count := 1
+	for i := range l.followers {
+		if f := &l.followers[i]; f.InSync && !f.gone(c) && c.Health(f.ID) != Stalled {
+			count++
+		}
+	}
+	return count
 }
 
 func (f *follower) gone(c Conditions) bool {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/isr"
 	"gregor/broker/internal/replication/liveness"
@@ -107,6 +108,13 @@ func (s *Sender) health(broker int32) isr.Health {
 		return isr.Unregistered
 	case s.config.Liveness.State(broker) != liveness.Healthy:
 		return isr.Suspected
+	}
+	switch disks := s.config.Liveness.Troubled(); {
+	case len(disks) == 0 || disks[s.config.Replicas.NodeID()].Level != diskwatch.Working: // the fault may be common to all
+	case disks[broker].Level == diskwatch.Stalled:
+		return isr.Stalled
+	case disks[broker].Level == diskwatch.Recovering:
+		return isr.Recovering
 	}
 	return isr.Healthy
 }

@@ -5,6 +5,8 @@
 // heartbeat, which Apache Kafka answers too and which needs neither a disk nor ZooKeeper. Its verdict is only a
 // suspicion: a broker may be cut off from this one and serve others. Safety must rest on epochs, never on a State.
 //
+// The response also carries what the broker reports of its disks; see package diskwatch and [Monitor.Storage].
+//
 // On a secured listener, the heartbeats follow a handshake and a login. A broker that refuses those is running, and is
 // not suspected: one wrong password must not move every leader.
 //

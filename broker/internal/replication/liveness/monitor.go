@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/peers"
 )
@@ -48,6 +49,12 @@ type Config struct {
 	// Needed reports whether any partition has several replicas. Otherwise nobody could take over from a failed broker,
 	// and no heartbeats are sent.
 	Needed func() bool
+	// Disks are those of this broker, and may be nil.
+	Disks *diskwatch.FS
+	// Leads, which may be nil, is LeadsWithFollowers.
+	Leads func(broker int32) bool
+	// TurnAway is told whether clients should be sent to other brokers. It is needed with Disks.
+	TurnAway func(reason string, holds bool)
 	// Dial opens a connection; nil means that of a net.Dialer.
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 	Logger *slog.Logger
@@ -67,11 +74,17 @@ func AnyReplicated(catalog *replica.Catalog) bool {
 
 // Monitor watches the other brokers. A nil Monitor is valid and suspects nobody.
 type Monitor struct {
-	conf    Config
-	watched atomic.Pointer[map[int32]*watch] // replaced as a whole
-	refresh chan struct{}
-	stop    func()
-	running sync.WaitGroup
+	conf     Config
+	watched  atomic.Pointer[map[int32]*watch]           // replaced as a whole
+	troubled atomic.Pointer[map[int32]diskwatch.Report] // replaced as a whole, under mu
+	refresh  chan struct{}
+	stop     func()
+	running  sync.WaitGroup
+
+	// See outdated.go.
+	replaced       atomic.Pointer[[]byte]
+	replaceableFor int // ticks
+	turnsAway      bool
 
 	mu          sync.Mutex
 	subscribers []func()
@@ -87,6 +100,10 @@ func New(c Config) *Monitor {
 	}
 	m := &Monitor{conf: c, refresh: make(chan struct{}, 1), stop: func() {}}
 	m.watched.Store(new(map[int32]*watch))
+	m.troubled.Store(new(map[int32]diskwatch.Report))
+	if c.Disks != nil {
+		c.Disks.OnChange(m.storageChanged)
+	}
 	return m
 }
 
@@ -124,7 +141,7 @@ func (m *Monitor) State(id int32) State {
 	return w.state()
 }
 
-// Subscribe adds a function to call after any broker's state has changed. It may call State, and must not block.
+// Subscribe adds a function to call after any broker's state or storage has changed. It must not block.
 func (m *Monitor) Subscribe(changed func()) {
 	if m == nil {
 		return
@@ -147,11 +164,12 @@ func (m *Monitor) Refresh() {
 
 func (m *Monitor) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		if m.conf.Needed() {
+		if m.conf.Needed() || m.turnsAway || m.conf.Disks.Report().Faulty() {
 			m.watchFor(ctx, neededInterval)
 			continue
 		}
 		m.follow(ctx, nil)
+		m.noteReplaced()
 		select {
 		case <-ctx.Done():
 		case <-m.refresh:
@@ -168,7 +186,7 @@ func (m *Monitor) watchFor(ctx context.Context, d time.Duration) {
 	var followed *cluster.Snapshot
 	for ; d > 0; d -= tick {
 		began := time.Now()
-		if s := m.conf.Cluster.Snapshot(); s != followed {
+		if s := m.conf.Cluster.Snapshot(); s != followed || m.watchesUnregistered(s) {
 			m.follow(ctx, s)
 			followed = s
 		}
@@ -179,7 +197,18 @@ func (m *Monitor) watchFor(ctx context.Context, d time.Duration) {
 		case <-timer.C:
 		}
 		m.countSilence(tick, time.Since(began))
+		m.noteReplaced()
+		m.turnAwayIfOutdated()
 	}
+}
+
+func (m *Monitor) watchesUnregistered(s *cluster.Snapshot) bool {
+	for id := range *m.watched.Load() {
+		if !s.IsLive(id) {
+			return true
+		}
+	}
+	return false
 }
 
 // countSilence adds a tick, which in fact took elapsed, to the silence of every broker.
@@ -193,7 +222,8 @@ func (m *Monitor) countSilence(tick, elapsed time.Duration) {
 	}
 }
 
-// follow watches the other brokers of s, or none if s is nil.
+// follow watches the other brokers of s, or none if s is nil. A broker that has lost its registration is watched on
+// while it reports a fault of its disks.
 func (m *Monitor) follow(ctx context.Context, s *cluster.Snapshot) {
 	before, after := *m.watched.Load(), map[int32]*watch{}
 	for _, r := range m.registrations(s) {
@@ -203,7 +233,15 @@ func (m *Monitor) follow(ctx context.Context, s *cluster.Snapshot) {
 		}
 		w := &watch{registration: r}
 		w.allow(m.conf.Timeout + startGrace)
+		if old := before[r.id]; old != nil {
+			w.report.Store(old.report.Load()) // a new controller sees new epochs, but the same disks
+		}
 		after[r.id] = w
+	}
+	for id, w := range before {
+		if s != nil && after[id] == nil && w.stalled() {
+			after[id] = w
+		}
 	}
 	m.watched.Store(&after)
 	for id, w := range before {
@@ -249,6 +287,7 @@ func (m *Monitor) forget(w *watch) {
 	m.mu.Lock()
 	subscribers, suspected := m.subscribers, w.state() != Healthy
 	w.forgotten = true
+	m.collectTroubledLocked()
 	m.mu.Unlock()
 	if suspected {
 		notify(subscribers)

@@ -14,13 +14,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/peers"
 )
 
 const (
 	clientID = "gregor-heartbeat"
-	// heartbeatVersion is the first version of ApiVersions that reports a throttle time.
-	heartbeatVersion = 1
+	// heartbeatVersion is the first version of ApiVersions that has tagged fields.
+	heartbeatVersion = 3
 	maxResponseBytes = 64 << 10
 	// firstBackoff is short because a dying process may close its listener just after its connections.
 	firstBackoff = 2 * time.Millisecond
@@ -41,10 +42,12 @@ type registration struct {
 // watch is what the monitor knows of one registration.
 type watch struct {
 	registration
-	cancel    func()
-	current   atomic.Int32 // a State; written under Monitor.mu
-	patience  atomic.Int64 // the silence, in nanoseconds, that is left before the broker is Silent
-	forgotten bool         // guarded by Monitor.mu
+	cancel     func()
+	current    atomic.Int32                     // a State; written under Monitor.mu
+	patience   atomic.Int64                     // the silence, in nanoseconds, that is left before the broker is Silent
+	report     atomic.Pointer[diskwatch.Report] // nil before the first response
+	replacedUs atomic.Bool                      // its last response said that this broker no longer leads
+	forgotten  bool                             // guarded by Monitor.mu
 
 	// Used only by probe.
 	responded bool
@@ -110,14 +113,18 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 
 	heartbeat := kmsg.NewPtrApiVersionsRequest()
 	heartbeat.Version = heartbeatVersion
+	heartbeat.ClientSoftwareName, heartbeat.ClientSoftwareVersion = peers.SoftwareName, "1"
 	request := kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, heartbeat, 0)
 	for {
-		throttle, err := w.exchange(conn, request, limit)
+		resp, err := w.exchange(conn, request, limit)
 		if err != nil {
 			return responded, err
 		}
 		responded = true
+		throttle := time.Duration(max(resp.ThrottleMillis, 0)) * time.Millisecond
 		m.heardFrom(w, throttle) // a quota mutes the connection for that long
+		w.replacedUs.Store(namesAsReplaced(resp, m.conf.Cluster.Snapshot().Self))
+		m.setStorage(w, diskwatch.Told(resp))
 		if err := idle(conn, m.conf.Timeout/heartbeatsPerTimeout+throttle); err != nil {
 			return responded, err
 		}
@@ -135,32 +142,32 @@ func (m *Monitor) heardFrom(w *watch, pause time.Duration) {
 	m.setState(w, Healthy)
 }
 
-// exchange sends one heartbeat and returns the throttle time of the response. An error code is a sign of life too.
-func (w *watch) exchange(conn net.Conn, request []byte, limit time.Duration) (throttle time.Duration, err error) {
+// exchange sends one heartbeat. A response that it cannot read, as from Kafka before 2.4, is a sign of life too.
+func (w *watch) exchange(conn net.Conn, request []byte, limit time.Duration) (*kmsg.ApiVersionsResponse, error) {
 	if err := conn.SetDeadline(time.Now().Add(limit)); err != nil {
-		return 0, err
+		return nil, err
 	}
 	if _, err := conn.Write(request); err != nil {
-		return 0, err
+		return nil, err
 	}
 	var prefix [4]byte
 	if _, err := io.ReadFull(conn, prefix[:]); err != nil {
-		return 0, err
+		return nil, err
 	}
 	const correlationBytes = 4
 	size := binary.BigEndian.Uint32(prefix[:])
 	if size < correlationBytes || size > maxResponseBytes {
-		return 0, fmt.Errorf("%d bytes cannot be an ApiVersions response", size)
+		return nil, fmt.Errorf("%d bytes cannot be an ApiVersions response", size)
 	}
 	w.response = append(w.response[:0], make([]byte, size)...)
 	if _, err := io.ReadFull(conn, w.response); err != nil {
-		return 0, err
+		return nil, err
 	}
-	resp := kmsg.ApiVersionsResponse{Version: heartbeatVersion}
-	if resp.ReadFrom(w.response[correlationBytes:]) == nil {
-		throttle = time.Duration(max(resp.ThrottleMillis, 0)) * time.Millisecond
+	resp := &kmsg.ApiVersionsResponse{Version: heartbeatVersion}
+	if resp.ReadFrom(w.response[correlationBytes:]) != nil {
+		return new(kmsg.ApiVersionsResponse), nil
 	}
-	return throttle, nil
+	return resp, nil
 }
 
 // idle waits for d. It does so in a read, to learn at once when the connection ends.

@@ -28,6 +28,8 @@ type Versions struct {
 	WantsTelemetry func() bool
 	// TellTime adds the broker's clock to the response for another gregor.
 	TellTime func(*kmsg.ApiVersionsResponse)
+	// TellStorage does the same for the state of its disks.
+	TellStorage func(*kmsg.ApiVersionsResponse)
 }
 
 // Routes returns the route of ApiVersions. Package wire answers newer versions itself, with UNSUPPORTED_VERSION.
@@ -46,6 +48,7 @@ func (v *Versions) handle(_ context.Context, _ api.Request, r *kmsg.ApiVersionsR
 	if r.ClientSoftwareName == peers.SoftwareName { // other clients may fail on a key that they do not know
 		routes = append(routes, v.Router.PrivateRoutes()...)
 		v.TellTime(resp)
+		v.TellStorage(resp)
 	}
 	for _, route := range routes {
 		if !telemetry && (route.Key == kmsg.GetTelemetrySubscriptions || route.Key == kmsg.PushTelemetry) {

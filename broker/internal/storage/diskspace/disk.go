@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log/vfs"
 )
@@ -88,6 +89,7 @@ func (d *disk) measureLocked() (usage vfs.Usage, m marks) {
 	d.stopped.Store(d.level != open)
 	d.describeStop(usage, m)
 	if d.level != was {
+		d.reportLevel()
 		d.logLevel(was, usage)
 	}
 	return usage, m
@@ -117,6 +119,16 @@ func (d *disk) describeStop(usage vfs.Usage, m marks) {
 		stop.largest, d.ranked = d.largestTopics(), time.Now()
 	}
 	d.stop = stop
+}
+
+func (d *disk) reportLevel() {
+	if d.guard.LevelChanged == nil {
+		return
+	}
+	levels := [...]diskwatch.Level{open: diskwatch.Working, produceStopped: diskwatch.Full, copyingStopped: diskwatch.Stalled}
+	for _, dir := range d.dirs {
+		d.guard.LevelChanged(dir, levels[d.level])
+	}
 }
 
 func (d *disk) logLevel(was level, usage vfs.Usage) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/log/vfs"
@@ -26,7 +27,9 @@ type Config struct {
 	Catalog     *replica.Catalog
 	Maintenance *maintenance.Manager
 	Settings    func() *config.Server
-	Logger      *slog.Logger
+	// LevelChanged, which may be nil, is told what a directory takes. It must not block.
+	LevelChanged func(dir string, l diskwatch.Level)
+	Logger       *slog.Logger
 }
 
 // Guard applies the watermarks to the file systems of the log directories. A nil Guard admits everything.

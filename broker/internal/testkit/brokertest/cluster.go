@@ -42,7 +42,10 @@ func StartCluster(t *testing.T, n int, settings ...string) *Cluster {
 func NewCluster(t *testing.T, n int, settings ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{T: t, ZooKeeper: NewZooKeeper(t), Brokers: make([]*Broker, n), Sessions: make([]*Session, n)}
-	c.settings = append([]string{"gregor.broker.heartbeat.timeout.ms", "60000", "controlled.shutdown.enable", "true"}, settings...)
+	c.settings = append([]string{
+		"gregor.broker.heartbeat.timeout.ms", "60000", "gregor.disk.stall.timeout.ms", "60000",
+		"controlled.shutdown.enable", "true",
+	}, settings...)
 	for range n {
 		c.Dirs = append(c.Dirs, t.TempDir())
 	}

@@ -48,6 +48,7 @@ func NewQuorum(t *testing.T, n int, settings ...string) *Quorum {
 		"gregor.cluster", strings.Join(q.Addrs, ","),
 		"gregor.cluster.session.timeout.ms", "60000",
 		"gregor.broker.heartbeat.timeout.ms", "60000",
+		"gregor.disk.stall.timeout.ms", "60000",
 	}, settings...)
 	return q
 }

@@ -3,9 +3,11 @@ package brokerview
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/history"
@@ -116,8 +118,11 @@ func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status
 	s := status{Sample: a.History.Current(), Endpoints: endpointsOf(a.Listeners.Registered())}
 	s.Problems = a.Problems()
 	s.Process = Process{
-		Version: cmp.Or(a.Version, "unknown"), LogDirs: a.logDirs(req),
+		Version: cmp.Or(a.Version, "unknown"), LogDirs: []LogDir{},
 		Started: a.started.UTC().Truncate(time.Millisecond), UptimeMs: max(a.Now().Sub(a.started).Milliseconds(), 0),
+	}
+	if !slices.ContainsFunc(s.Problems, func(p health.Problem) bool { return p.Kind == diskwatch.HungKind }) {
+		s.LogDirs = a.logDirs(req)
 	}
 	if a.History != nil {
 		a.History.Wake()

@@ -1,0 +1,76 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"gregor/broker/meta"
+)
+
+// A controller applies its decisions to its own replicas, so it cannot work without its disks. It may not even be able
+// to resign, because its event goroutine hangs. So any broker that sees the fault ends the controller's term.
+
+// vacancyLimit is how long a broker that cannot store records leaves the election to the others.
+const vacancyLimit = 3 * time.Second
+
+// unfitness is the state of the rules in this file. It belongs to the event goroutine.
+type unfitness struct {
+	vacantSince time.Time // zero unless this broker abstains
+	standsIn    bool      // it has stood for election in spite of its disks
+}
+
+// deposeIfUnfit ends the term of a controller that cannot store records, if another broker can. It returns the
+// controller after that, or -1.
+func (m *Member) deposeIfUnfit(ctx context.Context) (holder int32, err error) {
+	if holder, err = m.control.Holder(ctx); err != nil {
+		return holder, err
+	}
+	if holder >= 0 {
+		m.unfit.vacantSince = time.Time{}
+	}
+	replaceable := m.shutdown.Liveness.Replaceable(holder)
+	m.unfit.standsIn = m.unfit.standsIn && holder == m.nodeID && replaceable
+	if !replaceable || m.unfit.standsIn {
+		return holder, nil
+	}
+	return m.depose(ctx, holder, "it cannot store records")
+}
+
+// depose ends the term of holder, unless another broker is the controller by now. It returns the controller after that.
+func (m *Member) depose(ctx context.Context, holder int32, reason string) (int32, error) {
+	// The epoch is read before the holder, so that the deletion cannot hit a successor.
+	_, version, err := m.tree.Get(ctx, meta.ControllerEpochPath)
+	if err != nil {
+		return holder, err
+	}
+	if current, err := m.control.Holder(ctx); err != nil || current != holder {
+		return current, err
+	}
+	err = m.tree.Multi(ctx,
+		meta.CheckOp(meta.ControllerEpochPath, version), meta.DeleteOp(meta.ControllerPath, meta.AnyVersion))
+	if err == nil {
+		m.logger.Warn("the controller is replaced", "controller", holder, "reason", reason)
+	} else if !errors.Is(err, meta.ErrNoNode) && !errors.Is(err, meta.ErrBadVersion) {
+		return holder, err
+	}
+	return m.control.Holder(ctx)
+}
+
+// abstains reports whether this broker leaves the election to brokers whose disks work. It does not wait for ever,
+// because they may be unable to reach the metadata.
+func (m *Member) abstains(holder int32) bool {
+	switch u := &m.unfit; {
+	case !m.shutdown.Liveness.Replaceable(m.nodeID):
+		u.vacantSince = time.Time{}
+		return false
+	case holder >= 0:
+	case u.vacantSince.IsZero():
+		u.vacantSince = time.Now()
+		time.AfterFunc(vacancyLimit, func() { m.events.Notify(meta.ControllerPath) })
+	case time.Since(u.vacantSince) >= vacancyLimit:
+		u.standsIn = true
+		return false
+	}
+	return true
+}

@@ -1,0 +1,125 @@
+package diskwatch
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"sync/atomic"
+
+	"gregor/internal/syserr"
+	"gregor/log/vfs"
+)
+
+const (
+	probeName = ".gregor-probe"
+	// After a disk was full, a probe is as large as a batch. A smaller one might fit while appends fail.
+	smallProbeBytes, largeProbeBytes = 512, 1 << 20
+)
+
+// disk is a log directory, or the quorum's log.
+type disk struct {
+	fs   *FS
+	path string // empty for the quorum's log
+
+	short, long lane
+	failure     atomic.Pointer[error] // the latest, until a probe succeeds
+	watermark   atomic.Uint32         // a Level
+	probing     atomic.Bool
+
+	// Ticks, which belong to the watcher.
+	failedFor, stoppedFor, probedAgo int
+}
+
+// operation is a call of the file system in progress. The zero value is one outside the log directories.
+type operation struct {
+	disk    *disk
+	running *atomic.Int32
+}
+
+// begin starts an operation. A long one may take many seconds on a good disk. d may be nil.
+func (d *disk) begin(long bool) operation {
+	if d == nil {
+		return operation{}
+	}
+	l := &d.short
+	if long {
+		l = &d.long
+	}
+	op := operation{d, l.begin()}
+	d.fs.wake()
+	return op
+}
+
+// end ends the operation and returns its error.
+func (op operation) end(err error) error {
+	if op.disk == nil {
+		return err
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrExist) && !errors.Is(err, vfs.ErrUnsupported) {
+		op.disk.fail(err)
+	}
+	op.running.Add(-1)
+	return err
+}
+
+func (d *disk) fail(err error) { d.failure.Store(&err) }
+
+// tick returns the faults of the disk, and whether it needs a probe.
+func (d *disk) tick() (faults []fault, suspect bool) {
+	d.probedAgo++
+	short, long := d.short.tick(), d.long.tick()
+	if ticks := max(short, long-longTicks+ticksPerTimeout); ticks > 0 {
+		faults = append(faults, fault{Stalled, Hung, d.path, ticks})
+	}
+	failure, level := d.failure.Load(), Level(d.watermark.Load())
+	if countWhile(&d.failedFor, failure != nil) {
+		cause := Failing
+		if syserr.NoSpace(*failure) {
+			cause = NoSpace
+		}
+		faults = append(faults, fault{Stalled, cause, (*failure).Error(), d.failedFor})
+	}
+	if countWhile(&d.stoppedFor, level != Working) {
+		faults = append(faults, fault{level, Watermark, d.path, d.stoppedFor})
+	}
+	return faults, long >= slowTicks || d.failedFor >= slowTicks-1
+}
+
+func countWhile(ticks *int, holds bool) bool {
+	if *ticks++; !holds {
+		*ticks = 0
+	}
+	return holds
+}
+
+// probe finds out whether the directory can store a file.
+func (d *disk) probe() {
+	defer d.short.begin().Add(-1)
+	before, size := d.failure.Load(), smallProbeBytes
+	if before != nil && syserr.NoSpace(*before) {
+		size = largeProbeBytes
+	}
+	if err := storeAndRemove(d.fs.inner, filepath.Join(d.path, probeName), size); err != nil {
+		d.fail(err)
+	} else {
+		d.failure.Store(nil)
+	}
+}
+
+func storeAndRemove(fsys vfs.FS, name string, size int) error {
+	f, err := fsys.Create(name)
+	if errors.Is(err, fs.ErrExist) { // left by a crash
+		f, err = fsys.Open(name)
+	}
+	if err != nil {
+		return err
+	}
+	if _, err = f.WriteAt(make([]byte, size), 0); err == nil {
+		err = f.Sync()
+	}
+	_ = f.Close() // Sync has reported what matters
+	if removal := fsys.Remove(name); err == nil {
+		err = removal
+	}
+	return err
+}

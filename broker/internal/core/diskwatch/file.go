@@ -1,0 +1,69 @@
+package diskwatch
+
+import (
+	"sync/atomic"
+
+	"gregor/log/vfs"
+)
+
+// longSyncBytes is how much must have been written for the next sync to be a long operation.
+const longSyncBytes = 8 << 20
+
+// file is a watched file.
+type file struct {
+	vfs.File
+	disk     *disk
+	unsynced atomic.Int64
+}
+
+// descriptorFile is a watched file that sendfile can read from.
+type descriptorFile struct {
+	file
+	vfs.Descriptor
+}
+
+func watchFile(inner vfs.File, d *disk) vfs.File {
+	if descriptor, ok := inner.(vfs.Descriptor); ok {
+		return &descriptorFile{file{File: inner, disk: d}, descriptor}
+	}
+	return &file{File: inner, disk: d}
+}
+
+func (f *file) WriteAt(p []byte, off int64) (int, error) {
+	op := f.disk.begin(short)
+	n, err := f.File.WriteAt(p, off)
+	f.unsynced.Add(int64(n))
+	return n, op.end(err)
+}
+
+func (f *file) Sync() error {
+	op := f.disk.begin(f.unsynced.Swap(0) > longSyncBytes)
+	return op.end(f.File.Sync())
+}
+
+func (f *file) Truncate(size int64) error {
+	op := f.disk.begin(long)
+	return op.end(f.File.Truncate(size))
+}
+
+func (f *file) Preallocate(size int64) error {
+	op := f.disk.begin(long)
+	return op.end(f.File.Preallocate(size))
+}
+
+func (f *file) StartWriteback(off, length int64) error {
+	return f.writeback(vfs.Writeback.StartWriteback, off, length)
+}
+
+func (f *file) AwaitWriteback(off, length int64) error {
+	return f.writeback(vfs.Writeback.AwaitWriteback, off, length)
+}
+
+func (f *file) writeback(call func(vfs.Writeback, int64, int64) error, off, length int64) error {
+	inner, ok := f.File.(vfs.Writeback)
+	if !ok {
+		return vfs.ErrUnsupported
+	}
+	op := f.disk.begin(long)
+	return op.end(call(inner, off, length))
+}

@@ -1,0 +1,157 @@
+package diskwatch
+
+import (
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"gregor/log/vfs"
+)
+
+// FS is a file system that watches what is written to the log directories. Reads pass unwatched.
+type FS struct {
+	inner     vfs.FS
+	timeout   time.Duration
+	disks     []*disk
+	roots     []root
+	quorumLog *disk
+
+	report  atomic.Pointer[Report]
+	changed atomic.Pointer[func(before, after Report)]
+	asked   atomic.Bool // see Probe
+	awake   atomic.Bool // the watcher ticks, or is about to
+	woken   chan struct{}
+}
+
+// root is one spelling of a log directory.
+type root struct {
+	path string
+	disk *disk
+}
+
+// New wraps inner. timeout is gregor.disk.stall.timeout.ms; with 0, nothing is watched.
+func New(inner vfs.FS, dirs []string, timeout time.Duration) *FS {
+	f := &FS{inner: inner, timeout: timeout, woken: make(chan struct{}, 1)}
+	f.report.Store(new(Report))
+	if timeout <= 0 {
+		return f
+	}
+	f.quorumLog = &disk{fs: f, probedAgo: probeTicks}
+	for _, dir := range dirs {
+		d := &disk{fs: f, path: filepath.Clean(dir), probedAgo: probeTicks}
+		f.disks, f.roots = append(f.disks, d), append(f.roots, root{d.path, d})
+		if absolute, err := filepath.Abs(dir); err == nil && absolute != d.path {
+			f.roots = append(f.roots, root{absolute, d})
+		}
+	}
+	return f
+}
+
+// diskOf returns nil for a name outside the log directories.
+func (f *FS) diskOf(name string) *disk {
+	for _, r := range f.roots {
+		rest, found := strings.CutPrefix(name, r.path)
+		if found && (rest == "" || rest[0] == filepath.Separator) || r.path == "." && filepath.IsLocal(name) {
+			return r.disk
+		}
+	}
+	return nil
+}
+
+const short, long = false, true
+
+func (f *FS) watch(name string, isLong bool, call func(string) error) error {
+	op := f.diskOf(name).begin(isLong)
+	return op.end(call(name))
+}
+
+func (f *FS) open(name string, call func(string) (vfs.File, error)) (vfs.File, error) {
+	d := f.diskOf(name)
+	op := d.begin(short)
+	opened, err := call(name)
+	if op.end(err) != nil || d == nil {
+		return opened, err
+	}
+	return watchFile(opened, d), nil
+}
+
+// Create implements vfs.FS.
+func (f *FS) Create(name string) (vfs.File, error) { return f.open(name, f.inner.Create) }
+
+// Open implements vfs.FS.
+func (f *FS) Open(name string) (vfs.File, error) { return f.open(name, f.inner.Open) }
+
+// OpenRead implements vfs.FS.
+func (f *FS) OpenRead(name string) (vfs.File, error) { return f.inner.OpenRead(name) }
+
+// Remove implements vfs.FS.
+func (f *FS) Remove(name string) error { return f.watch(name, long, f.inner.Remove) }
+
+// RemoveAll implements vfs.FS.
+func (f *FS) RemoveAll(name string) error { return f.watch(name, long, f.inner.RemoveAll) }
+
+// Rename implements vfs.FS.
+func (f *FS) Rename(oldName, newName string) error {
+	return f.watch(newName, short, func(newName string) error { return f.inner.Rename(oldName, newName) })
+}
+
+// MkdirAll implements vfs.FS.
+func (f *FS) MkdirAll(name string) error { return f.watch(name, short, f.inner.MkdirAll) }
+
+// List implements vfs.FS.
+func (f *FS) List(dir string) ([]fs.DirEntry, error) { return f.inner.List(dir) }
+
+// Stat implements vfs.FS.
+func (f *FS) Stat(name string) (fs.FileInfo, error) { return f.inner.Stat(name) }
+
+// SyncDir implements vfs.FS.
+func (f *FS) SyncDir(dir string) error { return f.watch(dir, short, f.inner.SyncDir) }
+
+// SyncAll implements vfs.FS.
+func (f *FS) SyncAll(dir string) error { return f.watch(dir, long, f.inner.SyncAll) }
+
+// Lock implements vfs.FS.
+func (f *FS) Lock(name string) (io.Closer, error) { return f.inner.Lock(name) }
+
+// Usage implements vfs.FS.
+func (f *FS) Usage(dir string) (vfs.Usage, error) {
+	op := f.diskOf(dir).begin(long) // producers wait for it, and it hangs with a network file system
+	defer op.end(nil)
+	return f.inner.Usage(dir)
+}
+
+// PrepareSyncAll implements vfs.SyncAllPreparer.
+func (f *FS) PrepareSyncAll(dir string) error {
+	if p, ok := f.inner.(vfs.SyncAllPreparer); ok {
+		return p.PrepareSyncAll(dir)
+	}
+	return nil
+}
+
+// DirtyBytes implements vfs.DirtyTeller.
+func (f *FS) DirtyBytes(dir string) (int64, error) {
+	if d, ok := f.inner.(vfs.DirtyTeller); ok {
+		return d.DirtyBytes(dir)
+	}
+	return 0, vfs.ErrUnsupported
+}
+
+// Device implements vfs.DeviceTeller.
+func (f *FS) Device(dir string) (uint64, error) {
+	if d, ok := f.inner.(vfs.DeviceTeller); ok {
+		return d.Device(dir)
+	}
+	return 0, vfs.ErrUnsupported
+}
+
+// SetModTime implements vfs.ModTimeSetter.
+func (f *FS) SetModTime(name string, at time.Time) error {
+	s, ok := f.inner.(vfs.ModTimeSetter)
+	if !ok {
+		return nil
+	}
+	return f.watch(name, short, func(name string) error { return s.SetModTime(name, at) })
+}

@@ -1,0 +1,110 @@
+package diskwatch
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/health"
+)
+
+// Level says how well a broker stores records. A greater one is worse. The values are sent to other brokers.
+type Level uint8
+
+// The levels.
+const (
+	Working    Level = iota
+	Slow             // a fault has begun, and may pass before the timeout
+	Recovering       // a fault has ended, and may return
+	Full             // producers are stopped, but followers still copy
+	Stalled          // nothing can be stored
+)
+
+func (l Level) String() string {
+	return [...]string{"working", "slow", "recovering", "full", "stalled"}[l]
+}
+
+// Cause is the kind of a fault. The values are sent to other brokers.
+type Cause uint8
+
+// The causes.
+const (
+	Unknown Cause = iota
+	Watermark
+	NoSpace
+	Failing
+	Hung
+	QuorumLog
+)
+
+func (c Cause) String() string {
+	return [...]string{
+		"a disk does not work", "a disk is above gregor.disk.write.stop.percent", "a disk is full",
+		"writes to its disk fail", "a disk does not respond", "it cannot write the quorum's log",
+	}[c]
+}
+
+func (c Cause) fix() string {
+	if c == Watermark || c == NoSpace {
+		return "lower the retention of a topic, delete one, or make the disk larger"
+	}
+	return "check the disk, its free space, its mount options and the kernel's log"
+}
+
+// Report is the state of a broker's storage. The zero value says that it works.
+type Report struct {
+	Level Level
+	// Cause is set for Full and Stalled.
+	Cause Cause
+	// Outdated says that the broker may have missed decisions of the controller, which it could not apply.
+	Outdated bool
+	// Detail names the directory and the error. It is not sent to other brokers, because ApiVersions needs no login.
+	Detail string
+}
+
+// Faulty reports whether the broker should give up its leaderships.
+func (r Report) Faulty() bool { return r.Level >= Full }
+
+// HungKind is the kind of the problem of a disk that does not respond. Locks of logs and directories may then be held
+// until it does.
+const HungKind = "disk_stalled"
+
+// Problem describes a faulty report of a broker. A full disk is only a warning, because the broker is still needed to
+// read and delete what is on it.
+func (r Report) Problem(broker int32) health.Problem {
+	text := fmt.Sprintf("broker %d cannot store records, because %v", broker, r.Cause)
+	if r.Detail != "" {
+		text += " (" + r.Detail + ")"
+	}
+	text += "; " + r.Cause.fix()
+	switch r.Cause {
+	case Watermark, NoSpace:
+		return health.Problem{Kind: "disk_full", Text: text}
+	case Hung:
+		return health.Problem{Kind: HungKind, Fails: true, Text: text}
+	}
+	return health.Problem{Kind: "disk_failing", Fails: true, Text: text}
+}
+
+// reportTag is the tagged field of an ApiVersions response that has a level and a cause, one byte each.
+const reportTag = 0x6773
+
+// Tell adds the report to an ApiVersions response, unless all is well.
+func (r Report) Tell(resp *kmsg.ApiVersionsResponse) {
+	if r.Level != Working {
+		resp.UnknownTags.Set(reportTag, []byte{byte(r.Level), byte(r.Cause)})
+	}
+}
+
+// Told returns what Tell has added. A broker that says nothing, as Apache Kafka does, counts as working.
+func Told(resp *kmsg.ApiVersionsResponse) (r Report) {
+	resp.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag != reportTag || len(value) < 2 || Level(value[0]) > Stalled {
+			return
+		}
+		if r.Level = Level(value[0]); Cause(value[1]) <= QuorumLog {
+			r.Cause = Cause(value[1])
+		}
+	})
+	return r
+}

@@ -1,0 +1,117 @@
+package liveness
+
+import (
+	"gregor/broker/internal/core/diskwatch"
+	"gregor/broker/internal/core/health"
+)
+
+// Storage returns what a broker, which may be this one, has last reported of its disks.
+func (m *Monitor) Storage(id int32) diskwatch.Report { return m.Troubled()[id] }
+
+// Troubled returns the reports of the brokers whose disks do not simply work. The map must not be modified.
+func (m *Monitor) Troubled() map[int32]diskwatch.Report {
+	if m == nil {
+		return nil
+	}
+	return *m.troubled.Load()
+}
+
+// Fit reports whether a broker may be given partitions: it is not suspected, and its disks have no fault and are not
+// recovering from one. It does not say whether the broker is registered.
+func (m *Monitor) Fit(id int32) bool {
+	return m.State(id) == Healthy && m.Storage(id).Level < diskwatch.Recovering
+}
+
+// Replaceable reports whether a broker cannot store records while another one is known to.
+func (m *Monitor) Replaceable(id int32) bool {
+	if !m.Storage(id).Faulty() {
+		return false
+	}
+	s := m.conf.Cluster.Snapshot()
+	if id != s.Self && m.conf.Disks.Report().Level == diskwatch.Working {
+		return true
+	}
+	for _, w := range *m.watched.Load() {
+		if r := w.report.Load(); r != nil && r.Level == diskwatch.Working && w.state() == Healthy && s.IsLive(w.id) {
+			return true
+		}
+	}
+	return false
+}
+
+// Problems is a health check. The controller names the brokers that have lost their registration to their disks, because
+// clients no longer find those to ask them.
+func (m *Monitor) Problems() (problems []health.Problem) {
+	if m == nil {
+		return nil
+	}
+	s := m.conf.Cluster.Snapshot()
+	for id, w := range *m.watched.Load() {
+		if r := w.storage(); r.Faulty() && s.Controller == s.Self && !s.IsLive(id) {
+			p := r.Problem(id)
+			p.Fails = false // this broker is ready
+			problems = append(problems, p)
+		}
+	}
+	return problems
+}
+
+func (w *watch) storage() diskwatch.Report {
+	if r := w.report.Load(); r != nil {
+		return *r
+	}
+	return diskwatch.Report{}
+}
+
+// stalled reports whether the broker responds, and says that it cannot store records.
+func (w *watch) stalled() bool { return w.state() == Healthy && w.storage().Faulty() }
+
+// setStorage records the report in a response.
+func (m *Monitor) setStorage(w *watch, next diskwatch.Report) {
+	if next.Level == diskwatch.Slow {
+		m.conf.Disks.Probe() // an idle broker must not take over if its own disk has the same fault
+	}
+	before := w.storage()
+	if w.report.Load() != nil && next == before {
+		return
+	}
+	w.report.Store(&next)
+	m.storageChanged(before, next)
+	logger := m.conf.Logger.With("broker", w.id, "address", w.address)
+	if next.Faulty() && !before.Faulty() {
+		logger.Warn("broker cannot store records; its own log has the details", "cause", next.Cause)
+	} else if before.Faulty() && !next.Faulty() {
+		logger.Info("broker can store records again")
+	}
+}
+
+// storageChanged follows a change of any broker's report. Disks that are slow now and then concern nobody, unless one of
+// them could take over from a broker with a fault.
+func (m *Monitor) storageChanged(before, after diskwatch.Report) {
+	m.mu.Lock()
+	subscribers, troubled := m.subscribers, m.collectTroubledLocked()
+	m.mu.Unlock()
+	matters := max(before.Level, after.Level) > diskwatch.Slow
+	for _, r := range troubled {
+		matters = matters || r.Faulty()
+	}
+	if matters {
+		m.Refresh()
+		notify(subscribers)
+	}
+}
+
+// collectTroubledLocked brings the result of Troubled up to date, which the controller reads for every partition.
+func (m *Monitor) collectTroubledLocked() map[int32]diskwatch.Report {
+	troubled := map[int32]diskwatch.Report{}
+	if own := m.conf.Disks.Report(); own.Level != diskwatch.Working {
+		troubled[m.conf.Cluster.Snapshot().Self] = own
+	}
+	for id, w := range *m.watched.Load() {
+		if r := w.storage(); r.Level != diskwatch.Working {
+			troubled[id] = r
+		}
+	}
+	m.troubled.Store(&troubled)
+	return troubled
+}
