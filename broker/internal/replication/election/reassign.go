@@ -93,14 +93,14 @@ func (c Conditions) retarget(p controller.Partition, target []int32) (controller
 	return next, nil
 }
 
-// Complete ends a reassignment once the whole target is in sync, and reports whether it has. A leader outside the
-// target gives way to a healthy replica.
+// Complete ends a reassignment once the target is in sync, and reports whether it has. A leader outside the target
+// gives way to a healthy replica.
 func Complete(p controller.Partition, c Conditions) (next controller.Partition, ok bool) {
 	if !Reassigning(p) || p.Leader == NoLeader {
 		return p, false
 	}
 	target := Target(p)
-	if len(without(target, p.ISR)) > 0 || len(within(target, p.Unverified)) > 0 {
+	if !c.inSync(p, target) || len(within(target, p.Unverified)) > 0 {
 		return p, false
 	}
 	next = p
@@ -112,6 +112,18 @@ func Complete(p controller.Partition, c Conditions) (next controller.Partition, 
 	next.Replicas, next.Adding, next.Removing, next.ISR = target, nil, nil, within(p.ISR, target)
 	next.LeaderEpoch++
 	return c.ChangeISR(next, next.ISR), true
+}
+
+// inSync reports whether the target of a reassignment is in the ISR. It need not wait for a replica that stays on a
+// broker which is not registered, as long as the partition keeps as many replicas in sync as it has without the move.
+func (c Conditions) inSync(p controller.Partition, target []int32) bool {
+	lagging := without(target, p.ISR)
+	for _, id := range lagging {
+		if _, registered := c.Brokers[id]; registered || slices.Contains(p.Adding, id) {
+			return false
+		}
+	}
+	return len(lagging) == 0 || len(target)-len(lagging) >= max(len(without(p.ISR, p.Adding)), c.MinISR)
 }
 
 // Removed reports whether a broker's copy of a partition may be deleted. An assignment that was edited by hand is not
