@@ -146,7 +146,7 @@ func (d *Dir) makeBatch(specs []Spec, made []*Partition) error {
 // makeOne makes a partition that is not durable yet. Once it returns a partition, there may be something to undo.
 func (d *Dir) makeOne(s Spec, together *gate) (*Partition, vfs.File, error) {
 	fsys := d.opts.FS
-	p := &Partition{id: s.TopicPartition, dir: filepath.Join(d.opts.Dir, s.String()), topicID: s.TopicID}
+	p := &Partition{id: s.TopicPartition, dir: filepath.Join(d.opts.Dir, s.String()), topicID: s.TopicID, created: true}
 	if _, err := fsys.Stat(p.dir); !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, errors.Join(fmt.Errorf("%w: %s is in the way", ErrExists, p.dir), err)
 	}

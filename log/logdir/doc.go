@@ -12,8 +12,10 @@
 // ignored as a whole, and an entry never outlives the partition that it was written for. A follower truncates through
 // the Set, which keeps the checkpoints at or below the cut from before the first file changes until the last has.
 //
-// Full disks. A log that goes offline or does not open because the disk is full is opened again by its Set when there
-// is room, without the records that were not synced. The old log is closed, and Get returns a new Partition.
+// Errors that pass. A log that goes offline or does not open because of a full disk, a lack of file handles or a missing
+// permission is opened again by its Set, without the records that were not synced. If those may count as committed, they
+// are written again and checked instead. The old log is closed, and Get returns a new Partition. A directory that is
+// offline at the start is opened when that becomes possible. Options.Offline is called after both.
 //
 // Goroutines. A Dir owns two: one writes checkpoints a while after something moved, one removes deleted directories. Both
 // sleep without a timer while there is nothing to do, and end with Close or Abandon. Create, Open and Close use up to

@@ -31,6 +31,8 @@ func isDirectory(e fs.DirEntry) bool {
 	return kind != foreign
 }
 
+var errBrokenLink = errors.New("mount that disk, or correct or remove the link")
+
 // checkLink fails if path is a link whose target cannot be reached.
 func checkLink(path string) error {
 	target, err := os.Readlink(path)
@@ -39,8 +41,7 @@ func checkLink(path string) error {
 	}
 	if _, err := os.Stat(path); err != nil {
 		// The cause is not wrapped, because callers take fs.ErrNotExist for something that they may create.
-		return fmt.Errorf("%s is a symbolic link to %s: %v; mount that disk, or correct or remove the link",
-			path, target, errors.Unwrap(err))
+		return fmt.Errorf("%s is a symbolic link to %s: %v; %w", path, target, errors.Unwrap(err), errBrokenLink)
 	}
 	return nil
 }

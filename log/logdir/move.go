@@ -78,7 +78,7 @@ func (s *Set) Move(tp TopicPartition, path string) error {
 
 // directory finds one of log.dirs that is in use.
 func (s *Set) directory(path string) (*Dir, error) {
-	for _, m := range s.members {
+	for _, m := range s.all() {
 		switch {
 		case m.path != path:
 		case m.dir == nil:

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"gregor/internal/syserr"
 	"gregor/log"
 )
 
@@ -24,8 +23,10 @@ type Partition struct {
 	storedStart, openedStart int64
 	// lossAccepted is set for a log that was opened with less than its checkpointed high watermark promised.
 	lossAccepted *atomic.Bool
-	// retry is set while the log is closed because the disk was full.
+	// retry is set while the log is closed for a reason that may pass.
 	retry *reopening
+	// created says that the Dir has made the partition, and not found it.
+	created bool
 }
 
 // ID names the partition.
@@ -66,11 +67,11 @@ func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
 	o.Clean, o.FastBoot = d.clean, d.opts.FastBoot
 	o.KeepGaps, o.Link = d.lostRecoveryPoint(tp), d.followLink
 	d.open(p, o)
-	if syserr.NoSpace(p.err) {
+	if mayOpenLater(p.err) {
 		p.retry = &reopening{options: o}
 	}
 	if errors.Is(p.err, fs.ErrPermission) {
-		p.err = fmt.Errorf("%w; give %s to the broker's user (chown -R) and restart", p.err, p.dir)
+		p.err = fmt.Errorf("%w; give %s to the broker's user (chown -R)", p.err, p.dir)
 	}
 	if errors.Is(p.err, syscall.EMFILE) || errors.Is(p.err, syscall.ENFILE) {
 		return nil, fmt.Errorf("opening %s: %w; raise the limit of open files (ulimit -n)", p.dir, p.err)

@@ -1,32 +1,43 @@
 package logdir
 
 import (
+	"errors"
 	"fmt"
+	"slices"
+	"syscall"
 	"time"
 
 	"gregor/internal/syserr"
 	"gregor/log"
 )
 
-// A full disk can stop a change of several files halfway, or fail a sync. The log is then offline, and its files are as
-// a crash would leave them, so opening it again puts them in order.
+// A full disk, a lack of file handles or a missing permission can stop a change of several files halfway, or fail a
+// sync. The log is then offline, and its files are as a crash would leave them, so opening it again puts them in order.
 
-// reopenInterval is how often a Set looks for room while logs wait for it.
+// reopenInterval is the pause between two attempts while logs or directories wait.
 const reopenInterval = time.Second
 
 // reopening says how a log is opened again.
 type reopening struct {
 	options log.Options
-	// cut removes the records above the recovery point. After a failed sync the page cache still has them, and a second
-	// sync succeeds without writing them.
+	// cut removes the records from keep on. After a failed sync the page cache still has them, and a second sync
+	// succeeds without writing them.
 	cut bool
+	// keep is the offset below which records may count as committed. With FlushMessages above 1 it can be above the
+	// recovery point. The records in between are written again and checked.
+	keep    int64
+	rewrite bool
 }
 
-// awaitsRoom reports whether p is to be opened again. With FlushMessages above 1, unsynced records may count as
-// committed. They can be neither trusted nor removed, so such a log stays offline.
+// mayOpenLater reports whether the reason why a log did not open may pass.
+func mayOpenLater(err error) bool {
+	return syserr.Passes(err) || errors.Is(err, errBrokenLink) || errors.Is(err, syscall.EROFS)
+}
+
+// awaitsRoom reports whether p is to be opened again.
 func (p *Partition) awaitsRoom() bool {
 	l := p.Log()
-	return p.retry != nil || l != nil && syserr.NoSpace(l.Err()) && l.DurableEnd() <= max(l.RecoveryPoint(), l.StartOffset())
+	return p.retry != nil || l != nil && syserr.Passes(l.Err())
 }
 
 // awaitingRoom returns the partitions that are to be opened again, by directory.
@@ -51,15 +62,22 @@ func (s *Set) scheduleReopen() {
 	}
 }
 
-// reopenLogs opens the logs again whose disks have room. Until then an offline log is left as it is, to be read.
+func (s *Set) scheduleIfWaiting() {
+	if len(s.awaitingRoom()) > 0 || slices.ContainsFunc(s.all(), (*member).awaitsOpening) {
+		s.scheduleReopen()
+	}
+}
+
+// reopenLogs opens the directories that can be used now, and the logs whose directories can be written to. Until then
+// an offline log is left as it is, to be read.
 func (s *Set) reopenLogs() {
+	reopened := s.openLateDirs()
 	s.moves.changing.Lock() // Close waits for this lock
 	defer s.moves.changing.Unlock()
 	if s.moves.stopping.Load() {
 		return
 	}
 	s.reopenDue.Store(false)
-	reopened := false
 	for d, waiting := range s.awaitingRoom() {
 		if d.hasRoom() {
 			s.endMoves(waiting)
@@ -69,9 +87,7 @@ func (s *Set) reopenLogs() {
 	if reopened {
 		s.opts.Offline()
 	}
-	if len(s.awaitingRoom()) > 0 {
-		s.scheduleReopen()
-	}
+	s.scheduleIfWaiting()
 }
 
 // reopenIn reports whether any of the partitions has a new log.
@@ -104,13 +120,24 @@ func (d *Dir) reopen(old *Partition) bool {
 	defer together.release()
 	o := retry.options
 	o.Config, o.Committer, o.Clean, o.FastBoot = d.opts.Config(old.id.Topic), together, false, false
-	p := &Partition{id: old.id, dir: old.dir, topicID: old.topicID, hw: o.HighWatermark}
-	d.open(p, o)
+	p := &Partition{id: old.id, dir: old.dir, topicID: old.topicID, hw: o.HighWatermark, created: old.created}
+	if p.topicID == [16]byte{} {
+		p.topicID, _ = readTopicID(d.opts.FS, p.dir) // it may have been unreadable for the same reason as the log
+	}
+	if retry.rewrite {
+		p.err = rewriteFrom(d.opts.FS, p.dir, o.RecoveryPoint)
+	}
+	if p.err == nil {
+		d.open(p, o)
+	}
 	if l := p.Log(); l != nil {
 		if missing := p.MissingRecords(); missing > 0 { // only a start can keep such a replica from being elected
 			p.err = fmt.Errorf("log %s lacks %d committed records; restart the broker", p.dir, missing)
+		} else if retry.rewrite && l.EndOffset() < retry.keep { // only a start begins a new leader epoch
+			p.err = fmt.Errorf("log %s has lost %d records that were acknowledged without a sync; restart the broker",
+				p.dir, retry.keep-l.EndOffset())
 		} else if retry.cut {
-			p.err = l.TruncateTo(max(o.RecoveryPoint, l.StartOffset()))
+			p.err = l.TruncateTo(max(retry.keep, l.StartOffset()))
 		}
 		if p.err != nil {
 			l.Abandon()
@@ -119,8 +146,8 @@ func (d *Dir) reopen(old *Partition) bool {
 	}
 	switch {
 	case p.err == nil:
-		d.opts.Logger.Info("there is room on the disk, and an offline log is open again", "dir", p.dir)
-	case syserr.NoSpace(p.err):
+		d.opts.Logger.Info("offline log is open again", "dir", p.dir)
+	case mayOpenLater(p.err):
 		p.retry = retry
 	default:
 		d.opts.Logger.Error("partition is offline: its log cannot be opened", "dir", p.dir, "error", p.err)
@@ -138,5 +165,8 @@ func (d *Dir) closeOffline(p *Partition) *reopening {
 	o.RecoveryPoint, o.LogStart, o.CleanBelow = l.RecoveryPoint(), p.startToCheckpoint(), l.CleanBelow()
 	// Options.Replicated may not know partitions that were created later. A leader lifts the limit if it is alone.
 	o.Replicated, o.HighWatermark, o.Link = d.opts.Replicated != nil, l.HighWatermark(), d.followLink
-	return &reopening{options: o, cut: l.EndOffset() > l.RecoveryPoint()}
+	keep := max(l.DurableEnd(), l.RecoveryPoint())
+	return &reopening{
+		options: o, keep: keep, cut: l.EndOffset() > keep, rewrite: keep > max(l.RecoveryPoint(), l.StartOffset()),
+	}
 }

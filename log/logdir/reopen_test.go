@@ -136,7 +136,7 @@ func TestLogStaysOfflineIfOpeningItIsNotSafe(t *testing.T) {
 		cause         error
 	}{
 		"the disk has failed":            {1, syscall.EIO},
-		"unsynced records are committed": {1000, syscall.ENOSPC},
+		"unsynced records are committed": {1000, syscall.EIO},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -19,11 +19,15 @@ import (
 // the one that holds the broker's metadata must be usable. All methods may be called concurrently.
 type Set struct {
 	opts    SetOptions
-	members []*member // in the order of log.dirs; does not change after OpenSet
-	primary *member   // holds the metadata
+	primary *member // holds the metadata
 
-	handles    *log.HandleCache
-	committers []*commit.Committer // one for each device
+	handles *log.HandleCache
+
+	// mu is a leaf. After OpenSet, the slices and members are replaced instead of changed.
+	mu         sync.RWMutex
+	members    []*member               // in the order of log.dirs
+	committers []*commit.Committer     // one for each device, and one for each directory that was opened late
+	observe    func(*commit.Committer) // see ObserveSyncs
 
 	// reopenDue says that reopenLogs is scheduled.
 	reopenDue atomic.Bool
@@ -51,7 +55,7 @@ func (s *Set) SetParallel(n int) {
 // live are the directories that are in use.
 func (s *Set) live() []*Dir {
 	var dirs []*Dir
-	for _, m := range s.members {
+	for _, m := range s.all() {
 		if m.dir != nil {
 			dirs = append(dirs, m.dir)
 		}
@@ -70,7 +74,7 @@ func (s *Set) ClusterID() string { return s.first().ClusterID() }
 
 // WasClean says that the last stop was clean in all directories; one without a partition counts as clean if it is new.
 func (s *Set) WasClean() bool {
-	for _, m := range s.members {
+	for _, m := range s.all() {
 		if m.dir == nil || !m.metadataOnly && !m.dir.clean && (m == s.primary || !m.dir.fresh) {
 			return false
 		}
@@ -81,7 +85,7 @@ func (s *Set) WasClean() bool {
 // Offline joins why directories are not in use, nil if all are.
 func (s *Set) Offline() error {
 	var errs []error
-	for _, m := range s.members {
+	for _, m := range s.all() {
 		if m.dir == nil {
 			errs = append(errs, fmt.Errorf("log directory %s is offline: %w", m.path, m.err))
 		}
@@ -141,7 +145,7 @@ func (s *Set) Checkpoint() error { return s.each((*Dir).Checkpoint) }
 // Sync is Dir.Sync of all.
 func (s *Set) Sync(ctx context.Context) error {
 	var errs []error
-	for _, c := range s.committers {
+	for _, c := range s.allCommitters() {
 		errs = append(errs, c.Flush(ctx))
 	}
 	return errors.Join(errs...)
@@ -149,14 +153,17 @@ func (s *Set) Sync(ctx context.Context) error {
 
 // ObserveSyncs calls [commit.Committer.Observe] on all committers.
 func (s *Set) ObserveSyncs(file, all func(time.Duration)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.observe = func(c *commit.Committer) { c.Observe(file, all) }
 	for _, c := range s.committers {
-		c.Observe(file, all)
+		s.observe(c)
 	}
 }
 
 // CommitStats adds up the counters of all committers.
 func (s *Set) CommitStats() (sum commit.Stats) {
-	for _, c := range s.committers {
+	for _, c := range s.allCommitters() {
 		sum = sum.Plus(c.Stats())
 	}
 	return sum
@@ -181,7 +188,7 @@ func (s *Set) Abandon() {
 
 // drop closes what the directories shared.
 func (s *Set) drop() {
-	for _, c := range s.committers {
+	for _, c := range s.allCommitters() {
 		c.Close()
 	}
 	if s.handles != nil {
@@ -202,7 +209,7 @@ type Status struct {
 // Status describes all directories, in the order of log.dirs.
 func (s *Set) Status() []Status {
 	all := make([]Status, len(s.opts.Dirs))
-	for i, m := range s.members[:len(all)] {
+	for i, m := range s.all()[:len(all)] {
 		st := &all[i]
 		st.Path, st.Err = m.path, m.err
 		if m.dir == nil {
@@ -260,7 +267,7 @@ func (s *Set) Create(specs ...Spec) ([]*Partition, error) {
 // replica that is already assigned to this broker needs a place.
 func (s *Set) targets() []*Dir {
 	var open, cordoned []*Dir
-	for _, m := range s.members {
+	for _, m := range s.all() {
 		switch {
 		case m.dir == nil || m.metadataOnly:
 		case s.opts.Cordoned != nil && s.opts.Cordoned(m.path):

@@ -65,9 +65,7 @@ func OpenSet(o SetOptions) (*Set, error) {
 	s.chooseTwins()
 	s.resume()
 	s.reopenDue.Store(false)
-	if len(s.awaitingRoom()) > 0 {
-		s.scheduleReopen()
-	}
+	s.scheduleIfWaiting()
 	return s, nil
 }
 
@@ -132,15 +130,17 @@ func (s *Set) claimAll() error {
 // formatOthers writes whose they are into the directories that are new. If partitions are nowhere to be found, a new directory may be where a disk is not
 // mounted: it stays as it is, out of use, and the partitions are not begun anew.
 func (s *Set) formatOthers() {
-	missing := s.missing()
+	var missing []TopicPartition
+	if slices.ContainsFunc(s.members, func(m *member) bool { return m != s.primary && m.dir != nil && m.dir.fresh }) {
+		missing = s.missing()
+	}
 	for _, m := range s.members {
 		if m.dir == nil || m == s.primary {
 			continue
 		}
 		var err error
 		if m.dir.fresh && len(missing) > 0 {
-			err = fmt.Errorf("it is new, and %d partitions, such as %s, are in no directory: is its disk mounted? If the data is lost for good, delete these topics "+
-				"or start once without this directory", len(missing), missing[0])
+			err = notMounted(missing)
 		} else {
 			err = m.dir.format()
 		}
@@ -151,13 +151,14 @@ func (s *Set) formatOthers() {
 	}
 }
 
-// missing are the expected partitions that no directory has; it is not asked when no directory is new.
+func notMounted(missing []TopicPartition) error {
+	return fmt.Errorf("it is new, and %d partitions, such as %s, are in no directory: is its disk mounted? If the data is lost "+
+		"for good, delete these topics or start once without this directory", len(missing), missing[0])
+}
+
+// missing are the expected partitions that no directory has.
 func (s *Set) missing() (missing []TopicPartition) {
-	news := false
-	for _, m := range s.members {
-		news = news || m != s.primary && m.dir != nil && m.dir.fresh
-	}
-	if !news || s.opts.Expected == nil {
+	if s.opts.Expected == nil {
 		return nil
 	}
 	have := make(map[TopicPartition]struct{})
