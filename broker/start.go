@@ -94,7 +94,7 @@ func (b *Broker) listen(ctx context.Context, s *services) error {
 // serve lets requests in, and starts the background work that must wait until the broker has joined its cluster.
 func (b *Broker) serve(_ context.Context, s *services) error {
 	s.records.delivery.Start()
-	b.onStop(b.replicas.RecoverFromFullDisks(membership.LogFailureReporter(b.store.Events)))
+	b.onStop(b.replicas.RetryFailures(membership.LogFailureReporter(b.store.Events)))
 	b.attachMonitor(s)
 	b.server.Serve()
 	if b.console != nil {

@@ -43,6 +43,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 	admin := topics.New(topics.Config{
 		Replicas:   b.replicas,
 		Controller: b.store.Controller,
+		Tree:       b.store.Tree,
 		Cluster:    b.cluster,
 		Peers:      peers,
 		Quotas:     b.quotas,
@@ -125,6 +126,8 @@ func (b *Broker) connectController(active *activecontroller.Controller, s *servi
 	s.controlPlane.topics.SetAnnouncer(active)
 	s.controlPlane.topics.SetAssigner(active)
 	s.replication.heartbeats.Subscribe(active.Recheck)
+	s.replication.heartbeats.Subscribe(active.RetryDeletions)
+	b.store.Fit = s.replication.heartbeats.Fit
 	b.settings.OnChange(active.Recheck) // for the default of unclean.leader.election.enable
 }
 

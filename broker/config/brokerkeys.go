@@ -42,7 +42,7 @@ func topicDefaultKeys() []key {
 	return []key{
 		{name: "num.partitions", typ: Int, def: "1", rule: atLeast(1), doc: "Default number of partitions of a new topic."},
 		{name: "default.replication.factor", typ: Int, def: "1", rule: between{1, 32767},
-			doc: "Default number of replicas of a new topic. A cluster creates no such topic while fewer brokers are live. " +
+			doc: "Default number of replicas of a new topic. A cluster creates no such topic while it has fewer brokers. " +
 				"3 with gregor.cluster. On a single broker, larger values count as 1."},
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 
@@ -66,7 +65,7 @@ func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error
 	if err != nil {
 		return nil, err
 	}
-	cl, err := c.liveCluster(ctx)
+	cl, err := c.readCluster(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -89,19 +88,6 @@ func (c *Controller) plan(ctx context.Context, topics []NewTopic) ([]plan, error
 // lacksBrokers reports whether a refusal may be due to brokers that are down. The caller must then find out if the
 // metadata can be changed at all, because the advice to use fewer replicas is wrong without a majority.
 func lacksBrokers(err error) bool { return errors.Is(err, kerr.InvalidReplicationFactor) }
-
-// liveCluster reads the live brokers and their racks.
-func (c *Controller) liveCluster(ctx context.Context) (*cluster, error) {
-	live, err := c.Brokers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	cl := &cluster{brokers: slices.Sorted(maps.Keys(live)), racks: make(map[int32]string, len(live)), conf: &c.conf}
-	for id, node := range live {
-		cl.racks[id] = node.Rack
-	}
-	return cl, nil
-}
 
 // write makes the planned topics in one step.
 func (c *Controller) write(ctx context.Context, plans []plan) error {

@@ -32,7 +32,7 @@ func (c *Controller) CreatePartitions(ctx context.Context, name string, count in
 	if err := checkCount(name, first, count, assignment); err != nil {
 		return Topic{}, err
 	}
-	cl, err := c.liveCluster(ctx)
+	cl, err := c.readCluster(ctx)
 	if err != nil {
 		return Topic{}, err
 	}
@@ -96,10 +96,7 @@ func grow(cl *cluster, t *Topic, added int, assignment [][]int32) error {
 		replication = max(1, len(t.Partitions[0].Replicas)-len(t.Partitions[0].Removing))
 	}
 	for _, replicas := range assignment {
-		if err := checkReplicas(replicas, replication, cl.brokers); err != nil {
-			return err
-		}
-		if err := cl.conf.checkNotCordoned(replicas); err != nil {
+		if err := cl.checkChosen(replicas, replication); err != nil {
 			return err
 		}
 	}
@@ -108,13 +105,14 @@ func grow(cl *cluster, t *Topic, added int, assignment [][]int32) error {
 		if err != nil {
 			return err
 		}
-		if replication > len(ring.brokers) {
-			return tooFewBrokers(replication, len(ring.brokers), "New partitions get as many replicas as the topic "+
+		if n := len(ring.brokers) + len(cl.spares()); replication > n {
+			return tooFewBrokers(replication, n, "New partitions get as many replicas as the topic "+
 				"has, so start more brokers.")
 		}
 		if err := ring.checkRacks(t.Name, replication); err != nil {
 			return err
 		}
+		ring = ring.filled(cl.spares(), replication)
 		start := 0
 		if first > 0 {
 			start = max(slices.Index(ring.brokers, t.Partitions[0].Replicas[0]), 0)

@@ -32,10 +32,12 @@ type Assignment struct {
 // cluster is what planning needs to know.
 type cluster struct {
 	topics  map[string]struct{}
-	brokers []int32 // live, sorted
-	racks   map[int32]string
-	start   int // broker that the first leader is chosen from, as an index
-	conf    *Config
+	brokers []int32 // available, sorted
+	// unavailable are the other brokers of the cluster, sorted; see Config.Unavailable.
+	unavailable []int32
+	racks       map[int32]string
+	start       int // broker that the first leader is chosen from, as an index
+	conf        *Config
 }
 
 // plan is what becomes of one NewTopic: a topic with its state, or an *Error.
@@ -147,7 +149,8 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 	if err != nil {
 		return nil, err
 	}
-	possible := max(cl.conf.replicas(len(ring.brokers)), 1)
+	brokers := len(ring.brokers) + len(cl.spares())
+	possible := max(cl.conf.replicas(brokers), 1)
 	if replication == -1 {
 		replication = int(cl.conf.Replication)
 	}
@@ -160,9 +163,9 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 	if partitions > maxPartitionsPerRequest {
 		return nil, tooManyPartitions()
 	}
-	if n := len(ring.brokers); replication > n {
-		fix := fmt.Sprintf("Use a replication factor of at most %d, or add brokers to the cluster.", n)
-		return nil, tooFewBrokers(replication, n, fix)
+	if replication > brokers {
+		fix := fmt.Sprintf("Use a replication factor of at most %d, or add brokers to the cluster.", brokers)
+		return nil, tooFewBrokers(replication, brokers, fix)
 	}
 	if err := ring.checkRacks(n.Name, replication); err != nil {
 		return nil, err
@@ -170,7 +173,7 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 	if replication > possible {
 		return nil, refuse(kerr.InvalidReplicationFactor, tooManyReplicas, replication, possible)
 	}
-	return ring.assign(0, partitions, replication, cl.start), nil
+	return ring.filled(cl.spares(), replication).assign(0, partitions, replication, cl.start), nil
 }
 
 // tooManyReplicas says that Config.MaxReplication is exceeded.
@@ -224,10 +227,7 @@ func planManual(cl *cluster, n *NewTopic) ([][]int32, error) {
 		if _, ok := byNumber[a.Partition]; ok {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d", a.Partition)
 		}
-		if err := checkReplicas(a.Replicas, width, cl.brokers); err != nil {
-			return nil, err
-		}
-		if err := cl.conf.checkNotCordoned(a.Replicas); err != nil {
+		if err := cl.checkChosen(a.Replicas, width); err != nil {
 			return nil, err
 		}
 		if n := cl.conf.replicas(len(a.Replicas)); len(a.Replicas) > n {
@@ -247,16 +247,16 @@ func planManual(cl *cluster, n *NewTopic) ([][]int32, error) {
 }
 
 // checkReplicas checks the replicas that someone chose for one partition; width is how many the others have.
-func checkReplicas(replicas []int32, width int, brokers []int32) error {
+func (cl *cluster) checkReplicas(replicas []int32, width int) error {
 	if len(replicas) == 0 {
 		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list. "+
 			"Name at least one broker for each partition.")
 	}
 	sorted := slices.Sorted(slices.Values(replicas))
 	for i, id := range sorted {
-		if !slices.Contains(brokers, id) {
+		if !slices.Contains(cl.brokers, id) && !slices.Contains(cl.unavailable, id) {
 			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, but no such broker is registered. "+
-				"Start it, or choose among the live brokers %v.", id, brokers)
+				"Start it, or choose among the live brokers %v.", id, cl.brokers)
 		}
 		if i > 0 && sorted[i-1] == id {
 			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once. "+

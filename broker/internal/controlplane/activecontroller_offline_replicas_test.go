@@ -205,7 +205,7 @@ func TestReplicasThatCannotBeCreatedAreLogged(t *testing.T) {
 	if got := controllerLog.String(); strings.Count(got, "broker cannot use") != 1 {
 		t.Errorf("the controller has logged:\n%s", got)
 	}
-	for _, want := range []string{"restart this broker", "partitions=5", syscall.ENOSPC.Error()} {
+	for _, want := range []string{"until the cause is corrected", "partitions=5", syscall.ENOSPC.Error()} {
 		if got := brokerLog.String(); !strings.Contains(got, want) {
 			t.Errorf("the broker's log lacks %q:\n%s", want, got)
 		}

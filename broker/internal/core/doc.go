@@ -15,6 +15,8 @@
 //	configsync  keeps memory equal to the stored configuration
 //	groupnode   the stored form of a group's settings
 //	topiclock   orders the changes of each topic
+//	tombstone   the topics that were deleted without a broker
+//	knownbrokers  the brokers that belong to the cluster although they are down
 //
 // The rest are small, and independent of each other:
 //

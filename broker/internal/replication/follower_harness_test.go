@@ -88,7 +88,7 @@ func newHarness(t *testing.T, disk *crashfs.FS, settings ...string) *harness {
 		Propose: func(*replica.Partition) {},
 	})
 	noConfig := func(context.Context, string) (map[string]string, error) { return map[string]string{}, nil }
-	h.must(h.replicas.Open(self, h.dirs, noConfig, nil))
+	h.must(h.replicas.Open(context.Background(), self, h.dirs, noConfig, nil))
 	h.announce(1, 2)
 	h.fetchers = follower.New(follower.Config{
 		NodeID:      self,

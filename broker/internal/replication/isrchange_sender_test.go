@@ -69,7 +69,7 @@ func startLeader(t *testing.T, id [16]byte, members ...int32) *leader {
 	t.Cleanup(func() { dirs.Close() })
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 	replicas := replica.NewManager(replica.NewCatalog(), func() *config.Server { return settings }, logger)
-	brokertest.Must(t, replicas.Open(0, dirs, nil, nil))
+	brokertest.Must(t, replicas.Open(t.Context(), 0, dirs, nil, nil))
 
 	l := &leader{t: t, tree: brokertest.NewZooKeeper(t), cluster: new(cluster.Cache)}
 	l.requests, l.results = make(chan *kmsg.AlterPartitionRequest), make(chan *kmsg.AlterPartitionResponseTopicPartition)

@@ -21,6 +21,12 @@ func (c *Controller) Ready() bool {
 	return active && epoch == c.control.Epoch()
 }
 
+// Available implements topics.Announcer.
+func (c *Controller) Available(broker int32) bool {
+	t := c.term.Load()
+	return t == nil || t.live.Load().IsLive(broker) && c.health.Fit(broker)
+}
+
 // Created implements topics.Announcer. If c is not active yet, Activate will find the topics.
 func (c *Controller) Created(created []controller.Topic) {
 	t := c.term.Load()
@@ -36,6 +42,11 @@ func (c *Controller) Created(created []controller.Topic) {
 			c.events.Notify(meta.TopicPath(created[i].Name))
 		}
 		t.revisitIfUnsettled(created[i].Name)
+		if known := t.catalog.ByName(created[i].Name); known != nil {
+			for _, p := range known.Partitions() {
+				t.reportOwnReplica(p)
+			}
+		}
 	}
 }
 
@@ -53,8 +64,10 @@ func (c *Controller) Deleting(name string, id [16]byte) {
 		case errors.Is(r.Err, peers.ErrClosed) || errors.Is(r.Err, peers.ErrLeft):
 			// The broker is asked again by the next controller, or when it is back.
 		case r.Err != nil || r.Code != 0 || failed:
-			c.logger.Error("replicas of a deleted topic stay on a broker until it has room or starts again",
+			c.logger.Error("replicas of a deleted topic stay on a broker until it can delete them",
 				"topic", name, "broker", r.Broker, "code", r.Code, "error", r.Err)
+			c.topics.ReplicasStay(name, id, r.Broker)
+			c.RetryDeletions()
 		default:
 			c.topics.ReplicasDeleted(name, id, r.Broker)
 			c.RetryDeletions()

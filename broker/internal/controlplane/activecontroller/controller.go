@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/replication/liveness"
@@ -113,6 +114,9 @@ func (c *Controller) Handle(ctx context.Context, path string) error {
 		return t.handleTopics(ctx)
 	case meta.DeleteTopicsPath:
 		return t.handleDeletions(ctx)
+	case knownbrokers.RemovedPath:
+		t.RetryDeletions()
+		return t.topics.ForgetRemovedBrokers(ctx)
 	case meta.ReassignmentPath:
 		return t.handleReassignments(ctx)
 	case meta.PreferredElectionPath:

@@ -116,7 +116,7 @@ func (t *term) setOffline(broker int32, offline bool, partitions ...logdir.Topic
 	attrs := []any{"broker", broker, "partitions", len(changed), "first", changed[0].String()}
 	if offline {
 		t.logger.Error("broker cannot use its replicas of partitions, which have another leader or none until the broker "+
-			"has rebuilt them, has room on its disk or starts again; look at its log", attrs...)
+			"has rebuilt them or can open them; look at its log", attrs...)
 	} else {
 		t.logger.Info("broker can use its replicas of partitions again", attrs...)
 	}

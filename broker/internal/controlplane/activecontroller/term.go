@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
@@ -79,6 +80,9 @@ func (c *Controller) Activate(ctx context.Context) (err error) {
 	paths := []string{
 		meta.BrokersPath, meta.TopicsPath, meta.DeleteTopicsPath, meta.ReassignmentPath, meta.PreferredElectionPath,
 		meta.ISRChangesPath, meta.LogDirEventsPath,
+	}
+	if c.settings().InQuorum() {
+		paths = append(paths, knownbrokers.RemovedPath)
 	}
 	if err = t.watch(paths...); err == nil {
 		err = t.start(ctx)

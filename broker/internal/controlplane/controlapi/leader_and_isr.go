@@ -35,13 +35,16 @@ func (h *handler) handleLeaderAndISR(
 	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
 		return rejectLeaderAndISR(r.Version, topics, err), nil
 	}
-	names := make([]string, len(topics))
+	names, named := make([]string, len(topics)), make([]replica.Update, len(topics))
 	for i := range topics {
-		names[i] = topics[i].Topic
+		names[i], named[i] = topics[i].Topic, replica.Update{Name: topics[i].Topic, ID: topics[i].TopicID}
 	}
 	defer h.replicas.Locks().Lock(names...)()
 	if err := h.admit("LeaderAndIsr", r.ControllerID, r.ControllerEpoch, r.BrokerEpoch); err != nil {
 		return rejectLeaderAndISR(r.Version, topics, err), nil
+	}
+	if err := h.replicas.RemoveReplaced(ctx, named); err != nil { // before their ids and epochs are compared
+		return nil, err
 	}
 	failed := make(replica.Failures)
 	accepted := updates{lead: true}

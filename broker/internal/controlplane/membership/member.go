@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
@@ -91,9 +92,11 @@ func (m *Member) Join(ctx context.Context) error {
 	if err := m.register(ctx); err != nil {
 		return err
 	}
-	if err := watchAll(m.events, meta.ControllerPath, meta.ControllerEpochPath, meta.BrokerPath(m.nodeID)); err != nil {
+	err := watchAll(m.events, meta.ControllerPath, meta.ControllerEpochPath, meta.BrokerPath(m.nodeID), tombstone.Path(m.nodeID))
+	if err != nil {
 		return err
 	}
+	m.replicas.TombstonesChanged() // they were read before they were watched
 	if err := m.followSettings(ctx); err != nil {
 		return err
 	}
@@ -148,6 +151,7 @@ func (m *Member) watchSession(ctx context.Context, expired <-chan struct{}) {
 		m.control.Resign()
 		m.events.Notify(meta.ControllerPath)
 		m.events.Notify(meta.BrokerPath(m.nodeID))
+		m.events.Notify(tombstone.Path(m.nodeID))
 		m.configEvents.Notify(meta.ConfigChangesPath)
 	}
 }
@@ -163,6 +167,9 @@ func (m *Member) Handle(ctx context.Context, path string) error {
 			m.events.Notify(meta.BrokersPath) // the endpoints may have changed
 		}
 		return err
+	case tombstone.Path(m.nodeID):
+		m.replicas.TombstonesChanged()
+		return nil
 	case deletedTopicsEvent:
 		return m.dropDeletedTopics(ctx)
 	case removedReplicasEvent:

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/meta"
 )
 
@@ -32,8 +33,8 @@ func (m *Member) followSettings(ctx context.Context) error {
 	if err := m.handleConfigEvent(ctx, meta.ConfigChangesPath); err != nil {
 		return err
 	}
-	if err := m.settings.RefreshBrokers(ctx); err != nil {
-		m.configEvents.Notify(meta.BrokersPath) // only the newer kinds of group wait for it, and the queue logs a failure
+	if err := m.handleConfigEvent(ctx, meta.BrokersPath); err != nil {
+		m.configEvents.Notify(meta.BrokersPath) // the start need not wait for it, and the queue logs a failure
 	}
 	m.configEvents.Notify(m.settings.FeaturesPath) // they were read before they were watched
 	m.configEvents.Start(m.handleConfigEvent)
@@ -44,7 +45,12 @@ func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
 	switch path {
 	case m.settings.FeaturesPath:
 		return m.settings.RefreshFeatures(ctx)
-	case meta.BrokersPath, m.settings.CapablePath:
+	case meta.BrokersPath:
+		if err := m.settings.RefreshBrokers(ctx); err != nil {
+			return err
+		}
+		return knownbrokers.Record(ctx, m.tree, m.control.Brokers)
+	case m.settings.CapablePath:
 		return m.settings.RefreshBrokers(ctx)
 	}
 	// A notification can come before watchSession has woken, and may be the only one left of those that were missed.

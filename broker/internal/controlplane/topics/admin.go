@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
 	"gregor/broker/quota"
 )
 
@@ -19,6 +20,7 @@ import (
 type Config struct {
 	Replicas   *replica.Manager
 	Controller *controller.Controller
+	Tree       meta.Tree
 	Cluster    *cluster.Cache
 	Peers      cluster.Client
 	Quotas     *quota.Manager
@@ -40,6 +42,8 @@ type Policy struct {
 type Announcer interface {
 	// Ready reports whether the controller has read all topics since its election.
 	Ready() bool
+	// Available reports whether a broker is registered and fit. It must not block or call the Admin.
+	Available(broker int32) bool
 	// Created reports new topics, or topics with new partitions.
 	Created([]controller.Topic)
 	// Deleting asks the other brokers to delete their replicas; Admin.ReplicasDeleted takes the results. It must not
@@ -56,6 +60,7 @@ type Announcer interface {
 type standalone struct{}
 
 func (standalone) Ready() bool                { return true }
+func (standalone) Available(int32) bool       { return true }
 func (standalone) Created([]controller.Topic) {}
 func (standalone) Deleting(string, [16]byte)  {}
 func (standalone) Deleted([]string)           {}
@@ -66,6 +71,7 @@ type Admin struct {
 	replicas  *replica.Manager
 	catalog   *replica.Catalog
 	control   *controller.Controller
+	tree      meta.Tree
 	cluster   *cluster.Cache
 	peers     cluster.Client
 	quotas    *quota.Manager
@@ -77,6 +83,8 @@ type Admin struct {
 
 	createFailures, brokerWaits loglimit.Limiter
 
+	excusing sync.Mutex // held by excuseAbsent over its metadata calls; taken before mu
+
 	mu        sync.Mutex
 	deletions map[string]*deletion
 }
@@ -85,7 +93,7 @@ type Admin struct {
 func New(c Config) *Admin {
 	return &Admin{
 		replicas: c.Replicas, catalog: c.Replicas.Catalog(), control: c.Controller, cluster: c.Cluster, peers: c.Peers,
-		quotas: c.Quotas, settings: c.Settings, policy: c.Policy, logger: c.Logger,
+		tree: c.Tree, quotas: c.Quotas, settings: c.Settings, policy: c.Policy, logger: c.Logger,
 		announcer: standalone{}, deletions: map[string]*deletion{},
 	}
 }

@@ -64,7 +64,7 @@ func (a *Admin) rollBack(ctx context.Context, names []string) error {
 }
 
 // grow adds partitions to a topic. Once the metadata has them they stay: if their directories cannot be created, the
-// next such request for the topic or the next start creates them.
+// replica manager tries again.
 func (a *Admin) grow(
 	ctx context.Context, name string, count int32, assignment [][]int32, validateOnly bool, by ...any,
 ) error {

@@ -2,6 +2,7 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -12,7 +13,7 @@ import (
 )
 
 // deletion is a topic that is marked in the metadata and has left the catalog. Its name stays taken until all its
-// replicas are gone.
+// replicas are gone, or their brokers have tombstones for it.
 type deletion struct {
 	id         [16]byte // zero if the topic has none
 	partitions int
@@ -21,6 +22,9 @@ type deletion struct {
 	epoch int32
 	// waiting are the other brokers that have not deleted their replicas yet.
 	waiting map[int32]bool
+	// failed are those of them that have tried.
+	failed map[int32]bool
+	logged bool // see logWait
 }
 
 // DeletionEnabled returns delete.topic.enable.
@@ -62,7 +66,7 @@ func (a *Admin) DeleteLocked(ctx context.Context, names []string, by slog.Attr) 
 		}
 		a.StartDeletion(&marked, by)
 	}
-	a.retryLater(a.finishLocked(ctx, names))
+	a.retryLater(errors.Join(a.excuseAbsent(ctx, names), a.finishLocked(ctx, names)))
 	return nil
 }
 
@@ -79,7 +83,10 @@ func (a *Admin) StartDeletion(marked *controller.Topic, by slog.Attr) {
 	if t := a.catalog.ByName(marked.Name); t != nil {
 		a.replicas.Delete(t)
 	}
-	d := &deletion{id: marked.ID, partitions: len(marked.Partitions), epoch: a.control.Epoch(), waiting: map[int32]bool{}}
+	d := &deletion{
+		id: marked.ID, partitions: len(marked.Partitions), epoch: a.control.Epoch(),
+		waiting: map[int32]bool{}, failed: map[int32]bool{},
+	}
 	for _, p := range marked.Partitions {
 		for _, id := range p.Replicas {
 			if p.LeaderEpoch >= 0 && id != a.replicas.NodeID() { // without an epoch, no replica was ever created
@@ -127,7 +134,8 @@ func (a *Admin) dropDeletion(name string) {
 	delete(a.deletions, name)
 }
 
-// AnnounceDeletions repeats the requests for replicas that are not deleted yet, for brokers that have come back.
+// AnnounceDeletions repeats the requests for replicas that are not deleted yet, for brokers that have come back. It
+// also has the deletions go on without those that have left.
 func (a *Admin) AnnounceDeletions() {
 	// Holding mu keeps each deletion from finishing, so a request cannot hit the next topic of the same name.
 	a.mu.Lock()
@@ -135,6 +143,7 @@ func (a *Admin) AnnounceDeletions() {
 	for name := range a.deletions {
 		if d := a.deletion(name); d != nil && len(d.waiting) > 0 {
 			a.announcer.Deleting(name, d.id)
+			a.announcer.RetryDeletions()
 		}
 	}
 }
@@ -154,13 +163,14 @@ func (a *Admin) FinishDeletions(ctx context.Context, retry func(job string)) err
 	a.mu.Lock()
 	names := slices.Collect(maps.Keys(a.deletions))
 	a.mu.Unlock()
+	err := a.excuseAbsent(ctx, names)
 	names = slices.DeleteFunc(names, func(name string) bool {
 		logs, done := a.remaining(name)
 		return len(logs) == 0 && !done
 	})
 	locked, unlock := a.replicas.Locks().TryLock(names, "finish deletions", retry)
 	defer unlock()
-	return a.finishLocked(ctx, locked)
+	return errors.Join(err, a.finishLocked(ctx, locked))
 }
 
 // finishLocked deletes the local logs of topics, with one sync for all, and removes the topics without replicas from

@@ -7,6 +7,7 @@
 //
 // Locks, outermost first:
 //   - the topic locks of replica.Manager
+//   - Admin.excusing: held while tombstones are written for absent brokers
 //   - Admin.mu: the unfinished deletions; held while Announcer.Deleting queues its requests
 //
 // The package starts no goroutines.

@@ -23,7 +23,8 @@ func (a *Admin) Ensure(ctx context.Context, t controller.NewTopic) error {
 
 // createInternal creates a coordinator's topic. In a cluster with too few brokers, a default replication factor is
 // lowered until the controller accepts it. One that the user has set is protection that was asked for, so it stays.
-// So does the default with the built-in quorum, which has at least three nodes: the missing one will return.
+// So does the default with the built-in quorum, which has at least three nodes. Brokers that are down
+// count, as long as the controller knows them.
 func (a *Admin) createInternal(ctx context.Context, t controller.NewTopic, by slog.Attr) error {
 	wanted := t.Replication
 	for {
@@ -60,7 +61,7 @@ func (a *Admin) replicationKey(topic string) (key string, required bool) {
 func (a *Admin) awaitBrokers(t controller.NewTopic, key string) error {
 	why := fmt.Sprintf("%s=%d needs %[2]d brokers; start more, or lower or remove the setting", key, t.Replication)
 	if a.settings().InQuorum() {
-		why = fmt.Sprintf("%s=%d needs %[2]d brokers; start the missing nodes, or lower the setting", key, t.Replication)
+		why = fmt.Sprintf("%s=%d needs %[2]d brokers; add nodes, or lower the setting", key, t.Replication)
 	}
 	if a.brokerWaits.Allow() {
 		a.logger.Warn("internal topic waits for more brokers, and so do its clients", "topic", t.Name, "reason", why)

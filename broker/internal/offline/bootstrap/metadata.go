@@ -8,6 +8,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
@@ -100,7 +101,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 		ClusterID:       d.ClusterID(),
 		Endpoints:       s.config.Endpoints(),
 		Rack:            s.config.Initial.Rack,
-		Capabilities:    []string{features.GroupProtocols, topics.DeliveryCapability, election.Capability},
+		Capabilities:    []string{features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability},
 		Partitions:      s.config.Initial.NumPartitions,
 		Replication:     s.config.Initial.DefaultReplicationFactor,
 		CheckConfig:     s.checkTopicConfig,
@@ -108,6 +109,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 		Shared:          s.config.Initial.InCluster(),
 		MaxReplication:  maxReplication,
 		Cordoned:        s.config.Settings.AllCordoned,
+		Unavailable:     s.unavailableBrokers,
 		KnownID:         s.config.Replicas.KnownID,
 		Now:             s.config.Now,
 		Logger:          s.config.TreeLogger,

@@ -52,6 +52,9 @@ type Store struct {
 	Topics []controller.Topic
 	// Events is the queue of changes in the cluster, to which Dirs reports failed logs. It is nil for a single broker.
 	Events *metatree.Queue
+	// Fit reports whether a registered broker can take new partitions. The caller sets it before the broker joins its
+	// cluster. Without it, all can.
+	Fit func(broker int32) bool
 
 	config      Config
 	metadataDir string // the log directory that holds the embedded metadata or the quorum
@@ -103,7 +106,7 @@ func (s *Store) Open(ctx context.Context, join JoinQuorum) error {
 	if err := location.Record(s.config.FS); err != nil {
 		s.config.Logger.Warn("cannot record where the metadata is; the next start tries again", "error", err)
 	}
-	if err := s.openTopics(plan); err != nil {
+	if err := s.openTopics(ctx, plan); err != nil {
 		return err
 	}
 	s.Topics = plan.topics
@@ -147,9 +150,12 @@ func (s *Store) planLogs(
 }
 
 // openTopics fills the catalog.
-func (s *Store) openTopics(plan *logPlan) error {
+func (s *Store) openTopics(ctx context.Context, plan *logPlan) error {
 	s.warnOfMissing(plan.replicas)
-	if err := s.config.Replicas.Open(s.NodeID, s.Dirs, s.Controller.TopicConfig, plan.topics); err != nil {
+	if s.config.Initial.InCluster() {
+		s.config.Replicas.UseTombstones(s.Tree)
+	}
+	if err := s.config.Replicas.Open(ctx, s.NodeID, s.Dirs, s.Controller.TopicConfig, plan.topics); err != nil {
 		return err
 	}
 	if strays := s.config.Replicas.StrayLogs(plan.hasTopicOf); len(strays) > 0 {

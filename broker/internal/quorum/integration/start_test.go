@@ -190,16 +190,12 @@ func TestReloadKeepsTheAddressThatTheNodeHasFound(t *testing.T) {
 	}
 }
 
-func TestInternalTopicsWaitForTheThirdNode(t *testing.T) {
+func TestInternalTopicsHaveThreeReplicasWithoutTheThirdNode(t *testing.T) {
 	q := start(t)
 	q.Brokers[2].Stop()
 	controller := q.Controller()
 	kafkatest.WaitFor(t, func() bool { return !controller.Exists("/brokers/ids/2") })
 	client := controller.Dial()
-	if _, _, code := client.Coordinator(3, 0, "g"); code == 0 {
-		t.Error("__consumer_offsets was created on two nodes")
-	}
-	q.Start(2)
-	kafkatest.WaitFor(t, func() bool { _, _, code := q.Brokers[2].Dial().Coordinator(3, 0, "g"); return code == 0 })
+	kafkatest.WaitFor(t, func() bool { _, _, code := client.Coordinator(3, 0, "g"); return code == 0 })
 	wantReplicated(t, q, "__consumer_offsets")
 }

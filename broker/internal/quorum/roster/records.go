@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
+	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/meta"
 )
@@ -15,9 +17,9 @@ const (
 	Path = "/gregor/quorum"
 	// addressesPath has the address of each node id. Unlike raft's configuration it outlives a replacement and a
 	// recovery, so a node that has lost its disk gets its id back, and with it its replicas.
-	addressesPath = Path + "/addresses"
+	addressesPath = knownbrokers.MembersPath
 	// removedPath has a tombstone for each removed node id.
-	removedPath = Path + "/removed"
+	removedPath = knownbrokers.RemovedPath
 )
 
 // records is what the tree says about node ids.
@@ -102,14 +104,22 @@ func writeRecords(ctx context.Context, tree meta.Tree, ops []meta.Op) error {
 	return tree.Multi(ctx, ops...)
 }
 
-// countReplicas returns how many replicas are assigned to each node id.
+// countReplicas returns how many replicas are assigned to each node id. Those of topics that are being deleted
+// do not count: the deletion goes on without a node that has been removed.
 func countReplicas(ctx context.Context, tree meta.Tree) (map[int32]int, error) {
 	topics, err := tree.Children(ctx, meta.TopicsPath)
 	if err != nil && !errors.Is(err, meta.ErrNoNode) {
 		return nil, err
 	}
+	deleting, err := tree.Children(ctx, meta.DeleteTopicsPath)
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return nil, err
+	}
 	counts := map[int32]int{}
 	for _, name := range topics {
+		if _, marked := slices.BinarySearch(deleting, name); marked {
+			continue
+		}
 		data, _, err := tree.Get(ctx, meta.TopicPath(name))
 		if errors.Is(err, meta.ErrNoNode) {
 			continue

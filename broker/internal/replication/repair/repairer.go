@@ -113,6 +113,7 @@ const (
 	short                    // the log is valid, but ends too early
 	replaced                 // the log is an old copy among the checkpoints of a newer one
 	unreadable               // the log is damaged and did not open
+	unavailable              // the log did not open, for a reason that may pass
 	damagedInUse             // the log is damaged, but the rest of it can be served
 )
 

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
+	"gregor/internal/syserr"
 	"gregor/log/logdir"
 )
 
@@ -42,6 +43,8 @@ func (one *local) next(self int32, registered []int32) (controller.Partition, bo
 // before the new one, and may be repeated. From then on the Repairer watches for damage.
 func (r *Repairer) Prepare(ctx context.Context) error {
 	r.halt() // runs only after an earlier call
+	// A directory that stays is set aside below, and the replica manager tries again.
+	_ = r.config.Replicas.RemoveDeletedTopics(ctx)
 	replicas, err := r.readReplicas(ctx)
 	if err != nil {
 		return fmt.Errorf("reading the states of this broker's partitions: %w", err)
@@ -90,6 +93,10 @@ func (r *Repairer) reportOutdated(replicas []local) {
 // follow.
 func (r *Repairer) settle(one local) bool {
 	defer r.config.Replicas.Locks().Lock(one.id.Topic)()
+	if one.loss.kind == unavailable {
+		r.suspend(one.loss)
+		return false
+	}
 	if election.Electable(one.state, r.nodeID) {
 		r.suspend(one.loss)
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
@@ -166,18 +173,20 @@ func (r *Repairer) examine(id logdir.TopicPartition, topicID [16]byte, state con
 }
 
 // findLoss examines a replica as it was opened. One that is offline for a reason that may pass, such as a missing disk
-// or wrong permissions, has lost nothing yet.
+// or wrong permissions, has lost nothing yet and is only unavailable.
 func (r *Repairer) findLoss(id logdir.TopicPartition, topicID [16]byte) *loss {
 	l := &loss{id: id, topicID: topicID}
 	switch dir, found := r.config.Dirs.Get(id); {
 	case !found && r.config.Dirs.Offline() != nil:
-		return nil
+		l.kind, l.cause = unavailable, r.config.Dirs.Offline()
 	case !found:
 		l.kind, l.cause = missing, errMissing
 	case !replica.SameID(dir.TopicID(), topicID):
 		l.kind, l.cause = foreign, replica.ErrOtherTopic
 	case isDamage(dir.Err()):
 		l.kind, l.cause = unreadable, dir.Err()
+	case dir.Err() != nil && !syserr.NoSpace(dir.Err()): // a suspension would keep StopReplica from making room
+		l.kind, l.cause = unavailable, dir.Err()
 	case dir.MissingRecords() > 0:
 		l.kind, l.cause = short, fmt.Errorf("log %s ends at offset %d, but everything below %d was committed",
 			dir.Dir(), dir.Log().EndOffset(), dir.CheckpointedHighWatermark())

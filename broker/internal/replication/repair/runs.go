@@ -63,15 +63,12 @@ type runs struct {
 
 func newRuns(c *Config, nodeID int32) *runs {
 	return &runs{config: c, path: runsPath + "/" + strconv.Itoa(int(nodeID)), stamps: map[string]stamp{},
-		discarded: map[string][]int32{}}
+		discarded: map[string][]int32{}, evidence: map[logdir.TopicPartition]election.Evidence{}}
 }
 
-// examine compares the directories with the metadata, which must be up to date. Only the first success counts, because
+// examine compares the directories with the metadata, which must be up to date. Each is examined only once, because
 // begin replaces the evidence.
 func (r *runs) examine(ctx context.Context) error {
-	if r.evidence != nil {
-		return nil
-	}
 	stored := map[string]int64{}
 	err := r.config.Metadata.UpdateConfig(ctx, r.path, func(keys map[string]string, _ controller.StoreConfig) error {
 		for key, value := range keys {
@@ -84,9 +81,9 @@ func (r *runs) examine(ctx context.Context) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.evidence, r.latest = map[logdir.TopicPartition]election.Evidence{}, stored[latestKey]
+	r.latest = max(r.latest, stored[latestKey])
 	for _, dir := range r.config.Dirs.Status() {
-		if dir.Err != nil {
+		if _, examined := r.stamps[dir.Path]; examined || dir.Err != nil {
 			continue
 		}
 		s := r.read(dir.Path)

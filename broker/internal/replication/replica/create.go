@@ -5,10 +5,11 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/internal/syserr"
 )
 
 // Create adds topics that this broker has just written to the metadata, with one sync for all their logs. If a log
-// cannot be created, no topic is added.
+// cannot be created, no topic is added, unless all partitions have other replicas to lead them.
 func (m *Manager) Create(topics []controller.Topic) error { return m.create(topics, false) }
 
 func (m *Manager) create(topics []controller.Topic, existed bool) error {
@@ -21,7 +22,7 @@ func (m *Manager) create(topics []controller.Topic, existed bool) error {
 		}
 		changes[i] = m.extend(t, stored, existed)
 	}
-	return m.openAndPublish(changes...)
+	return m.openAndPublish(existed, changes...)
 }
 
 // Grow adds the partitions that stored has and t lacks. If their logs cannot be created, FinishGrow tries again.
@@ -35,10 +36,14 @@ func (m *Manager) FinishGrow(t *Topic) error {
 	if t.grown == nil {
 		return nil
 	}
-	if err := m.openAndPublish(m.extend(t, t.grown, false)); err != nil {
+	if err := m.openAndPublish(false, m.extend(t, t.grown, false)); err != nil {
+		if !t.growing.Swap(true) {
+			m.LogsChanged()
+		}
 		return err
 	}
 	t.grown = nil
+	t.growing.Store(false)
 	return nil
 }
 
@@ -63,14 +68,28 @@ func (m *Manager) extend(t *Topic, stored *controller.Topic, existed bool) *chan
 	return c
 }
 
-func (m *Manager) openAndPublish(changes ...*change) error {
-	if err := m.openLogs(localPartitions(changes)); err != nil {
-		return err
+// openAndPublish leaves the replicas that cannot be created offline, to be tried again, if they all have others, or at
+// the start after an error that passes.
+func (m *Manager) openAndPublish(starting bool, changes ...*change) error {
+	local := localPartitions(changes)
+	if err := m.openLogs(local); err != nil {
+		alone := slices.ContainsFunc(local, func(p *Partition) bool { return !p.Leadership().Replicated() })
+		if alone && !(starting && syserr.Passes(err)) {
+			return err
+		}
+		m.logUncreated(m.openEach(local))
 	}
 	for _, c := range changes {
 		m.publish(c)
 	}
 	return nil
+}
+
+func (m *Manager) logUncreated(uncreated []*Partition) {
+	if len(uncreated) > 0 {
+		m.logger.Error("replicas cannot be created and are offline until the cause is corrected; if the disk is full, "+
+			"make room", "partitions", len(uncreated), "first", uncreated[0].ID().String(), "error", uncreated[0].Err)
+	}
 }
 
 func localPartitions(changes []*change) (local []*Partition) {

@@ -12,5 +12,5 @@
 //   - Catalog.mu, Topic.mu and the lock of a log: leaves
 //
 // Produce and a consumer's Fetch take only the leaves; a follower's Fetch also takes Partition.mu. The only goroutine
-// is that of Manager.RecoverFromFullDisks.
+// is that of Manager.RetryFailures.
 package replica

@@ -91,7 +91,7 @@ func (n *node) start(stored ...controller.Topic) {
 	if n.settings.InCluster() {
 		n.Connect(n.peers())
 	}
-	must(n.t, n.Open(self, n.dirs, read, stored))
+	must(n.t, n.Open(n.t.Context(), self, n.dirs, read, stored))
 }
 
 func (n *node) record(format string, args ...any) {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -9,7 +10,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/topiclock"
+	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
 
@@ -56,7 +59,11 @@ type Manager struct {
 	suspended sync.Map // from logdir.TopicPartition to the cause; see Suspend
 	undeleted sync.Map // from logdir.TopicPartition to the topic id; see deleteLater
 
-	logsChanged chan struct{} // wakes RecoverFromFullDisks
+	logsChanged chan struct{} // wakes RetryFailures
+
+	tombstones        meta.Tree   // nil without a cluster
+	tombstonesDue     atomic.Bool // RemoveDeletedTopics has something to do
+	tombstoneFailures loglimit.Limiter
 
 	mu sync.Mutex
 	// foreign has the topic ids of directories that an earlier topic of the same name has left behind.
@@ -75,8 +82,13 @@ func NewManager(catalog *Catalog, settings func() *config.Server, logger *slog.L
 // which completes a creation that a crash has interrupted. While a log directory is offline, a missing log is assumed
 // to be in it, and its partition is offline. The missing log of a replicated partition is created only when the
 // controller names it.
-func (m *Manager) Open(nodeID int32, dirs *logdir.Set, readConfig ConfigReader, topics []controller.Topic) error {
+func (m *Manager) Open(
+	ctx context.Context, nodeID int32, dirs *logdir.Set, readConfig ConfigReader, topics []controller.Topic,
+) error {
 	m.nodeID, m.dirs, m.readConfig = nodeID, dirs, readConfig
+	if err := m.RemoveDeletedTopics(ctx); err != nil && !errors.Is(err, errNotRemoved) {
+		return err
+	}
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t controller.Topic) bool { return t.Deleting })
 	return m.create(topics, true)
 }
@@ -148,7 +160,7 @@ func (m *Manager) publish(c *change) {
 	for _, p := range c.local {
 		m.roleChanged(p, &Leadership{}, p.Leadership())
 	}
-	if slices.ContainsFunc(c.local, (*Partition).stoppedByFullDisk) {
+	if slices.ContainsFunc(c.local, (*Partition).isOffline) {
 		m.LogsChanged()
 	}
 	for p, l := range c.leaders {

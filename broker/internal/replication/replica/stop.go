@@ -43,14 +43,14 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 			if p != nil {
 				m.detachLog(p)
 			}
-		} else if s.Delete && p != nil && p.stoppedByFullDisk() {
+		} else if s.Delete && p != nil && p.stoppedForNow() {
 			m.detachLog(p) // it must not be created any more
 		}
 	}
 	if err := m.DeleteLogs(logs); err != nil {
 		// Any of the deletions may not be durable, so all of them fail.
 		m.logger.Error("partitions cannot be removed", "partitions", len(logs), "error", err)
-		if syserr.NoSpace(err) {
+		if syserr.Passes(err) {
 			m.deleteLater(logs)
 		}
 		for i, s := range stops {
@@ -64,7 +64,7 @@ func (m *Manager) StopReplicas(stops []Stop) []error {
 
 func (m *Manager) checkStop(p *Partition, epoch int32) error {
 	// A full disk must not keep a replica from being deleted, which makes room.
-	full := p.stoppedByFullDisk() && m.checkNotLost(p, true) == nil
+	full := p.stoppedForNow() && m.checkNotLost(p, true) == nil
 	switch applied := p.Leadership().AppliedEpoch; {
 	case errors.Is(p.Err, ErrOtherTopic):
 		return nil // there is no replica

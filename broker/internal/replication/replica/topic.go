@@ -41,7 +41,8 @@ type Topic struct {
 	announced atomic.Int32
 
 	// grown is the stored topic while its new partitions could not be opened; guarded by the topic's lock.
-	grown *controller.Topic
+	grown   *controller.Topic
+	growing atomic.Bool // grown is set; read without the lock
 	// settings are those that the first configuration was computed from.
 	settings *config.Server
 

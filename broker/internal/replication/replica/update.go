@@ -54,6 +54,9 @@ func (m *Manager) Apply(ctx context.Context, updates []Update) (Failures, error)
 	if err := m.readMissingConfigs(ctx, updates); err != nil {
 		return nil, err
 	}
+	if err := m.RemoveReplaced(ctx, updates); err != nil {
+		return nil, err
+	}
 	failed := Failures{}
 	var changes []*change
 	for i := range updates {
@@ -68,11 +71,7 @@ func (m *Manager) Apply(ctx context.Context, updates []Update) (Failures, error)
 		changes = append(changes, m.plan(t, u))
 	}
 	local := localPartitions(changes)
-	if uncreated := m.openEach(local); len(uncreated) > 0 {
-		m.logger.Error("replicas cannot be created and are offline; if the disk is full, make room; otherwise "+
-			"correct the cause, then restart this broker",
-			"partitions", len(uncreated), "first", uncreated[0].ID().String(), "error", uncreated[0].Err)
-	}
+	m.logUncreated(m.openEach(local))
 	for _, p := range local {
 		if l := p.Leadership(); p.Err == nil {
 			l.AppliedEpoch = l.Epoch // p is not published yet

@@ -78,7 +78,7 @@ func (f *fixture) start(known []controller.Topic) {
 	f.must(err)
 	logger := slog.New(slog.DiscardHandler)
 	f.replicas = replica.NewManager(replica.NewCatalog(), func() *config.Server { return settings }, logger)
-	f.must(f.replicas.Open(0, f.dirs, nil, known))
+	f.must(f.replicas.Open(context.Background(), 0, f.dirs, nil, known))
 	live := new(cluster.Cache)
 	live.Set(&cluster.Snapshot{Brokers: []cluster.Broker{{ID: 0}}})
 	questions := relay.New(relay.Config{Cluster: live, Listener: func() (string, net.Addr) { return "", nil }})

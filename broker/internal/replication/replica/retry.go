@@ -10,16 +10,19 @@ import (
 	"gregor/log/logdir"
 )
 
-// A full disk can keep a replica from being created, opened or deleted, and can take its log offline. The log
-// directories open such a log again when there is room. The Manager then puts the replica back into service, and repeats
-// the creations and deletions.
+// An error that passes, such as a full disk, can keep a replica from being created, opened or deleted, and can take its
+// log offline. The log directories open such a log again when they can. The Manager then puts the replica back into
+// service, and repeats the creations and deletions.
 
-// fullDiskRetry is the pause between two attempts.
-const fullDiskRetry = time.Second
+// retryInterval is the pause between two attempts.
+const retryInterval = time.Second
 
-// stoppedByFullDisk reports whether the local replica is offline because its disk was full.
-func (p *Partition) stoppedByFullDisk() bool {
-	return syserr.NoSpace(p.Err) || p.Log != nil && syserr.NoSpace(p.Log.Err())
+// isOffline reports whether this broker has a replica that it cannot use.
+func (p *Partition) isOffline() bool { return p.Err != nil || p.Log != nil && p.Log.Err() != nil }
+
+// stoppedForNow reports whether the local replica is offline for a reason that says nothing against its disk.
+func (p *Partition) stoppedForNow() bool {
+	return syserr.Passes(p.Err) || p.Log != nil && syserr.Passes(p.Log.Err())
 }
 
 // LogsChanged says that a log has gone offline or was opened again. It needs no lock and does not block.
@@ -30,21 +33,22 @@ func (m *Manager) LogsChanged() {
 	}
 }
 
-// RecoverFromFullDisks starts a goroutine that does so until stop is called. notifyController must make the controller
-// send this broker all its partitions again, and must not block.
-func (m *Manager) RecoverFromFullDisks(notifyController func()) (stop func()) {
+// RetryFailures starts a goroutine that does so until stop is called. notifyController must make the controller send
+// this broker all its partitions again, and must not block.
+func (m *Manager) RetryFailures(notifyController func()) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
 		for ctx.Err() == nil {
+			unburied := m.retryTombstones(ctx)
 			resumed, waiting := m.resumeReplicas(ctx)
 			deleted, undeleted := m.repeatDeletions()
 			if resumed || deleted {
 				notifyController()
 			}
 			var retry <-chan time.Time
-			if waiting || undeleted {
-				retry = time.After(fullDiskRetry)
+			if waiting || undeleted || unburied {
+				retry = time.After(retryInterval)
 			}
 			select {
 			case <-ctx.Done():
@@ -59,10 +63,22 @@ func (m *Manager) RecoverFromFullDisks(notifyController func()) (stop func()) {
 	}
 }
 
+// retryTombstones reports whether another attempt is needed. A directory that is offline causes one when it is opened.
+func (m *Manager) retryTombstones(ctx context.Context) (waiting bool) {
+	if !m.tombstonesDue.Load() {
+		return false
+	}
+	err := m.RemoveDeletedTopics(ctx)
+	if err != nil && ctx.Err() == nil && m.tombstoneFailures.Allow() {
+		m.logger.Warn("topics that were deleted without this broker are not cleaned up yet, trying again", "error", err)
+	}
+	return err != nil
+}
+
 // resumeReplicas reports whether any replica has got a log, and whether another attempt is needed.
 func (m *Manager) resumeReplicas(ctx context.Context) (resumed, waiting bool) {
 	for _, t := range m.catalog.Unsorted() {
-		if ctx.Err() == nil && slices.ContainsFunc(t.Partitions(), (*Partition).stoppedByFullDisk) {
+		if ctx.Err() == nil && (t.growing.Load() || slices.ContainsFunc(t.Partitions(), (*Partition).isOffline)) {
 			some, more := m.resumeTopic(t)
 			resumed, waiting = resumed || some, waiting || more
 		}
@@ -76,6 +92,7 @@ func (m *Manager) resumeTopic(t *Topic) (resumed, waiting bool) {
 	if m.catalog.ByName(t.Name) != t || t.Deleted() {
 		return false, false
 	}
+	waiting = m.FinishGrow(t) != nil
 	c := &change{topic: t, partitions: slices.Clone(t.Partitions())}
 	for _, p := range t.Partitions() {
 		if !m.mayResume(p) {
@@ -91,35 +108,36 @@ func (m *Manager) resumeTopic(t *Topic) (resumed, waiting bool) {
 		l.IsLeader = l.IsLeader && !l.Replicated() // a replica that has others waits for that decision
 		l.follow = false
 		next := m.newPartition(t, p.Index, &l)
-		if m.openEach([]*Partition{next}); syserr.NoSpace(next.Err) {
-			waiting = true
-			break
+		if m.openEach([]*Partition{next}); next.Err != nil {
+			if waiting = true; syserr.Passes(next.Err) {
+				break // the others would fail too
+			}
+			continue
 		}
 		m.Deactivate(p)
 		c.partitions[p.Index], c.local = next, append(c.local, next)
 	}
 	if len(c.local) > 0 {
 		m.publish(c)
-		m.logger.Info("replicas that were offline because the disk was full are tried again",
-			"topic", t.Name, "partitions", len(c.local))
+		m.logger.Info("replicas that were offline can be used again", "topic", t.Name, "partitions", len(c.local))
 	}
 	return len(c.local) > 0, waiting
 }
 
-// mayResume reports whether a replica that a full disk has stopped has a usable log again, or is yet to be created.
+// mayResume reports whether an offline replica has a usable log again, or is yet to be created.
 func (m *Manager) mayResume(p *Partition) bool {
 	l := p.Leadership()
-	if !p.stoppedByFullDisk() || l.Deleting || !slices.Contains(l.Replicas, m.nodeID) || m.checkNotLost(p, true) != nil {
+	if !p.isOffline() || l.Deleting || !slices.Contains(l.Replicas, m.nodeID) || m.checkNotLost(p, true) != nil {
 		return false
 	}
 	dir, found := m.dirs.Get(p.ID())
 	if !found {
 		return p.Log == nil
 	}
-	return dir.Log() != nil && dir.Log().Err() == nil
+	return dir.Log() != nil && dir.Log().Err() == nil && SameID(dir.TopicID(), p.Topic.ID)
 }
 
-// deleteLater remembers the logs that a full disk has kept from being deleted.
+// deleteLater remembers the logs that a passing error has kept from being deleted.
 func (m *Manager) deleteLater(logs []logdir.TopicPartition) {
 	for _, tp := range logs {
 		if dir, ok := m.dirs.Get(tp); ok {
@@ -137,7 +155,7 @@ func (m *Manager) repeatDeletions() (deleted, waiting bool) {
 		t := m.catalog.ByName(tp.Topic)
 		assignedAgain := t != nil && t.Partition(tp.Partition) != nil && t.Partition(tp.Partition).IsLocal()
 		if dir, ok := m.dirs.Get(tp); ok && dir.TopicID() == topicID && !assignedAgain {
-			if waiting = syserr.NoSpace(m.DeleteLogs([]logdir.TopicPartition{tp})); waiting {
+			if waiting = syserr.Passes(m.DeleteLogs([]logdir.TopicPartition{tp})); waiting {
 				return false
 			}
 			deleted = true

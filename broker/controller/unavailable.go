@@ -1,0 +1,80 @@
+package controller
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// readCluster reads the brokers that new replicas may go to, and their racks.
+func (c *Controller) readCluster(ctx context.Context) (*cluster, error) {
+	registered, err := c.Brokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	cl := &cluster{racks: make(map[int32]string, len(registered)), conf: &c.conf}
+	var unavailable map[int32]string
+	if c.conf.Unavailable != nil {
+		if unavailable, err = c.conf.Unavailable(ctx, slices.Collect(maps.Keys(registered))); err != nil {
+			return nil, err
+		}
+		maps.Copy(cl.racks, unavailable)
+	}
+	for id, node := range registered {
+		cl.racks[id] = node.Rack
+	}
+	for _, id := range slices.Sorted(maps.Keys(cl.racks)) {
+		if _, ok := unavailable[id]; ok {
+			cl.unavailable = append(cl.unavailable, id)
+		} else {
+			cl.brokers = append(cl.brokers, id)
+		}
+	}
+	return cl, nil
+}
+
+// spares returns the unavailable brokers that may get new replicas.
+func (cl *cluster) spares() []int32 {
+	return slices.DeleteFunc(slices.Clone(cl.unavailable), func(id int32) bool {
+		return id == cl.conf.BrokerID && cl.conf.cordoned()
+	})
+}
+
+// filled returns r with as many spares as the replication factor needs, so every partition has a replica on a broker of
+// r. A spare is also added for a rack that a partition would otherwise lack, as long as most replicas stay available.
+// Spares take their turn as preferred leaders, so the leaders are balanced once they are back.
+func (r ring) filled(spares []int32, replication int) ring {
+	brokers := slices.Clone(r.brokers)
+	inNewRack := func(id int32) bool {
+		return r.rackOf[id] != "" && !slices.ContainsFunc(brokers, func(other int32) bool {
+			return r.rackOf[other] == r.rackOf[id] || r.rackOf[other] == ""
+		})
+	}
+	spares = slices.Clone(spares)
+	for added := 0; len(spares) > 0; added++ {
+		i := slices.IndexFunc(spares, inNewRack)
+		lacksRack := i >= 0 && r.racks+added < replication && added < (replication-1)/2
+		if len(brokers) >= replication && !lacksRack {
+			break
+		}
+		i = max(i, 0)
+		brokers = append(brokers, spares[i])
+		spares = slices.Delete(spares, i, i+1)
+	}
+	slices.Sort(brokers)
+	return newRing(brokers, r.rackOf)
+}
+
+// checkChosen is checkReplicas, and also checks that the partition would have a leader and a place.
+func (cl *cluster) checkChosen(replicas []int32, width int) error {
+	if err := cl.checkReplicas(replicas, width); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(replicas, func(id int32) bool { return slices.Contains(cl.brokers, id) }) {
+		return refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment %v are "+
+			"down or cannot store records. Include one of the brokers %v.", replicas, cl.brokers)
+	}
+	return cl.conf.checkNotCordoned(replicas)
+}

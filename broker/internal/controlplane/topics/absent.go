@@ -1,0 +1,137 @@
+package topics
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/tombstone"
+)
+
+// A deletion does not wait for a broker that cannot delete its replicas now, provided that the broker will find them
+// by itself: it gets a tombstone instead. Apache Kafka and older gregors would keep the directories, so they are waited
+// for until they are back or have been removed from the cluster.
+
+// ReplicasStay records that a broker has failed to delete its replicas of a topic.
+func (a *Admin) ReplicasStay(name string, id [16]byte, broker int32) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if d := a.deletion(name); d != nil && d.id == id && d.waiting[broker] {
+		d.failed[broker] = true
+	}
+}
+
+// heldUp returns the deletions among names that wait for brokers which are unavailable or have failed, by broker.
+func (a *Admin) heldUp(names []string) map[int32][]tombstone.Tombstone {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	held := map[int32][]tombstone.Tombstone{}
+	for _, name := range names {
+		if d := a.deletion(name); d != nil {
+			for broker := range d.waiting {
+				if d.failed[broker] || !a.announcer.Available(broker) {
+					held[broker] = append(held[broker], tombstone.Tombstone{Topic: name, ID: d.id})
+				}
+			}
+		}
+	}
+	return held
+}
+
+// excuseAbsent ends the wait of the named deletions for the brokers that they need not wait for. It needs no topic
+// lock, because a tombstone names its topic by id.
+func (a *Admin) excuseAbsent(ctx context.Context, names []string) error {
+	held := a.heldUp(names)
+	if len(held) == 0 {
+		return nil
+	}
+	a.excusing.Lock()
+	defer a.excusing.Unlock()
+	known, err := knownbrokers.Read(ctx, a.tree)
+	if err != nil {
+		return err
+	}
+	removed, err := a.removedBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	held = a.heldUp(names) // another caller may have been quicker
+	for _, broker := range slices.Sorted(maps.Keys(held)) {
+		topics := held[broker]
+		if !slices.Contains(removed, broker) {
+			if !slices.Contains(known[broker].Capabilities, tombstone.Capability) {
+				a.logWait(broker, topics)
+				continue
+			}
+			topics = slices.DeleteFunc(topics, func(t tombstone.Tombstone) bool { return t.ID == [16]byte{} })
+			if err := a.writeTombstones(ctx, broker, topics); err != nil {
+				return fmt.Errorf("recording deleted topics for broker %d: %w", broker, err)
+			}
+		}
+		for _, t := range topics {
+			a.ReplicasDeleted(t.Topic, t.ID, broker)
+		}
+	}
+	return nil
+}
+
+func (a *Admin) writeTombstones(ctx context.Context, broker int32, topics []tombstone.Tombstone) error {
+	ops, err := tombstone.CreateOps(ctx, a.tree, broker, topics)
+	if err != nil || len(ops) == 0 {
+		return err
+	}
+	if err := a.control.Commit(ctx, ops...); err != nil {
+		return err
+	}
+	a.logger.Info("broker cannot delete its replicas of deleted topics now, and will do so by itself",
+		"broker", broker, "topics", len(topics), "first", topics[0].Topic)
+	return nil
+}
+
+// logWait says once for each deletion why it waits for a broker.
+func (a *Admin) logWait(broker int32, topics []tombstone.Tombstone) {
+	a.mu.Lock()
+	topics = slices.DeleteFunc(topics, func(t tombstone.Tombstone) bool {
+		d := a.deletion(t.Topic)
+		if d == nil || d.logged {
+			return true
+		}
+		d.logged = true
+		return false
+	})
+	a.mu.Unlock()
+	if len(topics) > 0 {
+		a.logger.Warn("names of deleted topics stay taken until a broker has deleted its replicas, because it last ran "+
+			"as Apache Kafka or an older gregor; start it, or remove it from the cluster",
+			"broker", broker, "topics", len(topics), "first", topics[0].Topic)
+	}
+}
+
+func (a *Admin) removedBrokers(ctx context.Context) ([]int32, error) {
+	if !a.settings().InQuorum() {
+		return nil, nil
+	}
+	return knownbrokers.Removed(ctx, a.tree)
+}
+
+// ForgetRemovedBrokers removes the tombstones of the nodes that have left the quorum for good.
+func (a *Admin) ForgetRemovedBrokers(ctx context.Context) error {
+	removed, err := a.removedBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	for _, broker := range removed {
+		all, err := tombstone.List(ctx, a.tree, broker)
+		if err != nil {
+			return err
+		}
+		for _, t := range all {
+			if err := t.Remove(ctx, a.tree, broker); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
