@@ -41,5 +41,9 @@ jobs:
         with:
           distribution: temurin
           java-version: 17
+      - uses: mamba-org/setup-micromamba@v2
+        if: matrix.stage == 'compat' || matrix.stage == 'nightly'
+        with:
+          init-shell: none
       # The tests install packages and mount file systems, which needs root.
       - run: sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" .ci/run ${{ matrix.stage }}

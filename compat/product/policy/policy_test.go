@@ -38,6 +38,7 @@ func exceptions() map[string]string {
 		"import broker/config/http.go:net":            "puts host and port together; opens nothing",
 		"import broker/config/cluster.go:net":         "takes host and port apart; opens nothing",
 		"import broker/config/cluster_address.go:net": "puts host and port together; opens nothing",
+		"import broker/config/cluster_advice.go:net":  "puts host and port together; opens nothing",
 		"import broker/internal/core/api/host.go:net": "converts the address of a client; opens nothing",
 		"import broker/meta/brokernode.go:net":        "puts host and port together; opens nothing",
 
