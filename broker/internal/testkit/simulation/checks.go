@@ -7,6 +7,7 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -160,9 +161,32 @@ func (r *run) checkStored(p *partition) error {
 	return nil
 }
 
-// awaitStored waits until all replicas are correct on their disks.
-func (r *run) awaitStored(limit time.Duration) {
-	for _, p := range r.partitions() {
-		r.await(ErrNotRepaired, "comparing the replicas", limit, func() error { return r.checkStored(p) })
+// checkNoLeftovers checks that no disk has a replica of a deleted topic, or one that has moved away.
+func (r *run) checkNoLeftovers() error {
+	m, err := r.admin.metadata(r.ctx, r.admin.anyNode())
+	if err != nil {
+		return err
 	}
+	for _, n := range r.nodes {
+		entries, err := n.disk.stored.List(n.dir)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			topic, number, _ := strings.Cut(e.Name(), "-")
+			index, err := strconv.ParseInt(number, 10, 32)
+			if err == nil && e.IsDir() && !slices.Contains(describe(m, &partition{topic: topic, index: int32(index)}).Replicas, n.id) {
+				return fmt.Errorf("%s still has %s", n.name(), e.Name())
+			}
+		}
+	}
+	return nil
+}
+
+// awaitStored waits until the disks hold the correct replicas, and no others.
+func (r *run) awaitStored() {
+	for _, p := range r.partitions() {
+		r.await(ErrNotRepaired, "making the replicas equal", recoveryTime, func() error { return r.checkStored(p) })
+	}
+	r.await(ErrNotRepaired, "deleting old replicas", recoveryTime, r.checkNoLeftovers)
 }

@@ -36,6 +36,7 @@ func allFaults() []fault {
 		{name: "full-disk", inject: (*run).fullDisk},
 		{name: "isolation", inject: func(r *run, n *node) { r.cut(n, clientHost) }, silent: true},
 		{name: "cut-from-peers", inject: func(r *run, n *node) { r.cut(n) }},
+		{name: "cut-link", inject: (*run).cutLink},
 		{name: "silent-dns", inject: (*run).silentDNS},
 		{name: "flipped-bit", inject: (*run).flipBit},
 		{name: "topics-while-down", inject: (*run).topicsWhileDown},
@@ -55,6 +56,16 @@ func (r *run) hold() {
 		r.sleep(r.between(maxWait+maxPause+time.Second, 40*time.Second))
 	}
 	r.rush()
+}
+
+// holdReported is hold for a fault that the health checks of a node must report, if it has replicas and the fault lasts.
+func (r *run) holdReported(n *node) {
+	began := time.Now()
+	r.hold()
+	isReplica := func(p *partition) bool { return slices.Contains(describe(r.layout, p).Replicas, n.id) }
+	if time.Since(began) > maxWait && slices.ContainsFunc(r.partitions(), isReplica) && len(n.process.checks.Problems()) == 0 {
+		r.failf("%s still reports no problem after %v", n.name(), time.Since(began))
+	}
 }
 
 func (r *run) restart(n *node) {
@@ -86,7 +97,7 @@ func (r *run) blackout(*node) {
 
 func (r *run) hangDisk(n *node, match func(faultfs.Op) bool) {
 	n.disk.hang(match)
-	r.hold()
+	r.holdReported(n)
 	n.disk.repair()
 }
 
@@ -114,7 +125,7 @@ func (r *run) briefStall(*node) {
 
 func (r *run) fullDisk(n *node) {
 	n.disk.fill()
-	r.hold()
+	r.holdReported(n)
 	n.disk.repair()
 }
 
@@ -124,6 +135,16 @@ func (r *run) cut(n *node, hosts ...string) {
 		hosts = append(hosts, other.name())
 	}
 	r.network.Cut(n.name(), hosts...)
+	r.holdReported(n)
+	r.network.Heal()
+}
+
+// cutLink separates two nodes that both reach all others.
+func (r *run) cutLink(n *node) {
+	others := slices.DeleteFunc(slices.Clone(r.nodes), func(other *node) bool { return other == n })
+	other := pick(r, others)
+	r.journal.printf("cut %s from %s", n.name(), other.name())
+	r.network.Cut(n.name(), other.name())
 	r.hold()
 	r.network.Heal()
 }

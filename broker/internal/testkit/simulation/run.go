@@ -99,7 +99,7 @@ func Run(o Options) (result Result) {
 	for _, t := range r.topics {
 		t.stopProducers()
 	}
-	r.awaitStored(recoveryTime) // nothing is in flight, so the replicas are now equal
+	r.awaitStored() // nothing is in flight, so the replicas are now equal
 	result.Violation, result.Lifetime, result.Log = context.Cause(r.ctx), time.Since(r.journal.began), r.journal.String()
 
 	r.fail(nil)
@@ -155,7 +155,7 @@ func (r *run) survive(f fault) Survived {
 	r.awaitWhole(recoveryTime)
 	r.checkServed()
 	r.awaitWrites()
-	r.awaitStored(recoveryTime)
+	r.awaitStored()
 	return Survived{Name: f.name, Node: victim.id, LongestWait: r.availability.end()}
 }
 

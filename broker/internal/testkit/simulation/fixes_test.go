@@ -1,0 +1,38 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"testing"
+)
+
+// A simulation that finds nothing may be blind. Each case takes one protection out of the brokers, and requires that the
+// checks notice. TestClusterSurvivesFaults runs the same faults with the protection.
+func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
+	tests := []struct {
+		without, fault string
+		settings       map[string]string
+		hook           func(pointer any)
+		want           error
+	}{
+		{without: "the watch for hung disks", fault: "hung-writes", want: ErrUnavailable,
+			settings: map[string]string{"gregor.disk.stall.timeout.ms": "0"}},
+		{without: "syncs", fault: "blackout", want: ErrRecords,
+			settings: map[string]string{"log.flush.interval.messages": strconv.FormatInt(math.MaxInt64, 10)}},
+	}
+	for _, test := range tests {
+		t.Run(test.without, func(t *testing.T) {
+			// Not every victim leads a partition. The run ends with the first violation.
+			faults := slices.Repeat([]string{test.fault}, 20)
+			result := simulate(t, Options{Seed: *firstSeed, Faults: faults, LongFaults: true, Settings: test.settings, Hook: test.hook})
+			if !errors.Is(result.Violation, test.want) {
+				t.Fatalf("got the violation %v, want %v", result.Violation, test.want)
+			}
+			t.Logf("found in fault %d: %v", len(result.Faults)+1, result.Violation)
+		})
+	}
+}
