@@ -14,17 +14,25 @@ type layout struct {
 	eligible int
 	index    map[int32]int
 	rack     []int
-	load     []int // the number of replicas
+	load     []int   // the number of replicas
+	bytes    []int64 // their size
+	limit    []int64 // the size that the disk has room for
 
 	original []Partition
 	replicas [][]int // by partition
+	bySize   []int   // see largestFirst
+	steps    int     // counts the calls of replace
 }
 
-func newLayout(brokers []Broker, partitions []Partition) *layout {
-	l := &layout{
-		eligible: len(brokers), index: map[int32]int{}, original: partitions, replicas: make([][]int, len(partitions)),
-	}
+// newLayout returns the present assignment. Disks may be filled to the percentage; see limitPercent.
+func newLayout(brokers []Broker, partitions []Partition, percent int64) *layout {
+	l := &layout{index: map[int32]int{}, original: partitions, replicas: make([][]int, len(partitions))}
+	brokers = slices.Clone(brokers)
+	slices.SortStableFunc(brokers, func(a, b Broker) int { return compareBool(a.Closed, b.Closed) })
 	for _, b := range brokers {
+		if !b.Closed {
+			l.eligible++
+		}
 		l.register(b.ID, slices.IndexFunc(brokers, func(first Broker) bool { return first.Rack == b.Rack }))
 	}
 	for p, partition := range partitions {
@@ -35,12 +43,19 @@ func newLayout(brokers []Broker, partitions []Partition) *layout {
 			l.add(p, l.index[id])
 		}
 	}
+	percent = limitPercent(brokers, percent)
+	for b, broker := range brokers {
+		if broker.Disk.Total > 0 {
+			l.limit[b] = l.bytes[b] + broker.Disk.room(percent)
+		}
+	}
 	return l
 }
 
 func (l *layout) register(id int32, rack int) {
 	l.index[id] = len(l.ids)
 	l.ids, l.rack, l.load = append(l.ids, id), append(l.rack, rack), append(l.load, 0)
+	l.bytes, l.limit = append(l.bytes, 0), append(l.limit, math.MaxInt64)
 }
 
 func (l *layout) holds(p, b int) bool { return slices.Contains(l.replicas[p], b) }
@@ -61,21 +76,32 @@ func (l *layout) inRack(p, b int) (n int) {
 func (l *layout) add(p, b int) {
 	l.replicas[p] = append(l.replicas[p], b)
 	l.load[b]++
+	l.bytes[b] += l.size(p)
 }
 
 func (l *layout) remove(p, b int) {
 	l.replicas[p] = slices.DeleteFunc(l.replicas[p], func(r int) bool { return r == b })
 	l.load[b]--
+	l.bytes[b] -= l.size(p)
 }
 
 func (l *layout) replace(p, from, to int) {
 	l.replicas[p][slices.Index(l.replicas[p], from)] = to
 	l.load[from]--
 	l.load[to]++
+	l.bytes[from] -= l.size(p)
+	l.bytes[to] += l.size(p)
+	l.steps++
 }
 
-// bestAddition returns the least loaded broker in the racks that have the fewest replicas of p, or nobody. Ties go to a
-// different broker for each partition, so that the same brokers do not always share partitions.
+// mayMove reports whether a replica of p can go to another broker without making the spread over racks worse.
+func (l *layout) mayMove(p, from, to int) bool {
+	return l.holds(p, from) && !l.holds(p, to) && (l.rack[from] == l.rack[to] || l.inRack(p, to) < l.inRack(p, from))
+}
+
+// bestAddition returns the least loaded broker in the racks that have the fewest replicas of p, or nobody. It returns
+// one without room only if there is no other. Ties go to a different broker for each partition, so that the same
+// brokers do not always share partitions.
 func (l *layout) bestAddition(p int) int {
 	best, bestInRack := nobody, 0
 	for i := range l.eligible {
@@ -83,7 +109,9 @@ func (l *layout) bestAddition(p int) int {
 		if l.holds(p, b) {
 			continue
 		}
-		if n := l.inRack(p, b); best == nobody || n < bestInRack || n == bestInRack && l.load[b] < l.load[best] {
+		n := l.inRack(p, b)
+		if best == nobody ||
+			cmp.Or(compareBool(l.fits(p, best), l.fits(p, b)), n-bestInRack, l.load[b]-l.load[best]) < 0 {
 			best, bestInRack = b, n
 		}
 	}
@@ -133,7 +161,7 @@ func (l *layout) spreadOverRacks(p int) {
 			return cmp.Or(cmp.Compare(l.inRack(p, a), l.inRack(p, b)), cmp.Compare(l.load[a], l.load[b]))
 		})
 		to := l.bestAddition(p)
-		if to == nobody || l.inRack(p, to)+2 > l.inRack(p, from) {
+		if to == nobody || !l.fits(p, to) || l.inRack(p, to)+2 > l.inRack(p, from) {
 			return
 		}
 		l.replace(p, from, to)
@@ -148,11 +176,19 @@ func (l *layout) levelReplicas(movable func(p, b int) bool) {
 			v.hold(p, b, movable(p, b))
 		}
 	}
-	v.canMove = func(p, from, to int) bool {
-		return l.holds(p, from) && !l.holds(p, to) && (l.rack[from] == l.rack[to] || l.inRack(p, to) < l.inRack(p, from))
-	}
+	v.canMove = func(p, from, to int) bool { return l.fits(p, to) && l.mayMove(p, from, to) }
 	v.move = l.replace
 	v.level()
+}
+
+// levelNew evens out the replicas that the plan has added, and the leaders that it has taken from the brokers that leave.
+func (l *layout) levelNew(leaving []int32) {
+	l.levelReplicas(l.isNew)
+	l.levelBytes(l.isNew)
+	l.levelLeaders(func(p int) bool {
+		before := l.original[p].Replicas[0]
+		return slices.Contains(leaving, before) && !l.holds(p, l.index[before])
+	})
 }
 
 // levelLeaders evens out the preferred leaders by reordering the replicas of the partitions that are movable.

@@ -5,10 +5,14 @@ import (
 	"slices"
 )
 
-// Broker is a broker that may be given replicas. Rack is empty in a cluster without racks.
+// Broker is a running broker. Rack is empty in a cluster without racks.
 type Broker struct {
 	ID   int32
 	Rack string
+	// Disk is the zero value if it is not known, and then it has room for anything.
+	Disk Disk
+	// Closed means that the broker gets no replicas. Those that it has still count for its rack.
+	Closed bool
 }
 
 // ID names a partition.
@@ -25,6 +29,10 @@ type Partition struct {
 	ID
 	Replicas []int32 `json:"replicas"`
 	ISR      []int32 `json:"isr"`
+	// Bytes is the size of one replica, or 0 if it is not known.
+	Bytes int64 `json:"-"`
+	// Pinned keeps Balance and Replace from changing the partition. It still counts towards the load of its brokers.
+	Pinned bool `json:"-"`
 }
 
 // Move is a new assignment for a partition.
@@ -49,22 +57,31 @@ func (e *TooFewBrokersError) Error() string {
 	return fmt.Sprintf("topic %q needs %d replicas on %d brokers", e.Topic, e.Replicas, e.Brokers)
 }
 
-// Balance spreads each partition over the racks, and then evens out the replicas and the preferred leaders of the
-// brokers as far as the racks allow. Without racks, no plan that is as even copies fewer replicas. Replicas on other
-// brokers stay where they are.
+// Balance spreads each partition over the racks and relieves the disks that are too full. Then it evens out the
+// replicas, the bytes and the preferred leaders of the brokers, as far as racks and disks allow. Without racks and
+// sizes, no plan that is as even copies fewer replicas. Replicas on other brokers stay where they are.
 func Balance(brokers []Broker, partitions []Partition) []Move {
-	l := newLayout(brokers, partitions)
-	for p := range partitions {
-		l.spreadOverRacks(p)
+	l := newLayout(brokers, partitions, balancedPercent)
+	movable := func(p, _ int) bool { return !partitions[p].Pinned }
+	for before := -1; before != l.steps; { // a step towards one goal can make room for another
+		before = l.steps
+		for p := range partitions {
+			if !partitions[p].Pinned {
+				l.spreadOverRacks(p)
+			}
+		}
+		l.relieveDisks(movable)
+		l.levelReplicas(movable)
+		l.levelBytes(movable)
 	}
-	l.levelReplicas(func(int, int) bool { return true })
-	l.levelLeaders(func(int) bool { return true })
+	l.levelLeaders(func(p int) bool { return !partitions[p].Pinned })
 	return l.moves()
 }
 
-// Drain replaces the replicas on the drained brokers, which must not be among brokers, and moves no others.
+// Drain replaces the replicas on the drained brokers, which must not be among brokers, and moves no others. It
+// prefers the brokers that have room, but does not insist on it.
 func Drain(brokers []Broker, partitions []Partition, drained []int32) ([]Move, error) {
-	l := newLayout(brokers, partitions)
+	l := newLayout(brokers, partitions, replacedPercent)
 	for p, partition := range partitions {
 		for _, id := range drained {
 			if slices.Contains(partition.Replicas, id) {
@@ -77,15 +94,34 @@ func Drain(brokers []Broker, partitions []Partition, drained []int32) ([]Move, e
 			return nil, err
 		}
 	}
-	l.levelReplicas(l.isNew)
-	l.levelLeaders(func(p int) bool { return slices.Contains(drained, partitions[p].Replicas[0]) })
+	l.levelNew(drained)
 	return l.moves(), nil
+}
+
+// Replace is Drain for a plan that nobody reviews. A replica for which no broker has room stays where it is, and
+// Replace returns how many those are.
+func Replace(brokers []Broker, partitions []Partition, gone []int32) (moves []Move, unplaced int) {
+	l := newLayout(brokers, partitions, replacedPercent)
+	for _, p := range l.largestFirst() {
+		for _, id := range gone {
+			if partitions[p].Pinned || !slices.Contains(partitions[p].Replicas, id) {
+				continue
+			}
+			if to := l.bestAddition(p); to != nobody && l.fits(p, to) {
+				l.replace(p, l.index[id], to)
+			} else {
+				unplaced++
+			}
+		}
+	}
+	l.levelNew(gone)
+	return l.moves(), unplaced
 }
 
 // Resize gives the partitions of the selected topics n replicas. A partition either gains replicas or loses some, and
 // keeps its preferred leader if that is one of brokers. The other topics only count towards the load of the brokers.
 func Resize(brokers []Broker, partitions []Partition, n int, selected func(topic string) bool) ([]Move, error) {
-	l := newLayout(brokers, partitions)
+	l := newLayout(brokers, partitions, replacedPercent)
 	for p, partition := range partitions {
 		if !selected(partition.Topic) {
 			continue
@@ -97,6 +133,6 @@ func Resize(brokers []Broker, partitions []Partition, n int, selected func(topic
 			return nil, err
 		}
 	}
-	l.levelReplicas(l.isNew)
+	l.levelNew(nil)
 	return l.moves(), nil
 }

@@ -36,7 +36,7 @@ func (c *cluster) addTopic(r *rand.Rand, partitions, factor, brokers int) {
 				replicas = append(replicas, id)
 			}
 		}
-		c.partitions = append(c.partitions, Partition{ID{name, int32(p)}, replicas, replicas})
+		c.partitions = append(c.partitions, Partition{ID: ID{name, int32(p)}, Replicas: replicas, ISR: replicas})
 	}
 }
 
@@ -58,7 +58,7 @@ func forRandomClusters(t *testing.T, check func(t *testing.T, c cluster, r *rand
 
 // after returns the cluster that moves lead to.
 func (c cluster) after(t *testing.T, moves []Move) cluster {
-	next := cluster{c.brokers, slices.Clone(c.partitions)}
+	next := cluster{slices.Clone(c.brokers), slices.Clone(c.partitions)}
 	for i, p := range next.partitions {
 		if len(moves) == 0 || moves[0].ID != p.ID {
 			continue
@@ -68,10 +68,16 @@ func (c cluster) after(t *testing.T, moves []Move) cluster {
 			len(slices.Compact(slices.Sorted(slices.Values(m.To)))) != len(m.To) {
 			t.Errorf("invalid move %v of %v", m, p)
 		}
-		next.partitions[i], moves = Partition{p.ID, m.To, m.To}, moves[1:]
+		next.partitions[i], moves = Partition{ID: p.ID, Replicas: m.To, ISR: m.To, Bytes: p.Bytes}, moves[1:]
 	}
 	if len(moves) > 0 {
 		t.Errorf("moves out of order: %v", moves)
+	}
+	before, after := c.bytes(), next.bytes()
+	for i, b := range next.brokers {
+		if b.Disk.Total > 0 {
+			next.brokers[i].Disk.Free -= after[b.ID] - before[b.ID]
+		}
 	}
 	return next
 }
@@ -230,8 +236,8 @@ func everyTopic(string) bool { return true }
 
 func TestResizeRemovesDeadAndLaggingReplicasFirst(t *testing.T) {
 	moves, err := Resize(brokers(3, 0), []Partition{
-		{ID{"t", 0}, []int32{9, 0, 1}, []int32{0, 1}},
-		{ID{"t", 1}, []int32{0, 1, 2}, []int32{0, 1}},
+		{ID: ID{"t", 0}, Replicas: []int32{9, 0, 1}, ISR: []int32{0, 1}},
+		{ID: ID{"t", 1}, Replicas: []int32{0, 1, 2}, ISR: []int32{0, 1}},
 	}, 2, everyTopic)
 	if err != nil || !slices.Equal(moves[0].To, []int32{0, 1}) || !slices.Equal(moves[1].To, []int32{0, 1}) {
 		t.Errorf("%v, %v", moves, err)
