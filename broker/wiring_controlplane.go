@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/activecontroller"
+	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/controlplane/controlapi"
 	"gregor/broker/internal/controlplane/membership"
@@ -18,10 +19,12 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/records/delivery/deliverystate"
 	"gregor/broker/internal/replication/repair"
 	"gregor/broker/internal/server/configapi"
 	"gregor/broker/internal/server/features"
+	"gregor/broker/internal/storage/logdirapi"
 	"gregor/broker/internal/storage/metadatadir"
 )
 
@@ -30,6 +33,7 @@ type controlPlaneParts struct {
 	peers  cluster.Client // shared by topics and the coordinators of groups and transactions
 	topics *topics.Admin
 	member *membership.Member // set by startReplication; nil for a single broker
+	moves  *automove.Mover    // the same
 }
 
 // startControlPlane starts the cluster's clock and serves the requests that change topics. The active controller and
@@ -89,10 +93,8 @@ func (b *Broker) knownBrokers() []int32 {
 			}
 		}
 	}
-	if status := b.quorumStatus(); status != nil {
-		for _, m := range status().Members {
-			found[m.Node] = struct{}{}
-		}
+	for _, id := range roster.NodeIDs(b.quorumStatus())() {
+		found[id] = struct{}{}
 	}
 	return slices.Collect(maps.Keys(found))
 }
@@ -129,6 +131,14 @@ func (b *Broker) connectController(active *activecontroller.Controller, s *servi
 	s.replication.heartbeats.Subscribe(active.RetryDeletions)
 	b.store.Fit = s.replication.heartbeats.Fit
 	b.settings.OnChange(active.Recheck) // for the default of unclean.leader.election.enable
+	local := logdirapi.Describer(b.store.Dirs, b.settings.Cordoned)
+	s.controlPlane.moves = automove.Start(automove.Config{
+		Active: active.ForMoves, Tree: b.store.Tree, Metadata: b.store.Controller, Settings: b.settings.Current,
+		Describe: automove.DescribeWith(b.store.NodeID, b.newPeerPool(), local), Logger: b.logger,
+		Members: roster.NodeIDs(b.quorumStatus()),
+	})
+	b.onStop(s.controlPlane.moves.Stop)
+	b.checks.Add(s.controlPlane.moves.Problems)
 }
 
 // newMember returns the broker's membership in its cluster, which begins with joinCluster.

@@ -80,6 +80,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	if recorder != nil {
 		b.onStop(recorder.Stop)
 	}
+	s.controlPlane.moves.Register(questions)
 	if b.conf.InCluster() { // delayed delivery asks other brokers too
 		s.records.deliveryState.Register(questions)
 		s.records.delivery.Register(questions)
@@ -149,6 +150,7 @@ func (b *Broker) attachMonitor(s *services) {
 		ShareFetches:  s.records.shareFetches.Stats,
 		IsController:  b.store.Controller.Seated,
 		Controller:    s.controlPlane.member.ControllerStats,
+		Moves:         s.controlPlane.moves,
 		Quorum:        b.quorumStatus(),
 		Following:     s.replication.fetchers.Stats,
 		ISRChanges:    b.replicas.ISRChanges,

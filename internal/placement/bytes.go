@@ -65,9 +65,9 @@ func (l *layout) moveToRoom(p, from int) {
 // levelBytes evens out the bytes of the brokers, and leaves their numbers of replicas as even as they are. Every step
 // lowers the sum of the squared sizes, so it ends.
 func (l *layout) levelBytes(movable func(p, b int) bool) {
-	brokers, total := make([]int, l.eligible), int64(0)
-	for b := range brokers {
-		brokers[b], total = b, total+l.bytes[b]
+	var total int64
+	for b := range l.eligible {
+		total += l.bytes[b]
 	}
 	if total == 0 {
 		return
@@ -77,15 +77,23 @@ func (l *layout) levelBytes(movable func(p, b int) bool) {
 	// Going no further than the average comes first, because what goes beyond it often has to be copied back.
 	toMean := func(heavy, light int) int64 { return min(l.bytes[heavy]-mean, mean-l.bytes[light]) }
 	halfway := func(heavy, light int) int64 { return (l.bytes[heavy] - l.bytes[light]) / 2 }
-	for _, wanted := range []func(heavy, light int) int64{toMean, halfway} {
-		for before := -1; before != l.steps; {
-			before = l.steps
-			slices.SortFunc(brokers, func(a, b int) int { return cmp.Or(cmp.Compare(l.bytes[b], l.bytes[a]), a-b) })
-			for i, heavy := range brokers {
-				for _, light := range slices.Backward(brokers[i+1:]) {
-					if bytes := wanted(heavy, light); bytes > enough {
-						l.shift(heavy, light, bytes, movable)
-					}
+	l.shiftWhileWanted(toMean, enough, movable)
+	l.shiftWhileWanted(halfway, enough, movable)
+}
+
+// shiftWhileWanted goes through the pairs of brokers, the most uneven first, until no shift above enough is possible.
+func (l *layout) shiftWhileWanted(wanted func(heavy, light int) int64, enough int64, movable func(p, b int) bool) {
+	brokers := make([]int, l.eligible)
+	for b := range brokers {
+		brokers[b] = b
+	}
+	for before := -1; before != l.steps; {
+		before = l.steps
+		slices.SortFunc(brokers, func(a, b int) int { return cmp.Or(cmp.Compare(l.bytes[b], l.bytes[a]), a-b) })
+		for i, heavy := range brokers {
+			for _, light := range slices.Backward(brokers[i+1:]) {
+				if bytes := wanted(heavy, light); bytes > enough {
+					l.shift(heavy, light, bytes, movable)
 				}
 			}
 		}

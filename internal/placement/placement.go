@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Broker is a running broker. Rack is empty in a cluster without racks.
+// Broker is a broker that a plan knows. Rack is empty in a cluster without racks.
 type Broker struct {
 	ID   int32
 	Rack string

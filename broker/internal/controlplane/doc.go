@@ -7,6 +7,7 @@
 //	topics            creates, grows, configures and deletes topics
 //	membership        registers the broker, renews its session, stands for election and does the controlled shutdown
 //	activecontroller  elects leaders and tells the other brokers, while this broker is the controller
+//	automove          replaces brokers that are gone and balances the cluster, through the active controller
 //	controlapi        receives those decisions: LeaderAndIsr, StopReplica and UpdateMetadata
 //	clustertime       the time by which data is stamped and expires, from the clocks of all brokers
 //	zookeeper         opens a session with ZooKeeper, with TLS and a login

@@ -81,6 +81,14 @@ groups:
           summary: "The clock of broker {{ $labels.broker }} is {{ $value | humanizeDuration }} off the cluster's time."
           description: Set it, and keep all clocks synchronized with NTP. Of two brokers, either may be the wrong one.
 
+      - alert: GregorAutomaticMovesBlocked
+        expr: gregor_automatic_moves_blocked == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The controller {{ $labels.instance }} cannot replace a broker or finish a move."
+          description: Run gregor cluster status, which names the cause and the fix.
+
       - alert: GregorControllerCount
         expr: sum by (job) (gregor_active_controller) != 1
         for: 2m

@@ -29,6 +29,7 @@ func (c *Controller) Reassign(ctx context.Context, wanted []meta.Reassignment, k
 func (t *term) reassign(ctx context.Context, wanted []meta.Reassignment, keepFactor bool) []error {
 	requests := make([]*request, len(wanted))
 	for i, w := range wanted {
+		t.noteRequested(w)
 		id := logdir.TopicPartition{Topic: w.Topic, Partition: w.Partition}
 		requests[i] = &request{TopicPartition: id, reason: "reassignment requested", rule: moveTo(w.Replicas, keepFactor)}
 		if w.Replicas == nil {

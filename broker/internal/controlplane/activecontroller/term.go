@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/knownbrokers"
@@ -49,6 +50,7 @@ type term struct {
 	unsent      map[int32][]*inquiry // by broker
 
 	mu          sync.Mutex
+	requested   automove.Requests                         // by operators, since package automove last asked
 	watches     map[string]func()                         // what stops the watch of each path; nil once the term has ended
 	posted      []func()                                  // for the event goroutine
 	stopping    map[int32]int64                           // the epochs under which brokers have asked for a controlled shutdown

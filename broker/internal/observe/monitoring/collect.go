@@ -46,6 +46,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeCluster(p, topics, src.Cluster.Snapshot())
 	p.gauge("gregor_active_controller", "Whether this broker is the controller.").set(oneIf(src.IsController()))
 	writeController(p, src.Controller())
+	writeAutomaticMoves(p, src.Moves)
 	if src.Quorum != nil {
 		writeQuorum(p, src.Quorum(), src.Cluster.Snapshot().Self)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/controlplane/activecontroller"
+	"gregor/broker/internal/controlplane/automove"
 	"gregor/broker/internal/controlplane/clustertime"
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/lag"
@@ -56,6 +57,7 @@ type Sources struct {
 	Dirs      *logdir.Set
 	Telemetry *telemetry.Clients
 	Liveness  *liveness.Monitor // may be nil
+	Moves     *automove.Mover   // nil for a single broker
 	// Peers is used to measure lag. It is not shared, so that scrapes delay no other request, and Detach closes it.
 	Peers cluster.Client
 

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/quorum/node"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/roster"
@@ -147,7 +148,9 @@ func ensureClusterID(ctx context.Context, tree meta.Tree, id string) error {
 		if err != nil || have != "" {
 			return err
 		}
-		_, err = controller.Open(ctx, tree, controller.Config{Shared: true, ClusterID: id})
+		if err = metatree.MarkIfNew(ctx, tree); err == nil {
+			_, err = controller.Open(ctx, tree, controller.Config{Shared: true, ClusterID: id})
+		}
 		if err == nil || errors.Is(err, meta.ErrClosed) || ctxtime.Sleep(ctx, maxInterval) != nil {
 			return err
 		}

@@ -70,3 +70,15 @@ func (r *Roster) serveDescribe(context.Context, struct{}) (Status, error) {
 	}
 	return r.Local(), nil
 }
+
+// NodeIDs returns a function that lists the members in the status. Without a quorum, status is nil and there are none.
+func NodeIDs(status func() Status) func() []int32 {
+	return func() (ids []int32) {
+		if status != nil {
+			for _, m := range status().Members {
+				ids = append(ids, m.Node)
+			}
+		}
+		return ids
+	}
+}

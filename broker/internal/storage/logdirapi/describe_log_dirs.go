@@ -21,11 +21,21 @@ import (
 func (h *handler) handleDescribeLogDirs(
 	_ context.Context, req api.Request, r *kmsg.DescribeLogDirsRequest,
 ) kmsg.Response {
-	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	if err := req.Check(api.Describe, api.Cluster()); err != nil {
+		resp := kmsg.NewPtrDescribeLogDirsResponse()
 		resp.ErrorCode = kafkaerr.Code(err) // before v3 the client gets only the empty list
 		return resp
 	}
+	return h.describe(r)
+}
+
+// Describer returns DescribeLogDirs for the broker's own use, which needs no rights.
+func Describer(dirs *logdir.Set, cordoned func(path string) bool) func(*kmsg.DescribeLogDirsRequest) kmsg.Response {
+	return (&handler{dirs: dirs, cordoned: cordoned}).describe
+}
+
+func (h *handler) describe(r *kmsg.DescribeLogDirsRequest) kmsg.Response {
+	resp := kmsg.NewPtrDescribeLogDirsResponse()
 	wanted := wantedPartitions(r)
 	for _, st := range h.dirs.Status() {
 		out := kmsg.NewDescribeLogDirsResponseDir()

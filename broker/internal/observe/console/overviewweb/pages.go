@@ -97,11 +97,18 @@ func whereToLook(w brokerview.Warning) ui.Link {
 }
 
 func (p pages) brokers(w http.ResponseWriter, r *web.Request) error {
-	brokers, silent, err := brokerview.List(r.Context(), r.Caller)
-	if err != nil {
+	var data struct {
+		Brokers []brokerview.Broker
+		Moves   *brokerview.Moves
+	}
+	var silent []relay.Unreachable
+	if err := relay.Together(
+		func() (err error) { data.Brokers, silent, err = brokerview.List(r.Context(), r.Caller); return err },
+		func() error { data.Moves = brokerview.ReadMoves(r.Context(), r.Caller); return nil },
+	); err != nil {
 		return err
 	}
 	return p.templates.Render(w, r, "brokers.html", ui.Page{
-		Title: "Brokers", Section: ui.Brokers, Refresh: true, Silent: silent, Data: brokers,
+		Title: "Brokers", Section: ui.Brokers, Refresh: true, Silent: silent, Data: data,
 	})
 }

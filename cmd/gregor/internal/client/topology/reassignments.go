@@ -47,6 +47,12 @@ type Sizes map[int32]map[placement.ID]int64
 // Sizes asks the brokers that are up for the sizes of the moving partitions, or of all if moves is nil. It tolerates
 // failures, because sizes need a permission on the cluster that many users lack.
 func (c *Cluster) Sizes(ctx context.Context, s *admin.Session, moves []placement.Move) Sizes {
+	sizes, _ := c.Usage(ctx, s, moves)
+	return sizes
+}
+
+// Usage is Sizes, and also returns the disks of the brokers.
+func (c *Cluster) Usage(ctx context.Context, s *admin.Session, moves []placement.Move) (Sizes, map[int32]placement.Disk) {
 	ctx, cancel := s.BestEffort(ctx)
 	defer cancel()
 	var wanted kadm.TopicsSet
@@ -54,7 +60,7 @@ func (c *Cluster) Sizes(ctx context.Context, s *admin.Session, moves []placement
 		wanted.Add(m.Topic, m.Partition)
 	}
 	var mu sync.Mutex
-	sizes := Sizes{}
+	sizes, disks := Sizes{}, map[int32]placement.Disk{}
 	c.askBrokers(func(b *Broker) {
 		dirs, err := s.Admin.DescribeBrokerLogDirs(ctx, b.ID, wanted)
 		if err != nil {
@@ -66,20 +72,31 @@ func (c *Cluster) Sizes(ctx context.Context, s *admin.Session, moves []placement
 				replicas[placement.ID{Topic: p.Topic, Partition: p.Partition}] = p.Size
 			}
 		})
+		var open []placement.Disk
+		for _, dir := range dirs.Sorted() {
+			if dir.Err == nil && !dir.IsCordoned {
+				open = append(open, placement.Disk{Total: dir.TotalBytes, Free: dir.UsableBytes})
+			}
+		}
 		mu.Lock()
 		defer mu.Unlock()
-		sizes[b.ID] = replicas
+		sizes[b.ID], disks[b.ID] = replicas, placement.SumDisks(open)
 	})
-	return sizes
+	return sizes, disks
+}
+
+// Largest returns the size of the largest replica of a partition on the brokers.
+func (s Sizes) Largest(id placement.ID, brokers []int32) (size int64) {
+	for _, b := range brokers {
+		size = max(size, s[b][id])
+	}
+	return size
 }
 
 // Progress estimates how many bytes the moves have copied, and how many they copy in all.
 func (s Sizes) Progress(moves ...placement.Move) (copied, total int64) {
 	for _, m := range moves {
-		var size int64
-		for _, id := range m.From {
-			size = max(size, s[id][m.ID])
-		}
+		size := s.Largest(m.ID, m.From)
 		for _, id := range m.Added() {
 			copied, total = copied+min(s[id][m.ID], size), total+size
 		}

@@ -17,10 +17,10 @@ func balanceCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "balance",
 		SuggestFor: []string{"rebalance", "reassign", "add"},
-		Short:      "Even out replicas and leaders, for example after adding a broker",
+		Short:      "Even out replicas, bytes and leaders, for example after adding a broker",
 		Long: `Spreads each partition over the racks and gives every broker the same number of
-replicas, as far as the racks allow and with few copies. Then it evens out the
-leaders. It counts partitions, and does not weigh their size or traffic.`,
+replicas and about the same bytes, as far as racks and disk space allow and with
+few copies. Then it evens out the leaders. It does not weigh traffic.`,
 		Example: `  gregor cluster balance --dry-run
   gregor cluster balance --throttle 50MB`,
 		Args:              usage.Args,
@@ -37,12 +37,15 @@ func (m *mover) balance(ctx context.Context, _ []string) error {
 	if err := m.requireAllUp(); err != nil {
 		return err
 	}
+	if b, ok := placement.Overfull(m.brokers); ok {
+		m.Warnf("the disk of broker %d is nearly full, so it may get less than its share", b.ID)
+	}
 	moves := placement.Balance(m.brokers, m.partitions)
 	if len(moves) == 0 {
 		elections := preferredElections(m.cluster.Partitions)
 		return m.Execute(ctx, electionChange(m.Session, kadm.ElectPreferredReplica, elections))
 	}
-	change, err := m.change(ctx, moves, "The cluster is balanced.")
+	change, err := m.change(moves, "The cluster is balanced.")
 	if err != nil {
 		return err
 	}

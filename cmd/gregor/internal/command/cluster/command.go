@@ -24,7 +24,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 	}
 	s := admin.NewSession(c, streams)
 	return usage.Parent(c, statusCommand(s), balanceCommand(s), drainCommand(s), removeCommand(s),
-		waitCommand(s), cancelCommand(s), electCommand(s))
+		waitCommand(s), cancelCommand(s), electCommand(s), maintenanceCommand(s), pauseCommand(s), resumeCommand(s))
 }
 
 // selectTopics checks that the named topics exist, and returns a test for them. No names select all topics.

@@ -31,20 +31,25 @@ On the built-in quorum, stop each broker afterwards and run gregor cluster remov
 	}
 	m := newMover(c, s)
 	var ids []int32
-	c.Args = func(c *cobra.Command, args []string) error {
+	c.Args = brokerArgs(&ids)
+	c.RunE = s.Run(func(ctx context.Context, _ []string) error { return m.drain(ctx, ids) })
+	return c
+}
+
+// brokerArgs reads the arguments as IDs of brokers, sorted and distinct.
+func brokerArgs(ids *[]int32) cobra.PositionalArgs {
+	return func(c *cobra.Command, args []string) error {
 		for _, arg := range args {
 			id, err := parseBrokerID(arg)
 			if err != nil {
 				return err
 			}
-			ids = append(ids, id)
+			*ids = append(*ids, id)
 		}
-		slices.Sort(ids)
-		ids = slices.Compact(ids)
+		slices.Sort(*ids)
+		*ids = slices.Compact(*ids)
 		return usage.Args(c, args)
 	}
-	c.RunE = s.Run(func(ctx context.Context, _ []string) error { return m.drain(ctx, ids) })
-	return c
 }
 
 func parseBrokerID(arg string) (int32, error) {
@@ -81,7 +86,7 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 		return err
 	}
 	quorum, _ := m.cluster.ReadQuorum(ctx, m.Session) // only for advice
-	change, err := m.change(ctx, moves, drained(m.cluster, quorum, ids))
+	change, err := m.change(moves, drained(m.cluster, quorum, ids))
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,7 @@ type mover struct {
 	cluster    *topology.Cluster
 	brokers    []placement.Broker // those that may be given replicas
 	partitions []placement.Partition
+	sizes      topology.Sizes
 }
 
 // newMover adds the flags and the help that such a command has to c.
@@ -55,17 +56,20 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 		return err
 	}
 	if len(running) > 0 {
-		return fmt.Errorf("the cluster is still busy with %s; run gregor cluster wait or gregor cluster cancel first",
+		return fmt.Errorf("the cluster is still busy with %s; run gregor cluster wait or gregor cluster cancel first, "+
+			"after gregor cluster pause if the moves are automatic",
 			terminal.Count(len(running), "move"))
 	}
+	var disks map[int32]placement.Disk
+	m.sizes, disks = m.cluster.Usage(ctx, m.Session, nil)
 	var rackless []int32
 	for _, b := range m.cluster.Brokers {
 		switch {
 		case b.State != topology.Up || slices.Contains(excluded, b.ID):
 		case b.Rack == nil || *b.Rack == "":
-			m.brokers, rackless = append(m.brokers, placement.Broker{ID: b.ID}), append(rackless, b.ID)
+			m.brokers, rackless = append(m.brokers, placement.Broker{ID: b.ID, Disk: disks[b.ID]}), append(rackless, b.ID)
 		default:
-			m.brokers = append(m.brokers, placement.Broker{ID: b.ID, Rack: *b.Rack})
+			m.brokers = append(m.brokers, placement.Broker{ID: b.ID, Rack: *b.Rack, Disk: disks[b.ID]})
 		}
 	}
 	if len(rackless) > 0 && len(rackless) < len(m.brokers) {
@@ -73,6 +77,7 @@ func (m *mover) load(ctx context.Context, excluded ...int32) (err error) {
 			rackless[0])
 	}
 	for _, p := range m.cluster.Partitions {
+		p.Bytes = m.sizes.Largest(p.ID, p.Replicas)
 		m.partitions = append(m.partitions, p.Partition)
 	}
 	return nil
@@ -111,7 +116,7 @@ type plannedMove struct {
 
 // change returns the Change that carries out the moves. The internal topics finish before the others start, because
 // every group and transaction depends on them.
-func (m *mover) change(ctx context.Context, moves []placement.Move, done string) (admin.Change, error) {
+func (m *mover) change(moves []placement.Move, done string) (admin.Change, error) {
 	if len(moves) == 0 {
 		return admin.NothingToChange(), nil
 	}
@@ -119,11 +124,10 @@ func (m *mover) change(ctx context.Context, moves []placement.Move, done string)
 	if err := m.check(moves, partitions); err != nil {
 		return admin.Change{}, err
 	}
-	sizes := m.cluster.Sizes(ctx, m.Session, moves)
 	var plan []plannedMove
 	var internal, others []placement.Move
 	for _, move := range moves {
-		_, bytes := sizes.Progress(move)
+		_, bytes := m.sizes.Progress(move)
 		if plan = append(plan, plannedMove{move, inventory.Size(bytes)}); partitions[move.ID].Internal {
 			internal = append(internal, move)
 		} else {
@@ -145,8 +149,12 @@ func (m *mover) show(p *terminal.Page, plan []plannedMove) {
 	showRows(p, plan, func(move plannedMove) { p.Row(move.ID, move.From, move.To, move.Bytes) })
 
 	preferred, newPreferred, newReplicas := map[int32]int{}, map[int32]int{}, map[int32]int{}
+	size, newSize := map[int32]inventory.Size{}, map[int32]inventory.Size{}
 	for _, partition := range m.partitions {
 		preferred[partition.Replicas[0]]++
+		for _, id := range partition.Replicas {
+			size[id] += inventory.Size(partition.Bytes)
+		}
 	}
 	var copies int
 	var bytes inventory.Size
@@ -154,17 +162,21 @@ func (m *mover) show(p *terminal.Page, plan []plannedMove) {
 		copies, bytes = copies+len(move.Added()), bytes+move.Bytes
 		newPreferred[move.From[0]]--
 		newPreferred[move.To[0]]++
+		each := inventory.Size(m.sizes.Largest(move.ID, move.From))
 		for _, id := range move.From {
 			newReplicas[id]--
+			newSize[id] -= each
 		}
 		for _, id := range move.To {
 			newReplicas[id]++
+			newSize[id] += each
 		}
 	}
 	p.Linef("")
-	p.Row("BROKER", "RACK", "REPLICAS", "AFTER", "LEADERS", "AFTER")
+	p.Row("BROKER", "RACK", "REPLICAS", "AFTER", "LEADERS", "AFTER", "SIZE", "AFTER")
 	for _, b := range m.cluster.Brokers {
-		p.Row(b.ID, b.Rack, b.Replicas, b.Replicas+newReplicas[b.ID], preferred[b.ID], preferred[b.ID]+newPreferred[b.ID])
+		p.Row(b.ID, b.Rack, b.Replicas, b.Replicas+newReplicas[b.ID], preferred[b.ID], preferred[b.ID]+newPreferred[b.ID],
+			size[b.ID], size[b.ID]+newSize[b.ID])
 	}
 	p.Linef("")
 	p.Linef("%s, %s, %v to copy.", terminal.Count(len(plan), "partition"), terminal.Count(copies, "new replica"), bytes)

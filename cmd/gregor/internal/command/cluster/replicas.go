@@ -79,7 +79,7 @@ func (m *mover) resize(ctx context.Context, n int, names []string) error {
 		}
 	}
 	done := fmt.Sprintf("Every partition of %s has %s.", terminal.Count(len(topics), "topic"), terminal.Count(n, "replica"))
-	change, err := m.change(ctx, moves, done)
+	change, err := m.change(moves, done)
 	if err != nil {
 		return err
 	}

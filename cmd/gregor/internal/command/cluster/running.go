@@ -17,7 +17,7 @@ import (
 func waitCommand(s *admin.Session) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "wait",
-		SuggestFor: []string{"resume", "verify", "throttle"},
+		SuggestFor: []string{"verify", "throttle"},
 		Short:      "Wait for the moves in progress, then remove their throttle",
 		Long: `Follows the moves that are in progress, whichever tool started them. When none is
 left, it removes the throttle from topics and brokers. With --throttle it first
@@ -72,7 +72,7 @@ func cancelCommand(s *admin.Session) *cobra.Command {
 		Short:      "Cancel the moves in progress",
 		Long: `Returns the partitions that are moving to their old replicas, and deletes what
 was copied so far. Moves that have finished stay. When no move is left, it removes
-the throttle.`,
+the throttle. Automatic moves start again unless you run gregor cluster pause.`,
 		Example: `  gregor cluster cancel
   gregor cluster cancel orders --dry-run`,
 		Args:              usage.Args,

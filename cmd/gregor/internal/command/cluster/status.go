@@ -44,6 +44,7 @@ type status struct {
 	NotPreferred    int                  `json:"partitions_without_preferred_leader"`
 	Reassignments   []moveStatus         `json:"reassignments"`
 	ThrottledTopics []string             `json:"throttled_topics"`
+	Automatic       *automatic           `json:"automatic_moves,omitempty"`
 }
 
 type brokerStatus struct {
@@ -114,12 +115,15 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 		return c.ReadQuorum(ctx, s)
 	})
 	var moves []placement.Move
+	var auto *automatic
 	if c.IsUp(c.Controller) && quorum.CheckLeader() == nil {
 		moves = bestEffort(ctx, s, "the moves in progress are", func(ctx context.Context) ([]placement.Move, error) {
 			return topology.Reassignments(ctx, s)
 		})
+		auto = readAutomatic(ctx, s, c.Controller)
 	}
 	st := assess(c, quorum, moves, settings, sizes)
+	st.addAutomatic(c, auto)
 	st.addReported(reported)
 	return st, nil
 }
@@ -280,9 +284,10 @@ func (st *status) show(p *terminal.Page) {
 	st.showProblems(p)
 	if len(st.Reassignments) > 0 {
 		p.Linef("")
-		showMoves(p, st.Reassignments)
+		showMoves(p, st.Reassignments, st.Automatic)
 	}
 	p.Linef("")
+	st.Automatic.show(p)
 	st.showAdvice(p)
 	for _, w := range st.Warnings {
 		p.Linef("Warning: %s.", w)
@@ -322,13 +327,19 @@ func (st *status) showProblems(page *terminal.Page) {
 	})
 }
 
-func showMoves(p *terminal.Page, moves []moveStatus) {
+func showMoves(p *terminal.Page, moves []moveStatus, auto *automatic) {
 	var copied, total inventory.Size
 	for _, m := range moves {
 		copied, total = copied+m.Copied, total+m.Total
 	}
-	p.Row("PARTITION", "FROM", "TO", "COPIED", "OF")
-	showRows(p, moves, func(m moveStatus) { p.Row(m.ID, m.From, m.To, m.Copied, m.Total) })
+	columns := 5
+	if auto.isMoving() {
+		columns = 6
+	}
+	p.Row([]any{"PARTITION", "FROM", "TO", "COPIED", "OF", "REASON"}[:columns]...)
+	showRows(p, moves, func(m moveStatus) {
+		p.Row([]any{m.ID, m.From, m.To, m.Copied, m.Total, auto.reason(m.ID)}[:columns]...)
+	})
 	p.Linef("%s in progress, %v of %v copied.", terminal.Count(len(moves), "move"), copied, total)
 }
 
@@ -343,7 +354,7 @@ func (st *status) showAdvice(p *terminal.Page) {
 		p.Linef("Not on the preferred leader: %s. Move the leaders back with gregor cluster elect.",
 			terminal.Count(st.NotPreferred, "partition"))
 	}
-	if len(st.ThrottledTopics) > 0 {
+	if len(st.ThrottledTopics) > 0 && !st.Automatic.isMoving() { // the controller removes its own throttle
 		p.Linef("Throttled: %s. gregor cluster wait removes the throttle when no move is left.", list(st.ThrottledTopics))
 	}
 }

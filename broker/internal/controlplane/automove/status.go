@@ -1,0 +1,161 @@
+package automove
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/prose"
+	"gregor/internal/placement"
+)
+
+// The kinds of problems that keep replicas from getting where they should be.
+const (
+	Blocked = "replacement_blocked"
+	Stalled = "move_stalled"
+)
+
+// Status is what the commands, the console and the metrics show. Its slices are never nil, and must not be modified.
+type Status struct {
+	Paused bool `json:"paused"`
+	// ReplaceAfterMs is nil if replacing is off.
+	ReplaceAfterMs *int64  `json:"replace_after_ms"`
+	Balancing      bool    `json:"balancing"`
+	Maintenance    []int32 `json:"maintenance"`
+	Drained        []int32 `json:"drained"`
+	// Absent are the brokers whose replicas will be rebuilt, or are being rebuilt.
+	Absent []Absence    `json:"absent"`
+	Moves  []MoveStatus `json:"moves"`
+	// Queued counts the moves that are planned and have not started.
+	Queued int `json:"queued"`
+	// Waiting says why no move starts for now.
+	Waiting string `json:"waiting,omitempty"`
+}
+
+// Absence is a broker that is not registered.
+type Absence struct {
+	Broker   int32 `json:"broker"`
+	Replicas int   `json:"replicas"`
+	// ReplaceInMs is 0 once its time is up.
+	ReplaceInMs int64 `json:"replace_in_ms"`
+}
+
+// MoveStatus is an automatic move in progress.
+type MoveStatus struct {
+	placement.Move
+	Kind   Kind   `json:"kind"`
+	Reason string `json:"reason"`
+	Copied int64  `json:"copied_bytes"`
+	Total  int64  `json:"total_bytes"`
+}
+
+// report is what one step has published.
+type report struct {
+	controller Controller
+	at         time.Time
+	status     Status
+	problems   []health.Problem
+}
+
+// current returns nil unless this broker is still the controller that made the report.
+func (m *Mover) current() *report {
+	if m == nil {
+		return nil
+	}
+	if r := m.report.Load(); r != nil && r.controller == m.Active() {
+		return r
+	}
+	return nil
+}
+
+// Status returns the status if this broker is the active controller. It does not wait.
+func (m *Mover) Status() (s Status, ok bool) {
+	r := m.current()
+	if r == nil {
+		return s, false
+	}
+	s = r.status
+	s.Absent = slices.Clone(s.Absent)
+	for i, a := range s.Absent {
+		s.Absent[i].ReplaceInMs = max(a.ReplaceInMs-time.Since(r.at).Milliseconds(), 0)
+	}
+	return s, true
+}
+
+// Problems is the health check. Only the active controller has any, and all are warnings.
+func (m *Mover) Problems() []health.Problem {
+	if r := m.current(); r != nil {
+		return r.problems
+	}
+	return nil
+}
+
+// Ended returns how many moves of a kind have finished, or have ended otherwise, while this broker was the controller.
+func (m *Mover) Ended(kind Kind, finished bool) int64 { return m.counter(kind, finished).Load() }
+
+func (m *Mover) counter(kind Kind, finished bool) *atomic.Int64 {
+	byResult := &m.ended[0]
+	if kind == Balance {
+		byResult = &m.ended[1]
+	}
+	if finished {
+		return &byResult[0]
+	}
+	return &byResult[1]
+}
+
+func (r *run) publish(v *view) {
+	s := Status{
+		Paused: r.state.Paused, Balancing: r.settings.balance, Queued: len(r.plan.queue), Waiting: r.plan.waiting,
+		Maintenance: append([]int32{}, r.state.Maintenance...), Drained: append([]int32{}, r.state.Drained...),
+		Absent: []Absence{}, Moves: []MoveStatus{},
+	}
+	if after := r.settings.replaceAfter; after > 0 {
+		s.ReplaceAfterMs = new(after.Milliseconds())
+		for _, id := range without(slices.Sorted(maps.Keys(r.absent)), r.state.Maintenance...) {
+			left := max(after-v.now.Sub(r.absent[id]), 0)
+			if slices.Contains(r.state.Gone, id) {
+				left = 0
+			}
+			if v.replicas[id] > 0 {
+				s.Absent = append(s.Absent, Absence{id, v.replicas[id], left.Milliseconds()})
+			}
+		}
+	}
+	for _, m := range r.state.Moves {
+		pr := r.progressOf(v, m.ID)
+		s.Moves = append(s.Moves, MoveStatus{m.Move, m.Kind, m.Reason, pr.copied, pr.total})
+	}
+	r.report.Store(&report{r.controller, v.now, s, r.problems(v)})
+}
+
+func (r *run) problems(v *view) (all []health.Problem) {
+	add := func(kind, format string, args ...any) {
+		all = append(all, health.Problem{Kind: kind, Text: fmt.Sprintf(format, args...)})
+	}
+	if r.state.Paused {
+		add("moves_paused", "automatic moves are paused, so no broker is replaced; gregor cluster resume starts them again")
+	}
+	for _, id := range r.state.Maintenance {
+		add("maintenance", "broker %d is in maintenance, so it is not replaced if it stays away; "+
+			"end that with gregor cluster maintenance %[1]d --end", id)
+	}
+	if r.plan.obstacle != "" {
+		add(Blocked, "replicas of broker %s cannot be rebuilt: %s", join(r.plan.gone, " and broker "), r.plan.obstacle)
+	}
+	for _, id := range r.state.Gone {
+		if !v.holders[id] {
+			add("node_replaced", "node %d is gone and has no replicas any more, but still belongs to the quorum; "+
+				"start it again or run gregor cluster remove %[1]d", id)
+		}
+	}
+	stalled := where(r.state.Moves, func(m move) bool { return v.now.Sub(r.progressOf(v, m.ID).advanced) > stalledAfter })
+	if len(stalled) > 0 {
+		add(Stalled, "the automatic move of %v has come no closer to its end for %s; if producers write faster "+
+			"than it copies, raise %s", stalled[0].ID, prose.Duration(stalledAfter), rateKey)
+	}
+	return all
+}
