@@ -176,6 +176,8 @@ func (b *Broker) serveDiscovery(s *services) {
 		Cluster:              b.cluster,
 		Listeners:            b.listeners,
 		Tree:                 b.store.Tree,
+		Peers:                s.controlPlane.peers,
+		Fit:                  func(id int32) bool { return s.replication.heartbeats.Fit(id) },
 		MaxPartitionsPerPage: b.conf.DescribedPartitions,
 		Gate:                 s.server.turnAway,
 		AutoCreate:           s.controlPlane.topics.AutoCreate,

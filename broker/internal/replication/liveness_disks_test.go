@@ -76,6 +76,9 @@ func TestBrokerWithAHungDiskGivesUpItsPartitionsAndReturns(t *testing.T) {
 	if _, err := io.ReadAll(conn); err != nil && !errors.Is(err, syscall.ECONNRESET) {
 		t.Errorf("the producer's connection ended with %v", err)
 	}
+	kafkatest.WaitFor(t, func() bool { // it cannot apply the new leader, but must name it
+		return c.Brokers[0].Dial().DescribeTopic("led").Partitions[0].Leader > 0
+	})
 
 	thaw()
 	c.WaitForISR("led", 0, 0, 1, 2)

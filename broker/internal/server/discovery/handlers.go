@@ -21,6 +21,9 @@ type Handlers struct {
 	Listeners *listeners.Set
 	Tree      meta.Tree
 	Gate      *turnaway.Gate
+	// Peers reaches the other brokers, and Fit reports whether one works. They are used while clients are turned away.
+	Peers cluster.Client
+	Fit   func(broker int32) bool
 	// MaxPartitionsPerPage is max.request.partition.size.limit.
 	MaxPartitionsPerPage int32
 	// AutoCreate creates a missing topic if the client and the broker allow it, or returns the error for the client.

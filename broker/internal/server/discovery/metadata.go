@@ -44,6 +44,9 @@ func (h *Handlers) handleMetadata(ctx context.Context, req api.Request, r *kmsg.
 		resp.AuthorizedOperations = req.AuthorizedOperations(api.Cluster())
 	}
 	away := h.Gate.Diversion(req.Request)
+	if away != nil {
+		defer h.takeLeadersFromOthers(ctx, req.Conn.Listener, resp)
+	}
 	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
 		for _, t := range h.Catalog.All() {
 			if announced(t) && req.May(api.Describe, api.Topic(t.Name)) {
