@@ -133,25 +133,29 @@ func TestHealthChecksAnswerWhileTheDiskHangs(t *testing.T) {
 	t.Parallel()
 	q := brokertest.NewQuorum(t, 3, listenerKey, anyPort)
 	faults := faultfs.New(vfs.OS())
-	q.Configs[0].FS = faults
+	q.Configs[0].FS, q.Settings[0] = faults, []string{"gregor.disk.stall.timeout.ms", "1500"}
 	q.StartAll()
 	q.CreateTopic("a", []int32{0, 1, 2})
-	b := q.WaitForISR("a", 0, 0, 1, 2)
+	b := q.Brokers[0]
 	awaitReplicated(t, b, "200 replicated")
 
-	client, writing := b.Dial(), make(chan struct{}, 1000)
-	defer hang(faults, faultfs.Rule{Path: "*.log", Entered: writing})()
+	client := q.Leader("a", 0).Dial()
 	defer hang(faults, faultfs.Rule{})()
 	produce := kafkatest.ProduceRequest("a", 0, -1, twoRecords(t))
 	produce.Version = 9
 	client.Send(produce)
-	<-writing
-	if got := get(b.MetricsAddr(), "/health/live"); got != "200 live\n" {
-		t.Errorf("/health/live: %q", got)
-	}
-	for _, path := range []string{"/health/ready", replicatedPath} {
-		if got := get(b.MetricsAddr(), path); !strings.HasPrefix(got, "200 ") && !strings.HasPrefix(got, "503 ") {
-			t.Errorf("%s: %q", path, got)
+	kafkatest.WaitFor(t, func() bool {
+		if got := get(b.MetricsAddr(), "/health/live"); got != "200 live\n" {
+			t.Fatalf("/health/live: %q", got)
 		}
-	}
+		noticed := true
+		for _, path := range []string{"/health/ready", replicatedPath} {
+			got := get(b.MetricsAddr(), path)
+			if !strings.HasPrefix(got, "200 ") && !strings.HasPrefix(got, "503 ") {
+				t.Fatalf("%s: %q", path, got)
+			}
+			noticed = noticed && strings.HasPrefix(got, "503 broker 0 cannot store records")
+		}
+		return noticed
+	})
 }
