@@ -40,7 +40,8 @@ type Config struct {
 	// It may be nil.
 	Cordoned func() bool
 	// Unavailable returns the racks of the cluster's brokers that cannot take a new partition now, registered or not.
-	// They get replicas only if the others do not suffice, and neither lead them nor start in the ISR. It may be nil.
+	// They get replicas only if the others do not suffice, and lead only if they are registered and no other
+	// replica is available. It may be nil.
 	Unavailable func(ctx context.Context, registered []int32) (map[int32]string, error)
 	// CheckConfig checks a topic's own keys; nil accepts all. The error's text is shown to the user with INVALID_CONFIG.
 	CheckConfig func(map[string]string) error

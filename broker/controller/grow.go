@@ -121,7 +121,7 @@ func grow(cl *cluster, t *Topic, added int, assignment [][]int32) error {
 	}
 	for _, replicas := range assignment {
 		p := Partition{Replicas: slices.Clone(replicas)}
-		lead(&p, cl.brokers)
+		cl.lead(&p)
 		t.Partitions = append(t.Partitions, p)
 	}
 	return nil

@@ -35,6 +35,7 @@ type cluster struct {
 	brokers []int32 // available, sorted
 	// unavailable are the other brokers of the cluster, sorted; see Config.Unavailable.
 	unavailable []int32
+	suspected   []int32 // those of them that are registered
 	racks       map[int32]string
 	start       int // broker that the first leader is chosen from, as an index
 	conf        *Config
@@ -109,7 +110,7 @@ func planTopic(cl *cluster, taken map[string]string, n *NewTopic) (Topic, error)
 	t := Topic{Name: n.Name, ID: NewID(), Config: config, Partitions: make([]Partition, len(replicas))}
 	for i := range t.Partitions {
 		t.Partitions[i].Replicas = replicas[i]
-		lead(&t.Partitions[i], cl.brokers)
+		cl.lead(&t.Partitions[i])
 	}
 	return t, nil
 }

@@ -24,6 +24,9 @@ func (c *Controller) readCluster(ctx context.Context) (*cluster, error) {
 	}
 	for id, node := range registered {
 		cl.racks[id] = node.Rack
+		if _, ok := unavailable[id]; ok {
+			cl.suspected = append(cl.suspected, id)
+		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(cl.racks)) {
 		if _, ok := unavailable[id]; ok {
@@ -67,14 +70,23 @@ func (r ring) filled(spares []int32, replication int) ring {
 	return newRing(brokers, r.rackOf)
 }
 
+// lead chooses the first leader and ISR of a new partition. Suspected brokers come last, but are not refused: they may
+// only be slow.
+func (cl *cluster) lead(p *Partition) {
+	if lead(p, cl.brokers); p.Leader < 0 {
+		lead(p, cl.suspected)
+	}
+}
+
 // checkChosen is checkReplicas, and also checks that the partition would have a leader and a place.
 func (cl *cluster) checkChosen(replicas []int32, width int) error {
 	if err := cl.checkReplicas(replicas, width); err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(replicas, func(id int32) bool { return slices.Contains(cl.brokers, id) }) {
+	registered := func(id int32) bool { return slices.Contains(cl.brokers, id) || slices.Contains(cl.suspected, id) }
+	if !slices.ContainsFunc(replicas, registered) {
 		return refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment %v are "+
-			"down or cannot store records. Include one of the brokers %v.", replicas, cl.brokers)
+			"down. Include one of the brokers %v.", replicas, cl.brokers)
 	}
 	return cl.conf.checkNotCordoned(replicas)
 }

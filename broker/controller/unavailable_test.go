@@ -59,8 +59,11 @@ func TestReplicasOnUnavailableBrokers(t *testing.T) {
 
 func TestChosenReplicasOnUnavailableBrokers(t *testing.T) {
 	cl := testCluster(0, 1)
-	cl.unavailable = []int32{2}
-	plans := planTopics(cl, []NewTopic{manual("a", "0:2,1"), manual("b", "0:2"), auto("c", 1, 4)})
+	cl.unavailable, cl.suspected = []int32{2, 3}, []int32{3}
+	plans := planTopics(cl, []NewTopic{manual("a", "0:2,1"), manual("b", "0:2"), auto("c", 1, 5), manual("d", "0:2,3")})
+	if p := plans[3]; p.err != nil || p.topic.Partitions[0].Leader != 3 {
+		t.Errorf("one replica is only suspected: %+v", p)
+	}
 	if p := plans[0]; p.err != nil || p.topic.Partitions[0].Leader != 1 {
 		t.Errorf("one replica is available: %+v", p)
 	}
