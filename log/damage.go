@@ -2,7 +2,6 @@ package log
 
 import (
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -34,8 +33,8 @@ func (s *segment) corrupt(pos int64, err error) error {
 	return &CorruptError{File: s.path(logExt), Pos: pos, Err: err}
 }
 
-// Verify checks the checksums, which Read does not, of the batches that Read returns for offset and maxBytes, and of
-// at least one. Damage is a *CorruptError; the other errors are those of Read.
+// Verify checks what a follower would, and Read does not, of the batches that Read returns for offset and maxBytes, and
+// of at least one. Damage is a *CorruptError; the other errors are those of Read.
 func (l *Log) Verify(offset int64, maxBytes int) error {
 	slice, err := l.Read(offset, math.MaxInt, ToLogEnd, true)
 	defer slice.Release()
@@ -45,58 +44,38 @@ func (l *Log) Verify(offset int64, maxBytes int) error {
 	buf := l.handles.chunks.get()
 	defer l.handles.chunks.put(buf)
 	scan := scanner{file: slice.File, pos: slice.Pos, end: slice.Pos + int64(slice.Size), buf: buf.b, verify: true}
-	for scan.pos-slice.Pos < int64(min(max(maxBytes, 1), slice.Size)) {
+	for next := slice.seg.base; scan.pos-slice.Pos < int64(min(max(maxBytes, 1), slice.Size)); {
 		if err := scan.next(); err != nil {
 			return slice.seg.damaged(&scan, err)
 		}
+		e := &scan.entry
+		if epoch, known := l.LatestEpoch(); e.BaseOffset < next || e.LastOffset >= l.EndOffset() ||
+			known && e.LeaderEpoch > epoch {
+			return slice.seg.corrupt(scan.at, fmt.Errorf("%w: offset %d under leader epoch %d cannot be here",
+				batch.ErrCorrupt, e.BaseOffset, e.LeaderEpoch))
+		}
+		next = e.LastOffset + 1
 	}
 	return nil
+}
+
+// Suspect returns the segment in which a reader has last met what looks like damage, if it is still part of the log.
+func (l *Log) Suspect() (SegmentID, bool) {
+	s := l.suspicion.segment.Load()
+	return SegmentID{s}, s != nil && slices.Contains(*l.list.Load(), s)
 }
 
 // CheckDamage reads the whole segment in which damage was last met. It returns the damage if the segment is still part
 // of the log and does have any, otherwise nil. The log is not held up meanwhile.
 func (l *Log) CheckDamage() *CorruptError {
-	s := l.suspicion.segment.Load()
-	if s == nil {
+	id, ok := l.Suspect()
+	if !ok {
 		return nil
 	}
-	damage := s.damage.Load()
-	if damage == nil {
-		damage = s.findDamage()
-	}
-	l.mu.Lock() // waits for a truncation, which replaces the segments that it changes
-	defer l.mu.Unlock()
-	if damage == nil || !slices.Contains(*l.list.Load(), s) {
-		l.suspicion.segment.CompareAndSwap(s, nil)
+	found, _ := l.Scrub(id, ScrubOptions{Cached: true}) // a failure proves nothing
+	if len(found.Damage) == 0 {
+		l.suspicion.segment.CompareAndSwap(id.segment, nil)
 		return nil
 	}
-	s.damage.Store(damage)
-	return damage
-}
-
-// findDamage returns the first entry of s with a wrong checksum or offset. A read that fails proves nothing.
-func (s *segment) findDamage() *CorruptError {
-	handles := s.log.handles
-	file, err := handles.acquire(&s.data, s, logExt)
-	if err != nil {
-		return nil
-	}
-	defer handles.release(&s.data)
-	buf := handles.chunks.get()
-	defer handles.chunks.put(buf)
-	scan := scanner{file: file, end: s.size.Load(), buf: buf.b, verify: true}
-	if size, err := file.Size(); err == nil && size < scan.end {
-		return &CorruptError{File: s.path(logExt), Pos: size, Err: io.ErrUnexpectedEOF}
-	}
-	for next := s.base; ; next = scan.entry.LastOffset + 1 {
-		if err := scan.next(); isDamage(err) {
-			return &CorruptError{File: s.path(logExt), Pos: scan.pos, Err: err}
-		} else if err != nil {
-			return nil
-		}
-		if e := &scan.entry; e.BaseOffset < next || !s.fits(e.LastOffset) {
-			return &CorruptError{File: s.path(logExt), Pos: scan.at,
-				Err: fmt.Errorf("%w: offset %d where %d or more is due", batch.ErrCorrupt, e.BaseOffset, next)}
-		}
-	}
+	return &found.Damage[0].CorruptError
 }

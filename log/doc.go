@@ -32,7 +32,8 @@
 //	read       read, entries, headers, scan, sparse, lastseek, load, timestamp, offsetsbefore, segmentid
 //	           aborted, txnindex
 //	replicate  role, follower, followerappend, highwatermark, epochs, truncate*, rebuild*
-//	recover    recover*, inventory, replay, survey, damage
+//	recover    recover*, inventory, replay, survey
+//	verify     damage, scrub, scrubindex, patch
 //	retain     retention, verdict, forecast, discard
 //	compact    clean*
 //	move       move, movepace
@@ -42,7 +43,7 @@
 // Outermost first. No Waiter and no Committer.Dirty is called under any of them.
 //
 //   - Log.txnIndexCheckMu, held while a transaction index is compared with the log
-//   - Log.files, held while files of segments are deleted, replaced or renamed; appends and syncs do not wait for it
+//   - Log.files, held while files of segments are deleted, replaced, patched or renamed; appends and syncs do not wait for it
 //   - exclude, by which a sync, a truncation and a close exclude each other; whoever waits for it holds no lock
 //   - Log.mu, held over an append, a roll or a truncation, including the pwrite
 //   - flush

@@ -38,7 +38,8 @@ func (f *Follower) Append(records []byte) (int, error) {
 
 // verify returns the size of the whole, valid batches at the start of b, and what is wrong with the next one.
 func (f *Follower) verify(b []byte) (valid int, err error) {
-	for last := int64(-1); ; {
+	// certain leaves out a last batch that follows a gap. If the next one overlaps it, its offset is likely damaged.
+	for last, next, certain := int64(-1), f.log.EndOffset(), 0; ; {
 		e, err := batch.ReadEntry(b[valid:])
 		if err == nil {
 			err = batch.Verify(b[valid:])
@@ -51,12 +52,15 @@ func (f *Follower) verify(b []byte) (valid int, err error) {
 		case err != nil:
 			return valid, fmt.Errorf("at byte %d of the leader's records: %w: %w", valid, batch.ErrCorrupt, err)
 		case e.BaseOffset <= last:
-			return valid, fmt.Errorf("%w: offset %d follows %d", ErrOverlap, e.BaseOffset, last)
+			return certain, fmt.Errorf("%w: offset %d follows %d", ErrOverlap, e.BaseOffset, last)
 		case e.LeaderEpoch > f.epoch:
 			return valid, fmt.Errorf("%w: %d at offset %d, following under %d", ErrNewerEpoch, e.LeaderEpoch,
 				e.BaseOffset, f.epoch)
 		}
-		valid, last = valid+e.Size, e.LastOffset
+		if certain = valid; e.BaseOffset <= next {
+			certain += e.Size
+		}
+		valid, last, next = valid+e.Size, e.LastOffset, e.LastOffset+1
 	}
 }
 

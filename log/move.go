@@ -33,8 +33,9 @@ type Move struct {
 
 // segmentCopy is how far a segment was copied.
 type segmentCopy struct {
-	bytes int64
-	whole bool // it is sealed, and its indexes were copied
+	bytes   int64
+	whole   bool  // it is sealed, and its indexes were copied
+	patches int32 // of the segment when the copy began
 }
 
 const (
@@ -92,11 +93,12 @@ func (m *Move) pass(ctx context.Context, list segments) (did int64, err error) {
 	return did, nil
 }
 
-// forget removes copies of segments that are not in list any more. The log may have been truncated, so that no snapshot is kept either.
+// forget removes copies of segments that were patched, or are not in list any more. The log may have been truncated, so
+// that no snapshot is kept either.
 func (m *Move) forget(list segments) error {
 	dropped := false
 	for s, c := range m.copies {
-		if slices.Contains(list, s) {
+		if slices.Contains(list, s) && s.patches.Load() == c.patches {
 			continue
 		}
 		dropped = true
@@ -134,7 +136,7 @@ func (m *Move) remove(name string) error {
 func (m *Move) copySegment(ctx context.Context, s *segment, sealed bool) (did int64, err error) {
 	c := m.copies[s]
 	if c == nil {
-		c = &segmentCopy{}
+		c = &segmentCopy{patches: s.patches.Load()}
 		m.copies[s] = c
 	}
 	if c.whole {

@@ -234,8 +234,8 @@ func (s *segment) damaged(scan *scanner, err error) error {
 		return err
 	case isDamage(err):
 		return s.corrupt(scan.pos, err)
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		_ = s.corrupt(scan.pos, err) // the file is shorter than it was; CheckDamage tells whether truncation did that
+	case errors.Is(err, io.ErrUnexpectedEOF) || isUnreadable(err):
+		_ = s.corrupt(scan.pos, err) // Scrub tells whether a truncation or a passing failure did that
 	}
 	return fmt.Errorf("reading %s: %w", s.path(logExt), err)
 }

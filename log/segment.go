@@ -80,8 +80,9 @@ type segment struct {
 	loaded    atomic.Bool
 	discarded bool // its files are not its own any more; guarded by loadMu
 
-	reported atomic.Bool                  // see reportUnreadable
-	damage   atomic.Pointer[CorruptError] // confirmed by Log.CheckDamage
+	reported atomic.Bool             // see reportUnreadable
+	patches  atomic.Int32            // counts the calls of Log.Patch that have written to the file
+	vouched  atomic.Pointer[[]int64] // see vouchFor
 
 	// appendable is set while the segment is the active one, whose writer may take over a reader's handle.
 	appendable atomic.Bool

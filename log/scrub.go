@@ -1,0 +1,269 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"syscall"
+
+	"gregor/log/batch"
+	"gregor/log/internal/uncached"
+	"gregor/log/vfs"
+)
+
+// ErrSegmentChanged is a segment that was deleted, replaced or patched meanwhile. Nothing is known about its successor.
+var ErrSegmentChanged = errors.New("the segment has changed")
+
+const (
+	scrubReadBytes = 1 << 20
+	// After so many damaged places in a segment, or unreadable blocks in a row, the rest of it counts as damaged.
+	maxDamages   = 100
+	maxBadBlocks = 256
+)
+
+// Damage is a part of a segment that lies between intact batches, or the segment's ends.
+type Damage struct {
+	CorruptError
+	Segment SegmentID
+	End     int64 // the position after the damaged bytes, which begin at Pos
+	// The records that were there have offsets of at least First, and below Next.
+	First, Next int64
+}
+
+// Scrubbed is what Scrub has found.
+type Scrubbed struct {
+	Damage []Damage
+	// Reindexed says what was wrong with the indexes, if they had to be rebuilt.
+	Reindexed error
+}
+
+// ScrubOptions say how Scrub reads.
+type ScrubOptions struct {
+	// Cached checks what consumers and followers are sent, up to the log end. Otherwise the disk is read, up to the high
+	// watermark, and the page cache is left as it is.
+	Cached bool
+	// Pace, if set, is called after each read with its size. It may wait, and an error from it ends the check.
+	Pace func(bytes int) error
+}
+
+// Scrub verifies the batches of a segment: their checksums, and the offsets, lengths, magic and leader epochs
+// that those do not cover. It rebuilds the indexes of an intact, sealed segment if they are wrong. It holds no lock
+// while it reads, and returns ErrSegmentChanged instead of anything that a concurrent change could explain.
+func (l *Log) Scrub(id SegmentID, o ScrubOptions) (Scrubbed, error) {
+	if o.Pace == nil {
+		o.Pace = func(int) error { return nil }
+	}
+	c := &segmentCheck{segment: id.segment, next: id.segment.base, patches: id.segment.patches.Load()}
+	defer c.close()
+	err := c.open(o)
+	if err == nil {
+		buf := l.handles.chunks.get()
+		c.scan.buf = buf.b
+		err = c.run()
+		l.handles.chunks.put(buf)
+	}
+	l.mu.Lock() // waits for a truncation, which replaces the segments that it changes
+	changed := !slices.Contains(*l.list.Load(), c.segment) || c.segment.patches.Load() != c.patches
+	l.mu.Unlock()
+	switch {
+	case l.closed.Load():
+		return Scrubbed{}, ErrClosed
+	case changed:
+		return Scrubbed{}, ErrSegmentChanged
+	case err != nil:
+		return Scrubbed{}, err
+	case len(c.found) == 0 && c.indexes.wrong != nil:
+		return Scrubbed{Reindexed: c.indexes.wrong}, l.reindex(c.segment)
+	}
+	start := l.StartOffset()
+	return Scrubbed{Damage: slices.DeleteFunc(c.found, func(d Damage) bool { return d.Next <= start })}, nil
+}
+
+// segmentCheck is one reading of a segment.
+type segmentCheck struct {
+	segment *segment
+	patches int32
+	files   []vfs.File
+	scan    scanner
+	indexes indexCheck
+	epochs  epochList
+	limit   int64 // all offsets of the segment are lower
+	high    int64 // the high watermark
+
+	next  int64 // the lowest offset that the next batch can have
+	found []Damage
+	// The two batches before the current one. A size of 0 means that there is none, or that it was damaged.
+	last, beforeLast checked
+}
+
+// checked is a batch with a valid checksum.
+type checked struct {
+	batch.Entry
+	pos   int64
+	floor int64 // the lowest offset that it could have had
+}
+
+func (b *checked) followsGap() bool { return b.Size > 0 && b.BaseOffset > b.floor }
+
+// open opens handles of its own. Under Log.files, the names are those of the segments in the list.
+func (c *segmentCheck) open(o ScrubOptions) error {
+	s, l := c.segment, c.segment.log
+	l.files.Lock()
+	defer l.files.Unlock()
+	l.mu.Lock()
+	list := *l.list.Load()
+	c.scan.end, c.limit, c.high, c.epochs = s.size.Load(), l.EndOffset(), l.HighWatermark(), l.epochs()
+	l.mu.Unlock()
+	i := slices.Index(list, s)
+	if i < 0 {
+		return ErrSegmentChanged
+	}
+	if err := l.writable(); err != nil || c.scan.end == 0 {
+		return err
+	}
+	file, err := l.openRead(s.name(logExt))
+	if err != nil {
+		return err
+	}
+	c.files = append(c.files, file)
+	reader := uncached.NewReader(file, int(min(c.scan.end, scrubReadBytes)), o.Pace)
+	if o.Cached {
+		reader.UseCache()
+		c.high = c.limit
+	}
+	c.scan.file, c.scan.verify = reader, true
+	if i < len(list)-1 {
+		c.limit = list[i+1].base
+		if c.limit <= c.high { // else the check ends before the indexes do
+			return c.openIndexes(o)
+		}
+	}
+	return nil
+}
+
+func (c *segmentCheck) close() { closeAll(c.files) }
+
+// run reads up to the high watermark. An offset after a gap may be a damaged one, which only the next batch shows.
+func (c *segmentCheck) run() error {
+	for c.next < c.high || c.last.followsGap() || c.limit <= c.high {
+		var damage error
+		from, first, search := c.scan.pos, c.next, c.scan.pos+1
+		switch err := c.scan.next(); {
+		case err == io.EOF:
+			c.checkEpoch(&checked{})
+			c.indexes.end()
+			return nil
+		case isDamage(err) || isUnreadable(err) || errors.Is(err, io.ErrUnexpectedEOF):
+			damage = err
+		case err != nil:
+			return err
+		case c.scan.entry.BaseOffset >= c.next && c.scan.entry.LastOffset < c.limit:
+			c.accept(checked{c.scan.entry, from, first})
+			continue
+		default:
+			e := &c.scan.entry
+			damage = fmt.Errorf("%w: offsets %d to %d where only %d to %d can be", batch.ErrCorrupt, e.BaseOffset,
+				e.LastOffset, c.next, c.limit-1)
+			search = c.scan.pos
+			if b := &c.last; b.followsGap() && e.BaseOffset < c.next && e.BaseOffset > b.floor {
+				// Either batch may be the damaged one, unless the earlier one fills the gap exactly.
+				if e.BaseOffset == b.floor+b.LastOffset-b.BaseOffset+1 {
+					search = from
+				}
+				from, first = b.pos, b.floor
+				damage = fmt.Errorf("%w: offset %d is followed by %d", batch.ErrCorrupt, b.LastOffset, e.BaseOffset)
+			}
+		}
+		if err := c.skip(search, first); err != nil {
+			return err
+		}
+		c.note(damage, from, c.scan.pos, first, c.next)
+		c.last, c.beforeLast = checked{}, checked{}
+	}
+	return nil
+}
+
+// isUnreadable tells a bad sector, or a file system's own checksum error, from failures that say nothing about the file.
+func isUnreadable(err error) bool {
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) || errors.Is(err, syscall.EILSEQ)
+}
+
+// accept compares a batch that fits between its neighbours with the leader epochs and the indexes.
+func (c *segmentCheck) accept(b checked) {
+	c.checkEpoch(&b)
+	c.checkIndexes(&b)
+	c.beforeLast, c.last, c.next = c.last, b, b.LastOffset+1
+}
+
+// checkEpoch reports the last batch if it alone contradicts the leader epochs of the log. Those are only a hint, so
+// they count for nothing where a neighbour contradicts them too.
+func (c *segmentCheck) checkEpoch(following *checked) {
+	b := &c.last
+	want, known := c.epochs.at(b.BaseOffset)
+	if b.Size == 0 || b.Magic < 2 || !known || b.LeaderEpoch == want || c.segment.vouchedFor(b.pos) {
+		return
+	}
+	witnesses := 0
+	for _, neighbour := range []*checked{&c.beforeLast, following} {
+		if epoch, known := c.epochs.at(neighbour.BaseOffset); neighbour.Size > 0 && known {
+			if neighbour.LeaderEpoch != epoch {
+				return
+			}
+			witnesses++
+		}
+	}
+	if witnesses > 0 {
+		c.note(fmt.Errorf("%w: leader epoch %d where %d is due", batch.ErrCorrupt, b.LeaderEpoch, want),
+			b.pos, b.pos+int64(b.Size), b.floor, b.LastOffset+1)
+	}
+}
+
+// at returns the leader epoch under which offset was written.
+func (list epochList) at(offset int64) (epoch int32, known bool) {
+	if len(list) == 0 || offset < list[0].Start {
+		return 0, false
+	}
+	return list[list.first(offset)].Epoch, true
+}
+
+// note adds damage, and joins it with earlier damage that it touches.
+func (c *segmentCheck) note(err error, pos, end, first, next int64) {
+	if n := len(c.found); n > 0 && (c.found[n-1].End >= pos || n == maxDamages) {
+		c.found[n-1].End, c.found[n-1].Next = end, next
+		return
+	}
+	c.found = append(c.found, Damage{CorruptError{c.segment.path(logExt), pos, err}, SegmentID{c.segment}, end, first, next})
+}
+
+// skip moves to the first intact batch at or after pos whose offset is at least first, or to the end. It tries every
+// byte, because a damaged length leads nowhere.
+func (c *segmentCheck) skip(pos, first int64) error {
+	scan := &c.scan
+	for bad := 0; bad < maxBadBlocks && scan.end-pos >= batch.MinEntrySize; pos++ {
+		head, err := scan.bytes(pos, batch.MagicPos+1)
+		if isUnreadable(err) {
+			bad, pos = bad+1, (pos+batch.MagicPos)|(uncached.Block-1)
+			continue
+		}
+		if err == nil {
+			offset, size, magic, _ := batch.ReadOverhead(head) // head is long enough
+			if bad = 0; offset < first || offset >= c.limit || size <= 0 || magic < 0 || magic > 2 {
+				continue
+			}
+			scan.pos = pos
+			if err = scan.next(); err == nil && scan.entry.LastOffset < c.limit {
+				scan.pos, c.next = pos, offset
+				return nil
+			}
+		}
+		if errors.Is(err, io.ErrUnexpectedEOF) {
+			break
+		}
+		if err != nil && !isDamage(err) && !isUnreadable(err) {
+			return err
+		}
+	}
+	scan.pos, c.next = scan.end, c.limit
+	return nil
+}
