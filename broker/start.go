@@ -95,6 +95,7 @@ func (b *Broker) listen(ctx context.Context, s *services) error {
 func (b *Broker) serve(_ context.Context, s *services) error {
 	s.records.delivery.Start()
 	b.onStop(b.replicas.RetryFailures(membership.LogFailureReporter(b.store.Events)))
+	b.onStop(s.storage.scrubber.Start(s.inspection.questions))
 	b.attachMonitor(s)
 	b.server.Serve()
 	if b.console != nil {

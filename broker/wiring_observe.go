@@ -141,6 +141,7 @@ func (b *Broker) attachMonitor(s *services) {
 		Storage:       b.fs.Report,
 		ScheduledRuns: b.maintenance.ScheduledRuns,
 		Disks:         s.storage.disks.Stats,
+		Scrub:         s.storage.scrubber.Stats,
 		Archive:       s.storage.archiver.Stats,
 		KeyIndexes:    s.storage.keyIndexes.Stats,
 		SearchedBytes: s.inspection.searchedBytes.Load,

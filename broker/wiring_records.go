@@ -32,7 +32,7 @@ type recordParts struct {
 // startRecords serves the requests that write and read records.
 func (b *Broker) startRecords(ctx context.Context, s *services) error {
 	s.records.produce = b.serveProduce(s)
-	b.serveFetch()
+	b.serveFetch(s)
 	b.serveLogOffsets()
 	s.records.deadLetters = b.startDeadLetters(s)
 	s.records.shareFetches = b.serveShareFetch(s)
@@ -57,7 +57,7 @@ func (b *Broker) serveProduce(s *services) *produce.Handler {
 	return handler
 }
 
-func (b *Broker) serveFetch() {
+func (b *Broker) serveFetch(s *services) {
 	handler := fetch.New(fetch.Config{
 		Catalog:      b.replicas.Catalog(),
 		Cluster:      b.cluster,
@@ -66,6 +66,7 @@ func (b *Broker) serveFetch() {
 		Conversions:  b.conversions,
 		Settings:     b.settings.Current,
 		CountTraffic: b.countsTraffic(),
+		Refetched:    s.storage.scrubber.Refetched,
 	})
 	b.router.Add(handler.Routes()...)
 }

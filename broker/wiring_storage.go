@@ -6,6 +6,7 @@ import (
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/scrub"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
@@ -18,6 +19,7 @@ type storageParts struct {
 	disks      *diskspace.Guard
 	keyIndexes *keyindex.Indexer
 	archiver   *archiver.Archiver
+	scrubber   *scrub.Scrubber
 }
 
 // startStorage starts the work on the logs, except retention and compaction, which wait for serve.
@@ -26,7 +28,13 @@ func (b *Broker) startStorage(ctx context.Context, s *services) error {
 	s.storage.disks = b.startDiskGuard()
 	s.storage.keyIndexes = b.startKeyIndexes(s.storage.disks)
 	s.storage.archiver = b.startArchiver()
-	testhook.Visit(ctx, &s.storage.disks)
+	s.storage.scrubber = scrub.New(scrub.Config{
+		Replicas: b.replicas, Cluster: b.cluster, Peers: b.newPeerPool(), FS: b.fs, Settings: b.settings.Current,
+		Checks: &b.checks, Logger: b.logger,
+	})
+	b.settings.OnChange(s.storage.scrubber.SettingsChanged)
+	b.replicas.Observe(replica.Observer{Repaired: b.maintenance.Repaired})
+	testhook.Visit(ctx, &s.storage.scrubber, &s.storage.disks)
 	return nil
 }
 

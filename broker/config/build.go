@@ -132,6 +132,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.unusedTLS()
 	b.replication()
 	b.disk()
+	b.scrub()
 	b.archive()
 	sort.SliceStable(b.notes, func(i, j int) bool { return b.notes[i].Key < b.notes[j].Key })
 	return b.server, Report{Notes: b.notes, Warnings: b.warnings}, errors.Join(b.errs...)

@@ -113,6 +113,7 @@ type Server struct {
 	HTTP HTTP
 
 	Disk    Disk
+	Scrub   Scrub
 	Archive Archive
 
 	// Authorization is how ACLs are enforced.

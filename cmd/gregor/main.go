@@ -22,6 +22,7 @@ import (
 	"gregor/cmd/gregor/internal/command/partitions"
 	"gregor/cmd/gregor/internal/command/perf"
 	"gregor/cmd/gregor/internal/command/produce"
+	"gregor/cmd/gregor/internal/command/scrub"
 	"gregor/cmd/gregor/internal/command/security"
 	"gregor/cmd/gregor/internal/command/stats"
 	"gregor/cmd/gregor/internal/command/topic"
@@ -84,7 +85,7 @@ func rootCommand(s streams) *cobra.Command {
 	clusterCommand := cluster.Command(t)
 	clusterCommand.AddCommand(recoverCommand(s))
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
-		security.Command(t, &brokerSettings{streams: s}))
+		scrub.Command(t), security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):",
 		produce.Command(t), consume.Command(t), find.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",

@@ -24,6 +24,7 @@ func (r *Runtime[S]) Observer() replica.Observer {
 		TopicAdded:        r.topicAdded,
 		TopicRemoved:      r.topicRemoved,
 		LeadershipChanged: r.leadershipChanged,
+		Repaired:          r.repaired,
 	}
 }
 
@@ -53,6 +54,25 @@ func (r *Runtime[S]) leadershipChanged(p *replica.Partition) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.update(p.Topic, 0, p)
+}
+
+// repaired starts the load of a shard again, if the damage has made it fail or still may.
+func (r *Runtime[S]) repaired(p *replica.Partition) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a := r.current.Load()
+	if a == nil || a.topic != p.Topic {
+		return
+	}
+	var none S
+	old := a.shard(int(p.Index))
+	if old != none && old.StateLog().Partition == p && old.StateLog().state.Load() != stateReady {
+		r.resign(old)
+		next := &assignment[S]{topic: a.topic, count: a.count, shards: slices.Clone(a.shards)}
+		next.shards[p.Index] = r.shardAfterChange(none, p)
+		r.current.Store(next)
+		r.changes.Wake()
+	}
 }
 
 // adopt makes t the runtime's topic. It reports false if t has been deleted.

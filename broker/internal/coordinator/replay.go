@@ -80,7 +80,7 @@ func (r *replayer) replayChunk(p *replica.Partition, from int64) (int64, error) 
 		return from, fmt.Errorf("reading %d bytes at %d: %w", slice.Size, slice.Pos, err)
 	}
 	damaged := func(offset int64, err error) error {
-		// If the log finds the damage too, it has the replica rebuilt, and another one takes over meanwhile.
+		// If the log finds the damage too, it is repaired from another replica, and the load starts again.
 		_ = p.Log.Verify(offset, loadChunk)
 		return fmt.Errorf("batch at offset %d of %s-%d: %w", offset, p.Topic.Name, p.Index, err)
 	}

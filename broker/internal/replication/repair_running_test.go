@@ -11,7 +11,7 @@ import (
 )
 
 // A follower that is being rebuilt is the first to read the leader's damaged batch.
-func TestDamagedLeaderIsRebuilt(t *testing.T) {
+func TestDamagedLeaderIsRepaired(t *testing.T) {
 	for _, leader := range []int32{0, 1} { // broker 0 is the controller
 		t.Run(fmt.Sprint("broker ", leader), func(t *testing.T) {
 			c := startCluster(t, leader, 1-leader, 2)
@@ -19,7 +19,7 @@ func TestDamagedLeaderIsRebuilt(t *testing.T) {
 			c.flip(leader, "second")
 			losses()["wiped"](c, 2)
 			c.Start(2, broker.Config{})
-			kafkatest.WaitFor(t, func() bool { return c.setAside(leader) == 1 })
+			kafkatest.WaitFor(t, func() bool { return c.scrubbed(leader).Repairs == 1 })
 			c.wantRepaired("first", "second")
 			c.produce("third")
 			c.wantRepaired("first", "second", "third")
@@ -27,13 +27,13 @@ func TestDamagedLeaderIsRebuilt(t *testing.T) {
 	}
 }
 
-func TestDamagedFollowerIsRebuilt(t *testing.T) {
+func TestDamagedFollowerIsRepaired(t *testing.T) {
 	c := startCluster(t, 1, 2)
 	c.flip(2, "first")
 	if c.Brokers[2].Partition(topic, 0).Log.Verify(0, 1) == nil {
 		t.Fatal("the batch is not damaged")
 	}
-	kafkatest.WaitFor(t, func() bool { return c.setAside(2) == 1 })
+	kafkatest.WaitFor(t, func() bool { return c.scrubbed(2).Repairs == 1 })
 	c.wantRepaired("first", "second")
 }
 

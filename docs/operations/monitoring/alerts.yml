@@ -174,6 +174,21 @@ groups:
           summary: "{{ $labels.api }} fails with {{ $labels.error }} on {{ $labels.instance }}."
           description: See the broker's log.
 
+      - alert: GregorSegmentDamaged
+        expr: gregor_scrub_damaged_segments > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged records that it cannot repair."
+          description: gregor health names the file, the offsets and the way out.
+
+      - alert: GregorSegmentRepaired
+        expr: increase(gregor_scrub_repairs_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has repaired damaged records from another replica."
+          description: Check its disks and its memory.
+
       - alert: GregorCompactionStopped
         expr: gregor_cleaner_damaged_partitions > 0
         labels: {severity: warning}

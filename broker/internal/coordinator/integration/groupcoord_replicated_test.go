@@ -49,7 +49,7 @@ func TestCleanerCompactsOnFollowers(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return stored.Size() < 5*300 && stored.EndOffset() == commits })
 }
 
-func TestDamagedCoordinatorMakesWayForAnotherReplica(t *testing.T) {
+func TestDamagedCoordinatorLoadsAfterItsRepair(t *testing.T) {
 	c := brokertest.StartCluster(t, 3, "offsets.topic.num.partitions", "1", "offsets.commit.timeout.ms", "600000")
 	c.CreateTopic(replica.OffsetsTopic, []int32{1, 2, 0})
 	c.CreateTopic("t", []int32{1})
@@ -63,6 +63,6 @@ func TestDamagedCoordinatorMakesWayForAnotherReplica(t *testing.T) {
 	brokertest.Must(t, err, f.Close())
 	c.Brokers[1].Kill()
 
-	client = c.Brokers[0].Dial()
+	client = c.Brokers[2].Dial()
 	kafkatest.WaitFor(t, func() bool { return client.FetchOffset("g", "t").Offset == 5 })
 }

@@ -32,6 +32,7 @@ import (
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/scrub"
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/archive/archiver"
@@ -76,6 +77,7 @@ type Sources struct {
 	Controller   func() activecontroller.Stats
 	ACLs         func() int
 	Denials      func(visit func(kmsg.ACLResourceType, kmsg.ACLOperation, int64))
+	Scrub        func() scrub.Stats
 	Disks        func() []diskspace.Stats
 	Storage      func() diskwatch.Report
 	Clocks       func() []clustertime.Offset

@@ -65,3 +65,13 @@ func (f *fetch) inRack(id int32) bool {
 	node, ok := f.handler.brokers.Node(f.req.Conn, id)
 	return ok && node.Rack != nil && *node.Rack == f.rack
 }
+
+// noteConsumed accounts for records that go to a consumer.
+func (f *fetch) noteConsumed(p *partitionFetch) {
+	if f.handler.countTraffic {
+		p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.size()))
+	}
+	if f.handler.refetches.note(p.partition.Log, p.FetchOffset, f.arrived) {
+		f.handler.refetched(p.partition.Log, p.FetchOffset, p.size())
+	}
+}

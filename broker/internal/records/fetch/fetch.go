@@ -155,8 +155,8 @@ func (f *fetch) finish() *response {
 		case p.size() == 0:
 		case p.forFollower():
 			f.noteReplicated(p)
-		case f.handler.countTraffic:
-			p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.size()))
+		default:
+			f.noteConsumed(p)
 		}
 		if include {
 			body.parts = append(body.parts, p)

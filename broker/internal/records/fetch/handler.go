@@ -3,6 +3,7 @@ package fetch
 import (
 	"context"
 	"errors"
+	"hash/maphash"
 	"sync"
 	"time"
 
@@ -47,6 +48,8 @@ type Config struct {
 	Settings func() *config.Server
 	// CountTraffic turns on the counters in replica.Topic.Traffic.
 	CountTraffic bool
+	// Refetched is told of records that consumers keep fetching. It must not block.
+	Refetched func(l *log.Log, offset int64, bytes int)
 }
 
 // Handler serves Fetch requests.
@@ -59,6 +62,8 @@ type Handler struct {
 	sessions     *fetchsession.Cache
 	throttle     *throttle.Throttle // of what is sent to followers
 	repeats      repeats
+	refetches    refetches
+	refetched    func(l *log.Log, offset int64, bytes int)
 	maxBytes     int32 // fetch.max.bytes
 	rackAware    bool
 	countTraffic bool
@@ -72,6 +77,8 @@ func New(c Config) *Handler {
 	s := c.Settings()
 	rate := func() int64 { return c.Settings().Replication.LeaderThrottledRate }
 	return &Handler{
+		refetches:    refetches{seed: maphash.MakeSeed()},
+		refetched:    c.Refetched,
 		catalog:      c.Catalog,
 		cluster:      c.Cluster,
 		brokers:      c.Brokers,

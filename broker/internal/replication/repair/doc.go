@@ -7,9 +7,9 @@
 //
 // A follower that is told to truncate committed records asks MayDiscard, which may make it the leader instead.
 //
-// Damage that shows while the broker runs is handled like a failed disk (KIP-112). The replica is suspended and the
-// controller is notified, which moves the leadership and shrinks the ISR. The replica then gets an empty log, and a
-// second notification makes the controller start it again.
+// Damage that package scrub cannot repair in place is handled like a failed disk (KIP-112). The replica is suspended and
+// the controller is notified, which moves the leadership and shrinks the ISR. The log is then marked for a rebuild by
+// the follower's copier, and a second notification makes the controller start the replica again.
 //
 // One rule makes a crash safe at any point: the evidence of a loss stays on the disk until the stored state no longer
 // lets this broker be elected. So the last member of an ISR stays suspended until an unclean election, or until an
@@ -17,8 +17,8 @@
 //
 // Locks, outermost first:
 //   - the topic locks of replica.Manager, one at a time
-//   - Repairer.mu, a leaf, taken under the locks of a log
+//   - Repairer.mu, a leaf
 //   - runs.mu, a leaf, held while a run is recorded on the disks and in the metadata
 //
-// One goroutine, from the end of Prepare until Stop, checks reported damage and watches the suspended replicas.
+// One goroutine, from the end of Prepare until Stop, suspends damaged replicas and watches them.
 package repair

@@ -44,7 +44,7 @@ type Repairer struct {
 	wake    chan struct{}
 
 	mu       sync.Mutex
-	reported map[*replica.Partition]struct{} // their logs have met what looks like damage
+	reported map[*replica.Partition]error // see Rebuild
 
 	// These belong to the goroutine, and to Prepare while that does not run.
 	suspended           map[logdir.TopicPartition]*loss
@@ -55,15 +55,10 @@ type Repairer struct {
 func New(c Config) *Repairer {
 	r := &Repairer{
 		config: c, nodeID: c.Replicas.NodeID(), catalog: c.Replicas.Catalog(), logger: c.Logger, stop: func() {},
-		wake: make(chan struct{}, 1), reported: map[*replica.Partition]struct{}{},
+		wake: make(chan struct{}, 1), reported: map[*replica.Partition]error{},
 		suspended: map[logdir.TopicPartition]*loss{},
 	}
 	r.runs = newRuns(&r.config, r.nodeID)
-	c.Replicas.Observe(replica.Observer{ReplicaChanged: func(p *replica.Partition) {
-		if p.Log != nil && p.Leadership().Replicated() {
-			p.Log.OnDamage(func() { r.report(p) })
-		}
-	}})
 	return r
 }
 
@@ -87,9 +82,11 @@ func (r *Repairer) halt() {
 	r.running.Wait()
 }
 
-func (r *Repairer) report(p *replica.Partition) {
+// Rebuild has a damaged replica leave the ISR and copy its leader's log, unless the partition depends on it. It does
+// not wait.
+func (r *Repairer) Rebuild(p *replica.Partition, damage error) {
 	r.mu.Lock()
-	r.reported[p] = struct{}{}
+	r.reported[p] = damage
 	r.mu.Unlock()
 	select {
 	case r.wake <- struct{}{}:
@@ -125,6 +122,9 @@ func (r *Repairer) release(l *loss) error {
 	case !found:
 	case l.kind == short:
 		dir.AcceptLoss()
+	case l.kind == damagedInUse && dir.Log() != nil && dir.Log().Err() == nil:
+		// The log stays until the copy is complete, since the other replicas may turn out to be damaged elsewhere.
+		return dir.Log().Follow(replica.NoEpoch).SetNeedsRebuild(true)
 	case l.kind != missing:
 		path, err := r.config.Dirs.SetAside(l.id)
 		if err != nil {

@@ -37,14 +37,14 @@ func (r *Repairer) run(ctx context.Context) {
 	}
 }
 
-// checkReports suspends the reported replicas that are indeed damaged, and returns whether there were any.
+// checkReports suspends the reported replicas that can be spared, and returns whether there were any.
 func (r *Repairer) checkReports() (suspended bool) {
 	r.mu.Lock()
 	reported := r.reported
-	r.reported = map[*replica.Partition]struct{}{}
+	r.reported = map[*replica.Partition]error{}
 	r.mu.Unlock()
-	for p := range reported {
-		if damage := p.Log.CheckDamage(); damage != nil && r.suspendDamaged(p, damage) {
+	for p, damage := range reported {
+		if r.suspendDamaged(p, damage) {
 			suspended = true
 		}
 	}
@@ -61,11 +61,13 @@ func (r *Repairer) suspendDamaged(p *replica.Partition, damage error) bool {
 		return false
 	}
 	l, live := p.Leadership(), r.config.Cluster.Snapshot()
-	isSuccessor := func(id int32) bool { return id != r.nodeID && live.IsLive(id) && !slices.Contains(l.Offline, id) }
-	if !l.Active() || l.IsLeader && !slices.ContainsFunc(l.ISR, isSuccessor) {
+	others := slices.DeleteFunc(slices.Clone(l.ISR), func(id int32) bool {
+		return id == r.nodeID || !live.IsLive(id) || slices.Contains(l.Offline, id)
+	})
+	if !l.Active() || slices.Contains(l.ISR, r.nodeID) && len(others) < p.MinISR() {
 		if r.noSuccessor.Allow() {
-			r.logger.Error("replica is damaged, and no other in-sync replica can take over; it serves what it can read",
-				"partition", p.ID().String(), "error", damage)
+			r.logger.Error("replica is damaged, but the other in-sync replicas are too few to do without it; "+
+				"it serves what it can read", "partition", p.ID().String(), "error", damage)
 		}
 		return false
 	}

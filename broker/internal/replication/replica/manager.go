@@ -33,6 +33,8 @@ type Observer struct {
 	ReplicaChanged func(*Partition)
 	// ConfigChanged reports that a topic's overrides have changed.
 	ConfigChanged func(*Topic)
+	// Repaired reports that damage in the log of a local replica is gone. No lock is held.
+	Repaired func(*Partition)
 }
 
 // ConfigReader reads the overrides of a topic from the metadata.

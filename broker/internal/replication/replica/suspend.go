@@ -43,3 +43,12 @@ func (m *Manager) replaceReplica(tp logdir.TopicPartition, err error) {
 	c.partitions[p.Index] = next
 	m.publish(c)
 }
+
+// NoteRepair tells the observers that damage in the log of p is gone.
+func (m *Manager) NoteRepair(p *Partition) {
+	for _, o := range m.observers {
+		if o.Repaired != nil {
+			o.Repaired(p)
+		}
+	}
+}

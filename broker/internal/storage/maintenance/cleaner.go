@@ -22,7 +22,7 @@ import (
 // cleaner compacts the topics with compact in cleanup.policy. Each of log.cleaner.threads workers picks the log with
 // the largest dirty ratio among those above min.cleanable.dirty.ratio or with records older than max.compaction.lag.ms.
 // If there is none, it waits for log.cleaner.backoff.ms. The first dirty offset is written to cleaner-offset-checkpoint
-// after the segments are swapped. A corrupt log is reported once and skipped until the next start.
+// after the segments are swapped. A corrupt log is reported once and skipped until it is repaired.
 type cleaner struct {
 	policies *policies
 	catalog  *replica.Catalog
@@ -205,6 +205,9 @@ func (c *cleaner) prune() {
 	defer c.mu.Unlock()
 	now := time.Now()
 	maps.DeleteFunc(c.partitions, func(p *replica.Partition, s cleaningState) bool {
+		if !s.busy && gone(p) && s.damage != nil {
+			c.stats.Damaged--
+		}
 		return !s.busy && (gone(p) || s.damage == nil && !now.Before(s.retry))
 	})
 }
@@ -325,8 +328,8 @@ func (c *cleaner) failed(p *replica.Partition, err error) {
 	c.mu.Unlock()
 	switch {
 	case corrupt:
-		c.logger.Error("log is damaged and is not compacted any more; "+
-			"copy what can be read to another topic, or restore the file and restart",
+		c.logger.Error("log is damaged and is not compacted until it is repaired; "+
+			"without another replica, copy what can be read to another topic, or restore the file and restart",
 			"topic", p.Topic.Name, "partition", p.Index, "file", damage.File, "position", damage.Pos, "error", err)
 	case c.alarm.Allow():
 		c.logger.Warn("log could not be compacted, trying again later",

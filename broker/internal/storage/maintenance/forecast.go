@@ -44,7 +44,7 @@ const (
 	CompactionOverdue  CompactionState = "overdue"  // a record has waited for max.compaction.lag.ms
 	CompactionRunning  CompactionState = "running"  // a worker is compacting the log
 	CompactionFailed   CompactionState = "failed"   // the last round failed, and will be tried again
-	CompactionDamaged  CompactionState = "damaged"  // the log is corrupt, and is skipped until the next start
+	CompactionDamaged  CompactionState = "damaged"  // the log is corrupt, and is skipped until it is repaired
 	CompactionDisabled CompactionState = "disabled" // log.cleaner.enable is false
 )
 

@@ -102,6 +102,20 @@ func (m *Manager) CheckRetention() { m.retentionDue.notify() }
 // CleanerStats returns the counters of compaction.
 func (m *Manager) CleanerStats() CleanerStats { return m.cleaner.snapshot() }
 
+// Repaired lets compaction continue with a log that it has found damaged.
+func (m *Manager) Repaired(p *replica.Partition) {
+	c := m.cleaner
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for known, s := range c.partitions { // a replica that was suspended is another Partition with the same log
+		if known.Log == p.Log && s.damage != nil {
+			s.damage, s.failure = nil, nil
+			c.partitions[known] = s
+			c.stats.Damaged--
+		}
+	}
+}
+
 // signal wakes a goroutine. Notifications that arrive while it is busy are merged into one.
 type signal chan struct{}
 

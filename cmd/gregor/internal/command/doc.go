@@ -9,6 +9,7 @@
 //	perf      measures both
 //	explain   asks the broker why something is as it is
 //	find      looks up records by key
+//	scrub     has brokers check their segments for damage
 //	logfiles  gregor log, which reads segment files
 //	archives  gregor archive, which reads archived segments
 //	security  sets up a secured broker; security/pki is its certificate authority

@@ -30,7 +30,7 @@ func (n *narrator) addWarnings(p *PartitionPlan) {
 		case maintenance.CompactionFailed:
 			p.warn("The last compaction failed, and will be tried again: %v.", c.Failure)
 		case maintenance.CompactionDamaged:
-			p.warn("Compaction has stopped: %v. Restore the file and restart the broker.", c.Failure)
+			p.warn("Compaction has stopped: %v. gregor scrub repairs it, or says what to do.", c.Failure)
 		}
 	}
 	future := func(s log.SegmentForecast) bool { return s.Verdict == log.KeepFuture && s.NewestMs-n.now > clockSkew }

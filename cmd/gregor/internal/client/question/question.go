@@ -54,13 +54,33 @@ func Ask(ctx context.Context, s *admin.Session, name string, parameters, answer 
 	if err != nil {
 		return nil, err
 	}
-	if code := kerr.TypedErrorForCode(resp.ErrorCode); code != nil {
-		return nil, refusal{code, cmp.Or(resp.ErrorMessage, code.Description)}
-	}
-	if err := json.Unmarshal(resp.Body, answer); err != nil {
-		return nil, fmt.Errorf("cannot read the broker's answer (%w); use the gregor of the broker's version", err)
+	if err := decode(resp, answer); err != nil {
+		return nil, err
 	}
 	return resp.Body, nil
+}
+
+// AskBroker is Ask for a question that each broker answers for itself.
+func AskBroker(ctx context.Context, broker *kgo.Broker, name string, parameters, answer any) error {
+	body, err := json.Marshal(parameters)
+	if err != nil {
+		return err
+	}
+	resp, err := sendToFirst(ctx, []*kgo.Broker{broker}, &peers.QuestionRequest{Name: name, Body: body})
+	if err != nil {
+		return err
+	}
+	return decode(resp, answer)
+}
+
+func decode(resp *peers.QuestionResponse, answer any) error {
+	if code := kerr.TypedErrorForCode(resp.ErrorCode); code != nil {
+		return refusal{code, cmp.Or(resp.ErrorMessage, code.Description)}
+	}
+	if err := json.Unmarshal(resp.Body, answer); err != nil {
+		return fmt.Errorf("cannot read the broker's answer (%w); use the gregor of the broker's version", err)
+	}
+	return nil
 }
 
 // send prefers the bootstrap servers, since the broker that the library would pick may be the one that is in trouble.

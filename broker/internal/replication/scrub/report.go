@@ -1,0 +1,134 @@
+package scrub
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/replication/replica"
+	"gregor/log"
+)
+
+// repairShown is how long a repair is reported as a warning. It is a sign of a failing disk.
+const repairShown = time.Hour
+
+// finding is damage as operators are told of it.
+type finding struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	File        string `json:"file"`
+	Position    int64  `json:"position"`
+	Bytes       int64  `json:"bytes"`
+	FirstOffset int64  `json:"first_offset"`
+	LastOffset  int64  `json:"last_offset"`
+	Error       string `json:"error"`
+	Repaired    bool   `json:"repaired"`
+	Source      *int32 `json:"source,omitempty"` // the broker whose copy has repaired it
+	Reason      string `json:"reason,omitempty"` // why it is not repaired
+	Fix         string `json:"fix,omitempty"`
+}
+
+// describe describes damage that was repaired from source, or remains because of why.
+func describe(p *replica.Partition, d log.Damage, source int32, why error) finding {
+	id := p.ID()
+	f := finding{
+		Topic: id.Topic, Partition: id.Partition, File: d.File, Position: d.Pos, Bytes: d.End - d.Pos,
+		FirstOffset: d.First, LastOffset: d.Next - 1, Error: d.Err.Error(), Repaired: why == nil,
+	}
+	if why == nil {
+		f.Source = &source
+		return f
+	}
+	resume := readableAfter(p.Log, d)
+	f.Reason = why.Error()
+	f.Fix = fmt.Sprintf("stop the broker and restore the file from a backup, move consumers to offset %d, or give up "+
+		"all records before it with gregor topic trim %s -p %d --before %d", resume, id.Topic, id.Partition, resume)
+	switch {
+	case errors.Is(why, errNoPatch):
+		f.Fix = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"
+	case !errors.Is(why, errAlone):
+		f.Fix = "it is repaired as soon as one does, and if all are damaged there, " + f.Fix
+	}
+	return f
+}
+
+// readableAfter returns an offset after d from which consumers can read. A damaged header also hides the batches up to
+// the next entry of the index, or all of its segment.
+func readableAfter(l *log.Log, d log.Damage) int64 {
+	end := following(l, d.Segment, d.First, l.EndOffset())
+	for offset := d.Next; offset < end; offset += offset - d.Next + 1 {
+		if slice, err := l.Read(offset, 0, log.ToLogEnd, false); err == nil {
+			slice.Release()
+			return offset
+		}
+	}
+	return max(end, d.Next)
+}
+
+// repairNote is the latest repair, and how many there have been with less than repairShown between them.
+type repairNote struct {
+	finding
+	at    time.Time
+	count int
+}
+
+func (s *Scrubber) noteRepair(p *replica.Partition, d log.Damage, source int32) {
+	f := describe(p, d, source, nil)
+	s.logger.Warn("damaged records have been repaired from another replica; check this broker's disk",
+		"partition", p.ID().String(), "file", f.File, "position", f.Position, "first_offset", f.FirstOffset,
+		"last_offset", f.LastOffset, "source", source, "error", f.Error)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.lastRepair.at) > repairShown {
+		s.lastRepair.count = 0
+	}
+	s.lastRepair = repairNote{f, time.Now(), s.lastRepair.count + 1}
+	s.repairs.Add(1)
+}
+
+// problems only warns. A broker that failed its readiness probe would lose its clients for one damaged batch.
+func (s *Scrubber) problems() (all []health.Problem) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	self := s.config.Replicas.NodeID()
+	var oldest *damagedSegment
+	for _, d := range s.damaged {
+		if oldest == nil || cmp.Or(d.since.Compare(oldest.since), cmp.Compare(d.first.File, oldest.first.File)) < 0 {
+			oldest = d
+		}
+	}
+	if oldest != nil {
+		f := &oldest.first
+		all = append(all, health.Problem{Kind: "damaged_segment", Text: fmt.Sprintf(
+			"broker %d has %s, first found in %s at offsets %d to %d, and %s; %s", self,
+			prose.Count(len(s.damaged), "damaged segment"), f.File, f.FirstOffset, f.LastOffset, f.Reason, f.Fix)})
+	}
+	if r := &s.lastRepair; r.count > 0 && time.Since(r.at) < repairShown {
+		all = append(all, health.Problem{Kind: "repaired_segment", Text: fmt.Sprintf(
+			"broker %d has repaired damage in %s from other replicas, last in %s at offsets %d to %d; check its disk",
+			self, prose.Count(r.count, "place"), r.File, r.FirstOffset, r.LastOffset)})
+	}
+	return all
+}
+
+// Stats are the figures of a Scrubber since its start.
+type Stats struct {
+	ReadBytes, Passes int64
+	// Found and Repairs count places with damage, and Reindexed segments whose indexes were rebuilt.
+	Found, Repairs, Reindexed int64
+	Damaged                   int64 // segments that are damaged now
+	FinishedMs                int64 // when the last pass ended, also before the start; 0 if none has
+}
+
+// Stats returns the current figures.
+func (s *Scrubber) Stats() Stats {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return Stats{
+		ReadBytes: s.readBytes.Load(), Passes: s.passes.Load(), Found: s.found.Load(), Repairs: s.repairs.Load(),
+		Reindexed: s.reindexed.Load(), Damaged: int64(len(s.damaged)), FinishedMs: s.finishedMs.Load(),
+	}
+}

@@ -1,0 +1,194 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/replication/replica"
+	"gregor/log"
+)
+
+// checkQuestion starts a check of this broker's replicas, and is repeated with the same id until the check is done.
+const checkQuestion = relay.Question[selection, result]("scrub.check")
+
+const (
+	maxRequests = 4
+	maxIDBytes  = 64
+	maxFindings = 1000
+	// pollWait is how long an answer waits for the end of the check, and abandonAfter how long a check goes on, or its
+	// result is kept, without a question.
+	pollWait     = 500 * time.Millisecond
+	abandonAfter = 30 * time.Second
+)
+
+// selection is what to check.
+type selection struct {
+	ID             string `json:"id"`
+	Topic          string `json:"topic"`            // empty for all
+	Partition      *int32 `json:"partition"`        // nil for all
+	BytesPerSecond int64  `json:"bytes_per_second"` // 0 for no limit
+}
+
+// result is how far a check is.
+type result struct {
+	Done       bool      `json:"done"`
+	TotalBytes int64     `json:"total_bytes"`
+	Bytes      int64     `json:"bytes"`
+	Replicas   int       `json:"replicas"`
+	Segments   int       `json:"segments"`
+	Reindexed  int       `json:"reindexed"`
+	Repaired   int       `json:"repaired"`
+	Damaged    int       `json:"damaged"`
+	Findings   []finding `json:"findings"` // at most maxFindings
+	Failures   []string  `json:"failures"` // what could not be checked; at most maxFindings
+}
+
+// request is a check that a command waits for.
+type request struct {
+	result  result // guarded by Scrubber.mu
+	done    chan struct{}
+	abandon *time.Timer
+}
+
+func (s *Scrubber) answer(ctx context.Context, req api.Request, what selection) (result, error) {
+	if err := req.Check(api.Alter, api.Cluster()); err != nil {
+		return result{}, err
+	}
+	if what.ID == "" || len(what.ID) > maxIDBytes || what.BytesPerSecond < 0 {
+		return result{}, kafkaerr.New(kerr.InvalidRequest,
+			"a check needs an id of 1 to %d bytes, and a rate that is not negative", maxIDBytes)
+	}
+	r, err := s.request(what)
+	if err != nil {
+		return result{}, err
+	}
+	select {
+	case <-r.done:
+	case <-ctx.Done():
+	case <-time.After(pollWait):
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := r.result
+	if !now.Done {
+		now.Findings, now.Failures = nil, nil
+	}
+	return now, nil
+}
+
+// request returns the check with the id of what, and starts it if it is new.
+func (s *Scrubber) request(what selection) (*request, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return nil, kafkaerr.New(kerr.BrokerNotAvailable, "the broker is stopping")
+	}
+	if r := s.requests[what.ID]; r != nil {
+		r.abandon.Reset(abandonAfter)
+		return r, nil
+	}
+	if s.activeRequests >= maxRequests {
+		return nil, kafkaerr.New(kerr.ThrottlingQuotaExceeded,
+			"%d other checks are running; try again when one has ended", maxRequests)
+	}
+	ctx, cancel := context.WithCancel(s.ctx)
+	r := &request{done: make(chan struct{})}
+	r.abandon = time.AfterFunc(abandonAfter, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		cancel()
+		if s.requests[what.ID] == r {
+			delete(s.requests, what.ID)
+		}
+	})
+	s.requests[what.ID] = r
+	s.activeRequests++
+	s.running.Go(func() {
+		defer close(r.done)
+		s.checkSelection(ctx, what, &r.result)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		r.result.Done = ctx.Err() == nil
+		s.activeRequests--
+	})
+	return r, nil
+}
+
+func (s *Scrubber) checkSelection(ctx context.Context, what selection, into *result) {
+	update := func(change func()) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		change()
+	}
+	selected, total := s.selected(what)
+	update(func() { into.Replicas, into.TotalBytes = len(selected), total })
+	pace := newPacer(ctx, nil, func() int64 { return what.BytesPerSecond })
+	for _, p := range selected {
+		err := p.Err
+		if p.Log != nil {
+			err = s.checkRange(ctx, p, 0, p.Log.HighWatermark(), pace, func(o outcome, _ int64) {
+				update(func() { into.add(p, o) })
+			})
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		if err != nil && !(errors.Is(err, log.ErrClosed) && p.Topic.Deleted()) {
+			update(func() { into.fail(p, err) })
+		}
+	}
+}
+
+// selected returns the replicas on this broker that are to be checked, and their size.
+func (s *Scrubber) selected(what selection) (selected []*replica.Partition, bytes int64) {
+	for _, t := range s.catalog.All() {
+		if what.Topic != "" && what.Topic != t.Name {
+			continue
+		}
+		for _, p := range t.Partitions() {
+			if !p.IsLocal() || what.Partition != nil && *what.Partition != p.Index {
+				continue
+			}
+			if selected = append(selected, p); p.Log != nil {
+				bytes += p.Log.Size()
+			}
+		}
+	}
+	return slices.Clip(selected), bytes
+}
+
+func (r *result) add(p *replica.Partition, o outcome) {
+	if o.failure != nil {
+		r.fail(p, o.failure)
+		return
+	}
+	r.Segments++
+	r.Bytes += o.bytes
+	if o.reindexed {
+		r.Reindexed++
+	}
+	for _, f := range o.findings {
+		if f.Repaired {
+			r.Repaired++
+		} else {
+			r.Damaged++
+		}
+		if len(r.Findings) < maxFindings {
+			r.Findings = append(r.Findings, f)
+		}
+	}
+}
+
+func (r *result) fail(p *replica.Partition, err error) {
+	if len(r.Failures) < maxFindings {
+		r.Failures = append(r.Failures, fmt.Sprintf("%s: %v", p.ID(), err))
+	}
+}
