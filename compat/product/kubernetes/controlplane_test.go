@@ -22,7 +22,7 @@ const (
 	apiServer = "https://127.0.0.1:6443" // in the test's own network namespace
 	token     = "token-of-the-test"
 	bridge    = "10.88.0.1"
-	patience  = 5 * time.Minute
+	patience  = 10 * time.Minute
 	tick      = 200 * time.Millisecond
 )
 

@@ -22,10 +22,14 @@ type podObject struct {
 	Spec     struct {
 		InitContainers, Containers    []container
 		Volumes                       []volume
-		TerminationGracePeriodSeconds time.Duration
+		TerminationGracePeriodSeconds seconds
 		SecurityContext               struct{ RunAsUser, RunAsGroup, FSGroup int }
 	}
 }
+
+type seconds int
+
+func (s seconds) duration() time.Duration { return time.Duration(s) * time.Second }
 
 type container struct {
 	Command, Args []string
@@ -43,7 +47,7 @@ type container struct {
 
 type probe struct {
 	HTTPGet                       struct{ Path, Port string }
-	PeriodSeconds, TimeoutSeconds time.Duration
+	PeriodSeconds, TimeoutSeconds seconds
 	FailureThreshold              int
 }
 
@@ -89,7 +93,7 @@ func (p *pod) run(deleted context.Context) error {
 	}
 	c := p.Spec.Containers[0]
 	cmd := p.command(deleted, c, slices.Concat(c.Command, c.Args))
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = log, log, p.Spec.TerminationGracePeriodSeconds*time.Second
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = log, log, p.Spec.TerminationGracePeriodSeconds.duration()
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
 	probed := make(chan struct{})
 	go func() {
@@ -203,7 +207,7 @@ func (p *pod) command(ctx context.Context, c container, args []string) *exec.Cmd
 
 // supervise runs the probes at their periods, and keeps the volumes up to date.
 func (p *pod) supervise(ctx context.Context, c container) error {
-	startup := time.Tick(c.StartupProbe.PeriodSeconds * time.Second)
+	startup := time.Tick(c.StartupProbe.PeriodSeconds.duration())
 	var liveness, readiness <-chan time.Time
 	var dead, unready int // failures in a row
 	for err := error(nil); ; {
@@ -212,8 +216,8 @@ func (p *pod) supervise(ctx context.Context, c container) error {
 			return nil
 		case <-startup:
 			if dead = p.probe(c, c.StartupProbe, dead); dead == 0 {
-				startup, liveness = nil, time.Tick(c.LivenessProbe.PeriodSeconds*time.Second)
-				readiness = time.Tick(c.ReadinessProbe.PeriodSeconds * time.Second)
+				startup, liveness = nil, time.Tick(c.LivenessProbe.PeriodSeconds.duration())
+				readiness = time.Tick(c.ReadinessProbe.PeriodSeconds.duration())
 			} else if dead == c.StartupProbe.FailureThreshold {
 				err = errors.New("the startup probe has failed")
 			}
@@ -235,7 +239,7 @@ func (p *pod) supervise(ctx context.Context, c container) error {
 
 // probe returns the failures in a row, given those before.
 func (p *pod) probe(c container, what probe, failures int) int {
-	client := http.Client{Timeout: what.TimeoutSeconds * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: what.TimeoutSeconds.duration(), Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, port := range c.Ports {
 		if port.Name != what.HTTPGet.Port {
 			continue
