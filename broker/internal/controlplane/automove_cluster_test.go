@@ -69,3 +69,11 @@ func TestAutomaticMovesNeedRightsOnTheCluster(t *testing.T) {
 		kafkatest.WantCode(t, name, ask(alice, name, `{"paused":true}`).ErrorCode, kerr.ClusterAuthorizationFailed)
 	}
 }
+
+func TestAGoneBrokerIsReplacedOnZooKeeperIfTheKeyIsSet(t *testing.T) {
+	c := startCluster(t, 3, []int32{0, 1}, "gregor.auto.replace.after.ms", "1000")
+	c.Brokers[1].Stop()
+	kafkatest.WaitFor(t, func() bool { return c.assignment() == "[0 2] [] []" })
+	c.Brokers[0].Stop()
+	c.waitForLeader(2, "first")
+}
