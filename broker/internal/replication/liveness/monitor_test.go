@@ -45,6 +45,7 @@ type fixture struct {
 	cache                   cluster.Cache
 	needed                  atomic.Bool
 	dials, changes, replies atomic.Int32
+	tell                    atomic.Pointer[func(*kmsg.ApiVersionsResponse)]
 	log                     bytes.Buffer
 
 	mu        sync.Mutex
@@ -130,6 +131,9 @@ func (f *fixture) serve(conn net.Conn) {
 			return
 		case throttling:
 			resp.ThrottleMillis = 5000
+		}
+		if tell := f.tell.Load(); tell != nil {
+			(*tell)(&resp)
 		}
 		frame := resp.AppendTo(make([]byte, 8))
 		binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
