@@ -21,6 +21,10 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 	}{
 		{without: "the watch for hung disks", fault: "hung-writes", want: ErrUnavailable,
 			settings: map[string]string{"gregor.disk.stall.timeout.ms": "0"}},
+		{without: "scrubbing", fault: "flipped-bit", want: ErrNotRepaired,
+			settings: map[string]string{"gregor.scrub.bytes.per.second": "0"}},
+		{without: "replacing", fault: "lost-node", want: ErrNotRepaired,
+			settings: map[string]string{"gregor.auto.replace.after.ms": "-1"}},
 		{without: "syncs", fault: "blackout", want: ErrRecords,
 			settings: map[string]string{"log.flush.interval.messages": strconv.FormatInt(math.MaxInt64, 10)}},
 	}

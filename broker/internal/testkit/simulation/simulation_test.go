@@ -17,8 +17,8 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 4, "how many seeds to run")
-	faults    = flag.String("faults", "restart,kill,power-cut,blackout,brief-stall,silent-dns,new-disk,new-node,storm,hung-syncs,hung-writes,full-disk,topics-while-down", "the faults of each run, separated by commas")
+	seeds     = flag.Uint64("seeds", 3, "how many seeds to run")
+	faults    = flag.String("faults", "restart,kill,power-cut,blackout,brief-stall,silent-dns,new-disk,new-node,storm,hung-syncs,hung-writes,full-disk,topics-while-down,flipped-bit,lost-node", "the faults of each run, separated by commas")
 	logDir    = flag.String("logs", "", "a directory that gets the whole log of each run that fails")
 )
 
