@@ -29,6 +29,7 @@ func (b *Broker) startCoordinators(ctx context.Context, s *services) error {
 		CommitTimeout:  b.conf.OffsetsCommitTimeout,
 		CreateTopic:    s.controlPlane.topics.Ensure,
 		PartitionCount: b.store.Controller.PartitionCount,
+		Gate:           s.server.turnAway,
 	}
 	shares := b.startShareCoordinator(ctx, s)
 	b.startGroupsAndTransactions(ctx, s)

@@ -6,6 +6,7 @@ import (
 
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/controlplane/controlapi"
+	"gregor/broker/internal/controlplane/isolation"
 	"gregor/broker/internal/controlplane/membership"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/metatree"
@@ -48,7 +49,14 @@ func (b *Broker) startReplication(ctx context.Context, s *services) error {
 	s.controlPlane.member = b.newMember(session, fence, active, repairer, s)
 	b.onStop(s.controlPlane.member.Leave, repairer.Stop)
 	s.replication.fetchers = b.startFetchers(fence, repairer, s)
-	testhook.Visit(ctx, &s.replication.fetchers)
+	cut := isolation.Config{
+		Cluster: b.cluster, Heartbeats: s.replication.heartbeats, Tree: session, Replicas: b.replicas,
+		TurnAway: s.server.turnAway.SetExcept, Depose: s.controlPlane.member.DeposeCutOff, Logger: b.logger,
+	}
+	testhook.Visit(ctx, &s.replication.fetchers, &cut)
+	detector := isolation.Start(cut)
+	b.onStop(detector.Stop)
+	b.checks.Add(detector.Problems)
 	return nil
 }
 

@@ -9,6 +9,7 @@
 //	activecontroller  elects leaders and tells the other brokers, while this broker is the controller
 //	automove          replaces brokers that are gone and balances the cluster, through the active controller
 //	controlapi        receives those decisions: LeaderAndIsr, StopReplica and UpdateMetadata
+//	isolation         finds out that this broker, or the controller, is cut off from the others
 //	clustertime       the time by which data is stamped and expires, from the clocks of all brokers
 //	zookeeper         opens a session with ZooKeeper, with TLS and a login
 package controlplane

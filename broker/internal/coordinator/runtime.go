@@ -13,6 +13,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/server/turnaway"
 	"gregor/log"
 )
 
@@ -33,6 +34,8 @@ type Config struct {
 	CreateTopic func(context.Context, controller.NewTopic) error
 	// PartitionCount reads a topic's number of partitions from the metadata. It returns 0 if there is no such topic.
 	PartitionCount func(ctx context.Context, topic string) (int, error)
+	// Gate, which may be nil, says whether the clients of a partition are sent to other brokers.
+	Gate *turnaway.Gate
 }
 
 // Loadable is a coordinator's state for one partition: a pointer to a struct that embeds a Shard and can fill it.
@@ -111,7 +114,7 @@ func (r *Runtime[S]) Track(p *replica.Partition, w Waiter, a log.Appended) {
 func (r *Runtime[S]) Find(key string) (S, *kerr.Error) {
 	var none S
 	if a := r.current.Load(); a != nil && a.count > 0 {
-		if s := a.shard(PartitionForKey(key, a.count)); s != none {
+		if s := a.shard(PartitionForKey(key, a.count)); s != none && !r.config.Gate.Refuses(s.StateLog().Partition) {
 			return s, s.StateLog().Err()
 		}
 	}

@@ -130,7 +130,8 @@ func (t *term) statuses() map[int32]election.Status {
 
 func (t *term) conditions(brokers map[int32]election.Status, topic *config.Topic, offline []int32) election.Conditions {
 	return election.Conditions{
-		Brokers: brokers, Disks: t.health.Troubled(), Offline: offline, Legacy: *t.legacy.Load(),
+		Brokers: brokers, Disks: t.health.Troubled(), Unreached: t.health.Unreached(),
+		Offline: offline, Legacy: *t.legacy.Load(),
 		MinISR: int(topic.MinInsyncReplicas), Unclean: topic.UncleanElection, OldFormat: topic.Magic < 2,
 	}
 }

@@ -3,8 +3,11 @@ package membership
 import (
 	"context"
 	"errors"
+	"slices"
+	"sync/atomic"
 	"time"
 
+	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/meta"
 )
 
@@ -18,6 +21,15 @@ const vacancyLimit = 3 * time.Second
 type unfitness struct {
 	vacantSince time.Time // zero unless this broker abstains
 	standsIn    bool      // it has stood for election in spite of its disks
+	deposed     bool      // another broker has ended its term, and no successor is known yet
+
+	cutOff atomic.Pointer[int32] // the argument of DeposeCutOff, until it is handled
+}
+
+// DeposeCutOff ends the term of a controller that has lost contact with other brokers. It does not block.
+func (m *Member) DeposeCutOff(controller int32) {
+	m.unfit.cutOff.Store(&controller)
+	m.events.Notify(meta.ControllerPath)
 }
 
 // deposeIfUnfit ends the term of a controller that cannot store records, if another broker can. It returns the
@@ -28,6 +40,10 @@ func (m *Member) deposeIfUnfit(ctx context.Context) (holder int32, err error) {
 	}
 	if holder >= 0 {
 		m.unfit.vacantSince = time.Time{}
+	}
+	m.unfit.deposed = holder < 0 && (m.unfit.deposed || m.control.Seated())
+	if cutOff := m.unfit.cutOff.Swap(nil); cutOff != nil && *cutOff == holder {
+		return m.depose(ctx, holder, "it has no contact with brokers that this one reaches")
 	}
 	replaceable := m.shutdown.Liveness.Replaceable(holder)
 	m.unfit.standsIn = m.unfit.standsIn && holder == m.nodeID && replaceable
@@ -57,11 +73,17 @@ func (m *Member) depose(ctx context.Context, holder int32, reason string) (int32
 	return m.control.Holder(ctx)
 }
 
-// abstains reports whether this broker leaves the election to brokers whose disks work. It does not wait for ever,
-// because they may be unable to reach the metadata.
+func (m *Member) missesBrokers() bool {
+	return slices.ContainsFunc(m.cluster.Snapshot().IDs(), func(id int32) bool {
+		return m.shutdown.Liveness.State(id) == liveness.Silent
+	})
+}
+
+// abstains reports whether this broker leaves the election to brokers whose disks or network work. It does not wait
+// for ever, because they may be unable to reach the metadata.
 func (m *Member) abstains(holder int32) bool {
 	switch u := &m.unfit; {
-	case !m.shutdown.Liveness.Replaceable(m.nodeID):
+	case !m.shutdown.Liveness.Replaceable(m.nodeID) && !(u.deposed && m.missesBrokers()):
 		u.vacantSince = time.Time{}
 		return false
 	case holder >= 0:

@@ -18,7 +18,7 @@ var errMoved = errors.New("the host has new addresses")
 // DialContext implements Network. The connection is closed when DNS says that its host has moved.
 func (h *Hosts) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	name, port, err := net.SplitHostPort(address)
-	if err != nil || !isName(name) {
+	if err != nil || !isName(name) || !bool(h.cached) {
 		return h.Network.DialContext(ctx, network, address)
 	}
 	addresses, pending, err := h.resolve(ctx, name)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gregor/broker/internal/core/testhook"
 )
 
 const (
@@ -25,6 +27,7 @@ const (
 type Hosts struct {
 	Network // without the cache
 
+	cached  Cached
 	logger  *slog.Logger
 	ctx     context.Context // ended by Close, under mu
 	cancel  context.CancelFunc
@@ -48,14 +51,18 @@ type host struct {
 
 // NewHosts returns a Hosts on n that knows no names yet.
 func NewHosts(n Network, logger *slog.Logger) *Hosts {
-	h := &Hosts{Network: n, logger: logger, byName: map[string]*host{}}
+	h := &Hosts{Network: n, cached: true, logger: logger, byName: map[string]*host{}}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h
 }
 
+// Cached lets a test turn the cache off, and is true otherwise.
+type Cached bool
+
 // Attach puts h on the network of ctx, and returns a context whose network is h. It must precede any other use.
 func (h *Hosts) Attach(ctx context.Context) context.Context {
 	h.Network = From(ctx)
+	testhook.Visit(ctx, &h.cached)
 	return With(ctx, h)
 }
 

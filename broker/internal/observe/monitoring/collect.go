@@ -53,6 +53,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	}
 	writeReplication(p, topics, src)
 	writeClocks(p, src.Clocks())
+	writeNetworkFaults(p, src.Problems())
 	writeFollowing(p, src.Following())
 	writeAuthorization(p, src)
 	followers := readReplicaLags(topics)

@@ -82,6 +82,16 @@ func (n *Node) Servers() []rpc.Server {
 	return servers
 }
 
+// Voters returns the node ids of the servers that have a vote.
+func (n *Node) Voters() (ids []int32) {
+	for _, s := range n.Servers() {
+		if s.Voter {
+			ids = append(ids, s.Node)
+		}
+	}
+	return ids
+}
+
 func serverID(m rpc.Member) raft.ServerID { return raft.ServerID(m.String()) }
 
 func (n *Node) isMember(m rpc.Member) bool {

@@ -32,6 +32,8 @@ type Conditions struct {
 	Brokers map[int32]Status
 	// Disks has the reports of the brokers whose disks do not simply work.
 	Disks map[int32]diskwatch.Report
+	// Unreached has, for the brokers that report any, the registered brokers that they cannot reach.
+	Unreached map[int32][]int32
 	// Offline are replicas that count as offline whatever the status of their brokers.
 	Offline []int32
 	// MinISR is min.insync.replicas.

@@ -25,7 +25,7 @@ func Failover(p controller.Partition, c Conditions) (next controller.Partition, 
 	if p.LeaderEpoch < 0 {
 		return p, ""
 	}
-	next = p
+	next, c = p, c.suspectCutLeader(p)
 	if p.Leader != NoLeader {
 		next.Leader = c.nextLeader(p, c.dropsSilent(p))
 	}

@@ -148,9 +148,6 @@ func (s *Sender) adopt(c change, stored *storedState) {
 	case stored.Leader == replicas.NodeID():
 		p.SetISR(stored.LeaderEpoch, stored.Version, stored.ISR)
 	case stored.LeaderEpoch > c.LeaderEpoch:
-		defer replicas.Locks().Lock(p.Topic.Name)()
-		if l := p.Leadership(); l.IsLeader && l.Epoch < stored.LeaderEpoch {
-			replicas.Deactivate(p)
-		}
+		replicas.StopLeading(p, stored.LeaderEpoch)
 	}
 }

@@ -6,6 +6,7 @@
 // suspicion: a broker may be cut off from this one and serve others. Safety must rest on epochs, never on a State.
 //
 // The response also carries what the broker reports of its disks; see package diskwatch and [Monitor.Storage].
+// And it says which brokers that one cannot reach, so that a cut in one direction is seen from both sides; see [Reach].
 //
 // On a secured listener, the heartbeats follow a handshake and a login. A broker that refuses those is running, and is
 // not suspected: one wrong password must not move every leader.

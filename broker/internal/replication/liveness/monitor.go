@@ -21,7 +21,7 @@ type State int32
 // The states. Silent and Down end with the next response, or with a new registration.
 const (
 	Healthy State = iota
-	Silent        // no response for Config.Timeout: paused, cut off, or its machine is gone
+	Silent        // no response for Config.Timeout: paused, cut off either way, or its machine is gone
 	Down          // the connection has ended and the listener refuses: the process is gone
 )
 
@@ -74,12 +74,13 @@ func AnyReplicated(catalog *replica.Catalog) bool {
 
 // Monitor watches the other brokers. A nil Monitor is valid and suspects nobody.
 type Monitor struct {
-	conf     Config
-	watched  atomic.Pointer[map[int32]*watch]           // replaced as a whole
-	troubled atomic.Pointer[map[int32]diskwatch.Report] // replaced as a whole, under mu
-	refresh  chan struct{}
-	stop     func()
-	running  sync.WaitGroup
+	conf      Config
+	watched   atomic.Pointer[map[int32]*watch]           // replaced as a whole
+	troubled  atomic.Pointer[map[int32]diskwatch.Report] // replaced as a whole, under mu
+	unreached atomic.Pointer[map[int32][]int32]          // the same
+	refresh   chan struct{}
+	stop      func()
+	running   sync.WaitGroup
 
 	// See outdated.go.
 	replaced       atomic.Pointer[[]byte]
@@ -100,6 +101,7 @@ func New(c Config) *Monitor {
 	}
 	m := &Monitor{conf: c, refresh: make(chan struct{}, 1), stop: func() {}}
 	m.watched.Store(new(map[int32]*watch))
+	m.unreached.Store(new(map[int32][]int32))
 	m.troubled.Store(new(map[int32]diskwatch.Report))
 	if c.Disks != nil {
 		c.Disks.OnChange(m.storageChanged)
@@ -130,15 +132,27 @@ func (m *Monitor) State(id int32) State {
 	if m == nil {
 		return Healthy
 	}
-	w := (*m.watched.Load())[id]
-	if w == nil || w.state() == Healthy {
+	switch w := m.current(id); {
+	case w == nil:
 		return Healthy
+	case w.state() == Healthy && m.missesThisBroker(w):
+		return Silent // it cannot fetch from this broker
+	default:
+		return w.state()
+	}
+}
+
+// current returns the watch of a broker's current registration, or nil.
+func (m *Monitor) current(id int32) *watch {
+	w := (*m.watched.Load())[id]
+	if w == nil || w.state() == Healthy && !m.missesThisBroker(w) {
+		return w
 	}
 	s := m.conf.Cluster.Snapshot()
 	if i, live := s.Find(id); live && m.registrationOf(&s.Brokers[i]) != w.registration {
-		return Healthy // it has registered again since the last tick
+		return nil // it has registered again since the last tick
 	}
-	return w.state()
+	return w
 }
 
 // Subscribe adds a function to call after any broker's state or storage has changed. It must not block.
@@ -235,6 +249,7 @@ func (m *Monitor) follow(ctx context.Context, s *cluster.Snapshot) {
 		w.allow(m.conf.Timeout + startGrace)
 		if old := before[r.id]; old != nil {
 			w.report.Store(old.report.Load()) // a new controller sees new epochs, but the same disks
+			w.inheritContact(old)
 		}
 		after[r.id] = w
 	}
@@ -288,6 +303,7 @@ func (m *Monitor) forget(w *watch) {
 	subscribers, suspected := m.subscribers, w.state() != Healthy
 	w.forgotten = true
 	m.collectTroubledLocked()
+	m.collectUnreachedLocked()
 	m.mu.Unlock()
 	if suspected {
 		notify(subscribers)

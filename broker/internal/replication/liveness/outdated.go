@@ -38,6 +38,7 @@ func (m *Monitor) Tell(resp *kmsg.ApiVersionsResponse) {
 	if m == nil {
 		return
 	}
+	m.tellReach(resp)
 	if ids := m.replaced.Load(); ids != nil && len(*ids) > 0 {
 		resp.UnknownTags.Set(replacedTag, *ids)
 	}

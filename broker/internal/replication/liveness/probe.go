@@ -48,10 +48,12 @@ type watch struct {
 	report     atomic.Pointer[diskwatch.Report] // nil before the first response
 	replacedUs atomic.Bool                      // its last response said that this broker no longer leads
 	forgotten  bool                             // guarded by Monitor.mu
+	reach      atomic.Pointer[Reach]            // the steady part of its last report
 
 	// Used only by probe.
 	responded bool
 	response  []byte
+	missed    map[int32]int // how many reports in a row have missed each broker
 }
 
 func (w *watch) state() State { return State(w.current.Load()) }
@@ -124,6 +126,7 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 		throttle := time.Duration(max(resp.ThrottleMillis, 0)) * time.Millisecond
 		m.heardFrom(w, throttle) // a quota mutes the connection for that long
 		w.replacedUs.Store(namesAsReplaced(resp, m.conf.Cluster.Snapshot().Self))
+		m.noteReach(w, reachIn(resp))
 		m.setStorage(w, diskwatch.Told(resp))
 		if err := idle(conn, m.conf.Timeout/heartbeatsPerTimeout+throttle); err != nil {
 			return responded, err

@@ -27,6 +27,15 @@ func (m *Manager) Deactivate(p *Partition) {
 	m.SetLeadership(p, &l)
 }
 
+// StopLeading deactivates a leader that has found out by itself that another leads under a later epoch. It takes the
+// lock of the topic.
+func (m *Manager) StopLeading(p *Partition, epoch int32) {
+	defer m.Locks().Lock(p.Topic.Name)()
+	if l := p.Leadership(); l.IsLeader && l.Epoch < epoch {
+		m.Deactivate(p)
+	}
+}
+
 // takeFirstRole gives its role to a partition that is not published yet.
 func (p *Partition) takeFirstRole() {
 	p.mu.Lock()

@@ -174,7 +174,9 @@ func (h *Handlers) describeTopic(
 			one.Leader, one.ErrorCode = replica.NoLeader, unreachable(r.Version)
 		}
 		if away != nil && s.Leader == live.Self && !away.Keeps(p) {
-			one.Leader, one.ErrorCode = replica.NoLeader, kerr.LeaderNotAvailable.Code
+			if one.Leader = likelySuccessor(&s, live, req.Conn.Listener); one.Leader == replica.NoLeader {
+				one.ErrorCode = kerr.LeaderNotAvailable.Code
+			}
 		}
 		if r.Version == 0 {
 			hideUnreachable(&one, live, req.Conn.Listener)
@@ -182,6 +184,17 @@ func (h *Handlers) describeTopic(
 		out.Partitions = append(out.Partitions, one)
 	}
 	return out
+}
+
+// likelySuccessor returns the replica that a controller elects in place of the leader, or NoLeader. If the guess is
+// wrong, that broker says so. A client that is told of no leader waits instead, franz-go for five seconds.
+func likelySuccessor(s *replica.PartitionMetadata, live *cluster.Snapshot, listener string) int32 {
+	for _, id := range s.Replicas {
+		if id != s.Leader && slices.Contains(s.ISR, id) && live.Reachable(id, listener) {
+			return id
+		}
+	}
+	return replica.NoLeader
 }
 
 // offlineFor returns the offline replicas for a client. As in Kafka, they include those that lack its listener.

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/peers"
+	"gregor/broker/twophase"
 	"gregor/wire"
 )
 
@@ -18,9 +19,11 @@ const (
 	// directionsTime is how long a connection may ask where to go. Clients send several such requests at their start.
 	// After that it is closed, because they go on asking the broker to which they are connected.
 	directionsTime = 500 * time.Millisecond
-	// A broker that is unsure sends a client away for turnTime. If the client comes back within returnTime, it has
-	// probably found no other broker, and may read for turnTime.
-	turnTime, returnTime = 4 * time.Second, time.Minute
+	// A client that an unsure broker has sent away triesToRead times has probably found no other broker, and may read for
+	// readTime. Tries count if they are between minPause and maxPause apart.
+	triesToRead        = 8
+	minPause, maxPause = 500 * time.Millisecond, time.Minute
+	readTime           = 4 * time.Second
 	// maxRemembered bounds the connections, and the clients, whose times are kept.
 	maxRemembered = 10_000
 )
@@ -32,27 +35,35 @@ type Diversion struct {
 
 	mu      sync.Mutex
 	asked   map[uint64]time.Time // when each connection first asked where to go
-	clients map[client]turn
+	clients map[client]tries
 }
 
 // client is the most that identifies a client across its connections.
 type client struct {
 	host netip.Addr
 	id   uint32 // a hash, because a client id can be long
+	// Metadata is counted apart, so that a consumer does not cost a producer with the same id an outdated response.
+	metadata bool
 }
 
-// turn is a time in which a client is sent away, or may read.
-type turn struct {
-	ends  time.Time
-	reads bool
+// tries is how often a client has been sent away.
+type tries struct {
+	count     int
+	last      time.Time
+	readUntil time.Time
 }
 
-// at returns the turn of a client that sends a request.
-func (t turn) at(now time.Time) turn {
-	if now.Before(t.ends) {
+// add counts a request.
+func (t tries) add(now time.Time) tries {
+	switch pause := now.Sub(t.last); {
+	case now.Before(t.readUntil) || pause < minPause:
 		return t
+	case pause > maxPause:
+		return tries{count: 1, last: now}
+	case t.count < triesToRead:
+		return tries{count: t.count + 1, last: now}
 	}
-	return turn{ends: now.Add(turnTime), reads: !t.reads && now.Sub(t.ends) < returnTime}
+	return tries{last: now, readUntil: now.Add(readTime)}
 }
 
 // Keeps reports whether this broker may name itself as the leader of a partition, which may be nil.
@@ -66,7 +77,7 @@ func (d *Diversion) rejects(req *wire.Request) bool {
 	if req.Body == nil && key == kmsg.Fetch && d.except.Keeps != nil {
 		return false // its wait is short, and the next one shows whether its partitions are kept
 	}
-	if d.spares(req) {
+	if d.spares(req) || req.Body != nil && isForCoordinator(req.Body) {
 		return false
 	}
 	return req.Body == nil || key != kmsg.Metadata && key != kmsg.FindCoordinator || !d.mayAsk(req.Conn.ID, time.Now())
@@ -93,8 +104,23 @@ func (d *Diversion) spares(req *wire.Request) bool {
 	return d.keepsAll(req.Body) || d.except.Unsure && req.Body != nil && d.mayRead(clientOf(req), time.Now())
 }
 
+// isForCoordinator reports whether the handler answers NOT_COORDINATOR, by Gate.Refuses. After a closed connection,
+// franz-go would try the same coordinator again.
+func isForCoordinator(body kmsg.Request) bool {
+	switch kmsg.Key(body.Key()) {
+	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.OffsetCommit, kmsg.OffsetFetch,
+		kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe,
+		kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn:
+		return true
+	case kmsg.InitProducerID:
+		return twophase.Of(body).TransactionalID != nil
+	}
+	return false
+}
+
 func clientOf(req *wire.Request) client {
-	return client{api.Request{Request: req}.Host(), crc32.ChecksumIEEE([]byte(req.ClientID))}
+	host := api.Request{Request: req}.Host()
+	return client{host, crc32.ChecksumIEEE([]byte(req.ClientID)), req.Key == kmsg.Metadata.Int16()}
 }
 
 func (d *Diversion) mayAsk(conn uint64, now time.Time) bool {
@@ -110,12 +136,12 @@ func (d *Diversion) mayAsk(conn uint64, now time.Time) bool {
 func (d *Diversion) mayRead(c client, now time.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	before := d.clients[c]
-	t := before.at(now)
-	if t != before {
-		remember(&d.clients, c, t)
+	if now.Before(d.clients[client{c.host, c.id, true}].readUntil) {
+		return true // it has been told that this broker leads
 	}
-	return t.reads
+	t := d.clients[c].add(now)
+	remember(&d.clients, c, t)
+	return now.Before(t.readUntil)
 }
 
 func remember[K comparable, V any](m *map[K]V, key K, value V) {

@@ -37,29 +37,30 @@ func TestConnectionMayAskWhereToGoOnlyForAMoment(t *testing.T) {
 	})
 }
 
-func TestClientThatComesBackMayReadInTurns(t *testing.T) {
+func TestClientThatKeepsComingBackMayReadForAWhile(t *testing.T) {
 	for _, unsure := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			d := &Diversion{catalog: replica.NewCatalog(), except: Exceptions{Unsure: unsure}}
-			for i, step := range []struct {
-				after time.Duration
-				reads bool
-			}{
-				{0, false}, {turnTime / 2, false}, {turnTime / 2, true}, {turnTime / 2, true}, {turnTime / 2, false},
-				{returnTime, true}, {returnTime, false}, {2 * returnTime, false},
-			} {
-				time.Sleep(step.after)
-				if got := !d.rejects(request(uint64(i), "app", new(kmsg.FetchRequest))); got != (step.reads && unsure) {
-					t.Errorf("unsure %v, step %d: served %v", unsure, i, got)
+			served := func(client string, body kmsg.Request) bool { return d.spares(request(0, client, body)) }
+			fetch, metadata := new(kmsg.FetchRequest), new(kmsg.MetadataRequest)
+			for i := range triesToRead {
+				if served("fetches", fetch) || served("fetches", fetch) || served("asks", metadata) {
+					t.Fatalf("try %d is served", i)
 				}
-				for _, write := range []kmsg.Request{new(kmsg.ProduceRequest), new(kmsg.JoinGroupRequest)} {
-					if !d.rejects(request(uint64(i), "app", write)) {
-						t.Errorf("step %d: %T is served", i, write)
-					}
+				time.Sleep(minPause)
+			}
+			if served("fetches", fetch) != unsure || served("asks", metadata) != unsure || served("asks", fetch) != unsure {
+				t.Errorf("unsure %v: want reads only from a broker that is unsure", unsure)
+			}
+			if served("fetches", metadata) || served("asks", new(kmsg.ProduceRequest)) || served("new", fetch) {
+				t.Error("more is served than the reads of those clients")
+			}
+			time.Sleep(readTime)
+			for range 2 * triesToRead {
+				if served("fetches", fetch) {
+					t.Fatal("the client is not sent away again")
 				}
-				if !d.rejects(request(uint64(i), string(rune('a'+i)), new(kmsg.FetchRequest))) {
-					t.Errorf("step %d: a new client is served", i)
-				}
+				time.Sleep(2 * maxPause)
 			}
 		})
 	}

@@ -5,6 +5,7 @@
 //
 // A client may know no other broker yet. So each connection can ask for Metadata and FindCoordinator for a moment, and
 // their handlers give responses that lead away from this broker; see [Gate.Diversion].
+// Coordinators answer NOT_COORDINATOR; see [Gate.Refuses].
 //
 // Locks:
 //   - Gate.mu guards the reasons. It is held over wire.Server.TurnAway, which does not wait.

@@ -34,11 +34,11 @@ func New(server *wire.Server, catalog *replica.Catalog, logger *slog.Logger) *Ga
 }
 
 // Set says whether a reason holds. The reason appears in the log, as in "its disk does not work".
-func (g *Gate) Set(reason string, holds bool) { g.SetExcept(reason, holds, Exceptions{}) }
+func (g *Gate) Set(reason string, holds bool) { g.SetExcept(reason, holds, nil, false) }
 
-// SetExcept is Set with exceptions, which apply while there is no other reason.
-func (g *Gate) SetExcept(reason string, holds bool, except Exceptions) {
-	switch began, ended := g.set(reason, holds, except); {
+// SetExcept is Set with the fields of Exceptions, which apply while there is no other reason.
+func (g *Gate) SetExcept(reason string, holds bool, keeps func(*replica.Partition) bool, unsure bool) {
+	switch began, ended := g.set(reason, holds, Exceptions{keeps, unsure}); {
 	case began:
 		g.logger.Warn("this broker closes the connections of clients, so that they use the other brokers", "reason", reason)
 	case ended:
@@ -69,6 +69,15 @@ func (g *Gate) set(reason string, holds bool, except Exceptions) (began, ended b
 	g.diversion.Store(d)
 	g.server.TurnAway(d.rejects)
 	return before == 0, false
+}
+
+// Refuses reports whether the clients of a partition are turned away. A nil Gate refuses none.
+func (g *Gate) Refuses(p *replica.Partition) bool {
+	if g == nil {
+		return false
+	}
+	d := g.diversion.Load()
+	return d != nil && !d.Keeps(p)
 }
 
 // Diversion returns nil unless the response to a request must lead its client to other brokers. A nil Gate has none.

@@ -1,0 +1,183 @@
+package isolation
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/replication/liveness"
+	"gregor/broker/internal/replication/replica"
+	"gregor/log/logdir"
+)
+
+const (
+	// pause is the time between two rounds, and treeTimeout how long a round waits for the tree.
+	pause       = 250 * time.Millisecond
+	treeTimeout = 500 * time.Millisecond
+	// roundsToDecide is how many rounds in a row must have the same finding.
+	roundsToDecide = 3
+	// roundsIfOutnumbered gives the others the time to elect leaders. A client that asks them too early is sent back,
+	// and franz-go then waits for five seconds.
+	roundsIfOutnumbered = 5
+	// roundsOfSession lets the end of its session replace a controller on the quorum.
+	roundsOfSession = 8
+)
+
+// Config is what a Detector uses.
+type Config struct {
+	Cluster    *cluster.Cache
+	Heartbeats *liveness.Monitor
+	Tree       metatree.Tree
+	Replicas   *replica.Manager
+	// TurnAway is told whether to send clients away. They may still use the partitions that are kept. Unsure says that
+	// there may be no other broker to go to.
+	TurnAway func(reason string, holds bool, keeps func(*replica.Partition) bool, unsure bool)
+	// Depose ends the term of the controller.
+	Depose func(controller int32)
+	Logger *slog.Logger
+}
+
+// Detector watches whether this broker is cut off.
+type Detector struct {
+	config  Config
+	current atomic.Pointer[finding]
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	// For the goroutine only.
+	cut, connected, deposing streak
+	controller               int32                 // of the last round
+	unsuspected              int                   // rounds since the controller was last silent
+	next                     int                   // where the next sample of partitions begins
+	missed                   logdir.TopicPartition // is in every sample, because it was behind the tree
+}
+
+// Start starts a Detector. Without heartbeats it finds nothing.
+func Start(c Config) *Detector {
+	ctx, stop := context.WithCancel(context.Background())
+	d := &Detector{config: c, stop: stop}
+	d.current.Store(new(finding))
+	changed := make(chan struct{}, 1)
+	c.Heartbeats.Subscribe(func() {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})
+	d.running.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-changed:
+			}
+			for d.round(ctx) && ctxtime.Sleep(ctx, pause) == nil {
+			}
+		}
+	})
+	return d
+}
+
+// Stop ends the rounds.
+func (d *Detector) Stop() {
+	d.stop()
+	d.running.Wait()
+}
+
+// Problems is the health check.
+func (d *Detector) Problems() []health.Problem {
+	f := d.current.Load()
+	if f.cause == Connected {
+		return nil
+	}
+	return []health.Problem{{Kind: "cut_off", Fails: true, Text: fmt.Sprintf(
+		"broker %d is cut off from its cluster and sends clients to the other brokers: %s; "+
+			"repair the network between the nodes, or start those that have stopped", d.config.Replicas.NodeID(), f)}}
+}
+
+// round reports whether another is needed before the heartbeats change again.
+func (d *Detector) round(ctx context.Context) bool {
+	v := d.view()
+	found := finding{d.examine(ctx, v), v.silent()}
+	if ctx.Err() != nil {
+		return false
+	}
+	cut, connected := d.cut.count(found.cause != Connected), d.connected.count(found.cause == Connected)
+	if connected >= roundsToDecide || cut >= roundsIfOutnumbered || cut >= roundsToDecide && found.cause != Outnumbered {
+		d.publish(found)
+	}
+	roundsToDepose := roundsToDecide
+	if v.voters != nil {
+		roundsToDepose = roundsOfSession
+	}
+	if d.deposing.count(v.controller == d.controller && cut == 0 && v.succeedsController()) >= roundsToDepose {
+		d.deposing = 0
+		d.config.Depose(v.controller)
+	}
+	d.controller = v.controller
+	return cut > 0 || d.current.Load().cause != Connected || v.troubled()
+}
+
+func (d *Detector) view() view {
+	live := d.config.Cluster.Snapshot()
+	v := view{self: live.Self, controller: live.Controller}
+	if quorum, ok := d.config.Tree.(interface{ Voters() []int32 }); ok {
+		v.voters = quorum.Voters()
+	}
+	for _, id := range live.IDs() {
+		if state := d.config.Heartbeats.State(id); id != v.self {
+			v.peers = append(v.peers, peer{
+				id: id, silent: state == liveness.Silent, down: state == liveness.Down, reach: d.config.Heartbeats.ReachOf(id),
+			})
+		}
+	}
+	return v
+}
+
+func (d *Detector) examine(ctx context.Context, v view) Cause {
+	// After the cut the controller's requests can still be held up, until its old connection times out.
+	const catchUpRounds = 160
+	if d.unsuspected++; v.peer(v.controller).silent {
+		d.unsuspected = 0
+	}
+	wasReplaced := d.current.Load().cause == Replaced
+	switch {
+	case d.config.Heartbeats.Storage(v.self).Faulty():
+		return Connected // the disk is why its session has ended
+	case v.unregistered():
+		return Unregistered
+	case v.outnumbered() && !d.reachesTree(ctx):
+		return Outnumbered
+	case (d.unsuspected == 0 || wasReplaced && d.unsuspected < catchUpRounds) && d.missedDecisions(ctx, wasReplaced):
+		return Replaced
+	}
+	return Connected
+}
+
+func (d *Detector) reachesTree(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, treeTimeout)
+	defer cancel()
+	return d.config.Tree.Sync(ctx) == nil
+}
+
+func (d *Detector) publish(found finding) {
+	before := d.current.Swap(&found).cause
+	if found.cause == before {
+		return
+	}
+	d.config.TurnAway("it is cut off from its cluster", found.cause != Connected, d.keeps, found.cause == Outnumbered)
+	switch Connected {
+	case before:
+		d.config.Logger.Error("this broker is cut off from its cluster; repair the network between the nodes, "+
+			"or start those that have stopped", "cause", found.String())
+	case found.cause:
+		d.config.Logger.Info("this broker has contact with its cluster again")
+	}
+}

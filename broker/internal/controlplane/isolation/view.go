@@ -1,0 +1,101 @@
+package isolation
+
+import (
+	"slices"
+
+	"gregor/broker/internal/replication/liveness"
+)
+
+// view is what this broker knows of the cluster in one round. Its methods are the rules.
+type view struct {
+	self, controller int32
+	peers            []peer  // the other registered brokers, sorted by id
+	voters           []int32 // of the built-in quorum; nil on ZooKeeper
+}
+
+type peer struct {
+	id           int32
+	silent, down bool
+	reach        *liveness.Reach // nil unless the peer responds and reports it
+}
+
+func (v view) peer(id int32) peer {
+	if i := slices.IndexFunc(v.peers, func(p peer) bool { return p.id == id }); i >= 0 {
+		return v.peers[i]
+	}
+	return peer{}
+}
+
+func (v view) silent() (ids []int32) {
+	for _, p := range v.peers {
+		if p.silent {
+			ids = append(ids, p.id)
+		}
+	}
+	return ids
+}
+
+// unregistered reports whether the controller, or else every broker that reports, no longer counts this broker.
+func (v view) unregistered() bool {
+	if r := v.peer(v.controller).reach; r != nil {
+		return !slices.Contains(r.Registered, v.self)
+	}
+	reported := false
+	for _, p := range v.peers {
+		if p.reach != nil && slices.Contains(p.reach.Registered, v.self) {
+			return false
+		}
+		reported = reported || p.reach != nil
+	}
+	return reported
+}
+
+// outnumbered reports whether the silent brokers could be running the cluster without this one. Those that refuse
+// connections are dead, and cannot.
+func (v view) outnumbered() bool {
+	silent := v.silent()
+	if v.voters != nil {
+		silent = slices.DeleteFunc(silent, func(id int32) bool { return !slices.Contains(v.voters, id) })
+		return len(silent) > len(v.voters)/2
+	}
+	thisSide := 1
+	for _, p := range v.peers {
+		if !p.silent && !p.down {
+			thisSide++
+		}
+	}
+	return len(silent) >= thisSide
+}
+
+// succeedsController reports whether this broker is the first of those that should replace the controller. That is so
+// if a majority cannot reach the controller, or if the controller cannot reach a broker and this one reaches them all.
+// Neither holds against the successor, so the role does not move back and forth.
+func (v view) succeedsController() bool {
+	controller, silent := v.peer(v.controller), v.silent()
+	if controller.silent {
+		agreeing := 1
+		for _, p := range v.peers {
+			if !p.silent && p.reach != nil && slices.Contains(p.reach.Silent, v.controller) {
+				if agreeing++; p.id < v.self {
+					return false
+				}
+			}
+		}
+		return agreeing > (len(v.peers)+1)/2
+	}
+	if controller.reach == nil || len(silent) > 0 {
+		return false
+	}
+	responds := func(id int32) bool { return v.peer(id).reach != nil }
+	isEarlier := func(p peer) bool {
+		return p.id < v.self && p.reach != nil && len(p.reach.Silent) == 0 && !slices.Contains(controller.reach.Silent, p.id)
+	}
+	return slices.ContainsFunc(controller.reach.Silent, responds) && !slices.ContainsFunc(v.peers, isEarlier)
+}
+
+// troubled reports whether any broker misses another. Otherwise no rule can apply, whoever becomes the controller.
+func (v view) troubled() bool {
+	return slices.ContainsFunc(v.peers, func(p peer) bool {
+		return p.silent || p.reach != nil && (len(p.reach.Silent) > 0 || !slices.Contains(p.reach.Registered, v.self))
+	})
+}

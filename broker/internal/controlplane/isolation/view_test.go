@@ -1,0 +1,117 @@
+package isolation
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/broker/internal/replication/liveness"
+)
+
+// scene is a cluster of brokers 1 to size, in which broker 1 is the controller.
+type scene struct {
+	size int32
+	cut  string  // pairs without contact, as in "12 13"
+	dead []int32 // they refuse connections
+}
+
+func (s scene) apart(a, b int32) bool {
+	return strings.Contains(s.cut, string([]rune{'0' + min(a, b), '0' + max(a, b)}))
+}
+
+func (s scene) ids() (ids []int32) {
+	for id := range s.size {
+		ids = append(ids, id+1)
+	}
+	return ids
+}
+
+func (s scene) viewOf(self int32) view {
+	v := view{self: self, controller: 1}
+	for _, id := range s.ids() {
+		p := peer{id: id, silent: s.apart(self, id), down: slices.Contains(s.dead, id)}
+		if !p.silent && !p.down {
+			silent := slices.DeleteFunc(s.ids(), func(other int32) bool { return !s.apart(id, other) })
+			p.reach = &liveness.Reach{Registered: s.ids(), Silent: silent}
+		}
+		if id != self {
+			v.peers = append(v.peers, p)
+		}
+	}
+	return v
+}
+
+// who returns the running brokers for which a rule holds.
+func (s scene) who(rule func(view) bool) []int32 {
+	return slices.DeleteFunc(s.ids(), func(id int32) bool { return slices.Contains(s.dead, id) || !rule(s.viewOf(id)) })
+}
+
+func TestRules(t *testing.T) {
+	for name, tc := range map[string]struct {
+		scene
+		outnumbered, onZooKeeper, successor []int32
+	}{
+		"no fault":               {scene: scene{size: 3}},
+		"one cut off":            {scene{3, "13 23", nil}, []int32{3}, []int32{3}, nil},
+		"controller cut off":     {scene{3, "12 13", nil}, []int32{1}, []int32{1}, []int32{2}},
+		"link of the controller": {scene{3, "12", nil}, nil, nil, []int32{3}},
+		"link of two others":     {scene: scene{3, "23", nil}},
+		"all apart":              {scene{3, "12 13 23", nil}, []int32{1, 2, 3}, []int32{1, 2, 3}, nil},
+		"majority dead":          {scene: scene{3, "", []int32{1, 2}}},
+		"one dead and a cut":     {scene{3, "23", []int32{1}}, nil, []int32{2, 3}, nil},
+		"two brokers":            {scene{2, "12", nil}, nil, []int32{1, 2}, nil},
+		"two against three":      {scene{5, "13 14 15 23 24 25", nil}, []int32{1, 2}, []int32{1, 2}, []int32{3}},
+		"controller misses two":  {scene{5, "12 13", nil}, nil, nil, []int32{4}},
+	} {
+		onQuorum := func(v view) bool {
+			v.voters = tc.ids()
+			return v.outnumbered()
+		}
+		if got := tc.who(onQuorum); !slices.Equal(got, tc.outnumbered) {
+			t.Errorf("%s: outnumbered on the quorum are %v, want %v", name, got, tc.outnumbered)
+		}
+		if got := tc.who(view.outnumbered); !slices.Equal(got, tc.onZooKeeper) {
+			t.Errorf("%s: outnumbered on ZooKeeper are %v, want %v", name, got, tc.onZooKeeper)
+		}
+		if got := tc.who(view.succeedsController); !slices.Equal(got, tc.successor) {
+			t.Errorf("%s: the controller is replaced by %v, want %v", name, got, tc.successor)
+		}
+	}
+}
+
+// With every possible set of cut links, a broker that has replaced the controller is not replaced in turn.
+func TestControllerMovesOnce(t *testing.T) {
+	links := strings.Fields("12 13 14 15 23 24 25 34 35 45")
+	for set := range 1 << len(links) {
+		s := scene{size: 5}
+		for i, link := range links {
+			if set&(1<<i) != 0 {
+				s.cut += link + " "
+			}
+		}
+		for _, successor := range s.who(view.succeedsController) {
+			next := s.who(func(v view) bool {
+				v.controller = successor
+				return v.succeedsController()
+			})
+			if len(next) > 0 && len(s.viewOf(next[0]).silent()) > 0 {
+				t.Errorf("cut %s: %d replaces the controller, and then %v, which does not reach all", s.cut, successor, next)
+			}
+		}
+	}
+}
+
+func TestUnregistered(t *testing.T) {
+	counts, forgot := &liveness.Reach{Registered: []int32{1, 2, 3}}, &liveness.Reach{Registered: []int32{1, 2}}
+	for _, tc := range []struct {
+		controller, other *liveness.Reach
+		want              bool
+	}{
+		{nil, nil, false}, {nil, counts, false}, {counts, forgot, false}, {nil, forgot, true}, {forgot, counts, true},
+	} {
+		v := view{self: 3, controller: 1, peers: []peer{{id: 1, reach: tc.controller}, {id: 2, reach: tc.other}}}
+		if got := v.unregistered(); got != tc.want {
+			t.Errorf("controller reports %v, the other %v: got %v", tc.controller, tc.other, got)
+		}
+	}
+}

@@ -1,0 +1,32 @@
+package election
+
+import (
+	"testing"
+
+	"gregor/broker/controller"
+)
+
+func TestLeaderWithoutContactToItsFollowersIsReplacedOnce(t *testing.T) {
+	for name, tc := range map[string]struct {
+		unreached map[int32][]int32
+		isr       []int32
+		want      int32
+	}{
+		"both followers":      {map[int32][]int32{1: {2, 3}, 2: {1}, 3: {1}}, []int32{1, 2, 3}, 2},
+		"one follower":        {map[int32][]int32{1: {2}, 2: {1}}, []int32{1, 2, 3}, 1},
+		"all apart":           {map[int32][]int32{1: {2, 3}, 2: {1, 3}, 3: {1, 2}}, []int32{1, 2, 3}, 1},
+		"too few would stay":  {map[int32][]int32{1: {2, 3}, 2: {1}, 3: {1}}, []int32{1, 2}, 1},
+		"not one of replicas": {map[int32][]int32{1: {4}, 4: {1}}, []int32{1, 2, 3}, 1},
+	} {
+		c := Conditions{
+			Brokers: map[int32]Status{1: Healthy, 2: Healthy, 3: Healthy, 4: Healthy}, MinISR: 2, Unreached: tc.unreached,
+		}
+		next, reason := Failover(controller.Partition{Replicas: []int32{1, 2, 3}, ISR: tc.isr, Leader: 1}, c)
+		if next.Leader != tc.want || c.Brokers[1] != Healthy {
+			t.Errorf("%s: leader is %d (%s), want %d", name, next.Leader, reason, tc.want)
+		}
+		if _, again := Failover(next, c); again != "" {
+			t.Errorf("%s: changed again, because %s", name, again)
+		}
+	}
+}

@@ -1,0 +1,156 @@
+package liveness
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// reachTag is the tagged field of an ApiVersions response that has the broker's Reach: for each registered broker
+	// its id in four bytes, and one byte that is 1 if it is silent.
+	reachTag       = 0x6775
+	reachEntrySize = 5
+	// steadyReports is how many heartbeats in a row must report a loss of contact before it counts. A broker that was
+	// merely slow has been heard again by then.
+	steadyReports = 5
+)
+
+// Reach is what a broker reports of its contact with the others. It is immutable.
+type Reach struct {
+	// Registered are the brokers that it counts as alive, and Silent those of them that miss its heartbeats.
+	Registered, Silent []int32
+}
+
+// tellReach adds this broker's Reach to the response for another gregor.
+func (m *Monitor) tellReach(resp *kmsg.ApiVersionsResponse) {
+	var value []byte
+	for _, id := range m.conf.Cluster.Snapshot().IDs() {
+		value = append(binary.BigEndian.AppendUint32(value, uint32(id)), 0)
+		// Not State: two brokers would keep each other silent with their reports.
+		if w := m.current(id); w != nil && w.state() == Silent {
+			value[len(value)-1] = 1
+		}
+	}
+	resp.UnknownTags.Set(reachTag, value)
+}
+
+// reachIn returns nil if a response has no Reach, like those of Apache Kafka.
+func reachIn(resp *kmsg.ApiVersionsResponse) (r *Reach) {
+	resp.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag != reachTag || len(value) == 0 || len(value)%reachEntrySize != 0 {
+			return
+		}
+		r = new(Reach)
+		for entry := range slices.Chunk(value, reachEntrySize) {
+			id := int32(binary.BigEndian.Uint32(entry))
+			if r.Registered = append(r.Registered, id); entry[4] == 1 {
+				r.Silent = append(r.Silent, id)
+			}
+		}
+	})
+	return r
+}
+
+// ReachOf returns the latest report of a broker that responds, or nil.
+func (m *Monitor) ReachOf(id int32) *Reach {
+	if m == nil {
+		return nil
+	}
+	if w := m.current(id); w != nil && w.state() != Silent && w.state() != Down {
+		return w.reach.Load()
+	}
+	return nil
+}
+
+// missesThisBroker reports whether the watched broker says that it cannot reach this one.
+func (m *Monitor) missesThisBroker(w *watch) bool {
+	r := w.reach.Load()
+	return r != nil && len(r.Silent) > 0 && slices.Contains(r.Silent, m.conf.Cluster.Snapshot().Self)
+}
+
+// Unreached returns, for the brokers that report any, those that they cannot reach. The map must not be modified.
+func (m *Monitor) Unreached() map[int32][]int32 {
+	if m == nil {
+		return nil
+	}
+	return *m.unreached.Load()
+}
+
+func (m *Monitor) collectUnreachedLocked() {
+	unreached := map[int32][]int32{}
+	for id, w := range *m.watched.Load() {
+		if r := w.reach.Load(); r != nil && len(r.Silent) > 0 {
+			unreached[id] = r.Silent
+		}
+	}
+	m.unreached.Store(&unreached)
+}
+
+// inheritContact keeps what is known of a broker when this one becomes the controller or ceases to be, which changes
+// the epochs that it sees. A new controller would otherwise give a silent broker the time that a start needs.
+func (w *watch) inheritContact(old *watch) {
+	if w.address != old.address || w.epoch != 0 && old.epoch != 0 {
+		return
+	}
+	if old.state() == Silent {
+		w.current.Store(int32(Silent))
+		w.patience.Store(-1)
+	}
+	if r := old.reach.Load(); r != nil {
+		w.reach.Store(r)
+		w.missed = map[int32]int{}
+		for _, id := range r.Silent {
+			w.missed[id] = steadyReports
+		}
+	}
+}
+
+// steady returns a report without the bad news that has not lasted yet.
+func (w *watch) steady(reported *Reach, self int32) *Reach {
+	missed := map[int32]int{}
+	lasts := func(id int32) bool {
+		missed[id] = w.missed[id] + 1
+		return missed[id] >= steadyReports
+	}
+	defer func() { w.missed = missed }()
+	if reported == nil {
+		return nil
+	}
+	reported.Silent = slices.DeleteFunc(reported.Silent, func(id int32) bool { return !lasts(id) })
+	if !slices.Contains(reported.Registered, self) && !lasts(self) {
+		reported.Registered = append(reported.Registered, self)
+	}
+	return reported
+}
+
+// news is the part of a Reach, which may be nil, whose changes concern the subscribers.
+func (r *Reach) news(self int32) (silent []int32, unregistered bool) {
+	if r == nil {
+		return nil, false
+	}
+	return r.Silent, !slices.Contains(r.Registered, self)
+}
+
+// noteReach takes the report of a heartbeat, which may be nil.
+func (m *Monitor) noteReach(w *watch, reported *Reach) {
+	self := m.conf.Cluster.Snapshot().Self
+	next := w.steady(reported, self)
+	wereSilent, wasUnregistered := w.reach.Swap(next).news(self)
+	silent, unregistered := next.news(self)
+	if slices.Equal(silent, wereSilent) && unregistered == wasUnregistered {
+		return
+	}
+	m.mu.Lock()
+	subscribers := m.subscribers
+	m.collectUnreachedLocked()
+	m.mu.Unlock()
+	notify(subscribers)
+	logger := m.conf.Logger.With("broker", w.id, "address", w.address)
+	if was, is := slices.Contains(wereSilent, self), slices.Contains(silent, self); is && !was {
+		logger.Warn("broker responds, but cannot reach this one; check the firewall and this broker's address")
+	} else if was && !is {
+		logger.Info("broker no longer reports that it cannot reach this one")
+	}
+}
