@@ -73,6 +73,22 @@ groups:
           summary: "{{ $labels.instance }} cannot reach a broker that is registered in the cluster."
           description: Its log names the broker. Check the network and the address of the inter-broker listener.
 
+      - alert: GregorBrokerCutOff
+        expr: gregor_cut_off == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is cut off from its cluster, and sends clients to the other brokers."
+          description: Its log names the cause. Repair the network between the nodes, or start those that have stopped.
+
+      - alert: GregorDNSOutage
+        expr: gregor_dns_outage == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot resolve other nodes, and uses their last known addresses."
+          description: Its log has the names. Repair DNS before a node restarts or moves.
+
       - alert: GregorClockDiffers
         expr: max by (job, broker) (abs(gregor_clock_offset_seconds)) > 5
         for: 2m
