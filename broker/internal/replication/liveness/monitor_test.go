@@ -47,6 +47,7 @@ type fixture struct {
 	dials, changes, replies atomic.Int32
 	tell                    atomic.Pointer[func(*kmsg.ApiVersionsResponse)]
 	log                     bytes.Buffer
+	reach                   atomic.Pointer[[]byte] // what the other broker reports
 
 	mu        sync.Mutex
 	behaviour behaviour
@@ -126,6 +127,9 @@ func (f *fixture) serve(conn net.Conn) {
 		}
 		io.CopyN(io.Discard, conn, int64(size))
 		resp := kmsg.ApiVersionsResponse{Version: heartbeatVersion}
+		if reach := f.reach.Load(); reach != nil {
+			resp.UnknownTags.Set(reachTag, *reach)
+		}
 		switch f.awake() {
 		case atLimit, killed:
 			return

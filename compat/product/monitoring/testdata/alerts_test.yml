@@ -52,3 +52,15 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="GregorClockDiffers",broker="2"}', value: 1}
+  - interval: 1m
+    input_series:
+      - {series: 'gregor_cut_off{instance="a"}', values: 1+0x20}
+      - {series: 'gregor_cut_off{instance="b"}', values: 0+0x20}
+      - {series: 'gregor_dns_outage{instance="a"}', values: 0+0x20}
+      - {series: 'gregor_dns_outage{instance="b"}', values: 1+0x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="GregorBrokerCutOff",instance="a"}', value: 1}
+          - {labels: '{alertname="GregorDNSOutage",instance="b"}', value: 1}

@@ -1,0 +1,63 @@
+package liveness
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func (f *fixture) ownReach() *Reach {
+	var resp kmsg.ApiVersionsResponse
+	f.Tell(&resp)
+	return reachIn(&resp)
+}
+
+func TestBrokerThatCannotReachThisOneIsSilent(t *testing.T) {
+	run(t, serving, func(f *fixture) {
+		f.reach.Store(&[]byte{0, 0, 0, 1, 1, 0, 0, 0, other, 0})
+		time.Sleep(timeout / 2)
+		if f.State(other) != Healthy {
+			f.t.Error("a report counts at once, so a slow broker would move leaders")
+		}
+		time.Sleep(timeout)
+		if f.State(other) != Silent || !slices.Equal(f.Unreached()[other], []int32{1}) || f.changes.Load() != 1 {
+			f.t.Errorf("state %v, unreached %v, %d changes", f.State(other), f.Unreached(), f.changes.Load())
+		}
+		if own := f.ownReach(); own.Silent != nil {
+			f.t.Errorf("this broker reports %v, which would keep both silent for ever", own)
+		}
+		f.reach.Store(&[]byte{0, 0, 0, 1, 0, 0, 0, 0, other, 0})
+		time.Sleep(timeout / 2)
+		if f.State(other) != Healthy || len(f.Unreached()) > 0 {
+			f.t.Errorf("after the cut: state %v, unreached %v", f.State(other), f.Unreached())
+		}
+	})
+}
+
+func TestMalformedReachIsIgnored(t *testing.T) {
+	run(t, serving, func(f *fixture) {
+		f.reach.Store(&[]byte{0, 0, 0, 1, 1, 0})
+		time.Sleep(3 * timeout)
+		if f.State(other) != Healthy || f.ReachOf(other) != nil {
+			f.t.Errorf("state %v, reach %v", f.State(other), f.ReachOf(other))
+		}
+	})
+}
+
+func TestNewControllerStillKnowsWhoIsSilent(t *testing.T) {
+	run(t, serving, func(f *fixture) {
+		f.register(0) // only a controller knows epochs
+		time.Sleep(timeout)
+		f.become(paused)
+		time.Sleep(2 * timeout)
+		f.register(7)
+		time.Sleep(timeout / 2)
+		synctest.Wait()
+		if own := f.ownReach(); f.State(other) != Silent || !slices.Equal(own.Silent, []int32{other}) {
+			f.t.Errorf("state %v, own report %v", f.State(other), own)
+		}
+	})
+}
