@@ -91,7 +91,8 @@ func (a *answers) unregistered(live *cluster.Snapshot) (problems []health.Proble
 	for _, m := range a.Quorum().Members {
 		if !live.IsLive(m.Node) {
 			problems = append(problems, health.Problem{Kind: "unregistered_broker", Fails: forming, Text: fmt.Sprintf(
-				"node %d is down or still starting; gregor cluster status says what to do", m.Node)})
+				"node %d is down, still starting, or cut off from the leader of the quorum; see gregor cluster status",
+				m.Node)})
 		}
 	}
 	return problems

@@ -79,7 +79,7 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 		// the quorum has no leader, so these come first.
 		own := r.add(question.ClusterProblems(ctx, seed))
 		quorum := askQuorum(ctx, seed, connection.Timeout/3)
-		if err = cmp.Or(own, quorum.CheckLeader(), err); err == nil && strict {
+		if err = cmp.Or(own, checkQuorumLeader(quorum), err); err == nil && strict {
 			err = quorum.CheckVoters()
 		}
 		if err == nil && strict && len(r.Warnings) > 0 {
@@ -102,6 +102,16 @@ func askQuorum(ctx context.Context, broker kmsg.Requestor, limit time.Duration) 
 	defer cancel()
 	quorum, _ := topology.AskQuorum(ctx, broker)
 	return quorum
+}
+
+// checkQuorumLeader allows for the limits of one broker's view: it cannot tell a lost majority from a broken link.
+func checkQuorumLeader(quorum *topology.Quorum) error {
+	if quorum.CheckLeader() == nil || len(quorum.Members) == 0 {
+		return quorum.CheckLeader()
+	}
+	return fmt.Errorf("the quorum has no leader that this broker can reach; either fewer than %d of its %d voters run, "+
+		"or the network is cut; gregor cluster status asks all brokers, and says what to do",
+		quorum.Majority(), len(quorum.Voters()))
 }
 
 func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
