@@ -120,10 +120,16 @@ func TestDamagedLeaderThatIsCompactedDifferentlyHandsOverAndIsRebuilt(t *testing
 	})
 	brokertest.Must(t, err)
 	c.flip(1, "first")
+	damaged := c.Brokers[1].Partition(topic, 0).Log
 	if result := scrubNow(t, c.Brokers[1], "a"); result.Damaged != 1 {
 		t.Fatalf("%+v", result)
 	}
-	kafkatest.WaitFor(t, func() bool { return c.scrubbed(1).Repairs == 1 })
+	kafkatest.WaitFor(t, func() bool {
+		if state := c.State(topic, 0); damaged.NeedsRebuild() && state.Leader == 2 && slices.Contains(state.ISR, 1) {
+			t.Fatal("the replica is back in the ISR before it has been copied")
+		}
+		return c.scrubbed(1).Repairs == 1
+	})
 	c.WaitForISR(topic, 0, 1, 2)
 	result := scrubNow(t, c.Brokers[1], "b")
 	if result.Damaged > 0 || c.State(topic, 0).Leader != 2 || c.setAside(1) > 0 {

@@ -71,6 +71,11 @@ func (f *fetch) noteConsumed(p *partitionFetch) {
 	if f.handler.countTraffic {
 		p.partition.Topic.Traffic.FetchedBytes.Add(int64(p.size()))
 	}
+	f.noteRefetch(p)
+}
+
+// noteRefetch has the records of p checked in the background if they are sent again and again.
+func (f *fetch) noteRefetch(p *partitionFetch) {
 	if f.handler.refetches.note(p.partition.Log, p.FetchOffset, f.arrived) {
 		f.handler.refetched(p.partition.Log, p.FetchOffset, p.size())
 	}

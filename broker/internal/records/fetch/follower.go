@@ -143,6 +143,10 @@ func (f *fetch) noteReplicated(p *partitionFetch) {
 	if f.handler.repeats.count(to, p.FetchOffset, now) == suspiciousRepeats {
 		p.partition.Log.Verify(p.FetchOffset, p.size()) //nolint:errcheck // the log reports damage for repair itself
 	}
+	// A follower that is rebuilt starts again from the beginning after a damaged batch.
+	if !slices.Contains(p.leadership.ISR, f.sender.replicaID) {
+		f.noteRefetch(p)
+	}
 }
 
 // idleForFollower reports whether the last read found that the follower has the whole log and that all of it is

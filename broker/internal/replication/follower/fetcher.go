@@ -172,8 +172,8 @@ func (f *fetcher) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if version < divergingEpochVersion && len(f.unverified) > 0 {
-		return f.verifyEpochs(ctx)
+	if partitions := f.toVerify(version); len(partitions) > 0 {
+		return f.verifyEpochs(ctx, partitions)
 	}
 	f.session.fill(req, version, f.conf().FetchMaxBytes)
 	f.describe(req)

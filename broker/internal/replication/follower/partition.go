@@ -34,6 +34,7 @@ type partition struct {
 	leaderStart int64
 	agrees      bool // the log is known to be a prefix of the leader's
 	confirmed   bool // the last response for it had neither an error nor a diverging epoch
+	marked      bool // the log needed a rebuild from the start; see awaitsRebuild
 	dropped     bool
 	watching    bool // it waits for a sync
 	movingStart bool
@@ -45,7 +46,7 @@ type partition struct {
 
 func newPartition(r *replica.Partition, l *replica.Leadership, f *fetcher) *partition {
 	p := &partition{Partition: r, follower: l.Follower, epoch: l.Epoch, fetcher: f}
-	p.topicID = r.Topic.ID
+	p.topicID, p.marked = r.Topic.ID, r.Log.NeedsRebuild()
 	p.leaderHigh.Store(-1)
 	return p
 }
@@ -84,6 +85,10 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 			return
 		}
 	}
+	if p.agrees && p.awaitsRebuild() {
+		f.startCopier(ctx, p)
+		return
+	}
 	f.followStart(ctx, p)
 
 	at := position{offset: end, lastEpoch: lastEpoch, logStart: p.Log.StartOffset(), highWatermark: noHighWatermark}
@@ -101,6 +106,10 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 		f.limited[p] = struct{}{}
 	}
 }
+
+// awaitsRebuild reports whether the log must not be fetched for. A damaged log may be as long as the leader's. A fetch
+// would then admit it to the ISR, where it would hold up producers for as long as it is copied.
+func (p *partition) awaitsRebuild() bool { return p.marked && p.Log.NeedsRebuild() }
 
 // checkClaim returns nil if the leader may be told that the log is durable up to end, which was read before the call.
 func (p *partition) checkClaim(end int64) error {

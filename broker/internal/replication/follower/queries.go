@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,10 +44,19 @@ func byTopic(partitions []*partition) map[string][]*partition {
 	return topics
 }
 
-// verifyEpochs truncates the unverified partitions to where they agree with a leader whose Fetch cannot report a
-// diverging epoch. A partition that lacks the epoch in the response stays unverified, and asks again (KIP-279).
-func (f *fetcher) verifyEpochs(ctx context.Context) error {
-	partitions := slices.Collect(maps.Keys(f.unverified))
+// toVerify returns the unverified partitions that cannot learn of a diverging epoch from a Fetch of this version.
+func (f *fetcher) toVerify(version int16) (partitions []*partition) {
+	for p := range f.unverified {
+		if version < divergingEpochVersion || p.awaitsRebuild() {
+			partitions = append(partitions, p)
+		}
+	}
+	return partitions
+}
+
+// verifyEpochs truncates partitions to where they agree with the leader. A partition that lacks the epoch in the
+// response stays unverified, and asks again (KIP-279).
+func (f *fetcher) verifyEpochs(ctx context.Context, partitions []*partition) error {
 	ends, err := f.epochEnds(ctx, partitions)
 	if err != nil {
 		return err
