@@ -7,11 +7,14 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/quorum/formation"
+	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/storage/metadatadir"
 )
 
 // The name of a new container may be unknown, or lead to its predecessor, until the caches of the DNS have expired.
@@ -25,7 +28,7 @@ func (n *Node) findAddress(ctx context.Context) (*config.Server, error) {
 	settings := n.config.Gate.Settings
 	conf := settings.Current()
 	c := conf.Cluster
-	address, err := awaitOwnName(ctx, n.config.Logger, n.config.Progress, func() (string, error) {
+	address, err := awaitOwnName(ctx, n.config.Logger, n.config.Progress, formerName(conf), func() (string, error) {
 		return formation.FindSelf(ctx, c.Nodes, c.Address, int(c.Port))
 	})
 	if err != nil || c.Address == address {
@@ -42,9 +45,36 @@ func (n *Node) findAddress(ctx context.Context) (*config.Server, error) {
 	return conf, err
 }
 
-// awaitOwnName repeats find for as long as a change in the DNS could make it succeed, but at most for namesWait.
+// formerName returns the entry of the list that this node had at its last run, if only the DNS says which it has now.
+// A directory that cannot be read is reported later in the start.
+func formerName(conf *config.Server) string {
+	isName := func(node string) bool {
+		_, err := netip.ParseAddrPort(node)
+		return err != nil
+	}
+	if conf.Cluster.Address != "" || !slices.ContainsFunc(conf.Cluster.Nodes, isName) {
+		return ""
+	}
+	dir, err := store.Find(metadatadir.SearchPath(conf)...)
+	if err != nil || dir == "" {
+		return ""
+	}
+	stored, err := store.ReadOffline(dir)
+	if err != nil {
+		return ""
+	}
+	for _, s := range stored.Servers {
+		if s.Member == stored.Identity.Self && isName(s.Address) && slices.Contains(conf.Cluster.Nodes, s.Address) {
+			return s.Address
+		}
+	}
+	return ""
+}
+
+// awaitOwnName repeats find for as long as a change in the DNS could make it succeed, but at most for namesWait. It waits
+// as long before it accepts another entry than the former one, because a new container may get the IP address of another.
 func awaitOwnName(
-	ctx context.Context, logger *slog.Logger, progress func(string), find func() (string, error),
+	ctx context.Context, logger *slog.Logger, progress func(string), former string, find func() (string, error),
 ) (string, error) {
 	deadline := time.Now().Add(namesWait)
 	for first := true; ; first = false {
@@ -52,7 +82,13 @@ func awaitOwnName(
 		if ctx.Err() != nil {
 			return "", ctx.Err()
 		}
-		if !errors.Is(err, formation.ErrNoOwnName) || time.Now().After(deadline) {
+		switch {
+		case time.Now().After(deadline):
+			return address, err
+		case err == nil && former != "" && address != former:
+			err = fmt.Errorf("this node was %s, but only %s resolves to this machine; if that is intended, set "+
+				"gregor.cluster.address", former, address)
+		case !errors.Is(err, formation.ErrNoOwnName):
 			return address, err
 		}
 		if first {

@@ -25,7 +25,7 @@ func TestNodeWaitsForItsNameToResolve(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			_, err := awaitOwnName(t.Context(), slog.New(slog.DiscardHandler), func(string) {}, func() (string, error) {
+			_, err := awaitOwnName(t.Context(), slog.New(slog.DiscardHandler), func(string) {}, "", func() (string, error) {
 				if time.Since(began) < c.lasts {
 					return "", c.err
 				}
@@ -33,6 +33,23 @@ func TestNodeWaitsForItsNameToResolve(t *testing.T) {
 			})
 			if !errors.Is(err, c.want) || time.Since(began) != c.waited {
 				t.Errorf("%s: got %v after %v", name, err, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestNodeDoesNotTakeAnotherEntryFromStaleNames(t *testing.T) {
+	for stale, want := range map[time.Duration]string{10 * time.Second: "a:9092", time.Hour: "b:9092"} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			got, err := awaitOwnName(t.Context(), slog.New(slog.DiscardHandler), func(string) {}, "a:9092", func() (string, error) {
+				if time.Since(began) < stale {
+					return "b:9092", nil
+				}
+				return "a:9092", nil
+			})
+			if got != want || err != nil {
+				t.Errorf("with names that are stale for %v: got %s, %v", stale, got, err)
 			}
 		})
 	}
