@@ -72,25 +72,33 @@ func check(ctx context.Context, connection *connect.Options, strict bool) (repor
 		if metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, seed); err != nil {
 			continue
 		}
-		if r, err = assess(metadata, strict); err == nil {
-			err = checkGroupsLoaded(ctx, seed)
-		}
-		// The broker's own problems may be the cause of all others, and what the metadata says is out of date while
-		// the quorum has no leader, so these come first.
-		own := r.add(question.ClusterProblems(ctx, seed))
-		quorum := askQuorum(ctx, seed, connection.Timeout/3)
-		if err = cmp.Or(own, checkQuorumLeader(quorum), err); err == nil && strict {
-			err = quorum.CheckVoters()
-		}
-		if err == nil && strict && len(r.Warnings) > 0 {
-			err = errors.New(r.Warnings[0])
-		}
+		r, err = examine(ctx, seed, metadata, strict, connection.Timeout/3)
 		break
 	}
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", errUnhealthy, err)
 	}
 	return r, nil
+}
+
+// examine judges the cluster by its metadata and by further requests to the broker that has sent it.
+func examine(
+	ctx context.Context, seed kmsg.Requestor, metadata *kmsg.MetadataResponse, strict bool, quorumLimit time.Duration,
+) (r report, err error) {
+	if r, err = assess(metadata, strict); err == nil {
+		err = checkGroupsLoaded(ctx, seed)
+	}
+	// The broker's own problems may be the cause of all others, and what the metadata says is out of date while
+	// the quorum has no leader, so these come first.
+	own := r.add(question.ClusterProblems(ctx, seed))
+	quorum := askQuorum(ctx, seed, quorumLimit)
+	if err = cmp.Or(own, checkQuorumLeader(quorum), err); err == nil && strict {
+		err = quorum.CheckVoters()
+	}
+	if err == nil && strict && len(r.Warnings) > 0 {
+		err = errors.New(r.Warnings[0])
+	}
+	return r, cmp.Or(err, ctx.Err()) // a question that was cut short has found no problem, which proves nothing
 }
 
 // askQuorum returns nil if the broker has no quorum or does not describe it.

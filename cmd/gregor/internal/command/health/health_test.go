@@ -2,9 +2,11 @@ package health
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -73,5 +75,22 @@ func TestAssessOfflineReplica(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("replica %d offline: got %v, want %s", offline, err, want)
 		}
+	}
+}
+
+// expiring is a broker that answers one request, after which the time of the check is up.
+type expiring struct{ expire context.CancelFunc }
+
+func (b expiring) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	defer b.expire()
+	return req.ResponseKind(), ctx.Err()
+}
+
+func TestCheckThatIsCutShortDoesNotPass(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	stale := &kmsg.MetadataResponse{Brokers: []kmsg.MetadataResponseBroker{{NodeID: 1}}}
+	if _, err := examine(ctx, expiring{cancel}, stale, true, time.Hour); err == nil {
+		t.Error("the check passed without having asked the quorum")
 	}
 }
