@@ -30,3 +30,20 @@ func TestLeaderWithoutContactToItsFollowersIsReplacedOnce(t *testing.T) {
 		}
 	}
 }
+
+// On ZooKeeper, a leader that is being cut off can still remove the follower that it misses first.
+func TestSilentLeaderWithOneFollowerIsReplacedIfAMajorityMissesIt(t *testing.T) {
+	p := controller.Partition{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, Leader: 1}
+	for _, tc := range []struct {
+		reporter int32
+		want     int32
+	}{{reporter: 2, want: 2}, {reporter: 4, want: 1}} { // 3 is the controller, and 4 is no longer registered
+		c := Conditions{
+			Brokers:   map[int32]Status{1: Silent, 2: Healthy, 3: Healthy},
+			Unreached: map[int32][]int32{tc.reporter: {1}}, MinISR: 2,
+		}
+		if next, reason := Failover(p, c); next.Leader != tc.want {
+			t.Errorf("reported by %d: leader is %d (%s), want %d", tc.reporter, next.Leader, reason, tc.want)
+		}
+	}
+}
