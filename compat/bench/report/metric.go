@@ -60,7 +60,7 @@ func (g *Goal) String() string {
 // Metrics are all rows in the order of the table.
 func Metrics() []Metric {
 	return slices.Concat(produceMetrics(), singleMetrics(), groupMetrics(), besideMetrics(), loadMetrics(),
-		securityMetrics(), clusterMetrics(), clusterSizeMetrics())
+		securityMetrics(), clusterMetrics(), clusterSizeMetrics(), scaleMetrics())
 }
 
 func produceMetrics() []Metric {

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,11 +15,13 @@ import (
 	"gregor/compat/bench/raw"
 )
 
-// ClusterSize is the number of brokers in a Cluster. Their ids start at 1.
+// ClusterSize is the number of brokers in a Cluster, unless its configuration has another. Their ids start at 1.
 const ClusterSize = 3
 
-// Cluster is three gregors on their built-in quorum or on a ZooKeeper, or three Kafkas that are also their KRaft
-// controllers.
+// maxVoters is how many nodes vote in gregor's quorum, if it has at least as many.
+const maxVoters = 5
+
+// Cluster is gregors on their built-in quorum or on a ZooKeeper, or Kafkas that are also their KRaft controllers.
 type Cluster struct {
 	Brokers []*Broker // in the order of their ids
 	Keeper  *Keeper   // nil without ZooKeeper
@@ -30,6 +33,7 @@ type ClusterConfig struct {
 	Dir     string
 	Keeper  string // folder with the jars of ZooKeeper; empty: gregors use their built-in quorum
 	Metrics bool   // whether gregors get a metrics listener
+	Size    int    // of a cluster of gregors: 0 for ClusterSize, or at least 5
 }
 
 // NewCluster prepares fresh directories and starts ZooKeeper if it is needed. Heal starts the brokers.
@@ -46,7 +50,7 @@ func (k *Kind) NewCluster(ctx context.Context, conf ClusterConfig) (_ *Cluster, 
 		}
 	}
 	var addrs, voters []string
-	for len(addrs) < ClusterSize {
+	for len(addrs) < cmp.Or(conf.Size, ClusterSize) {
 		addr, err := freeAddr()
 		if err != nil {
 			return nil, err
@@ -98,9 +102,9 @@ func (c *Cluster) Heal() error {
 			return err
 		}
 	}
-	checks := []func(*raw.Conn) error{(*raw.Conn).Versions, whole}
+	checks := []func(*raw.Conn) error{(*raw.Conn).Versions, c.whole}
 	if c.Keeper == nil {
-		checks = append(checks, allVote)
+		checks = append(checks, c.allVote)
 	}
 	// Each broker is first asked about itself, so that an error shows the log of the one that has failed to start.
 	for _, check := range checks {
@@ -113,12 +117,12 @@ func (c *Cluster) Heal() error {
 	return nil
 }
 
-func whole(c *raw.Conn) error {
-	resp, err := c.Metadata()
+func (c *Cluster) whole(conn *raw.Conn) error {
+	resp, err := conn.Metadata()
 	if err != nil {
 		return err
 	}
-	if len(resp.Brokers) != ClusterSize || resp.ControllerID < 0 {
+	if len(resp.Brokers) != len(c.Brokers) || resp.ControllerID < 0 {
 		return fmt.Errorf("%d brokers are live, and the controller is %d", len(resp.Brokers), resp.ControllerID)
 	}
 	for _, t := range resp.Topics {
@@ -132,9 +136,9 @@ func whole(c *raw.Conn) error {
 }
 
 // allVote fails while a new quorum would not yet survive the loss of a broker.
-func allVote(c *raw.Conn) error {
-	q, err := c.Quorum()
-	if err == nil && len(q.CurrentVoters) != ClusterSize {
+func (c *Cluster) allVote(conn *raw.Conn) error {
+	q, err := conn.Quorum()
+	if err == nil && len(q.CurrentVoters) != min(len(c.Brokers), maxVoters) {
 		err = fmt.Errorf("the quorum has %d voters", len(q.CurrentVoters))
 	}
 	return err

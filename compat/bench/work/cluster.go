@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 const (
 	partitionsPerTopic = 100 // in the workloads on many partitions
+	createAttempts     = 10
 	sweepLimit         = 5 * time.Minute
 )
 
@@ -71,7 +73,7 @@ func clusterOfMany(e *Env, name string, partitions int) (Values, error) {
 	for _, step := range []func() error{
 		c.Heal,
 		c.UniteLeaders, // now, while restarts are cheap
-		func() error { return timed("create", func() error { return e.createMany(topics) }) },
+		func() error { return timed("create", func() error { return e.createMany(topics, inTurn) }) },
 		c.Heal,
 		func() error { return timed("write", func() error { return nil }) },
 		func() error { return e.idleCluster(name, v) },
@@ -88,18 +90,30 @@ func clusterOfMany(e *Env, name string, partitions int) (Values, error) {
 	return v, timed("failover", func() error { return kill(c.Broker(controller)) })
 }
 
-// createMany creates the topics one after the other. The brokers take turns as the leader.
-func (e *Env) createMany(topics []string) error {
+// inTurn places a partition on three brokers, which take turns as the leader.
+func inTurn(topic, partition int) []int32 { return rotated(int32(1 + topic + partition)) }
+
+// createMany creates the topics one after the other.
+func (e *Env) createMany(topics []string, place func(topic, partition int) []int32) error {
 	for i, name := range topics {
 		var replicas [][]int32
 		for n := range partitionsPerTopic {
-			replicas = append(replicas, rotated(int32(1+i+n)))
+			replicas = append(replicas, place(i, n))
 		}
-		err := e.onController(func(c *raw.Conn) error {
+		create := func(c *raw.Conn) error {
 			return c.CreateAssigned(name, replicas, map[string]string{"min.insync.replicas": "2"})
-		})
-		if err != nil {
-			return err
+		}
+		// A request times out if the load makes the quorum elect another leader. Clients then try again.
+		for attempt := 1; ; attempt++ {
+			err := e.onController(create)
+			if err == nil {
+				break
+			}
+			if attempt == createAttempts {
+				return err
+			}
+			fmt.Fprintf(os.Stderr, "  %v; trying again\n", err)
+			time.Sleep(time.Second)
 		}
 	}
 	return nil
@@ -111,9 +125,9 @@ func (e *Env) sweep(topics []string, partitions int) error {
 		Brokers: map[int32]string{}, Topics: topics, Partitions: partitions,
 		Batch: raw.AppendBatch(nil, raw.Batch{Records: 1, ValueSize: 100, Timestamp: time.Now().UnixMilli()}),
 	}
-	for _, id := range rotated(1) {
-		if b := e.Cluster.Broker(id); b.Running() {
-			s.Brokers[id] = b.Addr
+	for i, b := range e.Cluster.Brokers {
+		if b.Running() {
+			s.Brokers[int32(i+1)] = b.Addr
 		}
 	}
 	return s.Run(sweepLimit)

@@ -92,7 +92,7 @@ func All() []Workload {
 		{Name: "replication-produce", Stage: Cluster, Run: replicationProduce},
 		{Name: "replication-ack", Stage: Cluster, Run: replicationAck},
 		{Name: FullLoad, Stage: Cluster, Run: fullLoad},
-	}, failoverWorkloads(), clusterWorkloads())
+	}, failoverWorkloads(), clusterWorkloads(), scaleWorkloads())
 }
 
 // Env is what a run gets: the broker (or, in stage Start, the kind of broker and a directory) and the times.
