@@ -28,9 +28,9 @@ type keyHistory struct {
 }
 
 func (c *campaign) createAgingTopics() {
-	c.create(topic{tombstoneTopic, 3, []string{"cleanup.policy=compact", "segment.ms=300", "delete.retention.ms=1000",
-		"min.cleanable.dirty.ratio=0.01"}})
-	c.create(topic{expiringTopic, 3, []string{"segment.ms=300", "retention.ms=2000"}})
+	c.create(topic{name: tombstoneTopic, replicas: 3, settings: []string{"cleanup.policy=compact", "segment.ms=300",
+		"delete.retention.ms=1000", "min.cleanable.dirty.ratio=0.01"}})
+	c.create(topic{name: expiringTopic, replicas: 3, settings: []string{"segment.ms=300", "retention.ms=2000"}})
 	c.keys.values = map[string]string{}
 }
 
@@ -104,20 +104,18 @@ func (c *campaign) writeKey(client *kgo.Client, key string, value []byte) {
 func (c *campaign) awaitHistoryOfKeys() {
 	c.t.Helper()
 	c.awaitHealthy()
-	for _, n := range c.nodes {
-		for _, p := range partitionsOf(tombstoneTopic, expiringTopic) {
-			c.await(fmt.Sprintf("the keys of %v on %v", p, n), func(ctx context.Context) error {
-				values, err := c.readKeys(ctx, n, p)
-				if delete(values, fillerKey); err == nil && p.topic == tombstoneTopic && !maps.Equal(values, c.keys.values) {
-					return fmt.Errorf("it serves %v, want %v", values, c.keys.values)
-				}
-				if aborted := slices.Contains(slices.Collect(maps.Values(values)), "aborted"); aborted {
-					return fmt.Errorf("it serves an aborted record: %v", values)
-				}
-				return err
-			})
-		}
-	}
+	c.await("the keys", func(ctx context.Context) error {
+		return c.eachReplica(ctx, func(n *node, p partition) error {
+			values, err := c.readKeys(ctx, n, p)
+			if delete(values, fillerKey); err == nil && p.topic == tombstoneTopic && !maps.Equal(values, c.keys.values) {
+				return fmt.Errorf("it serves %v, want %v", values, c.keys.values)
+			}
+			if aborted := slices.Contains(slices.Collect(maps.Values(values)), "aborted"); aborted {
+				return fmt.Errorf("it serves an aborted record: %v", values)
+			}
+			return err
+		}, tombstoneTopic, expiringTopic)
+	})
 }
 
 // readKeys returns the last committed value of each key that one replica has.
@@ -138,7 +136,7 @@ func (c *cluster) readKeys(ctx context.Context, n *node, p partition) (map[strin
 		req.IsolationLevel, req.Rack = 1, rack(n.id) // read_committed, and no redirection to another replica
 		req.Topics = []kmsg.FetchRequestTopic{
 			{Topic: p.topic, TopicID: topics[p.topic].ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-		resp, err := req.RequestWith(ctx, c.seed(n))
+		resp, err := req.RequestWith(ctx, n.direct)
 		if err != nil {
 			return nil, err
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -15,23 +16,38 @@ import (
 )
 
 // administer keeps changing the cluster, whatever state it is in. Requests may fail; only successes are counted.
-func (l *load) administer(ctx context.Context, random *rand.Rand) {
+// It does nothing while somebody else holds working.
+func (l *load) administer(ctx context.Context, random *rand.Rand, working *sync.Mutex) {
 	tasks := []func(context.Context, *rand.Rand) error{l.reassignOne, l.elect, l.reassignOne, l.trim}
 	for i := 0; sleep(ctx, 500*time.Millisecond); i++ {
+		// Reassignments that overlap without end would leave no moment in which all replicas are in sync.
+		since := l.cluster.awaitingHealth.Load()
+		if since != nil && time.Since(*since) > requestTimeout || !working.TryLock() {
+			continue
+		}
 		attempt, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 		_ = tasks[i%len(tasks)](attempt, random)
 		cancel()
+		working.Unlock()
 	}
 }
 
 // reassignOne moves a partition of movingTopic to two or three brokers, or reorders the replicas of another partition.
-// It sometimes cancels at once.
+// In a larger cluster it now and then moves those too. It sometimes cancels at once.
 func (l *load) reassignOne(ctx context.Context, random *rand.Rand) error {
-	replicas := brokerIDs()
-	random.Shuffle(len(replicas), func(i, j int) { replicas[i], replicas[j] = replicas[j], replicas[i] })
 	topics := []string{movingTopic, movingTopic, movingTopic, movingTopic,
 		plainTopic, compactedTopic, transactionTopic, "__consumer_offsets", "__transaction_state"}
 	p := partition{topics[random.IntN(len(topics))], random.Int32N(partitionsPerTopic)}
+	replicas := l.cluster.ids()
+	// These partitions grow large. Were they copied each time, the cluster would never be in sync.
+	if p.topic != movingTopic && len(replicas) > replicationFactor && random.IntN(8) > 0 {
+		topics, err := l.cluster.admin.ListTopicsWithInternal(ctx, p.topic)
+		if replicas = slices.Clone(topics[p.topic].Partitions[p.number].Replicas); len(replicas) != replicationFactor {
+			return errors.Join(err, fmt.Errorf("%v has the replicas %v", p, replicas))
+		}
+	}
+	random.Shuffle(len(replicas), func(i, j int) { replicas[i], replicas[j] = replicas[j], replicas[i] })
+	replicas = replicas[:replicationFactor]
 	if p.topic == movingTopic && random.IntN(4) > 0 {
 		replicas = replicas[:2]
 	}
@@ -174,18 +190,13 @@ func (c *campaign) createIncarnation() {
 // awaitIncarnation waits until every replica has the records of the current incarnation, and none of an earlier one.
 func (c *campaign) awaitIncarnation() {
 	c.t.Helper()
-	c.await("the replicas of "+recreatedTopic, func(context.Context) error {
-		for p, want := range c.incarnation.records {
-			for _, n := range c.nodes {
-				r, err := n.readReplica(p)
-				if err != nil {
-					return err
-				}
-				if got := r.records(); !slices.Equal(got, want) {
-					return fmt.Errorf("%v has %v of %v, want %v", n, got, p, want)
-				}
+	c.await("the replicas of "+recreatedTopic, func(ctx context.Context) error {
+		return c.eachReplica(ctx, func(n *node, p partition) error {
+			r, err := n.readReplica(p)
+			if got, want := r.records(), c.incarnation.records[p]; err == nil && !slices.Equal(got, want) {
+				return fmt.Errorf("it has %v, want %v", got, want)
 			}
-		}
-		return nil
+			return err
+		}, recreatedTopic)
 	})
 }

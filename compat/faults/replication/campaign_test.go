@@ -10,14 +10,19 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"gregor/compat/internal/long"
+	"gregor/compat/internal/nameserver"
 )
 
 type campaignFlags struct {
 	seed     uint64
 	duration time.Duration
 	faults   string
+	nodes    int
 	keep     bool
 }
 
@@ -28,11 +33,13 @@ func TestMain(m *testing.M) {
 	flag.Uint64Var(&flags.seed, "seed", 0, "the seed of the campaign; 0 picks one")
 	flag.DurationVar(&flags.duration, "duration", 70*time.Second, "how long the campaign begins new faults")
 	flag.StringVar(&flags.faults, "faults", "", "use only the faults whose name matches this regular expression")
+	flag.IntVar(&flags.nodes, "nodes", 3, "the number of brokers in the campaign, 3 or 5")
 	flag.BoolVar(&flags.keep, "keep", false, "keep the logs and directories of the brokers also after a success")
 	m.Run()
 }
 
-// TestCampaign hurts three gregors with one or two faults at a time, on each store.
+// TestCampaign hurts a cluster with one or two faults at a time, on each store. The long campaign has more faults, and
+// also limits the time without writes.
 func TestCampaign(t *testing.T) {
 	t.Run("quorum", func(t *testing.T) {
 		t.Parallel()
@@ -55,6 +62,10 @@ type campaign struct {
 
 	used       map[string]int
 	recoveries []time.Duration
+
+	administering sync.Mutex // held by the administrator during a task, and by a watch to keep it away
+	watches       int
+	outages       map[string][]outage // by fault
 }
 
 func runCampaign(t *testing.T, store metadataStore) {
@@ -62,25 +73,43 @@ func runCampaign(t *testing.T, store metadataStore) {
 	if seed == 0 {
 		seed = 1 + rand.Uint64N(1e9)
 	}
-	cluster := startCluster(t, clusterConfig{software: gregor, store: store, disks: true, settings: []string{
-		"replica.lag.time.max.ms=5000", "controlled.shutdown.retry.backoff.ms=500",
+	if flags.nodes != 3 && flags.nodes != 5 {
+		t.Fatalf("-nodes %d: the campaign needs every node to be a voter; use 3 or 5", flags.nodes)
+	}
+	config := clusterConfig{software: gregor, store: store, disks: true, size: flags.nodes, settings: []string{
+		"controlled.shutdown.retry.backoff.ms=500",
 		"log.flush.offset.checkpoint.interval.ms=4000", "leader.imbalance.check.interval.seconds=7",
 		// Whatever expires by age is checked often, so that a wrong clock gets its chance.
 		"log.initial.task.delay.ms=500", "offsets.retention.check.interval.ms=1000",
 		"producer.id.expiration.check.interval.ms=1000", "transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
 		"transaction.remove.expired.transaction.cleanup.interval.ms=1000",
-	}})
+	}}
+	if long.Enabled() {
+		config.settings = append(config.settings, "gregor.auto.replace.after.ms=15000",
+			"gregor.scrub.interval.ms=15000", "gregor.scrub.bytes.per.second=16777216")
+		var err error
+		if config.names, err = nameserver.Start(t); err != nil {
+			t.Logf("no faults of DNS: %v", err)
+		}
+	} else {
+		// The long campaign keeps the default lag, because a short one would hide a fault that nothing else notices.
+		config.settings = append(config.settings, "replica.lag.time.max.ms=5000", "gregor.scrub.interval.ms=2000")
+	}
+	cluster := startCluster(t, config)
 	defer cluster.close()
-	cluster.note("-seed %d -duration %v", seed, flags.duration)
+	cluster.note("-seed %d -duration %v -nodes %d", seed, flags.duration, flags.nodes)
 	cluster.upgradeTransactions()
-	c := &campaign{cluster: cluster, load: startLoad(cluster), random: rand.New(rand.NewPCG(seed, 0)), used: map[string]int{}}
+	c := &campaign{cluster: cluster, load: startLoad(cluster), random: rand.New(rand.NewPCG(seed, 0)),
+		used: map[string]int{}, outages: map[string][]outage{}}
+	defer c.report()
 	c.selectFaults()
 	c.createIncarnation()
 	c.createAgingTopics()
+	c.create(topic{name: probeTopic, replicas: replicationFactor, count: len(c.nodes)})
 	before := c.highestUsage()
 
 	var administrator crew
-	administrator.run(func(ctx context.Context) { c.administer(ctx, rand.New(rand.NewPCG(seed, 1))) })
+	administrator.run(func(ctx context.Context) { c.administer(ctx, rand.New(rand.NewPCG(seed, 1)), &c.administering) })
 	defer administrator.stop()
 	for began := time.Now(); time.Since(began) < flags.duration && !t.Failed(); {
 		c.round()
@@ -91,14 +120,13 @@ func runCampaign(t *testing.T, store metadataStore) {
 	c.awaitIncarnation()
 	c.awaitHistoryOfKeys()
 	c.awaitNoLeaks(before)
-	c.report()
 }
 
 func (c *campaign) selectFaults() {
 	pattern, err := regexp.Compile(flags.faults)
 	must(c.t, err)
 	c.all = slices.DeleteFunc(c.faults(), func(f fault) bool {
-		return !pattern.MatchString(f.name) || f.needsDisks && !c.hasDisks()
+		return !pattern.MatchString(f.name) || f.needsDisks && !c.hasDisks() || f.long && !long.Enabled()
 	})
 	if len(c.all) == 0 {
 		c.t.Fatalf("-faults %q selects no fault that is possible here", flags.faults)
@@ -121,7 +149,7 @@ func (c *campaign) draw() fault {
 func (c *campaign) plan() (faults []fault, length time.Duration) {
 	faults = []fault{c.draw()}
 	partner := slices.IndexFunc(c.deck, func(f fault) bool { return !f.alone })
-	if c.random.IntN(3) > 0 && !faults[0].alone && partner >= 0 {
+	if c.random.IntN(3) > 0 && !faults[0].alone && partner >= 0 && !c.lacksOutage(faults[0]) {
 		faults = append(faults, c.deck[partner])
 		c.deck = slices.Delete(c.deck, partner, partner+1)
 	}
@@ -135,9 +163,17 @@ func (c *campaign) plan() (faults []fault, length time.Duration) {
 // round applies one or two faults, ends them, and usually waits for the recovery.
 func (c *campaign) round() {
 	faults, length := c.plan()
-	victims, startOrder := c.shuffled(), c.shuffled()
-	probe, hurry, aim := c.random.IntN(2) == 0, c.random.IntN(4) == 0, c.random.IntN(2) == 0
-	if probe = probe && len(faults) == 1 && faults[0].tolerated; probe || faults[0].alone {
+	first, victims := faults[0], c.shuffled()
+	watched, hurry, aim := c.random.IntN(2) == 0, c.random.IntN(4) == 0, c.random.IntN(2) == 0
+	watched = len(faults) == 1 && (watched && (first.tolerated || long.Enabled()) || first.unattended || c.lacksOutage(first))
+	var w *watch
+	if watched {
+		w = c.startWatch(first)
+		defer w.stop()
+		if long.Enabled() {
+			length = max(length, first.shortest, shortestWatched)
+		}
+	} else if first.alone {
 		c.awaitRecovery()
 	}
 	if aim {
@@ -155,21 +191,24 @@ func (c *campaign) round() {
 		if end := f.begin(victim); end != nil {
 			ends = append(ends, end)
 		}
-		if probe {
-			c.note("  acks=all gets through after %v", c.awaitProgress("all-1 to "+plainTopic))
-		}
 		time.Sleep(length / time.Duration(len(faults)))
 	}
 	must(c.t, c.crashed())
+	if watched {
+		w.beforeEnd()
+	}
 	inOrder(ends...)()
 	ended := time.Now()
-	c.start(gregor, startOrder)
+	c.start(gregor, c.shuffled())
 	for _, f := range faults {
 		if f.afterwards != nil {
 			f.afterwards()
 		}
 	}
-	if hurry && !faults[0].alone {
+	if watched {
+		w.finish()
+	}
+	if hurry && !first.alone {
 		c.note("  ended after %v; the next fault does not wait for the recovery", length)
 		return
 	}
@@ -178,8 +217,9 @@ func (c *campaign) round() {
 	c.note("  ended after %v; recovered in %v", length, c.recoveries[len(c.recoveries)-1])
 }
 
-func (c *campaign) shuffled() []*node {
-	nodes := slices.Clone(c.nodes)
+func (c *campaign) shuffled() []*node { return c.shuffle(slices.Clone(c.nodes)) }
+
+func (c *campaign) shuffle(nodes []*node) []*node {
 	c.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	return nodes
 }
@@ -207,6 +247,10 @@ func (c *campaign) highestUsage() (highest usage) {
 // awaitNoLeaks waits until no idle broker uses more than the busiest did under load before the first fault.
 func (c *campaign) awaitNoLeaks(before usage) {
 	c.t.Helper()
+	if len(c.nodes) > replicationFactor {
+		// A broker may by now share partitions with more brokers than any did at the start.
+		before.goroutines, before.sockets = before.goroutines*5/4, before.sockets*5/4
+	}
 	for _, n := range c.nodes {
 		var u usage
 		c.await(fmt.Sprint(n, " to release what it no longer needs"), func(ctx context.Context) (err error) {
@@ -214,11 +258,11 @@ func (c *campaign) awaitNoLeaks(before usage) {
 				return err
 			}
 			if u.goroutines > before.goroutines || u.sockets > before.sockets || len(u.deleted) > 0 {
-				return fmt.Errorf("it has %+v, and had at most %+v under load", u, before)
+				return fmt.Errorf("it has %+v, and may have %+v", u, before)
 			}
 			return c.leftoverDirectory(ctx, n)
 		})
-		c.note("%v has %d goroutines, %d sockets and %d MB of memory; under load at the start at most %d and %d",
+		c.note("%v has %d goroutines, %d sockets and %d MB of memory; it may have %d and %d",
 			n, u.goroutines, u.sockets, n.gregor.RSS(c.t)>>20, before.goroutines, before.sockets)
 	}
 }
@@ -255,5 +299,8 @@ func (c *campaign) report() {
 	if slices.Sort(c.recoveries); len(c.recoveries) > 0 {
 		c.note("from the end of a fault until all replicas are in sync and all clients work: median %v, longest %v",
 			c.recoveries[len(c.recoveries)/2], slices.Max(c.recoveries))
+	}
+	if long.Enabled() {
+		c.reportOutages()
 	}
 }

@@ -25,7 +25,8 @@ func (c *campaign) clockFaults() (faults []fault) {
 			c.t.Logf("no fault %q: %v", clock.name, err)
 			continue
 		}
-		faults = append(faults, fault{name: clock.name, begin: func(n *node) func() { return runWith(n, shifted) }})
+		faults = append(faults, fault{name: clock.name, tolerated: true,
+			begin: func(n *node) func() { return runWith(n, shifted) }})
 	}
 	return faults
 }

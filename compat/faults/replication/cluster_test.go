@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,17 +9,19 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"gregor/compat/harness"
+	"gregor/compat/internal/nameserver"
 	"gregor/compat/internal/volume"
 )
 
@@ -28,11 +31,10 @@ const (
 	// requestTimeout is when clients give up on a broker that does not respond.
 	requestTimeout = 3 * time.Second
 
-	minISR  = 2
-	diskMiB = 1024
+	replicationFactor = 3
+	minISR            = 2
+	diskMiB           = 1024
 )
-
-func brokerIDs() []int32 { return []int32{1, 2, 3} }
 
 // partition names one partition as its directory does.
 type partition struct {
@@ -46,21 +48,29 @@ func (p partition) compacted() bool {
 	return p.topic == compactedTopic || strings.HasPrefix(p.topic, "__")
 }
 
-// cluster is three brokers. Methods that take no context belong to the test's goroutine.
+// cluster is three or more brokers. Methods that take no context belong to the test's goroutine.
 type cluster struct {
 	t      *testing.T
 	store  metadataStore
-	nodes  []*node
+	config clusterConfig
 	client *kgo.Client
 	admin  *kadm.Client
 	events []string
+
+	awaitingHealth atomic.Pointer[time.Time] // since when; nil outside awaitHealthy
+
+	mu    sync.Mutex // guards changes of nodes, and its use by other goroutines than the test's
+	nodes []*node
+	gone  []*node // have left the cluster for good
 }
 
 type clusterConfig struct {
 	software string // gregor, or a version of Kafka
 	store    metadataStore
-	disks    bool // give each broker a disk of its own, if this machine can
-	xfs      bool // give each broker an XFS of its own, or skip the test
+	disks    bool               // give each broker a disk of its own, if this machine can
+	xfs      bool               // give each broker an XFS of its own, or skip the test
+	size     int                // 0 means three
+	names    *nameserver.Server // if not nil, the brokers reach each other by names that it resolves
 	settings []string
 }
 
@@ -68,8 +78,8 @@ type clusterConfig struct {
 func startCluster(t *testing.T, config clusterConfig) *cluster {
 	t.Helper()
 	harness.Binary(t) // is built now, and not while a broker is down
-	c := &cluster{t: t, store: config.store}
-	common := []string{
+	c := &cluster{t: t, store: config.store, config: config}
+	c.config.settings = append([]string{
 		"auto.create.topics.enable=false", fmt.Sprint("min.insync.replicas=", minISR),
 		"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=3",
 		"transaction.state.log.num.partitions=3", "transaction.state.log.replication.factor=3",
@@ -78,21 +88,11 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 		"offsets.topic.segment.bytes=32768", "transaction.state.log.segment.bytes=32768",
 		"log.cleaner.backoff.ms=1000", "log.cleaner.dedupe.buffer.size=4194304",
 		"log.retention.check.interval.ms=2000", "log.segment.delete.delay.ms=1000",
-	}
-	for _, id := range brokerIDs() {
-		var disk *volume.Disk
-		if config.xfs {
-			disk = volume.New(t, volume.FormatXFS, diskMiB)
-		} else if config.disks {
-			var err error
-			if disk, err = volume.NewDisk(t, diskMiB); err != nil {
-				t.Logf("no disk faults: %v", err)
-			}
-		}
-		c.nodes = append(c.nodes, newNode(t, id, disk))
+	}, config.settings...)
+	for i := range cmp.Or(config.size, replicationFactor) {
+		c.add(int32(i + 1))
 	}
 	for _, n := range c.nodes {
-		n.settings = slices.Concat(n.settings, common, c.store.settings(c, n.id), config.settings)
 		n.launch(config.software) // a new quorum needs them all
 	}
 	c.awaitReady()
@@ -108,6 +108,56 @@ func startCluster(t *testing.T, config clusterConfig) *cluster {
 	return c
 }
 
+// add prepares a new machine, and does not start its broker.
+func (c *cluster) add(id int32) *node {
+	c.t.Helper()
+	var disk *volume.Disk
+	if c.config.xfs {
+		disk = volume.New(c.t, volume.FormatXFS, diskMiB)
+	} else if c.config.disks {
+		var err error
+		if disk, err = volume.NewDisk(c.t, diskMiB); err != nil {
+			c.t.Logf("no disk faults: %v", err)
+		}
+	}
+	n := newNode(c.t, id, disk, c.config.names)
+	c.setNodes(append(slices.Clone(c.nodes), n))
+	client := c.newClient(kgo.SeedBrokers(n.addr), kgo.MetadataMaxAge(time.Hour))
+	c.t.Cleanup(client.Close)
+	n.direct = client.SeedBrokers()[0]
+	return n
+}
+
+// retire forgets a broker that is down and will not return.
+func (c *cluster) retire(n *node) {
+	c.gone = append(c.gone, n)
+	c.setNodes(c.others(n))
+}
+
+// setNodes also brings the settings of the brokers up to date for their next start.
+func (c *cluster) setNodes(nodes []*node) {
+	c.mu.Lock()
+	c.nodes = nodes
+	c.mu.Unlock()
+	for _, n := range nodes {
+		n.configure(slices.Concat(c.store.settings(c, n.id), c.config.settings))
+	}
+}
+
+// members returns the nodes to any goroutine.
+func (c *cluster) members() []*node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.nodes
+}
+
+func (c *cluster) ids() (ids []int32) {
+	for _, n := range c.members() {
+		ids = append(ids, n.id)
+	}
+	return ids
+}
+
 // start starts the brokers that are down, in the given order. Each is ready before the next starts, if the store
 // allows that.
 func (c *cluster) start(software string, order []*node) {
@@ -118,7 +168,7 @@ func (c *cluster) start(software string, order []*node) {
 		}
 		n.launch(software)
 		running := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.running == nil })
-		if len(running) >= c.store.brokersNeeded() {
+		if len(running) >= c.store.brokersNeeded(len(c.nodes)) {
 			c.awaitReady()
 		}
 	}
@@ -138,6 +188,7 @@ func (c *cluster) close() {
 		return
 	}
 	for _, n := range c.nodes {
+		n.resumeDisk()
 		n.signal(syscall.SIGCONT)
 		n.signal(syscall.SIGQUIT)
 	}
@@ -145,14 +196,18 @@ func (c *cluster) close() {
 	dir, err := os.MkdirTemp("", "gregor-replication-")
 	must(c.t, err)
 	err = os.WriteFile(filepath.Join(dir, "events"), []byte(strings.Join(c.events, "\n")+"\n"), 0o644)
-	for _, n := range c.nodes {
+	for i, n := range slices.Concat(c.nodes, c.gone) {
 		n.kill()
 		var log []byte
 		for _, p := range n.all {
 			log = append(log, p.Log()...)
 		}
-		c.t.Logf("the last warnings and errors of %v:\n%s", n, lastProblems(string(log), n.dir))
 		name := filepath.Join(dir, fmt.Sprint("broker-", n.id))
+		if i < len(c.nodes) {
+			c.t.Logf("the last warnings and errors of %v:\n%s", n, lastProblems(string(log), n.dir))
+		} else {
+			name += fmt.Sprint("-gone-", i-len(c.nodes)+1) // a replacement has the same id
+		}
 		err = errors.Join(err, os.WriteFile(name+".log", log, 0o644), os.CopyFS(name, os.DirFS(n.dir)))
 	}
 	c.t.Logf("the logs and directories of the brokers are kept in %s", dir)
@@ -168,7 +223,14 @@ func (c *cluster) note(format string, args ...any) {
 	c.t.Log(c.events[len(c.events)-1])
 }
 
-func (c *cluster) node(id int32) *node { return c.nodes[slices.Index(brokerIDs(), id)] }
+func (c *cluster) node(id int32) *node {
+	c.t.Helper()
+	i := slices.Index(c.ids(), id)
+	if i < 0 {
+		c.t.Fatalf("the cluster names broker %d, but its members are %v", id, c.ids())
+	}
+	return c.nodes[i]
+}
 
 func (c *cluster) others(n *node) []*node {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(other *node) bool { return other == n })
@@ -179,7 +241,7 @@ func (c *cluster) hasDisks() bool {
 }
 
 func (c *cluster) seeds() (addrs []string) {
-	for _, n := range c.nodes {
+	for _, n := range c.members() {
 		addrs = append(addrs, n.addr)
 	}
 	return addrs
@@ -236,10 +298,8 @@ type snapshot struct {
 	partitions map[partition]kmsg.MetadataResponseTopicPartition
 }
 
-func (c *cluster) seed(n *node) *kgo.Broker { return c.client.SeedBrokers()[slices.Index(c.nodes, n)] }
-
 func (c *cluster) describe(ctx context.Context, n *node) (snapshot, error) {
-	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.seed(n))
+	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, n.direct)
 	if err != nil {
 		return snapshot{}, fmt.Errorf("%v: %w", n, err)
 	}
@@ -256,6 +316,8 @@ func (c *cluster) describe(ctx context.Context, n *node) (snapshot, error) {
 // and the store has recovered.
 func (c *cluster) awaitHealthy() (last snapshot) {
 	c.t.Helper()
+	c.awaitingHealth.Store(new(time.Now()))
+	defer c.awaitingHealth.Store(nil)
 	c.await("all replicas to be in sync", func(ctx context.Context) (err error) {
 		for _, n := range c.nodes {
 			if last, err = c.describe(ctx, n); err != nil {
@@ -274,118 +336,4 @@ func (c *cluster) awaitHealthy() (last snapshot) {
 		return c.store.check(ctx, c)
 	})
 	return last
-}
-
-// create creates a topic on which the brokers take turns as the preferred leader.
-func (c *cluster) create(topic topic) {
-	c.t.Helper()
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = topic.name, -1, -1
-	for _, p := range topic.partitions() {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{
-			Partition: p.number, Replicas: rotated(int(p.number))[:topic.replicas]})
-	}
-	for _, setting := range topic.settings {
-		key, value, _ := strings.Cut(setting, "=")
-		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
-	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics, req.TimeoutMillis = append(req.Topics, t), int32(requestTimeout.Milliseconds())
-	c.await("the creation of "+topic.name, func(ctx context.Context) error {
-		resp, err := req.RequestWith(ctx, c.client)
-		if err != nil {
-			return err
-		}
-		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); !errors.Is(err, kerr.TopicAlreadyExists) {
-			return err
-		}
-		// An earlier attempt may have succeeded, but a topic that is still being deleted gets the same error.
-		topics, err := c.admin.ListTopics(ctx)
-		if err == nil && !topics.Has(topic.name) {
-			return kerr.TopicAlreadyExists
-		}
-		return err
-	})
-}
-
-// rotated returns the broker ids, starting with the one at index n modulo their number.
-func rotated(n int) []int32 {
-	ids := brokerIDs()
-	return slices.Concat(ids[n%len(ids):], ids[:n%len(ids)])
-}
-
-func (c *cluster) reassign(ctx context.Context, plan kadm.AlterPartitionAssignmentsReq) error {
-	resp, err := c.admin.AlterPartitionAssignments(ctx, plan)
-	return errors.Join(err, resp.Error())
-}
-
-// electPreferred asks for the preferred leader of every partition, and returns how many leaders changed.
-func (c *cluster) electPreferred(ctx context.Context) (elected int, err error) {
-	results, err := c.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil)
-	for _, partitions := range results {
-		for _, result := range partitions {
-			if result.Err == nil {
-				elected++
-			}
-		}
-	}
-	return elected, err
-}
-
-// awaitPreferredLeaders elects until each partition is led by its first replica.
-func (c *cluster) awaitPreferredLeaders() {
-	c.t.Helper()
-	c.await("the preferred leaders", func(ctx context.Context) error {
-		if _, err := c.electPreferred(ctx); err != nil {
-			return err
-		}
-		return c.each(ctx, func(name partition, p kmsg.MetadataResponseTopicPartition) error {
-			if p.Leader != p.Replicas[0] {
-				return fmt.Errorf("%v has leader %d, epoch %d, replicas %v, ISR %v", name, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR)
-			}
-			return nil
-		})
-	})
-}
-
-// awaitAssignment waits until every broker reports the replicas of a plan.
-func (c *cluster) awaitAssignment(plan kadm.AlterPartitionAssignmentsReq) {
-	c.t.Helper()
-	c.await("the end of the reassignment", func(ctx context.Context) error {
-		return c.each(ctx, func(name partition, p kmsg.MetadataResponseTopicPartition) error {
-			if want, ok := plan[name.topic][name.number]; ok && !slices.Equal(p.Replicas, want) {
-				return fmt.Errorf("%v has replicas %v and ISR %v, want replicas %v", name, p.Replicas, p.ISR, want)
-			}
-			return nil
-		})
-	})
-}
-
-// each checks every partition as each broker describes it.
-func (c *cluster) each(ctx context.Context, check func(partition, kmsg.MetadataResponseTopicPartition) error) error {
-	for _, n := range c.nodes {
-		s, err := c.describe(ctx, n)
-		if err != nil {
-			return err
-		}
-		for name, p := range s.partitions {
-			if err := check(name, p); err != nil {
-				return fmt.Errorf("%v: %w", n, err)
-			}
-		}
-	}
-	return nil
-}
-
-// moveLeaders gives every partition another first replica, which moves the data of a topic with two replicas, and then
-// elects the preferred leaders.
-func (c *cluster) moveLeaders() {
-	c.t.Helper()
-	var plan kadm.AlterPartitionAssignmentsReq
-	for name, p := range c.awaitHealthy().partitions {
-		plan.Assign(name.topic, name.number, rotated(slices.Index(brokerIDs(), p.Replicas[0]) + 1)[:len(p.Replicas)])
-	}
-	c.await("the start of the reassignment", func(ctx context.Context) error { return c.reassign(ctx, plan) })
-	c.awaitAssignment(plan)
-	c.awaitPreferredLeaders()
 }

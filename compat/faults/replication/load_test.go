@@ -30,15 +30,17 @@ type topic struct {
 	name     string
 	replicas int
 	settings []string
+	count    int // of partitions; 0 means partitionsPerTopic
 }
 
 // loadTopics have small segments, so that faults meet rolls, deletions and the cleaner.
 func loadTopics() []topic {
 	return []topic{
-		{plainTopic, 3, []string{"segment.bytes=262144"}},
-		{movingTopic, 2, []string{"segment.bytes=65536"}},
-		{compactedTopic, 3, []string{"segment.bytes=32768", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.1"}},
-		{transactionTopic, 3, []string{"segment.bytes=65536"}},
+		{name: plainTopic, replicas: 3, settings: []string{"segment.bytes=262144"}},
+		{name: movingTopic, replicas: 2, settings: []string{"segment.bytes=65536"}},
+		{name: compactedTopic, replicas: 3,
+			settings: []string{"segment.bytes=32768", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.1"}},
+		{name: transactionTopic, replicas: 3, settings: []string{"segment.bytes=65536"}},
 	}
 }
 

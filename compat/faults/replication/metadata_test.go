@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/compat/internal/nameserver"
 	"gregor/compat/internal/proxy"
 	"gregor/compat/peer"
 )
@@ -14,8 +15,10 @@ import (
 type metadataStore interface {
 	// settings returns the settings that connect a broker to the store.
 	settings(c *cluster, id int32) []string
-	// brokersNeeded returns how many brokers must run before any of them gets ready.
-	brokersNeeded() int
+	// brokersNeeded returns how many of a cluster's brokers must run before any of them gets ready.
+	brokersNeeded(size int) int
+	// remove does what an operator has to do about a broker that has no replicas and is down for good.
+	remove(c *cluster, id int32)
 	// disconnect keeps a broker from reaching a store that is outside the brokers.
 	disconnect(id int32) (reconnect func())
 	// faults returns the faults of the store itself.
@@ -37,16 +40,19 @@ type zooKeeper struct {
 func startZooKeeper(t *testing.T, session time.Duration) *zooKeeper {
 	t.Helper()
 	server := peer.StartZooKeeper(t, "tickTime=250", "maxSessionTimeout=60000")
-	z := &zooKeeper{t: t, server: server, session: session, proxies: map[int32]*proxy.Proxy{}}
-	for _, id := range brokerIDs() {
-		z.proxies[id] = proxy.Start(t, server.Addr)
-	}
-	return z
+	return &zooKeeper{t: t, server: server, session: session, proxies: map[int32]*proxy.Proxy{}}
 }
 
-func (z *zooKeeper) settings(_ *cluster, id int32) []string {
+func (z *zooKeeper) settings(c *cluster, id int32) []string {
+	if z.proxies[id] == nil {
+		z.proxies[id] = proxy.Start(z.t, z.server.Addr)
+	}
+	addr := z.proxies[id].Addr
+	if c.config.names != nil {
+		addr = nameserver.Name("zookeeper", addr)
+	}
 	return []string{
-		"zookeeper.connect=" + z.proxies[id].Addr + "/kafka",
+		"zookeeper.connect=" + addr + "/kafka",
 		fmt.Sprint("zookeeper.session.timeout.ms=", z.session.Milliseconds()),
 		fmt.Sprint("zookeeper.connection.timeout.ms=", patience.Milliseconds()),
 	}
@@ -54,7 +60,8 @@ func (z *zooKeeper) settings(_ *cluster, id int32) []string {
 
 func (z *zooKeeper) disconnect(id int32) func() { return z.proxies[id].Stall(proxy.Both, nil) }
 
-func (*zooKeeper) brokersNeeded() int                     { return 1 }
+func (*zooKeeper) remove(*cluster, int32)                 {}
+func (*zooKeeper) brokersNeeded(int) int                  { return 1 }
 func (*zooKeeper) leader(context.Context, *cluster) *node { return nil }
 func (*zooKeeper) check(context.Context, *cluster) error  { return nil }
 
@@ -72,8 +79,8 @@ func (z *zooKeeper) faults(*campaign) []fault {
 		}
 	}
 	return []fault{
-		{name: "kill ZooKeeper", everywhere: true, begin: interrupt(z.server.Kill, z.server.Up)},
-		{name: "pause ZooKeeper", everywhere: true, begin: interrupt(z.server.Pause, z.server.Resume)},
-		{name: "cut from ZooKeeper", begin: func(n *node) func() { return z.disconnect(n.id) }},
+		{name: "kill ZooKeeper", everywhere: true, begin: interrupt(z.server.Kill, z.server.Up), tolerated: true},
+		{name: "pause ZooKeeper", everywhere: true, begin: interrupt(z.server.Pause, z.server.Resume), tolerated: true},
+		{name: "cut from ZooKeeper", begin: func(n *node) func() { return z.disconnect(n.id) }, tolerated: true},
 	}
 }

@@ -1,12 +1,8 @@
 package replication
 
 import (
-	"fmt"
 	"net"
-	"net/netip"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/compat/internal/proxy"
@@ -15,17 +11,37 @@ import (
 // networkFaults affect only what brokers send to each other, which includes the messages of the built-in quorum.
 func (c *campaign) networkFaults() []fault {
 	return []fault{
-		{name: "isolate", begin: c.isolate, tolerated: true},
-		{name: "cut from the other brokers", begin: withBoth(c.cluster, c.separate)},
-		{name: "cut from one broker", begin: c.cutPair},
+		{name: "isolate", begin: c.isolate, tolerated: true, answers: true},
+		{name: "cut from the other brokers", begin: withOthers(c.cluster, c.separate), tolerated: true, answers: true},
+		{name: "cut from one broker", begin: c.cutPair, tolerated: true},
 		{name: "cut all from each other", begin: c.cutAll, everywhere: true},
-		{name: "drop what it sends", begin: withBoth(c.cluster, c.dropPackets)},
-		{name: "drop what it receives", begin: withBoth(c.cluster, reversed(c.dropPackets))},
-		{name: "block its connections", begin: withBoth(c.cluster, c.blockConnections)},
-		{name: "block connections to it", begin: withBoth(c.cluster, reversed(c.blockConnections))},
-		{name: "drop responses", begin: func(n *node) func() { return n.proxy.Stall(proxy.Responses, nil) }},
-		{name: "refuse connections", begin: refuse},
+		{name: "drop what it sends", begin: withOthers(c.cluster, c.dropPackets), tolerated: true},
+		{name: "drop what it receives", begin: withOthers(c.cluster, reversed(c.dropPackets)), tolerated: true},
+		{name: "block its connections", begin: withOthers(c.cluster, c.blockConnections), tolerated: true},
+		{name: "block connections to it", begin: withOthers(c.cluster, reversed(c.blockConnections)), tolerated: true},
+		{name: "drop responses", begin: func(n *node) func() { return n.proxy.Stall(proxy.Responses, nil) }, tolerated: true},
+		{name: "refuse connections", begin: refuse, tolerated: true},
 		{name: "delay", begin: delay, tolerated: true},
+	}
+}
+
+// nameFaults are possible if the brokers use a name server of the test.
+func (c *campaign) nameFaults() []fault {
+	names := c.config.names
+	if names == nil {
+		return nil
+	}
+	// The new controller and the new leaders need connections that nobody had before.
+	withController := func(*node) func() {
+		controller := c.node(c.awaitHealthy().controller)
+		end := names.Silence()
+		c.note("  killing %v", controller)
+		controller.kill()
+		return end
+	}
+	return []fault{
+		{name: "silence DNS", begin: func(*node) func() { return names.Silence() }, everywhere: true, tolerated: true},
+		{name: "silence DNS, and kill the controller", begin: withController, everywhere: true, alone: true, tolerated: true},
 	}
 }
 
@@ -34,17 +50,28 @@ type cut func(from, to *node) (end func())
 
 func reversed(f cut) cut { return func(from, to *node) func() { return f(to, from) } }
 
-// withBoth applies a cut between the victim and each of the other brokers.
-func withBoth(c *cluster, f cut) func(*node) func() {
-	return func(n *node) func() { return inOrder(f(n, c.others(n)[0]), f(n, c.others(n)[1])) }
+// withOthers applies a cut between the victim and each of the other brokers.
+func withOthers(c *cluster, f cut) func(*node) func() {
+	return func(n *node) func() {
+		var ends []func()
+		for _, other := range c.others(n) {
+			ends = append(ends, f(n, other))
+		}
+		return inOrder(ends...)
+	}
 }
 
 // stall holds back one or both directions of the connections that client opens to server. A connection that its owner
 // has already closed is held too, so that nothing slips through.
 func (c *cluster) stall(client, server *node, direction proxy.Direction) func() {
 	return server.proxy.Stall(direction, func(from net.Addr) bool {
-		owner := c.owner(from.String(), server.proxy.Addr)
-		return owner == client || owner == nil
+		// All brokers connect from 127.0.0.1, so the address does not tell them apart.
+		files := openFiles(client.pid())
+		socket, err := findSocket(from.String(), server.proxy.Addr)
+		if err != nil {
+			c.t.Errorf("cannot find the owner of the connection from %v: %v", from, err)
+		}
+		return socket == "" || slices.Contains(files, socket)
 	})
 }
 
@@ -60,16 +87,20 @@ func (c *cluster) separate(a, b *node) func() {
 	return inOrder(c.blockConnections(a, b), c.blockConnections(b, a))
 }
 
-func (c *campaign) cutPair(n *node) func() { return c.separate(n, c.others(n)[c.random.IntN(2)]) }
+func (c *campaign) cutPair(n *node) func() { return c.separate(n, c.shuffle(c.others(n))[0]) }
 
 // cutAll leaves no majority anywhere.
 func (c *cluster) cutAll(*node) func() {
-	return inOrder(withBoth(c, c.separate)(c.nodes[0]), c.separate(c.nodes[1], c.nodes[2]))
+	var ends []func()
+	for _, n := range c.nodes {
+		ends = append(ends, withOthers(c, c.blockConnections)(n))
+	}
+	return inOrder(ends...)
 }
 
 // isolate leaves a broker nothing but its clients.
 func (c *cluster) isolate(n *node) func() {
-	return inOrder(withBoth(c, c.separate)(n), c.store.disconnect(n.id))
+	return inOrder(withOthers(c, c.separate)(n), c.store.disconnect(n.id))
 }
 
 // refuse makes a live broker look dead to the others.
@@ -81,35 +112,4 @@ func refuse(n *node) func() {
 func delay(n *node) func() {
 	n.proxy.SetDelay(200 * time.Millisecond)
 	return func() { n.proxy.SetDelay(0) }
-}
-
-// owner returns the broker that has the socket of a connection open, or nil. All brokers connect from 127.0.0.1, so
-// the address does not tell them apart.
-func (c *cluster) owner(local, remote string) *node {
-	const attempts = 3 // the kernel skips lines of its table if other sockets close during the read
-	socket := ""
-	for i := 0; i < attempts && socket == ""; i++ {
-		socket = findSocket(local, remote)
-	}
-	for _, n := range c.nodes {
-		if slices.Contains(n.openFiles(), socket) {
-			return n
-		}
-	}
-	return nil
-}
-
-// findSocket returns what a file descriptor of a connection on loopback links to, or "".
-func findSocket(local, remote string) string {
-	const localAddress, remoteAddress, inode = 1, 2, 9
-	port := func(addr string) string { return fmt.Sprintf(":%04X", netip.MustParseAddrPort(addr).Port()) }
-	from, to := port(local), port(remote)
-	table, _ := os.ReadFile("/proc/net/tcp") // an unreadable table has no sockets
-	for line := range strings.Lines(string(table)) {
-		f := strings.Fields(line)
-		if len(f) > inode && strings.HasSuffix(f[localAddress], from) && strings.HasSuffix(f[remoteAddress], to) {
-			return "socket:[" + f[inode] + "]"
-		}
-	}
-	return ""
 }

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +13,10 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"gregor/compat/harness"
+	"gregor/compat/internal/nameserver"
 	"gregor/compat/internal/proxy"
 	"gregor/compat/internal/volume"
 	"gregor/compat/peer"
@@ -38,7 +42,12 @@ type node struct {
 	metrics  string       // gregor's HTTP listener
 	proxy    *proxy.Proxy // in front of the listener for other brokers
 	disk     *volume.Disk // nil if dir is on the machine's own file system
+	peerAddr string       // the proxy's address as the other brokers know it
+	direct   *kgo.Broker  // sends requests to this broker and no other
+	own      []string     // the settings that say who and where it is
 	settings []string
+	config   string // gregor's server.properties
+	command  string // runs binary
 	binary   string // a symbolic link to the gregor that it runs
 	file     string // the server.properties that Kafka last ran with, if it did
 
@@ -46,11 +55,14 @@ type node struct {
 	running process         // nil while the node is down
 	all     []process       // every process that has a log
 	backup  string          // an earlier copy of dir, if one was made
+
+	resumeDisk func() // ends a hang of the disk, if there is one
 }
 
-func newNode(t *testing.T, id int32, disk *volume.Disk) *node {
+func newNode(t *testing.T, id int32, disk *volume.Disk, names *nameserver.Server) *node {
 	t.Helper()
-	n := &node{t: t, id: id, disk: disk, addr: harness.FreeAddr(t), metrics: harness.FreeAddr(t)}
+	n := &node{t: t, id: id, disk: disk, addr: harness.FreeAddr(t), metrics: harness.FreeAddr(t), resumeDisk: func() {}}
+	n.config = filepath.Join(t.TempDir(), "server.properties")
 	if n.dir = filepath.Join(t.TempDir(), "data"); disk != nil {
 		n.dir = filepath.Join(disk.Dir, "data")
 	}
@@ -58,16 +70,28 @@ func newNode(t *testing.T, id int32, disk *volume.Disk) *node {
 	n.use(harness.Binary(t))
 	internal := harness.FreeAddr(t)
 	n.proxy = proxy.Start(t, internal)
-	n.settings = []string{
+	n.peerAddr, n.command = n.proxy.Addr, n.binary
+	if names != nil {
+		n.peerAddr = nameserver.Name(fmt.Sprint("broker-", id), n.proxy.Addr)
+		n.command = names.Wrap(t, n.binary, n.dir)
+	}
+	n.own = []string{
 		fmt.Sprint("broker.id=", id),
 		"broker.rack=" + rack(id),
 		"log.dirs=" + n.dir,
 		fmt.Sprintf("listeners=CLIENT://%s,INTERNAL://%s", n.addr, internal),
-		fmt.Sprintf("advertised.listeners=CLIENT://%s,INTERNAL://%s", n.addr, n.proxy.Addr),
+		fmt.Sprintf("advertised.listeners=CLIENT://%s,INTERNAL://%s", n.addr, n.peerAddr),
 		"listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT",
 		"inter.broker.listener.name=INTERNAL",
 	}
 	return n
+}
+
+// configure sets the settings for the next start.
+func (n *node) configure(shared []string) {
+	n.settings = slices.Concat(n.own, shared)
+	settings := append(slices.Clone(n.settings), "gregor.metrics.listener="+n.metrics)
+	must(n.t, os.WriteFile(n.config, []byte(strings.Join(settings, "\n")), 0o644))
 }
 
 // use chooses the executable for the next start of gregor.
@@ -106,13 +130,7 @@ func (n *node) launch(software string) {
 		n.gregor.Relaunch(n.t)
 		n.running = n.gregor
 	default:
-		config := harness.Config{File: n.file, Binary: n.binary}
-		if n.file == "" {
-			config.File = filepath.Join(n.t.TempDir(), "server.properties")
-			settings := append(slices.Clone(n.settings), "gregor.metrics.listener="+n.metrics)
-			must(n.t, os.WriteFile(config.File, []byte(strings.Join(settings, "\n")), 0o644))
-		}
-		n.gregor = harness.Launch(n.t, config)
+		n.gregor = harness.Launch(n.t, harness.Config{File: cmp.Or(n.file, n.config), Binary: n.command})
 		n.running = n.gregor
 	}
 	if !slices.Contains(n.all, n.running) {
@@ -127,6 +145,7 @@ func (n *node) stop() { n.end(process.Stop) }
 func (n *node) kill() { n.end(process.Kill) }
 
 func (n *node) end(how func(process, testing.TB)) {
+	n.resumeDisk() // a process that waits for its disk cannot end
 	if n.running != nil {
 		how(n.running, n.t)
 		n.running = nil
@@ -148,9 +167,9 @@ func (n *node) signal(s syscall.Signal) {
 	}
 }
 
-// openFiles returns what the file descriptors of gregor refer to.
-func (n *node) openFiles() (targets []string) {
-	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", n.pid()))
+// openFiles returns what the file descriptors of a process refer to.
+func openFiles(pid int) (targets []string) {
+	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
 	for _, link := range links {
 		if target, err := os.Readlink(link); err == nil {
 			targets = append(targets, target)
@@ -166,7 +185,7 @@ type usage struct {
 }
 
 func (n *node) usage() (u usage, err error) {
-	for _, target := range n.openFiles() {
+	for _, target := range openFiles(n.pid()) {
 		if strings.HasPrefix(target, "socket:") {
 			u.sockets++
 		} else if strings.HasSuffix(target, " (deleted)") {

@@ -117,7 +117,7 @@ func (c *cluster) findThrottle(ctx context.Context, topic string) error {
 	if err != nil {
 		return err
 	}
-	brokers, err := c.admin.DescribeBrokerConfigs(ctx, brokerIDs()...)
+	brokers, err := c.admin.DescribeBrokerConfigs(ctx, c.ids()...)
 	for _, resource := range append(topics, brokers...) {
 		for _, config := range resource.Configs {
 			if strings.Contains(config.Key, "replication.throttled") && config.Source != kmsg.ConfigSourceDefaultConfig {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,7 +24,7 @@ type quorum struct {
 func (q quorum) settings(c *cluster, _ int32) []string {
 	var addrs []string
 	for _, n := range c.nodes {
-		addrs = append(addrs, n.proxy.Addr)
+		addrs = append(addrs, n.peerAddr)
 	}
 	settings := []string{"gregor.cluster=" + strings.Join(addrs, ",")}
 	if q.session > 0 {
@@ -32,29 +33,42 @@ func (q quorum) settings(c *cluster, _ int32) []string {
 	return settings
 }
 
-func (quorum) brokersNeeded() int { return len(brokerIDs())/2 + 1 }
+// voters returns how many nodes of a cluster vote.
+func voters(size int) int {
+	if size >= 5 {
+		return 5
+	}
+	return 3
+}
+
+// brokersNeeded counts the nodes without a vote too, because they may be the first to start.
+func (quorum) brokersNeeded(size int) int { return size - voters(size)/2 }
+
+func (quorum) remove(c *cluster, id int32) { c.operate("cluster", "remove", fmt.Sprint(id), "--yes") }
 
 func (quorum) disconnect(int32) func() { return func() {} }
 
 func (quorum) faults(c *campaign) []fault {
-	killTwo := func(n *node) {
+	killMajority := func(n *node) {
 		n.kill()
-		c.others(n)[c.random.IntN(2)].kill()
+		for _, other := range c.shuffle(c.others(n))[:len(c.nodes)/2] {
+			other.kill()
+		}
 	}
-	return []fault{{name: "kill the majority", begin: act(killTwo)}}
+	return []fault{{name: "kill the majority", begin: act(killMajority)}}
 }
 
 func (quorum) leader(ctx context.Context, c *cluster) *node {
 	for _, n := range c.nodes {
-		if q, err := c.describeQuorum(ctx, n); err == nil {
+		if q, err := c.describeQuorum(ctx, n); err == nil && slices.Contains(c.ids(), q.LeaderID) {
 			return c.node(q.LeaderID)
 		}
 	}
 	return nil
 }
 
-// check requires that every broker is a voter and has all committed entries. A broker that has lost its disk serves
-// partitions before it votes again, and until then the quorum survives no further fault.
+// check requires that the quorum has all its voters, each with all committed entries. A broker that has lost its
+// disk serves partitions before it votes again, and until then the quorum survives fewer faults.
 func (quorum) check(ctx context.Context, c *cluster) error {
 	before, err := c.describeQuorum(ctx, c.nodes[0])
 	if err != nil {
@@ -71,7 +85,7 @@ func (quorum) check(ctx context.Context, c *cluster) error {
 			caughtUp[voter.ReplicaID] = true
 		}
 	}
-	if len(caughtUp) != len(c.nodes) || len(q.CurrentVoters)+len(q.Observers) != len(c.nodes) {
+	if len(caughtUp) != voters(len(c.nodes)) || len(q.CurrentVoters)+len(q.Observers) != len(c.nodes) {
 		return fmt.Errorf("the quorum has committed %d, with leader %d, voters %+v and observers %+v",
 			before.HighWatermark, q.LeaderID, q.CurrentVoters, q.Observers)
 	}
@@ -83,7 +97,7 @@ func (c *cluster) describeQuorum(ctx context.Context, n *node) (*kmsg.DescribeQu
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{
 		{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
-	resp, err := req.RequestWith(ctx, c.seed(n))
+	resp, err := req.RequestWith(ctx, n.direct)
 	if err != nil {
 		return nil, fmt.Errorf("%v: %w", n, err)
 	}

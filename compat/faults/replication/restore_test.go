@@ -16,7 +16,7 @@ import (
 // restoreFaults set one broker back to an earlier copy of its directory. They differ in what the others do meanwhile.
 func (c *campaign) restoreFaults() []fault {
 	return []fault{
-		{name: "restore a backup", begin: c.restoreAfter((*node).kill), alone: true},
+		{name: "restore a backup", begin: c.restoreAfter((*node).kill), alone: true, tolerated: true},
 		{name: "restore a backup after all are killed", begin: c.restoreAfter(c.killAll), alone: true},
 		{name: "restore a backup after all are stopped", begin: c.restoreAfter(c.stopAll), alone: true},
 	}
@@ -31,7 +31,7 @@ func (c *campaign) restoreAfter(halt func(*node)) func(*node) func() {
 		}
 		halt(n)
 		n.restore()
-		// A restored node may have to wait for both others, so no start waits for the one before it to be ready.
+		// A restored node may have to wait for all others, so no start waits for the one before it to be ready.
 		for _, n := range c.shuffled() {
 			if n.running == nil {
 				c.note("  starting %v", n)

@@ -115,17 +115,22 @@ func (d *Disk) Fail(tb testing.TB) {
 		tb.Fatal(err)
 	}
 	defer dir.Close()
-	// Were the disk not mounted, the call would stop the file system that the test itself runs on.
+	d.requireMounted(tb)
+	d.cache.stop() // first, because the shutdown may flush
+	if err := unix.IoctlSetPointerInt(int(dir.Fd()), shutdown, noLogFlush); err != nil {
+		tb.Fatalf("shut down %s: %v", d.Dir, err)
+	}
+}
+
+// requireMounted protects the file system that the test itself runs on from being stopped or frozen.
+func (d *Disk) requireMounted(tb testing.TB) {
+	tb.Helper()
 	var inner, outer unix.Stat_t
-	if err := errors.Join(unix.Fstat(int(dir.Fd()), &inner), unix.Stat(filepath.Dir(d.Dir), &outer)); err != nil {
+	if err := errors.Join(unix.Stat(d.Dir, &inner), unix.Stat(filepath.Dir(d.Dir), &outer)); err != nil {
 		tb.Fatal(err)
 	}
 	if inner.Dev == outer.Dev {
 		tb.Fatalf("%s is not mounted", d.Dir)
-	}
-	d.cache.stop() // first, because the shutdown may flush
-	if err := unix.IoctlSetPointerInt(int(dir.Fd()), shutdown, noLogFlush); err != nil {
-		tb.Fatalf("shut down %s: %v", d.Dir, err)
 	}
 }
 
