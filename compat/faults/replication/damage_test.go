@@ -110,7 +110,15 @@ func (c *campaign) flipBit(n *node) func() {
 	must(c.t, err)
 	batches, err := replica{}.appendSegment(data)
 	must(c.t, err)
-	i, position := c.pick((len(batches)+1)/2), 0
+	// A wrong leader epoch is evident only if the batches around it agree.
+	i, position := 1+c.pick(len(batches)/2), 0
+	for i+1 < len(batches) && batches[i-1].epoch != batches[i+1].epoch {
+		i++
+	}
+	if i+1 >= len(batches) {
+		c.note("%v is spared, because %s has too few batches", n, file)
+		return nil
+	}
 	for _, b := range batches[:i] {
 		position += len(b.data)
 	}

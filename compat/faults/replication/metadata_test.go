@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/compat/internal/long"
 	"gregor/compat/internal/nameserver"
 	"gregor/compat/internal/proxy"
 	"gregor/compat/peer"
@@ -81,6 +82,6 @@ func (z *zooKeeper) faults(*campaign) []fault {
 	return []fault{
 		{name: "kill ZooKeeper", everywhere: true, begin: interrupt(z.server.Kill, z.server.Up), tolerated: true},
 		{name: "pause ZooKeeper", everywhere: true, begin: interrupt(z.server.Pause, z.server.Resume), tolerated: true},
-		{name: "cut from ZooKeeper", begin: func(n *node) func() { return z.disconnect(n.id) }, tolerated: true},
+		{name: "cut from ZooKeeper", begin: func(n *node) func() { return z.disconnect(n.id) }, tolerated: long.Enabled()},
 	}
 }

@@ -5,22 +5,26 @@ import (
 	"slices"
 	"time"
 
+	"gregor/compat/internal/long"
 	"gregor/compat/internal/proxy"
 )
 
 // networkFaults affect only what brokers send to each other, which includes the messages of the built-in quorum.
 func (c *campaign) networkFaults() []fault {
+	// The brokers may disagree about who is at fault in a partial cut, and then wait for a timeout that is too long for
+	// the short campaign.
+	partial := long.Enabled()
 	return []fault{
 		{name: "isolate", begin: c.isolate, tolerated: true, answers: true},
-		{name: "cut from the other brokers", begin: withOthers(c.cluster, c.separate), tolerated: true, answers: true},
-		{name: "cut from one broker", begin: c.cutPair, tolerated: true},
+		{name: "cut from the other brokers", begin: withOthers(c.cluster, c.separate), tolerated: partial, answers: true},
+		{name: "cut from one broker", begin: c.cutPair, tolerated: partial},
 		{name: "cut all from each other", begin: c.cutAll, everywhere: true},
-		{name: "drop what it sends", begin: withOthers(c.cluster, c.dropPackets), tolerated: true},
-		{name: "drop what it receives", begin: withOthers(c.cluster, reversed(c.dropPackets)), tolerated: true},
-		{name: "block its connections", begin: withOthers(c.cluster, c.blockConnections), tolerated: true},
-		{name: "block connections to it", begin: withOthers(c.cluster, reversed(c.blockConnections)), tolerated: true},
-		{name: "drop responses", begin: func(n *node) func() { return n.proxy.Stall(proxy.Responses, nil) }, tolerated: true},
-		{name: "refuse connections", begin: refuse, tolerated: true},
+		{name: "drop what it sends", begin: withOthers(c.cluster, c.dropPackets), tolerated: partial},
+		{name: "drop what it receives", begin: withOthers(c.cluster, reversed(c.dropPackets)), tolerated: partial},
+		{name: "block its connections", begin: withOthers(c.cluster, c.blockConnections), tolerated: partial},
+		{name: "block connections to it", begin: withOthers(c.cluster, reversed(c.blockConnections)), tolerated: partial},
+		{name: "drop responses", begin: func(n *node) func() { return n.proxy.Stall(proxy.Responses, nil) }, tolerated: partial},
+		{name: "refuse connections", begin: refuse, tolerated: partial},
 		{name: "delay", begin: delay, tolerated: true},
 	}
 }
