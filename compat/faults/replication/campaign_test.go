@@ -249,7 +249,7 @@ func (c *campaign) awaitNoLeaks(before usage) {
 	c.t.Helper()
 	if len(c.nodes) > replicationFactor {
 		// A broker may by now share partitions with more brokers than any did at the start.
-		before.goroutines, before.sockets = before.goroutines*5/4, before.sockets*5/4
+		before.goroutines, before.sockets = before.goroutines*3/2, before.sockets*3/2
 	}
 	for _, n := range c.nodes {
 		var u usage

@@ -70,7 +70,7 @@ func withOthers(c *cluster, f cut) func(*node) func() {
 func (c *cluster) stall(client, server *node, direction proxy.Direction) func() {
 	return server.proxy.Stall(direction, func(from net.Addr) bool {
 		// All brokers connect from 127.0.0.1, so the address does not tell them apart.
-		files := openFiles(client.pid())
+		files := client.currentFiles()
 		socket, err := findSocket(from.String(), server.proxy.Addr)
 		if err != nil {
 			c.t.Errorf("cannot find the owner of the connection from %v: %v", from, err)

@@ -10,8 +10,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -57,6 +59,10 @@ type node struct {
 	backup  string          // an earlier copy of dir, if one was made
 
 	resumeDisk func() // ends a hang of the disk, if there is one
+
+	listing sync.Mutex // guards listed and files
+	listed  time.Time
+	files   []string
 }
 
 func newNode(t *testing.T, id int32, disk *volume.Disk, names *nameserver.Server) *node {
@@ -176,6 +182,18 @@ func openFiles(pid int) (targets []string) {
 		}
 	}
 	return targets
+}
+
+// currentFiles is openFiles for many goroutines at once. They share a listing that began after their call.
+func (n *node) currentFiles() []string {
+	called := time.Now()
+	n.listing.Lock()
+	defer n.listing.Unlock()
+	if n.listed.Before(called) {
+		n.listed = time.Now()
+		n.files = openFiles(n.pid())
+	}
+	return n.files
 }
 
 // usage is what a broker could leak.
