@@ -48,20 +48,26 @@ func (s *scale) run() error {
 		s.Cluster.Heal, s.create, s.idle, s.sizes, s.ack, s.countEpochs, s.killNode, s.killController, s.killAll,
 	} {
 		if err := step(); err != nil {
-			return fmt.Errorf("%w\n%s", err, s.problems())
+			return errors.Join(err, s.keepLogs())
 		}
 	}
 	return nil
 }
 
-// problems returns the last warnings and errors of each broker, whose logs are deleted with the cluster.
-func (s *scale) problems() (text string) {
-	const most = 1500
-	for i, b := range s.Cluster.Brokers {
-		lines := b.Grep("WARN", "ERROR")
-		text += fmt.Sprintf("broker %d:\n%s", i+1, lines[max(0, len(lines)-most):])
+// keepLogs moves the logs of the brokers out of their directories, which are deleted, and says where they are.
+func (s *scale) keepLogs() error {
+	dir, err := os.MkdirTemp(s.Dir, s.name+"-logs-")
+	if err != nil {
+		return err
 	}
-	return text
+	var ended []int
+	for i, b := range s.Cluster.Brokers {
+		err = errors.Join(err, os.Rename(filepath.Join(b.Dir, "out"), filepath.Join(dir, fmt.Sprintf("broker-%d.log", i+1))))
+		if !b.Running() {
+			ended = append(ended, i+1)
+		}
+	}
+	return errors.Join(fmt.Errorf("the logs are kept in %s; brokers that do not run: %v", dir, ended), err)
 }
 
 // set prints a figure at once, because a run is long and a later step may fail.
@@ -258,8 +264,14 @@ func (s *scale) awaitPartitions(ok func(kmsg.MetadataResponseTopicPartition) boo
 	for began := time.Now(); ; {
 		asked, left := time.Now(), len(s.topics)*partitionsPerTopic
 		resp, err := s.metadata()
-		for i := 0; err == nil && i < len(resp.Topics); i++ {
-			left -= len(slices.DeleteFunc(resp.Topics[i].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return !ok(p) }))
+		for i := 0; resp != nil && i < len(resp.Topics); i++ {
+			for _, p := range resp.Topics[i].Partitions {
+				if ok(p) {
+					left--
+				} else if err == nil {
+					err = fmt.Errorf("%s-%d has leader %d and ISR %v", *resp.Topics[i].Topic, p.Partition, p.Leader, p.ISR)
+				}
+			}
 		}
 		if left == 0 {
 			return nil
