@@ -50,7 +50,8 @@ func (r *run) checkNode(n *node) error {
 		return err
 	}
 	if len(m.Brokers) != len(r.nodes) || r.node(m.ControllerID) == nil || len(m.Topics) != len(r.topics) {
-		return fmt.Errorf("%s knows %d brokers, %d topics and the controller %d", n.name(), len(m.Brokers), len(m.Topics), m.ControllerID)
+		return fmt.Errorf("%s knows %d brokers, %d topics and the controller %d",
+			n.name(), len(m.Brokers), len(m.Topics), m.ControllerID)
 	}
 	for _, p := range r.partitions() {
 		d := describe(m, p)
@@ -87,7 +88,8 @@ func (r *run) consume(p *partition) (log []byte, err error) {
 		return nil, err
 	}
 	for offset := int64(0); ; {
-		resp, err := ask[*kmsg.FetchResponse](r.ctx, r.admin, leader, shortTimeout, kafkatest.FetchRequest(p.topic, p.index, offset, 0))
+		req := kafkatest.FetchRequest(p.topic, p.index, offset, 0)
+		resp, err := ask[*kmsg.FetchResponse](r.ctx, r.admin, leader, shortTimeout, req)
 		if err != nil {
 			return nil, err
 		}
@@ -175,7 +177,8 @@ func (r *run) checkNoLeftovers() error {
 		for _, e := range entries {
 			topic, number, _ := strings.Cut(e.Name(), "-")
 			index, err := strconv.ParseInt(number, 10, 32)
-			if err == nil && e.IsDir() && !slices.Contains(describe(m, &partition{topic: topic, index: int32(index)}).Replicas, n.id) {
+			replicas := describe(m, &partition{topic: topic, index: int32(index)}).Replicas
+			if err == nil && e.IsDir() && !slices.Contains(replicas, n.id) {
 				return fmt.Errorf("%s still has %s", n.name(), e.Name())
 			}
 		}

@@ -73,7 +73,8 @@ func ask[R kmsg.Response](ctx context.Context, s *session, id int32, timeout tim
 	conn := s.conns[id]
 	if conn == nil || conn.Broken() {
 		var err error
-		at := meta.Endpoint{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: s.network.Address(hostName(id)).String(), Port: port}
+		ip := s.network.Address(hostName(id))
+		at := meta.Endpoint{Listener: "PLAINTEXT", Protocol: "PLAINTEXT", Host: ip.String(), Port: port}
 		if conn, err = s.dialer.Dial(ctx, []meta.Endpoint{at}); err != nil {
 			return none, fmt.Errorf("%s: %w", hostName(id), err)
 		}

@@ -1,12 +1,12 @@
-// Package simulation runs the fault campaign in one process: real brokers with the built-in quorum, on the virtual time of
-// testing/synctest, the network of simnet and the disks of crashfs. docs/design/simulation.md describes the faults, the
-// checks and what a seed reproduces.
+// Package simulation runs the fault campaign in one process: real brokers with the built-in quorum, on the virtual time
+// of testing/synctest, the network of simnet and the disks of crashfs. docs/design/simulation.md describes the faults,
+// the checks and what a seed reproduces.
 //
 // Its tests need a build tag and a flag of the linker; mutex_test.go says why. Run them with `make simulation`.
 //
 // To add a fault, write a function in faults.go and list it in allFaults. It should draw the same number of random
 // values whatever the cluster does, so that the faults after it stay the same.
 //
-// The goroutine that calls Run injects the faults and does the checks. Each partition has a producer, each starting broker
-// a goroutine, and one more watches how long the producers wait. All locks are leaves.
+// The goroutine that calls Run injects the faults and does the checks. Each partition has a producer, each starting
+// broker a goroutine, and one more watches how long the producers wait. All locks are leaves.
 package simulation

@@ -47,8 +47,8 @@ func allFaults() []fault {
 	}
 }
 
-// hold lets a fault last: mostly for longer than producers may wait, and sometimes for about as long as the timeouts that
-// detect it.
+// hold lets a fault last: mostly for longer than producers may wait, and sometimes for about as long as the timeouts
+// that detect it.
 func (r *run) hold() {
 	if r.random.IntN(4) == 0 && !r.options.LongFaults {
 		r.sleep(r.between(0, 5*time.Second))
@@ -58,12 +58,14 @@ func (r *run) hold() {
 	r.rush()
 }
 
-// holdReported is hold for a fault that the health checks of a node must report, if it has replicas and the fault lasts.
+// holdReported is hold for a fault that the health checks of a node must report, if it has replicas and the fault
+// lasts.
 func (r *run) holdReported(n *node) {
 	began := time.Now()
 	r.hold()
 	isReplica := func(p *partition) bool { return slices.Contains(describe(r.layout, p).Replicas, n.id) }
-	if time.Since(began) > maxWait && slices.ContainsFunc(r.partitions(), isReplica) && len(n.process.checks.Problems()) == 0 {
+	mustReport := time.Since(began) > maxWait && slices.ContainsFunc(r.partitions(), isReplica)
+	if mustReport && len(n.process.checks.Problems()) == 0 {
 		r.failf("%s still reports no problem after %v", n.name(), time.Since(began))
 	}
 }

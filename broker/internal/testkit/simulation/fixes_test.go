@@ -8,10 +8,22 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"gregor/broker/internal/controlplane/isolation"
+	"gregor/broker/internal/core/network"
 )
 
-// A simulation that finds nothing may be blind. Each case takes one protection out of the brokers, and requires that the
-// checks notice. TestClusterSurvivesFaults runs the same faults with the protection.
+// change returns a hook that changes the part of type T in every broker.
+func change[T any](apply func(*T)) func(pointer any) {
+	return func(pointer any) {
+		if part, ok := pointer.(*T); ok {
+			apply(part)
+		}
+	}
+}
+
+// A simulation that finds nothing may be blind. Each case takes one protection out of the brokers, and requires that
+// the checks notice. TestClusterSurvivesFaults runs the same faults with the protection.
 func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 	tests := []struct {
 		without, fault string
@@ -21,6 +33,10 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 	}{
 		{without: "the watch for hung disks", fault: "hung-writes", want: ErrUnavailable,
 			settings: map[string]string{"gregor.disk.stall.timeout.ms": "0"}},
+		{without: "the watch for cuts", fault: "cut-from-peers", want: ErrUnavailable,
+			hook: change(func(c *isolation.Config) { c.Heartbeats = nil })},
+		{without: "last known addresses", fault: "silent-dns", want: ErrUnavailable,
+			hook: change(func(cached *network.Cached) { *cached = false })},
 		{without: "scrubbing", fault: "flipped-bit", want: ErrNotRepaired,
 			settings: map[string]string{"gregor.scrub.bytes.per.second": "0"}},
 		{without: "replacing", fault: "lost-node", want: ErrNotRepaired,
@@ -32,7 +48,9 @@ func TestSimulationFindsWhatIsTakenOut(t *testing.T) {
 		t.Run(test.without, func(t *testing.T) {
 			// Not every victim leads a partition. The run ends with the first violation.
 			faults := slices.Repeat([]string{test.fault}, 20)
-			result := simulate(t, Options{Seed: *firstSeed, Faults: faults, LongFaults: true, Settings: test.settings, Hook: test.hook})
+			result := simulate(t, Options{
+				Seed: *firstSeed, Faults: faults, LongFaults: true, Settings: test.settings, Hook: test.hook,
+			})
 			if !errors.Is(result.Violation, test.want) {
 				t.Fatalf("got the violation %v, want %v", result.Violation, test.want)
 			}

@@ -8,10 +8,11 @@ import (
 	_ "unsafe" // for go:linkname
 )
 
-// testing/synctest advances time only while all goroutines are idle, and one that waits for a mutex does not count as idle.
-// A write that hangs under the lock of its log would therefore stop the clock for good, as soon as another goroutine wants
-// that lock. Go has no setting for this, so this test binary changes the runtime's table of idle states. The linker allows
-// that only with -checklinkname=0, which is why these tests have a build tag and `make simulation`.
+// testing/synctest advances time only while all goroutines are idle, and one that waits for a mutex does not count as
+// idle. A write that hangs under the lock of its log would therefore stop the clock for good, as soon as another
+// goroutine wants that lock. Go has no setting for this, so this test binary changes the runtime's table of idle
+// states. The linker allows that only with -checklinkname=0, which is why these tests have a build tag and `make
+// simulation`.
 
 //go:linkname isIdleInSynctest runtime.isIdleInSynctest
 var isIdleInSynctest [32]bool // the beginning of the table, by wait reason

@@ -24,7 +24,8 @@ const port = 9092
 // node is a machine with a disk, on which one process after the other runs a broker.
 type node struct {
 	id int32
-	// dir is the data directory. It exists twice: on the simulated disk for the logs, and on the real one for the quorum.
+	// dir is the data directory. It exists twice: on the simulated disk for the logs, and on the real one for the
+	// quorum.
 	dir     string
 	disk    *disk
 	process *process // nil while the node is down
@@ -139,8 +140,8 @@ func (r *run) kill(nodes ...*node) { r.crash(nodes, (*simnet.Host).Kill, crashfs
 // cutPower stops the machines of nodes at one instant. Their disks keep a random part of what was not synced.
 func (r *run) cutPower(nodes ...*node) { r.crash(nodes, (*simnet.Host).PowerOff, crashfs.Random()) }
 
-// crash first separates the processes from the network and from their disks. Nothing that they do while their goroutines
-// end can then reach another node or a later process.
+// crash first separates the processes from the network and from their disks. Nothing that they do while their
+// goroutines end can then reach another node or a later process.
 func (r *run) crash(nodes []*node, disconnect func(*simnet.Host), policy crashfs.Policy) {
 	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.process == nil })
 	for _, n := range nodes {

@@ -75,8 +75,8 @@ type run struct {
 	topics   []*topic
 }
 
-// Run starts a cluster, injects faults and checks it after each. It must be called in a synctest bubble in which waiting
-// for a mutex lets time pass.
+// Run starts a cluster, injects faults and checks it after each. It must be called in a synctest bubble in which
+// waiting for a mutex lets time pass.
 func Run(o Options) (result Result) {
 	r := &run{options: o, random: rand.New(rand.NewPCG(o.Seed, 0)), journal: &journal{began: time.Now()}}
 	r.ctx, r.fail = context.WithCancelCause(context.Background())

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,7 +19,7 @@ import (
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
 	seeds     = flag.Uint64("seeds", 3, "how many seeds to run")
-	faults    = flag.String("faults", "restart,kill,power-cut,blackout,brief-stall,silent-dns,new-disk,new-node,storm,hung-syncs,hung-writes,full-disk,topics-while-down,flipped-bit,lost-node", "the faults of each run, separated by commas")
+	faults    = flag.String("faults", "", "the faults of each run, separated by commas; all by default")
 	logDir    = flag.String("logs", "", "a directory that gets the whole log of each run that fails")
 )
 
@@ -46,7 +47,8 @@ func memoryDir(t *testing.T) string {
 func report(t *testing.T, seed uint64, result Result) {
 	t.Helper()
 	if *logDir != "" {
-		if err := os.WriteFile(filepath.Join(*logDir, fmt.Sprint("seed-", seed, ".log")), []byte(result.Log), 0o600); err != nil {
+		name := filepath.Join(*logDir, fmt.Sprint("seed-", seed, ".log"))
+		if err := os.WriteFile(name, []byte(result.Log), 0o600); err != nil {
 			t.Error(err)
 		}
 	} else {
@@ -77,4 +79,20 @@ func TestClusterSurvivesFaults(t *testing.T) {
 		})
 	}
 	t.Logf("%d faults in %v of virtual time; the longest waits of a producer: %v", count, lifetime.Round(time.Second), longest)
+}
+
+func TestASeedChoosesTheSameFaultsAndNodes(t *testing.T) {
+	choices := func() (chosen []string) {
+		result := simulate(t, Options{Seed: *firstSeed, Faults: []string{"blackout", "new-node", "kill"}})
+		if result.Violation != nil {
+			report(t, *firstSeed, result)
+		}
+		for _, f := range result.Faults {
+			chosen = append(chosen, fmt.Sprint(f.Name, " of node ", f.Node))
+		}
+		return chosen
+	}
+	if first, second := choices(), choices(); len(first) != 3 || !slices.Equal(first, second) {
+		t.Errorf("the first run had %q, the second %q", first, second)
+	}
 }
