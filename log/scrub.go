@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"slices"
 	"syscall"
 
@@ -14,6 +15,8 @@ import (
 
 // ErrSegmentChanged is a segment that was deleted, replaced or patched meanwhile. Nothing is known about its successor.
 var ErrSegmentChanged = errors.New("the segment has changed")
+
+var errFileMissing = errors.New("the file is missing")
 
 const (
 	scrubReadBytes = 1 << 20
@@ -123,7 +126,14 @@ func (c *segmentCheck) open(o ScrubOptions) error {
 		return err
 	}
 	file, err := l.openRead(s.name(logExt))
-	if err != nil {
+	if i < len(list)-1 {
+		c.limit = list[i+1].base
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		c.note(errFileMissing, 0, c.scan.end, s.base, c.limit)
+		c.scan.pos = c.scan.end
+		return nil
+	} else if err != nil {
 		return err
 	}
 	c.files = append(c.files, file)
@@ -133,11 +143,8 @@ func (c *segmentCheck) open(o ScrubOptions) error {
 		c.high = c.limit
 	}
 	c.scan.file, c.scan.verify = reader, true
-	if i < len(list)-1 {
-		c.limit = list[i+1].base
-		if c.limit <= c.high { // else the check ends before the indexes do
-			return c.openIndexes(o)
-		}
+	if i < len(list)-1 && c.limit <= c.high { // else the check ends before the indexes do
+		return c.openIndexes(o)
 	}
 	return nil
 }

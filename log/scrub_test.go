@@ -293,3 +293,13 @@ func TestFollowerRejectsAnOffsetThatTheNextBatchOverlaps(t *testing.T) {
 		t.Fatalf("the log ends at %d: %v", l.EndOffset(), err)
 	}
 }
+
+func TestMissingFileIsDamage(t *testing.T) {
+	l := newScrubLog(t, newFS(t), false, leaders(t, 0, 0, 3), leaders(t, 0, 6))
+	id := l.SegmentAt(0)
+	must(t, l.fs.Remove(id.segment.path(logExt)))
+	found := l.scrub(id).Damage
+	if len(found) != 1 || found[0].First != 0 || found[0].Next != 6 || found[0].End != id.Size() {
+		t.Fatalf("found %+v", found)
+	}
+}

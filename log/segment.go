@@ -130,6 +130,9 @@ func (s *segment) path(ext string) string { return filepath.Join(s.log.Dir(), s.
 
 // reportUnreadable logs, once, why the segment cannot be read. Consumers get only an error code.
 func (s *segment) reportUnreadable(err error) {
+	if errors.Is(err, fs.ErrNotExist) {
+		_ = s.corrupt(0, err) // another replica may have the records
+	}
 	if !s.reported.Swap(true) {
 		s.log.logger.Error("segment cannot be read; stop the broker, then restore the file and its owner, "+
 			"or delete it to give up its records", "file", s.path(logExt), "error", err)
