@@ -28,6 +28,9 @@ const (
 	roundsIfOutnumbered = 5
 	// roundsOfSession lets the end of its session replace a controller on the quorum.
 	roundsOfSession = 8
+	// roundsToCatchUp limits the wait for the controller's requests after a cut. They can be held up until its old
+	// connection times out.
+	roundsToCatchUp = 160
 )
 
 // Config is what a Detector uses.
@@ -53,6 +56,7 @@ type Detector struct {
 
 	// For the goroutine only.
 	cut, connected, deposing streak
+	behind                   streak                // rounds in which only deleted topics have kept the broker cut off
 	controller               int32                 // of the last round
 	unsuspected              int                   // rounds since the controller was last silent
 	next                     int                   // where the next sample of partitions begins
@@ -106,6 +110,11 @@ func (d *Detector) Problems() []health.Problem {
 func (d *Detector) round(ctx context.Context) bool {
 	v := d.view()
 	found := finding{d.examine(ctx, v), v.silent()}
+	if last := d.current.Load(); found.cause != Connected || last.cause == Connected {
+		d.behind = 0
+	} else if d.behind.count(true) < roundsToCatchUp && d.mayHaveDeletedTopics(ctx, v) {
+		found = *last // clients would read the old records as those of a new topic with that name
+	}
 	if ctx.Err() != nil {
 		return false
 	}
@@ -142,8 +151,6 @@ func (d *Detector) view() view {
 }
 
 func (d *Detector) examine(ctx context.Context, v view) Cause {
-	// After the cut the controller's requests can still be held up, until its old connection times out.
-	const catchUpRounds = 160
 	if d.unsuspected++; v.peer(v.controller).silent {
 		d.unsuspected = 0
 	}
@@ -155,7 +162,7 @@ func (d *Detector) examine(ctx context.Context, v view) Cause {
 		return Unregistered
 	case v.outnumbered() && !d.reachesTree(ctx):
 		return Outnumbered
-	case (d.unsuspected == 0 || wasReplaced && d.unsuspected < catchUpRounds) && d.missedDecisions(ctx, wasReplaced):
+	case (d.unsuspected == 0 || wasReplaced && d.unsuspected < roundsToCatchUp) && d.missedDecisions(ctx, wasReplaced):
 		return Replaced
 	}
 	return Connected

@@ -2,6 +2,7 @@ package isolation
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 
@@ -16,13 +17,16 @@ const sampleSize = 64
 
 // keeps reports whether this broker can still commit records of a partition, and cannot have been replaced cleanly.
 func (d *Detector) keeps(p *replica.Partition) bool {
-	l, cause := p.Leadership(), d.current.Load().cause
+	l, found := p.Leadership(), d.current.Load()
+	cause := found.cause
 	if !l.IsLeader || cause == Replaced { // missedDecisions gives up those that others lead
 		return l.IsLeader
 	}
-	// The followers of an unregistered broker may respond and have taken over all the same.
+	// The followers of an unregistered broker may respond and have taken over all the same. So may those that
+	// were silent a moment ago.
 	mayHaveTakenOver := func(id int32) bool {
-		return id != l.Leader && (cause == Unregistered || d.config.Heartbeats.State(id) != liveness.Healthy)
+		return id != l.Leader && (cause == Unregistered || slices.Contains(found.silent, id) ||
+			d.config.Heartbeats.State(id) != liveness.Healthy)
 	}
 	return len(l.ISR) >= p.MinISR() && !slices.ContainsFunc(l.ISR, mayHaveTakenOver)
 }
@@ -63,6 +67,37 @@ func (d *Detector) missedDecisions(ctx context.Context, resign bool) bool {
 	}
 	d.missed = missed.Load().ID()
 	return true
+}
+
+// mayHaveDeletedTopics reports whether the catalog may have topics that were deleted during the cut. Without another
+// broker that responds there is nothing to wait for.
+func (d *Detector) mayHaveDeletedTopics(ctx context.Context, v view) bool {
+	if !d.reachesTree(ctx) {
+		const roundsForTree = 20 // ZooKeeper may be down for all brokers, which then keep serving
+		return d.behind < roundsForTree && slices.ContainsFunc(v.peers, func(p peer) bool { return p.reach != nil })
+	}
+	topics := d.config.Replicas.Catalog().All()
+	var deleted atomic.Bool
+	_ = controller.InParallel(len(topics), func(i int) error { // what cannot be read is no evidence
+		ctx, cancel := context.WithTimeout(ctx, treeTimeout)
+		defer cancel()
+		data, _, err := d.config.Tree.Get(ctx, meta.TopicPath(topics[i].Name))
+		if isDeleted(topics[i].ID, data, err) {
+			deleted.Store(true)
+		}
+		return ctx.Err()
+	})
+	return deleted.Load()
+}
+
+// isDeleted reports whether the result of reading a topic's node shows that the topic with this id is gone.
+func isDeleted(id [16]byte, data []byte, err error) bool {
+	if err != nil {
+		return errors.Is(err, meta.ErrNoNode)
+	}
+	var none [16]byte
+	stored, err := meta.DecodeTopic(data)
+	return err == nil && id != none && stored.ID != none && stored.ID != id
 }
 
 // storedState returns the zero state for a partition that has been deleted.
