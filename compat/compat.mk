@@ -33,7 +33,7 @@ record: ## Record Apache Kafka's responses again
 
 # A test becomes a long one by calling long.Only. Only the package of the fault campaign knows the flags in CAMPAIGN:
 # make compat-long CAMPAIGN='-duration 2h -seed 7' runs another campaign.
-CAMPAIGN ?= -duration 30m
+CAMPAIGN ?= -nodes 5 -duration 30m
 compat-long: export GREGOR_COMPAT_LONG = 1
 compat-long: compat-deps ## Run all of compat with the long tests, and 30 minutes of faults in a cluster
 	status=0; \

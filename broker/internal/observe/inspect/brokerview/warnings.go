@@ -139,7 +139,7 @@ func (b Broker) warnings() (all []Warning) {
 			Kind: "failed_replicas", Severity: Critical,
 			Problem: fmt.Sprintf("Broker %d cannot use %s%s", b.ID, prose.Count(failed.Count, "replica"), failed.examples()),
 			Reason:  "Storage has failed: " + cmp.Or(b.status.FailureCause, "the broker's log has the error") + ".",
-			Fix:     "Remove the cause, such as a full or broken disk, and restart the broker.",
+			Fix:     "Remove the cause, such as a full or broken disk. Restart the broker unless it recovers by itself.",
 		})
 	}
 	for _, d := range b.LogDirs {

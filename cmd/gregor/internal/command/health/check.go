@@ -151,7 +151,7 @@ func assess(metadata *kmsg.MetadataResponse, strict bool) (report, error) {
 			abridge(r.Offline))
 	case len(r.Failed) > 0:
 		return r, fmt.Errorf("writes to %s fail after a storage failure; fix the cause that the broker logged, "+
-			"then restart it", abridge(r.Failed))
+			"and restart it unless it recovers by itself", abridge(r.Failed))
 	case strict && len(r.UnderReplicated) > 0:
 		return r, fmt.Errorf("replicas of %s are not in sync; gregor topic describe shows which",
 			abridge(r.UnderReplicated))
