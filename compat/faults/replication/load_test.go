@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -261,7 +262,8 @@ func (l *load) watchLeaders(ctx context.Context, n *node) {
 			continue
 		}
 		for _, name := range loadPartitions() {
-			if p, ok := s.partitions[name]; ok {
+			// A broker that turns clients away lists itself as offline, and only guesses who leads in its place.
+			if p, ok := s.partitions[name]; ok && !slices.Contains(p.OfflineReplicas, n.id) {
 				l.sawLeader(name, p.LeaderEpoch, p.Leader)
 			}
 		}

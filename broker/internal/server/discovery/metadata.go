@@ -174,6 +174,10 @@ func (h *Handlers) describeTopic(
 			one.Leader, one.ErrorCode = replica.NoLeader, unreachable(r.Version)
 		}
 		if away != nil && s.Leader == live.Self && !away.Keeps(p) {
+			// The epoch stays, so that the guess cannot override newer metadata. Being offline marks it as a guess.
+			if !slices.Contains(one.OfflineReplicas, live.Self) {
+				one.OfflineReplicas = append(one.OfflineReplicas, live.Self)
+			}
 			if one.Leader = likelySuccessor(&s, live, req.Conn.Listener); one.Leader == replica.NoLeader {
 				one.ErrorCode = kerr.LeaderNotAvailable.Code
 			}
