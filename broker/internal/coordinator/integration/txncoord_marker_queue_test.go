@@ -182,6 +182,22 @@ func TestVerificationLeavesAPausedCoordinator(t *testing.T) {
 	}
 }
 
+// The controller moves the partition if its leader cannot reach the coordinator.
+func TestVerificationEndsWhenThePartitionMoves(t *testing.T) {
+	b, c, peers := startScripted(t, map[string]int32{"out": 0})
+	p := c.InitTxn("t", false)
+	b.AddNeighbour()
+	b.SetLeader(replica.TransactionsTopic, 0, brokertest.Neighbour, 1)
+	write := b.Call(9, p.BatchRequest("out", 0, "v"))
+	unanswered := peers.next(brokertest.Neighbour)
+	b.SetLeader("out", 0, brokertest.Neighbour, 2)
+	code := write.Response().(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode
+	kafkatest.WantCode(t, "write", code, kerr.NotLeaderForPartition)
+	if err := unanswered.ctx.Err(); err != context.Canceled {
+		t.Errorf("the verification ended with %v", err)
+	}
+}
+
 // While another broker led the partition, it may have written the marker, which a follower copies unseen.
 func TestVerificationDoesNotOutliveTheLeaderEpoch(t *testing.T) {
 	b, c, peers := startScripted(t, map[string]int32{"out": 0})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +17,7 @@ import (
 // verifyRemote asks the coordinator on another broker to verify or add the partitions of w. It returns those that must
 // not be written to.
 func (c *Coordinator) verifyRemote(ctx context.Context, w Write) map[txn.Partition]*kerr.Error {
-	resp, err := c.requestCoordinator(ctx, w.TransactionalID, addRequest(w))
+	resp, err := c.requestCoordinator(ctx, w)
 	rejected := make(map[txn.Partition]*kerr.Error)
 	rest := kerr.CoordinatorNotAvailable
 	switch {
@@ -63,10 +64,8 @@ func (c *Coordinator) coordinatorEpoch(id string) int32 {
 	return -1
 }
 
-// requestCoordinator sends a request to the coordinator of a transactional id.
-func (c *Coordinator) requestCoordinator(
-	ctx context.Context, id string, req *kmsg.AddPartitionsToTxnRequest,
-) (*kmsg.AddPartitionsToTxnResponse, error) {
+// requestCoordinator sends the request for w to the coordinator of its transactional id.
+func (c *Coordinator) requestCoordinator(ctx context.Context, w Write) (*kmsg.AddPartitionsToTxnResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.RequestTimeout)
 	defer cancel()
 	if c.config.Catalog.ByName(c.Topic()) == nil {
@@ -76,15 +75,15 @@ func (c *Coordinator) requestCoordinator(
 		return nil, err
 	}
 	live := c.config.Cluster.Snapshot()
-	to, err := c.LeaderFor(id, live)
+	to, err := c.LeaderFor(w.TransactionalID, live)
 	if err != nil {
 		return nil, err
 	}
 	if to == live.Self {
 		return nil, fmt.Errorf("it is this broker now: %w", kerr.CoordinatorLoadInProgress)
 	}
-	c.cancelWhenMoved(ctx, cancel, id, to)
-	resp, err := c.config.Peers.Request(ctx, to, req)
+	c.cancelWhenMoved(ctx, cancel, w, to)
+	resp, err := c.config.Peers.Request(ctx, to, addRequest(w))
 	if err != nil {
 		return nil, err
 	}
@@ -94,18 +93,20 @@ func (c *Coordinator) requestCoordinator(
 	return nil, fmt.Errorf("broker %d answers with a %T", to, resp)
 }
 
-// cancelWhenMoved cancels ctx if a transactional id gets another coordinator first. The old one may be paused, and the
-// producer's connection serves nothing else until the request ends.
-func (c *Coordinator) cancelWhenMoved(ctx context.Context, cancel context.CancelFunc, id string, from int32) {
+// cancelWhenMoved cancels ctx if the transactional id gets another coordinator first, or all partitions another leader.
+// The coordinator may be paused or out of reach, and the producer's connection serves nothing else meanwhile.
+func (c *Coordinator) cancelWhenMoved(ctx context.Context, cancel context.CancelFunc, w Write, from int32) {
 	c.After(leaderCheck, func() {
 		if ctx.Err() != nil {
 			return
 		}
-		if leader, _ := c.LeaderFor(id, c.config.Cluster.Snapshot()); leader != from {
+		live := c.config.Cluster.Snapshot()
+		ledHere := slices.ContainsFunc(w.Partitions, func(at txn.Partition) bool { return c.leaderOf(at) == live.Self })
+		if leader, _ := c.LeaderFor(w.TransactionalID, live); leader != from || !ledHere {
 			cancel()
 			return
 		}
-		c.cancelWhenMoved(ctx, cancel, id, from)
+		c.cancelWhenMoved(ctx, cancel, w, from)
 	})
 }
 
