@@ -138,6 +138,7 @@ func (w *watch) beforeEnd() {
 		w.awaitProgress("all-1 to " + plainTopic)
 	case w.awaitWrites("during", giveUp):
 		w.awaitProgress("all-1 to " + plainTopic)
+		w.awaitProgress(transactionalID) // needs both kinds of coordinator
 	default:
 		w.note("  no writes %v later; the fault is ended", giveUp)
 	}

@@ -25,7 +25,7 @@
 // Activate, Deactivate and Handle run on the goroutine of the event queue. Deactivate waits for these others, which
 // therefore take no topic lock and hand their results over with term.post:
 //   - one of the peers.Announcer for each other broker
-//   - one that checks the balance of leaders
+//   - one that checks the balance of leaders, and one that checks for cut links between them
 //   - one for each batch of planned moves that no request waits for, while it prepares their leaders
 //   - one for each request that asks a broker where its logs end
 package activecontroller

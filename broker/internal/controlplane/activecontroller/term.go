@@ -97,6 +97,7 @@ func (c *Controller) Activate(ctx context.Context) (err error) {
 		c.events.Notify(path)
 	}
 	t.running.Go(t.balanceLeaders)
+	t.running.Go(t.avoidCutLinks)
 	return nil
 }
 

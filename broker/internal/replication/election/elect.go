@@ -14,7 +14,7 @@ func NotNeeded() error {
 	return kafkaerr.New(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
 }
 
-// Preferred makes the first replica of the assignment the leader, if it is healthy and in sync.
+// Preferred makes the first replica of the assignment the leader, if it is healthy, in sync and not Sidelined.
 func Preferred(p controller.Partition, c Conditions) (controller.Partition, error) {
 	preferred := p.Replicas[0]
 	switch {
@@ -23,6 +23,10 @@ func Preferred(p controller.Partition, c Conditions) (controller.Partition, erro
 	case c.status(p, preferred) != Healthy || c.unfit(preferred):
 		return p, kafkaerr.New(kerr.PreferredLeaderNotAvailable,
 			"The preferred leader cannot lead: %s. Try again when it is back and in sync.", c.describe(p, preferred))
+	case c.Sidelined(preferred):
+		return p, kafkaerr.New(kerr.PreferredLeaderNotAvailable,
+			"The preferred leader, broker %d, has no contact with the brokers %v. Repair the network and try again.",
+			preferred, slices.Sorted(slices.Values(c.cutFrom(preferred))))
 	case !slices.Contains(p.ISR, preferred) || slices.Contains(p.Unverified, preferred):
 		return p, kafkaerr.New(kerr.PreferredLeaderNotAvailable,
 			"The preferred leader, broker %d, is not in the ISR %v. Try again when it has caught up.", preferred, p.ISR)

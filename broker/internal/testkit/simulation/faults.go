@@ -147,8 +147,27 @@ func (r *run) cutLink(n *node) {
 	other := pick(r, others)
 	r.journal.printf("cut %s from %s", n.name(), other.name())
 	r.network.Cut(n.name(), other.name())
+	began := time.Now()
 	r.hold()
+	if time.Since(began) > maxWait {
+		third := others[slices.IndexFunc(others, func(candidate *node) bool { return candidate != other })]
+		r.checkOneEndLeads(n, other, third)
+	}
 	r.network.Heal()
+}
+
+// checkOneEndLeads requires that all leaders reach each other despite a cut link, as transactions need it.
+func (r *run) checkOneEndLeads(a, b, witness *node) {
+	m, err := r.admin.metadata(r.ctx, witness.id)
+	if !r.check(err) {
+		return
+	}
+	leads := func(n *node) bool {
+		return slices.ContainsFunc(r.partitions(), func(p *partition) bool { return describe(m, p).Leader == n.id })
+	}
+	if leads(a) && leads(b) {
+		r.failf("%w: %s and %s both still lead, but cannot reach each other", ErrUnavailable, a.name(), b.name())
+	}
 }
 
 // silentDNS kills a node while no name can be resolved.
