@@ -9,8 +9,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker"
+	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 )
 
@@ -138,4 +142,35 @@ func runReassignment(t *testing.T, o *outage, resign bool) {
 		return c.isOnlyOn(2) && !here.Exists(meta.ReassignmentPath) && c.Brokers[2].Partition("a", 0).Leadership().IsLeader
 	})
 	c.waitForLeader(2, "first")
+}
+
+// A leader on the controller's own broker learns the outcome of a write that has timed out by asking again, and puts
+// it into the catalog. The other brokers must hear of it all the same.
+func TestLostResponseToISRChangeOfTheController(t *testing.T) {
+	here, there := withNeighbour(t)
+	here.Change(brokertest.ToolTopic("a", `"0":[0,7]`))
+	here.Until("the topic is led", func() bool { return here.Shows("a", "0:0:0")() && there.Shows("a", "0:0:0")() })
+	here.Until("no event is left", func() bool {
+		pending := here.Events().Take()
+		for _, path := range pending {
+			here.Events().Notify(path)
+		}
+		return len(pending) == 0
+	})
+	here.Session.Intercept(func(c brokertest.Call) error {
+		if c.Writes(meta.PartitionStatePath("a", 0)) {
+			return cmp.Or(here.Session.Commit(c), context.DeadlineExceeded)
+		}
+		return nil
+	})
+	active := brokertest.Part[*activecontroller.Controller](here.Broker)
+	shrink := inSyncRequest(3, here.Topic("a").ID, 0, 0, 0)
+	shrink.BrokerID = 0
+	kafkatest.WantCode(t, "first attempt", active.AlterPartition(t.Context(), shrink).ErrorCode, kerr.RequestTimedOut)
+	stored := active.AlterPartition(t.Context(), shrink).Topics[0].Partitions[0]
+	here.Partition("a", 0).SetISR(stored.LeaderEpoch, stored.PartitionEpoch, stored.ISR)
+
+	here.Until("the other broker knows the ISR", func() bool {
+		return slices.Equal(there.Partition("a", 0).Leadership().ISR, []int32{0})
+	})
 }

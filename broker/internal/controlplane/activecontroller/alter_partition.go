@@ -79,9 +79,15 @@ func (c *Controller) alterPartitions(
 		err = t.publishISRs(ctx, decisions)
 	}
 	if err != nil {
-		for _, name := range names { // the write may have been made all the same
-			t.post(func() { t.addToBacklog(name) })
-		}
+		// The write may have been made all the same. A leader on this broker finds that out by itself and updates the
+		// catalog, which then no longer shows what the others know.
+		own := r.BrokerID == t.nodeID
+		t.post(func() {
+			for _, name := range names {
+				w := t.addToBacklog(name)
+				w.announce = w.announce || own
+			}
+		})
 		return nil, err
 	}
 	for i := range stored {
