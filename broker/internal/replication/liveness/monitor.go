@@ -297,10 +297,11 @@ func (m *Monitor) registrationOf(b *cluster.Broker) registration {
 	return r
 }
 
-// forget ends the suspicion of a registration that is no longer watched.
+// forget ends the suspicion of a registration that is no longer watched, and the suspicions that it has reported.
 func (m *Monitor) forget(w *watch) {
 	m.mu.Lock()
-	subscribers, suspected := m.subscribers, w.state() != Healthy
+	unreached, _ := w.reach.Load().news(m.conf.Cluster.Snapshot().Self)
+	subscribers, suspected := m.subscribers, w.state() != Healthy || len(unreached) > 0
 	w.forgotten = true
 	m.collectTroubledLocked()
 	m.collectUnreachedLocked()

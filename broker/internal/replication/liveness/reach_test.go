@@ -61,3 +61,15 @@ func TestNewControllerStillKnowsWhoIsSilent(t *testing.T) {
 		}
 	})
 }
+
+// An election that has passed over the broker is repeated only if the subscribers hear of the change.
+func TestEndOfReportWithRegistrationIsAChange(t *testing.T) {
+	run(t, serving, func(f *fixture) {
+		f.reach.Store(&[]byte{0, 0, 0, 1, 1, 0, 0, 0, other, 0})
+		f.after(2*timeout, Silent, 1)
+		f.reach.Store(nil)
+		f.become(paused) // the old registration reports nothing more
+		f.register(2)
+		f.after(timeout/2, Healthy, 2)
+	})
+}
