@@ -2,12 +2,16 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
+	"time"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/activecontroller"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/replication/replica"
@@ -47,6 +51,7 @@ type Member struct {
 	configSession <-chan struct{} // the end of the session in which the configurations were last read
 	registering   bool            // the broker's node may exist, but the steps after its creation are not done
 	unfit         unfitness
+	joinTimeouts  loglimit.Limiter
 	stop          func() // ends watchSession
 	running       sync.WaitGroup
 }
@@ -86,26 +91,44 @@ func New(c Config) *Member {
 }
 
 // Join registers the broker and takes part in the election. When it returns, the broker is either the active
-// controller or waits for that controller's requests.
+// controller or waits for that controller's requests. It waits for metadata that does not respond until ctx ends.
 func (m *Member) Join(ctx context.Context) error {
 	expired := m.tree.Expired()
-	if err := m.register(ctx); err != nil {
-		return err
-	}
-	err := watchAll(m.events, meta.ControllerPath, meta.ControllerEpochPath, meta.BrokerPath(m.nodeID), tombstone.Path(m.nodeID))
-	if err != nil {
-		return err
-	}
-	m.replicas.TombstonesChanged() // they were read before they were watched
-	if err := m.followSettings(ctx); err != nil {
-		return err
-	}
-	if err := m.elect(ctx); err != nil {
-		return err
+	for _, step := range []func(context.Context) error{m.registerAtStart, m.watchOwnNodes, m.followSettings, m.elect} {
+		if err := m.retryTimeouts(ctx, step); err != nil {
+			return err
+		}
 	}
 	ctx, m.stop = context.WithCancel(context.WithoutCancel(ctx))
 	m.running.Go(func() { m.watchSession(ctx, expired) })
 	return nil
+}
+
+// joinRetryDelay separates the attempts at a step of Join.
+const joinRetryDelay = 100 * time.Millisecond
+
+// retryTimeouts repeats a step of Join while calls to the metadata time out. They do when all nodes start at once and
+// recover their logs, and a cluster whose nodes gave up then would stay down.
+func (m *Member) retryTimeouts(ctx context.Context, step func(context.Context) error) error {
+	for {
+		err := step(ctx)
+		// The wait for another process with this broker's id ends with a timeout too.
+		if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, controller.ErrRegistered) || ctx.Err() != nil {
+			return err
+		}
+		if m.joinTimeouts.Allow() {
+			m.logger.Warn("cannot join the cluster yet, trying again; check the quorum or ZooKeeper", "error", err)
+		}
+		if err := ctxtime.Sleep(ctx, joinRetryDelay); err != nil {
+			return err
+		}
+	}
+}
+
+func (m *Member) watchOwnNodes(context.Context) error {
+	err := watchAll(m.events, meta.ControllerPath, meta.ControllerEpochPath, meta.BrokerPath(m.nodeID), tombstone.Path(m.nodeID))
+	m.replicas.TombstonesChanged() // they were read before they were watched
+	return err
 }
 
 // ControllerStats describes this broker's work as the controller. A nil Member has only zeros.

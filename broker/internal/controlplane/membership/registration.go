@@ -31,6 +31,25 @@ type Registration struct {
 // maxSessionWaits limits how often the wait for an earlier session starts over after an outage.
 const maxSessionWaits = 4
 
+// registerAtStart is register for Join, which repeats it after a timeout.
+func (m *Member) registerAtStart(ctx context.Context) error {
+	if !m.registering {
+		return m.register(ctx)
+	}
+	own, err := m.ownsRegistration(ctx)
+	if err != nil && !errors.Is(err, meta.ErrNoNode) {
+		return err
+	}
+	if !own {
+		return m.register(ctx)
+	}
+	m.registration.Prepare = nil // it has succeeded, because the node is written after it
+	if created := m.registration.Created; created != nil {
+		created(ctx)
+	}
+	return m.finishRegistration(ctx, nil)
+}
+
 // register creates the broker's node. It waits for an earlier session of this broker to expire.
 func (m *Member) register(ctx context.Context) error {
 	for n := 1; ; n++ {

@@ -57,7 +57,10 @@ func (m *Manager) RemoveDeletedTopics(ctx context.Context) (err error) {
 		if unreadable[all[i].Topic] {
 			return nil
 		}
-		return all[i].Remove(ctx, m.tombstones, m.nodeID)
+		if err := all[i].Remove(ctx, m.tombstones, m.nodeID); err != nil {
+			return fmt.Errorf("%w: %w", errNotRemoved, err) // tried again, and no reason to end the start
+		}
+		return nil
 	})
 }
 
