@@ -21,7 +21,7 @@ func TestConnectionMayAskWhereToGoOnlyForAMoment(t *testing.T) {
 		d := &Diversion{catalog: replica.NewCatalog()}
 		for conn, body := range []kmsg.Request{new(kmsg.MetadataRequest), new(kmsg.FindCoordinatorRequest)} {
 			req := request(uint64(conn), "app", body)
-			if d.rejects(req) || d.rejects(req) || d.spares(req) {
+			if first, second := d.rejects(req), d.rejects(req); first || second || d.spares(req) {
 				t.Errorf("%T: want a diverted response at first", body)
 			}
 			time.Sleep(directionsTime)
@@ -44,7 +44,8 @@ func TestClientThatKeepsComingBackMayReadForAWhile(t *testing.T) {
 			served := func(client string, body kmsg.Request) bool { return d.spares(request(0, client, body)) }
 			fetch, metadata := new(kmsg.FetchRequest), new(kmsg.MetadataRequest)
 			for i := range triesToRead {
-				if served("fetches", fetch) || served("fetches", fetch) || served("asks", metadata) {
+				first, repeated := served("fetches", fetch), served("fetches", fetch)
+				if first || repeated || served("asks", metadata) {
 					t.Fatalf("try %d is served", i)
 				}
 				time.Sleep(minPause)
