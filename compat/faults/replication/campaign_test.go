@@ -30,7 +30,7 @@ type campaignFlags struct {
 var flags campaignFlags
 
 func TestMain(m *testing.M) {
-	flag.Uint64Var(&flags.seed, "seed", 0, "the seed of the campaign; 0 picks one")
+	flag.Uint64Var(&flags.seed, "seed", 0, "the seed of the campaign; 0 picks one for a long campaign, and is 1 otherwise")
 	flag.DurationVar(&flags.duration, "duration", 70*time.Second, "how long the campaign begins new faults")
 	flag.StringVar(&flags.faults, "faults", "", "use only the faults whose name matches this regular expression")
 	flag.IntVar(&flags.nodes, "nodes", 3, "the number of brokers in the campaign, 3 or 5")
@@ -70,9 +70,10 @@ type campaign struct {
 
 func runCampaign(t *testing.T, store metadataStore) {
 	seed := flags.seed
-	if seed == 0 {
-		seed = 1 + rand.Uint64N(1e9)
+	if seed == 0 && long.Enabled() {
+		seed = rand.Uint64N(1e9)
 	}
+	seed = max(seed, 1) // a change is always tested with the same faults, so that a failure is its own
 	if flags.nodes != 3 && flags.nodes != 5 {
 		t.Fatalf("-nodes %d: the campaign needs every node to be a voter; use 3 or 5", flags.nodes)
 	}
