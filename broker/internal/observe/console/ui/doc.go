@@ -52,6 +52,8 @@
 //	{{template "why" .Summary}}           sentences that explain, the first one emphasized
 //	{{template "command" "gregor ..."}}   a command with a button that copies it
 //	{{template "confirm" .Name}}          a field named "confirm" into which the name must be typed
+//	{{template "warnings" .Warnings}}     sentences that a user should read before a change
+//	{{template "apply" $.Apply ...}}      the form that ends a preview; see [View.Apply]
 //	{{template "chart" .Chart}}           a [Chart], in a card of its own
 //	{{sparkline "Lag" .Values}}           a small line for a table cell
 //

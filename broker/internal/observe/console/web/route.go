@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/security/audit"
 )
 
 // API is the path below which the JSON routes are.
@@ -55,6 +56,7 @@ type Request struct {
 	User     string // empty if the console has no login
 	ReadOnly bool
 	Memory   *Memory
+	AuditLog *audit.Log // see Audit
 }
 
 // Segment turns any name into one segment of a path. Browsers and routers give "", ".", ".." and "/" a meaning of

@@ -1,0 +1,23 @@
+package audit
+
+import (
+	"fmt"
+	"log/slog"
+)
+
+// ConsoleChange records a change that was attempted in the console or the HTTP API, and its error, if any. Attrs are
+// pairs of keys and values, without secrets.
+func (l *Log) ConsoleChange(by slog.Attr, change string, err error, attrs ...any) {
+	if l == nil {
+		return
+	}
+	line := []any{by, "change", change}
+	for _, attr := range attrs {
+		line = append(line, clipTo(fmt.Sprint(attr), maxReason))
+	}
+	if err != nil {
+		l.logger.Info("console change failed", append(line, "error", clipTo(err.Error(), maxReason))...)
+		return
+	}
+	l.logger.Info("console change", line...)
+}
