@@ -26,6 +26,8 @@ const (
 	giveUp = 40 * time.Second
 	// shortestWatched lets the brokers notice a fault.
 	shortestWatched = 3 * time.Second
+	// probeTimeout is short, because franz-go may ask a silent broker for metadata several times in a row.
+	probeTimeout = time.Second
 )
 
 // outage is what one fault did to the probes of a watch.
@@ -58,7 +60,9 @@ func (c *campaign) startWatch(f fault) *watch {
 	for number := range c.nodes {
 		partitions = append(partitions, partition{probeTopic, int32(number)})
 	}
-	clients := []*kgo.Client{c.newClient(kgo.ProducerLinger(0))}
+	clients := []*kgo.Client{
+		c.newClient(kgo.ProducerLinger(0), kgo.ProduceRequestTimeout(probeTimeout), kgo.RequestTimeoutOverhead(probeTimeout)),
+	}
 	if f.answers && long.Enabled() {
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		must(c.t, err)
