@@ -34,6 +34,8 @@ type ClusterConfig struct {
 	Keeper  string // folder with the jars of ZooKeeper; empty: gregors use their built-in quorum
 	Metrics bool   // whether gregors get a metrics listener
 	Size    int    // of a cluster of gregors: 0 for ClusterSize, or at least 5
+	// DefaultRetentionCheck keeps gregor from visiting every log each second, which only the workloads on retention need.
+	DefaultRetentionCheck bool
 }
 
 // NewCluster prepares fresh directories and starts ZooKeeper if it is needed. Heal starts the brokers.
@@ -78,7 +80,10 @@ func (k *Kind) NewCluster(ctx context.Context, conf ClusterConfig) (_ *Cluster, 
 		if c.Keeper != nil {
 			store = "zookeeper.connect=" + c.Keeper.Addr
 		}
-		set := []string{store, fmt.Sprint("broker.id=", i+1), retentionCheck}
+		set := []string{store, fmt.Sprint("broker.id=", i+1)}
+		if !conf.DefaultRetentionCheck {
+			set = append(set, retentionCheck)
+		}
 		if conf.Metrics {
 			c.Metrics = append(c.Metrics, nextPort(addr))
 			set = append(set, "gregor.metrics.listener="+nextPort(addr))

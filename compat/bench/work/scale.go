@@ -28,7 +28,7 @@ func scaleWorkloads() (all []Workload) {
 			return s.values, s.run()
 		})
 		all = append(all, Workload{Name: name, Stage: Start, Alone: true, Run: func(e *Env) (Values, error) {
-			e.ClusterConfig.Size = scaleNodes
+			e.ClusterConfig.Size, e.ClusterConfig.DefaultRetentionCheck = scaleNodes, true
 			return run(e)
 		}})
 	}
