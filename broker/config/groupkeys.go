@@ -10,7 +10,7 @@ import (
 
 // groupOwnKeys are those of one group. The classic protocol has none.
 func groupOwnKeys() []key {
-	keys := slices.Concat(memberKeys("consumer"), memberKeys("share"), deliveryKeys())
+	keys := slices.Concat(memberKeys("consumer"), memberKeys("share"), deliveryKeys(), backoffKeys())
 	return append(keys, allIdle(noStreams, streamsKeys())...)
 }
 
@@ -53,6 +53,17 @@ func deliveryKeys() []key {
 			doc: "Topic for the records that a share group rejects or gives up. Empty for none."},
 		{name: "errors.deadletterqueue.copy.record.enable", typ: Boolean, def: "false",
 			doc: "Whether a dead letter has the key, value and headers of its record, or only headers that point to it."},
+	}
+}
+
+// backoffKeys are gregor's own. Package groupconfig reads them.
+func backoffKeys() []key {
+	upToAnHour := between{0, 3_600_000}
+	return []key{
+		{name: "gregor.share.backoff.ms", typ: Long, def: "0", hidden: true, rule: upToAnHour,
+			doc: "Milliseconds that a released record waits before it is delivered again."},
+		{name: "gregor.share.backoff.max.ms", typ: Long, def: "0", hidden: true, rule: upToAnHour,
+			doc: "If this is more than gregor.share.backoff.ms, the wait doubles with each delivery up to this value."},
 	}
 }
 

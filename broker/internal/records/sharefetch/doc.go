@@ -11,7 +11,7 @@
 //   - A share partition is loaded by its first fetch. The start offset that share.auto.offset.reset chooses is stored
 //     before any record is delivered, so it is chosen only once.
 //   - A share partition is unloaded when the leadership ends, when the share coordinator fences it, when its group has
-//     no session here any more, and when nobody has used it for five minutes.
+//     no session here any more, and when nobody has used it for five minutes. The last two wait for back-offs to end.
 //   - A session that adds a loaded share partition has it compared with the stored state, in case the offsets were
 //     altered or deleted.
 //   - A member needs READ on the group and on each topic. Rights are checked again after a wait.

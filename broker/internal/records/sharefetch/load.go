@@ -48,11 +48,11 @@ func (s *sharePartition) load() {
 	}
 	s.stateEpoch, s.stored = state.StateEpoch, knownState{maxStart: state.StartOffset}
 	s.stored.confirm(state)
-	s.settings, s.lastUsed = s.handler.config.Groups.Share(s.key.Group), s.handler.clock()
+	s.lastUsed = s.handler.clock()
 	s.timer = time.AfterFunc(idleTimeout, s.tick)
 	s.deadLetters = s.handler.config.DeadLetters.NewQueue(s.key, s.deadLettered)
 	var effects sharepartition.Effects
-	s.machine, effects = sharepartition.Load(s.machineConfig(), state.StartOffset, state.Batches)
+	s.machine, effects = sharepartition.Load(s.readSettings(), state.StartOffset, state.Batches)
 	s.apply(effects)
 	s.apply(s.machine.MoveLogStart(s.partition.Log.StartOffset()))
 	s.settle()

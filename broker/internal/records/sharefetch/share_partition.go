@@ -68,19 +68,23 @@ func (s *sharePartition) refresh() error {
 	if s.unloaded != nil || s.machine == nil {
 		return s.unloaded
 	}
-	s.settings = s.handler.config.Groups.Share(s.key.Group)
-	s.machine.Configure(s.machineConfig())
+	s.machine.Configure(s.readSettings())
 	s.apply(s.machine.MoveLogStart(s.partition.Log.StartOffset()))
 	return nil
 }
 
-func (s *sharePartition) machineConfig() sharepartition.Config {
+// readSettings updates s.settings, and returns what the machine needs of them.
+func (s *sharePartition) readSettings() sharepartition.Config {
+	settings, backoff := s.handler.config.Groups.ShareAndBackoff(s.key.Group)
+	s.settings = settings
 	return sharepartition.Config{
 		LockDuration:  s.settings.LockDuration,
 		DeliveryLimit: s.settings.DeliveryLimit,
 		MaxLocks:      int(s.settings.MaxRecordLocks),
 		Renew:         s.settings.AllowRenew,
 		DeadLetters:   s.settings.DeadLetterTopic != "" && s.handler.config.Groups.DeadLetters(),
+		Backoff:       backoff.Initial,
+		MaxBackoff:    backoff.Max,
 	}
 }
 
@@ -118,8 +122,9 @@ func (s *sharePartition) settle() {
 	if s.unloaded != nil || s.machine == nil {
 		return
 	}
-	// The admin APIs change the state of groups without members, so nothing is cached for those.
-	if s.abandoned && s.machine.Idle() && !s.handler.sessions.HasGroup(s.key.Group) {
+	// The admin APIs change the state of groups without members, so nothing is cached for those. A back-off has to
+	// outlast the members, so then the next session finds such a change with verify.
+	if s.abandoned && s.machine.Idle() && !s.machine.BackingOff() && !s.handler.sessions.HasGroup(s.key.Group) {
 		s.unload(errReload)
 		return
 	}
@@ -158,7 +163,7 @@ func (s *sharePartition) tick() {
 	now := s.handler.clock()
 	if now >= s.lastUsed+idleTimeout {
 		// Dead letters that cannot be written do not keep an abandoned share partition: its next load resumes them.
-		if s.waiting.empty() && (s.machine.Idle() || !s.handler.sessions.HasGroup(s.key.Group)) {
+		if s.waiting.empty() && !s.machine.BackingOff() && (s.machine.Idle() || !s.handler.sessions.HasGroup(s.key.Group)) {
 			s.unload(errReload)
 			return
 		}

@@ -22,10 +22,11 @@ type group struct {
 	own      map[string]string
 	consumer config.ConsumerGroup
 	share    config.ShareGroup
+	backoff  Backoff
 }
 
 func newGroup(server *config.Server, own map[string]string) *group {
-	return &group{own: own, consumer: server.ConsumerGroup(own), share: server.ShareGroup(own)}
+	return &group{own, server.ConsumerGroup(own), server.ShareGroup(own), readBackoff(own)}
 }
 
 // New returns a source in which no group has keys of its own.

@@ -45,12 +45,15 @@ func (p *Partition) Acquire(now time.Duration, f Fetch, acquired []Acquired) ([]
 }
 
 func (p *Partition) acquirable(s *span) bool {
-	return s.state == sharestate.Available && s.write == 0 && s.count < p.config.DeliveryLimit
+	return s.state == sharestate.Available && s.write == 0 && !s.backingOff && s.count < p.config.DeliveryLimit
 }
 
 // windowEnd returns the offset from which no new batch is acquired. Records whose acknowledgement is being written
 // have left the window, so that members work during the sync.
 func (p *Partition) windowEnd() int64 {
+	if p.config.Backoff > 0 {
+		return p.backoffWindowEnd()
+	}
 	locks := int64(p.config.MaxLocks)
 	return min(p.targetStart()+locks, p.StartOffset()+min(maxWindows*locks, sharestate.MaxBatches))
 }

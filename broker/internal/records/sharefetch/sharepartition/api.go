@@ -13,6 +13,9 @@ type Config struct {
 	MaxLocks      int           // share.partition.max.record.locks
 	Renew         bool          // share.renew.acknowledge.enable
 	DeadLetters   bool          // the group names a dead-letter topic, and share.version allows one
+
+	// Backoff is how long a released record waits after its first delivery. The wait doubles up to MaxBackoff.
+	Backoff, MaxBackoff time.Duration
 }
 
 // Fetch is a member's request for records, with what the driver has read for it.

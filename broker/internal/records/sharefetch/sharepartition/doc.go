@@ -13,6 +13,7 @@
 //   - An acknowledgement is applied as a whole or not at all. If its write fails, the member still holds the records.
 //   - A record is delivered again only after its delivery count is durable, and never beyond the delivery limit.
 //     Acquiring writes nothing, so a delivery that is under way when the partition is unloaded is not counted.
+//   - With a back-off, a released record is not delivered again before its wait has passed, except after a load.
 //   - A record is handed to the dead-letter topic only after that decision is durable, and again after each load until
 //     it is archived.
 //

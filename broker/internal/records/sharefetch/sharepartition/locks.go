@@ -10,8 +10,17 @@ import (
 func (p *Partition) Deadline() (time.Duration, bool) {
 	deadline, ok := p.repairAt, p.repair
 	for i := range p.spans.list {
-		if s := &p.spans.list[i]; p.expires(s) && (!ok || s.deadline < deadline) {
-			deadline, ok = s.deadline, true
+		var due time.Duration
+		switch s := &p.spans.list[i]; {
+		case p.expires(s):
+			due = s.deadline
+		case s.backingOff && s.write == 0:
+			due = p.backoffEnd(s)
+		default:
+			continue
+		}
+		if !ok || due < deadline {
+			deadline, ok = due, true
 		}
 	}
 	return deadline, ok
@@ -27,7 +36,7 @@ func (p *Partition) LockDeadline(member string) (deadline time.Duration, ok bool
 	return deadline, ok
 }
 
-// Tick releases the records whose locks have expired, and repeats what failed to be written.
+// Tick releases the records whose locks have expired, ends back-offs, and repeats what failed to be written.
 func (p *Partition) Tick(now time.Duration) Effects {
 	repair := p.repair && p.repairAt <= now
 	var batches []sharestate.Batch
@@ -40,6 +49,8 @@ func (p *Partition) Tick(now time.Duration) Effects {
 			}
 			s.owner = ""
 			batches = p.begin(batches, s, p.afterRelease(s))
+		case s.backingOff && s.write == 0 && p.backoffEnd(s) <= now:
+			s.backingOff, s.deadline = false, 0
 		case repair && s.state == sharestate.Archived:
 			// Gaps and finished dead letters are archived without waiting for their write.
 			batches = appendBatch(batches, s)

@@ -65,7 +65,8 @@ func (p *Partition) StartOffset() int64 {
 	return p.spans.list[0].first
 }
 
-// Idle reports whether no record is locked and nothing is being written, so that unloading the partition loses nothing.
+// Idle reports whether no record is locked and nothing is being written, so that unloading the partition loses nothing
+// but back-offs.
 func (p *Partition) Idle() bool {
 	for i := range p.spans.list {
 		if s := p.spans.list[i].state; s == sharestate.Acquired || s == sharestate.Archiving {

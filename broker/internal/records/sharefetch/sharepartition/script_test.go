@@ -18,7 +18,7 @@ import (
 // A script has one event a line, then "=>" and what it must return. Ranges are "3-5" or "3".
 //
 //	log 0-4 5c 6-9s            the batches of the log; c is Control and s is Skipped
-//	set limit 3                also locks, batchsize, deadletters, renew and recordlimit
+//	set limit 3                also locks, batchsize, deadletters, renew, recordlimit, backoff and maxbackoff
 //	load 2 4-5:acked:1         the stored start offset and batches
 //	fetch a 10                 member and MaxRecords; reads from NextOffset, or from a fourth word
 //	ack a 0-4:accept 5-6:1,3   ranges with a type, or with the numbers of one for each offset
@@ -115,6 +115,10 @@ func (s *script) set(name string, n int) {
 		s.config.DeadLetters = n != 0
 	case "renew":
 		s.config.Renew = n != 0
+	case "backoff":
+		s.config.Backoff = time.Duration(n) * time.Second
+	case "maxbackoff":
+		s.config.MaxBackoff = time.Duration(n) * time.Second
 	case "batchsize":
 		s.fetch.BatchSize = n
 	case "recordlimit":

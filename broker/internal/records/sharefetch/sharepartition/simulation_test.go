@@ -46,6 +46,9 @@ func TestSimulation(t *testing.T) {
 			Renew:         true,
 			DeadLetters:   r.IntN(2) == 0,
 		}
+		if seed%3 == 0 {
+			config.Backoff, config.MaxBackoff = time.Second, 3*time.Second
+		}
 		s := simulation{model: newModel(t, seed, config), rand: r, faults: seed%4 != 0}
 		s.received = map[string][]Acquired{}
 		s.p, _ = Load(config, 0, nil)

@@ -26,6 +26,8 @@ type status struct {
 	write uint64
 
 	rejected bool // why the record is, or will be, archiving
+	// backingOff keeps an available record from being acquired. Its deadline is the time of the release.
+	backingOff bool
 
 	owner    string        // empty once the member has lost the lock
 	deadline time.Duration // when the lock expires

@@ -28,7 +28,7 @@ func (p *Partition) Written(now time.Duration, seq uint64, err error) Effects {
 		effects.Reply = Reply{w.waiter, err}
 	}
 	if err == nil {
-		p.commit(seq, &effects)
+		p.commit(now, seq, &effects)
 		p.floor = max(p.floor, w.startOffset)
 	} else {
 		p.rollBack(seq, now+retryDelay)
@@ -37,7 +37,7 @@ func (p *Partition) Written(now time.Duration, seq uint64, err error) Effects {
 	return effects
 }
 
-func (p *Partition) commit(seq uint64, effects *Effects) {
+func (p *Partition) commit(now time.Duration, seq uint64, effects *Effects) {
 	for i := range p.spans.list {
 		s := &p.spans.list[i]
 		if s.write != seq {
@@ -47,6 +47,9 @@ func (p *Partition) commit(seq uint64, effects *Effects) {
 		switch s.next {
 		case sharestate.Available:
 			next.origin = s.origin
+			if p.config.Backoff > 0 {
+				next.backingOff, next.deadline = true, now
+			}
 		case sharestate.Archiving:
 			next.rejected = s.rejected
 			effects.addDeadLetter(s)
