@@ -48,7 +48,7 @@ func (t *target) resource(ctx context.Context, s *admin.Session) (Resource, erro
 		_, err := connect.Topic(ctx, s.Admin, t.topic)
 		return Topic(t.topic), err
 	case t.flags.Changed("group"):
-		return group(t.group), nil
+		return Group(t.group), nil
 	case t.flags.Changed("broker"):
 		brokers, err := s.Admin.ListBrokers(ctx)
 		if err == nil && !slices.Contains(brokers.NodeIDs(), t.broker) {

@@ -29,7 +29,8 @@ type Resource struct {
 // Topic returns the resource of a topic.
 func Topic(name string) Resource { return Resource{kmsg.ConfigResourceTypeTopic, name} }
 
-func group(name string) Resource { return Resource{kmsg.ConfigResourceTypeGroupConfig, name} }
+// Group returns the resource of a consumer or share group.
+func Group(name string) Resource { return Resource{kmsg.ConfigResourceTypeGroupConfig, name} }
 
 func oneBroker(id int32) Resource {
 	return Resource{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))}
