@@ -10,7 +10,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
-	"gregor/broker/internal/core/textfile"
+	"gregor/internal/textfile"
 )
 
 // Configs is what the directories do not tell of topics.

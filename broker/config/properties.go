@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"gregor/broker/internal/core/textfile"
+	"gregor/internal/textfile"
 )
 
 // MaxPropertiesSize limits a properties file, in bytes.

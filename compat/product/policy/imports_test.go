@@ -10,7 +10,7 @@ import (
 // longest key that holds a package applies. "broker/" stands for the packages below broker, without broker itself.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"internal": {},
+		"internal": {"internal/textfile"},
 		"wire":     {"wire", "internal/budget"},
 		"log":      {"log", "internal/syserr"},
 
@@ -18,9 +18,9 @@ func mayImport() map[string][]string {
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
-		"broker/":      {"broker/", "internal/syserr"},
+		"broker/":      {"broker/", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"},
-		"broker/adopt": {"broker/", "log"},
+		"broker/adopt": {"broker/", "log", "internal/textfile"},
 
 		"cmd":        {"broker", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-	oauthclient "github.com/twmb/franz-go/pkg/sasl/oauth"
+	bearerclient "github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/sasl/oauth"
+	"gregor/internal/oauthclient"
 )
 
 const (
@@ -103,19 +104,19 @@ func (b *builder) keys(s *site) (*oauth.Keys, error) {
 	return keys, nil
 }
 
-func (b *builder) endpointOf(s *site, address config.Setting) (oauth.Endpoint, error) {
+func (b *builder) endpointOf(s *site, address config.Setting) (oauthclient.Endpoint, error) {
 	options, err := trustOptionsOf(s)
 	if err != nil {
-		return oauth.Endpoint{}, err
+		return oauthclient.Endpoint{}, err
 	}
 	trust, warning, err := options.load()
 	if err != nil {
-		return oauth.Endpoint{}, s.source.Errorf("%v", err)
+		return oauthclient.Endpoint{}, s.source.Errorf("%v", err)
 	}
 	if warning != "" {
 		b.warn(s.source.Key, warning)
 	}
-	endpoint, err := oauth.NewEndpoint(address.Value, trust)
+	endpoint, err := oauthclient.NewEndpoint(address.Value, trust)
 	if err != nil {
 		return endpoint, address.Errorf("%v", err)
 	}
@@ -173,9 +174,9 @@ func (b *builder) bearerClient(s *site) (sasl.Mechanism, error) {
 			}
 		}
 	}
-	return oauthclient.Oauth(func(ctx context.Context) (oauthclient.Auth, error) {
+	return bearerclient.Oauth(func(ctx context.Context) (bearerclient.Auth, error) {
 		text, err := token(ctx)
-		return oauthclient.Auth{Token: text, Extensions: extensions}, err
+		return bearerclient.Auth{Token: text, Extensions: extensions}, err
 	}), nil
 }
 
@@ -188,7 +189,7 @@ func (b *builder) endpointTokens(s *site) (tokenFunc, error) {
 		return nil, err
 	}
 	options := s.options(jaas.OAuthBearerModule)
-	source := &oauth.Source{
+	source := &oauthclient.Source{
 		Endpoint:     endpoint,
 		ClientID:     cmp.Or(s.setting(bearerPrefix+"client.credentials.client.id").Value, options["clientId"]),
 		ClientSecret: cmp.Or(s.setting(bearerPrefix+"client.credentials.client.secret").Value, options["clientSecret"]),
@@ -202,21 +203,14 @@ func (b *builder) endpointTokens(s *site) (tokenFunc, error) {
 }
 
 func (b *builder) unsecuredTokens(s *site) (tokenFunc, error) {
-	claims := map[string]any{}
-	for option, value := range s.options(jaas.OAuthBearerModule) {
-		if name, ok := strings.CutPrefix(option, "unsecuredLoginStringClaim_"); ok {
-			claims[name] = value
-		} else if name, ok := strings.CutPrefix(option, "unsecuredLoginListClaim_"); ok && value != "" {
-			claims[name] = strings.Split(value[1:], value[:1]) // the first character is the separator
-		} else if name, ok := strings.CutPrefix(option, "unsecuredLoginNumberClaim_"); ok {
-			claims[name], _ = strconv.ParseFloat(value, 64)
-		}
-	}
+	claims := oauthclient.UnsecuredClaims(s.options(jaas.OAuthBearerModule))
 	if len(claims) == 0 {
 		return nil, s.setting(bearerPrefix+"token.endpoint.url").Errorf("this broker needs a token to log in at the "+
 			"others; set this key, and clientId and clientSecret in %s", s.fullKey(lineKey))
 	}
 	seconds, err := numberOption(s, "unsecuredLoginLifetimeSeconds", 3600)
 	now := b.set.now
-	return func(context.Context) (string, error) { return oauth.UnsecuredToken(claims, now(), seconds*time.Second) }, err
+	return func(context.Context) (string, error) {
+		return oauthclient.UnsecuredToken(claims, now(), seconds*time.Second)
+	}, err
 }

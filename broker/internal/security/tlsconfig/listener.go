@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/security/tlsconfig/certname"
+	"gregor/internal/tlsverify"
 )
 
 // anonymous is the name of a client without a certificate.
@@ -50,7 +51,7 @@ func (l *Listener) ClientConfig(host string) *tls.Config {
 	if !st.checkHost {
 		host = ""
 	}
-	verifyServer(c, host)
+	tlsverify.Server(c, host)
 	return c
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/tlsconfig/certname"
+	"gregor/internal/tlsverify"
 )
 
 const (
@@ -126,7 +127,7 @@ func (st *state) checkAdvertised() {
 	case st.host == "" && len(st.chain[0].IPAddresses) == 0:
 		st.warn("clients may be told an IP address, but the certificate is for %q; set advertised.listeners",
 			hostNames(st.chain[0]))
-	case st.host != "" && verifyHost(st.chain, st.host) != nil:
+	case st.host != "" && tlsverify.Host(st.chain, st.host) != nil:
 		st.warn("clients are told to connect to %q, but the certificate is for %q, so they will refuse it; "+
 			"correct advertised.listeners or add the name to the certificate", st.host, hostNames(st.chain[0]))
 		st.wrongHost = st.warnings[len(st.warnings)-1]
@@ -142,9 +143,9 @@ func (st *state) checkAsPeer() {
 }
 
 func (st *state) verifyAsPeer() error {
-	_, err := verifyChain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageServerAuth)
+	_, err := tlsverify.Chain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageServerAuth)
 	if err == nil && st.server.ClientAuth != tls.NoClientCert {
-		_, err = verifyChain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageClientAuth)
+		_, err = tlsverify.Chain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageClientAuth)
 	}
 	return err
 }

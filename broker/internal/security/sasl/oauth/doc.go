@@ -1,9 +1,8 @@
-// Package oauth checks the bearer tokens of OAUTHBEARER (KIP-255, KIP-768), and gets tokens with which the broker logs
-// in at other brokers.
+// Package oauth checks the bearer tokens of OAUTHBEARER (KIP-255, KIP-768).
 //
 // A [Signed] validator needs the identity provider's [Keys]. They are fetched again when a login finds them old or
 // names a key that is not among them, so the package has no goroutines.
 //
-// Keys.fetching and Source.mu are held during an HTTP request, which has a time limit. A login whose key is known
+// Keys.fetching is held during an HTTP request, which has a time limit. A login whose key is known
 // never waits for another login's request.
 package oauth

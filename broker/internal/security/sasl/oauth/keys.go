@@ -16,6 +16,8 @@ import (
 	"github.com/MicahParks/jwkset"
 	"github.com/MicahParks/keyfunc/v3"
 	"github.com/golang-jwt/jwt/v5"
+
+	"gregor/internal/oauthclient"
 )
 
 const (
@@ -37,7 +39,7 @@ type Schedule struct {
 
 // Keys are the public keys of an identity provider (a JWKS, RFC 7517). They are safe for concurrent use.
 type Keys struct {
-	endpoint Endpoint
+	endpoint oauthclient.Endpoint
 	schedule Schedule
 	now      func() time.Time
 	logger   *slog.Logger
@@ -54,7 +56,7 @@ type keySet struct {
 }
 
 // FetchKeys reads the keys for the first time.
-func FetchKeys(ctx context.Context, e Endpoint, s Schedule, now func() time.Time, logger *slog.Logger) (*Keys, error) {
+func FetchKeys(ctx context.Context, e oauthclient.Endpoint, s Schedule, now func() time.Time, logger *slog.Logger) (*Keys, error) {
 	k := &Keys{endpoint: e, schedule: s, now: now, logger: logger}
 	if err := k.fetch(ctx); err != nil {
 		return nil, err
@@ -95,13 +97,13 @@ func (k *Keys) refresh(ctx context.Context) {
 		k.backoff = min(max(2*k.backoff, k.schedule.Backoff, minBackoff), k.schedule.MaxBackoff)
 		pause = k.backoff
 		k.logger.Warn("cannot fetch the keys of the identity provider; the earlier ones stay in use",
-			"url", k.endpoint.url.Redacted(), "error", err)
+			"url", k.endpoint.String(), "error", err)
 	}
 	k.notBefore = k.now().Add(max(pause, minBackoff))
 }
 
 func (k *Keys) fetch(ctx context.Context) error {
-	document, err := k.endpoint.read(ctx, nil)
+	document, err := k.endpoint.Read(ctx)
 	if err != nil {
 		return err
 	}

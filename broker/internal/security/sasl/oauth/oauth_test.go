@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"gregor/internal/oauthclient"
 )
 
 // provider is an identity provider with a clock that the test moves.
 type provider struct {
 	t        *testing.T
-	endpoint Endpoint
+	endpoint oauthclient.Endpoint
 	document atomic.Value // string; empty for an outage
 	requests atomic.Int32
 	time     time.Time
@@ -37,7 +39,7 @@ func newProvider(t *testing.T) *provider {
 		fmt.Fprint(w, document)
 	}))
 	t.Cleanup(server.Close)
-	p.endpoint, _ = NewEndpoint(server.URL, nil)
+	p.endpoint, _ = oauthclient.NewEndpoint(server.URL, nil)
 	return p
 }
 
@@ -150,9 +152,9 @@ func TestKeysAreFetchedAgainAtALimitedRate(t *testing.T) {
 func TestUnusableKeySets(t *testing.T) {
 	p := newProvider(t)
 	for document, want := range map[string]string{
-		"":                                     "503",
-		"SECRET":                               "not a key set",
-		strings.Repeat(" ", maxDocumentSize+1): "larger than",
+		"":       "503",
+		"SECRET": "not a key set",
+		strings.Repeat(" ", oauthclient.MaxDocumentSize+1): "larger than",
 
 		`{"keys":[{"kty":"RSA","n":"AQAB","e":"AQAB"}]}`:      "no signature key",
 		`{"keys":[` + strings.Repeat("{},", maxKeys) + "{}]}": "more than 100 keys",
@@ -168,7 +170,7 @@ func TestSourceKeepsItsToken(t *testing.T) {
 	p := newProvider(t)
 	token := p.signed("one", nil)
 	p.document.Store(`{"access_token":"` + token + `"}`)
-	source := &Source{Endpoint: p.endpoint, ClientID: "id", ClientSecret: "secret", Now: p.now}
+	source := &oauthclient.Source{Endpoint: p.endpoint, ClientID: "id", ClientSecret: "secret", Now: p.now}
 	for i, step := range []struct {
 		wait     time.Duration
 		want     string

@@ -14,6 +14,7 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/units"
 )
 
 // Difference is the change of one key. New is nil if the key goes back to the value that it inherits.
@@ -40,7 +41,8 @@ type Update struct {
 	operations []kmsg.IncrementalAlterConfigsRequestResourceConfig
 }
 
-// Values turns KEY=VALUE arguments, and keys to unset, into new values by key. A key to unset has the value nil.
+// Values turns KEY=VALUE arguments, and keys to unset, into new values by key. A key to unset has the value nil,
+// and a value with a unit becomes a plain number.
 func Values(set, unset []string) (map[string]*string, error) {
 	layer, err := config.Settings("setting", set)
 	if err != nil {
@@ -48,6 +50,9 @@ func Values(set, unset []string) (map[string]*string, error) {
 	}
 	values := map[string]*string{}
 	for key, value := range layer.Values {
+		if value, err = units.Convert(key, value); err != nil {
+			return nil, err
+		}
 		values[key] = &value
 	}
 	for _, key := range unset {

@@ -1,6 +1,7 @@
-package oauth
+package oauthclient
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -10,12 +11,12 @@ import (
 	"net/url"
 	"time"
 
-	"gregor/broker/internal/core/textfile"
+	"gregor/internal/textfile"
 )
 
 const (
-	// maxDocumentSize bounds a key set, and the response of a token endpoint.
-	maxDocumentSize = 1 << 20
+	// MaxDocumentSize bounds a key set, and the response of a token endpoint.
+	MaxDocumentSize = 1 << 20
 	// requestTimeout is short enough for the login that waits to end within its own deadline.
 	requestTimeout = 5 * time.Second
 	maxRedirects   = 5
@@ -23,6 +24,9 @@ const (
 
 // Endpoint is a document of the identity provider: at an https or http URL, or in a file.
 type Endpoint struct {
+	// Timeout limits a request. The default suits a broker.
+	Timeout time.Duration
+
 	url *url.URL
 	tls *tls.Config
 }
@@ -34,19 +38,25 @@ func NewEndpoint(address string, trust *tls.Config) (Endpoint, error) {
 		switch {
 		case (u.Scheme == "https" || u.Scheme == "http") && u.Host != "",
 			u.Scheme == "file" && u.Path != "" && (u.Host == "" || u.Host == "localhost"):
-			return Endpoint{u, trust}, nil
+			return Endpoint{url: u, tls: trust}, nil
 		}
 	}
 	return Endpoint{}, errors.New("must have the form https://HOST/PATH, http://HOST/PATH or file:/PATH")
 }
 
-// read returns the document. If prepare is not nil, it may change the HTTP request. Errors never quote the document.
+// String returns the URL without its password.
+func (e Endpoint) String() string { return e.url.Redacted() }
+
+// Read returns the document. Errors never quote it.
+func (e Endpoint) Read(ctx context.Context) ([]byte, error) { return e.read(ctx, nil) }
+
+// read lets prepare, if it is not nil, change the HTTP request.
 func (e Endpoint) read(ctx context.Context, prepare func(*http.Request)) ([]byte, error) {
 	if e.url.Scheme == "file" {
-		text, err := textfile.ReadFile(e.url.Path, maxDocumentSize)
+		text, err := textfile.ReadFile(e.url.Path, MaxDocumentSize)
 		return []byte(text), err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(e.Timeout, requestTimeout))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, e.url.String(), nil)
 	if err != nil {
@@ -68,9 +78,9 @@ func (e Endpoint) read(ctx context.Context, prepare func(*http.Request)) ([]byte
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the server answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxDocumentSize+1))
-	if len(body) > maxDocumentSize {
-		return nil, fmt.Errorf("the response is larger than %d bytes", maxDocumentSize)
+	body, err := io.ReadAll(io.LimitReader(resp.Body, MaxDocumentSize+1))
+	if len(body) > MaxDocumentSize {
+		return nil, fmt.Errorf("the response is larger than %d bytes", MaxDocumentSize)
 	}
 	return body, err
 }

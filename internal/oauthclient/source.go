@@ -1,4 +1,4 @@
-package oauth
+package oauthclient
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -19,12 +20,14 @@ import (
 // sourceBackoff is how long a Source repeats an error before it asks the provider again.
 const sourceBackoff = time.Second
 
-// Source gets the broker's own tokens with the client credentials grant (RFC 6749), or from a file that another
+// Source gets tokens with the client credentials grant (RFC 6749), or from a file that another
 // program renews. It is safe for concurrent use.
 type Source struct {
 	Endpoint                      Endpoint
 	ClientID, ClientSecret, Scope string
-	Now                           func() time.Time
+	// Grant, if it is set, returns the form of a request that proves the client's identity without ClientSecret.
+	Grant func() (url.Values, error)
+	Now   func() time.Time
 
 	mu      sync.Mutex
 	token   string
@@ -47,13 +50,19 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 		}
 	}
 	if s.err != nil && !s.Now().Before(s.expires) {
-		return "", fmt.Errorf("getting a token from %s: %w", s.Endpoint.url.Redacted(), s.err)
+		return "", fmt.Errorf("getting a token from %s: %w", s.Endpoint, s.err)
 	}
 	return s.token, nil
 }
 
 func (s *Source) request(ctx context.Context) (token string, expires time.Time, err error) {
-	body, err := s.Endpoint.read(ctx, s.askForToken)
+	form := url.Values{"grant_type": {"client_credentials"}}
+	if s.Grant != nil {
+		if form, err = s.Grant(); err != nil {
+			return "", expires, err
+		}
+	}
+	body, err := s.Endpoint.read(ctx, func(req *http.Request) { s.askForToken(req, form) })
 	if err != nil {
 		return "", expires, err
 	}
@@ -71,15 +80,31 @@ func (s *Source) request(ctx context.Context) (token string, expires time.Time, 
 	return response.AccessToken, claims.ExpiresAt.Time, nil
 }
 
-func (s *Source) askForToken(req *http.Request) {
-	form := url.Values{"grant_type": {"client_credentials"}}
+func (s *Source) askForToken(req *http.Request, form url.Values) {
 	if s.Scope != "" {
 		form.Set("scope", s.Scope)
 	}
 	body := form.Encode()
 	req.Method, req.Body, req.ContentLength = http.MethodPost, io.NopCloser(strings.NewReader(body)), int64(len(body))
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.SetBasicAuth(s.ClientID, s.ClientSecret)
+	if s.Grant == nil {
+		req.SetBasicAuth(s.ClientID, s.ClientSecret)
+	}
+}
+
+// UnsecuredClaims returns the claims that the options of Kafka's login module give a token without a signature.
+func UnsecuredClaims(options map[string]string) map[string]any {
+	claims := map[string]any{}
+	for option, value := range options {
+		if name, ok := strings.CutPrefix(option, "unsecuredLoginStringClaim_"); ok {
+			claims[name] = value
+		} else if name, ok := strings.CutPrefix(option, "unsecuredLoginListClaim_"); ok && value != "" {
+			claims[name] = strings.Split(value[1:], value[:1]) // the first character is the separator
+		} else if name, ok := strings.CutPrefix(option, "unsecuredLoginNumberClaim_"); ok {
+			claims[name], _ = strconv.ParseFloat(value, 64)
+		}
+	}
+	return claims
 }
 
 // UnsecuredToken returns a token without a signature that is valid from now on.

@@ -1,0 +1,2 @@
+// Package tlsverify verifies a server's certificate as Java does, for brokers and commands that connect to a broker.
+package tlsverify
