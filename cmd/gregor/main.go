@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/command/acl"
 	"gregor/cmd/gregor/internal/command/archives"
 	"gregor/cmd/gregor/internal/command/cluster"
@@ -22,6 +24,8 @@ import (
 	"gregor/cmd/gregor/internal/command/partitions"
 	"gregor/cmd/gregor/internal/command/perf"
 	"gregor/cmd/gregor/internal/command/produce"
+	"gregor/cmd/gregor/internal/command/profile"
+	"gregor/cmd/gregor/internal/command/quota"
 	"gregor/cmd/gregor/internal/command/scrub"
 	"gregor/cmd/gregor/internal/command/security"
 	"gregor/cmd/gregor/internal/command/stats"
@@ -51,7 +55,7 @@ func main() {
 func run(args []string, s streams) int {
 	root := rootCommand(s)
 	root.SetArgs(args)
-	err := root.Execute()
+	err := root.ExecuteContext(connect.WithEnvironment(context.Background(), s.environ))
 	if err == nil {
 		return 0
 	}
@@ -90,7 +94,8 @@ func rootCommand(s streams) *cobra.Command {
 		produce.Command(t), consume.Command(t), find.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
-		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t))
+		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t),
+		quota.Command(t), profile.Command(t))
 	addGroup(root, "Work with data directories:",
 		logfiles.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
 		metaCommand(s))

@@ -13,7 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
+	"gregor/internal/units"
 )
 
 const clusterKey = "gregor.cluster"
@@ -57,6 +59,11 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	if err != nil {
 		return nil, err
 	}
+	for key, value := range set.Values {
+		if set.Values[key], err = units.Convert(key, value); err != nil {
+			return nil, fmt.Errorf("--set %w", err)
+		}
+	}
 	flags := config.Layer{Origin: "flags", Values: map[string]string{}}
 	if o.dataDir != "" {
 		flags.Values["log.dirs"] = o.dataDir
@@ -70,7 +77,7 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 		flags.Values["gregor.http.listener"] = o.http
 	}
 	env, unknown := config.Environment(environ)
-	if len(unknown) > 0 {
+	if unknown = slices.DeleteFunc(unknown, connect.IsVariable); len(unknown) > 0 {
 		logger.Warn("environment variables name no key and are ignored", "names", strings.Join(unknown, " "))
 	}
 	layers := []config.Layer{flags, set, env}

@@ -40,6 +40,10 @@ func Foreign(tb testing.TB, unchecked string) bool {
 }
 
 func build() (string, error) {
+	// No command of a test may go to the cluster of whoever runs the tests.
+	for _, name := range []string{"GREGOR_PROFILE", "GREGOR_BOOTSTRAP_SERVER", "GREGOR_COMMAND_CONFIG"} {
+		_ = os.Unsetenv(name)
+	}
 	if path := os.Getenv("GREGOR_COMPAT_BINARY"); path != "" {
 		return exec.LookPath(path)
 	}

@@ -4,6 +4,7 @@
 //
 //	connect               the connection flags, and the reason why a connection failed
 //	connect/clientconfig  the client.properties of Kafka's Java tools
+//	connect/profiles      such files under a name
 //	admin                 timeouts, --dry-run and confirmation
 //
 // These read from the cluster:

@@ -29,6 +29,8 @@ func TestConfigsSetAndShow(t *testing.T) {
 	command.Fails("is empty", "set", "log.retention.ms=1", "--topic", "")
 	command.Fails("both set and unset", "set", "a=1", "--unset", "a")
 	command.Fails("nothing to set", "set")
+	command.Prints("log.retention.bytes -1 1073741824", "set", "log.retention.bytes=1GiB")
+	command.Fails("minutes or months", "set", "log.retention.ms=6M")
 	command.Fails("broker 7 is not running", "show", "--broker", "7")
 	command.Prints(`"new":"(hidden)"`, "set", "plugin.token=secret", "--dry-run", "--format", "json")
 }

@@ -1,7 +1,7 @@
 // Package command has one package for each command that works on a running cluster or on its files.
 //
 // Read topic first: it is a typical administrative command. These follow its pattern: group, txn, acl, user, configs,
-// partitions, health and stats. The others are:
+// quota, partitions, health and stats. The others are:
 //
 //	cluster   gregor cluster and gregor replicas
 //	produce   writes records
@@ -9,6 +9,7 @@
 //	perf      measures both
 //	explain   asks the broker why something is as it is
 //	find      looks up records by key
+//	profile   saves connections under a name
 //	scrub     has brokers check their segments for damage
 //	logfiles  gregor log, which reads segment files
 //	archives  gregor archive, which reads archived segments

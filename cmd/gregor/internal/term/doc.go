@@ -7,5 +7,6 @@
 //	recordio   records as lines of text or JSON
 //	progress   progress bars
 //	password   reads a password without showing it
+//	privatefile  writes a file with a password
 //	interrupt  Ctrl-C
 package term

@@ -38,6 +38,9 @@ func (s *Session) Destructive(c *cobra.Command) *cobra.Command {
 // Execute makes a change and reports it. If standard input is a terminal, it shows the plan and asks first.
 func (s *Session) Execute(ctx context.Context, change Change) error {
 	ask := change.Question != "" && s.InIsTerminal && !s.yes && !s.dryRun
+	if change.Question != "" {
+		s.AnnounceCluster(ask)
+	}
 	if ask {
 		if err := terminal.WritePage(s.Err, change.Show); err != nil {
 			return err
@@ -63,6 +66,17 @@ func (s *Session) Execute(ctx context.Context, change Change) error {
 		}
 		p.Linef("%s", outcome)
 	})
+}
+
+// AnnounceCluster says which cluster a destructive change is for: before a question, and whenever a profile or a
+// variable has chosen it.
+func (s *Session) AnnounceCluster(asking bool) {
+	if s.Client == nil { // the command works on files
+		return
+	}
+	if target, err := s.Connection.Target(); err == nil && (asking || target.Origin != "") {
+		fmt.Fprintln(s.Err, "Cluster: "+terminal.Escape(target.String()))
+	}
 }
 
 func (s *Session) apply(ctx context.Context, change Change) error {

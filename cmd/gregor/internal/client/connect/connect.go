@@ -25,16 +25,41 @@ type Options struct {
 	// Timeout limits the wait for a response.
 	Timeout time.Duration
 
+	profile string
+	command *cobra.Command // its root's context has the environment
+
 	// The file is read once for all clients, because it may be a pipe from a secret store.
-	readConfig sync.Once
-	config     clientconfig.Config
-	configErr  error
+	resolve   sync.Once
+	target    Target
+	targetErr error
 
 	dials dialLog
 }
 
+// Target is the cluster that flags, variables and profiles select.
+type Target struct {
+	// Servers are HOST:PORT.
+	Servers []string
+	// Origin is the profile or the variable that named the servers, or "".
+	Origin string
+	Config clientconfig.Config
+
+	hasFile bool
+}
+
+// String names the cluster for the user.
+func (t Target) String() string { return strings.Join(t.Servers, ",") + t.originSuffix() }
+
+func (t Target) originSuffix() string {
+	if t.Origin == "" {
+		return ""
+	}
+	return " (from " + t.Origin + ")"
+}
+
 // AddFlags adds the connection flags to c and its subcommands.
 func (o *Options) AddFlags(c *cobra.Command) {
+	o.command = c
 	f := c.PersistentFlags()
 	f.StringSliceVarP(&o.Servers, "bootstrap-server", "b", nil, "HOST:PORT of a broker, or several with commas")
 	f.Lookup("bootstrap-server").DefValue = "[" + defaultServer + "]" // only for the help: --command-config comes first
@@ -44,6 +69,13 @@ func (o *Options) AddFlags(c *cobra.Command) {
 		}
 		return nil
 	})
+	f.Func("profile", "connect as the profile with this `NAME` says; see gregor profile", func(name string) error {
+		if o.profile = name; name == "" {
+			return errors.New("must be the name of a profile")
+		}
+		return nil
+	})
+	_ = c.RegisterFlagCompletionFunc("profile", o.CompleteProfiles) // fails only for a flag that does not exist
 	f.DurationVar(&o.Timeout, "timeout", 10*time.Second, "how long to wait for a response")
 }
 
@@ -53,12 +85,15 @@ func (o *Options) Client(ctx context.Context, extra ...kgo.Opt) (*kgo.Client, er
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	if err := o.target.Config.FetchToken(ctx); err != nil {
+		return nil, fmt.Errorf("%v; check sasl.oauthbearer.token.endpoint.url and the client's credentials", err)
+	}
 	client, err := kgo.NewClient(append(opts, extra...)...)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
-	defer cancel()
 	// Ping does not watch ctx during the handshake with a broker that accepts connections but hangs.
 	pinged := make(chan error, 1)
 	go func() { pinged <- client.Ping(ctx) }()
@@ -78,54 +113,62 @@ func (o *Options) clientOptions() ([]kgo.Opt, error) {
 	if o.Timeout <= 0 {
 		return nil, fmt.Errorf("--timeout %v: must be positive, such as 30s", o.Timeout)
 	}
-	if o.ConfigFile != "" {
-		o.readConfig.Do(func() { o.config, o.configErr = clientconfig.Read(o.ConfigFile) })
-	}
-	if o.configErr != nil {
-		return nil, o.configErr
-	}
-	seeds, err := o.seeds()
+	target, err := o.Target()
 	if err != nil {
 		return nil, err
 	}
+	dialTimeout := o.Timeout / 3 // leaves time for other seeds when a host drops packets
 	opts := []kgo.Opt{
-		kgo.SeedBrokers(seeds...),
-		kgo.ClientID(cmp.Or(o.config.ClientID, "gregor-cli")),
-		kgo.DialTimeout(o.Timeout / 3), // leaves time for other seeds when a host drops packets
+		kgo.SeedBrokers(target.Servers...),
+		kgo.ClientID(cmp.Or(target.Config.ClientID, "gregor-cli")),
+		kgo.DialTimeout(dialTimeout),
 		kgo.WithHooks(&o.dials),
 		kgo.DisableClientMetrics(),
 	}
-	if o.config.TLS != nil {
-		opts = append(opts, kgo.DialTLSConfig(o.config.TLS))
+	if target.Config.TLS != nil {
+		opts = append(opts, kgo.Dialer(target.Config.DialTLS(dialTimeout)))
 	}
-	if o.config.SASL != nil {
-		opts = append(opts, kgo.SASL(o.config.SASL))
+	if target.Config.SASL != nil {
+		opts = append(opts, kgo.SASL(target.Config.SASL))
 	}
 	return opts, nil
 }
 
-func (o *Options) servers() []string {
-	switch {
-	case o.Servers != nil:
-		return o.Servers
-	case len(o.config.Servers) > 0:
-		return o.config.Servers
+// Target reads the client file, but does not connect.
+func (o *Options) Target() (Target, error) {
+	o.resolve.Do(func() { o.target, o.targetErr = o.findTarget() })
+	return o.target, o.targetErr
+}
+
+func (o *Options) findTarget() (t Target, err error) {
+	file, err := o.chooseFile()
+	if t.hasFile = file.path != ""; err == nil && t.hasFile {
+		t.Config, err = clientconfig.Read(file.path, o.Getenv("KAFKA_OPTS"))
 	}
-	return []string{defaultServer}
+	if err != nil && file.variable != "" {
+		err = fmt.Errorf("%s: %w", file.variable, err)
+	}
+	if err == nil {
+		t.Servers, t.Origin, err = o.chooseServers(file, t.Config.Servers)
+	}
+	if err == nil {
+		t.Servers, err = t.seeds()
+	}
+	return t, err
 }
 
 // seeds returns the servers without the PROTOCOL:// that Kafka's tools allow before an address. A port alone is
 // on this machine.
-func (o *Options) seeds() ([]string, error) {
+func (t Target) seeds() ([]string, error) {
 	var seeds []string
-	for _, server := range o.servers() {
+	for _, server := range t.Servers {
 		protocol, address, found := strings.Cut(server, "://")
 		if !found {
 			protocol, address = "", server
 		}
 		protocol, address = strings.ToUpper(protocol), strings.TrimSpace(address)
-		if strings.Contains(protocol, "SSL") && o.config.TLS == nil ||
-			strings.Contains(protocol, "SASL") && o.config.SASL == nil {
+		if strings.Contains(protocol, "SSL") && t.Config.TLS == nil ||
+			strings.Contains(protocol, "SASL") && t.Config.SASL == nil {
 			return nil, fmt.Errorf("%s needs security.protocol=%s in a file given with --command-config",
 				server, protocol)
 		}

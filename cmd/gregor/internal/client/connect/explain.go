@@ -25,12 +25,16 @@ const waitingNode = "a node that waits for the rest of its cluster serves no cli
 
 // explainConnect adds the likely fix to the error of the first request.
 func (o *Options) explainConnect(err error) error {
+	servers, login := fmt.Sprint(o.target.Servers)+o.target.originSuffix(), o.target.Config.SASL
 	if fix := securityFix(err); fix != "" {
+		if errors.Is(err, kerr.SaslAuthenticationFailed) && login != nil && login.Name() == "OAUTHBEARER" {
+			fix = "check the token's issuer, audience and expiry; the broker's log has the reason"
+		}
 		if errors.As(err, new(x509.UnknownAuthorityError)) {
 			fix += "; in a PKCS12 or JKS store, an authority that is not marked as trusted is ignored, so add it with " +
 				"keytool -importcert"
 		}
-		return fmt.Errorf("cannot connect to %v: %w; %s", o.servers(), err, fix)
+		return fmt.Errorf("cannot connect to %s: %w; %s", servers, err, fix)
 	}
 	fix := "check that it runs, or name another with -b"
 	network, _ := errors.AsType[*net.OpError](err)
@@ -43,14 +47,14 @@ func (o *Options) explainConnect(err error) error {
 	case network != nil && network.Op == "dial":
 		err = rootCause(err)
 	default:
-		err = fmt.Errorf("the port is open, but a request with %s failed (%w)", o.config.Protocol(), rootCause(err))
+		err = fmt.Errorf("the port is open, but a request with %s failed (%w)", o.target.Config.Protocol(), rootCause(err))
 		fix = "check that security.protocol in --command-config matches the listener"
-		if o.ConfigFile == "" {
+		if !o.target.hasFile {
 			fix = "if the listener uses TLS or SASL, give a client.properties with its security.protocol by -F"
 		}
 		fix += "; " + waitingNode
 	}
-	return fmt.Errorf("%w at %v: %w; %s", ErrNoBroker, o.servers(), err, fix)
+	return fmt.Errorf("%w at %s: %w; %s", ErrNoBroker, servers, err, fix)
 }
 
 // securityFix returns "" for an error that does not come from TLS or SASL.

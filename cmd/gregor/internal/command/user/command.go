@@ -14,6 +14,7 @@ import (
 
 	"gregor/broker"
 	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/term/password"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -36,7 +37,8 @@ type session struct {
 type account struct {
 	Name       string   `json:"name"`
 	Mechanisms []string `json:"mechanisms"`
-	Password   string   `json:"password,omitempty"` // only if it was generated
+	Password   string   `json:"password,omitempty"` // only if it was generated and is in no file
+	ClientFile string   `json:"client_file,omitempty"`
 }
 
 // Command returns "gregor user".
@@ -61,7 +63,7 @@ func (s session) run(do func(context.Context, store, []string) error) func(*cobr
 		if !s.offline.Given() {
 			return online(c, args)
 		}
-		if s.Connection.Servers != nil || s.Connection.ConfigFile != "" {
+		if s.Connection.Given() {
 			return errors.New("give either -b and -F for a running broker, or --config, --data-dir and --zookeeper " +
 				"for the metadata of a stopped one")
 		}
@@ -82,18 +84,24 @@ func addCommand(s session) *cobra.Command {
 standard input. If the broker has an authorizer, grant access with gregor acl add.`,
 		Example: `  gregor user add alice -F admin.properties
   gregor user add alice -F admin.properties --generate --replace
+  gregor user add alice -F admin.properties --generate --client-file alice.properties
   gregor user add admin --config server.properties --password-file admin.password`,
 		Args: usage.Args,
 	}
 	f := c.Flags()
 	file := f.String("password-file", password.Stdin, "`FILE` with the password, or - for standard input")
-	generate := f.Bool("generate", false, "make a random password and print it")
+	generate := f.Bool("generate", false, "make a random password, and print it unless there is a --client-file")
 	replace := f.Bool("replace", false, "if the user exists, replace its password")
 	wanted := f.StringSlice("mechanism", slices.Sorted(maps.Keys(mechanisms())), "the mechanisms that the password is for")
 	c.MarkFlagsMutuallyExclusive("password-file", "generate")
+	var output clientFile
+	output.addFlags(c)
 	var a account
 	var secret string
 	c.PreRunE = func(_ *cobra.Command, args []string) (err error) { // a prompt must not count against --timeout
+		if err := output.check(c); err != nil {
+			return err
+		}
 		if a, err = newAccount(args[0], *wanted); err != nil {
 			return err
 		}
@@ -106,7 +114,15 @@ standard input. If the broker has an authorizer, grant access with gregor acl ad
 		return nil
 	}
 	c.RunE = s.run(func(ctx context.Context, users store, _ []string) error {
-		return s.add(ctx, users, a, secret, *replace)
+		add := func() (string, error) { return s.add(ctx, users, a, secret, *replace) }
+		if output.path != "" {
+			return s.addWithFile(add, output, a, secret)
+		}
+		done, err := add()
+		if err != nil {
+			return err
+		}
+		return s.printAdded(a, done)
 	})
 	return c
 }
@@ -131,26 +147,58 @@ func newAccount(name string, wanted []string) (account, error) {
 	return account{Name: name, Mechanisms: wanted}, nil
 }
 
-func (s session) add(ctx context.Context, users store, a account, secret string, replace bool) error {
+// add returns a sentence that says what it did.
+func (s session) add(ctx context.Context, users store, a account, secret string, replace bool) (string, error) {
 	existing, err := users.list(ctx, a.Name)
 	if neverStarted(err) {
 		s.Warnf("no broker has used this metadata yet; if you meant an existing broker, check --config or --data-dir")
 	} else if err != nil {
-		return err
+		return "", err
 	}
 	had, done := existing[a.Name], "Added the user %s."
 	if len(had) > 0 {
 		if done = "Changed the password of %s."; !replace {
-			return fmt.Errorf("the user %s exists; to change its password, add --replace", a.Name)
+			return "", fmt.Errorf("the user %s exists; to change its password, add --replace", a.Name)
 		}
+		s.AnnounceCluster(false)
 	}
-	if err := users.set(ctx, a.Name, secret, a.Mechanisms, had); err != nil {
+	return fmt.Sprintf(done, a.Name), users.set(ctx, a.Name, secret, a.Mechanisms, had)
+}
+
+// addWithFile writes the file before it calls add, and gives the file its name afterwards. So a path that cannot be
+// written changes no password, and a refused change leaves no file.
+func (s session) addWithFile(add func() (string, error), output clientFile, a account, secret string) error {
+	var own connect.Target
+	if !s.offline.Given() {
+		own, _ = s.Connection.Target() // the command has connected with it
+	}
+	draft, warning, err := output.prepare(own, a, secret)
+	if err != nil {
 		return err
 	}
+	defer draft.Discard()
+	done, err := add()
+	if err != nil {
+		return err
+	}
+	if err := draft.Publish(); err != nil {
+		return errors.Join(s.printAdded(a, done), err) // a generated password would otherwise be lost
+	}
+	if warning != "" {
+		s.Warnf("%s: %s", output.path, warning)
+	}
+	a.Password, a.ClientFile = "", output.path
+	return s.printAdded(a, done)
+}
+
+func (s session) printAdded(a account, done string) error {
 	return s.Print(a, func(p *terminal.Page) {
-		p.Linef(done, a.Name)
+		p.Linef("%s", done)
 		if a.Password != "" {
 			p.Linef("Its password cannot be shown again: %s", a.Password)
+		}
+		if a.ClientFile != "" {
+			p.Linef("Its settings and password are in %s.", a.ClientFile)
 		}
 	})
 }

@@ -1,6 +1,6 @@
 // Package clientconfig reads the connection settings from the client.properties of Kafka's Java tools: the bootstrap
-// servers, TLS and SASL.
+// servers, TLS and SASL. It also writes such files, for profiles and for new users.
 //
-// A security setting is either applied or refused. Other settings, such as those of producers and consumers, are
-// skipped. Errors name the file, the line and the key, and never contain a secret.
+// A security setting is applied or refused, unless it asks for no protection. Other settings, such as those of
+// producers and consumers, are skipped. Errors name the file, the line and the key, and never contain a secret.
 package clientconfig

@@ -1,6 +1,8 @@
 package clientconfig
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sasl"
@@ -8,29 +10,79 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/broker"
+	"gregor/internal/javaopts"
+	"gregor/internal/textfile"
 )
+
+const (
+	jaasKey    = "sasl.jaas.config"
+	handlerKey = "sasl.login.callback.handler.class"
+
+	// maxJAASSize is the broker's limit, because a broker and its tools often share one file.
+	maxJAASSize = 8 << 20
+)
+
+// loginModule is the JAAS login module of the client.
+type loginModule struct {
+	class   string
+	options map[string]string
+	place   string // for errors
+}
+
+func (m loginModule) errorf(format string, args ...any) error {
+	return fmt.Errorf("%s: %w", m.place, fmt.Errorf(format, args...))
+}
+
+// loginModule reads sasl.jaas.config or, as Java does without it, the JAAS file of KAFKA_OPTS.
+func (f file) loginModule() (m loginModule, err error) {
+	if line := f.get(jaasKey); line != "" {
+		m.place = f.place(jaasKey)
+		if m.class, m.options, err = broker.ParseJAAS(line); err != nil {
+			return m, m.errorf(`%w; it must have the form MODULE required username="..." `+
+				`password="..."; with a backslash at the end of each line that continues`, err)
+		}
+		return m, nil
+	}
+	path := javaopts.JAASFile(f.javaOptions)
+	if path == "" {
+		return m, fmt.Errorf("%s asks for SASL but has no login; set %s, or name a JAAS file with a section KafkaClient "+
+			"in KAFKA_OPTS=-Djava.security.auth.login.config=FILE", f.path, jaasKey)
+	}
+	text, err := textfile.ReadFile(path, maxJAASSize)
+	if err != nil {
+		return m, fmt.Errorf("cannot read the JAAS file that KAFKA_OPTS names: %w", err)
+	}
+	m.place = path + " (from KAFKA_OPTS)"
+	if m.class, m.options, err = broker.ParseJAAS(text); err != nil {
+		return m, m.errorf("%w", err)
+	}
+	return m, nil
+}
 
 func (f file) mechanism() (sasl.Mechanism, error) {
 	name := strings.ToUpper(f.get("sasl.mechanism"))
-	if name != "PLAIN" && name != "SCRAM-SHA-256" && name != "SCRAM-SHA-512" {
+	if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", bearerMechanism}, name) {
 		return nil, f.errorf("sasl.mechanism",
-			"must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; GSSAPI (Kafka's default) and OAUTHBEARER are not supported")
+			"must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; GSSAPI (Kafka's default) is not supported")
 	}
-	module, options, err := broker.ParseJAAS(f.get("sasl.jaas.config"))
-	user, password := options["username"], options["password"]
+	module, err := f.loginModule()
+	user, password := module.options["username"], module.options["password"]
 	switch {
 	case err != nil:
-		return nil, f.errorf("sasl.jaas.config", `%w; it must have the form MODULE required username="..." `+
-			`password="..."; with a backslash at the end of each line that continues`, err)
-	case !strings.HasSuffix(module, ".PlainLoginModule") && !strings.HasSuffix(module, ".ScramLoginModule"):
-		return nil, f.errorf("sasl.jaas.config",
-			"the login module is not supported; use Kafka's PlainLoginModule or ScramLoginModule")
+		return nil, err
+	case name == bearerMechanism:
+		return f.bearer(module)
+	case f.get(handlerKey) != "":
+		return nil, f.errorf(handlerKey, "not supported with %s; remove it, and give the password in %s", name, jaasKey)
+	case !strings.HasSuffix(module.class, ".PlainLoginModule") && !strings.HasSuffix(module.class, ".ScramLoginModule"):
+		return nil, module.errorf(
+			"the login module is not supported with %s; use Kafka's PlainLoginModule or ScramLoginModule", name)
 	case user == "" || password == "":
-		return nil, f.errorf("sasl.jaas.config", `the options username="..." and password="..." are required`)
+		return nil, module.errorf(`the options username="..." and password="..." are required`)
 	case name == "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
 	}
-	auth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(options["tokenauth"], "true")}
+	auth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(module.options["tokenauth"], "true")}
 	if name == "SCRAM-SHA-256" {
 		return auth.AsSha256Mechanism(), nil
 	}

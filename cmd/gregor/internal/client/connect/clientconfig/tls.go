@@ -1,22 +1,76 @@
 package clientconfig
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
+	"maps"
+	"net"
 	"strings"
+	"time"
 
 	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/internal/javaopts"
+	"gregor/internal/tlsverify"
 )
 
-func (f file) tlsConfig() (*tls.Config, error) {
-	c, err := broker.ClientTLS(f.Values)
-	wrong, ok := errors.AsType[*config.ValueError](err)
-	switch {
-	case !ok:
-		return c, err
-	case strings.HasSuffix(wrong.Key, ".location") && !strings.Contains(wrong.Problem, wrong.Value):
-		return nil, f.errorf(wrong.Key, "%s: %s", wrong.Value, wrong.Problem)
+const (
+	trustStoreKey    = "ssl.truststore.location"
+	trustPasswordKey = "ssl.truststore.password"
+	inlineTrustKey   = "ssl.truststore.certificates"
+)
+
+// withJavaTrust returns a copy of the settings. If they have no trust store, it has that of KAFKA_OPTS.
+func (f file) withJavaTrust(settings map[string]string) (all map[string]string, added bool) {
+	all = map[string]string{}
+	maps.Copy(all, settings)
+	path, _ := javaopts.Property(f.javaOptions, "javax.net.ssl.trustStore")
+	if path == "" || strings.TrimSpace(all[trustStoreKey]+all[inlineTrustKey]+all[trustPasswordKey]) != "" {
+		return all, false
 	}
-	return nil, f.errorf(wrong.Key, "%s", wrong.Problem)
+	all[trustStoreKey] = path
+	all[trustPasswordKey], _ = javaopts.Property(f.javaOptions, "javax.net.ssl.trustStorePassword")
+	return all, true
+}
+
+// tlsConfig reads the ssl.* settings of the file or of a login module. place says where a key is.
+func (f file) tlsConfig(settings map[string]string, place func(key string) string) (*tls.Config, error) {
+	settings, fromJava := f.withJavaTrust(settings)
+	c, err := broker.ClientTLS(settings)
+	wrong, ok := errors.AsType[*config.ValueError](err)
+	if !ok {
+		return c, err
+	}
+	where := place(wrong.Key)
+	if fromJava && (wrong.Key == trustStoreKey || wrong.Key == trustPasswordKey) {
+		where = "javax.net.ssl.trustStore in KAFKA_OPTS"
+	}
+	if strings.HasSuffix(wrong.Key, ".location") && !strings.Contains(wrong.Problem, wrong.Value) {
+		where += ": " + wrong.Value
+	}
+	return nil, fmt.Errorf("%s: %s", where, wrong.Problem)
+}
+
+// forHost returns the configuration for one server. Like Java, it accepts the host in a certificate's common name.
+func forHost(c *tls.Config, host string) *tls.Config {
+	c = c.Clone()
+	c.ServerName = host
+	if !c.InsecureSkipVerify { // otherwise the file has turned the check of the host off, and the chain is verified
+		tlsverify.Server(c, host)
+	}
+	return c
+}
+
+// DialTLS returns a function that connects to a broker with c.TLS.
+func (c Config) DialTLS(timeout time.Duration) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		host, _, _ := net.SplitHostPort(address)
+		if host == "" {
+			return nil, fmt.Errorf("%q has no host to find in the broker's certificate; give HOST:PORT", address)
+		}
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: forHost(c.TLS, host)}
+		return dialer.DialContext(ctx, network, address)
+	}
 }

@@ -1,0 +1,194 @@
+package quota
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/quota"
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/command/configs"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+// difference is the change of one quota. Old or New is nil where there is no quota.
+type difference struct {
+	Entity owner    `json:"entity"`
+	Key    string   `json:"key"`
+	Old    *float64 `json:"old"`
+	New    *float64 `json:"new"`
+}
+
+func keys() (names []string) {
+	for kind := quota.Produce; kind <= quota.Connection; kind++ {
+		names = append(names, kind.String())
+	}
+	return names
+}
+
+func kindOf(key string) (quota.Kind, error) {
+	kind, ok := quota.KindOf(key)
+	if !ok {
+		return 0, fmt.Errorf("there is no quota %q%s", key,
+			cmp.Or(usage.Suggest(key, keys()), "; use "+strings.Join(keys(), ", ")))
+	}
+	return kind, nil
+}
+
+func setCommand(s *admin.Session) *cobra.Command {
+	c := s.Destructive(&cobra.Command{
+		Use:        "set KEY=VALUE...",
+		SuggestFor: []string{"add", "alter", "create"},
+		Short:      "Set quotas",
+		Long:       "Sets quotas, and keeps the others of the entity. gregor quota --help lists the keys.",
+		Example: `  gregor quota set --user alice producer_byte_rate=10MiB
+  gregor quota set --user alice --default client-id request_percentage=50
+  gregor quota set --default ip connection_creation_rate=20 --dry-run`,
+		Args:              usage.Args,
+		ValidArgsFunction: cobra.NoFileCompletions,
+	})
+	selected := addSelection(c)
+	c.RunE = s.Run(func(ctx context.Context, args []string) error {
+		values, err := parseValues(args)
+		if err != nil {
+			return err
+		}
+		entity, old, err := selected.current(ctx, s)
+		if err != nil {
+			return err
+		}
+		var plan []difference
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			plan = append(plan, difference{ownerOf(entity), key, old[key], values[key]})
+		}
+		return execute(ctx, s, entity, plan, "Set %s?", "Set %s.")
+	})
+	return c
+}
+
+func parseValues(args []string) (map[string]*float64, error) {
+	texts, err := configs.Values(args, nil)
+	if err != nil {
+		return nil, err
+	}
+	values := map[string]*float64{}
+	for _, key := range slices.Sorted(maps.Keys(texts)) {
+		kind, err := kindOf(key)
+		if err != nil {
+			return nil, err
+		}
+		value, err := strconv.ParseFloat(*texts[key], 64)
+		switch {
+		case err != nil:
+			return nil, fmt.Errorf("%s=%s: must be a number, or for a byte rate a size such as 10MiB", key, *texts[key])
+		case value <= 0:
+			return nil, fmt.Errorf("%s=%s: must be greater than 0; for no limit, use gregor quota remove", key, *texts[key])
+		case kind.Problem(value) != "":
+			return nil, fmt.Errorf("%s=%s: %s", key, *texts[key], kind.Problem(value))
+		}
+		values[key] = &value
+	}
+	return values, nil
+}
+
+func removeCommand(s *admin.Session) *cobra.Command {
+	c := s.Destructive(&cobra.Command{
+		Use:     "remove [KEY...]",
+		Aliases: []string{"rm", "delete"},
+		Short:   "Remove the named quotas of an entity, or all of them",
+		Example: `  gregor quota remove --user alice producer_byte_rate
+  gregor quota remove --default ip --if-exists`,
+		Args:              usage.Args,
+		ValidArgsFunction: cobra.FixedCompletions(keys(), cobra.ShellCompDirectiveNoFileComp),
+	})
+	selected := addSelection(c)
+	ifExists := c.Flags().Bool("if-exists", false, "succeed if a quota is not set")
+	c.RunE = s.Run(func(ctx context.Context, names []string) error {
+		entity, old, err := selected.current(ctx, s)
+		if err != nil {
+			return err
+		}
+		if len(old) == 0 && !*ifExists {
+			return fmt.Errorf("%v has no quotas of its own; gregor quota list shows those that are set", entity)
+		}
+		if len(names) == 0 {
+			names = slices.Collect(maps.Keys(old))
+		}
+		var plan []difference
+		for _, key := range admin.Unique(names) {
+			switch _, unknown := kindOf(key); {
+			case old[key] != nil:
+				plan = append(plan, difference{ownerOf(entity), key, old[key], nil})
+			case unknown != nil:
+				return unknown
+			case !*ifExists:
+				return fmt.Errorf("%s is not set for %v; gregor quota list shows the quotas", key, entity)
+			}
+		}
+		return execute(ctx, s, entity, plan, "Remove %s?", "Removed %s.")
+	})
+	return c
+}
+
+// current returns the entity that the flags must name, and its quotas by key.
+func (s *selection) current(ctx context.Context, session *admin.Session) (kadm.ClientQuotaEntity, map[string]*float64, error) {
+	entity, err := s.required()
+	if err != nil {
+		return nil, nil, err
+	}
+	limits, err := describe(ctx, session, entity, true)
+	values := map[string]*float64{}
+	for _, l := range limits {
+		values[l.Key] = &l.Value
+	}
+	return entity, values, err
+}
+
+// execute has the broker validate a plan, and carries it out. question and done have a verb for the number of quotas.
+func execute(
+	ctx context.Context, s *admin.Session, entity kadm.ClientQuotaEntity, plan []difference, question, done string,
+) error {
+	if len(plan) == 0 {
+		return s.Execute(ctx, admin.NothingToChange())
+	}
+	request := []kadm.AlterClientQuotaEntry{{Entity: entity}}
+	for _, d := range plan {
+		request[0].Ops = append(request[0].Ops,
+			kadm.AlterClientQuotaOp{Key: d.Key, Value: *cmp.Or(d.New, new(0.0)), Remove: d.New == nil})
+	}
+	if err := failure(s.Admin.ValidateAlterClientQuotas(ctx, request)); err != nil {
+		return err
+	}
+	count := terminal.Count(len(plan), "quota")
+	return s.Execute(ctx, admin.Change{
+		Plan: plan,
+		Show: func(p *terminal.Page) {
+			p.Row("USER", "CLIENT-ID", "IP", "KEY", "OLD", "NEW")
+			for _, d := range plan {
+				names := d.Entity.cells()
+				p.Row(names[0], names[1], names[2], d.Key, number(d.Old), number(d.New))
+			}
+		},
+		Question: fmt.Sprintf(question, count),
+		Apply:    func(ctx context.Context) error { return failure(s.Admin.AlterClientQuotas(ctx, request)) },
+		Done:     fmt.Sprintf(done, count),
+	})
+}
+
+func failure(results kadm.AlteredClientQuotas, err error) error {
+	result, err := kadm.FirstE(results, err)
+	if err != nil || errors.Is(result.Err, kerr.ClusterAuthorizationFailed) {
+		return explainRequest(cmp.Or(err, result.Err), "alter-configs")
+	}
+	return admin.BrokerError(result.Err, result.ErrMessage)
+}
