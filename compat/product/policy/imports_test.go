@@ -22,7 +22,7 @@ func mayImport() map[string][]string {
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"},
 		"broker/adopt": {"broker/", "log", "internal/textfile"},
 
-		"cmd":        {"broker", commandAreas},
+		"cmd":        {"broker", "internal/units", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
 
 		// These tests see the broker from outside. The exceptions are for what no command does or shows.
