@@ -31,6 +31,11 @@ func tlsKeys() []key {
 			doc: "JKS, PKCS12 or PEM. The content of the store decides among them."},
 		{name: "ssl.truststore.certificates", typ: Password, null: true, dynamic: true,
 			doc: "The trusted certificates as PEM text, in place of ssl.truststore.location."},
+		{name: "gregor.ssl.default.truststore.location", typ: String, null: true, hidden: true,
+			doc: "Authorities of an identity provider, ZooKeeper or other brokers if those have no trust store; never of " +
+				"clients. Defaults to javax.net.ssl.trustStore in KAFKA_OPTS, or else to those of the system."},
+		{name: "gregor.ssl.default.truststore.password", typ: Password, null: true, hidden: true,
+			doc: "Password of that store. Defaults to javax.net.ssl.trustStorePassword in KAFKA_OPTS."},
 		{name: "ssl.client.auth", typ: String, def: "none", dynamic: true,
 			doc: "Whether clients present a certificate: none, requested or required. Needs a trust store, and for " +
 				"SASL_SSL the listener's prefix."},

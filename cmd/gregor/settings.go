@@ -97,6 +97,9 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	if jaas, ok := kafkaenv.JAASFile(environ, config.Merge(layers...)); ok {
 		layers = slices.Insert(layers, 0, jaas)
 	}
+	if trust, ok := kafkaenv.TrustStore(environ, config.Merge(layers...)); ok {
+		layers = slices.Insert(layers, 0, trust)
+	}
 	if !o.kafkaEnv {
 		return layers, nil
 	}

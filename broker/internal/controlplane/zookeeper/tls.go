@@ -14,6 +14,9 @@ func loadTLS(conf *config.Server) (c *tls.Config, warning string, err error) {
 		return nil, "", nil
 	}
 	return tlsconfig.Client(func(key string) config.Setting {
+		if strings.HasPrefix(key, tlsconfig.DefaultTrustStore) {
+			return conf.Lookup("", "", key)
+		}
 		s := conf.Lookup("", "", "zookeeper."+key)
 		switch key { // for ZooKeeper, the protocol is only the default of the enabled protocols
 		case "ssl.protocol":

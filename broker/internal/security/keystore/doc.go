@@ -5,5 +5,7 @@
 //
 // A trust store trusts exactly what Java trusts in it; see [Store.Trust].
 //
+// An entry that cannot be used is skipped with a warning, unless that could let someone in.
+//
 // The package has no locks and starts no goroutines.
 package keystore

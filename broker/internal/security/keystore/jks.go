@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"strings"
+	"unicode"
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 	"golang.org/x/text/encoding/charmap"
@@ -19,6 +20,9 @@ func parseJKS(data []byte, password string) (*Store, error) {
 	case err == nil:
 	case err.Error() != jksDigestMismatch:
 		return nil, fmt.Errorf("the JKS file is cut short or damaged (%w); copy it again", err)
+	case strings.ContainsFunc(password, func(r rune) bool { return r > unicode.MaxLatin1 }):
+		return nil, fmt.Errorf("%w, or the cause is that gregor takes only Latin-1 characters in the password of a JKS "+
+			"file; change it with keytool -storepasswd and -keypasswd", ErrStorePassword)
 	case password != "": // without a password, Java does not check the digest either
 		return nil, ErrStorePassword
 	}
@@ -38,7 +42,7 @@ func (s *Store) addJKSEntry(entries jks.KeyStore, alias string) error {
 	if !isKey {
 		chain = append(chain, trusted.Certificate)
 	} else {
-		s.keys = append(s.keys, func(password string) (any, error) {
+		s.keys = append(s.keys, func(password string, _ *work) (any, error) {
 			entry, err := entries.GetPrivateKeyEntry(alias, jksPassword(password))
 			if err != nil {
 				return nil, ErrKeyPassword
@@ -49,17 +53,14 @@ func (s *Store) addJKSEntry(entries jks.KeyStore, alias string) error {
 			return err
 		}
 	}
-	first := len(s.certificates)
-	for _, certificate := range chain {
-		if err := s.addCertificate(certificate.Content); err != nil {
-			return err
-		}
-	}
-	// Java looks an alias up in lower case, so it never finds one that another tool has stored with capitals.
-	if len(chain) > 0 && alias == strings.ToLower(alias) {
-		s.trusted = append(s.trusted, s.certificates[first])
-		if isKey {
-			s.keyCertificates = append(s.keyCertificates, s.certificates[first])
+	for i, certificate := range chain {
+		c := s.addCertificate(certificate.Content, fmt.Sprintf("entry %.100q", alias))
+		// Java looks an alias up in lower case, so it never finds one that another tool has stored with capitals.
+		if i == 0 && c != nil && alias == strings.ToLower(alias) {
+			s.trusted = append(s.trusted, c)
+			if isKey {
+				s.keyCertificates = append(s.keyCertificates, c)
+			}
 		}
 	}
 	return nil

@@ -2,15 +2,11 @@ package keystore
 
 import (
 	"bytes"
-	"crypto"
-	"crypto/rsa"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 )
 
@@ -30,24 +26,17 @@ var (
 	ErrKeyPassword   = errors.New("the private key cannot be decrypted")
 )
 
-// oidDSA appears in the error of crypto/x509 for a DSA key, which keytool used to generate by default.
-const oidDSA = "1.2.840.10040.4.1"
-
-const minRSABits = 1024
-
-var (
-	errDSA         = errors.New("DSA keys are not supported; generate an RSA or EC key (keytool -genkeypair -keyalg RSA)")
-	errSeveralKeys = errors.New("the store has several private keys; keep only one, for example with " +
-		"keytool -importkeystore -srcalias ALIAS -srckeystore OLD -destkeystore NEW")
-)
-
 // Store holds certificates and, if it is a key store, a private key.
 type Store struct {
 	certificates []*x509.Certificate
 	// trusted are those of the certificates that Java trusts, and keyCertificates those of them that belong to a key.
 	trusted, keyCertificates []*x509.Certificate
-	// keys decrypt on demand, since a key store can serve as a trust store without the key's password.
-	keys []func(password string) (any, error)
+	// rejected are the exceptions that a PEM store makes to trusted.
+	rejected map[rejection]bool
+	keys     []storedKey
+	isPEM    bool
+	// skipped describes the entries that cannot be used.
+	skipped []string
 }
 
 // ReadFile reads a store. PEM needs no password, and neither do certificates that are not encrypted, as in JKS.
@@ -87,13 +76,13 @@ func Parse(data []byte, password string) (store *Store, err error) {
 		store, err = parsePEM(data)
 	}
 	if err == nil && len(store.certificates) == 0 {
-		return nil, errors.New("no certificate found; expected PEM, PKCS12 or JKS with at least one")
+		return nil, store.withSkipped(errors.New("no certificate found; expected PEM, PKCS12 or JKS with at least one"))
 	}
 	return store, err
 }
 
 func isCertificate(der []byte) bool {
-	_, err := x509.ParseCertificate(der)
+	_, err := ParseCertificate(der)
 	return err == nil
 }
 
@@ -105,65 +94,22 @@ func isPKCS12(data []byte) bool {
 	return isSequence && (hasLongLength || !bytes.Contains(data, []byte(pemBegin)))
 }
 
-// Identity returns the store's private key with its certificate chain.
-func (s *Store) Identity(keyPassword string) (tls.Certificate, error) {
-	key, err := s.privateKey(keyPassword)
-	if err != nil {
-		return tls.Certificate{}, err
+// withSkipped adds the skipped entries to an error, since they may be its cause.
+func (s *Store) withSkipped(err error) error {
+	if len(s.skipped) == 0 {
+		return err
 	}
-	leaf := slices.IndexFunc(s.certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
-	if leaf < 0 {
-		return tls.Certificate{}, errors.New("no certificate matches the private key; add the one issued for it")
-	}
-	identity := tls.Certificate{PrivateKey: key, Leaf: s.certificates[leaf]}
-	for _, c := range s.chainFrom(identity.Leaf) {
-		identity.Certificate = append(identity.Certificate, c.Raw)
-	}
-	return identity, nil
+	return fmt.Errorf("%w; the store %s", err, describeSkipped(s.skipped))
 }
 
-// chainFrom returns a certificate and then its issuers. Java rejects a chain that is out of order or has unrelated
-// certificates, and stores often contain some.
-func (s *Store) chainFrom(leaf *x509.Certificate) (chain []*x509.Certificate) {
-	issuers := map[string]*x509.Certificate{}
-	for _, c := range slices.Backward(s.certificates) {
-		issuers[string(c.RawSubject)] = c
+// describeSkipped returns a sentence without its subject, or "" for an empty list.
+func describeSkipped(entries []string) string {
+	if len(entries) == 0 {
+		return ""
 	}
-	for c := leaf; c != nil; c = issuers[string(c.RawIssuer)] {
-		chain = append(chain, c)
-		delete(issuers, string(c.RawSubject))
+	text := "has entries that gregor skips: " + strings.Join(entries[:min(len(entries), maxNamed)], ", ")
+	if more := len(entries) - maxNamed; more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
 	}
-	return chain
-}
-
-func (s *Store) privateKey(password string) (any, error) {
-	switch {
-	case len(s.keys) == 0:
-		return nil, errors.New("no private key found; a key store needs the key together with its certificate")
-	case len(s.keys) > 1:
-		return nil, errSeveralKeys
-	}
-	key, err := s.keys[0](password)
-	if err != nil && strings.Contains(err.Error(), oidDSA) {
-		return nil, errDSA
-	}
-	if key, ok := key.(*rsa.PrivateKey); ok && err == nil && key.N.BitLen() < minRSABits {
-		return nil, fmt.Errorf("the RSA key has only %d bits; generate one with 2048 or more", key.N.BitLen())
-	}
-	return key, err
-}
-
-func certifies(certificate *x509.Certificate, key any) bool {
-	signer, canSign := key.(crypto.Signer)
-	public, canCompare := certificate.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
-	return canSign && canCompare && public.Equal(signer.Public())
-}
-
-func (s *Store) addCertificate(der []byte) error {
-	certificate, err := x509.ParseCertificate(der)
-	if err != nil {
-		return fmt.Errorf("certificate %d: %w", len(s.certificates)+1, err)
-	}
-	s.certificates = append(s.certificates, certificate)
-	return nil
+	return text + "; replace or remove them"
 }

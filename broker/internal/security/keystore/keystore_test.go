@@ -62,7 +62,8 @@ func open(data, storePassword, keyPassword string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	return store.Identity(keyPassword)
+	id, _, err := store.Identity(keyPassword)
+	return id, err
 }
 
 func TestFormats(t *testing.T) {
@@ -121,7 +122,7 @@ func FuzzParsePEM(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if id, err := store.Identity(""); err == nil && !certifies(id.Leaf, id.PrivateKey) {
+		if id, _, err := store.Identity(""); err == nil && !certifies(id.Leaf, id.PrivateKey) {
 			t.Error("the certificate does not match the key")
 		}
 	})

@@ -5,75 +5,92 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-
-	"github.com/youmark/pkcs8"
 )
 
-const pemBegin = "-----BEGIN "
+const pemBegin = "-----BEGIN"
 
 // parsePEM accepts any white space in place of line breaks, as Kafka does and encoding/pem does not: PEM inside a
 // properties file has lost its line breaks.
 func parsePEM(data []byte) (*Store, error) {
 	text := strings.ReplaceAll(string(data), "\x00", "") // PEM is ASCII, so this decodes UTF-16
 	// An environment variable keeps the escapes that a properties file would have resolved.
-	text = strings.NewReplacer(`\n`, " ", `\r`, " ").Replace(text)
-	store := &Store{}
-	for i, block := range strings.Split(text, pemBegin)[1:] {
+	text = strings.NewReplacer(`\n`, "\n", `\r`, "\n", "\r", "\n").Replace(text)
+	store := &Store{isPEM: true, rejected: map[rejection]bool{}}
+	blocks := strings.Split(text, pemBegin)[1:]
+	for i, block := range blocks {
 		label, rest, _ := strings.Cut(block, "-----")
-		body, _, complete := strings.Cut(rest, "-----END "+label+"-----")
-		if strings.Contains(body, "Proc-Type:") {
-			return nil, errors.New("the key has OpenSSL's legacy encryption; convert it with openssl pkcs8 -topk8")
-		}
-		der, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(body), ""))
+		body, end, _ := strings.Cut(rest, "-----END") // Kafka does not compare the two labels either
+		complete := strings.Contains(end, "-----")
+		label, where := strings.Join(strings.Fields(label), " "), fmt.Sprintf("PEM block %d", i+1)
+		der, err := decodeBody(body)
+		var damage error
 		if err != nil || !complete {
-			return nil, fmt.Errorf("PEM block %d is cut short or damaged; copy it again from BEGIN to END", i+1)
+			damage = errors.New(where + " is cut short or damaged; copy it again from BEGIN to END")
 		}
 		switch {
-		case label == "CERTIFICATE":
-			if err := store.addCertificate(der); err != nil {
+		case !complete && i == len(blocks)-1: // the file may be half written, and a renewal must wait for the rest
+			return nil, damage
+		case strings.HasSuffix(label, "PRIVATE KEY"):
+			store.keys = append(store.keys, pemKey(label, body, der, damage))
+		case label == "X509 CRL":
+			store.skipped = append(store.skipped, "the revocation list in "+where+" (Kafka does not check it either)")
+		case !strings.HasSuffix(label, "CERTIFICATE"):
+		case damage != nil && label == trustedLabel: // it may reject a certificate that another block lets in
+			return nil, damage
+		case damage != nil:
+			store.skipped = append(store.skipped, "the certificate in "+where+" (it is cut short or damaged)")
+		default:
+			if err := store.addPEMCertificate(label, der, where); err != nil {
 				return nil, err
 			}
-		case strings.HasSuffix(label, "PRIVATE KEY"):
-			store.keys = append(store.keys, func(password string) (any, error) { return parseKey(label, der, password) })
 		}
 	}
 	store.trusted = store.certificates
 	return store, nil
 }
 
-func parseKey(label string, der []byte, password string) (any, error) {
-	switch label {
-	case "RSA PRIVATE KEY":
-		return x509.ParsePKCS1PrivateKey(der)
-	case "EC PRIVATE KEY":
-		return x509.ParseECPrivateKey(der)
-	case "DSA PRIVATE KEY":
-		return nil, errDSA
-	case "ENCRYPTED PRIVATE KEY":
-		return decryptKey(der, password)
-	default:
+// decodeBody passes over header lines such as "Comment: text".
+func decodeBody(body string) ([]byte, error) {
+	lines := slices.DeleteFunc(strings.Split(body, "\n"), func(line string) bool { return strings.Contains(line, ":") })
+	encoded := strings.Join(strings.Fields(strings.Join(lines, " ")), "")
+	return base64.RawStdEncoding.DecodeString(strings.TrimRight(encoded, "="))
+}
+
+// pemKey goes by the content of a block and not by its label, as Kafka does.
+func pemKey(label, body string, der []byte, damage error) storedKey {
+	isLegacy := strings.Contains(body, "Proc-Type:")
+	return func(password string, w *work) (any, error) {
+		switch {
+		case isLegacy:
+			return nil, errors.New("the key has OpenSSL's legacy encryption; convert it with openssl pkcs8 -topk8")
+		case damage != nil:
+			return nil, damage
+		case unmarshal(der, new(encryptedKey)) == nil:
+			return decryptKey(der, password, w, "openssl pkcs8 -topk8 -v2 aes256")
+		}
+		if key, err := x509.ParsePKCS1PrivateKey(der); err == nil || label == "RSA PRIVATE KEY" && !isPKCS8(der) {
+			return key, err
+		}
+		if key, err := x509.ParseECPrivateKey(der); err == nil || label == "EC PRIVATE KEY" && !isPKCS8(der) {
+			return key, err
+		}
+		if label == "DSA PRIVATE KEY" {
+			return nil, errDSA
+		}
+		if !isPKCS8(der) {
+			return nil, errors.New("the private key is damaged or not in PKCS #8; export it again with openssl pkcs8 -topk8")
+		}
 		return x509.ParsePKCS8PrivateKey(der)
 	}
 }
 
-func decryptKey(der []byte, password string) (key any, err error) {
-	if password == "" {
-		return nil, ErrKeyPassword
+func isPKCS8(der []byte) bool {
+	var key struct {
+		Version   int
+		Algorithm struct{}
+		Data      []byte
 	}
-	// The library passes the lengths of the IV and the ciphertext unchecked to crypto/cipher, which panics.
-	defer func() {
-		if recover() != nil {
-			err = errors.New("the encrypted private key is damaged; export it again")
-		}
-	}()
-	key, err = pkcs8.ParsePKCS8PrivateKey(der, []byte(password))
-	switch {
-	case err == nil:
-		return key, nil
-	case strings.Contains(err.Error(), "incorrect password"):
-		return nil, ErrKeyPassword
-	default:
-		return nil, fmt.Errorf("%w; convert the key with openssl pkcs8 -topk8 -v2 aes256", err)
-	}
+	return unmarshal(der, &key) == nil
 }

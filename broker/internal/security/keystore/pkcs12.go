@@ -28,6 +28,8 @@ const (
 	oidTrustedKeyUsage = "2.16.840.1.113894.746875.1.1" // Oracle's mark of a trusted entry
 )
 
+const convertPKCS12 = "keytool -importkeystore -deststoretype PKCS12"
+
 // typedValue is the layout of both ContentInfo and CertBag.
 type typedValue struct {
 	Type  asn1.ObjectIdentifier
@@ -49,7 +51,7 @@ type bag struct {
 	first       bool    // in its SafeContents
 	name, keyID *string // nil if the attribute is absent
 	trusted     bool
-	certificate *x509.Certificate // only in a CertBag
+	certificate *x509.Certificate // only in a CertBag, and nil if it cannot be read
 	value       []byte
 }
 
@@ -59,26 +61,26 @@ func parsePKCS12(data []byte, password string) (*Store, error) {
 		return nil, err
 	} else if err != nil {
 		return nil, fmt.Errorf("not a complete PKCS12 file that gregor can read (%w); copy it again, or convert it "+
-			"with keytool -importkeystore -deststoretype PKCS12", err)
+			"with %s", err, convertPKCS12)
 	}
 	store := &Store{}
-	store.trusted, store.keyCertificates = javaTrust(bags)
-	for _, b := range bags {
+	for i, b := range bags {
 		switch b.kind {
 		case oidCertBag:
-			store.certificates = append(store.certificates, b.certificate)
+			bags[i].certificate = store.addCertificate(certBagContent(b.value), fmt.Sprintf("item %d", i+1))
 		case oidKeyBag:
-			store.keys = append(store.keys, func(string) (any, error) { return x509.ParsePKCS8PrivateKey(b.value) })
+			store.keys = append(store.keys, func(string, *work) (any, error) { return x509.ParsePKCS8PrivateKey(b.value) })
 		case oidShroudedKeyBag:
-			store.keys = append(store.keys, func(keyPassword string) (any, error) {
-				key, err := unshroud(b.value, keyPassword)
+			store.keys = append(store.keys, func(keyPassword string, w *work) (any, error) {
+				key, err := decryptKey(b.value, keyPassword, w, convertPKCS12)
 				if errors.Is(err, ErrKeyPassword) && keyPassword != password {
-					return unshroud(b.value, password) // keytool ignores -keypass for this format
+					return decryptKey(b.value, password, w, convertPKCS12) // keytool ignores -keypass for this format
 				}
 				return key, err
 			})
 		}
 	}
+	store.trusted, store.keyCertificates = javaTrust(bags)
 	return store, nil
 }
 
@@ -101,8 +103,9 @@ func readBags(data []byte, password string) ([]bag, error) {
 		return nil, err
 	}
 	var locked error
+	w := new(work)
 	if len(pfx.MAC.FullBytes) > 0 {
-		if locked = verifyMAC(pfx.MAC.FullBytes, authSafe, password); locked != nil && password != "" {
+		if locked = verifyMAC(pfx.MAC.FullBytes, authSafe, password, w); locked != nil && password != "" {
 			return nil, locked
 		}
 	}
@@ -112,7 +115,7 @@ func readBags(data []byte, password string) ([]bag, error) {
 	}
 	var bags []bag
 	for _, content := range contents {
-		plain, err := openContent(content, password)
+		plain, err := openContent(content, password, w)
 		if errors.Is(err, ErrStorePassword) && password == "" {
 			locked = err
 			continue
@@ -124,7 +127,7 @@ func readBags(data []byte, password string) ([]bag, error) {
 		}
 	}
 	for _, b := range bags {
-		if b.certificate != nil {
+		if b.kind == oidCertBag {
 			return bags, nil
 		}
 	}
@@ -132,7 +135,7 @@ func readBags(data []byte, password string) ([]bag, error) {
 }
 
 // openContent returns the encoded SafeContents.
-func openContent(content typedValue, password string) (plain []byte, err error) {
+func openContent(content typedValue, password string, w *work) (plain []byte, err error) {
 	switch content.Type.String() {
 	case oidData:
 		err = unmarshal(content.Value.Bytes, &plain)
@@ -143,13 +146,19 @@ func openContent(content typedValue, password string) (plain []byte, err error) 
 			Content struct {
 				Type      asn1.ObjectIdentifier
 				Algorithm pkix.AlgorithmIdentifier
-				Data      []byte `asn1:"tag:0"`
+				Data      asn1.RawValue `asn1:"tag:0"`
 			}
 		}
 		if err := unmarshal(content.Value.Bytes, &encrypted); err != nil {
 			return nil, err
 		}
-		return decrypt(encrypted.Content.Algorithm, encrypted.Content.Data, password)
+		data := encrypted.Content.Data.Bytes
+		if encrypted.Content.Data.IsCompound { // in pieces, which toDER cannot tell by this tag
+			if err := unmarshal(appendValue(nil, []byte{constructed | asn1.TagOctetString}, data), &data); err != nil {
+				return nil, err
+			}
+		}
+		return decrypt(encrypted.Content.Algorithm, data, password, w)
 	}
 	return nil, fmt.Errorf("content of type %v is not supported", content.Type)
 }
@@ -161,33 +170,23 @@ func appendBags(bags []bag, safeContents []byte) ([]bag, error) {
 	}
 	for i, e := range encoded {
 		b := bag{kind: e.Type.String(), first: i == 0, value: e.Value.Bytes}
-		var err error
-		if b.kind == oidCertBag {
-			b.certificate, err = parseCertBag(b.value)
-		}
 		for _, attribute := range e.Attributes {
-			if err == nil {
-				err = b.setAttribute(attribute.Type.String(), attribute.Values)
+			if err := b.setAttribute(attribute.Type.String(), attribute.Values); err != nil {
+				return nil, fmt.Errorf("item %d: %w", len(bags)+1, err)
 			}
-		}
-		if err != nil {
-			return nil, fmt.Errorf("item %d: %w", len(bags)+1, err)
 		}
 		bags = append(bags, b)
 	}
 	return bags, nil
 }
 
-func parseCertBag(value []byte) (*x509.Certificate, error) {
+// certBagContent returns nil if the bag is damaged, or holds a certificate that is not X.509.
+func certBagContent(value []byte) (der []byte) {
 	var certBag typedValue
-	var der []byte
-	if err := unmarshal(value, &certBag); err != nil {
-		return nil, err
+	if unmarshal(value, &certBag) != nil || unmarshal(certBag.Value.Bytes, &der) != nil {
+		return nil
 	}
-	if err := unmarshal(certBag.Value.Bytes, &der); err != nil {
-		return nil, err
-	}
-	return x509.ParseCertificate(der)
+	return der
 }
 
 func (b *bag) setAttribute(kind string, values []asn1.RawValue) error {
@@ -215,33 +214,4 @@ func (b *bag) setAttribute(kind string, values []asn1.RawValue) error {
 		}
 	}
 	return nil
-}
-
-func unshroud(value []byte, password string) (any, error) {
-	var shrouded struct {
-		Algorithm pkix.AlgorithmIdentifier
-		Data      []byte
-	}
-	var der []byte
-	err := unmarshal(value, &shrouded)
-	if err == nil {
-		der, err = decrypt(shrouded.Algorithm, shrouded.Data, password)
-	}
-	switch {
-	case errors.Is(err, ErrStorePassword):
-		return nil, ErrKeyPassword
-	case err != nil:
-		return nil, fmt.Errorf("the private key cannot be read (%w); convert the store with "+
-			"keytool -importkeystore -deststoretype PKCS12", err)
-	}
-	return x509.ParsePKCS8PrivateKey(der)
-}
-
-// unmarshal decodes every part of the container. Like Java, it ignores what follows the value.
-func unmarshal(der []byte, into any) error {
-	_, err := asn1.Unmarshal(der, into)
-	if errors.As(err, new(asn1.StructuralError)) {
-		return errors.New("it has an unexpected ASN.1 structure") // the original is a dump of Go values
-	}
-	return err
 }

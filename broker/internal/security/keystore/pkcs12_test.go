@@ -81,10 +81,10 @@ func FuzzParsePKCS12(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if roots, _, err := store.Trust(); err == nil && roots.Equal(x509.NewCertPool()) {
+		if roots, _, err := store.Trust(Clients); err == nil && roots.Equal(x509.NewCertPool()) {
 			t.Error("a store that trusts nothing is accepted")
 		}
-		if id, err := store.Identity(""); err == nil && !certifies(id.Leaf, id.PrivateKey) {
+		if id, _, err := store.Identity(""); err == nil && !certifies(id.Leaf, id.PrivateKey) {
 			t.Error("the certificate does not match the key")
 		}
 	})

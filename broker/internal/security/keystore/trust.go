@@ -15,19 +15,52 @@ const maxNamed = 5
 const trustFix = "make a trust store with keytool -importcert, or use a PEM file of the authorities"
 
 // Trust returns the roots that Java takes from the store: every certificate of PEM, and of JKS and PKCS12 the trusted
-// entries and each key's own certificate. It is an error if there are none.
+// entries and each key's own certificate. It is an error if there are none. A certificate that the store rejects for
+// the peer is no root, and no chain through it is valid.
 //
-// The warning is empty, or names the certificates that are neither trusted nor the issuers of a key. Whoever put them
-// there probably meant them to be trusted.
-func (s *Store) Trust() (roots *x509.CertPool, warning string, err error) {
+// The warning is empty, or names the entries that are skipped or rejected, and the certificates that are neither trusted
+// nor the issuers of a key. Whoever put them there probably meant them to be trusted.
+func (s *Store) Trust(peer Peer) (roots *x509.CertPool, warning string, err error) {
 	if len(s.trusted) == 0 {
-		return nil, "", fmt.Errorf("the store trusts nothing, in Java either: it has %s, but not marked as trusted; %s",
-			subjects(s.certificates), trustFix)
+		return nil, "", s.withSkipped(fmt.Errorf("the store trusts nothing, in Java either: it has %s, but not marked as "+
+			"trusted; %s", subjects(s.certificates), trustFix))
+	}
+	rejections := s.rejected // the pool must not keep the store with its keys
+	isRejected := func(c *x509.Certificate) bool { return len(rejections) > 0 && rejections[rejectionOf(c, peer)] }
+	checkChain := func(chain []*x509.Certificate) error {
+		if i := slices.IndexFunc(chain, isRejected); i >= 0 {
+			return fmt.Errorf("the trust store rejects %q for %s", chain[i].Subject, peer)
+		}
+		return nil
 	}
 	roots = x509.NewCertPool()
+	var rejected []*x509.Certificate
+	for _, c := range s.trusted {
+		if isRejected(c) {
+			rejected = append(rejected, c)
+		} else {
+			roots.AddCertWithConstraint(c, checkChain)
+		}
+	}
+	var warnings []string
+	if len(rejected) > 0 {
+		warnings = append(warnings, fmt.Sprintf("has %s, but its trust settings reject them for %s, so gregor does too; "+
+			"to trust them, convert them with openssl x509 -clrtrust -clrreject", subjects(rejected), peer))
+	}
+	if ignored := s.unmarked(); len(ignored) > 0 {
+		warnings = append(warnings, fmt.Sprintf("has %s, but not marked as trusted, so gregor ignores them as Java does; "+
+			"to trust them, %s", subjects(ignored), trustFix))
+	}
+	if len(s.skipped) > 0 {
+		warnings = append(warnings, describeSkipped(s.skipped))
+	}
+	return roots, strings.Join(warnings, "; it also "), nil
+}
+
+// unmarked returns the certificates that are neither trusted nor the issuers of a key.
+func (s *Store) unmarked() []*x509.Certificate {
 	isTrusted := map[string]bool{}
 	for _, c := range s.trusted {
-		roots.AddCert(c)
 		isTrusted[string(c.Raw)] = true
 	}
 	ignored := slices.DeleteFunc(slices.Clone(s.certificates), func(c *x509.Certificate) bool {
@@ -40,11 +73,7 @@ func (s *Store) Trust() (roots *x509.CertPool, warning string, err error) {
 			}
 		}
 	}
-	if len(ignored) > 0 {
-		warning = fmt.Sprintf("has %s, but not marked as trusted, so gregor ignores them as Java does; to trust them, %s",
-			subjects(ignored), trustFix)
-	}
-	return roots, warning, nil
+	return ignored
 }
 
 func subjects(certificates []*x509.Certificate) string {
@@ -89,7 +118,9 @@ func javaTrust(bags []bag) (trusted, ofKeys []*x509.Certificate) {
 	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		switch entry := entries[name]; entry.kind {
 		case oidCertBag:
-			trusted = append(trusted, entry.certificate)
+			if entry.certificate != nil {
+				trusted = append(trusted, entry.certificate)
+			}
 		case oidShroudedKeyBag:
 			if own := certificateOf(entry, unmarked); own != nil {
 				trusted, ofKeys = append(trusted, own), append(ofKeys, own)
@@ -100,21 +131,23 @@ func javaTrust(bags []bag) (trusted, ofKeys []*x509.Certificate) {
 }
 
 // certificateOf finds a key's certificate as Java does, by attributes and not by the public key: the first with the
-// key's id and name, or else the last with its id, or else the last with its name.
+// key's id and name, or else the last with its id, or else the last with its name. It returns nil if that one cannot
+// be read.
 func certificateOf(key bag, certificates []bag) *x509.Certificate {
 	var byID, byName *x509.Certificate
+	var foundID bool
 	for _, c := range certificates {
 		sameID, sameName := c.keyID != nil && *c.keyID == *key.keyID, c.name != nil && *c.name == *key.name
 		switch {
 		case sameID && sameName:
 			return c.certificate
 		case sameID:
-			byID = c.certificate
+			byID, foundID = c.certificate, true
 		case sameName:
 			byName = c.certificate
 		}
 	}
-	if byID != nil {
+	if foundID {
 		return byID
 	}
 	return byName

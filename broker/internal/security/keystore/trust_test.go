@@ -20,7 +20,7 @@ import (
 	"gregor/broker/internal/testkit/certtest"
 )
 
-var record = flag.Bool("record", false, "ask Java what it trusts, and rewrite "+javaAnswers)
+var record = flag.Bool("record", false, "rewrite testdata with what Java and OpenSSL give")
 
 const javaAnswers = "testdata/java-trust.txt"
 
@@ -30,7 +30,7 @@ func trustedBy(data []byte, password string) (subjects, message string) {
 	if err != nil {
 		return "", err.Error()
 	}
-	roots, warning, err := store.Trust()
+	roots, warning, err := store.Trust(Clients)
 	if err != nil {
 		return "", err.Error()
 	}

@@ -81,7 +81,7 @@ func (b *builder) signed(s *site) (v oauth.Signed, err error) {
 
 func (b *builder) keys(s *site) (*oauth.Keys, error) {
 	address := s.setting(keysURLKey)
-	trust, err := trustOptionsOf(s)
+	trust, err := trustOptionsOf(s, address)
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +96,11 @@ func (b *builder) keys(s *site) (*oauth.Keys, error) {
 		if err != nil {
 			return nil, err
 		}
+		if b.set.offline && !strings.HasPrefix(strings.ToLower(address.Value), "file:") {
+			return nil, nil
+		}
 		if keys, err = oauth.FetchKeys(b.set.ctx, endpoint, source.schedule, b.set.now, b.set.logger); err != nil {
-			return nil, address.Errorf("cannot fetch the identity provider's keys: %v", err)
+			return nil, address.Errorf("cannot fetch the identity provider's keys: %v%s", err, trust.fix(err))
 		}
 	}
 	b.next.keys[source] = keys
@@ -105,16 +108,16 @@ func (b *builder) keys(s *site) (*oauth.Keys, error) {
 }
 
 func (b *builder) endpointOf(s *site, address config.Setting) (oauthclient.Endpoint, error) {
-	options, err := trustOptionsOf(s)
+	options, err := trustOptionsOf(s, address)
 	if err != nil {
 		return oauthclient.Endpoint{}, err
 	}
 	trust, warning, err := options.load()
 	if err != nil {
-		return oauthclient.Endpoint{}, s.source.Errorf("%v", err)
+		return oauthclient.Endpoint{}, options.source(s).Errorf("%v", err)
 	}
 	if warning != "" {
-		b.warn(s.source.Key, warning)
+		b.warn(options.source(s).Key, warning)
 	}
 	endpoint, err := oauthclient.NewEndpoint(address.Value, trust)
 	if err != nil {

@@ -24,6 +24,8 @@ type Set struct {
 	now    func() time.Time
 	ctx    context.Context // of requests to identity providers
 	cancel context.CancelFunc
+	// offline is set for a check, whose listeners take no logins.
+	offline bool
 
 	users    scram.Users
 	interim  atomic.Pointer[scram.Users] // takes the place of users unless it is nil
@@ -50,6 +52,9 @@ func NewSet(logger *slog.Logger, now func() time.Time) *Set {
 	s.SetDecoyKey([]byte(rand.Text()))
 	return s
 }
+
+// StayOffline keeps Prepare from asking identity providers for their keys. The set then serves only as a check.
+func (s *Set) StayOffline() { s.offline = true }
 
 // Users returns the SCRAM users, which the caller keeps equal to the metadata.
 func (s *Set) Users() *scram.Users { return &s.users }

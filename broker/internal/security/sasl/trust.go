@@ -2,17 +2,26 @@ package sasl
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"strings"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/security/keystore"
 	"gregor/broker/internal/security/sasl/jaas"
+	"gregor/broker/internal/security/tlsconfig"
 )
 
 // trustOptions say who may sign the identity provider's certificate. Kafka takes them from the login module.
-type trustOptions struct{ location, password, certificates string }
+type trustOptions struct {
+	location, password, certificates string
+	isDefault                        bool // the module has none, so this is the broker's default trust store
+}
 
-func trustOptionsOf(s *site) (t trustOptions, err error) {
+const defaultTrustKey = tlsconfig.DefaultTrustStore + ".location"
+
+func trustOptionsOf(s *site, address config.Setting) (t trustOptions, err error) {
 	for name, value := range s.options(jaas.OAuthBearerModule) {
 		switch name {
 		case "ssl.truststore.location":
@@ -29,7 +38,33 @@ func trustOptionsOf(s *site) (t trustOptions, err error) {
 			}
 		}
 	}
+	if t.location+t.certificates == "" && strings.HasPrefix(strings.ToLower(address.Value), "https:") {
+		t.location, t.password = s.setting(defaultTrustKey).Value, s.setting(tlsconfig.DefaultTrustStore+".password").Value
+		t.isDefault = true
+	}
 	return t, nil
+}
+
+// source returns the setting that has the options.
+func (t trustOptions) source(s *site) config.Setting {
+	if t.isDefault {
+		return s.setting(defaultTrustKey)
+	}
+	return s.source
+}
+
+// fix says where the provider's authority belongs, if err is that it is unknown.
+func (t trustOptions) fix(err error) string {
+	switch {
+	case !errors.As(err, new(x509.UnknownAuthorityError)):
+		return ""
+	case t.location != "":
+		return "; add the provider's authority to the trust store " + t.location
+	case t.certificates != "":
+		return "; add the provider's authority to the option ssl.truststore.certificates"
+	}
+	return "; name a trust store with the provider's authority in " + defaultTrustKey + ", or in the option " +
+		"ssl.truststore.location of the login module"
 }
 
 // load returns nil for the certificate authorities of the system. The warning names certificates that are not trusted.
@@ -46,7 +81,7 @@ func (t trustOptions) load() (c *tls.Config, warning string, err error) {
 	if err != nil {
 		return nil, "", err
 	}
-	roots, warning, err := store.Trust()
+	roots, warning, err := store.Trust(keystore.Servers)
 	if err != nil {
 		return nil, "", fmt.Errorf("ssl.truststore.location=%s: %w", t.location, err)
 	}

@@ -1,8 +1,13 @@
 package sasl
 
 import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/broker/internal/testkit/certtest"
 )
@@ -12,5 +17,30 @@ func TestProviderTrustIgnoresUnmarkedCertificates(t *testing.T) {
 	c, warning, err := trustOptions{location: certtest.File(t, own.PKCS12(t, other.Certificate))}.load()
 	if err != nil || !c.RootCAs.Equal(own.Client(nil).RootCAs) || !strings.Contains(warning, "CN=other") {
 		t.Errorf("got %q, %v, want trust in CN=own only and a warning about CN=other", warning, err)
+	}
+}
+
+func TestProviderIsVerifiedWithTheDefaultTrustStore(t *testing.T) {
+	provider := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, strings.Repeat("A", 43))
+	}))
+	provider.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelError)
+	provider.StartTLS()
+	defer provider.Close()
+	right := certtest.File(t, certtest.PEM("CERTIFICATE", provider.Certificate().Raw))
+	wrong := certtest.File(t, certtest.NewAuthority(t, "other").CertificatePEM)
+	for _, c := range []struct{ store, options, want string }{
+		{right, "", "<nil>"},
+		{"", "", "authority in " + defaultTrustKey},
+		{wrong, "", "authority to the trust store " + wrong},
+		{right, `ssl.truststore.location="` + wrong + `"`, "authority to the trust store " + wrong},
+		{right + ".missing", "", defaultTrustKey},
+	} {
+		err := prepare(t, NewSet(slog.New(slog.DiscardHandler), time.Now), enable+bearerName, bearerLine+c.options+";",
+			keysURLKey+"="+provider.URL, bearerPrefix+"expected.issuer=i", bearerPrefix+"expected.audience=a",
+			defaultTrustKey+"="+c.store)
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%v: got %v", c, err)
+		}
 	}
 }

@@ -5,23 +5,25 @@ import (
 	"crypto/x509"
 	"strings"
 
+	"gregor/broker/internal/security/keystore"
 	"gregor/internal/tlsverify"
 )
 
 const hostCheckKey = "ssl.endpoint.identification.algorithm"
 
 // Client reads the stores of a client and returns its configuration. The caller sets ServerName. Without a trust store,
-// it trusts the certificate authorities of the system. The warning names certificates in the store that are not
-// trusted.
+// it trusts the certificate authorities of the system. The warning names the entries of the stores that are not
+// used.
 func Client(get Lookup) (c *tls.Config, warning string, err error) {
-	roots, warning, err := get.roots()
+	roots, warning, err := get.roots(keystore.Servers)
 	if err != nil {
 		return nil, "", err
 	}
-	identity, err := get.identity()
+	identity, unused, err := get.identity()
 	if err != nil {
 		return nil, "", err
 	}
+	warning = strings.Trim(warning+"; "+unused, "; ")
 	c, checkHost, err := get.client(roots, identity)
 	if err == nil && !checkHost {
 		tlsverify.Server(c, "")

@@ -23,7 +23,7 @@ const (
 type stamps []os.FileInfo
 
 func stampFiles(s settings) (all stamps) {
-	for _, store := range []string{keyStore, trustStore} {
+	for _, store := range []string{keyStore, trustStore, DefaultTrustStore} {
 		if path := s.get(store + ".location").Value; path != "" {
 			for _, file := range storeFiles(store, path) {
 				info, _ := os.Stat(file) // reading the file reports the error

@@ -66,6 +66,13 @@ func (s *Set) Prepare(conf *config.Server) (*Update, error) {
 // Listener is like Set.Listener after Commit, except that a listener that exists already still has its old settings.
 func (u *Update) Listener(name string) *Listener { return u.listeners[name] }
 
+// LogWarnings logs what Commit would warn of, for a check that does not commit.
+func (u *Update) LogWarnings() {
+	for _, name := range slices.Sorted(maps.Keys(u.listeners)) {
+		logWarnings(u.set.logger, name, u.listeners[name].Warnings())
+	}
+}
+
 // Commit puts the update into effect. Listeners whose settings are the same take renewed files at once, which is how
 // Kafka's users ask for a reload.
 func (u *Update) Commit() {

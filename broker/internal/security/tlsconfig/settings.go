@@ -26,6 +26,7 @@ func keys() []string {
 		keyStore + ".type", keyStore + ".location", keyStore + ".password", "ssl.key.password",
 		keyStore + ".key", keyStore + ".certificate.chain",
 		trustStore + ".type", trustStore + ".location", trustStore + ".password", trustStore + ".certificates",
+		DefaultTrustStore + ".location", DefaultTrustStore + ".password",
 		clientAuthKey, rulesKey, hostCheckKey, "ssl.protocol", protocolsKey, suitesKey, allowDNKey, allowSANKey,
 		"ssl.provider", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm",
 	}

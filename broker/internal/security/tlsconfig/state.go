@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/security/keystore"
 	"gregor/broker/internal/security/tlsconfig/certname"
 	"gregor/internal/tlsverify"
 )
@@ -42,28 +43,34 @@ func load(s settings) (*state, error) {
 		return nil, s.get(rulesKey).Errorf("%v", err)
 	}
 	get := Lookup(s.get)
-	roots, warning, err := get.roots()
+	roots, warning, err := get.roots(keystore.Clients)
 	if err != nil {
 		return nil, err
 	}
-	if warning != "" {
-		st.warn("%s", warning)
-	}
-	identity, err := get.identity()
+	identity, unused, err := get.identity()
 	if err != nil {
 		return nil, err
 	}
+	st.addWarnings(warning, unused)
 	if identity == nil {
 		return nil, get.keySource().Errorf("listener %s uses %s and needs a key store; name a PEM, PKCS12 or JKS file "+
 			"with its key and certificate, or make one with gregor security init", s.listener, s.protocol)
 	}
-	if st.chain, err = x509.ParseCertificates(slices.Concat(identity.Certificate...)); err != nil {
-		return nil, get.keySource().Errorf("%v", err)
+	for _, der := range identity.Certificate {
+		c, err := keystore.ParseCertificate(der)
+		if err != nil {
+			return nil, get.keySource().Errorf("%v", err)
+		}
+		st.chain = append(st.chain, c)
 	}
 	if err := st.configureServer(roots, identity); err != nil {
 		return nil, err
 	}
 	if s.interBroker {
+		if roots, warning, err = get.roots(keystore.Servers); err != nil {
+			return nil, err
+		}
+		st.addWarnings(warning)
 		if st.client, st.checkHost, err = get.client(roots, identity); err != nil {
 			return nil, err
 		}
@@ -121,6 +128,15 @@ func (st *state) warn(format string, args ...any) {
 	st.warnings = append(st.warnings, fmt.Sprintf(format, args...))
 }
 
+// addWarnings passes over those that are empty or known.
+func (st *state) addWarnings(warnings ...string) {
+	for _, w := range warnings {
+		if w != "" && !slices.Contains(st.warnings, w) {
+			st.warnings = append(st.warnings, w)
+		}
+	}
+}
+
 func (st *state) checkAdvertised() {
 	switch {
 	case st.console:
@@ -143,7 +159,7 @@ func (st *state) checkAsPeer() {
 }
 
 func (st *state) verifyAsPeer() error {
-	_, err := tlsverify.Chain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageServerAuth)
+	_, err := tlsverify.Chain(st.chain, st.client.RootCAs, x509.ExtKeyUsageServerAuth)
 	if err == nil && st.server.ClientAuth != tls.NoClientCert {
 		_, err = tlsverify.Chain(st.chain, st.server.ClientCAs, x509.ExtKeyUsageClientAuth)
 	}

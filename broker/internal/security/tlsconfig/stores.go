@@ -24,17 +24,26 @@ const (
 	trustStore = "ssl.truststore"
 )
 
+// DefaultTrustStore is the prefix of the store that verifies servers if no other is set. It is Java's
+// javax.net.ssl.trustStore. Unlike in Java it never verifies clients, since it usually has public authorities too.
+const DefaultTrustStore = "gregor.ssl.default.truststore"
+
 // roots returns the certificates to trust, or nil if there is no trust store. The warning names those that it ignores.
-func (get Lookup) roots() (roots *x509.CertPool, warning string, err error) {
+func (get Lookup) roots(peer keystore.Peer) (roots *x509.CertPool, warning string, err error) {
 	store, err := get.store(trustStore, trustStore+".certificates")
-	if store == nil {
-		return nil, "", err
-	}
 	source := get(trustStore + ".location")
 	if source.Value == "" {
 		source = get(trustStore + ".certificates")
 	}
-	if roots, warning, err = store.Trust(); err != nil {
+	if fallback := get(DefaultTrustStore + ".location"); store == nil && err == nil && peer == keystore.Servers &&
+		fallback.Value != "" {
+		source = fallback
+		store, err = readStore(DefaultTrustStore, fallback, get(DefaultTrustStore+".password"))
+	}
+	if store == nil {
+		return nil, "", err
+	}
+	if roots, warning, err = store.Trust(peer); err != nil {
 		return nil, "", source.Errorf("%v", err)
 	}
 	if warning != "" {
@@ -43,21 +52,23 @@ func (get Lookup) roots() (roots *x509.CertPool, warning string, err error) {
 	return roots, warning, nil
 }
 
-// identity returns the private key with its chain, or nil if there is no key store.
-func (get Lookup) identity() (*tls.Certificate, error) {
+// identity returns the private key with its chain, or nil if there is no key store. The warning names unused entries.
+func (get Lookup) identity() (_ *tls.Certificate, warning string, err error) {
 	store, err := get.store(keyStore, keyStore+".key", keyStore+".certificate.chain")
 	if store == nil {
-		return nil, err
+		return nil, "", err
 	}
-	password := get("ssl.key.password")
-	identity, err := store.Identity(cmp.Or(password.Value, get(keyStore+".password").Value))
-	switch source := get.keySource(); {
+	password, source := get("ssl.key.password"), get.keySource()
+	identity, warning, err := store.Identity(cmp.Or(password.Value, get(keyStore+".password").Value))
+	switch {
 	case errors.Is(err, keystore.ErrKeyPassword):
-		return nil, password.Errorf("missing or wrong: %v; set the password of the key in %s", err, describe(source))
+		return nil, "", password.Errorf("missing or wrong: %v; set the password of the key in %s", err, describe(source))
 	case err != nil:
-		return nil, source.Errorf("%v", err)
+		return nil, "", source.Errorf("%v", err)
+	case warning != "":
+		warning = "the key store " + describe(source) + " " + warning
 	}
-	return &identity, nil
+	return &identity, warning, nil
 }
 
 // keySource returns the setting that holds or names the private key.

@@ -2,31 +2,21 @@ package oauth
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/ed25519"
-	"crypto/rsa"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/MicahParks/jwkset"
-	"github.com/MicahParks/keyfunc/v3"
 	"github.com/golang-jwt/jwt/v5"
 
 	"gregor/internal/oauthclient"
 )
 
-const (
-	// maxKeys bounds the work for a token without a key id, which is tried with each key.
-	maxKeys    = 100
-	minRSABits = 2048
-	// minBackoff limits the rate of fetches, whatever the settings say.
-	minBackoff = 100 * time.Millisecond
-)
+// minBackoff limits the rate of fetches, whatever the settings say.
+const minBackoff = 100 * time.Millisecond
 
 // Schedule says when keys are fetched again.
 type Schedule struct {
@@ -50,11 +40,6 @@ type Keys struct {
 	backoff   time.Duration // 0 unless the last fetch has failed
 }
 
-type keySet struct {
-	keyfunc.Keyfunc
-	fetched time.Time
-}
-
 // FetchKeys reads the keys for the first time.
 func FetchKeys(ctx context.Context, e oauthclient.Endpoint, s Schedule, now func() time.Time, logger *slog.Logger) (*Keys, error) {
 	k := &Keys{endpoint: e, schedule: s, now: now, logger: logger}
@@ -64,23 +49,18 @@ func FetchKeys(ctx context.Context, e oauthclient.Endpoint, s Schedule, now func
 	return k, nil
 }
 
-var errUnknownKey = errors.New("the identity provider has no usable key with the token's key id")
-
 // find returns the key, or the keys, that may have signed a token.
 func (k *Keys) find(ctx context.Context, token *jwt.Token) (any, error) {
 	if k.now().Sub(k.current.Load().fetched) >= k.schedule.Refresh && k.fetching.TryLock() {
 		k.refresh(ctx)
 		k.fetching.Unlock()
 	}
-	key, err := k.current.Load().Keyfunc.Keyfunc(token)
-	if errors.Is(err, jwkset.ErrKeyNotFound) {
+	key, err := k.current.Load().find(token)
+	if errors.Is(err, errUnknownKey) {
 		k.fetching.Lock()
 		k.refresh(ctx)
 		k.fetching.Unlock()
-		key, err = k.current.Load().Keyfunc.Keyfunc(token)
-	}
-	if errors.Is(err, jwkset.ErrKeyNotFound) {
-		return nil, errUnknownKey
+		key, err = k.current.Load().find(token)
 	}
 	return key, err
 }
@@ -107,51 +87,17 @@ func (k *Keys) fetch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	keys, err := parseKeys(ctx, document)
-	if err == nil {
-		k.current.Store(&keySet{keys, k.now()})
+	keys, err := parseKeys(document)
+	if err != nil {
+		return err
 	}
-	return err
-}
-
-// parseKeys skips the keys that it cannot use, as RFC 7517 asks: providers also publish keys for other purposes.
-func parseKeys(ctx context.Context, document []byte) (keyfunc.Keyfunc, error) {
-	var set struct{ Keys []json.RawMessage }
-	if json.Unmarshal(document, &set) != nil || set.Keys == nil {
-		return nil, errors.New(`the document is not a key set of the form {"keys":[...]}; ` +
-			"use the jwks_uri of the provider's OpenID configuration")
-	}
-	if len(set.Keys) > maxKeys {
-		return nil, fmt.Errorf("the key set has more than %d keys", maxKeys)
-	}
-	storage, usable := jwkset.NewMemoryStorage(), 0
-	for _, raw := range set.Keys {
-		// The checks that are skipped compare the key with its own metadata, and some providers fail them.
-		key, err := jwkset.NewJWKFromRawJSON(raw, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{SkipAll: true})
-		if err != nil || !verifiesSignatures(key) {
-			continue
+	keys.fetched = k.now()
+	old := k.current.Swap(keys)
+	for _, s := range keys.skipped {
+		if !s.expected && (old == nil || !slices.Contains(old.skipped, s)) {
+			k.logger.Warn("a key of the identity provider is skipped, so tokens that it has signed are refused",
+				"url", k.endpoint.String(), "kid", fmt.Sprintf("%.100s", s.id), "reason", s.reason)
 		}
-		if err := storage.KeyWrite(ctx, key); err != nil {
-			return nil, err
-		}
-		usable++
 	}
-	if usable == 0 {
-		return nil, fmt.Errorf("the key set has no signature key of type EC, Ed25519, or RSA with %d bits or more",
-			minRSABits)
-	}
-	return keyfunc.New(keyfunc.Options{Storage: storage})
-}
-
-func verifiesSignatures(key jwkset.JWK) bool {
-	if use := key.Marshal().USE; use != "" && use != jwkset.UseSig {
-		return false
-	}
-	switch public := key.Key().(type) {
-	case *rsa.PublicKey:
-		return public.N.BitLen() >= minRSABits
-	case *ecdsa.PublicKey, ed25519.PublicKey:
-		return true
-	}
-	return false
+	return nil
 }

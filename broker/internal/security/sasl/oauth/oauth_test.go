@@ -187,5 +187,5 @@ func TestSourceKeepsItsToken(t *testing.T) {
 
 func FuzzParseKeys(f *testing.F) {
 	f.Add([]byte(keySetOf("one")))
-	f.Fuzz(func(t *testing.T, document []byte) { _, _ = parseKeys(t.Context(), document) })
+	f.Fuzz(func(t *testing.T, document []byte) { _, _ = parseKeys(document) })
 }

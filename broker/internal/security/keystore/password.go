@@ -1,17 +1,14 @@
 package keystore
 
 import (
-	"bytes"
-	"crypto/aes"
-	"crypto/cipher"
-	"crypto/des"
 	"crypto/hmac"
+	"crypto/md5"
 	"crypto/pbkdf2"
 	"crypto/sha1"
 	"crypto/sha256"
+	"crypto/sha3"
 	"crypto/sha512"
 	"crypto/x509/pkix"
-	"encoding/asn1"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -19,27 +16,39 @@ import (
 	"slices"
 	"unicode/utf16"
 
-	"github.com/zmap/rc2"
+	"golang.org/x/crypto/scrypt"
 )
 
-// This file turns the password of a PKCS #12 file into keys, and hands them to the MAC or cipher that the file names.
+// This file turns a password into keys, and checks the MAC of a PKCS #12 file.
 
 const (
-	oidSHA1AndTripleDES = "1.2.840.113549.1.12.1.3"
-	oidSHA1AndRC2Long   = "1.2.840.113549.1.12.1.5"
-	oidSHA1AndRC2Short  = "1.2.840.113549.1.12.1.6"
-
 	oidPBKDF2 = "1.2.840.113549.1.5.12"
-	oidPBES2  = "1.2.840.113549.1.5.13"
 	oidPBMAC1 = "1.2.840.113549.1.5.14"
-
-	oidAES128 = "2.16.840.1.101.3.4.1.2"
-	oidAES192 = "2.16.840.1.101.3.4.1.22"
-	oidAES256 = "2.16.840.1.101.3.4.1.42"
+	oidScrypt = "1.3.6.1.4.1.11591.4.11"
 )
 
-// maxIterations is Java's limit. It keeps a damaged count from holding up the start for hours.
-const maxIterations = 5_000_000
+// These limits keep a damaged file from holding up the start for hours.
+const (
+	maxIterations = 5_000_000 // of one derivation, as in Java
+	maxWork       = 5 * maxIterations
+	// maxScryptBlocks is 64 MiB in scrypt's blocks of 128 bytes, twice what OpenSSL allows.
+	maxScryptBlocks = 1 << 19
+)
+
+var errTooMuchWork = errors.New("it asks for too many iterations")
+
+// work counts the iterations for the certificates of one store, or for its keys.
+type work struct{ iterations int }
+
+func (w *work) add(iterations int) error {
+	if iterations < 1 || iterations > maxIterations {
+		return fmt.Errorf("its iteration count %d is not between 1 and %d", iterations, maxIterations)
+	}
+	if w.iterations += iterations; w.iterations > maxWork {
+		return fmt.Errorf("%w, more than %d in all", errTooMuchWork, maxWork)
+	}
+	return nil
+}
 
 // What deriveKey derives (RFC 7292, appendix B.3).
 const (
@@ -52,32 +61,26 @@ const (
 type secret struct {
 	text  string
 	utf16 []byte
+	work  *work
 }
 
 // encodings returns the forms in which a writer may have used a password. Some end an empty one with a zero like any
 // other, and some do not.
-func encodings(password string) []secret {
+func encodings(password string, w *work) []secret {
 	var wide []byte
 	for _, unit := range utf16.Encode([]rune(password + "\x00")) {
 		wide = binary.BigEndian.AppendUint16(wide, unit)
 	}
 	if password == "" {
-		return []secret{{utf16: wide}, {}}
+		return []secret{{"", wide, w}, {"", nil, w}}
 	}
-	return []secret{{password, wide}}
+	return []secret{{password, wide, w}}
 }
 
 // stretching is the salt and the iteration count of a key derivation.
 type stretching struct {
 	Salt       []byte
 	Iterations int
-}
-
-func (s stretching) check() error {
-	if s.Iterations < 1 || s.Iterations > maxIterations {
-		return fmt.Errorf("its iteration count %d is not between 1 and %d", s.Iterations, maxIterations)
-	}
-	return nil
 }
 
 // scheme has the parameters of PBES2 and of PBMAC1 (RFC 8018).
@@ -101,6 +104,16 @@ func hashOf(algorithm pkix.AlgorithmIdentifier) (func() hash.Hash, error) {
 		return sha512.New512_224, nil
 	case digest + "6", mac + "13":
 		return sha512.New512_256, nil
+	case digest + "7", digest + "13":
+		return func() hash.Hash { return sha3.New224() }, nil
+	case digest + "8", digest + "14":
+		return func() hash.Hash { return sha3.New256() }, nil
+	case digest + "9", digest + "15":
+		return func() hash.Hash { return sha3.New384() }, nil
+	case digest + "10", digest + "16":
+		return func() hash.Hash { return sha3.New512() }, nil
+	case "1.2.840.113549.2.5":
+		return md5.New, nil
 	}
 	return nil, unsupported(algorithm)
 }
@@ -110,7 +123,7 @@ func unsupported(algorithm pkix.AlgorithmIdentifier) error {
 }
 
 // verifyMAC returns ErrStorePassword if macData does not fit the message and the password.
-func verifyMAC(macData, message []byte, password string) error {
+func verifyMAC(macData, message []byte, password string, w *work) error {
 	var stored struct {
 		MAC struct {
 			Algorithm pkix.AlgorithmIdentifier
@@ -122,7 +135,7 @@ func verifyMAC(macData, message []byte, password string) error {
 	if err := unmarshal(macData, &stored); err != nil {
 		return err
 	}
-	for _, s := range encodings(password) {
+	for _, s := range encodings(password, w) {
 		mac, err := s.newMAC(stored.MAC.Algorithm, stretching{stored.Salt, stored.Iterations})
 		if err != nil {
 			return err
@@ -137,7 +150,7 @@ func verifyMAC(macData, message []byte, password string) error {
 func (s secret) newMAC(algorithm pkix.AlgorithmIdentifier, with stretching) (hash.Hash, error) {
 	if algorithm.Algorithm.String() != oidPBMAC1 {
 		newHash, err := hashOf(algorithm)
-		if err = errors.Join(err, with.check()); err != nil {
+		if err = errors.Join(err, s.work.add(with.Iterations)); err != nil {
 			return nil, err
 		}
 		return hmac.New(newHash, s.deriveKey(newHash, with, forMAC, newHash().Size())), nil
@@ -152,72 +165,6 @@ func (s secret) newMAC(algorithm pkix.AlgorithmIdentifier, with stretching) (has
 	}
 	key, err := s.pbkdf2(params.Derivation, 0)
 	return hmac.New(newHash, key), err
-}
-
-// decrypt returns the ASN.1 value in data, or ErrStorePassword if the password does not lead to one.
-func decrypt(algorithm pkix.AlgorithmIdentifier, data []byte, password string) ([]byte, error) {
-	for _, s := range encodings(password) {
-		block, iv, err := s.newCipher(algorithm)
-		if err != nil {
-			return nil, err
-		}
-		if len(iv) != block.BlockSize() || len(data) == 0 || len(data)%len(iv) != 0 {
-			return nil, errors.New("its encrypted data has an impossible length")
-		}
-		plain := make([]byte, len(data))
-		cipher.NewCBCDecrypter(block, iv).CryptBlocks(plain, data)
-		last := plain[len(plain)-1:]
-		plain, padded := bytes.CutSuffix(plain, bytes.Repeat(last, int(last[0])))
-		// One wrong password in 256 gives valid padding, so the padding alone proves nothing.
-		var value asn1.RawValue
-		if padded && last[0] > 0 && unmarshal(plain, &value) == nil &&
-			value.Tag == asn1.TagSequence && len(value.FullBytes) == len(plain) {
-			return plain, nil
-		}
-	}
-	return nil, ErrStorePassword
-}
-
-func (s secret) newCipher(algorithm pkix.AlgorithmIdentifier) (block cipher.Block, iv []byte, err error) {
-	newBlock, keySize := rc2.NewCipher, 0
-	switch algorithm.Algorithm.String() {
-	case oidPBES2:
-		return s.newAES(algorithm.Parameters.FullBytes)
-	case oidSHA1AndTripleDES:
-		newBlock, keySize = des.NewTripleDESCipher, 24
-	case oidSHA1AndRC2Long:
-		keySize = 16
-	case oidSHA1AndRC2Short:
-		keySize = 5
-	default:
-		return nil, nil, unsupported(algorithm)
-	}
-	var with stretching
-	if err := unmarshal(algorithm.Parameters.FullBytes, &with); err != nil {
-		return nil, nil, err
-	}
-	if err := with.check(); err != nil {
-		return nil, nil, err
-	}
-	block, err = newBlock(s.deriveKey(sha1.New, with, forCipher, keySize))
-	return block, s.deriveKey(sha1.New, with, forIV, des.BlockSize), err
-}
-
-func (s secret) newAES(parameters []byte) (block cipher.Block, iv []byte, err error) {
-	var params scheme
-	if err := unmarshal(parameters, &params); err != nil {
-		return nil, nil, err
-	}
-	keySize := map[string]int{oidAES128: 16, oidAES192: 24, oidAES256: 32}[params.Algorithm.Algorithm.String()]
-	if keySize == 0 {
-		return nil, nil, unsupported(params.Algorithm)
-	}
-	key, err := s.pbkdf2(params.Derivation, keySize)
-	if err != nil {
-		return nil, nil, err
-	}
-	block, err = aes.NewCipher(key)
-	return block, params.Algorithm.Parameters.Bytes, err
 }
 
 // pbkdf2 derives a key of the given size, or with 0 of the size that the parameters name.
@@ -235,7 +182,7 @@ func (s secret) pbkdf2(derivation pkix.AlgorithmIdentifier, size int) ([]byte, e
 		return nil, err
 	}
 	newHash, err := hashOf(params.Function)
-	if err = errors.Join(err, stretching{params.Salt, params.Iterations}.check()); err != nil {
+	if err = errors.Join(err, s.work.add(params.Iterations)); err != nil {
 		return nil, err
 	}
 	if size == 0 {
@@ -245,6 +192,33 @@ func (s secret) pbkdf2(derivation pkix.AlgorithmIdentifier, size int) ([]byte, e
 		}
 	}
 	return pbkdf2.Key(newHash, s.text, params.Salt, params.Iterations, size)
+}
+
+func (s secret) scrypt(derivation pkix.AlgorithmIdentifier, size int) ([]byte, error) {
+	var params struct {
+		Salt    []byte
+		N, R, P int
+	}
+	if err := unmarshal(derivation.Parameters.FullBytes, &params); err != nil {
+		return nil, err
+	}
+	if min(params.N, params.R, params.P) < 1 || max(params.N, params.P) > maxScryptBlocks/params.R {
+		return nil, fmt.Errorf("its scrypt parameters are invalid or need more than %d MiB", maxScryptBlocks*128>>20)
+	}
+	if err := s.work.add(params.N * params.R * params.P); err != nil {
+		return nil, err
+	}
+	return scrypt.Key([]byte(s.text), params.Salt, params.N, params.R, params.P, size)
+}
+
+// rehash hashes data, and then the digest again and again. It overwrites data.
+func rehash(h hash.Hash, data []byte, iterations int) []byte {
+	for range iterations {
+		h.Reset()
+		h.Write(data)
+		data = h.Sum(data[:0])
+	}
+	return data
 }
 
 // deriveKey is the key derivation of RFC 7292, appendix B.2, which neither the standard library nor x/crypto exports.
@@ -260,12 +234,7 @@ func (s secret) deriveKey(newHash func() hash.Hash, with stretching, purpose byt
 	}
 	input := slices.Concat(toBlocks(with.Salt), toBlocks(s.utf16))
 	for len(key) < size {
-		digest := slices.Concat(toBlocks([]byte{purpose}), input)
-		for range with.Iterations {
-			h.Reset()
-			h.Write(digest)
-			digest = h.Sum(digest[:0])
-		}
+		digest := rehash(h, slices.Concat(toBlocks([]byte{purpose}), input), with.Iterations)
 		key = append(key, digest...)
 		// Each block of the input is a big-endian number, which grows by the repeated digest plus one.
 		addend := toBlocks(digest)
