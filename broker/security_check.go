@@ -15,5 +15,6 @@ type SecurityReport = securitycheck.Report
 // While a broker without ZooKeeper runs, its users and ACLs cannot be read, and the report says so.
 func (m *MetadataTools) CheckSecurity(ctx context.Context) SecurityReport {
 	view := func(do func(meta.Tree) error) error { return offline.Tools(*m).ViewOrEmpty(ctx, do) }
-	return securitycheck.Run(ctx, securitycheck.Input{Layers: m.Layers, View: view, Empty: offline.EmptyTree{}})
+	_, err := New(Config{Layers: m.Layers})
+	return securitycheck.Run(ctx, securitycheck.Input{Layers: m.Layers, Refusal: err, View: view, Empty: offline.EmptyTree{}})
 }

@@ -1,3 +1,7 @@
+// Java accepts certificates with a negative serial number, and some old authorities have issued them. crypto/tls parses
+// what a peer presents, and only a main package can tell it to accept them too.
+//go:debug x509negativeserial=1
+
 package main
 
 import (
@@ -14,6 +18,7 @@ import (
 	"gregor/cmd/gregor/internal/command/acl"
 	"gregor/cmd/gregor/internal/command/archives"
 	"gregor/cmd/gregor/internal/command/cluster"
+	"gregor/cmd/gregor/internal/command/configcheck"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/command/consume"
 	"gregor/cmd/gregor/internal/command/explain"
@@ -88,12 +93,14 @@ func rootCommand(s streams) *cobra.Command {
 	t := s.terminal()
 	clusterCommand := cluster.Command(t)
 	clusterCommand.AddCommand(recoverCommand(s))
+	configCommand := configs.Command(t)
+	configCommand.AddCommand(configcheck.Command(t, &checkedSettings{environ: s.environ}))
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
 		scrub.Command(t), security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):",
 		produce.Command(t), consume.Command(t), find.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
-		topic.Command(t), group.Command(t), txn.Command(t), configs.Command(t), health.Command(t), stats.Command(t),
+		topic.Command(t), group.Command(t), txn.Command(t), configCommand, health.Command(t), stats.Command(t),
 		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t),
 		quota.Command(t), profile.Command(t))
 	addGroup(root, "Work with data directories:",

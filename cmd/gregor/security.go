@@ -1,12 +1,15 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"gregor/broker"
+	"gregor/broker/config"
 )
 
 // brokerSettings lets gregor security and gregor user read a broker's settings as gregor serve does.
@@ -46,4 +49,24 @@ func (b *brokerSettings) Tools() (*broker.MetadataTools, error) {
 		}
 	}
 	return tools, nil
+}
+
+// checkedSettings lets gregor config check read a broker's settings as gregor serve does.
+type checkedSettings struct {
+	options
+	environ []string
+}
+
+// AddSettingFlags adds those flags of serve that commonly complete a file.
+func (s *checkedSettings) AddSettingFlags(c *cobra.Command) {
+	c.Flags().StringArrayVar(&s.set, "set", nil, "key=value, as for gregor serve; may be given more than once")
+	c.Flags().BoolVar(&s.kafkaEnv, "kafka-env", false, "read the broker's settings from KAFKA_* variables too")
+}
+
+// Layers returns the settings, the strongest first.
+func (s *checkedSettings) Layers(file string) ([]config.Layer, error) {
+	if s.file = file; file == "" {
+		return nil, errors.New("the name of the file is empty")
+	}
+	return s.layers(s.environ, slog.New(slog.DiscardHandler))
 }

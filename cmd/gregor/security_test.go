@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"net"
 	"os"
@@ -199,8 +200,9 @@ func TestSecurityCheckFindings(t *testing.T) {
 		t.Errorf("got %s", out)
 	}
 
-	authority, err := pki.Parse([]byte(sh.read("secure/ca-key.pem")))
+	pair, err := tls.LoadX509KeyPair("secure/ca-key.pem", "secure/ca-key.pem")
 	clitest.Check(t, err)
+	authority := pki.FromPair(pair)
 	for daysLeft, code := range map[int]int{10: 0, -10: 1} {
 		id, err := authority.Issue("broker", []string{"localhost"}, time.Now().AddDate(-1, 0, daysLeft))
 		clitest.Check(t, err)

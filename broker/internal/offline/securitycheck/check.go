@@ -1,6 +1,7 @@
 package securitycheck
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,10 +14,13 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/zookeeper"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/meta"
+	"gregor/internal/checkscope"
 	"gregor/log/logdir"
 )
 
@@ -24,6 +28,8 @@ import (
 type Input struct {
 	// Layers are the static settings, the strongest first.
 	Layers []config.Layer
+	// Refusal is the error of broker.New for these layers, if it has one.
+	Refusal error
 	// View calls its argument with the broker's metadata, or with an empty tree if it has never started.
 	View func(func(meta.Tree) error) error
 	// Empty is a tree without nodes. It stands in for metadata that cannot be read.
@@ -35,6 +41,8 @@ type checker struct {
 	conf   *config.Server
 	logger *slog.Logger
 	logins *sasl.Set
+	// stores is nil if the TLS settings have an error.
+	stores *tlsconfig.Update
 	// loginsBuilt is false if the SASL settings have an error.
 	loginsBuilt bool
 	// users has the mechanisms of each SCRAM user. It is nil if the metadata could not be read.
@@ -45,18 +53,19 @@ type checker struct {
 func Run(ctx context.Context, in Input) Report {
 	c := &checker{Report: Report{Listeners: []Listener{}, Errors: []string{}, Warnings: []string{}, Notes: []string{}}}
 	conf, notes, err := config.NewServer(in.Layers...)
-	if c.fail(err); err != nil {
+	onlyFiles := checkscope.IsOnlyFiles(ctx)
+	c.checkNotes(notes, onlyFiles)
+	if c.fail(cmp.Or(err, in.Refusal)); err != nil {
 		return c.Report
 	}
 	c.conf, c.logger = conf, slog.New(warningLog{&c.Report})
-	c.checkNotes(notes)
 	c.logins = sasl.NewSet(c.logger, time.Now)
 	defer c.logins.Close()
-	commit, err := c.logins.Prepare(conf)
-	if c.fail(err); err == nil {
-		commit()
-		c.loginsBuilt = true
+	if onlyFiles {
+		c.checkOnlyFiles()
+		return c.Report
 	}
+	c.loadListeners()
 	if err := in.View(func(tree meta.Tree) error { return c.readMetadata(ctx, tree) }); err != nil {
 		c.users = nil
 		c.explainUnread(err)
@@ -68,15 +77,42 @@ func Run(ctx context.Context, in Input) Report {
 	return c.Report
 }
 
+// loadListeners reads what a start reads before it binds the listeners.
+func (c *checker) loadListeners() {
+	commit, err := c.logins.Prepare(c.conf)
+	if c.fail(err); err == nil {
+		commit()
+		c.loginsBuilt = true
+	}
+	c.stores, err = tlsconfig.NewSet(c.logger).Prepare(c.conf) // without Commit, nothing watches the files
+	c.fail(err)
+	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.InCluster() {
+		_, err := l.Client(c.peerMechanism())
+		c.fail(err)
+	}
+}
+
+// checkOnlyFiles gives no advice, so that its errors are those of a start.
+func (c *checker) checkOnlyFiles() {
+	c.logins.StayOffline()
+	if c.loadListeners(); c.stores != nil {
+		c.stores.LogWarnings()
+	}
+	if c.conf.ZooKeeper.Connect != "" {
+		_, err := zookeeper.Options(c.conf, c.logger)
+		c.fail(err)
+	}
+}
+
 // checkNotes includes unknown keys, since a misspelled one may have been meant to protect something.
-func (c *checker) checkNotes(notes config.Report) {
+func (c *checker) checkNotes(notes config.Report, all bool) {
 	for _, n := range notes.Warnings {
 		c.warnf("%s", n)
 	}
 	for _, n := range notes.Notes {
 		if n.Unknown {
 			c.warnf("%s", n)
-		} else if concernsSecurity(n.Key) {
+		} else if all || concernsSecurity(n.Key) {
 			add(&c.Notes, n.String())
 		}
 	}

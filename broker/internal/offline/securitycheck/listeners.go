@@ -13,8 +13,7 @@ import (
 )
 
 func (c *checker) checkListeners() {
-	stores, err := tlsconfig.NewSet(c.logger).Prepare(c.conf) // without Commit, nothing watches the files
-	c.fail(err)
+	stores := c.stores
 	for _, address := range c.conf.Listeners {
 		var secure *tlsconfig.Listener
 		if stores != nil {
@@ -37,10 +36,6 @@ func (c *checker) checkListeners() {
 		}
 	}
 	c.checkConsole(stores)
-	if l := c.logins.Listener(c.conf.InterBrokerListener); l != nil && c.conf.InCluster() {
-		_, err := l.Client(c.peerMechanism())
-		c.fail(err)
-	}
 	if c.conf.InQuorum() && stores != nil && c.loginsBuilt {
 		c.checkPeerPrincipal(stores.Listener(c.conf.InterBrokerListener))
 	}

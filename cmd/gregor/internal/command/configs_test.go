@@ -1,8 +1,6 @@
 package command_test
 
 import (
-	"encoding/json"
-	"strings"
 	"testing"
 
 	"gregor/cmd/gregor/internal/clitest"
@@ -33,25 +31,6 @@ func TestConfigsSetAndShow(t *testing.T) {
 	command.Fails("minutes or months", "set", "log.retention.ms=6M")
 	command.Fails("broker 7 is not running", "show", "--broker", "7")
 	command.Prints(`"new":"(hidden)"`, "set", "plugin.token=secret", "--dry-run", "--format", "json")
-}
-
-func TestConfigsCheck(t *testing.T) {
-	command := clitest.Command{T: t, Build: configs.Command}
-	command.Prints("is valid", "check", "--strict", clitest.WriteFile(t, "\ufeffnum.partitions=3\r\nnum.io.threads=8"))
-	typo := clitest.WriteFile(t, "num.partitons=3")
-	command.Prints("num.partitions", "check", typo)
-	command.Fails("0 errors and 1 warning", "check", typo, "--strict")
-	command.Fails("1 error", "check", typo+".missing")
-
-	stdout, _, err := command.Run("check", clitest.WriteFile(t, "num.partitions=0\nnode.id=x"), "--format", "json")
-	var got struct {
-		Valid  bool
-		Errors []string
-	}
-	clitest.Check(t, json.Unmarshal([]byte(stdout), &got))
-	if err == nil || got.Valid || len(got.Errors) != 2 || !strings.Contains(stdout, "line 2") {
-		t.Errorf("want two errors with their lines, got %s, %v", stdout, err)
-	}
 }
 
 func TestConfigsGroup(t *testing.T) {

@@ -15,6 +15,8 @@
 //	archives  gregor archive, which reads archived segments
 //	security  sets up a secured broker; security/pki is its certificate authority
 //
+// Package configcheck is gregor config check, which reads the files of a broker and needs no cluster.
+//
 // Tests that need only the arguments and the output of a command are in this folder, where they share one executable.
 // Tests that use unexported names are beside their command.
 package command

@@ -20,7 +20,7 @@ import (
 func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{Use: "config", Aliases: []string{"configs"}, Short: "Show, change and check settings"}
 	s := admin.NewSession(c, streams)
-	return usage.Parent(c, showCommand(s), setCommand(s), checkCommand(s))
+	return usage.Parent(c, showCommand(s), setCommand(s))
 }
 
 // target is the flags that choose a resource.

@@ -1,8 +1,6 @@
 package security
 
 import (
-	"bytes"
-	"encoding/pem"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,21 +10,22 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gregor/broker"
 	"gregor/cmd/gregor/internal/command/security/pki"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 )
 
+// readIdentity reads a key store with the broker's code, so that both take the same files.
 func readIdentity(path string) (pki.Identity, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
+	if _, err := os.Stat(path); err != nil {
 		return pki.Identity{}, err
 	}
-	id, err := pki.Parse(bytes.TrimPrefix(text, []byte("\ufeff")))
+	c, err := broker.ClientTLS(map[string]string{"ssl.keystore.location": path})
 	if err != nil {
-		return id, fmt.Errorf("%s does not hold a key with its certificate (%w); restore it, or use another directory", path, err)
+		return pki.Identity{}, fmt.Errorf("%s does not hold a key with its certificate (%w); restore it, or use another directory", path, err)
 	}
-	return id, nil
+	return pki.FromPair(c.Certificates[0]), nil
 }
 
 // readIssued reads a broker's key store, which must come from the authority.
@@ -78,14 +77,13 @@ func (s *setup) trust(path string, authority pki.Identity) error {
 		return err
 	}
 	s.note(created, path, "the authority that clients and brokers trust")
-	text, err := os.ReadFile(path)
+	c, err := broker.ClientTLS(map[string]string{"ssl.truststore.location": path})
 	if err != nil {
-		return err
+		return fmt.Errorf("%s lacks the authority in %s (%w); move it away and repeat the command", path, authorityKeyFile, err)
 	}
-	for block, rest := pem.Decode(bytes.TrimPrefix(text, []byte("\ufeff"))); block != nil; block, rest = pem.Decode(rest) {
-		if bytes.Equal(block.Bytes, authority.Certificate.Raw) {
-			return nil
-		}
+	with := c.RootCAs.Clone()
+	if with.AddCert(authority.Certificate); with.Equal(c.RootCAs) {
+		return nil
 	}
 	return fmt.Errorf("%s lacks the authority in %s; move it away and repeat the command", path, authorityKeyFile)
 }

@@ -27,11 +27,8 @@ type Identity struct {
 	key         any
 }
 
-// Parse reads what Identity.PEM has written.
-func Parse(text []byte) (Identity, error) {
-	pair, err := tls.X509KeyPair(text, text)
-	return Identity{pair.Leaf, pair.PrivateKey}, err
-}
+// FromPair returns the identity of a key store that has been read.
+func FromPair(pair tls.Certificate) Identity { return Identity{pair.Leaf, pair.PrivateKey} }
 
 // NewAuthority returns an authority that can sign the certificates of brokers, and no further authorities.
 func NewAuthority(now time.Time) (Identity, error) {
