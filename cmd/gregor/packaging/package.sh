@@ -12,7 +12,8 @@ STAGE=$work/gregor-$VERSION
 export STAGE
 mkdir -p "$STAGE/man" "$STAGE/completions" "$work/out" "$DIST"
 
-cp -R README.md docs "$packaging/server.properties" "$STAGE"
+"$packaging/manual.sh" "$STAGE"
+cp "$packaging/server.properties" "$STAGE"
 # Earlier packages had the alert rules and the dashboard here, and Prometheus ignores a rule file that is missing.
 cp -R docs/operations/monitoring "$STAGE/docs/monitoring"
 # In a test binary, package main goes by its import path.

@@ -32,9 +32,9 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func readPage(t *testing.T, name string) page {
+func readPage(t *testing.T, dir, name string) page {
 	t.Helper()
-	source, err := os.ReadFile(filepath.Join(root, name))
+	source, err := os.ReadFile(filepath.Join(dir, name))
 	check(t, err)
 	markdown := goldmark.New(goldmark.WithParserOptions(parser.WithAutoHeadingID()))
 	document := markdown.Parser().Parse(text.NewReader(source))
@@ -62,7 +62,7 @@ func readPage(t *testing.T, name string) page {
 // readCode fails if the page has no such block, so that a reformatted page cannot silently go untested.
 func readCode(t *testing.T, name, language string) string {
 	t.Helper()
-	code := readPage(t, name).code[language]
+	code := readPage(t, root, name).code[language]
 	if code == "" {
 		t.Fatalf("%s has no code block marked %q", name, language)
 	}
@@ -73,7 +73,7 @@ func readCode(t *testing.T, name, language string) string {
 func TestLinks(t *testing.T) {
 	const index = "README.md"
 	pages := map[string]page{}
-	visit(t, pages, "README.md")
+	visit(t, root, pages, "README.md")
 	listed := pages[path.Join("docs", index)].links
 	check(t, fs.WalkDir(os.DirFS(filepath.Join(root, "docs")), ".", func(name string, _ fs.DirEntry, err error) error {
 		if strings.HasSuffix(name, ".md") && name != index && !slices.Contains(listed, name) {
@@ -83,12 +83,12 @@ func TestLinks(t *testing.T) {
 	}))
 }
 
-// visit adds a page and those that it links to, and reports broken links.
-func visit(t *testing.T, pages map[string]page, name string) {
+// visit adds a page of a directory and those that it links to, and reports broken links.
+func visit(t *testing.T, dir string, pages map[string]page, name string) {
 	if _, seen := pages[name]; seen {
 		return
 	}
-	pages[name] = readPage(t, name)
+	pages[name] = readPage(t, dir, name)
 	for _, link := range pages[name].links {
 		u, err := url.Parse(link)
 		check(t, err)
@@ -99,14 +99,14 @@ func visit(t *testing.T, pages map[string]page, name string) {
 		if u.Path != "" {
 			target = path.Join(path.Dir(name), u.Path)
 		}
-		if _, err := os.Stat(filepath.Join(root, target)); err != nil {
+		if _, err := os.Stat(filepath.Join(dir, target)); err != nil {
 			t.Errorf("%s links to %s: %v", name, link, err)
 			continue
 		}
 		if !strings.HasSuffix(target, ".md") {
 			continue
 		}
-		visit(t, pages, target)
+		visit(t, dir, pages, target)
 		if u.Fragment != "" && !slices.Contains(pages[target].anchors, u.Fragment) {
 			t.Errorf("%s links to %s, but the headings there are %v", name, link, pages[target].anchors)
 		}
