@@ -84,6 +84,7 @@ func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecas
 	if f.Forecast, err = p.Log.Forecast(ctx, limits); err != nil {
 		return Forecast{}, err
 	}
+	markUndelivered(f.Segments, p.FirstUndelivered())
 	if f.Config.CleanupPolicy.Compact {
 		f.Compaction = m.cleaner.forecast(p, f.Config)
 	}

@@ -28,3 +28,18 @@ func (m *Manager) protect(p *replica.Partition, conf *config.Topic, r log.Retent
 	}
 	return r
 }
+
+// markUndelivered takes the time of expiry from the segments that wait for delivery from an offset on. A log's own
+// forecast names what keeps a segment only once retention has tried to delete it.
+func markUndelivered(segments []log.SegmentForecast, from int64) {
+	for i := range segments {
+		s := &segments[i]
+		switch s.Verdict {
+		case log.DeleteBelowStart, log.KeepEmpty, log.KeepUnlimited, log.KeepUncommitted:
+		default:
+			if s.Next > from || s.Verdict == KeepUndelivered {
+				s.Verdict, s.DueMs = KeepUndelivered, math.MaxInt64
+			}
+		}
+	}
+}

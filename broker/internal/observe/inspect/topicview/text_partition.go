@@ -33,7 +33,10 @@ func (n *narrator) addWarnings(p *PartitionPlan) {
 			p.warn("Compaction has stopped: %v. gregor scrub repairs it, or says what to do.", c.Failure)
 		}
 	}
-	future := func(s log.SegmentForecast) bool { return s.Verdict == log.KeepFuture && s.NewestMs-n.now > clockSkew }
+	future := func(s log.SegmentForecast) bool {
+		byAge := s.Verdict == log.KeepFuture || s.Verdict == maintenance.KeepUndelivered && n.limits.Ms >= 0
+		return byAge && s.NewestMs-n.now > clockSkew
+	}
 	if i := slices.IndexFunc(n.Segments, future); i >= 0 {
 		s := n.Segments[i]
 		p.warn("Segment %d has a record dated %s in the future, so neither it nor a later segment expires "+

@@ -59,7 +59,7 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 	case archiver.NotArchived:
 		return "It is beyond the retention, and is kept until it has been archived."
 	case maintenance.KeepUndelivered:
-		return fmt.Sprintf("It is kept until its records have been delivered to %s.", n.Config.Delivery.To)
+		return n.undelivered(s)
 	}
 	return fmt.Sprintf("The verdict of retention is %s.", s.Verdict)
 }
