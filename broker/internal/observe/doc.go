@@ -8,6 +8,7 @@
 //	inspect/brokerview    brokers and their disks
 //	inspect/topicview     topics and partitions
 //	inspect/recordview    reading, searching and producing records
+//	inspect/recordmatch   the conditions of a search: text, JSON fields and headers
 //	inspect/groupview     groups and their offsets
 //	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
 //	inspect/txnview       transactions

@@ -37,7 +37,10 @@ func TestRightsAndTheAuditLog(t *testing.T) {
 	f.kafka.CreateTopic("t", 1)
 	f.write(0, at(1, "k", "secret"))
 
-	reads := []string{"/records", "/records?key=k", "/0/records?offset=9", "/7/records", "/0/records/0/value", "/tail"}
+	reads := []string{
+		"/records", "/records?key=k", "/records?text=secret", "/records?field=a&header=h", "/0/records?offset=9",
+		"/7/records", "/0/records/0/value", "/tail",
+	}
 	for _, path := range reads {
 		absent := f.Get("/api/v1/topics/absent" + path).Want(403).Body
 		f.want(f.Get(topicPath+path).Want(403).Body, strings.ReplaceAll(absent, "absent", "t"))

@@ -26,6 +26,8 @@ func TestALeaderOnAnotherBroker(t *testing.T) {
 	f.Post(topicPath+"?key=", "").Want(200)
 	f.want(f.read("key=%%FF").values(), "before")
 	f.want(len(f.read("key=").Items), 1)
+	f.want(f.read("text=FOR&ignore_case").values(), "before")
+	f.Get(topicPath+"/records?field=a").Want(200, `"items":[]`, `"not_json":true`)
 	f.Get(topicPath+"/0/records/0/value").Want(200, "before")
 	f.Get(topicPath + "/0/records/1/value").Want(200)
 
@@ -58,6 +60,8 @@ func TestABrokerThatDoesNotAnswer(t *testing.T) {
 	f.Get(topicPath+"/1/records").Want(503, "silent_brokers")
 	f.Get("/topics/t").Want(200, "here", "Broker 7 did not answer")
 	f.Get(topicPath+"/records?key=x").Want(200, `"complete":false`, "2 partitions could not be searched").
+		Without("No record")
+	f.Get(topicPath+"/records?text=x").Want(200, `"complete":false`, "2 partitions could not be searched").
 		Without("No record")
 	var answer struct{ Records []struct{ Status string } }
 	f.Post(topicPath+"/records", `{"records": [

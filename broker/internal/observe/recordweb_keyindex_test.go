@@ -30,6 +30,8 @@ func TestASearchOfSegmentsInParallel(t *testing.T) {
 	f.want(f.walk("key=every&limit=4").values(), strings.Join(all, " "))
 	f.want(f.read("key=3&latest").values(), 3)
 	f.want(f.read("key=none").Complete, true)
+	f.want(f.walk("text=2&text=9&limit=1").values(), "29 29")
+	f.want(f.walk("text=0&key=every").values(), "20 10 0")
 }
 
 func TestKeyIndexThroughFailover(t *testing.T) {
@@ -60,6 +62,8 @@ func TestKeyIndexThroughFailover(t *testing.T) {
 	f.want(f.walk("key=every&limit=3").values(), "7 6 5 4 3 2 1 0")
 	f.want(f.read("key=every&since=7").values(), "7 6")
 	f.want(f.read("key=every&latest").values(), "7")
+	f.want(f.walk("text=3").values(), "3 3")
+	f.want(f.walk("text=3&key=every").values(), "3")
 
 	f.want(b.CountFiles("t-0", ".keyindex"), 2)
 	f.want(b.Dial().SetTopicConfig("t", "gregor.key.index", "false"), 0)

@@ -84,6 +84,8 @@ func TestPagesAndSearchesMissNothingWhateverTheTimestamps(t *testing.T) {
 			want := slices.DeleteFunc(reversed(all), func(r record) bool { return *r.Key != "k1" || r.Millis < since })
 			f.want(byPartition(f.walk(fmt.Sprintf("key=k1&since=%d&limit=%d", since, limit)).Items), byPartition(want))
 		}
+		want := slices.DeleteFunc(reversed(all), func(r record) bool { return !strings.Contains(*r.Value, "1") })
+		f.want(byPartition(f.walk(fmt.Sprint("text=1&limit=", limit)).Items), byPartition(want))
 	}
 	for _, key := range []string{"k0", "k1", "k2", "k3"} {
 		var last [3]int64
@@ -166,4 +168,7 @@ func TestTransactions(t *testing.T) {
 	}
 	f.Get(topicPath+"/0/records/2/value?isolation=read_uncommitted").Want(200, "dropped")
 	f.Get(topicPath+"/records?key=x").Want(200, "Open transactions hold back 1 offset").Without("No record")
+	f.want(f.read("text=p").values(), "kept")
+	f.want(f.read("text=p&isolation=read_uncommitted").values(), "open dropped kept")
+	f.Get(topicPath+"/records?text=open").Want(200, "Open transactions hold back 1 offset").Without("No record")
 }

@@ -76,6 +76,19 @@ func searchByKey(_ *testing.T, b *browser) {
 	b.open("/topics/customers?key=7&latest=true")
 	b.waitFor(`document.querySelectorAll("#rows > tr").length === 1`)
 	b.topRow(`"id":48557`)
+
+	b.open("/topics/orders")
+	b.click("More conditions")
+	b.submit("Search", "text", "shipped", "field", "items.sku=A-198", "header", "source: checkout")
+	b.waitFor(`document.querySelectorAll("#rows > tr").length === 2`)
+	b.topRow("order-48598")
+	b.audit("search-conditions")
+	b.open("/topics/untrusted")
+	b.click("More conditions")
+	b.submit("Search", "key", "62 69 6e 61 72 79", "key_encoding", "hex")
+	b.topRow("00 01 fe ff")
+	b.submit("Search", "field", "id")
+	b.see("not searched for fields")
 }
 
 func produceRecord(_ *testing.T, b *browser) {

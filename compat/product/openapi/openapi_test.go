@@ -117,6 +117,7 @@ func (s session) useRecords() {
 		s.get(records+"after="+url.QueryEscape(page.Next), 200)
 		s.get(records+"time=1h&order=newest&isolation=read_uncommitted", 200)
 		s.get(records+"key=order-1&since=1h&latest=true", 200)
+		s.get(records+"key=6b&key_encoding=hex&text=json&ignore_case=true&field=id&header=source", 200)
 		s.get(records+"order=random", 400)
 		s.get(records+"offset=99", 416)
 	}

@@ -48,7 +48,9 @@ type screen struct {
 	// KeepSearching says that a search has stopped only because its step was over.
 	KeepSearching bool
 	Latest        bool
-	Nearest       string // the offset to offer instead of one outside the log
+	IgnoreCase    bool
+	Conditions    url.Values // of the search, without empty ones
+	Nearest       string     // the offset to offer instead of one outside the log
 	TailURL       string
 	TailFrom      string // the position after Rows, if new records belong on top of them
 	Form          produceForm
@@ -78,6 +80,19 @@ func (s *screen) PartitionField(name, value, anyLabel string) partitionField {
 	return field
 }
 
+// Inputs returns the values of the form's inputs for one kind of condition: those given, or else one blank.
+func (s *screen) Inputs(name string) []string {
+	if s.Conditions.Has(name) {
+		return s.Conditions[name]
+	}
+	return []string{""}
+}
+
+// InputsAndBlank is Inputs with room to add a condition.
+func (s *screen) InputsAndBlank(name string) []string {
+	return slices.Concat(s.Conditions[name], []string{""})
+}
+
 // Searched returns the number of offsets that the search has behind it.
 func (s *screen) Searched() int64 { return s.Found.Total - s.Found.Remaining }
 
@@ -88,7 +103,10 @@ func (p pages) show(w http.ResponseWriter, r *web.Request) error {
 // render shows the records that the URL asks for. If they cannot be read, the page still has its forms, because the
 // fix may be in one of them, and a user may be allowed to write only.
 func (p pages) render(w http.ResponseWriter, r *web.Request, form produceForm, refused error) error {
-	s := &screen{Topic: r.Name("topic"), Form: form}
+	s := &screen{Topic: r.Name("topic"), Form: form, Conditions: filledIn(conditionsOf(r))}
+	// A search reports it if these are not valid.
+	s.Latest, _ = r.Bool("latest")
+	s.IgnoreCase, _ = r.Bool("ignore_case")
 	err := r.Reserve(readMemory)
 	if err == nil {
 		err = s.load(r)
@@ -126,15 +144,17 @@ func (s *screen) load(r *web.Request) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.Param("key") == "" {
+	if len(s.Conditions) == 0 {
+		if r.Param("since") != "" || s.Latest {
+			return web.BadRequest("there is nothing to search for; enter a key, a text, a JSON field or a header")
+		}
 		return s.read(r, q)
 	}
-	found, err := search(r, d)
+	found, err := search(r, s.Conditions, d)
 	if err != nil {
 		return err
 	}
 	s.Found, s.Gaps, s.Partitions = &found, found.Gaps, found.Partitions
-	s.Latest, _ = r.Bool("latest") // which the search has checked
 	s.KeepSearching = found.Remaining > 0 && len(found.Unavailable) == 0 && (s.Latest || len(found.Records) < q.Limit)
 	s.setRows(q, found.Records)
 	return nil

@@ -97,24 +97,3 @@ func queryOf(r *web.Request, d defaults) (q recordview.Query, err error) {
 	}
 	return q, err
 }
-
-// search takes a step of the search that the parameters describe.
-func search(r *web.Request, d defaults) (recordview.Found, error) {
-	page, err := queryOf(r, d)
-	if err != nil {
-		return recordview.Found{}, err
-	}
-	if page.Offset != nil || !page.Time.IsZero() {
-		return recordview.Found{}, web.BadRequest("a search begins at the end and takes no offset or time; use since")
-	}
-	q := recordview.SearchQuery{
-		Source: page.Source, Limit: page.Limit, Key: []byte(r.Param("key")), After: r.Param("after"),
-	}
-	if q.Since, err = r.Time("since"); err != nil {
-		return recordview.Found{}, err
-	}
-	if q.Latest, err = r.Bool("latest"); err != nil {
-		return recordview.Found{}, err
-	}
-	return recordview.Search(r.Context(), r.Caller, q)
-}

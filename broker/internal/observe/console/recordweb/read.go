@@ -38,15 +38,16 @@ func readJSON(w http.ResponseWriter, r *web.Request) error {
 	if err := r.Reserve(readMemory); err != nil {
 		return err
 	}
-	if r.URL.Query().Has("key") {
-		found, err := search(r, apiDefaults())
+	if conditions := conditionsOf(r); len(conditions) > 0 {
+		found, err := search(r, conditions, apiDefaults())
 		if err != nil {
 			return err
 		}
 		return web.JSON(w, http.StatusOK, foundJSON{encodeRecords(found.Records), found})
 	}
 	if r.Param("since") != "" || r.URL.Query().Has("latest") {
-		return web.BadRequest("since and latest belong to a search; add a key, or use time and order=newest")
+		return web.BadRequest("since and latest belong to a search; add a key, text, field or header, " +
+			"or use time and order=newest")
 	}
 	q, err := queryOf(r, apiDefaults())
 	if err != nil {

@@ -9,6 +9,7 @@
 // [Target.Produce] sends normal Produce requests with acks=all, and never repeats one.
 //
 // The package has no locks. Two semaphores limit the concurrent searches and other reads of a broker. A search
-// reads only where package keyindex does not rule its key out, and borrows free turns to read ahead in parallel. Those
-// goroutines, and one for each leader that is written to, end with the call.
+// reads only where package keyindex does not rule its key out, leaves its other conditions to package recordmatch, and
+// borrows free turns to read ahead in parallel. Those goroutines, and one for each leader that is written to, end with
+// the call.
 package recordview

@@ -33,6 +33,7 @@ type gathered struct {
 	partitions []progress // by number
 	bytes      int64
 	exhausted  bool
+	notJSON    bool
 	busy       time.Duration // of the broker that took longest
 }
 
@@ -51,7 +52,11 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 	delete(byLeader, replica.NoLeader)
 
 	leaders := slices.Sorted(maps.Keys(byLeader))
-	replies, silent, err := relay.AskEach(ctx, c, leaders, askStep, func(id int32) stepRequest {
+	question := askStep
+	if !in.Filter.Empty() {
+		question = askFilteredStep
+	}
+	replies, silent, err := relay.AskEach(ctx, c, leaders, question, func(id int32) stepRequest {
 		own := in
 		own.Partitions = byLeader[id]
 		return own
@@ -68,6 +73,7 @@ func gather(ctx context.Context, c relay.Caller, l layout, in stepRequest) (gath
 		out.partitions = append(out.partitions, reply.Value.Partitions...)
 		out.bytes += reply.Value.Bytes
 		out.exhausted = out.exhausted || reply.Value.Exhausted
+		out.notJSON = out.notJSON || reply.Value.NotJSON
 		out.busy = max(out.busy, reply.Value.Busy)
 	}
 	selected.putBack(out.partitions)

@@ -63,8 +63,10 @@ func Register(registry *relay.Registry, c Config) {
 	}
 	relay.Answer(registry, askLayout, s.layout)
 	relay.Answer(registry, askStep, s.step)
+	relay.Answer(registry, askFilteredStep, s.step)
 	relay.AnswerWaiting(registry, askWait, s.wait)
 	relay.AnswerWaiting(registry, SearchQuestion, s.search)
+	relay.AnswerWaiting(registry, filteredSearchQuestion, s.search)
 }
 
 func (s *server) search(ctx context.Context, req api.Request, q SearchQuery) (Found, error) {
@@ -119,11 +121,15 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 	if err := in.check(); err != nil {
 		return stepResult{}, err
 	}
+	matcher, err := compile(in.Filter)
+	if err != nil {
+		return stepResult{}, err
+	}
 	if !in.Live {
 		awaitAcknowledged(ctx, t, in.Partitions)
 	}
 	slots, what := s.reads, "reads"
-	if in.Key != nil {
+	if in.isSearch() {
 		slots, what = s.searches, "searches"
 	}
 	select {
@@ -138,8 +144,8 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 		in.ScanBytes = int64(min(float64(in.ScanBytes), window))
 	}
 
-	out := s.runStep(ctx, t, in)
-	if in.Key != nil {
+	out := s.runStep(ctx, t, in, matcher)
+	if in.isSearch() {
 		s.SearchedBytes.Add(out.Bytes)
 	}
 	s.registry.ChargeFetch(req, out.Bytes)

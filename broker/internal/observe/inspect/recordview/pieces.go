@@ -1,7 +1,6 @@
 package recordview
 
 import (
-	"bytes"
 	"context"
 	"iter"
 	"sync"
@@ -19,7 +18,7 @@ const (
 	minHelpedBytes = 1 << 20
 )
 
-// piece is a part of a segment that may have the key.
+// piece is a part of a segment that may have a match.
 type piece struct {
 	keyindex.Candidate
 	bytes int64 // an estimate
@@ -28,11 +27,15 @@ type piece struct {
 // pieces returns what a search has to read of the segments, the newest first.
 func (s *scan) pieces(l *log.Log, segments []committed.Segment) iter.Seq[piece] {
 	return func(yield func(piece) bool) {
+		indexes := s.server.KeyIndexes
+		if s.Key == nil {
+			indexes = nil // which offers each segment as a whole
+		}
 		for _, segment := range segments {
 			id := l.SegmentAt(segment.From)
 			perOffset := float64(max(id.Size(), 1)) / float64(max(segment.To-id.Base(), 1))
 			offsets := int64(min(pieceBytes/perOffset, float64(segment.Len()))) + 1
-			for c := range s.server.KeyIndexes.Candidates(l, segment, s.Key) {
+			for c := range indexes.Candidates(l, segment, s.Key) {
 				for more := true; more; c.IndexBytes = 0 {
 					p := piece{Candidate: c}
 					p.From = max(c.From, c.To-offsets)
@@ -47,7 +50,7 @@ func (s *scan) pieces(l *log.Log, segments []committed.Segment) iter.Seq[piece] 
 	}
 }
 
-// search is readBackward for a key and all segments.
+// search is readBackward for a search and all segments.
 func (s *scan) search(l *log.Log, segments []committed.Segment) (more bool, err error) {
 	if len(segments) > 0 && !s.mayGoOn() {
 		return false, nil
@@ -67,11 +70,12 @@ func (s *scan) search(l *log.Log, segments []committed.Segment) (more bool, err 
 	return s.readGroup(l, group)
 }
 
-// helper reads a piece ahead of its turn, up to the first batch that has the key.
+// helper reads a piece ahead of its turn, up to the first batch that has a match.
 type helper struct {
 	running sync.WaitGroup
-	clear   int64 // the offset from which the piece does not have the key
+	clear   int64 // the offset from which the piece has no match
 	bytes   int64
+	notJSON bool
 }
 
 // readGroup reads pieces in their order. While it is at the first, helpers read the others, if the broker has turns to
@@ -116,6 +120,7 @@ func (s *scan) readGroup(l *log.Log, group []piece) (more bool, err error) {
 func (s *scan) await(h *helper) {
 	h.running.Wait()
 	s.scanned += h.bytes
+	s.notJSON = s.notJSON || h.notJSON
 	h.bytes = 0
 }
 
@@ -128,18 +133,19 @@ func (s *scan) help(ctx context.Context, h *helper, l *log.Log, segment committe
 	defer reader.Release()
 	reader.Backward(l, segment, s.Isolation)
 	reader.SkipOtherKeys(s.Key)
+	matcher := s.matcher.Clone()
 	var record batch.Record
 	for reader.Rest().Len() > 0 && h.bytes < maxBytes && ctx.Err() == nil {
 		reader.NextBatch()
 		h.bytes = reader.Bytes()
 		for reader.NextRecord(&record) {
-			if bytes.Equal(record.Key, s.Key) {
+			if s.wants(&matcher, &record) {
 				return
 			}
 		}
 		if reader.Err() != nil {
 			return
 		}
-		h.clear = reader.Rest().To
+		h.clear, h.notJSON = reader.Rest().To, matcher.NotJSON()
 	}
 }

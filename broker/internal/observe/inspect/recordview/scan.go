@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/broker/internal/observe/inspect/recordmatch"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
 	"gregor/log"
@@ -21,6 +22,8 @@ type scan struct {
 	deadline  time.Time
 	reader    *committed.Reader
 	server    *server
+	matcher   recordmatch.Matcher
+	notJSON   bool // as a helper has found
 	selected  selection
 	scanned   int64 // bytes
 	exhausted bool  // a batch was left unread for lack of time or bytes
@@ -35,14 +38,14 @@ type scan struct {
 // match is a record that has not been copied yet.
 type match struct{ offset, timestamp int64 }
 
-func (server *server) runStep(ctx context.Context, t *replica.Topic, in stepRequest) stepResult {
+func (server *server) runStep(ctx context.Context, t *replica.Topic, in stepRequest, m recordmatch.Matcher) stepResult {
 	reader := server.readers.Get().(*committed.Reader)
 	defer server.readers.Put(reader)
 	defer reader.Release()
 	began := time.Now()
 	s := scan{
 		stepRequest: in, ctx: ctx, deadline: began.Add(stepTime), reader: reader, server: server,
-		selected: newSelection(in),
+		matcher: m, selected: newSelection(in),
 	}
 	partitions := make([]progress, len(in.Partitions))
 	for i, from := range in.Partitions {
@@ -56,7 +59,7 @@ func (server *server) runStep(ctx context.Context, t *replica.Topic, in stepRequ
 	s.selected.putBack(partitions)
 	return stepResult{
 		Records: s.selected.records, Partitions: partitions,
-		Bytes: s.scanned, Busy: time.Since(began), Exhausted: s.exhausted,
+		Bytes: s.scanned, Busy: time.Since(began), Exhausted: s.exhausted, NotJSON: s.notJSON || s.matcher.NotJSON(),
 	}
 }
 
@@ -75,7 +78,7 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 		return nil
 	}
 	read := s.readSegments
-	if s.Key != nil {
+	if s.isSearch() {
 		read = s.search
 	}
 	segments := committed.Segments(p.Log, committed.Span{From: s.at.Readable.From, To: s.at.Next})
@@ -89,7 +92,7 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 // tooOld reports whether a page is full of records that are newer than the partition's next batch. That spares a page
 // of a thousand partitions from reading a batch of each.
 func (s *scan) tooOld(l *log.Log) bool {
-	if s.Key != nil || !s.selected.full() || s.at.Next <= s.at.Readable.From {
+	if s.isSearch() || !s.selected.full() || s.at.Next <= s.at.Readable.From {
 		return false
 	}
 	newest, ok := committed.BatchTime(l, s.at.Next-1)
@@ -123,7 +126,7 @@ func (s *scan) open(l *log.Log, offset int64) (err error) {
 
 // mayGoOn reports whether another batch may be read. The first always may, so that every step makes progress.
 func (s *scan) mayGoOn() bool {
-	if s.Key != nil && !s.Latest && s.selected.full() {
+	if s.isSearch() && !s.Latest && s.selected.full() {
 		return false // other partitions might have newer matches, but looking for them could take minutes
 	}
 	s.exhausted = s.scanned > 0 && (s.scanned >= s.ScanBytes || s.ctx.Err() != nil || time.Now().After(s.deadline))
@@ -217,7 +220,7 @@ func (s *scan) findMatches() (all bool) {
 	s.matches, all = s.matches[:0], true
 	var record batch.Record
 	for s.reader.NextRecord(&record) {
-		if !s.wants(&record) {
+		if !s.wants(&s.matcher, &record) {
 			continue
 		}
 		if len(s.matches) == 2*s.Records {
@@ -228,8 +231,10 @@ func (s *scan) findMatches() (all bool) {
 	return all
 }
 
-func (s *scan) wants(r *batch.Record) bool {
-	return (s.Key == nil || r.Key != nil && bytes.Equal(r.Key, s.Key)) && (s.Since == 0 || r.Timestamp >= s.Since)
+// wants reports whether a record is searched for. Each goroutine passes a matcher of its own.
+func (s *scan) wants(m *recordmatch.Matcher, r *batch.Record) bool {
+	return (s.Key == nil || r.Key != nil && bytes.Equal(r.Key, s.Key)) && (s.Since == 0 || r.Timestamp >= s.Since) &&
+		m.Match(r)
 }
 
 // keepMatches keeps the matches that can be selected, the newest first, and reports whether the partition is to be
@@ -245,7 +250,7 @@ func (s *scan) keepMatches() (more bool) {
 	if first < len(s.matches) {
 		var record batch.Record
 		for s.reader.Rewind(); s.reader.NextRecord(&record); {
-			if record.Offset >= s.matches[first].offset && s.wants(&record) {
+			if record.Offset >= s.matches[first].offset && s.wants(&s.matcher, &record) {
 				copies = append(copies, copyRecord(s.at.Partition, &record, s.reader.Outcome(), s.Cut))
 			}
 		}

@@ -10,18 +10,27 @@ import (
 
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/recordmatch"
 	"gregor/broker/internal/records/produce"
 )
 
 // SearchQuestion has any one broker take a step of a Search in the whole cluster.
 const SearchQuestion = relay.Question[SearchQuery, Found]("records.search")
 
-// SearchQuery asks for the records with a key. Null keys are never found.
+// filteredSearchQuestion is SearchQuestion with a Filter. See askFilteredStep for why it has its own name.
+const filteredSearchQuestion = relay.Question[SearchQuery, Found]("records.search.filtered")
+
+// notJSONMark ends Found.Next once NotJSON is set, so that the last step can still say it.
+const notJSONMark = "-"
+
+// SearchQuery asks for the records that have a key and meet a filter. With a filter, a nil Key stands for any key.
+// Otherwise null keys are never found.
 type SearchQuery struct {
 	Source
-	Key   []byte    `json:"key"`
-	Since time.Time `json:"since,omitzero"`
-	// Latest asks only for the last record with the key; if several partitions have one, for the newest of those.
+	Key    []byte             `json:"key"`
+	Filter recordmatch.Filter `json:"filter,omitzero"`
+	Since  time.Time          `json:"since,omitzero"`
+	// Latest asks only for the last matching record; if several partitions have one, for the newest of those.
 	// A step then returns a record only if it is newer than what earlier steps have returned.
 	Latest bool   `json:"latest"`
 	Limit  int    `json:"limit"`
@@ -42,6 +51,8 @@ type Found struct {
 	Held       int64 `json:"held_offsets,string"` // not searched, because transactions are open
 	Bytes      int64 `json:"scanned_bytes"`       // by this step
 	Partitions int   `json:"partitions"`          // of the topic
+	// NotJSON reports that this step or one before it could not look for fields in a value.
+	NotJSON bool `json:"not_json,omitempty"`
 }
 
 // Search takes one step of a search, in which each leader scans its partitions from their newest segment backward, for
@@ -60,6 +71,7 @@ func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
 		return Found{}, err
 	}
 	found := Found{Gaps: g.Gaps, Records: g.records, Held: g.held(), Bytes: g.bytes, Partitions: len(l.Leaders)}
+	found.NotJSON = g.notJSON || strings.HasSuffix(q.After, notJSONMark)
 	for _, p := range g.partitions {
 		found.Total += p.Readable.Len()
 		found.Remaining += max(0, p.Next-p.Readable.From)
@@ -76,6 +88,9 @@ func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
 		if found.Next = next.String(); in.Newer > 0 {
 			found.Next += "~" + strconv.FormatInt(in.Newer, 10)
 		}
+		if found.NotJSON {
+			found.Next += notJSONMark
+		}
 	}
 	found.Summary = q.summarize(found)
 	return found, nil
@@ -83,8 +98,14 @@ func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
 
 func (q SearchQuery) request(l layout) (stepRequest, error) {
 	in := stepRequest{
-		Backward: true, Isolation: q.isolation(), Key: append([]byte{}, q.Key...), Latest: q.Latest,
+		Backward: true, Isolation: q.isolation(), Key: q.Key, Filter: q.Filter, Latest: q.Latest,
 		Records: q.Limit, Bytes: cmp.Or(q.PageBytes, MaxPageBytes), Cut: q.Cut, ScanBytes: maxScanBytes,
+	}
+	if _, err := compile(q.Filter); err != nil {
+		return in, err
+	}
+	if !in.isSearch() {
+		in.Key = []byte{}
 	}
 	if !q.Since.IsZero() {
 		in.Since = max(0, q.Since.UnixMilli())
@@ -92,7 +113,7 @@ func (q SearchQuery) request(l layout) (stepRequest, error) {
 	if q.Latest {
 		in.Records = 1
 	}
-	positions, newer, hasNewer := strings.Cut(q.After, "~")
+	positions, newer, hasNewer := strings.Cut(strings.TrimSuffix(q.After, notJSONMark), "~")
 	cursor, err := ParseCursor(positions)
 	if err == nil && hasNewer {
 		in.Newer, err = strconv.ParseInt(newer, 10, 64)
@@ -104,7 +125,7 @@ func (q SearchQuery) request(l layout) (stepRequest, error) {
 	if err != nil {
 		return in, err
 	}
-	if q.Partition == nil {
+	if q.Partition == nil && in.Key != nil {
 		// Most producers put the key here. That is only a hint, because others choose in their own way.
 		likely := produce.PartitionForKey(in.Key, len(partitions))
 		partitions[0], partitions[likely] = partitions[likely], partitions[0]
@@ -131,8 +152,15 @@ func (q SearchQuery) summarize(f Found) string {
 		sentences = append(sentences, "The search is not finished.")
 	case len(f.Records) > 0 || q.After != "" || f.Held > 0:
 		sentences = append(sentences, "All readable records"+scope+" have been searched.")
+	case f.NotJSON:
+		sentences = append(sentences, "No JSON value"+scope+" matches.")
+	case !q.Filter.Empty():
+		sentences = append(sentences, "No record"+scope+" matches.")
 	default:
 		sentences = append(sentences, "No record"+scope+" has this key.")
+	}
+	if f.NotJSON {
+		sentences = append(sentences, "Some values are not JSON objects or arrays, and were not searched for fields.")
 	}
 	if n := len(f.Unavailable); n > 0 {
 		sentences = append(sentences, prose.Count(n, "partition")+" could not be searched.")

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/recordmatch"
 	"gregor/broker/internal/storage/committed"
 )
 
@@ -27,6 +28,10 @@ const (
 // askStep reads from the partitions that one broker leads.
 const askStep = relay.Question[stepRequest, stepResult]("records.step")
 
+// askFilteredStep is askStep with a Filter. It has its own name, because a broker that does not know filters would
+// ignore it and return records that do not match.
+const askFilteredStep = relay.Question[stepRequest, stepResult]("records.step.filtered")
+
 type position struct {
 	Partition int32
 	Offset    int64
@@ -41,6 +46,8 @@ type stepRequest struct {
 	Isolation  committed.Isolation
 	Live       bool // do not wait for syncs
 
+	Filter recordmatch.Filter `json:",omitzero"` // only records that meet it; needs Backward
+
 	Key    []byte // only records with this key, unless it is nil; needs Backward
 	Since  int64  // only records with this timestamp or a later one, unless it is 0
 	Latest bool   // only the last record of each partition, and of these the newest
@@ -50,6 +57,18 @@ type stepRequest struct {
 	ScanBytes           int64
 }
 
+// isSearch reports whether the step looks for certain records, and so may read much and return little.
+func (in *stepRequest) isSearch() bool { return in.Key != nil || !in.Filter.Empty() }
+
+// compile returns the matcher of a filter that a client has sent.
+func compile(f recordmatch.Filter) (recordmatch.Matcher, error) {
+	matcher, err := recordmatch.Compile(f)
+	if err != nil {
+		return matcher, kafkaerr.New(kerr.InvalidRequest, "%v", err)
+	}
+	return matcher, nil
+}
+
 // check refuses what no broker asks for, and lowers the sizes to their limits.
 func (in *stepRequest) check() error {
 	switch {
@@ -57,7 +76,7 @@ func (in *stepRequest) check() error {
 		return kafkaerr.New(kerr.InvalidRequest, "the limit is %d; it must be from 1 to %d", in.Records, MaxRecords)
 	case in.Cut < 1 || in.Cut > MaxValueBytes:
 		return kafkaerr.New(kerr.InvalidRequest, "the cut is %d; it must be from 1 to %d", in.Cut, MaxValueBytes)
-	case in.Key != nil && !in.Backward:
+	case in.isSearch() && !in.Backward:
 		return kafkaerr.New(kerr.InvalidRequest, "a search must read backward")
 	case len(api.Duplicates(in.Partitions, func(at *position) int32 { return at.Partition })) > 0:
 		return kafkaerr.New(kerr.InvalidRequest, "a partition is named twice")
@@ -72,6 +91,7 @@ type stepResult struct {
 	Bytes      int64 // as stored
 	Busy       time.Duration
 	Exhausted  bool // the step has reached its limit of time or bytes
+	NotJSON    bool // see recordmatch.Matcher.NotJSON
 }
 
 // progress is what a step did in one partition.

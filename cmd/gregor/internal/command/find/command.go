@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"time"
 
@@ -21,15 +22,23 @@ import (
 	"gregor/cmd/gregor/internal/term/usage"
 )
 
-// ErrNone means that everything was searched, and no record has the key.
+// ErrNone means that everything was searched, and no record matches.
 var ErrNone = errors.New("no record has this key")
+
+// noMatch is ErrNone in the words that fit a search.
+type noMatch string
+
+func (e noMatch) Error() string { return string(e) }
+func (noMatch) Unwrap() error   { return ErrNone }
 
 // ExitNone is the exit code for ErrNone. A Go program that crashes exits with 2.
 const ExitNone = 3
 
 type options struct {
 	key, keyHex, keyBase64 string
-	since                  string
+	texts, fields, headers []string
+	ignoreCase             bool
+	since, after           string
 	latest                 bool
 	partition              int32
 	count                  int64
@@ -42,19 +51,25 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:        "find TOPIC",
 		SuggestFor: []string{"search", "grep", "lookup"},
-		Short:      "Print the records that have a key (gregor only)",
-		Long: `Has the brokers search a topic, and prints the value of each record with the key,
-the newest of each partition first. --format json adds the key, headers,
-partition, offset and timestamp. Aborted records are not shown.
+		Short:      "Print the records with a key, text, JSON field or header (gregor only)",
+		Long: `Has the brokers search a topic, and prints the value of each record that meets
+all conditions, the newest of each partition first. --format json adds the key,
+headers, partition, offset and timestamp. Aborted records are not shown.
 
-Any topic can be searched. One with gregor.key.index=true is searched faster.
+The path of --field has dots between its names, and matches any element of an
+array unless it gives an index. id=42 finds the number and the string, and
+'id="42"' only the string. --text, --field and --header can be repeated.
 
-The exit code is 3 if everything was searched and no record has the key, and 1
-if the search failed or is incomplete.`,
+Any topic can be searched. gregor.key.index=true speeds up a search with a key.
+
+The exit code is 3 if everything was searched and no record matches, and 1 if
+the search failed or is incomplete.`,
 		Example: `  gregor find orders --key 42
   gregor find orders --key 42 --since 2h --format json
   gregor find prices --key EURUSD --latest
-  gregor find users --key-hex 000000000000002a`,
+  gregor find users --key-hex 000000000000002a
+  gregor find logs --text timeout --ignore-case
+  gregor find orders --field customer.id=42 --header source=web`,
 		Args: usage.Args,
 	}
 	s := admin.NewSession(c, streams)
@@ -63,8 +78,13 @@ if the search failed or is incomplete.`,
 	f.StringVarP(&o.key, "key", "k", "", "the whole `KEY`, as text")
 	f.StringVar(&o.keyHex, "key-hex", "", "a binary key in `HEX`")
 	f.StringVar(&o.keyBase64, "key-base64", "", "a binary key in `BASE64`, as --format json prints it")
+	f.StringArrayVar(&o.texts, "text", nil, "the value contains this `TEXT`")
+	f.BoolVarP(&o.ignoreCase, "ignore-case", "i", false, "ignore the case of --text")
+	f.StringArrayVar(&o.fields, "field", nil, "the value is JSON with this field, given as `PATH[=VALUE]`")
+	f.StringArrayVarP(&o.headers, "header", "H", nil, "the record has this header, given as `NAME[=VALUE]`")
+	f.StringVar(&o.after, "after", "", "continue a search from the `POSITION` that it printed when it stopped")
 	f.StringVar(&o.since, "since", "", "only records from this `TIME` on: an age (10m, 7d) or 2026-01-31T08:00")
-	f.BoolVar(&o.latest, "latest", false, "print only the last record with the key")
+	f.BoolVar(&o.latest, "latest", false, "print only the last matching record")
 	f.Int32VarP(&o.partition, "partition", "p", 0, "search only this `PARTITION`")
 	f.Int64VarP(&o.count, "count", "c", 0, "stop after this many records")
 	f.VarP(&o.separator, "key-separator", "K", `print the key and this text, such as : or '\t', before the value`)
@@ -79,8 +99,13 @@ if the search failed or is incomplete.`,
 }
 
 func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) (q query, err error) {
-	q = query{Topic: topic, Latest: o.latest, Limit: stepRecords, Cut: maxFieldBytes}
+	q = query{Topic: topic, Latest: o.latest, Limit: stepRecords, Cut: maxFieldBytes, After: o.after}
+	q.Filter = filter{bytesOf(o.texts), o.ignoreCase, bytesOf(o.fields), bytesOf(o.headers)}
 	switch {
+	case o.ignoreCase && len(o.texts) == 0:
+		return q, errors.New("--ignore-case applies only to --text; add that, or leave it out")
+	case o.latest && o.after != "":
+		return q, errors.New("--latest has to search everything; leave out --after")
 	case f.Changed("count") && o.count < 1:
 		return q, fmt.Errorf("--count %d must be 1 or more", o.count)
 	case format == terminal.JSON && o.separator != nil:
@@ -94,17 +119,27 @@ func (o *options) query(topic string, f *pflag.FlagSet, format terminal.Format) 
 			return q, fmt.Errorf("--since %q must be an age (10m, 7d) or a time (2026-01-31T08:00)", o.since)
 		}
 	}
-	q.Key, err = o.decodeKey(f)
+	if q.Key, err = o.decodeKey(f); err == nil && q.Key == nil && q.Filter.IsZero() {
+		err = errors.New("name what to find with at least one of --key, --text, --field and --header")
+	}
 	return q, err
 }
 
+func bytesOf(texts []string) (all [][]byte) {
+	for _, text := range texts {
+		all = append(all, []byte(text))
+	}
+	return all
+}
+
+// decodeKey returns nil if no key is given.
 func (o *options) decodeKey(f *pflag.FlagSet) (key []byte, err error) {
 	given := 0
 	if f.Changed("key") {
 		key, given = []byte(o.key), given+1
 	}
 	if f.Changed("key-hex") {
-		if key, err = hex.DecodeString(o.keyHex); err != nil {
+		if key, err = hex.AppendDecode([]byte{}, []byte(strings.ReplaceAll(o.keyHex, " ", ""))); err != nil {
 			return nil, fmt.Errorf("--key-hex %q must be pairs of hexadecimal digits, such as 00ff", o.keyHex)
 		}
 		given++
@@ -115,7 +150,7 @@ func (o *options) decodeKey(f *pflag.FlagSet) (key []byte, err error) {
 		}
 		given++
 	}
-	if given != 1 {
+	if given > 1 {
 		return nil, errors.New("name the key with one of --key, --key-hex and --key-base64")
 	}
 	return key, nil
@@ -126,7 +161,7 @@ func (o *options) run(s *admin.Session, q query) error {
 	defer stop()
 	ask := func(ctx context.Context, q query) (found, error) {
 		return admin.Within(ctx, s, func(ctx context.Context) (f found, err error) {
-			_, err = question.Ask(ctx, s, "records.search", q, &f)
+			_, err = question.Ask(ctx, s, q.question(), q, &f)
 			return f, err
 		})
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -74,6 +76,43 @@ func TestFind(t *testing.T) {
 	}
 }
 
+func TestConditions(t *testing.T) {
+	t.Parallel()
+	b := clitest.StartBroker(t)
+	b.CreateTopic("t", 1)
+	const first, second, third = `{"id":9007199254740992}`, `{"id":9007199254740993,"a":"x,y"}`, "Plain\xff"
+	b.Produce(&kgo.Record{Topic: "t", Key: []byte("k"), Value: []byte(first)})
+	headers := []kgo.RecordHeader{{Key: "h", Value: []byte("v")}}
+	b.Produce(&kgo.Record{Topic: "t", Value: []byte(second), Headers: headers})
+	b.Produce(&kgo.Record{Topic: "t", Key: []byte{}, Value: []byte(third)})
+	c := b.Command(Command)
+	for args, want := range map[string]string{
+		"--field id=9007199254740993": second, "--field a=x,y": second, "--field id -k k": first, "-H h=v": second,
+		"--text id --latest": second, "--text n\xff": third, "--text PLAIN -i": third, "--text a --key=": third,
+		"--text id --text 92} ": first, "--text id --after 1": first,
+	} {
+		if got, _, err := c.Run(strings.Fields("t " + args)...); got != want+"\n" || err != nil {
+			t.Errorf("%s: got %q, %v, want %q", args, got, err, want)
+		}
+	}
+	for args, want := range map[string]string{
+		"--text PLAIN": "no record matches", "--field b": "no JSON value matches; some values are not JSON",
+		"--text Plain --after 2": "no record matches in the rest of the search",
+	} {
+		_, _, err := c.Run(strings.Fields("t " + args)...)
+		if !errors.Is(err, ErrNone) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", args, err, want)
+		}
+	}
+	if _, stderr, _ := c.Run("t", "--field", "id"); !strings.Contains(stderr, notJSONWarning) {
+		t.Errorf("got %q", stderr)
+	}
+	c.Fails("no other comparisons", "t", "--field", "id>1")
+	c.Fails("is empty", "t", "--text", "")
+	c.Fails("only to --text", "t", "-k", "k", "-i")
+	c.Fails("leave out --after", "t", "-k", "k", "--latest", "--after", "1")
+}
+
 func TestTransactions(t *testing.T) {
 	t.Parallel()
 	b := clitest.StartBroker(t)
@@ -81,7 +120,8 @@ func TestTransactions(t *testing.T) {
 	begin := func(key string) *kgo.Client {
 		client := b.Client(kgo.TransactionalID(key))
 		clitest.Check(t, client.BeginTransaction())
-		clitest.Check(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte(key)}).FirstErr())
+		record := &kgo.Record{Topic: "t", Key: []byte(key), Value: []byte(key)}
+		clitest.Check(t, client.ProduceSync(t.Context(), record).FirstErr())
 		return client
 	}
 	clitest.Check(t, begin("aborted").EndTransaction(t.Context(), kgo.TryAbort))
@@ -93,6 +133,8 @@ func TestTransactions(t *testing.T) {
 	c := b.Command(Command)
 	c.Fails(ErrNone.Error(), "t", "-k", "aborted")
 	c.Fails("held back by an open transaction", "t", "-k", "open")
+	c.Fails("no record matches", "t", "--text", "aborted")
+	c.Fails("held back by an open transaction", "t", "--text", "open")
 }
 
 func TestIndexFilesGoIfTheSettingWentWhileTheBrokerWasDown(t *testing.T) {
@@ -159,8 +201,29 @@ func TestSteps(t *testing.T) {
 			err != nil && !strings.Contains(err.Error(), test.fail) {
 			t.Errorf("%v: got %q, %v", test.steps, &out, err)
 		}
+		if offered := strings.Contains(errOut.String(), "add --after 5\n"); offered !=
+			(!test.latest && test.steps[len(test.steps)-1] == stuck) {
+			t.Errorf("%v: standard error is %q", test.steps, &errOut)
+		}
 		if test.steps[0] == halfway && !strings.Contains(errOut.String(), "searching  50%") {
 			t.Errorf("the progress is %q", &errOut)
 		}
+	}
+}
+
+func TestACountLeavesAPositionBehindThePrintedRecords(t *testing.T) {
+	var out, errOut strings.Builder
+	session := &admin.Session{Streams: terminal.Streams{Out: &out, Err: &errOut, ErrIsTerminal: true}}
+	s := search{session: session, count: 3}
+	s.out = &printer{session: session, writer: recordio.NewWriter(session.Streams, "", nil)}
+	position := 10
+	s.ask = func(_ context.Context, q query) (found, error) {
+		records := slices.Repeat([]record{{pair: pair{Value: field{[]byte("a"), 1}}}}, min(q.Limit, 2))
+		position -= len(records)
+		return found{Records: records, Next: strconv.Itoa(position)}, nil
+	}
+	clitest.Check(t, s.run(t.Context(), query{}))
+	if out.String() != "a\na\na\n" || !strings.HasSuffix(errOut.String(), "add --after 7\n") {
+		t.Errorf("got %q and %q", &out, &errOut)
 	}
 }

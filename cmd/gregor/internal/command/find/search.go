@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,6 +22,8 @@ const (
 	maxFieldBytes = 32 << 20
 
 	retryPause = 200 * time.Millisecond
+
+	notJSONWarning = "some values are not JSON objects or arrays, and were not searched for fields"
 )
 
 // query asks for a step of a search.
@@ -30,10 +33,30 @@ type query struct {
 	Uncommitted bool      `json:"uncommitted"`
 	Cut         int       `json:"cut"`
 	Key         []byte    `json:"key"`
+	Filter      filter    `json:"filter,omitzero"`
 	Since       time.Time `json:"since,omitzero"`
 	Latest      bool      `json:"latest"`
 	Limit       int       `json:"limit"`
 	After       string    `json:"after"`
+}
+
+// filter is the conditions other than the key. The brokers parse them.
+type filter struct {
+	Texts      [][]byte `json:"texts"`
+	IgnoreCase bool     `json:"ignore_case"`
+	Fields     [][]byte `json:"fields"`
+	Headers    [][]byte `json:"headers"`
+}
+
+// IsZero reports whether there are no conditions.
+func (f filter) IsZero() bool { return len(f.Texts)+len(f.Fields)+len(f.Headers) == 0 }
+
+// question returns the name under which q is sent. A broker that would ignore a filter refuses the second name.
+func (q query) question() string {
+	if q.Filter.IsZero() {
+		return "records.search"
+	}
+	return "records.search.filtered"
 }
 
 // found is the result of a step.
@@ -44,6 +67,7 @@ type found struct {
 	Total       int64             `json:"total_offsets,string"`
 	Remaining   int64             `json:"remaining_offsets,string"`
 	Held        int64             `json:"held_offsets,string"`
+	NotJSON     bool              `json:"not_json"`
 	Silent      []question.Silent `json:"silent_brokers"`
 	Unavailable []struct {
 		Partition int32  `json:"partition"`
@@ -61,8 +85,9 @@ type search struct {
 	out     *printer
 	count   int64 // 0 for all
 
-	bar  *progress.Bar
-	held int64 // offsets behind open transactions, at most, in any step
+	bar     *progress.Bar
+	held    int64 // offsets behind open transactions, at most, in any step
+	notJSON bool  // some values could not be searched for fields
 }
 
 func (s *search) run(ctx context.Context, q query) error {
@@ -71,7 +96,8 @@ func (s *search) run(ctx context.Context, q query) error {
 	}
 	var latest []record
 	var printed int64
-	err := s.walk(ctx, q, func(records []record) error {
+	step := q
+	err := s.walk(ctx, &step, func(records []record) error {
 		if q.Latest { // a later step may find a newer one
 			latest = records
 			return nil
@@ -84,8 +110,17 @@ func (s *search) run(ctx context.Context, q query) error {
 		if printed += int64(len(records)); err == nil && printed == s.count {
 			return errEnough
 		}
+		if s.count > 0 { // so that no step moves the position past a record that is not printed
+			step.Limit = int(min(s.count-printed, stepRecords))
+		}
 		return err
 	})
+	// To a script that has asked for a count, reaching it is no news.
+	stopped := err != nil && !errors.Is(err, syscall.EPIPE) && (!errors.Is(err, errEnough) || s.session.ErrIsTerminal)
+	if stopped && !q.Latest && step.After != q.After && step.After != "" {
+		fmt.Fprintf(s.session.Err, "gregor: the search has stopped before its end; to continue it, add --after %s\n",
+			terminal.Escape(step.After))
+	}
 	if err != nil && !errors.Is(err, errEnough) {
 		return err
 	}
@@ -95,6 +130,9 @@ func (s *search) run(ctx context.Context, q query) error {
 	if printed == 0 && latest == nil {
 		return s.none(ctx, q)
 	}
+	if s.notJSON {
+		s.session.Warnf(notJSONWarning)
+	}
 	if s.held > 0 {
 		s.session.Warnf("open transactions hold back %s at the end, which were not searched",
 			terminal.Count(s.held, "offset"))
@@ -102,14 +140,15 @@ func (s *search) run(ctx context.Context, q query) error {
 	return s.out.complete()
 }
 
-// none returns ErrNone, unless the key is among the records that open transactions hold back. A topic with busy
+// none returns ErrNone, unless a match is among the records that open transactions hold back. A topic with busy
 // transactional producers nearly always has some of those.
 func (s *search) none(ctx context.Context, q query) error {
 	if s.held > 0 {
-		q.Uncommitted, q.Latest, q.Cut, q.Limit = true, false, 1, stepRecords
-		err := s.walk(ctx, q, func(records []record) error {
+		all := q
+		all.Uncommitted, all.Latest, all.Cut, all.Limit = true, false, 1, stepRecords
+		err := s.walk(ctx, &all, func(records []record) error {
 			if slices.ContainsFunc(records, func(r record) bool { return r.Transaction != "aborted" }) {
-				return errors.New("a record with this key is held back by an open transaction; try again when that " +
+				return errors.New("a matching record is held back by an open transaction; try again when that " +
 					"has ended, or see gregor explain txn")
 			}
 			return nil
@@ -125,20 +164,34 @@ func (s *search) none(ctx context.Context, q query) error {
 	if !q.Since.IsZero() {
 		scope += " since " + q.Since.Local().Format(time.RFC3339)
 	}
+	if q.After != "" {
+		scope += " in the rest of the search"
+	}
+	switch {
+	case s.notJSON:
+		return noMatch("no JSON value matches" + scope + "; " + notJSONWarning)
+	case !q.Filter.IsZero():
+		return noMatch("no record matches" + scope)
+	}
 	return fmt.Errorf("%w%s", ErrNone, scope)
 }
 
 // walk takes steps until everything has been searched, and passes on the records of each step that has some. It waits
-// for partitions that are unavailable, as during a change of leader, until nothing has moved for --timeout.
-func (s *search) walk(ctx context.Context, q query, each func([]record) error) error {
+// for partitions that are unavailable, as during a change of leader, until nothing has moved for --timeout. It
+// leaves in q.After the position behind the records that it has passed on.
+func (s *search) walk(ctx context.Context, q *query, each func([]record) error) error {
 	defer s.eraseBar()
 	for moved := time.Now(); ; {
-		f, err := s.ask(ctx, q)
+		f, err := s.ask(ctx, *q)
 		if err != nil && !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
 			return err
 		}
-		if s.held = max(s.held, f.Held); len(f.Records) > 0 {
-			if err := each(f.Records); err != nil {
+		if s.held, s.notJSON = max(s.held, f.Held), s.notJSON || f.NotJSON; len(f.Records) > 0 {
+			err := each(f.Records)
+			if errors.Is(err, errEnough) {
+				q.After = f.Next
+			}
+			if err != nil {
 				return err
 			}
 		}
