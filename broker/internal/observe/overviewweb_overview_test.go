@@ -240,7 +240,7 @@ func TestClusterWithAStoppedBroker(t *testing.T) {
 	if strings.Join(got, ", ") != `0 running "" 1/1, 1 running "east" 1/1, 2 unregistered "" 0/2` {
 		t.Errorf("the brokers are %q", got)
 	}
-	c.Get("/brokers").Want(200, "Not registered")
+	c.Get("/brokers").Want(200, "Not registered", "2 of 3 brokers")
 }
 
 func TestSilentBrokerIsNamed(t *testing.T) {

@@ -108,7 +108,8 @@ func TestOpenTransaction(t *testing.T) {
 		t.Errorf("a timeout of a minute aborts it after %v", timeout)
 	}
 	console.Get("/transactions").Want(http.StatusOK, `href="/transactions/payments"`, "orders-1").Without("refunds")
-	console.Get("/transactions/payments").Want(http.StatusOK, "4 records in orders-0 and 1 other partition", got.Command)
+	console.Get("/transactions/payments").Want(http.StatusOK, "4 records in orders-0 and 1 other partition",
+		got.Command+" -b "+console.Broker.Addr())
 	console.Get("/transactions?q=nothing").Want(http.StatusOK, "No transaction matches")
 	console.Get("/api/v1/transactions?sort=size").Want(http.StatusBadRequest, "records_waiting")
 
@@ -136,7 +137,8 @@ func TestHangingTransactions(t *testing.T) {
 		got.Command != "gregor txn abort --topic orders --partition 0 --start-offset 0" {
 		t.Errorf("got %+v", got)
 	}
-	console.Get("/transactions").Want(http.StatusOK, "No coordinator knows it", got.Command)
+	console.Get("/transactions").Want(http.StatusOK, "No coordinator knows it",
+		got.Command+" -b "+console.Broker.Addr())
 	kafkatest.WantCode(t, "abort", c.WriteMarker("orders", 77, false), nil)
 
 	// A coordinator knows this producer, but not that it has written to partition 1.

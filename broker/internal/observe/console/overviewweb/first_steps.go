@@ -6,15 +6,13 @@ import (
 	"strings"
 	"unicode"
 
-	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/observe/inspect/brokerview"
 )
 
 // firstSteps tells the user of a broker without topics how to get a record in and out.
 type firstSteps struct {
 	brokerview.Bootstrap
-	Flags string // that connect a command to this broker
-	// Properties is the client.properties that Flags names. It is empty for a plaintext listener.
+	// Properties is the client.properties that the commands name. It is empty for a plaintext listener.
 	Properties string
 	TLS        bool
 	// Mechanism is empty unless the listener has one that gregor's commands support.
@@ -22,11 +20,10 @@ type firstSteps struct {
 }
 
 func firstStepsFor(b brokerview.Bootstrap, user string) *firstSteps {
-	steps := &firstSteps{Bootstrap: b, Flags: "-b " + prose.ShellWord(b.Address), TLS: strings.HasSuffix(b.Protocol, "SSL")}
+	steps := &firstSteps{Bootstrap: b, TLS: strings.HasSuffix(b.Protocol, "SSL")}
 	if b.Protocol == "PLAINTEXT" {
 		return steps
 	}
-	steps.Flags += " -F client.properties"
 	lines := []string{"security.protocol=" + b.Protocol}
 	if steps.TLS {
 		lines = append(lines, "ssl.truststore.location=ca.pem", "ssl.truststore.type=PEM")

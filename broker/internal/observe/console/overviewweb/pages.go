@@ -24,7 +24,17 @@ func functions() template.FuncMap {
 	return template.FuncMap{
 		"percent":     func(share float64) int { return int(100 * share) },
 		"whereToLook": whereToLook,
+		"registered":  registered,
 	}
+}
+
+func registered(brokers []brokerview.Broker) (n int) {
+	for _, b := range brokers {
+		if b.State != brokerview.Unregistered {
+			n++
+		}
+	}
+	return n
 }
 
 // overview is the data of the front page.

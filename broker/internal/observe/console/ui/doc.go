@@ -50,7 +50,7 @@
 // # Components
 //
 //	{{template "why" .Summary}}           sentences that explain, the first one emphasized
-//	{{template "command" "gregor ..."}}   a command with a button that copies it
+//	{{template "command" $.Command ...}}  a [View.Command] or [View.Connected], with a button that copies it
 //	{{template "confirm" .Name}}          a field named "confirm" into which the name must be typed
 //	{{template "warnings" .Warnings}}     sentences that a user should read before a change
 //	{{template "apply" $.Apply ...}}      the form that ends a preview; see [View.Apply]

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"gregor/broker/internal/observe/console/web"
+	"gregor/broker/internal/observe/inspect/brokerview"
 )
 
 //go:embed templates static
@@ -37,6 +38,9 @@ func NewTemplates(own fs.FS, funcs template.FuncMap) *Templates {
 // Render answers with the named file inside the layout. If the template fails, nothing has been written.
 func (t *Templates) Render(w http.ResponseWriter, r *web.Request, file string, page Page) error {
 	view := View{Page: page, User: r.User, ReadOnly: r.ReadOnly, path: r.URL.EscapedPath(), query: r.URL.Query()}
+	view.bootstrap = sync.OnceValues(func() (brokerview.Bootstrap, error) {
+		return brokerview.ClientBootstrap(r.Context(), r.Caller)
+	})
 	view.Message = web.TakeMessage(w, r)
 	body, err := t.execute(file, view)
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"net/url"
 	"strings"
+
+	"gregor/broker/internal/observe/inspect/brokerview"
 )
 
 // View is dot in every page's template: the Page and what is known of the request.
@@ -14,8 +16,9 @@ type View struct {
 	ReadOnly bool   // the console refuses changes, so pages leave their forms out
 	Message  string // what the form before this page did
 
-	path  string
-	query url.Values
+	path      string
+	query     url.Values
+	bootstrap func() (brokerview.Bootstrap, error)
 }
 
 // Param returns a parameter of the page's URL.

@@ -27,6 +27,8 @@ type Summary struct {
 // Totals are sums over the brokers that have answered. Rates are those of the last history.Interval.
 type Totals struct {
 	history.Rates
+	// KnownBrokers includes those that are not registered, but have replicas or are members of the quorum.
+	KnownBrokers int `json:"known_brokers"`
 	// SyncLatencyMs is the mean duration of a sync, or nil if there was none.
 	SyncLatencyMs *float64 `json:"sync_latency_ms,omitempty"`
 	// Lag is that of all groups in records, or nil until it has been measured.
@@ -75,7 +77,7 @@ func Summarize(ctx context.Context, c relay.Caller) (Summary, error) {
 }
 
 func totalsOf(brokers []Broker) *Totals {
-	t := &Totals{Unmeasured: []int32{}}
+	t := &Totals{KnownBrokers: len(brokers), Unmeasured: []int32{}}
 	var syncs, syncMillis float64
 	var lag int64
 	var measured, withLag int

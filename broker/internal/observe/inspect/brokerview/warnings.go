@@ -35,7 +35,7 @@ type Warning struct {
 	Problem  string   `json:"problem"`
 	Reason   string   `json:"reason"`
 	Fix      string   `json:"fix"`
-	// Command carries the fix out, if a single command can. It is quoted for a shell.
+	// Command carries out the last step that Fix names, if a command can. It is quoted for a shell, and has no -b.
 	Command string `json:"command,omitempty"`
 
 	// At most one of these says where to look.
@@ -113,19 +113,21 @@ func (b Broker) warnings() (all []Warning) {
 			Kind: "unregistered_broker", Severity: Attention,
 			Problem: fmt.Sprintf("Broker %d is a member of the quorum but is not registered.", b.ID),
 			Reason:  lostSession,
-			Fix:     fmt.Sprintf("Start it. If it is gone for good, remove it with gregor cluster remove %d.", b.ID),
+			Fix:     "Start it. Only if it is gone for good, remove it from the cluster.",
+			Command: fmt.Sprint("gregor cluster remove ", b.ID),
 		})
 	case b.State == Unregistered:
-		fix := "Start it. If it is gone for good, move its replicas with gregor cluster drain %d."
+		fix := "Start it. Only if it is gone for good, drain it, which moves its replicas to the other brokers."
 		if b.irreplaceable {
 			fix = "Start it, on an empty disk if its data is lost. The other brokers are too few to take its replicas: " +
-				"if it is gone for good, add a node first, and then run gregor cluster drain %d."
+				"if it is gone for good, add a node first, and then drain this one."
 		}
 		all = append(all, Warning{
 			Kind: "unregistered_broker", Severity: Attention,
 			Problem: fmt.Sprintf("Broker %d has %s but is not registered.", b.ID, prose.Count(b.Replicas, "replica")),
 			Reason:  lostSession,
-			Fix:     fmt.Sprintf(fix, b.ID),
+			Fix:     fix,
+			Command: fmt.Sprint("gregor cluster drain ", b.ID),
 		})
 	}
 	if b.Process == nil {
