@@ -9,14 +9,12 @@ import (
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/observe/console"
 	"gregor/broker/internal/observe/inspect"
-	"gregor/broker/internal/observe/inspect/history"
 	"gregor/broker/internal/observe/monitoring"
 )
 
 // inspectionParts holds what the console and the commands get their answers from.
 type inspectionParts struct {
 	questions     *relay.Registry
-	history       *history.Recorder    // nil without a console
 	replicas      *monitoring.Replicas // nil without a metrics listener or a cluster
 	searchedBytes atomic.Int64         // read by searches for records
 }
@@ -88,7 +86,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	if b.monitor != nil {
 		s.inspection.replicas = monitoring.NewReplicas(b.replicas, b.store.Tree, b.store.Controller)
 	}
-	s.inspection.questions, s.inspection.history = questions, recorder
+	s.inspection.questions = questions
 	testhook.Visit(ctx, &questions, &recorder)
 	return nil
 }
@@ -105,7 +103,6 @@ func (b *Broker) openConsole(s *services) (err error) {
 		Users:        b.listeners.SASL().Users(),
 		Relay:        s.inspection.questions,
 		Routes:       console.Routes,
-		Used:         s.inspection.history.Wake,
 		Audit:        b.audit,
 		Logger:       b.logger,
 		Now:          b.now,

@@ -32,7 +32,7 @@ func serve(c *webtest.Client, routes ...web.Route) *console.Server {
 	s, err := console.Listen(console.Config{
 		Settings: c.Broker.Settings, Certificates: bound.TLS(), Users: bound.SASL().Users(),
 		Relay:  brokertest.Part[*relay.Registry](c.Broker),
-		Routes: func() []web.Route { return routes }, Used: func() {},
+		Routes: func() []web.Route { return routes },
 		Logger: slog.New(slog.DiscardHandler), Now: time.Now,
 	})
 	brokertest.Must(c.T, err)

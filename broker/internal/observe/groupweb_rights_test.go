@@ -87,7 +87,6 @@ func TestSortBySample(t *testing.T) {
 	admin.commit("old", "t", 0)
 	admin.want(admin.listing("sort=-lag&limit=1").Items[0].ID, "hidden") // before the first sample
 	recorder := brokertest.Part[*history.Recorder](admin.Broker)
-	recorder.Wake()
 	recorder.Sample(t.Context())
 	admin.commit("old", "t", 8)
 	admin.commit("new", "t", 5)

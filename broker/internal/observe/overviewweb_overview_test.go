@@ -39,9 +39,7 @@ func (c *clock) now() time.Time { return c.start.Add(time.Duration(c.elapsed.Loa
 func (c *clock) sample(after time.Duration, brokers ...*brokertest.Broker) {
 	c.elapsed.Add(int64(after))
 	for _, b := range brokers {
-		recorder := brokertest.Part[*history.Recorder](b)
-		recorder.Wake()
-		recorder.Sample(b.T.Context())
+		brokertest.Part[*history.Recorder](b).Sample(b.T.Context())
 	}
 }
 

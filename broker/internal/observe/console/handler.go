@@ -86,7 +86,6 @@ func (h *handler) serve(route web.Route, w http.ResponseWriter, r *web.Request) 
 		return err
 	}
 	defer h.requests.release()
-	h.config.Used()
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
 	r.Request = r.WithContext(ctx)
@@ -118,7 +117,6 @@ func (h *handler) stream(route web.Route, w http.ResponseWriter, r *web.Request,
 		return err
 	}
 	defer h.streams.release()
-	h.config.Used()
 	control := http.NewResponseController(w)
 	_ = control.SetWriteDeadline(time.Time{}) // if the connection is closed, the first write says so
 

@@ -44,7 +44,6 @@ type Config struct {
 	Users        *scram.Users
 	Relay        *relay.Registry
 	Routes       func() []web.Route // called at the first request
-	Used         func()             // called for each request of a user
 	Audit        *audit.Log
 	Logger       *slog.Logger
 	Now          func() time.Time

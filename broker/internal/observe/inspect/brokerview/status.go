@@ -125,7 +125,6 @@ func (a *answers) status(_ context.Context, req api.Request, _ struct{}) (status
 		s.LogDirs = a.logDirs(req)
 	}
 	if a.History != nil {
-		a.History.Wake()
 		s.Traffic = new(s.Sample.Rates)
 	}
 	for _, t := range a.Catalog.All() {

@@ -36,7 +36,6 @@ func (s *Source) list(ctx context.Context, req api.Request, q Query, recorder *h
 			return brokerList{}, err
 		}
 	}
-	recorder.Wake()
 	ranks, unavailable := s.rank(ctx, req, q)
 	page, err := tableOf(func(r *rank) *rank { return r }).Page(ranks, q.Query)
 	if err != nil {

@@ -56,7 +56,6 @@ func Register(registry *relay.Registry, r *Recorder, catalog *replica.Catalog) {
 }
 
 func (r *Recorder) readTotals(span Span) brokerTotals {
-	r.Wake()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t, now := &r.totals, r.config.Now()
@@ -68,7 +67,6 @@ func (r *Recorder) readTotals(span Span) brokerTotals {
 }
 
 func (r *Recorder) followTopic(t *replica.Topic, span Span) Traffic {
-	r.Wake()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.topics.ask(t).read(span, r.config.Now())
@@ -76,7 +74,6 @@ func (r *Recorder) followTopic(t *replica.Topic, span Span) Traffic {
 
 // followGroup also takes a group that this broker does not coordinate. The next sample drops it.
 func (r *Recorder) followGroup(id string, span Span) (lag Series, topics []string) {
-	r.Wake()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	g := r.groups.ask(id)

@@ -10,12 +10,8 @@ import (
 	"gregor/log/vfs"
 )
 
-const (
-	// awakeFor is how long topics and groups are recorded after the last Wake.
-	awakeFor = 24 * time.Hour
-	// lagTimeout bounds the wait for other brokers in one sample.
-	lagTimeout = 2 * time.Second
-)
+// lagTimeout bounds the wait for other brokers in one sample.
+const lagTimeout = 2 * time.Second
 
 // Lag is the lag of one group, summed over its partitions.
 type Lag struct {
@@ -43,7 +39,6 @@ type Config struct {
 // Recorder samples one broker. A nil Recorder stands for a broker without a console: it has recorded nothing.
 type Recorder struct {
 	config Config
-	woken  chan struct{}
 	stop   func()
 
 	sampling sync.Mutex // guards the following
@@ -51,7 +46,6 @@ type Recorder struct {
 	syncs    commit.Kind
 
 	mu         sync.Mutex // guards the following
-	awakeUntil time.Time
 	current    Current
 	totals     totalTracks
 	free       map[string]*track // bytes, by log directory
@@ -83,10 +77,7 @@ type Current struct {
 
 // New returns a recorder that has not started.
 func New(c Config) *Recorder {
-	return &Recorder{
-		config: c, woken: make(chan struct{}, 1),
-		free: make(map[string]*track), traffic: make(map[*replica.Topic]topicTraffic),
-	}
+	return &Recorder{config: c, free: make(map[string]*track), traffic: make(map[*replica.Topic]topicTraffic)}
 }
 
 // Start begins to take samples.
@@ -104,40 +95,21 @@ func (r *Recorder) Start() {
 func (r *Recorder) Stop() { r.stop() }
 
 func (r *Recorder) run(ctx context.Context) {
-	r.Sample(ctx)
+	// The first sample leaves the groups out. They are still being loaded, and would show as a lag of 0.
+	r.sampling.Lock()
+	r.sampleCounters(r.config.Now())
+	r.sampleDisks(r.config.Now())
+	r.sampling.Unlock()
 	for {
 		now := r.config.Now()
 		select {
 		case <-time.After(now.Truncate(Interval).Add(Interval).Sub(now)):
 			r.Sample(ctx)
-		case <-r.woken:
-			r.sampling.Lock()
-			r.sampleGroups(ctx, r.config.Now())
-			r.sampling.Unlock()
 		case <-ctx.Done():
 			return
 		}
 	}
 }
-
-// Wake reports that somebody uses the console, which turns on the history of topics and groups. It does not block.
-func (r *Recorder) Wake() {
-	if r == nil {
-		return
-	}
-	now := r.config.Now()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.awake(now) {
-		select {
-		case r.woken <- struct{}{}:
-		default:
-		}
-	}
-	r.awakeUntil = now.Add(awakeFor)
-}
-
-func (r *Recorder) awake(now time.Time) bool { return now.Before(r.awakeUntil) }
 
 // Sample takes a sample now. Tests call it after they have moved the clock.
 func (r *Recorder) Sample(ctx context.Context) {
@@ -191,17 +163,6 @@ func (r *Recorder) sampleDisks(now time.Time) {
 }
 
 func (r *Recorder) sampleGroups(ctx context.Context, now time.Time) {
-	r.mu.Lock()
-	awake := r.awake(now)
-	if !awake {
-		r.topics, r.groups = followed[*replica.Topic, trafficTracks]{}, followed[string, groupTrack]{}
-		r.current.HasLag = false
-	}
-	r.mu.Unlock()
-	if !awake {
-		return
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
 	defer cancel()
 	lags := r.config.Lags(ctx)

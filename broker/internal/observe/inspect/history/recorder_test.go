@@ -56,7 +56,7 @@ func (f *fakeBroker) stepped() (*Recorder, func()) {
 	}
 }
 
-func TestGroupsAreMeasuredOnlyWhileTheConsoleIsUsed(t *testing.T) {
+func TestGroupsAreRecordedBeforeAnybodyAsks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var f fakeBroker
 		f.add(0, 3)
@@ -68,18 +68,18 @@ func TestGroupsAreMeasuredOnlyWhileTheConsoleIsUsed(t *testing.T) {
 			synctest.Wait()
 			return f.measured
 		}
-		if n := after(time.Minute); n != 0 || r.Current().HasLag {
-			t.Fatalf("an unused console has measured lag %d times", n)
+		if n := after(0); n != 0 || r.Current().HasLag {
+			t.Fatalf("lag was measured %d times while the groups were being loaded", n)
 		}
-		r.Wake()
-		if n, c := after(0), r.Current(); n != 1 || !c.HasLag || c.Lag != 3 {
-			t.Fatalf("after Wake: %d measurements, %+v", n, c)
+		if n, c := after(Interval), r.Current(); n != 1 || !c.HasLag || c.Lag != 3 {
+			t.Fatalf("after one interval: %d measurements, %+v", n, c)
 		}
 		if n := after(time.Minute); n != 7 || len(r.LagTrend("g2").Values) != 7 {
 			t.Fatalf("a minute later: %d measurements, %s", n, describe(r.LagTrend("g2")))
 		}
-		if n := after(awakeFor); after(time.Minute) != n || len(r.LagTrend("g2").Values) != 0 {
-			t.Error("groups are still recorded a day after the last use")
+		after(25 * time.Hour)
+		if trend := r.LagTrend("g2"); len(trend.Values) != int(time.Hour/Interval) {
+			t.Errorf("a day later, the last hour has %d samples", len(trend.Values))
 		}
 	})
 }
@@ -113,7 +113,7 @@ func TestFollowsTheBusiestAndThoseAskedFor(t *testing.T) {
 	r.followGroup("g0", Hour)
 	r.followGroup("missing", Hour)
 	next()
-	if len(r.LagTrend("g999").Values) != 1 || len(r.LagTrend("g900").Values) != 0 || r.groups.get("missing") != nil {
+	if len(r.LagTrend("g999").Values) != 2 || len(r.LagTrend("g900").Values) != 0 || r.groups.get("missing") != nil {
 		t.Fatal("the wrong groups are followed")
 	}
 	for round := range 10 { // others become the busiest, except for g999
@@ -126,7 +126,7 @@ func TestFollowsTheBusiestAndThoseAskedFor(t *testing.T) {
 	if got := describe(r.LagTrend("g0")); got != "10s [0 0 0 0 0 0 NaN 0 0 0 0]" {
 		t.Errorf("the group that was asked for has %s", got)
 	}
-	if got := r.LagTrend("g999"); len(got.Values) != 11 {
+	if got := r.LagTrend("g999"); len(got.Values) != 12 {
 		t.Errorf("the busiest group has %s", describe(got))
 	}
 }
@@ -158,7 +158,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	next()
 	used := heap() - before
 	t.Logf("with 10,000 active topics and groups: %d KB unused, %d KB used", unused/1000, used/1000)
-	if perTopic := int64(110 * len(f.topics)); unused > 200e3+perTopic || used > 4.3e6+perTopic {
+	if perTopic := int64(110 * len(f.topics)); unused > 2.3e6+perTopic || used > 4.3e6+perTopic {
 		t.Error("that is more than the package comment says")
 	}
 	runtime.KeepAlive(r)

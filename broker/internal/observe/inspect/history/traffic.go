@@ -72,9 +72,6 @@ func setOf(topics []*replica.Topic) map[*replica.Topic]bool {
 
 // recordTopics adds the current rates to the topics that are followed.
 func (r *Recorder) recordTopics(now time.Time) {
-	if !r.awake(now) {
-		return
-	}
 	var busy []ranked[*replica.Topic]
 	for t, traffic := range r.traffic {
 		if load := traffic.rates.BytesIn + traffic.rates.BytesOut; load > 0 {
