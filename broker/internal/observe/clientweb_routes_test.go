@@ -47,9 +47,20 @@ func TestClients(t *testing.T) {
 	if got := find(console, consumer); got.FetchVersion != 2 || got.ProduceVersion != -1 || got.Converted != 1 {
 		t.Errorf("the old consumer: %+v", got)
 	}
-	console.Get("/clients?sort=-converted_records&limit=1").Want(http.StatusOK, "1 record", "v2", "after=").
+	console.Get("/clients/connections?sort=-converted_records&limit=1").Want(http.StatusOK, "1 record", "v2", "after=").
 		Without("librdkafka")
-	console.Get("/clients?q=LIBRD").Want(http.StatusOK, "librdkafka").Without(consumer.Conn.LocalAddr().String() + "<")
+	console.Get("/clients/connections?q=LIBRD").Want(http.StatusOK, "librdkafka").Without(consumer.Conn.LocalAddr().String() + "<")
+	console.Get("/clients?sort=address").Want(http.StatusOK, consumer.Conn.LocalAddr().String())
+	var all clientview.Applications
+	console.Get("/api/v1/clients/applications").Want(http.StatusOK).JSON(&all)
+	if a := all.Items[0]; all.Total != 1 || a.Connections != 2 || a.Converted != 1 || a.Hosts[0] != "127.0.0.1" {
+		t.Errorf("the applications: %+v", all)
+	}
+	console.Get("/clients").Want(http.StatusOK, "librdkafka 2.3.0", "1 record", "1 of 1")
+	console.Get("/clients/connections?application="+all.Items[0].Name).Want(http.StatusOK, "2 of 2")
+	for _, query := range []string{"application=", "principal=User:alice"} {
+		console.Get("/api/v1/clients?"+query).Want(http.StatusOK, `"total":0`)
+	}
 	console.Get("/clients?q=nobody").Want(http.StatusOK, "No connection matches")
 	console.Get("/api/v1/clients?sort=size").Want(http.StatusBadRequest, "bytes_in")
 
@@ -58,7 +69,9 @@ func TestClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	kafkatest.WaitFor(t, func() bool { return find(console, consumer).LastRequest == "ApiVersions" })
-	console.Get("/clients").Want(http.StatusOK, "&lt;script&gt;").Without("<script>alert", "\u202e", "\xff")
+	for _, path := range []string{"/clients", "/clients/connections"} {
+		console.Get(path).Want(http.StatusOK, "&lt;script&gt;").Without("<script>alert", "\u202e", "\xff")
+	}
 }
 
 func TestClientsNeedDescribeOnTheCluster(t *testing.T) {
@@ -69,7 +82,7 @@ func TestClientsNeedDescribeOnTheCluster(t *testing.T) {
 	if got := find(console.As("admin"), console.Broker.Dial()); got.Principal != "" {
 		t.Errorf("before the login: %+v", got)
 	}
-	for _, path := range []string{"/clients", "/api/v1/clients"} {
+	for _, path := range []string{"/clients", "/clients/connections", "/api/v1/clients", "/api/v1/clients/applications"} {
 		console.As("alice").Get(path).Want(http.StatusForbidden, "the cluster").Without("User:admin")
 	}
 }

@@ -82,11 +82,17 @@ func transactions(_ *testing.T, b *browser) {
 
 func clients(_ *testing.T, b *browser) {
 	b.follow("Clients")
-	b.see("storefront", "billing-1", shownHostile)
+	b.see("storefront", "billing", shownHostile)
+	b.miss("billing-1")
 	b.audit("clients")
 	b.filter("billing")
 	b.miss("storefront")
+	b.follow("billing")
 	b.see("billing-1", "billing-2")
+	b.miss("storefront")
+	b.follow("Connections")
+	b.see("storefront", "billing-1", shownHostile)
+	b.audit("connections")
 }
 
 func brokers(_ *testing.T, b *browser) {

@@ -1,4 +1,4 @@
-// Package clientweb serves the open connections of all brokers, as a page and as JSON.
+// Package clientweb serves the open connections of all brokers, one by one and by application, as pages and as JSON.
 //
 // The package has no locks and no goroutines.
 package clientweb

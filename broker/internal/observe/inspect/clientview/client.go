@@ -74,3 +74,7 @@ func (c *Client) name() string {
 }
 
 func (c *Client) software() string { return c.Software + " " + c.SoftwareVersion }
+
+func (c *Client) searched() string {
+	return c.ClientID + "\n" + c.software() + "\n" + c.Principal + "\n" + c.Address + "\n" + c.Listener
+}

@@ -2,6 +2,7 @@ package clientview
 
 import (
 	"context"
+	"slices"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
@@ -9,7 +10,14 @@ import (
 	"gregor/wire"
 )
 
-const askClients = relay.Question[listing.Query, listing.Page[Client]]("clients.list")
+const askClients = relay.Question[Query, listing.Page[Client]]("clients.list")
+
+// Query selects a page of connections. An older gregor ignores Application and Principal.
+type Query struct {
+	listing.Query
+	Application *string `json:"application,omitempty"` // as in Application.Name
+	Principal   *string `json:"principal,omitempty"`
+}
 
 // Config is what the answer reads.
 type Config struct {
@@ -17,19 +25,34 @@ type Config struct {
 	Connections func() []wire.Connection
 }
 
-// Register makes this broker answer the question about its connections.
-func Register(r *relay.Registry, c Config) { relay.Answer(r, askClients, c.page) }
+// Register makes this broker answer the questions about its connections.
+func Register(r *relay.Registry, c Config) {
+	relay.Answer(r, askClients, c.page)
+	relay.Answer(r, askApplications, c.applications)
+}
 
-func (c Config) page(_ context.Context, req api.Request, q listing.Query) (listing.Page[Client], error) {
+func (c Config) clients(req api.Request) ([]Client, error) {
 	if err := req.Check(api.Describe, api.Cluster()); err != nil {
-		return listing.Page[Client]{}, err
+		return nil, err
 	}
 	connections := c.Connections()
 	clients := make([]Client, len(connections))
 	for i := range connections {
 		clients[i] = newClient(c.NodeID, &connections[i])
 	}
-	return table().Page(clients, q)
+	return clients, nil
+}
+
+func (c Config) page(_ context.Context, req api.Request, q Query) (listing.Page[Client], error) {
+	clients, err := c.clients(req)
+	if err != nil {
+		return listing.Page[Client]{}, err
+	}
+	names := make(applicationNames)
+	return table().Page(slices.DeleteFunc(clients, func(c Client) bool {
+		return q.Principal != nil && c.Principal != *q.Principal ||
+			q.Application != nil && names.of(c.ClientID) != *q.Application
+	}), q.Query)
 }
 
 // Clients is a page of connections.
@@ -40,7 +63,7 @@ type Clients struct {
 
 // List returns a page of the connections of all brokers. The search looks at the client id, the software, the
 // principal, the address and the listener.
-func List(ctx context.Context, c relay.Caller, q listing.Query) (Clients, error) {
+func List(ctx context.Context, c relay.Caller, q Query) (Clients, error) {
 	replies, silent, err := relay.AskAll(ctx, c, askClients, q)
 	if err != nil {
 		return Clients{}, err
@@ -49,16 +72,13 @@ func List(ctx context.Context, c relay.Caller, q listing.Query) (Clients, error)
 	for i, r := range replies {
 		pages[i] = r.Value
 	}
-	page, err := table().Merge(pages, q)
+	page, err := table().Merge(pages, q.Query)
 	return Clients{page, silent}, err
 }
 
 func table() listing.Table[Client] {
 	return listing.Table[Client]{
-		Name: (*Client).name,
-		Searched: func(c *Client) string {
-			return c.ClientID + "\n" + c.software() + "\n" + c.Principal + "\n" + c.Address + "\n" + c.Listener
-		},
+		Name: (*Client).name, Searched: (*Client).searched,
 		Columns: map[string]func(*Client) listing.Value{
 			"software":          func(c *Client) listing.Value { return listing.Text(c.software()) },
 			"principal":         func(c *Client) listing.Value { return listing.Text(c.Principal) },

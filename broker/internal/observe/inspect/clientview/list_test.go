@@ -33,7 +33,7 @@ func TestPagesHaveEachConnectionOnce(t *testing.T) {
 	for _, sort := range []string{"name", "-name", "-bytes_in", "principal", "address"} {
 		seen, rows := make(map[uint64]bool), 0
 		for q := (listing.Query{Sort: sort, Limit: 64}); rows == 0 || q.After != ""; {
-			page, err := c.page(t.Context(), api.Request{}, q)
+			page, err := c.page(t.Context(), api.Request{}, Query{Query: q})
 			if err != nil || page.Total != n || len(page.Next) > 2000 {
 				t.Fatalf("sort=%s: total %d, a cursor of %d bytes, %v", sort, page.Total, len(page.Next), err)
 			}
@@ -55,7 +55,7 @@ func BenchmarkPage(b *testing.B) {
 		c := withConnections(n)
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			for b.Loop() {
-				if _, err := c.page(b.Context(), api.Request{}, q); err != nil {
+				if _, err := c.page(b.Context(), api.Request{}, Query{Query: q}); err != nil {
 					b.Fatal(err)
 				}
 			}
