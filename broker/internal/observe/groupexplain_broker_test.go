@@ -21,6 +21,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/groupexplain"
+	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -126,7 +127,7 @@ func TestShareGroup(t *testing.T) {
 		return strings.Contains(fmt.Sprint(await(f.Broker, "g")), `Topic "t" grew to 3 partitions`)
 	})
 	member.Close()
-	await(f.Broker, "g", "The group is gone", `Client "worker" at 127.0.0.1 left. That left the group empty.`)
+	await(f.Broker, "g", "The group is idle", `Client "worker" at 127.0.0.1 left. That left the group empty.`)
 }
 
 func TestTransactionsAndTrouble(t *testing.T) {
@@ -157,11 +158,20 @@ func TestTransactionsAndTrouble(t *testing.T) {
 
 	f.ahead.Store(int64(time.Hour))
 	await(f.Broker, "stuck", "stuck: its offset in stuck-0 has stayed at 0 for 1 h", "0 records a second arrive")
-	await(f.Broker, "aborted", "nothing overdue to read")
+	await(f.Broker, "aborted", "idle: it has nothing to read")
 	troubled, _, err := groupexplain.Troubled(t.Context(), callerOn(f.Broker, "admin"))
 	if err != nil || len(troubled) != 2 || troubled[0].Group != "committed" || troubled[1].Group != "stuck" {
 		t.Errorf("got %+v, %v", troubled, err)
 	}
+
+	kafkatest.WaitFor(t, func() bool { // on a busy machine, the list may run out of time
+		list, err := groupview.List(t.Context(), callerOn(f.Broker, "admin"), groupview.Query{})
+		verdicts := ""
+		for _, g := range list.Items {
+			verdicts += g.ID + "=" + g.Verdict + " "
+		}
+		return err == nil && verdicts == "aborted=idle committed=stuck held=held_back idle=idle stuck=stuck "
+	})
 
 	resp := kafkatest.Do[*peers.QuestionResponse](c, 0, &peers.QuestionRequest{
 		Name: string(groupexplain.Question), Body: []byte(`{"name":"stuck"}`),

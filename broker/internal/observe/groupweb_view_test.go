@@ -51,7 +51,7 @@ func TestGroupList(t *testing.T) {
 	f.want(f.lags("topic=u"), "new=-")
 	f.want(f.lags("topic=t&state=empty&type=classic"), "behind=13 close=1 done=0")
 	f.want(f.lags("topic=missing")+f.lags("type=share"), "")
-	for _, query := range []string{"sort=size", "type=old", "state=tired", "after=x", "limit=1001"} {
+	for _, query := range []string{"sort=size", "type=old", "state=tired", "verdict=slow,fine", "after=x", "limit=1001"} {
 		f.Get("/api/v1/groups?"+query).Want(400, strings.Split(query, "=")[0])
 	}
 	f.Get("/groups?topic=t").Want(200, `href="/groups/behind"`, `href="/topics/t"`).Without("/groups/new")
@@ -106,7 +106,7 @@ func TestGroupOfEachType(t *testing.T) {
 			millis := f.detail(id).Millis
 			return fmt.Sprint(millis != nil && (time.Duration(*millis)*time.Millisecond).Round(time.Hour) == time.Hour)
 		}, "true")
-		f.Get("/groups/"+id).Want(200, m.ID, "127.0.0.1", "Lag in records", `class="why"`, `class="timeline"`)
+		f.Get("/groups/"+id).Want(200, m.ID, "127.0.0.1", "Lag in records", `class="why `, `class="timeline"`)
 		f.Get("/api/v1/groups/"+id+"/explain").Want(200, `"summary":["`)
 		f.reset(id, `{"to":"latest","dry_run":true}`).Want(409, "NON_EMPTY_GROUP", "127.0.0.1", "stop its consumers")
 		f.Do(http.MethodDelete, "/api/v1/groups/"+id, "").Want(409, "NON_EMPTY_GROUP", "stop its consumers")

@@ -171,13 +171,11 @@ func TestWarningsOfGroups(t *testing.T) {
 	commit(client, "done", "orders", 3)
 	commit(client, "<stuck>", "orders", 1)
 	b.AwaitCoordinators()
-	if got := kinds(stats(c)); got != "" {
-		t.Fatalf("the warnings are %s", got)
-	}
 	await := func(want string) {
 		t.Helper()
 		kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == want })
 	}
+	await("group_slow") // the records are old, and the offset has only just moved
 
 	// A member comes and leaves, and its group keeps an offset.
 	heartbeat := kmsg.NewPtrConsumerGroupHeartbeatRequest()
@@ -223,12 +221,13 @@ func TestClusterWithAStoppedBroker(t *testing.T) {
 	if s := stats(c); s.Totals.RecordsIn != 3 || !slices.Equal(s.Totals.Unmeasured, []int32{2}) || kinds(s) != "" {
 		t.Errorf("got %+v with %+v", s, s.Totals)
 	}
-	c.Get("/").Want(200, "Records in. Produced: now 3/s", "leave out broker 2.")
+	c.Get("/").Want(200, "Records in. Produced: now 3/s", "leave out broker 2.").Without(" of 3<")
 
 	brokers.Brokers[2].Kill()
 	const want = "offline_partitions under_min_isr_partitions unregistered_broker under_replicated_partitions"
 	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == want })
-	c.Get("/").Want(200, "1 partition is offline: on2-0.", "Broker 2 has 2 replicas but is not registered.")
+	c.Get("/").Want(200, "1 partition is offline: on2-0.", "Broker 2 has 2 replicas but is not registered.",
+		">2 of 3<", "gregor cluster drain 2 -b "+measuring[0].Addr())
 	var list struct{ Items []brokerview.Broker }
 	c.Get("/api/v1/brokers").Want(200).JSON(&list)
 	var got []string

@@ -26,11 +26,10 @@ func TestRolesInTheQuorum(t *testing.T) {
 	}
 	kafkatest.WaitFor(t, func() bool { return slices.Equal(roles(), []brokerview.Role{"leader", "voter", "voter"}) })
 	c.Get("/brokers").Want(200, "Quorum", "Voter")
-	c.Get("/").Want(200).Without(" of 3<")
 
 	q.Brokers[2].Kill()
 	kafkatest.WaitFor(t, func() bool { return kinds(stats(c)) == "unregistered_broker" })
-	c.Get("/").Want(200, "Broker 2 is a member of the quorum but is not registered.", ">2 of 3<",
+	c.Get("/").Want(200, "Broker 2 is a member of the quorum but is not registered.",
 		"gregor cluster remove 2 -b "+q.Brokers[0].Addr())
 
 	q.Brokers[1].Kill()

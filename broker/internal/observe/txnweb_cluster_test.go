@@ -80,7 +80,7 @@ func TestLeaderAndCoordinatorOnDifferentBrokers(t *testing.T) {
 
 	// The connections of the same cluster.
 	console.Get("/api/v1/clients").Want(http.StatusOK, `"silent_brokers":[{"broker":1`, p.Conn.LocalAddr().String())
-	webtest.For(coordinator).Get("/clients").Want(http.StatusOK, p.Conn.LocalAddr().String(), c.Conn.LocalAddr().String())
+	webtest.For(coordinator).Get("/clients/connections").Want(http.StatusOK, p.Conn.LocalAddr().String(), c.Conn.LocalAddr().String())
 
 	setBrokers(leader, reachable)
 	kafkatest.WaitFor(t, func() bool { return len(list(console, "").Silent) == 0 })

@@ -188,7 +188,12 @@ func (b *browser) text() string {
 // waitFor waits until a JavaScript condition holds.
 func (b *browser) waitFor(format string, args ...any) {
 	b.t.Helper()
-	for deadline := time.Now().Add(patience); !eval[bool](b, "(async () => Boolean("+format+"))()", args...); {
+	b.waitUpTo(patience, format, args...)
+}
+
+func (b *browser) waitUpTo(limit time.Duration, format string, args ...any) {
+	b.t.Helper()
+	for deadline := time.Now().Add(limit); !eval[bool](b, "(async () => Boolean("+format+"))()", args...); {
 		if time.Now().After(deadline) {
 			b.t.Fatalf("%s with %q does not hold on this page:\n%s", format, args, b.text())
 		}

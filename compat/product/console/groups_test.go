@@ -11,7 +11,10 @@ func groups(_ *testing.T, b *browser) {
 	b.audit("groups")
 	b.follow("Lag")
 	b.waitFor(`document.querySelector("th[aria-sort=descending]").innerText.startsWith("Lag")`)
-	b.submit("Filter", "state", "Stable")
+	b.submit("Filter", "verdict", "held_back,slow,stuck,gone")
+	b.see("shipping")
+	b.miss("analytics")
+	b.submit("Filter", "verdict", "", "state", "Stable")
 	b.miss("shipping")
 
 	b.follow("billing")

@@ -144,6 +144,7 @@ func (s session) useGroups() {
 	go s.joinRequest("billing").RequestWith(s.t.Context(), s.dial()) // a second member, which waits for the first
 	s.await("/groups/billing/explain", `"in_progress":true`)
 	s.get("/groups?topic=orders&type=classic&state=PreparingRebalance&sort=-lag", 200)
+	s.get("/groups?verdict=unknown,stuck", 200)
 	s.get("/groups?type=modern", 400)
 	s.get("/groups/billing?span=1h&sort=-lag&limit=1", 200)
 	s.get("/groups/billing?span=1y", 400)
@@ -172,5 +173,7 @@ func (s session) useCluster() {
 		s.get(path, 200)
 	}
 	s.get("/clients?limit=1001", 400)
+	s.get("/clients/applications?sort=-connections", 200)
+	s.get("/clients/applications?limit=1001", 400)
 	s.get("/stats/history?span=1y", 400)
 }

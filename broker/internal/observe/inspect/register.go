@@ -82,8 +82,9 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 		recorder.Start()
 	}
 	history.Register(r, recorder, p.Catalog)
-	groupview.Register(r, source, recorder)
-	groupexplain.Register(r, groupexplain.Config{Groups: p.Groups, Catalog: p.Catalog, Source: source})
+	explainer := groupexplain.Config{Groups: p.Groups, Catalog: p.Catalog, Source: source}
+	groupview.Register(r, source, recorder, explainer.Judge)
+	groupexplain.Register(r, explainer)
 	brokerview.Register(r, brokerview.Config{
 		Version: p.Version, ClusterID: p.ClusterID, Catalog: p.Catalog, Dirs: p.Dirs, Disks: p.Disks, Quorum: p.Quorum,
 		Listeners: p.Listeners, InterBrokerListener: conf.InterBrokerListener, History: recorder, Now: p.MachineNow,

@@ -1,21 +1,22 @@
 package groupweb
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
+	"gregor/broker/internal/observe/console/ui"
 	"gregor/broker/internal/observe/inspect/groupexplain"
 )
 
-// stateClass returns the class of the badge for a group's state.
-func stateClass(state string) string {
-	switch state {
-	case "Stable":
-		return "ok"
-	case "Empty", "Dead":
-		return ""
-	}
-	return "warn"
+// isRebalancing reports whether a state is one that a group only passes through.
+func isRebalancing(state string) bool {
+	return state != "Stable" && state != "Empty" && state != "Dead"
+}
+
+// recordURL returns the page of one record.
+func recordURL(topic string, partition int32, offset int64) string {
+	return fmt.Sprintf("%s?partition=%d&offset=%d&limit=1", ui.TopicURL(topic), partition, offset)
 }
 
 // verdictClass returns the class of the badge for a verdict.

@@ -1,6 +1,7 @@
 package groupweb
 
 import (
+	"cmp"
 	"net/http"
 
 	"gregor/broker/internal/core/relay"
@@ -17,6 +18,8 @@ type pages struct{ templates *ui.Templates }
 type listData struct {
 	groupview.Listing
 	Types, States []string
+	Verdicts      []groupexplain.Verdict
+	NeedAttention string
 }
 
 func (p pages) list(w http.ResponseWriter, r *web.Request) error {
@@ -26,7 +29,7 @@ func (p pages) list(w http.ResponseWriter, r *web.Request) error {
 	}
 	return p.templates.Render(w, r, "list.html", ui.Page{
 		Title: "Groups", Section: ui.Groups, Silent: groups.Silent, Refresh: true,
-		Data: listData{groups, groupview.Types(), groupview.States()},
+		Data: listData{groups, groupview.Types(), groupview.States(), groupexplain.Verdicts(), groupexplain.NeedAttention},
 	})
 }
 
@@ -48,6 +51,33 @@ func (d groupData) Consumer(memberID string) *groupexplain.Consumer {
 		}
 	}
 	return nil
+}
+
+// Worst returns the consumer that the head of the page tells of, or nil if the group cannot be explained.
+func (d groupData) Worst() *groupexplain.Consumer {
+	if len(d.Why.Consumers) == 0 {
+		return nil
+	}
+	return &d.Why.Consumers[0]
+}
+
+// Alike counts the other consumers that have the verdict of the worst.
+func (d groupData) Alike() (n int) {
+	for _, c := range d.Why.Consumers[1:] {
+		if c.Verdict == d.Why.Verdict {
+			n++
+		}
+	}
+	return n
+}
+
+// ReasonOf returns what the table of members says besides a verdict. That is nothing for a healthy consumer, and for
+// the one whose reason heads the page.
+func (d groupData) ReasonOf(c *groupexplain.Consumer) string {
+	if c.Verdict == groupexplain.Healthy || c == d.Worst() {
+		return ""
+	}
+	return cmp.Or(c.Reason, c.Text) // an older gregor sends no reason
 }
 
 func (p pages) group(w http.ResponseWriter, r *web.Request) (err error) {

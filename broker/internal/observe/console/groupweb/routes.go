@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/observe/console/ui"
 	"gregor/broker/internal/observe/console/web"
+	"gregor/broker/internal/observe/inspect/groupexplain"
 	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/observe/inspect/listing"
 )
@@ -21,7 +22,8 @@ var files embed.FS
 // Routes returns the pages and the JSON routes.
 func Routes() []web.Route {
 	p := pages{ui.NewTemplates(files, template.FuncMap{
-		"stateClass": stateClass, "verdictClass": verdictClass, "ranges": ranges,
+		"isRebalancing": isRebalancing, "verdictClass": verdictClass, "ranges": ranges, "recordURL": recordURL,
+		"verdict": func(name string) groupexplain.Verdict { return groupexplain.Verdict(name) },
 	})}
 	return []web.Route{
 		web.Get(web.API+"/groups", listGroups),
@@ -45,8 +47,12 @@ func list(r *web.Request) (groupview.Listing, error) {
 	if err != nil {
 		return groupview.Listing{}, err
 	}
+	verdicts, err := groupexplain.ParseVerdicts(r.Param("verdict"))
+	if err != nil {
+		return groupview.Listing{}, err
+	}
 	return groupview.List(r.Context(), r.Caller, groupview.Query{
-		Query: q, Topic: r.Param("topic"), Type: r.Param("type"), State: r.Param("state"),
+		Query: q, Topic: r.Param("topic"), Type: r.Param("type"), State: r.Param("state"), Verdicts: verdicts,
 	})
 }
 

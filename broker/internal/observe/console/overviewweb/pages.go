@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/observe/console/ui"
 	"gregor/broker/internal/observe/console/web"
 	"gregor/broker/internal/observe/inspect/brokerview"
+	"gregor/broker/internal/observe/inspect/groupexplain"
 	"gregor/broker/internal/observe/inspect/history"
 	"gregor/broker/internal/observe/inspect/listing"
 	"gregor/broker/internal/observe/inspect/topicview"
@@ -99,7 +100,7 @@ func whereToLook(w brokerview.Warning) ui.Link {
 	case w.Topic != "":
 		return ui.Link{Text: w.Topic, URL: ui.TopicURL(w.Topic) + "/partitions"}
 	case strings.Contains(w.Kind, "group"):
-		return ui.Link{Text: "Groups", URL: "/groups?sort=-lag"}
+		return ui.Link{Text: "Groups", URL: "/groups?sort=-lag&verdict=" + groupexplain.NeedAttention}
 	case strings.Contains(w.Kind, "transaction"):
 		return ui.Link{Text: "Transactions", URL: "/transactions"}
 	}

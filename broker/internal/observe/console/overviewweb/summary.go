@@ -44,7 +44,10 @@ func groupWarnings(troubled []groupexplain.Trouble) (warnings []brokerview.Warni
 			w.Fix = "Start it again, or delete the group if it is no longer needed."
 		case "stuck":
 			w.Problem = "A consumer has stopped making progress."
-			w.Fix = "Look in its log for a record that it cannot process. The group's page names the partition and the offset."
+			w.Fix = "Look in its log for a record that it cannot process. The group's page links to that record."
+		case "slow":
+			w.Problem = "A consumer is slow."
+			w.Fix = "Unless it is catching up, make it faster or add consumers. A group can use one for each partition."
 		default:
 			w.Problem = "A group has trouble rebalancing."
 			w.Fix = "Check the members that the group's page names."
@@ -56,7 +59,7 @@ func groupWarnings(troubled []groupexplain.Trouble) (warnings []brokerview.Warni
 			Kind: "more_groups", Severity: brokerview.Attention,
 			Problem: fmt.Sprintf("At least %d groups need attention.", len(troubled)),
 			Reason:  fmt.Sprintf("Only the first %d are listed here.", maxWarningsOfKind),
-			Fix:     "Sort the list of groups by lag to find the others.",
+			Fix:     "The list of groups has the others.",
 		})
 	}
 	return warnings

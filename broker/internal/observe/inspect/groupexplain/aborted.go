@@ -38,29 +38,39 @@ type nextRecord struct {
 	Timestamp int64
 }
 
-// skipAborted corrects the lag of the partitions whose verdict may be due to aborted records.
-func (c Config) skipAborted(ctx context.Context, caller relay.Caller, f *facts) {
-	doubtful := make(map[int32][]*groupview.Partition) // by leader
-	for i := range f.view.Partitions {
-		p := &f.view.Partitions[i]
-		stored := c.partition(key(p))
-		if stored == nil || !p.Transactional || valueOf(p.Millis) < slowAfter.Milliseconds() {
-			continue
+// doubt is a partition of a group whose verdict may be due to aborted records.
+type doubt struct {
+	*groupview.Partition
+	of *facts
+}
+
+// skipAborted corrects the lag of such partitions.
+func (c Config) skipAborted(ctx context.Context, caller relay.Caller, groups ...*facts) {
+	doubtful := make(map[int32][]doubt) // by leader
+	for _, f := range groups {
+		for i := range f.view.Partitions {
+			p := &f.view.Partitions[i]
+			stored := c.partition(key(p))
+			if stored == nil || !p.Transactional || valueOf(p.Millis) < slowAfter.Milliseconds() {
+				continue
+			}
+			if leader := stored.Leadership().Leader; len(doubtful[leader]) < maxLookups {
+				doubtful[leader] = append(doubtful[leader], doubt{p, f})
+			}
+			p.Millis = nil // until the leader has answered
 		}
-		if leader := stored.Leadership().Leader; len(doubtful[leader]) < maxLookups {
-			doubtful[leader] = append(doubtful[leader], p)
-		}
-		p.Millis = nil // until the leader has answered
 	}
 	positions := func(leader int32) (list []position) {
 		for _, p := range doubtful[leader] {
-			list = append(list, position{key(p), *p.Offset})
+			list = append(list, position{key(p.Partition), *p.Offset})
 		}
 		return list
 	}
 	// After an error there are no replies, and the ages stay unknown.
 	replies, silent, _ := relay.AskEach(ctx, caller, slices.Sorted(maps.Keys(doubtful)), nextRecords, positions)
-	f.silent = relay.JoinUnreachable(f.silent, silent)
+	for _, f := range groups {
+		f.silent = relay.JoinUnreachable(f.silent, silent)
+	}
 	for _, r := range replies {
 		for i, next := range r.Value {
 			switch p := doubtful[r.Broker][i]; {
@@ -68,7 +78,7 @@ func (c Config) skipAborted(ctx context.Context, caller relay.Caller, f *facts) 
 			case !next.Exists:
 				p.Records, p.Millis = new(int64), new(int64)
 			case next.Timestamp >= 0:
-				p.Millis = new(f.since(next.Timestamp).Milliseconds())
+				p.Millis = new(p.of.since(next.Timestamp).Milliseconds())
 			}
 		}
 	}

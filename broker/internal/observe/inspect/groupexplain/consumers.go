@@ -102,13 +102,16 @@ func (f *facts) consumeRate(p *groupview.Partition) (rate float64, ok bool) {
 
 // conclude gives a consumer its verdict and its text.
 func (f *facts) conclude(c *Consumer, name string, o finding) {
-	c.Verdict = o.verdict
+	c.Verdict, c.StuckAt, c.Reason = o.verdict, o.stuckAt, paragraph(o.reason+".")
 	if o.verdict != Healthy && o.verdict != Slow {
 		c.CatchUpMillis = nil // the rates of the past do not last
 	}
 	sentences := []string{fmt.Sprintf("%s is %s: %s.", name, o.verdict.Label(), o.reason)}
 	if o.verdict == Unknown {
 		sentences[0] = fmt.Sprintf("how %s is doing is not known yet: %s.", name, o.reason)
+	}
+	if pace := paceText(c); pace != "" {
+		c.Reason += " " + pace
 	}
 	if valueOf(c.Lag) > 0 {
 		sentences = append(sentences, f.lagText(c))
@@ -144,12 +147,20 @@ func (f *facts) lagText(c *Consumer) string {
 	case c.Verdict != Slow || c.ConsumeRate == nil:
 		return fmt.Sprintf("%s, and %s records a second arrive.", text, rateText(*c.ProduceRate))
 	}
+	return text + ". " + paceText(c)
+}
+
+// paceText says whether a slow consumer catches up. It is empty for others, and if a rate is not known.
+func paceText(c *Consumer) string {
+	if c.Verdict != Slow || c.ConsumeRate == nil || c.ProduceRate == nil {
+		return ""
+	}
 	outlook := "is not catching up"
 	if c.CatchUpMillis != nil {
 		outlook = "will catch up in about " + prose.Duration(time.Duration(*c.CatchUpMillis)*time.Millisecond)
 	}
-	return fmt.Sprintf("%s. It reads %s records a second while %s arrive, so it %s.",
-		text, rateText(*c.ConsumeRate), rateText(*c.ProduceRate), outlook)
+	return fmt.Sprintf("It reads %s records a second while %s arrive, so it %s.",
+		rateText(*c.ConsumeRate), rateText(*c.ProduceRate), outlook)
 }
 
 func (f *facts) ago(t time.Time) string { return prose.Duration(f.now().Sub(t)) + " ago" }

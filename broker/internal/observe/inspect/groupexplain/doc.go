@@ -1,5 +1,5 @@
 // Package groupexplain says why a group has rebalanced and whom it waited for, and whether each of its consumers is
-// healthy, slow, stuck or gone.
+// healthy, slow, stuck or gone. It also gives the list of groups its verdicts.
 //
 // The state machines record each rebalance where they decide on it (package grouphistory), and this package only puts
 // the record into words. The verdicts compare the coordinator's memory of heartbeats and commits with the ends of the

@@ -2,6 +2,7 @@ package groupexplain
 
 import (
 	"context"
+	"slices"
 
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/api"
@@ -64,12 +65,14 @@ func Explain(ctx context.Context, caller relay.Caller, id string) (Explanation, 
 	return groupview.AskCoordinator(ctx, caller, id, explainLocal, []byte(id), coordinatorPatience)
 }
 
-// Troubled returns the groups of all brokers that need attention: at most MaxTroubled of each.
+// Troubled returns the groups of all brokers that need attention: at most MaxTroubled of each. Slow ones come last.
 func Troubled(ctx context.Context, caller relay.Caller) ([]Trouble, []relay.Unreachable, error) {
 	replies, silent, err := relay.AskAll(ctx, caller, troubledLocal, struct{}{})
 	all := []Trouble{}
 	for _, r := range replies {
 		all = append(all, r.Value...)
 	}
-	return all, silent, err
+	isSlow := func(t Trouble) bool { return t.Problem == string(Slow) }
+	slow := slices.DeleteFunc(slices.Clone(all), func(t Trouble) bool { return !isSlow(t) })
+	return append(slices.DeleteFunc(all, isSlow), slow...), silent, err
 }

@@ -26,6 +26,8 @@ type Explanation struct {
 	// Rebalances has the newest first. RebalanceCount includes those that are forgotten.
 	Rebalances     []Rebalance `json:"rebalances"`
 	RebalanceCount int         `json:"rebalance_count"`
+	// Unsettled is the sentence of Summary that warns of frequent rebalances, if there is one.
+	Unsettled string `json:"unsettled,omitempty"`
 	// Incidents are the latest events that needed no rebalance, such as the restart of a static member, newest first.
 	Incidents []Event `json:"incidents"`
 
@@ -38,6 +40,7 @@ type Verdict string
 // The verdicts, from best to worst.
 const (
 	Healthy  Verdict = "healthy"
+	Idle     Verdict = "idle" // a group without members and without lag
 	Unknown  Verdict = "unknown"
 	HeldBack Verdict = "held_back" // by an open transaction
 	Slow     Verdict = "slow"
@@ -70,6 +73,10 @@ type Consumer struct {
 	Member  *Member `json:"member"`
 	Verdict Verdict `json:"verdict"`
 	Text    string  `json:"text"`
+	// Reason is the part of Text that says why, without the member's name and the figures below.
+	Reason string `json:"reason,omitempty"`
+	// StuckAt is the record that a stuck consumer does not get past.
+	StuckAt *Position `json:"stuck_at,omitempty"`
 
 	Partitions    int        `json:"partitions"`
 	LastHeartbeat *time.Time `json:"last_heartbeat"`
@@ -80,6 +87,13 @@ type Consumer struct {
 	ConsumeRate   *float64   `json:"consume_rate"` // in records per second
 	ProduceRate   *float64   `json:"produce_rate"`
 	CatchUpMillis *int64     `json:"catch_up_ms"`
+}
+
+// Position is the place of a record.
+type Position struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset,string"`
 }
 
 // Rebalance is one rebalance, from its first cause until every member had its partitions.
@@ -127,7 +141,7 @@ type Wait struct {
 // Trouble is a group that needs attention.
 type Trouble struct {
 	Group string `json:"group"`
-	// Problem is "gone", "stuck" or "rebalancing".
+	// Problem is "gone", "stuck", "slow" or "rebalancing".
 	Problem string `json:"problem"`
 	Text    string `json:"text"`
 }

@@ -12,7 +12,6 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/observe/inspect/txnview"
@@ -40,37 +39,41 @@ type facts struct {
 
 func (f *facts) now() time.Time { return time.UnixMilli(f.At.Wall).UTC() }
 
+func (f *facts) since(millis int64) time.Duration { return since(f.At, millis) }
+
 // since returns the time since a moment in Unix milliseconds. Old clients can choose the time of a commit.
-func (f *facts) since(millis int64) time.Duration {
-	return time.Duration(f.At.Wall-min(max(millis, 0), f.At.Wall)) * time.Millisecond
+func since(now group.Instant, millis int64) time.Duration {
+	return time.Duration(now.Wall-min(max(millis, 0), now.Wall)) * time.Millisecond
 }
 
 func key(p *groupview.Partition) group.Partition {
 	return group.Partition{Topic: p.Topic, Number: p.Partition}
 }
 
+// newFacts copies what the coordinator knows about a locked group. The view has to be added.
+func newFacts(caller relay.Caller, v groupcoord.View) *facts {
+	req := caller.Request()
+	f := &facts{
+		Activity: v.Activity(), commits: maps.Collect(v.Commits), assigned: make(map[string]bool),
+		mayDescribe: func(topic string) bool { return req.May(api.Describe, api.Topic(topic)) },
+	}
+	members, _ := v.Members()
+	for _, m := range members {
+		for _, a := range m.Assignment {
+			f.assigned[m.ID] = f.assigned[m.ID] || len(a.Partitions) > 0
+		}
+	}
+	return f
+}
+
 // read collects what the coordinator knows about a group, and its lag. It checks the sender's rights.
 func (c Config) read(ctx context.Context, caller relay.Caller, id string) (*facts, error) {
-	req := caller.Request()
-	view, err := c.Source.Read(ctx, req, id)
+	var f *facts
+	view, err := c.Source.Read(ctx, caller.Request(), id, func(v groupcoord.View) { f = newFacts(caller, v) })
 	if err != nil {
 		return nil, err
 	}
-	f := &facts{
-		view: view, silent: view.Silent, assigned: make(map[string]bool),
-		mayDescribe: func(topic string) bool { return req.May(api.Describe, api.Topic(topic)) },
-	}
-	if err := c.Groups.View(id, func(v groupcoord.View) {
-		f.Activity, f.commits = v.Activity(), maps.Collect(v.Commits)
-		members, _ := v.Members()
-		for _, m := range members {
-			for _, a := range m.Assignment {
-				f.assigned[m.ID] = f.assigned[m.ID] || len(a.Partitions) > 0
-			}
-		}
-	}); err != nil {
-		return nil, kafkaerr.New(err, "the group was deleted or has moved to another coordinator just now; try again")
-	}
+	f.view, f.silent = view, view.Silent
 	c.skipAborted(ctx, caller, f)
 	return f, nil
 }

@@ -49,8 +49,8 @@ func (f *facts) explanation() Explanation {
 			e.Summary = append(e.Summary, c.Text)
 		}
 	}
-	if text := frequency(&f.Activity); text != "" {
-		e.Summary = append(e.Summary, text)
+	if e.Unsettled = frequency(&f.Activity); e.Unsettled != "" {
+		e.Summary = append(e.Summary, e.Unsettled)
 	}
 	if len(e.Rebalances) > 0 && f.History.Current() == nil {
 		e.Summary = append(e.Summary, f.latest(e.Rebalances))
@@ -92,7 +92,7 @@ func tally(consumers []Consumer) string {
 		return fmt.Sprintf("The group has %s, all healthy.", prose.Count(len(consumers), "consumer"))
 	}
 	var parts []string
-	for _, v := range slices.Backward(verdicts()) {
+	for _, v := range slices.Backward(Verdicts()) {
 		if counts[v] > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", counts[v], v.Label()))
 		}

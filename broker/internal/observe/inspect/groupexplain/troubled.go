@@ -21,11 +21,9 @@ const (
 	searchTime = 700 * time.Millisecond
 )
 
-// troubled returns the groups of this broker that have a consumer that is gone or stuck, or that do not settle.
+// troubled returns the groups of this broker that have a consumer that is gone, stuck or slow, or that do not settle.
 //
-// It first looks for suspects in memory and among the offsets that stand still, whose next records the meter
-// remembers. Only the suspects are judged. Slow consumers are not reported, because finding them takes a read for every
-// partition of every group.
+// It first looks for suspects in memory and by the age of each offset's next record. Only the suspects are judged.
 func (c Config) troubled(ctx context.Context, caller relay.Caller) []Trouble {
 	suspects := c.suspects(ctx, caller.Request())
 	ctx, cancel := context.WithTimeout(ctx, searchTime)
@@ -47,43 +45,79 @@ func (c Config) troubled(ctx context.Context, caller relay.Caller) []Trouble {
 type suspect struct {
 	id      string
 	members int
+	// slow is 1 if the group can be no worse than slow, and otherwise 0.
+	slow int
 }
 
-// suspects returns the groups that may be in trouble, those with the most members first.
+// watched is a committed offset in the search for suspects.
+type watched struct {
+	lag.Position
+	group suspect
+	still time.Duration // for how long it has not moved
+}
+
+// suspects returns the groups that may be in trouble. Those that may be only slow come last, and otherwise those with
+// the most members come first.
 func (c Config) suspects(ctx context.Context, req api.Request) []suspect {
-	var suspects, owners []suspect // owners has the group of each reading
-	var readings []lag.Reading
+	suspects, offsets := c.watch(req)
+	readings := make([]lag.Reading, len(offsets))
+	for i, o := range offsets {
+		readings[i].Position = o.Position
+	}
+	ctx, cancel := context.WithTimeout(ctx, searchTime)
+	defer cancel()
+	c.Source.Meter().Read(ctx, readings, searchTime/2)
+	for i, r := range readings {
+		switch o := offsets[i]; {
+		case !r.HasAge:
+		case min(r.Age, o.still) >= stuckAfter:
+			suspects = append(suspects, o.group)
+		case r.Age-o.still >= slowAfter:
+			suspects = append(suspects, suspect{o.group.id, o.group.members, 1})
+		}
+	}
+	slices.SortFunc(suspects, func(a, b suspect) int {
+		return cmp.Or(a.slow-b.slow, b.members-a.members, cmp.Compare(a.id, b.id))
+	})
+	seen := make(map[string]bool)
+	return slices.DeleteFunc(suspects, func(s suspect) bool {
+		repeated := seen[s.id]
+		seen[s.id] = true
+		return repeated
+	})
+}
+
+// watch returns the groups that the coordinator's memory makes suspects, and the offsets of the others. The offsets
+// that stand still come first, so that a stuck consumer is found even if the meter runs out of time.
+func (c Config) watch(req api.Request) (suspects []suspect, offsets []watched) {
+	var moving []watched
 	c.Groups.ViewAll(func(v groupcoord.View) {
 		if !req.May(api.Describe, api.Group(v.ID())) {
 			return
 		}
 		a := v.Activity()
-		s := suspect{v.ID(), len(a.Members)}
+		s := suspect{id: v.ID(), members: len(a.Members)}
 		if isUnsettled(&a) || hasSilentMember(&a) {
 			suspects = append(suspects, s)
 			return
 		}
+		if s.members > 0 && v.Summary().Type == "share" { // it has no commits to go by
+			suspects = append(suspects, suspect{s.id, s.members, 1})
+		}
 		for at, commit := range v.Commits {
-			abandoned := s.members == 0 && a.At.Wall-commit.At >= abandonedAfter.Milliseconds()
-			if abandoned || a.At.Wall-commit.Moved < stuckAfter.Milliseconds() {
+			p := c.partition(at)
+			if p == nil || s.members == 0 && a.At.Wall-commit.At >= abandonedAfter.Milliseconds() {
 				continue
 			}
-			if p := c.partition(at); p != nil {
-				readings = append(readings, lag.Reading{Position: lag.Position{Partition: p, Offset: commit.Offset}})
-				owners = append(owners, s)
+			o := watched{lag.Position{Partition: p, Offset: commit.Offset}, s, since(a.At, commit.Moved)}
+			if o.still >= stuckAfter {
+				offsets = append(offsets, o)
+			} else {
+				moving = append(moving, o)
 			}
 		}
 	})
-	ctx, cancel := context.WithTimeout(ctx, searchTime)
-	defer cancel()
-	c.Source.Meter().Read(ctx, readings, searchTime/2)
-	for i, r := range readings {
-		if r.HasAge && r.Age >= stuckAfter {
-			suspects = append(suspects, owners[i])
-		}
-	}
-	slices.SortFunc(suspects, func(a, b suspect) int { return cmp.Or(b.members-a.members, cmp.Compare(a.id, b.id)) })
-	return slices.Compact(suspects)
+	return suspects, append(offsets, moving...)
 }
 
 func isRebalancingLong(a *groupcoord.Activity) bool {
@@ -106,13 +140,15 @@ func hasSilentMember(a *groupcoord.Activity) bool {
 func (f *facts) trouble() (Trouble, bool) {
 	n := narrator{f, newNamer(f.Members)}
 	worst, t := f.consumers(n.namer)[0], Trouble{Group: f.view.ID, Problem: "rebalancing"}
-	// A group that has ended after reading everything is gone, but needs no attention.
+	// The members of a group may be restarting.
 	waiting := time.Duration(valueOf(worst.LagMillis))*time.Millisecond >= stuckAfter
 	switch often := frequency(&f.Activity); {
 	case isRebalancingLong(&f.Activity):
 		t.Text = ongoing(new(n.rebalance(f.History.Current())))
 	case worst.Verdict == Stuck, worst.Verdict == Gone && (worst.Member != nil || waiting):
 		t.Problem, t.Text = string(worst.Verdict), worst.Text
+	case worst.Verdict == Slow && often == "":
+		t.Problem, t.Text = string(Slow), worst.Text
 	default:
 		t.Text = often
 	}

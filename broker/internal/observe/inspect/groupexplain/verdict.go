@@ -23,10 +23,10 @@ const (
 	heldAfter = 10 * time.Second
 )
 
-// verdicts returns all verdicts, from best to worst.
-func verdicts() []Verdict { return []Verdict{Healthy, Unknown, HeldBack, Slow, Stuck, Gone} }
+// Verdicts returns all verdicts, from best to worst.
+func Verdicts() []Verdict { return []Verdict{Healthy, Idle, Unknown, HeldBack, Slow, Stuck, Gone} }
 
-func (v Verdict) rank() int { return slices.Index(verdicts(), v) }
+func (v Verdict) rank() int { return slices.Index(Verdicts(), v) }
 
 // finding is a verdict with its reason, which continues a sentence such as "The consumer is stuck: ".
 type finding struct {
@@ -34,7 +34,8 @@ type finding struct {
 	reason  string
 	weight  time.Duration // decides between findings with the same verdict
 	// weak marks a partition without a commit, which says nothing against a consumer that is healthy elsewhere.
-	weak bool
+	weak    bool
+	stuckAt *Position
 }
 
 func found(v Verdict, weight time.Duration, format string, args ...any) finding {
@@ -71,11 +72,7 @@ func (f *facts) judgeMember(m *grouphistory.MemberStatus, partitions []*groupvie
 // judgeOffsets returns the verdict on a group without members.
 func (f *facts) judgeOffsets(partitions []*groupview.Partition, lastCommit *time.Time) finding {
 	if f.view.Protocol != "" {
-		if n := len(f.History.Rebalances); n > 0 && f.History.Current() == nil {
-			last := f.History.Rebalances[n-1]
-			return found(Gone, 0, "it has had no members for %s", prose.Duration(f.At.Timer-last.Ended()))
-		}
-		return found(Gone, 0, "it has no members")
+		return f.judgeEmpty(partitions)
 	}
 	// Consumers that assign partitions to themselves send no heartbeats, so a commit is their only sign of life.
 	if len(partitions) == 0 {
@@ -85,10 +82,29 @@ func (f *facts) judgeOffsets(partitions []*groupview.Partition, lastCommit *time
 	switch quiet := lastCommit == nil || f.now().Sub(*lastCommit) >= stuckAfter; {
 	case quiet && worst.verdict == Stuck:
 		worst.reason += ". It may also be gone, since a consumer that is not a member sends no heartbeats"
+	case quiet && worst.verdict == Healthy && !slices.ContainsFunc(partitions, isBehind):
+		return found(Idle, 0, "it has nothing to read, and sends no heartbeats because it is not a member")
 	case quiet && worst.verdict == Healthy:
 		return found(Unknown, 0, "it has nothing overdue to read, and sends no heartbeats because it is not a member")
 	}
 	return worst
+}
+
+func isBehind(p *groupview.Partition) bool { return valueOf(p.Records) > 0 }
+
+// judgeEmpty returns the verdict on a group whose members have left. Nobody misses them while nothing waits to be read.
+func (f *facts) judgeEmpty(partitions []*groupview.Partition) finding {
+	empty := "it has no members"
+	if n := len(f.History.Rebalances); n > 0 && f.History.Current() == nil {
+		empty = "it has had no members for " + prose.Duration(f.At.Timer-f.History.Rebalances[n-1].Ended())
+	}
+	switch {
+	case slices.ContainsFunc(partitions, isBehind):
+		return found(Gone, 0, "%s", empty)
+	case slices.ContainsFunc(partitions, func(p *groupview.Partition) bool { return p.Unmeasured > 0 }):
+		return found(Unknown, 0, "%s, and its lag cannot be measured, because a broker is not available", empty)
+	}
+	return found(Idle, 0, "%s, and there is nothing to read", empty)
 }
 
 // judgePartitions returns the worst finding among a consumer's partitions, of which there must be one.
@@ -153,8 +169,10 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 		return found(Unknown, still, "its offset in %s has not moved yet, but it has had only %s to do so",
 			name, prose.Duration(active))
 	case overdue:
-		return found(Stuck, still, "its offset in %s has stayed at %d for %s, and the next record is %s old",
+		o := found(Stuck, still, "its offset in %s has stayed at %d for %s, and the next record is %s old",
 			name, *p.Offset, prose.Duration(still), prose.Duration(age))
+		o.stuckAt = &Position{p.Topic, p.Partition, max(*p.Offset, *p.Start)} // retention may have deleted the record
+		return o
 	case age-still >= slowAfter: // the time since the commit says nothing, because the consumer has read on
 		return found(Slow, age, "its next record in %s is %s old", name, prose.Duration(age))
 	}

@@ -81,6 +81,8 @@ func TestVerdicts(t *testing.T) {
 	share := func(f *facts) { f.view.Type, f.commits = "share", nil }
 	connect := func(f *facts) { f.view.Protocol = "connect" }
 	selfAssigned := func(f *facts) { f.Members, f.view.Protocol = nil, "" }
+	empty := func(f *facts) { f.Members = nil }
+	unmeasured := func(f *facts) { f.view.Partitions[0].Lag = groupview.Lag{Unmeasured: 1} }
 	for name, tt := range map[string]struct {
 		facts *facts
 		want  Verdict
@@ -103,9 +105,12 @@ func TestVerdicts(t *testing.T) {
 		"no commit":     {consumer(9, 0, 0, uncommitted), Unknown, "not committed an offset in orders-0"},
 		"no timestamp":  {consumer(9, 0, 5*m, func(f *facts) { f.view.Partitions[0].Millis = nil }), Unknown, "age"},
 		"silent":        {consumer(0, 0, s, func(f *facts) { f.Members[0].Silent = 30 * s }), Gone, "removed in 15 s"},
-		"empty":         {consumer(9, m, m, func(f *facts) { f.Members = nil }), Gone, "it has no members"},
+		"empty":         {consumer(9, m, m, empty), Gone, "it has no members"},
 		"no membership": {consumer(9, 5*m, 5*m, selfAssigned), Stuck, "It may also be gone"},
-		"no sign":       {consumer(0, 0, 5*m, selfAssigned), Unknown, "sends no heartbeats"},
+		"no sign":       {consumer(0, 0, 5*m, selfAssigned), Idle, "sends no heartbeats"},
+		"no sign yet":   {consumer(1, s, 5*m, selfAssigned), Unknown, "nothing overdue"},
+		"finished":      {consumer(0, 0, m, empty), Idle, "no members, and there is nothing to read"},
+		"unmeasured":    {consumer(0, 0, m, empty, unmeasured), Unknown, "its lag cannot be measured"},
 		"share":         {consumer(9, 5*m, 0, share), Slow, "unfinished"},
 		"connect":       {consumer(0, 0, 0, connect), Unknown, `protocol "connect"`},
 	} {
@@ -148,6 +153,20 @@ func TestReasonsNameNoHiddenTopic(t *testing.T) {
 		if strings.Contains(fmt.Sprint(e), "secr") || (e.Rebalances[0].Causes[0].Reason != "") != shown {
 			t.Errorf("%q: got %+v", reason, e.Rebalances)
 		}
+	}
+}
+
+func TestStuckConsumerNamesItsRecord(t *testing.T) {
+	f := consumer(900, time.Hour, time.Hour)
+	if got := f.explanation().Consumers[0].StuckAt; got == nil || *got != (Position{"orders", 0, 6000}) {
+		t.Errorf("it is stuck at %v", got)
+	}
+	*f.view.Partitions[0].Start = 6500
+	if got := f.explanation().Consumers[0].StuckAt; got == nil || got.Offset != 6500 {
+		t.Errorf("after retention has deleted the record, it is stuck at %v", got)
+	}
+	if got := consumer(900, time.Hour, time.Second).explanation().Consumers[0].StuckAt; got != nil {
+		t.Errorf("a slow consumer is stuck at %v", got)
 	}
 }
 

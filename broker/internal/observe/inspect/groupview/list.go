@@ -20,6 +20,8 @@ type Query struct {
 	Topic string `json:"topic,omitempty"` // only groups with an offset or an assignment in it
 	Type  string `json:"type,omitempty"`  // one of Types
 	State string `json:"state,omitempty"` // one of States, in any case
+	// Verdicts are those of package groupexplain, of which a group must have one.
+	Verdicts []string `json:"verdicts,omitempty"`
 }
 
 // Types returns the types of group.
@@ -44,6 +46,8 @@ func (q Query) check() error {
 // Row is a group in a list.
 type Row struct {
 	Summary
+	// Verdict is empty if the coordinator ran out of time, or runs an older gregor.
+	Verdict string `json:"verdict,omitempty"`
 	// Trend is the lag in the last ten minutes. It is empty unless package history records the group.
 	Trend history.Series `json:"trend"`
 }
@@ -53,6 +57,9 @@ type Listing struct {
 	listing.Page[Row]
 	Silent      []relay.Unreachable `json:"silent_brokers"`
 	Unavailable []Unavailable       `json:"unavailable_coordinators"`
+	// Unjudged counts the groups that a filter by verdict has left out, because it had no time for them or their
+	// coordinator runs an older gregor.
+	Unjudged int `json:"unjudged_groups,omitempty"`
 }
 
 // Unavailable is partitions of __consumer_offsets whose groups cannot be listed.
@@ -73,6 +80,8 @@ const (
 type brokerList struct {
 	Page        listing.Page[rankedRow]
 	Unavailable []Unavailable
+	Judges      bool // false from an older gregor, which ignores Query.Verdicts
+	Unjudged    int
 }
 
 // rank is what a group is sorted by. A lag that is not known is -1.
@@ -84,6 +93,7 @@ type rank struct {
 	Type, State     string
 	Members         int
 	Records, Millis int64
+	verdict         string // travels in the Row
 }
 
 type rankedRow struct {
@@ -113,7 +123,11 @@ func List(ctx context.Context, c relay.Caller, q Query) (Listing, error) {
 	out := Listing{Silent: silent, Unavailable: []Unavailable{}}
 	pages := make([]listing.Page[rankedRow], len(replies))
 	for i, r := range replies {
-		pages[i] = r.Value.Page
+		if len(q.Verdicts) > 0 && !r.Value.Judges {
+			out.Unjudged += r.Value.Page.Total
+		} else {
+			pages[i], out.Unjudged = r.Value.Page, out.Unjudged+r.Value.Unjudged
+		}
 		for _, u := range r.Value.Unavailable {
 			// Every broker knows which partitions have no leader.
 			if u.Reason != NoLeader || r.Broker == c.Cluster().Self {

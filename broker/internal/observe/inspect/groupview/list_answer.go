@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/history"
 	"gregor/broker/internal/observe/inspect/listing"
 	"gregor/broker/internal/replication/replica"
@@ -26,8 +27,16 @@ const (
 // trendLength is the number of samples in Row.Trend.
 const trendLength = int(10 * time.Minute / history.Interval)
 
+// lister answers askList.
+type lister struct {
+	*Source
+	recorder *history.Recorder
+	judge    Judge
+}
+
 // list returns one page of this coordinator's groups.
-func (s *Source) list(ctx context.Context, req api.Request, q Query, recorder *history.Recorder) (brokerList, error) {
+func (l lister) list(ctx context.Context, c relay.Caller, q Query) (brokerList, error) {
+	req := c.Request()
 	if err := q.check(); err != nil {
 		return brokerList{}, err
 	}
@@ -36,16 +45,22 @@ func (s *Source) list(ctx context.Context, req api.Request, q Query, recorder *h
 			return brokerList{}, err
 		}
 	}
-	ranks, unavailable := s.rank(ctx, req, q)
+	judging, cancel := context.WithTimeout(ctx, judgingEnds)
+	defer cancel()
+	ranks, unavailable := l.rank(ctx, req, q)
+	out := brokerList{Unavailable: l.unavailable(unavailable), Judges: true}
+	if len(q.Verdicts) > 0 {
+		ranks, out.Unjudged = l.withVerdict(judging, c, ranks, q)
+	}
 	page, err := tableOf(func(r *rank) *rank { return r }).Page(ranks, q.Query)
 	if err != nil {
 		return brokerList{}, err
 	}
-	rows := s.rows(ctx, req, page.Items, recorder)
-	return brokerList{
-		Page:        listing.Page[rankedRow]{Items: rows, Total: page.Total, Next: page.Next},
-		Unavailable: s.unavailable(unavailable),
-	}, nil
+	if len(q.Verdicts) == 0 {
+		l.judgeRanks(judging, c, page.Items)
+	}
+	out.Page = listing.Page[rankedRow]{Items: l.rows(ctx, req, page.Items, l.recorder), Total: page.Total, Next: page.Next}
+	return out, nil
 }
 
 // rank returns the groups that match the filters of q. It measures their lag only if q sorts by it.
@@ -124,7 +139,7 @@ func (s *Source) rows(ctx context.Context, req api.Request, ranks []rank, record
 			g, spans[i], assigned = view.Summary(), v.add(view), assignedTopics(view)
 		})
 		g.ID = ""
-		row := Row{Summary: s.summary(g), Trend: history.Series{Step: history.Interval}}
+		row := Row{Summary: s.summary(g), Verdict: r.verdict, Trend: history.Series{Step: history.Interval}}
 		topics := v.topicNames(spans[i], assigned...)
 		row.Topics, row.TopicCount = topics[:min(len(topics), MaxListedTopics)], len(topics)
 		if !spans[i].partial { // otherwise the sum would tell of hidden topics

@@ -21,9 +21,9 @@ const (
 )
 
 // Register answers the questions of this package from s. Trends come from the recorder, which may be nil.
-func Register(registry *relay.Registry, s *Source, recorder *history.Recorder) {
+func Register(registry *relay.Registry, s *Source, recorder *history.Recorder, judge Judge) {
 	relay.Answer(registry, askList, func(ctx context.Context, req api.Request, q Query) (brokerList, error) {
-		return s.list(ctx, req, q, recorder)
+		return lister{s, recorder, judge}.list(ctx, registry.Caller(req), q)
 	})
 	relay.Answer(registry, askDescribe, s.describe)
 	relay.Answer(registry, askOffsets, s.groupStatus)

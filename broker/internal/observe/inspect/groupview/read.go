@@ -75,7 +75,7 @@ type Partition struct {
 	Start *int64 `json:"start_offset,string"`
 	End   *int64 `json:"end_offset,string"`
 	Lag
-	// Transactional is that of lag.Reading. Only Source.Read sets it.
+	// Transactional is that of lag.Reading. It does not travel between brokers.
 	Transactional bool `json:"-"`
 	// Members are the ids of those that have the partition. Only a share group gives it to several.
 	Members []string `json:"member_ids"`
@@ -86,31 +86,72 @@ type Partition struct {
 // Deleted reports whether the records at the group's offset were deleted before it has read them.
 func (p Partition) Deleted() bool { return p.Offset != nil && p.Start != nil && *p.Offset < *p.Start }
 
-// Read returns a group that this broker coordinates, as the sender of req may see it.
-func (s *Source) Read(ctx context.Context, req api.Request, id string) (Group, error) {
+// HasNext reports whether the partition still has a record for the group to read at its offset.
+func (p Partition) HasNext() bool { return p.Records != nil && *p.Records > 0 && !p.Deleted() }
+
+// Read returns a group that this broker coordinates, as the sender of req may see it. It calls visit, unless that is
+// nil, while the group is locked.
+func (s *Source) Read(ctx context.Context, req api.Request, id string, visit func(groupcoord.View)) (Group, error) {
 	v := s.newSurvey(req)
-	var g Group
-	var members []groupcoord.Member
-	err := s.view(req, id, func(view groupcoord.View) {
-		v.add(view)
-		g.Summary = s.summary(view.Summary())
-		members, g.Assignor = view.Members()
-	})
+	g, err := v.addGroup(req, id, visit)
 	if err != nil {
 		return Group{}, err
 	}
-	g.Members = v.visibleMembers(members)
-	owners := v.addAssigned(g.Members)
 	v.measure(ctx, groupPatience)
+	g.Silent = v.silentLeaders()
+	return v.complete(g), nil
+}
 
-	all := span{to: len(v.readings)}
-	g.Topics, g.Lag, g.Silent = v.topicNames(all), v.total(all).lag(), v.silentLeaders()
-	g.TopicCount, g.Partitions = len(g.Topics), make([]Partition, len(v.readings))
-	for i, r := range v.readings {
-		g.Partitions[i] = v.partition(i, owners[r.Partition])
+// ReadAll is Read for several groups in one measurement. It leaves out those that cannot be read, and sets no Silent.
+func (s *Source) ReadAll(ctx context.Context, req api.Request, ids []string, visit func(groupcoord.View)) []Group {
+	v := s.newSurvey(req)
+	var added []surveyed
+	for _, id := range ids {
+		if g, err := v.addGroup(req, id, visit); err == nil {
+			added = append(added, g)
+		}
+	}
+	v.measure(ctx, groupPatience)
+	groups := make([]Group, len(added))
+	for i, g := range added {
+		groups[i] = v.complete(g)
+	}
+	return groups
+}
+
+// surveyed is a group whose offsets have yet to be measured.
+type surveyed struct {
+	Group
+	readings span
+	owners   map[*replica.Partition][]*Member
+}
+
+func (v *survey) addGroup(req api.Request, id string, visit func(groupcoord.View)) (g surveyed, err error) {
+	var members []groupcoord.Member
+	err = v.source.view(req, id, func(view groupcoord.View) {
+		g.readings, g.Summary = v.add(view), v.source.summary(view.Summary())
+		if members, g.Assignor = view.Members(); visit != nil {
+			visit(view)
+		}
+	})
+	if err != nil {
+		return surveyed{}, err
+	}
+	g.Members = v.visibleMembers(members)
+	g.owners = v.addAssigned(g.Members, g.readings)
+	g.readings.to = len(v.readings)
+	return g, nil
+}
+
+// complete adds what has been measured to a group.
+func (v *survey) complete(g surveyed) Group {
+	g.Topics, g.Lag = v.topicNames(g.readings), v.total(g.readings).lag()
+	g.TopicCount, g.Partitions = len(g.Topics), make([]Partition, 0, g.readings.to-g.readings.from)
+	for i := g.readings.from; i < g.readings.to; i++ {
+		g.Partitions = append(g.Partitions, v.partition(i, g.owners[v.readings[i].Partition]))
 	}
 	slices.SortFunc(g.Partitions, comparePartitions)
-	return g, nil
+	return g.Group
 }
 
 func (s *Source) summary(g groupcoord.Summary) Summary {
@@ -167,11 +208,11 @@ func (v *survey) visibleMembers(members []groupcoord.Member) []Member {
 	return out
 }
 
-// addAssigned adds the assigned partitions without an offset to the survey of one group. It returns the members of
-// each partition.
-func (v *survey) addAssigned(members []Member) map[*replica.Partition][]*Member {
-	owners := make(map[*replica.Partition][]*Member, len(v.readings))
-	for _, r := range v.readings {
+// addAssigned adds the assigned partitions without an offset to the group that was added last. It returns the members
+// of each partition.
+func (v *survey) addAssigned(members []Member, group span) map[*replica.Partition][]*Member {
+	owners := make(map[*replica.Partition][]*Member, group.to-group.from)
+	for _, r := range v.readings[group.from:group.to] {
 		owners[r.Partition] = []*Member{}
 	}
 	for i, m := range members {

@@ -45,13 +45,13 @@ type Recorder struct {
 	previous time.Time
 	syncs    commit.Kind
 
-	mu         sync.Mutex // guards the following
-	current    Current
-	totals     totalTracks
-	free       map[string]*track // bytes, by log directory
-	traffic    map[*replica.Topic]topicTraffic
-	topics     followed[*replica.Topic, trafficTracks]
-	groups     followed[string, groupTrack]
+	mu      sync.Mutex // guards the following
+	current Current
+	totals  totalTracks
+	free    map[string]*track // bytes, by log directory
+	traffic map[*replica.Topic]topicTraffic
+	topics  followed[*replica.Topic, trafficTracks]
+	groups  followed[string, groupTrack]
 }
 
 type totalTracks struct {
