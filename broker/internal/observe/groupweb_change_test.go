@@ -2,6 +2,8 @@ package observe_test
 
 import (
 	"html"
+	"log/slog"
+	"net/http"
 	"regexp"
 	"strings"
 	"sync"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
@@ -170,4 +173,23 @@ func TestReadOnlyGroupPagesHaveNoChanges(t *testing.T) {
 	f.Get("/groups/g").Want(200).Without("/groups/g/reset", "/groups/g/delete")
 	f.Get("/groups/g/reset?to=latest").Want(200, "New offset").Without(`name="plan"`)
 	f.Get("/groups/g/delete").Want(200).Without(`name="confirm"`)
+}
+
+func TestGroupChangesAreAudited(t *testing.T) {
+	t.Parallel()
+	logged := new(kafkatest.LogBuffer)
+	config := broker.Config{Logger: slog.New(slog.NewTextHandler(logged, nil))}
+	b := brokertest.New(t, config, t.TempDir(), webtest.Settings(quick()...)...).MustStart()
+	f := prepare(webtest.For(b), b.Dial())
+	f.commit("g", "t", 5)
+	f.reset("g", `{"to":"latest","dry_run":true}`).Want(200)
+	f.reset("g", `{"to":"latest"}`).Want(200)
+	f.Form("/groups/g/delete", "confirm", "g").Follow().Want(200)
+	f.Do(http.MethodDelete, "/api/v1/groups/g", "").Want(404)
+	var changes []string
+	for _, found := range regexp.MustCompile(`"console change( failed)?".* change="(.*)" group=g\b`).
+		FindAllStringSubmatch(logged.String(), -1) {
+		changes = append(changes, found[2]+found[1])
+	}
+	f.want(strings.Join(changes, ", "), "reset offsets, delete group, delete group failed")
 }

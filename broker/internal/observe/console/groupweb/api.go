@@ -71,7 +71,7 @@ func deleteGroup(w http.ResponseWriter, r *web.Request) error {
 	if err := r.NoBody(); err != nil {
 		return err
 	}
-	if err := groupview.Delete(r.Context(), r.Caller, r.Name("group")); err != nil {
+	if err := remove(r); err != nil {
 		return err
 	}
 	w.WriteHeader(http.StatusNoContent)
@@ -98,12 +98,11 @@ func resetGroup(w http.ResponseWriter, r *web.Request) error {
 	if err := r.ReadJSON(&body, maxResetBody); err != nil {
 		return err
 	}
-	// Overlooking a dry run that is asked for in the URL would change the offsets, so an empty value counts too.
-	dryRun, err := r.Bool("dry_run")
+	dryRun, err := r.DryRun()
 	if err != nil {
 		return err
 	}
-	body.DryRun = body.DryRun || dryRun || r.URL.Query().Has("dry_run") && r.Param("dry_run") == ""
+	body.DryRun = body.DryRun || dryRun
 	plan, err := body.run(r)
 	if err != nil {
 		return err

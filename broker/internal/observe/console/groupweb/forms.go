@@ -13,9 +13,6 @@ import (
 	"gregor/broker/internal/observe/inspect/listing"
 )
 
-// maxTyped is the length of the longest group id that a user has to type to confirm a change.
-const maxTyped = 64
-
 // formData is for the pages that change a group.
 type formData struct {
 	groupview.Summary
@@ -25,19 +22,8 @@ type formData struct {
 	Plan *groupview.Plan
 }
 
-// confirmation returns the group's id, or the verb of the change if the id cannot well be typed.
-func confirmation(id, verb string) string {
-	if id == "" || len(id) > maxTyped || ui.Text(id) != id || strings.Join(strings.Fields(id), " ") != id {
-		return verb
-	}
-	return id
-}
-
 func checkConfirmed(r *web.Request, verb string) error {
-	if word := confirmation(r.Name("group"), verb); strings.TrimSpace(r.Param("confirm")) != word {
-		return web.BadRequest("nothing was changed; type %s to confirm", word)
-	}
-	return nil
+	return r.Confirmed(ui.ConfirmWord(r.Name("group"), verb))
 }
 
 // form shows the page of a change, with the reason why it was refused, if any.
@@ -50,13 +36,9 @@ func (p pages) form(w http.ResponseWriter, r *web.Request, verb string, plan *gr
 	page := ui.Page{
 		Title:   map[string]string{"reset": "Reset offsets", "delete": "Delete group"}[verb],
 		Section: ui.Groups, Crumbs: []ui.Link{{Text: "Groups", URL: "/groups"}, {Text: id, URL: ui.GroupURL(id)}},
-		Silent: g.Silent, Data: formData{g.Summary, confirmation(id, verb), plan},
+		Silent: g.Silent, Data: formData{g.Summary, ui.ConfirmWord(id, verb), plan},
 	}
-	if refusal != nil {
-		problem := web.ProblemOf(refusal)
-		page.Problem, page.Status = problem.Detail, problem.Status
-	}
-	return p.templates.Render(w, r, verb+".html", page)
+	return p.templates.Render(w, r, verb+".html", page.Refused(refusal))
 }
 
 func (p pages) confirmDelete(w http.ResponseWriter, r *web.Request) error {
@@ -69,7 +51,7 @@ func (p pages) delete(w http.ResponseWriter, r *web.Request) error {
 	}
 	err := checkConfirmed(r, "delete")
 	if err == nil {
-		err = groupview.Delete(r.Context(), r.Caller, r.Name("group"))
+		err = remove(r)
 	}
 	if err != nil {
 		return p.form(w, r, "delete", nil, err)

@@ -72,5 +72,11 @@ func apply(r *web.Request, token string) (groupview.Plan, error) {
 	if errors.Is(err, groupview.ErrOutdated) {
 		err = web.Errorf(http.StatusConflict, "%v", err)
 	}
-	return plan, err
+	return plan, r.Audit("reset offsets", err, "group", r.Name("group"), "offsets", len(plan.Moves))
+}
+
+// remove deletes the group of r.
+func remove(r *web.Request) error {
+	id := r.Name("group")
+	return r.Audit("delete group", groupview.Delete(r.Context(), r.Caller, id), "group", id)
 }
