@@ -63,6 +63,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		Connections:   b.server.Connections,
 		Quotas:        b.quotas,
 		Audit:         b.audit,
+		ACLs:          s.acls,
 		Catalog:       b.replicas.Catalog(),
 		FS:            b.fs,
 		Dirs:          b.store.Dirs,

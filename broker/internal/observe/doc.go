@@ -13,6 +13,7 @@
 //	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
 //	inspect/txnview       transactions
 //	inspect/clientview    connected clients
+//	inspect/accessview    users, ACLs, denials and quotas
 //	inspect/history       the recent past, for charts
 //	inspect/listing       sorting and paging of lists
 //
@@ -25,6 +26,6 @@
 //	console/openapi  the description of the HTTP API
 //	headerlimit      bounds the memory of HTTP headers, also on the metrics listener
 //
-// The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb and
-// clientweb.
+// The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
+// clientweb and accessweb.
 package observe

@@ -36,6 +36,7 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 	s.useGroups()
 	s.useTransactions()
 	s.useCluster()
+	s.useAccess()
 
 	// Each operation is tried again without rights, without a login, with a misspelled parameter if it changes
 	// something, and with a name that does not exist.

@@ -97,10 +97,13 @@ func (r *Registry) serveForwarded(ctx context.Context, sender api.Request, in en
 	if err := body.ReadFrom(in.Body); err != nil {
 		return nil, kafkaerr.New(kerr.InvalidRequest, "the forwarded %s is incomplete", kmsg.NameForKey(in.Key))
 	}
+	return r.Caller(sender).run(ctx, body, len(in.Body))
+}
 
-	c := r.Caller(sender)
-	woken := make(chan struct{}, 1)
-	reply := r.config.Router.Handle(ctx, c.wireRequest(body, len(in.Body), func() {
+// run passes a request of the given size through the router, and returns the encoded response.
+func (c Caller) run(ctx context.Context, body kmsg.Request, size int) ([]byte, error) {
+	r, woken := c.registry, make(chan struct{}, 1)
+	reply := r.config.Router.Handle(ctx, c.wireRequest(body, size, func() {
 		select {
 		case woken <- struct{}{}:
 		default:
@@ -115,10 +118,10 @@ func (r *Registry) serveForwarded(ctx context.Context, sender api.Request, in en
 	}
 	r.throttles.extend(c.client(), reply.Mute)
 	if reply.Body == nil {
-		return nil, fmt.Errorf("%s has no response: %s", kmsg.NameForKey(in.Key), reply.Close)
+		return nil, fmt.Errorf("%s has no response: %s", kmsg.NameForKey(body.Key()), reply.Close)
 	}
 	var out wire.Payload
-	reply.Body.Encode(&out, in.Version)
+	reply.Body.Encode(&out, body.GetVersion())
 	return out.Flatten()
 }
 

@@ -3,6 +3,7 @@ package console
 import (
 	"slices"
 
+	"gregor/broker/internal/observe/console/accessweb"
 	"gregor/broker/internal/observe/console/clientweb"
 	"gregor/broker/internal/observe/console/groupweb"
 	"gregor/broker/internal/observe/console/openapi"
@@ -16,6 +17,7 @@ import (
 // Routes returns the pages and the JSON routes of all subjects.
 func Routes() []web.Route {
 	return slices.Concat(
+		accessweb.Routes(),
 		clientweb.Routes(),
 		groupweb.Routes(),
 		openapi.Routes(),

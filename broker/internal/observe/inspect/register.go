@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/accessview"
 	"gregor/broker/internal/observe/inspect/brokerview"
 	"gregor/broker/internal/observe/inspect/clientview"
 	"gregor/broker/internal/observe/inspect/groupexplain"
@@ -21,6 +22,7 @@ import (
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/storage/archive/archiver"
@@ -33,7 +35,7 @@ import (
 	"gregor/wire"
 )
 
-// Parts are the parts of a broker that the views look into. All fields but Quorum are required.
+// Parts are the parts of a broker that the views look into. All fields but Quorum and ACLs are required.
 type Parts struct {
 	NodeID             int32
 	ClusterID, Version string
@@ -50,6 +52,7 @@ type Parts struct {
 	Connections func() []wire.Connection
 	Quotas      *quota.Manager
 	Audit       *audit.Log
+	ACLs        *authorizer.Authorizer
 
 	Catalog     *replica.Catalog
 	FS          vfs.FS
@@ -81,6 +84,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 		})
 		recorder.Start()
 	}
+	accessview.Register(r, accessview.Config{NodeID: p.NodeID, ACLs: p.ACLs, Audit: p.Audit})
 	history.Register(r, recorder, p.Catalog)
 	explainer := groupexplain.Config{Groups: p.Groups, Catalog: p.Catalog, Source: source}
 	groupview.Register(r, source, recorder, explainer.Judge)

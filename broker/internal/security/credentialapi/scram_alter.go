@@ -14,12 +14,14 @@ import (
 	"gregor/broker/internal/core/configsync"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/quota"
 )
 
-// AlterUserScramCredentials (key 51), version 0 (KIP-554). Only the controller accepts it. One invalid change fails all
-// changes of that user, and none of the other users.
+// AlterUserScramCredentials (key 51), version 0 (KIP-554). One invalid change fails all changes of that user, and none
+// of the other users. As in Kafka, clients must send it to the controller. The metadata does not need that, so each
+// broker accepts it from its own console, which must not forward credentials.
 
 func (h *Handlers) handleAlterSCRAM(
 	ctx context.Context, req api.Request, r *kmsg.AlterUserSCRAMCredentialsRequest,
@@ -29,7 +31,7 @@ func (h *Handlers) handleAlterSCRAM(
 	users := newScramChanges(r)
 	for _, name := range users.order {
 		err := users.failed[name]
-		if !h.Controller.Seated() {
+		if !h.Controller.Seated() && !relay.IsRelayed(req) {
 			err = controller.ErrNotController // takes precedence, as in Kafka
 		}
 		if err = cmp.Or(denied, err); err == nil {

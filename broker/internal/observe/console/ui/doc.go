@@ -65,6 +65,8 @@
 //	dl.tiles > div > dt, dd        large figures; a second dd is a note
 //	dl.facts > dt, dd              labels and values
 //	div.scroll > table             cells take .num, .mono, .nowrap, .prose, and .wide (hidden on phones)
+//	table.stacked                  on phones, cells stand below each other, and a .num cell beside them
+//	.narrow                        shown only on phones, in place of a .wide cell
 //	span.badge, div.notice         plain, or with .ok, .warn, .bad or .info
 //	div.empty > h2, p              what to do when there is nothing to list
 //	ol.timeline > li               events, each starting with a time

@@ -15,6 +15,7 @@ const (
 	Transactions Section = "Transactions"
 	Clients      Section = "Clients"
 	Brokers      Section = "Brokers"
+	Access       Section = "Access"
 )
 
 // Tab is one of the pages of a topic.
@@ -70,6 +71,7 @@ func (p Page) Navigation() []Link {
 		{Text: string(Transactions), URL: "/transactions"},
 		{Text: string(Clients), URL: "/clients"},
 		{Text: string(Brokers), URL: "/brokers"},
+		{Text: string(Access), URL: "/users"},
 	}
 	for i := range links {
 		links[i].Current = links[i].Text == string(p.Section)

@@ -82,11 +82,16 @@ type Credential struct {
 
 // Derive returns the credential of a password. Like Kafka, it does not normalize the password.
 func (m Mechanism) Derive(password string, salt []byte, iterations int32) (Credential, error) {
-	salted, err := pbkdf2.Key(m.newHash, password, salt, int(iterations), m.newHash().Size())
+	salted, err := m.Salted(password, salt, iterations)
 	if err != nil {
 		return Credential{}, err
 	}
 	return m.FromSalted(salted, salt, iterations), nil
+}
+
+// Salted returns a password salted and hashed, as AlterUserScramCredentials carries it.
+func (m Mechanism) Salted(password string, salt []byte, iterations int32) ([]byte, error) {
+	return pbkdf2.Key(m.newHash, password, salt, int(iterations), m.newHash().Size())
 }
 
 // FromSalted returns the credential of a password that the client has already salted and hashed.
