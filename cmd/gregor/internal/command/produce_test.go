@@ -44,6 +44,36 @@ func TestProduceFlagsShapeRecords(t *testing.T) {
 	}
 }
 
+func TestProduceSplitsItsInput(t *testing.T) {
+	b := clitest.StartBroker(t, "message.max.bytes=1000")
+	const binary = "\xff\xfe\r\n\x00"
+	file := clitest.WriteFile(t, binary)
+	const dump = `{"topic":"x","partition":0,"offset":0,"headers":["h",null],"key":"k","payload":"` + "\xff\"}"
+	for i, tc := range []struct{ flags, stdin, want, warning string }{
+		{"", "a\rb\r", "=a|=b|", "end in CR"},
+		{"", "a\rb\n", "=a\rb|", "has a CR"},
+		{"--raw", "a\rb\r", "=a\rb\r|", ""},
+		{"-K:", "k:a\n\nk:b\r\n \r\n", "k=a|k=b|", ""},
+		{`-D \0`, "a\r\n\x00b", "=a\r\n|=b|", ""},
+		{"--whole-file -k k " + file + " -", "", "k=" + binary + "|k=|", ""},
+		{"-l -", "a\nb", "=a|=b|", ""},
+		{"-J", dump, "k=\xff|", ""},
+		{"", dump, "=" + dump + "|", "kcat -J"},
+	} {
+		topic := fmt.Sprint("t", i)
+		_, stderr, err := piped(b, tc.stdin).Run(append(strings.Fields(tc.flags), "-t", topic)...)
+		clitest.Check(t, err)
+		got := read(b, topic, "-f%k=%s|")
+		if got != tc.want || !strings.Contains(stderr, tc.warning) || tc.warning == "" && stderr != "" {
+			t.Errorf("%s %q: got %q and the warning %q, want %q and %q", tc.flags, tc.stdin, got, stderr, tc.want, tc.warning)
+		}
+	}
+	piped(b, "").Fails("add --whole-file or --lines", "-t", "t", file)
+	piped(b, "").Fails("sends the bytes as they are", "t", "--whole-file", "-K:")
+	piped(b, "").Fails("TOPIC is missing", "-J")
+	piped(b, strings.Repeat("x", 1001)).Fails("raise max.message.bytes", "t", "--whole-file")
+}
+
 func TestProduceJSONKeepsEverything(t *testing.T) {
 	b := clitest.StartBroker(t, "num.partitions=3")
 	var lines string
@@ -121,7 +151,13 @@ func TestProduceBrokerRejects(t *testing.T) {
 	t.Parallel()
 	b := clitest.StartBroker(t, "log.cleanup.policy=compact", "auto.create.topics.enable=false")
 	b.CreateTopic("orders", 1)
-	piped(b, "no key").Fails("takes the record (0 records acknowledged)", "orders")
+	piped(b, "no key").Fails("without key (INVALID_RECORD) (0 records acknowledged)", "orders")
+	later := map[string]*string{
+		"cleanup.policy": new("delete"), "gregor.deliver.to": new("orders"), "gregor.deliver.headers": new("true"),
+	}
+	_, err := b.Admin.CreateTopic(t.Context(), 1, 1, later, "later")
+	clitest.Check(t, err)
+	piped(b, "v").Fails("soon", "later", "-kk", "-Hgregor-deliver-after=soon")
 	piped(b, "v").Fails("ASCII letters", "my orders")
 	piped(b, "v").Fails("did you mean orders?", "ordes", "--timeout=4s")
 }

@@ -26,7 +26,9 @@ type options struct {
 	key                            string
 	headers                        []string
 	separator                      recordio.Separator
+	delimiter                      recordio.Delimiter
 	keepPartition, tombstones, raw bool
+	wholeFile, lines, json         bool
 
 	template kgo.Record // the key, headers and partition from the flags
 	parser   recordio.JSONParser
@@ -45,16 +47,20 @@ func Command(s terminal.Streams) *cobra.Command {
 The exit code is 0 only if the broker acknowledged every record.
 
 With --format json a line describes a whole record, as consume prints it:
-  {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}`,
+  {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}
+The output of kcat -J is accepted too.`,
 		Example: `  echo hello | gregor produce test
   gregor produce logs app.log --compression zstd
   echo 'order-1:paid' | gregor produce orders -K : -H source=shop
+  gregor produce images --whole-file a.png b.png
+  kcat -b old:9092 -C -e -J -t orders | gregor produce -J -t orders
   gregor consume orders --to end --format json | gregor produce copy --format json`,
-		Args:              usage.Args,
+		Args:              func(c *cobra.Command, args []string) error { return usage.Args(c, o.withTopic(c, args)) },
 		ValidArgsFunction: connect.FirstArg(o.cluster.CompleteTopics, cobra.ShellCompDirectiveDefault),
 		RunE: func(c *cobra.Command, args []string) error {
+			args = o.withTopic(c, args)
 			o.settings.Topic = args[0]
-			if err := cmp.Or(o.readFlags(c), checkFiles(args[1:])); err != nil {
+			if err := cmp.Or(o.readFlags(c), checkFiles(args[1:]), o.checkSplitting(c, args[1:])); err != nil {
 				return err
 			}
 			ctx, stop := interrupt.Context(c.Context())
@@ -73,12 +79,44 @@ With --format json a line describes a whole record, as consume prints it:
 	f.BoolVar(&o.keepPartition, "keep-partition", false, "write to the partition that each JSON line names")
 	f.BoolVarP(&o.tombstones, "tombstones", "Z", false, "send empty values as null")
 	f.BoolVar(&o.raw, "raw", false, "keep CR and byte order marks, and do not convert UTF-16")
+	f.StringVarP(&o.settings.Topic, "topic", "t", "", "the `TOPIC`, in place of the first argument")
+	f.BoolVarP(&o.json, "json", "J", false, "short for --format json")
+	f.VarP(&o.delimiter, "delimiter", "D", `end each record at this text, such as ';' or '\0', instead of a line ending`)
+	f.BoolVar(&o.wholeFile, "whole-file", false, "send each file, or all of standard input, unchanged as one record")
+	f.BoolVarP(&o.lines, "lines", "l", false, "send each line of the files as a record (the default without -t)")
+	o.cluster.CompleteTopicFlag(c)
+	c.MarkFlagsMutuallyExclusive("json", "format")
 	c.MarkFlagsMutuallyExclusive("key", "key-separator")
 	c.MarkFlagsMutuallyExclusive("partition", "keep-partition")
 	return c
 }
 
+// withTopic returns the arguments as they would be without --topic.
+func (o *options) withTopic(c *cobra.Command, args []string) []string {
+	if c.Flags().Changed("topic") {
+		return append([]string{o.settings.Topic}, args...)
+	}
+	return args
+}
+
+// checkSplitting refuses to guess where the records of a file end.
+func (o *options) checkSplitting(c *cobra.Command, files []string) error {
+	splits := o.lines || o.delimiter != nil || o.separator != nil || o.format == terminal.JSON
+	switch {
+	case o.wholeFile && splits:
+		return errors.New("--whole-file sends the bytes as they are; omit --lines, --delimiter, --key-separator " +
+			"and --format json, and give a key with --key")
+	case c.Flags().Changed("topic") && len(files) > 0 && !o.wholeFile && !splits:
+		return errors.New("kcat -t sends a file as one record, and gregor produce sends its lines; " +
+			"add --whole-file or --lines")
+	}
+	return nil
+}
+
 func (o *options) readFlags(c *cobra.Command) error {
+	if o.json {
+		o.format = terminal.JSON
+	}
 	switch {
 	case o.format == terminal.JSON && (o.separator != nil || o.tombstones):
 		return errors.New(`--key-separator and --tombstones are for text; in JSON, write "key" and "value":null`)
@@ -111,7 +149,7 @@ func (o *options) run(ctx context.Context, s terminal.Streams, files []string) e
 	defer stopReading()
 	context.AfterFunc(sender.ctx, stopReading)
 
-	typed := len(files) == 0 && s.InIsTerminal
+	typed := len(files) == 0 && s.InIsTerminal && !o.wholeFile
 	if typed {
 		fmt.Fprintln(s.Err, "Type one record on each line. Ctrl-D ends.")
 	}

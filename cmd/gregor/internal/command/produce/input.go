@@ -68,15 +68,38 @@ func checkFiles(names []string) error {
 }
 
 func (o *options) sendFile(ctx context.Context, sender *Sender, name string, stdin io.Reader) error {
+	send := o.sendLines
+	if o.wholeFile {
+		send = o.sendWhole
+	}
 	if name == stdinName {
-		return o.sendLines(sender, "standard input", &input{ctx: ctx, from: stdin})
+		return send(sender, "standard input", &input{ctx: ctx, from: stdin})
 	}
 	file, err := os.Open(name)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	return o.sendLines(sender, name, &input{ctx: ctx, from: file})
+	return send(sender, name, &input{ctx: ctx, from: file})
+}
+
+func (o *options) sendWhole(sender *Sender, name string, in *input) error {
+	limit := sender.topic.batchBytes
+	content, err := io.ReadAll(io.LimitReader(in, int64(limit)+1))
+	if err == nil && len(content) > limit {
+		err = fmt.Errorf("the record has over %d bytes; %s", limit, sender.sizeAdvice())
+	}
+	if err == nil {
+		record := o.template
+		if record.Value = content; o.tombstones && len(content) == 0 {
+			record.Value = nil
+		}
+		err = sender.Send(&record, nil)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
 }
 
 func (o *options) sendLines(sender *Sender, name string, in *input) error {
@@ -85,6 +108,9 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 		limit, parse = limit*jsonExpansion, o.parseJSON
 	}
 	lines := recordio.NewLineReader(in, limit, o.raw)
+	if o.delimiter != nil {
+		lines.SplitAt(o.delimiter)
+	}
 	var record kgo.Record
 	for number := 1; ; number++ {
 		line, err := lines.Next()
@@ -93,9 +119,12 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 			return nil
 		case errors.Is(err, recordio.ErrLineTooLong):
 			err = fmt.Errorf("%w; %s", err, sender.sizeAdvice())
-		case err == nil && isJSON && len(bytes.TrimSpace(line)) == 0:
+		case err == nil && o.isFiller(line):
 			continue
 		case err == nil:
+			if !isJSON && number <= 2 {
+				o.warnOfMisreading(name, number, line, lines.SplitsAtCR())
+			}
 			record = o.template
 			record.Timestamp = in.readAt
 			if err = parse(line, &record); err != nil {
@@ -109,6 +138,32 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 		if err != nil {
 			return fmt.Errorf("%s, line %d: %w", name, number, err)
 		}
+	}
+}
+
+// isFiller reports a blank line in a format in which it cannot be a record.
+func (o *options) isFiller(line []byte) bool {
+	if o.format != terminal.JSON && o.separator == nil || len(bytes.TrimSpace(line)) > 0 {
+		return false
+	}
+	return o.separator == nil || !bytes.Contains(line, o.separator)
+}
+
+// warnOfMisreading looks at the first lines of a text for signs that the user means other records than they will get.
+func (o *options) warnOfMisreading(name string, number int, line []byte, splitsAtCR bool) {
+	var problem string
+	switch {
+	case number == 2 && splitsAtCR:
+		problem = "its lines end in CR, and each becomes a record; to send it as one record, use --whole-file"
+	case number > 1 || o.raw || o.delimiter != nil:
+	case bytes.IndexByte(line, '\r') >= 0:
+		problem = `line 1 has a CR, which stays in the record; if CR ends your lines, use --delimiter '\r'`
+	case recordio.IsKcatJSON(line):
+		problem = "it looks like the output of kcat -J, but each line becomes a value; " +
+			"to write the records that the lines describe, use --format json"
+	}
+	if problem != "" {
+		fmt.Fprintf(o.warnings, "gregor: warning: %s: %s\n", terminal.Escape(name), problem)
 	}
 }
 
@@ -145,6 +200,9 @@ func (o *options) parseText(line []byte, r *kgo.Record) error {
 // parseJSON is parseText for --format json.
 func (o *options) parseJSON(line []byte, r *kgo.Record) error {
 	parsed, err := o.parser.Parse(line)
+	if errors.Is(err, recordio.ErrKcat) {
+		return err
+	}
 	if err != nil {
 		return fmt.Errorf(`%w; write lines like {"key":"k","value":"v"}, or omit --format json to send them as values`, err)
 	}

@@ -13,7 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/rejection"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // Upper bounds of what the encoding adds to a batch of one record, and to each header.
@@ -36,6 +39,7 @@ type Sender struct {
 	free         chan *chunk
 	acknowledged atomic.Int64
 	responses    responseCounter
+	rejections   rejection.Log
 }
 
 // NewSender connects and waits for the topic. Only that wait depends on ctx, so that records are still delivered
@@ -46,9 +50,15 @@ func NewSender(ctx context.Context, cluster *connect.Options, settings Settings)
 		return nil, err
 	}
 	s := &Sender{settings: settings, free: make(chan *chunk, chunkCount)}
-	if s.topic, err = describeTopic(ctx, cluster, settings.Topic); err != nil {
+	control, err := cluster.Client(ctx)
+	if err != nil {
 		return nil, err
 	}
+	defer control.Close()
+	if s.topic, err = describeTopic(ctx, cluster, control, settings.Topic); err != nil {
+		return nil, err
+	}
+	opts = append(opts, s.rejections.ClientOptions(control)...)
 	opts = append(opts, kgo.ProducerBatchMaxBytes(int32(s.topic.batchBytes)), kgo.WithHooks(&s.responses))
 	if s.topic.oldFormat {
 		opts = append(opts, kgo.DisableIdempotentWrite())
@@ -71,7 +81,7 @@ func (s *Sender) newChunk() *chunk {
 	c := new(chunk)
 	c.promise = func(r *kgo.Record, err error) {
 		if err != nil {
-			s.fail(fmt.Errorf("writing to topic %q: %w", s.settings.Topic, withAdvice(err)))
+			s.fail(fmt.Errorf("writing to topic %q: %w", s.settings.Topic, s.explain(err)))
 			return
 		}
 		s.acknowledged.Add(1)
@@ -83,8 +93,9 @@ func (s *Sender) newChunk() *chunk {
 	return c
 }
 
-func withAdvice(err error) error {
-	switch {
+// explain adds the broker's reason to an error, or what is known about it if the broker gives none.
+func (s *Sender) explain(err error) error {
+	switch reason := s.rejections.Reason(err); {
 	case errors.Is(err, kerr.UnsupportedForMessageFormat):
 		return fmt.Errorf("%w Formats before Kafka 0.11 have no headers, "+
 			"and need --acks 1 if you may not read the topic's configuration", err)
@@ -92,9 +103,10 @@ func withAdvice(err error) error {
 		return fmt.Errorf("%w Without the right IdempotentWrite, use --acks 1", err)
 	case errors.Is(err, kerr.InvalidTopicException):
 		return fmt.Errorf("%w Only brokers can write to an internal topic", err)
-	case errors.Is(err, kerr.InvalidRecord):
-		return fmt.Errorf("%w If the topic is compacted, give each record a key. "+
-			"If it has gregor.deliver.to, check the delivery headers, and that the target takes the record", err)
+	case reason != "":
+		return admin.BrokerError(err, reason)
+	case errors.Is(err, kerr.InvalidRecord): // brokers before Kafka 2.4 give no reason
+		return fmt.Errorf("%w If the topic is compacted, give each record a key", err)
 	}
 	return err
 }
@@ -179,7 +191,7 @@ func (s *Sender) watch(cluster *connect.Options) {
 	cause := cluster.Explain(context.DeadlineExceeded)
 	if s.responses.Load() > 0 {
 		cause = errors.New("the broker keeps rejecting the records: " + cmp.Or(
-			askWhyRejected(s.ctx, s.client, s.settings.Topic),
+			terminal.Escape(s.rejections.Latest()),
 			"look for a full or failed disk, a closed partition or too few in-sync replicas"))
 	}
 	s.fail(fmt.Errorf("no acknowledgement in %v: %w", cluster.Timeout, cause))

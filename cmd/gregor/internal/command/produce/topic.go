@@ -37,13 +37,9 @@ func (t topicInfo) hasExpired(timestamp, now time.Time) bool {
 }
 
 // describeTopic waits for a topic and reads its settings. It assumes the defaults if the user may not read them.
-func describeTopic(ctx context.Context, cluster *connect.Options, topic string) (topicInfo, error) {
+func describeTopic(ctx context.Context, cluster *connect.Options, client *kgo.Client, topic string) (topicInfo, error) {
 	info := topicInfo{batchBytes: defaultBatchBytes}
-	client, err := cluster.Client(ctx)
-	if err != nil {
-		return info, err
-	}
-	defer client.Close()
+	var err error
 	ctx, cancel := context.WithTimeout(ctx, cluster.Timeout)
 	defer cancel()
 	if info.partitions, err = awaitTopic(ctx, client, topic, cluster.Timeout/2); err != nil {

@@ -25,12 +25,17 @@ type LineReader struct {
 	raw   bool
 	long  []byte // a line that does not fit into the buffer of in
 	err   error
+
+	end     []byte // of a line
+	started bool
+	splitCR bool // the input turned out to have CR in place of LF
 }
 
 // NewLineReader reads lines of up to limit bytes. Unless raw is set, it drops a byte order mark and the CR of CRLF,
-// and converts UTF-16 and UTF-32LE to UTF-8. To do so it waits for the first byte.
+// and converts UTF-16 and UTF-32LE to UTF-8. To do so it waits for the first byte. It also splits at CR if the input
+// has no LF within the limit.
 func NewLineReader(in io.Reader, limit int, raw bool) *LineReader {
-	r := &LineReader{in: bufio.NewReaderSize(in, bufferSize), limit: limit, raw: raw}
+	r := &LineReader{in: bufio.NewReaderSize(in, bufferSize), limit: limit, raw: raw, end: []byte{'\n'}}
 	if raw {
 		return r
 	}
@@ -47,22 +52,37 @@ func NewLineReader(in io.Reader, limit int, raw bool) *LineReader {
 	return r
 }
 
+// SplitAt makes delimiter the only line ending. It must be called before Next.
+func (r *LineReader) SplitAt(delimiter Delimiter) { r.end, r.raw = delimiter, true }
+
+// SplitsAtCR reports whether Next has found CR in place of LF.
+func (r *LineReader) SplitsAtCR() bool { return r.splitCR }
+
 // Next returns the next line without its ending, or io.EOF. The line is valid until the next call.
 func (r *LineReader) Next() ([]byte, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
 	var line []byte
-	if line, r.err = r.in.ReadSlice('\n'); r.err == bufio.ErrBufferFull {
+	line, r.err = r.in.ReadSlice(r.end[len(r.end)-1])
+	if r.unfinished(line, r.err) {
 		line, r.err = r.readRest(line)
 	}
+	if !r.started {
+		if r.started = true; !r.raw && r.switchToCR(line) {
+			return r.Next()
+		}
+	}
+	if r.splitCR {
+		line = bytes.TrimPrefix(line, []byte{'\n'}) // of a CRLF among the other line endings
+	}
 	if r.err == nil {
-		line = line[:len(line)-1]
+		line = line[:len(line)-len(r.end)]
 		if !r.raw {
 			line = bytes.TrimSuffix(line, []byte{'\r'})
 		}
 	}
-	if len(line) > r.limit {
+	if len(line) > r.limit || r.err == bufio.ErrBufferFull {
 		r.err = fmt.Errorf("%w (over %d bytes)", ErrLineTooLong, r.limit)
 	}
 	if r.err == nil || r.err == io.EOF && len(line) > 0 {
@@ -71,14 +91,34 @@ func (r *LineReader) Next() ([]byte, error) {
 	return nil, r.err
 }
 
-// readRest reads on until the line that begins with start ends or is over the limit.
+// unfinished reports whether a read has stopped before the end of the line, and more can be read.
+func (r *LineReader) unfinished(line []byte, err error) bool {
+	return err == bufio.ErrBufferFull || err == nil && len(r.end) > 1 && !bytes.HasSuffix(line, r.end)
+}
+
+// readRest reads on until the line that begins with start ends, or is over the limit with bufio.ErrBufferFull.
 func (r *LineReader) readRest(start []byte) ([]byte, error) {
 	r.long = append(r.long[:0], start...)
 	for {
-		part, err := r.in.ReadSlice('\n')
-		r.long = append(r.long, part...)
-		if err != bufio.ErrBufferFull || len(r.long) > r.limit+len("\r") {
+		part, err := r.in.ReadSlice(r.end[len(r.end)-1])
+		if r.long = append(r.long, part...); !r.unfinished(r.long, err) {
 			return r.long, err
 		}
+		if len(r.long) > r.limit+len(r.end) {
+			return r.long, bufio.ErrBufferFull
+		}
 	}
+}
+
+// switchToCR starts again with CR as the line ending, if the search for the first LF has found only CR.
+func (r *LineReader) switchToCR(first []byte) bool {
+	if r.err != io.EOF && r.err != bufio.ErrBufferFull || bytes.IndexByte(first, '\r') < 0 {
+		return false
+	}
+	var again io.Reader = bytes.NewReader(bytes.Clone(first))
+	if r.err != io.EOF { // a terminal would wait for another Ctrl-D
+		again = io.MultiReader(again, r.in)
+	}
+	r.in, r.end, r.splitCR, r.err = bufio.NewReaderSize(again, bufferSize), []byte{'\r'}, true, nil
+	return true
 }

@@ -30,15 +30,17 @@ func readLines(in io.Reader, limit int, raw bool) (lines []string, err error) {
 func TestLines(t *testing.T) {
 	long := strings.Repeat("x", 2*bufferSize-1)
 	for text, want := range map[string][]string{
-		"":                                  nil,
-		"a\n\nb":                            {"a", "", "b"},
-		"\xef\xbb\xbfa\r\nb\r\n":            {"a", "b"},
-		"\xef\xbb\xbfa\xff\n":               {"a\xff"},
-		"\xff\xfea\x00\r\x00\n\x00\xe9\x00": {"a", "é"},
-		"\xff\xfe\x00\x00a\x00\x00\x00":     {"a"},
-		"\xfe\xff\x00a":                     {"a"},
-		"\xff\x00\rb\n":                     {"\xff\x00\rb"},
-		long + "\r\nb":                      {long, "b"},
+		"":                                   nil,
+		"a\n\nb":                             {"a", "", "b"},
+		"\xef\xbb\xbfa\r\nb\r\n":             {"a", "b"},
+		"\xef\xbb\xbfa\xff\n":                {"a\xff"},
+		"\xff\xfea\x00\r\x00\n\x00\xe9\x00":  {"a", "é"},
+		"\xff\xfe\x00\x00a\x00\x00\x00":      {"a"},
+		"\xfe\xff\x00a":                      {"a"},
+		"\xff\x00\rb\n":                      {"\xff\x00\rb"},
+		"a\r\rb\r":                           {"a", "", "b"},
+		"a\r" + long + "\r" + long + "\r\nb": {"a", long, long, "b"},
+		long + "\r\nb":                       {long, "b"},
 	} {
 		if got, err := readLines(strings.NewReader(text), len(long), false); err != io.EOF || !slices.Equal(got, want) {
 			t.Errorf("%.20q: got %.20q, %v", text, got, err)
@@ -55,6 +57,25 @@ func TestReadErrorDropsPartialLine(t *testing.T) {
 	if err != iotest.ErrTimeout || !slices.Equal(got, []string{"whole"}) {
 		t.Errorf("got %q, %v", got, err)
 	}
+}
+
+func FuzzDelimiter(f *testing.F) {
+	f.Add("a;b;;c\r\n;;;;;", ";;")
+	f.Add("aaba", "ab")
+	f.Fuzz(func(t *testing.T, text, delimiter string) {
+		if delimiter == "" {
+			return
+		}
+		r := NewLineReader(strings.NewReader(text), len(text), true)
+		r.SplitAt(Delimiter(delimiter))
+		want := strings.Split(text, delimiter)
+		for i, part := range want {
+			got, err := r.Next()
+			if isEnd := i == len(want)-1 && part == ""; string(got) != part || (err != nil) != isEnd {
+				t.Fatalf("record %d is %q, %v, want %q", i, got, err, part)
+			}
+		}
+	})
 }
 
 func FuzzRawLines(f *testing.F) {

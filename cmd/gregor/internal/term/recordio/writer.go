@@ -38,9 +38,11 @@ type Writer struct {
 	out       *bufio.Writer
 	format    terminal.Format
 	separator Separator
+	template  Template
 	escape    bool
 	encoder   *json.Encoder
 	scratch   JSON
+	field     []byte // a field of the template, before it is escaped
 }
 
 // NewWriter writes to s.Out. In the text format it prints values, after their keys if there is a separator.
@@ -52,11 +54,16 @@ func NewWriter(s terminal.Streams, format terminal.Format, separator Separator) 
 	return w
 }
 
+// SetTemplate replaces the text format with t, unless that is empty.
+func (w *Writer) SetTemplate(t Template) { w.template = t }
+
 // Write prints the records. If it returns nil, none of them is left in a buffer.
 func (w *Writer) Write(records []*kgo.Record) error {
 	write := w.writeText
 	if w.format == terminal.JSON {
 		write = w.writeJSON
+	} else if len(w.template.parts) > 0 {
+		write = w.writeTemplate
 	}
 	for _, r := range records {
 		if err := write(r); err != nil {
