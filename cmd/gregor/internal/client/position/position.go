@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -34,6 +36,9 @@ type Position struct {
 
 // End returns the position after the last record.
 func End() Position { return Position{text: "end", kind: end} }
+
+// At returns the position of an offset.
+func At(n int64) Position { return Position{text: strconv.FormatInt(n, 10), kind: offset, n: n} }
 
 // Parse reads one of the [Forms]. An age counts back from now, and a time without a zone is in the zone of now.
 func Parse(text string, now time.Time) (Position, error) {
@@ -109,23 +114,38 @@ type Bounds struct{ Start, End int64 }
 func ListBounds(
 	ctx context.Context, admin *kadm.Client, topic string, partitions []int32, committed bool,
 ) (map[int32]Bounds, error) {
+	bounds, err := ListTopicBounds(ctx, admin, map[string][]int32{topic: partitions}, committed)
+	return bounds[topic], err
+}
+
+// ListTopicBounds is ListBounds for several topics, with the same number of requests.
+func ListTopicBounds(
+	ctx context.Context, admin *kadm.Client, partitions map[string][]int32, committed bool,
+) (map[string]map[int32]Bounds, error) {
+	if len(partitions) == 0 {
+		return nil, nil // the client would list every topic
+	}
 	listEnds := admin.ListEndOffsets
 	if committed {
 		listEnds = admin.ListCommittedOffsets
 	}
-	starts, startErr := admin.ListStartOffsets(ctx, topic)
-	ends, endErr := listEnds(ctx, topic)
-	bounds := make(map[int32]Bounds, len(partitions))
-	for _, partition := range partitions {
-		first, err := lookup(starts, topic, partition, startErr)
-		if err != nil {
-			return nil, err
+	topics := slices.Sorted(maps.Keys(partitions))
+	starts, startErr := admin.ListStartOffsets(ctx, topics...)
+	ends, endErr := listEnds(ctx, topics...)
+	bounds := make(map[string]map[int32]Bounds, len(topics))
+	for _, topic := range topics {
+		bounds[topic] = make(map[int32]Bounds, len(partitions[topic]))
+		for _, partition := range partitions[topic] {
+			first, err := lookup(starts, topic, partition, startErr)
+			if err != nil {
+				return nil, err
+			}
+			last, err := lookup(ends, topic, partition, endErr)
+			if err != nil {
+				return nil, err
+			}
+			bounds[topic][partition] = Bounds{first, max(first, last)}
 		}
-		last, err := lookup(ends, topic, partition, endErr)
-		if err != nil {
-			return nil, err
-		}
-		bounds[partition] = Bounds{first, max(first, last)}
 	}
 	return bounds, nil
 }

@@ -38,20 +38,27 @@ func (r *Reader) check(ctx context.Context, idle bool) error {
 }
 
 func (r *Reader) unavailable(cause error) error {
-	if errors.Is(cause, kerr.UnknownTopicOrPartition) {
-		return fmt.Errorf("topic %q is %w: it has been deleted", r.Topic, errUnavailable)
+	switch {
+	case !errors.Is(cause, kerr.UnknownTopicOrPartition):
+		return fmt.Errorf("%s was %w for %v: %w", r.subject(), errUnavailable, r.cluster.Timeout, r.cluster.Explain(cause))
+	case len(r.topics) > 1:
+		return fmt.Errorf("a topic is %w, because it has been deleted: %w", errUnavailable, cause)
 	}
-	return fmt.Errorf("topic %q was %w for %v: %w", r.Topic, errUnavailable, r.cluster.Timeout, r.cluster.Explain(cause))
+	return fmt.Errorf("%s is %w: it has been deleted", r.subject(), errUnavailable)
 }
 
 // refresh contacts the leaders, and then commits or begins to follow new partitions.
 func (r *Reader) refresh(ctx context.Context, findEnds bool) error {
+	before := r.topics
 	bounds, err := r.listBounds(ctx)
-	if err == nil && findEnds {
-		err = r.skipEmptyTails(ctx, bounds)
-	}
 	if err != nil {
 		return err
+	}
+	r.followTopics(before)
+	if findEnds {
+		if err := r.skipEmptyTails(ctx, bounds); err != nil {
+			return err
+		}
 	}
 	if group := r.groupName(); group != "" {
 		// Without this, a group whose coordinator is down would look like one that is slow to rebalance.
@@ -61,11 +68,14 @@ func (r *Reader) refresh(ctx context.Context, findEnds bool) error {
 		_ = r.commit(ctx, r.client) // a later commit makes up for it, and the last one reports its error
 		return nil
 	}
-	known := r.cursors.snapshot()
-	for partition, b := range bounds {
-		if _, ok := known[partition]; !ok {
-			r.addPartitions(map[int32]int64{partition: b.Start})
+	known, added := r.cursors.snapshot(), map[partitionID]int64{}
+	for topic, partitions := range bounds {
+		for index, b := range partitions {
+			if _, ok := known[partitionID{topic, index}]; !ok {
+				added[partitionID{topic, index}] = b.Start
+			}
 		}
 	}
+	r.addPartitions(added)
 	return nil
 }

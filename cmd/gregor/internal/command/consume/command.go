@@ -5,6 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -29,16 +32,21 @@ type options struct {
 	format    terminal.Format
 	separator recordio.Separator
 	protocol  string
+	template  recordio.Template
+
+	topics, patterns []string
 }
 
 // Command returns `gregor consume`.
 func Command(s terminal.Streams) *cobra.Command {
 	var o options
 	c := &cobra.Command{
-		Use:   "consume TOPIC",
-		Short: "Print the records of a topic",
-		Long: `Prints the value of each record from the start of the topic, then waits for more.
---format json adds the key, headers, partition, offset and timestamp.
+		Use:   "consume [TOPIC...]",
+		Short: "Print the records of topics",
+		Long: `Prints the value of each record from the start of the topics, then waits for more.
+--format json adds the key, headers, topic, partition, offset and timestamp.
+-f prints a format string for each record, with the fields of kcat:
+` + recordio.TemplateHelp + `
 
 --from and --to apply to each partition. A position is
 ` + position.Forms + `.
@@ -49,14 +57,15 @@ A share group is a queue: each record goes to one of the group's members, and is
 acknowledged once it has been printed. A new share group starts at the end.`,
 		Example: `  gregor consume test
   gregor consume orders --from 10m --to end --format json
+  gregor consume orders payments -f '%t %k: %s\n'
+  gregor consume --pattern 'logs\..*' --from end
   gregor consume orders --partition 2 --from 1500 --count 1
   gregor consume orders --group archive --to end --format json >> orders.jsonl
   gregor consume jobs --share workers --count 1`,
 		Args:              usage.Args,
-		ValidArgsFunction: connect.FirstArg(o.cluster.CompleteTopics, cobra.ShellCompDirectiveNoFileComp),
+		ValidArgsFunction: o.cluster.CompleteTopics,
 		RunE: func(c *cobra.Command, args []string) error {
-			o.selection.Topic = args[0]
-			if err := cmp.Or(o.checkGroupFlags(c.Flags()), o.checkFlags(c.Flags())); err != nil {
+			if err := cmp.Or(o.readTopics(c, args), o.checkGroupFlags(c.Flags()), o.checkFlags(c.Flags())); err != nil {
 				return err
 			}
 			o.selection.ConsumerProtocol = o.protocol == "consumer"
@@ -78,10 +87,43 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 	f.Int64VarP(&o.selection.Count, "count", "c", 0, "stop after this many records")
 	f.BoolVar(&o.selection.Uncommitted, "read-uncommitted", false, "include open and aborted transactions")
 	f.VarP(&o.separator, "key-separator", "K", `print the key and this text, such as : or '\t', before the value`)
+	f.VarP(&o.template, "format-string", "f", `print this for each record, such as '%p %o %k %s\n'`)
+	f.StringArrayVarP(&o.topics, "topic", "t", nil, "read this `TOPIC`, like an argument (can be repeated)")
+	f.StringArrayVar(&o.patterns, "pattern", nil, "read the topics whose whole name matches `REGEX` (can be repeated)")
+	o.cluster.CompleteTopicFlag(c)
 	for _, flag := range []string{"group", "share"} {
 		_ = c.RegisterFlagCompletionFunc(flag, o.cluster.CompleteGroups) // the flag exists
 	}
 	return c
+}
+
+// readTopics puts the names and patterns into the selection.
+func (o *options) readTopics(c *cobra.Command, args []string) error {
+	var expressions []string
+	for _, pattern := range o.patterns {
+		if _, err := regexp.Compile(pattern); err != nil {
+			return fmt.Errorf("--pattern %q: %w; write .* for any text", pattern, err)
+		}
+		expressions = append(expressions, "^(?:"+pattern+")$")
+	}
+	for _, name := range slices.Concat(args, o.topics) {
+		if strings.HasPrefix(name, "^") { // a pattern as kcat takes it; no topic has such a name
+			expressions = append(expressions, name)
+		} else {
+			o.selection.Topics = append(o.selection.Topics, name)
+		}
+	}
+	for _, expression := range expressions {
+		pattern, err := regexp.Compile(expression)
+		if err != nil {
+			return fmt.Errorf("the pattern %q: %w", expression, err)
+		}
+		o.selection.Patterns = append(o.selection.Patterns, pattern)
+	}
+	if len(o.selection.Topics) == 0 && len(expressions) == 0 {
+		return fmt.Errorf("TOPIC is missing; name one or more, or give --pattern; usage: %s", c.UseLine())
+	}
+	return nil
 }
 
 func (o *options) checkFlags(f *pflag.FlagSet) error {
@@ -90,6 +132,8 @@ func (o *options) checkFlags(f *pflag.FlagSet) error {
 		return fmt.Errorf("--count %d must be 1 or more", o.selection.Count)
 	case o.format == terminal.JSON && o.separator != nil:
 		return errors.New("--key-separator is for text; JSON always has the key")
+	case f.Changed("format-string") && (o.format == terminal.JSON || o.separator != nil):
+		return errors.New("--format-string decides what is printed; omit --format json and --key-separator")
 	}
 	return nil
 }
@@ -146,6 +190,7 @@ func (o *options) print(ctx context.Context, s terminal.Streams) (finished bool,
 		return false, err
 	}
 	writer := recordio.NewWriter(s, o.format, o.separator)
+	writer.SetTemplate(o.template)
 	err = reader.Run(ctx, func(records []*kgo.Record) error {
 		err := write(ctx, writer, records)
 		if errors.Is(err, syscall.EPIPE) {

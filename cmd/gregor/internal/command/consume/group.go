@@ -14,7 +14,7 @@ type groupOffsets = map[string]map[int32]kgo.Offset
 func (r *Reader) groupOptions() []kgo.Opt {
 	opts := []kgo.Opt{
 		kgo.ConsumerGroup(r.Group),
-		kgo.ConsumeTopics(r.Topic),
+		kgo.ConsumeTopics(r.topics.Names()...),
 		// Range comes first because its first assignment is complete, which --to relies on. The others make it
 		// possible to join groups of other clients.
 		kgo.Balancers(kgo.RangeBalancer(), kgo.RoundRobinBalancer(), kgo.CooperativeStickyBalancer()),
@@ -22,16 +22,16 @@ func (r *Reader) groupOptions() []kgo.Opt {
 		kgo.BlockRebalanceOnPoll(),
 		kgo.AdjustFetchOffsetsFn(r.resume),
 		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, added map[string][]int32) {
-			r.cursors.assign(added[r.Topic])
+			r.cursors.assign(added)
 		}),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, client *kgo.Client, revoked map[string][]int32) {
 			if err := r.commit(ctx, client); err != nil && ctx.Err() == nil {
 				r.warn(err)
 			}
-			r.cursors.revoke(revoked[r.Topic])
+			r.cursors.revoke(revoked)
 		}),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, lost map[string][]int32) {
-			r.cursors.revoke(lost[r.Topic])
+			r.cursors.revoke(lost)
 		}),
 	}
 	if r.ConsumerProtocol {
@@ -42,18 +42,23 @@ func (r *Reader) groupOptions() []kgo.Opt {
 
 // resume applies --from to partitions without a committed offset, and sets the cursors.
 func (r *Reader) resume(ctx context.Context, offsets groupOffsets) (groupOffsets, error) {
-	ends, err := r.admin.ListEndOffsets(ctx, r.Topic)
+	if len(offsets) == 0 {
+		return offsets, nil
+	}
+	ends, err := r.admin.ListEndOffsets(ctx, slices.Collect(maps.Keys(offsets))...)
 	if err != nil {
 		return nil, err
 	}
-	for partition, committed := range offsets[r.Topic] {
-		next := committed.EpochOffset().Offset
-		// An offset beyond the end is from an earlier topic of the same name, or from before a loss of data.
-		if end, ok := ends.Lookup(r.Topic, partition); next < 0 || ok && end.Err == nil && next > end.Offset {
-			next = r.from[partition]
-			offsets[r.Topic][partition] = kgo.NewOffset().At(next)
+	for topic, partitions := range offsets {
+		for index, committed := range partitions {
+			next, partition := committed.EpochOffset().Offset, partitionID{topic, index}
+			// An offset beyond the end is from an earlier topic of the same name, or from before a loss of data.
+			if end, ok := ends.Lookup(topic, index); next < 0 || ok && end.Err == nil && next > end.Offset {
+				next = r.from[partition]
+				partitions[index] = kgo.NewOffset().At(next)
+			}
+			r.cursors.move(partition, next)
 		}
-		r.cursors.move(partition, next)
 	}
 	return offsets, nil
 }
@@ -63,7 +68,7 @@ func (r *Reader) leaveGroup(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cluster.Timeout)
 	defer cancel()
 	err := r.commit(ctx, r.client)
-	r.cursors.revoke(slices.Collect(maps.Keys(r.cursors.snapshot())))
+	r.cursors.forget(func(partitionID) bool { return true })
 	r.client.AllowRebalance()
 	_ = r.client.LeaveGroupContext(ctx) // if this fails, the session expires
 	return err
@@ -75,7 +80,8 @@ func (r *Reader) commit(ctx context.Context, client *kgo.Client) error {
 	var last []*kgo.Record
 	for partition, next := range r.cursors.snapshot() {
 		if next != unknownOffset {
-			last = append(last, &kgo.Record{Topic: r.Topic, Partition: partition, Offset: next - 1, LeaderEpoch: -1})
+			last = append(last,
+				&kgo.Record{Topic: partition.topic, Partition: partition.index, Offset: next - 1, LeaderEpoch: -1})
 		}
 	}
 	if len(last) == 0 {

@@ -53,7 +53,7 @@ func (r *Reader) finished() bool { return r.hasEnough() || r.to != nil && r.curs
 func (r *Reader) hasEnough() bool { return r.Count > 0 && r.count >= r.Count }
 
 // end returns the offset before which reading stops.
-func (r *Reader) end(partition int32) int64 {
+func (r *Reader) end(partition partitionID) int64 {
 	if r.to == nil {
 		return math.MaxInt64
 	}
@@ -69,11 +69,12 @@ func (r *Reader) poll(ctx context.Context, write func([]*kgo.Record) error) (err
 	}
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		if err == nil && ctx.Err() == nil && len(p.Records) > 0 && r.Share == "" {
-			r.skipDeleted(p.Partition, min(p.LogStartOffset, p.Records[0].Offset))
-			err = r.deliver(p.Partition, p.Records, write)
+			partition := partitionID{p.Topic, p.Partition}
+			r.skipDeleted(partition, min(p.LogStartOffset, p.Records[0].Offset))
+			err = r.deliver(partition, p.Records, write)
 		}
 		if err == nil && p.Err != nil && !errors.Is(p.Err, waiting.Err()) {
-			err = r.fetchError(p.Err)
+			err = r.fetchError(p.Topic, p.Err)
 		}
 	})
 	if err != nil {
@@ -84,16 +85,16 @@ func (r *Reader) poll(ctx context.Context, write func([]*kgo.Record) error) (err
 
 // skipDeleted warns if retention or a trim has moved the start of a partition past its cursor. kgo resumes at the
 // new start without saying so.
-func (r *Reader) skipDeleted(partition int32, start int64) {
+func (r *Reader) skipDeleted(partition partitionID, start int64) {
 	start = min(start, r.end(partition))
 	if skipped := r.cursors.skipTo(partition, start); skipped > 0 {
-		r.warn(fmt.Errorf("offsets %d to %d of %s-%d were deleted before they could be read",
-			start-skipped, start-1, r.Topic, partition))
+		r.warn(fmt.Errorf("offsets %d to %d of %s were deleted before they could be read",
+			start-skipped, start-1, partition))
 	}
 }
 
 // deliver writes those records of one partition that belong to the selection, then moves the cursor past them.
-func (r *Reader) deliver(partition int32, records []*kgo.Record, write func([]*kgo.Record) error) error {
+func (r *Reader) deliver(partition partitionID, records []*kgo.Record, write func([]*kgo.Record) error) error {
 	end, taken := r.end(partition), 0
 	r.selected = r.selected[:0]
 	for ; taken < len(records) && records[taken].Offset < end && !r.hasEnough(); taken++ {
@@ -110,7 +111,7 @@ func (r *Reader) deliver(partition int32, records []*kgo.Record, write func([]*k
 	}
 	if taken < len(records) && records[taken].Offset >= end {
 		r.cursors.skipTo(partition, end)
-		r.client.PauseFetchPartitions(map[string][]int32{r.Topic: {partition}})
+		r.client.PauseFetchPartitions(partition.asMap())
 	}
 	for _, record := range records {
 		record.Recycle()
@@ -119,7 +120,7 @@ func (r *Reader) deliver(partition int32, records []*kgo.Record, write func([]*k
 }
 
 // fetchError returns nil for an error from which the client recovers.
-func (r *Reader) fetchError(err error) error {
+func (r *Reader) fetchError(topic string, err error) error {
 	_, lostData := errors.AsType[*kgo.ErrDataLoss](err)
 	_, inGroup := errors.AsType[*kgo.ErrGroupSession](err)
 	_, fromBroker := errors.AsType[*kerr.Error](err)
@@ -131,8 +132,13 @@ func (r *Reader) fetchError(err error) error {
 		return nil
 	case fromNetwork, inGroup && (!fromBroker || kerr.IsRetriable(err)):
 		return nil // check ends the command if this lasts
+	case r.followsMatch(topic) && isUnknownTopic(err):
+		return nil // check stops reading the topic
 	case inGroup:
 		return fmt.Errorf("group %q: %w", r.groupName(), err)
 	}
-	return fmt.Errorf("reading topic %q: %w", r.Topic, err)
+	if topic == "" {
+		return fmt.Errorf("reading %s: %w", r.subject(), err)
+	}
+	return fmt.Errorf("reading topic %q: %w", topic, err)
 }

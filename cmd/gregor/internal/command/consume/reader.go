@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"sync/atomic"
 	"time"
 
@@ -26,16 +27,18 @@ const (
 
 // Selection says which records a [Reader] reads.
 type Selection struct {
-	Topic       string
-	Partitions  []string // lists such as 0-3,7; nil for all
+	Topics []string
+	// Patterns add the topics whose names they match, except internal ones. Without To, that includes later topics.
+	Patterns    []*regexp.Regexp
+	Partitions  []string // of each topic: lists such as 0-3,7; nil for all
 	Group       string
-	From, To    position.Position // without To, the Reader follows the topic
+	From, To    position.Position // without To, the Reader follows the topics
 	Count       int64             // 0 for no limit
 	Uncommitted bool              // include open and aborted transactions
 
 	// ConsumerProtocol lets the broker assign the partitions of Group (KIP-848). It excludes To.
 	ConsumerProtocol bool
-	// Share is a share group. Of the other fields, only Topic, Count and Ack can be used with it.
+	// Share is a share group. Of the other fields, only Topics, Patterns, Count and Ack can be used with it.
 	Share string
 	Ack   Acknowledgement
 }
@@ -52,7 +55,8 @@ type Reader struct {
 	control *kgo.Client
 	admin   *kadm.Client
 
-	from, to map[int32]int64 // to is nil when following
+	topics   kadm.TopicDetails     // those that are being read
+	from, to map[partitionID]int64 // to is nil when following
 	cursors  cursors
 	count    int64
 	selected []*kgo.Record // reused between polls
@@ -69,7 +73,7 @@ func NewReader(ctx context.Context, cluster *connect.Options, s Selection, warni
 		return nil, err
 	}
 	r := &Reader{Selection: s, cluster: cluster, warnings: warnings, control: control, admin: kadm.NewClient(control)}
-	r.cursors.next, r.checkedAt = map[int32]int64{}, time.Now()
+	r.cursors.next, r.checkedAt = map[partitionID]int64{}, time.Now()
 	if err = r.resolve(ctx); err == nil {
 		err = r.startClient(ctx)
 	}
@@ -91,23 +95,42 @@ func (r *Reader) resolve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.checkMatches(); err != nil {
+		return err
+	}
 	r.warnOfOffsetBeyond(bounds)
 	if r.Share != "" {
 		r.warnOfSkippedRecords(ctx, bounds)
 		return r.checkShareGroup(ctx)
 	}
-	if r.from, err = r.From.Resolve(ctx, r.admin, r.Topic, bounds); err == nil && r.To.IsSet() {
-		r.to, err = r.To.Resolve(ctx, r.admin, r.Topic, bounds)
+	if r.from, err = r.offsetsAt(ctx, r.From, bounds); err == nil && r.To.IsSet() {
+		r.to, err = r.offsetsAt(ctx, r.To, bounds)
 	}
 	return err
 }
 
+func (r *Reader) offsetsAt(ctx context.Context, p position.Position, bounds topicBounds) (map[partitionID]int64, error) {
+	offsets := map[partitionID]int64{}
+	for topic, partitions := range bounds {
+		resolved, err := p.Resolve(ctx, r.admin, topic, partitions)
+		if err != nil {
+			return nil, err
+		}
+		for index, offset := range resolved {
+			offsets[partitionID{topic, index}] = offset
+		}
+	}
+	return offsets, nil
+}
+
 // warnOfOffsetBeyond explains why --from selects none of the present records. Partitions differ in length, so it is
 // normal for an offset to lie beyond some of them.
-func (r *Reader) warnOfOffsetBeyond(bounds map[int32]position.Bounds) {
+func (r *Reader) warnOfOffsetBeyond(bounds topicBounds) {
 	var end int64
-	for _, b := range bounds {
-		end = max(end, b.End)
+	for _, partitions := range bounds {
+		for _, b := range partitions {
+			end = max(end, b.End)
+		}
 	}
 	if offset, ok := r.From.Offset(); ok && offset > end {
 		r.warn(fmt.Errorf("--from %d is beyond the end of every selected partition, the longest of which ends at %d; "+
@@ -118,19 +141,6 @@ func (r *Reader) warnOfOffsetBeyond(bounds map[int32]position.Bounds) {
 // isLeaderChange reports an error that passes by itself, as is common right after a topic was created.
 func isLeaderChange(err error) bool {
 	return kerr.IsRetriable(err) && !errors.Is(err, kerr.UnknownTopicOrPartition)
-}
-
-// listBounds returns the present bounds of the selected partitions.
-func (r *Reader) listBounds(ctx context.Context) (map[int32]position.Bounds, error) {
-	topic, err := connect.Topic(ctx, r.admin, r.Topic)
-	if err != nil {
-		return nil, err
-	}
-	partitions, err := position.Partitions(topic, r.Partitions...)
-	if err != nil {
-		return nil, err
-	}
-	return position.ListBounds(ctx, r.admin, r.Topic, partitions, !r.Uncommitted)
 }
 
 func (r *Reader) startClient(ctx context.Context) (err error) {
@@ -167,17 +177,21 @@ func (r *Reader) startClient(ctx context.Context) (err error) {
 func (s *Selection) groupName() string { return cmp.Or(s.Group, s.Share) }
 
 // addPartitions begins to read partitions at the given offsets, without a group.
-func (r *Reader) addPartitions(from map[int32]int64) {
-	offsets := map[int32]kgo.Offset{}
+func (r *Reader) addPartitions(from map[partitionID]int64) {
+	offsets := map[string]map[int32]kgo.Offset{}
 	for partition, offset := range from {
-		r.cursors.assign([]int32{partition})
+		r.cursors.assign(partition.asMap())
 		r.cursors.move(partition, offset)
-		if offset < r.end(partition) {
-			offsets[partition] = kgo.NewOffset().At(offset)
+		if offset >= r.end(partition) {
+			continue
 		}
+		if offsets[partition.topic] == nil {
+			offsets[partition.topic] = map[int32]kgo.Offset{}
+		}
+		offsets[partition.topic][partition.index] = kgo.NewOffset().At(offset)
 	}
 	if len(offsets) > 0 {
-		r.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: offsets})
+		r.client.AddConsumePartitions(offsets)
 	}
 }
 

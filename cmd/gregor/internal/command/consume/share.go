@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
-	"gregor/cmd/gregor/internal/client/position"
 )
 
 // maxShareRecords limits the records that are locked for this member while the output is blocked.
@@ -43,7 +43,7 @@ func (a *Acknowledgement) status() kgo.AckStatus { return cmp.Or(kgo.AckStatus(*
 func (r *Reader) shareOptions() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.ShareGroup(r.Share),
-		kgo.ConsumeTopics(r.Topic),
+		kgo.ConsumeTopics(r.topics.Names()...),
 		// A record that is fetched and not printed has used up one of its deliveries, so nothing is fetched ahead.
 		kgo.ShareMaxRecordsStrict(),
 		kgo.ShareMaxRecords(int32(min(cmp.Or(r.Count, maxShareRecords), maxShareRecords))),
@@ -119,18 +119,23 @@ func (r *Reader) leaveShareGroup(ctx context.Context) {
 
 // warnOfSkippedRecords explains why a new share group prints none of the records that are there, unlike every other
 // use of the command. It says nothing to a user who may not describe the group.
-func (r *Reader) warnOfSkippedRecords(ctx context.Context, bounds map[int32]position.Bounds) {
-	var present int64
-	for _, b := range bounds {
-		present += b.End - b.Start
-	}
-	if present == 0 || !r.startsAtEnd(ctx) {
+func (r *Reader) warnOfSkippedRecords(ctx context.Context, bounds topicBounds) {
+	withRecords := slices.DeleteFunc(r.topics.Names(), func(topic string) bool {
+		var present int64
+		for _, b := range bounds[topic] {
+			present += b.End - b.Start
+		}
+		return present == 0
+	})
+	if len(withRecords) == 0 || !r.startsAtEnd(ctx) {
 		return
 	}
 	described, err := r.admin.DescribeShareGroupOffsets(ctx, r.Share)
-	if err == nil && len(described[r.Share].Offsets[r.Topic]) == 0 {
-		r.warn(fmt.Errorf("share group %q is new to topic %q and starts at its end; "+
-			"gregor group reset can move it to the earlier records", r.Share, r.Topic))
+	for _, topic := range withRecords {
+		if err == nil && len(described[r.Share].Offsets[topic]) == 0 {
+			r.warn(fmt.Errorf("share group %q is new to topic %q and starts at its end; "+
+				"gregor group reset can move it to the earlier records", r.Share, topic))
+		}
 	}
 }
 

@@ -60,7 +60,7 @@ func TestNewShareGroupSaysThatItSkipsRecords(t *testing.T) {
 	b := withQueue(t)
 	for group, want := range map[string]bool{"s": false, "new": true} {
 		var warnings strings.Builder
-		r := &Reader{Selection: Selection{Topic: "t", Share: group}, warnings: &warnings, control: b.Client(), admin: b.Admin}
+		r := &Reader{Selection: Selection{Topics: []string{"t"}, Share: group}, warnings: &warnings, control: b.Client(), admin: b.Admin}
 		bounds, err := r.listBounds(t.Context())
 		clitest.Check(t, err)
 		r.warnOfSkippedRecords(t.Context(), bounds)

@@ -7,9 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/cmd/gregor/internal/client/connect"
-	"gregor/cmd/gregor/internal/client/position"
 )
 
 // probeBytes is small because one record settles the question. A broker returns the first batch whatever its size.
@@ -18,19 +15,16 @@ const probeBytes = 64 << 10
 // skipEmptyTails finishes partitions whose remaining offsets hold nothing to print, because the records there were
 // compacted, deleted or aborted. kgo passes over such offsets without saying so, and silence alone proves nothing:
 // the broker may just be slow. So the remaining range is fetched directly.
-func (r *Reader) skipEmptyTails(ctx context.Context, bounds map[int32]position.Bounds) error {
-	topic, err := connect.Topic(ctx, r.admin, r.Topic)
-	if err != nil {
-		return err
-	}
+func (r *Reader) skipEmptyTails(ctx context.Context, bounds topicBounds) (err error) {
 	for partition, next := range r.cursors.snapshot() {
 		if next == unknownOffset {
 			continue
 		}
-		r.skipDeleted(partition, bounds[partition].Start)
-		for next = max(next, bounds[partition].Start); next < r.end(partition); {
+		start := bounds[partition.topic][partition.index].Start
+		r.skipDeleted(partition, start)
+		for next = max(next, start); next < r.end(partition); {
 			before := next
-			if next, err = r.probe(ctx, topic, partition, next); err != nil || next == before {
+			if next, err = r.probe(ctx, r.topics[partition.topic], partition.index, next); err != nil || next == before {
 				return err // or a record is on its way, and there is no hurry for the other partitions
 			}
 		}
@@ -45,7 +39,7 @@ func (r *Reader) probe(ctx context.Context, topic kadm.TopicDetail, partition in
 	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = partition, offset, probeBytes
 	request := kmsg.NewPtrFetchRequest()
 	request.Topics = []kmsg.FetchRequestTopic{
-		{Topic: r.Topic, TopicID: topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
+		{Topic: topic.Topic, TopicID: topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}},
 	}
 	if !r.Uncommitted {
 		request.IsolationLevel = 1

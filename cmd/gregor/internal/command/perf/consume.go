@@ -30,7 +30,7 @@ func consumeCommand(o *options) *cobra.Command {
 			if c.Flags().Changed("count") && selection.Count < 1 {
 				return fmt.Errorf("--count %d must be 1 or more", selection.Count)
 			}
-			selection.Topic = args[0]
+			selection.Topics = args
 			ctx, stop := interrupt.Context(c.Context())
 			defer stop()
 			return o.measureReading(ctx, selection)
@@ -64,7 +64,7 @@ func (o *options) measureReading(ctx context.Context, selection consume.Selectio
 		return err
 	}
 	if count == 0 {
-		return fmt.Errorf("no records were read from topic %q; write some with gregor perf produce", selection.Topic)
+		return fmt.Errorf("no records were read from topic %q; write some with gregor perf produce", selection.Topics[0])
 	}
 	r := newResult(count, bytes, elapsed)
 	return o.format.Print(o.streams.Out, r, r.print)
