@@ -30,6 +30,7 @@ import (
 	"gregor/cmd/gregor/internal/command/perf"
 	"gregor/cmd/gregor/internal/command/produce"
 	"gregor/cmd/gregor/internal/command/profile"
+	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/command/quota"
 	"gregor/cmd/gregor/internal/command/scrub"
 	"gregor/cmd/gregor/internal/command/security"
@@ -98,7 +99,7 @@ func rootCommand(s streams) *cobra.Command {
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
 		scrub.Command(t), security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):",
-		produce.Command(t), consume.Command(t), find.Command(t), perf.Command(t))
+		produce.Command(t), consume.Command(t), find.Command(t), queue.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configCommand, health.Command(t), stats.Command(t),
 		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t),

@@ -51,10 +51,7 @@ func TestReplayKeepsJobs(t *testing.T) {
 	t.Parallel()
 	sh := newShell(t)
 	sh.run("gregor serve")
-	sh.run(`gregor topic create jobs
-gregor topic create dlq.jobs -c errors.deadletterqueue.group.enable=true
-gregor config set --group workers --yes share.auto.offset.reset=earliest \
-	errors.deadletterqueue.topic.name=dlq.jobs errors.deadletterqueue.copy.record.enable=true
+	sh.run(`gregor queue create jobs --group workers
 gregor produce jobs --format json <<'END'
 {"key":"a","value":"one\ntwo\r\nthree","headers":[{"key":"trace","value":"7"},{"key":"trace","value":null}]}
 {"key_base64":"/wA=","value_base64":"//4ACg0=","headers":[{"key":"sum","value_base64":"gA=="}]}
@@ -71,8 +68,6 @@ gregor consume dlq.jobs --count 4`)
 	for printed := range strings.Lines(sh.run("gregor consume jobs --to end --format json")) {
 		var job map[string]any
 		check(t, json.Unmarshal([]byte(printed), &job))
-		headers, _ := job["headers"].([]any)
-		job["headers"] = slices.DeleteFunc(headers, func(h any) bool { return strings.Contains(fmt.Sprint(h), "__dlq.") })
 		job["offset"], job["timestamp"] = nil, nil
 		jobs = append(jobs, fmt.Sprintf("%q", job))
 	}

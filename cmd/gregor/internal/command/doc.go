@@ -7,6 +7,7 @@
 //	produce   writes records
 //	consume   reads records
 //	perf      measures both
+//	queue     creates job queues and replays their dead letters
 //	explain   asks the broker why something is as it is
 //	find      looks up records by key
 //	profile   saves connections under a name

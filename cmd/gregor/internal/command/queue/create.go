@@ -1,0 +1,287 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/command/configs"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/cmd/gregor/internal/term/usage"
+)
+
+const (
+	acceptKey  = "errors.deadletterqueue.group.enable"
+	backoffKey = "gregor.share.backoff.ms"
+	prefixKey  = "errors.deadletterqueue.topic.name.prefix"
+)
+
+type creation struct {
+	queue
+	flags                     *pflag.FlagSet
+	partitions                int32
+	replicas                  int16
+	topicSettings             []string
+	deadLetterTopic           string
+	deliveries                int
+	lock, backoff, maxBackoff time.Duration
+
+	plan    plan
+	updates []configs.Update
+}
+
+// plan is what is missing of a queue.
+type plan struct {
+	Topics   []newTopic           `json:"topics"`
+	Settings []configs.Difference `json:"settings"`
+}
+
+type newTopic struct {
+	Topic             string `json:"topic"`
+	Purpose           string `json:"purpose"`
+	PartitionCount    int32  `json:"partition_count"`
+	ReplicationFactor int16  `json:"replication_factor"`
+
+	settings map[string]*string
+}
+
+func createCommand(s *admin.Session) *cobra.Command {
+	o := &creation{queue: queue{Session: s}}
+	c := &cobra.Command{
+		Use:        "create TOPIC",
+		SuggestFor: []string{"add", "new"},
+		Short:      "Create a queue with its dead-letter topic",
+		Long: `Creates the topic for the jobs, the dead-letter topic and a topic for the progress
+of replays. It sets the share group to start at the first job, to read committed
+jobs, and to copy the jobs that it gives up to the dead-letter topic.
+
+It is safe to run again. It adds what is missing, and of the settings that the
+group already has it changes only those that a flag names.`,
+		Example: `  gregor queue create jobs --group workers
+  gregor queue create mail --deliveries 8 --backoff 5s --max-backoff 10m -c retention.ms=-1`,
+		Args:              usage.Args,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE:              s.Run(o.run),
+	}
+	o.addFlags(c)
+	f := c.Flags()
+	f.Int32VarP(&o.partitions, "partitions", "p", -1, "`N` partitions for the jobs; -1 is the broker's num.partitions")
+	f.Int16VarP(&o.replicas, "replication-factor", "r", -1, "`N` replicas; -1 is the broker's default.replication.factor")
+	f.StringArrayVarP(&o.topicSettings, "config", "c", nil, "a setting of the jobs' topic as `KEY=VALUE`; can be repeated")
+	f.StringVar(&o.deadLetterTopic, "dead-letter-topic", "", "the `TOPIC` for dead letters (default dlq.TOPIC)")
+	f.IntVar(&o.deliveries, "deliveries", 0, "give a job up after `N` deliveries")
+	f.DurationVar(&o.lock, "lock", 0, "how long a worker may hold a job")
+	f.DurationVar(&o.backoff, "backoff", 0, "how long a released job waits (gregor only)")
+	f.DurationVar(&o.maxBackoff, "max-backoff", 0, "double the wait with each delivery, up to this (gregor only)")
+	s.AddDryRunFlag(c)
+	o.flags = f
+	return c
+}
+
+// run has the broker validate everything first, so that a mistake in one flag creates nothing.
+func (o *creation) run(ctx context.Context, args []string) error {
+	o.plan = plan{[]newTopic{}, []configs.Difference{}}
+	if err := o.open(ctx, args[0]); err != nil {
+		return err
+	}
+	if err := cmp.Or(o.checkGroup(ctx), o.nameDeadLetterTopic(ctx)); err != nil {
+		return err
+	}
+	if err := o.planTopics(ctx); err != nil {
+		return err
+	}
+	if err := o.planSettings(ctx, configs.Group(o.group), o.settings, o.groupSettings()); err != nil {
+		return err
+	}
+	done := fmt.Sprintf("Queue %q is ready for the share group %q.", o.topic, o.group)
+	if len(o.plan.Topics) == 0 && len(o.updates) == 0 {
+		done = "Nothing to change."
+	}
+	return o.Execute(ctx, admin.Change{Plan: o.plan, Show: o.plan.show, Apply: o.apply, Done: done})
+}
+
+// checkGroup finds what the broker would accept now and refuse once a worker joins.
+func (o *creation) checkGroup(ctx context.Context) error {
+	initial, _ := strconv.ParseInt(valueOf(o.settings[backoffKey]), 10, 64)
+	backoff := time.Duration(initial) * time.Millisecond
+	if o.flags.Changed("backoff") {
+		backoff = o.backoff
+	}
+	if o.maxBackoff > 0 && (backoff == 0 || o.maxBackoff < backoff) {
+		return fmt.Errorf("--max-backoff %v needs a --backoff that is more than 0 and not longer", o.maxBackoff)
+	}
+	ctx, cancel := o.BestEffort(ctx)
+	defer cancel()
+	groups, _ := o.Admin.ListGroups(ctx)
+	if kind := strings.ToLower(groups[o.group].GroupType); kind != "" && kind != "share" {
+		return fmt.Errorf("group %q is a %s group, not a share group; choose another name with --group", o.group, kind)
+	}
+	return nil
+}
+
+// nameDeadLetterTopic checks the name itself, because the broker does so only when it has a dead letter to write.
+func (o *creation) nameDeadLetterTopic(ctx context.Context) error {
+	prefix, known := "dlq.", false
+	ctx, cancel := o.BestEffort(ctx)
+	defer cancel()
+	if broker, err := kadm.FirstE(o.Admin.ListBrokers(ctx)); err == nil {
+		described, _ := kadm.FirstE(o.Admin.DescribeBrokerConfigs(ctx, broker.NodeID)) // the user may lack the right
+		for _, c := range described.Configs {
+			if c.Key == prefixKey {
+				prefix, known = c.MaybeValue(), true
+			}
+		}
+	}
+	name := cmp.Or(o.deadLetterTopic, valueOf(o.settings[deadLetterTopicKey]), cmp.Or(prefix, "dlq.")+o.topic)
+	switch o.deadLetterTopic = name; {
+	case name == o.topic || progressTopic(name) == o.topic:
+		return fmt.Errorf("topic %q cannot hold both jobs and dead letters; choose another --dead-letter-topic", o.topic)
+	case known && !strings.HasPrefix(name, prefix):
+		return fmt.Errorf("the dead-letter topic %q must begin with %q, the broker's %s", name, prefix, prefixKey)
+	}
+	return nil
+}
+
+func (o *creation) planTopics(ctx context.Context) error {
+	settings, err := configs.Values(o.topicSettings, nil)
+	if err != nil {
+		return err
+	}
+	accept := map[string]*string{acceptKey: new("true")}
+	letterSettings := maps.Clone(accept)
+	if size := settings["max.message.bytes"]; size != nil {
+		letterSettings["max.message.bytes"] = size // otherwise large jobs would not be copied
+	}
+	for _, t := range []newTopic{
+		{o.topic, "jobs", o.partitions, o.replicas, settings},
+		{o.deadLetterTopic, "dead letters", 1, o.replicas, letterSettings},
+		newProgressTopic(o.deadLetterTopic, o.replicas),
+	} {
+		r, err := t.create(ctx, o.Admin.ValidateCreateTopics)
+		if err != nil {
+			return err
+		}
+		switch {
+		case r.Err == nil:
+			t.PartitionCount, t.ReplicationFactor = r.NumPartitions, r.ReplicationFactor
+			o.plan.Topics = append(o.plan.Topics, t)
+		case t.Topic == o.topic:
+			o.warnOfDifferences(ctx, t)
+		case t.Topic == o.deadLetterTopic:
+			present, err := o.describe(ctx, configs.Topic(t.Topic))
+			if err == nil {
+				err = o.planSettings(ctx, configs.Topic(t.Topic), present, accept)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// warnOfDifferences reports flags that an existing topic does not match. Changing it could delete jobs.
+func (o *creation) warnOfDifferences(ctx context.Context, t newTopic) {
+	topics, _ := o.Admin.ListTopics(ctx, t.Topic)
+	partitions := topics[t.Topic].Partitions
+	differs := t.PartitionCount > 0 && int(t.PartitionCount) != len(partitions) ||
+		t.ReplicationFactor > 0 && int(t.ReplicationFactor) != partitions.NumReplicas()
+	present, _ := o.describe(ctx, configs.Topic(t.Topic))
+	for key, value := range t.settings {
+		differs = differs || valueOf(present[key]) != *value
+	}
+	if differs {
+		o.Warnf("topic %q exists and differs from -p, -r or -c; change it with gregor topic alter or gregor replicas", t.Topic)
+	}
+}
+
+// groupSettings returns those of the flags, and a queue's defaults for the keys that the group has not set.
+func (o *creation) groupSettings() map[string]*string {
+	values := map[string]*string{deadLetterTopicKey: &o.deadLetterTopic}
+	for key, value := range map[string]string{
+		"share.auto.offset.reset":                   "earliest",
+		isolationKey:                                "read_committed",
+		"errors.deadletterqueue.copy.record.enable": "true",
+	} {
+		if o.settings[key].Source != "group" {
+			values[key] = &value
+		}
+	}
+	for _, s := range []struct {
+		flag, key string
+		value     int64
+	}{
+		{"deliveries", "share.delivery.count.limit", int64(o.deliveries)},
+		{"lock", "share.record.lock.duration.ms", o.lock.Milliseconds()},
+		{"backoff", backoffKey, o.backoff.Milliseconds()},
+		{"max-backoff", "gregor.share.backoff.max.ms", o.maxBackoff.Milliseconds()},
+	} {
+		if o.flags.Changed(s.flag) {
+			values[s.key] = new(strconv.FormatInt(s.value, 10))
+		}
+	}
+	return values
+}
+
+func (o *creation) planSettings(
+	ctx context.Context, resource configs.Resource, present map[string]configs.Setting, wanted map[string]*string,
+) error {
+	maps.DeleteFunc(wanted, func(key string, value *string) bool { return valueOf(present[key]) == *value })
+	update, err := resource.Prepare(ctx, o.Session, wanted)
+	if len(update.Differences) > 0 {
+		o.updates, o.plan.Settings = append(o.updates, update), append(o.plan.Settings, update.Differences...)
+	}
+	return err
+}
+
+// apply changes the group last, so that it never names a topic that cannot take its dead letters.
+func (o *creation) apply(ctx context.Context) error {
+	for _, t := range o.plan.Topics {
+		if _, err := t.create(ctx, o.Admin.CreateTopics); err != nil {
+			return err
+		}
+	}
+	for _, update := range o.updates {
+		if err := update.Apply(ctx, o.Session); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// createFunc creates topics, or only validates them.
+type createFunc func(context.Context, int32, int16, map[string]*string, ...string) (kadm.CreateTopicResponses, error)
+
+// create returns no error for a topic that exists. The response has it.
+func (t newTopic) create(ctx context.Context, send createFunc) (kadm.CreateTopicResponse, error) {
+	responses, err := send(ctx, t.PartitionCount, t.ReplicationFactor, t.settings, t.Topic)
+	r := responses[t.Topic]
+	if err = cmp.Or(err, r.Err); err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+		return r, fmt.Errorf("creating topic %q: %w", t.Topic, admin.BrokerError(err, r.ErrMessage))
+	}
+	return r, nil
+}
+
+func (p plan) show(page *terminal.Page) {
+	if len(p.Topics) > 0 {
+		page.Row("TOPIC", "PARTITIONS", "REPLICAS", "FOR")
+		for _, t := range p.Topics {
+			page.Row(t.Topic, t.PartitionCount, t.ReplicationFactor, t.Purpose)
+		}
+		page.Linef("")
+	}
+	if len(p.Settings) > 0 {
+		configs.ShowDifferences(page, p.Settings)
+	}
+}

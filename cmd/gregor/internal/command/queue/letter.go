@@ -1,0 +1,85 @@
+package queue
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// letter is a dead letter.
+type letter struct {
+	topic, group string
+	partition    int32
+	offset       int64 // of the job; -1 if the headers do not say where the job is
+	// job has the copied key, value and headers. They point into the record that was read.
+	job kgo.Record
+}
+
+func parseLetter(r *kgo.Record) letter {
+	value := func(name string) string {
+		for _, h := range r.Headers {
+			if h.Key == "__dlq.errors."+name {
+				return string(h.Value)
+			}
+		}
+		return ""
+	}
+	l := letter{topic: value("topic"), group: value("group"), offset: -1, job: jobOf(r)}
+	partition, partitionErr := strconv.ParseUint(value("partition"), 10, 31)
+	if offset, err := strconv.ParseUint(value("offset"), 10, 63); err == nil && partitionErr == nil {
+		l.partition, l.offset = int32(partition), int64(offset)
+	}
+	return l
+}
+
+// jobOf returns the content of a record without the headers that the broker adds to a dead letter.
+func jobOf(r *kgo.Record) kgo.Record {
+	job := kgo.Record{Key: r.Key, Value: r.Value}
+	for _, h := range r.Headers {
+		if !strings.HasPrefix(h.Key, "__dlq.errors.") && h.Key != "gregor.dlq.copy.error" {
+			job.Headers = append(job.Headers, h)
+		}
+	}
+	return job
+}
+
+// isCopy reports whether the dead letter has the content of its job. Nothing else marks one that was written while
+// copying was off, so a job without key, value and headers looks the same, and is read from its topic too.
+func (l *letter) isCopy() bool {
+	return l.job.Key != nil || l.job.Value != nil || len(l.job.Headers) > 0
+}
+
+// fingerprint is equal for two dead letters of one job. It includes the content, because a topic that was deleted and
+// created again has other jobs at the same offsets.
+type fingerprint [sha256.Size / 2]byte
+
+func (l *letter) fingerprint() fingerprint {
+	hash := sha256.New()
+	fmt.Fprintln(hash, l.partition, l.offset, len(l.job.Key))
+	hash.Write(l.job.Key)
+	hash.Write(l.job.Value)
+	return fingerprint(hash.Sum(nil))
+}
+
+// recentLetters is how many dead letters are remembered, at least. A broker that was interrupted writes those again
+// that were in flight, so the two copies are close to each other.
+const recentLetters = 100_000
+
+// recent is a set of the latest dead letters. The zero value is empty.
+type recent struct{ current, previous map[fingerprint]bool }
+
+// add reports whether l is new.
+func (r *recent) add(l *letter) bool {
+	f := l.fingerprint()
+	if r.current[f] || r.previous[f] {
+		return false
+	}
+	if r.current == nil || len(r.current) == recentLetters {
+		r.current, r.previous = map[fingerprint]bool{}, r.current
+	}
+	r.current[f] = true
+	return true
+}

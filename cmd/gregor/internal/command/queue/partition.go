@@ -1,0 +1,130 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/client/position"
+	"gregor/cmd/gregor/internal/command/consume"
+)
+
+// These limit a transaction, and with it the memory and the time for which the workers wait for it.
+const (
+	transactionJobs  = 2000
+	transactionBytes = 2 << 20
+)
+
+// partitionReplay replays one partition of the dead-letter topic.
+type partitionReplay struct {
+	*replay
+	index int32
+	seen  recent
+
+	// stored is the committed progress. The next transaction commits jobs, next and pending.
+	stored, next progress
+	pending      outcome
+	jobs         []*kgo.Record
+	bytes        int
+}
+
+func (r *replay) replayPartition(ctx context.Context, index int32, stored map[string]progress) error {
+	p := partitionReplay{replay: r, index: index, pending: r.outcome}
+	bounds := r.bounds[index]
+	var resumed bool
+	if p.stored, resumed = stored[r.progressKey(index)]; resumed && p.stored.Next < bounds.Start {
+		r.Warnf("offsets %d to %d of %s-%d were deleted before they were replayed",
+			p.stored.Next, bounds.Start-1, r.letters.Topic, index)
+	}
+	if p.next = p.stored; p.next.Next < r.starts[index] {
+		p.next = progress{Next: r.starts[index], Began: r.starts[index]}
+	}
+	if p.next.Next < bounds.End {
+		selection := consume.Selection{
+			Topics: []string{r.letters.Topic}, Partitions: []string{strconv.Itoa(int(index))},
+			From: position.At(p.next.Began), To: position.At(bounds.End),
+		}
+		if err := r.read(ctx, selection, func(records []*kgo.Record) error { return p.handle(ctx, records) }); err != nil {
+			return err
+		}
+	}
+	// Another replay may have passed the end while this one was starting.
+	end := max(p.next.Next, bounds.End)
+	p.next = progress{Next: end, Began: end}
+	return p.commit(ctx)
+}
+
+// handle commits before it returns, because the records are valid only until then.
+func (p *partitionReplay) handle(ctx context.Context, records []*kgo.Record) error {
+	for _, record := range records {
+		if ctx.Err() != nil {
+			break
+		}
+		if err := p.add(ctx, record); err != nil {
+			err = fmt.Errorf("offset %d of %s-%d: %w", record.Offset, record.Topic, p.index, err)
+			return errors.Join(p.commit(ctx), err)
+		}
+		p.next.Next = max(p.next.Next, record.Offset+1)
+		if len(p.jobs) >= transactionJobs || p.bytes >= transactionBytes {
+			if err := p.commit(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return p.commit(ctx)
+}
+
+// add puts the job of a dead letter into the next transaction, or counts why it does not.
+func (p *partitionReplay) add(ctx context.Context, record *kgo.Record) error {
+	l := parseLetter(record)
+	// Whoever may write to the dead-letter topic chooses the headers, so they never choose a topic.
+	ours := l.topic == p.topic && l.group == p.group && l.offset >= 0
+	switch isNew := ours && p.seen.add(&l); {
+	case record.Offset < p.next.Next:
+		return nil
+	case !ours:
+		p.pending.Others++
+		return nil
+	case !isNew:
+		p.pending.Repeated++
+		return nil
+	}
+	job := l.job
+	if !l.isCopy() {
+		original, err := admin.Within(ctx, p.Session, func(ctx context.Context) (*kgo.Record, error) {
+			return p.originals.read(ctx, l.partition, l.offset)
+		})
+		switch gone := errors.Is(err, errGone); {
+		case gone && p.skipMissing:
+			p.pending.Missing++
+			return nil
+		case gone:
+			return fmt.Errorf("the dead letter is not a copy, and %w; add --skip-missing to pass over such dead letters", err)
+		case err != nil:
+			return err
+		}
+		job = jobOf(original)
+		p.bytes += originalBytes // the job keeps its whole fetch in memory
+	}
+	job.Topic, job.Partition = p.topic, l.partition%int32(len(p.originals.topic.Partitions))
+	p.jobs, p.bytes = append(p.jobs, &job), p.bytes+len(job.Key)+len(job.Value)
+	p.pending.Replayed++
+	return nil
+}
+
+// commit goes on after an interrupt, so that it leaves no transaction open.
+func (p *partitionReplay) commit(ctx context.Context) error {
+	if p.writer != nil && p.next != p.stored {
+		ctx, cancel := p.RenewTimeout(ctx)
+		defer cancel()
+		if err := p.writer.write(ctx, append(p.jobs, p.progressRecord(p.index, p.next))); err != nil {
+			return fmt.Errorf("writing to topic %q: %w", p.topic, p.Connection.Explain(err))
+		}
+	}
+	p.stored, p.outcome, p.jobs, p.bytes = p.next, p.pending, nil, 0
+	return nil
+}

@@ -1,0 +1,123 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/connect"
+	"gregor/cmd/gregor/internal/client/position"
+	"gregor/cmd/gregor/internal/command/consume"
+)
+
+func progressTopic(deadLetterTopic string) string { return deadLetterTopic + ".replayed" }
+
+func newProgressTopic(deadLetterTopic string, replicas int16) newTopic {
+	return newTopic{progressTopic(deadLetterTopic), "progress of replays", 1, replicas, map[string]*string{
+		"cleanup.policy": new("compact"),
+		"segment.bytes":  new("1048576"), // every replay reads the whole topic
+	}}
+}
+
+// progress is how far the replays of a queue have come in one partition of the dead-letter topic. It is stored as JSON.
+type progress struct {
+	// Next is the offset of the first dead letter that has not been dealt with.
+	Next int64 `json:"next"`
+	// Began is where an unfinished replay began, and otherwise Next. The next one reads from there, to recognize
+	// second copies of dead letters that were replayed.
+	Began int64 `json:"began"`
+}
+
+// progressKey has the ID of the dead-letter topic, so that a new topic of the same name starts at its beginning.
+func (r *replay) progressKey(partition int32) string {
+	return fmt.Sprintf("%x/%d/%s/%s", [16]byte(r.letters.ID), partition, r.topic, r.group)
+}
+
+func (r *replay) progressRecord(partition int32, p progress) *kgo.Record {
+	value, _ := json.Marshal(p) // numbers cannot fail
+	return &kgo.Record{Topic: progressTopic(r.letters.Topic), Key: []byte(r.progressKey(partition)), Value: value}
+}
+
+// ensureProgressTopic serves queues that were not set up by gregor queue create.
+func (r *replay) ensureProgressTopic(ctx context.Context) error {
+	t := newProgressTopic(r.letters.Topic, int16(r.letters.Partitions.NumReplicas()))
+	_, err := connect.Topic(ctx, r.Admin, t.Topic)
+	if !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		if err == nil {
+			err = r.checkProgressTopic(ctx, t.Topic)
+		}
+		return err
+	}
+	_, err = t.create(ctx, r.Admin.CreateTopics)
+	return err
+}
+
+// awaitProgress waits until the topic of the progress can be read, and has no open transaction.
+func (r *replay) awaitProgress(ctx context.Context) error {
+	topic := progressTopic(r.letters.Topic)
+	for {
+		written, writtenErr := position.ListBounds(ctx, r.Admin, topic, []int32{0}, false)
+		stable, stableErr := position.ListBounds(ctx, r.Admin, topic, []int32{0}, true)
+		err := cmp.Or(writtenErr, stableErr)
+		if err == nil && stable[0].End >= written[0].End {
+			return nil
+		}
+		select {
+		case <-time.After(retryInterval):
+		case <-ctx.Done():
+			return fmt.Errorf("waiting for topic %q: %w", topic, cmp.Or(err, errors.New("it has an open transaction")))
+		}
+	}
+}
+
+// checkProgressTopic refuses a topic that would forget the progress. It trusts one whose settings the user may not read.
+func (r *replay) checkProgressTopic(ctx context.Context, topic string) error {
+	described, _ := kadm.FirstE(r.Admin.DescribeTopicConfigs(ctx, topic))
+	for _, c := range described.Configs {
+		if c.Key == "cleanup.policy" && c.MaybeValue() != "compact" {
+			return fmt.Errorf("topic %q keeps the progress of replays, which its retention would delete; "+
+				"set cleanup.policy=compact on it", topic)
+		}
+	}
+	return nil
+}
+
+// readProgress returns the stored progress by its key.
+func (r *replay) readProgress(ctx context.Context) (map[string]progress, error) {
+	stored := map[string]progress{}
+	selection := consume.Selection{Topics: []string{progressTopic(r.letters.Topic)}, To: position.End()}
+	err := r.read(ctx, selection, func(records []*kgo.Record) error {
+		for _, record := range records {
+			var p progress
+			if err := json.Unmarshal(record.Value, &p); err != nil || p.Began < 0 || p.Began > p.Next {
+				return fmt.Errorf("offset %d of topic %q is not the progress of a replay; "+
+					"only gregor queue replay may write to this topic", record.Offset, record.Topic)
+			}
+			stored[string(record.Key)] = p
+		}
+		return nil
+	})
+	if r.dryRun && errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return nil, nil
+	}
+	return stored, err
+}
+
+// read passes the whole selection to handle, or fails.
+func (r *replay) read(ctx context.Context, selection consume.Selection, handle func([]*kgo.Record) error) error {
+	reader, err := consume.NewReader(ctx, &r.Connection, selection, r.Err)
+	if err == nil {
+		err = reader.Run(ctx, handle)
+	}
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	return err
+}

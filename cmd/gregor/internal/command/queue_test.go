@@ -1,0 +1,117 @@
+package command_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/configs"
+	"gregor/cmd/gregor/internal/command/queue"
+)
+
+func TestQueueCreate(t *testing.T) {
+	t.Parallel()
+	b := clitest.StartBroker(t)
+	q, config := b.Command(queue.Command), b.Command(configs.Command)
+	q.Fails("2 to 10", "create", "jobs", "--deliveries=11")
+	q.Fails(`must begin with "dlq."`, "create", "jobs", "--dead-letter-topic=failed")
+	q.Fails("needs a --backoff", "create", "jobs", "--max-backoff=1m")
+	q.Fails("gregor.share.backoff.ms", "create", "jobs", "--backoff=2h")
+	q.Prints("Dry run", "create", "jobs", "--dry-run")
+	if topics, err := b.Admin.ListTopics(t.Context()); err != nil || len(topics) > 0 {
+		t.Fatalf("got the topics %v, %v", topics.Names(), err)
+	}
+
+	b.CreateTopic("dlq.jobs", 1) // as if by hand, and without the setting
+	q.Prints("jobs 2 1 jobs", "create", "jobs", "-p2", "--backoff=5s")
+	config.Prints("errors.deadletterqueue.group.enable topic true", "show", "--topic=dlq.jobs")
+	config.Prints("gregor.share.backoff.ms group 5000", "show", "--group=jobs")
+	config.Prints("share.isolation.level group read_committed", "show", "--group=jobs")
+
+	config.Output("set", "--group=jobs", "share.auto.offset.reset=latest")
+	q.Prints("Nothing to change.", "create", "jobs", "-p2", "--backoff=5s")
+	stdout, stderr, err := q.Run("create", "jobs", "-p3", "--deliveries=3")
+	if err != nil || !strings.Contains(stdout, "share.delivery.count.limit") || !strings.Contains(stderr, "differs") {
+		t.Errorf("got %q, %q, %v", stdout, stderr, err)
+	}
+	config.Prints("share.auto.offset.reset group latest", "show", "--group=jobs")
+}
+
+// deadLetter returns a dead letter of the group for an offset of jobs-1. An empty value stands for no copy.
+func deadLetter(group string, offset int, value string) *kgo.Record {
+	r := &kgo.Record{Topic: "dlq.jobs"}
+	for name, text := range map[string]string{"topic": "jobs", "partition": "1", "offset": fmt.Sprint(offset), "group": group} {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: []byte(text)})
+	}
+	if value != "" {
+		r.Value = []byte(value)
+	}
+	return r
+}
+
+func TestQueueReplay(t *testing.T) {
+	t.Parallel()
+	b := clitest.StartBroker(t)
+	q := b.Command(queue.Command)
+	q.Output("create", "jobs", "-p2")
+	wantJobs := func(want string) {
+		t.Helper()
+		q.Prints("Replayed 0 jobs", "replay", "jobs", "--skip-missing") // also waits for the last transaction's markers
+		if got := read(b, "jobs", "-f%p:%k=%s(%h) "); got != want {
+			t.Fatalf("the jobs are %q, want %q", got, want)
+		}
+	}
+	b.Produce(&kgo.Record{Topic: "jobs", Partition: 1, Value: []byte("trimmed")},
+		&kgo.Record{Topic: "jobs", Partition: 1, Key: []byte("k"), Value: []byte("kept"), Headers: []kgo.RecordHeader{{Key: "h"}}})
+	_, err := b.Admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "jobs", Partition: 1, At: 1}}.Offsets())
+	clitest.Check(t, err)
+
+	// The replay stops at the job that is gone, between the two copies of a dead letter.
+	b.Produce(deadLetter("jobs", 7, "a"), deadLetter("other", 8, "b"), deadLetter("jobs", 1, ""),
+		deadLetter("jobs", 0, ""), deadLetter("jobs", 7, "a"))
+	q.Prints("would replay 2 jobs", "replay", "jobs", "--dry-run", "--skip-missing")
+	q.Fails("add --skip-missing to pass over such dead letters (2 jobs replayed", "replay", "jobs")
+	q.Prints(`"replayed":0,"repeated":1,"missing":1,"others":0`, "replay", "jobs", "--skip-missing", "--format=json")
+	jobs := "1:k=kept(h=NULL) 1:=a() 1:k=kept(h=NULL) "
+	wantJobs(jobs)
+
+	// A replay was killed before it could commit.
+	b.Produce(deadLetter("jobs", 9, "c"))
+	killed := b.Client(kgo.TransactionalID("gregor-replay-dlq.jobs"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	clitest.Check(t, killed.BeginTransaction())
+	key := strings.Fields(read(b, "dlq.jobs.replayed", "-f%k "))[0]
+	clitest.Check(t, killed.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs", Partition: 1, Value: []byte("c")},
+		&kgo.Record{Topic: "dlq.jobs.replayed", Key: []byte(key), Value: []byte(`{"next":6,"began":6}`)}).FirstErr())
+	q.Prints("Replayed 1 job", "replay", "jobs")
+	jobs += "1:=c() "
+	wantJobs(jobs)
+
+	// A new dead-letter topic has other dead letters at the same offsets.
+	_, err = b.Admin.DeleteTopic(t.Context(), "dlq.jobs")
+	clitest.Check(t, err)
+	q.Output("create", "jobs")
+	b.Produce(deadLetter("jobs", 10, "too old"), deadLetter("jobs", 11, "d"))
+	q.Prints("Replayed 1 job", "replay", "jobs", "--from=1")
+	wantJobs(jobs + "1:=d() ")
+}
+
+func TestQueueReplayOfAQueueMadeByHand(t *testing.T) {
+	t.Parallel()
+	b := clitest.StartBroker(t)
+	q := b.Command(queue.Command)
+	b.CreateTopic("jobs", 1)
+	b.CreateTopic("dlq.jobs", 1)
+	b.Produce(deadLetter("workers", 0, "a"))
+	b.Command(configs.Command).Output("set", "--group=workers", "errors.deadletterqueue.topic.name=dlq.jobs")
+	q.Fails("with --group", "replay", "jobs")
+	q.Fails("add --allow-duplicates", "replay", "jobs", "-gworkers")
+	q.Prints("would replay 1 job", "replay", "jobs", "-gworkers", "--dry-run")
+	q.Prints("Replayed 1 job", "replay", "jobs", "-gworkers", "--allow-duplicates")
+	q.Prints("Replayed 0 jobs", "replay", "jobs", "-gworkers", "--allow-duplicates")
+	b.Command(configs.Command).Output("set", "--topic=dlq.jobs.replayed", "cleanup.policy=delete")
+	q.Fails("set cleanup.policy=compact", "replay", "jobs", "-gworkers", "--allow-duplicates")
+}
