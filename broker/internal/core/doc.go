@@ -26,7 +26,6 @@
 //	ctxtime   a sleep that ends with its context
 //	loglimit  a limit on repeated log lines
 //	schedule  the cron lines of retention schedules
-//	textfile  text with byte order marks, in UTF-16 and with any line endings
 //	prose     numbers and names in sentences and in shell commands
 //	testhook  lets tests reach the parts of a running broker
 package core

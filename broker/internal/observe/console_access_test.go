@@ -13,9 +13,9 @@ import (
 	"gregor/broker"
 	"gregor/broker/config"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/webtest"
+	"gregor/internal/certtest"
 )
 
 const brokers = "/api/v1/brokers"

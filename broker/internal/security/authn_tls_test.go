@@ -14,8 +14,8 @@ import (
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/certtest"
 )
 
 // stores returns the settings for a certificate of ca, and for trusting its clients.

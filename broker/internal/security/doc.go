@@ -4,7 +4,6 @@
 //
 //	tlsconfig           TLS configurations from the ssl.* settings, and renewed files
 //	tlsconfig/certname  user names from certificates
-//	keystore            PEM, PKCS #12 and JKS stores
 //
 // Then the login:
 //

@@ -18,9 +18,9 @@ import (
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/certtest"
 	"gregor/log/batch"
 )
 

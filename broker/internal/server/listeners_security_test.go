@@ -8,9 +8,9 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
+	"gregor/internal/certtest"
 )
 
 const (

@@ -5,7 +5,6 @@
 //	kafkatest    a raw client that sends any request at any version
 //	brokertest   runs a whole broker, also on a simulated ZooKeeper or as a cluster
 //	webtest      runs a broker with its console, and is a client for it
-//	certtest     makes certificate authorities and certificates
 //	conformance  compares the broker's responses with those recorded from Apache Kafka
 //	simnet       is a network with cuts and a name server in memory, for virtual time
 //	simulation   runs a cluster through seeded faults on virtual time, and checks its records and availability

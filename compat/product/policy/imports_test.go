@@ -10,7 +10,7 @@ import (
 // longest key that holds a package applies. "broker/" stands for the packages below broker, without broker itself.
 func mayImport() map[string][]string {
 	return map[string][]string{
-		"internal": {"internal/textfile"},
+		"internal": {"internal/textfile", "internal/certtest"},
 		"wire":     {"wire", "internal/budget"},
 		"log":      {"log", "internal/syserr"},
 

@@ -7,7 +7,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/jaas"
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 func TestClientSectionIsUsedOrRefused(t *testing.T) {

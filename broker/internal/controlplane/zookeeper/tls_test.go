@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 func TestPEMFilesSavedOnWindows(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/meta"
+	"gregor/internal/certtest"
 	"gregor/log/logdir"
 )
 

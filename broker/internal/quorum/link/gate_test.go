@@ -16,8 +16,8 @@ import (
 	"gregor/broker/internal/security/acl/aclstore"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/sasl/scram"
-	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/meta"
+	"gregor/internal/certtest"
 )
 
 const withAuthorizer = "authorizer.class.name=" + config.StandardAuthorizer

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/keystore"
 	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/keystore"
 )
 
 // trustOptions say who may sign the identity provider's certificate. Kafka takes them from the login module.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 func TestProviderTrustIgnoresUnmarkedCertificates(t *testing.T) {

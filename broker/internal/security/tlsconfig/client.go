@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"strings"
 
-	"gregor/broker/internal/security/keystore"
+	"gregor/internal/keystore"
 	"gregor/internal/tlsverify"
 )
 

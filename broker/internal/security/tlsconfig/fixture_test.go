@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 // fixture is a Set with the listener SSL, whose stores are files.

@@ -9,7 +9,7 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 func TestClientCertificates(t *testing.T) {

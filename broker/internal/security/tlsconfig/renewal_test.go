@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 // settle lets the Set look at its files until it has acted on them.

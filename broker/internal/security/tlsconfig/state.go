@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/keystore"
 	"gregor/broker/internal/security/tlsconfig/certname"
+	"gregor/internal/keystore"
 	"gregor/internal/tlsverify"
 )
 

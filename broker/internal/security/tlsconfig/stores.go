@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/keystore"
+	"gregor/internal/keystore"
 )
 
 // Lookup returns the value of a key such as ssl.keystore.location, or its default.

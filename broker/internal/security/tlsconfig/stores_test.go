@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 func TestDefaultTrustStoreVerifiesOnlyServers(t *testing.T) {

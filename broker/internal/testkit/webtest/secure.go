@@ -12,8 +12,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/testkit/brokertest"
-	"gregor/broker/internal/testkit/certtest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/certtest"
 )
 
 // Security is the TLS, the users and the authorizer of one broker or a cluster.

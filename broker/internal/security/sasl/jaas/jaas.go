@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"gregor/broker/internal/core/textfile"
+	"gregor/internal/textfile"
 )
 
 // The login modules of Kafka.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-	"unicode/utf16"
 
 	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/client/connect/clientconfig"
 )
 
 const mechanism = "SCRAM-SHA-512"
@@ -16,33 +16,16 @@ type login struct{ user, password string }
 
 // jaas returns a JAAS line that logs in as l. A new cluster with the built-in quorum creates the initial users.
 func (l login) jaas(initial ...login) string {
-	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-	line := fmt.Sprintf(`org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s"`,
-		l.user, quote.Replace(l.password))
+	line := fmt.Sprintf(`org.apache.kafka.common.security.scram.ScramLoginModule required username=%s password=%s`,
+		clientconfig.QuoteJAAS(l.user), clientconfig.QuoteJAAS(l.password))
 	for _, other := range initial {
 		option := "user_" + other.user
 		if strings.Contains(option, "@") {
 			option = `"` + option + `"`
 		}
-		line += fmt.Sprintf(` %s="%s"`, option, quote.Replace(other.password))
+		line += fmt.Sprintf(` %s=%s`, option, clientconfig.QuoteJAAS(other.password))
 	}
 	return line + ";"
-}
-
-// escape writes the value of a property in ASCII, since Java reads such files as ISO 8859-1.
-func escape(value string) string {
-	var b strings.Builder
-	for _, unit := range utf16.Encode([]rune(value)) {
-		switch {
-		case unit == '\\':
-			b.WriteString(`\\`)
-		case unit < ' ' || unit > '~':
-			fmt.Fprintf(&b, `\u%04x`, unit)
-		default:
-			b.WriteByte(byte(unit))
-		}
-	}
-	return b.String()
 }
 
 func (s *setup) dataDirs(n node) []string {
@@ -81,8 +64,9 @@ super.users=%s
 
 # Remove the # for the web console and the HTTP API, with this certificate and these users.
 #gregor.http.listener=https://%s
-`, escape(strings.Join(s.dataDirs(n), ",")), n.listenAddress(), n.address(),
-		escape(s.absolute(filepath.Join(n.dir, keyStoreFile))), escape(s.absolute(filepath.Join(n.dir, authorityFile))),
+`, clientconfig.Escape(strings.Join(s.dataDirs(n), ",")), n.listenAddress(), n.address(),
+		clientconfig.Escape(s.absolute(filepath.Join(n.dir, keyStoreFile))),
+		clientconfig.Escape(s.absolute(filepath.Join(n.dir, authorityFile))),
 		mechanism, config.StandardAuthorizer, superUsers, n.consoleAddress())
 }
 
@@ -98,14 +82,14 @@ gregor.cluster=%s
 # With this login the node connects to the others. A new cluster creates it and user_%s at
 # its first start; after that, you can remove user_%[3]s.
 listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=%s
-`, n.id, addresses, admin.user, escape(peer.jaas(admin)))
+`, n.id, addresses, admin.user, clientconfig.Escape(peer.jaas(admin)))
 	}
 	return fmt.Sprintf(`
 broker.id=%d
 zookeeper.connect=%s
 # With this login the broker connects to the others.
 listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=%s
-`, n.id, escape(s.zookeeper), escape(peer.jaas()))
+`, n.id, clientconfig.Escape(s.zookeeper), clientconfig.Escape(peer.jaas()))
 }
 
 func clientProperties(servers, authority string, l login) string {
@@ -116,7 +100,7 @@ ssl.truststore.type=PEM
 ssl.truststore.location=%s
 sasl.mechanism=%s
 sasl.jaas.config=%s
-`, servers, escape(authority), mechanism, escape(l.jaas()))
+`, servers, clientconfig.Escape(authority), mechanism, clientconfig.Escape(l.jaas()))
 }
 
 // librdkafkaProperties has no escapes, because kcat knows none.

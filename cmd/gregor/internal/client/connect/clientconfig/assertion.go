@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
-	"encoding/pem"
+	"errors"
 	"maps"
 	"net/url"
 	"strconv"
@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
-	"github.com/youmark/pkcs8"
 
+	"gregor/internal/keystore"
 	"gregor/internal/textfile"
 )
 
@@ -102,18 +102,19 @@ func (f file) signingKey() (any, error) {
 	if strings.Contains(f.get(signingKeyFileKey), "-----BEGIN") {
 		return nil, f.errorf(signingKeyFileKey, "must be the path of a file, not the key itself")
 	}
-	text, err := f.readNamed(signingKeyFileKey)
+	const passwordKey = assertionPrefix + "private.key.passphrase"
+	store, err := keystore.ReadFile(f.get(signingKeyFileKey), f.get(passwordKey))
 	if err != nil {
-		return nil, err
+		return nil, f.errorf(signingKeyFileKey, "%w", err)
 	}
-	if block, _ := pem.Decode([]byte(text)); block != nil {
-		key, _, err := pkcs8.ParsePrivateKey(block.Bytes, []byte(f.get(assertionPrefix+"private.key.passphrase")))
-		if err == nil {
-			return key, nil
-		}
+	key, err := store.PrivateKey(f.get(passwordKey))
+	switch {
+	case errors.Is(err, keystore.ErrKeyPassword):
+		return nil, f.errorf(passwordKey, "missing or wrong: %w", err)
+	case err != nil:
+		return nil, f.errorf(signingKeyFileKey, "%w", err)
 	}
-	return nil, f.errorf(signingKeyFileKey, "must be a PEM key in PKCS #8; if it is encrypted, it must use PBES2 and "+
-		"the password in %sprivate.key.passphrase", assertionPrefix)
+	return key, nil
 }
 
 // assertionTemplate returns the claims of the settings, and over them those of the template file.

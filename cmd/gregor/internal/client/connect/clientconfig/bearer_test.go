@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+	"github.com/youmark/pkcs8"
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/internal/oauthclient"
@@ -19,6 +20,10 @@ func TestBearer(t *testing.T) {
 	token, err := oauthclient.UnsecuredToken(map[string]any{"sub": "app"}, time.Now(), time.Hour)
 	clitest.Check(t, err)
 	signer := clitest.NewIdentity(t, "app", nil)
+	encrypted, err := pkcs8.MarshalPrivateKey(signer.Key, []byte("open"), nil)
+	clitest.Check(t, err)
+	signingKey := signingKeyFileKey + "=" + clitest.WriteFile(t, clitest.PEM("ENCRYPTED PRIVATE KEY", encrypted)) + "\n" +
+		assertionPrefix + "private.key.passphrase="
 	requests := make(chan string, 1)
 	provider := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, secret, _ := r.BasicAuth()
@@ -47,7 +52,7 @@ func TestBearer(t *testing.T) {
 			sent, "client_credentials|a|b%2B||"},
 		{trusted + ";\n" + assertionFileKey + "=" + clitest.WriteFile(t, "a.b.c\n"), sent, "client_credentials||||a.b.c"},
 		{trusted + ";\n" + retrieverKey + "=" + bearerPackage + "JwtBearerJwtRetriever\n" + assertionPrefix + "algorithm=ES256\n" +
-			assertionPrefix + "claim.iss=me\n" + signingKeyFileKey + "=" + clitest.WriteFile(t, signer.KeyPEM) + "\n" +
+			assertionPrefix + "claim.iss=me\n" + signingKey + "open\n" +
 			templateFileKey + "=" + clitest.WriteFile(t, `{"header":{"kid":"k"}}`),
 			sent, "urn:ietf:params:oauth:grant-type:jwt-bearer||||k/me"},
 		{module + "unsecuredLoginStringClaim_sub=app unsecuredLoginExtension_a=b;", ".\x01a=b\x01", ""},
@@ -60,7 +65,8 @@ func TestBearer(t *testing.T) {
 		{strings.Replace(trusted, "https:", "http:", 1) + ";", "has no effect unless", ""},
 		{trusted + ";\n" + retrieverKey + "=a.Custom", "cannot load", ""},
 		{trusted + ";\n" + handlerKey + "=a.Custom", "cannot load", ""},
-		{trusted + ";\n" + signingKeyFileKey + "=" + clitest.WriteFile(t, "SECRET"), "must be a PEM key", ""},
+		{trusted + ";\n" + signingKeyFileKey + "=" + clitest.WriteFile(t, "SECRET"), signingKeyFileKey, ""},
+		{trusted + ";\n" + signingKey + "SECRET", "passphrase: missing or wrong", ""},
 		{handler + module + ";", "must have the form https://", ""},
 		{module + ";", "no source of tokens", ""},
 	} {

@@ -17,7 +17,7 @@ import (
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 var record = flag.Bool("record", false, "rewrite testdata with what Java and OpenSSL give")
@@ -132,7 +132,7 @@ func recordJava(t *testing.T, certificates []*x509.Certificate) {
 		layouts = append(layouts, strings.TrimRight(layout, " |"))
 	}
 	check(t, os.WriteFile(filepath.Join(dir, "list"), []byte(list.String()), 0o600))
-	answers, err := exec.Command("java", "../../../../compat/java/Trusted.java", filepath.Join(dir, "list")).Output()
+	answers, err := exec.Command("java", "../../compat/java/Trusted.java", filepath.Join(dir, "list")).Output()
 	check(t, err)
 	var text strings.Builder
 	for i, answer := range slices.Collect(strings.Lines(string(answers))) {

@@ -10,7 +10,7 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 // loosen writes DER values with indefinite lengths and with strings in pieces. It does so inside the given number of

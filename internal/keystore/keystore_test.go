@@ -11,7 +11,7 @@ import (
 	"github.com/youmark/pkcs8"
 	"software.sslmate.com/src/go-pkcs12"
 
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 const storePassword, keyPassword = "störe-secret", "key-secret"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 // opensslFiles has one throwaway identity as OpenSSL encrypts it. Each block names its command in a header.

@@ -12,7 +12,7 @@ import (
 
 	jks "github.com/pavlo-v-chernykh/keystore-go/v4"
 
-	"gregor/broker/internal/testkit/certtest"
+	"gregor/internal/certtest"
 )
 
 // withSerial returns a copy of a certificate whose serial number starts with another byte. Its signature is wrong then,

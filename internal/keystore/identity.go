@@ -65,6 +65,14 @@ func (s *Store) Identity(keyPassword string) (identity tls.Certificate, warning 
 	return identity, describeSkipped(skipped), nil
 }
 
+// PrivateKey returns the only key of a store, which needs no certificate.
+func (s *Store) PrivateKey(password string) (crypto.PrivateKey, error) {
+	if len(s.keys) != 1 {
+		return nil, fmt.Errorf("found %d private keys; give a file with one", len(s.keys))
+	}
+	return s.keys[0](password, new(work))
+}
+
 // choose picks one of several keys, where Java takes any. It passes over what stores collect over the years: expired
 // certificates, and keys that no authority has signed. It does not guess among subjects, which are user names.
 func choose(ids []tls.Certificate, now time.Time) (tls.Certificate, error) {
