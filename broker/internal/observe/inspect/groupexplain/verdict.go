@@ -169,7 +169,8 @@ func (f *facts) judgePartition(p *groupview.Partition, active time.Duration) fin
 		return found(Unknown, still, "its offset in %s has not moved yet, but it has had only %s to do so",
 			name, prose.Duration(active))
 	case overdue:
-		o := found(Stuck, still, "its offset in %s has stayed at %d for %s, and the next record is %s old",
+		// One record can stop a consumer in all its partitions. The oldest is the most likely one, so age is the weight.
+		o := found(Stuck, age, "its offset in %s has stayed at %d for %s, and the next record is %s old",
 			name, *p.Offset, prose.Duration(still), prose.Duration(age))
 		o.stuckAt = &Position{p.Topic, p.Partition, max(*p.Offset, *p.Start)} // retention may have deleted the record
 		return o
