@@ -53,6 +53,15 @@ func (f *followed[K, V]) promote(candidates []ranked[K]) {
 	}
 }
 
+// fill follows key if there is room among the busiest. It is the first to make way for one that is busy.
+func (f *followed[K, V]) fill(key K) {
+	if len(f.busiest.entries) < maxFollowed && f.get(key) == nil {
+		v := new(V)
+		f.busiest.use(key, v)
+		f.busiest.entries[key] = entry[V]{value: v}
+	}
+}
+
 // update calls record for everything that is followed, and drops those for which it returns false.
 func (f *followed[K, V]) update(record func(K, *V) (keep bool)) {
 	for _, half := range []*lru[K, V]{&f.busiest, &f.asked} {

@@ -181,6 +181,11 @@ func (r *Recorder) sampleGroups(ctx context.Context, now time.Time) {
 	r.current.Lag, r.current.HasLag = total, true
 	r.totals.lag.put(now, float64(total))
 	r.groups.promote(behind)
+	for _, l := range lags { // a flat line at 0 is an answer too
+		if l.Known {
+			r.groups.fill(l.Group)
+		}
+	}
 	r.groups.update(func(id string, g *groupTrack) bool {
 		l := byGroup[id]
 		if l != nil && l.Known {

@@ -131,6 +131,22 @@ func TestFollowsTheBusiestAndThoseAskedFor(t *testing.T) {
 	}
 }
 
+func TestGroupsWithoutLagAreFollowedWhileThereIsRoom(t *testing.T) {
+	var f fakeBroker
+	f.add(0, maxFollowed)
+	r, next := f.stepped()
+	if got := describe(r.LagTrend("g0")); got != "0s [0]" {
+		t.Errorf("the group without lag has %s", got)
+	}
+	f.lags[1].Records = 0 // its incident is over
+	f.lags = append(f.lags, Lag{Group: "new", Records: 1, Known: true})
+	next()
+	got := fmt.Sprint(r.LagTrend("g0").Values, r.LagTrend("g1").Values, r.LagTrend("new").Values)
+	if got != "[] [1 0] [1]" {
+		t.Errorf("after another group has fallen behind: %s", got)
+	}
+}
+
 func TestMemoryIsBounded(t *testing.T) {
 	heap := func() int64 {
 		var m runtime.MemStats
