@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/listing"
+	"gregor/broker/peers"
 )
 
 const (
@@ -89,7 +90,7 @@ func (c Config) applications(_ context.Context, req api.Request, search string) 
 	all, names, search := make(applications), make(applicationNames), strings.ToLower(search)
 	for i := range clients {
 		if client := &clients[i]; search == "" || strings.Contains(strings.ToLower(client.searched()), search) {
-			all.add(client.asApplication(names.of(client.ClientID)))
+			all.add(client.asApplication(names.ofClient(client)))
 		}
 	}
 	items := all.list()
@@ -148,6 +149,14 @@ func (all applications) list() []Application {
 
 // applicationNames remembers the application of each client id, since most ids have several connections.
 type applicationNames map[string]string
+
+// ofClient makes one application of the brokers, which use several client ids among themselves.
+func (names applicationNames) ofClient(c *Client) string {
+	if c.Software == peers.SoftwareName && c.SoftwareVersion != "cli" || c.ClientID == "gregor-quorum" {
+		return "gregor brokers"
+	}
+	return names.of(c.ClientID)
+}
 
 // of drops the parts of a client id that tell instances apart, as in consumer-billing-3 and in the ids of Kafka Streams.
 func (names applicationNames) of(clientID string) string {

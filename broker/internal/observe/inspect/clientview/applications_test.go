@@ -28,6 +28,20 @@ func TestApplicationNames(t *testing.T) {
 	}
 }
 
+func TestBrokersAreOneApplication(t *testing.T) {
+	c := Config{Connections: func() []wire.Connection {
+		from := &net.TCPAddr{}
+		return []wire.Connection{
+			{ClientID: "1", SoftwareName: "gregor", Remote: from}, {ClientID: "gregor-quorum", Remote: from},
+			{ClientID: "broker-2-fetcher-0", SoftwareName: "gregor", Remote: from},
+			{ClientID: "gregor-cli", SoftwareName: "gregor", SoftwareVersion: "cli", Remote: from},
+		}
+	}}
+	if got, _ := c.applications(t.Context(), api.Request{}, ""); len(got.Items) != 2 || got.Items[0].Connections != 3 {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestApplicationsSumTheirConnections(t *testing.T) {
 	var connections []wire.Connection
 	for i := range 3 * MaxApplications {

@@ -51,7 +51,7 @@ func (c Config) page(_ context.Context, req api.Request, q Query) (listing.Page[
 	names := make(applicationNames)
 	return table().Page(slices.DeleteFunc(clients, func(c Client) bool {
 		return q.Principal != nil && c.Principal != *q.Principal ||
-			q.Application != nil && names.of(c.ClientID) != *q.Application
+			q.Application != nil && names.ofClient(&c) != *q.Application
 	}), q.Query)
 }
 
