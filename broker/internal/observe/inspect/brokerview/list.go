@@ -42,6 +42,9 @@ type Broker struct {
 	irreplaceable bool
 }
 
+// Irreplaceable reports whether the registered brokers are too few to take all replicas of this one.
+func (b Broker) Irreplaceable() bool { return b.irreplaceable }
+
 // Endpoint is the advertised address of a listener.
 type Endpoint struct {
 	Listener string `json:"listener"`
