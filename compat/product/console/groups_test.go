@@ -7,13 +7,12 @@ import (
 
 func groups(_ *testing.T, b *browser) {
 	b.open("/groups")
-	b.see("billing", "shipping", shownHostile)
+	b.see("billing", "shipping", shownHostile, "Healthy")
 	b.audit("groups")
 	b.follow("Lag")
 	b.waitFor(`document.querySelector("th[aria-sort=descending]").innerText.startsWith("Lag")`)
-	b.submit("Filter", "verdict", "held_back,slow,stuck,gone")
-	b.see("shipping")
-	b.miss("analytics")
+	b.submit("Filter", "verdict", "gone")
+	b.see("No group matches")
 	b.submit("Filter", "verdict", "", "state", "Stable")
 	b.miss("shipping")
 
