@@ -23,8 +23,8 @@ const (
 )
 
 // BenchmarkGroupList lists groups through HTTP. Each group is behind in all four partitions of its topic, and no two groups
-// have the same offset. "ms/first" is the first request. That of "by-lag" is the first of the console, so it has no
-// sample to sort by and no batch header has been read yet.
+// have the same offset. "ms/first" is the first request. That of "by-lag" is the first of the console, so it may
+// have no sample to sort by.
 func BenchmarkGroupList(b *testing.B) {
 	for _, groups := range []int{10_000, 100_000} {
 		b.Run(fmt.Sprint(groups), func(b *testing.B) {
@@ -33,6 +33,7 @@ func BenchmarkGroupList(b *testing.B) {
 				{"by-lag", "/api/v1/groups?sort=-lag"},
 				{"by-name", "/api/v1/groups"},
 				{"of-topic", "/api/v1/groups?topic=t3"},
+				{"by-verdict", "/api/v1/groups?verdict=healthy"},
 				{"page-by-lag", "/groups?sort=-lag"},
 			} {
 				b.Run(request.name, func(b *testing.B) {
