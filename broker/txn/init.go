@@ -17,6 +17,10 @@ type Init struct {
 	Keep bool
 	// Fresh is a producer id that was never used, if NeedsID says that one may be needed; else -1.
 	Fresh int64
+	// OnlyAbort, if it is not 0, makes the Init abort the open transaction that began at this time (see Txn.RunsSince)
+	// and do nothing else. The reply comes when the decision is durable, and has no producer. In any other state, it is
+	// INVALID_TXN_STATE.
+	OnlyAbort int64
 }
 
 // NeedsID reports if an Init or End may need a fresh producer id. It is true a little early, since requests may be parked.
@@ -47,6 +51,8 @@ func (t *Txn) tryInit(s *step, w Waiter, r *Init) *kerr.Error {
 	switch {
 	case t.busy():
 		return kerr.ConcurrentTransactions
+	case r.OnlyAbort != 0:
+		return t.abortOnly(s, w, r.OnlyAbort)
 	case t.meta.state == Dead:
 		return t.found(s, w, r)
 	case r.Expected.ID >= 0 && !t.knows(r.Expected):
@@ -63,6 +69,14 @@ func (t *Txn) tryInit(s *step, w Waiter, r *Init) *kerr.Error {
 		return nil
 	}
 	return t.renew(s, w, r)
+}
+
+func (t *Txn) abortOnly(s *step, w Waiter, started int64) *kerr.Error {
+	if t.meta.state != Ongoing || t.meta.started != started {
+		return kerr.InvalidTxnState
+	}
+	t.fence(s, false, t.answerInit(w, none()))
+	return nil
 }
 
 // knows reports if a producer is, or was just before, the id's. A producer whose epochs are used up may not know its new id yet.

@@ -162,6 +162,7 @@ func (p *player) play(words []string) {
 	case "init":
 		r := Init{Timeout: int32(a.duration(p.t, "timeout", time.Minute).Milliseconds()), Expected: a.producer(p.t, "as"), Fresh: p.fresh()}
 		r.TwoPhase, r.Keep = a["timeout"] == "none", slices.Contains(plain, "keep")
+		r.OnlyAbort = int64(a.number(p.t, "only-abort", 0))
 		p.show(p.x.Init(p.now, who, r))
 	case "add":
 		p.show(p.x.Add(p.now, who, a.producer(p.t, "as"), partitionsOf(p.t, plain[1:]), int16(a.number(p.t, "tv", 0))))

@@ -43,9 +43,7 @@ type Move struct {
 }
 
 // Added returns the brokers that have to copy the partition. There are none if the move only reorders or removes.
-func (m Move) Added() []int32 {
-	return slices.DeleteFunc(slices.Clone(m.To), func(id int32) bool { return slices.Contains(m.From, id) })
-}
+func (m Move) Added() []int32 { return except(m.To, m.From) }
 
 // TooFewBrokersError means that a partition needs more replicas than there are brokers.
 type TooFewBrokersError struct {

@@ -12,9 +12,12 @@
 //	inspect/groupview     groups and their offsets
 //	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
 //	inspect/txnview       transactions
+//	inspect/configview    settings of topics, groups and brokers
+//	inspect/moveview      moves of replicas
 //	inspect/clientview    connected clients
 //	inspect/accessview    users, ACLs, denials and quotas
 //	inspect/history       the recent past, for charts
+//	inspect/selector      the partitions that a user names, and their offsets
 //	inspect/listing       sorting and paging of lists
 //
 // The console gets its data only from the views and from package relay:
@@ -27,5 +30,5 @@
 //	headerlimit      bounds the memory of HTTP headers, also on the metrics listener
 //
 // The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
-// clientweb and accessweb.
+// settingsweb, moveweb, clientweb and accessweb.
 package observe

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker"
+	"gregor/broker/internal/observe/inspect/configview"
 	"gregor/broker/internal/observe/inspect/topicview"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -177,9 +178,9 @@ func TestSettings(t *testing.T) {
 	f.kafka.CreateTopic("t", 1, "segment.ms", "60000")
 	change := func(body string) *webtest.Response { return f.Do("PATCH", topicsAPI+"/t/settings", body) }
 	retention := func() string {
-		var all topicview.Settings
+		var all configview.Settings
 		f.Get(topicsAPI + "/t/settings").Want(200).Without("hunter2").JSON(&all)
-		if first := all.Items[0]; first.Source != topicview.FromTopic || first.Description == "" || first.Inherited == nil {
+		if first := all.Items[0]; first.Source != configview.FromTopic || first.Description == "" || first.Inherited == nil {
 			t.Fatalf("the first setting is %+v", first)
 		}
 		s := all.Find("retention.ms")
@@ -201,7 +202,11 @@ func TestSettings(t *testing.T) {
 	f.Get(page+"?name=segment.ms").Want(200, `value="60000"`, "Reset to 604800000", "(1 min)")
 	f.Form(page, "action", "set", "name", "segment.ms", "value", `"><b>`).
 		Want(400, "Invalid value", "&gt;&lt;b&gt;").Without("<b>")
-	f.Form(page, "action", "set", "name", "cleanup.policy", "value", "").Follow().Want(200, "Changed cleanup.policy.")
+	policy := []string{"action", "set", "name", "cleanup.policy", "value", ""}
+	plan := planOf(f.Form(page, policy...).Want(200, "deleted at once"))
+	f.want(f.Broker.Topic("t").Overrides(), "map[segment.ms:60000]")
+	f.Form(page, "action", "set", "name", "cleanup.policy", "value", "compact", "plan", plan).Want(409)
+	f.Form(page, append(policy, "plan", plan)...).Follow().Want(200, "Changed cleanup.policy.")
 	f.Form(page, "action", "reset", "name", "segment.ms").Follow().Want(200, "Reset segment.ms.")
 	f.want(f.Broker.Topic("t").Overrides(), "map[cleanup.policy:]")
 }
@@ -209,7 +214,10 @@ func TestSettings(t *testing.T) {
 func TestReadOnlyTopicPagesHaveNoChanges(t *testing.T) {
 	f := startTopicPages(t, "gregor.http.read.only", "true")
 	f.kafka.CreateTopic("t", 1)
-	for _, path := range []string{"?create=1", "/t/partitions", "/t/settings?name=retention.ms", "/t/why", "/t/delete"} {
+	for _, path := range []string{
+		"?create=1", "/t/partitions", "/t/settings?name=retention.ms", "/t/why", "/t/delete",
+		"/t/grow?partitions=2", "/t/trim?before=end",
+	} {
 		f.Get("/topics"+path).Want(200).Without(`method="post"`, "Delete topic", "New topic")
 	}
 }

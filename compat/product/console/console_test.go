@@ -40,6 +40,7 @@ func TestConsole(t *testing.T) {
 	b.step("reset offsets", resetOffsets)
 	b.step("delete a group", deleteGroup)
 	b.step("transactions", transactions)
+	b.step("administration", administration)
 	b.step("clients", clients)
 	b.step("brokers", brokers)
 	b.step("missing page", missingPage)

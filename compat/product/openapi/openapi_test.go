@@ -35,6 +35,7 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 	s.useRecords()
 	s.useGroups()
 	s.useTransactions()
+	s.useAdministration()
 	s.useCluster()
 	s.useAccess()
 
@@ -56,8 +57,8 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 			s.send(r.method, strings.Join(parts, "/"), r.body)
 		}
 	}
-	// These objects take a failed broker, a slow reader and a full disk.
-	s.checker.wantEverythingSeen("UnavailableCoordinator", "Skipped", "WriteStop")
+	// These objects take a failed broker, a slow reader, a full disk and a cluster.
+	s.checker.wantEverythingSeen("UnavailableCoordinator", "Skipped", "WriteStop", "ReplicaMove", "AutomaticMoves")
 }
 
 func tooLarge(limit int) string { return strings.Repeat(" ", limit+1) }

@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
+	"gregor/internal/txnabort"
 	"gregor/log/producer"
 )
 
@@ -52,7 +53,7 @@ func (d *delivery) attempt(t *txn.Txn, now txn.Instant) txn.Effects {
 	case isLedElsewhere(part):
 		c.sendMarker(part.Leadership().Leader, remoteMarker{d, marker})
 	default:
-		if err := c.appendMarker(part, marker, d); err != nil && d.conclude(err) {
+		if err := c.appendMarker(part, marker, nil, d); err != nil && d.conclude(err) {
 			return d.marked(t, now)
 		}
 	}
@@ -115,8 +116,11 @@ func (d *delivery) logAttrs(err error) []any {
 }
 
 // appendMarker ends a producer's transaction in a local partition. If it succeeds, w is told when the marker is
-// committed, which is also when read_committed consumers see it.
-func (c *Coordinator) appendMarker(p *replica.Partition, m producer.Marker, w coordinator.Waiter) error {
+// committed, which is also when read_committed consumers see it. only is nil unless the marker is for one hanging
+// transaction.
+func (c *Coordinator) appendMarker(
+	p *replica.Partition, m producer.Marker, only *txnabort.Hanging, w coordinator.Waiter,
+) error {
 	if err := p.CheckLeader(); err != nil {
 		return err
 	}
@@ -127,6 +131,9 @@ func (c *Coordinator) appendMarker(p *replica.Partition, m producer.Marker, w co
 		return err
 	}
 	err := p.Verifications.WriteMarker(m.ProducerID, func() error {
+		if only != nil && !stillHangs(p, m.ProducerID, *only) {
+			return kerr.InvalidTxnState
+		}
 		if p.Topic.Name == replica.OffsetsTopic {
 			return c.offsets.AppendMarker(p, m, w)
 		}

@@ -24,14 +24,16 @@ type encodedRequest struct {
 const forwardRequest = Question[encodedRequest, []byte]("kafka.request")
 
 // forwardable reports whether a request may be sent in another user's name. Logins, ACLs, credentials and the
-// requests between brokers may not, which limits what the right CLUSTER_ACTION can be used for.
+// requests that only brokers send may not, which limits what the right CLUSTER_ACTION can be used for.
 func forwardable(key kmsg.Key) bool {
 	switch key {
 	case kmsg.Produce, kmsg.ListOffsets, kmsg.Metadata, kmsg.FindCoordinator, kmsg.DescribeCluster, kmsg.DescribeLogDirs,
 		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.DescribeConfigs, kmsg.IncrementalAlterConfigs,
 		kmsg.ListGroups, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.DeleteGroups,
 		kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets,
-		kmsg.DescribeProducers, kmsg.DescribeTransactions, kmsg.ListTransactions:
+		kmsg.DescribeProducers, kmsg.DescribeTransactions, kmsg.ListTransactions,
+		kmsg.CreatePartitions, kmsg.DeleteRecords, kmsg.InitProducerID, kmsg.WriteTxnMarkers,
+		kmsg.AlterPartitionAssignments, kmsg.ListPartitionReassignments:
 		return true
 	}
 	return false
@@ -59,6 +61,15 @@ func Send[R kmsg.Response](ctx context.Context, c Caller, broker int32, req kmsg
 	}
 	resp = req.ResponseKind().(R)
 	return resp, resp.ReadFrom(body)
+}
+
+// SendToController is Send to the active controller.
+func SendToController[R kmsg.Response](ctx context.Context, c Caller, req kmsg.Request) (resp R, err error) {
+	controller := c.Cluster().Controller
+	if controller < 0 {
+		return resp, kafkaerr.New(kerr.NotController, "the cluster has no controller at the moment; try again")
+	}
+	return Send[R](ctx, c, controller, req)
 }
 
 // Coordinator returns the broker that coordinates a group (key type 0) or a transactional id (key type 1).

@@ -6,9 +6,11 @@ import (
 	"gregor/broker/internal/observe/console/accessweb"
 	"gregor/broker/internal/observe/console/clientweb"
 	"gregor/broker/internal/observe/console/groupweb"
+	"gregor/broker/internal/observe/console/moveweb"
 	"gregor/broker/internal/observe/console/openapi"
 	"gregor/broker/internal/observe/console/overviewweb"
 	"gregor/broker/internal/observe/console/recordweb"
+	"gregor/broker/internal/observe/console/settingsweb"
 	"gregor/broker/internal/observe/console/topicweb"
 	"gregor/broker/internal/observe/console/txnweb"
 	"gregor/broker/internal/observe/console/web"
@@ -20,9 +22,11 @@ func Routes() []web.Route {
 		accessweb.Routes(),
 		clientweb.Routes(),
 		groupweb.Routes(),
+		moveweb.Routes(),
 		openapi.Routes(),
 		overviewweb.Routes(),
 		recordweb.Routes(),
+		settingsweb.Routes(),
 		topicweb.Routes(),
 		txnweb.Routes(),
 	)

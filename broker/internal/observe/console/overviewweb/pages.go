@@ -119,7 +119,7 @@ func (p pages) brokers(w http.ResponseWriter, r *web.Request) error {
 	); err != nil {
 		return err
 	}
-	return p.templates.Render(w, r, "brokers.html", ui.Page{
-		Title: "Brokers", Section: ui.Brokers, Refresh: true, Silent: silent, Data: data,
-	})
+	page := ui.BrokersPage(ui.StatusTab)
+	page.Refresh, page.Silent, page.Data = true, silent, data
+	return p.templates.Render(w, r, "brokers.html", page)
 }

@@ -1,8 +1,6 @@
 package topicweb
 
 import (
-	"math"
-	"strconv"
 	"strings"
 
 	"gregor/broker/internal/observe/console/ui"
@@ -46,22 +44,4 @@ func retentionText(r *topicview.Retention) string {
 	default:
 		return text
 	}
-}
-
-// valueHint gives a large number of milliseconds or bytes in readable units. It is empty for other values.
-func valueHint(name string, value *string) string {
-	if value == nil {
-		return ""
-	}
-	millis, bytes := strings.HasSuffix(name, ".ms"), strings.HasSuffix(name, ".bytes")
-	switch n, err := strconv.ParseInt(*value, 10, 64); {
-	case err != nil:
-	case n == math.MaxInt64, n == -1 && (millis || bytes):
-		return "no limit"
-	case millis && n >= 1000:
-		return ui.Millis(float64(n))
-	case bytes && n >= 1024:
-		return ui.Bytes(float64(n))
-	}
-	return ""
 }

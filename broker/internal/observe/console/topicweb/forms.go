@@ -39,7 +39,7 @@ func createForm(r *web.Request) (path, message string, err error) {
 	if t.Settings, err = parseSettings(r.Param("settings")); err != nil {
 		return "", "", err
 	}
-	_, err = topicview.Create(r.Context(), r.Caller, t, false)
+	_, err = create(r, t, false)
 	return ui.TopicURL(t.Name), fmt.Sprintf("Created topic %s.", t.Name), err
 }
 
@@ -67,7 +67,7 @@ func deleteForm(r *web.Request) (path, message string, err error) {
 	if typed := strings.TrimSpace(r.PostForm.Get("confirm")); typed != name {
 		return "", "", web.BadRequest("%.255q is not the name of this topic, so nothing was deleted.", typed)
 	}
-	return "/topics", fmt.Sprintf("Deleted topic %s.", name), topicview.Delete(r.Context(), r.Caller, name)
+	return "/topics", fmt.Sprintf("Deleted topic %s.", name), remove(r)
 }
 
 func (h *handlers) switchForm(r *web.Request) (path, message string, err error) {
@@ -84,19 +84,4 @@ func (h *handlers) switchForm(r *web.Request) (path, message string, err error) 
 	}
 	n, err := h.apply(r, change)
 	return r.URL.RequestURI(), fmt.Sprintf("Partition %d is %s.", n, result), err
-}
-
-func settingsForm(r *web.Request) (path, message string, err error) {
-	topic, name := r.Name("topic"), r.Param("name")
-	var value *string
-	switch action := r.Param("action"); action {
-	case "set":
-		value, message = new(strings.TrimSpace(r.Param("value"))), fmt.Sprintf("Changed %s.", name)
-	case "reset":
-		message = fmt.Sprintf("Reset %s.", name)
-	default:
-		return "", "", web.BadRequest("action=%.100q: must be set or reset", action)
-	}
-	err = topicview.ChangeSettings(r.Context(), r.Caller, topic, map[string]*string{name: value}, false)
-	return ui.TopicURL(topic) + "/settings", message, err
 }

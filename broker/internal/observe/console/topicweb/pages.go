@@ -3,7 +3,6 @@ package topicweb
 import (
 	"net/http"
 	"net/url"
-	"slices"
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/console/ui"
@@ -50,17 +49,23 @@ func (h *handlers) deletePage(w http.ResponseWriter, r *web.Request, refused *we
 	if err != nil {
 		return err
 	}
-	p := ui.Page{
-		Title: "Delete " + t.Name, Section: ui.Topics, Silent: t.Silent, Data: t,
-		Crumbs: []ui.Link{{Text: "Topics", URL: "/topics"}, {Text: t.Name, URL: ui.TopicURL(t.Name)}},
-	}
+	p := changePage("Delete "+t.Name, t.Name, t)
+	p.Silent = t.Silent
 	return h.render(w, r, "delete.html", p, refused)
+}
+
+// changePage returns a page that changes a topic.
+func changePage(title, topic string, data any) ui.Page {
+	crumbs := []ui.Link{{Text: "Topics", URL: "/topics"}, {Text: topic, URL: ui.TopicURL(topic)}}
+	return ui.Page{Title: title, Section: ui.Topics, Crumbs: crumbs, Data: data}
 }
 
 type partitionsData struct {
 	topicview.Partitions
 	Topic  topicview.Detail
 	Charts []ui.Chart
+	// Clustered is set if there is another broker to move replicas to.
+	Clustered bool
 }
 
 func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) error {
@@ -79,7 +84,7 @@ func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused
 	if err != nil {
 		return err
 	}
-	d.Charts = trafficCharts(traffic)
+	d.Charts, d.Clustered = trafficCharts(traffic), len(r.Caller.Cluster().Brokers) > 1
 	p := ui.TopicPage(name, ui.PartitionsTab)
 	p.Silent, p.Refresh, p.Data = relay.JoinUnreachable(d.Topic.Silent, d.Silent, silent), true, d
 	return h.render(w, r, "partitions.html", p, refused)
@@ -93,39 +98,6 @@ func trafficCharts(t history.Traffic) []ui.Chart {
 		Title: "Records", Format: ui.Rate, Start: t.RecordsIn.Start, Step: t.RecordsIn.Step,
 		Lines: []ui.Line{{Label: "In", Values: t.RecordsIn.Values}},
 	}}
-}
-
-type settingsData struct {
-	topicview.Settings
-	Groups []settingGroup
-	// Editing is the setting whose form is shown, and Value what that form holds.
-	Editing, Value string
-}
-
-type settingGroup struct {
-	Title string
-	Items []topicview.Setting
-}
-
-func (h *handlers) settingsPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) (err error) {
-	d := settingsData{Editing: r.Param("name"), Value: r.PostForm.Get("value")}
-	if d.Settings, err = topicview.GetSettings(r.Context(), r.Caller, r.Name("topic")); err != nil {
-		return err
-	}
-	if current := d.Find(d.Editing).Value; current != nil && !r.PostForm.Has("value") {
-		d.Value = *current
-	}
-	differing := slices.IndexFunc(d.Items, func(s topicview.Setting) bool { return s.Source == topicview.FromDefault })
-	if differing < 0 {
-		differing = len(d.Items)
-	}
-	d.Groups = []settingGroup{
-		{"Set on the topic or the broker", d.Items[:differing]},
-		{"Defaults", d.Items[differing:]},
-	}
-	p := ui.TopicPage(r.Name("topic"), ui.SettingsTab)
-	p.Data = d
-	return h.render(w, r, "settings.html", p, refused)
 }
 
 func (h *handlers) whyPage(w http.ResponseWriter, r *web.Request, refused *web.Problem) error {

@@ -23,7 +23,7 @@ type handlers struct {
 // Routes returns the routes of the API and the pages.
 func Routes() []web.Route {
 	h := &handlers{templates: ui.NewTemplates(files, template.FuncMap{
-		"health": healthBadge, "retention": retentionText, "hint": valueHint, "internal": topicview.IsInternal,
+		"health": healthBadge, "retention": retentionText, "internal": topicview.IsInternal,
 		"last": func(next int64) int64 { return next - 1 },
 	})}
 	const topic = "/topics/{topic}"
@@ -33,10 +33,10 @@ func Routes() []web.Route {
 		web.Get(web.API+topic, getTopic),
 		web.Delete(web.API+topic, deleteTopic),
 		web.Get(web.API+topic+"/partitions", listPartitions),
+		web.Post(web.API+topic+"/partitions", addPartitions),
 		web.Post(web.API+topic+"/partitions/{partition}/open", h.switchPartition(openPartition)),
 		web.Post(web.API+topic+"/partitions/{partition}/close", h.switchPartition(closePartition)),
-		web.Get(web.API+topic+"/settings", getSettings),
-		web.Patch(web.API+topic+"/settings", changeSettings),
+		web.Post(web.API+topic+"/trim", trimTopic),
 		web.Get(web.API+topic+"/explain", explainTopic),
 
 		web.Get("/topics", page(h.listPage)),
@@ -45,8 +45,10 @@ func Routes() []web.Route {
 		web.Post(topic+"/delete", form(deleteForm, h.deletePage)),
 		web.Get(topic+"/partitions", page(h.partitionsPage)),
 		web.Post(topic+"/partitions", form(h.switchForm, h.partitionsPage)),
-		web.Get(topic+"/settings", page(h.settingsPage)),
-		web.Post(topic+"/settings", form(settingsForm, h.settingsPage)),
+		web.Get(topic+"/grow", page(h.growPage)),
+		web.Post(topic+"/grow", form(growForm, h.growPage)),
+		web.Get(topic+"/trim", page(h.trimPage)),
+		web.Post(topic+"/trim", form(trimForm, h.trimPage)),
 		web.Get(topic+"/why", page(h.whyPage)),
 	}
 }
@@ -88,11 +90,24 @@ func explain(r *web.Request) (topicview.Explanation, error) {
 	return topicview.Explain(r.Context(), r.Caller, topicview.Query{Name: r.Name("topic"), Partition: n})
 }
 
+func create(r *web.Request, t topicview.NewTopic, dryRun bool) (topicview.NewTopic, error) {
+	made, err := topicview.Create(r.Context(), r.Caller, t, dryRun)
+	if dryRun {
+		return made, err
+	}
+	return made, r.Audit("create topic", err, "topic", t.Name)
+}
+
+func remove(r *web.Request) error {
+	return r.Audit("delete topic", topicview.Delete(r.Context(), r.Caller, r.Name("topic")), "topic", r.Name("topic"))
+}
+
 // switcher opens or closes a partition of the request's topic.
 type switcher func(r *web.Request, partition int32) error
 
 func openPartition(r *web.Request, n int32) error {
-	return topicview.OpenPartition(r.Context(), r.Caller, r.Name("topic"), n)
+	err := topicview.OpenPartition(r.Context(), r.Caller, r.Name("topic"), n)
+	return r.Audit("open partition", err, "topic", r.Name("topic"), "partition", n)
 }
 
 func closePartition(r *web.Request, n int32) error {
@@ -100,7 +115,8 @@ func closePartition(r *web.Request, n int32) error {
 	if err != nil {
 		return err
 	}
-	return topicview.ClosePartition(r.Context(), r.Caller, r.Name("topic"), n, consumers)
+	err = topicview.ClosePartition(r.Context(), r.Caller, r.Name("topic"), n, consumers)
+	return r.Audit("close partition", err, "topic", r.Name("topic"), "partition", n, "consumers", consumers)
 }
 
 // apply switches the partition that r names, and returns its number.

@@ -15,6 +15,13 @@ func Routes() []web.Route {
 		web.Get(web.API+"/transactions/{id}/explain", explainJSON),
 		web.Get("/transactions", p.list),
 		web.Get("/transactions/{id}", p.explain),
+
+		web.Post(web.API+"/transactions/{id}/abort", abortJSON),
+		web.Post(web.API+"/topics/{topic}/partitions/{partition}/abort", abortJSON),
+		web.Get("/transactions/{id}/abort", p.previewAbort),
+		web.Post("/transactions/{id}/abort", p.abort),
+		web.Get("/topics/{topic}/partitions/{partition}/abort", p.previewAbort),
+		web.Post("/topics/{topic}/partitions/{partition}/abort", p.abort),
 	}
 }
 

@@ -23,7 +23,8 @@ type pages struct{ templates *ui.Templates }
 
 func newPages() pages {
 	return pages{ui.NewTemplates(files, template.FuncMap{
-		"transactionURL": func(id string) string { return "/transactions/" + web.Segment(id) },
+		"transactionURL": transactionURL,
+		"abortURL":       abortURL,
 		"statusBadge":    badgeOf,
 		"needingAbort":   needingAbort,
 		"fewPartitions":  func(t txnview.Transaction) someOf { return firstPartitions(t, partitionsOnList) },
@@ -52,6 +53,8 @@ func (p pages) explain(w http.ResponseWriter, r *web.Request) error {
 		Silent: report.Silent, Refresh: true, Data: report,
 	})
 }
+
+func transactionURL(id string) string { return "/transactions/" + web.Segment(id) }
 
 // needingAbort leaves out the transactions that are young enough to end by themselves.
 func needingAbort(all []txnview.Transaction) (overdue []txnview.Transaction) {

@@ -122,7 +122,8 @@ func statusOf(k *kerr.Error) int {
 		kerr.ResourceNotFound:
 		return http.StatusNotFound
 	case kerr.TopicAlreadyExists, kerr.NonEmptyGroup, kerr.GroupSubscribedToTopic, kerr.UnknownMemberID,
-		kerr.RebalanceInProgress, kerr.ReassignmentInProgress, kerr.PolicyViolation:
+		kerr.RebalanceInProgress, kerr.ReassignmentInProgress, kerr.NoReassignmentInProgress, kerr.PolicyViolation,
+		kerr.InvalidTxnState:
 		return http.StatusConflict
 	case kerr.MessageTooLarge, kerr.RecordListTooLarge:
 		return http.StatusRequestEntityTooLarge

@@ -11,10 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/selector"
 )
 
 // A reset that creates the first group has to wait for the coordinator to load a new topic.
@@ -70,16 +72,16 @@ func confirm(ctx context.Context, c relay.Caller, g groupStatus, planned []Move)
 	for i, m := range planned {
 		topics[i] = m.Topic
 	}
-	leaders, err := readableTopics(ctx, c, slices.Compact(topics))
+	partitions, err := selector.Topics(ctx, c, api.Read, slices.Compact(topics))
 	if err != nil {
 		return nil, err
 	}
-	selected := make([]resetPartition, len(planned))
+	selected := make([]selector.Partition, len(planned))
 	for i, m := range planned {
-		if int(m.Partition) >= len(leaders[m.Topic]) {
+		if int(m.Partition) >= len(partitions[m.Topic]) {
 			return nil, fmt.Errorf("%s-%d does not exist any more; %w", m.Topic, m.Partition, ErrOutdated)
 		}
-		selected[i] = resetPartition{m.Topic, m.Partition, leaders[m.Topic][m.Partition]}
+		selected[i] = partitions[m.Topic][m.Partition]
 	}
 	moves, err := boundedMoves(ctx, c, selected)
 	if err != nil {

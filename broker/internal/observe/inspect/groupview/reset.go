@@ -15,10 +15,11 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/selector"
 )
 
 // MaxMoves limits the partitions of one reset.
-const MaxMoves = 10_000
+const MaxMoves = selector.MaxPartitions
 
 // maxWarnings limits the offsets outside the log that a plan names in words. Its moves have all of them.
 const maxWarnings = 10
@@ -92,7 +93,7 @@ func Preview(ctx context.Context, c relay.Caller, id string, r Reset) (Plan, err
 	if len(selectors) == 0 {
 		selectors = slices.Sorted(maps.Keys(g.Offsets))
 	}
-	selected, err := selectPartitions(ctx, c, selectors)
+	selected, err := selector.Select(ctx, c, api.Read, selectors) // as for a commit
 	if err != nil {
 		return Plan{}, err
 	}
@@ -156,10 +157,10 @@ func idleGroup(ctx context.Context, c relay.Caller, id string) (g groupStatus, e
 }
 
 // moves keeps every offset between the start and the end of its partition, as `gregor group reset` does.
-func (r Reset) moves(ctx context.Context, c relay.Caller, g groupStatus, selected []resetPartition) ([]Move, error) {
+func (r Reset) moves(ctx context.Context, c relay.Caller, g groupStatus, selected []selector.Partition) ([]Move, error) {
 	if r.To == ToShift {
-		selected = slices.DeleteFunc(selected, func(p resetPartition) bool {
-			return g.offset(p.topic, p.partition) == noOffset
+		selected = slices.DeleteFunc(selected, func(p selector.Partition) bool {
+			return g.offset(p.Topic, p.Partition) == noOffset
 		})
 	}
 	moves, err := boundedMoves(ctx, c, selected)
@@ -167,8 +168,8 @@ func (r Reset) moves(ctx context.Context, c relay.Caller, g groupStatus, selecte
 		return nil, err
 	}
 	var byTime []int64
-	if r.To == ToTime { // ListOffsets gives negative times other meanings
-		if byTime, err = listOffsets(ctx, c, selected, max(r.Time.UnixMilli(), 0)); err != nil {
+	if r.To == ToTime {
+		if byTime, err = selector.OffsetsAt(ctx, c, selected, r.Time); err != nil {
 			return nil, err
 		}
 	}
@@ -190,6 +191,19 @@ func (r Reset) moves(ctx context.Context, c relay.Caller, g groupStatus, selecte
 			m.Asked = &asked
 		}
 		m.NewLag = m.End - m.New
+	}
+	return moves, nil
+}
+
+// boundedMoves returns a move for each partition, with the bounds of its partition but without offsets.
+func boundedMoves(ctx context.Context, c relay.Caller, selected []selector.Partition) ([]Move, error) {
+	starts, ends, err := selector.Bounds(ctx, c, selected)
+	if err != nil {
+		return nil, err
+	}
+	moves := make([]Move, len(selected))
+	for i, p := range selected {
+		moves[i] = Move{Topic: p.Topic, Partition: p.Partition, Start: starts[i], End: ends[i]}
 	}
 	return moves, nil
 }

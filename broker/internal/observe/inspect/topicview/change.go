@@ -3,9 +3,6 @@ package topicview
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +12,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/configview"
 )
 
 // NewTopic describes a topic to create. A count that is nil is the broker's default.
@@ -41,7 +39,7 @@ func Create(ctx context.Context, c relay.Caller, t NewTopic, dryRun bool) (NewTo
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics, req.ValidateOnly = []kmsg.CreateTopicsRequestTopic{wanted}, dryRun
-	resp, err := sendToController[*kmsg.CreateTopicsResponse](ctx, c, req)
+	resp, err := relay.SendToController[*kmsg.CreateTopicsResponse](ctx, c, req)
 	if err != nil {
 		return NewTopic{}, err
 	}
@@ -69,7 +67,7 @@ func Delete(ctx context.Context, c relay.Caller, name string) error {
 	}
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Topics, req.TopicNames = []kmsg.DeleteTopicsRequestTopic{{Topic: &name}}, []string{name}
-	resp, err := sendToController[*kmsg.DeleteTopicsResponse](ctx, c, req)
+	resp, err := relay.SendToController[*kmsg.DeleteTopicsResponse](ctx, c, req)
 	if err != nil {
 		return err
 	}
@@ -84,52 +82,33 @@ func Delete(ctx context.Context, c relay.Caller, name string) error {
 	return nil
 }
 
-func sendToController[R kmsg.Response](ctx context.Context, c relay.Caller, req kmsg.Request) (resp R, err error) {
-	controller := c.Cluster().Controller
-	if controller < 0 {
-		return resp, kafkaerr.New(kerr.NotController, "the cluster has no controller at the moment; try again")
+// AddPartitions grows a topic to a total number of partitions, or with dryRun only checks that it can.
+func AddPartitions(ctx context.Context, c relay.Caller, topic string, total int32, dryRun bool) error {
+	req := kmsg.NewPtrCreatePartitionsRequest()
+	req.Topics, req.ValidateOnly = []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: total}}, dryRun
+	resp, err := relay.SendToController[*kmsg.CreatePartitionsResponse](ctx, c, req)
+	if err != nil {
+		return err
 	}
-	return relay.Send[R](ctx, c, controller, req)
+	if err := relay.ErrorOf(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage); err != nil || dryRun {
+		return err
+	}
+	relay.Settle(ctx, func(ctx context.Context) bool {
+		_, err := relay.Ask(ctx, c, c.Cluster().Self, partitionsQuestion, onePartition(topic, total-1))
+		return err == nil
+	})
+	return nil
 }
 
-// awaitTopic gives the controller a moment to tell this broker of a change, so that the user's next request sees it.
+// awaitTopic waits until this broker knows that a topic exists, or that it does not.
 func awaitTopic(ctx context.Context, c relay.Caller, name string, exists bool) {
 	if !c.Request().May(api.Describe, api.Topic(name)) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout)
-	defer cancel()
-	for {
-		if _, err := relay.Ask(ctx, c, c.Cluster().Self, topicQuestion, name); (err == nil) == exists {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
-}
-
-// ChangeSettings sets the given keys of a topic, and resets those that are nil. It changes all of them or none. With
-// dryRun it only validates them.
-func ChangeSettings(ctx context.Context, c relay.Caller, topic string, changes map[string]*string, dryRun bool) error {
-	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic
-	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: changes[name]}
-		if change.Op = kmsg.IncrementalAlterConfigOpSet; change.Value == nil {
-			change.Op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, change)
-	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources, req.ValidateOnly = []kmsg.IncrementalAlterConfigsRequestResource{resource}, dryRun
-	resp, err := relay.Send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, c.Cluster().Self, req)
-	if err != nil {
-		return err
-	}
-	return relay.ErrorOf(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	relay.Settle(ctx, func(ctx context.Context) bool {
+		_, err := relay.Ask(ctx, c, c.Cluster().Self, topicQuestion, name)
+		return (err == nil) == exists
+	})
 }
 
 // The settings that list the open partitions of a topic.
@@ -180,5 +159,5 @@ func changeOpen(
 			changes[key] = &value
 		}
 	}
-	return ChangeSettings(ctx, c, topic, changes, false)
+	return configview.Topic(topic).Change(ctx, c, changes, false)
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/configview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
@@ -52,7 +53,7 @@ func (p *PartitionPlan) warn(format string, args ...any) {
 }
 
 // plan explains one partition, and lists at most limit of its segments.
-func (l *local) plan(ctx context.Context, p *replica.Partition, settings Settings, limit int) PartitionPlan {
+func (l *local) plan(ctx context.Context, p *replica.Partition, settings configview.Settings, limit int) PartitionPlan {
 	plan := newPlan(p.Index, settings.Broker)
 	var f maintenance.Forecast
 	err := p.CheckLeader()
@@ -88,7 +89,7 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings Setting
 type narrator struct {
 	maintenance.Forecast
 	limits   log.Retention
-	settings Settings
+	settings configview.Settings
 	now      int64
 }
 

@@ -2,127 +2,54 @@ package topicview
 
 import (
 	"context"
-	"slices"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/configview"
 	"gregor/broker/internal/replication/replica"
 )
 
-// Setting is one configuration key of a topic.
-type Setting struct {
-	Name  string  `json:"name"`
-	Value *string `json:"value"` // nil if it has none, or is sensitive
-	Type  string  `json:"type"`
-	// Source says where the value is set, and SourceKey under which name, such as log.retention.hours.
-	Source    Source `json:"source"`
-	SourceKey string `json:"source_key"`
-	// Inherited is the value that a reset would bring back. It is only set if Source is FromTopic.
-	Inherited   *string `json:"inherited,omitempty"`
-	Sensitive   bool    `json:"sensitive"`
-	Description string  `json:"description"`
-}
+const settingsQuestion = relay.Question[string, configview.Settings]("topics.settings")
 
-// Source is where the value of a setting comes from.
-type Source string
-
-// The sources, from the strongest to the weakest.
-const (
-	FromTopic          Source = "topic"
-	FromDynamicBroker  Source = "dynamic_broker"
-	FromDynamicCluster Source = "dynamic_cluster"
-	FromStaticBroker   Source = "static_broker"
-	FromDefault        Source = "default"
-)
-
-func sourceOf(s config.Source) Source {
-	switch s {
-	case config.SourceTopic:
-		return FromTopic
-	case config.SourceDynamicBroker:
-		return FromDynamicBroker
-	case config.SourceDynamicDefault:
-		return FromDynamicCluster
-	case config.SourceStatic:
-		return FromStaticBroker
-	}
-	return FromDefault
-}
-
-// Origin says in words where the value comes from.
-func (s Setting) Origin() string {
-	switch s.Source {
-	case FromTopic:
-		return "set on the topic"
-	case FromDynamicBroker:
-		return "from the broker's dynamic " + s.SourceKey
-	case FromDynamicCluster:
-		return "from the cluster's dynamic " + s.SourceKey
-	case FromStaticBroker:
-		return "from the broker's " + s.SourceKey
-	}
-	return "the default"
-}
-
-// Settings is the configuration of a topic on one broker. Brokers may differ in what the topic does not set itself.
-type Settings struct {
-	// Items has the topic's own keys first, then those that the broker sets, then the defaults.
-	Items  []Setting `json:"items"`
-	Broker int32     `json:"broker"`
-	// Problem says why the stored configuration is not in effect.
-	Problem string `json:"problem,omitempty"`
-}
-
-// Find returns the setting with a name, or the zero value.
-func (s Settings) Find(name string) Setting {
-	if i := slices.IndexFunc(s.Items, func(s Setting) bool { return s.Name == name }); i >= 0 {
-		return s.Items[i]
-	}
-	return Setting{}
-}
-
-const settingsQuestion = relay.Question[string, Settings]("topics.settings")
-
-// GetSettings returns the configuration of a topic.
-func GetSettings(ctx context.Context, c relay.Caller, topic string) (Settings, error) {
+// GetSettings returns the configuration of a topic. Unlike DescribeConfigs, it knows the origin of a value that is
+// computed from several broker keys.
+func GetSettings(ctx context.Context, c relay.Caller, topic string) (configview.Settings, error) {
 	return relay.Ask(ctx, c, c.Cluster().Self, settingsQuestion, topic)
 }
 
-func (l *local) settings(_ context.Context, req api.Request, name string) (Settings, error) {
+// SettingsIfAllowed is GetSettings for a change that needs no right to read them. It returns none if it cannot.
+func SettingsIfAllowed(ctx context.Context, c relay.Caller, topic string) (settings configview.Settings) {
+	if c.Request().May(api.DescribeConfigs, api.Topic(topic)) {
+		settings, _ = GetSettings(ctx, c, topic)
+	}
+	return settings
+}
+
+func (l *local) settings(_ context.Context, req api.Request, name string) (configview.Settings, error) {
 	t, err := l.find(req, api.DescribeConfigs, name)
 	if err != nil {
-		return Settings{}, err
+		return configview.Settings{}, err
 	}
 	return l.describeSettings(t), nil
 }
 
-func (l *local) describeSettings(t *replica.Topic) Settings {
+func (l *local) describeSettings(t *replica.Topic) configview.Settings {
 	server, overrides := l.Settings(), t.Overrides()
-	var own, inherited, defaults []Setting
+	var items []configview.Setting
 	for _, e := range server.DescribeTopic(overrides, nil) {
 		origin := server.TopicOrigin(overrides, e.Name)
-		s := Setting{
+		s := configview.Setting{
 			Name: e.Name, Value: e.Value, Type: e.Type.String(), Description: e.Documentation,
-			Source: sourceOf(origin.Source), SourceKey: origin.Name,
-			Sensitive: e.Sensitive || e.Type == config.Password,
+			Source: configview.SourceOf(origin.Source), SourceKey: origin.Name, Sensitive: e.Sensitive,
 		}
-		if s.Sensitive {
-			s.Value = nil
-		}
-		switch s.Source {
-		case FromTopic:
-			if without := server.DescribeTopic(nil, []string{e.Name}); len(without) > 0 && !s.Sensitive {
+		if s.Source == configview.FromTopic {
+			if without := server.DescribeTopic(nil, []string{e.Name}); len(without) > 0 {
 				s.Inherited = without[0].Value
 			}
-			own = append(own, s)
-		case FromDefault:
-			defaults = append(defaults, s)
-		default:
-			inherited = append(inherited, s)
 		}
+		items = append(items, s)
 	}
-	all := Settings{Items: slices.Concat(own, inherited, defaults), Broker: l.Cluster.Snapshot().Self}
+	all := configview.NewSettings(l.Cluster.Snapshot().Self, items)
 	if err := server.ValidateTopic(overrides); err != nil {
 		all.Problem = err.Error()
 	}

@@ -1,4 +1,5 @@
-// Package txnview tells which transactions hold back read_committed consumers, and how each of them will end.
+// Package txnview tells which transactions hold back read_committed consumers, and how each of them will end. It
+// also aborts them.
 //
 // The leader of a partition knows the producer that pins its last stable offset, and a coordinator knows that
 // producer's transactional id. [Holding] asks both and joins the answers. It calls a transaction hanging only if every

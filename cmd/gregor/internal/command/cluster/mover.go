@@ -29,7 +29,7 @@ type mover struct {
 	cluster    *topology.Cluster
 	brokers    []placement.Broker // those that may be given replicas
 	partitions []placement.Partition
-	sizes      topology.Sizes
+	sizes      placement.Sizes
 }
 
 // newMover adds the flags and the help that such a command has to c.

@@ -99,7 +99,7 @@ func readStatus(ctx context.Context, s *admin.Session) (*status, error) {
 	ctx = context.WithoutCancel(ctx) // each of the following has a limit of its own
 	var (
 		requests sync.WaitGroup
-		sizes    topology.Sizes
+		sizes    placement.Sizes
 		reported []question.Problem
 	)
 	requests.Go(func() { sizes = c.Sizes(ctx, s, nil) })
@@ -141,7 +141,7 @@ func bestEffort[T any](ctx context.Context, s *admin.Session, subject string, re
 
 func assess(
 	c *topology.Cluster, quorum *topology.Quorum, moves []placement.Move, settings map[string]topology.Settings,
-	sizes topology.Sizes,
+	sizes placement.Sizes,
 ) *status {
 	none := []topology.Partition{}
 	st := &status{

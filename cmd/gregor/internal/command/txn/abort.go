@@ -15,6 +15,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/txnabort"
 )
 
 // abortPollInterval is the pause while the coordinator writes the abort markers.
@@ -68,7 +69,7 @@ func abortOpen(ctx context.Context, s *admin.Session, id string) error {
 			if current.StartTimestamp != shown.StartTimestamp {
 				return fmt.Errorf("%q has meanwhile begun another transaction; nothing was aborted", id)
 			}
-			return fence(ctx, s.Client, id)
+			return fence(ctx, s.Client, id, shown.StartTimestamp)
 		},
 		Done: fmt.Sprintf("Aborted the transaction of %q.", id),
 	})
@@ -92,16 +93,20 @@ func describeOngoing(ctx context.Context, client *kadm.Client, id string) (kadm.
 }
 
 // fence initializes the transactional ID as a new producer would, which makes the coordinator abort in all partitions.
-func fence(ctx context.Context, client *kgo.Client, id string) error {
-	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID = &id
-	req.TransactionTimeoutMillis = 1 // no transaction follows, and every broker's limit allows this
+// gregor first aborts the transaction that began at started, and refuses if that one has ended.
+func fence(ctx context.Context, client *kgo.Client, id string, started int64) error {
+	req := txnabort.Request(id, started)
 	for {
 		resp, err := req.RequestWith(ctx, client)
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
-		}
-		if resp.ErrorCode != kerr.ConcurrentTransactions.Code {
+		case resp.ErrorCode == kerr.InvalidTxnState.Code:
+			return fmt.Errorf("the transaction of %q has meanwhile ended; nothing was aborted", id)
+		case resp.ErrorCode == 0 && resp.ProducerID < 0:
+			req.UnknownTags = kmsg.Tags{}
+			continue
+		case resp.ErrorCode != kerr.ConcurrentTransactions.Code:
 			return kerr.ErrorForCode(resp.ErrorCode)
 		}
 		select {

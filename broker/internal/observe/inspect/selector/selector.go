@@ -1,4 +1,4 @@
-package groupview
+package selector
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +16,14 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/internal/placement"
 )
+
+// MaxPartitions limits the partitions of one change.
+const MaxPartitions = 10_000
+
+// maxRanges limits the numbers and ranges in the selectors of one topic.
+const maxRanges = 1000
 
 // The timestamps with which ListOffsets asks for the ends of a partition.
 const (
@@ -23,18 +31,18 @@ const (
 	timeEarliest = -2
 )
 
-// maxRanges limits the numbers and ranges in the selectors of one topic.
-const maxRanges = 1000
-
-// resetPartition is a partition that a reset moves an offset in.
-type resetPartition struct {
-	topic     string
-	partition int32
-	leader    int32
+// Partition is a partition as Metadata describes it.
+type Partition struct {
+	placement.ID
+	Replicas, ISR []int32
+	TopicID       [16]byte
+	Leader        int32 // negative if there is none
+	LeaderEpoch   int32
 }
 
-// selectPartitions returns the partitions that selectors such as "orders" and "orders:0-3,7" name, sorted.
-func selectPartitions(ctx context.Context, c relay.Caller, selectors []string) ([]resetPartition, error) {
+// Select returns the partitions that selectors such as "orders" and "orders:0-3,7" name, sorted. The user needs the
+// right op on their topics.
+func Select(ctx context.Context, c relay.Caller, op kmsg.ACLOperation, selectors []string) ([]Partition, error) {
 	ranges := make(map[string][]string)
 	for _, selector := range selectors {
 		topic, list, found := strings.Cut(selector, ":")
@@ -47,27 +55,32 @@ func selectPartitions(ctx context.Context, c relay.Caller, selectors []string) (
 				topic, maxRanges)
 		}
 	}
-	topics := slices.Sorted(maps.Keys(ranges))
-	leaders, err := readableTopics(ctx, c, topics)
+	names := slices.Sorted(maps.Keys(ranges))
+	topics, err := Topics(ctx, c, op, names)
 	if err != nil {
 		return nil, err
 	}
-	var selected []resetPartition
-	for _, topic := range topics {
-		named, err := parseRanges(topic, ranges[topic], int32(len(leaders[topic])))
+	var selected []Partition
+	for _, topic := range names {
+		named, err := parseRanges(topic, ranges[topic], int32(len(topics[topic])))
 		if err != nil {
 			return nil, err
 		}
-		for n, leader := range leaders[topic] {
+		for n, p := range topics[topic] {
 			if named.Has(int32(n)) {
-				selected = append(selected, resetPartition{topic, int32(n), leader})
+				selected = append(selected, p)
 			}
 		}
-		if len(selected) > MaxMoves {
-			return nil, tooManyMoves()
+		if len(selected) > MaxPartitions {
+			return nil, invalid("one change can have at most %d partitions; choose fewer topics or partitions at a time",
+				MaxPartitions)
 		}
 	}
 	return selected, nil
+}
+
+func invalid(format string, args ...any) error {
+	return kafkaerr.New(kerr.InvalidRequest, format, args...)
 }
 
 // parseRanges refuses a partition that the topic lacks, unless it lies in an open range such as "4-".
@@ -89,15 +102,15 @@ func parseRanges(topic string, ranges []string, count int32) (named config.Parti
 	return named, nil
 }
 
-// readableTopics returns the leaders of the partitions of topics. As for a commit, the user needs READ on them.
-func readableTopics(ctx context.Context, c relay.Caller, topics []string) (map[string][]int32, error) {
+// Topics returns all partitions of topics, in order. The user needs the right op on them.
+func Topics(ctx context.Context, c relay.Caller, op kmsg.ACLOperation, topics []string) (map[string][]Partition, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
 	user, req := c.Request(), kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = false
 	for _, topic := range topics {
-		if err := user.Check(api.Read, api.Topic(topic)); err != nil {
+		if err := user.Check(op, api.Topic(topic)); err != nil {
 			return nil, err
 		}
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
@@ -106,7 +119,7 @@ func readableTopics(ctx context.Context, c relay.Caller, topics []string) (map[s
 	if err != nil {
 		return nil, err
 	}
-	leaders := make(map[string][]int32, len(topics))
+	found := make(map[string][]Partition, len(topics))
 	for _, t := range resp.Topics {
 		if t.ErrorCode != 0 || t.Topic == nil {
 			continue
@@ -115,52 +128,54 @@ func readableTopics(ctx context.Context, c relay.Caller, topics []string) (map[s
 			return int(a.Partition - b.Partition)
 		})
 		for _, p := range t.Partitions {
-			leaders[*t.Topic] = append(leaders[*t.Topic], p.Leader)
+			id := placement.ID{Topic: *t.Topic, Partition: p.Partition}
+			found[id.Topic] = append(found[id.Topic], Partition{id, p.Replicas, p.ISR, t.TopicID, p.Leader, p.LeaderEpoch})
 		}
 	}
 	for _, topic := range topics {
-		if leaders[topic] == nil {
+		if found[topic] == nil {
 			return nil, kafkaerr.New(kerr.UnknownTopicOrPartition, "topic %.250q does not exist; check its name", topic)
 		}
 	}
-	return leaders, nil
+	return found, nil
 }
 
-// boundedMoves returns a move for each partition, with the bounds of its partition but without offsets.
-func boundedMoves(ctx context.Context, c relay.Caller, selected []resetPartition) ([]Move, error) {
-	starts, err := listOffsets(ctx, c, selected, timeEarliest)
-	if err != nil {
-		return nil, err
+// Bounds returns the log start offset and the high watermark of each partition.
+func Bounds(ctx context.Context, c relay.Caller, selected []Partition) (starts, ends []int64, err error) {
+	if starts, err = listOffsets(ctx, c, selected, timeEarliest); err != nil {
+		return nil, nil, err
 	}
-	ends, err := listOffsets(ctx, c, selected, timeLatest)
-	if err != nil {
-		return nil, err
+	if ends, err = listOffsets(ctx, c, selected, timeLatest); err != nil {
+		return nil, nil, err
 	}
-	moves := make([]Move, len(selected))
-	for i, p := range selected {
-		moves[i] = Move{Topic: p.topic, Partition: p.partition, Start: starts[i], End: max(starts[i], ends[i])}
+	for i := range ends {
+		ends[i] = max(starts[i], ends[i])
 	}
-	return moves, nil
+	return starts, ends, nil
 }
 
-// listOffsets returns the offset of a timestamp in each partition, or -1 if no record is that new.
-func listOffsets(ctx context.Context, c relay.Caller, selected []resetPartition, timestamp int64) ([]int64, error) {
-	requests, index := make(map[int32]*kmsg.ListOffsetsRequest), make(map[resetPartition]int, len(selected))
+// OffsetsAt returns the first offset at or after a time in each partition, or -1 if no record is that new.
+func OffsetsAt(ctx context.Context, c relay.Caller, selected []Partition, t time.Time) ([]int64, error) {
+	return listOffsets(ctx, c, selected, max(t.UnixMilli(), 0)) // ListOffsets gives negative times other meanings
+}
+
+func listOffsets(ctx context.Context, c relay.Caller, selected []Partition, timestamp int64) ([]int64, error) {
+	requests, index := make(map[int32]*kmsg.ListOffsetsRequest), make(map[placement.ID]int, len(selected))
 	for i, p := range selected {
-		if p.leader < 0 {
-			return nil, unlisted(p.topic, p.partition, kerr.LeaderNotAvailable)
+		if p.Leader < 0 {
+			return nil, unlisted(p.Topic, p.Partition, kerr.LeaderNotAvailable)
 		}
-		req := requests[p.leader]
+		req := requests[p.Leader]
 		if req == nil {
 			req = kmsg.NewPtrListOffsetsRequest()
-			req.ReplicaID, requests[p.leader] = -1, req
+			req.ReplicaID, requests[p.Leader] = -1, req
 		}
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
-			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.topic})
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
+			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.Topic})
 		}
 		query, t := kmsg.NewListOffsetsRequestTopicPartition(), &req.Topics[len(req.Topics)-1]
-		query.Partition, query.Timestamp = p.partition, timestamp
-		t.Partitions, index[p] = append(t.Partitions, query), i
+		query.Partition, query.Timestamp = p.Partition, timestamp
+		t.Partitions, index[p.ID] = append(t.Partitions, query), i
 	}
 	offsets := make([]int64, len(selected))
 	for leader, req := range requests {
@@ -175,7 +190,7 @@ func listOffsets(ctx context.Context, c relay.Caller, selected []resetPartition,
 				if code := kerr.TypedErrorForCode(p.ErrorCode); code != nil {
 					return nil, unlisted(t.Topic, p.Partition, code)
 				}
-				offsets[index[resetPartition{t.Topic, p.Partition, leader}]] = p.Offset
+				offsets[index[placement.ID{Topic: t.Topic, Partition: p.Partition}]] = p.Offset
 			}
 		}
 	}

@@ -1,0 +1,155 @@
+package txnview
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/txn"
+	"gregor/internal/txnabort"
+)
+
+// initVersion is the last version of InitProducerId that keeps the tagged field of package txnabort.
+const initVersion = 5
+
+// Abort is a transaction that can be aborted.
+type Abort struct {
+	Transaction Transaction `json:"transaction"`
+	Warnings    []string    `json:"warnings"`
+	// Identity differs for every other transaction, also of the same producer.
+	Identity []int64 `json:"-"`
+
+	hanging activeProducer // the producer of a hanging transaction
+}
+
+// notAbortable is the error for a transaction that has ended, or is ending.
+func notAbortable(format string, args ...any) error {
+	return kafkaerr.New(kerr.InvalidTxnState, "nothing was aborted: "+format, args...)
+}
+
+// PlanAbort returns the open transaction of a transactional id. The user needs WRITE on the id.
+func PlanAbort(ctx context.Context, c relay.Caller, id string) (Abort, error) {
+	if err := c.Request().Check(api.Write, api.TransactionalID(id)); err != nil {
+		return Abort{}, err
+	}
+	report, err := Explain(ctx, c, id)
+	if err != nil {
+		return Abort{}, err
+	}
+	t := report.Transactions[0]
+	if t.State != txn.Ongoing.String() {
+		return Abort{}, notAbortable("%s has no open transaction; its state is %s", prose.Quote(id), t.State)
+	}
+	a := Abort{Transaction: t, Warnings: []string{}, Identity: []int64{t.ProducerID, t.Since.UnixMilli()}}
+	if t.Status == TwoPhase {
+		a.Warnings = append(a.Warnings,
+			"This is part of a two-phase commit. Abort it only if the other participants have not committed.")
+	}
+	return a, nil
+}
+
+// PlanAbortHanging returns the hanging transaction that holds back a partition. It refuses one that a coordinator
+// knows: after a marker in one partition, the rest could commit. The user needs ALTER on the cluster, and READ on the
+// topic.
+func PlanAbortHanging(ctx context.Context, c relay.Caller, topic string, partition int32) (Abort, error) {
+	user := c.Request()
+	if err := user.Check(api.Alter, api.Cluster()); err != nil {
+		return Abort{}, err
+	}
+	if err := user.Check(api.Read, api.Topic(topic)); err != nil {
+		return Abort{}, err
+	}
+	report, err := Holding(ctx, c, Scope{Topics: []string{topic}, Partition: &partition})
+	if err != nil {
+		return Abort{}, err
+	}
+	hangs := len(report.Transactions) > 0 && report.Transactions[0].Status == Hanging
+	if !hangs && len(report.Silent) > 0 {
+		return Abort{}, report.Silent[0]
+	}
+	if !hangs {
+		return Abort{}, notAbortable("no hanging transaction holds back %.255s-%d", topic, partition)
+	}
+	t := report.Transactions[0]
+	p, err := describeProducer(ctx, c, t)
+	return Abort{
+		Transaction: t, Warnings: []string{}, hanging: p,
+		Identity: []int64{p.ProducerID, int64(p.ProducerEpoch), p.CurrentTxnStartOffset, int64(p.LastSequence)},
+	}, err
+}
+
+type activeProducer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
+
+// describeProducer returns what the leader knows of the producer of a hanging transaction.
+func describeProducer(ctx context.Context, c relay.Caller, t Transaction) (activeProducer, error) {
+	at, req := t.Partitions[0], kmsg.NewPtrDescribeProducersRequest()
+	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: at.Topic, Partitions: []int32{at.Partition}}}
+	resp, err := relay.Send[*kmsg.DescribeProducersResponse](ctx, c, at.Leader, req)
+	if err != nil {
+		return activeProducer{}, err
+	}
+	found := resp.Topics[0].Partitions[0]
+	if err := relay.ErrorOf(found.ErrorCode, found.ErrorMessage); err != nil {
+		return activeProducer{}, err
+	}
+	i := slices.IndexFunc(found.ActiveProducers, func(p activeProducer) bool {
+		return p.ProducerID == t.ProducerID && p.CurrentTxnStartOffset >= 0 && p.CurrentTxnStartOffset <= at.LastStable
+	})
+	if i < 0 {
+		return activeProducer{}, notAbortable("the transaction in %s-%d has just ended", at.Topic, at.Partition)
+	}
+	return found.ActiveProducers[i], nil
+}
+
+// Apply aborts the transaction. The coordinator or the leader does that only if it is still the same one.
+func (a Abort) Apply(ctx context.Context, c relay.Caller) error {
+	t := a.Transaction
+	if t.Status == Hanging {
+		return a.writeMarker(ctx, c)
+	}
+	req := txnabort.Request(t.ID, t.Since.UnixMilli())
+	req.Version = initVersion
+	resp, err := relay.Send[*kmsg.InitProducerIDResponse](ctx, c, t.Coordinator, req)
+	if err != nil {
+		return err
+	}
+	switch err := kerr.ErrorForCode(resp.ErrorCode); {
+	case errors.Is(err, kerr.InvalidTxnState):
+		return notAbortable("the transaction of %s has just ended", prose.Quote(t.ID))
+	case errors.Is(err, kerr.ConcurrentTransactions):
+		return notAbortable("the transaction of %s is changing or ending; look at it again", prose.Quote(t.ID))
+	case err != nil:
+		return fmt.Errorf("the coordinator has not confirmed the abort: %w", err)
+	}
+	relay.Settle(ctx, func(ctx context.Context) bool {
+		now, err := relay.Ask(ctx, c, t.Coordinator, askCoordinator, coordinatorQuery{ID: []byte(t.ID)})
+		return err != nil || len(now.Found) == 0 || now.Found[0].State != txn.PrepareAbort
+	})
+	return nil
+}
+
+func (a Abort) writeMarker(ctx context.Context, c relay.Caller) error {
+	t, req := a.Transaction, kmsg.NewPtrWriteTxnMarkersRequest()
+	at := t.Partitions[0]
+	req.Markers = []kmsg.WriteTxnMarkersRequestMarker{{
+		ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, CoordinatorEpoch: max(a.hanging.CoordinatorEpoch, 0),
+		Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: at.Topic, Partitions: []int32{at.Partition}}},
+	}}
+	txnabort.Hanging{StartOffset: a.hanging.CurrentTxnStartOffset, LastSequence: a.hanging.LastSequence}.Restrict(req)
+	resp, err := relay.Send[*kmsg.WriteTxnMarkersResponse](ctx, c, at.Leader, req)
+	if err != nil {
+		return err
+	}
+	if err = kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode); errors.Is(err, kerr.InvalidTxnState) {
+		return notAbortable("the transaction in %s-%d has just ended or got more records", at.Topic, at.Partition)
+	}
+	return err
+}

@@ -1,0 +1,117 @@
+package console
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
+	"gregor/compat/internal/long"
+)
+
+func administration(_ *testing.T, b *browser) {
+	b.follow("Brokers")
+	b.follow("Settings")
+	b.filter("retention")
+	b.miss("log.segment.bytes")
+	b.follow("log.retention.ms")
+	b.submit("Save setting", "value", "30d")
+	b.see("in every topic")
+	b.audit("broker-settings")
+	b.follow("Confirm the change")
+	b.see("2592000000")
+	b.follow("Moves")
+	b.see("Nothing is moving")
+
+	b.open("/groups/billing")
+	b.follow("Settings")
+	b.follow("gregor.share.backoff.ms")
+	b.submit("Save setting", "value", "5s")
+	b.see("5000", "Set here")
+
+	b.open("/topics/orders/partitions")
+	b.follow("Trim")
+	b.submit("Preview", "before", "10", "partitions", "0-1")
+	b.see("20 records to delete")
+	b.audit("trim")
+	b.submit("Delete records", "confirm", "orders")
+	b.see("Deleted 20 records.")
+
+	b.open("/topics/inventory/partitions")
+	b.follow("Add partitions")
+	b.submit("Preview", "partitions", "4")
+	b.follow("Add partitions")
+	b.see("4 of 4")
+
+	b.follow("Transactions")
+	b.follow(shownHostile)
+	b.follow("Abort")
+	b.fill("Abort transaction", "confirm", "no")
+	b.load(http.StatusBadRequest, b.mouse("Abort transaction"))
+	b.audit("abort")
+	b.submit("Abort transaction", "confirm", "abort")
+	b.see("Aborted the transaction.", "payments-1")
+	b.miss(shownHostile)
+}
+
+// TestMoves starts and cancels moves in a cluster, where a throttle keeps them from finishing.
+func TestMoves(t *testing.T) {
+	long.Only(t)
+	t.Parallel()
+	addresses, console := []string{harness.FreeAddr(t), harness.FreeAddr(t), harness.FreeAddr(t)}, harness.FreeAddr(t)
+	slices.Sort(addresses)
+	var nodes []*harness.Broker
+	for i, address := range addresses {
+		flags := []string{"--cluster", strings.Join(addresses, ",")}
+		if i == 0 {
+			flags = append(flags, "--http", console)
+		}
+		nodes = append(nodes, harness.Launch(t, harness.Config{Listen: address, Flags: flags}))
+	}
+	for _, n := range nodes {
+		n.AwaitReady(t)
+	}
+	t.Cleanup(func() { // a clean stop of the last nodes would wait for a majority
+		for _, n := range nodes {
+			n.Kill(t)
+		}
+	})
+	client := nodes[0].Client(t)
+	_, err := kadm.NewClient(client).CreateTopic(t.Context(), 2, 1,
+		map[string]*string{"leader.replication.throttled.replicas": new("*")}, "orders")
+	check(t, err)
+	for n := range 24 {
+		value := make([]byte, 500_000)
+		rand.Read(value)
+		produce(t, client, &kgo.Record{Topic: "orders", Partition: int32(n % 2), Key: fmt.Append(nil, n), Value: value})
+	}
+
+	b := startBrowser(t, "http://"+console)
+	b.open("/brokers/default/settings")
+	b.audit("cluster-settings")
+	b.open("/brokers/default/settings?q=leader.replication.throttled.rate")
+	b.follow("leader.replication.throttled.rate")
+	b.submit("Save setting", "value", "1000")
+	b.open("/topics/orders/partitions")
+	b.audit("cluster-partitions")
+	b.follow("Add partitions")
+	b.submit("Preview", "partitions", "4")
+	b.audit("add-partitions")
+	b.follow("Cancel")
+	b.follow("Move replicas")
+	b.submit("Preview", "to", "replication_factor", "value", "3")
+	b.audit("move-replicas")
+	b.submit("Start moves", "confirm", "move")
+	b.see("Started 2 moves.", "orders-0", "orders-1")
+	b.audit("moves")
+	b.follow("Cancel all")
+	b.audit("cancel-moves")
+	b.submit("Stop moving", "confirm", "cancel")
+	b.see("Cancelled 2 moves.", "Nothing is moving")
+}
