@@ -47,6 +47,7 @@ func TestSearchByTextFieldHeaderAndBinaryKey(t *testing.T) {
 	f.follow(p, "Clear the search").Without("Matching records")
 	f.Get("/topics/t?field=%22%3E%3Cimg+x").Want(400, "no other comparisons", `value="&#34;&gt;&lt;img x"`).
 		Without("<img x")
+	f.Get("/topics/t?field=absent").Want(200, "not searched for fields", " data-gaps>")
 	f.Get("/topics/t?key=&text=&since=1h").Want(400, "nothing to search for")
 }
 

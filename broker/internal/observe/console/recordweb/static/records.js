@@ -83,7 +83,8 @@ async function search(panel) {
       const link = page.getElementById("search-next");
       if (!link) {
         const fromTheEnd = !new URL(location.href).searchParams.has("after");
-        if (fromTheEnd && rows.children.length === 0) summary.prepend("Nothing was found. ");
+        const everything = fromTheEnd && !page.getElementById("search").hasAttribute("data-gaps");
+        if (everything && rows.children.length === 0) summary.prepend("Nothing was found. ");
         for (const done of [next, progress]) done.remove();
         break;
       }
