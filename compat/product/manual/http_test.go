@@ -8,7 +8,11 @@ import (
 	"gregor/compat/harness"
 )
 
-func TestHTTPTranscript(t *testing.T) {
+func TestHTTPTranscript(t *testing.T) { replayHTTP(t, "docs/reference/http-api.md") }
+
+func TestAccessTranscript(t *testing.T) { replayHTTP(t, "docs/guides/console-access.md") }
+
+func replayHTTP(t *testing.T, page string) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("curl is not installed")
 	}
@@ -16,7 +20,7 @@ func TestHTTPTranscript(t *testing.T) {
 	const shown = "127.0.0.1:9308"
 	sh, addr := newShell(t), harness.FreeAddr(t)
 	sh.prelude += "curl() { command curl -q --noproxy '*' \"$@\"; }\n"
-	replay(t, "docs/reference/http-api.md", func(command string) (string, bool) {
+	replay(t, page, func(command string) (string, bool) {
 		output, ran := sh.runAsShown(strings.ReplaceAll(command, shown, addr))
 		return strings.ReplaceAll(output, addr, shown), ran
 	})
