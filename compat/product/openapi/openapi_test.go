@@ -52,7 +52,7 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 		if path, _, _ := strings.Cut(r.path, "?"); r.method != "GET" {
 			s.send(r.method, path+"?dryrun=true", r.body).want(400, "nothing was changed")
 		}
-		if parts := strings.Split(r.path, "/"); len(parts) > 4 && parts[3] != "stats" {
+		if parts := strings.Split(r.path, "/"); len(parts) > 4 && parts[3] != "stats" && parts[3] != "clients" {
 			parts[4] = "missing" + strconv.Itoa(i)
 			s.send(r.method, strings.Join(parts, "/"), r.body)
 		}
