@@ -65,10 +65,14 @@ func (s *Store) Identity(keyPassword string) (identity tls.Certificate, warning 
 	return identity, describeSkipped(skipped), nil
 }
 
-// PrivateKey returns the only key of a store, which needs no certificate.
-func (s *Store) PrivateKey(password string) (crypto.PrivateKey, error) {
+// ParsePrivateKey returns the only private key in PEM text, which needs no certificate.
+func ParsePrivateKey(text []byte, password string) (crypto.PrivateKey, error) {
+	s, err := parsePEM(text)
+	if err != nil {
+		return nil, err
+	}
 	if len(s.keys) != 1 {
-		return nil, fmt.Errorf("found %d private keys; give a file with one", len(s.keys))
+		return nil, fmt.Errorf("found %d private keys; give PEM with one", len(s.keys))
 	}
 	return s.keys[0](password, new(work))
 }

@@ -103,11 +103,11 @@ func (f file) signingKey() (any, error) {
 		return nil, f.errorf(signingKeyFileKey, "must be the path of a file, not the key itself")
 	}
 	const passwordKey = assertionPrefix + "private.key.passphrase"
-	store, err := keystore.ReadFile(f.get(signingKeyFileKey), f.get(passwordKey))
+	text, err := f.readNamed(signingKeyFileKey)
 	if err != nil {
-		return nil, f.errorf(signingKeyFileKey, "%w", err)
+		return nil, err
 	}
-	key, err := store.PrivateKey(f.get(passwordKey))
+	key, err := keystore.ParsePrivateKey([]byte(text), f.get(passwordKey))
 	switch {
 	case errors.Is(err, keystore.ErrKeyPassword):
 		return nil, f.errorf(passwordKey, "missing or wrong: %w", err)

@@ -65,7 +65,7 @@ func TestBearer(t *testing.T) {
 		{strings.Replace(trusted, "https:", "http:", 1) + ";", "has no effect unless", ""},
 		{trusted + ";\n" + retrieverKey + "=a.Custom", "cannot load", ""},
 		{trusted + ";\n" + handlerKey + "=a.Custom", "cannot load", ""},
-		{trusted + ";\n" + signingKeyFileKey + "=" + clitest.WriteFile(t, "SECRET"), signingKeyFileKey, ""},
+		{trusted + ";\n" + signingKeyFileKey + "=" + clitest.WriteFile(t, "SECRET"), "give PEM with one", ""},
 		{trusted + ";\n" + signingKey + "SECRET", "passphrase: missing or wrong", ""},
 		{handler + module + ";", "must have the form https://", ""},
 		{module + ";", "no source of tokens", ""},
