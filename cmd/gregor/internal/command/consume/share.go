@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -61,6 +62,11 @@ func (r *Reader) checkShareGroup(ctx context.Context) error {
 	req := kmsg.NewPtrShareGroupDescribeRequest()
 	req.GroupIDs = []string{r.Share}
 	resp, err := req.RequestWith(ctx, r.control)
+	// A new Kafka cluster has no coordinator until it has created its internal topics.
+	for kerr.IsRetriable(err) && ctx.Err() == nil {
+		<-time.After(idleAfter)
+		resp, err = req.RequestWith(ctx, r.control)
+	}
 	if err != nil {
 		return admin.Unsupported(err, "share groups", "4.2")
 	}
