@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
 	"gregor/cmd/gregor/internal/command/configs"
@@ -39,6 +40,14 @@ func TestQueueCreate(t *testing.T) {
 		t.Errorf("got %q, %q, %v", stdout, stderr, err)
 	}
 	config.Prints("share.auto.offset.reset group latest", "show", "--group=jobs")
+
+	lower := kmsg.NewPtrUpdateFeaturesRequest()
+	lower.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: "share.version", MaxVersionLevel: 1, UpgradeType: 2},
+	}
+	_, err = lower.RequestWith(t.Context(), b.Client())
+	clitest.Check(t, err)
+	q.Fails("share.version is 1", "create", "mail")
 }
 
 // deadLetter returns a dead letter of the group for an offset of jobs-1. An empty value stands for no copy.

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/command/configs"
@@ -95,7 +96,7 @@ func (o *creation) run(ctx context.Context, args []string) error {
 	if err := o.open(ctx, args[0]); err != nil {
 		return err
 	}
-	if err := cmp.Or(o.checkGroup(ctx), o.nameDeadLetterTopic(ctx)); err != nil {
+	if err := cmp.Or(o.checkFeature(ctx), o.checkGroup(ctx), o.nameDeadLetterTopic(ctx)); err != nil {
 		return err
 	}
 	if err := o.planTopics(ctx); err != nil {
@@ -109,6 +110,28 @@ func (o *creation) run(ctx context.Context, args []string) error {
 		done = "Nothing to change."
 	}
 	return o.Execute(ctx, admin.Change{Plan: o.plan, Show: o.plan.show, Apply: o.apply, Done: done})
+}
+
+// checkFeature refuses a cluster that would accept the settings, and then drop the jobs that the group gives up.
+func (o *creation) checkFeature(ctx context.Context) error {
+	const feature, withDeadLetters = "share.version", 2
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.ClientSoftwareName, request.ClientSoftwareVersion = "gregor", "1"
+	response, err := request.RequestWith(ctx, o.Client)
+	if err != nil || response.FinalizedFeaturesEpoch < 0 {
+		return err // or the broker does not tell
+	}
+	var level int16
+	for _, f := range response.FinalizedFeatures {
+		if f.Name == feature {
+			level = f.MaxVersionLevel
+		}
+	}
+	if level < withDeadLetters {
+		return fmt.Errorf("dead letters are off because %s is %d; run kafka-features.sh upgrade --feature %[1]s=%[3]d",
+			feature, level, withDeadLetters)
+	}
+	return nil
 }
 
 // checkGroup finds what the broker would accept now and refuse once a worker joins.
