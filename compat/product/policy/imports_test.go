@@ -16,7 +16,7 @@ func mayImport() map[string][]string {
 
 		"broker":                 {"broker", "wire", "log"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
-		brokerAreas + "/testkit": {"broker", "wire", "log"},
+		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/":      {"broker/", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"},
