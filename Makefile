@@ -12,6 +12,7 @@ FUZZTIME ?= 10s
 BROKER_PORTS ?= 9092,9093,9094
 # With a port, such as 2181, the cluster runs on ZooKeeper instead of the built-in quorum. That needs Java.
 ZOOKEEPER_PORT ?=
+CONSOLE_PORT ?= 9308
 CLUSTER_DIR ?= gregor-cluster
 
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
@@ -26,9 +27,10 @@ TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 run: build ## Run the broker on 127.0.0.1:9092, with its console on port 9308 and its data in ./gregor-data
 	./bin/gregor serve --http 127.0.0.1:9308
 
-cluster: build ## Run a cluster of three brokers on 127.0.0.1:9092 to 9094
+cluster: build ## Run a cluster of three brokers on 127.0.0.1:9092 to 9094, with consoles on ports 9308 to 9310
 	@go -C compat build -ldflags -s -o ../bin/localcluster ./cmd/localcluster
-	@exec bin/localcluster -dir "$(CLUSTER_DIR)" -broker-ports "$(BROKER_PORTS)" -zookeeper-port "$(ZOOKEEPER_PORT)"
+	@exec bin/localcluster -dir "$(CLUSTER_DIR)" -broker-ports "$(BROKER_PORTS)" -zookeeper-port "$(ZOOKEEPER_PORT)" \
+		-console-port "$(CONSOLE_PORT)"
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

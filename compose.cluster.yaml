@@ -1,10 +1,13 @@
 # A cluster of three nodes: docker compose -f compose.cluster.yaml up --detach --wait
 # Programs on the host connect to localhost:9092 to 9094, and other services to gregor-1:19092 to gregor-3:19092.
+# The consoles are at http://localhost:9308 to 9310. Like the Kafka ports, they need no login.
 name: gregor-cluster
 
 x-environment: &environment
   GREGOR_CLUSTER: gregor-1:19092,gregor-2:19092,gregor-3:19092
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,PLAINTEXT:PLAINTEXT
+  GREGOR_HTTP_LISTENER: 0.0.0.0:9308
+  GREGOR_HTTP_ALLOW_ANONYMOUS: "true"
 
 # No node may depend on another: none is healthy until all have met.
 x-node: &node
@@ -17,6 +20,7 @@ services:
     <<: *node
     ports:
       - 127.0.0.1:9092:9092
+      - 127.0.0.1:9308:9308
     environment:
       <<: *environment
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,PLAINTEXT://gregor-1:19092
@@ -27,6 +31,7 @@ services:
     <<: *node
     ports:
       - 127.0.0.1:9093:9093
+      - 127.0.0.1:9309:9308
     environment:
       <<: *environment
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9093,PLAINTEXT://gregor-2:19092
@@ -37,6 +42,7 @@ services:
     <<: *node
     ports:
       - 127.0.0.1:9094:9094
+      - 127.0.0.1:9310:9308
     environment:
       <<: *environment
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9094,PLAINTEXT://gregor-3:19092

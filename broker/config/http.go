@@ -3,6 +3,7 @@ package config
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -10,6 +11,8 @@ import (
 const (
 	httpListener = "gregor.http.listener"
 	httpHosts    = "gregor.http.allowed.hosts"
+	httpAnonymous = "gregor.http.allow.anonymous"
+	httpProxy = "gregor.http.behind.tls.proxy"
 	// httpName is the NAME in listener.name.NAME.ssl.* for gregor.http.listener.
 	httpName = "HTTP"
 )
@@ -24,6 +27,12 @@ func httpKeys() []key {
 		{name: httpHosts, typ: List,
 			doc: "Further host names under which the web console is reached, such as that of a proxy. IP addresses, " +
 				"localhost and the names in its certificate are always allowed."},
+		{name: httpAnonymous, typ: Boolean, def: "false",
+			doc: "Let everyone who can reach the web console use it without a login, as User:ANONYMOUS. Has an effect " +
+				"only while no listener authenticates, and a Kafka listener is open to the same machines."},
+		{name: httpProxy, typ: Boolean, def: "false",
+			doc: "Browsers reach the web console through a proxy that ends TLS. Users must log in, and the console " +
+				"takes their passwords from the proxy without TLS."},
 	}
 }
 
@@ -92,35 +101,64 @@ func (b *builder) http() {
 			"named HTTP; rename that one")
 	}
 	h.LoginReason = s.loginReason(h.Listener)
+	if h.LoginReason != "" && s.boolean(httpAnonymous) {
+		b.note(httpAnonymous, "has no effect: users must log in because "+h.LoginReason, false)
+	}
 	s.HTTP = h
 }
 
+// loginReason says why the users of a console at this address must log in, or is empty.
 func (s *Server) loginReason(console Listener) string {
-	if s.Authorization.Enabled {
+	anonymous, proxied := s.boolean(httpAnonymous), s.boolean(httpProxy)
+	// ACLs apply to User:ANONYMOUS as on a Kafka listener, unless a proxy hides the host that they compare.
+	if s.Authorization.Enabled && (!anonymous || proxied) {
 		return "the broker has an authorizer"
 	}
+	// One such listener is enough: the others may be open only because a firewall hides them.
 	for _, l := range s.Listeners {
 		protocol, certificates := s.Protocol(l.Name), s.Lookup(l.Name, "", "ssl.client.auth").Value
 		if protocol.SASL() || protocol.TLS() && !strings.EqualFold(certificates, "none") {
 			return "listener " + l.Name + " authenticates its clients"
 		}
 	}
-	if !console.IsLoopback() {
+	switch {
+	case console.IsLoopback() && !proxied:
+		return ""
+	case !anonymous:
 		return "other machines can reach this address"
+	}
+	return s.whyMoreOpenThanKafka(console)
+}
+
+// whyMoreOpenThanKafka is empty if whoever reaches a console from another machine could use a Kafka listener instead.
+func (s *Server) whyMoreOpenThanKafka(console Listener) string {
+	asOpen := func(l Listener) bool {
+		return !l.IsLoopback() && (isWildcard(l.Host) || console.IsLoopback() || strings.EqualFold(l.Host, console.Host))
+	}
+	if !slices.ContainsFunc(s.Listeners, asOpen) {
+		return "other machines can reach the console at an address where no Kafka listener is"
+	}
+	barred := func(o ConnectionOverride) bool { return o.Limit == 0 }
+	if s.MaxConnectionsPerIP < 0 || slices.ContainsFunc(s.ConnectionOverrides, barred) {
+		return "max.connections.per.ip or its overrides keep some hosts away from the Kafka listeners"
 	}
 	return ""
 }
 
-// CheckHTTP returns a *ValueError if users would have to log in to the console without TLS. NewServer leaves this to
-// the caller, so that the console never keeps a running broker from getting a listener with authentication.
+// CheckHTTP returns a *ValueError if users would have to log in to the console without TLS, its own or a proxy's.
+// NewServer leaves this to the caller, so that the console never keeps a running broker from getting a listener with
+// authentication.
 func (s *Server) CheckHTTP() error {
 	h := s.HTTP
-	if h.LoginReason == "" || h.TLS {
+	if h.LoginReason == "" || h.TLS || s.boolean(httpProxy) {
 		return nil
 	}
-	var alternative string
+	alternative := ", or " + httpProxy + "=true if a proxy ends TLS"
 	if s.loginReason(Listener{Host: "localhost"}) == "" {
-		alternative = "; or, for this machine only and without a login, 127.0.0.1:" + strconv.Itoa(int(h.Listener.Port))
+		alternative += "; or, for this machine only and without a login, 127.0.0.1:" + strconv.Itoa(int(h.Listener.Port))
+		if s.whyMoreOpenThanKafka(h.Listener) == "" {
+			alternative += "; or, to make it as open as the Kafka listener, " + httpAnonymous + "=true"
+		}
 	}
 	return s.Lookup("", "", httpListener).Errorf("users must log in because %s, and passwords need TLS; "+
 		"set %s=https://%s with a key store in ssl.keystore.location (gregor security init makes one)%s",

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -54,7 +56,7 @@ func makeCluster(t *testing.T, c cluster) (output func() string, ctrlC func()) {
 	check(t, err)
 	defer out.Close()
 	cmd := exec.Command("make", "-C", filepath.Dir(harness.CompatDir(t)), "cluster", "CLUSTER_DIR="+c.dir,
-		"ZOOKEEPER_PORT="+c.zooKeeperPort, "BROKER_PORTS="+strings.Join(c.brokerPorts, ","))
+		"CONSOLE_PORT=0", "ZOOKEEPER_PORT="+c.zooKeeperPort, "BROKER_PORTS="+strings.Join(c.brokerPorts, ","))
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, &syscall.SysProcAttr{Setpgid: true}
 	check(t, cmd.Start())
 	ctrlC = func() {
@@ -94,6 +96,14 @@ func TestMakeCluster(t *testing.T) {
 	status := func() string { return gregor("", "cluster status") }
 
 	prints("orders 6 3", "topic create orders -p 6")
+	console := eventually(t, `Open (http://\S+) for the console`, output)[1]
+	eventually(t, `"orders"`, func() string {
+		resp, err := http.Get(console + "/api/v1/topics")
+		check(t, err)
+		defer resp.Body.Close()
+		body, _ := io.ReadAll(resp.Body)
+		return string(body)
+	})
 	gregor(strings.Repeat("record\n", 100), "produce orders")
 	eventually(t, `(up 2 6 .*){3}survives the loss of 1 .*The cluster is healthy`, status)
 	prints("gregor replicas 2 orders", "cluster drain 3")

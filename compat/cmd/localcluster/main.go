@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,7 @@ func main() {
 	flag.StringVar(&c.dir, "dir", "gregor-cluster", "the folder for settings, data and logs")
 	flag.StringVar(&c.zooKeeperPort, "zookeeper-port", "", "run ZooKeeper on this port, instead of the built-in quorum")
 	ports := flag.String("broker-ports", "9092,9093,9094", "one port for each broker")
+	flag.IntVar(&c.consolePort, "console-port", 9308, "the port of the first console; 0 chooses free ones")
 	flag.Parse()
 	c.brokerPorts = strings.Split(*ports, ",")
 
@@ -39,6 +41,7 @@ type cluster struct {
 	gregor, dir   string
 	zooKeeperPort string // empty for the built-in quorum
 	brokerPorts   []string
+	consolePort   int // of the first broker
 }
 
 func address(port string) string { return net.JoinHostPort("127.0.0.1", port) }
@@ -119,6 +122,23 @@ func (c *cluster) checkPorts() error {
 	return nil
 }
 
+// consoleAddress chooses where a broker's console listens. A port that is taken is no reason to do without a cluster,
+// so another stands in for it.
+func (c *cluster) consoleAddress(id int) (string, error) {
+	port := strconv.Itoa(c.consolePort + id - 1)
+	if c.consolePort == 0 || slices.Contains(c.brokerPorts, port) {
+		port = "0"
+	}
+	listener, err := net.Listen("tcp", address(port))
+	if err != nil {
+		if listener, err = net.Listen("tcp", address("0")); err != nil {
+			return "", err
+		}
+	}
+	defer listener.Close()
+	return listener.Addr().String(), nil
+}
+
 // lockDir keeps a second cluster out of the folder. ZooKeeper does not lock its data.
 func (c *cluster) lockDir() (*os.File, error) {
 	if c.dir == "" {
@@ -142,7 +162,11 @@ func (c *cluster) welcome(zooKeeper *server, brokers []*server, victim *server) 
 	fmt.Println()
 	for _, s := range append([]*server{zooKeeper}, brokers...) {
 		if s != nil {
-			fmt.Printf("  %-10s %s  pid %-7d  log %s\n", s.name, s.address, s.cmd.Process.Pid, s.log)
+			fmt.Printf("  %-10s %s  pid %-7d  log %s", s.name, s.address, s.cmd.Process.Pid, s.log)
+			if s.console != "" {
+				fmt.Print("  console http://", s.console)
+			}
+			fmt.Println()
 		}
 	}
 	bootstrap := ""
@@ -161,8 +185,10 @@ Try this in another terminal:
   %[1]s cluster status%[2]s
 
 Applications connect to %[6]s.
+Open http://%[8]s for the console. That of any broker shows the whole cluster.
 Ctrl-C stops everything. The data stays in %[7]s; remove it to start afresh.
-`, c.gregor, bootstrap, victim.cmd.Process.Pid, replicationFactor, minISR, c.bootstrap(), c.dir)
+`, c.gregor, bootstrap, victim.cmd.Process.Pid, replicationFactor, minISR, c.bootstrap(), c.dir,
+		brokers[0].console)
 }
 
 // supervise reports brokers that end, and leaves them down: seeing the cluster cope is the point of killing one.
@@ -182,7 +208,7 @@ func supervise(ctx context.Context, zooKeeper *server, brokers []*server) error 
 		select {
 		case b := <-ended:
 			fmt.Printf("\n%s has ended (%v). To start it again, run this in another terminal:\n\n  %s\n",
-				b.name, b.cmd.ProcessState, strings.Join(b.cmd.Args, " "))
+				b.name, b.cmd.ProcessState, commandLine(b.cmd.Args))
 		case <-zooKeeperEnded:
 			return zooKeeper.failure("has ended")
 		case <-ctx.Done():
@@ -190,4 +216,15 @@ func supervise(ctx context.Context, zooKeeper *server, brokers []*server) error 
 			return nil
 		}
 	}
+}
+
+// commandLine quotes the arguments that a shell would split or expand, such as a CLUSTER_DIR with a space.
+func commandLine(args []string) string {
+	plain, words := regexp.MustCompile(`^[\w./:-]+$`), slices.Clone(args)
+	for i, word := range words {
+		if !plain.MatchString(word) {
+			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(words, " ")
 }

@@ -33,6 +33,7 @@ const (
 // server is a running ZooKeeper or broker.
 type server struct {
 	name, address, log string
+	console            string // the address of a broker's console
 	cmd                *exec.Cmd
 	done               chan struct{} // closed when the process has ended
 }
@@ -71,7 +72,11 @@ func zooKeeperClassPath(ctx context.Context) (string, error) {
 
 func (c *cluster) startBroker(id int, port string) (*server, error) {
 	name := fmt.Sprint("broker-", id)
-	lines := []string{fmt.Sprint("broker.id=", id), "listeners=PLAINTEXT://" + address(port)}
+	console, err := c.consoleAddress(id)
+	if err != nil {
+		return nil, err
+	}
+	lines := []string{fmt.Sprint("broker.id=", id), "listeners=PLAINTEXT://" + address(port), "gregor.http.listener=" + console}
 	if c.usesZooKeeper() {
 		lines = append(lines, "zookeeper.connect="+address(c.zooKeeperPort),
 			fmt.Sprint("default.replication.factor=", replicationFactor), fmt.Sprint("min.insync.replicas=", minISR))
@@ -83,7 +88,11 @@ func (c *cluster) startBroker(id int, port string) (*server, error) {
 		return nil, err
 	}
 	cmd := exec.Command(c.gregor, "serve", "--config", settings)
-	return start(fmt.Sprint("broker ", id), port, filepath.Join(c.dir, name+".log"), cmd)
+	s, err := start(fmt.Sprint("broker ", id), port, filepath.Join(c.dir, name+".log"), cmd)
+	if err == nil {
+		s.console = console
+	}
+	return s, err
 }
 
 // writeSettings writes NAME.properties, in which dirKey names the folder NAME, and returns its path.

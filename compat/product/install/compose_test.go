@@ -19,7 +19,7 @@ func TestComposeCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	sh := newShell(t, "BINARY="+harness.Binary(t))
-	text := string(file)
+	text := strings.ReplaceAll(string(file), "0.0.0.0:9308", "127.0.0.1:0")
 	for node := 1; node <= 3; node++ {
 		published := harness.FreeAddr(t)
 		sh.env = append(sh.env, fmt.Sprintf("PUBLISHED%d=%s", node, published))
@@ -28,7 +28,7 @@ func TestComposeCluster(t *testing.T) {
 	}
 	variables := func(part string) (lines string) {
 		for _, m := range regexp.MustCompile(`(?m)^ +([A-Z_]+): (.*)$`).FindAllStringSubmatch(part, -1) {
-			lines += m[1] + "=" + m[2] + "\n"
+			lines += m[1] + "=" + strings.Trim(m[2], `"`) + "\n"
 		}
 		return lines
 	}
@@ -62,6 +62,18 @@ func TestComposeCluster(t *testing.T) {
 		until gregor cluster status -b "$ADDRESS" | grep 'survives the loss of 1 voter'; do sleep 0.1; done
 		kill $pids
 		for pid in $pids; do wait $pid; done`)
+}
+
+// TestComposeConsole checks that the files' settings open the console on the addresses of a container.
+func TestComposeConsole(t *testing.T) {
+	newShell(t, "BINARY="+harness.Binary(t)).run(t, `
+		for file in compose.yaml compose.cluster.yaml; do
+			grep -F -e '- 127.0.0.1:9308:9308' "$CHECKOUT/$file"
+			echo listeners=PLAINTEXT://:9092 >server.properties
+			sed -n 's/^ *GREGOR_\(HTTP_.*\): "*\([^"]*\)"*/gregor.\1=\2/p' "$CHECKOUT/$file" | tr A-Z_ a-z. >>server.properties
+			"$BINARY" security check --config server.properties >report
+			grep 'HTTP for the console' report
+		done`)
 }
 
 func TestSeveralVotersGetTheMatchingList(t *testing.T) {

@@ -119,6 +119,19 @@ config: {log.retention.ms: 604800000, log.cleaner.min.cleanable.ratio: 0.25, del
 	}
 }
 
+func TestConsoleWithoutTLS(t *testing.T) {
+	t.Parallel()
+	for values, key := range map[string]string{
+		"console: {enabled: true, allowUnauthenticated: true}":                                "allow.anonymous",
+		secure + "console: {enabled: true, allowUnauthenticated: true, behindTLSProxy: true}": "behind.tls.proxy",
+	} {
+		want := `gregor.http.listener=http://:9308\s+gregor.http.` + key + `=true\s+gregor.http.read`
+		if out := mustRender(t, values); !regexp.MustCompile(want).MatchString(out) || strings.Contains(out, "appProtocol: https") {
+			t.Errorf("%q: want HTTP with gregor.http.%s alone", values, key)
+		}
+	}
+}
+
 func TestSettingsRestartThePodsAndScalingDoesNot(t *testing.T) {
 	t.Parallel()
 	podTemplate := func(values string) string {

@@ -42,9 +42,30 @@ func (h *handler) checkHost(r *http.Request) error {
 func (h *handler) checkOrigin(r *http.Request) error {
 	site := r.Header.Get("Sec-Fetch-Site")
 	embedded := (site == "cross-site" || site == "same-site") && r.Header.Get("Sec-Fetch-Dest") != "document"
+	if site == "" { // browsers send Sec-Fetch-* only over TLS and to localhost
+		embedded = !strings.Contains(r.Header.Get("Accept"), "text/html") &&
+			(isForeign(r.Header.Get("Origin"), r.Host) || isForeign(r.Referer(), r.Host))
+	}
 	if embedded || h.origins.Check(r) != nil {
 		return web.Errorf(http.StatusForbidden, "the request comes from another site; send it from the console's own "+
 			"pages or from a script, and let a proxy pass the Host header unchanged")
+	}
+	return nil
+}
+
+// isForeign reports whether the value of an Origin or Referer header names another host or port.
+func isForeign(source, host string) bool {
+	u, err := url.Parse(source)
+	return source != "" && (err != nil || !strings.EqualFold(u.Host, host))
+}
+
+// checkProxy keeps the login form from a browser whose connection, as the proxy reports, has no TLS after all. A proxy
+// that only forwards bytes cannot add the header, so it is not required.
+func (h *handler) checkProxy(r *http.Request) error {
+	scheme, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Proto"), ",")
+	if h.proxied && strings.EqualFold(strings.TrimSpace(scheme), "http") {
+		return web.Errorf(http.StatusForbidden, "the request reached the proxy without TLS, as X-Forwarded-Proto says, "+
+			"and gregor.http.behind.tls.proxy is true; use https://")
 	}
 	return nil
 }

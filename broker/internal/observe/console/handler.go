@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -37,7 +38,7 @@ func newHandler(s *Server) *handler {
 	h.logins = login.New(login.Config{
 		Users: s.config.Users, Audit: s.config.Audit, Now: s.config.Now,
 		Listener: s.settings.Listener.Name, Port: netip.MustParseAddrPort(s.Addr()).Port(),
-		Offered: func() bool { return s.settings.TLS && s.loginRequired() },
+		Offered: func() bool { return s.encrypted() && s.loginRequired() },
 	})
 	unrouted := web.Route{Path: "/", Handle: h.unrouted}
 	for _, route := range slices.Concat(s.config.Routes(), h.shell.Routes(), h.logins.Routes(), []web.Route{unrouted}) {
@@ -50,11 +51,7 @@ func newHandler(s *Server) *handler {
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header())
-	err := h.checkHost(r)
-	if err == nil {
-		err = h.checkOrigin(r)
-	}
-	if err != nil {
+	if err := cmp.Or(h.checkHost(r), h.checkOrigin(r), h.checkProxy(r)); err != nil {
 		writeProblem(w, web.ProblemOf(err)) // not a page, whose style sheet would be refused too
 		return
 	}
@@ -98,9 +95,9 @@ func (h *handler) identify(r *web.Request) (valid func() bool, err error) {
 		r.Caller = h.config.Relay.NewCaller(api.Anonymous(), r.From())
 		return func() bool { return !h.loginRequired() }, nil
 	}
-	if !h.settings.TLS { // authentication was turned on at run time
-		return nil, web.Errorf(http.StatusForbidden, "the console is closed: the broker now authenticates its "+
-			"clients, and a login needs TLS; restart it with gregor.http.listener=https://%s", h.settings.Address)
+	if !h.encrypted() { // the Kafka listeners were restricted at run time
+		return nil, web.Errorf(http.StatusForbidden, "the console is closed: the broker now restricts who can "+
+			"connect, and a login needs TLS; restart it with gregor.http.listener=https://%s", h.settings.Address)
 	}
 	user, err := h.logins.Authenticate(r)
 	if err != nil {

@@ -54,6 +54,7 @@ type Server struct {
 	config      Config
 	settings    config.HTTP         // as they were at the start
 	certificate *tlsconfig.Listener // nil without TLS
+	proxied     bool // a proxy ends TLS
 	listener    net.Listener
 	http        *http.Server
 	serving     sync.WaitGroup
@@ -82,6 +83,7 @@ func Listen(c Config) (*Server, error) {
 		requests: make(slots, maxRequests), streams: make(slots, maxStreams),
 	}
 	s.connections.logger = c.Logger
+	s.proxied = conf.Lookup("", "", "gregor.http.behind.tls.proxy").Bool()
 	s.memory.Limit, _ = strconv.ParseInt(conf.Lookup("", "", "gregor.http.memory.bytes").Value, 10, 64) // it is checked
 	if s.settings.TLS {
 		s.certificate = c.Certificates.Listener(s.settings.Listener.Name)
@@ -136,15 +138,21 @@ func (s *Server) Serve() {
 	})
 	logger.Info("serving the console and the HTTP API", "address", s.Addr(), "tls", s.settings.TLS, "login", login,
 		"read_only", s.settings.ReadOnly)
+	if !login && (s.proxied || !s.settings.Listener.IsLoopback()) {
+		logger.Warn("other machines can use the console without a login, because gregor.http.allow.anonymous is true",
+			"address", s.Addr())
+	}
 	if login && s.config.Users.Empty() {
 		logger.Warn("nobody can log in to the console, because there are no SCRAM users",
 			"fix", "add one with gregor user add")
 	}
 }
 
-func (s *Server) loginRequired() bool {
-	return !s.settings.Listener.IsLoopback() || s.config.Settings().HTTP.LoginReason != ""
-}
+// loginRequired follows the listeners in effect. The console's own keys keep their values until a restart.
+func (s *Server) loginRequired() bool { return s.config.Settings().HTTP.LoginReason != "" }
+
+// encrypted reports whether passwords leave the browser under TLS.
+func (s *Server) encrypted() bool { return s.settings.TLS || s.proxied }
 
 // Shutdown ends the streams, lets other requests finish until ctx ends or for a few seconds, and closes the
 // connections. It may be called again.

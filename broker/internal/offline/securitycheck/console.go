@@ -18,6 +18,9 @@ func (c *checker) checkConsole(stores *tlsconfig.Update) {
 	if h.TLS {
 		l.Protocol, l.Protection = "HTTPS for the console", "encrypted"
 	}
+	if !h.TLS && c.conf.Lookup("", "", "gregor.http.behind.tls.proxy").Bool() {
+		l.Protection = "encrypted only as far as the proxy"
+	}
 	if h.TLS && stores != nil {
 		l.Certificate = c.certificate(h.Listener.Name, stores.Listener(h.Listener.Name))
 	}

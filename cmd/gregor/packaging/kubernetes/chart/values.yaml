@@ -36,9 +36,11 @@ auth:
   # A Secret with admin-password and broker-password. Turns on SCRAM logins and ACLs. Needs tls.
   secretName: ""
 
-# The web console and the HTTP API. Needs auth.
+# The web console and the HTTP API. Needs auth, or else allowUnauthenticated.
 console:
   enabled: false
+  allowUnauthenticated: false # without auth: as open as the Kafka port, over HTTP
+  behindTLSProxy: false # serve HTTP to an Ingress that ends TLS
   readOnly: false
   allowedHosts: [] # names that are not in the certificate, such as that of an Ingress
 

@@ -11,8 +11,8 @@
 {{- if and .Values.auth.secretName (not .Values.tls.secretName) }}
   {{- fail "auth.secretName is set without TLS, which would leave the sessions unprotected: set tls.secretName" }}
 {{- end }}
-{{- if and .Values.console.enabled (not .Values.auth.secretName) }}
-  {{- fail "console.enabled is set, and the console needs TLS and a login: set tls.secretName and auth.secretName" }}
+{{- if and .Values.console.enabled (not .Values.auth.secretName) (not .Values.console.allowUnauthenticated) }}
+  {{- fail "console.enabled is set, and the console needs TLS and a login: set tls.secretName and auth.secretName, or console.allowUnauthenticated" }}
 {{- end }}
 
 {{- with .Values.external }}{{ if .enabled }}

@@ -46,7 +46,13 @@ authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users={{ join ";" (compact (list "User:admin;User:broker" (get .Values.config "super.users"))) }}
 {{- end }}
 {{- with .Values.console }}{{ if .enabled }}
-gregor.http.listener=https://:9308
+gregor.http.listener={{ include "gregor.consoleScheme" $ }}://:9308
+{{- if not $.Values.auth.secretName }}
+gregor.http.allow.anonymous=true
+{{- end }}
+{{- if .behindTLSProxy }}
+gregor.http.behind.tls.proxy=true
+{{- end }}
 gregor.http.read.only={{ .readOnly }}
 gregor.http.allowed.hosts={{ join "," (prepend .allowedHosts (printf "%s-console.${env:POD_NAMESPACE}.svc.%s" $name $.Values.clusterDomain)) }}
 {{- end }}{{ end }}
@@ -62,4 +68,9 @@ gregor.http.allowed.hosts={{ join "," (prepend .allowedHosts (printf "%s-console
 {{ $key }}={{ toString $value | replace "\\" "\\\\" }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* The console has TLS of its own if it takes passwords and no proxy ends TLS. */}}
+{{- define "gregor.consoleScheme" -}}
+{{ if and .Values.auth.secretName (not .Values.console.behindTLSProxy) }}https{{ else }}http{{ end }}
 {{- end }}

@@ -11,5 +11,5 @@ spec:
   selector:
     {{- include "gregor.labels" . | nindent 4 }}
   ports:
-    - {name: console, port: 9308, targetPort: console, appProtocol: https}
+    - {name: console, port: 9308, targetPort: console, appProtocol: {{ include "gregor.consoleScheme" . }} }
 {{- end }}
