@@ -3,11 +3,13 @@ package audit
 import (
 	"context"
 	"fmt"
+	"hash/fnv"
 	"log/slog"
 	"net"
 	"strings"
 	"sync/atomic"
 	"time"
+	"unicode"
 
 	"gregor/broker/internal/core/api"
 
@@ -46,7 +48,19 @@ func (c Client) Host() string {
 	return address
 }
 
-type loginKey struct{ listener, host, mechanism, user string }
+type loginKey struct {
+	listener, host, mechanism, user string
+	reason                          uint64 // of a failure; see reasonKind
+}
+
+// reasonKind is equal for reasons that differ only in digits, such as ports and times, which change with each attempt.
+func reasonKind(reason string) uint64 {
+	hash := fnv.New64a()
+	for part := range strings.FieldsFuncSeq(reason, unicode.IsDigit) {
+		hash.Write([]byte(part))
+	}
+	return hash.Sum64()
+}
 
 // Login records that a client has authenticated as a principal, spelled as ACLs compare it. The mechanism is one of
 // SASL, or "SSL" for a certificate.
@@ -54,7 +68,7 @@ func (l *Log) Login(c Client, mechanism, principal string) {
 	if l == nil {
 		return
 	}
-	key := loginKey{c.Listener, c.Host(), clip(mechanism), clip(principal)}
+	key := loginKey{c.Listener, c.Host(), clip(mechanism), clip(principal), 0}
 	if u, ok := l.logins.add(key.user, key, struct{}{}, l.now()); ok {
 		l.logger.Info("login", u.appendTo([]any{"principal", key.user, "mechanism", key.mechanism,
 			"listener", c.Listener, "host", key.host, "client", clip(c.ID)})...)
@@ -62,15 +76,16 @@ func (l *Log) Login(c Client, mechanism, principal string) {
 }
 
 // LoginFailed records a failed TLS handshake or SASL exchange. The user is the name that the client claimed, if any.
-// The reason must hold no secret.
+// The reason must hold no secret. A failure for another reason is no repeat.
 func (l *Log) LoginFailed(c Client, mechanism, user, reason string) {
 	if l == nil {
 		return
 	}
-	key := loginKey{c.Listener, c.Host(), clip(mechanism), clip(user)}
+	reason = clipTo(reason, maxReason)
+	key := loginKey{c.Listener, c.Host(), clip(mechanism), clip(user), reasonKind(reason)}
 	if u, ok := l.failures.add(key.host, key, struct{}{}, l.now()); ok {
 		l.logger.Warn("login failed", u.appendTo([]any{"user", key.user, "mechanism", key.mechanism,
-			"listener", c.Listener, "host", key.host, "client", clip(c.ID), "reason", clipTo(reason, maxReason)})...)
+			"listener", c.Listener, "host", key.host, "client", clip(c.ID), "reason", reason})...)
 	}
 }
 

@@ -65,6 +65,26 @@ func TestAFloodIsLimitedAndHidesNoOtherKind(t *testing.T) {
 	}
 }
 
+func TestAnotherReasonIsNoRepeat(t *testing.T) {
+	l, out, _ := newLog()
+	for port := range 20 {
+		l.LoginFailed(from(1), "OAUTHBEARER", "", "wrong audience")
+		l.LoginFailed(from(1), "OAUTHBEARER", "", fmt.Sprintf("expired %d seconds ago", port))
+		l.LoginFailed(from(1), "SSL", "", fmt.Sprintf("read tcp 10.0.0.1:%d: connection reset", port))
+		l.LoginFailed(from(1), "SSL", "", "unknown authority")
+	}
+	if got := out.String(); strings.Count(got, "\n") != 4 || !strings.Contains(got, "expired") {
+		t.Errorf("want a line for each of four reasons, got:\n%s", got)
+	}
+
+	for i := range 3 * remembered {
+		l.LoginFailed(from(1), "OAUTHBEARER", "", "unknown key "+string(rune('一'+i)))
+	}
+	if kept, lines := len(l.failures.entries()), strings.Count(out.String(), "\n"); kept > remembered || lines > linesPerMinute {
+		t.Errorf("reasons that a client chooses left %d entries and %d lines", kept, lines)
+	}
+}
+
 func TestAClientCannotForgeOrInflateALine(t *testing.T) {
 	l, out, _ := newLog()
 	text := "a\nlevel=INFO msg=login \x1b[2J" + strings.Repeat("é", 1<<20)
