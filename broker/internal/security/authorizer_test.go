@@ -133,7 +133,8 @@ func TestInvalidACLsDoNotStopTheOthers(t *testing.T) {
 		func(c *creation) { c.ResourcePatternType = kmsg.ACLResourcePatternTypeMatch },
 		func(c *creation) { c.Principal = "alice" },
 		func(c *creation) { c.Principal = "User:\xff" },
-		func(c *creation) { c.Host = "db1.example.com" },
+		func(c *creation) { c.Host = "10.0.0.0/33" },
+		func(c *creation) { c.Host = strings.Repeat("a", 5000) },
 		func(c *creation) { c.Operation = kmsg.ACLOperationAny },
 		func(c *creation) { c.Operation = 16 },
 		func(c *creation) { c.PermissionType = kmsg.ACLPermissionTypeAny },
@@ -145,6 +146,18 @@ func TestInvalidACLsDoNotStopTheOthers(t *testing.T) {
 	if got := list(admin, 3); got != "0 a/b:1" {
 		t.Errorf("got %s", got)
 	}
+}
+
+func TestHostNamesAreStoredAndNeverMatch(t *testing.T) {
+	c, out := logged()
+	b := brokertest.New(t, c, t.TempDir(), secured()...).MustStart()
+	mustCreate(t, b.DialAs("admin"), aliceReads("named", func(c *creation) { c.Host = "localhost" }), aliceReads("open"),
+		aliceReads("open", func(c *creation) { c.Host, c.PermissionType = "localhost", acl.Deny }))
+	if alice := b.DialAs("alice"); mayRead(alice, "named") || !mayRead(alice, "open") {
+		t.Error("an ACL has matched by a host name")
+	}
+	wantIn(t, out.String(), `msg="ACLs can never match" acl="ALLOW User:alice READ on TOPIC named from host localhost"`,
+		`keep nobody out" acl="DENY User:alice READ on TOPIC open from host localhost"`)
 }
 
 func TestRestartAndAudit(t *testing.T) {

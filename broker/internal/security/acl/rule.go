@@ -102,8 +102,8 @@ func (r Rule) CheckForm() error {
 	return nil
 }
 
-// Check returns an error for a rule that must not be created. It also rejects a host that could never match, which
-// Kafka stores without a word.
+// Check returns an error for a rule that must not be created. A host name passes, as in Kafka, although it never
+// matches; see Flaw.
 func (r Rule) Check() error {
 	if err := r.CheckForm(); err != nil {
 		return err
@@ -111,8 +111,8 @@ func (r Rule) Check() error {
 	if r.Type == kmsg.ACLResourceTypeCluster && r.Name != clusterName {
 		return fmt.Errorf("the only valid name for the CLUSTER resource is %s, not %.200q", clusterName, r.Name)
 	}
-	if _, ok := parseHost(r.Host); !ok {
-		return fmt.Errorf("host %.200q would never match; use an IP address, a range such as 10.0.0.0/8, or *", r.Host)
+	if _, ok := parseHost(r.Host); !ok && strings.Contains(r.Host, "/") {
+		return fmt.Errorf("host %.200q is not a valid range; write it as in 10.0.0.0/8", r.Host)
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (r Rule) Check() error {
 // Flaw says why a rule of a valid form can never match, or is empty.
 func (r Rule) Flaw() string {
 	if _, ok := parseHost(r.Host); !ok {
-		return "its host is not an IP address, a range or *"
+		return "its host is not an IP address, a range or *, and names are not resolved"
 	}
 	if !strings.HasPrefix(r.Principal, "User:") {
 		return "the type of every principal is User, with a capital U"

@@ -54,7 +54,8 @@ func TestACLMistakes(t *testing.T) {
 		"add --user user:a --producer --topic t":       "write alice or User:alice",
 		"add --user a --producer --topic t --deny":     "leave out",
 		"add --user a --producer --topic t --group g":  "no use for --group",
-		"add --user a --producer --topic t --host db1": "would never match",
+		"add --user a --producer --topic t --host 1/8": "not a valid range",
+		"explain --user a --producer --topic t --host db1": "would never match",
 		"add --user a --operation reed --topic t":      "use one of all, read",
 		"add --user a --operation write --group g":     "does not apply to --group",
 		"delete --operation read":                      "name the ACLs to delete",
@@ -63,6 +64,17 @@ func TestACLMistakes(t *testing.T) {
 	} {
 		c.Fails(want, words(line)...)
 	}
+}
+
+func TestACLWithAHostName(t *testing.T) {
+	c := clitest.StartBroker(t, authorizer, "super.users=User:ANONYMOUS").Command(acl.Command)
+	for _, line := range []string{"add --user a --deny --operation read,write --topic t --host db1", "list"} {
+		stdout, stderr, err := c.Run(words(line)...)
+		if err != nil || strings.Count(stdout, "db1") != 2 || strings.Count(stderr, "keep nobody out") != 1 {
+			t.Errorf("%s: %v\n%s%s", line, err, stdout, stderr)
+		}
+	}
+	c.Prints("Deleted 2 ACLs", words("delete --user a --host db1")...)
 }
 
 func TestACLExplain(t *testing.T) {

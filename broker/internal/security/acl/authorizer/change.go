@@ -58,15 +58,15 @@ func (a *Authorizer) create(ctx context.Context, req api.Request, rules []acl.Ru
 	return errs
 }
 
-// maxText is the longest name or principal of a new rule, in bytes. Even percent-encoded, a name then fits into a path.
+// maxText is the longest text of a new rule, in bytes. Even percent-encoded, a name then fits into a path.
 const maxText = 4096
 
 func (a *Authorizer) checkNew(r acl.Rule) error {
 	if err := r.Check(); err != nil {
 		return kafkaerr.New(kerr.InvalidRequest, "%v", err)
 	}
-	if max(len(r.Name), len(r.Principal)) > maxText {
-		return kafkaerr.New(kerr.InvalidRequest, "the resource name or the principal is longer than %d bytes", maxText)
+	if max(len(r.Name), len(r.Principal), len(r.Host)) > maxText {
+		return kafkaerr.New(kerr.InvalidRequest, "the resource name, the principal or the host is longer than %d bytes", maxText)
 	}
 	if !utf8.ValidString(r.Name) || !utf8.ValidString(r.Principal) || !utf8.ValidString(r.Host) {
 		return kafkaerr.New(kerr.InvalidRequest, "the resource name, the principal or the host is not valid UTF-8")

@@ -87,7 +87,7 @@ func (a *Authorizer) entrances() (anonymous, certificates, logins bool) {
 
 // report logs what is wrong with nodes that have been read or written: one line for each kind of problem.
 func (a *Authorizer) report(nodes []aclstore.Node) {
-	var unreadable, flawed, hidden firstOf
+	var unreadable, flawed, flawedDenials, hidden firstOf
 	for _, n := range nodes {
 		if n.Unreadable != nil {
 			unreadable.add("error", n.Unreadable)
@@ -96,7 +96,11 @@ func (a *Authorizer) report(nodes []aclstore.Node) {
 			hidden.add("resource", n.Pattern.String())
 		}
 		for _, e := range n.Entries {
-			if rule := (acl.Rule{Pattern: n.Pattern, Entry: e}); rule.Flaw() != "" {
+			switch rule := (acl.Rule{Pattern: n.Pattern, Entry: e}); {
+			case rule.Flaw() == "":
+			case rule.Permission == acl.Deny: // this mistake goes unnoticed, so no other may hide it
+				flawedDenials.add("acl", rule.String(), "reason", rule.Flaw())
+			default:
 				flawed.add("acl", rule.String(), "reason", rule.Flaw())
 			}
 		}
@@ -105,6 +109,7 @@ func (a *Authorizer) report(nodes []aclstore.Node) {
 	unreadable.log(logger.Error, "stored ACLs cannot be read, so only super users have access to their resources; "+
 		aclstore.ErrUnreadable.Error())
 	flawed.log(logger.Warn, "ACLs can never match")
+	flawedDenials.log(logger.Warn, "ACLs that deny can never match, so they keep nobody out")
 	hidden.log(logger.Warn, "Apache Kafka brokers do not enforce ACLs on names that ZooKeeper cannot hold")
 }
 

@@ -47,12 +47,31 @@ denies overrides every ACL that allows.`,
 		return err
 	}
 	c.RunE = s.Run(func(ctx context.Context, _ []string) error {
+		warnOfHostNames(s, rules)
 		return s.Execute(ctx, admin.Change{
 			Plan: rules, Show: table(rules), Done: "Added " + terminal.Count(len(rules), "ACL") + ".",
 			Apply: func(ctx context.Context) error { return create(ctx, s, rules) },
 		})
 	})
 	return c
+}
+
+// warnOfHostNames warns once for each host name and permission.
+func warnOfHostNames(s *admin.Session, rules []rule) {
+	warned := map[rule]bool{}
+	for _, r := range rules {
+		kind := rule{Host: r.Host, Permission: r.Permission}
+		if r.hostCanMatch() || warned[kind] {
+			continue
+		}
+		warned[kind] = true
+		effect := "let nobody in"
+		if r.Permission == kmsg.ACLPermissionTypeDeny {
+			effect = "keep nobody out"
+		}
+		s.Warnf("host %q never matches, because names are not resolved, so its %s ACLs %s; use an IP address or a range",
+			r.Host, r.Permission, effect)
+	}
 }
 
 func listCommand(s *admin.Session) *cobra.Command {
@@ -78,6 +97,7 @@ func listCommand(s *admin.Session) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		warnOfHostNames(s, rules)
 		return s.Print(rules, table(rules))
 	})
 	return c

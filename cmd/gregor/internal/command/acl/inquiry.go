@@ -90,6 +90,9 @@ fit, and the command that would allow it. Without --host, only the ACLs for all 
 	var questions []rule
 	c.PreRunE = func(*cobra.Command, []string) (err error) {
 		questions, err = sel.rules()
+		if i := slices.IndexFunc(questions, func(q rule) bool { return !q.hostCanMatch() }); i >= 0 {
+			return fmt.Errorf("--host %q would never match; give the IP address that the user connects from", questions[i].Host)
+		}
 		return err
 	}
 	c.RunE = s.Run(func(ctx context.Context, _ []string) error {

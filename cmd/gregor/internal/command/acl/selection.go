@@ -198,16 +198,21 @@ func (s *selection) rules() ([]rule, error) {
 	return rules, err
 }
 
+// hostCanMatch is false for a host name, which brokers store but do not resolve.
+func (r rule) hostCanMatch() bool {
+	_, addressErr := netip.ParseAddr(r.Host)
+	_, rangeErr := netip.ParsePrefix(r.Host)
+	return r.Host == "*" || addressErr == nil || rangeErr == nil
+}
+
 // checkUseful rejects the mistakes that Kafka stores as ACLs that never match.
 func (r rule) checkUseful() error {
 	flag := flagOf(r.Type)
-	_, addressErr := netip.ParseAddr(r.Host)
-	_, rangeErr := netip.ParsePrefix(r.Host)
 	switch name := strings.TrimPrefix(r.Principal, "User:"); {
 	case name == "" || strings.HasPrefix(strings.ToLower(name), "user:"):
 		return fmt.Errorf("%q is not a user; write alice or User:alice", r.Principal)
-	case r.Host != "*" && addressErr != nil && rangeErr != nil:
-		return fmt.Errorf("--host %q would never match; use an IP address or a range such as 10.0.0.0/8", r.Host)
+	case !r.hostCanMatch() && strings.Contains(r.Host, "/"):
+		return fmt.Errorf("--host %q is not a valid range; write it as in 10.0.0.0/8", r.Host)
 	case r.Operation != allOperations && !slices.Contains(strings.Fields(flag.operations), r.Operation.word()):
 		return fmt.Errorf("--operation %s does not apply to --%s; use all, %s",
 			r.Operation.word(), flag.name, strings.ReplaceAll(flag.operations, " ", ", "))
