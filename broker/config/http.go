@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	httpListener = "gregor.http.listener"
-	httpHosts    = "gregor.http.allowed.hosts"
+	httpListener  = "gregor.http.listener"
+	httpHosts     = "gregor.http.allowed.hosts"
 	httpAnonymous = "gregor.http.allow.anonymous"
-	httpProxy = "gregor.http.behind.tls.proxy"
+	httpProxy     = "gregor.http.behind.tls.proxy"
 	// httpName is the NAME in listener.name.NAME.ssl.* for gregor.http.listener.
 	httpName = "HTTP"
 )

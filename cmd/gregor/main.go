@@ -61,11 +61,11 @@ func main() {
 func run(args []string, s streams) int {
 	root := rootCommand(s)
 	root.SetArgs(args)
-	err := root.ExecuteContext(connect.WithEnvironment(context.Background(), s.environ))
+	command, err := root.ExecuteContextC(connect.WithEnvironment(context.Background(), s.environ))
 	if err == nil {
 		return 0
 	}
-	for line := range strings.Lines(err.Error()) {
+	for line := range strings.Lines(terminal.WithFlags(err.Error(), connect.GivenFlags(command))) {
 		fmt.Fprintln(s.err, "gregor: "+terminal.Escape(strings.TrimSuffix(line, "\n")))
 	}
 	if errors.Is(err, find.ErrNone) {

@@ -16,6 +16,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/term/terminal"
 )
 
 // announceReady tells the user and the supervisor that the broker takes connections.
@@ -112,5 +113,5 @@ func readyLine(addrs []string, dir, metadata, console string) string {
 	}
 	return fmt.Sprintf(
 		"gregor %s listening on %s, data in %s, metadata in %s; %stry: echo hello | gregor produce test -b %s",
-		moduleVersion(), strings.Join(addrs, ", "), dir, metadata, console, localAddress(addrs[0]))
+		moduleVersion(), strings.Join(addrs, ", "), dir, metadata, console, terminal.ShellWord(localAddress(addrs[0])))
 }

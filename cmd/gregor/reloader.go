@@ -20,6 +20,7 @@ type reloader struct {
 	broker  *broker.Broker
 	read    func() ([]config.Layer, error)
 	logger  *slog.Logger
+	advice  *advice
 	started chan struct{} // closed once the broker runs
 
 	mu      sync.Mutex        // held for a whole reload, so that an older file never replaces a newer one
@@ -71,9 +72,12 @@ func (r *reloader) reload(ctx context.Context, trigger string) (reloadsocket.Res
 	fixes := unsetCommands(keys.Overridden)
 	overridden := slices.Sorted(maps.Keys(fixes))
 	for _, c := range changedValues(overridden, r.current, next) {
-		result.Overridden = append(result.Overridden, reloadsocket.Overridden{Change: c, Fixes: fixes[c.Key]})
-		r.logger.Warn(trigger+": a dynamic setting overrides the new value",
+		r.logger.Warn(trigger+": a dynamic setting overrides the new value", // the logger adds the flags itself
 			"key", c.Key, "fix", strings.Join(fixes[c.Key], " && "))
+		for i := range fixes[c.Key] {
+			fixes[c.Key][i] += r.advice.flags()
+		}
+		result.Overridden = append(result.Overridden, reloadsocket.Overridden{Change: c, Fixes: fixes[c.Key]})
 	}
 	for _, key := range slices.Concat(keys.Applied, overridden) {
 		delete(r.current, key)

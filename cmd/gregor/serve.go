@@ -102,6 +102,7 @@ func serve(o *options, s streams) error {
 		broker:  b,
 		read:    read,
 		logger:  logger,
+		advice:  &o.advice,
 		started: make(chan struct{}),
 		current: config.Merge(layers...),
 	}
@@ -110,6 +111,7 @@ func serve(o *options, s streams) error {
 		stopReloads()
 		return err
 	}
+	o.advice.aim(b.Addrs()[0], layers)
 	close(reloads.started)
 	status.clear()
 	announceReady(b, layers, o.addressFile, s.out, logger)

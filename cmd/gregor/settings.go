@@ -34,6 +34,7 @@ type options struct {
 	addressFile string
 
 	fileHadSettings bool // when it was last read
+	advice          advice
 }
 
 func (o *options) flags(c *cobra.Command) {
@@ -168,11 +169,13 @@ func (o *options) logger(w io.Writer) (*slog.Logger, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch opts := (&slog.HandlerOptions{Level: level}); o.logFormat {
+	switch opts := (&slog.HandlerOptions{Level: level, ReplaceAttr: o.advice.completeAttr}); o.logFormat {
 	case "text":
 		return slog.New(slog.NewTextHandler(w, opts)), nil
 	case "json":
-		opts.ReplaceAttr = useStringMethod
+		opts.ReplaceAttr = func(groups []string, a slog.Attr) slog.Attr {
+			return o.advice.completeAttr(groups, useStringMethod(groups, a))
+		}
 		return slog.New(slog.NewJSONHandler(w, opts)), nil
 	}
 	return nil, fmt.Errorf("--log-format %q: must be text or json", o.logFormat)

@@ -27,3 +27,12 @@ func ShellWord(text string) string {
 	}
 	return string(word) + "'"
 }
+
+// Command returns a command line with one name, and flags that each follow a space. A name that begins with a hyphen
+// goes last, where it is not taken for a flag.
+func Command(command, name, flags string) string {
+	if strings.HasPrefix(name, "-") {
+		return command + flags + " -- " + ShellWord(name)
+	}
+	return command + " " + ShellWord(name) + flags
+}

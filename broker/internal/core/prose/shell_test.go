@@ -39,3 +39,11 @@ func TestBashReadsTheTextBack(t *testing.T) {
 		t.Errorf("bash prints %q (%v), want %q", got, err, want)
 	}
 }
+
+func TestCommand(t *testing.T) {
+	for name, want := range map[string]string{"a": "trim a -p 0", "-a": "trim -p 0 -- -a"} {
+		if got := Command("trim", name, " -p 0"); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

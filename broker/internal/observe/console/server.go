@@ -54,7 +54,7 @@ type Server struct {
 	config      Config
 	settings    config.HTTP         // as they were at the start
 	certificate *tlsconfig.Listener // nil without TLS
-	proxied     bool // a proxy ends TLS
+	proxied     bool                // a proxy ends TLS
 	listener    net.Listener
 	http        *http.Server
 	serving     sync.WaitGroup

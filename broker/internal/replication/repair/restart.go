@@ -8,12 +8,15 @@ import (
 	"slices"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 	"gregor/internal/syserr"
 	"gregor/log/logdir"
 )
+
+const electUnclean = "gregor cluster elect --unclean"
 
 // statesPerWrite keeps a transaction well below ZooKeeper's limit of 1 MiB.
 const statesPerWrite = 500
@@ -85,7 +88,7 @@ func (r *Repairer) reportOutdated(replicas []local) {
 	if len(waiting) > 0 {
 		r.logger.Error("partitions have no leader: their only in-sync replica, on this broker, is an old copy; start the "+
 			"other brokers, then elect the best log, which may lack the newest records", "partitions", len(waiting),
-			"first", waiting[0].id.String(), "command", "gregor cluster elect --unclean "+waiting[0].id.Topic)
+			"first", waiting[0].id.String(), "command", prose.Command(electUnclean, waiting[0].id.Topic, ""))
 	}
 }
 
@@ -102,7 +105,7 @@ func (r *Repairer) settle(one local) bool {
 		r.logger.Error("partition has no leader: its only in-sync replica, on this broker, lacks committed records; "+
 			"restore its directory and restart, keep what it has as docs/operations/data-directories.md describes, "+
 			"or elect another replica, which may have less", "partition", one.id.String(), "reason", one.loss.cause,
-			"command", fmt.Sprintf("gregor cluster elect --unclean %s -p %d", one.id.Topic, one.id.Partition))
+			"command", prose.Command(electUnclean, one.id.Topic, fmt.Sprint(" -p ", one.id.Partition)))
 		return false
 	}
 	if one.loss.kind == replaced { // the catalog has its log, which is about to be closed

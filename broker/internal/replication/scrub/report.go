@@ -45,7 +45,8 @@ func describe(p *replica.Partition, d log.Damage, source int32, why error) findi
 	resume := readableAfter(p.Log, d)
 	f.Reason = why.Error()
 	f.Fix = fmt.Sprintf("stop the broker and restore the file from a backup, move consumers to offset %d, or give up "+
-		"all records before it with gregor topic trim %s -p %d --before %d", resume, id.Topic, id.Partition, resume)
+		"all records before it with %s", resume,
+		prose.Command("gregor topic trim", id.Topic, fmt.Sprintf(" -p %d --before %d", id.Partition, resume)))
 	switch {
 	case errors.Is(why, errNoPatch):
 		f.Fix = "the replica is rebuilt as soon as the other in-sync replicas meet min.insync.replicas without it"

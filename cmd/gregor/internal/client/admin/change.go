@@ -64,7 +64,7 @@ func (s *Session) Execute(ctx context.Context, change Change) error {
 		if !ask {
 			change.Show(p)
 		}
-		p.Linef("%s", outcome)
+		p.Advicef("%s", outcome)
 	})
 }
 

@@ -26,6 +26,9 @@ type Session struct {
 	// ClientOptions are added to those that the flags give.
 	ClientOptions []kgo.Opt
 
+	// ConnectionFlags repeats the user's -b, -F and --profile, for the commands that this one suggests.
+	ConnectionFlags string
+
 	Client *kgo.Client
 	Admin  *kadm.Client
 
@@ -44,6 +47,7 @@ func NewSession(c *cobra.Command, streams terminal.Streams) *Session {
 // Run returns a RunE function that connects and calls run. The context ends after --timeout.
 func (s *Session) Run(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
+		s.ConnectionFlags = connect.GivenFlags(c)
 		client, err := s.Connection.Client(c.Context(), s.ClientOptions...)
 		if err != nil {
 			return err
@@ -81,12 +85,16 @@ func (s *Session) BestEffort(ctx context.Context) (context.Context, context.Canc
 
 // Print writes result as JSON, or the page that text fills.
 func (s *Session) Print(result any, text func(*terminal.Page)) error {
-	return s.Format.Print(s.Out, result, text)
+	return s.Format.Print(s.Out, result, func(p *terminal.Page) {
+		p.ConnectionFlags = s.ConnectionFlags
+		text(p)
+	})
 }
 
 // Warnf writes one line to standard error.
 func (s *Session) Warnf(format string, args ...any) {
-	fmt.Fprintln(s.Err, "gregor: warning: "+terminal.Escape(fmt.Sprintf(format, args...)))
+	text := terminal.WithFlags(fmt.Sprintf(format, args...), s.ConnectionFlags)
+	fmt.Fprintln(s.Err, "gregor: warning: "+terminal.Escape(text))
 }
 
 // BrokerError returns the error of a response with the broker's own message, which says more than the general

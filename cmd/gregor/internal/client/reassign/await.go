@@ -57,7 +57,8 @@ func await(ctx context.Context, s *admin.Session, moves []placement.Move) error 
 	}
 	defer w.closeBar()
 	if !s.ErrIsTerminal {
-		fmt.Fprintf(s.Err, "waiting for %s; gregor cluster status shows the progress\n", terminal.Count(len(moves), "move"))
+		fmt.Fprintf(s.Err, "waiting for %s; gregor cluster status%s shows the progress\n",
+			terminal.Count(len(moves), "move"), s.ConnectionFlags)
 	}
 	return poll(ctx, func() (bool, error) {
 		done, err := admin.Within(ctx, s, w.check)

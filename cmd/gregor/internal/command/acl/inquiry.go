@@ -129,7 +129,7 @@ func explain(ctx context.Context, s *admin.Session, questions []rule) (all []exp
 			return nil, err
 		}
 		if !e.Allowed && !e.DeniedByACL {
-			e.Fix = addCommandLine(q)
+			e.Fix = addCommandLine(q) + s.ConnectionFlags
 		}
 		all = append(all, e)
 	}
@@ -151,7 +151,7 @@ func (e *explanation) show(p *terminal.Page) {
 	if e.Fix != "" {
 		p.Linef("  to allow it: %s", e.Fix)
 	} else if e.DeniedByACL {
-		p.Linef("  no other ACL can override that one; remove it with gregor acl delete --deny")
+		p.Advicef("  no other ACL can override that one; remove it with gregor acl delete --deny")
 	}
 }
 

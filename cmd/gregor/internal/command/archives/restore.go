@@ -205,5 +205,5 @@ func (r *restorer) unfinished(cause error, complete, all int, last restored) err
 	return fmt.Errorf("%v\ntopic %q is incomplete, and keeps %s=true: %d of %s restored, and %s of partition %d. "+
 		"Remove it with gregor topic delete %s, and restore again", r.Connection.Explain(cause), r.topic, restoringKey,
 		complete, terminal.Count(all, "partition"), terminal.Count(last.Records, "record"), last.Partition,
-		terminal.ShellWord(r.topic))
+		terminal.Operand(r.topic))
 }

@@ -172,17 +172,17 @@ func (a *automatic) show(p *terminal.Page) {
 	}
 	for _, b := range a.Absent {
 		if b.ReplaceInMs > 0 && !a.Paused {
-			p.Linef("Unless broker %d returns, its replicas are rebuilt in %v if another broker can take them. "+
+			p.Advicef("Unless broker %d returns, its replicas are rebuilt in %v if another broker can take them. "+
 				"gregor cluster maintenance %[1]d prevents that.", b.Broker, time.Duration(b.ReplaceInMs/1000+1)*time.Second)
 		}
 	}
 	if a.isMoving() {
-		p.Linef("Automatic moves: %d in progress, %d queued. gregor cluster pause starts no more.", len(a.Moves), a.Queued)
+		p.Advicef("Automatic moves: %d in progress, %d queued. gregor cluster pause starts no more.", len(a.Moves), a.Queued)
 	}
 	if a.Waiting != "" {
-		p.Linef("Automatic moves wait: %s.", terminal.Escape(a.Waiting))
+		p.Advicef("Automatic moves wait: %s.", terminal.Escape(a.Waiting))
 	}
 	for _, id := range a.Drained {
-		p.Linef("Broker %d was drained, so automatic moves give it nothing. gregor cluster maintenance %[1]d --end changes that.", id)
+		p.Advicef("Broker %d was drained, so automatic moves give it nothing. gregor cluster maintenance %[1]d --end changes that.", id)
 	}
 }

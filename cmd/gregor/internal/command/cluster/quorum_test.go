@@ -141,6 +141,6 @@ func TestStatusUsesTheMetadataOfTheBootstrapServer(t *testing.T) {
 func TestDrainDoesNotAdviseStoppingTheMajority(t *testing.T) {
 	f := startFakeQuorum(t)
 	f.addTopic("orders", "1", []int32{2}, []int32{3})
-	contains(t, f.cluster.Output("drain", "3", "4"), "Stop them now", "with gregor cluster remove.")
+	contains(t, f.cluster.Output("drain", "3", "4"), "Stop them now", "with gregor cluster remove -b ")
 	contains(t, f.cluster.Output("drain", "2", "3"), "brokers 2, 3. The quorum would lose its majority without them")
 }

@@ -290,7 +290,7 @@ func (st *status) show(p *terminal.Page) {
 	st.Automatic.show(p)
 	st.showAdvice(p)
 	for _, w := range st.Warnings {
-		p.Linef("Warning: %s.", w)
+		p.Advicef("Warning: %s.", w)
 	}
 	if st.Verdict == healthy {
 		p.Linef("The cluster is healthy.")
@@ -347,14 +347,14 @@ func showMoves(p *terminal.Page, moves []moveStatus, auto *automatic) {
 func (st *status) showAdvice(p *terminal.Page) {
 	isMissing := func(b brokerStatus) bool { return b.State != topology.Up }
 	if st.Unreplicated > 0 && len(st.Brokers) > 1 && !slices.ContainsFunc(st.Brokers, isMissing) {
-		p.Linef("Only one replica: %s. Add more with gregor replicas %d.",
+		p.Advicef("Only one replica: %s. Add more with gregor replicas %d.",
 			terminal.Count(st.Unreplicated, "partition"), min(len(st.Brokers), 3))
 	}
 	if st.NotPreferred > 0 {
-		p.Linef("Not on the preferred leader: %s. Move the leaders back with gregor cluster elect.",
+		p.Advicef("Not on the preferred leader: %s. Move the leaders back with gregor cluster elect.",
 			terminal.Count(st.NotPreferred, "partition"))
 	}
 	if len(st.ThrottledTopics) > 0 && !st.Automatic.isMoving() { // the controller removes its own throttle
-		p.Linef("Throttled: %s. gregor cluster wait removes the throttle when no move is left.", list(st.ThrottledTopics))
+		p.Advicef("Throttled: %s. gregor cluster wait removes the throttle when no move is left.", list(st.ThrottledTopics))
 	}
 }

@@ -84,7 +84,7 @@ func (r *report) print(p *terminal.Page) {
 				p.Linef("  Repaired from broker %d.", *f.Source)
 			} else {
 				p.Linef("  Not repaired: %s.", f.Reason)
-				p.Linef("  What next: %s.", f.Fix)
+				p.Advicef("  What next: %s.", f.Fix)
 			}
 		}
 	}

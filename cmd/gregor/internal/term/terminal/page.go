@@ -11,12 +11,17 @@ import (
 )
 
 // Page is text for people: lines and tables. Everything is escaped, also in a pipe, so a row is always one line.
-type Page struct{ w *tabwriter.Writer }
+type Page struct {
+	// ConnectionFlags are added to the commands in the lines of Advicef.
+	ConnectionFlags string
+
+	w *tabwriter.Writer
+}
 
 // WritePage writes the page that fill produces.
 func WritePage(w io.Writer, fill func(*Page)) error {
 	buffered := bufio.NewWriter(w)
-	page := Page{tabwriter.NewWriter(buffered, 0, 0, 2, ' ', 0)}
+	page := Page{w: tabwriter.NewWriter(buffered, 0, 0, 2, ' ', 0)}
 	fill(&page)
 	return cmp.Or(page.w.Flush(), buffered.Flush())
 }

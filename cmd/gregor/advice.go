@@ -1,0 +1,42 @@
+package main
+
+import (
+	"log/slog"
+	"sync/atomic"
+
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/term/terminal"
+)
+
+// advice directs the commands that the broker suggests at this broker. It adds nothing until the address is known.
+type advice struct{ connection atomic.Pointer[string] }
+
+// aim is called with the address of the first listener.
+func (a *advice) aim(address string, layers []config.Layer) {
+	var flags string
+	if address = localAddress(address); address != "127.0.0.1:9092" && address != "localhost:9092" {
+		flags = " -b " + terminal.ShellWord(address)
+	}
+	if secured, _ := protection(layers); secured {
+		flags += " -F CLIENT.properties"
+	}
+	a.connection.Store(&flags)
+}
+
+func (a *advice) flags() string {
+	if flags := a.connection.Load(); flags != nil {
+		return *flags
+	}
+	return ""
+}
+
+// completeAttr implements slog.HandlerOptions.ReplaceAttr. It leaves alone the keys that hold what clients have sent.
+func (a *advice) completeAttr(_ []string, attr slog.Attr) slog.Attr {
+	switch attr.Key {
+	case slog.MessageKey, "fix", "command":
+		if attr.Value.Kind() == slog.KindString {
+			attr.Value = slog.StringValue(terminal.WithFlags(attr.Value.String(), a.flags()))
+		}
+	}
+	return attr
+}

@@ -1,0 +1,49 @@
+package terminal
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+)
+
+// suggestion matches a command that connects to a cluster, up to a place where flags can stand. It also matches quoted
+// text, which comes from users and is passed over.
+var suggestion = sync.OnceValue(func() *regexp.Regexp {
+	commands := []string{
+		`cluster (?:status|drain|remove|elect|wait|cancel|pause|resume|maintenance|balance)(?: \d+)*`,
+		`replicas \d+`,
+		`config set(?: [\w.]+=\d+(?: --topic [\w.-]+)?)?`,
+		`(?:topic|group|txn|acl|user|quota) (?:list|describe|create|add|alter|delete|trim|reset|abort)`,
+		`explain (?:topic|group|txn)`, `partitions open`, `perf produce`, `health`, `scrub`, `consume`,
+	}
+	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'|` +
+		`\bgregor (?:` + strings.Join(commands, "|") + `)\b(?: --(?:end|all|hanging|deny|replace|help)\b)*`)
+})
+
+// WithFlags adds flags, such as " -b HOST:PORT", to each gregor command in a sentence, so that it reaches the same
+// cluster when it is pasted. The sentence may come from a broker, which cannot know how the user connects.
+func WithFlags(text, flags string) string {
+	if flags == "" || !strings.Contains(text, "gregor ") {
+		return text
+	}
+	return suggestion().ReplaceAllStringFunc(text, func(match string) string {
+		if !strings.HasPrefix(match, "gregor") || strings.HasSuffix(match, "--help") {
+			return match
+		}
+		return match + flags
+	})
+}
+
+// Operand quotes a name as the last argument of a command, which must not take it for a flag.
+func Operand(name string) string {
+	if strings.HasPrefix(name, "-") {
+		return "-- " + ShellWord(name)
+	}
+	return ShellWord(name)
+}
+
+// Advicef adds a line that may suggest commands, and gives them the page's ConnectionFlags.
+func (p *Page) Advicef(format string, args ...any) {
+	p.Linef("%s", WithFlags(fmt.Sprintf(format, args...), p.ConnectionFlags))
+}
