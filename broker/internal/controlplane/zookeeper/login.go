@@ -6,8 +6,6 @@ import (
 	"gregor/broker/meta/zk"
 )
 
-const digestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
-
 // loadLogin returns the user in the Client section of the JAAS file, or nil if there is no such section.
 func loadLogin(conf *config.Server) (*zk.Login, error) {
 	path := conf.Lookup("", "", "gregor.jaas.config.file")
@@ -24,9 +22,12 @@ func loadLogin(conf *config.Server) (*zk.Login, error) {
 	}
 	// Many guides use Kafka's PlainLoginModule here, which hands ZooKeeper the same two options.
 	m := modules[0]
-	if len(modules) > 1 || m.Class != digestModule && m.Class != jaas.PlainModule {
+	if len(modules) > 1 || m.Class != jaas.DigestModule && m.Class != jaas.PlainModule {
 		return nil, path.Errorf("the Client section must have %s alone, because gregor cannot log in at ZooKeeper with "+
-			"Kerberos or other modules; or remove the section and use zookeeper.ssl.keystore.location", digestModule)
+			"Kerberos or other modules; or remove the section and use zookeeper.ssl.keystore.location", jaas.DigestModule)
+	}
+	if m.Err != nil {
+		return nil, path.Errorf("%v", m.Err)
 	}
 	login := &zk.Login{User: m.Options["username"], Password: m.Options["password"]}
 	if login.User == "" || login.Password == "" {

@@ -18,9 +18,6 @@ const (
 	plainName  = "PLAIN"
 	bearerName = "OAUTHBEARER"
 	supported  = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
-
-	// userOption starts the options of a login module that define a user of PLAIN.
-	userOption = "user_"
 )
 
 // builder makes the listeners of one version of the settings.
@@ -106,7 +103,7 @@ func (b *builder) plain(s *site) (mechanism, error) {
 	}
 	users := plainUsers{}
 	for option, password := range s.options(jaas.PlainModule) {
-		if name, ok := strings.CutPrefix(option, userOption); ok {
+		if name, ok := strings.CutPrefix(option, jaas.UserOption); ok && password != "" {
 			users[name] = sha256.Sum256([]byte(password))
 		}
 	}
@@ -132,7 +129,7 @@ func (b *builder) plain(s *site) (mechanism, error) {
 func (b *builder) scram(s *site) (mechanism, error) {
 	initial := map[string]string{}
 	for option, password := range s.options(jaas.SCRAMModule) {
-		switch name, isUser := strings.CutPrefix(option, userOption); {
+		switch name, isUser := strings.CutPrefix(option, jaas.UserOption); {
 		case !isUser:
 		case s.joinsQuorum() && name != "" && password != "":
 			initial[name] = password

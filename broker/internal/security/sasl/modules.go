@@ -16,7 +16,7 @@ const (
 )
 
 // findModules follows Kafka: the line of the listener and mechanism counts, or else the file's section of the listener,
-// or else its section KafkaServer.
+// or else its section KafkaServer. An empty section counts as absent.
 func (b *builder) findModules(s *site) error {
 	line, path := s.setting(lineKey), b.conf.Lookup("", "", fileKey)
 	isOwn := line.Scope == config.ScopeMechanism && line.Value != ""
@@ -39,17 +39,34 @@ func (b *builder) findModules(s *site) error {
 		}
 		s.modules, s.source = b.file[serverSection], path
 		for _, name := range slices.Sorted(maps.Keys(b.file)) { // lower case comes last, and so counts
-			if strings.EqualFold(name, s.address.Name+"."+serverSection) {
+			if strings.EqualFold(name, s.address.Name+"."+serverSection) && len(b.file[name]) > 0 {
 				s.modules = b.file[name]
 			}
 		}
 	default:
 		s.source = config.Setting{Key: s.fullKey(lineKey)}
 	}
+	return b.checkModules(s)
+}
+
+// checkModules refuses a class that it does not know, since that may restrict who gets in. Those of Kerberos and
+// ZooKeeper only give the broker an identity of its own.
+func (b *builder) checkModules(s *site) error {
 	for _, m := range s.modules {
-		if m.Class != jaas.PlainModule && m.Class != jaas.SCRAMModule && m.Class != jaas.OAuthBearerModule {
+		switch {
+		case m.Class == jaas.PlainModule || m.Class == jaas.SCRAMModule || m.Class == jaas.OAuthBearerModule:
+		case strings.HasSuffix(m.Class, ".auth.module.Krb5LoginModule") || m.Class == jaas.DigestModule:
+			b.warn(s.source.Key, "the login module "+m.Class+" is skipped, because no supported mechanism uses it")
+			continue
+		case m.Err == nil:
 			return s.source.Errorf("the login module %s is not supported; use %s, %s or %s",
 				m.Class, jaas.PlainModule, jaas.SCRAMModule, jaas.OAuthBearerModule)
+		}
+		if m.Err != nil {
+			return s.source.Errorf("%v", m.Err)
+		}
+		for _, warning := range m.Warnings {
+			b.warn(s.source.Key, warning)
 		}
 	}
 	return nil

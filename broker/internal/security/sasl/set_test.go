@@ -176,6 +176,30 @@ func TestFileSectionsAndLines(t *testing.T) {
 	}
 }
 
+func TestOneEntryDoesNotFailAFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "jaas.conf")
+	text := `KafkaServer {
+		com.sun.security.auth.module.Krb5LoginModule required keyTab="${user.home}/kafka.keytab";
+		` + jaas.DigestModule + ` required user_zookeeper="p";
+		` + jaas.PlainModule + ` required user_good="p" user_bad="${unknown}";
+		` + jaas.PlainModule + ` required user_bad="p";
+	};
+	a.KafkaServer { };
+	KafkaClient { com.example.Module required password="${unknown}"; };`
+	settings := []string{enable + "PLAIN", fileKey + "=" + writeFile(t, path, text)}
+	s := newSet(t, settings...)
+	want(t, login(t, s, password("good", "p")), "good")
+	for _, attempt := range [][2]string{{"bad", "${unknown}"}, {"bad", "p"}, {"zookeeper", "p"}} {
+		want(t, login(t, s, password(attempt[0], attempt[1])), reasonUnknownUser)
+	}
+	warnings := fmt.Sprint(s.current.Load().warnings)
+	want(t, warnings, "Krb5LoginModule is skipped")
+	want(t, warnings, "this user cannot log in")
+
+	writeFile(t, path, strings.Replace(text, "user_bad", "password", 1))
+	want(t, fmt.Sprint(prepare(t, s, settings...)), "${...} is not replaced")
+}
+
 func TestUnsecuredTokens(t *testing.T) {
 	const required = `unsecuredValidatorRequiredScope="read write" unsecuredLoginStringClaim_sub=admin `
 	s := newSet(t, enable+"OAUTHBEARER", bearerLine+required+`unsecuredLoginListClaim_scope="|read|write";`)

@@ -1,10 +1,10 @@
 package jaas
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"gregor/internal/textfile"
 )
@@ -16,6 +16,9 @@ const (
 	OAuthBearerModule = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
 )
 
+// DigestModule is the login module of ZooKeeper.
+const DigestModule = "org.apache.zookeeper.server.auth.DigestLoginModule"
+
 // maxFileSize leaves room for about 100,000 users.
 const maxFileSize = 8 << 20
 
@@ -23,6 +26,10 @@ const maxFileSize = 8 << 20
 type Module struct {
 	Class   string
 	Options map[string]string
+	// Err says why a module of a file must not be used. It is no reason to do without the other modules.
+	Err error
+	// Warnings name the users that were left out, and what Java reads in a way that was probably not meant.
+	Warnings []string
 }
 
 // File has the modules of each section of a file.
@@ -35,6 +42,9 @@ func ParseLine(text string) (Module, error) {
 		return Module{}, err
 	}
 	p := &parser{text: text, tokens: tokens}
+	if err := p.firstDoubt(tokens); err != nil {
+		return Module{}, err
+	}
 	m, err := p.module()
 	if t := p.next(); err == nil && t.kind != endOfText {
 		return Module{}, p.fail(t, "text follows the semicolon; give one login module, with one semicolon at its end")
@@ -60,12 +70,15 @@ func parseFile(text string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &parser{text: text, tokens: tokens, inFile: true}
-	for _, t := range tokens {
-		if !utf8.ValidString(t.text) { // no client could send such a name or password
-			return nil, p.fail(t, "is not UTF-8; save the file in that encoding")
-		}
+	p := &parser{text: text, tokens: tokens, inFile: true, properties: map[string]string{}}
+	file, err := p.file()
+	if err != nil { // a doubt on the way here is the likely cause
+		return nil, cmp.Or(p.firstDoubt(tokens[:len(tokens)-len(p.tokens)+1]), err)
 	}
+	return file, nil
+}
+
+func (p *parser) file() (_ File, err error) {
 	file := File{}
 	for p.peek().kind != endOfText {
 		name := p.next()
@@ -86,6 +99,10 @@ type parser struct {
 	text   string
 	tokens []token
 	inFile bool
+	notes  int // the errors and warnings of modules so far
+
+	properties map[string]string // those that were looked up
+	expanded   int // the bytes that they have added
 }
 
 func (p *parser) peek() token { return p.tokens[0] }
@@ -99,6 +116,13 @@ func (p *parser) next() token {
 }
 
 func (p *parser) fail(at token, problem string) error { return errorAt(p.text, at.offset, problem) }
+
+func (p *parser) firstDoubt(tokens []token) error {
+	if i := slices.IndexFunc(tokens, func(t token) bool { return t.doubt != "" }); i >= 0 {
+		return p.fail(tokens[i], tokens[i].doubt)
+	}
+	return nil
+}
 
 // section reads what follows the opening brace.
 func (p *parser) section() (modules []Module, err error) {
@@ -133,8 +157,11 @@ func (p *parser) module() (Module, error) {
 		return Module{}, p.fail(flag, `expected the word "required" after the class of the login module`)
 	}
 	m := Module{Class: class.text, Options: map[string]string{}}
+	if class.doubt != "" {
+		m.Err = p.note(class, class.doubt)
+	}
 	for p.peek().kind != ';' {
-		if err := p.option(m.Options); err != nil {
+		if err := p.option(&m); err != nil {
 			return Module{}, err
 		}
 	}
@@ -142,7 +169,7 @@ func (p *parser) module() (Module, error) {
 	return m, nil
 }
 
-func (p *parser) option(options map[string]string) error {
+func (p *parser) option(m *Module) error {
 	name := p.next()
 	switch {
 	case name.kind == endOfText || name.kind == '}':
@@ -158,11 +185,8 @@ func (p *parser) option(options map[string]string) error {
 	if !value.isText() {
 		return p.fail(value, `expected a value in quotes after "="`)
 	}
-	// Java would put a system property here. Taken as it stands, the reference would be a password that others know.
-	if _, after, ok := strings.Cut(value.text, "${"); p.inFile && ok && strings.Contains(after, "}") {
-		return p.fail(value, "${...} is not replaced in this file; write the value itself, "+
-			"or use sasl.jaas.config with a config provider")
+	if m.Options[name.text] = value.text; p.inFile {
+		p.reviewOption(m, name, value)
 	}
-	options[name.text] = value.text
 	return nil
 }

@@ -76,9 +76,9 @@ func TestFileAsEditorsSaveIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		file, err := ReadFile(path)
-		want := "map[KafkaServer:[{a.PlainLoginModule map[user_müller:x]} {a.ScramLoginModule map[]}] inside.KafkaServer:[]]<nil>"
+		want := "map[KafkaServer:[{a.PlainLoginModule map[user_müller:x] <nil> []} {a.ScramLoginModule map[] <nil> []}] inside.KafkaServer:[]]<nil>"
 		if name == "Latin-1" {
-			want = "line 4, column 5: is not UTF-8"
+			want = "line 4, column 5: this user cannot log in: is not UTF-8"
 		}
 		if got := fmt.Sprintf("%v%v", file, err); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s", name, got)
@@ -95,7 +95,7 @@ func TestFileErrors(t *testing.T) {
 		{"inside.", ""}:            "line 7, column 1: an earlier section has the same name",
 		{"// brokers", "# x"}:      "line 1, column 1: a comment starts with //",
 		{"KafkaServer {", ""}:      "line 3, column 5: expected a section",
-		{`"x"`, `"${SECRET}"`}:     "line 4, column 17: ${...} is not replaced",
+		{`"x";`, `"SECRET;`}:       "line 4, column 17: the quote is not closed",
 		{`"x";`, `"x"; b=SECRET;`}: "only its last option ends with a semicolon",
 	} {
 		_, err := parseFile(strings.Replace(sample, change[0], change[1], 1))
@@ -105,9 +105,40 @@ func TestFileErrors(t *testing.T) {
 	}
 }
 
+// Java 17 loads each of these with the same options, unless a property is unknown or a problem is expected.
+func TestWhatJavaLoads(t *testing.T) {
+	t.Setenv("KAFKA_OPTS", "-Xmx1g -Dpw=p4ss -Dempty=")
+	for _, c := range []struct{ options, want, warning, err string }{
+		{options: `user_a="${pw}" b="x${/}${pw}y"`, want: "map[b:x/p4ssy user_a:p4ss]"},
+		{options: `a="${{pw}}" b="${pw" c="$"`, want: "map[a:${{pw}} b:${pw c:$]"},
+		{options: "/ user_old=x\n a=b / c=d\n", want: "map[a:b]"},
+		{"user_a=\"open\n", "map[user_a:open]", "line 2, column 8: the value is read as Java reads it", ""},
+		{`user_a=“x”`, "map[user_a:“x”]", "it has typographic quotes", ""},
+		{"\u00a0user_a=x user_b=y", "map[user_b:y \u00a0user_a:]", "this user cannot log in: has a no-break space", ""},
+		{"user_a=x user_a=\"\xfc\"", "map[user_a:]", "this user cannot log in: is not UTF-8", ""},
+		{`user_a="${SECRET}" user_b=y`, "map[user_a: user_b:y]", "column 8: this user cannot log in: ${...} is not replaced", ""},
+		{`password="${SECRET}"`, "map[password:]", "", "line 2, column 10: ${...} is not replaced"},
+		{`scope="a${empty}"`, "map[scope:]", "", "${...} is not replaced"},
+	} {
+		file, err := parseFile("S { M required\n" + c.options + "; };\nOther { M required; };\n/* never closed")
+		if err != nil || len(file["Other"]) != 1 || file["Other"][0].Err != nil {
+			t.Errorf("%s: got %v, %v", c.options, file, err)
+			continue
+		}
+		m := file["S"][0]
+		warnings, problem := strings.Join(m.Warnings, "\n"), fmt.Sprint(m.Err)
+		if fmt.Sprint(m.Options) != c.want || strings.Contains(warnings+problem, "SECRET") ||
+			!strings.Contains(warnings, c.warning) || (warnings == "") != (c.warning == "") ||
+			!strings.Contains(problem, c.err) || (m.Err == nil) != (c.err == "") {
+			t.Errorf("%s: got %+v", c.options, m)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(`M required a="b\"" /* c */ d='\7';`)
 	f.Add(sample)
+	f.Add(`S { M required a="${/}${{b}}${c}" / d`)
 	f.Fuzz(func(t *testing.T, text string) {
 		_, _ = parseFile(text)
 		_, _ = ParseLine(text)

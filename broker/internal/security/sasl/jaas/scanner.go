@@ -23,6 +23,8 @@ type token struct {
 	kind   byte
 	text   string
 	offset int
+	// doubt describes what Java reads without complaint, although it is probably a mistake.
+	doubt string
 }
 
 func (t token) isText() bool { return t.kind == word || t.kind == quoted }
@@ -44,45 +46,41 @@ func scan(text string) (tokens []token, err error) {
 		first, size := utf8.DecodeRuneInString(rest)
 		switch {
 		case first <= ' ':
-		case unicode.IsSpace(first) || unicode.Is(unicode.Cf, first):
-			return nil, errorAt(text, at, "has a no-break space or an invisible character, as text from a web page "+
-				"often does; type the spaces again")
-		case strings.ContainsRune(typographicQuotes, first):
-			return nil, errorAt(text, at, `has typographic quotes; write name="value"`)
 		case first == '#':
 			return nil, errorAt(text, at, "a comment starts with //, and a value with # needs quotes")
 		case first == '\\':
 			return nil, errorAt(text, at, "remove the backslash; it continues a line only in a properties file, "+
 				"as the last character of the line")
-		case strings.HasPrefix(rest, "//"):
-			comment, _, _ := strings.Cut(rest, "\n")
-			size = len(comment)
 		case strings.HasPrefix(rest, "/*"):
 			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
-				return nil, errorAt(text, at, "the comment has no closing */")
+				return append(tokens, token{endOfText, "", at, "the comment has no closing */"}), nil
 			}
 			size = end + len("/**/")
+		// For Java one slash begins a comment too. Here it may also begin a path without quotes.
+		case strings.HasPrefix(rest, "//"), first == '/' && (len(tokens) == 0 || tokens[len(tokens)-1].kind != '='):
+			comment, _, _ := strings.Cut(rest, "\n")
+			size = len(comment)
 		case strings.ContainsRune(punctuation, first):
 			tokens = append(tokens, token{kind: rest[0], offset: at})
 		case first == '"' || first == '\'':
-			var value string
-			if value, size = unquote(rest); size == 0 {
-				return nil, errorAt(text, at, "the quote is not closed on its line")
+			t, closed := token{kind: quoted, offset: at}, false
+			if t.text, size, closed = unquote(rest); !closed {
+				t.doubt = "the quote is not closed on its line"
 			}
-			tokens = append(tokens, token{quoted, value, at})
+			tokens = append(tokens, t)
 		default:
 			size = wordLength(rest)
-			tokens = append(tokens, token{word, rest[:size], at})
+			tokens = append(tokens, token{word, rest[:size], at, doubtOfWord(rest[:size])})
 		}
 		at += size
 	}
-	return append(tokens, token{endOfText, "", len(strings.TrimRight(text, " \t\r\n"))}), nil
+	return append(tokens, token{kind: endOfText, offset: len(strings.TrimRight(text, " \t\r\n"))}), nil
 }
 
 func wordLength(text string) int {
 	for i, r := range text {
-		if r <= ' ' || unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) || strings.ContainsRune(punctuation+`"'`, r) ||
+		if r <= ' ' || strings.ContainsRune(punctuation+`"'`, r) ||
 			strings.HasPrefix(text[i:], "//") || strings.HasPrefix(text[i:], "/*") {
 			return i
 		}
@@ -90,14 +88,28 @@ func wordLength(text string) int {
 	return len(text)
 }
 
-// unquote reads the string at the start of text with the escapes of java.io.StreamTokenizer, which Kafka uses. The
-// size is 0 if the string does not end.
-func unquote(text string) (value string, size int) {
+// doubtOfWord finds what text from a web page or a word processor often has. Java takes it for letters.
+func doubtOfWord(text string) string {
+	switch first, _ := utf8.DecodeRuneInString(text); {
+	case strings.ContainsRune(typographicQuotes, first):
+		return `has typographic quotes; write name="value"`
+	case strings.ContainsFunc(text, isInvisible):
+		return "has a no-break space or an invisible character, as text from a web page often does; type the spaces again"
+	}
+	return ""
+}
+
+func isInvisible(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
+
+// unquote reads the string at the start of text with the escapes of java.io.StreamTokenizer, which Kafka uses. A
+// string that is not closed ends with its line.
+func unquote(text string) (value string, size int, closed bool) {
 	var out []byte
-	for i := 1; i < len(text) && text[i] != '\n'; i++ {
+	i := 1
+	for ; i < len(text) && text[i] != '\n'; i++ {
 		switch {
 		case text[i] == text[0]:
-			return string(out), i + 1
+			return string(out), i + 1, true
 		case text[i] != '\\' || i+1 == len(text):
 			out = append(out, text[i])
 		default:
@@ -106,7 +118,7 @@ func unquote(text string) (value string, size int) {
 			i += n
 		}
 	}
-	return "", 0
+	return string(out), i, false
 }
 
 // appendEscaped appends the character that text, which follows a backslash, starts with.
