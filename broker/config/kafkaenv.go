@@ -22,6 +22,12 @@ func KafkaEnvironment(environ []string) (layer Layer, used, unknown []string) {
 			target = bitnami
 		}
 		key := separators.Replace(strings.ToLower(rest))
+		// Bitnami spells the listeners SASL_SSL and SASL_PLAINTEXT with one underscore.
+		if rest, ok := strings.CutPrefix(key, "listener.name.sasl."); ok && brokerCatalog().byName[ofListener(key)] == nil {
+			if joined := "listener.name.sasl_" + rest; brokerCatalog().byName[ofListener(joined)] != nil {
+				key = joined
+			}
+		}
 		if brokerCatalog().byName[key] == nil && ofListener(key) == "" && !isProviderKey(key) {
 			unknown = append(unknown, name)
 			continue

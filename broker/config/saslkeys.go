@@ -14,6 +14,9 @@ func saslKeys() []key {
 		{name: "gregor.jaas.config.file", typ: String, null: true, hidden: true,
 			doc: "JAAS file for the mechanisms without sasl.jaas.config; a reload reads it again. Defaults to " +
 				"java.security.auth.login.config in KAFKA_OPTS."},
+		{name: "gregor.initial.scram.users", typ: Password, null: true, hidden: true,
+			doc: `SCRAM users that a new broker or cluster begins with, as NAME="PASSWORD" with spaces between them. ` +
+				"Has no effect after the first start."},
 		{name: "sasl.server.callback.handler.class", typ: Class, null: true,
 			doc: "OAuthBearerValidatorCallbackHandler requires signed tokens." + own},
 		{name: "sasl.login.callback.handler.class", typ: Class, null: true,

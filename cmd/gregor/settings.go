@@ -83,7 +83,11 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	}
 	layers := []config.Layer{flags, set, env}
 	if o.kafkaEnv {
-		layers = append(layers, kafkaenv.Settings(environ, logger))
+		image, err := kafkaenv.Settings(environ, logger)
+		if err != nil {
+			return nil, err
+		}
+		layers = append(layers, image)
 	}
 	if o.file != "" {
 		file, err := o.readFile(logger)

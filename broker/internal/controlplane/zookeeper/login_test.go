@@ -13,11 +13,11 @@ import (
 func TestClientSectionIsUsedOrRefused(t *testing.T) {
 	const user = ` required username="kafka" password="secret"; };`
 	for text, want := range map[string]string{
-		"Client { " + digestModule + user:                                "&{kafka secret}",
-		"Client { " + jaas.PlainModule + user:                            "&{kafka secret}",
-		"KafkaServer { " + jaas.PlainModule + user:                       "<nil> <nil>",
-		"Client { com.sun.security.auth.module.Krb5LoginModule" + user:   "Kerberos",
-		"Client { " + digestModule + ` required user_kafka="secret"; };`: "needs username",
+		"Client { " + jaas.DigestModule + user:                                "&{kafka secret}",
+		"Client { " + jaas.PlainModule + user:                                 "&{kafka secret}",
+		"KafkaServer { " + jaas.PlainModule + user:                            "<nil> <nil>",
+		"Client { com.sun.security.auth.module.Krb5LoginModule" + user:        "Kerberos",
+		"Client { " + jaas.DigestModule + ` required user_kafka="secret"; };`: "needs username",
 	} {
 		conf, _, err := config.NewServer(config.Layer{Values: map[string]string{
 			"zookeeper.connect": "localhost:2181", "zookeeper.set.acl": "true",

@@ -149,6 +149,9 @@ func (c *checker) readMetadata(ctx context.Context, tree meta.Tree) (err error) 
 			c.warnf("the user %s cannot log in (%v); set the password again with gregor user add --replace", user, err)
 		}
 	}
+	if err := c.addInitialUsers(ctx, stored); err != nil {
+		return err
+	}
 	if err := c.checkPeerLogin(ctx, stored); err != nil {
 		return err
 	}

@@ -76,6 +76,7 @@ func (s *Set) SetDecoyKey(key []byte) { s.decoyKey.Store(&key) }
 func (s *Set) Prepare(conf *config.Server) (commit func(), err error) {
 	b := &builder{set: s, conf: conf}
 	b.next = generation{listeners: map[string]*Listener{}, keys: map[keySource]*oauth.Keys{}}
+	_, err = InitialUsers(conf)
 	for _, address := range conf.Listeners {
 		if !conf.Protocol(address.Name).SASL() {
 			continue

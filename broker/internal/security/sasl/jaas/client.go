@@ -21,7 +21,7 @@ func ParseClient(text string) (Module, error) {
 	}
 	for _, m := range file["KafkaClient"] {
 		if !strings.HasSuffix(m.Class, ".Krb5LoginModule") {
-			return m, nil
+			return m, m.Err
 		}
 	}
 	return Module{}, errors.New("there is no section KafkaClient with a module for PLAIN, SCRAM or OAUTHBEARER")

@@ -52,6 +52,19 @@ func ParseLine(text string) (Module, error) {
 	return m, err
 }
 
+// ParseOptions reads NAME=VALUE... as in a login module.
+func ParseOptions(text string) (map[string]string, error) {
+	tokens, err := scan(text)
+	if err != nil {
+		return nil, err
+	}
+	p, m := &parser{text: text, tokens: tokens}, Module{Options: map[string]string{}}
+	for err = p.firstDoubt(tokens); err == nil && p.peek().kind != endOfText; {
+		err = p.option(&m)
+	}
+	return m.Options, err
+}
+
 // ReadFile reads a file of sections: NAME { MODULE... };
 func ReadFile(path string) (File, error) {
 	text, err := textfile.ReadFile(path, maxFileSize)
@@ -102,7 +115,7 @@ type parser struct {
 	notes  int // the errors and warnings of modules so far
 
 	properties map[string]string // those that were looked up
-	expanded   int // the bytes that they have added
+	expanded   int               // the bytes that they have added
 }
 
 func (p *parser) peek() token { return p.tokens[0] }

@@ -113,11 +113,25 @@ func (o Offline) Set(ctx context.Context, user, password string, mechanisms []Me
 // Ensure creates a user for all mechanisms, unless it has a credential. It reports whether all its credentials then
 // belong to the password.
 func (o Offline) Ensure(ctx context.Context, user, password string) (same bool, err error) {
+	exists, same, err := o.compare(ctx, user, password)
+	if exists || err != nil {
+		return same, err
+	}
+	err = o.Set(ctx, user, password, Mechanisms())
+	return err == nil, err
+}
+
+// Has reports whether a user has credentials, which all belong to the password.
+func (o Offline) Has(ctx context.Context, user, password string) (bool, error) {
+	_, same, err := o.compare(ctx, user, password)
+	return same, err
+}
+
+func (o Offline) compare(ctx context.Context, user, password string) (exists, same bool, err error) {
 	config, err := o.Config(ctx, user)
 	if err != nil {
-		return false, err
+		return false, false, err
 	}
-	exists := false
 	for _, m := range Mechanisms() {
 		if config[m.String()] == "" {
 			continue
@@ -125,16 +139,13 @@ func (o Offline) Ensure(ctx context.Context, user, password string) (same bool, 
 		exists = true
 		stored, err := Decode(config[m.String()])
 		if err != nil {
-			return false, fmt.Errorf("user %s: %s %w", user, m, err)
+			return true, false, fmt.Errorf("user %s: %s %w", user, m, err)
 		}
 		if same, err := m.Matches(stored, password); !same {
-			return false, err
+			return true, false, err
 		}
 	}
-	if !exists {
-		err = o.Set(ctx, user, password, Mechanisms())
-	}
-	return err == nil, err
+	return exists, exists, nil
 }
 
 // Matches reports whether a credential belongs to a password.

@@ -22,17 +22,26 @@ func WarnUnused(environ []string, logger *slog.Logger) {
 	}
 }
 
-// Settings returns the settings in environ, and warns of the variables that have no effect.
-func Settings(environ []string, logger *slog.Logger) config.Layer {
+// Settings returns the settings in environ, with those that the images' scripts derive from their own variables. It
+// warns of the variables that have no effect.
+func Settings(environ []string, logger *slog.Logger) (config.Layer, error) {
+	return settingsBelow("/", environ, logger)
+}
+
+func settingsBelow(root string, environ []string, logger *slog.Logger) (config.Layer, error) {
 	layer, _, ignored := config.KafkaEnvironment(environ)
-	ignored = slices.DeleteFunc(ignored, func(name string) bool { return name == dataDirVariable })
+	i := &image{root: root, environ: environ, values: layer.Values, used: []string{dataDirVariable}}
+	if err := cmp.Or(i.secretsFolder(), i.bitnamiTLS(), i.bitnamiUsers()); err != nil {
+		return layer, err
+	}
+	ignored = slices.DeleteFunc(ignored, func(name string) bool { return slices.Contains(i.used, name) })
 	if lookup(environ, "CLUSTER_ID") != "" {
 		ignored = append(ignored, "CLUSTER_ID")
 	}
 	if len(ignored) > 0 {
 		logger.Warn("environment variables name no key and are ignored", "names", strings.Join(ignored, " "))
 	}
-	return layer
+	return layer, nil
 }
 
 // Defaults returns the weakest layer of a broker in a container, given its settings from all other layers. It fails if
