@@ -130,7 +130,7 @@ func TestReplicas(t *testing.T) {
 	f := startFake(t, 3)
 	f.addTopic("Orders", "1", []int32{1})
 	f.addTopic("__transaction_state", "1", []int32{2})
-	f.cluster.Prints("Only one replica: 2 partitions. Add more with gregor replicas 3.", "status")
+	f.cluster.Prints("Only one replica: 2 partitions. Add more with gregor replicas 3 -b ", "status")
 	f.replicas.Previews("3")
 	stdout, stderr, err := f.replicas.Run("3")
 	clitest.Check(t, err)
