@@ -47,7 +47,6 @@ func (b *Broker) startSteps() []step {
 		b.openMonitor,
 		b.createServer,
 		b.openStore,
-		b.createInitialUsers,
 
 		// Build the areas. The server takes two steps: the control plane must not change topics before the stored
 		// features are known to be supported, and the server's handlers change topics through the control plane.

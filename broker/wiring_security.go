@@ -14,14 +14,9 @@ import (
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/credentialapi"
-	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/sasl/tokens"
 )
-
-func (b *Broker) createInitialUsers(ctx context.Context, _ *services) error {
-	return sasl.CreateInitialUsers(ctx, b.conf, b.store.Tree, b.logger)
-}
 
 // startSecurity serves logins, and puts the stored users, tokens and ACLs into force.
 func (b *Broker) startSecurity(ctx context.Context, s *services) (err error) {

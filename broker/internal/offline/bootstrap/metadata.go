@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
@@ -35,6 +36,9 @@ func (s *Store) openEmbedded(
 		return nil, err
 	}
 	if err := s.adoptInto(ctx, tree, found, d.ClusterID()); err != nil {
+		return nil, err
+	}
+	if err := sasl.CreateInitialUsers(ctx, s.config.Initial, tree, s.config.Logger); err != nil {
 		return nil, err
 	}
 	if s.Controller, err = controller.Start(ctx, tree, s.controllerConfig(d)); err != nil {
@@ -63,6 +67,9 @@ func (s *Store) readShared(ctx context.Context, d *logdir.Set) ([]controller.Top
 	}
 	var err error
 	if s.Controller, err = controller.Open(ctx, s.Tree, s.controllerConfig(d)); err != nil {
+		return nil, err
+	}
+	if err := sasl.CreateInitialUsers(ctx, s.config.Initial, s.Tree, s.config.Logger); err != nil {
 		return nil, err
 	}
 	topics, err := s.readMetadata(ctx, replica.NoLeader)

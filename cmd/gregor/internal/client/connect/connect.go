@@ -77,7 +77,7 @@ func (o *Options) AddFlags(c *cobra.Command) {
 	})
 	_ = c.RegisterFlagCompletionFunc("profile", o.CompleteProfiles) // fails only for a flag that does not exist
 	f.DurationVar(&o.Timeout, "timeout", 10*time.Second, "how long to wait for a response")
-	remember(f, "command-config")
+	remember(f, "command-config", "profile")
 }
 
 // Client returns a client to which a broker has responded. The caller closes it.

@@ -52,7 +52,7 @@ func show(ctx context.Context, s *admin.Session, name string, about subject, e e
 	question.WarnOfSilent(s, e.base().Silent)
 	return s.Print(answer, func(p *terminal.Page) {
 		for _, sentence := range e.base().Summary {
-			p.Linef("%s", sentence)
+			p.Advicef("%s", sentence)
 		}
 		e.details(p)
 	})

@@ -94,7 +94,7 @@ func showTransactions(p *terminal.Page, transactions []transaction) {
 		p.Linef("")
 		p.Linef("To abort a transaction and discard its records:")
 		for _, command := range commands {
-			p.Linef("  %s", command)
+			p.Advicef("  %s", command)
 		}
 	}
 }

@@ -63,8 +63,8 @@ func (p *printer) print(records []record) error {
 		}
 		if cut {
 			p.cut++
-			p.session.Warnf("the record is too large to be printed in full; use gregor consume %s -p %d --from %d -c 1",
-				p.topic, r.Partition, r.Offset)
+			p.session.Warnf("the record is too large to be printed in full; use gregor consume -p %d --from %d -c 1 %s",
+				r.Partition, r.Offset, terminal.Operand(p.topic))
 		}
 	}
 	return p.writer.Write(pending)

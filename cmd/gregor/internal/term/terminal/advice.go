@@ -14,7 +14,7 @@ var suggestion = sync.OnceValue(func() *regexp.Regexp {
 		`cluster (?:status|drain|remove|elect|wait|cancel|pause|resume|maintenance|balance)(?: \d+)*`,
 		`replicas \d+`,
 		`config set(?: [\w.]+=\d+(?: --topic [\w.-]+)?)?`,
-		`(?:topic|group|txn|acl|user|quota) (?:list|describe|create|add|alter|delete|trim|reset|abort)`,
+		`(?:topic|group|txn|acl|user|quota) (?:list|describe|create|add|alter|delete|trim|reset|abort|remove)`,
 		`explain (?:topic|group|txn)`, `partitions open`, `perf produce`, `health`, `scrub`, `consume`,
 	}
 	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'|` +
