@@ -120,7 +120,7 @@ func (b Broker) warnings() (all []Warning) {
 		fix := "Start it. Only if it is gone for good, drain it, which moves its replicas to the other brokers."
 		if b.irreplaceable {
 			fix = "Start it, on an empty disk if its data is lost. The other brokers are too few to take its replicas: " +
-				"if it is gone for good, add a node first, and then drain this one."
+				"if it is gone for good, add a node first, and then drain the lost one."
 		}
 		all = append(all, Warning{
 			Kind: "unregistered_broker", Severity: Attention,
