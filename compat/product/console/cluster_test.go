@@ -17,7 +17,7 @@ import (
 )
 
 // TestIncident opens the console of three nodes only when one of them is down, a consumer is slow and another is stuck.
-// It is long because a consumer counts as stuck after two minutes. Its page "slow-group" is docs/guides/console.png.
+// It is long because a consumer counts as stuck after two minutes. The top of "slow-group" is docs/guides/console.png.
 func TestIncident(t *testing.T) {
 	long.Only(t)
 	t.Parallel()
@@ -45,7 +45,8 @@ func TestIncident(t *testing.T) {
 	})
 	b.step("other pages", func(_ *testing.T, b *browser) {
 		for name, path := range map[string]string{
-			"slow-group": "/groups/billing", "incident-clients": "/clients", "incident-partitions": "/topics/orders/partitions",
+			"slow-group": "/groups/billing", "incident-clients": "/clients",
+			"incident-partitions": "/topics/orders/partitions", "incident-moves": "/moves",
 		} {
 			b.open(path)
 			b.audit(name)
