@@ -34,7 +34,7 @@ type Matcher struct {
 	fields     []field
 	headers    []header
 
-	folded  []byte
+	part    []byte  // of a value, folded or unescaped
 	walker  *walker // made at its first use
 	notJSON bool
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"gregor/log/batch"
 )
@@ -98,6 +99,12 @@ func TestText(t *testing.T) {
 		{"\x00\xff\xfeA", "\xff\xfea", false, true},
 		{"\xff", "\xfe", false, false},
 		{"", "a", false, false},
+		{`{"name":"M\u00fcller"}`, "Müller", true, true},
+		{`"M\u00FCller"`, "MÜLLER", false, true},
+		{`"M\u00fcller"`, `\u00fc`, true, true},
+		{`"\ud83d\ude00 a\/b\n"`, "😀 a/b\n", true, true},
+		{`"M\\u00fcller"`, "Müller", false, false},
+		{`\ud83d \x \u00fc\u00`, `\ud83d \x ü\u00`, true, true},
 	} {
 		for ignoreCase, want := range map[bool]bool{false: test.exact, true: test.folded} {
 			m := compile(t, Filter{Texts: conditions(test.text), IgnoreCase: ignoreCase})
@@ -190,6 +197,21 @@ func FuzzField(f *testing.F) {
 		}
 		if len(value) > 0 && (value[0] == '{' || value[0] == '[') && m.NotJSON() == json.Valid(value) {
 			t.Fatalf("NotJSON is %t for %q", m.NotJSON(), value)
+		}
+	})
+}
+
+func FuzzEscapedText(f *testing.F) {
+	f.Add("a<ü", "\u2028\\u0041\n", true)
+	f.Fuzz(func(t *testing.T, before, text string, ignoreCase bool) {
+		m, err := Compile(Filter{Texts: conditions(text), IgnoreCase: ignoreCase})
+		if err != nil {
+			return
+		}
+		m.Match(valued(before)) // anything, with broken escapes too
+		value, _ := json.Marshal(before + " " + text)
+		if utf8.ValidString(text) && !m.Match(valued(string(value))) {
+			t.Fatalf("%q is not found in %s", text, value)
 		}
 	})
 }

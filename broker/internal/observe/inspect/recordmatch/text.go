@@ -2,27 +2,91 @@ package recordmatch
 
 import (
 	"bytes"
+	"encoding/hex"
+	"strings"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
-// foldBytes is how much of a value is folded at a time, so that a large value needs no large copy.
+// foldBytes is how much of a value is folded or unescaped at a time, so that a large value needs no large copy.
 const foldBytes = 32 << 10
 
+// contains also looks at the value without its JSON escapes, which many libraries write for all that is not ASCII.
 func (m *Matcher) contains(value, text []byte) bool {
-	if !m.ignoreCase {
-		return bytes.Contains(value, text)
+	if m.ignoreCase && m.containsInParts(value, text, false) || !m.ignoreCase && bytes.Contains(value, text) {
+		return true
 	}
-	for m.folded = m.folded[:0]; len(value) > 0; {
-		m.folded, value = appendFolded(m.folded, value, foldBytes)
-		if bytes.Contains(m.folded, text) {
+	return bytes.IndexByte(value, '\\') >= 0 && m.containsInParts(value, text, true)
+}
+
+func (m *Matcher) containsInParts(value, text []byte, unescape bool) bool {
+	for m.part = m.part[:0]; len(value) > 0; {
+		for full := len(m.part) + foldBytes; len(m.part) < full && len(value) > 0; {
+			m.part, value = m.appendRun(m.part, value, unescape)
+		}
+		if bytes.Contains(m.part, text) {
 			return true
 		}
 		// The text may begin in this part and end in the next.
-		m.folded = append(m.folded[:0], m.folded[max(0, len(m.folded)-len(text)):]...)
+		m.part = append(m.part[:0], m.part[max(0, len(m.part)-len(text)):]...)
 	}
 	return false
 }
+
+// appendRun appends one escape, or up to foldBytes before the next one, and returns the rest of the value.
+func (m *Matcher) appendRun(out, value []byte, unescape bool) (longer, rest []byte) {
+	n := min(len(value), foldBytes)
+	if unescape {
+		if r, size := readEscape(value); size > 0 {
+			if m.ignoreCase {
+				r = fold(r)
+			}
+			return utf8.AppendRune(out, r), value[size:]
+		}
+		if i := bytes.IndexByte(value[1:n], '\\'); i >= 0 {
+			n = 1 + i
+		}
+	}
+	if m.ignoreCase {
+		return appendFolded(out, value, n)
+	}
+	return append(out, value[:n]...), value[n:]
+}
+
+// readEscape returns the character of the JSON escape that b begins with, or a size of 0.
+func readEscape(b []byte) (r rune, size int) {
+	const unitBytes = len(`\u0000`)
+	if len(b) < 2 || b[0] != '\\' {
+		return 0, 0
+	}
+	if i := strings.IndexByte(`"\/bfnrt`, b[1]); i >= 0 {
+		return rune("\"\\/\b\f\n\r\t"[i]), 2
+	}
+	unit := func(b []byte) rune {
+		var code [2]byte
+		if len(b) < unitBytes || b[0] != '\\' || b[1] != 'u' {
+			return -1
+		}
+		if _, err := hex.Decode(code[:], b[2:unitBytes]); err != nil {
+			return -1
+		}
+		return rune(code[0])<<8 | rune(code[1])
+	}
+	switch r = unit(b); {
+	case r < 0:
+		return 0, 0
+	case !utf16.IsSurrogate(r):
+		return r, unitBytes
+	}
+	if r = utf16.DecodeRune(r, unit(b[unitBytes:])); r == unicode.ReplacementChar {
+		return 0, 0
+	}
+	return r, 2 * unitBytes
+}
+
+// fold goes through upper case, because some letters, such as the Greek sigma, have two forms in lower case.
+func fold(r rune) rune { return unicode.ToLower(unicode.ToUpper(r)) }
 
 // appendFolded appends in lower case the characters that begin in the first n bytes of text, and returns the rest of
 // text. Bytes that are not UTF-8 stay as they are.
@@ -32,8 +96,7 @@ func appendFolded(out, text []byte, n int) (folded, rest []byte) {
 		c := text[i]
 		if c >= utf8.RuneSelf {
 			if r, size := utf8.DecodeRune(text[i:]); size > 1 {
-				// Some letters, such as the Greek sigma, have two forms in lower case.
-				out, i = utf8.AppendRune(out, unicode.ToLower(unicode.ToUpper(r))), i+size
+				out, i = utf8.AppendRune(out, fold(r)), i+size
 				continue
 			}
 		} else if 'A' <= c && c <= 'Z' {
