@@ -96,7 +96,7 @@ func TestMoves(t *testing.T) {
 	b.open("/brokers/default/settings")
 	b.audit("cluster-settings")
 	b.open("/brokers/default/settings?q=leader.replication.throttled.rate")
-	b.follow("leader.replication.throttled.rate")
+	b.follow("set a key of this name")
 	b.submit("Save setting", "value", "1000")
 	b.open("/topics/orders/partitions")
 	b.audit("cluster-partitions")

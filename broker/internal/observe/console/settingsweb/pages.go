@@ -55,8 +55,7 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, s subject, planned 
 	d.Set, d.Defaults = matching[:set], matching[set:]
 	d.FoldDefaults = len(d.Defaults) > maxOpenDefaults && r.Param("q") == ""
 	if name := strings.TrimSpace(r.Param("name")); name != "" && !r.ReadOnly {
-		d.Editing = all.Find(name)
-		d.Editing.Name, d.Editing.Sensitive = name, s.IsSecret(all, name)
+		d.Editing = s.Lookup(all, name)
 		if d.Value = *cmp.Or(d.Editing.Value, new("")); r.PostForm.Has("value") && !d.Editing.Sensitive {
 			d.Value = r.PostForm.Get("value")
 		}
@@ -120,8 +119,8 @@ func (s subject) carryOut(r *web.Request) (planned *preview, message string, err
 		return nil, "", err
 	}
 	name, action, value := strings.TrimSpace(r.Param("name")), r.Param("action"), r.PostForm.Get("value")
-	changes := map[string]*string{name: nil}
-	switch secret := s.IsSecret(all, name); {
+	now, changes := s.Lookup(all, name), map[string]*string{name: nil}
+	switch secret := now.Sensitive; {
 	case name == "":
 		return nil, "", web.BadRequest("the name of the setting is missing")
 	case action == "reset":
@@ -135,11 +134,10 @@ func (s subject) carryOut(r *web.Request) (planned *preview, message string, err
 	default:
 		changes[name], message = new(strings.TrimSpace(value)), fmt.Sprintf("Changed %s.", name)
 	}
-	if configview.MayDeleteRecords(name) && !s.IsSecret(all, name) {
+	if configview.MayDeleteRecords(name) && !now.Sensitive {
 		if err := s.change(r, changes, true); err != nil {
 			return nil, "", err
 		}
-		now := all.Find(name)
 		plan := web.Fingerprint(s.name, name, now.Value, now.Inherited, changes[name])
 		if r.Param("plan") == "" {
 			return &preview{action, plan, configview.Setting{Name: name, Value: cmp.Or(changes[name], now.Inherited)}}, "", nil

@@ -168,10 +168,19 @@ func (r Resource) Change(ctx context.Context, c relay.Caller, changes map[string
 	return relay.ErrorOf(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
 }
 
-// IsSecret reports whether a value of the key must not be shown. A broker key that nobody knows may be a password.
-func (r Resource) IsSecret(all Settings, key string) bool {
-	listed := all.Find(key)
-	return listed.Sensitive || config.IsSecret(key) || r.IsBroker() && listed.Name == ""
+// Lookup is all.Find for a key that a user has named, which need not be listed. A broker key that nobody knows is
+// sensitive, because it may be a password.
+func (r Resource) Lookup(all Settings, key string) Setting {
+	if s := all.Find(key); s.Name != "" {
+		return s
+	}
+	s := Setting{Name: key, Source: FromDefault, Sensitive: r.IsBroker() || config.IsSecret(key)}
+	if defaults, _, err := config.NewServer(); err == nil && r.IsBroker() {
+		for _, e := range defaults.DescribeBroker([]string{key}) {
+			s.Type, s.Description, s.Sensitive = e.Type.String(), e.Documentation, e.Sensitive
+		}
+	}
+	return s
 }
 
 // MayDeleteRecords reports whether a change of a topic or broker key can make the brokers delete records.
