@@ -74,6 +74,7 @@ func TestBrokerAndGroupSettings(t *testing.T) {
 	f.Form(group+"/settings", "action", "set", "name", "share.auto.offset.reset", "value", "earliest").Follow().Want(200)
 	f.want(f.setting(group, "share.auto.offset.reset"), "earliest group")
 	f.Form(group+"/settings", "action", "set", "name", "share.auto.offset.reset", "value", "soon").Want(400)
+	f.want(f.setting(group, "gregor.share.backoff.ms"), "0 default")
 	f.Get(group+"/settings?q=no+such").Want(200, "No setting matches")
 }
 

@@ -53,7 +53,7 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, s subject, planned 
 		set = len(matching)
 	}
 	d.Set, d.Defaults = matching[:set], matching[set:]
-	d.FoldDefaults = len(d.Defaults) > maxOpenDefaults && r.Param("q") == ""
+	d.FoldDefaults = len(d.Defaults) > maxOpenDefaults && len(d.Set) > 0 && r.Param("q") == ""
 	if name := strings.TrimSpace(r.Param("name")); name != "" && !r.ReadOnly {
 		d.Editing = s.Lookup(all, name)
 		if d.Value = *cmp.Or(d.Editing.Value, new("")); r.PostForm.Has("value") && !d.Editing.Sensitive {
