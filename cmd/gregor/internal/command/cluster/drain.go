@@ -77,7 +77,8 @@ func (m *mover) drain(ctx context.Context, ids []int32) error {
 	if few, ok := errors.AsType[*placement.TooFewBrokersError](err); ok {
 		fix := "start another broker first"
 		if few.Brokers > 0 {
-			fix += fmt.Sprintf(", or lower the replication factor with gregor replicas %d %s", few.Brokers, few.Topic)
+			fix += fmt.Sprintf(", or lower the replication factor with gregor replicas %d %s", few.Brokers,
+				terminal.Operand(few.Topic))
 		}
 		return fmt.Errorf("topic %q has %s, but only %s would be left; %s",
 			few.Topic, terminal.Count(few.Replicas, "replica"), terminal.Count(few.Brokers, "running broker"), fix)
