@@ -35,6 +35,7 @@ type options struct {
 	template  recordio.Template
 
 	topics, patterns []string
+	exit             bool
 }
 
 // Command returns `gregor consume`.
@@ -65,6 +66,9 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 		Args:              usage.Args,
 		ValidArgsFunction: o.cluster.CompleteTopics,
 		RunE: func(c *cobra.Command, args []string) error {
+			if o.exit {
+				o.selection.To = position.End()
+			}
 			if err := cmp.Or(o.readTopics(c, args), o.checkGroupFlags(c.Flags()), o.checkFlags(c.Flags())); err != nil {
 				return err
 			}
@@ -90,6 +94,10 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 	f.VarP(&o.template, "format-string", "f", `print this for each record, such as '%p %o %k %s\n'`)
 	f.StringArrayVarP(&o.topics, "topic", "t", nil, "read this `TOPIC`, like an argument (can be repeated)")
 	f.StringArrayVar(&o.patterns, "pattern", nil, "read the topics whose whole name matches `REGEX` (can be repeated)")
+	f.BoolVarP(&o.exit, "exit", "e", false, "short for --to end")
+	f.BoolP("kcat-json", "J", false, "") // only to tell users of kcat what to type
+	f.Lookup("kcat-json").Hidden = true
+	c.MarkFlagsMutuallyExclusive("exit", "to")
 	o.cluster.CompleteTopicFlag(c)
 	for _, flag := range []string{"group", "share"} {
 		_ = c.RegisterFlagCompletionFunc(flag, o.cluster.CompleteGroups) // the flag exists
@@ -128,6 +136,8 @@ func (o *options) readTopics(c *cobra.Command, args []string) error {
 
 func (o *options) checkFlags(f *pflag.FlagSet) error {
 	switch {
+	case f.Changed("kcat-json"):
+		return errors.New(`use --format json in place of -J; it has "value" and "timestamp" for kcat's "payload" and "ts"`)
 	case f.Changed("count") && o.selection.Count < 1:
 		return fmt.Errorf("--count %d must be 1 or more", o.selection.Count)
 	case o.format == terminal.JSON && o.separator != nil:
@@ -161,7 +171,7 @@ func (o *options) checkGroupFlags(f *pflag.FlagSet) error {
 	case s.Share == "":
 	case f.Changed("from"):
 		return errors.New("a share group has one position for all members; omit --from, and use gregor group reset")
-	case f.Changed("to"), f.Changed("partition"):
+	case s.To.IsSet(), f.Changed("partition"):
 		return errors.New("the broker chooses the records of a share group's member; omit --to and --partition")
 	case s.Uncommitted:
 		return errors.New("share.isolation.level of the group decides that; omit --read-uncommitted")

@@ -27,13 +27,15 @@ func TestSeveralTopics(t *testing.T) {
 		{"--pattern .* -g g", "u2:0"}, // without __consumer_offsets
 		{"--pattern .* -g g", ""},
 	} {
-		got := strings.Fields(b.Command(Command).Output(append(strings.Fields(tc.args), "--to=end", "-f%t:%o ")...))
+		got := strings.Fields(b.Command(Command).Output(append(strings.Fields(tc.args), "-e", "-f%t:%o ")...))
 		if slices.Sort(got); strings.Join(got, " ") != tc.want {
 			t.Errorf("%s: got %q, want %s", tc.args, got, tc.want)
 		}
 	}
 	for args, want := range map[string]string{
 		"":                         "TOPIC is missing",
+		"t -J":                     "use --format json",
+		"t -e --share s":           "omit --to",
 		"t other":                  `"other" does not exist`,
 		"t u -p1":                  `topic "u" has partitions 0 to 0`,
 		"--pattern x --to end":     "no topic matches",
