@@ -54,7 +54,7 @@ func TestProduceSplitsItsInput(t *testing.T) {
 		{"", "a\rb\n", "=a\rb|", "has a CR"},
 		{"--raw", "a\rb\r", "=a\rb\r|", ""},
 		{"-K:", "k:a\n\nk:b\r\n \r\n", "k=a|k=b|", ""},
-		{`-D \0`, "a\r\n\x00b", "=a\r\n|=b|", ""},
+		{`-D \0`, "\xff\xfea\r\n\x00b", "=\xff\xfea\r\n|=b|", ""},
 		{"--whole-file -k k " + file + " -", "", "k=" + binary + "|k=|", ""},
 		{"-l -", "a\nb", "=a|=b|", ""},
 		{"-J", dump, "k=\xff|", ""},

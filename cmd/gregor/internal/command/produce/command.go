@@ -132,7 +132,7 @@ func (o *options) readFlags(c *cobra.Command) error {
 	for _, header := range o.headers {
 		name, value, ok := strings.Cut(header, "=")
 		if !ok {
-			return fmt.Errorf("--header %q must have the form NAME=VALUE", header)
+			return fmt.Errorf("--header %q must have the form NAME=VALUE; for a null value, use --format json", header)
 		}
 		o.template.Headers = append(o.template.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 	}

@@ -107,7 +107,7 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 	if isJSON {
 		limit, parse = limit*jsonExpansion, o.parseJSON
 	}
-	lines := recordio.NewLineReader(in, limit, o.raw)
+	lines := recordio.NewLineReader(in, limit, o.raw || o.delimiter != nil)
 	if o.delimiter != nil {
 		lines.SplitAt(o.delimiter)
 	}

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 	"golang.org/x/text/transform"
 )
 
@@ -42,12 +40,7 @@ func NewLineReader(in io.Reader, limit int, raw bool) *LineReader {
 	// Looking at one byte only means that a short first line on a terminal is not held back.
 	var first []byte
 	if first, r.err = r.in.Peek(1); r.err == nil && bytes.Contains([]byte{0xef, 0xfe, 0xff}, first) {
-		decoder := unicode.BOMOverride(transform.Nop)
-		// The mark of Windows' UTF-32 begins with that of UTF-16.
-		if start, _ := r.in.Peek(r.in.Buffered()); bytes.HasPrefix(start, []byte{0xff, 0xfe, 0, 0}) {
-			decoder = utf32.UTF32(utf32.LittleEndian, utf32.ExpectBOM).NewDecoder()
-		}
-		r.in = bufio.NewReaderSize(transform.NewReader(r.in, decoder), bufferSize)
+		r.in = bufio.NewReaderSize(transform.NewReader(r.in, markDecoder(r.in)), bufferSize)
 	}
 	return r
 }

@@ -52,6 +52,23 @@ func TestLines(t *testing.T) {
 	}
 }
 
+func TestInvalidWideTextIsNotConverted(t *testing.T) {
+	for _, text := range []string{
+		"\xfe\xff\x00a\x00\n\xd8\x00\x07\n", "\xff\xfea\x00\n\x00b", "\xff\xfea\x00\n\x00\x3d\xd8",
+		"\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00\x00\x00\x11\x00",
+	} {
+		if got, err := readLines(strings.NewReader(text), 100, false); err != errNotWideText || !slices.Equal(got, []string{"a"}) {
+			t.Errorf("%q: got %q, %v", text, got, err)
+		}
+	}
+	const count = 5000 // more than the buffers of the decoder
+	valid := "\xff\xfe" + strings.Repeat("\x3d\xd8\x00\xde\xfd\xff", count)
+	got, err := readLines(iotest.HalfReader(strings.NewReader(valid)), 7*count, false)
+	if err != io.EOF || !slices.Equal(got, []string{strings.Repeat("😀\ufffd", count)}) {
+		t.Errorf("got %.20q, %v", got, err)
+	}
+}
+
 func TestReadErrorDropsPartialLine(t *testing.T) {
 	got, err := readLines(iotest.TimeoutReader(strings.NewReader("whole\npar")), 100, false)
 	if err != iotest.ErrTimeout || !slices.Equal(got, []string{"whole"}) {
