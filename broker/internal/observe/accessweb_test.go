@@ -158,6 +158,12 @@ func TestQuotasInTheConsole(t *testing.T) {
 	admin.Get("/quotas/change?user=alice").Want(200, `value="1024"`)
 	admin.Get("/quotas/change?user=alice&preview=1&producer_byte_rate=NaN").Want(400)
 
+	admin.Get("/quotas/change?add=1").Want(200, `name="add" value="1"`)
+	added := admin.Get("/quotas/change?add=1&user=alice&preview=1&consumer_byte_rate=5").Want(200, "Sets consumer_byte_rate")
+	if strings.Contains(added.Body, "Removes") {
+		t.Error("a new quota removes those that the user has")
+	}
+
 	const change = "/quotas/change?user=alice&preview=1&producer_byte_rate=2KiB"
 	plan := attribute(t, admin.Get(change).Want(200, "instead of 1024", "Removes request_percentage=50"), planField)
 	patch(admin, "", `{"user":"alice","values":{"consumer_byte_rate":7}}`).Want(200)

@@ -59,11 +59,13 @@ func quotaFields(r *web.Request) (map[string]string, error) {
 	return fields, err
 }
 
-// prepareQuotas removes the quotas whose fields are empty.
+// prepareQuotas removes the quotas whose fields are empty, except in the form for a new quota, which has not shown them.
 func prepareQuotas(r *web.Request) (accessview.Change, error) {
 	values := map[string]*float64{}
 	for _, key := range accessview.QuotaKeys() {
-		values[key] = nil
+		if r.Param("add") == "" {
+			values[key] = nil
+		}
 		text, err := units.Convert(key, strings.TrimSpace(r.Param(key)))
 		if err != nil {
 			return accessview.Change{}, web.BadRequest("%.300v", err)
