@@ -88,9 +88,12 @@ func (r *Reader) resolve(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, r.cluster.Timeout)
 	defer cancel()
 	bounds, err := r.listBounds(ctx)
-	for isLeaderChange(err) && ctx.Err() == nil {
+	for isLeaderChange(err) {
+		cause := err // says more than the timeout that ends the last attempt
 		<-time.After(idleAfter)
-		bounds, err = r.listBounds(ctx)
+		if bounds, err = r.listBounds(ctx); err != nil && ctx.Err() != nil {
+			return withReplicaAdvice(cause)
+		}
 	}
 	if err != nil {
 		return err
@@ -136,6 +139,15 @@ func (r *Reader) warnOfOffsetBeyond(bounds topicBounds) {
 		r.warn(fmt.Errorf("--from %d is beyond the end of every selected partition, the longest of which ends at %d; "+
 			"a number is an offset, so write a time as 2026-01-31T08:00", offset, end))
 	}
+}
+
+// withReplicaAdvice explains an error that lasts while a new leader has too few in-sync replicas.
+func withReplicaAdvice(err error) error {
+	if errors.Is(err, kerr.OffsetNotAvailable) {
+		return fmt.Errorf("%w. The leader may be waiting for more in-sync replicas; see gregor health, "+
+			"or read the other partitions with --partition", err)
+	}
+	return err
 }
 
 // isLeaderChange reports an error that passes by itself, as is common right after a topic was created.
