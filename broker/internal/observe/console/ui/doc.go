@@ -50,6 +50,7 @@
 // # Components
 //
 //	{{template "why" .Summary}}           sentences that explain, the first one emphasized
+//	{{template "folded why" .Summary}}    the same above a list that repeats them: all but the first are folded
 //	{{template "command" $.Command ...}}  a [View.Command] or [View.Connected], with a button that copies it
 //	{{template "confirm" .Name}}          a field named "confirm" into which the name must be typed
 //	{{template "warnings" .Warnings}}     sentences that a user should read before a change
