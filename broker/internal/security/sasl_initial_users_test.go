@@ -17,7 +17,7 @@ func TestInitialUsersAreCreatedOnce(t *testing.T) {
 		"listeners", "SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms", "SCRAM-SHA-512",
 		"authorizer.class.name", config.StandardAuthorizer, "super.users", "User:admin",
 	}
-	values := map[string]string{"log.dirs": dir, key: `admin="first"`}
+	values := map[string]string{"log.dirs": dir, key: `admin="first" dropped="x"`}
 	for i := 0; i < len(settings); i += 2 {
 		values[settings[i]] = settings[i+1]
 	}
@@ -36,5 +36,5 @@ func TestInitialUsersAreCreatedOnce(t *testing.T) {
 	if _, created := users.Get("late", scram.SHA512); created {
 		t.Error("a user was created after the first start")
 	}
-	wantIn(t, out.String(), `users="[admin late]"`)
+	wantIn(t, out.String(), `users="[admin late]"`, `can still log in" users=[dropped]`)
 }

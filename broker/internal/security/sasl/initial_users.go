@@ -63,5 +63,17 @@ func CreateInitialUsers(ctx context.Context, conf *config.Server, tree meta.Tree
 		logger.Warn("initial SCRAM users are missing or have other passwords, and are created only at the first start",
 			"users", different, "fix", "set them with gregor user add --replace, or remove them from the settings")
 	}
+	warnOfOtherUsers(ctx, stored, users, logger)
 	return nil
+}
+
+// warnOfOtherUsers is for someone who takes a user out of the settings, and believes that this locks the user out.
+func warnOfOtherUsers(ctx context.Context, stored scram.Offline, initial map[string]string, logger *slog.Logger) {
+	const maxNamed = 20
+	others, _ := stored.List(ctx) // a user that cannot be read is reported when the users are loaded
+	maps.DeleteFunc(others, func(user string, _ []string) bool { return initial[user] != "" })
+	if names := slices.Sorted(maps.Keys(others)); len(names) > 0 {
+		logger.Warn("SCRAM users that the settings do not list can still log in", "users", names[:min(len(names), maxNamed)],
+			"count", len(names), "fix", "if one should not, remove it with gregor user delete")
+	}
 }

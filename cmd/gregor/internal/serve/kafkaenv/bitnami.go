@@ -83,7 +83,8 @@ func (i *image) accounts(users, passwords string, split func(string) []string) (
 	names, secrets := split(cmp.Or(nameList, "user")), split(secretList)
 	if secretList == "" || len(names) != len(secrets) {
 		return nil, errors.New(passwords + " must have one password for each user in " + users +
-			"; there is no default password, and in a list commas, semicolons and spaces separate them")
+			"; there is no default password, and in a list commas, semicolons and spaces separate them, so put a " +
+			"password with one of those into sasl.jaas.config or gregor.initial.scram.users")
 	}
 	for n, name := range names {
 		all = append(all, account{name, secrets[n]})

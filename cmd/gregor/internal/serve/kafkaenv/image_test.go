@@ -119,3 +119,8 @@ func TestBitnamiStores(t *testing.T) {
 		"certificate.chain=chain\n", "kafka.truststore.pem", "ssl.client.auth=none", "!ssl.keystore.location")
 	check(t, derive(t, nil, ssl+"KAFKA_TLS_SSL_CLIENT_AUTH=required"), "listener.name.ssl.ssl.client.auth=required", "!keystore")
 }
+
+func TestJavaOptionsInUseAreNotCalledIgnored(t *testing.T) {
+	check(t, derive(t, nil, "KAFKA_OPTS=-Xmx1g"), "names=KAFKA_OPTS")
+	check(t, derive(t, nil, "KAFKA_OPTS=-Djava.security.auth.login.config=a.conf"), "!ignored")
+}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/internal/javaopts"
 )
 
 // dataDirVariable names the data directory to use when no setting does. The image's entry point sets it.
@@ -33,6 +34,10 @@ func settingsBelow(root string, environ []string, logger *slog.Logger) (config.L
 	i := &image{root: root, environ: environ, values: layer.Values, used: []string{dataDirVariable}}
 	if err := cmp.Or(i.secretsFolder(), i.bitnamiTLS(), i.bitnamiUsers()); err != nil {
 		return layer, err
+	}
+	if options := lookup(environ, "KAFKA_OPTS"); javaopts.JAASFile(options) != "" ||
+		strings.Contains(options, "-Djavax.net.ssl.trustStore=") {
+		i.take("KAFKA_OPTS")
 	}
 	ignored = slices.DeleteFunc(ignored, func(name string) bool { return slices.Contains(i.used, name) })
 	if lookup(environ, "CLUSTER_ID") != "" {
