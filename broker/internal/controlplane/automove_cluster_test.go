@@ -43,6 +43,9 @@ func TestAGoneNodeIsReplacedAcrossAChangeOfController(t *testing.T) {
 	kafkatest.WaitFor(t, func() bool { return len(q.Brokers[leader].Partition("a", 0).Leadership().Replicas) == 4 })
 	kafkatest.WaitFor(t, func() bool { return len(q.Brokers[leader].Topic("a").Overrides()) == 2 })
 	webtest.For(first).Get("/brokers").Want(200, "Automatic moves", "is gone")
+	webtest.For(first).Get("/api/v1/moves").Want(200, `"total":1`, `"automatic":{`, `"kind":"replace"`)
+	webtest.For(first).Get("/moves").Want(200, "Automatically: ", "is gone")
+	webtest.For(first).Get("/moves/cancel").Want(200, "Automatic moves start again")
 
 	// Maintenance keeps the restart of this node from counting as a second loss.
 	order := fmt.Sprintf(`{"begin_maintenance":[%d]}`, first.NodeID())
