@@ -65,6 +65,7 @@ func TestBrokerAndGroupSettings(t *testing.T) {
 	f.Form("/brokers/1/settings", "action", "set", "name", "node.id", "value", "2").Want(400, "Cannot update")
 	f.Get("/brokers/1/settings?name=log.retension.ms").Want(200, "did you mean log.retention.ms")
 	f.Form("/brokers/1/settings", "action", "set", "name", "log.retention.ms", "value", "1h").Want(200, "in every topic")
+	f.Form("/brokers/1/settings", "action", "set", "name", "log.retention.ms", "value", "7").Want(200, "(7 ms)")
 	f.want(f.setting("/brokers/1", "log.retention.ms"), "none")
 	f.Get("/brokers/1/settings?name=leader.replication.throttled.rate").Want(200, "Bytes per second").Without("password\"")
 	f.Get("/api/v1/brokers/7/settings").Want(404, "not running")

@@ -21,7 +21,8 @@ func breakableKey(name string) template.HTML {
 	return template.HTML(strings.ReplaceAll(template.HTMLEscapeString(ui.Text(name)), ".", ".<wbr>"))
 }
 
-// valueHint gives a large number of milliseconds or bytes in readable units. It is empty for other values.
+// valueHint gives a large number of milliseconds or bytes in readable units. It is empty for other values,
+// except for a small retention, which is often a forgotten unit.
 func valueHint(name string, value *string) string {
 	if value == nil {
 		return ""
@@ -31,9 +32,9 @@ func valueHint(name string, value *string) string {
 	case err != nil:
 	case n == math.MaxInt64, n == -1 && (millis || bytes):
 		return "no limit"
-	case millis && n >= 1000:
+	case millis && n >= 1000, millis && n > 0 && configview.MayDeleteRecords(name):
 		return ui.Millis(float64(n))
-	case bytes && n >= 1024:
+	case bytes && n >= 1024, bytes && n > 0 && configview.MayDeleteRecords(name):
 		return ui.Bytes(float64(n))
 	}
 	return ""
