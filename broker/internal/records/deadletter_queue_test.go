@@ -1,6 +1,7 @@
 package records_test
 
 import (
+	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -33,9 +34,11 @@ func TestHeadersAndPartition(t *testing.T) {
 
 	letters := read(t, f.client, "dlq.jobs", 1)
 	wantLetters(t, letters, "7: 9:")
+	id := f.broker.Topic("jobs").ID
 	want := []string{
 		"__dlq.errors.topic=jobs", "__dlq.errors.partition=3", "__dlq.errors.offset=7", "__dlq.errors.group=workers",
 		"__dlq.errors.delivery.count=2", "__dlq.errors.message=Offset rejected by client.",
+		"gregor.dlq.topic.id=" + base64.RawURLEncoding.EncodeToString(id[:]),
 	}
 	if l := letters[0]; !slices.Equal(l.headers, want) || l.key != nil || l.value != nil {
 		t.Errorf("got %q, want no key, no value and the headers %q", l, want)

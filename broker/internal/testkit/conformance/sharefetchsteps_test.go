@@ -351,7 +351,7 @@ func deadLetterTree(r *kmsg.Record) map[string]any {
 	tree := map[string]any{}
 	for _, h := range slices.Concat(r.Headers,
 		[]kmsg.Header{{Key: "key", Value: r.Key}, {Key: "value", Value: r.Value}}) {
-		if h.Value != nil {
+		if h.Value != nil && h.Key != "gregor.dlq.topic.id" { // a known difference from Kafka
 			tree[h.Key] = string(h.Value)
 		}
 	}

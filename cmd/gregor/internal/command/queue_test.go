@@ -99,6 +99,13 @@ func TestQueueReplay(t *testing.T) {
 	jobs += "1:=c() "
 	wantJobs(jobs)
 
+	// A second copy arrives after the replay has ended, and a dead letter points into an earlier topic of this name.
+	earlier := deadLetter("jobs", 1, "")
+	earlier.Headers = append(earlier.Headers, kgo.RecordHeader{Key: "gregor.dlq.topic.id", Value: []byte("earlier")})
+	b.Produce(deadLetter("jobs", 9, "c"), earlier)
+	q.Fails("deleted and created again", "replay", "jobs")
+	wantJobs(jobs)
+
 	// A new dead-letter topic has other dead letters at the same offsets.
 	_, err = b.Admin.DeleteTopic(t.Context(), "dlq.jobs")
 	clitest.Check(t, err)

@@ -1,6 +1,7 @@
 package deadletter
 
 import (
+	"encoding/base64"
 	"strconv"
 
 	"gregor/broker/internal/records/delivery/duetime"
@@ -20,6 +21,9 @@ const (
 	// headerUncopied says why the key and the value are missing, so that a reader can tell that from a tombstone.
 	// Kafka has no such header.
 	headerUncopied = "gregor.dlq.copy.error"
+	// headerTopicID is in dead letters that only point to their job, whose topic may be deleted and created again. Kafka
+	// has no such header either.
+	headerTopicID = "gregor.dlq.topic.id"
 )
 
 const (
@@ -68,6 +72,8 @@ func (p *batchPlan) build() (b built, err error) {
 	builder.Reset(batch.Options{})
 	source := cursor{partition: p.source}
 	var offsetText []byte
+	id := p.source.Topic.ID
+	topicID := batch.RecordHeader{Key: headerTopicID, Value: base64.RawURLEncoding.AppendEncode(nil, id[:])}
 letters:
 	for _, l := range p.letters {
 		headers := p.headers(l)
@@ -88,6 +94,9 @@ letters:
 				if p.keeps(h.Key) {
 					own = append(own, h)
 				}
+			}
+			if record.key == nil && record.value == nil && len(own) == len(headers) && id != [16]byte{} {
+				own = append(own, topicID)
 			}
 			if record.missing != "" {
 				own = append(own, batch.RecordHeader{Key: headerUncopied, Value: []byte(record.missing)})
@@ -110,7 +119,8 @@ letters:
 // keeps reports whether a header of a record goes into its dead letter.
 func (p *batchPlan) keeps(header string) bool {
 	switch header {
-	case headerTopic, headerPartition, headerOffset, headerGroup, headerDeliveryCount, headerMessage, headerUncopied:
+	case headerTopic, headerPartition, headerOffset, headerGroup, headerDeliveryCount, headerMessage, headerUncopied,
+		headerTopicID:
 		return false // from an earlier dead letter that was sent to the queue again
 	case duetime.AtHeader, duetime.AfterHeader:
 		return !p.delayed // such a topic might reject the dead letter for ever

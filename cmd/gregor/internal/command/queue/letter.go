@@ -9,9 +9,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// The headers that a broker adds to a dead letter.
+const (
+	kafkaPrefix     = "__dlq.errors."
+	copyErrorHeader = "gregor.dlq.copy.error"
+	topicIDHeader   = "gregor.dlq.topic.id"
+)
+
 // letter is a dead letter.
 type letter struct {
 	topic, group string
+	topicID      string // empty if the dead letter does not say
 	partition    int32
 	offset       int64 // of the job; -1 if the headers do not say where the job is
 	// job has the copied key, value and headers. They point into the record that was read.
@@ -21,15 +29,18 @@ type letter struct {
 func parseLetter(r *kgo.Record) letter {
 	value := func(name string) string {
 		for _, h := range r.Headers {
-			if h.Key == "__dlq.errors."+name {
+			if h.Key == name {
 				return string(h.Value)
 			}
 		}
 		return ""
 	}
-	l := letter{topic: value("topic"), group: value("group"), offset: -1, job: jobOf(r)}
-	partition, partitionErr := strconv.ParseUint(value("partition"), 10, 31)
-	if offset, err := strconv.ParseUint(value("offset"), 10, 63); err == nil && partitionErr == nil {
+	l := letter{
+		topic: value(kafkaPrefix + "topic"), group: value(kafkaPrefix + "group"), topicID: value(topicIDHeader),
+		offset: -1, job: jobOf(r),
+	}
+	partition, partitionErr := strconv.ParseUint(value(kafkaPrefix+"partition"), 10, 31)
+	if offset, err := strconv.ParseUint(value(kafkaPrefix+"offset"), 10, 63); err == nil && partitionErr == nil {
 		l.partition, l.offset = int32(partition), int64(offset)
 	}
 	return l
@@ -39,7 +50,7 @@ func parseLetter(r *kgo.Record) letter {
 func jobOf(r *kgo.Record) kgo.Record {
 	job := kgo.Record{Key: r.Key, Value: r.Value}
 	for _, h := range r.Headers {
-		if !strings.HasPrefix(h.Key, "__dlq.errors.") && h.Key != "gregor.dlq.copy.error" {
+		if !strings.HasPrefix(h.Key, kafkaPrefix) && h.Key != copyErrorHeader && h.Key != topicIDHeader {
 			job.Headers = append(job.Headers, h)
 		}
 	}
@@ -58,7 +69,7 @@ type fingerprint [sha256.Size / 2]byte
 
 func (l *letter) fingerprint() fingerprint {
 	hash := sha256.New()
-	fmt.Fprintln(hash, l.partition, l.offset, len(l.job.Key))
+	fmt.Fprintln(hash, l.topicID, l.partition, l.offset, len(l.job.Key))
 	hash.Write(l.job.Key)
 	hash.Write(l.job.Value)
 	return fingerprint(hash.Sum(nil))

@@ -3,6 +3,7 @@ package queue
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,8 +27,12 @@ type originals struct {
 	last   []*kgo.Record // of the last fetch
 }
 
-// read returns the record at an offset, or errGone.
-func (o *originals) read(ctx context.Context, partition int32, offset int64) (*kgo.Record, error) {
+// read returns the job of a dead letter, or errGone.
+func (o *originals) read(ctx context.Context, l *letter) (*kgo.Record, error) {
+	if l.topicID != "" && l.topicID != base64.RawURLEncoding.EncodeToString(o.topic.ID[:]) {
+		return nil, fmt.Errorf("%w, which was deleted and created again", errGone)
+	}
+	partition, offset := l.partition, l.offset
 	if _, exists := o.topic.Partitions[partition]; !exists {
 		return nil, errGone
 	}

@@ -54,7 +54,7 @@ func (r *replay) replayPartition(ctx context.Context, index int32, stored map[st
 	}
 	// Another replay may have passed the end while this one was starting.
 	end := max(p.next.Next, bounds.End)
-	p.next = progress{Next: end, Began: end}
+	p.next = progress{Next: end, Began: max(end-recentLetters, 0)}
 	return p.commit(ctx)
 }
 
@@ -96,7 +96,7 @@ func (p *partitionReplay) add(ctx context.Context, record *kgo.Record) error {
 	job := l.job
 	if !l.isCopy() {
 		original, err := admin.Within(ctx, p.Session, func(ctx context.Context) (*kgo.Record, error) {
-			return p.originals.read(ctx, l.partition, l.offset)
+			return p.originals.read(ctx, &l)
 		})
 		switch gone := errors.Is(err, errGone); {
 		case gone && p.skipMissing:

@@ -30,8 +30,7 @@ func newProgressTopic(deadLetterTopic string, replicas int16) newTopic {
 type progress struct {
 	// Next is the offset of the first dead letter that has not been dealt with.
 	Next int64 `json:"next"`
-	// Began is where an unfinished replay began, and otherwise Next. The next one reads from there, to recognize
-	// second copies of dead letters that were replayed.
+	// Began is where the next replay begins to read, to recognize second copies of dead letters that were replayed.
 	Began int64 `json:"began"`
 }
 
