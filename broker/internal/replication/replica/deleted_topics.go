@@ -94,6 +94,31 @@ func (m *Manager) RemoveReplaced(ctx context.Context, updates []Update) error {
 	return err
 }
 
+// withoutBuried leaves out updates that were on their way while their topic was deleted. Its tombstone may be gone, and
+// then nothing would delete the topic again.
+func (m *Manager) withoutBuried(ctx context.Context, updates []Update) ([]Update, error) {
+	buried := func(u Update) bool {
+		_, ok := m.buried.Load(u.ID)
+		return ok
+	}
+	if !slices.ContainsFunc(updates, buried) {
+		return updates, nil
+	}
+	for _, u := range updates {
+		if !buried(u) {
+			continue
+		}
+		revoked, err := tombstone.Tombstone{Topic: u.Name, ID: u.ID}.Revoked(ctx, m.tombstones)
+		if err != nil {
+			return nil, fmt.Errorf("reading the deleted topic %s: %w", u.Name, err)
+		}
+		if revoked {
+			m.buried.Delete(u.ID)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(updates), buried), nil
+}
+
 // isInTheWay reports whether the catalog or a directory may belong to another topic than that of an update.
 func (m *Manager) isInTheWay(u *Update) bool {
 	if u.ID == [16]byte{} {
@@ -123,6 +148,7 @@ func (m *Manager) bury(ctx context.Context, all []tombstone.Tombstone) (unreadab
 		}
 		if !revoked {
 			deleted[t.Topic] = append(deleted[t.Topic], t.ID)
+			m.buried.Store(t.ID, nil)
 		}
 	}
 	for name, ids := range deleted {

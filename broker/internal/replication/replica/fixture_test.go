@@ -67,6 +67,8 @@ func (n *node) peers() replica.Peers {
 	}
 }
 
+func (n *node) currentSettings() *config.Server { return n.settings }
+
 func (n *node) setSettings(pairs ...string) {
 	layer, err := config.Settings("test", pairs)
 	must(n.t, err)
@@ -85,8 +87,7 @@ func (n *node) start(stored ...controller.Topic) {
 		Options: logdir.Options{FS: n.fs, BrokerID: self}, Dirs: []string{"/a", "/b"}, MetadataDir: "/a",
 	})
 	must(n.t, err)
-	settings := func() *config.Server { return n.settings }
-	n.Manager = replica.NewManager(replica.NewCatalog(), settings, slog.New(slog.DiscardHandler))
+	n.Manager = replica.NewManager(replica.NewCatalog(), n.currentSettings, slog.New(slog.DiscardHandler))
 	read := func(ctx context.Context, topic string) (map[string]string, error) { return n.readConfig(ctx, topic) }
 	if n.settings.InCluster() {
 		n.Connect(n.peers())

@@ -66,6 +66,7 @@ type Manager struct {
 	tombstones        meta.Tree   // nil without a cluster
 	tombstonesDue     atomic.Bool // RemoveDeletedTopics has something to do
 	tombstoneFailures loglimit.Limiter
+	buried            sync.Map // its keys are the ids of the topics that were deleted for tombstones
 
 	mu sync.Mutex
 	// foreign has the topic ids of directories that an earlier topic of the same name has left behind.
@@ -91,7 +92,10 @@ func (m *Manager) Open(
 	if err := m.RemoveDeletedTopics(ctx); err != nil && !errors.Is(err, errNotRemoved) {
 		return err
 	}
-	topics = slices.DeleteFunc(slices.Clone(topics), func(t controller.Topic) bool { return t.Deleting })
+	topics = slices.DeleteFunc(slices.Clone(topics), func(t controller.Topic) bool {
+		_, buried := m.buried.Load(t.ID) // deleted after the topics were read
+		return t.Deleting || buried
+	})
 	return m.create(topics, true)
 }
 

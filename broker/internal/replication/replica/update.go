@@ -51,6 +51,10 @@ type Failures map[logdir.TopicPartition]error
 // logs with one sync for all, and sets the leaders. A partition whose log cannot be opened is offline. An error means
 // that the metadata could not be read and nothing has changed. No topic may have more than one update.
 func (m *Manager) Apply(ctx context.Context, updates []Update) (Failures, error) {
+	updates, err := m.withoutBuried(ctx, updates)
+	if err != nil {
+		return nil, err
+	}
 	if err := m.readMissingConfigs(ctx, updates); err != nil {
 		return nil, err
 	}
