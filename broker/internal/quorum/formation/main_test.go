@@ -4,6 +4,11 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"gregor/broker/internal/quorum/quorumtest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	quorumtest.AvoidRaceDetectorCrash()
+	goleak.VerifyTestMain(m)
+}

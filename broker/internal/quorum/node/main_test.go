@@ -14,7 +14,10 @@ import (
 	"gregor/broker/meta"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	quorumtest.AvoidRaceDetectorCrash()
+	goleak.VerifyTestMain(m)
+}
 
 // The defaults of a node.
 const (
