@@ -4,8 +4,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // A snapshot of a block device is not seen to be a copy, so the restored node votes for a leader that lacks a topic.
@@ -22,10 +26,17 @@ func TestRecoverAfterARestoredNodeHasVoted(t *testing.T) {
 	must(t, os.RemoveAll(filepath.Join(backup, "gregor-quorum", "original")))
 
 	start(restored)
+	// The witness must have a replica, because the restore destroys the other one. A node that was just killed is still
+	// registered, and could get the replica instead.
+	admin := kadm.NewClient(client(nodes[:2]))
 	eventually(t, func() error {
+		if brokers, err := admin.ListBrokers(t.Context()); err != nil || !slices.Equal(brokers.NodeIDs(), []int32{1, 2}) {
+			return fmt.Errorf("the brokers are %v: %v", brokers, err)
+		}
 		_, err := witness.try("topic", "create", "late", "--replication-factor", "2", "--if-not-exists")
 		return err
 	})
+	must(t, client(nodes[:2]).ProduceSync(t.Context(), &kgo.Record{Topic: "late"}).FirstErr())
 	kill(witness, restored)
 	restored.dir = backup
 	start(restored, away)
