@@ -75,17 +75,22 @@ func (z *lz4Reader) reset(src []byte, looseHeader bool) error {
 }
 
 func (z *lz4Reader) Read(p []byte) (int, error) {
+	b, err := z.readBlock(len(p))
+	return copy(p, b), err
+}
+
+func (z *lz4Reader) readBlock(limit int) ([]byte, error) {
 	for len(z.out) == 0 {
 		if z.done {
-			return 0, io.EOF
+			return nil, io.EOF
 		}
 		if err := z.next(); err != nil {
-			return 0, err
+			return nil, err
 		}
 	}
-	n := copy(p, z.out)
-	z.out = z.out[n:]
-	return n, nil
+	b := z.out[:min(limit, len(z.out))]
+	z.out = z.out[len(b):]
+	return b, nil
 }
 
 // piece cuts n bytes off the source.

@@ -54,21 +54,26 @@ func (z *snappyReader) header() error {
 }
 
 func (z *snappyReader) Read(p []byte) (int, error) {
+	b, err := z.readBlock(len(p))
+	return copy(p, b), err
+}
+
+func (z *snappyReader) readBlock(limit int) ([]byte, error) {
 	for len(z.out) == 0 {
 		if len(z.src) == 0 {
-			return 0, io.EOF
+			return nil, io.EOF
 		}
 		block, err := z.next()
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		if err := z.inflate(block); err != nil {
-			return 0, err
+			return nil, err
 		}
 	}
-	n := copy(p, z.out)
-	z.out = z.out[n:]
-	return n, nil
+	b := z.out[:min(limit, len(z.out))]
+	z.out = z.out[len(b):]
+	return b, nil
 }
 
 // next cuts the next block off the source.

@@ -16,10 +16,19 @@ const (
 // errEnd is inflated data that ends before the records do.
 var errEnd = fmt.Errorf("%w: compressed data ends inside the records", ErrInvalid)
 
+// blockReader is a decompressor that has each block in one piece, so that the block can be read where it is.
+type blockReader interface {
+	// readBlock returns the next bytes, at least one and at most limit, valid until the next call. The end is io.EOF.
+	readBlock(limit int) ([]byte, error)
+}
+
 // window is a bounded look at inflated data. It never holds more than windowSize, but for take of a larger piece.
+// From a blockReader it copies only what spans two blocks.
 type window struct {
 	r        io.Reader
-	buf      []byte // allocated at first use
+	blocks   blockReader // r, if it is one
+	own      []byte      // allocated at first use
+	buf      []byte      // own, or bytes of blocks, which must not be changed
 	pos, end int
 	left     int64 // bytes that may still be inflated
 	err      error // sticky; io.EOF is the end
@@ -27,13 +36,14 @@ type window struct {
 }
 
 func (w *window) reset(r io.Reader, limit int64) {
-	if w.buf == nil {
-		w.buf = make([]byte, windowSize)
+	if w.own == nil {
+		w.own = make([]byte, windowSize)
 	}
 	if cap(w.big) > keepScratch {
 		w.big = nil
 	}
-	w.r, w.pos, w.end, w.left, w.err = r, 0, 0, limit, nil
+	w.r, w.buf, w.pos, w.end, w.left, w.err = r, w.own, 0, 0, limit, nil
+	w.blocks, _ = r.(blockReader)
 }
 
 // fill makes at least n ≤ windowSize bytes available at buf[pos:end], or all that there are. It reports if there are n.
@@ -41,29 +51,39 @@ func (w *window) fill(n int) bool {
 	if w.end-w.pos >= n {
 		return true
 	}
+	if w.pos == w.end && w.blocks != nil && w.err == nil {
+		block, err := w.blocks.readBlock(w.room(windowSize))
+		w.buf, w.pos, w.end = block, 0, 0
+		w.advance(len(block), err)
+		if w.end >= n {
+			return true
+		}
+	}
 	if w.pos+n > len(w.buf) || w.pos == w.end {
-		w.end = copy(w.buf, w.buf[w.pos:w.end])
-		w.pos = 0
+		w.end = copy(w.own, w.buf[w.pos:w.end])
+		w.buf, w.pos = w.own, 0
 	}
 	for w.end-w.pos < n {
-		if !w.more() {
+		if w.err != nil {
 			return false
 		}
+		want := len(w.buf) - w.end
+		if w.blocks != nil {
+			want = w.pos + n - w.end
+		}
+		w.advance(w.r.Read(w.buf[w.end : w.end+w.room(want)]))
 	}
 	return true
 }
 
-// more reads once into the free part of buf.
-func (w *window) more() bool {
-	if w.err != nil {
-		return false
-	}
-	// One byte above the limit is asked for, to tell the end from too much.
-	room := min(int64(len(w.buf)-w.end), w.left+1)
-	n, err := w.r.Read(w.buf[w.end : w.end+int(room)])
+// room is how many of want bytes to ask for: at most one above the limit, to tell the end from too much.
+func (w *window) room(want int) int { return int(min(int64(want-1), w.left)) + 1 }
+
+// advance takes in the result of a read to buf[end:].
+func (w *window) advance(n int, err error) {
 	if int64(n) > w.left {
 		w.err = fmt.Errorf("%w: it inflates to more than the limit", ErrTooLarge)
-		return false
+		return
 	}
 	w.left -= int64(n)
 	w.end += n
@@ -75,7 +95,6 @@ func (w *window) more() bool {
 	case n == 0:
 		w.err = damaged(io.ErrNoProgress)
 	}
-	return n > 0
 }
 
 // damaged says that compressed data cannot be inflated.
@@ -136,7 +155,7 @@ func (w *window) skip(n int64) error {
 // take returns the next n bytes in one piece, valid until the next call. A piece over windowSize is collected as it is inflated, so that a
 // length that lies costs no memory.
 func (w *window) take(n int) ([]byte, error) {
-	if n <= len(w.buf) {
+	if n <= windowSize {
 		if !w.fill(n) {
 			return nil, w.fail()
 		}
@@ -158,7 +177,7 @@ func (w *window) take(n int) ([]byte, error) {
 
 // release lets go of the data source and of scratch that is too large to keep.
 func (w *window) release() {
-	w.r = nil
+	w.r, w.blocks, w.buf, w.pos, w.end = nil, nil, nil, 0, 0
 	if cap(w.big) > keepScratch {
 		w.big = nil
 	}

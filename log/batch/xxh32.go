@@ -45,6 +45,13 @@ func (x *xxh32) write(b []byte) {
 
 func (x *xxh32) blocks(b []byte) {
 	v0, v1, v2, v3 := x.v[0], x.v[1], x.v[2], x.v[3]
+	// Two stripes at a time, and never the last: a slice that may become empty costs extra instructions in each turn.
+	for ; len(b) > 32; b = b[32:] {
+		v0 = xxRound(xxRound(v0, binary.LittleEndian.Uint32(b)), binary.LittleEndian.Uint32(b[16:]))
+		v1 = xxRound(xxRound(v1, binary.LittleEndian.Uint32(b[4:])), binary.LittleEndian.Uint32(b[20:]))
+		v2 = xxRound(xxRound(v2, binary.LittleEndian.Uint32(b[8:])), binary.LittleEndian.Uint32(b[24:]))
+		v3 = xxRound(xxRound(v3, binary.LittleEndian.Uint32(b[12:])), binary.LittleEndian.Uint32(b[28:]))
+	}
 	for ; len(b) >= 16; b = b[16:] {
 		v0 = xxRound(v0, binary.LittleEndian.Uint32(b))
 		v1 = xxRound(v1, binary.LittleEndian.Uint32(b[4:]))
