@@ -11,9 +11,11 @@ import (
 )
 
 // unpack returns a directory with the content of a format's data.zip.
-func unpack(t *testing.T, format string) string {
+func unpack(t *testing.T, format string) string { return unzip(t, testdata(format, "data.zip")) }
+
+func unzip(t *testing.T, path string) string {
 	root := t.TempDir()
-	stored, err := zip.OpenReader(testdata(format, "data.zip"))
+	stored, err := zip.OpenReader(path)
 	check(t, err)
 	defer stored.Close()
 	check(t, os.CopyFS(root, stored))

@@ -3,9 +3,12 @@ package promises
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/compat/harness"
 )
@@ -34,4 +37,30 @@ func TestFormat3(t *testing.T) {
 	want("replicated\nseeded\n", "meta", "ls", "/brokers/topics")
 	want("term 2, index 77\nMembers: 0 at 127.0.0.1:41611, 2 at 127.0.0.1:54155, 3 at 127.0.0.1:57203\n",
 		"cluster", "recover", "--dry-run")
+}
+
+func TestFormat3Padded(t *testing.T) {
+	const stored = 400
+	dir := filepath.Join(unzip(t, testdata("format3", "padded.zip")), "data")
+	code, got := harness.RunArgs(t, harness.Binary(t), []string{"log", "verify", dir}, time.Minute)
+	if code != 0 || !strings.Contains(got, "400 intact records, 0 problems") {
+		t.Errorf("gregor log verify: got %q and exit code %d", got, code)
+	}
+
+	c := connect(t, harness.Start(t, harness.Config{Dir: dir}))
+	c.set(kmsg.ConfigResourceTypeTopic, "padded", "message.timestamp.after.max.ms=9223372036854775807")
+	c.produce(c.newProducer(nil), "padded", 0, strconv.Itoa(stored))
+	var want []string
+	for n := range stored + 1 {
+		want = append(want, strconv.Itoa(n))
+	}
+	requireEqual(t, "the records", c.values("padded"), want)
+}
+
+// values returns the committed values of a topic's first partition.
+func (c *client) values(topic string) (values []string) {
+	for _, r := range c.read(c.firstPartition(topic), readCommitted) {
+		values = append(values, string(r.Value))
+	}
+	return values
 }

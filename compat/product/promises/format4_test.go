@@ -25,10 +25,6 @@ func TestFormat4(t *testing.T) {
 		t.Errorf("a retry of the fourth last batch got offset %d, want its original offset 1", got)
 	}
 	for topic, want := range map[string]string{"retried": "v0 v1 x v2 v3 v4", "eligible": "x x", "unclean": "x x x"} {
-		var values []string
-		for _, r := range c.read(c.firstPartition(topic), readCommitted) {
-			values = append(values, string(r.Value))
-		}
-		requireEqual(t, "the records of "+topic, values, strings.Fields(want))
+		requireEqual(t, "the records of "+topic, c.values(topic), strings.Fields(want))
 	}
 }
