@@ -22,6 +22,8 @@
 //   - A partition whose disk takes more than 100 ms leaves the session until the disk is done.
 //   - A partition never waits for a fetch that the leader has parked. The fetcher asks for a shorter wait when it knows
 //     that a partition will return, and closes the connection when a new one is added.
+//   - A round visits only the partitions that the response names or that have changed. A partition that changes its
+//     leader epoch or is truncated rejoins the session, which is replaced only if many do so at once.
 //
 // # Locks
 //

@@ -105,7 +105,7 @@ func (f *fetcher) run(ctx context.Context) {
 }
 
 func (f *fetcher) handleEvents(ctx context.Context) {
-	f.events, f.interrupted = f.inbox.take(f.events)
+	f.events, f.interrupted = f.inbox.take(f.events, interruptDelay(len(f.session.wanted)))
 	for _, e := range f.events {
 		switch p := e.partition; e.kind {
 		case added:
@@ -199,7 +199,7 @@ func (f *fetcher) round(ctx context.Context) error {
 	}
 	f.connectionWorks()
 	f.session.advance(resp.SessionID)
-	f.hurry = false
+	f.hurry = len(f.session.changed) > 0 // they rejoin with the next request
 	return f.handleResponse(ctx, resp)
 }
 

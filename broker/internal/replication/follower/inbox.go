@@ -6,9 +6,18 @@ import (
 	"time"
 )
 
-// interruptDelay is how long a fetch may still take after a partition was added. A busy leader responds within that
-// time, which saves a new connection, and the partitions of one LeaderAndIsr share one interruption.
-const interruptDelay = 2 * time.Millisecond
+const (
+	minInterruptDelay = 2 * time.Millisecond
+	// fullFetchCost is about the CPU time that a partition in a full request costs the follower and the leader.
+	fullFetchCost = 5 * time.Microsecond
+)
+
+// interruptDelay is how long a fetch may still take after a partition was added to a session of the given size. A busy
+// leader responds within that time, and the partitions of one LeaderAndIsr share one interruption. An interruption costs
+// a connection and a full request, so a large session waits for as long as that would take.
+func interruptDelay(partitions int) time.Duration {
+	return max(minInterruptDelay, time.Duration(partitions)*fullFetchCost)
+}
 
 type eventKind int8
 
@@ -36,13 +45,14 @@ type inbox struct {
 	events      []event
 	interrupted context.Context
 	interrupt   context.CancelFunc // nil once a call is scheduled
+	delay       time.Duration      // of that call
 }
 
 func (in *inbox) post(e event) {
 	in.mu.Lock()
 	in.events = append(in.events, e)
 	if e.kind == added && in.interrupt != nil {
-		time.AfterFunc(interruptDelay, in.interrupt)
+		time.AfterFunc(in.delay, in.interrupt)
 		in.interrupt = nil
 	}
 	in.mu.Unlock()
@@ -52,12 +62,13 @@ func (in *inbox) post(e event) {
 	}
 }
 
-// take returns the events, and a context that ends shortly after the next partition is added. It keeps the memory of
+// take returns the events, and a context that ends a delay after the next partition is added. It keeps the memory of
 // spare for later events.
-func (in *inbox) take(spare []event) (events []event, interrupted context.Context) {
+func (in *inbox) take(spare []event, delay time.Duration) (events []event, interrupted context.Context) {
 	clear(spare)
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	in.delay = delay
 	if in.interrupt == nil {
 		in.interrupted, in.interrupt = context.WithCancel(context.Background())
 	}

@@ -20,6 +20,10 @@ const (
 // noHighWatermark is the default of the field in Fetch 18. No leader's high watermark is above it.
 const noHighWatermark = math.MaxInt64
 
+// rejoinShare is the share of a session, as one in so many partitions, from which a full request is used to get
+// responses for them. It saves a round, and costs at most this factor more.
+const rejoinShare = 8
+
 // position is what a request says about a partition.
 type position struct {
 	offset        int64
@@ -33,6 +37,7 @@ type sessionEntry struct {
 	topicID  [16]byte // zero if the topic is fetched by name
 	at, sent position
 	queued   bool  // it is in session.changed
+	rejoins  bool  // the leader has to forget it before it is named again
 	servedIn int64 // the last round that brought records
 }
 
@@ -55,13 +60,15 @@ type session struct {
 	changed []*partition       // put or removed since then
 }
 
-// put adds a partition or moves it to a new position. If needsResponse is set, the next response will include it.
+// put adds a partition or moves it to a new position. If needsResponse is set, one of the next two responses will
+// include it.
 func (s *session) put(p *partition, at position, needsResponse bool) {
 	p.at = at
 	s.wanted[p] = struct{}{}
 	s.queue(p)
 	// A leader leaves out a partition about which it has said everything before, even if that response was useless.
-	if needsResponse && s.held[s.key(p)] != nil || s.version >= topicIDVersion && p.topicID == [16]byte{} {
+	p.rejoins = p.rejoins || needsResponse && s.held[s.key(p)] != nil
+	if s.version >= topicIDVersion && p.topicID == [16]byte{} {
 		s.restart()
 	}
 }
@@ -116,11 +123,16 @@ func (s *session) find(t *kmsg.FetchResponseTopic, index int32) *partition {
 	return nil
 }
 
-// fill sets the version, the session and the partitions of the next request.
+// fill sets the version, the session and the partitions of the next request. Partitions that rejoin stay in changed.
 func (s *session) fill(req *kmsg.FetchRequest, newest int16, partitionMaxBytes int32) {
-	list := s.changed
+	list, rejoining := s.changed, 0
 	for _, p := range list {
-		p.queued = false
+		if p.queued = false; p.rejoins && s.has(p) {
+			rejoining++
+		}
+	}
+	if rejoining > 0 && rejoining*rejoinShare >= len(s.wanted) {
+		s.restart()
 	}
 	if s.epoch == 0 {
 		list = slices.AppendSeq(list[:0], maps.Keys(s.wanted))
@@ -137,9 +149,17 @@ func (s *session) fill(req *kmsg.FetchRequest, newest int16, partitionMaxBytes i
 		return cmp.Or(cmp.Compare(a.servedIn, b.servedIn), cmp.Compare(a.Topic.Name, b.Topic.Name),
 			cmp.Compare(a.Index, b.Index))
 	})
+	later := list[:0]
 	for _, p := range list {
-		k := s.key(p)
+		k, rejoins := s.key(p), p.rejoins && s.epoch != 0
+		p.rejoins = false
 		switch wanted, held := s.has(p), s.held[k] == p; {
+		case wanted && rejoins:
+			if s.held[k] != nil { // it may be the partition of the previous leader epoch
+				delete(s.held, k)
+				forgetPartition(req, p)
+			}
+			p.queued, later = true, append(later, p)
 		case wanted && (!held || p.at != p.sent):
 			s.held[k], p.sent = p, p.at
 			addPartition(req, p, partitionMaxBytes)
@@ -148,8 +168,8 @@ func (s *session) fill(req *kmsg.FetchRequest, newest int16, partitionMaxBytes i
 			forgetPartition(req, p)
 		}
 	}
-	clear(list)
-	s.changed = list[:0]
+	clear(list[len(later):])
+	s.changed = later
 }
 
 func addPartition(req *kmsg.FetchRequest, p *partition, maxBytes int32) {
