@@ -128,6 +128,7 @@ type change struct {
 	topic      *Topic
 	complete   bool
 	announce   bool                       // clients may be told of all partitions
+	isrOnly    bool                       // see changesOnlyISRs
 	partitions []*Partition               // all of them
 	local      []*Partition               // the new ones that need a log
 	leaders    map[*Partition]*Leadership // for those that exist already
@@ -173,7 +174,7 @@ func (m *Manager) publish(c *change) {
 		m.SetLeadership(p, l)
 	}
 	for _, o := range m.observers {
-		if o.PartitionsChanged != nil {
+		if o.PartitionsChanged != nil && !c.isrOnly {
 			o.PartitionsChanged(t)
 		}
 	}

@@ -304,3 +304,30 @@ func TestDifferentTopicsChangeConcurrently(t *testing.T) {
 		}
 	})
 }
+
+func TestChangeOfAnISRLeavesTheTopicAlone(t *testing.T) {
+	inCluster(t, func(t *testing.T, n *node) {
+		apply := func(lead bool, version int32, replicas []int32, isr ...int32) {
+			next := controller.Partition{Leader: 2, LeaderEpoch: 1, Version: version, Replicas: replicas, ISR: isr}
+			_, err := n.Apply(t.Context(), []replica.Update{{
+				Name: "t", ID: [16]byte{1}, Lead: lead, Partitions: map[int32]replica.PartitionUpdate{0: {Partition: next}},
+			}})
+			must(t, err)
+			want(t, "the size of the ISR", len(n.Catalog().ByName("t").Partition(0).Leadership().ISR), len(isr))
+		}
+		replicas := []int32{2, 3, self}
+		apply(true, 1, replicas, 2, 3, self)
+		n.observe()
+		apply(false, 1, replicas, 2, 3, self)
+		n.wantEvents("added t complete=true", "partitions 1") // clients are told of it
+		list := n.Catalog().ByName("t").Partitions()
+
+		apply(false, 2, replicas, 2, 3)
+		apply(true, 3, replicas, 2)
+		n.wantEvents()
+		want(t, "the list of partitions", &n.Catalog().ByName("t").Partitions()[0], &list[0])
+
+		apply(false, 4, []int32{2, 4, self}, 2)
+		n.wantEvents("partitions 1")
+	})
+}

@@ -135,7 +135,10 @@ func (m *Manager) topicFor(u *Update) (*Topic, error) {
 
 // plan computes the partitions that a topic has after an update.
 func (m *Manager) plan(t *Topic, u *Update) *change {
-	c := &change{topic: t, complete: u.Complete, announce: !u.Lead, partitions: slices.Clone(t.Partitions())}
+	c := &change{topic: t, complete: u.Complete, announce: !u.Lead, partitions: t.Partitions()}
+	if c.isrOnly = m.changesOnlyISRs(t, u); !c.isrOnly {
+		c.partitions = slices.Clone(c.partitions)
+	}
 	c.leaders = make(map[*Partition]*Leadership, len(u.Partitions))
 	for n, state := range u.Partitions {
 		for int(n) >= len(c.partitions) {
@@ -165,6 +168,27 @@ func (m *Manager) plan(t *Topic, u *Update) *change {
 		}
 	}
 	return c
+}
+
+// changesOnlyISRs reports whether an update leaves the topic's partitions, their replicas and their leader epochs as
+// they are. Such an update must cost nothing for the partitions that it does not name.
+func (m *Manager) changesOnlyISRs(t *Topic, u *Update) bool {
+	if len(u.Partitions) == 0 || t.ID != u.ID || len(t.Announced()) < len(t.Partitions()) {
+		return false
+	}
+	for n, next := range u.Partitions {
+		p := t.Partition(n)
+		if p == nil {
+			return false
+		}
+		l := p.Leadership()
+		opens := p.Log == nil && slices.Contains(next.Replicas, m.nodeID)
+		if u.Lead && (opens || next.Version <= l.PartitionEpoch) || next.LeaderEpoch != l.Epoch ||
+			!slices.Equal(next.Replicas, l.Replicas) || !slices.Equal(next.Offline, l.Offline) {
+			return false
+		}
+	}
+	return true
 }
 
 // mergeLeadership adapts leadership from UpdateMetadata, which never makes this broker the leader and starts no
