@@ -150,13 +150,7 @@ func TestLostResponseToISRChangeOfTheController(t *testing.T) {
 	here, there := withNeighbour(t)
 	here.Change(brokertest.ToolTopic("a", `"0":[0,7]`))
 	here.Until("the topic is led", func() bool { return here.Shows("a", "0:0:0")() && there.Shows("a", "0:0:0")() })
-	here.Until("no event is left", func() bool {
-		pending := here.Events().Take()
-		for _, path := range pending {
-			here.Events().Notify(path)
-		}
-		return len(pending) == 0
-	})
+	settle(here)
 	here.Session.Intercept(func(c brokertest.Call) error {
 		if c.Writes(meta.PartitionStatePath("a", 0)) {
 			return cmp.Or(here.Session.Commit(c), context.DeadlineExceeded)

@@ -2,6 +2,7 @@ package activecontroller
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -53,7 +54,8 @@ func (c *Controller) AlterPartition(ctx context.Context, r *kmsg.AlterPartitionR
 func (c *Controller) alterPartitions(
 	ctx context.Context, r *kmsg.AlterPartitionRequest,
 ) ([]kmsg.AlterPartitionResponseTopic, error) {
-	names := c.namesIn(r)
+	named := c.namedIn(r)
+	names := slices.Collect(maps.Keys(named))
 	defer c.replicas.Locks().Lock(names...)()
 	if err := c.checkSender(r.BrokerID, r.BrokerEpoch); err != nil {
 		return nil, err
@@ -62,21 +64,21 @@ func (c *Controller) alterPartitions(
 	if err != nil {
 		return nil, err
 	}
-	names = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), c.topics.Deleting)
-	var stored []controller.Topic
-	var decisions []decision
+	names = slices.DeleteFunc(slices.Clone(names), c.topics.Deleting)
+	var stored []*partialTopic
+	var decisions []isrDecision
 	var errs map[*kmsg.AlterPartitionRequestTopicPartition]error
 	err = retryConflicts(func() (err error) {
-		if stored, err = c.control.LoadTopics(ctx, names...); err != nil {
+		if stored, err = t.readPartitions(ctx, names, named); err != nil {
 			return err
 		}
 		if decisions, errs, err = t.decideISRs(r, stored); err != nil {
 			return err
 		}
-		return t.commit(ctx, decisions)
+		return t.commitISRs(ctx, decisions)
 	})
 	if err == nil {
-		err = t.publishISRs(ctx, decisions)
+		err = t.publishPartitions(ctx, changedBy(decisions), t.announcer.Update)
 	}
 	if err != nil {
 		// The write may have been made all the same. A leader on this broker finds that out by itself and updates the
@@ -90,17 +92,19 @@ func (c *Controller) alterPartitions(
 		})
 		return nil, err
 	}
-	for i := range stored {
-		t.revisitIfOutdated(&stored[i])
-		t.revisitIfUnsettled(stored[i].Name)
+	for _, topic := range stored {
+		t.revisitIfOutdated(topic)
+		if t.anyUnsettled(topic) { // handleRecheck may have come too early to see the change
+			t.post(func() { t.addToBacklog(topic.Name) })
+		}
 	}
 	return alterPartitionResults(r, stored, errs), nil
 }
 
 // decideISRs returns the changes that a request makes, and the error of each of its partitions.
 func (t *term) decideISRs(
-	r *kmsg.AlterPartitionRequest, stored []controller.Topic,
-) (decisions []decision, errs map[*kmsg.AlterPartitionRequestTopicPartition]error, err error) {
+	r *kmsg.AlterPartitionRequest, stored []*partialTopic,
+) (decisions []isrDecision, errs map[*kmsg.AlterPartitionRequestTopicPartition]error, err error) {
 	brokers, topics := t.statuses(), indexTopics(stored)
 	errs = make(map[*kmsg.AlterPartitionRequestTopicPartition]error)
 	changed := make(map[*controller.Partition]bool)
@@ -119,12 +123,12 @@ func (t *term) decideISRs(
 			if errs[p] = err; next == nil {
 				continue
 			}
-			if changed[&topic.Partitions[p.Partition]] {
+			if changed[topic.states[p.Partition]] {
 				errs[p] = kerr.InvalidUpdateVersion // the request names the partition twice
 				continue
 			}
-			changed[&topic.Partitions[p.Partition]] = true
-			d := newDecision(topic, p.Partition)
+			changed[topic.states[p.Partition]] = true
+			d := newISRDecision(topic, p.Partition)
 			d.Next = t.conditions(brokers, &effective, nil).ChangeISR(d.Next, next)
 			d.Next.Recovering = p.LeaderRecoveryState != 0
 			d.reasons = []string{"the leader has changed the ISR"}
@@ -134,50 +138,22 @@ func (t *term) decideISRs(
 	return decisions, errs, nil
 }
 
-// publishISRs applies and announces the changed partitions only. If the other partitions of their topics differ from
-// the catalog, that is how reconcile will know to announce them.
-func (t *term) publishISRs(ctx context.Context, decisions []decision) error {
-	var changes []controller.Change
-	index := make(map[*controller.Topic]int)
-	for i := range decisions {
-		topic := decisions[i].Topic
-		if _, ok := index[topic]; !ok {
-			index[topic] = len(changes)
-			changes = append(changes, controller.Change{Topic: topic})
-		}
-		change := &changes[index[topic]]
-		change.Partitions = append(change.Partitions, decisions[i].Number)
-	}
-	partial := updates(changes, t.offline)
-	names := make([]string, len(changes))
-	for i, change := range changes {
-		all := partial[i].Partitions
-		partial[i].Complete, partial[i].Partitions = false, make(map[int32]replica.PartitionUpdate)
-		for _, n := range change.Partitions {
-			partial[i].Partitions[n] = all[n]
-		}
-		names[i] = change.Topic.Name
-	}
-	t.announcer.Update(announcements(changes, t.offline)...)
-	defer t.stopFollowing(names)
-	return t.apply(ctx, partial)
-}
-
 // revisitIfOutdated finds what restarted brokers have written without a notification. Until that is announced, the
 // requests of the partition's leader are rejected.
-func (t *term) revisitIfOutdated(stored *controller.Topic) {
+func (t *term) revisitIfOutdated(stored *partialTopic) {
 	known := t.catalog.ByName(stored.Name)
-	for n := range int32(len(stored.Partitions)) {
+	for n, state := range stored.states {
 		if known == nil || known.Partition(n) == nil ||
-			!matches(known.Partition(n).Leadership(), &stored.Partitions[n], t.offline(stored, n)) {
+			!matches(known.Partition(n).Leadership(), state, t.offline(&stored.Topic, n)) {
 			t.events.Notify(meta.TopicPath(stored.Name))
 			return
 		}
 	}
 }
 
-// namesIn returns the names of a request's topics, without those whose id is unknown.
-func (c *Controller) namesIn(r *kmsg.AlterPartitionRequest) (names []string) {
+// namedIn returns the partitions of a request by the names of their topics, without those whose id is unknown.
+func (c *Controller) namedIn(r *kmsg.AlterPartitionRequest) map[string][]int32 {
+	named := make(map[string][]int32)
 	for i := range r.Topics {
 		name := r.Topics[i].Topic
 		if r.Version > 1 {
@@ -187,28 +163,29 @@ func (c *Controller) namesIn(r *kmsg.AlterPartitionRequest) (names []string) {
 			}
 			name = t.Name
 		}
-		names = append(names, name)
+		for j := range r.Topics[i].Partitions {
+			named[name] = append(named[name], r.Topics[i].Partitions[j].Partition)
+		}
 	}
-	return names
+	return named
 }
 
 // topicIndex finds the topics of a request among those that were read.
 type topicIndex struct {
-	byName map[string]*controller.Topic
-	byID   map[[16]byte]*controller.Topic
+	byName map[string]*partialTopic
+	byID   map[[16]byte]*partialTopic
 }
 
-func indexTopics(known []controller.Topic) topicIndex {
-	index := topicIndex{map[string]*controller.Topic{}, map[[16]byte]*controller.Topic{}}
-	for i := range known {
-		t := &known[i]
+func indexTopics(known []*partialTopic) topicIndex {
+	index := topicIndex{map[string]*partialTopic{}, map[[16]byte]*partialTopic{}}
+	for _, t := range known {
 		index.byName[t.Name], index.byID[t.ID] = t, t
 	}
 	return index
 }
 
 // find returns nil for a topic that is not there.
-func (x topicIndex) find(in *kmsg.AlterPartitionRequestTopic) *controller.Topic {
+func (x topicIndex) find(in *kmsg.AlterPartitionRequestTopic) *partialTopic {
 	if in.Topic != "" {
 		return x.byName[in.Topic]
 	}
@@ -217,18 +194,17 @@ func (x topicIndex) find(in *kmsg.AlterPartitionRequestTopic) *controller.Topic 
 
 // nextISR returns the new ISR of a partition, or nil if it does not change.
 func (t *term) nextISR(
-	r *kmsg.AlterPartitionRequest, topic *controller.Topic, in *kmsg.AlterPartitionRequestTopicPartition,
+	r *kmsg.AlterPartitionRequest, topic *partialTopic, in *kmsg.AlterPartitionRequestTopicPartition,
 	c election.Conditions,
 ) ([]int32, error) {
 	if topic == nil && r.Version > 1 {
 		return nil, kerr.UnknownTopicID
 	}
-	if topic == nil || in.Partition < 0 || int(in.Partition) >= len(topic.Partitions) ||
-		topic.Partitions[in.Partition].LeaderEpoch < 0 {
+	if topic == nil || topic.states[in.Partition] == nil || topic.states[in.Partition].LeaderEpoch < 0 {
 		return nil, kerr.UnknownTopicOrPartition
 	}
-	current := &topic.Partitions[in.Partition]
-	next, eligible := t.proposedISR(r, in, t.offline(topic, in.Partition), c.Brokers)
+	current := topic.states[in.Partition]
+	next, eligible := t.proposedISR(r, in, t.offline(&topic.Topic, in.Partition), c.Brokers)
 	stalled := c.Stalled(*current, next) // they would be removed again at once
 	recovering := in.LeaderRecoveryState != 0
 	switch {
@@ -287,7 +263,7 @@ func containsAll(all, some []int32) bool {
 
 // alterPartitionResults returns each partition's current state or its error.
 func alterPartitionResults(
-	r *kmsg.AlterPartitionRequest, known []controller.Topic,
+	r *kmsg.AlterPartitionRequest, known []*partialTopic,
 	errs map[*kmsg.AlterPartitionRequestTopicPartition]error,
 ) (out []kmsg.AlterPartitionResponseTopic) {
 	topics := indexTopics(known)
@@ -303,7 +279,7 @@ func alterPartitionResults(
 			if err := errs[asked]; err != nil {
 				p.ErrorCode = kafkaerr.Code(err)
 			} else {
-				current := &t.Partitions[asked.Partition]
+				current := t.states[asked.Partition]
 				p.LeaderID, p.LeaderEpoch = current.Leader, current.LeaderEpoch
 				p.ISR, p.PartitionEpoch = current.ISR, current.Version
 				if current.Recovering {

@@ -155,12 +155,16 @@ func announcements(changes []controller.Change, offline offlineFunc) []peers.Top
 		all[i] = peers.Topic{Name: change.Topic.Name, ID: change.Topic.ID}
 		for _, n := range change.Partitions {
 			p := &change.Topic.Partitions[n]
-			all[i].Partitions = append(all[i].Partitions, peers.Partition{
-				Number: n, ControllerEpoch: p.ControllerEpoch, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
-				ISR: p.ISR, Version: p.Version, Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing,
-				Recovering: p.Recovering, Failed: offline(change.Topic, n),
-			})
+			all[i].Partitions = append(all[i].Partitions, announcement(n, p, offline(change.Topic, n)))
 		}
 	}
 	return all
+}
+
+func announcement(n int32, p *controller.Partition, offline []int32) peers.Partition {
+	return peers.Partition{
+		Number: n, ControllerEpoch: p.ControllerEpoch, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch,
+		ISR: p.ISR, Version: p.Version, Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing,
+		Recovering: p.Recovering, Failed: offline,
+	}
 }

@@ -44,7 +44,12 @@ func (s moveSource) Partitions() (all []automove.Partition) {
 	s.t.mu.Lock()
 	reassigning := maps.Clone(s.t.reassigning)
 	s.t.mu.Unlock()
-	for _, topic := range s.t.catalog.All() {
+	topics, count := s.t.catalog.All(), 0
+	for _, topic := range topics {
+		count += len(topic.Partitions())
+	}
+	all = make([]automove.Partition, 0, count)
+	for _, topic := range topics {
 		oldFormat := topic.Config().Magic < 2
 		for _, p := range topic.Partitions() {
 			l := p.Leadership()

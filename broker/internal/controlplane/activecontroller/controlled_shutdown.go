@@ -91,7 +91,7 @@ func (t *term) drain(ctx context.Context, broker *cluster.Broker) error {
 
 	unchanged := func(p controller.Partition, _ election.Conditions) (controller.Partition, error) { return p, nil }
 	var requests []*request
-	for _, p := range t.cachedPartitions(t.catalog.All()...) {
+	for p := range t.cachedPartitions(t.catalog.All()...) {
 		// This broker stops following when a topic is applied, so it also needs those whose ISR it has left already.
 		concerned := slices.Contains(p.state.ISR, broker.ID) ||
 			broker.ID == t.nodeID && slices.Contains(p.state.Replicas, broker.ID)

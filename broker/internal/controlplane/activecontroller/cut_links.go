@@ -58,7 +58,7 @@ func (t *term) movableFromSidelined(checks map[int32]int) (partitions []logdir.T
 	if len(checks) == 0 {
 		return nil
 	}
-	for _, p := range t.cachedPartitions(t.catalog.All()...) {
+	for p := range t.cachedPartitions(t.catalog.All()...) {
 		if checks[p.state.Leader] < checksToSideline {
 			continue
 		}

@@ -3,6 +3,7 @@ package activecontroller
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 
 	"gregor/broker/config"
@@ -155,17 +156,18 @@ func (t *term) cachedOf(p *replica.Partition, brokers map[int32]election.Status)
 	return cached{p.ID(), state, t.conditions(brokers, p.Topic.Config(), l.Offline)}, len(l.Replicas) > 0
 }
 
-// cachedPartitions returns the partitions of topics from the catalog.
-func (t *term) cachedPartitions(topics ...*replica.Topic) (all []cached) {
-	brokers := t.statuses()
-	for _, topic := range topics {
-		for _, p := range topic.Partitions() {
-			if c, ok := t.cachedOf(p, brokers); ok {
-				all = append(all, c)
+// cachedPartitions yields the partitions of topics from the catalog. A list of them all would take tens of megabytes.
+func (t *term) cachedPartitions(topics ...*replica.Topic) iter.Seq[cached] {
+	return func(yield func(cached) bool) {
+		brokers := t.statuses()
+		for _, topic := range topics {
+			for _, p := range topic.Partitions() {
+				if c, ok := t.cachedOf(p, brokers); ok && !yield(c) {
+					return
+				}
 			}
 		}
 	}
-	return all
 }
 
 // unsettled reports whether the controller may change the partition without being asked.
@@ -185,7 +187,7 @@ func (c *cached) unsettled() bool {
 func (c *Controller) Recheck() { c.events.Notify(recheckEvent) }
 
 func (t *term) handleRecheck(ctx context.Context) error {
-	for _, p := range t.cachedPartitions(t.catalog.All()...) {
+	for p := range t.cachedPartitions(t.catalog.All()...) {
 		if p.unsettled() {
 			t.addToBacklog(p.id.Topic)
 		}
@@ -196,7 +198,13 @@ func (t *term) handleRecheck(ctx context.Context) error {
 // revisitIfUnsettled follows a change outside the event goroutine, which handleRecheck may have come too early to see.
 func (t *term) revisitIfUnsettled(name string) {
 	known := t.catalog.ByName(name)
-	if known != nil && slices.ContainsFunc(t.cachedPartitions(known), func(p cached) bool { return p.unsettled() }) {
-		t.post(func() { t.addToBacklog(name) })
+	if known == nil {
+		return
+	}
+	for p := range t.cachedPartitions(known) {
+		if p.unsettled() {
+			t.post(func() { t.addToBacklog(name) })
+			return
+		}
 	}
 }

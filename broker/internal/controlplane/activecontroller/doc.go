@@ -5,7 +5,8 @@
 //
 // Nearly every event ends in reconcile: lock some topics, read them, decide, write the decisions in one batch, update
 // the catalog and announce the differences. What reading would not show, such as a broker that has restarted or a
-// request for an election, waits in the backlog until its topic has been reconciled.
+// request for an election, waits in the backlog until its topic has been reconciled. A change of an ISR by its leader
+// is the exception: only the state of that partition is read, written, applied and announced.
 //
 // # What waits for what
 //

@@ -89,10 +89,10 @@ func (t *term) balanceLeaders() {
 func (t *term) imbalanced(percentage int) (partitions []logdir.TopicPartition) {
 	all := t.cachedPartitions(t.catalog.All()...)
 	var balance election.Balance
-	for _, p := range all {
+	for p := range all {
 		balance.Add(p.state)
 	}
-	for _, p := range all {
+	for p := range all {
 		if election.Reassigning(p.state) || !balance.Exceeds(p.state.Replicas[0], percentage) {
 			continue
 		}

@@ -3,6 +3,7 @@ package activecontroller
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"gregor/broker/meta"
@@ -62,20 +63,48 @@ func (t *term) deleteMarked(ctx context.Context, marked []string) error {
 	return t.topics.DeleteLocked(ctx, names, t.byTool())
 }
 
-// handleISRChanges reconciles the topics whose leaders have written a new ISR themselves.
+// handleISRChanges announces the partitions whose leaders have written a new ISR themselves. It reconciles the topics
+// in which more has changed, or which need a decision.
 func (t *term) handleISRChanges(ctx context.Context) error {
 	return t.consume(ctx, meta.ISRChangesPath, func(path string, data []byte) {
 		changed, err := meta.DecodeISRChange(data)
 		if err != nil {
 			t.logger.Warn("notification of changed in-sync replicas cannot be read", "node", path, "error", err)
 		}
+		done := t.passOnISRs(ctx, changed)
 		for _, p := range changed {
+			if done[p.Topic] {
+				continue
+			}
 			w := t.addToBacklog(p.Topic)
 			// A leader on this broker has updated the catalog, which then no longer shows what the others know.
 			known, _ := t.lookUp(logdir.TopicPartition{Topic: p.Topic, Partition: p.Partition}, nil)
 			w.announce = w.announce || known.state.Leader == t.nodeID
 		}
 	})
+}
+
+// passOnISRs applies and announces stored states that differ from the catalog only in their ISRs and need no decision.
+// It returns the topics for which that was all. After an error, reconcile reads the others again and reports it.
+func (t *term) passOnISRs(ctx context.Context, changed []meta.TopicPartition) (done map[string]bool) {
+	named := make(map[string][]int32)
+	for _, p := range changed {
+		if t.backlog[p.Topic] == nil {
+			named[p.Topic] = append(named[p.Topic], p.Partition)
+		}
+	}
+	names, unlock := t.replicas.Locks().TryLock(slices.Collect(maps.Keys(named)), "", nil)
+	defer unlock()
+	stored, _, err := t.readStates(ctx, slices.DeleteFunc(slices.Clone(names), t.topics.Deleting), named)
+	stored = slices.DeleteFunc(stored, t.anyUnsettled)
+	if err != nil || t.publishPartitions(ctx, stored, t.announcer.Announce) != nil {
+		return nil
+	}
+	done = make(map[string]bool, len(stored))
+	for _, topic := range stored {
+		done[topic.Name] = true
+	}
+	return done
 }
 
 // handleLogDirEvents sends brokers with a failed directory all their partitions again. Their responses say which

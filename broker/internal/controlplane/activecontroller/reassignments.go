@@ -101,7 +101,7 @@ func (t *term) completeReassignments(names []string) {
 		if known == nil || !t.isReassigning(name) {
 			continue
 		}
-		for _, p := range t.cachedPartitions(known) {
+		for p := range t.cachedPartitions(known) {
 			if _, ok := election.Complete(p.state, p.conditions); ok && !t.completing[p.id] {
 				t.completing[p.id] = true
 				requests = append(requests, &request{TopicPartition: p.id, reason: reassignmentComplete, rule: complete})

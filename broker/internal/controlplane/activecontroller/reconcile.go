@@ -206,8 +206,10 @@ func (t *term) apply(ctx context.Context, updates []replica.Update) error {
 	}
 	for i := range updates {
 		if known := t.catalog.ByName(updates[i].Name); known != nil {
-			for _, p := range known.Partitions() {
-				t.reportOwnReplica(p)
+			for n := range updates[i].Partitions {
+				if p := known.Partition(n); p != nil {
+					t.reportOwnReplica(p)
+				}
 			}
 		}
 	}

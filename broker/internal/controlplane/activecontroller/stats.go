@@ -33,7 +33,7 @@ func (c *Controller) Stats() Stats {
 	if err != nil {
 		return s
 	}
-	for _, p := range t.cachedPartitions(t.catalog.All()...) {
+	for p := range t.cachedPartitions(t.catalog.All()...) {
 		if p.state.Leader == election.NoLeader {
 			s.OfflinePartitions++
 		}
