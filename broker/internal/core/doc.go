@@ -22,6 +22,7 @@
 //
 //	health    the problems that only a broker itself can see
 //	diskwatch notices that a broker cannot store records
+//	sessioncache  the fetch sessions of clients and followers
 //	throttle  rates for quotas, and the limit for replicas that catch up
 //	ctxtime   a sleep that ends with its context
 //	loglimit  a limit on repeated log lines

@@ -54,7 +54,7 @@ func httpUsers() []string {
 func stateMachines() []string {
 	return slices.Concat(
 		[]string{"broker/group", "broker/txn", "broker/fetchsession", "internal/placement"},
-		below(brokerAreas, "security/acl", "replication/isr", "replication/election", "quorum/state",
+		below(brokerAreas, "core/sessioncache", "security/acl", "replication/isr", "replication/election", "quorum/state",
 			"coordinator/sharecoord/sharestate", "records/sharefetch/sharepartition", "records/delivery/timetable"),
 		below(brokerAreas+"/coordinator/groupcoord", "assignor", "consumergroup", "sharegroup", "grouprecord", "grouphistory"),
 	)

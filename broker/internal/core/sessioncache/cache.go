@@ -1,4 +1,4 @@
-package fetchsession
+package sessioncache
 
 import (
 	"container/list"
@@ -13,8 +13,8 @@ import (
 // IdleEviction is how long a session may be idle before anyone may take its slot.
 const IdleEviction = 120 * time.Second
 
-// partitionsPerSlot bounds the memory of a cache: all sessions together have at most this many partitions for each slot. A partition is about 200
-// bytes, so the 1000 slots that Kafka has by default are 200 MB at most, if someone tries.
+// partitionsPerSlot bounds the memory of a cache: all sessions together have at most this many partitions for each slot. A partition is about 250
+// bytes, and about 600 with the broker's watches while it is set aside.
 const partitionsPerSlot = 1000
 
 // Epochs with a meaning of their own in a request.
@@ -34,6 +34,7 @@ type Cache struct {
 	byValue    valueHeap  // least valuable first
 	partitions int        // of all sessions
 	evicted    uint64
+	ended      []*session // removed and not in use; see unlock
 }
 
 // Stats are the numbers of a cache.
@@ -110,12 +111,13 @@ func (c *Cache) resume(user string, req *kmsg.FetchRequest, now time.Time) (*Con
 	}
 	s.parts.merge(req.Topics)
 	s.parts.forget(req.ForgottenTopics)
-	if len(s.parts.order) == 0 {
+	if s.parts.size() == 0 {
 		c.release(s, true)
 		return c.sessionless(&kmsg.FetchRequest{}), nil
 	}
 	if !c.resize(s) {
-		// The client learns from session id 0 that the session is over, and the answer is as good as any.
+		// The client learns from session id 0 that the session is over, and the answer is as good as any. The end of the
+		// session recalls all its partitions.
 		c.release(s, true)
 		return &Context{cache: c, full: true, single: &s.parts}, nil
 	}
@@ -146,9 +148,11 @@ func (c *Cache) acquire(user string, req *kmsg.FetchRequest, now time.Time) (*se
 // release ends the use of a session, and with remove the session.
 func (c *Cache) release(s *session, remove bool) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	s.busy = false
-	if remove && c.sessions[s.id] == s {
+	if c.sessions[s.id] != s {
+		c.ended = append(c.ended, s) // it was closed or evicted while in use
+	} else if remove {
 		c.removeLocked(s)
 	}
 }
@@ -156,7 +160,7 @@ func (c *Cache) release(s *session, remove bool) {
 // close removes a session of a user by id, if it is there.
 func (c *Cache) close(user string, id int32) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	if s := c.sessions[id]; s != nil && s.owner == user {
 		c.removeLocked(s)
 	}

@@ -1,4 +1,4 @@
-package fetchsession
+package sessioncache
 
 import (
 	"math"

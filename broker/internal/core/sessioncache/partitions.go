@@ -1,6 +1,12 @@
-package fetchsession
+package sessioncache
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"container/list"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // Partition is one partition to read.
 type Partition struct {
@@ -25,14 +31,20 @@ type key struct {
 	partition int32
 }
 
-// entry is a partition and what the client was last told of it.
-type entry struct {
+// Entry is a partition and what the client was last told of it.
+type Entry struct {
 	Partition
 	highWatermark int64
 	lastStable    int64
 	logStart      int64
-	free          bool // not in use
+	rank          uint64 // partitions are read in ascending order of this
+	forgotten     bool
 	answered      bool // had records in the answer that is being made
+
+	// These are set while the partition is set aside.
+	watch      Watch
+	asideSince time.Time
+	asideElem  *list.Element
 }
 
 // unknown is told of a partition that was not answered yet or whose last answer was an error, so that the next one is sent.
@@ -40,14 +52,19 @@ const unknown = -1
 
 // partitions is an ordered set of entries. The zero value is empty.
 type partitions struct {
-	entries []entry
-	order   []int32 // indexes of entries in the order of reading
-	scratch []int32
-	unused  []int32       // indexes of free entries
-	index   map[key]int32 // nil without a session
+	order    []*Entry  // those that are not set aside, by rank
+	aside    list.List // of *Entry, the others, oldest first
+	unsorted bool      // order has to be sorted
+	nextRank uint64
+	swept    time.Time
+	scratch  []*Entry
+	block    []Entry        // memory for the entries of a request without a session
+	index    map[key]*Entry // nil without a session
 }
 
-func (p *partitions) at(i int) *entry { return &p.entries[p.order[i]] }
+func (p *partitions) at(i int) *Entry { return p.order[i] }
+
+func (p *partitions) size() int { return len(p.order) + p.aside.Len() }
 
 // fill makes the set from a full request. Without index a partition that is asked for twice is there twice.
 func (p *partitions) fill(topics []kmsg.FetchRequestTopic, indexed bool) {
@@ -55,10 +72,11 @@ func (p *partitions) fill(topics []kmsg.FetchRequestTopic, indexed bool) {
 	for i := range topics {
 		n += len(topics[i].Partitions)
 	}
-	p.entries = make([]entry, 0, n)
-	p.order = make([]int32, 0, n)
+	p.order = make([]*Entry, 0, n)
 	if indexed {
-		p.index = make(map[key]int32, n)
+		p.index = make(map[key]*Entry, n)
+	} else {
+		p.block = make([]Entry, n)
 	}
 	p.merge(topics)
 }
@@ -70,37 +88,38 @@ func (p *partitions) merge(topics []kmsg.FetchRequestTopic) {
 		k := key{topic: t.Topic, id: t.TopicID}
 		for j := range t.Partitions {
 			k.partition = t.Partitions[j].Partition
-			if at, ok := p.index[k]; ok {
-				p.entries[at].request(&t.Partitions[j])
-				continue
+			e := p.index[k]
+			if e == nil {
+				e = p.add(k)
 			}
-			p.add(k, &t.Partitions[j])
+			p.recall(e)
+			e.request(&t.Partitions[j])
 		}
 	}
+	p.sort()
 }
 
-func (p *partitions) add(k key, r *kmsg.FetchRequestTopicPartition) {
-	var at int32
-	if n := len(p.unused); n > 0 {
-		at, p.unused = p.unused[n-1], p.unused[:n-1]
+func (p *partitions) add(k key) (e *Entry) {
+	if p.index == nil {
+		e, p.block = &p.block[0], p.block[1:]
 	} else {
-		at = int32(len(p.entries))
-		p.entries = append(p.entries, entry{})
+		e = new(Entry)
+		p.index[k] = e
 	}
-	e := &p.entries[at]
-	*e = entry{
-		Partition:     Partition{Topic: k.topic, TopicID: k.id, Partition: k.partition},
-		highWatermark: unknown, lastStable: unknown, logStart: unknown,
-	}
-	e.request(r)
-	p.order = append(p.order, at)
-	if p.index != nil {
-		p.index[k] = at
-	}
+	e.Partition = Partition{Topic: k.topic, TopicID: k.id, Partition: k.partition}
+	e.highWatermark, e.lastStable, e.logStart = unknown, unknown, unknown
+	p.pushBack(e)
+	return e
+}
+
+func (p *partitions) pushBack(e *Entry) {
+	e.rank = p.nextRank
+	p.nextRank++
+	p.order = append(p.order, e)
 }
 
 // request takes over what a request says of the partition.
-func (e *entry) request(r *kmsg.FetchRequestTopicPartition) {
+func (e *Entry) request(r *kmsg.FetchRequestTopicPartition) {
 	e.FetchOffset = r.FetchOffset
 	e.CurrentLeaderEpoch = r.CurrentLeaderEpoch
 	e.LastFetchedEpoch = r.LastFetchedEpoch
@@ -111,43 +130,37 @@ func (e *entry) request(r *kmsg.FetchRequestTopicPartition) {
 
 // forget removes partitions. Unknown ones are passed over.
 func (p *partitions) forget(topics []kmsg.FetchRequestForgottenTopic) {
-	removed := false
+	if len(topics) == 0 {
+		return
+	}
 	for i := range topics {
 		k := key{topic: topics[i].Topic, id: topics[i].TopicID}
 		for _, k.partition = range topics[i].Partitions {
-			at, ok := p.index[k]
-			if !ok {
-				continue
+			if e := p.index[k]; e != nil {
+				delete(p.index, k)
+				p.recall(e)
+				e.forgotten = true
 			}
-			delete(p.index, k)
-			p.entries[at] = entry{free: true}
-			p.unused = append(p.unused, at)
-			removed = true
 		}
 	}
-	if !removed {
-		return
-	}
-	kept := p.order[:0]
-	for _, at := range p.order {
-		if !p.entries[at].free {
-			kept = append(kept, at)
-		}
-	}
-	p.order = kept
+	p.order = slices.DeleteFunc(p.order, func(e *Entry) bool { return e.forgotten })
+	p.sort()
 }
 
-// rotate moves the partitions that had records behind those that had none, so that a busy one does not keep the others from being read.
+// rotate moves the partitions that had records behind all that had none, so that a busy one does not keep the others
+// from being read. It also takes those out of the order that have just been set aside.
 func (p *partitions) rotate() {
-	p.scratch = p.scratch[:0]
-	kept := p.order[:0]
-	for _, at := range p.order {
-		if e := &p.entries[at]; e.answered {
-			e.answered = false
-			p.scratch = append(p.scratch, at)
-		} else {
-			kept = append(kept, at)
+	answered := p.scratch[:0]
+	p.order = slices.DeleteFunc(p.order, func(e *Entry) bool {
+		if e.answered {
+			answered = append(answered, e)
 		}
+		return e.answered || e.watch != nil
+	})
+	for _, e := range answered {
+		e.answered = false
+		p.pushBack(e)
 	}
-	p.order = append(kept, p.scratch...)
+	clear(answered)
+	p.scratch = answered
 }

@@ -1,4 +1,4 @@
-package fetchsession
+package sessioncache
 
 // Error is a top-level error of a Fetch answer. Such an answer has session id 0 and no partitions; the client starts again with a full fetch.
 type Error struct {

@@ -1,4 +1,4 @@
-package fetchsession
+package sessioncache
 
 import (
 	"container/heap"
@@ -22,8 +22,9 @@ type session struct {
 	heapAt  int // index in Cache.byValue
 
 	// Belong to whoever uses the session.
-	parts   partitions
-	context Context
+	parts      partitions
+	context    Context
+	attachment any
 }
 
 // worthLess says if s gives its slot to o: followers before consumers, many partitions before few. Equals do not evict each other, so that
@@ -38,7 +39,7 @@ func (s *session) worthLess(o *session) bool {
 // insert gives a new session a slot and an id. It fails when all slots are taken by sessions that are in use and worth as much.
 func (c *Cache) insert(s *session, now time.Time) bool {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlock()
 	if s.size > c.maxPartitions || c.slots <= 0 {
 		return false
 	}
@@ -63,7 +64,7 @@ func (c *Cache) insert(s *session, now time.Time) bool {
 
 // resize counts a session's partitions anew. It reports false when all sessions together have too many.
 func (c *Cache) resize(s *session) bool {
-	n := len(s.parts.order)
+	n := s.parts.size()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n == s.size || c.sessions[s.id] != s {
@@ -81,6 +82,19 @@ func (c *Cache) removeLocked(s *session) {
 	c.byUse.Remove(s.useElem)
 	heap.Remove(&c.byValue, s.heapAt)
 	c.partitions -= s.size
+	if !s.busy {
+		c.ended = append(c.ended, s)
+	}
+}
+
+// unlock releases c.mu, and then cancels the watches of the sessions that have ended under it.
+func (c *Cache) unlock() {
+	ended := c.ended
+	c.ended = nil
+	c.mu.Unlock()
+	for _, s := range ended {
+		s.parts.recallAll()
+	}
 }
 
 // valueHeap orders sessions by what they are worth. It implements heap.Interface and keeps session.heapAt.

@@ -1,4 +1,4 @@
-package fetchsession
+package sessioncache
 
 // Context is one Fetch request. It belongs to one goroutine, and no use of it or of its partitions is allowed after End, Throttle or Cancel.
 type Context struct {
@@ -29,7 +29,7 @@ func (c *Context) partitions() *partitions {
 	return c.single
 }
 
-// Len is the number of partitions to read.
+// Len is the number of partitions to read, which leaves out those that are set aside.
 func (c *Context) Len() int { return len(c.partitions().order) }
 
 // Partition is the i-th partition to read. It must not be changed.
