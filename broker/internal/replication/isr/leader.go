@@ -82,6 +82,8 @@ type follower struct {
 	goalAt time.Time
 	// retryAt is when the follower may be proposed again, after the controller has refused it.
 	retryAt time.Time
+	// standing is not nil while a fetch session repeats the last claim.
+	standing StandingClaim
 }
 
 // Leader tracks the followers of a partition during one leadership, which may span several leader epochs.
@@ -160,6 +162,7 @@ func (l *Leader) Fetched(claim Fetch, end int64, now time.Time) error {
 	case claim.Offset > end:
 		return ErrBeyondEnd
 	}
+	f.endStandingClaim()
 	// Under constant load a follower never reaches the end. Kafka allows it to trail by one fetch, but pipelined
 	// produce requests keep this leader several ahead of a follower that is only moments behind.
 	if claim.Offset >= f.goal {
@@ -185,6 +188,7 @@ func (l *Leader) Idle(claim Fetch, end int64) bool {
 // Limit returns the offset that the high watermark must not pass. It may be below the high watermark, which then stays.
 // The leader's own log bounds the high watermark too, by what it has synced.
 func (l *Leader) Limit(c Conditions) int64 {
+	l.applyStandingClaims()
 	limit, inSync := int64(NoLimit), 1
 	for i := range l.followers {
 		f := &l.followers[i]
@@ -207,6 +211,7 @@ func (l *Leader) Start() int64 { return l.start }
 
 // Followers returns a copy of what is known of each follower.
 func (l *Leader) Followers() []Follower {
+	l.applyStandingClaims()
 	all := make([]Follower, len(l.followers))
 	for i := range all {
 		all[i] = l.followers[i].Follower
@@ -217,6 +222,7 @@ func (l *Leader) Followers() []Follower {
 // LowWatermark returns the smallest log start among the leader, whose log starts at start, and the followers that are
 // alive.
 func (l *Leader) LowWatermark(start int64, c Conditions) int64 {
+	l.applyStandingClaims()
 	for i := range l.followers {
 		if f := &l.followers[i]; !f.gone(c) {
 			start = min(start, f.LogStart)

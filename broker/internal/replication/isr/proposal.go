@@ -41,6 +41,7 @@ const (
 // Propose reports whether the ISR should change. The change is Pending until Update brings a newer state or Rejected is
 // called, and no other is proposed meanwhile.
 func (l *Leader) Propose(c Conditions) bool {
+	l.endOutdatedClaims(c.End)
 	if l.proposal != nil {
 		return false
 	}

@@ -1,5 +1,6 @@
 // Package isrchange stores the ISR changes that the leaders on this broker propose, as Kafka's AlterPartitionManager
-// does. It also makes the leaders check their followers when time passes or a broker stops responding.
+// does. It also makes the leaders check their followers when time passes or a broker stops responding. An idle
+// partition, whose followers have all its records, needs no such check until it changes.
 //
 // All waiting proposals go to the controller in one AlterPartition request, and are repeated until their outcome is
 // known. A leader never waits for a control request that may not come: if the controller has another state, the
@@ -11,7 +12,7 @@
 //   - to invalidate a request that may still be on its way
 //   - to take replicas out of the ELR before the leader commits records without them
 //
-// Sender.mu guards three sets of partitions. It is a leaf, taken under replica.Partition.mu.
+// Sender.mu guards four sets of partitions. It is a leaf, taken under replica.Partition.mu.
 //
 // Goroutines, which Stop ends:
 //   - one that checks followers

@@ -22,7 +22,9 @@ import (
 const (
 	checkInterval = 250 * time.Millisecond
 	// suspectInterval applies to the partitions in which producers may be waiting for a broker that does not respond.
-	suspectInterval        = 25 * time.Millisecond
+	suspectInterval = 25 * time.Millisecond
+	// sweepInterval is how often idle partitions are checked too, although no rule should need that.
+	sweepInterval          = 30 * time.Second
 	minBackoff, maxBackoff = 10 * time.Millisecond, 500 * time.Millisecond
 )
 
@@ -51,6 +53,7 @@ type Sender struct {
 
 	mu        sync.Mutex
 	led       map[*replica.Partition]struct{} // the replicated partitions that this broker leads
+	unsettled map[*replica.Partition]struct{} // those that have asked for a check
 	due       map[*replica.Partition]struct{} // those that may have a proposal
 	excluding map[*replica.Partition]struct{} // those that may have a pending exclusion
 
@@ -73,9 +76,10 @@ func Start(c Config) *Sender {
 	s := &Sender{
 		config: c, stop: stop, checkNow: make(chan struct{}, 1), sendNow: make(chan struct{}, 1),
 		led: map[*replica.Partition]struct{}{}, due: map[*replica.Partition]struct{}{},
+		unsettled:  map[*replica.Partition]struct{}{},
 		excludeNow: make(chan struct{}, 1), excluding: map[*replica.Partition]struct{}{},
 	}
-	peers := replica.Peers{Health: s.health, Propose: s.propose}
+	peers := replica.Peers{Health: s.health, Propose: s.propose, Check: s.checkSoon}
 	if tree, shared := c.Tree.(syncer); shared {
 		peers.Exclude = s.exclude
 		s.running.Go(func() { s.storeExclusions(ctx, tree) })
@@ -133,6 +137,7 @@ func (s *Sender) replicaChanged(p *replica.Partition) {
 		delete(s.led, p)
 		return
 	}
+	s.unsettled[p] = struct{}{}
 	if s.led[p] = struct{}{}; len(s.led) == 1 {
 		signal(s.checkNow)
 	}
@@ -144,58 +149,6 @@ func (s *Sender) topicRemoved(t *replica.Topic, _ bool) {
 	for _, p := range t.Partitions() {
 		delete(s.led, p)
 	}
-}
-
-// checkFollowers has no timer while this broker leads no replicated partition.
-func (s *Sender) checkFollowers(ctx context.Context) {
-	var withSuspects []*replica.Partition
-	var nextAll, nextSuspects <-chan time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.checkNow:
-			withSuspects, nextAll = s.checkAll(withSuspects)
-		case <-nextAll:
-			withSuspects, nextAll = s.checkAll(withSuspects)
-		case <-nextSuspects:
-			checkUncommitted(withSuspects)
-		}
-		if nextSuspects = nil; len(withSuspects) > 0 {
-			nextSuspects = time.After(suspectInterval)
-		}
-	}
-}
-
-// checkAll checks every partition that this broker leads. It returns those with a suspected broker in their ISR, in the
-// memory of spare, and the timer for the next check.
-func (s *Sender) checkAll(spare []*replica.Partition) (withSuspects []*replica.Partition, next <-chan time.Time) {
-	clear(spare)
-	s.mu.Lock()
-	led := slices.AppendSeq(spare[:0], maps.Keys(s.led))
-	s.mu.Unlock()
-	for _, p := range led {
-		p.CheckFollowers()
-	}
-	if len(led) > 0 {
-		next = time.After(checkInterval)
-	}
-	return slices.DeleteFunc(led, func(p *replica.Partition) bool {
-		return !slices.ContainsFunc(p.Leadership().ISR, s.suspected)
-	}), next
-}
-
-// checkUncommitted checks the partitions in which a producer may be waiting.
-func checkUncommitted(partitions []*replica.Partition) {
-	for _, p := range partitions {
-		if p.Log != nil && p.Log.HighWatermark() < p.Log.EndOffset() {
-			p.CheckFollowers()
-		}
-	}
-}
-
-func (s *Sender) suspected(broker int32) bool {
-	return s.config.Liveness.State(broker) != liveness.Healthy
 }
 
 func (s *Sender) sendProposals(ctx context.Context) {

@@ -68,6 +68,9 @@ func (m *Manager) configure(t *Topic, overrides map[string]string, fallback conf
 	t.mu.Unlock()
 	t.config.Store(&effective)
 	m.configureLogs(t.Partitions())
+	for _, p := range t.Partitions() {
+		p.wakeAll() // it may be closed to readers now, or need fewer replicas
+	}
 }
 
 func (m *Manager) configureLogs(partitions []*Partition) {

@@ -118,6 +118,7 @@ func (m *Manager) newTopic(name string, id [16]byte, overrides map[string]string
 // newPartition returns a partition without a log.
 func (m *Manager) newPartition(t *Topic, index int32, l *Leadership) *Partition {
 	p := &Partition{Topic: t, Index: index, manager: m}
+	p.check.partition = p
 	p.leadership.Store(l)
 	return p
 }

@@ -76,6 +76,14 @@ func (p *Partition) NoteFetch(f isr.Fetch, now time.Time) error {
 	return nil
 }
 
+// KeepClaim lets a fetch session repeat the claim that it has just made through NoteFetch. It reports false unless that
+// is still the last claim of a member of the ISR which has the whole log. The methods of s are called with mu held.
+func (p *Partition) KeepClaim(f isr.Fetch, s isr.StandingClaim) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.followers != nil && p.followers.Stand(f, p.Log.EndOffset(), s)
+}
+
 func (p *Partition) claimError(f isr.Fetch, err error) error {
 	code := kerr.NotLeaderForPartition
 	switch {
@@ -129,8 +137,14 @@ func (p *Partition) conditions() isr.Conditions {
 	}
 }
 
-// evaluate moves the high watermark and proposes a change of the ISR if one is due. The caller holds mu.
+// evaluate follows an event: it applies the rules, and asks for a later check. The caller holds mu.
 func (p *Partition) evaluate(c isr.Conditions) {
+	p.applyRules(c)
+	p.check.Wake()
+}
+
+// applyRules moves the high watermark and proposes a change of the ISR if one is due. The caller holds mu.
+func (p *Partition) applyRules(c isr.Conditions) {
 	p.Log.LimitHighWatermark(p.limit(c))
 	c.HighWatermark = p.Log.HighWatermark()
 	if p.followers.Propose(c) {

@@ -2,9 +2,11 @@ package replica
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/internal/replication/isr"
+	"gregor/log"
 )
 
 // Peers connects the leaders on this broker to the rest of the cluster. The functions are called with Partition.mu
@@ -15,6 +17,9 @@ type Peers struct {
 	Propose func(*Partition)
 	// Exclude reports that a partition has a PendingExclusion. It is nil if the metadata has no eligible replicas.
 	Exclude func(*Partition)
+	// Check, which may be nil, asks for a call of CheckFollowers soon. It is not repeated before that call, and comes
+	// with or without the lock.
+	Check func(*Partition)
 }
 
 // Connect makes the broker replicate. It must be called before the broker joins its cluster.
@@ -27,12 +32,36 @@ func (m *Manager) ISRChanges() (shrinks, expands int64) {
 	return m.isrShrinks.Load(), m.isrExpands.Load()
 }
 
-// CheckFollowers applies what has changed without a fetch: the time, the health of brokers, or the configuration.
+// CheckFollowers applies what has changed without a fetch: the time, the health of brokers, or the configuration. It
+// asks for the next check through Peers.Check, at once or, if the partition is idle, after its next change.
 func (p *Partition) CheckFollowers() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.followers != nil {
-		p.evaluate(p.conditions())
+	if p.followers == nil {
+		return
+	}
+	// The watch comes first, so that a change is either seen below or wakes it.
+	p.check.due.Store(false)
+	grown := p.Log.Watch(&p.check, p.Log.EndOffset()+1, log.ToLogEnd)
+	c := p.conditions()
+	p.applyRules(c)
+	c.HighWatermark = p.Log.HighWatermark()
+	excluding := p.manager.peers.Exclude != nil && p.pendingExclusion(c.MinISR).Replicas != nil
+	if grown || excluding || !p.followers.Settled(c) {
+		p.check.Wake()
+	}
+}
+
+// checkRequest asks for the next CheckFollowers of a partition.
+type checkRequest struct {
+	partition *Partition
+	due       atomic.Bool // Peers.Check has been called since the last check
+}
+
+// Wake implements log.Waiter.
+func (r *checkRequest) Wake() {
+	if check := r.partition.manager.peers.Check; !r.due.Swap(true) && check != nil {
+		check(r.partition)
 	}
 }
 
@@ -76,12 +105,8 @@ func (p *Partition) isrChanged(before, l *Leadership) {
 	if !before.IsLeader {
 		return
 	}
-	left := countMissing(before.ISR, l.ISR)
-	p.manager.isrShrinks.Add(left)
+	p.manager.isrShrinks.Add(countMissing(before.ISR, l.ISR))
 	p.manager.isrExpands.Add(countMissing(l.ISR, before.ISR))
-	if left > 0 || l.Epoch != before.Epoch {
-		p.Log.WakeAll() // writes may have too few replicas now, and fetches an old epoch
-	}
 }
 
 // countMissing counts the ids that others lacks.

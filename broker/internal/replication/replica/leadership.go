@@ -52,6 +52,12 @@ func (l *Leadership) Replicated() bool { return len(l.Replicas) > 1 && !l.standa
 // Active reports whether the local replica leads or follows.
 func (l *Leadership) Active() bool { return l.IsLeader || l.Follower != nil }
 
+// servesLike reports whether requests have the same results under both leaderships.
+func (l *Leadership) servesLike(o *Leadership) bool {
+	return l.IsLeader == o.IsLeader && l.Leader == o.Leader && l.Epoch == o.Epoch && l.Follower == o.Follower &&
+		slices.Equal(l.Replicas, o.Replicas) && slices.Equal(l.ISR, o.ISR) && slices.Equal(l.Adding, o.Adding)
+}
+
 func (l *Leadership) state() isr.State {
 	return isr.State{LeaderEpoch: l.Epoch, PartitionEpoch: l.PartitionEpoch, Replicas: l.Replicas, ISR: l.ISR}
 }

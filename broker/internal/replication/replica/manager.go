@@ -192,6 +192,9 @@ func (m *Manager) remove(t *Topic, deleted bool) {
 		t.deleted.Store(true)
 	}
 	m.catalog.remove(t)
+	for _, p := range t.Partitions() {
+		p.wakeAll()
+	}
 	for _, o := range m.observers {
 		if o.TopicRemoved != nil {
 			o.TopicRemoved(t, deleted)

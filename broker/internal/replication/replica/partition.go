@@ -29,6 +29,7 @@ type Partition struct {
 	mu      sync.Mutex
 	// followers is set while this broker leads a replicated partition; guarded by mu.
 	followers *isr.Leader
+	check     checkRequest
 	// excluded are the replicas that are known not to be eligible to lead; guarded by mu.
 	excluded Exclusion
 	// transferEnds is the time until which acks=1 is treated as acks=all; see BeginTransfer.

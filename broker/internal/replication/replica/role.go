@@ -55,11 +55,19 @@ func (p *Partition) takeRole(before, l *Leadership) {
 		p.follow(before, l)
 	}
 	p.leadership.Store(l)
-	switch {
-	case p.followers != nil:
+	if p.followers != nil {
 		p.isrChanged(before, l)
-	case p.Log != nil && before.Active() && (l.IsLeader != before.IsLeader || l.Epoch != before.Epoch || !l.Active()):
-		p.Log.WakeAll() // waiting requests must find out that the leader has moved
+	}
+	if before.Active() && !l.servesLike(before) {
+		p.wakeAll() // writes may have too few replicas now, and fetches the wrong leader or epoch
+	}
+}
+
+// wakeAll tells the requests that wait for the partition, and the fetch sessions in which it is idle, that something
+// other than its offsets has changed.
+func (p *Partition) wakeAll() {
+	if p.Log != nil {
+		p.Log.WakeAll()
 	}
 }
 
