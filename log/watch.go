@@ -39,7 +39,7 @@ func (l *Log) Watch(w Waiter, offset int64, limit ReadLimit) bool {
 // Unwatch forgets w.
 func (l *Log) Unwatch(w Waiter) { l.waiters.remove(w) }
 
-// WakeAll wakes all who watch: something else than the log's offsets changed for them.
+// WakeAll wakes all who watch: something that Watch cannot wait for has changed, such as the log start or the leader.
 func (l *Log) WakeAll() { l.waiters.wakeAll() }
 
 func (l *Log) reached(offset int64, limit ReadLimit) bool {

@@ -64,6 +64,7 @@ func (p *shard) compact(ctx context.Context) error {
 	if err := l.Flush(); err != nil { // flush.messages may be above 1
 		return err
 	}
+	defer l.WakeAll() // fetch sessions pass the new start on
 	if err := l.AdvanceStart(start); err != nil {
 		return err
 	}

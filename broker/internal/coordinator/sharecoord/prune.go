@@ -70,6 +70,7 @@ func (p *shard) prune(ctx context.Context) error {
 	if err := p.Partition.Log.Flush(); err != nil { // flush.messages may be above 1
 		return err
 	}
+	defer p.Partition.Log.WakeAll() // fetch sessions pass the new start on
 	if err := p.Partition.Log.AdvanceStart(start); err != nil {
 		return err
 	}

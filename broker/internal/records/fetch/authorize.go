@@ -18,8 +18,8 @@ func (f *fetch) authorize() {
 	}
 	denied := follower
 	for i := range f.parts {
-		p := &f.parts[i]
-		if !follower && (i == 0 || !p.sameTopic(&f.parts[i-1])) {
+		p := f.parts[i]
+		if !follower && (i == 0 || !p.sameTopic(f.parts[i-1])) {
 			denied = f.deniesTopic(p)
 		}
 		if denied {
@@ -28,6 +28,28 @@ func (f *fetch) authorize() {
 			p.fail(kerr.TopicAuthorizationFailed) // also for a follower, as in Kafka
 		}
 	}
+}
+
+// recallDenied recalls the idle partitions if the sender has lost the right to read any of them, so that authorize
+// sees them. It reports whether it did.
+func (f *fetch) recallDenied() bool {
+	if f.req.Unrestricted() || f.session.Len() == f.session.Size() || f.mayReadIdle() {
+		return false
+	}
+	f.session.RecallAll()
+	return true
+}
+
+func (f *fetch) mayReadIdle() bool {
+	if f.sender.replicaID >= 0 {
+		return f.req.May(api.ClusterAction, api.Cluster())
+	}
+	for name := range f.idle.topics {
+		if !f.req.May(api.Read, api.Topic(name)) {
+			return false
+		}
+	}
+	return true
 }
 
 // deniesTopic reports whether a consumer may not read the topic of p.

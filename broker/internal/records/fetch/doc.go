@@ -15,9 +15,10 @@
 //     (package syncbarrier).
 //   - A consumer needs READ on each topic, and a follower CLUSTER_ACTION. Rights are checked for every request of a
 //     session and again after a wait. A session belongs to the user who opened it.
-//   - Versions 0 to 3 get older message formats. Version 7 adds sessions (KIP-227, package fetchsession), version 12
+//   - Versions 0 to 3 get older message formats. Version 7 adds sessions (KIP-227, package sessioncache), version 12
 //     detects diverging logs and names the current leader with an error (KIP-951), and version 13 names topics by id.
+//   - A session sets aside the partitions that have nothing to tell, and its requests skip them until they change.
 //
-// A fetch runs on its connection's goroutine. The package starts no goroutines. Its only lock,
-// repeats.mu, is a leaf.
+// A fetch runs on its connection's goroutine. The package starts no goroutines. Its locks, repeats.mu and
+// idlePartitions.mu, are leaves.
 package fetch

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"gregor/broker/fetchsession"
 	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/syncbarrier"
@@ -17,9 +17,9 @@ import (
 // fetch is a request in progress. Only its connection's goroutine uses it; other goroutines wake its watches.
 type fetch struct {
 	handler  *Handler
-	session  *fetchsession.Context
-	parts    []partitionFetch
-	followed []followerState // by index of parts; nil until one of them is read for a follower
+	session  *sessioncache.Context
+	parts    []*partitionFetch // those of session, by its indexes
+	idle     *idlePartitions   // nil without a session
 	sender   sender
 	req      api.Request // valid until the last Poll or Cancel
 	rack     string      // of a consumer that may be sent to a follower
@@ -51,7 +51,7 @@ func (f *fetch) read() {
 	f.bytesRead, f.bytesOver, f.bytesKept, f.urgent = 0, 0, 0, false
 	f.bytesCopied, f.outOfFiles = 0, false
 	for i := range f.parts {
-		p := &f.parts[i]
+		p := f.parts[i]
 		if p.partition != nil && !p.current {
 			f.readPart(i)
 		}
@@ -63,9 +63,9 @@ func (f *fetch) read() {
 }
 
 func (f *fetch) readPart(i int) {
-	p := &f.parts[i]
+	p := f.parts[i]
 	p.errorCode, p.diverging, p.redirected = 0, false, false
-	p.leadership, p.limit = p.partition.Leadership(), f.limit
+	p.leadership, p.config, p.limit = p.partition.Leadership(), p.topic.Config(), f.limit
 	var err error
 	if f.sender.follows(p.leadership) {
 		p.limit = log.ToLogEnd
@@ -127,7 +127,7 @@ func (f *fetch) slice(p *partitionFetch, l *log.Log, left int) (log.Slice, error
 
 // satisfied reports whether the response can be sent without waiting.
 func (f *fetch) satisfied() bool {
-	return f.urgent || f.bytesRead+f.bytesOver >= f.minBytes || len(f.parts) == 0
+	return f.urgent || f.bytesRead+f.bytesOver >= f.minBytes || f.session.Size() == 0
 }
 
 // finish builds the response from the last read: all partitions, or in a session those that changed. The response takes
@@ -140,14 +140,14 @@ func (f *fetch) finish() *response {
 	}
 	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.req.Conn}
 	for i := range f.parts {
-		p := &f.parts[i]
+		p := f.parts[i]
 		if body.committed && !p.forFollower() {
 			f.findAborted(p)
 		}
 		if p.errorCode != 0 && f.client.Version >= leaderHintVersion {
 			p.leader, p.hinted = hints.For(p.partition, p.errorCode)
 		}
-		include := f.session.Include(i, fetchsession.Answer{
+		include := f.session.Include(i, sessioncache.Answer{
 			HighWatermark: p.highWatermark, LastStableOffset: p.lastStable, LogStartOffset: p.logStart,
 			Error: p.errorCode != 0, Records: p.size() > 0, Redirect: p.diverging || p.redirected,
 		})
@@ -160,6 +160,9 @@ func (f *fetch) finish() *response {
 		}
 		if include {
 			body.parts = append(body.parts, p)
+		}
+		if f.idle != nil && p.isIdle() {
+			f.setAside(i)
 		}
 	}
 	body.leaders = hints.Nodes
@@ -182,14 +185,15 @@ func (f *fetch) findAborted(p *partitionFetch) {
 }
 
 func (f *fetch) releaseAll() {
-	for i := range f.parts {
-		f.parts[i].release()
+	for _, p := range f.parts {
+		p.release()
 	}
 	f.bytesRead = 0
 }
 
 // reply responds with the last read, or without records if they would exceed the client's quota.
 func (f *fetch) reply() wire.Reply {
+	f.idle.stopWaiting()
 	if f.metered && f.bytesRead > 0 && f.handler.quotas.Any(quota.Consume) {
 		now, quotas, user := time.Now(), f.handler.quotas, f.req.Principal.Name
 		if delay := quotas.Use(quota.Consume, user, f.client.ID, float64(f.bytesRead), now); delay > 0 {

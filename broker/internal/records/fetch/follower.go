@@ -24,7 +24,7 @@ type followerState struct {
 
 // readForFollower reads the i-th partition up to the log end, for another of its replicas.
 func (f *fetch) readForFollower(i int) error {
-	p := &f.parts[i]
+	p := f.parts[i]
 	if err := f.checkFollower(p); err != nil {
 		return err
 	}
@@ -73,10 +73,7 @@ func (f *fetch) checkFollower(p *partitionFetch) error {
 // followerState returns the state of the i-th partition. What the session has told the follower counts as known, so
 // that one that is slow to adopt it does not get empty responses in a tight loop.
 func (f *fetch) followerState(i int) *followerState {
-	if f.followed == nil {
-		f.followed = make([]followerState, len(f.parts))
-	}
-	p, state := &f.parts[i], &f.followed[i]
+	p, state := f.parts[i], &f.parts[i].followed
 	if state.highWatch.fetch != nil {
 		return state
 	}
@@ -103,11 +100,7 @@ func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
 	// A request that waits is no sign of life, so only its first read counts.
 	if !state.claimed {
 		state.claimed = true
-		err := p.partition.NoteFetch(isr.Fetch{
-			Replica: f.sender.replicaID, BrokerEpoch: f.sender.brokerEpoch, LeaderEpoch: p.leadership.Epoch,
-			Offset: p.FetchOffset, LogStart: p.LogStartOffset,
-		}, f.arrived)
-		if err != nil {
+		if err := p.partition.NoteFetch(f.claim(p), f.arrived); err != nil {
 			return err
 		}
 	}
@@ -119,6 +112,13 @@ func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
 	}
 	// Kafka rejects records that would not fit into one of its segments.
 	return f.readRecords(p, min(int(p.MaxBytes), int(p.partition.Topic.Config().SegmentBytes)))
+}
+
+func (f *fetch) claim(p *partitionFetch) isr.Fetch {
+	return isr.Fetch{
+		Replica: f.sender.replicaID, BrokerEpoch: f.sender.brokerEpoch, LeaderEpoch: p.leadership.Epoch,
+		Offset: p.FetchOffset, LogStart: p.LogStartOffset,
+	}
 }
 
 // throttled reports whether leader.replication.throttled.replicas names the partition on this broker (KIP-73).
@@ -158,7 +158,7 @@ func (p *partitionFetch) idleForFollower() bool {
 
 // changedForFollower reports whether the i-th partition may have a log start or a high watermark that ends the wait.
 func (f *fetch) changedForFollower(i int) bool {
-	l, state := f.parts[i].partition.Log, &f.followed[i]
+	l, state := f.parts[i].partition.Log, &f.parts[i].followed
 	return state.knownHigh != math.MaxInt64 && state.highWatch.fires(l, state.knownHigh+1, log.ToHighWatermark) ||
 		l.StartOffset() != state.seenStart
 }

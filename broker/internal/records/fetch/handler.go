@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/config"
-	"gregor/broker/fetchsession"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/core/throttle"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
@@ -59,7 +59,7 @@ type Handler struct {
 	brokers      leaderhint.Brokers
 	quotas       *quota.Manager
 	conversions  *conversion.Counter
-	sessions     *fetchsession.Cache
+	sessions     *sessioncache.Cache
 	throttle     *throttle.Throttle // of what is sent to followers
 	repeats      repeats
 	refetches    refetches
@@ -84,7 +84,7 @@ func New(c Config) *Handler {
 		brokers:      c.Brokers,
 		quotas:       c.Quotas,
 		conversions:  c.Conversions,
-		sessions:     fetchsession.New(int(s.FetchSessionSlots)),
+		sessions:     sessioncache.New(int(s.FetchSessionSlots)),
 		throttle:     throttle.New(rate, int(s.Replication.QuotaWindows), s.Replication.QuotaWindow),
 		maxBytes:     s.FetchMaxBytes,
 		rackAware:    s.Replication.RackAwareFetch,
@@ -107,14 +107,18 @@ func (h *Handler) handle(ctx context.Context, req api.Request) wire.Reply {
 	f, err := h.newFetch(r, req)
 	if err != nil {
 		code := kerr.UnknownServerError.Code
-		var unusable *fetchsession.Error
+		var unusable *sessioncache.Error
 		if errors.As(err, &unusable) {
 			code = unusable.Code
 		}
 		return wire.Reply{Body: &response{errorCode: code}}
 	}
+	return f.start(ctx)
+}
+
+func (f *fetch) start(ctx context.Context) wire.Reply {
 	if waits := f.syncWaits(); len(waits) > 0 {
-		f.barrier = syncbarrier.New(ctx, req, waits, syncbarrier.MaxWait)
+		f.barrier = syncbarrier.New(ctx, f.req, waits, syncbarrier.MaxWait)
 	} else {
 		f.read()
 		if f.satisfied() || !time.Now().Before(f.deadline) {
@@ -149,7 +153,6 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 		deadline: now.Add(time.Duration(max(r.MaxWaitMillis, 0)) * time.Millisecond),
 		maxBytes: int(min(r.MaxBytes, h.maxBytes)),
 		limit:    log.ToHighWatermark,
-		parts:    make([]partitionFetch, session.Len()),
 	}
 	if h.rackAware && r.Version >= rackVersion {
 		f.rack = r.Rack
@@ -161,27 +164,46 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 	if r.IsolationLevel == 1 {
 		f.limit = log.ToLastStable
 	}
-	var t *replica.Topic
-	for i := range f.parts {
-		p := &f.parts[i]
-		p.Partition = *session.Partition(i)
-		p.watch.fetch = f
-		switch {
-		case i > 0 && p.sameTopic(&f.parts[i-1]):
-		case r.Version >= topicIDVersion:
-			t = h.catalog.ByID(p.TopicID)
-		default:
-			t = h.catalog.ByName(p.Topic)
-		}
-		if p.topic = t; t != nil {
-			p.partition = t.Partition(p.Partition.Partition)
-		}
-		if p.partition == nil {
-			p.fail(unknownTopic(r.Version, t))
-		}
-	}
+	f.resumeSession()
+	f.listPartitions(false)
 	f.authorize()
 	return f, nil
+}
+
+// listPartitions makes f.parts match the partitions that the session has to read, which are the same or more than before.
+// claimed says that the request has already repeated the follower's claim for the new ones.
+func (f *fetch) listPartitions(claimed bool) {
+	old, added := f.parts, make([]partitionFetch, f.session.Len()-len(f.parts))
+	f.parts = make([]*partitionFetch, f.session.Len())
+	var previous *partitionFetch
+	for i := range f.parts {
+		entry := f.session.Entry(i)
+		if len(old) > 0 && old[0].entry == entry {
+			f.parts[i], old = old[0], old[1:]
+			continue
+		}
+		p := &added[0]
+		f.parts[i], added = p, added[1:]
+		p.Partition, p.entry, p.watch.fetch, p.followed.claimed = entry.Partition, entry, f, claimed
+		if previous != nil && p.sameTopic(previous) {
+			p.topic = previous.topic
+		} else {
+			p.topic = f.findTopic(p)
+		}
+		if previous = p; p.topic != nil {
+			p.partition = p.topic.Partition(p.Partition.Partition)
+		}
+		if p.partition == nil {
+			p.fail(unknownTopic(f.client.Version, p.topic))
+		}
+	}
+}
+
+func (f *fetch) findTopic(p *partitionFetch) *replica.Topic {
+	if f.client.Version >= topicIDVersion {
+		return f.handler.catalog.ByID(p.TopicID)
+	}
+	return f.handler.catalog.ByName(p.Topic)
 }
 
 func unknownTopic(version int16, t *replica.Topic) error {

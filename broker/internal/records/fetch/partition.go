@@ -5,8 +5,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/broker/fetchsession"
+	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
@@ -15,10 +16,12 @@ import (
 // partitionFetch is one partition of a fetch: what was requested and, after a read, the result.
 type partitionFetch struct {
 	// Partition is a copy, because the next request of the session may arrive before the response is encoded.
-	fetchsession.Partition
+	sessioncache.Partition
+	entry      *sessioncache.Entry
 	topic      *replica.Topic      // nil if it does not exist
 	partition  *replica.Partition  // nil if it does not exist or may not be read
 	leadership *replica.Leadership // under which it was read last
+	config     *config.Topic       // the same
 	limit      log.ReadLimit       // of the last read
 	errorCode  int16
 	// hinted is set when the error comes with the current leader (KIP-951).
@@ -46,6 +49,7 @@ type partitionFetch struct {
 	// readable is a lower bound of the end offset that the last read could see.
 	readable int64
 	watch    logWatch
+	followed followerState
 }
 
 // fail sets the partition's error.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/broker/fetchsession"
+	"gregor/broker/internal/core/sessioncache"
 	"gregor/log"
 	"gregor/log/vfs"
 	"gregor/wire"
@@ -30,7 +30,7 @@ func TestFetchBody(t *testing.T) {
 	file := memFile("zero0123456789tail")
 	part := func(topic string, num int32) *partitionFetch {
 		return &partitionFetch{
-			Partition:     fetchsession.Partition{Topic: topic, TopicID: [16]byte{1, byte(len(topic))}, Partition: num},
+			Partition:     sessioncache.Partition{Topic: topic, TopicID: [16]byte{1, byte(len(topic))}, Partition: num},
 			highWatermark: 100, lastStable: 90, logStart: 7,
 		}
 	}

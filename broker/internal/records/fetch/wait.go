@@ -27,8 +27,15 @@ func (f *fetch) Poll(now time.Time) (wire.Reply, bool) {
 	}
 	f.barrier = nil
 	late := f.expired(now)
-	for unread || f.changed() || late {
+	for {
+		changed := unread || f.changed()
+		if recalled := f.recallChanged(); !recalled && !changed && !late {
+			return wire.Reply{}, false
+		}
 		unread = false
+		if f.recallDenied() {
+			f.listPartitions(true)
+		}
 		f.authorize()
 		f.read()
 		if f.satisfied() || late {
@@ -37,7 +44,6 @@ func (f *fetch) Poll(now time.Time) (wire.Reply, bool) {
 		}
 		f.releaseAll()
 	}
-	return wire.Reply{}, false
 }
 
 // expired reports whether the response must be sent with whatever is available.
@@ -54,7 +60,7 @@ func (f *fetch) expired(now time.Time) bool {
 func (f *fetch) changed() bool {
 	changed := false
 	for i := range f.parts {
-		p := &f.parts[i]
+		p := f.parts[i]
 		if p.partition == nil || p.partition.Log == nil {
 			continue
 		}
@@ -73,6 +79,7 @@ func (f *fetch) Cancel() {
 		f.barrier.Cancel()
 	}
 	f.unwatch()
+	f.idle.stopWaiting()
 	f.session.Cancel()
 }
 
@@ -83,14 +90,12 @@ func (f *fetch) unwatch() {
 }
 
 func (f *fetch) unwatchPart(i int) {
-	p := &f.parts[i]
+	p := f.parts[i]
 	if p.partition == nil {
 		return
 	}
 	p.watch.cancel(p.partition.Log)
-	if f.followed != nil {
-		f.followed[i].highWatch.cancel(p.partition.Log)
-	}
+	p.followed.highWatch.cancel(p.partition.Log)
 }
 
 // logWatch is woken by a partition's log and wakes the connection of the fetch.
@@ -141,7 +146,7 @@ func (f *fetch) syncWaits() []syncbarrier.Wait {
 			continue
 		}
 		end, unsynced := p.AcknowledgedEnd()
-		if unsynced && !p.Stalled() && f.reachesEnd(&f.parts[i]) {
+		if unsynced && !p.Stalled() && f.reachesEnd(f.parts[i]) {
 			waits = append(waits, syncbarrier.Wait{Partition: p, End: end, Done: p.NoteStall})
 		}
 	}

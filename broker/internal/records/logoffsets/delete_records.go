@@ -103,9 +103,7 @@ func (h *Handler) deleteRecords(req api.Request, deletions []recordDeletion, res
 		}
 		d.result.LowWatermark, moved = d.partition.Log.StartOffset(), true
 		if d.start > before {
-			if d.partition.Leadership().Replicated() {
-				d.partition.Log.WakeAll() // the waiting fetches of followers take the new start to them
-			}
+			d.partition.Log.WakeAll() // fetch sessions, and the waiting fetches of followers, pass the new start on
 			h.logger.Info("records deleted", "topic", d.partition.Topic.Name, "partition", d.partition.Index,
 				"from_offset", before, "log_start_offset", d.start, req.Sender())
 		}

@@ -139,6 +139,7 @@ func (f *fetcher) followStart(ctx context.Context, p *partition) {
 				return err
 			}
 		}
+		defer p.Log.WakeAll() // the fetch sessions of consumers pass the new start on
 		return f.Dirs.FollowStart(p.ID(), p.follower, start)
 	})
 }

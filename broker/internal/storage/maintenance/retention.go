@@ -162,8 +162,11 @@ func advanceStart(ctx context.Context, p *replica.Partition, limits log.Retentio
 		before := p.Log.StartOffset()
 		due, err := p.Log.Retain(ctx, limit)
 		e.due = e.due || due
-		if (limit.Ms >= 0 || limit.Bytes >= 0) && p.Log.StartOffset() > before {
-			e.reasons = append(e.reasons, key)
+		if p.Log.StartOffset() > before {
+			p.Log.WakeAll() // fetch sessions pass the new start on
+			if limit.Ms >= 0 || limit.Bytes >= 0 {
+				e.reasons = append(e.reasons, key)
+			}
 		}
 		return err
 	}
