@@ -100,22 +100,27 @@ func (s *Server) admit(nc net.Conn, l listener) bool {
 	s.running.Add(1)
 	s.mu.Unlock()
 	s.count.connections.Add(1)
-	go func() {
-		defer s.running.Done()
-		c.serve()
-		s.mu.Lock()
-		delete(s.conns, c)
-		if s.gate != nil {
-			s.gate.remove(c)
-		}
-		s.mu.Unlock()
-		if !c.priority { // which has given its places back
-			s.leave(l.name)
-			s.leaveIP(ip)
-		}
-		s.count.connections.Add(-1) // last: who sees it gone may take its place
-	}()
+	go s.serveConn(c)
 	return true
+}
+
+// serveConn runs a connection and removes it when it has ended, unless another goroutine takes it over.
+func (s *Server) serveConn(c *conn) {
+	if !c.serve() {
+		return
+	}
+	defer s.running.Done()
+	s.mu.Lock()
+	delete(s.conns, c)
+	if s.gate != nil {
+		s.gate.remove(c)
+	}
+	s.mu.Unlock()
+	if !c.priority { // which has given its places back
+		s.leave(c.info.Listener)
+		s.leaveIP(addrOf(c.info.Remote))
+	}
+	s.count.connections.Add(-1) // last: who sees it gone may take its place
 }
 
 // closeLater ends a connection of an address that makes too many, after a delay: an immediate end would be answered by the next attempt.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"gregor/internal/deferred"
 )
 
 const (
@@ -177,7 +179,7 @@ func (c *conn) giveUp(s *slot) (bool, *ending) {
 // renewContext ends the context of the requests so far. Requests that are still to be handled get another.
 func (c *conn) renewContext() {
 	c.cancel()
-	c.ctx, c.cancel = context.WithCancel(c.base)
+	c.ctx, c.cancel = context.WithCancel(deferred.WithSlot(c.base, &c.deferral.slot))
 }
 
 // complete encodes the reply of the oldest slot and takes it out of the queue.

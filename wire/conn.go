@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/budget"
+	"gregor/internal/deferred"
 )
 
 // conn is one connection. All but usage, wake and the atomics it uses belongs to the connection's goroutine.
@@ -55,6 +56,8 @@ type conn struct {
 
 	quietUntil time.Time // nothing is taken from the connection before (Reply.Mute); zero when it may be
 
+	deferral deferral
+
 	answers queue
 	out     Payload
 	outBuf  *buffer // backs out.Buf unless that grew
@@ -93,7 +96,7 @@ func newConn(s *Server, nc net.Conn, l listener) *conn {
 	c.setBuffers()
 	c.wakeFn = c.wake
 	c.frame.waiter.Wake = c.wakeFn
-	c.ctx, c.cancel = context.WithCancel(s.base)
+	c.ctx, c.cancel = context.WithCancel(deferred.WithSlot(s.base, &c.deferral.slot))
 	if !c.attach(nc) {
 		c.wakeups = make(chan struct{}, 1)
 	}
@@ -115,24 +118,37 @@ func (c *conn) setBuffers() {
 	}
 }
 
-// serve runs the connection to its end.
-func (c *conn) serve() {
-	var e *ending
-	defer func() { c.finish(e) }()
+// serve runs the connection to its end. It returns false if another goroutine has taken over before that.
+func (c *conn) serve() (ended bool) {
+	for {
+		if e := c.runRecovering(); e != nil {
+			c.finish(e)
+			return true
+		}
+		// A panic in a commit is not recovered, since it would leave every writer of that disk waiting.
+		if !c.srv.takeover.commit(c) {
+			return false
+		}
+	}
+}
+
+// runRecovering is run, with the handshake before the first call. A panic ends the connection.
+func (c *conn) runRecovering() (e *ending) {
 	defer func() {
 		if p := recover(); p != nil {
 			e = end(reasonPanic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
 		}
 	}()
-	if c.guard != nil {
-		if e = c.establish(); e != nil {
-			return
+	if c.guard != nil && c.first {
+		if e := c.establish(); e != nil {
+			return e
 		}
 	}
-	e = c.run()
+	return c.run()
 }
 
-// run is the connection's loop: finish what is ready, handle what is there, then wait.
+// run is the connection's loop: finish what is ready, handle what is there, then wait. It returns nil when the deferred
+// commit is to be made on this goroutine.
 func (c *conn) run() *ending {
 	for {
 		c.unmute()
@@ -170,6 +186,9 @@ func (c *conn) run() *ending {
 		}
 		if c.answers.len() == 0 && len(c.out.sections) == 0 {
 			c.usage.unanswered.Store(false)
+		}
+		if c.unsent == 0 && !c.moreToRead() && c.mayCommitHere() {
+			return nil
 		}
 		if e := c.wait(); e != nil {
 			return e
@@ -321,6 +340,7 @@ func (c *conn) handle() {
 		s.began = time.Now()
 	}
 	reply := c.srv.cfg.Handler.Handle(c.ctx, &s.req)
+	c.deferral.noteHandled(len(frame))
 	c.consume()
 	if reply.Prioritize {
 		c.prioritize()

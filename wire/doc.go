@@ -6,6 +6,9 @@
 // either the next frame or Request.Wake (see conn.wake for why no wake is lost). Only requests whose Reply says Pipeline are handled while an
 // earlier one is pending; after any other nothing is read until the queue is empty, but a hangup of the peer is noticed.
 //
+// The broker's Produce handler may leave the sync of its appends to the connection, which then commits once for all
+// requests that it has received. It does so on its own goroutine if it has nothing else to do; see commit.go.
+//
 // Answers that are ready go out in one write. All whole frames that a peer sent before it closed are handled, and answered as
 // long as no answer that is not ready stands before.
 // A frame that is not a supported, parsable request ends the connection without an answer, after the earlier answers, with a log line that
@@ -30,11 +33,13 @@
 // [Server.TurnAway].
 //
 // Goroutines: Server owns one per listener, one per connection and one per TLS handshake in progress;
-// Shutdown ends and awaits all. TurnAway has one for each connection that it closes.
+// Shutdown ends and awaits all. TurnAway has one for each connection that it closes. A goroutine that is stuck in a
+// commit is replaced, and ends when the commit does.
 //
 // Locks, none of which is held with another, or over a read, a write or a call of the Handler:
 //   - Server.mu: the sets of listeners and connections, and the gate
 //   - budget.Budget.mu: the queue for request memory
+//   - takeover.mu: the commits that run on the goroutines of connections
 //   - limiter.mu: the log windows
 //   - usage.mu: the client id, software and user of one connection
 package wire

@@ -9,6 +9,7 @@ import (
 
 // finish releases all that the connection holds, closes it and says why.
 func (c *conn) finish(e *ending) {
+	c.startCommit()
 	c.cancel()
 	c.abandon()
 	// After a panic the handler may still hold the frame: its buffer is left to the garbage collector.

@@ -35,6 +35,7 @@ func (c *conn) flush() *ending {
 		c.dropOut()
 		return nil
 	}
+	c.startCommit() // the write may block
 	err := c.send()
 	c.dropOut()
 	c.lastActive = time.Now()

@@ -37,17 +37,18 @@ const (
 
 // Server accepts connections and serves them. Its methods may be called from any goroutine.
 type Server struct {
-	cfg     Config
-	log     *slog.Logger
-	quiet   limiter
-	budget  budget.Budget
-	bursts  budget.Budget // buffers of responses that are being sent over TLS
-	buffers buffers
-	slots   sync.Pool // *slot
-	produce sync.Pool // *kmsg.ProduceRequest
-	count   counters
-	stall   time.Duration // stallWindow; tests shorten it
-	plain   bool          // no raw sides, as on systems without; for tests
+	cfg      Config
+	log      *slog.Logger
+	quiet    limiter
+	budget   budget.Budget
+	bursts   budget.Budget // buffers of responses that are being sent over TLS
+	buffers  buffers
+	slots    sync.Pool // *slot
+	produce  sync.Pool // *kmsg.ProduceRequest
+	count    counters
+	stall    time.Duration // stallWindow; tests shorten it
+	takeover takeover
+	plain    bool // no raw sides, as on systems without; for tests
 
 	loginBudget                    budget.Budget // for clients that have not logged in
 	handshakeTimeout, loginTimeout time.Duration // the constants; tests shorten them

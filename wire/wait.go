@@ -42,14 +42,21 @@ func (c *conn) wake() {
 
 // wait blocks until there is something to do: bytes, a hangup, a wake, a deadline. It first writes what is ready.
 func (c *conn) wait() *ending {
-	reading := c.mayReceive()
-	if reading && c.in.full {
-		// More is probably there. Answers go out together when it is handled, or when it turns out that nothing is.
-		if n, err := c.receive(false); err != errAgain {
-			return c.received(n, err)
+	if c.moreToRead() {
+		if c.deferral.bytes+c.frame.size > maxDeferredBytes {
+			c.startCommit()
 		}
+		// Answers go out together when the rest is handled, or when it turns out that there is none.
+		n, err := c.receive(false)
+		if err == errAgain {
+			c.in.full = false
+			return nil
+		}
+		return c.received(n, err)
 	}
+	reading := c.mayReceive()
 	c.in.full = false
+	c.startCommit()
 	if e := c.flush(); e != nil {
 		return e
 	}
@@ -83,6 +90,9 @@ func (c *conn) receiveTimed() (int, error) {
 	}
 	return n, err
 }
+
+// moreToRead reports whether the socket probably has bytes that may be read now.
+func (c *conn) moreToRead() bool { return c.in.full && c.mayReceive() }
 
 // mayReceive reports whether bytes of requests may be read now.
 func (c *conn) mayReceive() bool {

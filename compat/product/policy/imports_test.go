@@ -11,7 +11,7 @@ import (
 func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal": {"internal/textfile", "internal/certtest"},
-		"wire":     {"wire", "internal/budget"},
+		"wire":     {"wire", "internal/budget", "internal/deferred"},
 		"log":      {"log", "internal/syserr"},
 
 		"broker":                 {"broker", "wire", "log"},
