@@ -96,7 +96,9 @@ func (h *Handler) handle(ctx context.Context, in api.Request) wire.Reply {
 
 // produce appends the batches of a request and responds as its acks ask.
 func (h *Handler) produce(req *request) wire.Reply {
-	resp := kmsg.NewPtrProduceResponse()
+	p := newPendingCommit(req.body)
+	resp := &p.resp
+	req.waits = p.waits
 	failed := h.appendAll(req, resp)
 	switch {
 	case req.body.Acks == 0 && failed != nil:
@@ -108,10 +110,8 @@ func (h *Handler) produce(req *request) wire.Reply {
 	}
 	// The timeout limits only the wait. The batches stay written when it passes.
 	now, timeout := time.Now(), time.Duration(max(req.body.TimeoutMillis, 0))*time.Millisecond
-	p := &pendingCommit{
-		handler: h, req: req.Request.Request, resp: resp, waits: req.waits, wake: req.Wake, stopping: req.stopping,
-		deadline: now.Add(timeout),
-	}
+	p.handler, p.req, p.waits = h, req.Request.Request, req.waits
+	p.wake, p.stopping, p.deadline = req.Wake, req.stopping, now.Add(timeout)
 	if reply, ready := p.Poll(now); ready {
 		return reply
 	}
@@ -125,11 +125,9 @@ func (h *Handler) appendAll(req *request, resp *kmsg.ProduceResponse) (failed er
 		defer guard.End()
 	}
 	r := req.body
-	resp.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		in, out := &r.Topics[i], &resp.Topics[i]
 		out.Topic, out.TopicID = in.Topic, in.TopicID
-		out.Partitions = make([]result, len(in.Partitions))
 		t, err := h.findTopic(req, in)
 		for j := range in.Partitions {
 			res := &out.Partitions[j]

@@ -17,12 +17,46 @@ import (
 type pendingCommit struct {
 	handler  *Handler
 	req      *wire.Request
-	resp     *kmsg.ProduceResponse
+	resp     kmsg.ProduceResponse
 	waits    []commitWait
 	wake     func() // req.Wake, which a log may call when req is no longer valid
 	stopping <-chan struct{}
 	deadline time.Time
 	watching bool
+
+	// single is the memory of the slices above if the request has one partition, as most small ones do.
+	single struct {
+		topic  [1]kmsg.ProduceResponseTopic
+		result [1]result
+		wait   [1]commitWait
+	}
+}
+
+// newPendingCommit returns a response with an empty entry for each topic and partition of r. The number of allocations
+// does not depend on how many there are.
+func newPendingCommit(r *kmsg.ProduceRequest) *pendingCommit {
+	p := new(pendingCommit)
+	p.resp.Default()
+	partitions := 0
+	for i := range r.Topics {
+		partitions += len(r.Topics[i].Partitions)
+	}
+	results := p.single.result[:]
+	p.resp.Topics, p.waits = p.single.topic[:], p.single.wait[:0]
+	if len(r.Topics) != 1 {
+		p.resp.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
+	}
+	if partitions > 1 {
+		results = make([]result, partitions)
+		if r.Acks == -1 {
+			p.waits = make([]commitWait, 0, partitions)
+		}
+	}
+	for i := range r.Topics {
+		n := len(r.Topics[i].Partitions)
+		p.resp.Topics[i].Partitions, results = results[:n:n], results[n:]
+	}
+	return p
 }
 
 type commitWait struct {
@@ -53,7 +87,7 @@ func (p *pendingCommit) Poll(now time.Time) (wire.Reply, bool) {
 		p.unwatch()
 		p.waits = p.waits[1:]
 	}
-	return p.handler.respond(p.req, p.resp), true
+	return p.handler.respond(p.req, &p.resp), true
 }
 
 // watch watches the log of w, and then reports whether w is committed or why it is not worth waiting any longer.
