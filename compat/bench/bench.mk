@@ -2,7 +2,7 @@
 # BENCH holds flags, for example: make bench BENCH="-quick -target gregor -run produce"
 .PHONY: bench bench-quick bench-summary bench-test
 BENCH ?=
-RUN_BENCH = cd compat/bench && go build -o ../../bin/bench . && ../../bin/bench
+RUN_BENCH = cd compat/bench && go build -o ../../bin/bench . && exec ../../bin/bench
 
 bench: ## Benchmark gregor beside Apache Kafka
 	$(RUN_BENCH) $(BENCH)

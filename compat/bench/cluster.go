@@ -2,58 +2,80 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"slices"
+	"time"
 
 	"gregor/compat/bench/report"
 	"gregor/compat/bench/target"
 	"gregor/compat/bench/work"
 )
 
-// clusterStage runs the workloads on three brokers. A cluster cannot be paused while another one is measured, so each
-// kind gets all its rounds before the next one starts.
-func (s *sitting) clusterStage(ctx context.Context) error {
-	workloads := s.options.workloads(work.Cluster)
-	for _, k := range s.kinds {
-		if len(workloads) > 0 && (k.Name == report.Gregor || k.Name == report.KafkaDefault) {
-			if err := s.onCluster(ctx, k, workloads); err != nil {
-				return fmt.Errorf("cluster of %s: %w", k.Name, err)
+// reelection is how long a cluster of Kafkas gets to elect a controller after a pause.
+const reelection = 3 * time.Second
+
+// clusterStage runs the workloads on three brokers, in each round one kind after another. Kafka's cluster is warmed
+// once and paused between its runs. gregor needs no warm-up, so each of its runs has a new cluster.
+func (s *sitting) clusterStage(ctx context.Context) {
+	var warm *target.Cluster
+	defer func() {
+		if warm != nil {
+			_ = warm.Remove()
+		}
+	}()
+	for _, w := range s.options.workloads(work.Cluster) {
+		for round := range s.options.clusterRounds {
+			for _, k := range s.kinds {
+				if ctx.Err() != nil || k.Name != report.Gregor && k.Name != report.KafkaDefault {
+					continue
+				}
+				t := s.newTrial(w, round, k)
+				if k.JVM() {
+					t.env.Cluster, warm = warm, nil
+				}
+				succeeded := t.finish(t.runOnCluster())
+				if c := t.env.Cluster; succeeded && k.JVM() && c.Pause() == nil {
+					warm = c
+				} else if c != nil {
+					_ = c.Remove()
+				}
 			}
 		}
 	}
-	return nil
 }
 
-func (o *options) clusterConfig() target.ClusterConfig {
-	conf := target.ClusterConfig{Dir: o.dir}
-	if o.zooKeeper {
-		conf.Keeper = o.keeper
+func (s *sitting) clusterConfig() target.ClusterConfig {
+	conf := target.ClusterConfig{Dir: s.dir}
+	if s.options.zooKeeper {
+		conf.Keeper = s.options.keeper
 	}
 	return conf
 }
 
-func (s *sitting) onCluster(ctx context.Context, k *target.Kind, workloads []work.Workload) (err error) {
-	o := s.options
-	conf := o.clusterConfig()
-	conf.Metrics = slices.ContainsFunc(workloads, func(w work.Workload) bool { return w.Name == work.FullLoad })
-	c, err := k.NewCluster(ctx, conf)
-	if err != nil {
-		return err
+// runOnCluster runs the workload on the paused cluster of its Env, or on a new one that it leaves there.
+func (t *trial) runOnCluster() (_ work.Values, err error) {
+	e, fresh := t.env, t.env.Cluster == nil
+	if fresh {
+		conf := e.ClusterConfig
+		conf.Metrics = t.workload.Name == work.FullLoad
+		e.Cluster, err = e.Kind.NewCluster(e.Kind.Context(), conf)
+	} else if err = e.Cluster.Resume(); err == nil {
+		time.Sleep(reelection)
 	}
-	defer func() { err = errors.Join(err, c.Remove()) }()
-	for round := range o.clusterRounds {
-		for _, w := range workloads {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			if err := errors.Join(c.Heal(), target.Settle(o.dir)); err != nil {
-				return err
-			}
-			e := s.env(w, round, k)
-			e.Cluster, e.Broker = c, c.Brokers[0]
-			s.measure(w, round, e)
+	if err == nil {
+		err = e.Cluster.Heal()
+	}
+	if err != nil {
+		return nil, err
+	}
+	e.Broker = e.Cluster.Brokers[0]
+	if fresh {
+		warming := *e
+		warming.Name = "stage"
+		if err := warming.WarmUp(false); err != nil {
+			return nil, err
 		}
 	}
-	return nil
+	if err := e.Settle(); err != nil {
+		return nil, err
+	}
+	return t.workload.Run(e)
 }

@@ -54,6 +54,11 @@ type options struct {
 	save    string
 	from    string
 	summary string
+	page    string
+	merge   bool
+	settle  time.Duration // bound of the wait for a quiet disk
+	brief   bool          // the suite is summary
+	long    time.Duration // window of a workload that is Long
 
 	clusterRounds int
 	zooKeeper     bool          // three gregors use ZooKeeper, and not the built-in quorum
@@ -65,7 +70,7 @@ func parse(args []string) (*options, error) {
 	fs := flag.NewFlagSet("bench", flag.ContinueOnError)
 	targets := fs.String("target", strings.Join([]string{report.Gregor, report.KafkaSynced, report.KafkaDefault, report.KafkaOld}, ","), "brokers to measure, in this order in each round")
 	pattern := fs.String("run", ".", "only workloads that match this regular expression; see README.md for their names")
-	fs.IntVar(&o.rounds, "rounds", 0, "rounds of each workload (default 3; 1 with -quick, and on a cluster)")
+	fs.IntVar(&o.rounds, "rounds", 0, "rounds of each workload (default 3; 1 with -quick or -suite headline, and on a cluster outside the summary)")
 	fs.DurationVar(&o.duration, "duration", 0, "how long the workload "+work.FullLoad+" lasts; without this flag it is left out")
 	fs.BoolVar(&o.zooKeeper, "zookeeper", false, "run three gregors on ZooKeeper instead of their built-in quorum")
 	fs.BoolVar(&o.quick, "quick", false, "one round of half the length: a look, not a measurement")
@@ -77,12 +82,16 @@ func parse(args []string) (*options, error) {
 	fs.StringVar(&o.out, "out", "", "also write the table as Markdown to this file")
 	fs.StringVar(&o.perf, "perf", "", "write a `perf record -g` profile of the broker for each run into this folder")
 	fs.DurationVar(&o.warm, "warm", 0, "longest warm-up of a JVM with small requests, and half of that with large ones (default 40s; 10s with -quick)")
-	fs.DurationVar(&o.window, "window", 0, "how long each load is measured (default 5s; 2s with -quick)")
+	fs.DurationVar(&o.window, "window", 0, "how long each load is measured (default 5s; 2s with -quick; 3s or 10s in the summary)")
+	fs.DurationVar(&o.settle, "settle", 0, "longest wait for a quiet disk before a load (default 5s; none with -quick)")
 	fs.StringVar(&o.save, "save", "", "write the results to this JSON file after each run")
+	fs.BoolVar(&o.merge, "merge", false, "keep the results in the file of -save, except those that this run measures again")
+	fs.StringVar(&o.page, "page", "", "put the headline rows into this Markdown page, and benchmark.svg beside it")
 	fs.StringVar(&o.from, "from", "", "measure nothing; report the results in this file, which -save wrote")
 	fs.StringVar(&o.summary, "summary", "", "write the headline rows to benchmark.md and benchmark.svg in this folder")
-	fs.Func("suite", "only the workloads of headline or summary, in one round on gregor and kafka unless flags say otherwise", func(name string) (err error) {
+	fs.Func("suite", "only the workloads of headline or summary, on gregor and kafka unless flags say otherwise", func(name string) (err error) {
 		o.suite, err = suite(name)
+		o.brief = name == "summary"
 		return err
 	})
 	fs.Func("set", "key=value for gregor's --set; may be repeated", func(kv string) error {
@@ -104,11 +113,12 @@ func parse(args []string) (*options, error) {
 	}
 	o.targets = strings.Split(*targets, ",")
 	o.fillDefaults(fs)
-	o.clusterRounds = max(o.rounds, 1)
-	if o.rounds == 0 {
-		o.rounds = 3
-		if o.quick || o.suite != nil {
-			o.rounds = 1
+	if o.merge && o.save == "" {
+		return nil, errors.New("-merge needs the file of results: name it with -save")
+	}
+	if o.page != "" {
+		if _, err := fillPage(o.page, ""); err != nil { // now, and not after the measurement
+			return nil, err
 		}
 	}
 	if o.from != "" {
@@ -124,15 +134,32 @@ func (o *options) fillDefaults(fs *flag.FlagSet) {
 	if o.suite != nil && !given["target"] {
 		o.targets = []string{report.Gregor, report.KafkaDefault}
 	}
-	warm, window := 40*time.Second, 5*time.Second
-	if o.quick {
-		warm, window = 10*time.Second, 2*time.Second
+	warm, window, settle, rounds := 40*time.Second, 5*time.Second, 5*time.Second, 3
+	switch {
+	case o.quick:
+		warm, window, settle, rounds = 10*time.Second, 2*time.Second, 0, 1
+	case o.brief:
+		window, o.long = 3*time.Second, 10*time.Second
+	case o.suite != nil:
+		rounds = 1
 	}
 	if !given["warm"] {
 		o.warm = warm
 	}
-	if o.window <= 0 {
+	if !given["settle"] {
+		o.settle = settle
+	}
+	if o.window > 0 {
+		o.long = 0
+	} else {
 		o.window = window
+	}
+	o.clusterRounds = max(o.rounds, 1)
+	if o.rounds == 0 {
+		o.rounds = rounds
+	}
+	if o.brief {
+		o.clusterRounds = o.rounds
 	}
 }
 
@@ -145,8 +172,9 @@ func suite(name string) ([]string, error) {
 	case "headline":
 		return headline, nil
 	case "summary":
-		return append(headline, strings.Fields(`raw-produce-1x1k ack end-to-end raw-fetch start-empty
-			beside-unsynced-1000 beside-compaction-1000 beside-move-1000`)...), nil
+		return strings.Fields(`ack-6 end-to-end tail-10 raw-produce-1x1k fs-ext4-nojournal fs-xfs fs-ext4-journal limited-disk
+			produce-1k produce-wide produce-lz4 produce-snappy produce-zstd produce-gzip raw-fetch start-empty
+			idle-partitions-30000 replication-ack replication-kill-controller`), nil
 	}
 	return nil, errors.New("want headline or summary")
 }
@@ -189,6 +217,9 @@ func (o *options) folders() error {
 	return target.CheckDir(o.dir)
 }
 
+// deleteSoon keeps the files of a deleted topic from staying for a minute, and from being deleted during a later run.
+const deleteSoon = "log.segment.delete.delay.ms=100"
+
 // kinds brings the brokers that were asked for.
 func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 	var kinds []*target.Kind
@@ -209,7 +240,8 @@ func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 					return nil, err
 				}
 			}
-			kinds = append(kinds, target.Gregor(name, bin, o.set))
+			o.binary = bin
+			kinds = append(kinds, target.Gregor(name, bin, append([]string{deleteSoon}, o.set...)).Until(ctx))
 		case report.KafkaDefault, report.KafkaSynced, report.KafkaOld:
 			version := target.KafkaNewest
 			if name == report.KafkaOld {
@@ -219,11 +251,14 @@ func (o *options) kinds(ctx context.Context) ([]*target.Kind, error) {
 			if err != nil {
 				return nil, err
 			}
-			set := []string{"log.segment.delete.delay.ms=100"} // or deleted topics would stay in the page cache for a minute
+			set := []string{deleteSoon, "log.initial.task.delay.ms=1000"} // or it would delete nothing for 30 seconds
+			if o.brief {
+				set = append(set, "log.retention.check.interval.ms=300000") // Kafka's default; no workload here needs retention
+			}
 			if name == report.KafkaSynced {
 				set = append(set, "log.flush.interval.messages=1")
 			}
-			kinds = append(kinds, target.Kafka(name, lib, set))
+			kinds = append(kinds, target.Kafka(name, lib, set).Until(ctx))
 		default:
 			return nil, fmt.Errorf("-target %s: want %s, %s, %s or %s", name, report.Gregor, report.KafkaSynced, report.KafkaDefault, report.KafkaOld)
 		}

@@ -1,23 +1,31 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/compat/bench/report"
+	"gregor/compat/bench/target"
 	"gregor/compat/bench/work"
 )
 
 func TestSuitesNameWorkloads(t *testing.T) {
-	names, err := suite("summary") // it contains headline
+	summary, err := suite("summary")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range names {
+	headline, err := suite("headline")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range slices.Concat(summary, headline) {
 		if !slices.ContainsFunc(work.All(), func(w work.Workload) bool { return w.Name == name }) {
 			t.Errorf("no workload %s", name)
 		}
@@ -45,6 +53,74 @@ func TestSavedResults(t *testing.T) {
 		got, err := load(file)
 		if valid != (err == nil) || valid && !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: got %+v, %v", text, got, err)
+		}
+	}
+}
+
+func TestMergeReplacesOnlyWhatIsMeasuredAgain(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "results.json")
+	gregor, kafka := target.Gregor(report.Gregor, "", nil), target.Kafka(report.KafkaDefault, "", nil)
+	sit := func(r record, build string) *sitting {
+		return &sitting{options: &options{save: file}, renewed: map[[2]string]bool{}, build: build, record: r}
+	}
+	finish := func(s *sitting, name string, k *target.Kind, value float64, err error) {
+		s.newTrial(work.Workload{Name: name}, 0, k).finish(work.Values{name + "/p50": value}, err)
+	}
+	first := sit(record{Targets: []string{report.Gregor}}, "one")
+	finish(first, "ack", gregor, 1, nil)
+	finish(first, "ack", gregor, 0, errors.New("no response"))
+	finish(first, "ack", kafka, 2, nil)
+	finish(first, "ack-6", gregor, 3, nil)
+
+	saved, err := load(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	second := sit(*saved, "two")
+	finish(second, "ack", gregor, 4, nil)
+	finish(second, "ack", gregor, 5, nil)
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	finish(second, "ack-6", gregor.Until(interrupted), 0, errors.New("the broker was killed"))
+
+	if saved, err = load(file); err != nil {
+		t.Fatal(err)
+	}
+	want := report.Results{"ack/p50": {report.Gregor: {4, 5}, report.KafkaDefault: {2}}, "ack-6/p50": {report.Gregor: {3}}}
+	if !reflect.DeepEqual(saved.Results, want) || len(saved.Failed) > 0 {
+		t.Errorf("got %v and the failures %q, want %v", saved.Results, saved.Failed, want)
+	}
+	if notes := saved.notes(); !strings.Contains(notes, "2 different builds") {
+		t.Errorf("the notes do not say that builds are mixed: %q", notes)
+	}
+}
+
+func TestInterruptionEndsAWorkloadThatHangs(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	err := untilInterrupted(ctx, time.Millisecond, func() error {
+		cancel()
+		<-t.Context().Done()
+		return nil
+	})
+	if err == nil || !strings.Contains(err.Error(), "interrupted") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestFillPage(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "page.md")
+	page := func(results string) string { return "# Title\n" + pageStart + results + pageEnd + "\nNotes" }
+	windows := func(s string) string { return "\ufeff" + strings.ReplaceAll(s, "\n", "\r\n") }
+	for text, want := range map[string]string{
+		page("\nold\n"):          page("\n\nnew\n\n"),
+		windows(page("\nold\n")): windows(page("\n\nnew\n\n")),
+		pageEnd + pageStart:      "",
+	} {
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := fillPage(file, "new\n"); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: got %q, %v", text, got, err)
 		}
 	}
 }

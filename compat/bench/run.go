@@ -1,10 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -19,14 +20,21 @@ import (
 	"gregor/compat/bench/work"
 )
 
+// unwindLimit is how long an interrupted workload gets to notice that its brokers are gone.
+const unwindLimit = 3 * time.Second
+
 // sitting is one run of the program.
 type sitting struct {
 	options *options
 	kinds   []*target.Kind
+	dir     string // below options.dir, so that two sittings never touch each other's files
+	build   string // identifies gregor's binary
+	settler *disk.Settler
+	renewed map[[2]string]bool // workload and broker that this sitting has run
 	record
 }
 
-func run(ctx context.Context, args []string) error {
+func run(ctx context.Context, args []string) (err error) {
 	o, err := parse(args)
 	if err != nil {
 		return err
@@ -39,44 +47,82 @@ func run(ctx context.Context, args []string) error {
 		return r.print(o)
 	}
 	debug.SetGCPercent(400) // the load generator shares the processors with the broker
-	kinds, err := o.kinds(ctx)
-	if err != nil {
+	s := &sitting{options: o, renewed: map[[2]string]bool{}, record: record{Results: report.Results{}}}
+	if o.merge {
+		r, err := load(o.save)
+		if err != nil {
+			return err
+		}
+		s.record = *r
+	}
+	if s.kinds, err = o.kinds(ctx); err != nil {
 		return err
 	}
-	about, err := machine(o)
-	if err != nil {
+	if s.dir, err = os.MkdirTemp(o.dir, "run-"); err != nil {
 		return err
 	}
-	fmt.Println(about)
-	s := &sitting{options: o, kinds: kinds, record: record{About: about, Targets: o.targets, Results: report.Results{}}}
+	defer func() { err = errors.Join(err, disk.RemoveAll(s.dir)) }()
+	if err := untilInterrupted(ctx, unwindLimit, func() error { return s.measureAll(ctx) }); err != nil {
+		return err
+	}
+	err = errors.Join(s.checkpoint(), s.print(o))
+	if len(s.Failed) > 0 {
+		err = errors.Join(err, fmt.Errorf("%d runs failed", len(s.Failed)))
+	}
+	return err
+}
+
+// untilInterrupted returns the result of f, or an error at most limit after ctx has ended. The end of ctx kills the
+// brokers, but a client may keep trying to reach them.
+func untilInterrupted(ctx context.Context, limit time.Duration, f func() error) error {
+	ended := make(chan error, 1)
+	go func() { ended <- f() }()
+	select {
+	case err := <-ended:
+		if ctx.Err() == nil {
+			return err
+		}
+	case <-ctx.Done():
+		select {
+		case <-ended:
+		case <-time.After(limit):
+		}
+	}
+	return errors.New("interrupted; the file of -save has the runs that were complete, which -from reports and -merge keeps")
+}
+
+func (s *sitting) measureAll(ctx context.Context) (err error) {
+	o, began := s.options, time.Now()
+	if o.settle > 0 {
+		if err := target.Settle(s.dir); err != nil {
+			return err
+		}
+		if s.settler, err = disk.NewSettler(s.dir, o.settle); err != nil {
+			return err
+		}
+		defer s.settler.Close()
+	}
+	if err := s.describe(); err != nil {
+		return err
+	}
 	if err := s.checkpoint(); err != nil {
 		return err
 	}
 	if !o.quick && !o.noFill {
 		fmt.Fprintln(os.Stderr, "filling the page cache, so that all memory is backed")
-		remove, err := target.BackMemory(o.dir)
+		remove, err := target.BackMemory(s.dir)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = remove() }()
 	}
-	began := time.Now()
-	for _, stage := range []work.Stage{work.Stream, work.Shared, work.Secure, work.Partitions, work.Start} {
+	for _, stage := range []work.Stage{work.Stream, work.Shared, work.Secure, work.Partitions} {
 		s.stage(ctx, stage)
 	}
-	if err := s.clusterStage(ctx); err != nil {
-		s.fail(err)
-	}
-	if o.zooKeeper {
-		s.About += "\nThree gregors keep their metadata in ZooKeeper."
-	}
-	s.About += fmt.Sprintf("\nMedians of %d round(s) on one broker and %d on three, %v in all.",
-		o.rounds, o.clusterRounds, time.Since(began).Round(time.Second))
-	err = errors.Join(s.checkpoint(), s.print(o), ctx.Err())
-	if len(s.Failed) > 0 {
-		err = errors.Join(err, fmt.Errorf("%d runs failed", len(s.Failed)))
-	}
-	return err
+	s.clusterStage(ctx)
+	s.stage(ctx, work.Start) // last, because deleting tens of thousands of partitions keeps the disk busy
+	fmt.Fprintf(os.Stderr, "%v in all\n", time.Since(began).Round(time.Second))
+	return nil
 }
 
 // checkpoint saves the results so far, if -save asks for it.
@@ -87,21 +133,46 @@ func (s *sitting) checkpoint() error {
 	return s.save(s.options.save)
 }
 
-func (s *sitting) fail(err error) {
-	s.Failed = append(s.Failed, err.Error())
-	fmt.Fprintln(os.Stderr, "FAILED", err)
-}
-
-// machine says what the figures were measured on.
-func machine(o *options) (string, error) {
-	speed, sync, err := target.DiskSpeed(o.dir)
-	if err != nil {
-		return "", err
+// describe records what the figures are measured on. Merged results keep their first description.
+func (s *sitting) describe() error {
+	o := s.options
+	for _, name := range o.targets {
+		if !slices.Contains(s.Targets, name) {
+			s.Targets = append(s.Targets, name)
+		}
+	}
+	if slices.Contains(o.targets, report.Gregor) {
+		var err error
+		if s.build, err = identify(o.binary); err != nil {
+			return err
+		}
 	}
 	release, _ := os.ReadFile("/proc/sys/kernel/osrelease")
-	return fmt.Sprintf("%s: %d processors, Linux %s; disk under the data: %s, %.0f MB/s written and synced, %v for a synced append of 4 KiB.",
-		time.Now().Format(time.DateTime), runtime.NumCPU(), strings.TrimSpace(string(release)), disk.Describe(o.dir),
-		speed, sync.Round(time.Microsecond)), nil
+	about := fmt.Sprintf("%s: %d processors, Linux %s; disk under the data: %s", time.Now().Format(time.DateTime),
+		runtime.NumCPU(), strings.TrimSpace(string(release)), disk.Describe(s.dir))
+	if !o.quick {
+		speed, _, err := target.DiskSpeed(s.dir)
+		if err != nil {
+			return err
+		}
+		about += fmt.Sprintf(", %.0f MB/s written and synced", speed)
+	}
+	if s.settler != nil {
+		about += fmt.Sprintf(", %v on average for a durable write of 4 KiB", s.settler.Quiet.Round(time.Microsecond))
+	}
+	about += fmt.Sprintf(".\nMedians of %d round(s) on one broker and %d on three.", o.rounds, o.clusterRounds)
+	if o.zooKeeper {
+		about += "\nThree gregors keep their metadata in ZooKeeper."
+	}
+	fmt.Println(about)
+	s.About = cmp.Or(s.About, about)
+	return nil
+}
+
+// identify names a binary by the start of its hash.
+func identify(binary string) (string, error) {
+	content, err := os.ReadFile(binary)
+	return fmt.Sprintf("%.6x", sha256.Sum256(content)), err
 }
 
 // stage runs the workloads of a stage: each of them round by round, in each round one broker after another. A failure
@@ -120,17 +191,18 @@ func (s *sitting) stage(ctx context.Context, stage work.Stage) {
 	for _, w := range s.options.workloads(stage) {
 		for round := range s.options.rounds {
 			for i, k := range s.kinds {
-				if ctx.Err() != nil || !runsOn(w, k.Name) {
+				if ctx.Err() != nil || !runsOn(w, k.Name) || w.AllRounds && round > 0 {
 					continue
 				}
+				t := s.newTrial(w, round, k)
 				if stage != work.Start && brokers[i] == nil {
 					var err error
-					if brokers[i], err = s.start(ctx, stage, k); err != nil {
-						s.fail(fmt.Errorf("%s round %d: start of %s: %w", w.Name, round+1, k.Name, err))
+					if brokers[i], err = s.start(t, stage); err != nil {
+						t.finish(nil, fmt.Errorf("start: %w", err))
 						continue
 					}
 				}
-				if !s.one(w, round, k, brokers[i]) {
+				if !t.finish(t.runOn(brokers[i])) {
 					remove(i) // it may be dead, or hold the topics of the failed run
 				}
 			}
@@ -144,17 +216,17 @@ func runsOn(w work.Workload, broker string) bool {
 }
 
 // start brings up a broker that lives through a stage, warm and paused.
-func (s *sitting) start(ctx context.Context, stage work.Stage, k *target.Kind) (*target.Broker, error) {
-	k, err := stage.Kind(k)
+func (s *sitting) start(t *trial, stage work.Stage) (*target.Broker, error) {
+	k, err := stage.Kind(t.env.Kind)
 	if err != nil {
 		return nil, err
 	}
-	b, err := k.New(ctx, filepath.Join(s.options.dir, k.Name), true)
+	b, err := k.New(k.Context(), filepath.Join(s.dir, k.Name), true)
 	if err != nil {
 		return nil, err
 	}
-	e := s.env(work.Workload{Name: "stage"}, 0, k)
-	e.Broker = b
+	e := *t.env
+	e.Name, e.Kind, e.Broker = "stage", k, b
 	if err = b.Start(); err == nil {
 		err = errors.Join(e.WarmUp(stage == work.Stream || stage == work.Secure), b.Pause())
 	}
@@ -162,73 +234,4 @@ func (s *sitting) start(ctx context.Context, stage work.Stage, k *target.Kind) (
 		return nil, errors.Join(err, b.Remove())
 	}
 	return b, nil
-}
-
-// one is one run of one workload on one broker. It reports whether the run succeeded.
-func (s *sitting) one(w work.Workload, round int, k *target.Kind, b *target.Broker) bool {
-	e := s.env(w, round, k)
-	err := target.Settle(s.options.dir)
-	if b != nil {
-		e.Broker, e.Kind = b, b.Kind
-		err = errors.Join(err, b.Resume())
-		defer func() { _ = b.Pause() }()
-	}
-	if err != nil {
-		s.fail(fmt.Errorf("%s: %w", e.Name, err))
-		return false
-	}
-	return s.measure(w, round, e)
-}
-
-func (s *sitting) env(w work.Workload, round int, k *target.Kind) *work.Env {
-	o := s.options
-	return &work.Env{
-		Kind: k, Dir: o.dir, Warm: min(o.window/2, 2*time.Second), Window: o.window, WarmLimit: o.warm, Duration: o.duration,
-		Quick: o.quick, Perf: o.perf, Name: fmt.Sprintf("%s-%s-%d", w.Name, k.Name, round+1), Keeper: o.keeper,
-		ClusterConfig: o.clusterConfig(),
-	}
-}
-
-// measure runs a workload and records its figures or its failure. It reports whether the run succeeded.
-func (s *sitting) measure(w work.Workload, round int, e *work.Env) bool {
-	broker, start := e.Kind.Name, time.Now()
-	values, err := w.Run(e)
-	switch {
-	case errors.Is(err, work.ErrSkipped):
-		s.Skipped = append(s.Skipped, fmt.Sprintf("%s on %s: %v", w.Name, broker, err))
-		fmt.Fprintln(os.Stderr, s.Skipped[len(s.Skipped)-1])
-	case err != nil:
-		s.fail(fmt.Errorf("%s round %d on %s: %w", w.Name, round+1, broker, err))
-	default:
-		for key, v := range values {
-			if !math.IsNaN(v) && !math.IsInf(v, 0) { // JSON has neither
-				s.Results.Add(key, broker, v)
-			}
-		}
-		fmt.Fprintf(os.Stderr, "%s (%v)\n", progress(w.Name, round, broker, values, e.Used()), time.Since(start).Round(time.Second))
-	}
-	if err := s.checkpoint(); err != nil {
-		fmt.Fprintln(os.Stderr, "results not saved:", err)
-	}
-	return err == nil
-}
-
-// progress is one line on a run; "other" is what the machine did besides, in processors: above a few hundredths plus
-// what the kernel needs to write to the disk, something else was running.
-func progress(name string, round int, broker string, values work.Values, u work.Usage) string {
-	var keys []string
-	for k := range values {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	line := fmt.Sprintf("%-27s %d %-10s", name, round+1, broker)
-	for _, k := range keys {
-		figure := strings.TrimLeft(strings.TrimPrefix(k, name), "/-")
-		line += fmt.Sprintf(" %s=%.4g", figure, values[k])
-	}
-	if u.Wall > 0 {
-		share := func(d time.Duration) float64 { return d.Seconds() / u.Wall.Seconds() }
-		line += fmt.Sprintf("  [processors: broker %.2f client %.2f other %.2f]", share(u.Broker), share(u.Client), share(u.Other))
-	}
-	return line
 }

@@ -5,8 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"gregor/compat/bench/report"
@@ -19,6 +22,44 @@ type record struct {
 	Results report.Results
 	Skipped []string
 	Failed  []string
+	Doubts  []string            `json:",omitempty"`
+	Keys    map[string][]string `json:",omitempty"` // of Results, by workload
+	Builds  map[string]string   `json:",omitempty"` // of gregor, by workload
+}
+
+// subject starts each line of Skipped, Failed and Doubts.
+func subject(workload, broker string) string { return workload + " on " + broker + ": " }
+
+// add records the figures of one round.
+func (r *record) add(workload, broker string, values map[string]float64) {
+	if r.Results == nil {
+		r.Results = report.Results{}
+	}
+	if r.Keys == nil {
+		r.Keys = map[string][]string{}
+	}
+	if r.Builds == nil {
+		r.Builds = map[string]string{}
+	}
+	for key, v := range values {
+		if math.IsNaN(v) || math.IsInf(v, 0) { // JSON has neither
+			continue
+		}
+		r.Results.Add(key, broker, v)
+		if !slices.Contains(r.Keys[workload], key) {
+			r.Keys[workload] = append(r.Keys[workload], key)
+		}
+	}
+}
+
+// forget drops what an earlier sitting recorded for a workload on a broker.
+func (r *record) forget(workload, broker string) {
+	for _, key := range r.Keys[workload] {
+		delete(r.Results[key], broker)
+	}
+	for _, list := range []*[]string{&r.Skipped, &r.Failed, &r.Doubts} {
+		*list = slices.DeleteFunc(*list, func(line string) bool { return strings.HasPrefix(line, subject(workload, broker)) })
+	}
 }
 
 func load(file string) (*record, error) {
@@ -48,25 +89,72 @@ func (r *record) save(file string) error {
 	return os.Rename(file+".new", file)
 }
 
-// print writes the table to the terminal, and the files that were asked for.
-func (r *record) print(o *options) error {
-	rows := report.Table(r.Results, r.Targets)
+// notes say what the figures were measured on, and which are missing.
+func (r *record) notes() string {
 	notes := r.About + "\n"
-	for _, s := range r.Skipped {
-		notes += "\nSkipped: " + strings.ReplaceAll(s, "\n", " ") + "\n"
+	if builds := slices.Compact(slices.Sorted(maps.Values(r.Builds))); len(builds) > 1 {
+		notes += fmt.Sprintf("\nThe figures are from %d different builds of gregor.\n", len(builds))
 	}
-	for _, f := range r.Failed {
-		notes += "\nFailed: " + strings.ReplaceAll(f, "\n", " ") + "\n"
+	return notes + paragraphs("Skipped: ", r.Skipped) + paragraphs("Failed: ", r.Failed)
+}
+
+func paragraphs(prefix string, lines []string) (text string) {
+	for _, line := range lines {
+		text += "\n" + prefix + strings.ReplaceAll(line, "\n", " ") + "\n"
 	}
-	fmt.Printf("\n%s\n%s", report.Text(rows), notes)
+	return text
+}
+
+// print writes the tables to the terminal, and the files that were asked for.
+func (r *record) print(o *options) error {
+	rows, summary := report.Table(r.Results, r.Targets), report.Summary(r.Results)+"\n"+r.notes()
+	fmt.Printf("\n%s\n", report.Text(rows))
+	if o.summary != "" || o.page != "" {
+		fmt.Printf("%s\n%s\n", report.Summary(r.Results), report.Text(report.Goals(r.Results)))
+	}
+	notes := r.notes() + paragraphs("May not repeat: ", r.Doubts)
+	fmt.Print(notes)
 	var err error
+	write := func(file, text string) { err = errors.Join(err, os.WriteFile(file, []byte(text), 0o644)) }
 	if o.out != "" {
-		err = os.WriteFile(o.out, []byte("# Benchmark\n\n"+report.Markdown(rows)+"\n"+notes), 0o644)
+		write(o.out, "# Benchmark\n\n"+report.Markdown(rows)+"\n"+notes)
 	}
 	if o.summary != "" {
-		err = errors.Join(err, os.MkdirAll(o.summary, 0o755),
-			os.WriteFile(filepath.Join(o.summary, "benchmark.md"), []byte(report.Summary(r.Results)+"\n"+notes), 0o644),
-			os.WriteFile(filepath.Join(o.summary, "benchmark.svg"), []byte(report.Chart(r.Results)), 0o644))
+		err = errors.Join(err, os.MkdirAll(o.summary, 0o755))
+		write(filepath.Join(o.summary, "benchmark.md"), summary)
+		write(filepath.Join(o.summary, "benchmark.svg"), report.Chart(r.Results))
+	}
+	if o.page != "" {
+		page, errPage := fillPage(o.page, summary)
+		if errPage != nil {
+			return errors.Join(err, errPage)
+		}
+		write(o.page, page)
+		write(filepath.Join(filepath.Dir(o.page), "benchmark.svg"), report.Chart(r.Results))
 	}
 	return err
+}
+
+// The lines of a page between which its results stand.
+const (
+	pageStart = "<!-- results: written by make bench-summary -->"
+	pageEnd   = "<!-- end of results -->"
+)
+
+// fillPage returns the text of a page with other results.
+func fillPage(file, results string) (string, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return "", err
+	}
+	before, rest, _ := strings.Cut(string(text), pageStart)
+	_, after, ok := strings.Cut(rest, pageEnd)
+	if !ok {
+		return "", fmt.Errorf("-page %s has no place for the results: add the lines %s and %s", file, pageStart, pageEnd)
+	}
+	results = "\n\n" + results + "\n"
+	if strings.HasPrefix(rest, "\r\n") {
+		results = strings.ReplaceAll(results, "\n", "\r\n")
+	}
+	return before + pageStart + results + pageEnd + after, nil
 }

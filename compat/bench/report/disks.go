@@ -42,23 +42,27 @@ func besideMetrics() []Metric {
 		m = append(m,
 			Metric{fs[0] + "/p50", "ack on 6 partitions, loop device with " + fs[1] + ", p50", "ms", goal},
 			Metric{fs[0] + "/p99", "… p99", "ms", nil},
-			Metric{fs[0] + "/sync", "… write+fdatasync in a preallocated file, p50", "ms", nil},
+			Metric{fs[0] + "/sync", "… one durable write, p50", "ms", nil},
 		)
 	}
-	return m
+	return append(m,
+		Metric{"limited-disk/p50", "5,000 records/s on 200 partitions, 3,000 disk operations/s, p50", "ms", nil},
+		Metric{"limited-disk/p99", "… p99", "ms", lessThan(10)},
+		Metric{"limited-disk/operations", "… operations used", "1/s", nil},
+	)
 }
 
 // loadMetrics are the rows about compression, consumers and many partitions.
 func loadMetrics() []Metric {
 	var m []Metric
 	for _, codec := range codecs() {
-		name, goal := "produce-"+codec, most(0.5)
-		if codec == "gzip" {
-			goal = most(1)
-		}
+		name := "produce-" + codec
+		goal := &Goal{Limit: 1, Least: true, Or: name + "/share"}
 		m = append(m,
-			Metric{name + "/mb", "produce JSON with " + codec + ", bytes before compression", "MB/s", nil},
-			Metric{name + "/cpu", "… broker CPU", "s/GB", goal},
+			Metric{name + "/mb", "produce JSON with " + codec + ", bytes before compression", "MB/s", goal},
+			Metric{name + "/cpu", "… broker CPU", "s/GB", most(1)},
+			Metric{name + "/bare", "… bare write+fdatasync loops, in the same bytes", "MB/s", nil},
+			Metric{name + "/share", "… share of the bare loops", "", atLeast(0.9)},
 		)
 	}
 	m = append(m,

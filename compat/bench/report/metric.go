@@ -19,11 +19,9 @@ type Goal struct {
 	Least    bool   // at least Limit; else at most
 	Absolute bool   // of the figure itself; else of its ratio to another broker's
 	Against  string // that broker; empty: Kafka with its default
-	Plus     string // key of the time of one sync, of which syncsAllowed are added to that broker's figure
+	Plus     string // key of the time of one durable write, which is added to that broker's figure
 	Or       string // key of a metric whose goal may be met instead
 }
-
-const syncsAllowed = 1.5
 
 // Metric is one row of the table.
 type Metric struct {
@@ -49,7 +47,7 @@ func (g *Goal) String() string {
 		unit = ""
 	}
 	if g.Plus != "" {
-		return fmt.Sprintf("%s Kafka + %v syncs", sign, syncsAllowed)
+		return sign + " Kafka + 1 write"
 	}
 	if g.Or != "" {
 		unit += " or " + format(metric(g.Or).Goal.Limit) + " of bare"
@@ -67,13 +65,15 @@ func produceMetrics() []Metric {
 	var m []Metric
 	for _, p := range []struct {
 		name, size string
-		cpu        *Goal
-	}{{"produce-1k", "1 KiB", most(0.5)}, {"produce-100b", "100 B", nil}} {
-		goal := &Goal{Limit: 2, Least: true, Or: p.name + "/share"}
+		rate, cpu  *Goal
+	}{
+		{"produce-1k", "1 KiB", least(1.28), most(0.5)}, // the rate is that before the commit log: 508 beside 396 MB/s
+		{"produce-100b", "100 B", &Goal{Limit: 2, Least: true, Or: "produce-100b/share"}, nil},
+	} {
 		m = append(m,
-			Metric{p.name + "/mb", "produce " + p.size + ", franz-go, 6 partitions", "MB/s", goal},
+			Metric{p.name + "/mb", "produce " + p.size + ", franz-go, 6 partitions", "MB/s", p.rate},
 			Metric{p.name + "/cpu", "… broker CPU", "s/GB", p.cpu},
-			Metric{p.name + "/bare", "… bare write+fdatasync loop", "MB/s", nil},
+			Metric{p.name + "/bare", "… bare write+fdatasync loops", "MB/s", nil},
 			Metric{p.name + "/share", "… share of the bare loop", "", atLeast(0.8)},
 		)
 	}
@@ -84,13 +84,19 @@ func singleMetrics() []Metric {
 	m := []Metric{
 		{"raw-produce-8x64k/mb", "prebuilt requests of 8 × 64 KiB", "MB/s", least(1.5)},
 		{"raw-produce-8x64k/cpu", "… broker CPU", "s/GB", nil},
-		{"raw-produce-1x1k/mb", "prebuilt requests of 1 × 1 KiB", "MB/s", least(1.5)},
+		{"raw-produce-1x1k/mb", "prebuilt requests of 1 × 1 KiB", "MB/s", least(3)},
 		{"raw-produce-1x1k/cpu", "… broker CPU", "s/GB", nil},
 		{"ack/p50", "ack at 2,000 records/s, p50", "ms", most(1)},
 		{"ack/p99", "… p99", "ms", most(0.5)},
 		{"ack/p999", "… p99.9", "ms", nil},
 		{"ack/bare", "… p99 of a bare write+fdatasync loop", "ms", nil},
-		{"end-to-end/p50", "end to end at 2,000 records/s, p50", "ms", nil},
+		{"ack-6/p50", "ack on 6 partitions, p50", "ms", &Goal{Limit: 1, Plus: "ack-6/sync"}},
+		{"ack-6/p99", "… p99", "ms", nil},
+		{"ack-6/cpu", "… broker CPU of a record", "µs", most(2.0 / 3)},
+		{"ack-6/sync", "… one durable write, p50", "ms", nil},
+		{"produce-wide/rate", "produce 200 B, franz-go, 1,000 partitions", "records/s", least(2)},
+		{"produce-wide/cpu", "… broker CPU of a record", "µs", nil},
+		{"end-to-end/p50", "end to end at 2,000 records/s, p50", "ms", most(1)},
 		{"end-to-end/p99", "… p99", "ms", most(1.0 / 3)},
 		{"end-to-end/p999", "… p99.9", "ms", nil},
 	}
@@ -170,6 +176,7 @@ func clusterMetrics() []Metric {
 		{"replication-produce/zookeeper-rss", "… memory (RSS) of ZooKeeper", "MB", nil},
 		{"replication-ack/p50", "3 replicas: ack at 2,000 records/s, p50", "ms", nil},
 		{"replication-ack/p99", "… p99", "ms", most(0.25)},
+		{"replication-ack/tail", "… as a multiple of p50", "", lessThan(10)},
 		{"replication-ack/p999", "… p99.9", "ms", nil},
 		{"full-load/mb", "3 replicas: lasting full load, with retention", "MB/s", nil},
 		{"full-load/cpu", "… CPU of the three brokers", "s/GB", nil},
@@ -196,6 +203,13 @@ func clusterSizeMetrics() []Metric {
 			Metric{size.name + "/write", "… write to each again", "ms", nil},
 			Metric{size.name + "/failover", "… write to each after kill -9 of the controller", "ms", nil})
 		m = append(m, idle(size.name, nil, nil)...)
+	}
+	for _, size := range [][2]string{{"idle-partitions-3000", "3,000"}, {"idle-partitions-30000", "30,000"}} {
+		m = append(m,
+			Metric{size[0] + "/p50", "3 nodes, ack at 500 records/s beside " + size[1] + " idle partitions, p50", "ms", nil},
+			Metric{size[0] + "/p99", "… p99", "ms", nil},
+			Metric{size[0] + "/alone", "… p50 without them", "ms", nil},
+			Metric{size[0] + "/ratio", "… as a multiple of the p50 alone", "", lessThan(1.5)})
 	}
 	return m
 }

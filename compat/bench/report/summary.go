@@ -11,50 +11,49 @@ import (
 // headline is a row of the summary and of the chart. Its label stands on its own.
 type headline struct {
 	key, label   string
-	baseline, of string // key and name of the figure that the goal refers to, if that is not Kafka's
-	goal         string // key of the metric that has the goal, if that is not key
+	baseline, of string // key and name of a figure without a broker, or without the load
+	cpu          string // key of the broker's CPU, if it has no row of its own
+	goal         string // key of the metric whose goal is judged with this row
 }
 
 func headlines() []headline {
-	h := []headline{
-		{"produce-1k/mb", "Produce 1 KiB records", "produce-1k/bare", "bare loop", ""},
-		{key: "produce-1k/cpu", label: "Produce 1 KiB records, CPU"},
-		{"produce-100b/mb", "Produce 100 B records", "produce-100b/bare", "bare loop", ""},
-		{key: "raw-produce-1x1k/mb", label: "Produce one 1 KiB record per request"},
+	const write, bulk = "one durable write", "the disk syncs"
+	judged := func(key, label string) headline { return headline{key: key, label: label, goal: key} }
+	beside := func(h headline, baseline, of string) headline {
+		h.baseline, h.of = baseline, of
+		return h
 	}
-	for _, codec := range codecs() {
-		h = append(h, headline{key: "produce-" + codec + "/mb", label: "Produce with " + codec},
-			headline{key: "produce-" + codec + "/cpu", label: "Produce with " + codec + ", CPU"})
+	h := []headline{
+		beside(judged("ack-6/p50", "Ack p50"), "ack-6/sync", write),
+		{key: "ack-6/p99", label: "Ack p99"},
+		judged("ack-6/cpu", "CPU for a record at 2,000 records/s"),
+	}
+	for _, fs := range filesystems() {
+		h = append(h, beside(judged(fs[0]+"/p50", "Ack p50 on "+fs[1]), fs[0]+"/sync", write))
 	}
 	h = append(h,
-		headline{"raw-fetch-8/gb", "Fetch from the page cache", "raw-fetch-8/bare", "bare sendfile", "raw-fetch-8/ratio"},
-		headline{"backlog/mb", "Fetch from the disk", "backlog/bare", "bare read", "backlog/share"},
-		headline{key: "tail-10/cpu", label: "10 consumers at the tail, CPU"},
-		headline{key: "ack/p50", label: "Ack p50"}, headline{"ack/p99", "Ack p99", "ack/bare", "bare loop", ""},
+		judged("limited-disk/p99", "Ack p99 on a disk with 3,000 operations/s"),
+		judged("end-to-end/p50", "End to end p50"),
 		headline{key: "end-to-end/p99", label: "End to end p99"},
+		judged("raw-produce-1x1k/mb", "Produce one 1 KiB record per request"),
+		judged("produce-wide/rate", "Produce 200 B records to 1,000 partitions"),
+		beside(judged("produce-1k/mb", "Produce 1 KiB records in bulk"), "produce-1k/bare", bulk),
+		judged("produce-1k/cpu", "CPU for 1 KiB records in bulk"),
 	)
-	for _, fs := range filesystems() {
-		h = append(h, headline{fs[0] + "/p50", "Ack p50 on " + fs[1], fs[0] + "/sync", "one sync", ""})
+	for _, codec := range codecs() {
+		name := "produce-" + codec
+		h = append(h, headline{name + "/mb", "Produce with " + codec, name + "/bare", bulk, name + "/cpu", name + "/mb"})
 	}
-	for _, on := range [][2]string{{"", ""}, {"-1000", ", 1,000 partitions"}} {
-		name := "beside-writer" + on[0]
-		h = append(h, headline{name + "/p99", "Ack p99 beside another writer" + on[1], name + "/bare", "bare loop", name + "/ratio"})
-		for _, n := range neighbours() {
-			name := "beside-" + n[0] + on[0]
-			h = append(h, headline{name + "/p99", "Ack p99 beside " + n[1] + on[1], name + "/quiet", "alone", name + "/ratio"})
-		}
-	}
+	const idle = "idle-partitions-30000"
 	return append(h,
-		headline{"backlog/p99", "Ack p99 beside a fetch from the disk", "backlog/quiet", "alone", "backlog/ratio"},
-		headline{key: "tls-produce/mb", label: "Produce over TLS"}, headline{key: "tls-produce/cpu", label: "Produce over TLS, CPU"},
-		headline{key: "tls-fetch/mb", label: "Fetch over TLS"}, headline{key: "tls-fetch/cpu", label: "Fetch over TLS, CPU"},
-		headline{key: "tls-idle/connection", label: "Memory of an idle TLS connection"},
-		headline{"acls-100000/rate", "Requests with 100,000 ACLs", "acls-100000/none", "no authorizer", "acls-100000/share"},
-		headline{key: "idle/rss", label: "Memory of an idle broker"}, headline{key: "start-empty/ms", label: "Start, empty"},
-		headline{key: "file-limit-10000/rss", label: "Memory with 10,000 partitions"},
-		headline{key: "file-limit-10000/clean", label: "Start with 10,000 partitions"},
-		headline{"file-limit-100000/rss", "Memory with 100,000 partitions", "file-limit-10000/rss", "10,000", "file-limit/rss-growth"},
-		headline{"file-limit-100000/clean", "Start with 100,000 partitions", "file-limit-10000/clean", "10,000", "file-limit/clean-growth"},
+		headline{key: "raw-fetch-8/gb", label: "Fetch from the page cache", baseline: "raw-fetch-8/bare", of: "bare sendfile"},
+		judged("tail-10/cpu", "CPU for 10 consumers at the tail"),
+		headline{key: "replication-ack/p50", label: "Three nodes: ack p50"},
+		headline{key: "replication-ack/p99", label: "Three nodes: ack p99", goal: "replication-ack/tail"},
+		headline{idle + "/p50", "Three nodes: ack p50 beside 30,000 idle partitions", idle + "/alone", "without them", "", idle + "/ratio"},
+		headline{key: "replication-kill-controller/ms", label: "Three nodes: pause after kill -9 of the controller"},
+		headline{key: "start-empty/ms", label: "Start"},
+		headline{key: "idle/rss", label: "Idle memory"},
 	)
 }
 
@@ -68,7 +67,31 @@ func (r Results) figure(key, broker string) string {
 	if len(r[key][broker]) == 0 {
 		return ""
 	}
-	return format(r.median(key, broker)) + strings.Replace(" "+metric(key).Unit, " 1/s", "/s", 1)
+	return grouped(r.median(key, broker)) + strings.Replace(" "+metric(key).Unit, " records/s", "/s", 1)
+}
+
+// spread is figure with the lowest and the highest of several rounds.
+func (r Results) spread(key, broker string) string {
+	rounds := r[key][broker]
+	if len(rounds) < 2 {
+		return r.figure(key, broker)
+	}
+	return fmt.Sprintf("%s (%s–%s)", r.figure(key, broker), grouped(slices.Min(rounds)), grouped(slices.Max(rounds)))
+}
+
+// grouped is format with commas between the thousands.
+func grouped(v float64) string {
+	s := format(v)
+	for at := len(s) - 3; at > 0 && v >= 100; at -= 3 {
+		s = s[:at] + "," + s[at:]
+	}
+	return s
+}
+
+// overlap reports whether the rounds of gregor and Kafka leave open which is ahead.
+func (r Results) overlap(key string) bool {
+	gregor, kafka := r[key][Gregor], r[key][KafkaDefault]
+	return slices.Min(gregor) <= slices.Max(kafka) && slices.Min(kafka) <= slices.Max(gregor)
 }
 
 // advantage is how many times better gregor's figure is than Kafka's: below 1 where gregor is behind.
@@ -80,34 +103,60 @@ func (r Results) advantage(key string) (times float64, ok bool) {
 	return times, times > 0 && !math.IsInf(times, 0)
 }
 
-// Summary is a Markdown table of the headline figures of gregor and Kafka, with the baselines that their goals refer
-// to.
+// Summary is a Markdown table of the headline figures of gregor and Kafka, with their spread and their baselines.
 func Summary(r Results) string {
 	var b strings.Builder
-	b.WriteString("| Workload | gregor | Kafka | gregor is | Baseline | Goal |\n| --- | --: | --: | --- | --- | --- |\n")
+	b.WriteString("| Workload | gregor | Kafka | gregor is | Baseline |\n| --- | --: | --: | --- | --- |\n")
 	for _, h := range headlines() {
 		if len(r[h.key][Gregor]) == 0 {
 			continue
 		}
-		var standing, baseline, goal string
-		if times, ok := r.advantage(h.key); ok && times >= 1 {
+		var standing, baseline string
+		if times, ok := r.advantage(h.key); ok {
 			standing = fmt.Sprintf("%.1f× ahead", times)
-		} else if ok {
-			standing = fmt.Sprintf("**%.1f× behind**", 1/times)
+			if times < 1 {
+				standing = fmt.Sprintf("**%.1f× behind**", 1/times)
+			}
+			if r.overlap(h.key) {
+				standing += ", within the spread"
+			}
 		}
-		if figure := r.figure(h.baseline, Gregor); figure != "" {
+		if figure := r.spread(h.baseline, Gregor); figure != "" {
 			baseline = h.of + ": " + figure
 		}
-		if h.goal != "" {
-			v := verdict(r, metric(h.goal))
-			goal = v[0] + "× baseline: " + v[1]
-		} else if v := verdict(r, metric(h.key)); v[0] != "" {
-			goal = strings.Replace(v[0], "×", "× Kafka", 1) + ": " + v[1]
+		cell := func(broker string) string {
+			if cpu := r.figure(h.cpu, broker); cpu != "" {
+				return r.spread(h.key, broker) + " at " + cpu
+			}
+			return r.spread(h.key, broker)
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n",
-			h.label, r.figure(h.key, Gregor), r.figure(h.key, KafkaDefault), standing, baseline, goal)
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", h.label, cell(Gregor), cell(KafkaDefault), standing, baseline)
 	}
 	return b.String()
+}
+
+// Goals is the header and a row for each goal of the headline figures, in the form of Table.
+func Goals(r Results) [][]string {
+	rows := [][]string{{"", "unit", Gregor, KafkaDefault, "÷ " + KafkaDefault, "baseline", "goal", ""}}
+	add := func(label, key, baseline string) {
+		gregor, kafka, m := r.median(key, Gregor), r.median(key, KafkaDefault), metric(key)
+		row := []string{label, m.Unit, format(gregor), format(kafka), format(gregor / kafka), format(r.median(baseline, Gregor))}
+		rows = append(rows, append(row, verdict(r, m)...))
+	}
+	for _, h := range headlines() {
+		if len(r[h.key]) == 0 {
+			continue
+		}
+		if h.goal == h.key {
+			add(h.label, h.goal, h.baseline)
+		} else if h.goal != "" {
+			add(h.label+" "+metric(h.goal).Label, h.goal, "")
+		}
+		if h.cpu != "" {
+			add("… CPU", h.cpu, "")
+		}
+	}
+	return rows
 }
 
 // The chart's measures, in pixels.
@@ -146,7 +195,7 @@ func Chart(r Results) string {
 		fmt.Fprintf(&body, "<rect class=\"%s\" x=\"%.1f\" y=\"%d\" width=\"%.1f\" height=\"14\"/>\n", class, left, y, length)
 		text(labelEnd, y+11, "end", h.label)
 		text(end, y+11, anchor, fmt.Sprintf("%.1f×", times))
-		text(chartWidth-12, y+11, "end", format(r.median(h.key, Gregor))+" / "+r.figure(h.key, KafkaDefault))
+		text(chartWidth-12, y+11, "end", grouped(r.median(h.key, Gregor))+" / "+r.figure(h.key, KafkaDefault))
 		y += rowHeight
 	}
 	text(axis, y+16, "middle", "Logarithmic scale; bars end at 32×")

@@ -8,8 +8,11 @@ import (
 )
 
 func TestHeadlinesNameMetrics(t *testing.T) {
+	if n := len(headlines()); n > 25 {
+		t.Errorf("%d rows; the page has room for 25", n)
+	}
 	for _, h := range headlines() {
-		for _, key := range []string{h.key, h.baseline, h.goal} {
+		for _, key := range []string{h.key, h.baseline, h.cpu, h.goal} {
 			if key != "" && !slices.ContainsFunc(Metrics(), func(m Metric) bool { return m.Key == key }) {
 				t.Errorf("%s: no metric %s", h.label, key)
 			}
@@ -19,28 +22,43 @@ func TestHeadlinesNameMetrics(t *testing.T) {
 
 func summaryResults() Results {
 	return Results{
-		"produce-1k/mb":       {Gregor: {900}, KafkaDefault: {600}},
-		"produce-1k/bare":     {Gregor: {1000}},
-		"produce-1k/share":    {Gregor: {0.9}},
-		"fs-xfs/p50":          {Gregor: {0.5}, KafkaDefault: {0.25}},
-		"fs-xfs/sync":         {Gregor: {0.2}},
-		"beside-writer/p99":   {Gregor: {60}, KafkaDefault: {6}},
-		"beside-writer/bare":  {Gregor: {20}},
-		"beside-writer/ratio": {Gregor: {3}},
-		"idle/rss":            {Gregor: {12}},
+		"fs-xfs/p50":        {Gregor: {0.5, 0.4, 0.6}, KafkaDefault: {0.25, 0.25, 0.3}},
+		"fs-xfs/sync":       {Gregor: {0.2}},
+		"produce-wide/rate": {Gregor: {1_200_000}, KafkaDefault: {400_000}},
+		"produce-lz4/mb":    {Gregor: {900, 950}, KafkaDefault: {940, 1200}},
+		"produce-lz4/cpu":   {Gregor: {2}, KafkaDefault: {1}},
+		"produce-lz4/bare":  {Gregor: {1000}},
+		"produce-lz4/share": {Gregor: {0.925}},
+		"idle/rss":          {Gregor: {12}},
 	}
 }
 
 func TestSummary(t *testing.T) {
-	want := `| Workload | gregor | Kafka | gregor is | Baseline | Goal |
-| --- | --: | --: | --- | --- | --- |
-| Produce 1 KiB records | 900 MB/s | 600 MB/s | 1.5× ahead | bare loop: 1000 MB/s | ≥ 2× Kafka or 0.800 of bare: met |
-| Ack p50 on XFS | 0.500 ms | 0.250 ms | **2.0× behind** | one sync: 0.200 ms | ≤ Kafka + 1.5 syncs: met |
-| Ack p99 beside another writer | 60 ms | 6 ms | **10.0× behind** | bare loop: 20 ms | ≤ 2× baseline: missed |
-| Memory of an idle broker | 12 MB |  |  |  | ≤ 15: met |
+	want := `| Workload | gregor | Kafka | gregor is | Baseline |
+| --- | --: | --: | --- | --- |
+| Ack p50 on XFS | 0.500 ms (0.400–0.600) | 0.250 ms (0.250–0.300) | **2.0× behind** | one durable write: 0.200 ms |
+| Produce 200 B records to 1,000 partitions | 1,200,000/s | 400,000/s | 3.0× ahead |  |
+| Produce with lz4 | 925 MB/s (900–950) at 2 s/GB | 1,070 MB/s (940–1,200) at 1 s/GB | **1.2× behind**, within the spread | the disk syncs: 1,000 MB/s |
+| Idle memory | 12 MB |  |  |  |
 `
 	if got := Summary(summaryResults()); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestGoals(t *testing.T) {
+	var got []string
+	for _, row := range Goals(summaryResults())[1:] {
+		got = append(got, row[0]+" "+row[6]+": "+row[7])
+	}
+	want := []string{
+		"Ack p50 on XFS ≤ Kafka + 1 write: missed",
+		"Produce 200 B records to 1,000 partitions ≥ 2×: met",
+		"Produce with lz4 ≥ 1× or 0.900 of bare: met",
+		"… CPU ≤ 1×: missed",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q\nwant %q", got, want)
 	}
 }
 
@@ -57,7 +75,7 @@ func TestChartHasTheRowsThatAreBehind(t *testing.T) {
 	for _, r := range svg.Rects {
 		classes = append(classes, r.Class)
 	}
-	if got, want := strings.Join(classes, " "), "page ahead behind behind"; got != want {
+	if got, want := strings.Join(classes, " "), "page behind ahead behind"; got != want {
 		t.Errorf("rectangles %q, want %q", got, want)
 	}
 }

@@ -77,7 +77,7 @@ func verdict(r Results, m Metric) []string {
 		}
 		bound := r.median(m.Key, against)
 		if m.Goal.Plus != "" {
-			bound += syncsAllowed * r.median(m.Goal.Plus, Gregor)
+			bound += r.median(m.Goal.Plus, Gregor)
 		}
 		v /= bound
 	}

@@ -25,7 +25,7 @@ func TestTable(t *testing.T) {
 	rows := Table(results(), []string{Gregor, KafkaSynced, KafkaDefault})
 	want := [][]string{
 		{"", "unit", "gregor", "kafka-sync", "kafka", "÷ kafka-sync", "÷ kafka", "goal", ""},
-		{"produce 1 KiB, franz-go, 6 partitions", "MB/s", "800", "101", "400", "7.92", "2", "≥ 2× or 0.800 of bare", "met"},
+		{"produce 1 KiB, franz-go, 6 partitions", "MB/s", "800", "101", "400", "7.92", "2", "≥ 1.28×", "met"},
 		{"… broker CPU", "s/GB", "0.900", "-", "1.50", "-", "0.600", "≤ 0.500×", "missed"},
 		{"ack at 2,000 records/s, p50", "ms", "0.300", "-", "-", "-", "-", "≤ 1×", "?"},
 		{"… p99", "ms", "10.5", "-", "-", "-", "-", "≤ 10", "missed"},

@@ -36,6 +36,23 @@ type Kind struct {
 
 	tlsAddr   string // of the SSL listener; see WithTLS
 	tlsClient *tls.Config
+
+	life context.Context // see Until; may be nil
+}
+
+// Until returns the kind whose processes are killed when ctx ends, and of which none starts afterwards.
+func (k *Kind) Until(ctx context.Context) *Kind {
+	bound := *k
+	bound.life = ctx
+	return &bound
+}
+
+// Context returns the context given to Until, or one that never ends.
+func (k *Kind) Context() context.Context {
+	if k.life == nil {
+		return context.Background()
+	}
+	return k.life
 }
 
 // Broker is one data directory and address, and the process that serves them while it runs.
@@ -69,6 +86,9 @@ func (k *Kind) New(ctx context.Context, dir string, pausable bool) (*Broker, err
 
 // Exec starts the process and returns at once; start is the moment before the exec.
 func (b *Broker) Exec() (start time.Time, err error) {
+	if err := b.Kind.Context().Err(); err != nil {
+		return time.Time{}, err
+	}
 	out, err := os.OpenFile(filepath.Join(b.Dir, "out"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return time.Time{}, err
@@ -81,8 +101,10 @@ func (b *Broker) Exec() (start time.Time, err error) {
 		return start, fmt.Errorf("start %s: %w", b.Kind.Name, err)
 	}
 	b.cmd, b.done = cmd, make(chan struct{})
+	release := context.AfterFunc(b.Kind.Context(), func() { _ = cmd.Process.Kill() })
 	go func(done chan<- struct{}) {
 		defer close(done)
+		defer release()
 		_ = cmd.Wait() // a broker that ends early shows in Ready
 	}(b.done)
 	return start, nil

@@ -47,7 +47,7 @@ func (k *Kind) NewCluster(ctx context.Context, conf ClusterConfig) (_ *Cluster, 
 		}
 	}()
 	if !k.JVM() && conf.Keeper != "" {
-		if c.Keeper, err = StartKeeper(conf.Keeper, filepath.Join(conf.Dir, k.Name+"-zookeeper")); err != nil {
+		if c.Keeper, err = k.StartKeeper(conf.Keeper, filepath.Join(conf.Dir, k.Name+"-zookeeper")); err != nil {
 			return nil, err
 		}
 	}
@@ -192,6 +192,21 @@ func (c *Cluster) UniteLeaders() error {
 		}
 	}
 	return fmt.Errorf("the controller does not lead the quorum after %d restarts", attempts)
+}
+
+// Pause stops all brokers that run until Resume.
+func (c *Cluster) Pause() error { return c.eachRunning((*Broker).Pause) }
+
+// Resume undoes Pause. The brokers' timeouts have expired meanwhile, so they may hold an election.
+func (c *Cluster) Resume() error { return c.eachRunning((*Broker).Resume) }
+
+func (c *Cluster) eachRunning(f func(*Broker) error) (err error) {
+	for _, b := range c.Brokers {
+		if b.Running() {
+			err = errors.Join(err, f(b))
+		}
+	}
+	return err
 }
 
 // Remove ends all processes and deletes their directories.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +20,18 @@ func CPU(pid int) (time.Duration, error) {
 		return 0, err
 	}
 	return parseStat(text)
+}
+
+// CompilerCPU is the part of CPU that a JVM has spent compiling.
+func CompilerCPU(pid int) (sum time.Duration) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid)) // the pattern is valid
+	for _, name := range threads {
+		text, _ := os.ReadFile(name) // a thread may have ended
+		if used, err := parseStat(text); err == nil && bytes.Contains(text, []byte("CompilerThre")) {
+			sum += used
+		}
+	}
+	return sum
 }
 
 func parseStat(text []byte) (time.Duration, error) {

@@ -1,7 +1,9 @@
 package target
 
 import (
+	"context"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -64,5 +66,24 @@ func TestFreeAddr(t *testing.T) {
 	addr, err := freeAddr()
 	if err != nil || !strings.HasPrefix(addr, "127.0.0.1:2") && !strings.HasPrefix(addr, "127.0.0.1:3") {
 		t.Errorf("%q, %v", addr, err)
+	}
+}
+
+func TestUntilKillsAPausedBroker(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	k := &Kind{command: func(string, string) *exec.Cmd { return exec.Command("sleep", "3600") }}
+	b := &Broker{Kind: k.Until(ctx), Dir: t.TempDir()}
+	if _, err := b.Exec(); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.Pause(); err != nil {
+		t.Fatal(err)
+	}
+	cancel()
+	<-b.done
+	if _, err := b.Exec(); err == nil {
+		b.Kill()
+		t.Error("a broker started after the end")
 	}
 }

@@ -23,6 +23,15 @@ type Keeper struct {
 
 // StartKeeper starts one on a fresh directory and waits until it takes sessions.
 func StartKeeper(lib, dir string) (*Keeper, error) {
+	return startKeeper(context.Background(), lib, dir)
+}
+
+// StartKeeper starts a ZooKeeper that ends with the kind's brokers; see Until.
+func (k *Kind) StartKeeper(lib, dir string) (*Keeper, error) {
+	return startKeeper(k.Context(), lib, dir)
+}
+
+func startKeeper(ctx context.Context, lib, dir string) (*Keeper, error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return nil, err
 	}
@@ -36,7 +45,7 @@ func StartKeeper(lib, dir string) (*Keeper, error) {
 	}
 	defer out.Close()
 	_, port, _ := strings.Cut(addr, ":")
-	cmd := exec.Command("java", "-Xms512m", "-Xmx512m", "-Dzookeeper.admin.enableServer=false", "-cp", filepath.Join(lib, "*"),
+	cmd := exec.CommandContext(ctx, "java", "-Xms512m", "-Xmx512m", "-Dzookeeper.admin.enableServer=false", "-cp", filepath.Join(lib, "*"),
 		"org.apache.zookeeper.server.ZooKeeperServerMain", port, filepath.Join(dir, "data"))
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {

@@ -16,7 +16,6 @@ import (
 	"gregor/compat/bench/internal/disk"
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/stats"
-	"gregor/compat/bench/target"
 )
 
 const (
@@ -62,7 +61,7 @@ func (e *Env) beside(name string, partitions int, n neighbour) (Values, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := target.Settle(e.Dir); err != nil {
+	if err := e.Settle(); err != nil {
 		return nil, err
 	}
 	quiet, err := e.spreadAcks(topic, partitions, nil)

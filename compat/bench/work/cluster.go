@@ -1,7 +1,6 @@
 package work
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -32,7 +31,7 @@ func clusterWorkloads() []Workload {
 // onNewCluster prepares a cluster for one run, without starting its brokers, and removes it afterwards.
 func onNewCluster(run func(*Env) (Values, error)) func(*Env) (Values, error) {
 	return func(e *Env) (v Values, err error) {
-		if e.Cluster, err = e.Kind.NewCluster(context.Background(), e.ClusterConfig); err != nil {
+		if e.Cluster, err = e.Kind.NewCluster(e.Kind.Context(), e.ClusterConfig); err != nil {
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, e.Cluster.Remove()) }()

@@ -13,7 +13,7 @@ import (
 // Bytes are counted before compression.
 func compressedWorkload(name string, codec kgo.CompressionCodec) Workload {
 	const distinct = 32 // so that the processor cannot learn one batch's branches
-	return Workload{Name: name, Stage: Stream, Run: func(e *Env) (Values, error) {
+	return Workload{Name: name, Stage: Stream, Long: true, Run: func(e *Env) (Values, error) {
 		var requests [][]byte
 		var uncompressed, compressed int64
 		for seed := range uint64(distinct) {
@@ -25,12 +25,15 @@ func compressedWorkload(name string, codec kgo.CompressionCodec) Workload {
 			uncompressed += int64(size)
 			compressed += int64(len(batch))
 		}
-		return e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) {
+		v, err := e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) {
 			cycle := raw.NewCycle(inFlight, requests...)
 			u, err := e.flood(slices.Repeat([]*raw.Cycle{cycle}, largeConns), producePartitions)
-			v := throughput(name, u, int(producePartitions*uncompressed/distinct))
-			v[name+"/factor"] = float64(uncompressed) / float64(compressed)
-			return v, err
+			return throughput(name, u, int(producePartitions*uncompressed/distinct)), err
 		})
+		if err != nil {
+			return nil, err
+		}
+		v[name+"/factor"] = float64(uncompressed) / float64(compressed)
+		return v, e.bulkBaseline(name, v[name+"/factor"], v)
 	}}
 }

@@ -42,7 +42,13 @@ func rawFetch(e *Env) (Values, error) {
 			}
 		}
 		v := Values{}
+		if err := e.Settle(); err != nil {
+			return nil, err
+		}
 		for _, conns := range []int{1, 8} {
+			if e.Brief && conns == 1 {
+				continue
+			}
 			if err := e.fetchWith(conns, ends[0], v); err != nil {
 				return nil, err
 			}
@@ -56,7 +62,11 @@ func (e *Env) fetchWith(conns int, end int64, v Values) error {
 	window := e.Window
 	defer func() { e.Window, e.used = window, u }() // and not what the bare loop used
 	e.Window = window / fetchSlices
-	for range fetchSlices {
+	turns := fetchSlices
+	if e.Brief {
+		turns = 1
+	}
+	for range turns {
 		slice, err := e.fetchFrom(conns, end)
 		if err != nil {
 			return err

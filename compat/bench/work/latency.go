@@ -1,6 +1,7 @@
 package work
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"gregor/compat/bench/internal/disk"
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/stats"
+	"gregor/compat/bench/target"
 )
 
 const (
@@ -35,6 +37,34 @@ func ack(e *Env) (Values, error) {
 			v["ack/bare"] = milliseconds(records.Quantile(0.99))
 			return err
 		})
+	})
+}
+
+// ack6 is ack on six partitions.
+func ack6(e *Env) (Values, error) {
+	return e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) { return e.acksOn("ack-6", e.Dir) })
+}
+
+// acksOn times acknowledgements from six partitions whose files are below dir, and one durable write there.
+func (e *Env) acksOn(name, dir string) (Values, error) {
+	if dir != e.Dir {
+		if err := errors.Join(target.Settle(dir), e.Settle()); err != nil {
+			return nil, err
+		}
+	}
+	latency, err := e.spreadAcks(e.topic(), producePartitions, nil)
+	if err != nil {
+		return nil, err
+	}
+	v := quantiles(name, latency)
+	v[name+"/cpu"] = 1000 * milliseconds(e.used.Broker) / float64(e.used.Count)
+	return v, e.baseline(func() error {
+		if err := target.Settle(dir); err != nil {
+			return err
+		}
+		write, err := disk.DurableWrite(dir)
+		v[name+"/sync"] = milliseconds(write)
+		return err
 	})
 }
 

@@ -30,49 +30,51 @@ func partitions1000(e *Env) (Values, error) {
 				return nil, err
 			}
 		}
-		v := Values{"partitions-1000/first": milliseconds(time.Since(start))}
-		if err := e.manyFixed(v); err != nil {
+		first := time.Since(start)
+		v, err := e.manyFixed("partitions-1000", many)
+		if err != nil {
 			return nil, fmt.Errorf("fixed rate: %w", err)
 		}
-		cycle := raw.NewCycle(inFlight, e.manyRequests(floodPerQuest, 1)...)
+		v["partitions-1000/first"] = milliseconds(first)
+		cycle := raw.NewCycle(inFlight, e.manyRequests(many, floodPerQuest, 1)...)
 		u, err := e.flood(slices.Repeat([]*raw.Cycle{cycle}, floodConns), floodPerQuest)
 		v["partitions-1000/flood"] = perSecond(u.Count*floodPerQuest, u.Wall)
 		return v, err
 	})
 }
 
-// manyFixed sends 5,000 records a second in turn to 1,000 partitions: every 5 ms a request of 25 partitions.
-func (e *Env) manyFixed(v Values) error {
+// manyFixed sends 5,000 records a second in turn to the partitions: every 5 ms a request of 25 partitions.
+func (e *Env) manyFixed(name string, partitions int) (Values, error) {
 	c, err := raw.Dial(e.Broker.Addr)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer c.Close()
 	loop := &raw.OpenLoop{
-		Conn: c, Cycle: raw.NewCycle(1, e.manyRequests(manyPerTick, 1)...), Interval: manyTick,
+		Conn: c, Cycle: raw.NewCycle(1, e.manyRequests(partitions, manyPerTick, 1)...), Interval: manyTick,
 		Warm: int(e.Warm / manyTick), Count: int(e.Window / manyTick),
 		Check: func(frame []byte) error { return raw.CheckProduce(frame, manyPerTick) }, Patience: patience,
 	}
 	res, err := e.openLoop(loop, nil)
-	v["partitions-1000/p50"] = milliseconds(res.Latency.Quantile(0.5))
-	v["partitions-1000/p99"] = milliseconds(res.Latency.Quantile(0.99))
-	return err
+	return quantiles(name, res.Latency), err
 }
 
-// manyRequests are requests that together hold one batch for each of the 1,000 partitions.
-func (e *Env) manyRequests(perRequest, records int) [][]byte {
+// manyRequests are requests that together hold one batch for each of the partitions.
+func (e *Env) manyRequests(partitions, perRequest, records int) [][]byte {
 	batch := raw.AppendBatch(nil, raw.Batch{Records: records, ValueSize: manyRecord, Timestamp: time.Now().UnixMilli(), Seed: 1})
 	var requests [][]byte
-	all := sequence(many)
-	for i := 0; i < many; i += perRequest {
+	all := sequence(partitions)
+	for i := 0; i < partitions; i += perRequest {
 		requests = append(requests, raw.ProduceRequest(e.topic(), all[i:i+perRequest], batch))
 	}
 	return requests
 }
 
 // fillMany puts one batch with the given number of records of 1 KiB into each of the 1,000 partitions.
-func (e *Env) fillMany(records int) error {
-	for _, request := range e.manyRequests(manyAtOnce, records) {
+func (e *Env) fillMany(records int) error { return e.fillEach(many, records) }
+
+func (e *Env) fillEach(partitions, records int) error {
+	for _, request := range e.manyRequests(partitions, manyAtOnce, records) {
 		if err := fill(e.Broker.Addr, request, manyAtOnce, 1); err != nil {
 			return fmt.Errorf("fill %s: %w", e.topic(), err)
 		}

@@ -24,7 +24,6 @@ const (
 func produce1k(e *Env) (Values, error)   { return produce(e, "produce-1k", 1024) }
 func produce100b(e *Env) (Values, error) { return produce(e, "produce-100b", 100) }
 
-// produce also measures a bare loop that writes and syncs as much at once as a full batch for each partition.
 func produce(e *Env, name string, size int) (Values, error) {
 	v, err := e.withTopic(e.topic(), producePartitions, func(*raw.Conn) (Values, error) {
 		u, err := e.saturate(e.topic(), size)
@@ -33,11 +32,41 @@ func produce(e *Env, name string, size int) (Values, error) {
 	if err != nil {
 		return nil, err
 	}
-	return v, e.baseline(func() error {
-		rate, err := disk.BulkAppends(e.Dir, producePartitions*1_000_000, e.Window)
-		v[name+"/bare"] = rate / 1e6
+	return v, e.bulkBaseline(name, 1, v)
+}
+
+// bulkBaseline adds the rate at which the disk syncs, for bytes that are counted at factor times their stored size.
+func (e *Env) bulkBaseline(name string, factor float64, v Values) error {
+	e.AwaitDeletion()
+	return e.baseline(func() error {
+		rate, err := disk.BulkAppends(e.Dir, producePartitions*1_000_000, min(e.Window, 3*time.Second)/2)
+		v[name+"/bare"] = factor * rate / 1e6
 		v[name+"/share"] = v[name+"/mb"] / v[name+"/bare"]
 		return err
+	})
+}
+
+// produceWide sends records of 200 bytes to 1,000 partitions in turn, as keys would spread them. The client has its
+// default buffer, which bounds the size of the batches.
+func produceWide(e *Env) (Values, error) {
+	const size, buffered = 200, 50_000
+	return e.withTopic(e.topic(), many, func(*raw.Conn) (Values, error) {
+		// The first entries of Kafka's indexes are slow; see partitions1000.
+		if err := errors.Join(e.fillMany(8), e.fillMany(8), e.Settle()); err != nil {
+			return nil, err
+		}
+		client, err := e.newClient(e.topic(), kgo.MaxBufferedRecords(buffered+1))
+		if err != nil {
+			return nil, err
+		}
+		defer client.Close()
+		p := newProducer(client, buffered, size)
+		p.partitions, p.inRow = many, 1
+		u, err := e.steady(&p.acked, p.run)
+		return Values{
+			"produce-wide/rate": perSecond(u.Count, u.Wall),
+			"produce-wide/cpu":  1000 * milliseconds(u.Broker) / float64(u.Count),
+		}, err
 	})
 }
 
@@ -79,6 +108,9 @@ type producer struct {
 	acked  atomic.Int64
 	values [][]byte
 
+	partitions int
+	inRow      int // records for one partition, before the next has its turn
+
 	mu    sync.Mutex // guards free and err
 	free  []*kgo.Record
 	err   error
@@ -89,7 +121,7 @@ func newProducer(client *kgo.Client, pool, size int) *producer {
 	const source = 1 << 20
 	random := make([]byte, source+size)
 	_, _ = rand.Read(random) // never fails
-	p := &producer{client: client}
+	p := &producer{client: client, partitions: producePartitions, inRow: produceRun}
 	p.ready.L = &p.mu
 	for at := 0; len(p.values) < 4096; at = (at + 257) % source {
 		p.values = append(p.values, random[at:at+size:at+size])
@@ -139,7 +171,7 @@ func (p *producer) run(stop *atomic.Bool) error {
 			return err
 		}
 		for _, r := range stock {
-			*r = kgo.Record{Value: p.values[n%len(p.values)], Partition: int32(n / produceRun % producePartitions)}
+			*r = kgo.Record{Value: p.values[n%len(p.values)], Partition: int32(n / p.inRow % p.partitions)}
 			p.client.Produce(ctx, r, p.done)
 			n++
 		}

@@ -88,7 +88,7 @@ func replicationProduce(e *Env) (v Values, err error) {
 			_, err := warm.saturate(name, ackRecord)
 			return err
 		})
-		if err = errors.Join(err, target.Settle(e.Dir)); err != nil {
+		if err = errors.Join(err, e.Settle()); err != nil {
 			return nil, err
 		}
 	}
@@ -123,35 +123,45 @@ func (e *Env) clusterMemory(v Values) error {
 // replicationAck is the time from when a record is due to its acknowledgement. Unlike ack, it uses a client that
 // batches: Kafka handles one request of a connection at a time, and cannot replicate 2,000 of them in a second.
 func replicationAck(e *Env) (v Values, err error) {
-	e.Warm, e.Window = 3*e.Warm, 2*e.Window
+	if !e.Brief {
+		e.Warm, e.Window = 3*e.Warm, 2*e.Window
+	}
 	err = e.withReplicatedTopic(e.topic(), nil, func() error {
-		client, err := e.newClient(e.topic(), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(1<<20))
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		start := time.Now().Add(startDelay)
-		watched := make(chan error, 1)
-		go func() { watched <- e.watch(start.Add(e.Warm), e.Window, int64(e.Window.Seconds()*ackRate)) }()
-		latency, err := e.paced(client, start)
-		if err = errors.Join(err, <-watched); err == nil {
-			v = quantiles("replication-ack", latency)
+		if v, err = e.pacedAcks("replication-ack", ackRate); err == nil {
+			v["replication-ack/tail"] = v["replication-ack/p99"] / v["replication-ack/p50"]
 		}
 		return err
 	})
 	return v, err
 }
 
-// paced produces ackRate records a second at fixed times, to the partitions in turn.
-func (e *Env) paced(client *kgo.Client, start time.Time) (*stats.Samples, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), e.Warm+e.Window+time.Minute)
+// pacedAcks times the acknowledgements of a client without linger.
+func (e *Env) pacedAcks(name string, rate int) (Values, error) {
+	client, err := e.newClient(e.topic(), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(1<<20))
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	if err := e.Settle(); err != nil {
+		return nil, err
+	}
+	start := time.Now().Add(startDelay)
+	watched := make(chan error, 1)
+	go func() { watched <- e.watch(start.Add(e.Warm), e.Window, int64(e.Window.Seconds()*float64(rate))) }()
+	latency, err := e.paced(client, start, rate)
+	return quantiles(name, latency), errors.Join(err, <-watched)
+}
+
+// paced produces so many records a second at fixed times, to the partitions in turn.
+func (e *Env) paced(client *kgo.Client, start time.Time, rate int) (*stats.Samples, error) {
+	ctx, cancel := context.WithTimeout(e.Kind.Context(), e.Warm+e.Window+time.Minute)
 	defer cancel()
-	warm, count := int(e.Warm.Seconds()*ackRate), int(e.Window.Seconds()*ackRate)
+	warm, count := int(e.Warm.Seconds()*float64(rate)), int(e.Window.Seconds()*float64(rate))
 	latency, value := stats.NewSamples(count), make([]byte, ackRecord)
 	var failed error // like latency, used by the callbacks, which the client runs one at a time
 	var pending sync.WaitGroup
 	for i := range warm + count {
-		due := start.Add(time.Duration(i) * time.Second / ackRate)
+		due := start.Add(time.Duration(i) * time.Second / time.Duration(rate))
 		for wait := time.Until(due); wait > 0; wait = time.Until(due) {
 			ts := unix.NsecToTimespec(int64(wait)) // the runtime's timers are good for a millisecond only
 			_ = unix.Nanosleep(&ts, nil)

@@ -56,7 +56,7 @@ func (s *scale) run() error {
 
 // keepLogs moves the logs of the brokers out of their directories, which are deleted, and says where they are.
 func (s *scale) keepLogs() error {
-	dir, err := os.MkdirTemp(s.Dir, s.name+"-logs-")
+	dir, err := os.MkdirTemp(filepath.Dir(s.Dir), s.name+"-logs-")
 	if err != nil {
 		return err
 	}

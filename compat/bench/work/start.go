@@ -1,7 +1,6 @@
 package work
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -20,7 +19,7 @@ const (
 
 // onBroker prepares a broker of the run's own and removes it afterwards.
 func (e *Env) onBroker(f func(b *target.Broker) (Values, error)) (v Values, err error) {
-	b, err := e.Kind.New(context.Background(), filepath.Join(e.Dir, e.Name), false)
+	b, err := e.Kind.New(e.Kind.Context(), filepath.Join(e.Dir, e.Name), false)
 	if err != nil {
 		return nil, err
 	}
@@ -37,8 +36,8 @@ func startEmpty(e *Env) (Values, error) {
 			return nil, err
 		}
 		v := Values{"start-empty/ms": milliseconds(took)}
-		if err := e.idle(b, v); err != nil {
-			return nil, err
+		if err := e.idle(b, v); err != nil || e.Brief {
+			return v, err
 		}
 		if err := idleConnections(b, "idle/connection", v); err != nil {
 			return nil, err
@@ -61,8 +60,9 @@ func (e *Env) idle(b *target.Broker, v Values) error {
 	if err != nil {
 		return err
 	}
+	v["idle/rss"] = float64(rss) / 1e6
 	from, err := e.snapshot()
-	if err != nil {
+	if err != nil || e.Brief {
 		return err
 	}
 	watch := idleWatch
@@ -74,7 +74,6 @@ func (e *Env) idle(b *target.Broker, v Values) error {
 	if err != nil {
 		return err
 	}
-	v["idle/rss"] = float64(rss) / 1e6
 	v["idle/cpu"] = 100 * u.Broker.Seconds() / u.Wall.Seconds()
 	return nil
 }

@@ -8,53 +8,88 @@ import (
 	"time"
 
 	"gregor/compat/bench/raw"
+	"gregor/compat/bench/target"
 )
 
 const (
 	warmSlice = 2 * time.Second
 	warmGain  = 1.03 // a rate that grows by less is steady
+	// warmCompiling is the share of one processor below which a JVM has compiled what the load uses.
+	warmCompiling = 0.1
 )
 
-// WarmUp loads a broker on a JVM until its rate is steady: with small requests and a consumer for at most WarmLimit,
-// and, if bulk is set, with large ones for at most half of that. Other brokers need no warm-up.
+// WarmUp loads a broker on a JVM until it is steady: with small requests and a consumer for at most WarmLimit, and, if
+// bulk is set, with large ones for at most half of that. A cluster gets the load of replication-ack. Other brokers need
+// no warm-up.
 func (e *Env) WarmUp(bulk bool) error {
 	if !e.Kind.JVM() || e.WarmLimit <= 0 {
 		return nil
 	}
-	if err := e.warmWith("small", e.WarmLimit, (*Env).smallRequests); err != nil || !bulk {
+	defer e.AwaitDeletion()
+	if e.Cluster != nil {
+		return e.withReplicatedTopic(e.topic(), nil, func() error {
+			return e.warmWith("replicated", e.WarmLimit, func(slice *Env) (Usage, error) {
+				slice.Name, slice.Settler = e.Name, nil
+				_, err := slice.pacedAcks("", ackRate)
+				// The rate is fixed, so what rises is the number of records for a second of CPU.
+				return Usage{Count: slice.used.Count, Wall: slice.used.Broker}, err
+			})
+		})
+	}
+	if err := e.warmWith("small", e.WarmLimit, onNewTopic((*Env).smallRequests)); err != nil || !bulk {
 		return err
 	}
-	return e.warmWith("large", e.WarmLimit/2, func(e *Env) (Usage, error) {
+	return e.warmWith("large", e.WarmLimit/2, onNewTopic(func(e *Env) (Usage, error) {
 		if e.Kind.TLS() {
 			return e.floodLarge()
 		}
 		return e.saturate(e.topic(), 1024)
-	})
+	}))
 }
 
-// warmWith repeats a load, each time on a new topic so that the disk does not fill.
-func (e *Env) warmWith(name string, limit time.Duration, load func(*Env) (Usage, error)) error {
-	var rates []float64
-	start := time.Now()
-	for !settled(rates, 3) && time.Since(start) < limit {
-		slice := e.sub(fmt.Sprint("warm-", name, len(rates)))
-		slice.Warm, slice.Window, slice.WarmLimit, slice.Perf = 0, warmSlice, 0, ""
-		_, err := slice.withTopic(slice.topic(), largePerQuest, func(*raw.Conn) (Values, error) {
-			u, err := load(slice)
-			rates = append(rates, perSecond(u.Count, u.Wall))
+// onNewTopic keeps a repeated load from filling the disk.
+func onNewTopic(load func(*Env) (Usage, error)) func(*Env) (Usage, error) {
+	return func(e *Env) (u Usage, err error) {
+		_, err = e.withTopic(e.topic(), largePerQuest, func(*raw.Conn) (_ Values, err error) {
+			u, err = load(e)
 			return nil, err
 		})
+		return u, err
+	}
+}
+
+// warmWith repeats a load until its rate has stopped rising and the compilers are nearly idle. The rate alone also
+// stands still while they work through their queue.
+func (e *Env) warmWith(name string, limit time.Duration, load func(*Env) (Usage, error)) error {
+	var rates []float64
+	var steady bool
+	var compiling float64
+	start := time.Now()
+	for !steady && time.Since(start) < limit {
+		slice := e.sub(fmt.Sprint("warm-", name, len(rates)))
+		slice.Warm, slice.Window, slice.WarmLimit, slice.Perf = 0, warmSlice, 0, ""
+		compiled := e.compilerCPU()
+		u, err := load(slice)
 		if err != nil {
 			return fmt.Errorf("warm-up: %w", err)
 		}
+		rates = append(rates, perSecond(u.Count, u.Wall))
+		compiling = (e.compilerCPU() - compiled).Seconds() / warmSlice.Seconds() / float64(len(e.brokers()))
+		steady = settled(rates, 3) && compiling < warmCompiling
 	}
-	outcome := "steady"
-	if !settled(rates, 3) {
-		outcome = "not steady yet (see -warm)"
+	fmt.Fprintf(os.Stderr, "warm-up of %s with %s requests: %v, compilers at %.2f processors, per second: %.0f\n",
+		e.Kind.Name, name, time.Since(start).Round(time.Second), compiling, rates)
+	if !steady {
+		e.doubt("The JVM was not steady after its warm-up with " + name + " requests (see -warm)")
 	}
-	fmt.Fprintf(os.Stderr, "warm-up of %s with %s requests: %s after %v, per second: %.0f\n",
-		e.Kind.Name, name, outcome, time.Since(start).Round(time.Second), rates)
 	return nil
+}
+
+func (e *Env) compilerCPU() (sum time.Duration) {
+	for _, b := range e.brokers() {
+		sum += target.CompilerCPU(b.PID())
+	}
+	return sum
 }
 
 // settled reports whether none of the last n rates is clearly above the best of those before them.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/compat/bench/internal/disk"
 	"gregor/compat/bench/raw"
 	"gregor/compat/bench/target"
 )
@@ -52,23 +53,30 @@ type Workload struct {
 	Run   func(*Env) (Values, error)
 	Old   bool // about requests that the newest Kafka does not serve
 	Alone bool // runs on gregor only
+	Long  bool // needs a longer window in the summary, because a cache or a commit log absorbs the first seconds
+	// AllRounds is set if one run takes all of Env.Rounds and gives their figures to Env.Recorder.
+	AllRounds bool
 }
 
 // All returns the workloads in the order in which they run within their stages.
 func All() []Workload {
+	small := []Workload{
+		{Name: "ack", Stage: Stream, Run: ack},
+		{Name: "ack-6", Stage: Stream, Run: ack6},
+		{Name: "end-to-end", Stage: Stream, Run: endToEnd},
+		{Name: "tail-10", Stage: Stream, Run: tail10},
+		{Name: "raw-produce-1x1k", Stage: Stream, Run: rawProduce1x1k},
+	}
 	single := []Workload{
 		{Name: "produce-1k", Stage: Stream, Run: produce1k},
 		{Name: "produce-100b", Stage: Stream, Run: produce100b},
+		{Name: "produce-wide", Stage: Stream, Run: produceWide},
 		compressedWorkload("produce-lz4", kgo.Lz4Compression()),
 		compressedWorkload("produce-snappy", kgo.SnappyCompression()),
 		compressedWorkload("produce-zstd", kgo.ZstdCompression()),
 		compressedWorkload("produce-gzip", kgo.GzipCompression()),
 		{Name: "raw-produce-8x64k", Stage: Stream, Run: rawProduce8x64k},
-		{Name: "raw-produce-1x1k", Stage: Stream, Run: rawProduce1x1k},
-		{Name: "ack", Stage: Stream, Run: ack},
-		{Name: "end-to-end", Stage: Stream, Run: endToEnd},
 		{Name: "raw-fetch", Stage: Stream, Run: rawFetch},
-		{Name: "tail-10", Stage: Stream, Run: tail10},
 		{Name: "backlog", Stage: Stream, Run: coldBacklog},
 		{Name: "fetch-v2", Stage: Stream, Run: fetchV2, Old: true},
 		{Name: "groups-1000", Stage: Stream, Run: groups1000},
@@ -83,7 +91,7 @@ func All() []Workload {
 		{Name: "zookeeper-start-2000", Stage: Start, Run: zookeeperStart, Old: true},
 		{Name: "zookeeper-create-1000", Stage: Start, Run: zookeeperCreate, Old: true},
 	}
-	return slices.Concat(single, besideWorkloads(), filesystemWorkloads(), []Workload{
+	return slices.Concat(small, filesystemWorkloads(), single, besideWorkloads(), []Workload{
 		{Name: "tls-produce", Stage: Secure, Run: tlsProduce},
 		{Name: "tls-fetch", Stage: Secure, Run: tlsFetch},
 		{Name: "tls-idle", Stage: Start, Run: tlsIdle},
@@ -92,7 +100,7 @@ func All() []Workload {
 		{Name: "replication-produce", Stage: Cluster, Run: replicationProduce},
 		{Name: "replication-ack", Stage: Cluster, Run: replicationAck},
 		{Name: FullLoad, Stage: Cluster, Run: fullLoad},
-	}, failoverWorkloads(), clusterWorkloads(), scaleWorkloads())
+	}, failoverWorkloads(), clusterWorkloads(), crowdedWorkloads(), scaleWorkloads())
 }
 
 // Env is what a run gets: the broker (or, in stage Start, the kind of broker and a directory) and the times.
@@ -113,7 +121,60 @@ type Env struct {
 
 	WarmLimit time.Duration // bounds the warm-up of a JVM; 0: none
 
+	Brief    bool          // leaves out slow figures that the summary does not show
+	Rounds   int           // for a workload with AllRounds
+	Recorder Recorder      // may be nil, except for such a workload
+	Settler  *disk.Settler // nil: Settle only syncs
+
 	used Usage
+}
+
+// Recorder takes what a run has to report before it returns.
+type Recorder interface {
+	// Round takes the figures of one round.
+	Round(Values)
+	// Doubt takes a reason why the figures of this run may not repeat.
+	Doubt(reason string)
+}
+
+func (e *Env) doubt(reason string) {
+	if e.Recorder != nil {
+		e.Recorder.Doubt(reason)
+	}
+}
+
+// Settle writes everything that is dirty, and waits until the disk is as fast as it was at the start.
+func (e *Env) Settle() error {
+	if err := target.Settle(e.Dir); err != nil || e.Settler == nil {
+		return err
+	}
+	quiet, err := e.Settler.Wait()
+	if err == nil && !quiet {
+		e.doubt("The disk had not settled")
+	}
+	return err
+}
+
+// AwaitDeletion waits until the files of this run's deleted topics are gone. A broker that is paused earlier would
+// delete them during its next run.
+func (e *Env) AwaitDeletion() {
+	const limit = 15 * time.Second
+	for start := time.Now(); time.Since(start) < limit; time.Sleep(busyPoll) {
+		if !slices.ContainsFunc(e.brokers(), e.hasTopics) {
+			return
+		}
+	}
+	e.doubt("Deleted topics were still on the disk")
+}
+
+func (e *Env) hasTopics(b *target.Broker) bool {
+	for _, dir := range b.LogDirs() {
+		entries, _ := os.ReadDir(dir) // most brokers have no second directory
+		if slices.ContainsFunc(entries, func(d os.DirEntry) bool { return strings.HasPrefix(d.Name(), e.topic()+"-") }) {
+			return b.Running()
+		}
+	}
+	return false
 }
 
 // sub returns a copy with a name, and so a topic, of its own.
@@ -129,7 +190,7 @@ func (e *Env) baseline(measure func() error) error {
 	if e.Kind.JVM() {
 		return nil
 	}
-	if err := errors.Join(e.Broker.Pause(), target.Settle(e.Dir)); err != nil {
+	if err := errors.Join(e.Broker.Pause(), e.Settle()); err != nil {
 		return err
 	}
 	return errors.Join(measure(), e.Broker.Resume())

@@ -19,7 +19,7 @@ const (
 
 // onZooKeeper prepares a broker and a ZooKeeper of the run's own and removes them afterwards.
 func (e *Env) onZooKeeper(f func(b *target.Broker) (Values, error)) (v Values, err error) {
-	keeper, err := target.StartKeeper(e.Keeper, filepath.Join(e.Dir, e.Name+"-zookeeper"))
+	keeper, err := e.Kind.StartKeeper(e.Keeper, filepath.Join(e.Dir, e.Name+"-zookeeper"))
 	if err != nil {
 		return nil, err
 	}

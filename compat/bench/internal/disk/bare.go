@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -59,44 +60,39 @@ func PacedAppends(dir string, size, count int, interval time.Duration) (records,
 	})
 }
 
-// BulkAppends returns the bytes per second of a loop that appends size bytes and syncs them. It stops early at 2 GiB.
-func BulkAppends(dir string, size int, length time.Duration) (rate float64, err error) {
+// BulkAppends returns the bytes per second of loops that append size bytes to a file each and sync them. There are
+// several, so that the disk has work while one of them copies.
+func BulkAppends(dir string, size int, length time.Duration) (float64, error) {
+	const loops = 4
 	data := make([]byte, size)
 	_, _ = rand.Read(data) // never fails
-	err = withFile(dir, func(f *os.File) error {
-		start := time.Now()
-		for written := int64(0); written < 2<<30 && time.Since(start) < length; {
-			if err := writeAndSync(f, data); err != nil {
-				return err
-			}
-			written += int64(size)
-			rate = float64(written) / time.Since(start).Seconds()
-		}
-		return nil
-	})
-	return rate, err
-}
-
-// PreallocatedSync returns the median time of a write and its fdatasync inside space that fallocate has reserved.
-func PreallocatedSync(dir string, size, count int) (time.Duration, error) {
-	calls, data := stats.NewSamples(count), make([]byte, size)
-	err := withFile(dir, func(f *os.File) error {
-		if err := unix.Fallocate(int(f.Fd()), 0, 0, int64(size*count)); err != nil {
-			return os.NewSyscallError("fallocate", err)
-		}
-		if err := f.Sync(); err != nil {
-			return err
-		}
-		for range count {
-			start := time.Now()
-			if err := writeAndSync(f, data); err != nil {
-				return err
-			}
-			calls.Add(time.Since(start))
-		}
-		return nil
-	})
-	return calls.Quantile(0.5), err
+	rates, errs := make([]float64, loops), make([]error, loops)
+	var writing, running sync.WaitGroup
+	writing.Add(loops)
+	for i := range loops {
+		running.Go(func() {
+			done := sync.OnceFunc(writing.Done)
+			defer done()
+			errs[i] = withFile(dir, func(f *os.File) error {
+				defer writing.Wait() // deleting a file would slow the others
+				defer done()
+				start := time.Now()
+				for written := size; time.Since(start) < length; written += size {
+					if err := writeAndSync(f, data); err != nil {
+						return err
+					}
+					rates[i] = float64(written) / time.Since(start).Seconds()
+				}
+				return nil
+			})
+		})
+	}
+	running.Wait()
+	var sum float64
+	for _, rate := range rates {
+		sum += rate
+	}
+	return sum, errors.Join(errs...)
 }
 
 // Read reads the first size bytes of each file in turn, 1 MiB at a time.

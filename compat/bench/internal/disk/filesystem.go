@@ -82,10 +82,25 @@ func Mount(parent string, mkfs ...string) (*Loop, error) {
 
 // Remove unmounts the file system, which frees its device and its image.
 func (l *Loop) Remove() error {
+	_ = l.limit(0) // a limit would stay with the device's number; where this fails, none could be set
 	if err := run("umount", "--lazy", l.Dir); err != nil {
 		return err
 	}
 	return os.Remove(l.Dir)
+}
+
+// RemoveAll deletes dir, and first the file systems that Mount has made in it.
+func RemoveAll(dir string) error {
+	entries, _ := os.ReadDir(dir) // os.RemoveAll has the same error
+	for _, entry := range entries {
+		loop := &Loop{Dir: filepath.Join(dir, entry.Name())}
+		if _, err := loop.device(); err == nil && strings.HasPrefix(entry.Name(), "loop-") {
+			if err := loop.Remove(); err != nil {
+				return err
+			}
+		}
+	}
+	return os.RemoveAll(dir)
 }
 
 func run(name string, args ...string) error {

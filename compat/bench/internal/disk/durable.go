@@ -1,0 +1,138 @@
+package disk
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"gregor/compat/bench/stats"
+)
+
+const (
+	blockSize   = 4096
+	probeBlocks = 1024
+)
+
+// Probe is a file whose blocks are all allocated and written. One write to it with O_DIRECT and O_DSYNC is the least
+// that a durable acknowledgement can cost.
+type Probe struct {
+	file  *os.File
+	block []byte // mapped, because O_DIRECT needs aligned memory
+	next  int64
+}
+
+// NewProbe makes the file in dir. It has no name, so Close frees it.
+func NewProbe(dir string) (*Probe, error) {
+	p := &Probe{}
+	err := withFile(dir, func(f *os.File) (err error) {
+		if err := writeAndSync(f, make([]byte, probeBlocks*blockSize)); err != nil {
+			return err
+		}
+		p.file, err = os.OpenFile(f.Name(), os.O_WRONLY|unix.O_DIRECT|unix.O_DSYNC, 0)
+		return err
+	})
+	if err == nil {
+		p.block, err = unix.Mmap(-1, 0, blockSize, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	}
+	if err != nil {
+		_ = p.file.Close() // it may be nil
+		return nil, fmt.Errorf("direct writes in %s (name another folder with -dir): %w", dir, err)
+	}
+	_, _ = rand.Read(p.block) // never fails
+	return p, nil
+}
+
+// Close frees the file.
+func (p *Probe) Close() error { return errors.Join(p.file.Close(), unix.Munmap(p.block)) }
+
+// Writes times durable writes of one block, one after the other, for about the given time.
+func (p *Probe) Writes(length time.Duration) (*stats.Samples, error) {
+	took := stats.NewSamples(probeBlocks)
+	for start := time.Now(); time.Since(start) < length; p.next++ {
+		began := time.Now()
+		if _, err := p.file.WriteAt(p.block, p.next%probeBlocks*blockSize); err != nil {
+			return nil, err
+		}
+		took.Add(time.Since(began))
+	}
+	return took, nil
+}
+
+// DurableWrite returns the median time of a Probe's write in dir.
+func DurableWrite(dir string) (time.Duration, error) {
+	p, err := NewProbe(dir)
+	if err != nil {
+		return 0, err
+	}
+	took, err := p.Writes(time.Second / 2)
+	if err = errors.Join(err, p.Close()); err != nil {
+		return 0, err
+	}
+	return took.Quantile(0.5), nil
+}
+
+const (
+	settleSlice  = 200 * time.Millisecond
+	settleSlices = 2   // in a row that must be quiet
+	settleFactor = 1.5 // by which a quiet slice may be slower than those at the start
+)
+
+// Settler waits until a disk has recovered from a load. A sync does not show that: the device, or the host of a virtual
+// machine, goes on with its own cache and with the discards of deleted files.
+type Settler struct {
+	*Probe
+	Quiet time.Duration // the mean time of a write on the quiet disk; unlike the median, it grows with stalls
+	Limit time.Duration // of one wait
+}
+
+// NewSettler measures the disk under dir, which must be quiet now.
+func NewSettler(dir string, limit time.Duration) (*Settler, error) {
+	p, err := NewProbe(dir)
+	if err != nil {
+		return nil, err
+	}
+	s := &Settler{Probe: p, Limit: limit}
+	means := make([]float64, 9)
+	for i := range means {
+		mean, err := s.mean()
+		if err != nil {
+			return nil, errors.Join(err, p.Close())
+		}
+		means[i] = float64(mean)
+	}
+	s.Quiet = time.Duration(stats.Median(means))
+	return s, nil
+}
+
+func (s *Settler) mean() (time.Duration, error) {
+	start := time.Now()
+	took, err := s.Writes(settleSlice)
+	if err != nil {
+		return 0, err
+	}
+	return time.Since(start) / time.Duration(max(took.Len(), 1)), nil
+}
+
+// Wait reports whether the disk has become quiet within the limit.
+func (s *Settler) Wait() (bool, error) { return settle(s.mean, s.Quiet, int(s.Limit/settleSlice)) }
+
+func settle(mean func() (time.Duration, error), quiet time.Duration, slices int) (bool, error) {
+	inRow := 0
+	for range max(slices, settleSlices) {
+		took, err := mean()
+		if err != nil {
+			return false, err
+		}
+		if inRow++; float64(took) > settleFactor*float64(quiet) {
+			inRow = 0
+		}
+		if inRow == settleSlices {
+			return true, nil
+		}
+	}
+	return false, nil
+}
