@@ -17,37 +17,40 @@ import (
 // Errors: those of package producer (wrapped), ErrNotLeader, ErrTooLarge, ErrNoSpace, ErrOffline, ErrClosed. After one
 // nothing of b is in the log.
 func (l *Log) Append(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
-	return l.appendBatch(b, h, leaderEpoch, (*producer.State).Check)
+	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).Check})
 }
 
 // AppendFromZero is Append for a batch of a producer with transaction version 2, which bumps its epoch with each transaction: if the log does not
 // know the producer, the batch must have sequence 0 (KIP-890).
 func (l *Log) AppendFromZero(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
-	return l.appendBatch(b, h, leaderEpoch, (*producer.State).CheckFromZero)
+	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).CheckFromZero})
 }
 
 // AppendOwn is Append for a batch that the broker itself made in a producer's transaction, as are the offsets of a group: the producer's epoch is
 // checked, its sequence is not.
 func (l *Log) AppendOwn(b []byte, h batch.Header, leaderEpoch int32) (Appended, error) {
-	return l.appendBatch(b, h, leaderEpoch, (*producer.State).CheckOwn)
+	return l.appendBatch(b, h, leaderEpoch, appendMode{check: (*producer.State).CheckOwn})
 }
 
-// check decides if a producer's batch may be appended; see producer.State.Check.
-type check func(*producer.State, producer.Batch, int64) (*producer.Accepted, error)
+type appendMode struct {
+	// check decides if a producer's batch may be appended; see producer.State.Check.
+	check    func(*producer.State, producer.Batch, int64) (*producer.Accepted, error)
+	deferred bool // see AppendDeferred
+}
 
-func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, may check) (Appended, error) {
+func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, mode appendMode) (Appended, error) {
 	if len(b) != h.Size() {
 		return Appended{}, fmt.Errorf("appending %d bytes as a batch of %d: %w", len(b), h.Size(), batch.ErrInvalid)
 	}
 	h.LeaderEpoch = leaderEpoch
 	l.mu.Lock()
-	out, err := l.append(b, &h, may)
+	out, err := l.append(b, &h, mode)
 	l.mu.Unlock()
 	if errors.Is(err, producer.ErrOutOfOrder) {
 		// Another connection may have completed the state meanwhile, so the batch is checked again in any case.
 		if err = l.backfill(producerBatch(&h)); err == nil {
 			l.mu.Lock()
-			out, err = l.append(b, &h, may)
+			out, err = l.append(b, &h, mode)
 			l.mu.Unlock()
 		}
 	}
@@ -59,13 +62,13 @@ func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, may check
 }
 
 // append does the work under Log.mu.
-func (l *Log) append(b []byte, h *batch.Header, may check) (Appended, error) {
+func (l *Log) append(b []byte, h *batch.Header, mode appendMode) (Appended, error) {
 	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
 	}
 	now := l.now().UnixMilli()
 	if h.ProducerID >= 0 {
-		dup, err := may(l.producers, producerBatch(h), l.producerTime(now))
+		dup, err := mode.check(l.producers, producerBatch(h), l.producerTime(now))
 		if err != nil {
 			return Appended{}, fmt.Errorf("append refused: %w", err)
 		}
@@ -74,11 +77,11 @@ func (l *Log) append(b []byte, h *batch.Header, may check) (Appended, error) {
 				Duplicate: true, term: l.role.term}, nil
 		}
 	}
-	return l.write(b, h, now, nil)
+	return l.write(b, h, now, nil, mode.deferred)
 }
 
 // write puts the batch b at the log end, with Log.mu held; marker is what b says if it is a control batch.
-func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marker) (Appended, error) {
+func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marker, deferred bool) (Appended, error) {
 	h.BaseOffset, h.LeaderEpoch = l.EndOffset(), max(h.LeaderEpoch, l.role.epoch)
 	s, err := l.rollIfDue(h, now)
 	if err != nil {
@@ -104,9 +107,7 @@ func (l *Log) write(b []byte, h *batch.Header, now int64, marker *producer.Marke
 	}
 	end := mark{offset: entry.LastOffset + 1, segment: s.base, pos: pos + int64(len(b))}
 	l.noteBatchEnd(end)
-	// Readers look for bytes below end only after end is stored, so size goes first.
-	s.size.Store(end.pos)
-	l.end.store(end)
+	l.publishEnd(s, end, b, deferred)
 	return Appended{BaseOffset: h.BaseOffset, LastOffset: entry.LastOffset, Timestamp: h.MaxTimestamp,
 		term: l.role.term}, nil
 }
@@ -117,11 +118,21 @@ func (l *Log) appended(end int64) {
 	if cfg.FlushMessages > 1 {
 		l.raiseDurableToEnd()
 	}
-	if end-l.synced.Load() >= cfg.FlushMessages {
+	if end-l.synced.Load() >= cfg.FlushMessages && l.hasOpenGap() {
 		l.markDirty()
 	}
 	l.waiters.wake(atEnd, end)
 	l.writeBehind(cfg.FlushMessages == 1)
+}
+
+// writeAtEnd writes b after the last entry of s, the active segment. Log.mu must be held.
+func (l *Log) writeAtEnd(s *segment, b []byte) error {
+	n, err := s.data.file.WriteAt(b, s.size.Load())
+	if err != nil || n < len(b) {
+		return l.writeFailed(s, err)
+	}
+	l.written.Add(int64(n))
+	return nil
 }
 
 // writeFailed handles a write that did not succeed, with Log.mu held. Whatever of it reached the file is cut off before anything
@@ -138,7 +149,6 @@ func (l *Log) takeBack(s *segment, err error) error {
 	if cutErr := s.data.file.Truncate(s.size.Load()); cutErr != nil {
 		return l.setOffline(fmt.Errorf("cutting a failed write off %s: %w", s.path(logExt), errors.Join(cutErr, err)))
 	}
-	s.noteTrimmed()
 	return err
 }
 

@@ -58,8 +58,7 @@ func (l *Log) appendSet(leaderEpoch int32, build func(base int64) ([]byte, error
 	l.changed = true
 	l.snapshots.since += int64(len(b))
 	l.noteBatchEnd(mark{offset: set.last + 1, segment: s.base, pos: end})
-	s.size.Store(end)
-	l.end.store(mark{offset: set.last + 1, segment: s.base, pos: end})
+	l.publishEnd(s, mark{offset: set.last + 1, segment: s.base, pos: end}, b, false)
 	return Appended{BaseOffset: base, LastOffset: set.last, Timestamp: set.newest, term: l.role.term}, nil
 }
 

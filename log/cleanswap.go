@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -22,7 +23,7 @@ import (
 func (c *clean) swap(out *output, old segments) error {
 	c.files.Lock()
 	defer c.files.Unlock()
-	if err := c.settle(); err != nil {
+	if err := cmp.Or(c.settle(), c.voidSealed()); err != nil {
 		return c.giveUp(out, err)
 	}
 	if c.truncated() || !c.holds(old) {

@@ -37,7 +37,7 @@ func TestDeleteWhatWasSealedMeanwhile(t *testing.T) {
 }
 
 func TestSuccessiveDeletionsLeaveNoHole(t *testing.T) {
-	p := newPaddedLog(t, func(o *Options) { o.Config.SegmentBytes = 200 })
+	p := newTestLog(t, func(o *Options) { o.Config.SegmentBytes = 200 })
 	p.run(4, 100, 0)
 	must(t, p.AdvanceStart(1))
 	must(t, p.AdvanceStart(2))

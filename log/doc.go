@@ -16,8 +16,8 @@
 // Open files. Logs that share a HandleCache with limits close each other's active segments once those are synced
 // (writers.go). The evicting goroutine only tries Log.mu, and waits for syncs with no lock of a log held.
 //
-// Padding. The file of a hot active segment ends in zeros that no size or offset includes (padding.go). An append that
-// finds the disk full tries Log.mu of other logs to trim them. paddedSegments.mu is a leaf.
+// Commit log. In a directory of package logdir, small appends become durable through one write that all logs share
+// (commitlog.go), and the segments are synced later. Open replays what they have lost.
 //
 // Compaction (clean*.go, package compact) reads and writes without a lock; its swap is a change of files like a deletion. It keeps offsets, so that
 // there are gaps between batches and at the ends of segments. Purged tells a replica whether it has missed a tombstone
@@ -27,8 +27,8 @@
 //
 // All files share the private state of [Log]. Start with api.go, options.go, log.go and segment.go.
 //
-//	append     append, appendset, marker, roll, padding, producers, backfill, clock
-//	sync       sync, writeback, mark, watch, life, handles, writers, reclaim
+//	append     append, appendset, marker, roll, producers, backfill, clock
+//	sync       sync, commitlog, writeback, mark, watch, life, handles, writers, reclaim
 //	read       read, entries, headers, scan, sparse, lastseek, load, timestamp, offsetsbefore, segmentid
 //	           aborted, txnindex
 //	replicate  role, follower, followerappend, highwatermark, epochs, truncate*, rebuild*
@@ -47,14 +47,15 @@
 //   - exclude, by which a sync, a truncation and a close exclude each other; whoever waits for it holds no lock
 //   - Log.mu, held over an append, a roll or a truncation, including the pwrite
 //   - flush
-//   - waiters.mu and HandleCache.mu
+//   - waiters.mu, HandleCache.mu and the lock of the commit log
 //
-// Only rare steps sync under Log.mu: truncation, the end of a move, and the trim before a roll or Close. Readers take
+// Only rare steps sync under Log.mu: truncation and the end of a move. Readers take
 // none of these locks. They work on an immutable snapshot of the segment list and on atomic offsets, and wait for the
 // writer only when a read failed that a truncation may have crossed. segment.loadMu is held over reads, and only flush
 // and HandleCache.mu are taken under it.
 //
 // # Goroutines
 //
-// None. The committer (package commit) calls BeginSync and EndSync on its own goroutines.
+// None. The committer (package commit) calls BeginSync and EndSync on its own goroutines. The commit log reports
+// on its own, or on that of a caller of Commit.
 package log

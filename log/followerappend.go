@@ -156,8 +156,7 @@ func (l *Log) accountRun(s *segment, b []byte, now int64) {
 	}
 	l.changed = true
 	l.snapshots.since += int64(len(b))
-	s.size.Store(end.pos)
-	l.end.store(end)
+	l.publishEnd(s, end, b, false)
 }
 
 // rememberFollowed updates the producer state and the transaction index with a batch. Log.mu must be held.

@@ -28,8 +28,6 @@ type HandleCache struct {
 	blocks buffers // for lookups
 	chunks buffers // for scans
 
-	padded paddedSegments
-
 	reclaiming sync.Mutex // held by closeIdle, before mu
 
 	writers writers

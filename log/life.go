@@ -22,9 +22,6 @@ func (l *Log) Close() error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.list.Load().active().trimDurably(); err != nil {
-		return err
-	}
 	if !l.changed || l.EndOffset() == (*l.list.Load())[0].base {
 		return nil
 	}
@@ -64,6 +61,7 @@ func (l *Log) letGo() {
 		s.retire()
 	}
 	l.mu.Unlock()
+	l.detach()
 	l.waiters.wakeAll()
 }
 

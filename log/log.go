@@ -46,7 +46,7 @@ type Log struct {
 	limited    atomic.Bool
 	// truncations counts the truncations, for readers and compaction, which take no lock. Stored under mu.
 	truncations atomic.Int64
-	// synced is the recovery point: everything below is durable.
+	// synced is the recovery point: everything below is durable in the log's own files.
 	synced atomic.Int64
 	// cleanBelow is the first offset that compaction has not seen; a hint until firstDirty has looked at it.
 	cleanBelow atomic.Int64
@@ -56,8 +56,10 @@ type Log struct {
 	// firstOpen is the oldest open transaction's first offset, math.MaxInt64 if none. Stored under mu.
 	firstOpen atomic.Int64
 
-	// written counts the bytes appended since Open, and syncs the syncs that clients waited for.
-	written, syncs atomic.Int64
+	// written counts the bytes appended since Open.
+	written atomic.Int64
+	// commitLog is nil without one.
+	commitLog atomic.Pointer[commitOwner]
 
 	// files serialises whoever deletes, replaces or renames files of segments. It is held over that I/O.
 	files    sync.Mutex
@@ -72,8 +74,6 @@ type Log struct {
 	epochsAhead bool
 	role        role
 	firstTerm   term
-	// lastActivitySample is from the last call of hot.
-	lastActivitySample activity
 
 	// txnIndexCheckMu is held while a transaction index is compared with the log.
 	txnIndexCheckMu sync.Mutex
@@ -114,7 +114,6 @@ func newLog(o Options) *Log {
 	l.firstOpen.Store(math.MaxInt64)
 	l.cleanBelow.Store(o.CleanBelow)
 	l.producers = producer.New(cfg.ProducerExpiryMs)
-	l.lastActivitySample.ms = l.now().UnixMilli()
 	l.flush.limit = NoLimit
 	l.flush.idle.L = &l.flush
 	l.flush.source = newSource(l, o.Committer)
@@ -139,7 +138,8 @@ func (l *Log) LastStable() int64 {
 	return min(l.HighWatermark(), max(l.firstOpen.Load(), l.StartOffset()))
 }
 
-// RecoveryPoint is the offset below which everything is durable, indexes of sealed segments too.
+// RecoveryPoint is the offset below which the log's own files are durable, indexes of sealed segments too. Records
+// between it and DurableEnd are in the commit log.
 func (l *Log) RecoveryPoint() int64 { return l.synced.Load() }
 
 // Dir is the directory of the log.
@@ -177,6 +177,7 @@ func (l *Log) setOffline(err error) error {
 		return l.failure.Load()
 	}
 	l.logger.Error("log is offline after a storage failure", "dir", l.Dir(), "error", err)
+	l.detach()
 	l.waiters.wakeAll()
 	l.onOffline()
 	return f

@@ -272,7 +272,7 @@ func (m *Move) Finish(ctx context.Context, committer interface{ Dirty(commit.Sou
 	if err := l.writable(); err != nil {
 		return err
 	}
-	if err := l.flushExcluded(); err != nil {
+	if err := l.leaveCommitLog(); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -381,6 +381,7 @@ func (m *Move) settle(dir string, list segments, committer interface{ Dirty(comm
 	// What was appended while Finish synced is not visible yet, and the old committer may ask for it too late.
 	f.refused = f.refused || l.end.offset.Load() != l.synced.Load()
 	f.Unlock()
+	l.attach(commitLogOf(committer))
 	l.list.Store(&list)
 	l.end.store(mark{offset: l.end.load().offset, segment: list.active().base})
 	for _, s := range old {

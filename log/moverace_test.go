@@ -72,7 +72,7 @@ func TestMoveOffFullDisk(t *testing.T) {
 func TestMoveRemembersAFailedSyncOfTheCopy(t *testing.T) {
 	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.AwaitWriteback} {
 		t.Run(string(kind), func(t *testing.T) {
-			p := newPaddedLog(t, nil)
+			p := newTestLog(t, nil)
 			p.run(1, 4*writebackBytes, 0)
 			must(t, p.mem.MkdirAll(futureDir))
 			entered, resume := make(chan struct{}), make(chan struct{})

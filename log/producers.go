@@ -162,7 +162,6 @@ func (l *Log) Tick() error {
 	due := false
 	if err == nil {
 		due = l.flushDue(now)
-		due = l.trimIfCold(now.UnixMilli()) || due
 		l.producers.Expire(l.producerTime(now.UnixMilli()))
 		l.snapshotIfDue()
 		l.list.Load().active().correctFileTime()

@@ -22,7 +22,6 @@ func TestMoreSegmentsThanDescriptors(t *testing.T) {
 		}})
 		committer := commit.New(limited, "/", nil)
 		defer committer.Close()
-		committer.DisableSyncAll()
 		o := options(limited)
 		o.Config = Config{SegmentBytes: 300, FlushMessages: flushMessages}
 		o.Handles, o.Committer = NewHandleCache(limited, 1000), committer
@@ -44,7 +43,6 @@ func TestSyncWithoutDescriptorsIsRetried(t *testing.T) {
 		restore := limited.Add(faultfs.Rule{Kind: faultfs.SyncDir, Err: syscall.EMFILE})
 		committer := commit.New(limited, "/", nil)
 		defer committer.Close()
-		committer.DisableSyncAll()
 		o := options(limited)
 		o.Committer = committer
 		l := mustOpen(t, o)

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/syserr"
 	"gregor/log/batch"
+	"gregor/log/internal/commitlog"
 )
 
 // Open opens the log in o.Dir, or makes it, and recovers it as far as needed: after a clean stop the newest segment is looked at,
@@ -21,7 +22,13 @@ func Open(o Options) (*Log, error) {
 	r := &recovery{Log: l, point: max(o.RecoveryPoint, 0), visible: max(o.RecoveryPoint, o.LogStart, 0), clean: o.Clean,
 		trust: o.Clean || o.FastBoot, fast: o.FastBoot, keepGaps: o.KeepGaps, link: o.Link,
 		replicated: o.Replicated, committed: o.HighWatermark}
-	if err := r.run(max(o.LogStart, 0)); err != nil {
+	shared := commitLogOf(o.Committer)
+	err := r.readCommitLog(shared)
+	defer r.redo.Close()
+	if err == nil {
+		err = r.run(max(o.LogStart, 0))
+	}
+	if err != nil {
 		for _, s := range r.list {
 			s.retire()
 		}
@@ -34,6 +41,7 @@ func Open(o Options) (*Log, error) {
 		l.Abandon()
 		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
+	r.joinCommitLog(shared)
 	unsynced := l.unsynced()
 	if !r.clean {
 		l.needDirSync() // a killed process may have left new entries that a power cut can still take back
@@ -70,6 +78,9 @@ type recovery struct {
 	epoch  epochList // with the epochs of the batches that were read
 
 	replayed []*segment // whose transaction index comes from the replay
+
+	redo   *commitlog.Replay // what the commit log has above the recovery point
+	redone int               // how many of its entries are in the segments
 }
 
 func (r *recovery) run(logStart int64) error {
@@ -220,7 +231,12 @@ func (r *recovery) loadNewest(i int) (damage, err error) {
 	if !r.clean {
 		s.recovered = r.now().UnixMilli()
 	}
-	damage, err = r.load(s)
+	if damage, err = r.load(s); err == nil && len(r.redo.Entries) > 0 {
+		var extended bool
+		if extended, err = r.replayCommitLog(s); extended {
+			damage, err = r.loadFrom(s, place{pos: s.size.Load(), offset: r.end})
+		}
+	}
 	if err == nil && r.trust && !r.fast {
 		switch {
 		case damage != nil:
@@ -323,6 +339,14 @@ func (r *recovery) load(s *segment) (damage, err error) {
 		return nil, err
 	}
 	from, err := r.resume(s, size)
+	if err != nil {
+		return nil, err
+	}
+	return r.loadFrom(s, from)
+}
+
+func (r *recovery) loadFrom(s *segment, from place) (damage, err error) {
+	size, err := s.data.file.Size()
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,10 @@ func (r *recovery) cutIndexes(s *segment) error {
 	return nil
 }
 
-// isPadding reports whether the bytes of a segment from pos to size, its end, look like what segment.pad writes.
+// maxPadding bounds the zeros that releases up to format 4 wrote ahead of the records of an active segment.
+const maxPadding = 288 << 10
+
+// isPadding reports whether the bytes of a segment from pos to size, its end, look like those zeros.
 func isPadding(file io.ReaderAt, pos, size int64) bool {
 	if pos < 0 || size-pos > maxPadding || size%writebackAlign != 0 { // a kill can end a write at any page
 		return false
@@ -64,8 +67,8 @@ func (r *recovery) endsInPadding() bool {
 	return err == nil && isPadding(file, size-batch.OverheadSize, size)
 }
 
-// SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker may
-// have written ahead of its records. size is that of the file. Damage is left for SurveySegment to find.
+// SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker of an
+// older release may have written ahead of its records. size is that of the file. Damage is left for SurveySegment to find.
 func SurveySize(file io.ReaderAt, size int64) int64 {
 	if !isPadding(file, size-1, size) {
 		return size

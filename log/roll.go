@@ -63,14 +63,6 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	if err := old.openForWrite(); err != nil {
 		return nil, err
 	}
-	if old.recovered != 0 && l.written.Load() == 0 && !old.writer.trimmed {
-		// The killed process may have trimmed the file without a sync, and no append has caused one since.
-		old.writer.trimmed = true
-		l.needSync(&trimSync{old})
-	}
-	if err := old.trimDurably(); err != nil {
-		return nil, err
-	}
 	if err := l.sealForRoll(old, base); err != nil {
 		return nil, l.storageFailed(err)
 	}

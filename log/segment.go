@@ -105,9 +105,6 @@ type segmentWriter struct {
 	// truncated ends the segment: slices and socket buffers may still refer to the bytes that were cut off, and must
 	// not find other records there.
 	truncated bool
-
-	paddedTo int64 // where the zeros end that were written ahead; 0 if none were since the last trim
-	trimmed  bool  // padding was cut off at some time
 }
 
 func newSegment(l *Log, base int64) *segment {
@@ -175,7 +172,6 @@ func (s *segment) retire() {
 	for _, f := range []*sharedFile{&s.data, &s.offsets.file, &s.times.file, &s.aborted.file} {
 		s.log.handles.drop(f)
 	}
-	s.log.handles.padded.remove(s)
 	s.unpin()
 }
 

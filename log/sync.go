@@ -43,6 +43,10 @@ type flushState struct {
 	files     []commit.Syncer // memory of Target.Files
 	collected int64           // Log.written when the last sync began
 
+	gaps gaps
+	// highRose says that the commit log has raised the high watermark, and the waiters have not been woken yet.
+	highRose bool
+
 	watermarks
 }
 
@@ -87,12 +91,14 @@ func (l *Log) needSync(s commit.Syncer) {
 	l.flush.Lock()
 	l.flush.pending = append(l.flush.pending, s)
 	l.flush.dir = true
+	l.flush.gaps.last++
 	l.flush.Unlock()
 }
 
 func (l *Log) needDirSync() {
 	l.flush.Lock()
 	l.flush.dir = true
+	l.flush.gaps.last++
 	l.flush.Unlock()
 }
 
@@ -169,7 +175,12 @@ func (l *Log) beginSync() (commit.Target, bool) {
 func (l *Log) collect() (commit.Target, bool) {
 	f := &l.flush
 	end, synced := l.end.load(), l.synced.Load()
-	if l.Err() != nil || (end.offset == synced && len(f.pending) == 0 && !f.dir && !f.parent) {
+	if l.Err() != nil {
+		return commit.Target{}, false
+	}
+	l.beginClosingGaps()
+	if end.offset == synced && len(f.pending) == 0 && !f.dir && !f.parent {
+		l.closeGaps(end)
 		return commit.Target{}, false
 	}
 	f.files = append(f.files[:0], f.pending...)
@@ -186,11 +197,8 @@ func (l *Log) collect() (commit.Target, bool) {
 		f.files = append(f.files, list[list.find(end.segment)])
 	}
 	t := commit.Target{Files: f.files, Offset: end.offset, Segment: end.segment, Position: end.pos,
-		Bytes: l.written.Load() - f.collected, Awaited: end.offset > synced && l.cfg.Load().FlushMessages == 1}
+		Bytes: l.written.Load() - f.collected, Awaited: end.offset > f.durable.offset && l.cfg.Load().FlushMessages == 1}
 	f.collected += t.Bytes
-	if t.Awaited {
-		l.syncs.Add(1)
-	}
 	return t, true
 }
 
@@ -235,7 +243,7 @@ func (l *Log) endSync(t commit.Target, err error) bool {
 	}
 	f.covered = 0
 	l.synced.Store(max(l.synced.Load(), t.Offset))
-	return l.raiseDurable(mark{offset: t.Offset, segment: t.Segment, pos: t.Position})
+	return l.raiseDurable(l.closeGaps(mark{offset: t.Offset, segment: t.Segment, pos: t.Position}))
 }
 
 // unsynced says that there is something to sync.
@@ -250,7 +258,7 @@ func (l *Log) ready() {
 	f := &l.flush
 	f.Lock()
 	clear(f.files)
-	f.busy = false
+	f.busy, f.gaps.bypass = false, false
 	again := f.refused
 	f.refused = false
 	f.idle.Broadcast()

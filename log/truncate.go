@@ -81,7 +81,7 @@ func (l *Log) removeSynced(list segments) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// change runs f, which rewrites the files, alone: everything is synced first, and no sync or append runs beside it.
+// change runs f, which rewrites the files, alone: everything is synced first, the commit log has nothing of it, and no sync or append runs beside it.
 // allowed is checked under Log.mu. If f leaves the files in doubt, it takes the log offline.
 func (l *Log) change(allowed, f func() error) error {
 	defer l.keepFileLimit()
@@ -93,7 +93,7 @@ func (l *Log) change(allowed, f func() error) error {
 	if l.closed.Load() {
 		return ErrClosed
 	}
-	if err := l.flushExcluded(); err != nil {
+	if err := l.leaveCommitLog(); err != nil {
 		return err
 	}
 	defer l.closeTransactions()

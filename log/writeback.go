@@ -32,7 +32,7 @@ func startWriteback(file vfs.File, off, length int64) bool {
 // writeBehind sends bulk appends to the disk before a sync asks for them. No lock may be held.
 //
 // In a log that syncs every append, that keeps the disk busy while the batch waits for its sync. A log that does not
-// would pile up dirty data, which rules syncfs out and fills the disk's queue when it is written at last. So while
+// would pile up dirty data, which fills the disk's queue when it is written at last. So while
 // clients wait for the syncs of other logs, its appends slow down to the pace of the disk.
 func (l *Log) writeBehind(synced bool) {
 	s := l.list.Load().active()

@@ -63,7 +63,7 @@ func TestUnsyncedLogIsPacedOnlyBesideAwaitedSyncs(t *testing.T) {
 }
 
 func TestPowerCutAfterEarlyWriteback(t *testing.T) {
-	p := newPaddedLog(t, nil)
+	p := newTestLog(t, nil)
 	p.faults.Record()
 	for i := range 10 {
 		if p.add(100 << 10); i%5 == 0 {
@@ -77,7 +77,7 @@ func TestPowerCutAfterEarlyWriteback(t *testing.T) {
 }
 
 func TestMoveBoundsItsDirtyData(t *testing.T) {
-	p := newPaddedLog(t, nil)
+	p := newTestLog(t, nil)
 	p.run(4, 1<<20, 0)
 	must(t, p.mem.MkdirAll("/other"))
 	p.faults.Record()

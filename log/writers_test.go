@@ -82,7 +82,6 @@ func newCrowd(t *testing.T, logs int, cfg Config) *crowd {
 	c.faults = faultfs.New(c.disk)
 	c.checked = &closeCheckFS{FS: c.faults}
 	c.committer = commit.New(c.checked, "/", nil)
-	c.committer.DisableSyncAll()
 	t.Cleanup(c.committer.Close)
 	o := options(c.checked)
 	o.Config, o.Committer, o.Handles = cfg, c.committer, NewHandleCache(c.checked, 0)

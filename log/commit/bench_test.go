@@ -11,7 +11,7 @@ import (
 
 // BenchmarkDirty is what an append pays.
 func BenchmarkDirty(b *testing.B) {
-	c := New(&fakeFS{}, "d", nil)
+	c := New(nil, "d", nil)
 	defer c.Close()
 	s := &fakeSource{files: []Syncer{&fakeFile{}}}
 	b.ReportAllocs()

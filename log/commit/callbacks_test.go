@@ -28,7 +28,7 @@ func (s *sharingSource) BeginSync() (Target, bool) {
 func (s *sharingSource) EndSync(Target, error) { s.call() }
 
 func TestSourcesAreCalledOneAtATime(t *testing.T) {
-	c := New(&fakeFS{}, "d", nil)
+	c := New(nil, "d", nil)
 	defer c.Close()
 	c.DisableSyncAll()
 	var inside, crossed atomic.Int32

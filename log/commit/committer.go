@@ -17,9 +17,8 @@ var ErrClosed = errors.New("committer is closed")
 
 // Committer syncs the sources of one file system. All methods may be called concurrently.
 type Committer struct {
-	fsys vfs.FS
-	dir  string
-	log  *slog.Logger
+	dir string
+	log *slog.Logger
 
 	wake    chan struct{}  // capacity 1
 	rounds  chan struct{}  // has an element for each round in flight
@@ -38,11 +37,6 @@ type Committer struct {
 	}
 
 	filesOnly atomic.Bool // set by DisableSyncAll
-	noAll     atomic.Bool // syncfs does not exist here or is no longer trusted
-
-	// These belong to the goroutine that starts rounds.
-	slow   slowSyncAll
-	credit int64 // see maxCredit
 
 	pacer Pacer
 	stats counters
@@ -59,26 +53,20 @@ type flushCall struct {
 }
 
 // New starts a committer for the file system that holds dir. A nil log discards.
-func New(fsys vfs.FS, dir string, log *slog.Logger) *Committer {
+func New(_ vfs.FS, dir string, log *slog.Logger) *Committer {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
 	c := &Committer{
-		fsys: fsys, dir: dir, log: log,
+		dir: dir, log: log,
 		wake: make(chan struct{}, 1), rounds: make(chan struct{}, maxRounds), large: make(chan struct{}, maxLarge),
 	}
 	c.mu.tickets = make(map[Source]tickets)
-	if p, ok := fsys.(vfs.SyncAllPreparer); ok {
-		if err := p.PrepareSyncAll(dir); err != nil {
-			c.noSyncAll(err)
-		}
-	}
 	c.running.Go(c.run)
 	return c
 }
 
-// DisableSyncAll makes the committer sync each file separately. Call it before Dirty for a source with files on
-// another file system. It reports whether this was the first call.
+// DisableSyncAll reports whether this was the first call. It has no other effect, since each file is synced by itself.
 func (c *Committer) DisableSyncAll() bool { return !c.filesOnly.Swap(true) }
 
 // Dirty says that s has unsynced bytes. It does not block, allocate (but for growing to a new number of sources) or call

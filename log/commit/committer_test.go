@@ -9,30 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"gregor/log/vfs"
 )
-
-// fakeFS has only SyncAll, which takes a while of fake time, and DirtyBytes.
-type fakeFS struct {
-	vfs.FS
-	took  time.Duration
-	err   error
-	calls int
-	block chan struct{}
-	dirty int64
-}
-
-func (f *fakeFS) DirtyBytes(string) (int64, error) { return f.dirty, nil }
-
-func (f *fakeFS) SyncAll(string) error {
-	f.calls++
-	if f.block != nil {
-		<-f.block
-	}
-	time.Sleep(f.took) // in a synctest bubble
-	return f.err
-}
 
 // fakeFile counts syncs and how many run at once.
 type fakeFile struct {
@@ -111,38 +88,19 @@ func flush(t *testing.T, c *Committer) {
 	}
 }
 
-func TestKindOfSync(t *testing.T) {
-	cases := []struct {
-		name      string
-		sources   int
-		fsErr     error
-		wantAll   int
-		wantFiles uint64
-	}{
-		{"one file", 1, nil, 0, 1},
-		{"below the threshold", syncAllFrom - 1, nil, 0, syncAllFrom - 1},
-		{"at the threshold", syncAllFrom, nil, 1, 0},
-		{"many", 1000, nil, 1, 0},
-		{"no syncfs", 1000, vfs.ErrUnsupported, 1, 1000},
+func TestOneRoundSyncsEachFileOnce(t *testing.T) {
+	c := New(nil, "d", nil)
+	defer c.Close()
+	all := sources(1000, func(int) *fakeFile { return &fakeFile{} })
+	markTogether(c, all)
+	flush(t, c)
+	for i, s := range all {
+		if written, durable, ends, errs := s.state(); written != durable || ends != 1 || errs != nil {
+			t.Fatalf("source %d: written %d, durable %d, %d ends, errors %v", i, written, durable, ends, errs)
+		}
 	}
-	for _, tc := range cases {
-		t.Run(tc.name, func(t *testing.T) {
-			fsys := &fakeFS{err: tc.fsErr}
-			c := New(fsys, "d", nil)
-			defer c.Close()
-			all := sources(tc.sources, func(int) *fakeFile { return &fakeFile{} })
-			markTogether(c, all)
-			flush(t, c)
-			for i, s := range all {
-				if written, durable, ends, errs := s.state(); written != durable || ends != 1 || errs != nil {
-					t.Fatalf("source %d: written %d, durable %d, %d ends, errors %v", i, written, durable, ends, errs)
-				}
-			}
-			st := c.Stats()
-			if fsys.calls != tc.wantAll || st.File.Count != tc.wantFiles || st.Rounds != 1 || st.Sources != uint64(tc.sources) {
-				t.Errorf("%d syncfs calls, stats %+v", fsys.calls, st)
-			}
-		})
+	if st := c.Stats(); st.File.Count != uint64(len(all)) || st.Rounds != 1 || st.Sources != uint64(len(all)) {
+		t.Errorf("stats %+v", st)
 	}
 }
 
@@ -170,7 +128,7 @@ func (g *gateSource) EndSync(Target, error) { panic("nothing was begun") }
 
 func TestLaterWritesShareTheNextSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(&fakeFS{}, "d", nil)
+		c := New(nil, "d", nil)
 		defer c.Close()
 		s := &fakeSource{files: []Syncer{&fakeFile{took: time.Second}}}
 		s.write(c)
@@ -189,28 +147,8 @@ func TestLaterWritesShareTheNextSync(t *testing.T) {
 	})
 }
 
-func TestSyncAllErrorReachesEverySourceAndEndsSyncfs(t *testing.T) {
-	fsys := &fakeFS{err: syscall.EIO}
-	c := New(fsys, "d", nil)
-	defer c.Close()
-	all := sources(10, func(int) *fakeFile { return &fakeFile{} })
-	markTogether(c, all)
-	flush(t, c)
-	for i, s := range all {
-		if _, durable, _, errs := s.state(); durable != 0 || len(errs) != 1 || !errors.Is(errs[0], syscall.EIO) {
-			t.Errorf("source %d: durable %d, errors %v", i, durable, errs)
-		}
-	}
-	fsys.err = nil
-	markTogether(c, all)
-	flush(t, c)
-	if st := c.Stats(); fsys.calls != 1 || st.File.Count != 10 || st.All.Errors != 1 {
-		t.Errorf("syncfs was trusted again: %d calls, %+v", fsys.calls, st)
-	}
-}
-
 func TestFileErrorReachesItsSourceOnly(t *testing.T) {
-	c := New(&fakeFS{err: vfs.ErrUnsupported}, "d", nil)
+	c := New(nil, "d", nil)
 	defer c.Close()
 	all := sources(40, func(i int) *fakeFile {
 		f := &fakeFile{}
@@ -236,7 +174,7 @@ func TestFileErrorReachesItsSourceOnly(t *testing.T) {
 
 func TestParallelFileSyncsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(&fakeFS{err: vfs.ErrUnsupported}, "d", nil)
+		c := New(nil, "d", nil)
 		defer c.Close()
 		var running, most atomic.Int32
 		all := sources(100, func(int) *fakeFile { return &fakeFile{took: time.Millisecond, running: &running, most: &most} })
@@ -248,40 +186,9 @@ func TestParallelFileSyncsAreBounded(t *testing.T) {
 	})
 }
 
-func TestSlowSyncfsIsNotRepeatedSoon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		fsys := &fakeFS{took: 100 * time.Millisecond}
-		c := New(fsys, "d", nil)
-		defer c.Close()
-		all := sources(10, func(int) *fakeFile { return &fakeFile{took: 150 * time.Microsecond} })
-		rounds := func(n int) {
-			for range n {
-				markTogether(c, all)
-				flush(t, c)
-			}
-		}
-		rounds(10)
-		if st := c.Stats(); fsys.calls != 1 || st.Avoided != 9 || st.File.Count != 90 {
-			t.Fatalf("%d syncfs calls, %+v; want 1, then only files", fsys.calls, st)
-		}
-		many := sources(4000, func(int) *fakeFile { return &fakeFile{took: 150 * time.Microsecond} })
-		markTogether(c, many)
-		flush(t, c)
-		if fsys.calls != 2 {
-			t.Fatalf("%d syncfs calls; want 2: so many files are slower than the slow syncfs", fsys.calls)
-		}
-		time.Sleep(slowPause * 100 * time.Millisecond)
-		fsys.took = time.Millisecond
-		rounds(10)
-		if fsys.calls != 12 {
-			t.Fatalf("%d syncfs calls after the pause, want 12", fsys.calls)
-		}
-	})
-}
-
 func TestFlush(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(&fakeFS{}, "d", nil)
+		c := New(nil, "d", nil)
 		flush(t, c) // nothing dirty
 		f := &fakeFile{took: time.Hour}
 		s := &fakeSource{files: []Syncer{f}}
@@ -311,7 +218,7 @@ func TestFlush(t *testing.T) {
 }
 
 func TestConcurrentUse(t *testing.T) {
-	c := New(&fakeFS{}, "d", nil)
+	c := New(nil, "d", nil)
 	all := sources(8, func(int) *fakeFile { return &fakeFile{} })
 	var wg sync.WaitGroup
 	for _, s := range all {
@@ -339,7 +246,7 @@ func TestConcurrentUse(t *testing.T) {
 }
 
 func TestDirtyDoesNotAllocate(t *testing.T) {
-	c := New(&fakeFS{}, "d", nil)
+	c := New(nil, "d", nil)
 	defer c.Close()
 	s := &fakeSource{files: []Syncer{&fakeFile{}}}
 	gate := &gateSource{entered: make(chan struct{}), open: make(chan struct{})}

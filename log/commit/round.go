@@ -22,8 +22,6 @@ const (
 // round is the sources that are synced together.
 type round struct {
 	items []item
-	files int
-	bytes int64 // of the awaited targets
 
 	next    atomic.Int64 // the first item that no goroutine has taken
 	workers atomic.Int64
@@ -37,7 +35,7 @@ type item struct {
 // startRound begins the syncs of sources. The caller has put an element into c.rounds, which the round's end removes.
 func (c *Committer) startRound(sources []Source) {
 	r := c.begin(sources)
-	if len(r.items) == 0 || c.syncAllPays(r) && c.syncAll(r) {
+	if len(r.items) == 0 {
 		<-c.rounds
 		return
 	}
@@ -68,10 +66,6 @@ func (c *Committer) begin(sources []Source) *round {
 			continue
 		}
 		r.items = append(r.items, item{s, target})
-		r.files += len(target.Files)
-		if target.Awaited { // else the kernel may have written them long ago
-			r.bytes += target.Bytes
-		}
 	}
 	if awaited {
 		c.pacer.noteAwaited()
@@ -133,7 +127,7 @@ func (c *Committer) syncItem(it *item) {
 	}
 	// Without a descriptor the sync was never attempted, and the source may ask again.
 	if err != nil && !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
-		c.failed(err)
+		c.log.Error("sync failed, the bytes may be lost", "dir", c.dir, "error", err)
 	}
 	c.end(it, err)
 }
@@ -143,10 +137,4 @@ func (c *Committer) end(it *item, err error) {
 	it.source.EndSync(it.target, err)
 	c.calling.Unlock()
 	c.finish(it.source)
-}
-
-// failed gives up syncfs: see the package comment.
-func (c *Committer) failed(err error) {
-	c.noAll.Store(true)
-	c.log.Error("sync failed, the bytes may be lost", "dir", c.dir, "error", err)
 }

@@ -3,6 +3,8 @@ package commit
 import (
 	"sync/atomic"
 	"time"
+
+	"gregor/log/internal/commitlog"
 )
 
 // Stats counts since New.
@@ -10,10 +12,24 @@ type Stats struct {
 	Rounds  uint64 // times that dirty sources were taken together
 	Sources uint64 // sources in all rounds; Sources/Rounds is how well syncs are shared
 	Files   uint64 // files in all rounds
-	// Avoided counts the rounds with enough files for syncfs that did without it, because it might have been slow.
-	Avoided uint64
-	File    Kind // fdatasync calls
-	All     Kind // syncfs calls
+	Avoided uint64 // always 0
+	File    Kind   // fdatasync calls, and synced writes to a commit log
+	All     Kind   // always 0: no round uses syncfs
+	// CommitLog is filled in by the log directories. Each of its writes also counts as a round with one file.
+	CommitLog CommitLogStats
+}
+
+// CommitLogStats describes the commit logs of log directories.
+type CommitLogStats struct {
+	Writes, Bytes uint64
+	// Bypassed counts small appends that had to sync their own segment, because the commit log was missing or full.
+	Bypassed uint64
+	// Size is that of the files, and Used the part that is not free, in bytes.
+	Size, Used int64
+}
+
+func (s CommitLogStats) plus(o CommitLogStats) CommitLogStats {
+	return CommitLogStats{s.Writes + o.Writes, s.Bytes + o.Bytes, s.Bypassed + o.Bypassed, s.Size + o.Size, s.Used + o.Used}
 }
 
 // Kind counts one kind of sync.
@@ -27,7 +43,7 @@ type Kind struct {
 // Plus adds what another committer counted.
 func (s Stats) Plus(o Stats) Stats {
 	return Stats{Rounds: s.Rounds + o.Rounds, Sources: s.Sources + o.Sources, Files: s.Files + o.Files, Avoided: s.Avoided + o.Avoided,
-		File: s.File.plus(o.File), All: s.All.plus(o.All)}
+		File: s.File.plus(o.File), All: s.All.plus(o.All), CommitLog: s.CommitLog.plus(o.CommitLog)}
 }
 
 func (k Kind) plus(o Kind) Kind {
@@ -36,8 +52,8 @@ func (k Kind) plus(o Kind) Kind {
 
 // counters are the atomics behind Stats.
 type counters struct {
-	rounds, sources, files, avoided atomic.Uint64
-	file, all                       kindCounters
+	rounds, sources, files atomic.Uint64
+	file                   kindCounters
 }
 
 type kindCounters struct {
@@ -74,13 +90,19 @@ func (k *kindCounters) kind() Kind {
 func (c *Committer) Stats() Stats {
 	return Stats{
 		Rounds: c.stats.rounds.Load(), Sources: c.stats.sources.Load(), Files: c.stats.files.Load(),
-		Avoided: c.stats.avoided.Load(), File: c.stats.file.kind(), All: c.stats.all.kind(),
+		File: c.stats.file.kind(),
 	}
 }
 
-// Observe passes the duration of every later fdatasync to file, and of every syncfs to all. The functions must not be
-// nil and must not block. They may be called concurrently.
-func (c *Committer) Observe(file, all func(time.Duration)) {
-	c.stats.file.observer.Store(&file)
-	c.stats.all.observer.Store(&all)
+// Observe passes the duration of every later sync to file, which must not be nil and must not block. It may be called
+// concurrently. The second function is never called.
+func (c *Committer) Observe(file, _ func(time.Duration)) { c.stats.file.observer.Store(&file) }
+
+// CountWrite counts a write to a commit log on the committer's file system as a round that clients waited for.
+func (c *Committer) CountWrite(w commitlog.Write) {
+	c.stats.rounds.Add(1)
+	c.stats.sources.Add(uint64(w.Partitions))
+	c.stats.files.Add(1)
+	c.stats.file.record(w.Took, w.Err)
+	c.pacer.noteAwaited()
 }

@@ -32,14 +32,17 @@ func (t *trigger) set() {
 // brings the high watermarks to where readers saw them.
 func (d *Dir) Sync(ctx context.Context) error {
 	if c, ok := d.committer.(interface{ Flush(context.Context) error }); ok {
-		return c.Flush(ctx)
+		if err := c.Flush(ctx); err != nil {
+			return err
+		}
 	}
-	return nil
+	return d.drainCommitLog(ctx)
 }
 
 // runCheckpoints writes the checkpoints an interval after something moved.
 func (d *Dir) runCheckpoints() {
 	var allDue, highDue <-chan time.Time
+	var drained <-chan struct{}
 	for {
 		var err error
 		select {
@@ -55,7 +58,11 @@ func (d *Dir) runCheckpoints() {
 			d.startMoved.armed.Store(false)
 			err = d.checkpointOne(logStarts)
 		case <-allDue:
-			allDue, err = nil, d.checkpoint()
+			allDue, drained = nil, d.commitLog.Drain(false) // recovery points move only when segments are synced
+		case <-drained:
+			if drained, err = nil, d.checkpoint(); len(d.commitLog.Unsynced()) > 0 {
+				d.Touch()
+			}
 		case <-highDue:
 			d.highMoved.armed.Store(false)
 			err = d.checkpointOne(highWatermarks)

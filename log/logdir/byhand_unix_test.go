@@ -150,34 +150,6 @@ func TestWrongOwner(t *testing.T) {
 	}
 }
 
-// linksLeaveDevice puts the target of every link on another device.
-type linksLeaveDevice struct{ vfs.FS }
-
-func (linksLeaveDevice) Device(path string) (uint64, error) {
-	if isLink(path) {
-		return 2, nil
-	}
-	return 1, nil
-}
-
-func TestLinksAreNotSyncedBySyncfs(t *testing.T) {
-	for _, script := range []string{"mv a/t-0 x; ln -s ../x a/t-0", "mv a/t-0/${z}4.log x; ln -s ../../x a/t-0/${z}4.log"} {
-		o, _ := stoppedSet(t)
-		shell(t, script)
-		faults := faultfs.New(o.FS)
-		faults.Add(faultfs.Rule{Kind: faultfs.SyncAll, Err: errors.New("syncfs would miss the other disk")})
-		o.FS = linksLeaveDevice{faults}
-		s := mustOpenSet(t, o)
-		l := s.Partitions()[0].Log()
-		appendOne(t, l)
-		must(t, s.Sync(t.Context()))
-		if l.HighWatermark() != 6 {
-			t.Errorf("%s: high watermark %d, error %v", script, l.HighWatermark(), l.Err())
-		}
-		s.Abandon()
-	}
-}
-
 func TestLinkedPartitionIsSurveyedAndDeleted(t *testing.T) {
 	o, _ := stoppedSet(t)
 	shell(t, "mv a/t-0 x; ln -s ../x a/t-0; touch x/notes")

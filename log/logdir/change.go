@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"gregor/log/commit"
+	"gregor/log/internal/commitlog"
 	"gregor/log/vfs"
 )
 
@@ -17,7 +18,7 @@ type Spec struct {
 	TopicID [16]byte
 }
 
-// Create makes partitions, all or none, with one sync for up to 1,000 of them. They are durable when it returns.
+// Create makes partitions, all or none, with one round of syncs for up to 1,000 of them. They are durable when it returns.
 func (d *Dir) Create(specs ...Spec) ([]*Partition, error) {
 	if len(specs) == 0 {
 		return nil, nil
@@ -77,6 +78,9 @@ func (d *Dir) reserve(specs []Spec) error {
 // forget takes entries out of the checkpoints that were left by an earlier partition of the same name: its offsets would
 // hide records of the new one, or let unsynced ones pass as checked.
 func (d *Dir) forget(specs []Spec) error {
+	if err := d.voidEarlier(specs); err != nil {
+		return err
+	}
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
 	if err := d.createRecoveryPoints(); err != nil {
@@ -164,7 +168,7 @@ func (d *Dir) makeOne(s Spec, together *gate) (*Partition, vfs.File, error) {
 	return p, file, err
 }
 
-// newEntry is a directory with its metadata file, as a source of the committer: with many of them one syncfs does it all.
+// newEntry is a directory with its metadata file, as a source of the committer.
 type newEntry struct {
 	files []commit.Syncer
 	done  chan<- error
@@ -208,16 +212,17 @@ func (d *Dir) Delete(tps ...TopicPartition) error {
 	defer d.end()
 	var errs []error
 	var renamed []string
+	var shared []*commitlog.Partition
 	for _, tp := range tps {
 		path := filepath.Join(d.opts.Dir, deletedName(tp))
 		if err := d.retire(tp, path); err != nil {
 			errs = append(errs, err)
 			continue
 		}
-		renamed = append(renamed, path)
+		renamed, shared = append(renamed, path), append(shared, d.commitLog.Partition(tp.String()))
 	}
 	if len(renamed) > 0 {
-		errs = append(errs, d.opts.FS.SyncDir(d.opts.Dir))
+		errs = append(errs, d.syncDeletion(shared))
 		d.Touch()
 	}
 	due := d.opts.Now().Add(max(d.opts.FileDeleteDelay, 0))

@@ -18,7 +18,11 @@ func (d *Dir) Close() error {
 	if err == nil {
 		err = d.checkpoint()
 	}
-	if err == nil && !d.anyOffline() {
+	empty := false
+	if err == nil {
+		empty, err = d.commitLog.Close()
+	}
+	if empty && !d.anyOffline() {
 		err = writeMarker(d.opts.FS, d.opts.Dir, d.opts.BrokerEpoch)
 	}
 	if err != nil {
@@ -50,7 +54,7 @@ func (d *Dir) halt() bool {
 	return true
 }
 
-// closeLogs syncs everything with few calls, closes the logs, and syncs the indexes and snapshots that they wrote.
+// closeLogs syncs everything in one round, closes the logs, and syncs the indexes and snapshots that they wrote.
 func (d *Dir) closeLogs() error {
 	all := d.Partitions()
 	if c, ok := d.committer.(interface{ Flush(context.Context) error }); ok {
@@ -104,6 +108,9 @@ func (d *Dir) release() {
 
 // drop closes what the Dir has besides logs. The lock goes last.
 func (d *Dir) drop() error {
+	if d.commitLog != nil {
+		d.commitLog.Abandon()
+	}
 	if d.ownCommit != nil {
 		d.ownCommit.Close()
 	}

@@ -13,6 +13,7 @@ import (
 
 	"gregor/log"
 	"gregor/log/commit"
+	"gregor/log/internal/commitlog"
 	"gregor/log/vfs"
 )
 
@@ -34,6 +35,8 @@ type Dir struct {
 	committer Committer
 	ownCommit *commit.Committer // nil if the committer was handed in
 	ownHandle *log.HandleCache  // nil if the cache was handed in
+
+	commitLog *commitlog.Log // nil before openLogs
 
 	moved      trigger // something moved since the last checkpoint
 	highMoved  trigger // the high watermark of a replicated log did
@@ -191,15 +194,20 @@ func (d *Dir) format() error {
 // openLogs opens the logs and begins to work; after an error release is called.
 func (d *Dir) openLogs() error {
 	start := d.opts.Now()
+	found, err := d.readCommitLog()
+	if err != nil {
+		return err
+	}
 	// Last, so that a start that fails before this costs nothing, but before a log is touched.
 	if err := d.takeMarker(); err != nil {
 		return err
 	}
-	d.share()
+	d.share(found)
 	if err := d.loadAll(); err != nil {
 		return err
 	}
 	d.syncAtStart()
+	d.startCommitLog()
 	d.restoreRecoveryPoints()
 	offline := 0
 	for _, p := range d.mu.partitions {
@@ -215,7 +223,7 @@ func (d *Dir) openLogs() error {
 }
 
 // share sets up what the logs share.
-func (d *Dir) share() {
+func (d *Dir) share(found *commitlog.Contents) {
 	d.handles, d.committer = d.opts.Handles, d.opts.Committer
 	if d.handles == nil {
 		d.ownHandle = d.opts.newHandleCache()
@@ -225,6 +233,7 @@ func (d *Dir) share() {
 		d.ownCommit = commit.New(d.opts.FS, d.opts.Dir, d.opts.Logger)
 		d.committer = d.ownCommit
 	}
+	d.openCommitLog(found)
 	d.opts.FS = d.handles.Reclaiming(d.opts.FS)
 }
 
@@ -327,12 +336,13 @@ func (d *Dir) ClusterID() string { return d.id.ClusterID }
 // WasClean says that the last stop was clean.
 func (d *Dir) WasClean() bool { return d.clean }
 
-// CommitStats returns the counters of the Dir's own committer, zeros if it was handed in.
+// CommitStats returns the counters of the Dir's own committer and of its commit log, zeros if the committer was handed
+// in.
 func (d *Dir) CommitStats() commit.Stats {
 	if d.ownCommit == nil {
 		return commit.Stats{}
 	}
-	return d.ownCommit.Stats()
+	return d.ownCommit.Stats().Plus(d.commitLogStats())
 }
 
 // Get finds a partition.

@@ -12,12 +12,15 @@
 // ignored as a whole, and an entry never outlives the partition that it was written for. A follower truncates through
 // the Set, which keeps the checkpoints at or below the cut from before the first file changes until the last has.
 //
+// Commit log. Small appends to all logs are acknowledged by one synced write to `gregor-commitlog`, and their segments
+// are synced later. Open replays it after a crash, and a clean stop removes it.
+//
 // Errors that pass. A log that goes offline or does not open because of a full disk, a lack of file handles or a missing
 // permission is opened again by its Set, without the records that were not synced. If those may count as committed, they
 // are written again and checked instead. The old log is closed, and Get returns a new Partition. A directory that is
 // offline at the start is opened when that becomes possible. Options.Offline is called after both.
 //
-// Goroutines. A Dir owns two: one writes checkpoints a while after something moved, one removes deleted directories. Both
+// Goroutines. Besides the two of its commit log, a Dir owns two: one writes checkpoints a while after something moved, one removes deleted directories. Both
 // sleep without a timer while there is nothing to do, and end with Close or Abandon. Create, Open and Close use up to
 // Options.Parallel more while they run.
 //

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/log/commit"
 	"gregor/log/vfs"
 )
 
@@ -64,29 +63,6 @@ func (d *Dir) isAlias(e fs.DirEntry) bool {
 		}
 	}
 	return false
-}
-
-// followLink prepares for a partition or file that may be linked or mounted from another file system, which a syncfs
-// of the log directory would not make durable.
-func (d *Dir) followLink(path string) error {
-	if err := checkLink(path); err != nil {
-		return err
-	}
-	teller, canTell := d.opts.FS.(vfs.DeviceTeller)
-	committer, canSwitch := d.committer.(*commit.Committer)
-	if !canTell || !canSwitch {
-		return nil
-	}
-	home, errHome := teller.Device(d.Path())
-	device, err := teller.Device(path)
-	if errors.Is(err, vfs.ErrUnsupported) || errHome == nil && err == nil && device == home {
-		return nil
-	}
-	if committer.DisableSyncAll() {
-		d.opts.Logger.Warn("part of a log directory is on another file system, so each file is synced separately, "+
-			"which is slower; to avoid that, add the other disk to log.dirs", "path", path)
-	}
-	return nil
 }
 
 // emptyLinked removes the files of a deleted partition whose directory is a link. The target directory, and any other

@@ -174,7 +174,11 @@ func (s *Set) carry(ctx context.Context, m *move) error {
 	}
 	committer := &gate{dir: m.to}
 	committer.release()
-	return m.copy.Finish(ctx, committer, func() (string, error) { return s.promote(m) })
+	p, ok := m.from.Get(m.id)
+	if !ok {
+		return fmt.Errorf("%w: %s", ErrNotFound, m.id)
+	}
+	return m.copy.Finish(ctx, m.to.committerOf(p, committer), func() (string, error) { return s.promote(m) })
 }
 
 // promote makes a copy the partition. The log lets nobody append meanwhile. The old directory loses its name, durably, before anything can be

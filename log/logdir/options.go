@@ -33,6 +33,8 @@ const (
 	DefaultIdleHandles = 1024
 )
 
+const defaultCommitLogBytes = 128 << 20
+
 // Options say which directory is opened, and how.
 type Options struct {
 	FS  vfs.FS
@@ -68,6 +70,10 @@ type Options struct {
 	// FileLimit is the number of files that the process may have open, of which the logs take about half, however many
 	// they are. 0: the limit of the operating system.
 	FileLimit int
+
+	// CommitLogBytes is the size up to which the commit log grows. 0: 128 MiB. Below 1 MiB there is none, and each log
+	// syncs its own segments.
+	CommitLogBytes int64
 
 	FileDeleteDelay    time.Duration // file.delete.delay.ms, from Delete to the removal of the files; 0: the default; below 0: none
 	CheckpointInterval time.Duration // log.flush.offset.checkpoint.interval.ms; 0: the default
@@ -128,6 +134,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.HighWatermarkInterval <= 0 {
 		o.HighWatermarkInterval = DefaultHighWatermarkInterval
+	}
+	if o.CommitLogBytes == 0 {
+		o.CommitLogBytes = defaultCommitLogBytes
 	}
 	if o.open == nil {
 		o.open = openLog

@@ -65,7 +65,7 @@ func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
 	o.CleanBelow = d.read[cleanOffsets][tp]
 	o.Replicated, o.HighWatermark = d.opts.Replicated != nil && d.opts.Replicated(tp), p.hw
 	o.Clean, o.FastBoot = d.clean, d.opts.FastBoot
-	o.KeepGaps, o.Link = d.lostRecoveryPoint(tp), d.followLink
+	o.KeepGaps, o.Link = d.lostRecoveryPoint(tp), checkLink
 	d.open(p, o)
 	if mayOpenLater(p.err) {
 		p.retry = &reopening{options: o}
@@ -84,7 +84,7 @@ func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
 
 // open gives p, which is not published yet, its log or the reason why it has none.
 func (d *Dir) open(p *Partition, o log.Options) {
-	if p.err = d.followLink(p.dir); p.err == nil {
+	if p.err = checkLink(p.dir); p.err == nil {
 		p.store, p.err = d.opts.open(o)
 	}
 	if p.err == nil {
@@ -106,7 +106,7 @@ func (p *Partition) startToCheckpoint() int64 {
 
 func (d *Dir) logOptions(p *Partition, together *gate) log.Options {
 	return log.Options{
-		FS: d.opts.FS, Dir: p.dir, Config: d.opts.Config(p.id.Topic), Handles: d.handles, Committer: together,
+		FS: d.opts.FS, Dir: p.dir, Config: d.opts.Config(p.id.Topic), Handles: d.handles, Committer: d.committerOf(p, together),
 		Logger: d.opts.Logger, Now: d.opts.Now, Earliest: d.opts.Earliest, Offline: d.opts.Offline, LogStart: -1,
 	}
 }
@@ -136,6 +136,7 @@ func (d *Dir) SetTopicID(p *Partition, id [16]byte) error {
 		fresh := *p
 		fresh.topicID = id
 		d.mu.partitions[p.id] = &fresh
+		d.commitLog.Partition(p.id.String()).SetTopicID(id)
 	}
 	return nil
 }

@@ -119,16 +119,18 @@ func (d *Dir) reopen(old *Partition) bool {
 	together := &gate{dir: d}
 	defer together.release()
 	o := retry.options
-	o.Config, o.Committer, o.Clean, o.FastBoot = d.opts.Config(old.id.Topic), together, false, false
+	o.Config, o.Clean, o.FastBoot = d.opts.Config(old.id.Topic), false, false
 	p := &Partition{id: old.id, dir: old.dir, topicID: old.topicID, hw: o.HighWatermark, created: old.created}
 	if p.topicID == [16]byte{} {
 		p.topicID, _ = readTopicID(d.opts.FS, p.dir) // it may have been unreadable for the same reason as the log
 	}
+	o.Committer = d.committerOf(p, together)
 	if retry.rewrite {
 		p.err = rewriteFrom(d.opts.FS, p.dir, o.RecoveryPoint)
 	}
 	if p.err == nil {
 		d.open(p, o)
+		d.settle(p)
 	}
 	if l := p.Log(); l != nil {
 		if missing := p.MissingRecords(); missing > 0 { // only a start can keep such a replica from being elected
@@ -164,7 +166,7 @@ func (d *Dir) closeOffline(p *Partition) *reopening {
 	o := d.logOptions(p, nil)
 	o.RecoveryPoint, o.LogStart, o.CleanBelow = l.RecoveryPoint(), p.startToCheckpoint(), l.CleanBelow()
 	// Options.Replicated may not know partitions that were created later. A leader lifts the limit if it is alone.
-	o.Replicated, o.HighWatermark, o.Link = d.opts.Replicated != nil, l.HighWatermark(), d.followLink
+	o.Replicated, o.HighWatermark, o.Link = d.opts.Replicated != nil, l.HighWatermark(), checkLink
 	keep := max(l.DurableEnd(), l.RecoveryPoint())
 	return &reopening{
 		options: o, keep: keep, cut: l.EndOffset() > keep, rewrite: keep > max(l.RecoveryPoint(), l.StartOffset()),

@@ -148,7 +148,7 @@ func (s *Set) Sync(ctx context.Context) error {
 	for _, c := range s.allCommitters() {
 		errs = append(errs, c.Flush(ctx))
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, s.each(func(d *Dir) error { return d.drainCommitLog(ctx) }))...)
 }
 
 // ObserveSyncs calls [commit.Committer.Observe] on all committers.
@@ -161,10 +161,13 @@ func (s *Set) ObserveSyncs(file, all func(time.Duration)) {
 	}
 }
 
-// CommitStats adds up the counters of all committers.
+// CommitStats adds up the counters of all committers and commit logs.
 func (s *Set) CommitStats() (sum commit.Stats) {
 	for _, c := range s.allCommitters() {
 		sum = sum.Plus(c.Stats())
+	}
+	for _, d := range s.live() {
+		sum = sum.Plus(d.commitLogStats())
 	}
 	return sum
 }

@@ -20,7 +20,7 @@ const (
 )
 
 // OS returns the real file system. A value keeps up to two descriptors open for each directory given to SyncAll or
-// PrepareSyncAll, and one for DirtyBytes, until it is garbage.
+// PrepareSyncAll, until it is garbage.
 func OS() FS { return &osFS{} }
 
 // SetModTime implements ModTimeSetter.
@@ -30,8 +30,6 @@ type osFS struct {
 	// syncfsReports answers once whether syncfs(2) of this kernel can be trusted.
 	syncfsReports sync.Once
 	syncfsOK      bool
-
-	dirty dirtyCounter
 
 	mu struct {
 		sync.Mutex
@@ -141,9 +139,6 @@ func (o *osFS) SyncAll(dir string) error {
 	return root.sync()
 }
 
-// DirtyBytes implements DirtyTeller with the kernel's count for all file systems.
-func (o *osFS) DirtyBytes(string) (int64, error) { return o.dirty.read() }
-
 // root returns what syncs the file system of dir.
 func (o *osFS) root(dir string) (*syncRoot, error) {
 	o.syncfsReports.Do(func() { o.syncfsOK = kernelReportsSyncfs() })
@@ -200,7 +195,6 @@ var (
 	_ Descriptor      = (*osFile)(nil)
 	_ Writeback       = (*osFile)(nil)
 	_ SyncAllPreparer = (*osFS)(nil)
-	_ DirtyTeller     = (*osFS)(nil)
 )
 
 func (f *osFile) ReadAt(p []byte, off int64) (int, error) { return f.f.ReadAt(p, off) }

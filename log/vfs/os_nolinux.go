@@ -41,7 +41,3 @@ func datasync(f *os.File, _ syscall.RawConn) error { return f.Sync() }
 func preallocate(*os.File, syscall.RawConn, int64) error { return ErrUnsupported }
 
 func (*osFile) writeback(int64, int64, bool) error { return ErrUnsupported }
-
-type dirtyCounter struct{}
-
-func (*dirtyCounter) read() (int64, error) { return 0, ErrUnsupported }

@@ -87,6 +87,14 @@ type FS interface {
 	Usage(dir string) (Usage, error)
 }
 
+// SyncOpener is implemented by file systems that can make a write durable in the same call (O_DSYNC), and where possible
+// past the page cache (O_DIRECT).
+type SyncOpener interface {
+	// OpenSync opens an existing file for writing, or returns ErrUnsupported. The memory, position and length of each
+	// write must be multiples of 4 KiB. An error of a write is as final as that of File.Sync.
+	OpenSync(name string) (File, error)
+}
+
 // SyncAllPreparer is implemented by file systems whose SyncAll must be told beforehand where it will be called, so that
 // no write error between then and the first call is missed.
 type SyncAllPreparer interface {
@@ -94,7 +102,8 @@ type SyncAllPreparer interface {
 	PrepareSyncAll(dir string) error
 }
 
-// DirtyTeller is implemented by file systems that can tell beforehand how much work SyncAll would be.
+// DirtyTeller is implemented by file systems that can tell beforehand how much work SyncAll would be. The store does
+// not ask.
 type DirtyTeller interface {
 	// DirtyBytes is an upper estimate of what SyncAll(dir) would write or wait for, whoever wrote it. It may include
 	// other file systems. It does no I/O.

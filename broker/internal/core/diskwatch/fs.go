@@ -131,12 +131,12 @@ func (f *FS) PrepareSyncAll(dir string) error {
 	return nil
 }
 
-// DirtyBytes implements vfs.DirtyTeller.
-func (f *FS) DirtyBytes(dir string) (int64, error) {
-	if d, ok := f.inner.(vfs.DirtyTeller); ok {
-		return d.DirtyBytes(dir)
+// OpenSync implements vfs.SyncOpener.
+func (f *FS) OpenSync(name string) (vfs.File, error) {
+	if o, ok := f.inner.(vfs.SyncOpener); ok {
+		return f.open(name, o.OpenSync)
 	}
-	return 0, vfs.ErrUnsupported
+	return nil, vfs.ErrUnsupported
 }
 
 // Device implements vfs.DeviceTeller.

@@ -1,0 +1,193 @@
+package commitlog
+
+import (
+	"errors"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"gregor/log/vfs"
+)
+
+// Options say where a commit log is.
+type Options struct {
+	FS  vfs.FS
+	Dir string
+	// MaxBytes limits the file. If that leaves no room for frames, no append is taken.
+	MaxBytes int64
+	Logger   *slog.Logger
+	// InUse is called when a partition gets records that its segment may lack. Locks are held.
+	InUse func()
+	// Wrote is called after each write of a frame.
+	Wrote func(Write)
+}
+
+// Write describes the write of one frame.
+type Write struct {
+	Partitions int
+	Took       time.Duration
+	Err        error
+}
+
+// Stats are the counters since Open, and the present size.
+type Stats struct {
+	Writes, Bytes uint64
+	// Bypassed counts the appends that were declined, or the rounds of a partition that were not written.
+	Bypassed   uint64
+	Size, Used int64
+}
+
+// Log is the commit log of one directory. All methods may be called concurrently.
+type Log struct {
+	opts      Options
+	maxChunks int
+
+	wakeWriter chan struct{} // capacity 1
+	wakeKeeper chan struct{} // capacity 1
+	stop       chan struct{}
+	running    sync.WaitGroup
+
+	mu      sync.Mutex
+	changed sync.Cond // a segment was synced, a log has gone, or a round that somebody waits for has ended
+	closed  bool
+	stats   Stats
+
+	partitions map[string]*Partition
+	// present are the partitions that may have entries which a replay would find, now or after the next round.
+	present map[*Partition]struct{}
+
+	space
+	rounds
+}
+
+// Open continues the commit log that Read has found. Its partitions keep their entries until their logs have been
+// attached and synced, or they are forgotten. Start must follow once the logs are open.
+func Open(opts Options, found *Contents) *Log {
+	l := &Log{
+		opts: opts, maxChunks: int(min(opts.MaxBytes/chunkSize, maxChunks)),
+		wakeWriter: make(chan struct{}, 1), wakeKeeper: make(chan struct{}, 1), stop: make(chan struct{}),
+		partitions: map[string]*Partition{}, present: map[*Partition]struct{}{},
+	}
+	l.changed.L = &l.mu
+	l.header, l.next, l.head = found.header, found.next, noChunk
+	for name, entries := range found.Entries {
+		p, last := l.Partition(name), entries[len(entries)-1]
+		p.inherited, p.first, p.newest, p.end = entries, entries[0].sequence, last.sequence, last.End
+		l.present[p] = struct{}{}
+	}
+	if found.Path != "" {
+		l.resume(found)
+	}
+	return l
+}
+
+// Start begins the work in the background.
+func (l *Log) Start() {
+	l.running.Go(l.runWriter)
+	l.running.Go(l.runKeeper)
+}
+
+// Partition returns the partition with the given directory name.
+func (l *Log) Partition(name string) *Partition {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.partitions[name]
+	if p == nil {
+		p = &Partition{log: l, name: name}
+		l.partitions[name] = p
+	}
+	p.forgotten = false
+	return p
+}
+
+// Unsynced returns the partitions whose segments may lack records.
+func (l *Log) Unsynced() (names []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, p := range l.unsynced() {
+		names = append(names, p.name)
+	}
+	return names
+}
+
+func (l *Log) unsynced() (all []*Partition) {
+	for p := range l.present {
+		if p.unsynced() {
+			all = append(all, p)
+		}
+	}
+	return all
+}
+
+// Stats returns the counters.
+func (l *Log) Stats() Stats {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.stats
+	if l.path != "" {
+		s.Size, s.Used = chunkStart(len(l.newest)), int64(len(l.newest)-len(l.free))*chunkSize
+	}
+	return s
+}
+
+// Close ends the work after the logs have been closed, and removes the file durably. It reports false if the file has
+// to stay, because it has records of a log that could not be synced.
+func (l *Log) Close() (removed bool, err error) {
+	l.Abandon()
+	if len(l.Unsynced()) > 0 {
+		return false, nil
+	}
+	err = l.removeFile()
+	return err == nil, err
+}
+
+// Abandon ends the work without writing anything. It may be called again.
+func (l *Log) Abandon() {
+	l.mu.Lock()
+	if l.closed {
+		l.mu.Unlock()
+		return
+	}
+	l.closed = true
+	l.changed.Broadcast()
+	l.await(func() bool { return !l.writing })
+	l.mu.Unlock()
+	close(l.stop)
+	l.running.Wait()
+	l.closeFile()
+	l.endDrains(l.takeDrains())
+}
+
+// await waits until done reports true. l.mu must be held.
+func (l *Log) await(done func() bool) {
+	l.waiters++
+	for !done() {
+		l.changed.Wait()
+	}
+	l.waiters--
+}
+
+// removeFile removes the file under all its names, durably.
+func (l *Log) removeFile() error {
+	l.mu.Lock()
+	never := l.path == "" && !l.littered
+	l.mu.Unlock()
+	if never {
+		return nil
+	}
+	for _, name := range []string{newName, DamagedName, FileName} {
+		if err := l.opts.FS.Remove(filepath.Join(l.opts.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return l.opts.FS.SyncDir(l.opts.Dir)
+}
+
+func signal(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}

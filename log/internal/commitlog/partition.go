@@ -1,0 +1,273 @@
+package commitlog
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// MaxAppend is the size of the largest append that Add takes.
+const MaxAppend = 64 << 10
+
+// Owner is the open log of a partition.
+type Owner interface {
+	// Committed reports that the appends up to r are in the commit log, or that some since the last call are not. Calls
+	// come in order, and delay the next round.
+	Committed(r Receipt, durable bool)
+	// Announce follows when all owners in the frame have been told, so that a request for many logs is woken once.
+	Announce()
+	// SyncSegments asks for a sync, which must end with Partition.EndSync or Partition.Detach. It does not wait.
+	SyncSegments()
+}
+
+// Receipt is the end of an append.
+type Receipt struct {
+	Offset, Segment, Position int64
+	// Tag is the owner's own.
+	Tag uint64
+}
+
+// Partition is what the commit log knows of one directory name. It outlives the logs that have that name.
+type Partition struct {
+	log  *Log
+	name string
+
+	// The rest is guarded by Log.mu.
+	topicID [16]byte
+	owner   Owner
+	// first is at most the sequence number of the oldest frame with records that the segments may lack, or 0 if they
+	// have all. end is the log end offset after the newest of those records.
+	first uint64
+	end   int64
+	// newest is the last frame with entries that are not void, or 0. frame is the last one that is still to be
+	// written, and receipt the place of the partition in it.
+	newest  uint64
+	frame   *frame
+	receipt int
+	// inherited are the entries that Open found, until a log is attached.
+	inherited []Entry
+	// stale says that some of them were not replayed.
+	stale bool
+	// forgotten says that nobody has asked for the name since Forget, so that it can go with its last entry.
+	forgotten bool
+
+	begun, ended uint64 // counts of the syncs of the segments
+	syncingBelow uint64 // the frames below it are covered by the sync that has begun last
+}
+
+func (p *Partition) unsynced() bool { return p.first != 0 }
+
+// inFile reports whether a replay might find entries of p.
+func (p *Partition) inFile() bool { return p.frame != nil || p.newest >= p.log.tail }
+
+// InFile reports whether Void would have anything to do.
+func (p *Partition) InFile() bool {
+	p.log.mu.Lock()
+	defer p.log.mu.Unlock()
+	return p.inFile()
+}
+
+// SetTopicID sets the id that new entries have, and that those of a replay must have. Zeros match any id.
+func (p *Partition) SetTopicID(id [16]byte) {
+	p.log.mu.Lock()
+	defer p.log.mu.Unlock()
+	p.topicID = id
+}
+
+// Replay returns the records that the segments may lack, for a log that is being opened. The caller closes it.
+func (p *Partition) Replay() (*Replay, error) {
+	l := p.log
+	l.mu.Lock()
+	entries, unsynced, path, id := p.inherited, p.unsynced(), l.path, p.topicID
+	r := &Replay{Incomplete: p.inFile()} // an earlier attempt may have left stale entries
+	if unsynced {
+		r.End = p.end
+	}
+	l.mu.Unlock()
+	if !unsynced {
+		return r, nil
+	}
+	var err error
+	if entries == nil { // the log has failed while this process ran
+		if entries, err = l.reread(p); err != nil {
+			return nil, err
+		}
+	}
+	r.Entries = slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool {
+		return e.TopicID != id && e.TopicID != [16]byte{} && id != [16]byte{}
+	})
+	r.Incomplete = len(r.Entries) < len(entries)
+	if r.file, err = l.opts.FS.OpenRead(path); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// Attach makes owner the log of p. It ends at the given offset, and everything that it lacks is given up.
+func (p *Partition) Attach(owner Owner, end int64) {
+	l := p.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p.owner, p.inherited, p.end = owner, nil, min(p.end, end)
+	p.forgotten, l.partitions[p.name] = false, p
+	l.unstick()
+}
+
+// MarkStale says that the replay has left entries out. Settle must follow before the log takes appends.
+func (p *Partition) MarkStale() {
+	p.log.mu.Lock()
+	defer p.log.mu.Unlock()
+	p.stale = true
+}
+
+// Settle makes stale entries void, if there are any.
+func (p *Partition) Settle() error {
+	p.log.mu.Lock()
+	stale := p.stale
+	p.stale = false
+	p.log.mu.Unlock()
+	if !stale {
+		return nil
+	}
+	<-p.log.Drain(true)
+	return p.Void()
+}
+
+// Detach says that owner syncs nothing any more. Records that it has not synced stay in the commit log.
+func (p *Partition) Detach(owner Owner) {
+	l := p.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p.owner == owner {
+		p.owner = nil
+		l.changed.Broadcast()
+	}
+}
+
+// Add puts an append into the next frame, or reports that it cannot. With start, a round begins as soon as possible.
+// Otherwise the caller must call Commit.
+func (p *Partition) Add(at Place, data []byte, tag uint64, start bool) bool {
+	l := p.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var f *frame
+	if p.owner != nil && len(data) <= MaxAppend && l.accepting() {
+		f = l.frameWithRoom(entryPrefixSize + len(p.name) + appendFixedSize + len(data))
+	}
+	if f == nil {
+		l.declined()
+		return false
+	}
+	f.data = appendEntry(f.data, p.name, p.topicID, at, data)
+	if p.frame != f {
+		p.frame, p.receipt = f, len(f.receipts)
+		f.receipts = append(f.receipts, receipt{})
+	}
+	f.receipts[p.receipt] = receipt{p, p.owner, Receipt{at.End, at.Segment, at.Position + int64(len(data)), tag}}
+	if p.end = at.End; !p.unsynced() {
+		p.first = l.next
+		l.present[p] = struct{}{}
+		l.opts.InUse()
+	}
+	if start && !l.writing {
+		signal(l.wakeWriter)
+	}
+	return true
+}
+
+// Commit starts a round for what has been added to any partition. With wait, that runs on the caller's goroutine, which
+// holds no lock. If a round is running, Commit returns at once and the next follows by itself.
+func (p *Partition) Commit(wait bool) {
+	l := p.log
+	if wait && !l.round() {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.writing && l.hasWork() {
+		signal(l.wakeWriter)
+	}
+}
+
+// BeginSync says that a sync of the segments starts, which covers everything that has been added.
+func (p *Partition) BeginSync() {
+	p.log.mu.Lock()
+	defer p.log.mu.Unlock()
+	p.begun++
+	p.syncingBelow = p.log.next
+}
+
+// EndSync says that this sync has succeeded, and that the segments are durable up to offset.
+func (p *Partition) EndSync(offset int64) {
+	l := p.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p.ended = p.begun
+	if !p.unsynced() {
+		return
+	}
+	if p.first = max(p.first, p.syncingBelow); offset >= p.end {
+		p.first = 0
+	}
+	l.changed.Broadcast()
+}
+
+// Forget gives up the records of a partition whose directory is durably gone. Void must be called before another
+// directory gets the name.
+func (p *Partition) Forget() {
+	l := p.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if p.owner != nil { // the name has a new log already
+		return
+	}
+	p.first, p.inherited = 0, nil
+	if p.forgotten = true; !p.inFile() && l.partitions[p.name] == p {
+		delete(l.partitions, p.name)
+	}
+	l.changed.Broadcast()
+	l.unstick()
+}
+
+var (
+	errClosed   = errors.New("the commit log is closed")
+	errUnsynced = errors.New("its segments are not synced")
+)
+
+// Void returns when no replay can find an entry of p any more. Its segments must be synced, and nothing may be added
+// meanwhile. The caller must hold no lock that Owner.Committed takes.
+func (p *Partition) Void() error {
+	l := p.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := p.void(); err != nil {
+		return fmt.Errorf("removing the records of %s from the commit log in %s: %w", p.name, l.opts.Dir, err)
+	}
+	return nil
+}
+
+func (p *Partition) void() error {
+	l := p.log
+	for drained := false; p.inFile(); drained = true {
+		if p.unsynced() {
+			return errUnsynced
+		}
+		// The next round to begin takes the request.
+		l.voidWanted = true
+		until := l.roundsBegun + 1
+		signal(l.wakeWriter)
+		l.await(func() bool { return l.roundsEnded >= until || l.closed })
+		switch {
+		case !p.inFile():
+			return nil
+		case l.closed:
+			return errClosed
+		case drained && l.obstacle != nil:
+			return l.obstacle
+		}
+		l.mu.Unlock()
+		<-l.Drain(true)
+		l.mu.Lock()
+	}
+	return nil
+}

@@ -1,0 +1,286 @@
+package commitlog
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/log/vfs"
+)
+
+// Names of the file in its log directory.
+const (
+	FileName = "gregor-commitlog"
+	// DamagedName is given to the file by an operator, to accept the loss of what cannot be read.
+	DamagedName = FileName + ".damaged"
+	newName     = FileName + ".tmp"
+)
+
+// ErrDamaged is a commit log that lacks frames before its end.
+var ErrDamaged = errors.New("commit log is damaged")
+
+// Place says where an append belongs.
+type Place struct {
+	Segment  int64 // base offset
+	Position int64 // of its first byte in the segment
+	End      int64 // the log end offset after it
+}
+
+// Entry is an append that is in the file.
+type Entry struct {
+	Place
+	Size    int
+	TopicID [16]byte
+
+	sequence uint64
+	at       int64 // of its bytes in the file
+	crc      uint32
+}
+
+// Contents is what a commit log holds.
+type Contents struct {
+	// Path is empty if there is no file.
+	Path string
+	// Entries are those that are not void, by partition and oldest first.
+	Entries map[string][]Entry
+
+	header
+	next   uint64   // the sequence number after the last frame
+	newest []uint64 // for each chunk, the sequence number of its last frame that counts, or 0
+}
+
+// Read examines the commit log of dir, and changes nothing. The last frame may be torn: it was never acknowledged.
+func Read(fsys vfs.FS, dir string) (*Contents, error) {
+	for _, name := range []string{FileName, DamagedName} {
+		if c, err := readFile(fsys, filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
+			return c, err
+		}
+	}
+	return Empty(), nil
+}
+
+// Empty returns the contents of a directory without a commit log.
+func Empty() *Contents { return &Contents{header: header{tail: 1}, next: 1} }
+
+// reader collects the frames of a file.
+type reader struct {
+	Contents
+	file    vfs.File
+	lenient bool // the loss is accepted
+	frames  []readFrame
+	broken  map[uint64][]string // the names that can be read in frames with a wrong checksum
+	names   map[string]string   // so that each name is allocated once
+}
+
+type readFrame struct {
+	sequence uint64
+	entries  []namedEntry
+}
+
+type namedEntry struct {
+	name string
+	void bool
+	Entry
+}
+
+func readFile(fsys vfs.FS, path string) (*Contents, error) {
+	file, err := fsys.OpenRead(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	r := &reader{
+		Contents: Contents{Path: path, Entries: map[string][]Entry{}},
+		file:     file, lenient: filepath.Base(path) == DamagedName,
+		broken: map[uint64][]string{}, names: map[string]string{},
+	}
+	if err := r.read(); err != nil && (!r.lenient || !errors.Is(err, ErrDamaged)) {
+		return nil, err
+	}
+	c := r.Contents
+	return &c, nil
+}
+
+func (r *reader) read() error {
+	r.tail, r.next = 1, 1
+	if err := r.readHeader(); err != nil {
+		return err
+	}
+	size, err := r.file.Size()
+	if err != nil {
+		return err
+	}
+	var damage error
+	buf := make([]byte, chunkSize)
+	for chunk := 0; chunk < r.chunks && chunkStart(chunk) < size; chunk++ {
+		damage = cmp.Or(damage, r.readChunk(chunk, buf))
+	}
+	if size < chunkStart(r.chunks) {
+		damage = fmt.Errorf("it has %d bytes instead of %d", size, chunkStart(r.chunks))
+	}
+	missing, suspects := r.apply()
+	switch {
+	case damage != nil:
+		return r.damaged(damage, nil)
+	case missing > 0:
+		return r.damaged(fmt.Errorf("%d of its writes cannot be read, although later ones can", missing), suspects)
+	}
+	return nil
+}
+
+// readHeader takes the newer copy. Chunks are used again only when both are written, so either alone is right too.
+func (r *reader) readHeader() error {
+	found, failure := false, errNoHeader
+	for i := range int64(headerCount) {
+		b := make([]byte, headerSize)
+		n, _ := r.file.ReadAt(b, i*blockSize) // a copy that cannot be read is a damaged one
+		h, err := decodeHeader(b[:n])
+		if err == nil && (!found || h.tail > r.tail || h.chunks > r.chunks) {
+			r.header, found = h, true
+		} else if err != nil && err != errNoHeader {
+			return fmt.Errorf("commit log %s cannot be read: %w", r.Path, err)
+		}
+	}
+	if !found {
+		return r.damaged(failure, nil)
+	}
+	return nil
+}
+
+func (r *reader) readChunk(chunk int, buf []byte) (damage error) {
+	start := chunkStart(chunk)
+	n, err := r.file.ReadAt(buf, start)
+	if err != nil && !errors.Is(err, io.EOF) {
+		damage = err
+	}
+	r.newest = append(r.newest, 0)
+	for at := 0; at < n; at += blockSize {
+		sequence, entries, found, intact := openFrame(buf[at:n], r.id)
+		if !found || sequence < r.tail {
+			continue
+		}
+		decoded, whole := r.decode(entries, sequence, start+int64(at+frameHeaderSize))
+		if intact && whole {
+			r.frames = append(r.frames, readFrame{sequence, decoded})
+			r.newest[chunk] = max(r.newest[chunk], sequence)
+			at += wholeBlocks(frameHeaderSize+len(entries)) - blockSize
+		} else if whole {
+			for _, e := range decoded {
+				r.broken[sequence] = append(r.broken[sequence], e.name)
+			}
+		}
+	}
+	return damage
+}
+
+// decode returns the entries in b, which begins at position at of the file.
+func (r *reader) decode(b []byte, sequence uint64, at int64) (entries []namedEntry, whole bool) {
+	for rest := b; len(rest) > 0; {
+		var e entry
+		if e, rest, whole = cutEntry(rest); !whole {
+			return nil, false
+		}
+		name, known := r.names[string(e.name)]
+		if !known {
+			name = string(e.name)
+			r.names[name] = name
+		}
+		entries = append(entries, namedEntry{name, e.kind == kindVoid, Entry{
+			Place: e.at, Size: len(e.data), TopicID: e.topicID,
+			sequence: sequence, at: at + int64(len(b)-len(rest)-len(e.data)), crc: checksum(e.data),
+		}})
+	}
+	return entries, true
+}
+
+// apply fills Entries. It returns the number of missing frames, and their partitions if those can all be read.
+func (r *reader) apply() (missing uint64, suspects []string) {
+	slices.SortFunc(r.frames, func(a, b readFrame) int { return cmp.Compare(a.sequence, b.sequence) })
+	r.next = max(r.tail, 1)
+	known := true
+	for _, f := range r.frames {
+		if f.sequence > r.next {
+			missing += f.sequence - r.next
+		}
+		for s := r.next; known && s < f.sequence; s++ {
+			suspects, known = append(suspects, r.broken[s]...), len(r.broken[s]) > 0
+		}
+		r.next = f.sequence + 1
+		for _, e := range f.entries {
+			if e.void {
+				delete(r.Entries, e.name)
+			} else {
+				r.Entries[e.name] = append(r.Entries[e.name], e.Entry)
+			}
+		}
+	}
+	if !known {
+		return missing, nil
+	}
+	return missing, suspects
+}
+
+// damaged returns the error for an operator. Without suspects, any partition may be affected.
+func (r *reader) damaged(cause error, suspects []string) error {
+	affected := "any partition in that directory"
+	if len(suspects) > 0 {
+		affected = listNames(suspects)
+	} else if len(r.Entries) > 0 {
+		affected = listNames(slices.Collect(maps.Keys(r.Entries))) + ", or of other partitions,"
+	}
+	return fmt.Errorf("%w: %s: %w; the last acknowledged records of %s may be missing. Restore the directory, or on a "+
+		"node of a cluster empty it so that it is copied from the others. To accept the loss, rename the file to %s",
+		ErrDamaged, r.Path, cause, affected, DamagedName)
+}
+
+func listNames(names []string) string {
+	const most = 20
+	slices.Sort(names)
+	names = slices.Compact(names)
+	quoted := make([]string, min(len(names), most))
+	for i := range quoted {
+		quoted[i] = strconv.Quote(names[i])
+	}
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-most)
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// Replay is the entries of one partition, with the means to read them.
+type Replay struct {
+	Entries []Entry
+	// End is the log end offset after the last append that the commit log was given.
+	End int64
+	// Incomplete says that the file has other entries too, such as those of an earlier topic with the same name.
+	Incomplete bool
+
+	file vfs.File
+	buf  []byte
+}
+
+// Bytes returns the appended bytes of e, which are valid until the next call.
+func (r *Replay) Bytes(e *Entry) ([]byte, error) {
+	r.buf = slices.Grow(r.buf[:0], e.Size)[:e.Size]
+	if n, err := r.file.ReadAt(r.buf, e.at); n < e.Size {
+		return nil, fmt.Errorf("reading the commit log: %w", err)
+	}
+	if checksum(r.buf) != e.crc {
+		return nil, fmt.Errorf("%w: byte %d reads differently each time; check the disk", ErrDamaged, e.at)
+	}
+	return r.buf, nil
+}
+
+// Close ends the reading.
+func (r *Replay) Close() {
+	if r.file != nil {
+		_ = r.file.Close() // only read
+	}
+}

@@ -1,0 +1,170 @@
+package logdir
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"gregor/log/commit"
+	"gregor/log/internal/commitlog"
+	"gregor/log/vfs"
+)
+
+// staleCommitLog is the name of a commit log that another broker has outdated.
+const staleCommitLog = commitlog.FileName + ".stale"
+
+// Unreplayed returns the partitions of a log directory whose segments may lack acknowledged records, because those are
+// still in its commit log. Open and OpenSet replay them. It takes no lock and changes nothing; beside a running broker
+// the result means nothing.
+func Unreplayed(fsys vfs.FS, dir string) ([]TopicPartition, error) {
+	if _, err := fsys.Stat(filepath.Join(dir, markerFile)); err == nil {
+		return nil, nil
+	}
+	found, err := commitlog.Read(fsys, dir)
+	if err != nil || len(found.Entries) == 0 {
+		return nil, err
+	}
+	checkpoints, err := readCheckpoints(fsys, dir, func(string, error) {})
+	if err != nil {
+		return nil, err
+	}
+	var unreplayed []TopicPartition
+	for name, entries := range found.Entries {
+		if tp, kind := parseName(name); kind == live && entries[len(entries)-1].End > checkpoints[recoveryPoints][tp] {
+			unreplayed = append(unreplayed, tp)
+		}
+	}
+	slices.SortFunc(unreplayed, compareNames)
+	return unreplayed, nil
+}
+
+// readCommitLog comes before the marker of a clean stop is taken.
+func (d *Dir) readCommitLog() (*commitlog.Contents, error) {
+	if d.clean {
+		return commitlog.Empty(), d.setAsideStaleCommitLog()
+	}
+	return commitlog.Read(d.opts.FS, d.Path())
+}
+
+// setAsideStaleCommitLog renames a commit log that is found beside the marker of a clean stop. This release removes the
+// file before it writes the marker, so Kafka or an older gregor has used the directory since a crash.
+func (d *Dir) setAsideStaleCommitLog() error {
+	for _, name := range []string{commitlog.FileName, commitlog.DamagedName} {
+		path := filepath.Join(d.Path(), name)
+		if _, err := d.opts.FS.Stat(path); err != nil {
+			continue
+		}
+		stale := filepath.Join(d.Path(), staleCommitLog)
+		if err := cmp.Or(d.opts.FS.Rename(path, stale), d.opts.FS.SyncDir(d.Path())); err != nil {
+			return fmt.Errorf("setting an outdated commit log aside: %w", err)
+		}
+		d.opts.Logger.Warn("another broker has used the directory since a crash, so its commit log is not replayed; if that "+
+			"was a power cut, the last records before it may be missing; delete the renamed file", "file", path, "renamed", stale)
+	}
+	return nil
+}
+
+// openCommitLog comes before any log is opened.
+func (d *Dir) openCommitLog(found *commitlog.Contents) {
+	wrote := func(commitlog.Write) {}
+	if c, ok := d.committer.(*commit.Committer); ok {
+		wrote = c.CountWrite
+	}
+	d.commitLog = commitlog.Open(commitlog.Options{
+		FS: d.opts.FS, Dir: d.Path(), MaxBytes: d.opts.CommitLogBytes, Logger: d.opts.Logger, InUse: d.Touch, Wrote: wrote,
+	}, found)
+}
+
+// startCommitLog follows loadAll.
+func (d *Dir) startCommitLog() {
+	for _, name := range d.commitLog.Unsynced() {
+		if tp, _ := parseName(name); d.mu.partitions[tp] == nil {
+			d.opts.Logger.Warn("records in the commit log are dropped, because their partition is not in the directory",
+				"dir", d.Path(), "partition", name)
+			d.commitLog.Partition(name).Forget()
+		}
+	}
+	d.commitLog.Start()
+	<-d.commitLog.Drain(true)
+	for _, p := range d.mu.partitions {
+		d.settle(p)
+	}
+}
+
+// settle ends the replay of a log that is not published yet, and closes the log if that fails.
+func (d *Dir) settle(p *Partition) {
+	if p.store == nil {
+		return
+	}
+	if p.err = d.commitLog.Partition(p.id.String()).Settle(); p.err != nil {
+		d.opts.Logger.Error("partition is offline: the replay of the commit log cannot be completed", "dir", p.dir, "error", p.err)
+		p.store.Abandon()
+		p.store, p.lossAccepted = nil, nil
+	}
+}
+
+// voidEarlier removes what earlier partitions of the same names have left in the commit log.
+func (d *Dir) voidEarlier(specs []Spec) error {
+	for _, s := range specs {
+		if _, err := d.opts.FS.Stat(filepath.Join(d.Path(), s.String())); err == nil {
+			continue // it is in the way, and may need its records
+		}
+		p := d.commitLog.Partition(s.String())
+		if !p.InFile() {
+			continue
+		}
+		if err := d.opts.FS.SyncDir(d.Path()); err != nil { // the earlier directory must not come back
+			return err
+		}
+		p.Forget()
+		if err := d.commitLog.Partition(s.String()).Void(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// drainCommitLog waits until the segments have everything that is in the commit log now.
+func (d *Dir) drainCommitLog(ctx context.Context) error {
+	select {
+	case <-d.commitLog.Drain(true):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (d *Dir) commitLogStats() commit.Stats {
+	return commit.Stats{CommitLog: commit.CommitLogStats(d.commitLog.Stats())}
+}
+
+// partitionCommitter is the Committer of one log.
+type partitionCommitter struct {
+	*gate
+	shared *commitlog.Partition
+}
+
+func (d *Dir) committerOf(p *Partition, together *gate) partitionCommitter {
+	shared := d.commitLog.Partition(p.id.String())
+	shared.SetTopicID(p.topicID)
+	return partitionCommitter{together, shared}
+}
+
+// CommitLog returns the log's place in the commit log.
+func (c partitionCommitter) CommitLog() *commitlog.Partition { return c.shared }
+
+// syncDeletion makes the deletion of partitions durable, and only then gives up their records in the commit log.
+func (d *Dir) syncDeletion(deleted []*commitlog.Partition) error {
+	if err := d.opts.FS.SyncDir(d.Path()); err != nil {
+		return err
+	}
+	for _, p := range deleted {
+		p.Forget()
+	}
+	for _, p := range deleted {
+		_ = p.Void() // only spares a start after a crash its warning; voidEarlier is what protects the name
+	}
+	return nil
+}

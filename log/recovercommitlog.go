@@ -1,0 +1,92 @@
+package log
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+
+	"gregor/internal/syserr"
+	"gregor/log/internal/commitlog"
+)
+
+// The replay of the commit log only continues a segment where its valid batches end, and never changes one of those.
+// So it can be repeated, and does no harm if another broker has used the directory since the crash.
+
+// readCommitLog finds the appends that the segments may have lost. The caller closes r.redo.
+func (r *recovery) readCommitLog(p *commitlog.Partition) (err error) {
+	if r.redo = new(commitlog.Replay); p == nil {
+		return nil
+	}
+	redo, err := p.Replay()
+	if err != nil {
+		return err
+	}
+	r.redo = redo
+	redo.Entries = slices.DeleteFunc(redo.Entries, func(e commitlog.Entry) bool { return e.End <= r.point })
+	if len(redo.Entries) > 0 {
+		r.clean, r.trust, r.fast = false, false, false
+	}
+	return nil
+}
+
+// replayCommitLog writes the appends to s again, which has been read up to its last valid batch. It reports whether
+// there is more to read.
+//
+// What s has already is written too. After a failed writeback, the page cache has bytes that no sync would write.
+func (r *recovery) replayCommitLog(s *segment) (extended bool, err error) {
+	valid := s.size.Load()
+	end := valid
+	var stored []byte
+	for i := range r.redo.Entries {
+		e := &r.redo.Entries[i]
+		if e.Segment != s.base {
+			continue
+		}
+		if e.Position > end { // it came after a large append that was lost, so it was not acknowledged
+			break
+		}
+		b, err := r.redo.Bytes(e)
+		if err != nil {
+			return false, err
+		}
+		present := int(min(end-e.Position, int64(len(b))))
+		stored = slices.Grow(stored[:0], present)[:present]
+		if n, err := s.data.file.ReadAt(stored, e.Position); n < present {
+			return false, fmt.Errorf("reading %s: %w", s.path(logExt), noEOF(err))
+		}
+		if !bytes.Equal(stored, b[:present]) {
+			r.logger.Warn("the segment has other records than the commit log and is kept as it is; another broker "+
+				"has written to it since the crash, or it was replaced", "file", s.path(logExt), "position", e.Position)
+			break
+		}
+		// A full disk does not keep a log from being read whose records are all there.
+		if n, err := s.data.file.WriteAt(b, e.Position); n < len(b) && (present < len(b) || !syserr.NoSpace(err)) {
+			return false, fmt.Errorf("replaying the commit log into %s: %w", s.path(logExt), cmp.Or(err, io.ErrShortWrite))
+		}
+		end = max(end, e.Position+int64(len(b)))
+		r.redone++
+	}
+	if end > valid {
+		r.logger.Info("records are restored from the commit log", "file", s.path(logExt), "position", valid, "bytes", end-valid)
+	}
+	return end > valid, nil
+}
+
+// joinCommitLog attaches the opened log. An entry that was not replayed names offsets that other records will get, so
+// it must be void before the first append.
+func (r *recovery) joinCommitLog(p *commitlog.Partition) {
+	if p == nil {
+		return
+	}
+	if last := len(r.redo.Entries) - 1; last >= 0 && r.redo.Entries[last].End > r.end {
+		r.logger.Warn("the last records in the commit log do not continue the log and are dropped; after a power cut they "+
+			"were not acknowledged, otherwise a segment has been deleted or replaced", "dir", r.Dir(), "end", r.end,
+			"commit log's end", r.redo.Entries[last].End)
+	}
+	r.attach(p)
+	if r.redo.Incomplete || r.redone < len(r.redo.Entries) || r.end < r.redo.End {
+		p.MarkStale()
+	}
+}
