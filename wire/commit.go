@@ -32,7 +32,7 @@ func (d *deferral) noteHandled(size int) {
 }
 
 // takeCommit returns the deferred commit, which the caller must make.
-func (c *conn) takeCommit() deferred.Committer {
+func (c *conn) takeCommit() deferred.Logs {
 	c.woken.Store(true) // the responses that wait for it have not been polled yet
 	c.deferral.requests, c.deferral.bytes = 0, 0
 	return c.deferral.slot.Take()
@@ -71,9 +71,9 @@ type runningCommit struct {
 
 // commit makes the deferred commit of c. If it returns false, c belongs to another goroutine.
 func (t *takeover) commit(c *conn) bool {
-	committer := c.takeCommit()
+	logs := c.takeCommit()
 	id := t.begin(c)
-	committer.Commit(true)
+	logs.Commit(true)
 	return t.end(id)
 }
 

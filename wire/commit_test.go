@@ -34,7 +34,7 @@ func (d *fakeDisk) Handle(ctx context.Context, req *Request) Reply {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.waiting = append(d.waiting, p)
-	deferred.SlotOf(ctx).Put(d)
+	deferred.SlotOf(ctx).Offer("data", d)
 	return Reply{Pending: p, Pipeline: true}
 }
 

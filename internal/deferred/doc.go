@@ -1,6 +1,6 @@
 // Package deferred lets a handler leave the sync of its appends to the connection that the request came from.
 //
-// The handler appends without waking the disk's committer, and puts that committer into the connection's [Slot]. The
+// The handler appends without waking the disk's committer, and offers the log to the connection's [Slot]. The
 // connection first handles the other requests that it has received, and then commits once for all of them, on its own
 // goroutine if it has nothing else to do. Package wire makes the slots and passes them in the contexts of requests, so
 // that it needs to know nothing of logs.

@@ -2,19 +2,36 @@ package deferred
 
 import "context"
 
-// Committer makes the deferred appends of one disk durable. Implementations are comparable.
-type Committer interface {
-	// Commit sees to it that everything appended so far is synced. With here, it may do so on the caller's goroutine.
-	// Otherwise it does not block.
+// Log is a log with deferred appends. Implementations are comparable.
+type Log interface {
+	// Commit sees to it that the deferred appends to all logs of the directory are synced. With here, it may do so on the
+	// caller's goroutine. Otherwise it does not block.
 	Commit(here bool)
 }
 
-// Slot holds the committer that a connection has yet to call.
-type Slot struct{ committer Committer }
+// Logs are logs that were in the same directory when they were appended to.
+type Logs struct {
+	first Log // apart from the others, so that one log needs no allocation
+	rest  []Log
+}
+
+// Commit calls Commit of each log. The first call covers them all, unless one has moved to another directory since.
+func (l Logs) Commit(here bool) {
+	l.first.Commit(here)
+	for _, other := range l.rest {
+		other.Commit(false)
+	}
+}
+
+// Slot holds the logs that a connection has yet to commit.
+type Slot struct {
+	dir  string
+	logs Logs
+}
 
 type contextKey struct{}
 
-// WithSlot returns a context that carries s. The caller promises to call every committer that is put there, and to poll
+// WithSlot returns a context that carries s. The caller promises to commit every log that is put there, and to poll
 // its oldest pending response afterwards.
 func WithSlot(ctx context.Context, s *Slot) context.Context {
 	return context.WithValue(ctx, contextKey{}, s)
@@ -26,21 +43,28 @@ func SlotOf(ctx context.Context) *Slot {
 	return s
 }
 
-// Accepts reports whether Put may be called with c. A slot serves one disk at a time, so that a slow disk does not delay
-// the syncs of another.
-func (s *Slot) Accepts(c Committer) bool {
-	return s != nil && (s.committer == nil || s.committer == c)
+// Offer reports whether the connection will commit l, which is in the directory dir. A slot takes the logs of one
+// directory at a time, so that a slow disk does not delay the syncs of another. A nil slot takes none.
+func (s *Slot) Offer(dir string, l Log) bool {
+	switch {
+	case s == nil:
+		return false
+	case !s.Filled():
+		s.dir, s.logs.first = dir, l
+	case dir != s.dir:
+		return false
+	case l != s.logs.first:
+		s.logs.rest = append(s.logs.rest, l)
+	}
+	return true
 }
 
-// Put leaves c to the connection.
-func (s *Slot) Put(c Committer) { s.committer = c }
+// Filled reports whether there is a log to commit.
+func (s *Slot) Filled() bool { return s != nil && s.logs.first != nil }
 
-// Filled reports whether there is a committer to call.
-func (s *Slot) Filled() bool { return s != nil && s.committer != nil }
-
-// Take empties the slot and returns what it held, which may be nil.
-func (s *Slot) Take() Committer {
-	c := s.committer
-	s.committer = nil
-	return c
+// Take empties a slot that is filled, and returns what it held.
+func (s *Slot) Take() Logs {
+	logs := s.logs
+	*s = Slot{}
+	return logs
 }

@@ -11,8 +11,10 @@ import (
 )
 
 // appendBatch checks one record batch and appends it. It modifies records in place. A duplicate from an idempotent
-// producer is not an error.
-func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool, t *transaction) (log.Appended, error) {
+// producer is not an error. With deferred, the caller sees to it that the log's Commit is called.
+func (h *Handler) appendBatch(
+	p *replica.Partition, records []byte, noZstd bool, t *transaction, deferred bool,
+) (log.Appended, error) {
 	conf := p.Topic.Config()
 	header, err := h.check(conf, records, batchRules(conf, noZstd, h.config.Now()))
 	if err != nil {
@@ -35,6 +37,8 @@ func (h *Handler) appendBatch(p *replica.Partition, records []byte, noZstd bool,
 	write := p.Log.Append
 	if header.Transactional() && t.version >= addPartitionsVersion {
 		write = p.Log.AppendFromZero
+	} else if deferred {
+		write = p.Log.AppendDeferred
 	}
 	appended, err := write(records, header, p.LeaderEpoch())
 	h.config.DiskAlarm.NoteAppend(err)

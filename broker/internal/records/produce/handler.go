@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/diskspace"
+	"gregor/internal/deferred"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/wire"
@@ -82,6 +84,7 @@ type request struct {
 	body     *kmsg.ProduceRequest
 	txn      transaction
 	stopping <-chan struct{} // closed when the broker stops
+	slot     *deferred.Slot  // nil if the connection does not commit for this request
 	waits    []commitWait    // the batches that the response must wait for
 }
 
@@ -91,6 +94,7 @@ func (h *Handler) handle(ctx context.Context, in api.Request) wire.Reply {
 	if guard := req.txn.guard; guard != nil && guard.NeedsPrepare() {
 		return h.produceWhenPrepared(req)
 	}
+	req.slot = deferred.SlotOf(ctx)
 	return h.produce(&req)
 }
 
@@ -112,8 +116,11 @@ func (h *Handler) produce(req *request) wire.Reply {
 	now, timeout := time.Now(), time.Duration(max(req.body.TimeoutMillis, 0))*time.Millisecond
 	p.handler, p.req, p.waits = h, req.Request.Request, req.waits
 	p.wake, p.stopping, p.deadline = req.Wake, req.stopping, now.Add(timeout)
-	if reply, ready := p.Poll(now); ready {
-		return reply
+	// After a deferred commit the connection polls by itself, and will mostly find nothing left to watch.
+	if !req.slot.Filled() {
+		if reply, ready := p.Poll(now); ready {
+			return reply
+		}
 	}
 	return wire.Reply{Pending: p, Pipeline: true}
 }
@@ -215,7 +222,7 @@ func (h *Handler) appendPartition(
 	case r.Version < batchVersion:
 		appended, err = h.appendSet(part, in.Records, &req.txn)
 	default:
-		appended, err = h.appendBatch(part, in.Records, r.Version < zstdVersion, &req.txn)
+		appended, err = h.appendBatch(part, in.Records, r.Version < zstdVersion, &req.txn, req.defers(part))
 	}
 	if err != nil {
 		if reportsLogStart(err) {
@@ -233,6 +240,16 @@ func (h *Handler) appendPartition(
 	}
 	res.LogStartOffset = part.Log.StartOffset()
 	return req.acknowledge(part, appended, res)
+}
+
+// defers reports whether the connection will commit an append to p. It is not asked where there are followers, which
+// should get the next requests while this one is synced.
+func (req *request) defers(p *replica.Partition) bool {
+	if req.body.Acks != -1 || p.Leadership().Replicated() {
+		return false
+	}
+	logDir, _ := filepath.Split(p.Log.Dir())
+	return req.slot.Offer(logDir, p.Log)
 }
 
 // checkWritable returns why size bytes cannot be appended to p now. The sender, which is nil for the broker's own

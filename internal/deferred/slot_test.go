@@ -1,0 +1,34 @@
+package deferred
+
+import (
+	"slices"
+	"testing"
+)
+
+type fakeLog struct{ commits []bool }
+
+func (l *fakeLog) Commit(here bool) { l.commits = append(l.commits, here) }
+
+func TestSlotCommitsEveryLogThatItTook(t *testing.T) {
+	s := SlotOf(WithSlot(t.Context(), new(Slot)))
+	var first, second, elsewhere fakeLog
+	if !s.Offer("a", &first) || !s.Offer("a", &first) || !s.Offer("a", &second) {
+		t.Fatal("a log of the same directory was refused")
+	}
+	if s.Offer("b", &elsewhere) {
+		t.Fatal("a log of another directory was taken")
+	}
+	s.Take().Commit(true)
+	if !slices.Equal(first.commits, []bool{true}) || !slices.Equal(second.commits, []bool{false}) || elsewhere.commits != nil {
+		t.Errorf("commits: first %v, second %v, elsewhere %v", first.commits, second.commits, elsewhere.commits)
+	}
+	if s.Filled() || !s.Offer("b", &elsewhere) {
+		t.Error("the slot is not empty after Take")
+	}
+}
+
+func TestNothingIsDeferredWithoutASlot(t *testing.T) {
+	if s := SlotOf(t.Context()); s.Offer("a", new(fakeLog)) || s.Filled() {
+		t.Error("a context without a slot took a log")
+	}
+}
