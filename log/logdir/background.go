@@ -3,6 +3,7 @@ package logdir
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,16 +97,14 @@ func (d *Dir) CheckpointStarts() error {
 func (d *Dir) checkpointOne(file int) error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
-	set := d.checkpoints.onDisk
-	set[file] = d.collect(set)[file]
-	return d.writeCheckpoints(set)
+	return d.writeCheckpoints(d.collect(d.checkpoints.onDisk, file))
 }
 
 func (d *Dir) checkpoint() error {
 	d.checkpoints.Lock()
 	defer d.checkpoints.Unlock()
 	d.moved.armed.Store(false) // what moves from here on is seen below or arms again
-	return d.writeCheckpoints(d.collect(d.checkpoints.onDisk))
+	return d.writeCheckpoints(d.collect(d.checkpoints.onDisk, recoveryPoints, highWatermarks, logStarts, cleanOffsets))
 }
 
 // writeCheckpoints makes set the content of the files. The caller holds checkpoints.
@@ -126,38 +125,45 @@ func (d *Dir) writeCheckpoints(set checkpointSet) error {
 	return err
 }
 
-// collect asks all logs. A partition that is offline keeps what it had.
-func (d *Dir) collect(old checkpointSet) checkpointSet {
-	var set checkpointSet
-	for i := range set {
-		set[i] = make(offsets, len(old[i]))
-	}
+// collect returns old with the given files replaced by what all logs say now. A partition that is offline keeps what it had.
+func (d *Dir) collect(old checkpointSet, files ...int) checkpointSet {
 	d.mu.RLock()
-	all := maps.Clone(d.mu.partitions)
+	all := slices.AppendSeq(make([]*Partition, 0, len(d.mu.partitions)), maps.Values(d.mu.partitions))
 	d.mu.RUnlock()
-	for tp, p := range all {
-		if p.store == nil {
-			for i := range set {
-				if offset, ok := old[i][tp]; ok {
-					set[i][tp] = offset
-				}
+	var fresh checkpointSet
+	for _, file := range files {
+		fresh[file] = make(offsets, len(old[file]))
+		for _, p := range all {
+			if offset, ok := p.checkpointEntry(file, old[file]); ok {
+				fresh[file][p.id] = offset
 			}
-			continue
-		}
-		set[recoveryPoints][tp] = p.store.RecoveryPoint()
-		set[highWatermarks][tp] = p.store.HighWatermark()
-		if p.MissingRecords() > 0 {
-			set[highWatermarks][tp] = p.hw
-		}
-		if start := p.startToCheckpoint(); start > 0 {
-			set[logStarts][tp] = start
-		}
-		if clean := p.store.CleanBelow(); clean > 0 {
-			set[cleanOffsets][tp] = clean
 		}
 	}
-	d.ceilings.apply(&set)
-	return set
+	d.ceilings.apply(&fresh)
+	for _, file := range files {
+		old[file] = fresh[file]
+	}
+	return old
+}
+
+// checkpointEntry returns the offset that belongs into a checkpoint file with the content old, if any does.
+func (p *Partition) checkpointEntry(file int, old offsets) (offset int64, ok bool) {
+	switch {
+	case p.store == nil:
+		offset, ok = old[p.id]
+		return offset, ok
+	case file == recoveryPoints:
+		return p.store.RecoveryPoint(), true
+	case file == highWatermarks && p.MissingRecords() > 0:
+		return p.hw, true
+	case file == highWatermarks:
+		return p.store.HighWatermark(), true
+	case file == logStarts:
+		offset = p.startToCheckpoint()
+	default:
+		offset = p.store.CleanBelow()
+	}
+	return offset, offset > 0
 }
 
 // removalQueue holds deleted directories until they are due. All have the same delay, so they are due in order.

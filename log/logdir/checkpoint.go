@@ -99,15 +99,27 @@ func (o offsets) equal(other offsets) bool {
 	return reflect.ValueOf(o).Pointer() == reflect.ValueOf(other).Pointer() || maps.Equal(o, other)
 }
 
+// format sorts the topics and then the numbers of each. Comparing names for every pair of partitions took most of the
+// time of a checkpoint.
 func (o offsets) format() []byte {
-	b := fmt.Appendf(nil, "0\n%d\n", len(o))
-	for _, tp := range slices.SortedFunc(maps.Keys(o), compareNames) {
-		b = append(b, tp.Topic...)
-		b = append(b, ' ')
-		b = strconv.AppendInt(b, int64(tp.Partition), 10)
-		b = append(b, ' ')
-		b = strconv.AppendInt(b, o[tp], 10)
-		b = append(b, '\n')
+	type entry struct {
+		partition int32
+		offset    int64
+	}
+	byTopic, size := map[string][]entry{}, len("0\n2147483647\n")
+	for tp, offset := range o {
+		byTopic[tp.Topic] = append(byTopic[tp.Topic], entry{tp.Partition, offset})
+		size += len(tp.Topic) + len(" 999 999999\n")
+	}
+	b := fmt.Appendf(make([]byte, 0, size), "0\n%d\n", len(o))
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		entries := byTopic[topic]
+		slices.SortFunc(entries, func(a, b entry) int { return cmp.Compare(a.partition, b.partition) })
+		for _, e := range entries {
+			b = append(append(b, topic...), ' ')
+			b = append(strconv.AppendInt(b, int64(e.partition), 10), ' ')
+			b = append(strconv.AppendInt(b, e.offset, 10), '\n')
+		}
 	}
 	return b
 }
