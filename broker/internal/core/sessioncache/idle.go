@@ -7,7 +7,7 @@ import (
 )
 
 // SweepInterval is how long a partition stays set aside before Sweep may recall it.
-const SweepInterval = 30 * time.Second
+const SweepInterval = time.Minute
 
 // Watch is whatever tells the user of a session that a partition which is set aside has changed.
 type Watch interface {

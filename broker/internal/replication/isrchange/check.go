@@ -23,19 +23,14 @@ func (s *Sender) checkSoon(p *replica.Partition) {
 func (s *Sender) checkFollowers(ctx context.Context) {
 	var next, nextSuspects <-chan time.Time
 	var suspects bool
-	var swept time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.checkNow:
-			suspects, next = s.check(true)
-		case now := <-next:
-			all := now.Sub(swept) >= sweepInterval
-			if all {
-				swept = now
-			}
-			suspects, next = s.check(all)
+			suspects, next = s.check(1)
+		case <-next:
+			suspects, next = s.check(sweepChecks)
 		case <-nextSuspects:
 			s.checkUncommitted()
 		}
@@ -45,14 +40,18 @@ func (s *Sender) checkFollowers(ctx context.Context) {
 	}
 }
 
-// check checks the partitions that have asked for it, or all that this broker leads. It reports whether a member of an
-// ISR may be suspected, and returns the timer for the next check.
-func (s *Sender) check(all bool) (suspects bool, next <-chan time.Time) {
+// check checks the partitions that have asked for it, and one in oneIn of all that this broker leads. It reports whether
+// a member of an ISR may be suspected, and returns the timer for the next check.
+func (s *Sender) check(oneIn int) (suspects bool, next <-chan time.Time) {
 	s.mu.Lock()
 	due, leads := s.unsettled, len(s.led) > 0
 	s.unsettled = map[*replica.Partition]struct{}{} // a cleared map would still be walked at its largest size
-	if all {
-		maps.Copy(due, s.led)
+	sample := len(s.led)/oneIn + 1
+	for p := range s.led { // which starts at a random place
+		if sample--; sample < 0 {
+			break
+		}
+		due[p] = struct{}{}
 	}
 	s.mu.Unlock()
 	if !leads {

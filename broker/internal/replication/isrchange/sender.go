@@ -23,8 +23,8 @@ const (
 	checkInterval = 250 * time.Millisecond
 	// suspectInterval applies to the partitions in which producers may be waiting for a broker that does not respond.
 	suspectInterval = 25 * time.Millisecond
-	// sweepInterval is how often idle partitions are checked too, although no rule should need that.
-	sweepInterval          = 30 * time.Second
+	// An idle partition is part of one in sweepChecks checks on average, although no rule should need that.
+	sweepChecks            = int(time.Minute / checkInterval)
 	minBackoff, maxBackoff = 10 * time.Millisecond, 500 * time.Millisecond
 )
 
