@@ -143,7 +143,8 @@ func (e *Env) openLoop(loop *raw.OpenLoop, consume func(start time.Time) error) 
 		fmt.Fprintf(os.Stderr, "    %s: the generator was late itself: p99 %v\n", e.Name, late)
 	}
 	if out.res.Missing > 0 {
-		fmt.Fprintf(os.Stderr, "    %s: cannot keep up: %d of %d requests not answered %v after the last\n", e.Name, out.res.Missing, loop.Count, loop.Patience)
+		e.doubt(fmt.Sprintf("The broker cannot keep up: %d of %d requests not answered %v after the last",
+			out.res.Missing, loop.Count, loop.Patience))
 	}
 	return out.res, err
 }
