@@ -12,7 +12,7 @@ func (l *fakeLog) Commit(here bool) { l.commits = append(l.commits, here) }
 func TestSlotCommitsEveryLogThatItTook(t *testing.T) {
 	s := SlotOf(WithSlot(t.Context(), new(Slot)))
 	var first, second, elsewhere fakeLog
-	if !s.Offer("a", &first) || !s.Offer("a", &first) || !s.Offer("a", &second) {
+	if !s.Offer("a", &first) || !s.Offer("a", &second) || !s.Offer("a", &first) {
 		t.Fatal("a log of the same directory was refused")
 	}
 	if s.Offer("b", &elsewhere) {
