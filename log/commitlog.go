@@ -31,6 +31,9 @@ type gaps struct {
 	bulk  bool
 	// bypass keeps appends out of the commit log until ready is called.
 	bypass bool
+	// inDoubt does the same until a sync includes the active segment. After a kill or a failed sync, a truncation of
+	// that segment may be only in the page cache, and a replay would not overwrite the batches that come back.
+	inDoubt bool
 }
 
 // discardReceipts makes everything written so far depend on the next sync.
@@ -110,7 +113,8 @@ func (l *Log) isSmall(end mark, size int) bool {
 	if f.durable.segment == end.segment {
 		backlog -= f.durable.pos
 	}
-	return size < largeAppend && backlog < largeBacklog && !f.gaps.bulk && !f.gaps.bypass && l.cfg.Load().FlushMessages == 1
+	return size < largeAppend && backlog < largeBacklog && !f.gaps.bulk && !f.gaps.bypass && !f.gaps.inDoubt &&
+		l.cfg.Load().FlushMessages == 1
 }
 
 // hasOpenGap reports whether a gap waits for a sync to begin.

@@ -41,6 +41,9 @@ func Open(o Options) (*Log, error) {
 		l.Abandon()
 		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
+	l.flush.Lock()
+	l.flush.gaps.inDoubt = len(r.inv.bases) > 0
+	l.flush.Unlock()
 	r.joinCommitLog(shared)
 	unsynced := l.unsynced()
 	if !r.clean {

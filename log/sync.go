@@ -195,6 +195,7 @@ func (l *Log) collect() (commit.Target, bool) {
 	if end.offset > synced {
 		list := *l.list.Load()
 		f.files = append(f.files, list[list.find(end.segment)])
+		f.gaps.inDoubt = false
 	}
 	t := commit.Target{Files: f.files, Offset: end.offset, Segment: end.segment, Position: end.pos,
 		Bytes: l.written.Load() - f.collected, Awaited: end.offset > f.durable.offset && l.cfg.Load().FlushMessages == 1}
