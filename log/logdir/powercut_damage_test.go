@@ -1,0 +1,151 @@
+package logdir_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"gregor/log/internal/commitlog"
+	"gregor/log/logdir"
+	"gregor/log/vfs"
+	"gregor/log/vfs/crashfs"
+)
+
+const commitLogPath = "/d1/" + commitLogName
+
+// overwrite changes the commit log on the disk of a cut.
+func (h *history) overwrite(c powerCut, at int, b []byte) {
+	h.t.Helper()
+	f, err := c.disk.Open(commitLogPath)
+	h.must(err)
+	_, err = f.WriteAt(b, int64(at))
+	h.must(errors.Join(err, f.Sync(), f.Close()))
+}
+
+// writeFrames fills the commit log of /d1, and returns the file and the position of its last frame. The promises are
+// those from before that frame.
+func (h *history) writeFrames() (file []byte, last int, promises []promise) {
+	h.relyOnCommitLog(h.plain, h.compacted)
+	h.append(h.plain, medium)
+	h.append(h.compacted, small)
+	promises = h.cut(crashfs.LoseAll()).promises
+	before, err := vfs.ReadFile(h.disk, commitLogPath, 2*smallCommitLog)
+	h.must(err)
+	h.append(h.plain, medium)
+	promises[0].kept = h.plain.kept
+	file, err = vfs.ReadFile(h.disk, commitLogPath, 2*smallCommitLog)
+	h.must(err)
+	for bytes.Equal(file[last:last+block], before[last:last+block]) {
+		last += block
+	}
+	return bytes.TrimRight(file, "\x00"), last, promises
+}
+
+func TestDamageInEachBlockOfTheCommitLog(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		file, last, earlier := h.writeFrames()
+		for at := 0; at < len(file)+2*block; at += block {
+			for name, damage := range map[string]func(powerCut){
+				"zeros":      func(c powerCut) { h.overwrite(c, at, make([]byte, block)) },
+				"first byte": func(c powerCut) { h.overwrite(c, at, []byte{flipped(file, at)}) },
+				"byte 30":    func(c powerCut) { h.overwrite(c, at+30, []byte{flipped(file, at+30)}) },
+				"byte 200":   func(c powerCut) { h.overwrite(c, at+200, []byte{flipped(file, at+200)}) },
+			} {
+				c := h.cut(crashfs.LoseAll())
+				c.when = fmt.Sprintf("with %s of block %d changed", name, at/block)
+				damage(c)
+				switch {
+				case at < 2*block || at >= len(file): // one of the headers, or unused
+					h.verify(c)
+				case at >= last: // it cannot be told from a torn write
+					c.promises = earlier
+					h.verify(c)
+				default:
+					h.expectRefusal(c)
+				}
+			}
+		}
+	})
+}
+
+func flipped(file []byte, at int) byte {
+	if at >= len(file) {
+		return 1
+	}
+	return file[at] ^ 1
+}
+
+// expectRefusal expects that a damaged commit log keeps its directory from opening until the loss is accepted.
+func (h *history) expectRefusal(c powerCut) {
+	h.t.Helper()
+	for range 2 {
+		err := h.start(c, false)
+		if !errors.Is(err, commitlog.ErrDamaged) || !strings.Contains(err.Error(), commitlog.DamagedName) ||
+			!strings.Contains(err.Error(), "plain-0") && !strings.Contains(err.Error(), "compacted-0") &&
+				!strings.Contains(err.Error(), "any partition") {
+			h.t.Fatalf("%s: the error is %v", c.when, err)
+		}
+	}
+	h.must(c.disk.Rename(commitLogPath, "/d1/"+commitlog.DamagedName))
+	for i, r := range h.all {
+		if h.dirOf(r) == "/d1" {
+			c.promises[i].acked = 0
+		}
+	}
+	h.verify(c)
+}
+
+func TestCommitLogWithoutHeadersOrItsEndIsRefused(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		_, last, _ := h.writeFrames()
+		c := h.cut(crashfs.LoseAll())
+		h.overwrite(c, 0, make([]byte, 2*block))
+		h.expectRefusal(c)
+		for _, size := range []int{0, last} {
+			c = h.cut(crashfs.LoseAll())
+			f, err := c.disk.Open(commitLogPath)
+			h.must(err)
+			h.must(errors.Join(f.Truncate(int64(size)), f.Close()))
+			h.expectRefusal(c)
+		}
+	})
+}
+
+// A disk writes sectors, which are smaller than the pages of crashfs. The history goes on behind the torn frame.
+func TestTornEndOfTheCommitLog(t *testing.T) {
+	const sector = 512
+	for _, lost := range []int{0, 1, 8, 18} {
+		runHistory(t, 1, nil, func(h *history) {
+			_, last, earlier := h.writeFrames()
+			c := h.cut(crashfs.LoseAll())
+			c.promises = earlier
+			h.overwrite(c, last+lost*sector, make([]byte, sector))
+			end := h.plain.log.EndOffset()
+			if h.goOnAfter(c); h.plain.log.EndOffset() != end-1 {
+				t.Errorf("without sector %d the log ends at %d, want %d", lost, h.plain.log.EndOffset(), end-1)
+			}
+			h.cutAtEveryCall()
+			h.relyOnCommitLog(h.plain)
+			h.append(h.plain, medium)
+		})
+	}
+}
+
+func TestReplayWithoutCheckpoints(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		h.relyOnCommitLog(h.all...)
+		h.wait(logdir.DefaultCheckpointInterval)
+		for _, r := range h.all {
+			h.roll(r)
+		}
+		h.truncate(h.plain, 1)
+		h.relyOnCommitLog(h.all...)
+		c := h.cut(crashfs.LoseAll())
+		for _, dir := range h.options.Dirs {
+			h.must(errors.Join(c.disk.Remove(dir+"/recovery-point-offset-checkpoint"), c.disk.SyncDir(dir)))
+		}
+		h.must(h.start(c, true))
+	})
+}

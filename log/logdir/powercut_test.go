@@ -1,0 +1,199 @@
+package logdir_test
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+
+	"gregor/log/logdir"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 0, "first seed of the random histories")
+	seeds     = flag.Uint64("seeds", 2, "number of random histories")
+)
+
+// Each script begins with records that only the commit log keeps durable, and ends with new ones in their place.
+func TestPowerCutAtEveryCall(t *testing.T) {
+	for name, script := range map[string]func(*history, *replica){
+		"mixed sizes": func(h *history, r *replica) {
+			h.append(r, large, small)
+			h.append(r, small, large, medium)
+			h.append(r, medium, medium, medium, medium, medium, medium, medium, medium, small)
+		},
+		"transactions": func(h *history, r *replica) { h.transact(r); h.append(r, small); h.transact(r) },
+		"follower":     func(h *history, r *replica) { h.replicate(r, 3); h.wait(logdir.DefaultHighWatermarkInterval) },
+		"roll":         (*history).roll,
+		"new epoch":    (*history).newEpoch,
+		"truncate":     func(h *history, r *replica) { h.append(r, small, small); h.truncate(r, 2) },
+		"truncate all": func(h *history, r *replica) { h.truncate(r, r.log.EndOffset()) },
+		"start over":   func(h *history, r *replica) { h.startOver(r, 0) },
+		"rebuild":      (*history).rebuild,
+		"compact": func(h *history, _ *replica) {
+			r := h.compacted
+			h.append(r, small, small, small)
+			h.roll(r)
+			h.relyOnCommitLog(r)
+			before := len(r.kept)
+			if h.compact(r); len(r.kept) >= before {
+				h.t.Error("nothing was compacted")
+			}
+			h.relyOnCommitLog(r)
+		},
+		"delete records": func(h *history, r *replica) { h.append(r, small, small); h.deleteRecords(r, 1) },
+		"retention":      func(h *history, r *replica) { h.roll(r); h.relyOnCommitLog(r); h.retain(r, 1); h.retain(r, 0) },
+		"same topic id":  func(h *history, r *replica) { h.delete(r); h.create(r, 1) },
+		"other topic id": func(h *history, r *replica) { h.delete(r); h.create(r, 2) },
+		"created after a kill": func(h *history, r *replica) {
+			h.delete(r)
+			h.kill()
+			h.create(r, 1)
+		},
+		"there and back": func(h *history, r *replica) {
+			h.move(r)
+			h.truncate(r, r.log.EndOffset())
+			h.relyOnCommitLog(r)
+			h.move(r)
+		},
+		"flush.messages": func(h *history, _ *replica) {
+			h.relyOnCommitLog(h.other)
+			h.setLazy(h.other, true)
+			h.append(h.other, small, small)
+			h.setLazy(h.other, false)
+			h.relyOnCommitLog(h.other)
+		},
+		"checkpoint": func(h *history, _ *replica) { h.wait(logdir.DefaultCheckpointInterval) },
+		"kill":       func(h *history, _ *replica) { h.kill() },
+		"clean stop": func(h *history, _ *replica) { h.stopAndStart() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runHistory(t, 1, nil, func(h *history) {
+				h.relyOnCommitLog(h.replicated)
+				h.cutAtEveryCall()
+				script(h, h.replicated)
+				h.relyOnCommitLog(h.replicated)
+			})
+		})
+	}
+}
+
+// The power is cut around each of the rounds that begin another 64 blocks, which is when the file is freed or grows.
+func TestPowerCutWhileTheCommitLogWrapsAndGrows(t *testing.T) {
+	for _, limit := range []int64{smallCommitLog, 2 * smallCommitLog} {
+		t.Run(fmt.Sprint(limit), func(t *testing.T) {
+			runHistory(t, 1, func(o *logdir.Options) { o.CommitLogBytes = limit }, func(h *history) {
+				h.relyOnCommitLog(h.plain, h.compacted)
+				h.cutAtEveryCall()
+				stats := func() (blocks int, size int64) {
+					s := h.set.CommitStats().CommitLog
+					return int(s.Bytes / block), s.Size
+				}
+				for range limit/(64*block) + 1 {
+					written, _ := stats()
+					h.churn(h.plain, 62-written%64)
+					h.append(h.compacted, small)
+					h.append(h.plain, small)
+					h.append(h.compacted, small)
+					h.append(h.plain, small)
+				}
+				h.relyOnCommitLog(h.plain, h.compacted)
+				if written, size := stats(); int64(written)*block <= size || size < limit || size > limit+2*block {
+					t.Errorf("%d blocks were written to a file of %d bytes", written, size)
+				}
+			})
+		})
+	}
+}
+
+func TestPowerCutAtEveryCallOfTheReplay(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		h.relyOnCommitLog(h.all...)
+		h.replayCuts = 1
+		h.truncate(h.plain, 1)
+		h.append(h.plain, small)
+		h.transact(h.other)
+		h.appendToAll(medium)
+		h.relyOnCommitLog(h.plain)
+	})
+}
+
+func TestPowerCutsInRandomHistories(t *testing.T) {
+	n := *seeds
+	if testing.Short() {
+		n = 1
+	}
+	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			options := func(o *logdir.Options) {
+				if seed%2 == 1 {
+					o.FileLimit = 8 // two of the four logs are open at a time
+				}
+				o.CommitLogBytes *= 1 + int64(seed/2%2)
+			}
+			runHistory(t, seed, options, func(h *history) {
+				h.cutAtEveryCall()
+				h.replayCuts = 200
+				for range 3 {
+					h.create(h.replicated, 1)
+					h.relyOnCommitLog(h.replicated)
+					for range 20 {
+						h.randomStep()
+					}
+					h.hurried = false
+				}
+			})
+		})
+	}
+}
+
+func (h *history) randomStep() {
+	r := h.all[h.random.IntN(len(h.all))]
+	h.hurried = h.random.IntN(3) == 0
+	size := func() int { return []int{small, small, small, medium, large}[h.random.IntN(5)] }
+	switch n := h.random.IntN(36); {
+	case !r.mustExist:
+		h.create(r, byte(1+n%2))
+	case n < 2:
+		h.truncate(r, 1+h.random.Int64N(3))
+	case n == 2:
+		h.startOver(r, []int64{0, r.log.StartOffset(), r.log.EndOffset() + 5}[h.random.IntN(3)])
+	case n == 3:
+		h.rebuild(r)
+	case n == 4:
+		h.compact(h.compacted)
+	case n == 5:
+		h.deleteRecords(r, h.random.Int64N(3))
+	case n == 6:
+		h.retain(r, h.random.Int64N(2))
+	case n == 7:
+		h.delete(r)
+	case n == 8:
+		h.move(r)
+	case n == 9 && r != h.replicated && r != h.compacted:
+		h.setLazy(r, !r.lazy)
+	case n == 10:
+		h.wait(logdir.DefaultCheckpointInterval)
+	case n == 11:
+		h.wait(logdir.DefaultHighWatermarkInterval)
+	case n == 12:
+		h.kill()
+	case n == 13:
+		h.stopAndStart()
+	case n == 14:
+		h.cutWhileAppending()
+	case n == 15:
+		h.newEpoch(r)
+	case n < 18:
+		h.roll(r)
+	case n < 20 && r != h.compacted:
+		h.transact(r)
+	case n < 22:
+		h.replicate(r, 1+h.random.Int64N(3))
+	case n == 22:
+		h.churn(r, 60)
+	case n < 28:
+		h.appendToAll(small)
+	default:
+		h.append(r, size(), size())
+	}
+}
