@@ -231,7 +231,7 @@ func TestSyncFails(t *testing.T) {
 		return kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))
 	}
 	c.Produce("sick", 0, one())
-	heal := faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "sick-0/0000", Err: syscall.EIO})
+	heal := faults.Add(faultfs.Rule{Match: brokertest.SyncsRecordsOf("sick-0"), Err: syscall.EIO})
 	if got := c.Produce("sick", 0, one()); got.ErrorCode != kerr.KafkaStorageError.Code {
 		t.Errorf("failed sync: error %d", got.ErrorCode)
 	}
@@ -271,7 +271,7 @@ func TestVisibleIsDurable(t *testing.T) {
 	c := b.Dial()
 	c.AutoCreate("slow")
 	gate := make(chan struct{})
-	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate})
 	faults.Add(faultfs.Rule{Kind: faultfs.SyncAll, Block: gate})
 	resp := kafkatest.Do[*kmsg.ProduceResponse](c, 9, kafkatest.ProduceRequest("slow", 0, 1, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))))
 	if got := resp.Topics[0].Partitions[0].ErrorCode; got != 0 {
@@ -296,7 +296,7 @@ func TestRelaxedTopic(t *testing.T) {
 	c := b.Dial()
 	c.AutoCreate("relaxed")
 	gate := make(chan struct{})
-	remove := faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
+	remove := faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate})
 	if got := c.Produce("relaxed", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis()))); got.ErrorCode != 0 {
 		t.Errorf("error %d", got.ErrorCode)
 	}

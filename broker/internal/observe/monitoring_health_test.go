@@ -87,7 +87,7 @@ func TestFailedSyncShowsInMetrics(t *testing.T) {
 	c := b.Dial()
 	c.CreateTopic("a", 1)
 	c.Produce("a", 0, twoRecords(t)) // the first sync of a partition may be one of the whole file system
-	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Err: syscall.EIO})
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Err: syscall.EIO})
 	c.Produce("a", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", kafkatest.NowMillis())))
 	expect(t, scrape(t, b), map[string]float64{
 		`gregor_partitions_offline`:             1,

@@ -218,9 +218,7 @@ func TestDoneOnlyAfterTheSync(t *testing.T) {
 	configure(c, "dlq.jobs", false)
 	f := newFixture(b, 0)
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
-	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
-		faults.Add(faultfs.Rule{Kind: kind, Block: gate, Entered: entered})
-	}
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate, Entered: entered})
 	f.reject(0, 0)
 	kafkatest.WaitFor(t, func() bool { return b.Partition("dlq.jobs", 0).Log.EndOffset() == 1 })
 	<-entered

@@ -110,7 +110,7 @@ func TestFollowerIsWokenBeforeTheSync(t *testing.T) {
 	b.Write("a")
 	gate := make(chan struct{})
 	defer close(gate)
-	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate})
 
 	call := b.Call(12, waiting(b.FollowerFetch(12, 1, 1))).WantWaiting("at the log end")
 	records := oneRecord(t, "b")

@@ -70,7 +70,7 @@ func (c fullDiskCluster) awaitLine(text string) {
 
 // failSync has the victim, which must lead, take a record that it cannot sync.
 func (c fullDiskCluster) failSync() (makeRoom func()) {
-	makeRoom = c.fill(faultfs.Sync)
+	makeRoom = c.disk.Add(faultfs.Rule{Match: brokertest.SyncsRecordsOf(topic + "-0"), Err: syscall.ENOSPC})
 	records := kafkatest.Batch(c.T, batch.None, kafkatest.NewRecord("key", "unsynced", kafkatest.NowMillis()))
 	if c.Brokers[c.victim].Dial().Produce(topic, 0, records).ErrorCode == 0 {
 		c.T.Fatal("a record is acknowledged although its sync has failed")
@@ -198,7 +198,7 @@ func TestSingleBrokerGoesOnAfterAFailedSync(t *testing.T) {
 		return client.Produce(topic, 0, records).ErrorCode == 0
 	}
 	produce("first")
-	makeRoom := disk.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Err: syscall.ENOSPC})
+	makeRoom := disk.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Err: syscall.ENOSPC})
 	produce("unsynced")
 	makeRoom()
 	kafkatest.WaitFor(t, func() bool { return produce("second") })

@@ -44,7 +44,7 @@ func holdSync(t *testing.T, syncErr error) *heldSync {
 	h.write(-1, 100)
 	h.write(-1, 101)
 	entered := make(chan struct{}, 100)
-	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: h.gate, Entered: entered, Err: syncErr})
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: h.gate, Entered: entered, Err: syncErr})
 	h.write(1, 102)
 	<-entered
 	return h

@@ -124,9 +124,7 @@ func TestLostWhileStoring(t *testing.T) {
 	c.AutoCreate("t")
 	c.CommitOffset("a", "t", 1)
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
-	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
-		faults.Add(faultfs.Rule{Kind: kind, Block: gate, Entered: entered})
-	}
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate, Entered: entered})
 	commit := kafkatest.OffsetCommitRequest("a", "t", 0, 2)
 	commit.SetVersion(8)
 	c.Send(commit)

@@ -149,9 +149,7 @@ func TestLoadWaitsForTheDisk(t *testing.T) {
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
 	ungate := sync.OnceFunc(func() { close(gate) })
 	t.Cleanup(ungate)
-	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
-		faults.Add(faultfs.Rule{Kind: kind, Block: gate, Entered: entered})
-	}
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate, Entered: entered})
 	commit := kafkatest.OffsetCommitRequest("a", "t", 0, 2)
 	commit.SetVersion(8)
 	c.Send(commit)

@@ -22,9 +22,7 @@ func TestSlowSync(t *testing.T) {
 	c.CommitOffset("simple", "t", 1)
 
 	gate, entered := make(chan struct{}), make(chan struct{}, 100)
-	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
-		faults.Add(faultfs.Rule{Kind: kind, Block: gate, Entered: entered})
-	}
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate, Entered: entered})
 	slow := b.Dial()
 	r := kafkatest.OffsetCommitRequest("simple", "t", 0, 2)
 	r.SetVersion(8)

@@ -64,9 +64,7 @@ func TestWritesWaitForTheSyncInOrder(t *testing.T) {
 	n := nodeOf(b)
 	key := n.newKeys("t", 1)[0]
 	gate, entered := make(chan struct{}), make(chan struct{}, 1000)
-	for _, kind := range []faultfs.Kind{faultfs.Sync, faultfs.SyncAll} {
-		faults.Add(faultfs.Rule{Kind: kind, Block: gate, Entered: entered})
-	}
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate, Entered: entered})
 	const writes = 200
 	var completed atomic.Int64
 	for offset := range int64(writes) {

@@ -115,7 +115,7 @@ func TestEnlistingOutlivesConnection(t *testing.T) {
 	gate := make(chan struct{})
 	ungate := sync.OnceFunc(func() { close(gate) })
 	t.Cleanup(ungate)
-	faults.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "*.log", Block: gate})
+	faults.Add(faultfs.Rule{Match: brokertest.SyncsRecords, Block: gate})
 	faults.Add(faultfs.Rule{Kind: faultfs.SyncAll, Block: gate})
 	r := p.BatchRequest("out", 0, "a")
 	r.SetVersion(12)
