@@ -81,8 +81,8 @@ func (r *recovery) joinCommitLog(p *commitlog.Partition) {
 		return
 	}
 	if last := len(r.redo.Entries) - 1; last >= 0 && r.redo.Entries[last].End > r.end {
-		r.logger.Warn("the last records in the commit log do not continue the log and are dropped; after a power cut they "+
-			"were not acknowledged, otherwise a segment has been deleted or replaced", "dir", r.Dir(), "end", r.end,
+		r.logger.Warn("the last records in the commit log do not continue the log and are dropped; they were not "+
+			"acknowledged, unless the commit log was damaged or a segment has been deleted or replaced", "dir", r.Dir(), "end", r.end,
 			"commit log's end", r.redo.Entries[last].End)
 	}
 	r.attach(p)

@@ -12,9 +12,6 @@ import (
 	"gregor/log/vfs"
 )
 
-// staleCommitLog is the name of a commit log that another broker has outdated.
-const staleCommitLog = commitlog.FileName + ".stale"
-
 // Unreplayed returns the partitions of a log directory whose segments may lack acknowledged records, because those are
 // still in its commit log. Open and OpenSet replay them. It takes no lock and changes nothing; beside a running broker
 // the result means nothing.
@@ -56,7 +53,7 @@ func (d *Dir) setAsideStaleCommitLog() error {
 		if _, err := d.opts.FS.Stat(path); err != nil {
 			continue
 		}
-		stale := filepath.Join(d.Path(), staleCommitLog)
+		stale := filepath.Join(d.Path(), commitlog.StaleName)
 		if err := cmp.Or(d.opts.FS.Rename(path, stale), d.opts.FS.SyncDir(d.Path())); err != nil {
 			return fmt.Errorf("setting an outdated commit log aside: %w", err)
 		}

@@ -95,6 +95,9 @@ func (h *history) expectRefusal(c powerCut) {
 		}
 	}
 	h.verify(c)
+	if _, err := c.disk.Stat("/d1/" + commitlog.StaleName); err != nil {
+		h.t.Errorf("%s: the damaged file is not kept: %v", c.when, err)
+	}
 }
 
 func TestCommitLogWithoutHeadersOrItsEndIsRefused(t *testing.T) {

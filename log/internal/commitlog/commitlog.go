@@ -169,7 +169,7 @@ func (l *Log) await(done func() bool) {
 	l.waiters--
 }
 
-// removeFile removes the file under all its names, durably.
+// removeFile removes the file durably. A damaged one is set aside instead.
 func (l *Log) removeFile() error {
 	l.mu.Lock()
 	never := l.path == "" && !l.littered
@@ -177,12 +177,16 @@ func (l *Log) removeFile() error {
 	if never {
 		return nil
 	}
-	for _, name := range []string{newName, DamagedName, FileName} {
-		if err := l.opts.FS.Remove(filepath.Join(l.opts.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	fsys, in := l.opts.FS, func(name string) string { return filepath.Join(l.opts.Dir, name) }
+	for _, err := range []error{fsys.Rename(in(DamagedName), in(StaleName)), fsys.Remove(in(newName))} {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	return l.opts.FS.SyncDir(l.opts.Dir)
+	if err := fsys.Remove(in(FileName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return fsys.SyncDir(l.opts.Dir)
 }
 
 func signal(wake chan<- struct{}) {

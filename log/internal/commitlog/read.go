@@ -20,7 +20,9 @@ const (
 	FileName = "gregor-commitlog"
 	// DamagedName is given to the file by an operator, to accept the loss of what cannot be read.
 	DamagedName = FileName + ".damaged"
-	newName     = FileName + ".tmp"
+	// StaleName is a file that is never read again. It is kept because it may have records that no segment has.
+	StaleName = FileName + ".stale"
+	newName   = FileName + ".tmp"
 )
 
 // ErrDamaged is a commit log that lacks frames before its end.

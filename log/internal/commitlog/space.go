@@ -61,8 +61,13 @@ func (l *Log) resume(found *Contents) {
 			l.free = append(l.free, chunk)
 		}
 	}
-	if filepath.Base(l.path) == DamagedName || l.maxChunks < minChunks {
-		l.retiring = true
+	damaged := filepath.Base(l.path) == DamagedName
+	if damaged {
+		l.opts.Logger.Warn("the loss in a damaged commit log is accepted; what can be read is replayed, and the file is "+
+			"then renamed; delete it when you no longer need it", "file", l.path, "readable partitions", len(found.Entries),
+			"renamed", StaleName)
+	}
+	if l.retiring = damaged || l.maxChunks < minChunks; l.retiring {
 		return
 	}
 	// The last frame or header of a killed process may be only in the page cache, and later frames depend on both.
