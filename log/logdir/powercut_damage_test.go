@@ -152,3 +152,14 @@ func TestReplayWithoutCheckpoints(t *testing.T) {
 		h.must(h.start(c, true))
 	})
 }
+
+func TestOnlyTheLastFrameCanBeTorn(t *testing.T) {
+	runHistory(t, 1, nil, func(h *history) {
+		file, last, _ := h.writeFrames()
+		c := h.cut(crashfs.LoseAll())
+		for _, at := range []int{last - block + 100, last + 100} {
+			h.overwrite(c, at, []byte{flipped(file, at)})
+		}
+		h.expectRefusal(c)
+	})
+}

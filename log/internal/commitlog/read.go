@@ -71,6 +71,9 @@ func Read(fsys vfs.FS, dir string) (*Contents, error) {
 // Empty returns the contents of a directory without a commit log.
 func Empty() *Contents { return &Contents{header: header{tail: 1}, next: 1} }
 
+// maxBrokenRun is how far beyond the last intact frame the sequence number of a broken one is believed.
+const maxBrokenRun = chunkSize / blockSize
+
 // reader collects the frames of a file.
 type reader struct {
 	Contents
@@ -132,7 +135,7 @@ func (r *reader) read() error {
 	case damage != nil:
 		return r.damaged(damage, nil)
 	case missing > 0:
-		return r.damaged(fmt.Errorf("%d of its writes cannot be read, although later ones can", missing), suspects)
+		return r.damaged(fmt.Errorf("%d of its writes cannot be read, and only the last can be torn by a crash", missing), suspects)
 	}
 	return nil
 }
@@ -173,11 +176,13 @@ func (r *reader) readChunk(chunk int, buf []byte) (damage error) {
 			r.frames = append(r.frames, readFrame{sequence, decoded})
 			r.newest[chunk] = max(r.newest[chunk], sequence)
 			at += wholeBlocks(frameHeaderSize+len(entries)) - blockSize
-		} else if whole {
-			for _, e := range decoded {
-				r.broken[sequence] = append(r.broken[sequence], e.name)
-			}
+			continue
 		}
+		names := r.broken[sequence]
+		for _, e := range decoded {
+			names = append(names, e.name)
+		}
+		r.broken[sequence] = names
 	}
 	return damage
 }
@@ -207,13 +212,14 @@ func (r *reader) apply() (missing uint64, suspects []string) {
 	slices.SortFunc(r.frames, func(a, b readFrame) int { return cmp.Compare(a.sequence, b.sequence) })
 	r.next = max(r.tail, 1)
 	known := true
-	for _, f := range r.frames {
-		if f.sequence > r.next {
-			missing += f.sequence - r.next
-		}
-		for s := r.next; known && s < f.sequence; s++ {
+	skipTo := func(sequence uint64) {
+		missing += max(sequence, r.next) - r.next
+		for s := r.next; known && s < sequence; s++ {
 			suspects, known = append(suspects, r.broken[s]...), len(r.broken[s]) > 0
 		}
+	}
+	for _, f := range r.frames {
+		skipTo(f.sequence)
 		r.next = f.sequence + 1
 		for _, e := range f.entries {
 			if e.void {
@@ -221,6 +227,13 @@ func (r *reader) apply() (missing uint64, suspects []string) {
 			} else {
 				r.Entries[e.name] = append(r.Entries[e.name], e.Entry)
 			}
+		}
+	}
+	// A frame is begun only when the one before is durable, so even a broken one proves that.
+	for s := r.next + maxBrokenRun; s > r.next; s-- {
+		if _, found := r.broken[s]; found {
+			skipTo(s + 1)
+			break
 		}
 	}
 	if !known {
