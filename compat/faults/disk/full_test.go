@@ -48,7 +48,8 @@ func newWriter(t *testing.T, b *harness.Broker) *writer {
 // connect gives the writer a new client: one that never retries does not survive a restart of the broker.
 func (w *writer) connect(t *testing.T, b *harness.Broker) {
 	t.Helper()
-	w.client = b.Client(t, kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.ProducerLinger(0))
+	w.client = b.Client(t, kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 }
 
 func (w *writer) write(t *testing.T) error {

@@ -15,8 +15,8 @@ import (
 	"gregor/log/vfs"
 )
 
-// TestSyncAllSurvivesPowerCut overwrites synced zeros, as an append to a padded segment does. It calls SyncAll
-// directly, because the broker uses syncfs only while the machine has little dirty memory.
+// TestSyncAllSurvivesPowerCut overwrites synced zeros, which gives the journal no reason to flush the disk's cache. It
+// calls SyncAll directly, because the broker uses syncfs only when it starts and stops.
 func TestSyncAllSurvivesPowerCut(t *testing.T) {
 	for name, format := range map[string]volume.Format{"xfs": volume.FormatXFS, "ext4": volume.FormatExt4} {
 		t.Run(name, func(t *testing.T) {

@@ -81,6 +81,16 @@ func TestClusterSurvivesFaults(t *testing.T) {
 	t.Logf("%d faults in %v of virtual time; the longest waits of a producer: %v", count, lifetime.Round(time.Second), longest)
 }
 
+func TestPowerCutIsSurvivedThroughTheCommitLog(t *testing.T) {
+	result := simulate(t, Options{Seed: *firstSeed, Faults: []string{"blackout", "blackout"}})
+	if result.Violation != nil {
+		report(t, *firstSeed, result)
+	}
+	if !strings.Contains(result.Log, "records are restored from the commit log") {
+		t.Error("no start has needed the commit log")
+	}
+}
+
 func TestASeedChoosesTheSameFaultsAndNodes(t *testing.T) {
 	choices := func() (chosen []string) {
 		result := simulate(t, Options{Seed: *firstSeed, Faults: []string{"blackout", "new-node", "kill"}})
