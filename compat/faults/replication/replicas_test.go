@@ -191,7 +191,7 @@ func (l *load) checkDisks() {
 }
 
 // holds reports whether the records are in the segment files of a partition, which may have a torn tail or be in the
-// middle of a compaction.
+// middle of a compaction, or in the commit log.
 func (n *node) holds(p partition, records []record) bool {
 	files, _ := filepath.Glob(filepath.Join(n.dir, p.String(), "*.log*")) // the pattern is valid
 	for _, file := range slices.Backward(files) {
@@ -201,5 +201,25 @@ func (n *node) holds(p partition, records []record) bool {
 			return true
 		}
 	}
+	for _, data := range n.commitLogEntries(p) {
+		intact, _ := replica{}.appendSegment(data)
+		if records = missing(records, p, intact.records()); len(records) == 0 {
+			return true
+		}
+	}
 	return false
+}
+
+// commitLogEntries returns the appends to a partition that are in the commit log. It finds them by the partition's name.
+func (n *node) commitLogEntries(p partition) (entries [][]byte) {
+	const kindAppend, lengthAfterName = 1, 36
+	file, _ := os.ReadFile(filepath.Join(n.dir, "gregor-commitlog")) // a missing file holds nothing
+	prefix := append(binary.BigEndian.AppendUint16([]byte{kindAppend}, uint16(len(p.String()))), p.String()...)
+	for _, entry := range bytes.Split(file, prefix)[1:] {
+		if len(entry) >= lengthAfterName+4 {
+			length, data := binary.BigEndian.Uint32(entry[lengthAfterName:]), entry[lengthAfterName+4:]
+			entries = append(entries, data[:min(int(length), len(data))])
+		}
+	}
+	return entries
 }
