@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/kraft"
@@ -112,12 +113,24 @@ func (in *inspection) lookAtDirs() error {
 		if !clean {
 			in.plan.Notes = append(in.plan.Notes, dir+" was not stopped cleanly: what was not synced is checked at the start, as Kafka does; to have Kafka do it, start and stop Kafka once more")
 		}
+		in.noteCommitLog(dir)
 		in.others(s)
 		for _, f := range s.Partitions {
 			in.place(f, s)
 		}
 	}
 	return nil
+}
+
+// noteCommitLog says what the plan cannot show of a directory in which gregor has crashed.
+func (in *inspection) noteCommitLog(dir string) {
+	switch unreplayed, err := logdir.Unreplayed(in.FS, dir); {
+	case err != nil:
+		in.plan.block(err.Error())
+	case len(unreplayed) > 0:
+		in.plan.Notes = append(in.plan.Notes, fmt.Sprintf("the commit log in %s has records of %s that are not counted "+
+			"here; the import or the start writes them to their segments", dir, prose.Count(len(unreplayed), "partition")))
+	}
 }
 
 // identify compares a directory's identity with that of the others.

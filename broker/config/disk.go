@@ -11,6 +11,7 @@ const (
 	diskDeletePercent = "gregor.disk.delete.percent"
 	diskDeleteKeepMs  = "gregor.disk.delete.keep.ms"
 	diskStallTimeout  = "gregor.disk.stall.timeout.ms"
+	commitLogBytes    = "gregor.commit.log.bytes"
 
 	defaultDiskStopPercent = 97
 )
@@ -29,6 +30,9 @@ func diskKeys() []key {
 		{name: diskStallTimeout, typ: Int, def: "3000", rule: stallTimeout{},
 			doc: "Milliseconds for which a broker's writes may hang, fail or be stopped before it reports that it cannot " +
 				"store records, and gives up its partitions. 0 is off."},
+		{name: commitLogBytes, typ: Long, def: "134217728", rule: commitLogSize{},
+			doc: "Largest size of the commit log in each log directory, with which small writes to many partitions " +
+				"share one synced write. 0 is off: every partition then syncs its own segment."},
 	}
 }
 
@@ -40,6 +44,8 @@ type Disk struct {
 	DeleteKeepMs  int64
 	// StallTimeout is how long a fault of a disk must last to count. 0 turns the check off.
 	StallTimeout time.Duration
+	// CommitLogBytes is the largest size of a log directory's commit log. 0 turns it off.
+	CommitLogBytes int64
 }
 
 func (b *builder) disk() {
@@ -47,7 +53,7 @@ func (b *builder) disk() {
 	s.Disk = Disk{
 		StopPercent: s.integer(diskStopPercent), StopFreeBytes: s.integer(diskStopFreeBytes),
 		DeletePercent: s.integer(diskDeletePercent), DeleteKeepMs: s.integer(diskDeleteKeepMs),
-		StallTimeout: s.duration(diskStallTimeout),
+		StallTimeout: s.duration(diskStallTimeout), CommitLogBytes: s.integer(commitLogBytes),
 	}
 	if p := s.Disk.StopPercent; p > 0 && p < defaultDiskStopPercent && !s.given(diskStopFreeBytes) {
 		b.warn(diskStopPercent,
@@ -78,3 +84,15 @@ func (stallTimeout) problem(v any) (string, string) {
 }
 
 func (stallTimeout) allowed() string { return "at least 100, or 0 for off" }
+
+// commitLogSize is the rule for gregor.commit.log.bytes. A low value is more likely meant as MiB.
+type commitLogSize struct{}
+
+func (commitLogSize) problem(v any) (string, string) {
+	if n, _ := v.(int64); n != 0 && n < 1<<20 {
+		return "", "Value must be 0, or at least 1048576"
+	}
+	return "", ""
+}
+
+func (commitLogSize) allowed() string { return "at least 1048576, or 0 for off" }

@@ -13,8 +13,8 @@ import (
 )
 
 // Unreplayed returns the partitions of a log directory whose segments may lack acknowledged records, because those are
-// still in its commit log. Open and OpenSet replay them. It takes no lock and changes nothing; beside a running broker
-// the result means nothing.
+// still in its commit log. Open, OpenSet and Replay replay them. It takes no lock and changes nothing; beside a running
+// broker the result means nothing.
 func Unreplayed(fsys vfs.FS, dir string) ([]TopicPartition, error) {
 	if _, err := fsys.Stat(filepath.Join(dir, markerFile)); err == nil {
 		return nil, nil
@@ -78,9 +78,7 @@ func (d *Dir) openCommitLog(found *commitlog.Contents) {
 func (d *Dir) startCommitLog() {
 	for _, name := range d.commitLog.Unsynced() {
 		if tp, _ := parseName(name); d.mu.partitions[tp] == nil {
-			d.opts.Logger.Warn("records in the commit log are dropped, because their partition is not in the directory",
-				"dir", d.Path(), "partition", name)
-			d.commitLog.Partition(name).Forget()
+			d.dropRecords(name)
 		}
 	}
 	d.commitLog.Start()
@@ -88,6 +86,15 @@ func (d *Dir) startCommitLog() {
 	for _, p := range d.mu.partitions {
 		d.settle(p)
 	}
+}
+
+// dropRecords gives up what the commit log has of a partition that is not in the directory.
+func (d *Dir) dropRecords(name string) {
+	if tp, _ := parseName(name); !slices.Contains(d.replayedElsewhere, tp) {
+		d.opts.Logger.Warn("records in the commit log are dropped, because their partition is not in the directory",
+			"dir", d.Path(), "partition", name)
+	}
+	d.commitLog.Partition(name).Forget()
 }
 
 // settle ends the replay of a log that is not published yet, and closes the log if that fails.

@@ -37,6 +37,8 @@ type Dir struct {
 	ownHandle *log.HandleCache  // nil if the cache was handed in
 
 	commitLog *commitlog.Log // nil before openLogs
+	// replayedElsewhere were moved to other directories by hand, and have got their records from this commit log.
+	replayedElsewhere []TopicPartition
 
 	moved      trigger // something moved since the last checkpoint
 	highMoved  trigger // the high watermark of a replicated log did
@@ -247,7 +249,7 @@ func (d *Dir) loadAll() error {
 	together := &gate{dir: d}
 	defer together.release()
 	err = d.parallel(len(names), func(i int) error {
-		p, err := d.load(names[i], together)
+		p, err := d.load(names[i], filepath.Join(d.opts.Dir, names[i].String()), together)
 		loaded[i] = p
 		return err
 	})

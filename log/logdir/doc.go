@@ -13,7 +13,8 @@
 // the Set, which keeps the checkpoints at or below the cut from before the first file changes until the last has.
 //
 // Commit log. Small appends to all logs are acknowledged by one synced write to `gregor-commitlog`, and their segments
-// are synced later. Open replays it after a crash, and a clean stop removes it.
+// are synced later. Open replays it after a crash, and a clean stop removes it. Replay does both for directories
+// that are not opened.
 //
 // Errors that pass. A log that goes offline or does not open because of a full disk, a lack of file handles or a missing
 // permission is opened again by its Set, without the records that were not synced. If those may count as committed, they

@@ -52,8 +52,8 @@ func (p *Partition) Err() error { return p.err }
 
 // load opens the log of an existing directory. An error of the partition's own is kept in it; the returned one is the
 // process's: there is no use in going on.
-func (d *Dir) load(tp TopicPartition, together *gate) (*Partition, error) {
-	p := &Partition{id: tp, dir: filepath.Join(d.opts.Dir, tp.String())}
+func (d *Dir) load(tp TopicPartition, dir string, together *gate) (*Partition, error) {
+	p := &Partition{id: tp, dir: dir}
 	p.hw = d.read[highWatermarks][tp]
 	topicID, err := readTopicID(d.opts.FS, p.dir)
 	if err != nil {

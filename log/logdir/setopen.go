@@ -205,6 +205,9 @@ func (s *Set) share() {
 
 // openAll opens the logs of all directories at a time.
 func (s *Set) openAll() error {
+	if err := s.replayMoved(); err != nil {
+		return err
+	}
 	errs := make([]error, len(s.members))
 	var wg sync.WaitGroup
 	for i, m := range s.members {

@@ -17,7 +17,8 @@ type Survey struct {
 	Path string
 	// Identity is meta.properties; its Version is -1 when there is none.
 	Identity Identity
-	// Clean says that there is a marker of a clean stop, and BrokerEpoch what it says; -1 when it says nothing.
+	// Clean says that there is a marker of a clean stop and no commit log, and BrokerEpoch what the marker says; -1 when
+	// it says nothing.
 	Clean       bool
 	BrokerEpoch int64
 	// RecoveryPoints, HighWatermarks and LogStarts are the checkpoints; Cleaned is up to where compaction came, of the partitions that it came to.
@@ -102,7 +103,7 @@ func Look(fsys vfs.FS, dir string) (*Survey, error) {
 
 func (s *Survey) lookAtMarker(fsys vfs.FS) {
 	b, there, err := readIfThere(fsys, filepath.Join(s.Path, markerFile), maxMarkerSize)
-	if s.Clean = there && err == nil; s.Clean {
+	if s.Clean = there && err == nil && !hasCommitLog(fsys, s.Path); s.Clean {
 		s.BrokerEpoch = markerEpoch(b)
 	}
 }

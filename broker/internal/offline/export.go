@@ -20,6 +20,9 @@ import (
 // Without carryOut it changes nothing.
 func (t Tools) Export(ctx context.Context, carryOut bool) (done Moved, err error) {
 	conf, n, err := t.forMove()
+	if err == nil && carryOut { // Apache Kafka may be the next to start on the directories
+		err = Replay(vfs.OS(), metadatadir.SearchPath(conf), t.Logger)
+	}
 	switch {
 	case err != nil:
 		return done, err

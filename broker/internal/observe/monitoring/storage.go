@@ -13,8 +13,8 @@ import (
 const (
 	syncDuration = "gregor_sync_duration_seconds"
 
-	syncFile       labelSet = `{kind="file"}`       // fdatasync
-	syncFilesystem labelSet = `{kind="filesystem"}` // syncfs
+	syncFile       labelSet = `{kind="file"}`       // fdatasync, or a write to a commit log
+	syncFilesystem labelSet = `{kind="filesystem"}` // always 0; queries for earlier releases may name it
 )
 
 func (s *Server) syncObserver(kind labelSet) func(time.Duration) {
@@ -23,7 +23,7 @@ func (s *Server) syncObserver(kind labelSet) func(time.Duration) {
 }
 
 func writeSyncs(p *page, st commit.Stats, durations *metrics.Set) {
-	syncs := p.counter("gregor_syncs_total", "Syncs of one file or of a whole file system.")
+	syncs := p.counter("gregor_syncs_total", "Syncs of a file, including writes to a commit log.")
 	syncs.add(syncFile, int64(st.File.Count))
 	syncs.add(syncFilesystem, int64(st.All.Count))
 	failed := p.counter("gregor_sync_errors_total", "Failed syncs.")
@@ -33,6 +33,14 @@ func writeSyncs(p *page, st commit.Stats, durations *metrics.Set) {
 	seconds.addFloat(syncFile, st.File.Total.Seconds())
 	seconds.addFloat(syncFilesystem, st.All.Total.Seconds())
 	p.histograms(syncDuration, "Duration of a sync.", durations)
+
+	c := st.CommitLog
+	p.counter("gregor_commit_log_writes_total", "Synced writes to the commit logs.").set(int64(c.Writes))
+	p.counter("gregor_commit_log_written_bytes_total", "Bytes written to the commit logs.").set(int64(c.Bytes))
+	p.counter("gregor_commit_log_bypassed_total", "Small appends that synced their own segment instead.").
+		set(int64(c.Bypassed))
+	p.gauge("gregor_commit_log_size_bytes", "Disk space that the commit logs take.").set(c.Size)
+	p.gauge("gregor_commit_log_used_bytes", "The part of the commit logs that waits for syncs of segments.").set(c.Used)
 }
 
 func writeLogDirs(p *page, dirs []logdir.Status) {

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/adopt"
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/offline"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 )
@@ -37,6 +38,10 @@ func (s *Store) planKafkaImport(ctx context.Context, location metadatadir.Locati
 	}
 	if _, err := os.Stat(location.File()); location.Exists || err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil // whatever else is wrong, opening it will say
+	}
+	// The plan takes epochs and producer ids from the segments, which a gregor that lost its metadata may have written.
+	if err := offline.Replay(s.config.FS, metadatadir.SearchPath(s.config.Initial), s.config.DirLogger); err != nil {
+		return nil, err
 	}
 	return s.planAdoption(ctx, false)
 }

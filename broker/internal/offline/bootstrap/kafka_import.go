@@ -58,6 +58,11 @@ func ImportKafka(ctx context.Context, i Import) (*adopt.Plan, error) {
 			return nil, err
 		}
 	}
+	if !i.DryRun {
+		if err := offline.Replay(i.FS, i.Dirs, nil); err != nil {
+			return nil, err
+		}
+	}
 	plan, err := adopt.Inspect(ctx, o)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -62,6 +63,7 @@ func (s *Store) logDirOptions(plan *logPlan, metadataDir string) logdir.SetOptio
 			Earliest:              earliest,
 			Parallel:              s.config.Settings.RecoveryThreads(),
 			FastBoot:              s.config.Initial.FastBoot,
+			CommitLogBytes:        cmp.Or(s.config.Initial.Disk.CommitLogBytes, -1), // logdir takes 0 for its default
 			FileDeleteDelay:       deleteDelay(s.config.Initial.Defaults.FileDeleteDelayMs),
 			CheckpointInterval:    s.config.Initial.FlushOffsetCheckpointInterval,
 			HighWatermarkInterval: s.config.Initial.HighWatermarkCheckpointInterval,

@@ -31,3 +31,22 @@ func TestFormat4(t *testing.T) {
 		t.Errorf("the log is taken for part of another history, %s", other)
 	}
 }
+
+func TestFormat5IsReplayedBeforeItIsSetAside(t *testing.T) {
+	stored, err := zip.OpenReader("../../../../testdata/format5/data.zip")
+	check(t, err)
+	defer stored.Close()
+	root := t.TempDir()
+	check(t, os.CopyFS(root, stored))
+	disk := survivor(t)
+	tree := recovered(t, disk).Machine.ReadOnly()
+	disk.LogDirs = []string{filepath.Join(root, "data")}
+	keep(t, disk, 1, tree)
+	strays, err := filepath.Glob(filepath.Join(root, "data", "acked-0.*-stray", "*.log"))
+	if err != nil || len(strays) != 1 {
+		t.Fatalf("segments that were set aside: %v, %v", strays, err)
+	}
+	if segment, err := os.ReadFile(strays[0]); err != nil || !bytes.Contains(segment, []byte("logged3")) {
+		t.Errorf("the last acknowledged record is missing: %v", err)
+	}
+}

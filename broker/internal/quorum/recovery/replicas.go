@@ -14,6 +14,7 @@ import (
 	"gregor/broker/internal/quorum/rpc"
 	"gregor/broker/internal/quorum/state"
 	"gregor/broker/internal/quorum/store"
+	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/meta"
 	"gregor/log/logdir"
 )
@@ -99,6 +100,10 @@ func (k keeper) run(ctx context.Context, tree meta.Tree) error {
 	if k.knewMore {
 		k.logger.Warn("the cluster was recovered from a node whose metadata was older than this node's; " +
 			"check recent changes of topics, settings, users and ACLs")
+	}
+	// A replica that is set aside is never opened, so its newest records must be in its segments by then.
+	if err := logdir.Replay(k.FS, metadatadir.Existing(k.FS, k.LogDirs), k.logger); err != nil {
+		return err
 	}
 	for _, dir := range k.LogDirs {
 		survey, err := logdir.Look(k.FS, dir)

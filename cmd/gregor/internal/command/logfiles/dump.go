@@ -44,6 +44,7 @@ produce reads. They include the records of aborted transactions.`,
 			if err != nil {
 				return err
 			}
+			warnOfCommitLogs(s, segments)
 			d.out = bufio.NewWriter(s.Out)
 			return d.dump(segments)
 		},

@@ -44,6 +44,7 @@ reported with its position, and makes the exit code 1.`,
 			if err != nil {
 				return err
 			}
+			warnOfCommitLogs(s, segments)
 			r := verify(segments, progress.New(s, "Verifying", progress.Bytes))
 			if err := format.Print(s.Out, r, r.print); err != nil || len(r.Problems) == 0 {
 				return err
