@@ -75,8 +75,10 @@ func (c repairCluster) killAll() {
 	}
 }
 
-// checkpoint writes the entry of the partition into a checkpoint of a broker that is not running.
+// checkpoint sets an offset in the directory of a stopped broker. It also takes the commit log away, as the pass before
+// a real checkpoint would have emptied it; its replay would undo the damage that these tests are about.
 func (c repairCluster) checkpoint(id int32, name, offset string) {
+	brokertest.Must(c.T, os.RemoveAll(filepath.Join(c.Dirs[id], "gregor-commitlog")))
 	path := filepath.Join(c.Dirs[id], name+"-offset-checkpoint")
 	brokertest.Must(c.T, os.WriteFile(path, []byte("0\n1\n"+topic+" 0 "+offset+"\n"), 0o644))
 }

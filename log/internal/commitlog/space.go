@@ -127,7 +127,7 @@ func (l *Log) crowded(more int) bool { return 2*(len(l.free)-more) <= len(l.newe
 func (l *Log) fail(err error) {
 	if !l.retiring {
 		l.opts.Logger.Warn("the commit log cannot be written, so partitions sync their own segments, which is slower; "+
-			"check the disk", "file", l.path, "error", err)
+			"check the disk and the file's owner", "file", l.path, "error", err)
 	}
 	l.retiring, l.passDue = true, true
 	signal(l.wakeKeeper)
