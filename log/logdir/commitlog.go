@@ -3,7 +3,9 @@ package logdir
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 
@@ -42,7 +44,12 @@ func (d *Dir) readCommitLog() (*commitlog.Contents, error) {
 	if d.clean {
 		return commitlog.Empty(), d.setAsideStaleCommitLog()
 	}
-	return commitlog.Read(d.opts.FS, d.Path())
+	found, err := commitlog.Read(d.opts.FS, d.Path())
+	if errors.Is(err, fs.ErrPermission) {
+		// The cause is not wrapped, because the usual advice is about the directory.
+		return nil, fmt.Errorf("%v; give everything in %s to the broker's user (chown -R)", err, d.Path())
+	}
+	return found, err
 }
 
 // setAsideStaleCommitLog renames a commit log that is found beside the marker of a clean stop. This release removes the
