@@ -16,7 +16,6 @@ import (
 	"gregor/broker/config"
 	"gregor/cmd/gregor/internal/serve/kafkaenv"
 	"gregor/cmd/gregor/internal/serve/logwriter"
-	"gregor/cmd/gregor/internal/serve/sysmon"
 )
 
 // stopLimit bounds the wait for connections at a clean stop.
@@ -99,7 +98,6 @@ func serve(o *options, s streams) error {
 		return err
 	}
 	limitMemory(layers, s.environ, logger)
-	defer sysmon.Calm(s.environ)()
 	reloads := &reloader{
 		broker:  b,
 		read:    read,

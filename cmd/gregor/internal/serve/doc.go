@@ -3,5 +3,4 @@
 //	kafkaenv      the defaults that Kafka's container images derive from their environment
 //	logwriter     keeps an output that hangs from stopping the broker
 //	reloadsocket  carries gregor reload to the running broker
-//	sysmon        keeps the Go runtime from waking a thread for each request
 package serve
