@@ -225,7 +225,7 @@ func (c *cleaner) release(p *replica.Partition) {
 func (c *cleaner) cleanAll(ctx context.Context, claimed []*replica.Partition, conf config.Cleaner) {
 	var synced []*replica.Partition
 	for _, p := range claimed {
-		if p.Log.RecoveryPoint() < p.Log.HighWatermark() { // flush.messages is not 1
+		if p.Log.RecoveryPoint() < p.Log.HighWatermark() { // the last records are unsynced, or in the commit log
 			if err := p.Log.Flush(); err != nil {
 				c.failed(p, err)
 				continue
