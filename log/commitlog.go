@@ -7,8 +7,8 @@ import (
 )
 
 // A small append is durable as soon as the directory's commit log has it, provided that everything before it is durable
-// too. Whatever the commit log does not have is a gap: a large append, a new segment, a new leader epoch. Only a sync of
-// the log's own files closes a gap, and later appends count when both have happened.
+// too. Whatever the commit log does not have is a gap: a large append, a new segment, a new leader epoch. Only a sync
+// of the log's own files closes a gap, and later appends count when both have happened.
 
 const (
 	// largeAppend is the size from which writing the bytes twice costs more than a sync of the segment.

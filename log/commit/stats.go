@@ -29,7 +29,8 @@ type CommitLogStats struct {
 }
 
 func (s CommitLogStats) plus(o CommitLogStats) CommitLogStats {
-	return CommitLogStats{s.Writes + o.Writes, s.Bytes + o.Bytes, s.Bypassed + o.Bypassed, s.Size + o.Size, s.Used + o.Used}
+	return CommitLogStats{Writes: s.Writes + o.Writes, Bytes: s.Bytes + o.Bytes, Bypassed: s.Bypassed + o.Bypassed,
+		Size: s.Size + o.Size, Used: s.Used + o.Used}
 }
 
 // Kind counts one kind of sync.

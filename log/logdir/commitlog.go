@@ -83,25 +83,15 @@ func (d *Dir) openCommitLog(found *commitlog.Contents) {
 
 // startCommitLog follows loadAll.
 func (d *Dir) startCommitLog() {
-	for _, name := range d.commitLog.Unsynced() {
-		if tp, _ := parseName(name); d.mu.partitions[tp] == nil {
-			d.dropRecords(name)
-		}
-	}
+	d.dropRecords(slices.DeleteFunc(d.commitLog.Unsynced(), func(name string) bool {
+		tp, _ := parseName(name)
+		return d.mu.partitions[tp] != nil
+	}))
 	d.commitLog.Start()
 	<-d.commitLog.Drain(true)
 	for _, p := range d.mu.partitions {
 		d.settle(p)
 	}
-}
-
-// dropRecords gives up what the commit log has of a partition that is not in the directory.
-func (d *Dir) dropRecords(name string) {
-	if tp, _ := parseName(name); !slices.Contains(d.replayedElsewhere, tp) {
-		d.opts.Logger.Warn("records in the commit log are dropped, because their partition is not in the directory",
-			"dir", d.Path(), "partition", name)
-	}
-	d.commitLog.Partition(name).Forget()
 }
 
 // settle ends the replay of a log that is not published yet, and closes the log if that fails.

@@ -99,6 +99,7 @@ func (d *Dir) replayAll(h homes) error {
 	}
 	r := d.newReplayer(found)
 	defer r.release()
+	var orphans []string
 	for name, entries := range found.Entries {
 		tp, _ := parseName(name)
 		if slices.Contains(h[tp], d) {
@@ -106,9 +107,10 @@ func (d *Dir) replayAll(h homes) error {
 		} else if to := h.movedFrom(d, tp); to != nil && to.hasTopicOf(tp, entries) {
 			r.add(tp, to)
 		} else {
-			r.dropRecords(name)
+			orphans = append(orphans, name)
 		}
 	}
+	r.dropRecords(orphans)
 	if err := r.run(); err != nil {
 		return err
 	}

@@ -1,12 +1,17 @@
 package logdir
 
 import (
+	"errors"
+	"io/fs"
 	"math/rand/v2"
+	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
 
+	"gregor/log/batch"
 	"gregor/log/vfs"
 	"gregor/log/vfs/crashfs"
 	"gregor/log/vfs/faultfs"
@@ -122,6 +127,27 @@ func TestMarkerBesideACommitLogIsNotClean(t *testing.T) {
 				t.Errorf("got %+v and %v, want clean %v", survey, err, want)
 			}
 			must(t, Replay(disk, []string{"/d1"}, nil)) // sets the file aside
+		}
+	})
+}
+
+func TestRecordsOfAPartitionThatWasMovedAwayAreSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, end := crashedDisks(t)
+		must(t, disk.Rename("/d1/a-0", "/elsewhere"))
+		must(t, mustOpenSet(t, twoDisks(disk)).Close())
+		after := powerCut(disk)
+		entries, err := after.List("/d1")
+		must(t, err)
+		i := slices.IndexFunc(entries, func(e fs.DirEntry) bool { return filepath.Ext(e.Name()) == ".unreplayed" })
+		if i < 0 {
+			t.Fatalf("no file has the records: %v", entries)
+		}
+		saved, err := vfs.ReadFile(after, "/d1/"+entries[i].Name(), 1<<20)
+		must(t, err)
+		h, err := batch.ReadHeader(saved)
+		if must(t, errors.Join(err, batch.Verify(saved))); h.LastOffset()+1 != end {
+			t.Errorf("the saved records end at %d, want %d", h.LastOffset()+1, end)
 		}
 	})
 }

@@ -71,13 +71,15 @@ var errNoHeader = errors.New("its header is damaged")
 
 func decodeHeader(b []byte) (header, error) {
 	const crcAt = headerSize - 4
-	if len(b) < headerSize || !bytes.HasPrefix(b, []byte(magic)) || binary.BigEndian.Uint32(b[crcAt:]) != checksum(b[:crcAt]) {
+	if len(b) < headerSize || !bytes.HasPrefix(b, []byte(magic)) ||
+		binary.BigEndian.Uint32(b[crcAt:]) != checksum(b[:crcAt]) {
 		return header{}, errNoHeader
 	}
 	if v := binary.BigEndian.Uint32(b[8:]); v != version {
 		return header{}, fmt.Errorf("it has version %d; start and stop the release of gregor that wrote it", v)
 	}
-	return header{id: fileID(b[12:]), tail: binary.BigEndian.Uint64(b[28:]), chunks: int(binary.BigEndian.Uint32(b[36:]))}, nil
+	tail, chunks := binary.BigEndian.Uint64(b[28:]), binary.BigEndian.Uint32(b[36:])
+	return header{id: fileID(b[12:]), tail: tail, chunks: int(chunks)}, nil
 }
 
 // sealFrame fills in the header of the frame b, whose capacity is whole blocks, and returns those that it takes.
