@@ -37,6 +37,11 @@ func TestFormat5WarnsUntilItIsReplayed(t *testing.T) {
 	c.Fails("stop that process", "replay", dir)
 	clitest.Check(t, broker.Close())
 
+	clitest.Check(t, os.WriteFile(filepath.Join(partition, "00000000000000000000.log"), []byte("torn"), 0o644))
+	c.Fails("replay the commit log first", "verify", dir)
+	clitest.Check(t, os.RemoveAll(dir))
+	clitest.Check(t, os.CopyFS(root, stored))
+
 	c.Fails("not a data directory", "replay", partition)
 	c.Output("replay", dir)
 	out, warning, err := c.Run("dump", dir, "--records")

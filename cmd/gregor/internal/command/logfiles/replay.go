@@ -38,7 +38,7 @@ partition out of them.`,
 			if err := logdir.Replay(vfs.OS(), dirs, logger); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintln(s.Out, "Nothing is left to replay.")
+			_, err := fmt.Fprintln(s.Out, "The segments now have all records of the commit log, if there was one.")
 			return err
 		},
 	}
@@ -58,7 +58,7 @@ func lockDataDir(dir string) (io.Closer, error) {
 }
 
 // warnOfCommitLogs says which of the segments' partitions may have newer records in the commit log of a stopped broker.
-func warnOfCommitLogs(s terminal.Streams, segments []segment) {
+func warnOfCommitLogs(s terminal.Streams, segments []segment) (warned bool) {
 	var dirs []string
 	named := map[string]map[string]bool{} // names of partitions, by data directory
 	for _, seg := range segments {
@@ -76,8 +76,10 @@ func warnOfCommitLogs(s terminal.Streams, segments []segment) {
 	for _, dir := range dirs {
 		if text := commitLogWarning(dir, named[dir]); text != "" {
 			fmt.Fprintln(s.Err, "gregor: warning: "+terminal.Escape(text))
+			warned = true
 		}
 	}
+	return warned
 }
 
 func commitLogWarning(dir string, named map[string]bool) string {

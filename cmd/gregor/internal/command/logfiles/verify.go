@@ -44,13 +44,15 @@ reported with its position, and makes the exit code 1.`,
 			if err != nil {
 				return err
 			}
-			warnOfCommitLogs(s, segments)
+			advice := "restore damaged files from a replica or a backup"
+			if warnOfCommitLogs(s, segments) {
+				advice = "replay the commit log first, which repairs what a power cut has torn, and verify again"
+			}
 			r := verify(segments, progress.New(s, "Verifying", progress.Bytes))
 			if err := format.Print(s.Out, r, r.print); err != nil || len(r.Problems) == 0 {
 				return err
 			}
-			return fmt.Errorf("%s failed verification; restore damaged files from a replica or a backup",
-				terminal.Count(len(r.Problems), "segment"))
+			return fmt.Errorf("%s failed verification; %s", terminal.Count(len(r.Problems), "segment"), advice)
 		},
 	}
 	format.AddFlag(c)
