@@ -179,6 +179,12 @@ func (h *history) hold(rule faultfs.Rule) (release func()) {
 	return release
 }
 
+func (h *history) releaseAll() {
+	for _, release := range h.releases {
+		release()
+	}
+}
+
 func TestNothingIsAcknowledgedWhileTheCommitLogHangs(t *testing.T) {
 	runHistory(t, 1, nil, func(h *history) {
 		h.relyOnCommitLog(h.plain, h.other)

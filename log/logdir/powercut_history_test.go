@@ -96,9 +96,7 @@ func runHistory(t *testing.T, seed uint64, change func(*logdir.Options), test fu
 		h.useDisk(crashfs.New())
 		h.open()
 		defer func() {
-			for _, release := range h.releases {
-				release()
-			}
+			h.releaseAll()
 			h.set.Abandon()
 		}()
 		h.unchecked.Store(true)
