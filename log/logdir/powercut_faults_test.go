@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -21,8 +22,11 @@ import (
 // gets the Match of its rule, which is true for that call, and with lasting for all later changes.
 func forEachCall(t *testing.T, selects func(faultfs.Op) bool, lasting bool, test func(*history, func(faultfs.Op) bool)) {
 	var calls atomic.Int64
-	n := int64(0)
-	for ; calls.Load() >= n && !t.Failed(); n++ {
+	n, stride := int64(0), int64(1)
+	if testing.Short() {
+		stride = 7
+	}
+	for ; calls.Load() >= n && !t.Failed(); n += stride {
 		calls.Store(0)
 		runHistory(t, 1, nil, func(h *history) {
 			h.unchecked.Store(true)
@@ -168,13 +172,10 @@ func (h *history) hold(rule faultfs.Rule) (release func()) {
 	gate := make(chan struct{})
 	rule.Block = gate
 	remove := h.fsys.Add(rule)
-	release = func() {
-		if gate != nil {
-			remove()
-			close(gate)
-			gate = nil
-		}
-	}
+	release = sync.OnceFunc(func() {
+		remove()
+		close(gate)
+	})
 	h.releases = append(h.releases, release)
 	return release
 }
