@@ -196,6 +196,12 @@ func (h *history) settle() {
 	synctest.Wait()
 }
 
+// wait lets the periodic work run.
+func (h *history) wait(d time.Duration) {
+	h.t.Helper()
+	h.step(fmt.Sprint("wait ", d), func() { time.Sleep(d) })
+}
+
 func (h *history) verify(cuts ...powerCut) {
 	h.t.Helper()
 	for _, c := range cuts {

@@ -353,12 +353,6 @@ func (h *history) move(r *replica) {
 	})
 }
 
-// wait lets the periodic work run.
-func (h *history) wait(d time.Duration) {
-	h.t.Helper()
-	h.step(fmt.Sprint("wait ", d), func() { time.Sleep(d) })
-}
-
 // kill restarts without a power cut, so what was not synced is still in danger.
 func (h *history) kill() {
 	h.t.Helper()
