@@ -90,10 +90,14 @@ func TestReassignmentInProgress(t *testing.T) {
 }
 
 func TestTopicIsDeletedDuringReassignment(t *testing.T) {
-	c := startCluster(t, 3, []int32{1, 2})
+	// With a lower minimum, the reassignment would complete without waiting for broker 2.
+	c := startCluster(t, 3, []int32{1, 2}, "min.insync.replicas", "2")
 	c.Brokers[2].Stop()
 	c.reassign(nil, 0, 2)
 	c.WaitForISR("a", 0, 0, 1)
+	if c.listed() == "" {
+		t.Fatal("the reassignment is not in progress")
+	}
 	c.Controller().DeleteTopic("a")
 	if got := c.listed(); got != "" {
 		t.Errorf("in progress: %s", got)
