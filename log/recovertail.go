@@ -68,7 +68,8 @@ func (r *recovery) endsInPadding() bool {
 }
 
 // SurveySize returns the size of a partition's newest segment without the zeros that a running or killed broker of an
-// older release may have written ahead of its records. size is that of the file. Damage is left for SurveySegment to find.
+// older release may have written ahead of its records. size is that of the file. Damage is left for SurveySegment to
+// find.
 func SurveySize(file io.ReaderAt, size int64) int64 {
 	if !isPadding(file, size-1, size) {
 		return size

@@ -81,8 +81,9 @@ func (l *Log) removeSynced(list segments) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-// change runs f, which rewrites the files, alone: everything is synced first, the commit log has nothing of it, and no sync or append runs beside it.
-// allowed is checked under Log.mu. If f leaves the files in doubt, it takes the log offline.
+// change runs f, which rewrites the files, alone: everything is synced first, the commit log has nothing of it, and no
+// sync or append runs beside it. allowed is checked under Log.mu. If f leaves the files in doubt, it takes the log
+// offline.
 func (l *Log) change(allowed, f func() error) error {
 	defer l.keepFileLimit()
 	l.files.Lock()

@@ -1,5 +1,6 @@
 // Package fetchsession remembers which partitions a client fetches, so that its next requests and their responses name
-// only what has changed (fetch sessions, KIP-227). It does no I/O, starts no goroutine and takes the time as an argument.
+// only what has changed (fetch sessions, KIP-227). It does no I/O, starts no goroutine and takes the time as an
+// argument.
 //
 // One Fetch request is one Context. Cache.Begin merges the request with its session and gives the partitions to read,
 // in order. Context.Include says of each result whether it must be sent, and Context.End ends the request. A request

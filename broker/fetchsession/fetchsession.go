@@ -27,7 +27,8 @@ type (
 var (
 	// ErrUnknownID is FETCH_SESSION_ID_NOT_FOUND: the session was closed or evicted, or has never existed here.
 	ErrUnknownID = sessioncache.ErrUnknownID
-	// ErrEpoch is INVALID_FETCH_SESSION_EPOCH: the epoch does not follow the last request's, or that request has not ended.
+	// ErrEpoch is INVALID_FETCH_SESSION_EPOCH: the epoch does not follow the last request's, or that request has not
+	// ended.
 	ErrEpoch = sessioncache.ErrEpoch
 	// ErrTopicIDs is FETCH_SESSION_TOPIC_ID_ERROR: a session of topic ids is used with names, or the reverse.
 	ErrTopicIDs = sessioncache.ErrTopicIDs

@@ -4,8 +4,8 @@ import "context"
 
 // Log is a log with deferred appends. Implementations are comparable.
 type Log interface {
-	// Commit sees to it that the deferred appends to all logs of the directory are synced. With here, it may do so on the
-	// caller's goroutine. Otherwise it does not block.
+	// Commit sees to it that the deferred appends to all logs of the directory are synced. With here, it may do so on
+	// the caller's goroutine. Otherwise it does not block.
 	Commit(here bool)
 }
 

@@ -125,7 +125,8 @@ func (d *Dir) writeCheckpoints(set checkpointSet) error {
 	return err
 }
 
-// collect returns old with the given files replaced by what all logs say now. A partition that is offline keeps what it had.
+// collect returns old with the given files replaced by what all logs say now. A partition that is offline keeps what it
+// had.
 func (d *Dir) collect(old checkpointSet, files ...int) checkpointSet {
 	d.mu.RLock()
 	all := slices.AppendSeq(make([]*Partition, 0, len(d.mu.partitions)), maps.Values(d.mu.partitions))

@@ -18,7 +18,8 @@ type Spec struct {
 	TopicID [16]byte
 }
 
-// Create makes partitions, all or none, with one round of syncs for up to 1,000 of them. They are durable when it returns.
+// Create makes partitions, all or none, with one round of syncs for up to 1,000 of them. They are durable when it
+// returns.
 func (d *Dir) Create(specs ...Spec) ([]*Partition, error) {
 	if len(specs) == 0 {
 		return nil, nil

@@ -120,8 +120,9 @@ func (d *Dir) replayAll(h homes) error {
 	return fmt.Errorf("the segments in %s were not synced, so its commit log is kept; check the disk", d.Path())
 }
 
-// replayMoved replays the records of partitions that were moved by hand to another directory after a crash. No directory
-// is open yet, and none may be opened after an error: the partition would take new records at the same offsets.
+// replayMoved replays the records of partitions that were moved by hand to another directory after a crash. No
+// directory is open yet, and none may be opened after an error: the partition would take new records at the same
+// offsets.
 func (s *Set) replayMoved() error {
 	crashed := func(d *Dir) bool { return d != nil && !d.clean && hasCommitLog(d.opts.FS, d.Path()) }
 	if dirs := s.live(); len(dirs) < 2 || !slices.ContainsFunc(dirs, crashed) {

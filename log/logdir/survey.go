@@ -17,8 +17,8 @@ type Survey struct {
 	Path string
 	// Identity is meta.properties; its Version is -1 when there is none.
 	Identity Identity
-	// Clean says that there is a marker of a clean stop and no commit log, and BrokerEpoch what the marker says; -1 when
-	// it says nothing.
+	// Clean says that there is a marker of a clean stop and no commit log, and BrokerEpoch what the marker says; -1
+	// when it says nothing.
 	Clean       bool
 	BrokerEpoch int64
 	// RecoveryPoints, HighWatermarks and LogStarts are the checkpoints; Cleaned is up to where compaction came, of the partitions that it came to.

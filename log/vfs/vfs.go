@@ -87,8 +87,8 @@ type FS interface {
 	Usage(dir string) (Usage, error)
 }
 
-// SyncOpener is implemented by file systems that can make a write durable in the same call (O_DSYNC), and where possible
-// past the page cache (O_DIRECT).
+// SyncOpener is implemented by file systems that can make a write durable in the same call (O_DSYNC), and where
+// possible past the page cache (O_DIRECT).
 type SyncOpener interface {
 	// OpenSync opens an existing file for writing, or returns ErrUnsupported. The memory, position and length of each
 	// write must be multiples of 4 KiB. An error of a write is as final as that of File.Sync.

@@ -210,7 +210,8 @@ func (n *node) holds(p partition, records []record) bool {
 	return false
 }
 
-// commitLogEntries returns the appends to a partition that are in the commit log. It finds them by the partition's name.
+// commitLogEntries returns the appends to a partition that are in the commit log. It finds them by the partition's
+// name.
 func (n *node) commitLogEntries(p partition) (entries [][]byte) {
 	const kindAppend, lengthAfterName = 1, 36
 	file, _ := os.ReadFile(filepath.Join(n.dir, "gregor-commitlog")) // a missing file holds nothing

@@ -13,8 +13,8 @@ import (
 // IdleEviction is how long a session may be idle before anyone may take its slot.
 const IdleEviction = 120 * time.Second
 
-// partitionsPerSlot bounds the memory of a cache: all sessions together have at most this many partitions for each slot. A partition is about 250
-// bytes, and about 600 with the broker's watches while it is set aside.
+// partitionsPerSlot bounds the memory of a cache: all sessions together have at most this many partitions for each
+// slot. A partition is about 250 bytes, and about 600 with the broker's watches while it is set aside.
 const partitionsPerSlot = 1000
 
 // Epochs with a meaning of their own in a request.
@@ -116,8 +116,8 @@ func (c *Cache) resume(user string, req *kmsg.FetchRequest, now time.Time) (*Con
 		return c.sessionless(&kmsg.FetchRequest{}), nil
 	}
 	if !c.resize(s) {
-		// The client learns from session id 0 that the session is over, and the answer is as good as any. The end of the
-		// session recalls all its partitions.
+		// The client learns from session id 0 that the session is over, and the answer is as good as any. The end of
+		// the session recalls all its partitions.
 		c.release(s, true)
 		return &Context{cache: c, full: true, single: &s.parts}, nil
 	}

@@ -52,8 +52,8 @@ func (c *Context) Recall(entries []*Entry) {
 func (c *Context) RecallAll() { c.partitions().recallAll() }
 
 // Sweep recalls some of the partitions that have been set aside for SweepInterval, so that a change which no Watch has
-// reported is found late rather than never. Their number follows the time since the last call, which spreads a pass over
-// all of them across another interval.
+// reported is found late rather than never. Their number follows the time since the last call, which spreads a pass
+// over all of them across another interval.
 func (c *Context) Sweep(now time.Time) {
 	p := c.partitions()
 	share := float64(min(now.Sub(p.swept), SweepInterval)) / float64(SweepInterval)

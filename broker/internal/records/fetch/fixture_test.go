@@ -132,7 +132,8 @@ func (b *leader) partition(topic string, n int32) *replica.Partition {
 	return nil
 }
 
-// write appends a record as with acks=1, in a transaction if it has a producer. It returns when it is synced or the sync hangs.
+// write appends a record as with acks=1, in a transaction if it has a producer. It returns when it is synced or the
+// sync hangs.
 func write(p *replica.Partition, producer *batch.Producer) error {
 	var builder batch.Builder
 	builder.Reset(batch.Options{LeaderEpoch: -1, Producer: producer, Transactional: producer != nil})

@@ -170,8 +170,8 @@ func (h *Handler) newFetch(r *kmsg.FetchRequest, req api.Request) (*fetch, error
 	return f, nil
 }
 
-// listPartitions makes f.parts match the partitions that the session has to read, which are the same or more than before.
-// claimed says that the request has already repeated the follower's claim for the new ones.
+// listPartitions makes f.parts match the partitions that the session has to read, which are the same or more than
+// before. claimed says that the request has already repeated the follower's claim for the new ones.
 func (f *fetch) listPartitions(claimed bool) {
 	old, added := f.parts, make([]partitionFetch, f.session.Len()-len(f.parts))
 	f.parts = make([]*partitionFetch, f.session.Len())

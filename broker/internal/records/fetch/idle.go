@@ -8,9 +8,9 @@ import (
 	"gregor/log"
 )
 
-// A session sets a partition aside when the client has all its records and knows its offsets. The partition is read again
-// after an append, after Log.WakeAll, when a request names it, or when the sweep of the session reaches it. So whatever
-// else can change the result of a read must call WakeAll.
+// A session sets a partition aside when the client has all its records and knows its offsets. The partition is read
+// again after an append, after Log.WakeAll, when a request names it, or when the sweep of the session reaches it. So
+// whatever else can change the result of a read must call WakeAll.
 
 // idlePartitions is what a session keeps for the partitions that it has set aside.
 type idlePartitions struct {
@@ -34,7 +34,8 @@ type terms struct {
 	restricted bool
 }
 
-// resumeSession recalls the idle partitions that the request has to read. For the others it repeats a follower's claims.
+// resumeSession recalls the idle partitions that the request has to read. For the others it repeats a follower's
+// claims.
 func (f *fetch) resumeSession() {
 	attachment := f.session.Attachment()
 	if attachment == nil {
@@ -131,8 +132,8 @@ func (f *fetch) isAsRead(p *partitionFetch) bool {
 		f.findTopic(p) == p.topic && p.topic.Partition(p.partition.Index) == p.partition
 }
 
-// idleWatch waits for the next change of a partition that is set aside. For a follower it is also the standing claim. It
-// is used once, because a log may still wake it after it has been cancelled.
+// idleWatch waits for the next change of a partition that is set aside. For a follower it is also the standing claim.
+// It is used once, because a log may still wake it after it has been cancelled.
 type idleWatch struct {
 	session     *idlePartitions
 	forConsumer bool

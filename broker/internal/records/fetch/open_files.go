@@ -1,8 +1,8 @@
 package fetch
 
 // A slice keeps its file open until it is sent, so a response cannot have one for each of 100,000 partitions. Ending
-// the response when files are short would be enough, but every fetch takes time for all that have records, and a consumer
-// with a few records in each would need many of them. Small slices are therefore copied.
+// the response when files are short would be enough, but every fetch takes time for all that have records, and a
+// consumer with a few records in each would need many of them. Small slices are therefore copied.
 const (
 	maxCopiedSlice = 16 << 10
 	maxCopiedBytes = 4 << 20 // of one response

@@ -13,8 +13,8 @@ const (
 )
 
 // interruptDelay is how long a fetch may still take after a partition was added to a session of the given size. A busy
-// leader responds within that time, and the partitions of one LeaderAndIsr share one interruption. An interruption costs
-// a connection and a full request, so a large session waits for as long as that would take.
+// leader responds within that time, and the partitions of one LeaderAndIsr share one interruption. An interruption
+// costs a connection and a full request, so a large session waits for as long as that would take.
 func interruptDelay(partitions int) time.Duration {
 	return max(minInterruptDelay, time.Duration(partitions)*fullFetchCost)
 }

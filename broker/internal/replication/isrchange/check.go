@@ -40,8 +40,8 @@ func (s *Sender) checkFollowers(ctx context.Context) {
 	}
 }
 
-// check checks the partitions that have asked for it, and one in oneIn of all that this broker leads. It reports whether
-// a member of an ISR may be suspected, and returns the timer for the next check.
+// check checks the partitions that have asked for it, and one in oneIn of all that this broker leads. It reports
+// whether a member of an ISR may be suspected, and returns the timer for the next check.
 func (s *Sender) check(oneIn int) (suspects bool, next <-chan time.Time) {
 	s.mu.Lock()
 	due, leads := s.unsettled, len(s.led) > 0
