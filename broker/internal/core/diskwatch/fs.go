@@ -123,14 +123,6 @@ func (f *FS) Usage(dir string) (vfs.Usage, error) {
 	return f.inner.Usage(dir)
 }
 
-// PrepareSyncAll implements vfs.SyncAllPreparer.
-func (f *FS) PrepareSyncAll(dir string) error {
-	if p, ok := f.inner.(vfs.SyncAllPreparer); ok {
-		return p.PrepareSyncAll(dir)
-	}
-	return nil
-}
-
 // OpenSync implements vfs.SyncOpener.
 func (f *FS) OpenSync(name string) (vfs.File, error) {
 	if o, ok := f.inner.(vfs.SyncOpener); ok {
