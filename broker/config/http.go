@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
 	"slices"
@@ -36,9 +37,9 @@ func httpKeys() []key {
 	}
 }
 
-// HTTP is the listener of the web console and the HTTP API.
+// HTTP is the listener of the web console and the HTTP API, or that of the schema registry.
 type HTTP struct {
-	// Address is the host:port to listen on. It is empty if the console is off.
+	// Address is the host:port to listen on. It is empty if the listener is off.
 	Address string
 	// Listener is the same address, with the name that prefixes its ssl.* keys.
 	Listener Listener
@@ -84,27 +85,39 @@ func (httpAddress) allowed() string { return "PORT, HOST:PORT, https://HOST:PORT
 // http needs the listeners and the authorizer.
 func (b *builder) http() {
 	s := b.server
-	h, ok := parseHTTP(s.text(httpListener))
-	if !ok {
+	if s.text(httpListener) == "" && s.text(registryListener) == "" {
 		return
 	}
-	h.ReadOnly = s.boolean("gregor.http.read.only")
+	var hosts []string
 	for _, host := range s.list(httpHosts) {
 		if _, err := netip.ParseAddr(host); err != nil && strings.ContainsAny(host, ":/* ") {
 			b.fail(httpHosts,
 				strconv.Quote(host)+" is not a host name; write it without a scheme, a port or a wildcard")
 		}
-		h.AllowedHosts = append(h.AllowedHosts, strings.ToLower(strings.TrimSuffix(host, ".")))
+		hosts = append(hosts, strings.ToLower(strings.TrimSuffix(host, ".")))
 	}
-	if h.TLS && hasListener(s.Listeners, httpName) {
-		b.fail(httpListener, "takes its TLS settings from listener.name.http.*, so no Kafka listener can be "+
-			"named HTTP; rename that one")
+	s.HTTP = b.httpListener(httpListener, httpName, hosts)
+	s.HTTP.ReadOnly = s.HTTP.Address != "" && s.boolean("gregor.http.read.only")
+	s.Registry = b.httpListener(registryListener, registryName, hosts)
+	if reason := cmp.Or(s.HTTP.LoginReason, s.Registry.LoginReason); reason != "" && s.boolean(httpAnonymous) {
+		b.note(httpAnonymous, "has no effect: users must log in because "+reason, false)
+	}
+}
+
+// httpListener reads the listener whose address is in key, and whose TLS settings go by name.
+func (b *builder) httpListener(key, name string, hosts []string) HTTP {
+	s := b.server
+	h, ok := parseHTTP(s.text(key))
+	if !ok {
+		return HTTP{}
+	}
+	h.Listener.Name, h.AllowedHosts = name, hosts
+	if h.TLS && hasListener(s.Listeners, name) {
+		b.fail(key, "takes its TLS settings from listener.name."+strings.ToLower(name)+".*, so no Kafka listener "+
+			"can be named "+name+"; rename that one")
 	}
 	h.LoginReason = s.loginReason(h.Listener)
-	if h.LoginReason != "" && s.boolean(httpAnonymous) {
-		b.note(httpAnonymous, "has no effect: users must log in because "+h.LoginReason, false)
-	}
-	s.HTTP = h
+	return h
 }
 
 // loginReason says why the users of a console at this address must log in, or is empty.
@@ -136,7 +149,11 @@ func (s *Server) whyMoreOpenThanKafka(console Listener) string {
 		return !l.IsLoopback() && (isWildcard(l.Host) || console.IsLoopback() || strings.EqualFold(l.Host, console.Host))
 	}
 	if !slices.ContainsFunc(s.Listeners, asOpen) {
-		return "other machines can reach the console at an address where no Kafka listener is"
+		what := "console"
+		if console.Name == registryName {
+			what = "schema registry"
+		}
+		return "other machines can reach the " + what + " at an address where no Kafka listener is"
 	}
 	barred := func(o ConnectionOverride) bool { return o.Limit == 0 }
 	if s.MaxConnectionsPerIP < 0 || slices.ContainsFunc(s.ConnectionOverrides, barred) {
@@ -147,9 +164,12 @@ func (s *Server) whyMoreOpenThanKafka(console Listener) string {
 
 // CheckHTTP returns a *ValueError if users would have to log in to the console without TLS, its own or a proxy's.
 // NewServer leaves this to the caller, so that the console never keeps a running broker from getting a listener with
-// authentication.
+// authentication. The schema registry is checked in the same way.
 func (s *Server) CheckHTTP() error {
-	h := s.HTTP
+	return cmp.Or(s.checkHTTP(httpListener, s.HTTP), s.checkHTTP(registryListener, s.Registry))
+}
+
+func (s *Server) checkHTTP(key string, h HTTP) error {
 	if h.LoginReason == "" || h.TLS || s.boolean(httpProxy) {
 		return nil
 	}
@@ -160,7 +180,7 @@ func (s *Server) CheckHTTP() error {
 			alternative += "; or, to make it as open as the Kafka listener, " + httpAnonymous + "=true"
 		}
 	}
-	return s.Lookup("", "", httpListener).Errorf("users must log in because %s, and passwords need TLS; "+
+	return s.Lookup("", "", key).Errorf("users must log in because %s, and passwords need TLS; "+
 		"set %s=https://%s with a key store in ssl.keystore.location (gregor security init makes one)%s",
-		h.LoginReason, httpListener, h.Address, alternative)
+		h.LoginReason, key, h.Address, alternative)
 }

@@ -65,14 +65,14 @@ func newCatalog(lists ...[]key) catalog {
 var (
 	topicCatalog = sync.OnceValue(func() catalog {
 		return newCatalog(topicLogKeys(), topicCleanKeys(), topicMessageKeys(), topicReplicaKeys(), topicRemoteKeys(), topicLegacyKeys(), topicOwnKeys(),
-			topicArchiveKeys(), topicScheduleKeys(), topicKeyIndexKeys(), topicDeliveryKeys())
+			topicArchiveKeys(), topicScheduleKeys(), topicKeyIndexKeys(), topicDeliveryKeys(), topicRegistryKeys())
 	})
 	brokerCatalog = sync.OnceValue(func() catalog {
 		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
 			authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
 			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), memoryKeys(), diskKeys(), archiveKeys(),
-			scrubKeys(), clusterKeys(), automaticMoveKeys(), acceptedKeys())
+			scrubKeys(), clusterKeys(), automaticMoveKeys(), registryKeys(), acceptedKeys())
 	})
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })
 	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys()) })

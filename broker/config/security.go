@@ -198,6 +198,10 @@ func (s *Server) whyUnused(owner, key string) string {
 		if !s.HTTP.TLS {
 			return httpListener + " does not start with https://"
 		}
+	case owner == registryName && strings.HasPrefix(key, "ssl."):
+		if !s.Registry.TLS {
+			return registryListener + " does not start with https://"
+		}
 	case !hasListener(s.Listeners, listener):
 		return "the broker has no listener " + listener
 	case strings.HasPrefix(key, "ssl.") || slices.Contains(wholeListener, key):

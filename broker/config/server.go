@@ -111,6 +111,8 @@ type Server struct {
 
 	// HTTP is the listener of the web console.
 	HTTP HTTP
+	// Registry is the listener of the schema registry.
+	Registry HTTP
 
 	Disk    Disk
 	Scrub   Scrub

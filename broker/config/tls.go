@@ -77,7 +77,7 @@ func (b *builder) unusedTLS() {
 			return name == k.name || strings.EqualFold(name, listenerPrefix+l.Name+"."+k.name)
 		}
 		secure := func(l Listener) bool { return applies(l) && s.Protocol(l.Name).TLS() }
-		if s.HTTP.TLS && applies(s.HTTP.Listener) {
+		if s.HTTP.TLS && applies(s.HTTP.Listener) || s.Registry.TLS && applies(s.Registry.Listener) {
 			continue
 		}
 		if slices.ContainsFunc(s.Listeners, applies) && !slices.ContainsFunc(s.Listeners, secure) {

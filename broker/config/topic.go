@@ -59,6 +59,9 @@ type Topic struct {
 	// AcceptsDeadLetters is errors.deadletterqueue.group.enable: share groups may use this as their dead-letter topic.
 	AcceptsDeadLetters bool
 
+	// KeySchemaValidation and ValueSchemaValidation require produced records to name a registered schema.
+	KeySchemaValidation, ValueSchemaValidation bool
+
 	// Archive is gregor.archive: expired segments are archived before they are deleted.
 	Archive bool
 	// Restoring is gregor.restoring: produced batches are appended at the offsets that they name.
@@ -271,6 +274,7 @@ func (s *Server) typed(overrides map[string]string) Topic {
 	}
 	t.Writable, t.Readable = r.open("gregor.write.enabled"), r.open("gregor.read.enabled")
 	r.timestampDifference(&t)
+	t.KeySchemaValidation, t.ValueSchemaValidation = r.boolean(keyValidationKey), r.boolean(valueValidationKey)
 	t.Archive, t.RetentionSchedule = r.boolean("gregor.archive"), r.text("gregor.retention.schedule")
 	t.Restoring = r.boolean("gregor.restoring")
 	t.KeyIndex, t.Delivery = r.boolean("gregor.key.index"), r.delivery()

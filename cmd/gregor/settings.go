@@ -27,6 +27,7 @@ type options struct {
 	listen      []string
 	cluster     []string
 	http        string
+	registry    string
 	set         []string
 	logLevel    string
 	logFormat   string
@@ -46,6 +47,8 @@ func (o *options) flags(c *cobra.Command) {
 		"HOST:PORT,HOST:PORT,HOST:PORT of the nodes of a cluster, the same on each, as gregor.cluster")
 	f.StringVar(&o.http, "http", "",
 		"PORT, HOST:PORT or https://HOST:PORT of the web console and the HTTP API, as gregor.http.listener (default off)")
+	f.StringVar(&o.registry, "registry", "",
+		"PORT, HOST:PORT or https://HOST:PORT of the schema registry, as gregor.registry.listener (default off)")
 	f.StringArrayVarP(&o.set, "set", "s", nil, "key=value, any key of server.properties; may be given more than once")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&o.logFormat, "log-format", "text", "text or json")
@@ -76,6 +79,9 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	}
 	if o.http != "" {
 		flags.Values["gregor.http.listener"] = o.http
+	}
+	if o.registry != "" {
+		flags.Values["gregor.registry.listener"] = o.registry
 	}
 	env, unknown := config.Environment(environ)
 	if unknown = slices.DeleteFunc(unknown, connect.IsVariable); len(unknown) > 0 {

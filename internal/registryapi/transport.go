@@ -1,0 +1,60 @@
+package registryapi
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+)
+
+// Question is the name of the question that takes a [Request] and returns a [Response].
+const Question = "registry.request"
+
+// ContentType is the type of every response.
+const ContentType = "application/vnd.schemaregistry.v1+json"
+
+// CodeOff is the error_code of a broker whose registry is switched off. Its status is 501.
+const CodeOff = 50101
+
+// Request is a REST request.
+type Request struct {
+	Method string `json:"method"`
+	// Path is percent-encoded, and includes the query.
+	Path string `json:"path"`
+	Body []byte `json:"body,omitempty"`
+}
+
+// Response is a REST response. Unless the status is 200, the body is {"error_code":N,"message":"..."}.
+type Response struct {
+	Status int    `json:"status"`
+	Body   []byte `json:"body,omitempty"`
+}
+
+// Transport is an http.RoundTripper that calls a function. It ignores the scheme, the host and the headers.
+type Transport func(context.Context, Request) (Response, error)
+
+// RoundTrip implements http.RoundTripper.
+func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	in := Request{Method: r.Method, Path: r.URL.RequestURI()}
+	if r.Body != nil {
+		body, err := io.ReadAll(r.Body)
+		if err = errors.Join(err, r.Body.Close()); err != nil {
+			return nil, err
+		}
+		in.Body = body
+	}
+	out, err := t(r.Context(), in)
+	if err != nil {
+		return nil, err
+	}
+	return &http.Response{
+		Status:        fmt.Sprintf("%d %s", out.Status, http.StatusText(out.Status)),
+		StatusCode:    out.Status,
+		Header:        http.Header{"Content-Type": {ContentType}},
+		Body:          io.NopCloser(bytes.NewReader(out.Body)),
+		ContentLength: int64(len(out.Body)),
+		Request:       r,
+	}, nil
+}
