@@ -3,6 +3,8 @@ package batch
 import (
 	"encoding/binary"
 	"fmt"
+
+	"gregor/internal/recordhook"
 )
 
 // DefaultMaxDecompressed bounds what a compressed batch may inflate to, in bytes, when Rules do not say.
@@ -23,6 +25,7 @@ type Rules struct {
 // Checker checks batches. It holds decompressors and scratch that it reuses, so that a check allocates nothing in the steady state. It is
 // for one goroutine at a time; the zero value is ready. Its memory does not grow with what a batch inflates to.
 type Checker struct {
+	hook
 	inflater inflater
 	window   window
 	pass     pass
@@ -42,7 +45,7 @@ func (c *Checker) Check(b []byte, r Rules) (Header, error) {
 	if err := checkHeader(&h, &r); err != nil {
 		return h, err
 	}
-	c.pass = pass{rules: r, base: h.BaseTimestamp, maxTimestamp: -1}
+	c.pass = pass{rules: r, base: h.BaseTimestamp, maxTimestamp: -1, inspector: recordhook.Get(&c.hook)}
 	c.pass.claimed = h.Attributes&AttrLogAppendTime != 0 && (r.LogAppendTime || h.MaxTimestamp == -1)
 	err = c.records(b[HeaderSize:], &h, &r)
 	maxTimestamp := c.pass.maxTimestamp

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"gregor/internal/recordhook"
 )
 
 // pass is one walk over the records of a batch.
@@ -15,6 +17,7 @@ type pass struct {
 	bad          []BadRecord
 	badTimestamp bool
 	claimed      bool // the producer says that the broker set the timestamps
+	inspector    *recordhook.Inspector
 }
 
 // plain walks over records that are not compressed.
@@ -64,6 +67,7 @@ func (p *pass) record(rec []byte) error {
 	if i < 0 || key < -1 || key > int64(len(rec)-i) {
 		return p.malformed("key")
 	}
+	k := i
 	i += int(max(key, 0))
 	value, v := shortVarint(rec, i)
 	if v < 0 {
@@ -82,7 +86,19 @@ func (p *pass) record(rec []byte) error {
 			return p.malformed("length or headers")
 		}
 	}
-	return p.note(ts, delta, key < 0)
+	in := p.inspector
+	if in == nil {
+		return p.note(ts, delta, key < 0)
+	}
+	if in.HasHeaders = rec[i] != 0; in.HasHeaders {
+		p.findHeaders(rec[i:])
+	}
+	why := in.Inspect(nullable(rec, k, key), nullable(rec, v, value))
+	err := p.note(ts, delta, key < 0)
+	if why != nil {
+		p.reject(why)
+	}
+	return err
 }
 
 // skipHeaders returns the index after n headers that start at b[i:], or -1.
@@ -222,23 +238,20 @@ func (p *pass) large(w *window, size int64) error {
 	f.skip(1) // attributes
 	ts := f.varint(10)
 	delta := f.varint(5)
-	key := f.blob(-1)
-	f.blob(-1)
-	headers := f.varint(5)
-	if headers < 0 {
-		f.fail(p.malformed("header count"))
-	}
-	for ; headers > 0 && f.err == nil; headers-- {
-		f.blob(0)
-		f.blob(-1)
-	}
+	key, value := p.largeFields(&f)
 	if f.err == nil && f.left != 0 {
 		f.fail(p.malformed("length or headers"))
 	}
 	if f.err != nil {
 		return f.err
 	}
-	return p.note(ts, delta, key < 0)
+	if err := p.note(ts, delta, key == nil); err != nil || p.inspector == nil {
+		return err
+	}
+	if why := p.inspector.Inspect(key, value); why != nil {
+		p.reject(why)
+	}
+	return nil
 }
 
 // fields reads the fields of one record of known size. After the first error it does nothing.
@@ -279,12 +292,21 @@ func (f *fields) skip(n int64) {
 	f.err = f.w.skip(n)
 }
 
-// blob passes over a length of at least least and so many bytes, and returns the length.
-func (f *fields) blob(least int64) int64 {
+// head passes over a length of at least least and so many bytes. It returns those that fit into buf, or nil for null.
+func (f *fields) head(least int64, buf []byte) []byte {
 	n := f.varint(5)
 	if f.err == nil && n < least {
 		f.fail(fmt.Errorf("%w: record has a field of length %d", ErrInvalid, n))
 	}
-	f.skip(max(n, 0))
-	return n
+	if f.err != nil || n < 0 {
+		return nil
+	}
+	kept := min(n, f.left, int64(len(buf)))
+	if kept > 0 {
+		var b []byte
+		b, f.err = f.w.take(int(kept))
+		f.left -= int64(copy(buf, b))
+	}
+	f.skip(n - kept)
+	return buf[:kept]
 }
