@@ -10,6 +10,9 @@ func memoryKeys() []key {
 		{name: "gregor.http.memory.bytes", typ: Long, def: "134217728", rule: atLeast(1 << 20),
 			doc: "Memory for the bodies, decoded records and pages of records of all HTTP requests together. " +
 				"It also limits the size of one body."},
+		{name: "gregor.registry.memory.bytes", typ: Long, def: "268435456", rule: atLeast(1 << 20),
+			doc: "Memory for the schemas in the registry. When it is used up, new schemas are refused. " +
+				"Caches take up to a quarter as much again."},
 	}
 }
 
@@ -41,13 +44,14 @@ func (b *builder) fitMemory() {
 		{"queued.max.request.bytes", 16, 2 * mib},
 		{"socket.request.max.bytes", 8, max(2*mib, 2*s.integer("message.max.bytes"))},
 		{"gregor.http.memory.bytes", 16, 2 * mib},
+		{"gregor.registry.memory.bytes", 8, 2 * mib},
 		{"log.cleaner.dedupe.buffer.size", 16, 2 * mib * max(1, s.integer("log.cleaner.threads"))},
 		{"replica.fetch.response.max.bytes", 64 * max(1, s.integer("num.replica.fetchers")), mib},
 	} {
 		current, fitting := s.integer(share.name), max(share.low, limit/share.divisor)
 		if share.name == "queued.max.request.bytes" && current <= 0 { // also if given, since that asks for the default
 			current = queuedDefault
-		} else if s.given(share.name) {
+		} else if s.given(share.name) || share.name == "gregor.registry.memory.bytes" && s.text(registryListener) == "" {
 			continue
 		}
 		if fitting < current {
