@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 
 	"gregor/log/commit"
@@ -78,6 +79,7 @@ func (d *Dir) openCommitLog(found *commitlog.Contents) {
 	}
 	d.commitLog = commitlog.Open(commitlog.Options{
 		FS: d.opts.FS, Dir: d.Path(), MaxBytes: d.opts.CommitLogBytes, Logger: d.opts.Logger, InUse: d.Touch, Wrote: wrote,
+		Memory: debug.SetMemoryLimit(-1) / int64(max(len(d.siblings), 1)), // a negative value only reads the limit
 	}, found)
 }
 

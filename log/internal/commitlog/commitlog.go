@@ -1,9 +1,11 @@
 package commitlog
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"log/slog"
+	"math"
 	"path/filepath"
 	"sync"
 	"time"
@@ -17,7 +19,9 @@ type Options struct {
 	Dir string
 	// MaxBytes limits the file. If that leaves no room for frames, no append is taken.
 	MaxBytes int64
-	Logger   *slog.Logger
+	// Memory is the limit of the process in bytes, or 0. The file takes no more appends than can be replayed within it.
+	Memory int64
+	Logger *slog.Logger
 	// InUse is called when a partition gets records that its segment may lack. Locks are held.
 	InUse func()
 	// Wrote is called after each write of a frame.
@@ -41,8 +45,9 @@ type Stats struct {
 
 // Log is the commit log of one directory. All methods may be called concurrently.
 type Log struct {
-	opts      Options
-	maxChunks int
+	opts        Options
+	maxChunks   int
+	passEntries int
 
 	wakeWriter chan struct{} // capacity 1
 	wakeKeeper chan struct{} // capacity 1
@@ -70,6 +75,7 @@ func Open(opts Options, found *Contents) *Log {
 		wakeWriter: make(chan struct{}, 1), wakeKeeper: make(chan struct{}, 1), stop: make(chan struct{}),
 		partitions: map[string]*Partition{}, present: map[*Partition]struct{}{},
 	}
+	l.passEntries = int(min(max(cmp.Or(opts.Memory, math.MaxInt64)/memoryPerEntry, minPassEntries), maxPassEntries))
 	l.changed.L = &l.mu
 	l.header, l.next, l.head = found.header, found.next, noChunk
 	for name, entries := range found.Entries {

@@ -135,7 +135,7 @@ func (l *Log) syncSegments() {
 }
 
 func (l *Log) hurried() bool {
-	return l.hurry || l.retiring || 4*len(l.free) < len(l.newest) || l.entries >= passEntries
+	return l.hurry || l.retiring || 4*len(l.free) < len(l.newest) || l.entries >= l.passEntries
 }
 
 // pause waits with l.mu released.

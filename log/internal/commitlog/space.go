@@ -19,8 +19,11 @@ const (
 	// to write, and a few partitions leave little to replay.
 	baseChunks         = 128
 	chunksPerPartition = 4
-	// passEntries is the number of appends after which a pass begins. It bounds the memory of a replay.
-	passEntries = 1 << 19
+	// A replay needs about 120 bytes for each append in the file. So a pass also begins after a number of appends: one
+	// for each memoryPerEntry bytes that the process may use, within these bounds.
+	minPassEntries = 1 << 12
+	maxPassEntries = 1 << 19
+	memoryPerEntry = 2 << 10
 	// A chunk that is filled by at most bulkFrames frames shows a heavy load.
 	bulkFrames = 4
 
@@ -60,7 +63,7 @@ type space struct {
 	hurry    bool
 }
 
-// resume goes on in the file of an earlier process.
+// resume goes on in the file of an earlier process, unless that is damaged or larger than the limit is now.
 func (l *Log) resume(found *Contents) {
 	l.path, l.newest, l.passDue = found.Path, found.newest, true
 	for chunk, newest := range l.newest {
@@ -74,7 +77,7 @@ func (l *Log) resume(found *Contents) {
 			"then renamed; delete it when you no longer need it", "file", l.path, "readable partitions", len(found.Entries),
 			"renamed", StaleName)
 	}
-	if l.retiring = damaged || l.maxChunks < minChunks; l.retiring {
+	if l.retiring = damaged || l.maxChunks < max(minChunks, len(l.newest)); l.retiring {
 		return
 	}
 	// The last frame or header of a killed process may be only in the page cache, and later frames depend on both.
@@ -89,9 +92,9 @@ func (l *Log) resume(found *Contents) {
 }
 
 // accepting reports whether appends are taken. While a log keeps the file from being freed they are not, which leaves
-// the remaining space to void entries. l.mu must be held.
+// the remaining space to void entries. Nor are they when the next pass is long overdue. l.mu must be held.
 func (l *Log) accepting() bool {
-	return l.path != "" && !l.retiring && !l.closed && l.obstacle == nil &&
+	return l.path != "" && !l.retiring && !l.closed && l.obstacle == nil && 2*l.entries < 3*l.passEntries &&
 		(len(l.free) > reservedChunks || len(l.free) == reservedChunks && l.head != noChunk && l.headUsed < chunkSize)
 }
 
@@ -137,7 +140,7 @@ func (l *Log) wantedChunks() int {
 // crowded reports whether the file has to grow or be freed after taking more chunks. l.mu must be held.
 func (l *Log) crowded(more int) bool {
 	used := len(l.newest) - len(l.free) + more
-	return 2*used >= min(len(l.newest), l.wantedChunks()) || l.entries >= passEntries
+	return 2*used >= min(len(l.newest), l.wantedChunks()) || l.entries >= l.passEntries
 }
 
 // fail gives up the file. l.mu must be held.
@@ -191,7 +194,7 @@ func (l *Log) nextChore() chore {
 		return chorePass
 	case l.path == "" && l.wanted:
 		return choreCreate
-	case crowded && len(l.newest) < l.wantedChunks() && l.entries < passEntries && !time.Now().Before(l.growAt):
+	case crowded && len(l.newest) < l.wantedChunks() && l.entries < l.passEntries && !time.Now().Before(l.growAt):
 		return choreGrow
 	case crowded:
 		return chorePass

@@ -48,11 +48,13 @@ func (f *fakeLog) SyncSegments() {
 
 func (f *fakeLog) add(data []byte) bool { return f.Add(Place{End: f.end.Add(1)}, data, 0, false) }
 
+const memory = 64 << 20
+
 // startOnSink returns a commit log that has been asked for its file. It runs in a bubble.
 func startOnSink(t *testing.T, free int64, partitions int) (*Log, []*fakeLog) {
 	l := Open(Options{
 		FS: sink{faultfs.New(crashfs.New()), vfs.Usage{Total: free, Free: free}}, Dir: "/", MaxBytes: 96 << 20,
-		Logger: slog.New(slog.DiscardHandler), InUse: func() {}, Wrote: func(Write) {},
+		Memory: memory, Logger: slog.New(slog.DiscardHandler), InUse: func() {}, Wrote: func(Write) {},
 	}, Empty())
 	l.Start()
 	t.Cleanup(l.Abandon)
@@ -99,7 +101,7 @@ func TestSizeFollowsThePartitions(t *testing.T) {
 func TestManyTinyAppendsBeginAPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, logs := startOnSink(t, 1<<40, 100)
-		for range passEntries/len(logs) + 100 {
+		for range memory/memoryPerEntry/len(logs) + 100 {
 			for _, f := range logs {
 				f.add(nil)
 			}
@@ -108,6 +110,65 @@ func TestManyTinyAppendsBeginAPass(t *testing.T) {
 		}
 		if s, syncs := l.Stats(), logs[0].syncs.Load(); syncs != 1 || 2*int64(s.Bytes) >= l.opts.MaxBytes {
 			t.Errorf("%d syncs after %+v, want one before the file is half full", syncs, s)
+		}
+	})
+}
+
+// hungLog never ends a sync.
+type hungLog struct{ *fakeLog }
+
+func (hungLog) SyncSegments() {}
+
+func TestAppendsAreBoundedWhileAPassHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, logs := startOnSink(t, 1<<40, 1)
+		for l.Stats().Size < 32<<20 {
+			logs[0].add(make([]byte, MaxAppend))
+			logs[0].Commit(true)
+			time.Sleep(time.Millisecond)
+		}
+		<-l.Drain(true)
+		logs[0].Attach(hungLog{logs[0]}, logs[0].end.Load())
+		taken := 0
+		for ; logs[0].add(nil); taken++ {
+			if taken%1000 == 0 {
+				logs[0].Commit(true)
+				synctest.Wait()
+			}
+		}
+		if pass := memory / memoryPerEntry; taken < pass || taken > 3*pass {
+			t.Errorf("%d appends were taken, want %d to %d", taken, pass, 3*pass)
+		}
+	})
+}
+
+func TestFileAboveALoweredLimitIsRemoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		opts := Options{
+			FS: crashfs.New(), Dir: "/", MaxBytes: 8 << 20,
+			Logger: slog.New(slog.DiscardHandler), InUse: func() {}, Wrote: func(Write) {},
+		}
+		sizeAfterLoad := func() int64 {
+			found, err := Read(opts.FS, opts.Dir)
+			if err != nil {
+				t.Fatal(err)
+			}
+			l := Open(opts, found)
+			defer l.Abandon()
+			f := &fakeLog{Partition: l.Partition("a-0")}
+			f.Attach(f, 0)
+			l.Start()
+			for range 50 {
+				f.add(make([]byte, MaxAppend))
+				f.Commit(true)
+				time.Sleep(time.Second)
+			}
+			return l.Stats().Size
+		}
+		before := sizeAfterLoad()
+		opts.MaxBytes = minChunks * chunkSize
+		if after := sizeAfterLoad(); after >= before || after != chunkStart(minChunks) {
+			t.Errorf("the file went from %d to %d bytes, want %d", before, after, chunkStart(minChunks))
 		}
 	})
 }
