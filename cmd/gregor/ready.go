@@ -16,6 +16,7 @@ import (
 
 	"gregor/broker"
 	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/serve/durability"
 	"gregor/cmd/gregor/internal/term/terminal"
 )
 
@@ -35,6 +36,11 @@ func announceReady(b *broker.Broker, layers []config.Layer, addressFile string, 
 			fix = "change listeners and advertised.listeners"
 		}
 		logger.Info("only this machine can connect, because every listener is on loopback; to accept others, " + fix)
+	}
+	for _, dir := range b.LogDirs() {
+		if risk := durability.Risk(dir); risk != "" {
+			logger.Warn("a power cut can lose acknowledged records in a log directory, because "+risk, "dir", dir)
+		}
 	}
 	if addressFile != "" {
 		if err := os.WriteFile(addressFile, []byte(localAddress(addrs[0])+"\n"), 0o644); err != nil {
