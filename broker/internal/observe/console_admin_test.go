@@ -245,6 +245,8 @@ func TestAdminChangesOnAnotherNode(t *testing.T) {
 	})
 	f.want([]any{moves.Items[0].From, moves.Items[0].To}, fmt.Sprintf("[[%d] [%d]]", from, to))
 
+	// Otherwise the replicas from before the move could pass for those after its cancellation.
+	kafkatest.WaitFor(t, func() bool { return len(f.partitions("a", "").Items[0].Replicas) == 2 })
 	f.Do("DELETE", "/api/v1/moves?topics=", "").Want(400)
 	const cancel = "/moves/cancel?topics=a:0"
 	f.Form(cancel, "plan", plan, "confirm", "cancel").Want(409)
