@@ -66,6 +66,8 @@ type Topic struct {
 	Archive bool
 	// Restoring is gregor.restoring: produced batches are appended at the offsets that they name.
 	Restoring bool
+	// Mirror is gregor.mirror. Unless it is empty, only a link from another cluster appends to the topic.
+	Mirror string
 	// RetentionSchedule is gregor.retention.schedule, a cron line. It is empty if retention runs at every check.
 	RetentionSchedule string
 	// KeyIndex is gregor.key.index: segments get an index for lookup by key.
@@ -276,7 +278,7 @@ func (s *Server) typed(overrides map[string]string) Topic {
 	r.timestampDifference(&t)
 	t.KeySchemaValidation, t.ValueSchemaValidation = r.boolean(keyValidationKey), r.boolean(valueValidationKey)
 	t.Archive, t.RetentionSchedule = r.boolean("gregor.archive"), r.text("gregor.retention.schedule")
-	t.Restoring = r.boolean("gregor.restoring")
+	t.Restoring, t.Mirror = r.boolean("gregor.restoring"), r.text("gregor.mirror")
 	t.KeyIndex, t.Delivery = r.boolean("gregor.key.index"), r.delivery()
 	return t
 }

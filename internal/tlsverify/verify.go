@@ -47,3 +47,13 @@ func Host(chain []*x509.Certificate, host string) error {
 	}
 	return (&x509.Certificate{DNSNames: []string{leaf.Subject.CommonName}}).VerifyHostname(host)
 }
+
+// ForHost returns a copy of a client's configuration for one server.
+func ForHost(c *tls.Config, host string) *tls.Config {
+	c = c.Clone()
+	c.ServerName = host
+	if !c.InsecureSkipVerify { // otherwise the check of the host is turned off, and Server has been called for the chain
+		Server(c, host)
+	}
+	return c
+}

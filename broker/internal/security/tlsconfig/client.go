@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"strings"
 
+	"gregor/broker/config"
 	"gregor/internal/keystore"
 	"gregor/internal/tlsverify"
 )
@@ -29,6 +30,18 @@ func Client(get Lookup) (c *tls.Config, warning string, err error) {
 		tlsverify.Server(c, "")
 	}
 	return c, warning, err
+}
+
+// ClientOf is Client for the ssl.* settings of a Kafka client, which checks host names by default.
+func ClientOf(settings map[string]string) (*tls.Config, error) {
+	c, _, err := Client(func(key string) config.Setting {
+		value, given := settings[key]
+		if !given && key == hostCheckKey {
+			value = "https"
+		}
+		return config.Setting{Key: key, Value: strings.TrimSpace(value)}
+	})
+	return c, err
 }
 
 func (get Lookup) client(roots *x509.CertPool, identity *tls.Certificate) (c *tls.Config, checkHost bool, err error) {

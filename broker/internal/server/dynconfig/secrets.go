@@ -1,7 +1,6 @@
 package dynconfig
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,12 +78,7 @@ func (m *Manager) decrypt(stored configsync.Keys) (keys configsync.Keys, outdate
 // encrypt returns keys as they are to be stored.
 func (m *Manager) encrypt(keys configsync.Keys) (configsync.Keys, error) {
 	secret := m.encoderSetting(secretKey).Value
-	parameters := passwordencoder.Parameters{
-		KeyFactory: cmp.Or(m.encoderSetting("password.encoder.keyfactory.algorithm").Value, "PBKDF2WithHmacSHA512"),
-		Cipher:     m.encoderSetting("password.encoder.cipher.algorithm").Value,
-		KeyBits:    int(m.encoderSetting("password.encoder.key.length").Int()),
-		Iterations: int(m.encoderSetting("password.encoder.iterations").Int()),
-	}
+	parameters := passwordencoder.ParametersOf(m.Current())
 	stored := maps.Clone(keys)
 	for _, key := range filter(slices.Sorted(maps.Keys(keys)), config.IsSecret) {
 		var err error

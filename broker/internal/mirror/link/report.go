@@ -1,0 +1,35 @@
+package link
+
+import "gregor/internal/mirrorapi"
+
+// Reporter returns the mirror partitions of a link that this broker leads, in any state. It does no I/O.
+type Reporter func(link string) []PartitionReport
+
+// PartitionReport is what the leader of a mirror partition knows. A number that it does not know is -1.
+type PartitionReport struct {
+	Topic       string `json:"topic"`
+	Partition   int32  `json:"partition"`
+	LeaderEpoch int32  `json:"leaderEpoch"`
+	Generation  int64  `json:"generation"` // of the Topic that the leader acts on
+
+	SourceStart   int64 `json:"sourceStart"`
+	SourceEnd     int64 `json:"sourceEnd"` // the source's high watermark when it last responded
+	End           int64 `json:"end"`       // of the local log
+	HighWatermark int64 `json:"highWatermark"`
+	LagMs         int64 `json:"lagMs,omitempty"`
+	Skipped       int64 `json:"skipped,omitempty"` // offsets that the source deleted before they were copied
+	// OpenTransaction says that the local log has a transaction without its marker.
+	OpenTransaction bool `json:"openTransaction,omitempty"`
+	// Verified says that the local log has passed the comparison with the source's current leader.
+	Verified bool `json:"verified,omitempty"`
+
+	// Reason says why nothing is being copied for now, such as an unreachable source or a full disk.
+	Reason string `json:"reason,omitempty"`
+	// Failure says why copying must not go on. The controller then stores the topic as failed.
+	Failure string `json:"failure,omitempty"`
+
+	// Stopped says that the topic is stopping and the reset marker is committed. Fork and Aborted are then set.
+	Stopped bool                    `json:"stopped,omitempty"`
+	Fork    int64                   `json:"fork,omitempty"`
+	Aborted []mirrorapi.Transaction `json:"aborted,omitempty"`
+}

@@ -1,0 +1,83 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"gregor/broker/meta"
+	"gregor/broker/peers"
+	"gregor/internal/mirrorapi"
+)
+
+const (
+	// dialTimeout limits a connection with its handshake and login.
+	dialTimeout = 10 * time.Second
+	maxServers  = 100
+)
+
+// Source connects to the cluster that a link copies. It is safe for concurrent use, and must not be modified.
+type Source struct {
+	Link      string
+	ClusterID string   // that the source must report
+	Servers   []string // HOST:PORT
+	Rate      int64    // bytes a second for this broker; 0 is no limit
+	// Outdated is closed when the link has changed. Its user then closes its connections and calls Sources.Get again.
+	Outdated <-chan struct{}
+
+	sealed string
+	dialer peers.Dialer
+}
+
+// NewSource checks the settings of a source. It makes no connection, and its errors contain no secret.
+func NewSource(l Link, settings mirrorapi.Source) (*Source, error) {
+	if n := len(settings.Servers); n == 0 || n > maxServers {
+		return nil, fmt.Errorf("the source has %d bootstrap.servers; give 1 to %d", n, maxServers)
+	}
+	for _, server := range settings.Servers {
+		if _, err := endpointOf(server); err != nil {
+			return nil, err
+		}
+	}
+	if len(settings.ClientID) > 255 {
+		return nil, fmt.Errorf("client.id has %d bytes; give at most 255", len(settings.ClientID))
+	}
+	security, err := newSecurity(settings)
+	if err != nil {
+		return nil, err
+	}
+	return &Source{
+		Link: l.Name, ClusterID: l.ClusterID, Servers: settings.Servers, Rate: l.Rate, sealed: l.Source,
+		dialer: peers.Dialer{ClientID: cmp.Or(settings.ClientID, "gregor-mirror-"+l.Name), Security: security},
+	}, nil
+}
+
+// Serves reports whether s is still right for a link.
+func (s *Source) Serves(l Link) bool {
+	return s.sealed == l.Source && s.Rate == l.Rate && s.ClusterID == l.ClusterID
+}
+
+// Dial connects to one of the source's brokers and logs in. The caller must compare ClusterID with the broker's.
+func (s *Source) Dial(ctx context.Context, address string) (*peers.Conn, error) {
+	endpoint, err := endpointOf(address)
+	if err != nil {
+		return nil, err
+	}
+	endpoint.Protocol = s.dialer.Security.Protocol()
+	endpoint.Listener = endpoint.Protocol
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return s.dialer.Dial(ctx, []meta.Endpoint{endpoint})
+}
+
+func endpointOf(address string) (meta.Endpoint, error) {
+	host, portText, err := net.SplitHostPort(address)
+	port, portErr := strconv.ParseUint(portText, 10, 16)
+	if err != nil || portErr != nil || host == "" || len(host) > 255 || port == 0 {
+		return meta.Endpoint{}, fmt.Errorf("%.300q is not the address of a broker; give HOST:PORT", address)
+	}
+	return meta.Endpoint{Host: host, Port: int32(port)}, nil
+}

@@ -1,0 +1,55 @@
+package link
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"gregor/broker/controller"
+	"gregor/internal/mirrorapi"
+)
+
+// TopicKey is the hidden key that makes a topic a mirror. A promoted topic does not have it.
+const TopicKey = "gregor.mirror"
+
+// Capability is what a broker that can lead mirror topics registers; see meta.BrokerNode.
+const Capability = "mirror"
+
+// Topic is the value of TopicKey.
+type Topic struct {
+	Link     string
+	State    mirrorapi.State // never Promoted
+	SourceID [16]byte        // zero if the source has no topic ids
+	// Generation grows with each change. A leader forgets a failure when it changes, and the controller ignores the
+	// reports of another one.
+	Generation int64
+}
+
+// ParseTopic reads config.Topic.Mirror, and reports false for an ordinary topic. A value that it cannot read gives a
+// failed topic, so that nothing is written to it.
+func ParseTopic(value string) (t Topic, isMirror bool) {
+	if value == "" {
+		return Topic{}, false
+	}
+	parts := strings.Split(value, "/")
+	t = Topic{Link: parts[0], State: mirrorapi.Failed}
+	if len(parts) < 4 {
+		return t, true
+	}
+	id, idErr := controller.ParseID(parts[2])
+	generation, generationErr := strconv.ParseInt(parts[3], 10, 64)
+	if idErr != nil || generationErr != nil {
+		return t, true
+	}
+	t.SourceID, t.Generation = id, generation
+	switch state := mirrorapi.State(parts[1]); state {
+	case mirrorapi.Mirroring, mirrorapi.Paused, mirrorapi.Stopping:
+		t.State = state
+	}
+	return t, true
+}
+
+// String returns the value to store.
+func (t Topic) String() string {
+	return fmt.Sprintf("%s/%s/%s/%d", t.Link, t.State, controller.FormatID(t.SourceID), t.Generation)
+}

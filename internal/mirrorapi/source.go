@@ -1,0 +1,54 @@
+package mirrorapi
+
+// The values of Source.Mechanism.
+const (
+	Plain       = "PLAIN"
+	SCRAM256    = "SCRAM-SHA-256"
+	SCRAM512    = "SCRAM-SHA-512"
+	OAuthBearer = "OAUTHBEARER"
+	MSKIAM      = "AWS_MSK_IAM"
+)
+
+// Source says how to connect to the cluster that is copied. It is complete in itself: a broker opens no file for it.
+type Source struct {
+	Servers  []string `json:"servers"`  // HOST:PORT
+	Protocol string   `json:"protocol"` // security.protocol; empty is PLAINTEXT
+	ClientID string   `json:"clientId,omitempty"`
+	// TLS has those of a Java client's settings that TLSKeys lists, with stores as inline PEM.
+	TLS map[string]string `json:"tls,omitempty"`
+
+	Mechanism string `json:"mechanism,omitempty"`
+	User      string `json:"user,omitempty"`
+	Password  string `json:"password,omitempty"`
+	TokenAuth bool   `json:"tokenAuth,omitempty"` // User and Password are those of a delegation token
+	OAuth     *OAuth `json:"oauth,omitempty"`
+	AWS       *AWS   `json:"aws,omitempty"`
+}
+
+// TLSKeys returns the keys that Source.TLS and OAuth.TLS may have.
+func TLSKeys() []string {
+	return []string{
+		"ssl.truststore.certificates", "ssl.truststore.type",
+		"ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.keystore.type", "ssl.key.password",
+		"ssl.endpoint.identification.algorithm", "ssl.protocol", "ssl.enabled.protocols", "ssl.cipher.suites",
+	}
+}
+
+// OAuth says where the tokens for OAUTHBEARER come from. Either URL or UnsecuredClaims is set.
+type OAuth struct {
+	URL          string            `json:"url,omitempty"` // http or https, for the client credentials grant
+	ClientID     string            `json:"clientId,omitempty"`
+	ClientSecret string            `json:"clientSecret,omitempty"`
+	Scope        string            `json:"scope,omitempty"`
+	TLS          map[string]string `json:"tls,omitempty"`
+	// UnsecuredClaims are the claims of a token without a signature, which test clusters accept.
+	UnsecuredClaims map[string]any    `json:"unsecuredClaims,omitempty"`
+	Extensions      map[string]string `json:"extensions,omitempty"`
+}
+
+// AWS has the keys for MSK's IAM login. The region is taken from each broker's host name.
+type AWS struct {
+	AccessKey    string `json:"accessKey"`
+	SecretKey    string `json:"secretKey"`
+	SessionToken string `json:"sessionToken,omitempty"`
+}

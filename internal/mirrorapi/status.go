@@ -1,0 +1,74 @@
+package mirrorapi
+
+// State is the state of a topic of a link. An unreachable source is a reason, not a state.
+type State string
+
+// The states of a topic. Stopping cannot be undone, and leads to Promoted.
+const (
+	Mirroring State = "mirroring"
+	Paused    State = "paused"
+	Failed    State = "failed"
+	Stopping  State = "stopping"
+	Promoted  State = "promoted"
+)
+
+// Report is the answer to Status. In it, -1 stands for a number that is not known.
+type Report struct {
+	Links []Link `json:"links"`
+}
+
+// Link is a link without its secrets, and with the topics that the user may describe.
+type Link struct {
+	Name            string   `json:"name"`
+	Servers         []string `json:"servers"`
+	Protocol        string   `json:"protocol"`
+	Mechanism       string   `json:"mechanism,omitempty"`
+	SourceClusterID string   `json:"sourceClusterId"`
+	TopicPattern    string   `json:"topicPattern"`
+	GroupPattern    string   `json:"groupPattern"`
+	ACLs            bool     `json:"acls"`
+	Rate            int64    `json:"rate"`
+	Paused          bool     `json:"paused"`
+	Stopped         bool     `json:"stopped"` // promoted or failed over as a whole, so it adds no topics
+
+	Reason       string   `json:"reason,omitempty"` // why the source cannot be read
+	Groups       int      `json:"groups"`           // whose offsets are being copied
+	OffsetsAgeMs int64    `json:"offsetsAgeMs"`     // since they were last copied
+	Warnings     []string `json:"warnings,omitempty"`
+	Topics       []Topic  `json:"topics"`
+}
+
+// Topic sums up the partitions of a topic. The lag of a promoted topic is the last that was known at its stop.
+type Topic struct {
+	Name           string `json:"name"`
+	State          State  `json:"state"`
+	Reason         string `json:"reason,omitempty"`
+	PartitionCount int    `json:"partitionCount"`
+	// Records is the number of offsets between the source's start and end, of which Lag are not committed here.
+	Records int64 `json:"records"`
+	Lag     int64 `json:"lag"`
+	LagMs   int64 `json:"lagMs"`
+	Skipped int64 `json:"skipped"` // offsets that the source deleted before they were copied
+	// LeftBehind is the number of offsets that the source has above the forks of a promoted topic.
+	LeftBehind int64       `json:"leftBehind"`
+	Partitions []Partition `json:"partitions,omitempty"`
+}
+
+// Partition is the progress of one partition.
+type Partition struct {
+	Partition   int32  `json:"partition"`
+	SourceStart int64  `json:"sourceStart"`
+	SourceEnd   int64  `json:"sourceEnd"`
+	End         int64  `json:"end"` // the local high watermark, or the fork once the topic is promoted
+	LagMs       int64  `json:"lagMs"`
+	Reason      string `json:"reason,omitempty"`
+	// Fork is the first offset that did not come from the source, and -1 until the topic is promoted.
+	Fork    int64         `json:"fork"`
+	Aborted []Transaction `json:"aborted,omitempty"`
+}
+
+// Transaction is a transaction of the source that was open at a stop, and was aborted here.
+type Transaction struct {
+	ProducerID  int64 `json:"producerId"`
+	FirstOffset int64 `json:"firstOffset"`
+}
