@@ -59,6 +59,7 @@ func (b *Broker) startSteps() []step {
 		b.startRecords,
 		b.startQuorumAdmin,
 		b.startReplication,
+		b.startMirror,
 		b.startInspection,
 
 		// All routes and observers are in place, so the broker can be given partitions and requests.
@@ -77,6 +78,7 @@ type services struct {
 	coordinators coordinatorParts
 	records      recordParts
 	replication  replicationParts
+	mirror       mirrorParts
 	inspection   inspectionParts
 }
 

@@ -24,13 +24,13 @@ type LinkRequest struct {
 	// Adopt turns the matching topics that exist here into mirrors, for the way back. Without it, they are an error.
 	Adopt bool `json:"adopt,omitempty"`
 	// IgnoreSpace turns a lack of disk space into a warning.
-	IgnoreSpace  bool `json:"ignoreSpace,omitempty"`
-	ValidateOnly bool `json:"validateOnly,omitempty"`
+	IgnoreSpace  bool `json:"ignore_space,omitempty"`
+	ValidateOnly bool `json:"validate_only,omitempty"`
 }
 
 // Plan is what a LinkRequest adds.
 type Plan struct {
-	SourceClusterID string         `json:"sourceClusterId"`
+	SourceClusterID string         `json:"source_cluster_id"`
 	Topics          []PlannedTopic `json:"topics"`
 	Groups          int            `json:"groups"` // how many of the source's groups match
 	Warnings        []string       `json:"warnings,omitempty"`
@@ -58,7 +58,7 @@ type Selection struct {
 // link, no new topics are added until an update sets Topics.
 type StopRequest struct {
 	Selection
-	QuietMs int64 `json:"quietMs,omitempty"` // how long the source's end must stand still for Promote; 0 is 5 s
+	QuietMs int64 `json:"quiet_ms,omitempty"` // how long the source's end must stand still for Promote; 0 is 5 s
 }
 
 // Result says which topics a request has applied to.

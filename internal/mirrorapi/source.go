@@ -13,14 +13,14 @@ const (
 type Source struct {
 	Servers  []string `json:"servers"`  // HOST:PORT
 	Protocol string   `json:"protocol"` // security.protocol; empty is PLAINTEXT
-	ClientID string   `json:"clientId,omitempty"`
+	ClientID string   `json:"client_id,omitempty"`
 	// TLS has those of a Java client's settings that TLSKeys lists, with stores as inline PEM.
 	TLS map[string]string `json:"tls,omitempty"`
 
 	Mechanism string `json:"mechanism,omitempty"`
 	User      string `json:"user,omitempty"`
 	Password  string `json:"password,omitempty"`
-	TokenAuth bool   `json:"tokenAuth,omitempty"` // User and Password are those of a delegation token
+	TokenAuth bool   `json:"token_auth,omitempty"` // User and Password are those of a delegation token
 	OAuth     *OAuth `json:"oauth,omitempty"`
 	AWS       *AWS   `json:"aws,omitempty"`
 }
@@ -37,18 +37,18 @@ func TLSKeys() []string {
 // OAuth says where the tokens for OAUTHBEARER come from. Either URL or UnsecuredClaims is set.
 type OAuth struct {
 	URL          string            `json:"url,omitempty"` // http or https, for the client credentials grant
-	ClientID     string            `json:"clientId,omitempty"`
-	ClientSecret string            `json:"clientSecret,omitempty"`
+	ClientID     string            `json:"client_id,omitempty"`
+	ClientSecret string            `json:"client_secret,omitempty"`
 	Scope        string            `json:"scope,omitempty"`
 	TLS          map[string]string `json:"tls,omitempty"`
 	// UnsecuredClaims are the claims of a token without a signature, which test clusters accept.
-	UnsecuredClaims map[string]any    `json:"unsecuredClaims,omitempty"`
+	UnsecuredClaims map[string]any    `json:"unsecured_claims,omitempty"`
 	Extensions      map[string]string `json:"extensions,omitempty"`
 }
 
 // AWS has the keys for MSK's IAM login. The region is taken from each broker's host name.
 type AWS struct {
-	AccessKey    string `json:"accessKey"`
-	SecretKey    string `json:"secretKey"`
-	SessionToken string `json:"sessionToken,omitempty"`
+	AccessKey    string `json:"access_key"`
+	SecretKey    string `json:"secret_key"`
+	SessionToken string `json:"session_token,omitempty"`
 }

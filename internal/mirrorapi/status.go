@@ -23,9 +23,9 @@ type Link struct {
 	Servers         []string `json:"servers"`
 	Protocol        string   `json:"protocol"`
 	Mechanism       string   `json:"mechanism,omitempty"`
-	SourceClusterID string   `json:"sourceClusterId"`
-	TopicPattern    string   `json:"topicPattern"`
-	GroupPattern    string   `json:"groupPattern"`
+	SourceClusterID string   `json:"source_cluster_id"`
+	TopicPattern    string   `json:"topic_pattern"`
+	GroupPattern    string   `json:"group_pattern"`
 	ACLs            bool     `json:"acls"`
 	Rate            int64    `json:"rate"`
 	Paused          bool     `json:"paused"`
@@ -33,7 +33,7 @@ type Link struct {
 
 	Reason       string   `json:"reason,omitempty"` // why the source cannot be read
 	Groups       int      `json:"groups"`           // whose offsets are being copied
-	OffsetsAgeMs int64    `json:"offsetsAgeMs"`     // since they were last copied
+	OffsetsAgeMs int64    `json:"offsets_age_ms"`   // since they were last copied
 	Warnings     []string `json:"warnings,omitempty"`
 	Topics       []Topic  `json:"topics"`
 }
@@ -43,24 +43,24 @@ type Topic struct {
 	Name           string `json:"name"`
 	State          State  `json:"state"`
 	Reason         string `json:"reason,omitempty"`
-	PartitionCount int    `json:"partitionCount"`
+	PartitionCount int    `json:"partition_count"`
 	// Records is the number of offsets between the source's start and end, of which Lag are not committed here.
 	Records int64 `json:"records"`
 	Lag     int64 `json:"lag"`
-	LagMs   int64 `json:"lagMs"`
+	LagMs   int64 `json:"lag_ms"`
 	Skipped int64 `json:"skipped"` // offsets that the source deleted before they were copied
 	// LeftBehind is the number of offsets that the source has above the forks of a promoted topic.
-	LeftBehind int64       `json:"leftBehind"`
+	LeftBehind int64       `json:"left_behind"`
 	Partitions []Partition `json:"partitions,omitempty"`
 }
 
 // Partition is the progress of one partition.
 type Partition struct {
 	Partition   int32  `json:"partition"`
-	SourceStart int64  `json:"sourceStart"`
-	SourceEnd   int64  `json:"sourceEnd"`
+	SourceStart int64  `json:"source_start"`
+	SourceEnd   int64  `json:"source_end"`
 	End         int64  `json:"end"` // the local high watermark, or the fork once the topic is promoted
-	LagMs       int64  `json:"lagMs"`
+	LagMs       int64  `json:"lag_ms"`
 	Reason      string `json:"reason,omitempty"`
 	// Fork is the first offset that did not come from the source, and -1 until the topic is promoted.
 	Fork    int64         `json:"fork"`
@@ -69,6 +69,6 @@ type Partition struct {
 
 // Transaction is a transaction of the source that was open at a stop, and was aborted here.
 type Transaction struct {
-	ProducerID  int64 `json:"producerId"`
-	FirstOffset int64 `json:"firstOffset"`
+	ProducerID  int64 `json:"producer_id"`
+	FirstOffset int64 `json:"first_offset"`
 }

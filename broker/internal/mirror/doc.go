@@ -1,5 +1,7 @@
 // Package mirror is the area that copies topics from another cluster, with the same offsets. See
 // docs/design/mirror.md.
 //
-//	link  what is stored about links and their topics, and connections to a source
+//	link     what is stored about links and their topics, and connections to a source
+//	rules    the controller's decisions, without I/O
+//	remote   reads topics, settings, group offsets and ACLs from a source
 package mirror

@@ -86,7 +86,9 @@ func (o *Options) acl(path string) []zk.ACL {
 		return zk.WorldACL(zk.PermAll)
 	}
 	acl := zk.AuthACL(zk.PermAll)
-	for _, secret := range [...]string{"/config/users", "/config/brokers", "/delegation_token/tokens", "/gregor/scram-decoy-key"} {
+	for _, secret := range [...]string{
+		"/config/users", "/config/brokers", "/delegation_token/tokens", "/gregor/scram-decoy-key", "/gregor/mirrors",
+	} {
 		if strings.HasPrefix(path, secret) {
 			return acl
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -114,7 +115,10 @@ func (a *Admin) AlterConfig(
 	}
 	update := func(stored map[string]string, read controller.ReadTopicConfig, store controller.StoreConfig) error {
 		before := config.DeliveryOf(stored)
-		overrides, err := change(stored)
+		overrides, err := change(maps.Clone(stored))
+		if err == nil {
+			err = checkMirrorKeys(name, stored, overrides)
+		}
 		if err != nil {
 			return err
 		}

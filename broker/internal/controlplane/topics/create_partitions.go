@@ -40,6 +40,9 @@ func (a *Admin) handleCreatePartitions(
 			assignment = append(assignment, p.Replicas)
 		}
 		err := req.Check(api.Alter, api.Topic(t.Topic))
+		if err == nil {
+			err = a.checkNotMirror(t.Topic)
+		}
 		if err == nil && !r.ValidateOnly && quota.limited() {
 			err = a.chargePartitions(ctx, &quota, t, assignment)
 		}

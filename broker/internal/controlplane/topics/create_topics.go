@@ -29,11 +29,15 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 		if twice[name] {
 			continue
 		}
-		if err := req.CheckTopicOrCluster(api.Create, name); err != nil {
+		t, err := newTopicOf(&r.Topics[i]), req.CheckTopicOrCluster(api.Create, name)
+		if _, set := t.Config[mirrorKey]; set && err == nil {
+			err = notByHand()
+		}
+		if err != nil {
 			resp.Topics = append(resp.Topics, failedCreation(name, err))
 			continue
 		}
-		wanted = append(wanted, newTopicOf(&r.Topics[i]))
+		wanted = append(wanted, t)
 	}
 	if !r.ValidateOnly && quota.limited() {
 		wanted = a.chargeTopics(ctx, &quota, wanted, resp)

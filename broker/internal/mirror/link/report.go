@@ -9,17 +9,17 @@ type Reporter func(link string) []PartitionReport
 type PartitionReport struct {
 	Topic       string `json:"topic"`
 	Partition   int32  `json:"partition"`
-	LeaderEpoch int32  `json:"leaderEpoch"`
+	LeaderEpoch int32  `json:"leader_epoch"`
 	Generation  int64  `json:"generation"` // of the Topic that the leader acts on
 
-	SourceStart   int64 `json:"sourceStart"`
-	SourceEnd     int64 `json:"sourceEnd"` // the source's high watermark when it last responded
-	End           int64 `json:"end"`       // of the local log
-	HighWatermark int64 `json:"highWatermark"`
-	LagMs         int64 `json:"lagMs,omitempty"`
+	SourceStart   int64 `json:"source_start"`
+	SourceEnd     int64 `json:"source_end"` // the source's high watermark when it last responded
+	End           int64 `json:"end"`        // of the local log
+	HighWatermark int64 `json:"high_watermark"`
+	LagMs         int64 `json:"lag_ms,omitempty"`
 	Skipped       int64 `json:"skipped,omitempty"` // offsets that the source deleted before they were copied
 	// OpenTransaction says that the local log has a transaction without its marker.
-	OpenTransaction bool `json:"openTransaction,omitempty"`
+	OpenTransaction bool `json:"open_transaction,omitempty"`
 	// Verified says that the local log has passed the comparison with the source's current leader.
 	Verified bool `json:"verified,omitempty"`
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"gregor/broker/meta"
@@ -28,8 +29,9 @@ type Source struct {
 	// Outdated is closed when the link has changed. Its user then closes its connections and calls Sources.Get again.
 	Outdated <-chan struct{}
 
-	sealed string
-	dialer peers.Dialer
+	sealed      string
+	dialer      peers.Dialer
+	hideSecrets *strings.Replacer
 }
 
 // NewSource checks the settings of a source. It makes no connection, and its errors contain no secret.
@@ -51,7 +53,8 @@ func NewSource(l Link, settings mirrorapi.Source) (*Source, error) {
 	}
 	return &Source{
 		Link: l.Name, ClusterID: l.ClusterID, Servers: settings.Servers, Rate: l.Rate, sealed: l.Source,
-		dialer: peers.Dialer{ClientID: cmp.Or(settings.ClientID, "gregor-mirror-"+l.Name), Security: security},
+		dialer:      peers.Dialer{ClientID: cmp.Or(settings.ClientID, "gregor-mirror-"+l.Name), Security: security},
+		hideSecrets: secretHider(settings),
 	}, nil
 }
 
@@ -70,7 +73,11 @@ func (s *Source) Dial(ctx context.Context, address string) (*peers.Conn, error) 
 	endpoint.Listener = endpoint.Protocol
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	return s.dialer.Dial(ctx, []meta.Endpoint{endpoint})
+	conn, err := s.dialer.Dial(ctx, []meta.Endpoint{endpoint})
+	if err != nil {
+		return nil, s.explain(err)
+	}
+	return conn, nil
 }
 
 func endpointOf(address string) (meta.Endpoint, error) {

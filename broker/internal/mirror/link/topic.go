@@ -18,11 +18,13 @@ const Capability = "mirror"
 // Topic is the value of TopicKey.
 type Topic struct {
 	Link     string
-	State    mirrorapi.State // never Promoted
+	State    mirrorapi.State // ParseTopic never gives Promoted
 	SourceID [16]byte        // zero if the source has no topic ids
 	// Generation grows with each change. A leader forgets a failure when it changes, and the controller ignores the
 	// reports of another one.
 	Generation int64
+	// Since is when the topic was created empty, in Unix milliseconds. It is 0 if the topic was adopted with its records.
+	Since int64
 }
 
 // ParseTopic reads config.Topic.Mirror, and reports false for an ordinary topic. A value that it cannot read gives a
@@ -33,15 +35,16 @@ func ParseTopic(value string) (t Topic, isMirror bool) {
 	}
 	parts := strings.Split(value, "/")
 	t = Topic{Link: parts[0], State: mirrorapi.Failed}
-	if len(parts) < 4 {
+	if len(parts) < 5 {
 		return t, true
 	}
 	id, idErr := controller.ParseID(parts[2])
 	generation, generationErr := strconv.ParseInt(parts[3], 10, 64)
-	if idErr != nil || generationErr != nil {
+	since, sinceErr := strconv.ParseInt(parts[4], 10, 64)
+	if idErr != nil || generationErr != nil || sinceErr != nil {
 		return t, true
 	}
-	t.SourceID, t.Generation = id, generation
+	t.SourceID, t.Generation, t.Since = id, generation, since
 	switch state := mirrorapi.State(parts[1]); state {
 	case mirrorapi.Mirroring, mirrorapi.Paused, mirrorapi.Stopping:
 		t.State = state
@@ -51,5 +54,17 @@ func ParseTopic(value string) (t Topic, isMirror bool) {
 
 // String returns the value to store.
 func (t Topic) String() string {
-	return fmt.Sprintf("%s/%s/%s/%d", t.Link, t.State, controller.FormatID(t.SourceID), t.Generation)
+	return fmt.Sprintf("%s/%s/%s/%d/%d", t.Link, t.State, controller.FormatID(t.SourceID), t.Generation, t.Since)
+}
+
+// Store puts the state into a topic's keys. A mirror is also closed by the key that earlier releases obey, so that none
+// of them writes to it.
+func (t Topic) Store(keys map[string]string) {
+	const writeKey = "gregor.write.enabled"
+	if t.State == mirrorapi.Promoted {
+		delete(keys, TopicKey)
+		delete(keys, writeKey)
+		return
+	}
+	keys[TopicKey], keys[writeKey] = t.String(), "false"
 }

@@ -1,0 +1,33 @@
+package link
+
+import "gregor/internal/mirrorapi"
+
+// TopicsPath has a Record for each topic of a link.
+func TopicsPath(link string) string { return Path(link) + "/topics" }
+
+// RecordPath returns the node of a Record.
+func RecordPath(link, topic string) string { return TopicsPath(link) + "/" + topic }
+
+// ACLsPath has the digests of the ACLs that a link has added.
+func ACLsPath(link string) string { return Path(link) + "/acls" }
+
+// Record is what only the controller needs to know of a topic. It is written before the change of TopicKey that it
+// belongs to, and means nothing until that has followed. So every mirror topic has one.
+type Record struct {
+	Failure string `json:"failure,omitempty"`
+	Stop    *Stop  `json:"stop,omitempty"`
+}
+
+// Stop is how the copy of a topic has ended.
+type Stop struct {
+	TopicID  string `json:"topic_id"` // tells the promoted topic from a later one of the same name
+	SourceID string `json:"source_id"`
+	// Forks has each partition's first offset that did not come from the source, and Lags how many more the source was
+	// known to have, or -1.
+	Forks   []int64                           `json:"forks"`
+	Lags    []int64                           `json:"lags"`
+	LagMs   int64                             `json:"lag_ms,omitempty"`
+	Records int64                             `json:"records,omitempty"`
+	Skipped int64                             `json:"skipped,omitempty"`
+	Aborted map[int32][]mirrorapi.Transaction `json:"aborted,omitempty"`
+}
