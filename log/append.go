@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"gregor/internal/mirrorlog"
 	"gregor/internal/syserr"
 	"gregor/log/batch"
 	"gregor/log/producer"
@@ -41,6 +42,9 @@ type appendMode struct {
 func (l *Log) appendBatch(b []byte, h batch.Header, leaderEpoch int32, mode appendMode) (Appended, error) {
 	if len(b) != h.Size() {
 		return Appended{}, fmt.Errorf("appending %d bytes as a batch of %d: %w", len(b), h.Size(), batch.ErrInvalid)
+	}
+	if h.ProducerID == mirrorlog.ResetProducerID {
+		return Appended{}, fmt.Errorf("producer id %d is reserved: %w", h.ProducerID, batch.ErrInvalid)
 	}
 	h.LeaderEpoch = leaderEpoch
 	l.mu.Lock()

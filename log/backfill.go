@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs"
@@ -98,9 +99,10 @@ func (l *Log) backfill(b producer.Batch) error {
 }
 
 // lastBatchesOf returns some of the last batches that a producer wrote below an offset, in any epoch. It
-// returns none only if there are none.
+// returns none only if there are none. Batches before a reset marker are those of another producer.
 func (list segments) lastBatchesOf(id, below int64) (found []batch.Header, err error) {
 	const enough = 4 // the state already has one of the five
+	reset := false
 	visit := func(scan *scanner, _ vfs.File) (bool, error) {
 		if scan.entry.Magic < 2 {
 			return true, nil
@@ -110,6 +112,9 @@ func (list segments) lastBatchesOf(id, below int64) (found []batch.Header, err e
 			return false, err
 		}
 		h, err := batch.ReadHeader(head)
+		if h.ProducerID == mirrorlog.ResetProducerID {
+			found, reset = nil, true
+		}
 		if err == nil && h.ProducerID == id && !h.Control() {
 			if len(found) == enough {
 				found = slices.Delete(found, 0, 1)
@@ -118,7 +123,7 @@ func (list segments) lastBatchesOf(id, below int64) (found []batch.Header, err e
 		}
 		return err == nil, err
 	}
-	for step := int64(firstSearchStep); len(found) == 0 && below > list[0].base; step = min(2*step, wideGap) {
+	for step := int64(firstSearchStep); len(found) == 0 && !reset && below > list[0].base; step = min(2*step, wideGap) {
 		s := list[list.find(below-1)]
 		from := max(s.base, below-step)
 		if err := s.ensure(); err != nil {

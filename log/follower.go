@@ -5,13 +5,17 @@ import "fmt"
 // Follower changes a log as its leader dictates, under one leader epoch. Once Lead or Follow has been called again,
 // every method fails with ErrNotFollower, so a late response of an earlier leader changes nothing.
 type Follower struct {
-	log   *Log
-	epoch int32
+	log      *Log
+	epoch    int32
+	ofMirror bool // see mirrorWriter
 }
 
 // check is nil while f may change the log. Log.mu must be held.
 func (f *Follower) check() error {
-	if f.log.role.follower != f {
+	switch role := &f.log.role; {
+	case f.ofMirror && role.mirrorWriter != f:
+		return ErrNotLeader
+	case !f.ofMirror && role.follower != f:
 		return ErrNotFollower
 	}
 	return f.log.writable()

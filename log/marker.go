@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"gregor/internal/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 	"gregor/log/vfs"
@@ -31,7 +32,7 @@ func (l *Log) appendMarker(m producer.Marker, leaderEpoch int32) (Appended, erro
 	if err := l.acceptsAppends(); err != nil {
 		return Appended{}, err
 	}
-	if m.ProducerID < 0 || m.Epoch < 0 {
+	if m.ProducerID < 0 || m.Epoch < 0 || m.ProducerID == mirrorlog.ResetProducerID {
 		return Appended{}, fmt.Errorf("marker of producer %d epoch %d: %w", m.ProducerID, m.Epoch, batch.ErrInvalid)
 	}
 	if err := l.producers.CheckMarker(m); err != nil {

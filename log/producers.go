@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/producer"
 )
@@ -34,6 +35,7 @@ func (l *Log) Producers() []ProducerInfo {
 	l.mu.Lock()
 	entries := l.producers.Entries()
 	l.mu.Unlock()
+	entries = slices.DeleteFunc(entries, func(e producer.Entry) bool { return e.ProducerID == mirrorlog.ResetProducerID })
 	list := make([]ProducerInfo, len(entries))
 	for i, e := range entries {
 		list[i] = ProducerInfo{ProducerID: e.ProducerID, Epoch: e.Epoch, LastSequence: e.LastSequence,

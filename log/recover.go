@@ -280,7 +280,7 @@ func (r *recovery) joins(i int, damage error) (bool, error) {
 func (r *recovery) acceptsGap(base int64) bool {
 	compacted := r.cfg.Load().Compacted
 	if !r.replicated {
-		return r.keepGaps || compacted
+		return r.keepGaps || compacted || base-r.end >= wideGap
 	}
 	// If a power cut left the gap, the leader has records in it, which this replica would never fetch. What is known to
 	// have been durable cannot have such a gap.

@@ -12,6 +12,9 @@ type role struct {
 	// of appends to a log that has never followed stay plain values.
 	term  *term
 	epoch int32 // the lowest leader epoch that appends are stamped with
+
+	mirror       bool      // clients cannot append
+	mirrorWriter *Follower // the one that a leading mirror appends with
 }
 
 // term is one uninterrupted leadership, which may span several leader epochs.
@@ -39,7 +42,9 @@ func (l *Log) Lead(epoch int32, limit int64) error {
 	if l.role.follower != nil {
 		l.role.follower, l.role.term = nil, new(term)
 	}
-	l.role.epoch = epoch
+	if l.role.epoch != epoch {
+		l.role.epoch, l.role.mirrorWriter = epoch, nil
+	}
 	if list, changed := l.epochs().assign(epoch, l.EndOffset()); changed {
 		l.setEpochsInMemory(list)
 	}
@@ -68,7 +73,7 @@ func (l *Log) Follow(epoch int32) *Follower {
 		t.ended.Store(true)
 	}
 	l.flush.Unlock()
-	l.role.follower = f
+	l.role.follower, l.role.mirrorWriter = f, nil
 	l.mu.Unlock()
 	l.waiters.wakeAll()
 	return f
@@ -96,7 +101,7 @@ func (l *Log) acceptsAppends() error {
 	if err := l.writable(); err != nil {
 		return err
 	}
-	if l.role.follower != nil {
+	if l.role.follower != nil || l.role.mirror {
 		return ErrNotLeader
 	}
 	return nil

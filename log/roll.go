@@ -66,6 +66,9 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	if err := l.sealForRoll(old, base); err != nil {
 		return nil, l.storageFailed(err)
 	}
+	if err := l.syncMirrorForRoll(old); err != nil {
+		return nil, err
+	}
 	s, err := l.createSegment(base)
 	if err != nil {
 		return nil, l.storageFailed(fmt.Errorf("rolling the log: %w", err))

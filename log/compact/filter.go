@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"gregor/internal/mirrorlog"
 	"gregor/log/batch"
 )
 
@@ -196,7 +197,8 @@ func (f *Filter) control(h *batch.Header, b []byte) (bool, error) {
 	if still != nil {
 		f.still = append(f.still, *still)
 	}
-	return free, nil
+	// Whoever reads the producer state from the batches needs the reset marker for as long as any precede it.
+	return free && h.ProducerID != mirrorlog.ResetProducerID, nil
 }
 
 // lastOfProducer says whether a batch has the state that its producer goes on from: the last sequences, or, where no

@@ -3,7 +3,10 @@ package producer
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+
+	"gregor/internal/mirrorlog"
 )
 
 // Marker is a transaction marker (control batch) of a producer.
@@ -55,7 +58,13 @@ func (s *State) CoordinatorEpoch(id int64) int32 {
 
 // AppendMarker ends the producer's transaction with the marker at offset. ok is false if there was none open: the marker then changes
 // nothing but the epochs. Until SetHighWatermark passes offset, the transaction counts as open for FirstOpenOffset.
+//
+// A marker of producer 2^62 ends a mirror: the state forgets every producer without an open transaction.
 func (s *State) AppendMarker(m Marker, offset, nowMillis int64) (c Completed, ok bool) {
+	if m.ProducerID == mirrorlog.ResetProducerID {
+		// The marker gets an entry like any other, so that Transactional still holds for the transactions before it.
+		maps.DeleteFunc(s.producers, func(_ int64, e *entry) bool { return e.txnFirst < 0 })
+	}
 	e := s.producers[m.ProducerID]
 	if e == nil {
 		e = &entry{coord: -1, txnFirst: -1}

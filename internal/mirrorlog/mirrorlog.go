@@ -1,0 +1,46 @@
+package mirrorlog
+
+// ResetProducerID is the producer id of the reset marker, an ABORT marker at which a log forgets all earlier producers.
+// Two clusters hand out the same ids, so a local producer would otherwise inherit the state of a copied one.
+const ResetProducerID = 1 << 62
+
+// Role switches a log between its clients and a mirror.
+type Role interface {
+	// Set says whether the log is a mirror. While it is, the appends of clients fail with log.ErrNotLeader.
+	Set(mirror bool)
+	// Open returns the only Writer of a mirror that leads under the given epoch, or log.ErrNotLeader.
+	Open(epoch int32) (Writer, error)
+}
+
+// Writer changes the log of a mirror. It becomes void with Close, the next Open, another leader epoch or the end of the
+// mirror, and then fails with log.ErrNotLeader. Only Err and Close may be called concurrently with other methods.
+type Writer interface {
+	// Append is log.Follower.Append, except that it first stamps the local leader epoch into records.
+	Append(records []byte) (int, error)
+	// SkipTo appends an empty batch, so that the log ends at the given offset.
+	SkipTo(end int64) error
+	// MoveStart is log.Follower.MoveStart.
+	MoveStart(start int64) (moved bool, err error)
+	// LastBatch returns the last batch, or nil if retention has left none.
+	LastBatch() ([]byte, error)
+	// Stop aborts the open transactions and appends the reset marker. It continues where an earlier call with the same
+	// id ended, on this replica or another. The id tells these markers from those that were copied from another mirror.
+	Stop(id [16]byte) (Stopped, error)
+	// Err is nil while the Writer can write.
+	Err() error
+	Close()
+}
+
+// Stopped is the result of a stop, which is complete when the high watermark reaches End.
+type Stopped struct {
+	Fork    int64 // the first offset that did not come from the source
+	End     int64
+	Aborted []Transaction
+}
+
+// Transaction is a transaction that a stop has aborted.
+type Transaction struct {
+	ProducerID  int64
+	Epoch       int16
+	FirstOffset int64
+}

@@ -1,0 +1,110 @@
+package log
+
+import (
+	"fmt"
+
+	"gregor/internal/mirrorlog"
+	"gregor/log/batch"
+)
+
+// MirrorRole is for gregor's broker, whose leaders can copy their records from another cluster. Its result has an
+// internal type, which is not part of this package's API.
+func (l *Log) MirrorRole() mirrorlog.Role { return mirrorRole{l} }
+
+type mirrorRole struct{ log *Log }
+
+func (r mirrorRole) Set(mirror bool) {
+	l := r.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.role.mirror = mirror; !mirror {
+		l.role.mirrorWriter = nil
+	}
+}
+
+func (r mirrorRole) Open(epoch int32) (mirrorlog.Writer, error) {
+	l := r.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.role.mirror || l.role.follower != nil || l.role.epoch != epoch {
+		return nil, ErrNotLeader
+	}
+	l.role.mirrorWriter = &Follower{log: l, epoch: epoch, ofMirror: true}
+	return mirrorWriter{l, l.role.mirrorWriter}, nil
+}
+
+// mirrorWriter appends as a follower does, but cannot truncate and leaves the high watermark to the leader's rules.
+type mirrorWriter struct {
+	log      *Log
+	follower *Follower
+}
+
+func (w mirrorWriter) Append(records []byte) (int, error) {
+	for rest := records; ; {
+		e, err := batch.ReadEntry(rest)
+		if err != nil || e.Size > len(rest) {
+			return w.follower.Append(records)
+		}
+		if e.Magic == 2 {
+			batch.Stamp(rest, e.BaseOffset, w.follower.epoch)
+		}
+		rest = rest[e.Size:]
+	}
+}
+
+func (w mirrorWriter) SkipTo(end int64) error {
+	_, err := w.Append(batch.AppendEmpty(nil, &batch.Header{
+		BaseOffset: end - 1, Magic: 2, MaxTimestamp: noTime, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1,
+	}))
+	return err
+}
+
+func (w mirrorWriter) MoveStart(start int64) (bool, error) { return w.follower.MoveStart(start) }
+
+func (w mirrorWriter) LastBatch() ([]byte, error) { return w.batchAt(w.log.EndOffset() - 1) }
+
+// batchAt returns the batch that holds offset or follows it, or nil if the offset has been deleted.
+func (w mirrorWriter) batchAt(offset int64) ([]byte, error) {
+	slice, err := w.log.Read(offset, 0, ToLogEnd, true)
+	if err != nil && offset >= w.log.StartOffset() {
+		return nil, err
+	}
+	b, err := slice.Detach()
+	if err == nil && b != nil {
+		err = batch.Verify(b)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading offset %d of %s: %w", offset, w.log.Dir(), err)
+	}
+	return b, nil
+}
+
+func (w mirrorWriter) Err() error {
+	w.log.mu.Lock()
+	defer w.log.mu.Unlock()
+	return w.follower.check()
+}
+
+func (w mirrorWriter) Close() {
+	w.log.mu.Lock()
+	defer w.log.mu.Unlock()
+	if w.log.role.mirrorWriter == w.follower {
+		w.log.role.mirrorWriter = nil
+	}
+}
+
+// syncMirrorForRoll makes the active segment of a compacted mirror durable before the next one exists. Recovery would
+// take the loss of its tail for a gap that compaction has left, and those records would never be copied again. Log.mu
+// must be held; no client's append waits for it.
+func (l *Log) syncMirrorForRoll(s *segment) error {
+	if !l.role.mirror || !l.cfg.Load().Compacted {
+		return nil
+	}
+	if err := s.data.file.Sync(); err != nil {
+		return l.setOffline(fmt.Errorf("syncing %s: %w", s.path(logExt), err))
+	}
+	if err := l.fs.SyncDir(l.Dir()); err != nil {
+		return l.storageFailed(err)
+	}
+	return nil
+}
