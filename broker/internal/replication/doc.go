@@ -9,6 +9,7 @@
 // Then read how a broker applies them:
 //
 //	replica      the catalog of topics and partitions, and the manager that alone changes it
+//	fetchclient  the session, buffer and backoff of a fetcher
 //	follower     the fetchers that copy partitions from their leaders
 //	isrchange    stores the ISR changes that leaders propose
 //	syncbarrier  holds a read back until the records acknowledged before it are synced

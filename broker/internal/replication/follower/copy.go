@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/replication/fetchclient"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -40,7 +41,7 @@ type copier struct {
 // compressed set of magic 0 or 1 does not show its first offset, so it is suspect wherever the cleaner can have been.
 func (p *partition) hasGap(records []byte, leaderHigh int64) bool {
 	compact := p.Topic.Config().CleanupPolicy.Compact
-	for next := p.at.offset; len(records) > 0; {
+	for next := p.At.Offset; len(records) > 0; {
 		e, err := batch.ReadEntry(records)
 		if err != nil || e.Size > len(records) {
 			break
@@ -91,7 +92,7 @@ func (f *fetcher) startCopier(ctx context.Context, p *partition) {
 	c := &copier{fetcher: newFetcher(f.shared, f.id), original: p}
 	c.interrupted = ctx
 	c.p = &partition{Partition: p.Partition, follower: p.follower, epoch: p.epoch}
-	c.p.topicID = p.topicID
+	c.p.Entry = fetchclient.NewEntry(p.Topic.Name, p.TopicID, p.Index, p.epoch)
 	f.goroutines.Go(func() {
 		select {
 		case f.copierSlots <- struct{}{}:

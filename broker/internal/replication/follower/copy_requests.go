@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -30,16 +31,16 @@ func (c *copier) fetch(ctx context.Context, offset int64) (*kmsg.FetchResponseTo
 	if err != nil {
 		return nil, err
 	}
-	if c.p.topicID == [16]byte{} {
-		version = min(version, topicIDVersion-1)
+	if c.p.TopicID == [16]byte{} {
+		version = min(version, fetchclient.TopicIDVersion-1)
 	}
 	req.Version, req.SessionEpoch = version, -1
-	c.p.at = position{offset: offset, lastEpoch: replica.NoEpoch, logStart: c.p.Log.StartOffset(),
-		highWatermark: noHighWatermark}
-	addPartition(req, c.p, c.conf().FetchMaxBytes)
+	c.p.At = fetchclient.Position{Offset: offset, LastEpoch: replica.NoEpoch, LogStart: c.p.Log.StartOffset(),
+		HighWatermark: fetchclient.NoHighWatermark}
+	c.p.AddTo(req, c.conf().FetchMaxBytes)
 	c.hurry = false
 	c.describe(req)
-	kresp, err := c.conn.Poll(ctx, context.Background(), req, &c.buffer.bytes)
+	kresp, err := c.conn.Poll(ctx, context.Background(), req, &c.buffer.Bytes)
 	if err != nil {
 		return nil, connectionError{err}
 	}

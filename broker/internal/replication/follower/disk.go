@@ -149,7 +149,7 @@ func (f *fetcher) startMoved(ctx context.Context, p *partition, err error) {
 	p.movingStart = false
 	f.movingStarts--
 	switch {
-	case !f.session.has(p): // it reads the log start, or tries again, when it is resumed
+	case !f.session.Has(p): // it reads the log start, or tries again, when it is resumed
 	case err != nil:
 		f.fail(p, fmt.Errorf("moving the log start to offset %d: %w", p.leaderStart, err))
 	default:

@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/peers"
 )
 
@@ -23,6 +24,12 @@ const (
 	diskPoll = 10 * time.Millisecond
 	// connectTimeout ends an attempt before TCP's own retries are so far apart that they delay a recovery.
 	connectTimeout = 5 * time.Second
+)
+
+// The first versions of Fetch that have a feature.
+const (
+	divergingEpochVersion = 12
+	replicaStateVersion   = 15
 )
 
 var errNoAddress = errors.New("the controller has not announced its address")
@@ -41,9 +48,9 @@ type fetcher struct {
 
 	// The rest belongs to the goroutine of run.
 	conn        *peers.Conn // nil while there is none
-	reconnect   backoff
-	session     session
-	buffer      buffer
+	reconnect   fetchclient.Backoff
+	session     fetchclient.Session[*partition]
+	buffer      fetchclient.Buffer
 	events      []event         // the last that were taken
 	interrupted context.Context // ends when a partition is added
 	rounds      int64
@@ -72,7 +79,6 @@ func newFetcher(s *shared, id fetcherID) *fetcher {
 		id:         id,
 		logger:     s.Logger.With("leader", id.leader),
 		inbox:      inbox{ready: make(chan struct{}, 1)},
-		session:    session{wanted: set{}},
 		awaited:    set{},
 		late:       set{},
 		delayed:    set{},
@@ -93,8 +99,8 @@ func (f *fetcher) run(ctx context.Context) {
 		now := time.Now()
 		f.resumeDue(ctx, now)
 		f.applyThrottle(now)
-		f.buffer.trim(now)
-		if len(f.session.wanted) == 0 {
+		f.buffer.Trim(now)
+		if f.session.Len() == 0 {
 			f.idle(ctx, now)
 		} else if err := f.round(ctx); err != nil {
 			f.connectionFailed(ctx, err)
@@ -105,11 +111,11 @@ func (f *fetcher) run(ctx context.Context) {
 }
 
 func (f *fetcher) handleEvents(ctx context.Context) {
-	f.events, f.interrupted = f.inbox.take(f.events, interruptDelay(len(f.session.wanted)))
+	f.events, f.interrupted = f.inbox.take(f.events, interruptDelay(f.session.Len()))
 	for _, e := range f.events {
 		switch p := e.partition; e.kind {
 		case added:
-			f.reconnect.delay = 0 // the leader may have just returned
+			f.reconnect.Shorten() // the leader may have just returned
 			f.resume(ctx, p)
 		case removed:
 			f.drop(p)
@@ -151,7 +157,7 @@ func (f *fetcher) awaitDisks(ctx context.Context) {
 
 // idle waits until there may be something to fetch again.
 func (f *fetcher) idle(ctx context.Context, now time.Time) {
-	wait := keepLargeBuffer
+	wait := fetchclient.KeepLargeBuffer
 	if len(f.delayed) > 0 {
 		wait = min(wait, f.nextDue.Sub(now))
 	}
@@ -175,13 +181,13 @@ func (f *fetcher) round(ctx context.Context) error {
 	if partitions := f.toVerify(version); len(partitions) > 0 {
 		return f.verifyEpochs(ctx, partitions)
 	}
-	f.session.fill(req, version, f.conf().FetchMaxBytes)
+	f.session.Fill(req, version, f.conf().FetchMaxBytes)
 	f.describe(req)
 	abandon := f.interrupted
 	if time.Duration(req.MaxWaitMillis)*time.Millisecond <= diskPoll {
 		abandon = context.Background()
 	}
-	kresp, err := f.conn.Poll(ctx, abandon, req, &f.buffer.bytes)
+	kresp, err := f.conn.Poll(ctx, abandon, req, &f.buffer.Bytes)
 	if err != nil && abandon.Err() != nil {
 		f.disconnect()
 		return nil
@@ -191,15 +197,15 @@ func (f *fetcher) round(ctx context.Context) error {
 	}
 	resp := kresp.(*kmsg.FetchResponse)
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		f.session.restart()
+		f.session.Restart()
 		if req.SessionEpoch == 0 {
 			return fmt.Errorf("the leader rejects Fetch %d: %w", req.Version, err)
 		}
 		return nil // the leader has lost the session
 	}
 	f.connectionWorks()
-	f.session.advance(resp.SessionID)
-	f.hurry = len(f.session.changed) > 0 // they rejoin with the next request
+	f.session.Advance(resp.SessionID)
+	f.hurry = f.session.Changed() // they rejoin with the next request
 	return f.handleResponse(ctx, resp)
 }
 
@@ -242,7 +248,7 @@ func (f *fetcher) disconnect() {
 		_ = f.conn.Close() // nothing of it is needed any more
 		f.conn = nil
 	}
-	f.session.restart()
+	f.session.Restart()
 	f.hurry = true
 }
 
@@ -251,10 +257,10 @@ func (f *fetcher) connectionFailed(ctx context.Context, err error) {
 	f.disconnect()
 	f.unreachable.Store(true)
 	now := time.Now()
-	wait := f.reconnect.next(now, f.conf().FetchBackoff)
-	if f.reconnect.persistent(now) && ctx.Err() == nil && f.connectionLog.Allow() {
+	wait := f.reconnect.Next(now, f.conf().FetchBackoff)
+	if f.reconnect.Persistent(now) && ctx.Err() == nil && f.connectionLog.Allow() {
 		f.logger.Warn("cannot fetch from the leader, retrying; check that it runs and that its inter-broker listener "+
-			"can be reached from here", "partitions", len(f.session.wanted), "error", err)
+			"can be reached from here", "partitions", f.session.Len(), "error", err)
 	}
 	select {
 	case <-time.After(wait):
@@ -267,9 +273,9 @@ func (f *fetcher) connectionWorks() {
 	if !f.unreachable.Load() {
 		return
 	}
-	if f.reconnect.persistent(time.Now()) {
+	if f.reconnect.Persistent(time.Now()) {
 		f.logger.Info("fetching from the leader again")
 	}
-	f.reconnect = backoff{}
+	f.reconnect = fetchclient.Backoff{}
 	f.unreachable.Store(false)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -30,7 +31,7 @@ type partition struct {
 	dispute    atomic.Pointer[disputeError] // set while the leader lacks committed records of this log
 
 	// The rest belongs to the goroutine of the fetcher.
-	sessionEntry
+	fetchclient.Entry
 	leaderStart int64
 	agrees      bool // the log is known to be a prefix of the leader's
 	confirmed   bool // the last response for it had neither an error nor a diverging epoch
@@ -40,13 +41,13 @@ type partition struct {
 	movingStart bool
 	slowDisk    bool // the last wait for its disk took longer than diskPatience
 	waitsSince  time.Time
-	retry       backoff
+	retry       fetchclient.Backoff
 	due         time.Time
 }
 
 func newPartition(r *replica.Partition, l *replica.Leadership, f *fetcher) *partition {
 	p := &partition{Partition: r, follower: l.Follower, epoch: l.Epoch, fetcher: f}
-	p.topicID, p.marked = r.Topic.ID, r.Log.NeedsRebuild()
+	p.Entry, p.marked = fetchclient.NewEntry(r.Topic.Name, r.Topic.ID, r.Index, l.Epoch), r.Log.NeedsRebuild()
 	p.leaderHigh.Store(-1)
 	return p
 }
@@ -91,13 +92,14 @@ func (f *fetcher) resume(ctx context.Context, p *partition) {
 	}
 	f.followStart(ctx, p)
 
-	at := position{offset: end, lastEpoch: lastEpoch, logStart: p.Log.StartOffset(), highWatermark: noHighWatermark}
+	at := fetchclient.Position{Offset: end, LastEpoch: lastEpoch, LogStart: p.Log.StartOffset(),
+		HighWatermark: fetchclient.NoHighWatermark}
 	if s := f.Settings(); s.Replication.RackAwareFetch && s.Rack != "" && !p.Topic.Internal {
 		// The leader then responds as soon as its high watermark is higher, which costs another round per write and
 		// only helps consumers that read from this replica.
-		at.highWatermark = p.leaderHigh.Load()
+		at.HighWatermark = p.leaderHigh.Load()
 	}
-	f.session.put(p, at, !p.confirmed)
+	f.session.Put(p, at, !p.confirmed)
 	f.hurry = f.hurry || !p.confirmed
 	if !p.agrees {
 		f.unverified[p] = struct{}{}
@@ -126,7 +128,7 @@ func (p *partition) checkClaim(end int64) error {
 
 // pause takes a partition out of the session and out of every set.
 func (f *fetcher) pause(p *partition) {
-	f.session.remove(p)
+	f.session.Remove(p)
 	p.watching = false
 	for _, s := range [...]set{f.awaited, f.late, f.delayed, f.unverified, f.limited} {
 		delete(s, p)
@@ -145,10 +147,10 @@ func (f *fetcher) fail(p *partition, err error) {
 	p.endWait()
 	p.confirmed = false
 	p.failed.Store(true)
-	f.delay(p, now.Add(p.retry.next(now, f.conf().FetchBackoff)))
+	f.delay(p, now.Add(p.retry.Next(now, f.conf().FetchBackoff)))
 	switch {
 	case errors.Is(err, log.ErrNoSpace), errors.Is(err, log.ErrOffline): // the disk alarm and the log report these
-	case transient(err) && !p.retry.persistent(now):
+	case transient(err) && !p.retry.Persistent(now):
 	case !f.partitionLog.Allow():
 	case errors.As(err, new(*disputeError)):
 		f.logger.Error("replica does not follow its leader", "partition", p.ID(), "error", err)

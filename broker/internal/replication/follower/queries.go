@@ -73,7 +73,7 @@ func (f *fetcher) verifyEpochs(ctx context.Context, partitions []*partition) err
 			floor, _, known := p.Log.EpochEnd(end.epoch)
 			offset, p.agrees = isr.Truncation(p.Log, end.epoch, end.offset), !known || floor == end.epoch
 		}
-		if offset == p.at.offset && end.epoch == p.at.lastEpoch {
+		if offset == p.At.Offset && end.epoch == p.At.LastEpoch {
 			f.resume(ctx, p)
 		} else {
 			f.truncate(ctx, p, offset)
@@ -90,7 +90,7 @@ func (f *fetcher) epochEnds(ctx context.Context, partitions []*partition) (offse
 		t := kmsg.OffsetForLeaderEpochRequestTopic{Topic: name}
 		for _, p := range list {
 			t.Partitions = append(t.Partitions, kmsg.OffsetForLeaderEpochRequestTopicPartition{
-				Partition: p.Index, CurrentLeaderEpoch: p.epoch, LeaderEpoch: p.at.lastEpoch,
+				Partition: p.Index, CurrentLeaderEpoch: p.epoch, LeaderEpoch: p.At.LastEpoch,
 			})
 		}
 		req.Topics = append(req.Topics, t)
@@ -124,17 +124,17 @@ func (f *fetcher) returnToRange(ctx context.Context, partitions []*partition) er
 		switch err := errors.Join(start.err, end.err); {
 		case err != nil:
 			f.fail(p, err)
-		case p.at.offset < start.offset && p.keepsOldState() && p.Log.StartOffset() < p.at.offset:
+		case p.At.Offset < start.offset && p.keepsOldState() && p.Log.StartOffset() < p.At.Offset:
 			f.startCopier(ctx, p)
-		case p.at.offset < start.offset:
+		case p.At.Offset < start.offset:
 			f.startOver(ctx, p, start.offset)
-		case p.at.offset > end.offset && end.offset >= 0:
+		case p.At.Offset > end.offset && end.offset >= 0:
 			p.agrees = false
 			f.truncate(ctx, p, end.offset)
 		default:
 			f.fail(p, fmt.Errorf("the leader has offsets %d to %d but not leader epoch %d; if this lasts, the replica "+
 				"is from another history: stop this broker and delete %s: %w",
-				start.offset, end.offset, p.at.lastEpoch, p.Log.Dir(), kerr.OffsetOutOfRange))
+				start.offset, end.offset, p.At.LastEpoch, p.Log.Dir(), kerr.OffsetOutOfRange))
 		}
 	}
 	return nil
@@ -197,9 +197,9 @@ func (f *fetcher) checkTopicIDs(ctx context.Context, partitions []*partition) er
 			continue
 		}
 		for _, p := range topics[*t.Topic] {
-			p.topicID = t.TopicID
+			p.TopicID = t.TopicID
 		}
-		f.session.restart()
+		f.session.Restart()
 	}
 	for _, p := range partitions {
 		f.fail(p, kerr.UnknownTopicID)

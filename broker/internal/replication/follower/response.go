@@ -20,7 +20,7 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			r := &t.Partitions[j]
-			switch p, err := f.session.find(t, r.Partition), kerr.ErrorForCode(r.ErrorCode); {
+			switch p, err := f.session.Find(t, r.Partition), kerr.ErrorForCode(r.ErrorCode); {
 			case p == nil:
 			case errors.Is(err, kerr.OffsetOutOfRange):
 				outOfRange = append(outOfRange, p)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/broker/internal/replication/fetchclient"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -29,7 +30,7 @@ func (f *fetcher) writeAll(ctx context.Context, writes []write) {
 	for _, w := range writes {
 		p := w.partition
 		if len(w.records) > 0 {
-			p.servedIn = f.rounds
+			p.ServedIn = f.rounds
 			if f.throttled(p) {
 				f.throttle.Record(len(w.records), time.Now())
 			}
@@ -42,7 +43,7 @@ func (f *fetcher) writeAll(ctx context.Context, writes []write) {
 		f.written(ctx, p, f.apply(w))
 	}
 	for _, writes := range byDisk {
-		readers := f.buffer.lend(len(writes))
+		readers := f.buffer.Lend(len(writes))
 		f.goroutines.Go(func() {
 			for _, w := range writes {
 				err := f.apply(w)
@@ -64,7 +65,7 @@ func (f *fetcher) written(ctx context.Context, p *partition, err error) {
 	case err != nil:
 		f.fail(p, err)
 	default:
-		p.agrees, p.confirmed, p.retry = true, true, backoff{}
+		p.agrees, p.confirmed, p.retry = true, true, fetchclient.Backoff{}
 		p.failed.Store(false)
 		p.dispute.Store(nil)
 		f.resume(ctx, p)
