@@ -104,6 +104,7 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 		b.console.Serve()
 	}
 	b.maintenance.Start(b.store.Dirs)
+	s.mirror.fetchers.Start()
 	if b.quorum != nil {
 		go b.stopWithQuorum()
 	}

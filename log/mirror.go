@@ -93,11 +93,11 @@ func (w mirrorWriter) Close() {
 	}
 }
 
-// syncMirrorForRoll makes the active segment of a compacted mirror durable before the next one exists. Recovery would
-// take the loss of its tail for a gap that compaction has left, and those records would never be copied again. Log.mu
-// must be held; no client's append waits for it.
+// syncMirrorForRoll makes the active segment of a mirror durable before the next one exists. Recovery could take the
+// loss of the segment for retention, or that of its tail for compaction, and those records would never be copied again.
+// Log.mu must be held; no client's append waits for it.
 func (l *Log) syncMirrorForRoll(s *segment) error {
-	if !l.role.mirror || !l.cfg.Load().Compacted {
+	if !l.role.mirror {
 		return nil
 	}
 	if err := s.data.file.Sync(); err != nil {

@@ -34,7 +34,7 @@ func (w mirrorWriter) Stop(id [16]byte) (mirrorlog.Stopped, error) {
 			if p.TxnFirstOffset >= 0 {
 				add(p)
 				stopped.Aborted = append(stopped.Aborted,
-					mirrorlog.Transaction{ProducerID: p.ProducerID, Epoch: p.Epoch, FirstOffset: p.TxnFirstOffset})
+					mirrorlog.Transaction{ProducerID: p.ProducerID, FirstOffset: p.TxnFirstOffset})
 			}
 		}
 		add(ProducerInfo{ProducerID: mirrorlog.ResetProducerID, TxnFirstOffset: -1})
@@ -62,7 +62,7 @@ func (w mirrorWriter) earlierStop(id [16]byte) (stopped mirrorlog.Stopped, compl
 		h, note, ok := readStopMarker(b)
 		if offset = max(offset, h.LastOffset()); ok && note.FirstOffset >= 0 {
 			stopped.Aborted = append(stopped.Aborted,
-				mirrorlog.Transaction{ProducerID: h.ProducerID, Epoch: h.ProducerEpoch, FirstOffset: note.FirstOffset})
+				mirrorlog.Transaction{ProducerID: h.ProducerID, FirstOffset: note.FirstOffset})
 		}
 	}
 	return stopped, last.FirstOffset < 0, nil

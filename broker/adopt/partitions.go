@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/logdir"
@@ -172,7 +173,7 @@ func (in *inspection) producers(name string) {
 		return
 	}
 	for _, e := range entries {
-		in.maxID = max(in.maxID, e.ProducerID)
+		in.noteProducer(e.ProducerID)
 	}
 }
 
@@ -229,7 +230,7 @@ func (in *inspection) producerOf(f vfs.File, pos int64) error {
 	}
 	h, err := batch.ReadHeader(head)
 	if err == nil {
-		in.maxID = max(in.maxID, h.ProducerID)
+		in.noteProducer(h.ProducerID)
 	}
 	return nil
 }
@@ -241,4 +242,11 @@ func (in *inspection) damaged(d *log.CorruptError, offset int64, clean bool, rec
 		return
 	}
 	in.plan.block(fmt.Sprintf("%v (offset %d, below what was synced); restore the file from a replica or a backup, or move the partition's directory away", d, offset))
+}
+
+// noteProducer keeps an id that a log has from being handed out again.
+func (in *inspection) noteProducer(id int64) {
+	if id != mirrorlog.ResetProducerID {
+		in.maxID = max(in.maxID, id)
+	}
 }

@@ -41,6 +41,5 @@ type Stopped struct {
 // Transaction is a transaction that a stop has aborted.
 type Transaction struct {
 	ProducerID  int64
-	Epoch       int16
 	FirstOffset int64
 }

@@ -2,6 +2,7 @@
 // docs/design/mirror.md.
 //
 //	link     what is stored about links and their topics, and connections to a source
+//	fetcher  copies the partitions that this broker leads, and ends them at a stop
 //	rules    the controller's decisions, without I/O
 //	remote   reads topics, settings, group offsets and ACLs from a source
 package mirror

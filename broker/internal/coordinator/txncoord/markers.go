@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/txn"
 	"gregor/internal/txnabort"
+	"gregor/log"
 	"gregor/log/producer"
 )
 
@@ -127,6 +128,9 @@ func (c *Coordinator) appendMarker(
 	if m.ProducerID < 0 || m.Epoch < 0 {
 		return kerr.InvalidProducerEpoch
 	}
+	if err := p.Topic.CheckNotMirror(kerr.PolicyViolation); err != nil && only != nil {
+		return err
+	}
 	if err := p.CheckMinISR(); err != nil {
 		return err
 	}
@@ -136,6 +140,11 @@ func (c *Coordinator) appendMarker(
 		}
 		if p.Topic.Name == replica.OffsetsTopic {
 			return c.offsets.AppendMarker(p, m, w)
+		}
+		if p.IsConfirmedMirror() {
+			// The transaction has added the partition, but could not write to it. A marker would shift the offsets.
+			c.Track(p, w, log.Appended{LastOffset: -1})
+			return nil
 		}
 		appended, err := p.Log.AppendMarker(m, p.LeaderEpoch())
 		if err == nil {

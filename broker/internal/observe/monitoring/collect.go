@@ -64,6 +64,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	groups.writeSummaries(p)
 	writeDeadLetters(p, src.DeadLetters())
 	writeDelivery(p, src.Delivery(), s.lateness)
+	writeMirror(p, src.Mirror())
 	writeTraffic(p, topics)
 	writeLogs(p, topics)
 	writeReplicaLags(p, followers)

@@ -23,6 +23,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/mirror/fetcher"
 	"gregor/broker/internal/observe/headerlimit"
 	"gregor/broker/internal/quorum/roster"
 	"gregor/broker/internal/records/conversion"
@@ -70,6 +71,7 @@ type Sources struct {
 	Conversions  func() []conversion.Stats
 	DeadLetters  func() []deadletter.Stats
 	Delivery     func() []delivery.Stats
+	Mirror       func() []fetcher.Stats
 	ShareFetches func() sharefetch.Stats
 	IsController func() bool
 	Following    func() follower.Stats

@@ -112,7 +112,8 @@ func (e *Engine) update(t *replica.Topic) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	settings := t.Config().Delivery
-	delivers := settings.To != "" && e.config.Catalog.ByName(t.Name) == t && e.ctx.Err() == nil
+	delivers := settings.To != "" && t.Config().Mirror == "" && // the source of a mirror delivers its records
+		e.config.Catalog.ByName(t.Name) == t && e.ctx.Err() == nil
 	if !delivers && e.counters[t] == nil {
 		return
 	}

@@ -93,7 +93,7 @@ func checkTarget(t *replica.Topic) error {
 		return kafkaerr.New(kerr.InvalidConfig,
 			"the topic %q has a message format without headers; remove its message.format.version", t.Name)
 	}
-	return nil
+	return t.CheckNotMirror(kerr.InvalidConfig)
 }
 
 // admission decides where a round ends. Each partition's records must fit into one batch.

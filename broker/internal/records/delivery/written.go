@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -114,17 +115,20 @@ func awaitCommitted(ctx context.Context, l *log.Log, end int64) error {
 	return nil
 }
 
-// search looks through the headers of a log's batches.
+// search looks through the headers of a log's batches. It goes on after a match, which does not count if a mirror has
+// copied it from a producer with the same id.
 func search(ctx context.Context, l *log.Log, q batchQuery) (found bool, err error) {
 	end := l.HighWatermark()
 	from, err := committed.Since(l, q.Since, committed.ReadUncommitted)
-	for !found && err == nil && from < end {
-		from, found, err = searchSegment(ctx, l, from, q)
+	for err == nil && from < end {
+		from, found, err = searchSegment(ctx, l, from, q, found)
 	}
 	return found, err
 }
 
-func searchSegment(ctx context.Context, l *log.Log, from int64, q batchQuery) (next int64, found bool, err error) {
+func searchSegment(
+	ctx context.Context, l *log.Log, from int64, q batchQuery, found bool,
+) (next int64, _ bool, err error) {
 	slice, err := l.Read(from, math.MaxInt, log.ToHighWatermark, true)
 	if err != nil {
 		return 0, false, err
@@ -136,6 +140,7 @@ func searchSegment(ctx context.Context, l *log.Log, from int64, q batchQuery) (n
 		if err := errors.Join(err, ctx.Err()); err != nil {
 			return 0, false, err
 		}
+		found = found && entry.TransactionalProducer != mirrorlog.ResetProducerID
 		if next = entry.LastOffset + 1; entry.Magic < 2 || entry.Control {
 			continue
 		}
@@ -143,9 +148,10 @@ func searchSegment(ctx context.Context, l *log.Log, from int64, q batchQuery) (n
 			return 0, false, err
 		}
 		h, err := batch.ReadHeader(stored[:])
-		if err != nil || h.ProducerID == q.ProducerID && h.ProducerEpoch == q.ProducerEpoch {
-			return next, err == nil, err
+		if err != nil {
+			return 0, false, err
 		}
+		found = found || h.ProducerID == q.ProducerID && h.ProducerEpoch == q.ProducerEpoch
 	}
-	return next, false, nil
+	return next, found, nil
 }

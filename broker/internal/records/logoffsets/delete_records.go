@@ -19,6 +19,7 @@ import (
 //   - Offset -1 means the high watermark. A higher offset is out of range; one below the log start changes nothing.
 //   - With one replica, acknowledged records count as below the high watermark: the request waits for their sync.
 //   - Topics without delete in cleanup.policy get POLICY_VIOLATION, and internal topics INVALID_TOPIC_EXCEPTION.
+//   - Mirror topics get POLICY_VIOLATION too, because they follow the log start of their source.
 //   - The response is sent when the new start offsets are durable, which takes one write for the whole request. The
 //     segments below them are deleted shortly afterwards.
 //   - With several replicas, it also waits until every live one has reported the new start. After the request's timeout
@@ -128,6 +129,9 @@ func (h *Handler) newLogStart(name string, number int32, offset int64) (*replica
 	}
 	p, err := replica.Leader(t, number, -1)
 	if err != nil {
+		return nil, 0, err
+	}
+	if err := t.CheckNotMirror(kerr.PolicyViolation); err != nil {
 		return nil, 0, err
 	}
 	if !t.Config().CleanupPolicy.Delete {

@@ -255,6 +255,10 @@ func (req *request) defers(p *replica.Partition) bool {
 // checkWritable returns why size bytes cannot be appended to p now. The sender, which is nil for the broker's own
 // batches, decides which topics the error for a full disk may name.
 func (h *Handler) checkWritable(p *replica.Partition, size int, acksAll bool, sender *api.Request) error {
+	// Every client retries this code, so producers can move here before the promotion.
+	if err := p.Topic.CheckNotMirror(kerr.NotLeaderForPartition); err != nil {
+		return err
+	}
 	if err := p.CheckOpen(p.Topic.Config().Writable, "gregor.write.enabled"); err != nil {
 		return err
 	}

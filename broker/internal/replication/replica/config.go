@@ -77,6 +77,7 @@ func (m *Manager) configureLogs(partitions []*Partition) {
 	for _, p := range partitions {
 		if p.Log != nil {
 			p.Log.SetConfig(LogConfig(*p.Topic.Config(), m.producerExpiryMs()))
+			p.Log.MirrorRole().Set(p.Topic.Config().Mirror != "")
 		}
 	}
 }

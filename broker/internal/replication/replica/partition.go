@@ -40,6 +40,8 @@ type Partition struct {
 	stalledBelow atomic.Int64
 	// deliveredBelow is the result of FirstUndelivered in a topic that delivers.
 	deliveredBelow atomic.Int64
+	// mirrorEpoch is the leader epoch of the last ConfirmMirror.
+	mirrorEpoch atomic.Pointer[int32]
 }
 
 // ID is the partition's name.

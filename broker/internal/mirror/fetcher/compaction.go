@@ -1,0 +1,99 @@
+package fetcher
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// minTombstoneLife stands in for a lower delete.retention.ms, with which no first copy could ever finish.
+	minTombstoneLife = time.Minute
+	// Offsets count as empty after emptyProbes fetches, probeInterval apart, have found nothing in them.
+	emptyProbes   = 3
+	probeInterval = 500 * time.Millisecond
+)
+
+// checkTombstones is called before a gap is copied. It fails if the gap may have held a tombstone or a transaction
+// marker for a record that this copy has. The source keeps those for delete.retention.ms after it has removed the record.
+func (c *cursor) checkTombstones(now time.Time) error {
+	conf, end := c.Topic.Config(), c.Log.EndOffset()
+	if !conf.CleanupPolicy.Compact || max(c.Log.StartOffset(), c.start) >= end {
+		return nil
+	}
+	s := c.currentStatus()
+	behind := now.UnixMilli() - max(c.state.Since, s.emptyAt)
+	if lag := s.lagMs(now.UnixMilli()); lag >= 0 {
+		behind = min(behind, lag)
+	}
+	if behind <= max(conf.DeleteRetentionMs, minTombstoneLife.Milliseconds()) {
+		return nil
+	}
+	return failf("the copy has been behind for longer than delete.retention.ms=%d, and the source has compacted what "+
+		"follows offset %d, so deletions may be missing; %s", conf.DeleteRetentionMs, end-1, keepOrCopyAgain)
+}
+
+// expectMore notes that the source's high watermark is above the cursor.
+func (f *fetcher) expectMore(c *cursor, now time.Time) {
+	if _, ok := f.unserved[c]; !ok {
+		f.unserved[c], c.probeAt, c.probes = struct{}{}, now.Add(probeInterval), 0
+	}
+}
+
+// probeUnserved fetches by itself each partition that gets no records although responses have room. Either its next
+// batch is so large that it is served only as the first of a response, or compaction has emptied the end of its log.
+func (f *fetcher) probeUnserved(ctx context.Context, req kmsg.FetchRequest, now time.Time) error {
+	req.SessionID, req.SessionEpoch, req.MaxWaitMillis, req.ForgottenTopics = 0, -1, 0, nil
+	for c := range f.unserved {
+		if now.Before(c.probeAt) {
+			continue
+		}
+		if time.Since(now) > maxWait/4 || time.Until(f.notBefore) > time.Millisecond || f.window.bytes > maxUncommitted {
+			break
+		}
+		c.probeAt, req.Topics = now.Add(probeInterval), nil
+		c.AddTo(&req, req.MaxBytes)
+		resp, err := f.fetch(ctx, &req)
+		if err != nil {
+			return err
+		}
+		if resp.ThrottleMillis > 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+			break
+		}
+		switch r := &resp.Topics[0].Partitions[0]; {
+		case r.ErrorCode != 0 || f.session.Find(&resp.Topics[0], r.Partition) != c: // the session will have the error too
+		case len(r.RecordBatches) > 0:
+			c.probes = 0
+			err = f.apply(c, r, now)
+		default:
+			err = f.probedEmpty(c, r.HighWatermark, now)
+		}
+		if err != nil {
+			f.release(c, err)
+		}
+	}
+	return nil
+}
+
+// probedEmpty moves the cursor past offsets that have no records.
+func (f *fetcher) probedEmpty(c *cursor, sourceEnd int64, now time.Time) error {
+	if c.probes++; c.probes == 1 {
+		c.probeEnd = sourceEnd
+	}
+	switch {
+	case c.probes < emptyProbes || c.probeEnd <= c.At.Offset:
+		return nil
+	case !c.Topic.Config().CleanupPolicy.Compact:
+		// Tiered storage can respond like this while it loads a segment.
+		c.setReason(errors.New("the source sends no records although its high watermark is higher"))
+		return nil
+	case c.probeEnd > c.Log.EndOffset():
+		if err := c.checkTombstones(now); err != nil {
+			return err
+		}
+	}
+	f.seek(c, copying, c.probeEnd)
+	return nil
+}

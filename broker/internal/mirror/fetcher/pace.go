@@ -1,0 +1,109 @@
+package fetcher
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"gregor/log"
+)
+
+const (
+	// maxUncommitted is how many bytes a fetcher may be ahead of the disks and the followers. Without a limit, a first
+	// copy would leave the followers behind until they drop out of the ISR.
+	maxUncommitted = 4 * maxResponseBytes
+	// appendCost is what an append counts at least, which bounds the list of small ones.
+	appendCost = 256
+	// commitPatience is how long one append may hold up the fetcher's other partitions.
+	commitPatience = 2 * time.Second
+)
+
+var errUncommitted = errors.New("waiting for the disk or the followers to store what has been copied")
+
+// pacer spreads the responses of a link's fetchers over time. Unlike a sampled rate, it allows no burst at the start.
+type pacer struct {
+	mu   sync.Mutex
+	next time.Time
+}
+
+// charge counts a response that was asked for at the given time, and returns when its fetcher may ask again.
+func (p *pacer) charge(size int, rate int64, asked time.Time) time.Time {
+	if rate <= 0 || size == 0 {
+		return asked
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.next.Before(asked) {
+		p.next = asked
+	}
+	p.next = p.next.Add(time.Duration(size) * time.Second / time.Duration(rate))
+	return p.next
+}
+
+// window holds a fetcher's appends that are not known to be committed, oldest first.
+type window struct {
+	appends []uncommitted
+	bytes   int
+}
+
+type uncommitted struct {
+	cursor *cursor
+	end    int64
+	size   int
+	at     time.Time
+}
+
+func (w *window) add(c *cursor, size int, now time.Time) {
+	size = max(size, appendCost)
+	w.appends, w.bytes = append(w.appends, uncommitted{c, c.Log.EndOffset(), size, now}), w.bytes+size
+}
+
+// awaitCommits waits until the window has room. A partition that takes too long leaves until it has caught up.
+func (f *fetcher) awaitCommits(ctx context.Context) {
+	for w := &f.window; len(w.appends) > 0; {
+		oldest := w.appends[0]
+		if c := oldest.cursor; c.Log.HighWatermark() < oldest.end && f.session.Has(c) {
+			if w.bytes <= maxUncommitted {
+				return
+			}
+			if !oldest.await(ctx) {
+				c.mustCommit = c.Log.EndOffset()
+				f.release(c, errUncommitted)
+			}
+		}
+		w.appends[0] = uncommitted{}
+		w.appends, w.bytes = w.appends[1:], w.bytes-oldest.size
+	}
+}
+
+func (u uncommitted) await(ctx context.Context) bool {
+	ctx, cancel := context.WithDeadline(ctx, u.at.Add(commitPatience))
+	defer cancel()
+	woken := make(log.Signal, 1)
+	defer u.cursor.Log.Unwatch(woken)
+	for {
+		if committed, err := u.cursor.WatchHighWatermark(woken, u.end); committed || err != nil {
+			return committed
+		}
+		select {
+		case <-woken:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// admit returns why size bytes cannot be appended to p now. The rules are those for a producer with acks=all.
+func (m *Manager) admit(p *partition, size int) error {
+	if err := p.Log.Err(); err != nil {
+		return err
+	}
+	if err := p.CheckMinISR(); err != nil {
+		return err
+	}
+	if p.Log.HighWatermark() < p.mustCommit {
+		return errUncommitted
+	}
+	return m.config.Admit(p.Partition, size)
+}

@@ -1,0 +1,105 @@
+package fetcher
+
+import (
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/replication/fetchclient"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/mirrorlog"
+	"gregor/log"
+)
+
+// partition is a mirror partition under one local leader epoch and one state of its topic.
+type partition struct {
+	*replica.Partition
+	state  link.Topic
+	epoch  int32
+	writer mirrorlog.Writer
+	router *router // nil unless it is being copied
+	ended  atomic.Bool
+
+	// These belong to the goroutine that has the partition.
+	retry      fetchclient.Backoff
+	due        time.Time // of the next attempt
+	mustCommit int64     // nothing more is fetched until the high watermark is here
+	beyondEnd  bool      // the last attempt found that the source ends below this log
+
+	mu sync.Mutex
+	status
+}
+
+// status is what reports say about a partition.
+type status struct {
+	progress
+	confirmed, verified bool
+	reason, failure     string
+	stopped             *mirrorlog.Stopped
+}
+
+// failure is an error after which copying must not go on.
+type failure struct{ error }
+
+func failf(format string, args ...any) error { return failure{fmt.Errorf(format, args...)} }
+
+// openPartition returns nil if the leadership or the state has changed again, of which the manager will be told.
+func openPartition(local *replica.Partition, state link.Topic, previous *partition) *partition {
+	epoch := local.LeaderEpoch()
+	writer, err := local.Log.MirrorRole().Open(epoch)
+	if err != nil {
+		return nil
+	}
+	p := &partition{Partition: local, state: state, epoch: epoch, writer: writer}
+	p.sourceStart, p.sourceEnd = -1, -1
+	if previous != nil {
+		previous.update(func(s *status) { p.progress = s.progress })
+		p.detach()
+	}
+	return p
+}
+
+func (p *partition) update(change func(*status)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	change(&p.status)
+}
+
+func (p *partition) setReason(err error) { p.update(func(s *status) { s.reason = err.Error() }) }
+
+// confirm notes that the state was current after this broker had become the leader.
+func (p *partition) confirm() {
+	p.ConfirmMirror(p.epoch)
+	p.update(func(s *status) { s.confirmed, s.reason = true, "" })
+}
+
+// stop appends the markers that end the mirror. Reports tell when they are committed.
+func (p *partition) stop() error {
+	stopped, err := p.writer.Stop(p.Topic.ID)
+	if err != nil {
+		p.setReason(fmt.Errorf("cannot append the markers that end the mirror: %w", err))
+		return err
+	}
+	p.update(func(s *status) { s.stopped = &stopped })
+	return nil
+}
+
+func (p *partition) hasOpenTransaction() bool {
+	if stable := p.Log.LastStable(); stable == p.Log.EndOffset() && stable > p.Log.StartOffset() {
+		return false
+	}
+	return slices.ContainsFunc(p.Log.Producers(), func(info log.ProducerInfo) bool { return info.TxnFirstOffset >= 0 })
+}
+
+func topicNames(partitions iter.Seq[*partition]) []string {
+	names := map[string]struct{}{}
+	for p := range partitions {
+		names[p.Topic.Name] = struct{}{}
+	}
+	return slices.Collect(maps.Keys(names))
+}

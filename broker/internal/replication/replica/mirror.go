@@ -1,0 +1,30 @@
+package replica
+
+import (
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/kafkaerr"
+)
+
+// CheckNotMirror returns an error with the given code if only a mirror may change the topic's records.
+func (t *Topic) CheckNotMirror(code *kerr.Error) error {
+	state := t.Config().Mirror
+	if state == "" {
+		return nil
+	}
+	link, _, _ := strings.Cut(state, "/")
+	return kafkaerr.New(code, "topic %s is a read-only mirror of link %s; write to the source, or end the mirror with "+
+		"gregor mirror promote", t.Name, link)
+}
+
+// ConfirmMirror notes that the topic was still a mirror after this broker had become the leader under epoch.
+func (p *Partition) ConfirmMirror(epoch int32) { p.mirrorEpoch.Store(&epoch) }
+
+// IsConfirmedMirror reports whether the log is known to have no records of local clients. The topic's configuration
+// alone does not tell, since a new leader may not have heard of the promotion yet.
+func (p *Partition) IsConfirmedMirror() bool {
+	epoch := p.mirrorEpoch.Load()
+	return epoch != nil && *epoch == p.LeaderEpoch() && p.Topic.Config().Mirror != ""
+}
