@@ -8,6 +8,15 @@ import (
 // ConsoleChange records a change that was attempted in the console or the HTTP API, and its error, if any. Attrs are
 // pairs of keys and values, without secrets.
 func (l *Log) ConsoleChange(by slog.Attr, change string, err error, attrs ...any) {
+	l.attemptedChange("console change", by, change, err, attrs)
+}
+
+// RegistryChange is ConsoleChange for the schema registry.
+func (l *Log) RegistryChange(by slog.Attr, change string, err error, attrs ...any) {
+	l.attemptedChange("registry change", by, change, err, attrs)
+}
+
+func (l *Log) attemptedChange(message string, by slog.Attr, change string, err error, attrs []any) {
 	if l == nil {
 		return
 	}
@@ -16,8 +25,8 @@ func (l *Log) ConsoleChange(by slog.Attr, change string, err error, attrs ...any
 		line = append(line, clipTo(fmt.Sprint(attr), maxReason))
 	}
 	if err != nil {
-		l.logger.Info("console change failed", append(line, "error", clipTo(err.Error(), maxReason))...)
+		l.logger.Info(message+" failed", append(line, "error", clipTo(err.Error(), maxReason))...)
 		return
 	}
-	l.logger.Info("console change", line...)
+	l.logger.Info(message, line...)
 }

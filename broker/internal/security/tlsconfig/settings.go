@@ -17,7 +17,7 @@ type settings struct {
 	host string
 	// interBroker is set if this broker also uses the stores to connect to other brokers.
 	interBroker bool
-	// console is set for gregor.http.listener, which advertises no host.
+	// console is set for gregor.http.listener and gregor.registry.listener, which advertise no host.
 	console bool
 }
 
@@ -32,15 +32,18 @@ func keys() []string {
 	}
 }
 
-// allSettings returns the settings of each listener with TLS, including that of the console.
+// allSettings returns the settings of each listener with TLS, including those of the console and the registry.
 func allSettings(conf *config.Server) (all []settings) {
 	for _, l := range conf.Listeners {
 		if conf.Protocol(l.Name).TLS() {
 			all = append(all, settingsOf(conf, l))
 		}
 	}
-	if conf.HTTP.TLS {
-		s := settingsOf(conf, conf.HTTP.Listener)
+	for _, h := range []config.HTTP{conf.HTTP, conf.Registry} {
+		if !h.TLS {
+			continue
+		}
+		s := settingsOf(conf, h.Listener)
 		s.protocol, s.host, s.console = config.ProtocolSSL, "", true
 		if s.get(clientAuthKey).Scope < config.ScopeListener { // meant for Kafka clients; users log in with a password
 			s.values[clientAuthKey] = config.Setting{Key: clientAuthKey, Value: "none"}

@@ -1,0 +1,119 @@
+package model
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+)
+
+// contract is the metadata and the rule set of a schema, which Confluent calls a data contract.
+type contract struct {
+	metadata struct {
+		Tags       map[string][]string
+		Properties map[string]string
+		Sensitive  []string
+	}
+	ruleSet struct{ MigrationRules, DomainRules, EncodingRules []rule }
+}
+
+type rule struct {
+	Name, Doc, Kind, Mode, Type, Expr, OnSuccess, OnFailure string
+
+	Tags     []string
+	Params   map[string]string
+	Disabled bool
+}
+
+func (c *Content) contract() (k contract, err error) {
+	if c.Metadata != nil {
+		err = json.Unmarshal(c.Metadata, &k.metadata)
+	}
+	if c.RuleSet != nil {
+		err = cmp.Or(err, json.Unmarshal(c.RuleSet, &k.ruleSet))
+	}
+	return k, err
+}
+
+// CheckContract refuses metadata or rules that clients and other registries could not read, or that ask for secrecy.
+func (c *Content) CheckContract() error {
+	k, err := c.contract()
+	switch {
+	case err != nil:
+		return InvalidSchema.Errorf("metadata or ruleSet has the wrong form; both are objects, and properties and " +
+			"params have strings as values")
+	case len(k.metadata.Sensitive) > 0:
+		return NotPermitted.Errorf("metadata.sensitive asks for properties to be stored encrypted, which gregor " +
+			"does not do; leave those properties out")
+	}
+	return nil
+}
+
+// words returns what the GUID covers, in its order.
+func (k *contract) words() (words []string) {
+	addSet := func(set []string) { words = append(words, slices.Compact(slices.Sorted(slices.Values(set)))...) }
+	addPairs := func(pairs map[string]string) {
+		for _, key := range slices.Sorted(maps.Keys(pairs)) {
+			words = append(words, key, pairs[key])
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(k.metadata.Tags)) {
+		words = append(words, path)
+		addSet(k.metadata.Tags[path])
+	}
+	addPairs(k.metadata.Properties)
+	addSet(k.metadata.Sensitive)
+	for _, r := range slices.Concat(k.ruleSet.MigrationRules, k.ruleSet.DomainRules, k.ruleSet.EncodingRules) {
+		words = append(words, r.Name, r.Doc, r.Kind, r.Mode, r.Type)
+		addSet(r.Tags)
+		addPairs(r.Params)
+		words = append(words, r.Expr, r.OnSuccess, r.OnFailure)
+		if r.Disabled {
+			words = append(words, "\x01")
+		}
+	}
+	return words
+}
+
+// sameJSON ignores the order of members, and those that are null, false or empty, which only some clients send.
+func sameJSON(a, b json.RawMessage) bool {
+	if bytes.Equal(a, b) {
+		return true
+	}
+	var x, y any
+	_, _ = json.Unmarshal(a, &x), json.Unmarshal(b, &y) // each is valid or absent
+	return reflect.DeepEqual(prune(x), prune(y))
+}
+
+func prune(value any) any {
+	keep := true
+	switch v := value.(type) {
+	case bool:
+		keep = v
+	case []any:
+		for i := range v {
+			v[i] = prune(v[i])
+		}
+		keep = len(v) > 0
+	case map[string]any:
+		maps.DeleteFunc(v, func(_ string, member any) bool { return prune(member) == nil })
+		keep = len(v) > 0
+	}
+	if !keep {
+		return nil
+	}
+	return value
+}
+
+// Inherit takes the metadata and the rules of an earlier version, where c has none. Serializers send only the schema,
+// and a rule such as encryption must not end with their next version.
+func (c *Content) Inherit(earlier *Content) {
+	if c.Metadata == nil {
+		c.Metadata = earlier.Metadata
+	}
+	if c.RuleSet == nil {
+		c.RuleSet = earlier.RuleSet
+	}
+}
