@@ -12,7 +12,7 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal": {"internal/textfile", "internal/certtest"},
 		"wire":     {"wire", "internal/budget", "internal/deferred"},
-		"log":      {"log", "internal/syserr"},
+		"log":      {"log", "internal/recordhook", "internal/syserr"},
 
 		"broker":                 {"broker", "wire", "log"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},

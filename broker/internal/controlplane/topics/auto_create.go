@@ -21,7 +21,7 @@ import (
 // The client's right is checked here, because the controller sees only this broker.
 func (a *Admin) AutoCreate(ctx context.Context, req api.Request, name string, allowed bool) error {
 	invalid := controller.CheckName(name)
-	if !allowed || !a.policy.AutoCreate {
+	if !allowed || !a.policy.AutoCreate || a.holdsRegistry(name) {
 		return cmp.Or(invalid, error(kerr.UnknownTopicOrPartition))
 	}
 	if err := cmp.Or(req.CheckTopicOrCluster(api.Create, name), invalid); err != nil {

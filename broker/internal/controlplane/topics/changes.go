@@ -74,6 +74,9 @@ func (a *Admin) grow(
 	if t == nil {
 		return kafkaerr.New(kerr.UnknownTopicOrPartition, "") // clients have their own message
 	}
+	if err := a.checkRegistryPartitions(name, int(count)); err != nil {
+		return err
+	}
 	if err := a.replicas.FinishGrow(t); err != nil {
 		return err
 	}
@@ -130,6 +133,9 @@ func (a *Admin) AlterConfig(
 			return fmt.Errorf("%w: %w", err, kerr.InvalidConfig)
 		}
 		if err := a.checkDeliveryChange(ctx, req, t, before, &validated, read); err != nil {
+			return err
+		}
+		if err := a.checkSchemaSettings(ctx, req, name, t.Config(), &validated); err != nil {
 			return err
 		}
 		if err := checkFormatChange(t, &validated); err != nil || validateOnly {

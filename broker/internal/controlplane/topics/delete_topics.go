@@ -96,7 +96,7 @@ func (d *deleteRequest) add(in *kmsg.DeleteTopicsRequestTopic) {
 		d.respond(in, err)
 		return
 	}
-	if err := d.req.CheckTopicOrCluster(api.Delete, t.Name); err != nil {
+	if err := cmp.Or(d.req.CheckTopicOrCluster(api.Delete, t.Name), d.admin.checkRegistryDeletion(t)); err != nil {
 		d.respond(&kmsg.DeleteTopicsRequestTopic{Topic: &t.Name, TopicID: in.TopicID}, err)
 		return
 	}

@@ -62,6 +62,9 @@ func (a *Admin) checkRoute(ctx context.Context, r route) error {
 	if target, err := a.settings().Topic(keys); err == nil && target.Magic < 2 {
 		return invalidRoute("gregor.deliver.to=%s names a topic with message format %d, which has no headers: "+
 			"set its message.format.version to 0.11.0 or later", r.target, target.Magic)
+	} else if validatesSchemas(&target) {
+		return invalidRoute("gregor.deliver.to=%s names a topic that validates schemas, where a rejected record "+
+			"would hold up the others: validate on %s instead", r.target, r.source)
 	}
 	return a.checkBrokersDeliver(ctx)
 }

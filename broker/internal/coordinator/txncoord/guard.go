@@ -172,6 +172,16 @@ func (g *Guard) Begin() {
 	}
 }
 
+// Unlocked runs wait without the lock that Begin has taken. It must not be called between Enter and Leave. g may be nil.
+func (g *Guard) Unlocked(wait func()) {
+	if g != nil && g.locked != nil {
+		g.locked.Release()
+		g.locked = nil
+		defer g.Begin()
+	}
+	wait()
+}
+
 // Enter returns nil if sender may append to p now. The caller must then call Leave after the append.
 func (g *Guard) Enter(p *replica.Partition, sender txn.Producer) *kerr.Error {
 	if g.err != nil || g.unverified {

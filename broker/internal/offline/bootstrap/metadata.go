@@ -103,12 +103,16 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	if !s.config.Initial.InCluster() {
 		maxReplication = 1
 	}
+	capabilities := []string{features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability}
+	if s.config.Initial.Registry.Address != "" {
+		capabilities = append(capabilities, topics.RegistryCapability)
+	}
 	return controller.Config{
 		BrokerID:        s.NodeID,
 		ClusterID:       d.ClusterID(),
 		Endpoints:       s.config.Endpoints(),
 		Rack:            s.config.Initial.Rack,
-		Capabilities:    []string{features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability},
+		Capabilities:    capabilities,
 		Partitions:      s.config.Initial.NumPartitions,
 		Replication:     s.config.Initial.DefaultReplicationFactor,
 		CheckConfig:     s.checkTopicConfig,

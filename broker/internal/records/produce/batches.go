@@ -6,6 +6,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/recordhook"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -16,7 +17,7 @@ func (h *Handler) appendBatch(
 	p *replica.Partition, records []byte, noZstd bool, t *transaction, deferred bool,
 ) (log.Appended, error) {
 	conf := p.Topic.Config()
-	header, err := h.check(conf, records, batchRules(conf, noZstd, h.config.Now()))
+	header, err := h.checkWithSchemas(p.Topic.Name, conf, records, batchRules(conf, noZstd, h.config.Now()), t)
 	if err != nil {
 		return log.Appended{}, err
 	}
@@ -49,8 +50,10 @@ func (h *Handler) appendBatch(
 // a large one for every request that runs at a time, and not only for those that the workspace lets in.
 const maxSmallDecoder = 512 << 10
 
-// check validates a batch against the rules of its topic.
-func (h *Handler) check(conf *config.Topic, records []byte, rules batch.Rules) (batch.Header, error) {
+// check validates a batch against the rules of its topic. The inspector may be nil.
+func (h *Handler) check(
+	conf *config.Topic, records []byte, rules batch.Rules, inspector *recordhook.Inspector,
+) (batch.Header, error) {
 	need := workspace.ToDecompress(records)
 	lease, err := h.config.Workspace.Reserve(need)
 	if err != nil {
@@ -62,7 +65,9 @@ func (h *Handler) check(conf *config.Topic, records []byte, rules batch.Rules) (
 		checkers = &h.largeCheckers
 	}
 	checker := checkers.Get().(*batch.Checker)
+	recordhook.Set(checker, inspector)
 	header, err := checker.Check(records, rules)
+	recordhook.Set(checker, nil)
 	checkers.Put(checker)
 	if err == nil {
 		err = h.checkDeliverable(conf, records, rules.Now)

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
 	"gregor/broker/internal/records/workspace"
+	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/internal/deferred"
@@ -50,6 +51,8 @@ type Config struct {
 	CountTraffic bool
 	// Workspace bounds the memory of codecs. Nil is no bound.
 	Workspace *workspace.Pool
+	// Schemas is nil while the schema registry is off.
+	Schemas *validation.Validator
 }
 
 // Handler serves Produce.
@@ -263,6 +266,9 @@ func (h *Handler) checkWritable(p *replica.Partition, size int, acksAll bool, se
 		return err
 	}
 	if err := p.CheckLeader(); err != nil {
+		return err
+	}
+	if err := h.checkNotRegistry(p.Topic); err != nil {
 		return err
 	}
 	if acksAll {

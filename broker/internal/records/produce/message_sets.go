@@ -30,6 +30,9 @@ func (h *Handler) appendSet(p *replica.Partition, records []byte, t *transaction
 		return h.appendBatch(p, records, true, t, false)
 	}
 	conf := p.Topic.Config()
+	if err := h.checkSetSchemas(p.Topic.Name, conf, records, t); err != nil {
+		return nothingAppended(), err
+	}
 	need := workspace.ToDecompress(records)
 	if need > 0 || conf.Compression.Codec != config.CodecProducer {
 		need += workspace.ToCompress
