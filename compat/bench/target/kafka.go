@@ -21,13 +21,17 @@ const (
 // retentionCheck lets retention be timed, and keep up with a full load.
 const retentionCheck = "log.retention.check.interval.ms=1000"
 
-// kafkaPOM names the jars of one version.
-func kafkaPOM(version string) string {
+// kafkaPOM names the jars of one version of Kafka's artifacts.
+func kafkaPOM(version string, artifacts ...string) string {
+	var dependencies strings.Builder
+	for _, artifact := range artifacts {
+		fmt.Fprintf(&dependencies, "<dependency><groupId>org.apache.kafka</groupId><artifactId>%s</artifactId>"+
+			"<version>%s</version></dependency>\n", artifact, version)
+	}
 	return `<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
 <groupId>gregor.bench</groupId><artifactId>kafka</artifactId><version>1</version>
 <dependencies>
-<dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>` + version + `</version></dependency>
-<dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>2.25.5</version></dependency>
+` + dependencies.String() + `<dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>2.25.5</version></dependency>
 </dependencies>
 </project>
 `
@@ -35,9 +39,12 @@ func kafkaPOM(version string) string {
 
 // FetchKafka brings the jars of a version of Apache Kafka from Maven into a folder below cache unless they are there, and returns it.
 func FetchKafka(ctx context.Context, cache, version string) (string, error) {
-	dir := filepath.Join(cache, "kafka-"+version)
+	return fetchJars(ctx, filepath.Join(cache, "kafka-"+version), version, kafkaPOM(version, "kafka_2.13"))
+}
+
+func fetchJars(ctx context.Context, dir, version, pom string) (string, error) {
 	complete := filepath.Join(dir, "complete") // holds the pom that the folder was made from
-	if was, err := os.ReadFile(complete); err == nil && string(was) == kafkaPOM(version) {
+	if was, err := os.ReadFile(complete); err == nil && string(was) == pom {
 		return dir, nil
 	}
 	for _, program := range []string{"mvn", "java"} {
@@ -48,7 +55,7 @@ func FetchKafka(ctx context.Context, cache, version string) (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "pom.xml"), []byte(kafkaPOM(version)), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "pom.xml"), []byte(pom), 0o644); err != nil {
 		return "", err
 	}
 	cmd := exec.CommandContext(ctx, "mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory="+dir)
@@ -56,7 +63,7 @@ func FetchKafka(ctx context.Context, cache, version string) (string, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("Apache Kafka %s from Maven: %w\n%s", version, err, out)
 	}
-	return dir, os.WriteFile(complete, []byte(kafkaPOM(version)), 0o644)
+	return dir, os.WriteFile(complete, []byte(pom), 0o644)
 }
 
 // Kafka is a single KRaft node from the jars in lib, with the heap and collector of Kafka's own start script and
