@@ -2,6 +2,7 @@ package keystore
 
 import (
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -55,6 +56,22 @@ func (s *Store) Trust(peer Peer) (roots *x509.CertPool, warning string, err erro
 		warnings = append(warnings, describeSkipped(s.skipped))
 	}
 	return roots, strings.Join(warnings, "; it also "), nil
+}
+
+// Roots returns the certificates that Trust makes roots, in DER. It fails if the store rejects a certificate for the
+// peer, because a plain list cannot say that.
+func (s *Store) Roots(peer Peer) ([][]byte, error) {
+	for r := range s.rejected {
+		if r.peer == peer {
+			return nil, errors.New("the store has trust settings that reject a certificate, and these cannot be passed " +
+				"on; use a store with only the authorities that are needed")
+		}
+	}
+	var roots [][]byte
+	for _, c := range s.trusted {
+		roots = append(roots, c.Raw)
+	}
+	return roots, nil
 }
 
 // unmarked returns the certificates that are neither trusted nor the issuers of a key.

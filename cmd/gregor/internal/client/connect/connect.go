@@ -44,8 +44,12 @@ type Target struct {
 	Origin string
 	Config clientconfig.Config
 
-	hasFile bool
+	hasFile  bool
+	fileFlag string // is set for a second cluster
 }
+
+// flagOfFile returns the flag that takes the cluster's client file.
+func (t Target) flagOfFile() string { return cmp.Or(t.fileFlag, "--command-config") }
 
 // String names the cluster for the user.
 func (t Target) String() string { return strings.Join(t.Servers, ",") + t.originSuffix() }
@@ -141,10 +145,28 @@ func (o *Options) Target() (Target, error) {
 	return o.target, o.targetErr
 }
 
+// Other returns the options for a second cluster, which a client file describes completely. No flag, profile or default
+// supplies its address, since those stand for the first cluster.
+func (o *Options) Other(flag, path string) (*Options, error) {
+	config, err := clientconfig.Read(path, o.Getenv)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", flag, err)
+	}
+	if len(config.Servers) == 0 {
+		return nil, fmt.Errorf("%s: %s names no broker; add a line bootstrap.servers=HOST:PORT", flag, path)
+	}
+	other := &Options{ConfigFile: path, Timeout: o.Timeout, command: o.command}
+	other.resolve.Do(func() {
+		other.target = Target{Servers: config.Servers, Origin: flag, Config: config, hasFile: true, fileFlag: flag}
+		other.target.Servers, other.targetErr = other.target.seeds()
+	})
+	return other, other.targetErr
+}
+
 func (o *Options) findTarget() (t Target, err error) {
 	file, err := o.chooseFile()
 	if t.hasFile = file.path != ""; err == nil && t.hasFile {
-		t.Config, err = clientconfig.Read(file.path, o.Getenv("KAFKA_OPTS"))
+		t.Config, err = clientconfig.Read(file.path, o.Getenv)
 	}
 	if err != nil && file.variable != "" {
 		err = fmt.Errorf("%s: %w", file.variable, err)
@@ -170,8 +192,8 @@ func (t Target) seeds() ([]string, error) {
 		protocol, address = strings.ToUpper(protocol), strings.TrimSpace(address)
 		if strings.Contains(protocol, "SSL") && t.Config.TLS == nil ||
 			strings.Contains(protocol, "SASL") && t.Config.SASL == nil {
-			return nil, fmt.Errorf("%s needs security.protocol=%s in a file given with --command-config",
-				server, protocol)
+			return nil, fmt.Errorf("%s needs security.protocol=%s in a file given with %s",
+				server, protocol, t.flagOfFile())
 		}
 		if _, err := strconv.Atoi(address); err == nil {
 			address = "127.0.0.1:" + address

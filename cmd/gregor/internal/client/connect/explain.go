@@ -37,6 +37,9 @@ func (o *Options) explainConnect(err error) error {
 		return fmt.Errorf("cannot connect to %s: %w; %s", servers, err, fix)
 	}
 	fix := "check that it runs, or name another with -b"
+	if o.target.fileFlag != "" {
+		fix = "check that it runs, and bootstrap.servers in " + o.ConfigFile
+	}
 	network, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case isTimeout(err) && o.dials.hasWritten.Load():
@@ -48,7 +51,7 @@ func (o *Options) explainConnect(err error) error {
 		err = rootCause(err)
 	default:
 		err = fmt.Errorf("the port is open, but a request with %s failed (%w)", o.target.Config.Protocol(), rootCause(err))
-		fix = "check that security.protocol in --command-config matches the listener"
+		fix = "check that security.protocol in " + o.target.flagOfFile() + " matches the listener"
 		if !o.target.hasFile {
 			fix = "if the listener uses TLS or SASL, give a client.properties with its security.protocol by -F"
 		}

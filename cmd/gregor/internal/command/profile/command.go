@@ -134,7 +134,7 @@ func listCommand(s *admin.Session) *cobra.Command {
 
 func describe(s *admin.Session, name, path string) entry {
 	e := entry{Name: name, File: path, Selected: name == s.Connection.Getenv(connect.ProfileVariable)}
-	if c, err := clientconfig.Read(path, s.Connection.Getenv("KAFKA_OPTS")); err != nil {
+	if c, err := clientconfig.Read(path, s.Connection.Getenv); err != nil {
 		e.Problem = err.Error()
 	} else {
 		e.Servers, e.Protocol = c.Servers, c.Protocol()

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"gregor/internal/oauthclient"
+	"gregor/internal/tlsverify"
 )
 
 const (
@@ -46,18 +47,14 @@ func (f file) bearer(m loginModule) (sasl.Mechanism, error) {
 	if !strings.HasSuffix(m.class, ".OAuthBearerLoginModule") {
 		return nil, m.errorf("OAUTHBEARER needs the login module %sOAuthBearerLoginModule", bearerPackage)
 	}
-	tokens, extensionPrefix := f.providerTokens, "extension_"
-	switch handler := f.get(handlerKey); {
-	case handler == bearerPackage+"OAuthBearerLoginCallbackHandler",
-		handler == bearerPackage+"secured.OAuthBearerLoginCallbackHandler",
-		handler == "" && f.get(endpointKey) != "":
-	case handler == "", handler == bearerPackage+"internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler":
-		tokens, extensionPrefix = unsecuredTokens, "unsecuredLoginExtension_"
-	default:
+	tokens := f.providerTokens
+	if f.hasUnsecuredTokens() {
+		tokens = unsecuredTokens
+	} else if !f.namesClass(handlerKey, "OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler") {
 		return nil, f.errorf(handlerKey, "gregor cannot load Java classes; use %sOAuthBearerLoginCallbackHandler with %s, "+
 			"which may be a file: URL of a token that another program renews", bearerPackage, endpointKey)
 	}
-	extensions, err := m.extensions(extensionPrefix)
+	extensions, err := f.extensions(m)
 	if err != nil {
 		return nil, err
 	}
@@ -71,8 +68,19 @@ func (f file) bearer(m loginModule) (sasl.Mechanism, error) {
 	}), nil
 }
 
-// extensions returns the SASL extensions (KIP-342) in the options with a prefix.
-func (m loginModule) extensions(prefix string) (map[string]string, error) {
+// hasUnsecuredTokens reports whether the client makes its own tokens, which only test clusters accept.
+func (f file) hasUnsecuredTokens() bool {
+	handler := f.get(handlerKey)
+	return handler == "" && f.get(endpointKey) == "" ||
+		handler == bearerPackage+"internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler"
+}
+
+// extensions returns the SASL extensions (KIP-342) in the options of the login module.
+func (f file) extensions(m loginModule) (map[string]string, error) {
+	prefix := "extension_"
+	if f.hasUnsecuredTokens() {
+		prefix = "unsecuredLoginExtension_"
+	}
 	validName, validValue := regexp.MustCompile(`^[A-Za-z]+$`), regexp.MustCompile(`^[ -~\t\r\n]+$`)
 	extensions := map[string]string{}
 	for option, value := range m.options {
@@ -122,13 +130,8 @@ func (f file) providerTokens(m loginModule) (tokenFunc, error) {
 		return nil, f.errorf(endpointKey, "%w", err)
 	}
 	endpoint.Timeout = tokenTimeout
-	source := &oauthclient.Source{
-		Endpoint:     endpoint,
-		ClientID:     cmp.Or(f.get(bearerPrefix+"client.credentials.client.id"), m.options["clientId"]),
-		ClientSecret: cmp.Or(f.get(bearerPrefix+"client.credentials.client.secret"), m.options["clientSecret"]),
-		Scope:        cmp.Or(f.get(bearerPrefix+"scope"), m.options["scope"]),
-		Now:          time.Now,
-	}
+	source := &oauthclient.Source{Endpoint: endpoint, Now: time.Now}
+	source.ClientID, source.ClientSecret, source.Scope = f.clientCredentials(m)
 	if strings.HasPrefix(address, "file:") {
 		return source.Token, nil
 	}
@@ -138,10 +141,22 @@ func (f file) providerTokens(m loginModule) (tokenFunc, error) {
 	if source.Grant == nil && (source.ClientID == "" || source.ClientSecret == "") {
 		return nil, m.errorf(`the options clientId="..." and clientSecret="..." are required for %s`, endpoint)
 	}
-	if strings.EqualFold(f.get(bearerPrefix+"header.urlencode"), "true") {
-		source.ClientID, source.ClientSecret = url.QueryEscape(source.ClientID), url.QueryEscape(source.ClientSecret)
-	}
+	source.ClientID, source.ClientSecret = f.inHeader(source.ClientID), f.inHeader(source.ClientSecret)
 	return source.Token, nil
+}
+
+func (f file) clientCredentials(m loginModule) (id, secret, scope string) {
+	return cmp.Or(f.get(bearerPrefix+"client.credentials.client.id"), m.options["clientId"]),
+		cmp.Or(f.get(bearerPrefix+"client.credentials.client.secret"), m.options["clientSecret"]),
+		cmp.Or(f.get(bearerPrefix+"scope"), m.options["scope"])
+}
+
+// inHeader returns the client's id or secret as it goes into the Authorization header.
+func (f file) inHeader(credential string) string {
+	if strings.EqualFold(f.get(bearerPrefix+"header.urlencode"), "true") {
+		return url.QueryEscape(credential)
+	}
+	return credential
 }
 
 // namesClass reports whether a key is unset or names one of these classes of Kafka.
@@ -182,5 +197,5 @@ func (f file) providerTLS(m loginModule, address string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	return forHost(c, u.Hostname()), nil
+	return tlsverify.ForHost(c, u.Hostname()), nil
 }

@@ -18,6 +18,7 @@ type Config struct {
 	SASL     sasl.Mechanism
 
 	source file
+	login  loginModule
 }
 
 // Protocol returns the value of security.protocol.
@@ -32,10 +33,10 @@ func (c Config) Protocol() string {
 	return protocol
 }
 
-// Read reads a client.properties and the stores that it names. javaOptions is the value of KAFKA_OPTS, which may name
-// a JAAS file and a trust store for a file that has none.
-func Read(path, javaOptions string) (Config, error) {
-	f, err := readFile(path, javaOptions)
+// Read reads a client.properties and the stores that it names. The environment fills in what the file lacks: KAFKA_OPTS
+// may name a JAAS file and a trust store, and AWS's variables have the keys for MSK.
+func Read(path string, getenv func(string) string) (Config, error) {
+	f, err := readFile(path, getenv)
 	if err != nil {
 		return Config{}, err
 	}
@@ -55,7 +56,7 @@ func Read(path, javaOptions string) (Config, error) {
 		}
 	}
 	if strings.HasPrefix(protocol, "SASL") {
-		c.SASL, err = f.mechanism()
+		c.SASL, c.login, err = f.mechanism()
 	}
 	return c, err
 }

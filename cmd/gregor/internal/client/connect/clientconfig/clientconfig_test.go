@@ -19,6 +19,14 @@ const (
 	login     = "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
 )
 
+func environment(variables map[string]string) func(string) string {
+	return func(name string) string { return variables[name] }
+}
+
+func readWithOptions(path, javaOptions string) (Config, error) {
+	return Read(path, environment(map[string]string{"KAFKA_OPTS": javaOptions}))
+}
+
 func TestRefusals(t *testing.T) {
 	for _, tc := range [][2]string{
 		{"# nothing", "has no settings"},
@@ -41,7 +49,7 @@ func TestRefusals(t *testing.T) {
 		{withTLS + "ssl.cipher.suites=TLS_RSA_WITH_RC4_128_SHA", "none is supported"},
 		{withTLS + "ssl.endpoint.identification.algorithm=none", "must be https"},
 		{withSASL, "GSSAPI"},
-		{withPlain + "sasl.password=SECRET", "not supported"},
+		{withPlain + "sasl.password=SECRET", "needs sasl.username"},
 		{withPlain + login + `username=a password="SECRET;`, "must have the form"},
 		{withPlain + login + "username=a\npassword=SECRET;", "must have the form"},
 		{withPlain + login + "username=a\u00a0password=SECRET;", "has a no-break space"},
@@ -49,7 +57,7 @@ func TestRefusals(t *testing.T) {
 		{withPlain + login + "password=SECRET;", "are required"},
 		{withPlain + "sasl.jaas.config=a.Custom required password=SECRET;", "login module is not supported"},
 	} {
-		_, err := Read(clitest.WriteFile(t, tc[0]), "")
+		_, err := readWithOptions(clitest.WriteFile(t, tc[0]), "")
 		if got := fmt.Sprint(err); !strings.Contains(got, tc[1]) || strings.Contains(got, "SECR") {
 			t.Errorf("%q: got %q, want %q and no secret", tc[0], got, tc[1])
 		}
@@ -62,7 +70,7 @@ func TestSASL(t *testing.T) {
 	for mechanism, want := range map[string]string{
 		"PLAIN": "\x00app\x00a \"b;//A\t", "SCRAM-SHA-256": "n,,n=app,r=", "SCRAM-SHA-512": "n,,n=app,r=",
 	} {
-		c, err := Read(clitest.WriteFile(t, withSASL+"sasl.mechanism="+mechanism+rest), "")
+		c, err := readWithOptions(clitest.WriteFile(t, withSASL+"sasl.mechanism="+mechanism+rest), "")
 		clitest.Check(t, err)
 		_, first, err := c.SASL.Authenticate(t.Context(), "broker")
 		if err != nil || c.SASL.Name() != mechanism || !strings.HasPrefix(string(first), want) {
@@ -94,7 +102,7 @@ func TestHandshake(t *testing.T) {
 		{"broker", trust + "ssl.enabled.protocols=TLSv1.2,TLSv1.1", "TLS 1.2"},
 		{"broker", trust + "ssl.cipher.suites=TLS_AES_256_GCM_SHA384", "the broker chose"},
 	} {
-		c, err := Read(clitest.WriteFile(t, base+tc.settings), "")
+		c, err := readWithOptions(clitest.WriteFile(t, base+tc.settings), "")
 		clitest.Check(t, err)
 		c.TLS.ServerName = tc.host
 		if got := handshake(t, c.TLS, broker); !strings.Contains(got, tc.want) {

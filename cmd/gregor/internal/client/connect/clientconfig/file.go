@@ -19,9 +19,10 @@ type file struct {
 	// written are the values as the file has them, with their references to config providers.
 	written     map[string]string
 	javaOptions string
+	getenv      func(string) string
 }
 
-func readFile(path, javaOptions string) (file, error) {
+func readFile(path string, getenv func(string) string) (file, error) {
 	r, err := os.Open(path)
 	if err != nil {
 		return file{}, fmt.Errorf("cannot read the client configuration: %w", err)
@@ -38,8 +39,11 @@ func readFile(path, javaOptions string) (file, error) {
 	if len(properties.Values) == 0 { // a secret store that failed must not lead to a plaintext connection
 		return file{}, fmt.Errorf("%s has no settings; for no TLS, write security.protocol=PLAINTEXT", path)
 	}
-	f := file{path, properties, maps.Clone(properties.Values), javaOptions}
-	return f, f.resolveReferences()
+	f := file{path, properties, maps.Clone(properties.Values), getenv("KAFKA_OPTS"), getenv}
+	if err := f.resolveReferences(); err != nil {
+		return f, err
+	}
+	return f, f.translateLibrdkafka()
 }
 
 // get trims the value, as Kafka does even for passwords.

@@ -14,11 +14,12 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/internal/tlsverify"
 )
 
 // firstMessage returns what a client with this file sends to log in, or the error.
 func firstMessage(t *testing.T, settings, javaOptions string) string {
-	c, err := Read(clitest.WriteFile(t, settings), javaOptions)
+	c, err := readWithOptions(clitest.WriteFile(t, settings), javaOptions)
 	if err != nil {
 		return err.Error()
 	}
@@ -34,7 +35,7 @@ func TestDefaultsAskForNothing(t *testing.T) {
 		"ssl.enabled.protocols=TLSv1.2, TLSv1.3\nsasl.mechanism=GSSAPI\nsasl.kerberos.service.name=kafka\n" +
 		"sasl.login.read.timeout.ms=1\nssl.keymanager.algorithm=SunX509\n"
 	for _, settings := range []string{"", withTLS + "security.inter.broker.protocol=SSL\nssl.provider=SunJSSE"} {
-		if _, err := Read(clitest.WriteFile(t, defaults+settings), ""); err != nil {
+		if _, err := readWithOptions(clitest.WriteFile(t, defaults+settings), ""); err != nil {
 			t.Errorf("%q: %v", settings, err)
 		}
 	}
@@ -42,7 +43,7 @@ func TestDefaultsAskForNothing(t *testing.T) {
 		"ssl.enabled.protocols=TLSv1.3", "ssl.truststore.type=PEM", "sasl.mechanism=PLAIN", "ssl.client.auth=required",
 		endpointKey + "=file:/token", withTLS + "ssl.provider=BCFIPS", withTLS + "sasl.mechanism=OAUTHBEARER",
 	} {
-		if _, err := Read(clitest.WriteFile(t, defaults+settings), ""); err == nil {
+		if _, err := readWithOptions(clitest.WriteFile(t, defaults+settings), ""); err == nil {
 			t.Errorf("%q was ignored", settings)
 		}
 	}
@@ -78,7 +79,7 @@ func TestConfigProviders(t *testing.T) {
 	if got := firstMessage(t, limited, ""); !strings.Contains(got, "is outside") {
 		t.Errorf("with allowed.paths: got %q", got)
 	}
-	c, err := Read(clitest.WriteFile(t, settings), "")
+	c, err := readWithOptions(clitest.WriteFile(t, settings), "")
 	clitest.Check(t, err)
 	if copied := string(c.Copy([]string{"a:1"})); strings.Contains(copied, "SECRET") ||
 		firstMessage(t, copied, "") != "\x00app\x00SECRET" {
@@ -97,7 +98,7 @@ func TestHostInCommonName(t *testing.T) {
 		return &clitest.Identity{Certificate: &x509.Certificate{Raw: der}, Key: ca.Key}
 	}
 	own := clitest.NewIdentity(t, "client", ca)
-	c, err := Read(clitest.WriteFile(t, withTLS+"ssl.keystore.location="+clitest.WriteFile(t, own.KeyPEM+own.CertificatePEM)),
+	c, err := readWithOptions(clitest.WriteFile(t, withTLS+"ssl.keystore.location="+clitest.WriteFile(t, own.KeyPEM+own.CertificatePEM)),
 		"-Djavax.net.ssl.trustStore="+clitest.WriteFile(t, ca.CertificatePEM))
 	clitest.Check(t, err)
 	for _, tc := range []struct {
@@ -111,7 +112,7 @@ func TestHostInCommonName(t *testing.T) {
 		{"broker", issue(ca, "other"), "not broker"},
 		{"broker", issue(stranger), "unknown authority"},
 	} {
-		if got := handshake(t, forHost(c.TLS, tc.host), tc.broker); !strings.Contains(got, tc.want) {
+		if got := handshake(t, tlsverify.ForHost(c.TLS, tc.host), tc.broker); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %q, want %q", tc.host, got, tc.want)
 		}
 	}
@@ -134,7 +135,7 @@ func TestForUserLeavesOutOwnSecrets(t *testing.T) {
 		"ca.pem": "ssl.truststore.location=" + dir + "/ca.pem\nssl.truststore.type=PEM\n",
 		"trust.p12\nssl.truststore.password=SECRET": "also opens your own key",
 	} {
-		c, err := Read(clitest.WriteFile(t, own+store), "")
+		c, err := readWithOptions(clitest.WriteFile(t, own+store), "")
 		clitest.Check(t, err)
 		content, warning := c.ForUser(Login{[]string{"a:1"}, "SASL_SSL", "SCRAM-SHA-512", "app", "b"})
 		got := fmt.Sprintf("%s%s", content, warning)

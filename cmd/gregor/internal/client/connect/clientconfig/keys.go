@@ -92,6 +92,8 @@ func (f file) checkHonored(key, protocol string) error {
 		return nil
 	case isDefault(key, value):
 		return nil
+	case strings.HasSuffix(key, ".callback.handler.class") && strings.Contains(value, iamPackage):
+		return f.checkIAMHandler(key)
 	case protocol != "PLAINTEXT" &&
 		(isOfBroker(key) || key == "ssl.secure.random.implementation" || strings.HasPrefix(key, bearerPrefix)):
 		return nil

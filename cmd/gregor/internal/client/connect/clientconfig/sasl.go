@@ -33,6 +33,9 @@ func (m loginModule) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: %w", m.place, fmt.Errorf(format, args...))
 }
 
+// isToken reports whether the user and the password are those of a delegation token.
+func (m loginModule) isToken() bool { return strings.EqualFold(m.options["tokenauth"], "true") }
+
 // loginModule reads sasl.jaas.config or, as Java does without it, the JAAS file of KAFKA_OPTS.
 func (f file) loginModule() (m loginModule, err error) {
 	if line := f.get(jaasKey); line != "" {
@@ -59,17 +62,25 @@ func (f file) loginModule() (m loginModule, err error) {
 	return m, nil
 }
 
-func (f file) mechanism() (sasl.Mechanism, error) {
+func (f file) mechanism() (sasl.Mechanism, loginModule, error) {
 	name := strings.ToUpper(f.get("sasl.mechanism"))
-	if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", bearerMechanism}, name) {
-		return nil, f.errorf("sasl.mechanism",
-			"must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; GSSAPI (Kafka's default) is not supported")
+	if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", bearerMechanism, iamMechanism}, name) {
+		return nil, loginModule{}, f.errorf("sasl.mechanism", "must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, "+
+			"OAUTHBEARER or AWS_MSK_IAM; GSSAPI (Kafka's default) is not supported")
 	}
 	module, err := f.loginModule()
+	if err != nil {
+		return nil, module, err
+	}
+	mechanism, err := f.mechanismWith(name, module)
+	return mechanism, module, err
+}
+
+func (f file) mechanismWith(name string, module loginModule) (sasl.Mechanism, error) {
 	user, password := module.options["username"], module.options["password"]
 	switch {
-	case err != nil:
-		return nil, err
+	case name == iamMechanism:
+		return f.iam(module)
 	case name == bearerMechanism:
 		return f.bearer(module)
 	case f.get(handlerKey) != "":
@@ -82,7 +93,7 @@ func (f file) mechanism() (sasl.Mechanism, error) {
 	case name == "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
 	}
-	auth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(module.options["tokenauth"], "true")}
+	auth := scram.Auth{User: user, Pass: password, IsToken: module.isToken()}
 	if name == "SCRAM-SHA-256" {
 		return auth.AsSha256Mechanism(), nil
 	}

@@ -20,6 +20,8 @@ const (
 	trustStoreKey    = "ssl.truststore.location"
 	trustPasswordKey = "ssl.truststore.password"
 	inlineTrustKey   = "ssl.truststore.certificates"
+	inlineChainKey   = "ssl.keystore.certificate.chain"
+	inlineKeyKey     = "ssl.keystore.key"
 )
 
 // withJavaTrust returns a copy of the settings. If they have no trust store, it has that of KAFKA_OPTS.
@@ -53,16 +55,6 @@ func (f file) tlsConfig(settings map[string]string, place func(key string) strin
 	return nil, fmt.Errorf("%s: %s", where, wrong.Problem)
 }
 
-// forHost returns the configuration for one server. Like Java, it accepts the host in a certificate's common name.
-func forHost(c *tls.Config, host string) *tls.Config {
-	c = c.Clone()
-	c.ServerName = host
-	if !c.InsecureSkipVerify { // otherwise the file has turned the check of the host off, and the chain is verified
-		tlsverify.Server(c, host)
-	}
-	return c
-}
-
 // DialTLS returns a function that connects to a broker with c.TLS.
 func (c Config) DialTLS(timeout time.Duration) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -70,7 +62,7 @@ func (c Config) DialTLS(timeout time.Duration) func(ctx context.Context, network
 		if host == "" {
 			return nil, fmt.Errorf("%q has no host to find in the broker's certificate; give HOST:PORT", address)
 		}
-		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: forHost(c.TLS, host)}
+		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: tlsverify.ForHost(c.TLS, host)}
 		return dialer.DialContext(ctx, network, address)
 	}
 }

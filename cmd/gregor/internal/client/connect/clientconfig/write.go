@@ -87,6 +87,7 @@ func withAbsolutePath(key, value string) string {
 		return absoluteURL(path)
 	case slices.Contains([]string{
 		trustStoreKey, "ssl.keystore.location", assertionFileKey, signingKeyFileKey, templateFileKey,
+		authorityFileKey, certificateFileKey, keyFileKey,
 	}, key):
 		return absolute(path)
 	}
