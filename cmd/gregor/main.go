@@ -26,6 +26,7 @@ import (
 	"gregor/cmd/gregor/internal/command/group"
 	"gregor/cmd/gregor/internal/command/health"
 	"gregor/cmd/gregor/internal/command/logfiles"
+	"gregor/cmd/gregor/internal/command/mirror"
 	"gregor/cmd/gregor/internal/command/partitions"
 	"gregor/cmd/gregor/internal/command/perf"
 	"gregor/cmd/gregor/internal/command/produce"
@@ -97,7 +98,7 @@ func rootCommand(s streams) *cobra.Command {
 	configCommand := configs.Command(t)
 	configCommand.AddCommand(configcheck.Command(t, &checkedSettings{environ: s.environ}))
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
-		scrub.Command(t), security.Command(t, &brokerSettings{streams: s}))
+		scrub.Command(t), mirror.Command(t), security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):",
 		produce.Command(t), consume.Command(t), find.Command(t), queue.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",

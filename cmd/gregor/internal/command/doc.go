@@ -12,6 +12,7 @@
 //	find      looks up records by key
 //	profile   saves connections under a name
 //	scrub     has brokers check their segments for damage
+//	mirror    manages links to other clusters; mirror/records compares and returns their records
 //	logfiles  gregor log, which reads segment files
 //	archives  gregor archive, which reads archived segments
 //	security  sets up a secured broker; security/pki is its certificate authority

@@ -13,6 +13,7 @@ var suggestion = sync.OnceValue(func() *regexp.Regexp {
 	commands := []string{
 		`cluster (?:status|drain|remove|elect|wait|cancel|pause|resume|maintenance|balance)(?: \d+)*`,
 		`replicas \d+`,
+		`mirror (?:create|update|status|verify|pause|resume|promote|failover|delete|copy-back)`,
 		`config set(?: [\w.]+=\d+(?: --topic [\w.-]+)?)?`,
 		`(?:topic|group|txn|acl|user|quota) (?:list|describe|create|add|alter|delete|trim|reset|abort|remove)`,
 		`explain (?:topic|group|txn)`, `partitions open`, `perf produce`, `health`, `scrub`, `consume`,

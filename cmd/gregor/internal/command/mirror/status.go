@@ -1,0 +1,203 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/dustin/go-humanize"
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/term/progress"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/mirrorapi"
+)
+
+func (s *session) statusCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:        "status [TOPIC...]",
+		SuggestFor: []string{"list", "describe", "lag"},
+		Short:      "Show the state and the lag of links and their topics",
+		Long: `Shows how far each topic is behind its source, in records and in time. The exit
+code is 1 if a topic has failed. It needs DESCRIBE on the cluster.`,
+		Example: `  gregor mirror status
+  gregor mirror status orders --partitions
+  gregor mirror status --wait 2h`,
+	}
+	partitions := c.Flags().Bool("partitions", false, "show each partition")
+	wait := c.Flags().Duration("wait", 0, "first wait at most this long for the copy to catch up")
+	return s.onTopics(c, func(ctx context.Context) error {
+		request := mirrorapi.StatusRequest{Selection: s.selection, Partitions: *partitions}
+		var waitErr error
+		if *wait > 0 {
+			waitErr, ctx = s.awaitCopy(*wait), context.WithoutCancel(ctx)
+		}
+		report, err := ask[mirrorapi.Report](ctx, s, mirrorapi.Status, request)
+		if err != nil {
+			return err
+		}
+		for _, l := range report.Links {
+			s.warnAll(l.Warnings)
+		}
+		err = s.Print(report, func(p *terminal.Page) { printReport(p, report) })
+		return cmp.Or(err, firstFailure(report.Links...), waitErr)
+	})
+}
+
+// failure is the error for a failed topic.
+type failure struct{ mirrorapi.Topic }
+
+func (f failure) Error() string {
+	return terminal.Escape(fmt.Sprintf("the mirror of %s has failed: %s", f.Name, f.Reason))
+}
+
+func firstFailure(links ...mirrorapi.Link) error {
+	for _, l := range links {
+		for _, t := range l.Topics {
+			if t.State == mirrorapi.Failed {
+				return failure{t}
+			}
+		}
+	}
+	return nil
+}
+
+// awaitCopy waits until each partition has reached the end that its source had when the wait began. Under load, the lag
+// of all partitions is never 0 at once.
+func (s *session) awaitCopy(limit time.Duration) error {
+	ctx, stop := s.UntilInterrupted()
+	defer stop()
+	bar := progress.New(s.Streams, "Copying", progress.Share)
+	defer bar.Close()
+	goals := map[string]int64{}
+	return await(ctx, limit, func(ctx context.Context) (obstacle string, err error) {
+		request := mirrorapi.StatusRequest{Selection: s.selection, Partitions: true}
+		report, err := ask[mirrorapi.Report](ctx, s, mirrorapi.Status, request)
+		var all mirrorapi.Topic
+		for _, l := range report.Links {
+			for _, t := range l.Topics {
+				if t.State == mirrorapi.Promoted {
+					continue
+				}
+				all.Records, all.Lag = all.Records+max(t.Records, 0), all.Lag+max(t.Lag, 0)
+				if !hasReached(t, goals) || l.Reason != "" {
+					obstacle = t.Name + ": " + cmp.Or(t.Reason, l.Reason, "the copy has not caught up")
+				}
+			}
+		}
+		if all.Records > 0 {
+			bar.Set(int64(min(percentCopied(all), 99)), 100)
+		}
+		return obstacle, cmp.Or(err, firstFailure(report.Links...))
+	})
+}
+
+// hasReached adds a goal for each partition whose source's end is known for the first time.
+func hasReached(t mirrorapi.Topic, goals map[string]int64) bool {
+	reached := t.Lag >= 0 && len(t.Partitions) > 0
+	for _, p := range t.Partitions {
+		name := fmt.Sprint(t.Name, "-", p.Partition)
+		if goal, ok := goals[name]; !ok || goal < 0 {
+			goals[name] = p.SourceEnd
+		}
+		reached = reached && goals[name] >= 0 && p.End >= goals[name]
+	}
+	return reached
+}
+
+func percentCopied(t mirrorapi.Topic) int {
+	if t.Lag == 0 {
+		return 100
+	}
+	return min(int(100*float64(max(t.Records-t.Lag, 0))/float64(max(t.Records, 1))), 99)
+}
+
+func printReport(p *terminal.Page, report mirrorapi.Report) {
+	if len(report.Links) == 0 {
+		p.Advicef("This cluster has no link; gregor mirror create makes one.")
+	}
+	for i, l := range report.Links {
+		if i > 0 {
+			p.Linef("")
+		}
+		printHeading(p, l)
+		if l.Reason != "" {
+			p.Linef("The source cannot be read: %s", l.Reason)
+		}
+		if l.GroupPattern != "" && l.OffsetsAgeMs >= 0 && !l.Stopped {
+			p.Linef("The offsets of %s were copied %s ago.", terminal.Count(l.Groups, "group"), age(l.OffsetsAgeMs))
+		}
+		printTopics(p, l.Topics)
+		for _, t := range l.Topics {
+			printPartitions(p, t)
+		}
+	}
+}
+
+func printHeading(p *terminal.Page, l mirrorapi.Link) {
+	details := "topics " + terminal.ShellWord(l.TopicPattern)
+	if l.GroupPattern != "" {
+		details += ", groups " + terminal.ShellWord(l.GroupPattern)
+	}
+	if l.ACLs {
+		details += ", ACLs"
+	}
+	if l.Rate > 0 {
+		details += ", at most " + humanize.IBytes(uint64(l.Rate)) + "/s"
+	}
+	if l.Stopped {
+		details += " (stopped)"
+	} else if l.Paused {
+		details += " (paused)"
+	}
+	p.Linef("Link %s from %s: %s", l.Name, strings.Join(l.Servers, ","), details)
+}
+
+func printTopics(p *terminal.Page, topics []mirrorapi.Topic) {
+	p.Row("TOPIC", "STATE", "PARTITIONS", "COPIED", "LAG", "BEHIND", "NOTE")
+	for _, t := range topics {
+		var bar string
+		if t.Lag >= 0 {
+			percent := percentCopied(t)
+			bar = fmt.Sprintf("[%s%s]%d%%", strings.Repeat("#", percent/10), strings.Repeat("-", 10-percent/10), percent)
+		}
+		var notes []string
+		if t.Reason != "" {
+			notes = append(notes, t.Reason)
+		}
+		if t.Skipped > 0 {
+			notes = append(notes, "the source deleted "+terminal.Count(t.Skipped, "offset")+" before the copy")
+		}
+		if t.LeftBehind > 0 {
+			notes = append(notes, "the source has "+terminal.Count(t.LeftBehind, "offset")+" above the fork")
+		}
+		p.Row(t.Name, t.State, t.PartitionCount, bar, known(t.Lag), age(t.LagMs), strings.Join(notes, "; "))
+	}
+}
+
+func printPartitions(p *terminal.Page, t mirrorapi.Topic) {
+	if len(t.Partitions) > 0 {
+		p.Linef("")
+		p.Row("TOPIC", "PARTITION", "SOURCE-START", "SOURCE-END", "END", "BEHIND", "FORK", "NOTE")
+	}
+	for _, n := range t.Partitions {
+		p.Row(t.Name, n.Partition, known(n.SourceStart), known(n.SourceEnd), known(n.End), age(n.LagMs), known(n.Fork), n.Reason)
+	}
+}
+
+// known returns nil, which is an empty cell, for a number that the broker does not know.
+func known(n int64) *int64 {
+	if n < 0 {
+		return nil
+	}
+	return &n
+}
+
+func age(milliseconds int64) string {
+	if milliseconds < 0 {
+		return ""
+	}
+	return terminal.Seconds(milliseconds / 1000).String()
+}

@@ -1,0 +1,164 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gregor/cmd/gregor/internal/client/admin"
+	"gregor/cmd/gregor/internal/term/progress"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/mirrorapi"
+)
+
+const (
+	// noticeInterval is how often a promotion says what it waits for. It is longer than the default quiet period.
+	noticeInterval = 10 * time.Second
+	// minStopWait keeps a short --wait from abandoning a stop that has begun.
+	minStopWait = time.Minute
+)
+
+// stopping is a promotion or a failover.
+type stopping struct {
+	*session
+	question    string // mirrorapi.Promote or mirrorapi.Failover
+	wait, quiet time.Duration
+	link        mirrorapi.Link // the latest status
+}
+
+func (s *session) promoteCommand() *cobra.Command {
+	o := &stopping{session: s, question: mirrorapi.Promote}
+	c := o.command(&cobra.Command{
+		Use:        "promote [TOPIC...]",
+		SuggestFor: []string{"cutover", "stop"},
+		Short:      "Finish the copy and make the topics writable, losing nothing",
+		Long: `Stop the clients of the source first. promote waits until the source's end
+stands still, every record is committed here and no transaction is open. Then it
+copies the group offsets once more and makes the topics writable. If the wait
+ends before that, nothing changes. Without topics, it stops the whole link.`,
+		Example: "  gregor mirror promote\n  gregor mirror promote orders payments --wait 10m --yes",
+	})
+	c.Flags().DurationVar(&o.quiet, "quiet-period", 5*time.Second, "how long the source's end must stand still")
+	return c
+}
+
+func (s *session) failoverCommand() *cobra.Command {
+	o := &stopping{session: s, question: mirrorapi.Failover}
+	return o.command(&cobra.Command{
+		Use:   "failover [TOPIC...]",
+		Short: "Make the topics writable now, without the source",
+		Long: `Use this when the source is lost. Records that have not been copied are missing,
+and open transactions are aborted; failover prints what it knows of both.
+Without topics, it stops the whole link.`,
+		Example: "  gregor mirror failover\n  gregor mirror failover --dry-run",
+	})
+}
+
+func (o *stopping) command(c *cobra.Command) *cobra.Command {
+	c.Flags().DurationVar(&o.wait, "wait", 5*time.Minute, "how long to wait at most")
+	return o.Destructive(o.onTopics(c, o.run))
+}
+
+func (o *stopping) run(ctx context.Context) (err error) {
+	change := admin.Change{
+		Plan: &o.link, Show: func(p *terminal.Page) { printTopics(p, o.link.Topics) },
+		Question: "Fail over? Records that have not been copied will be missing, and this cannot be undone.",
+		Apply:    o.apply, Long: true,
+		Done: "The topics are writable. Restart the clients with the address of this cluster.",
+	}
+	if o.question == mirrorapi.Promote {
+		change.Question = "Promote these topics? The copy ends, and this cannot be undone."
+		if o.quiet < time.Millisecond || o.quiet >= o.wait {
+			return fmt.Errorf("--quiet-period %v must be at least 1ms, and shorter than --wait %v", o.quiet, o.wait)
+		}
+	}
+	if o.link, err = o.selectedLink(ctx, true); err != nil {
+		return err
+	}
+	return o.Execute(ctx, change)
+}
+
+func (o *stopping) apply(ctx context.Context) error {
+	topics, err := o.begin(ctx)
+	if err != nil {
+		return err
+	}
+	if err := o.awaitPromoted(ctx, topics); err != nil {
+		return fmt.Errorf("%w; the brokers finish the stop by themselves, and gregor mirror status shows when", err)
+	}
+	if o.question == mirrorapi.Failover {
+		o.warnOfLosses(topics)
+	}
+	return nil
+}
+
+// begin repeats the request until the controller takes it, and returns the topics that are stopping, sorted.
+func (o *stopping) begin(ctx context.Context) ([]string, error) {
+	request := mirrorapi.StopRequest{Selection: o.selection, QuietMs: o.quiet.Milliseconds()}
+	var result mirrorapi.Result
+	noticed := time.Now()
+	err := await(ctx, o.wait, func(ctx context.Context) (obstacle string, err error) {
+		result, err = ask[mirrorapi.Result](ctx, o.session, o.question, request)
+		if obstacle = strings.Join(result.Waiting, "; "); err != nil {
+			obstacle = err.Error()
+		}
+		if obstacle != "" && time.Since(noticed) > noticeInterval {
+			noticed = time.Now()
+			fmt.Fprintln(o.Err, "Waiting: "+terminal.Escape(obstacle))
+		}
+		return obstacle, err
+	})
+	switch {
+	case errors.Is(err, errGaveUp) && len(result.Waiting) > 0:
+		err = fmt.Errorf("%w; nothing was changed", err)
+	case errors.Is(err, errGaveUp):
+		err = fmt.Errorf("%w; gregor mirror status shows whether the stop has begun", err)
+	}
+	o.warnAll(result.Warnings)
+	return admin.Unique(result.Topics), err
+}
+
+func (o *stopping) awaitPromoted(ctx context.Context, topics []string) error {
+	bar := progress.New(o.Streams, "Stopping", progress.Share)
+	defer bar.Close()
+	return await(ctx, max(o.wait, minStopWait), func(ctx context.Context) (obstacle string, err error) {
+		o.link, err = o.selectedLink(ctx, true)
+		var done int64
+		for _, t := range o.link.Topics {
+			_, asked := slices.BinarySearch(topics, t.Name)
+			if t.State == mirrorapi.Promoted {
+				done++
+			} else if asked || t.State == mirrorapi.Stopping {
+				obstacle = t.Name + ": " + cmp.Or(t.Reason, "it is still "+string(t.State))
+			}
+		}
+		bar.Set(done, int64(len(o.link.Topics)))
+		return obstacle, err
+	})
+}
+
+func (o *stopping) warnOfLosses(topics []string) {
+	for _, t := range o.link.Topics {
+		if _, asked := slices.BinarySearch(topics, t.Name); !asked {
+			continue
+		}
+		if t.Lag > 0 {
+			o.Warnf("%s lacks at least %s of the source", t.Name, terminal.Count(t.Lag, "offset"))
+		} else if t.Lag < 0 {
+			o.Warnf("it is not known how far %s was behind the source", t.Name)
+		}
+		for _, p := range t.Partitions {
+			for _, txn := range p.Aborted {
+				o.Warnf("%s-%d: aborted the transaction of producer %d from offset %d", t.Name, p.Partition, txn.ProducerID,
+					txn.FirstOffset)
+			}
+		}
+	}
+	o.Warnf("whatever the source accepted after the last contact is missing here")
+}
