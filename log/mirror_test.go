@@ -265,3 +265,13 @@ func TestMirrorSurvivesAPowerCutAtEveryStep(t *testing.T) {
 		}
 	}
 }
+
+func TestFormerMirrorLeaderGivesUpAGap(t *testing.T) {
+	for _, next := range []int64{50, 1 << 40} {
+		l := mustOpen(t, options(newFS(t)))
+		mustMirror(t, leadMirror(t, l, 1), atSource(0, nil, false), atSource(next, nil, false))
+		if must(t, l.Follow(2).Truncate(1, noCheckpoints)); l.EndOffset() != 1 {
+			t.Fatalf("the log ends at %d, so it could not take the next leader's marker at offset 1", l.EndOffset())
+		}
+	}
+}

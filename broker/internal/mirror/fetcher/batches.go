@@ -22,6 +22,7 @@ type run struct {
 	first     batch.Entry
 	timestamp int64 // of the last batch
 	compacted bool  // some offsets may have no record
+	oldFormat bool  // some are messages of format 0 or 1
 }
 
 func (r *run) empty() bool { return len(r.batches) == 0 }
@@ -46,6 +47,8 @@ func readRun(records []byte, from int64) (r run, err error) {
 		if e.Magic == 2 {
 			h, _ := batch.ReadHeader(records[size:]) // ReadEntry has checked it
 			r.compacted = r.compacted || h.Count <= h.LastDelta
+		} else {
+			r.oldFormat = true
 		}
 		r.compacted = r.compacted || e.BaseOffset > from
 		size, from = size+e.Size, e.LastOffset+1
@@ -74,7 +77,6 @@ func (c *cursor) compare(fetched run) error {
 		return err
 	}
 	last, _ := batch.ReadEntry(ours) // the log has verified it
-	c.update(func(s *status) { s.lastTimestamp = last.MaxTimestamp })
 	if last.BaseOffset == fetched.first.BaseOffset && bytes.Equal(ours[batch.MagicPos:], theirs[batch.MagicPos:]) {
 		return nil
 	}

@@ -95,6 +95,11 @@ func (f *fetcher) apply(c *cursor, r *kmsg.FetchResponseTopicPartition, now time
 		c.phase, c.At.Offset = copying, end
 		delete(f.unserved, c)
 	}
+	if run.oldFormat && c.Leadership().Replicated() {
+		if run, err = f.manager.upConvert(run, c.At.Offset); err != nil {
+			return err
+		}
+	}
 	if err := f.store(c, run, r.HighWatermark, now); err != nil {
 		return err
 	}
@@ -127,12 +132,13 @@ func (f *fetcher) store(c *cursor, run run, sourceEnd int64, now time.Time) erro
 	f.manager.config.NoteAppend(err)
 	if c.Log.EndOffset() > end {
 		f.noteSkipped(c, end)
+		c.totals.bytes.Add(int64(taken))
 		f.window.add(c, taken, now)
 		c.ServedIn = f.rounds
 		delete(f.unserved, c)
 	}
 	c.update(func(s *status) {
-		if s.bytes += int64(taken); err == nil && run.timestamp > 0 {
+		if err == nil && run.timestamp > 0 {
 			s.lastTimestamp = run.timestamp
 		}
 		if wasEmpty {

@@ -308,6 +308,8 @@ func FuzzReadRun(f *testing.F) {
 	l.write("a", "", "c")
 	l.write("d")
 	f.Add(bytes.Join(l.batches, nil), int64(3))
+	old, _ := new(batch.Downgrader).Set(nil, l.batches[1], batch.SetOptions{Magic: 1, Codec: batch.Snappy})
+	f.Add(old, int64(0))
 	f.Fuzz(func(t *testing.T, records []byte, from int64) {
 		r, err := readRun(records, from)
 		if err != nil || r.empty() {
@@ -317,5 +319,8 @@ func FuzzReadRun(f *testing.F) {
 			t.Fatalf("got %+v", r)
 		}
 		_ = compareRecords(l.batches[0], r.batches[:r.first.Size]) // must not panic
+		if converted, err := new(Manager).upConvert(r, from); err == nil && converted.oldFormat {
+			t.Fatalf("got %+v", converted)
+		}
 	})
 }

@@ -93,6 +93,7 @@ func (f *fetcher) noteSkipped(c *cursor, end int64) {
 	if end == 0 || c.start <= end {
 		return
 	}
+	c.totals.skipped.Add(c.start - end)
 	c.update(func(s *status) { s.skipped += c.start - end })
 	f.manager.config.Logger.Warn("the source deleted records before the mirror copied them; raise its retention or "+
 		"the link's rate", "link", f.router.link, "partition", c.ID(), "from_offset", end, "next_offset", c.start)

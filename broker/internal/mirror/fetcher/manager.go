@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,6 +52,7 @@ type Manager struct {
 	goroutines sync.WaitGroup
 	wake       log.Signal
 	startMoved atomic.Bool
+	converting sync.Mutex // see upConvert
 	warnings   loglimit.Limiter
 	routers    map[string]*router // by link; belongs to run
 
@@ -164,6 +166,10 @@ func (m *Manager) update(t *replica.Topic) (added []*partition) {
 	isMirror = isMirror && m.config.Catalog.ByName(t.Name) == t
 	after := make([]*partition, max(len(before), len(t.Partitions())))
 	copy(after, before)
+	sums := new(totals)
+	if known := cmp.Or(before...); known != nil {
+		sums = known.totals
+	}
 	for i, old := range after {
 		local := t.Partition(int32(i))
 		leads := isMirror && local != nil && local.CheckLeader() == nil
@@ -177,7 +183,7 @@ func (m *Manager) update(t *replica.Topic) (added []*partition) {
 			after[i] = openPartition(local, state, old)
 		}
 		if after[i] != nil {
-			added = append(added, after[i])
+			after[i].totals, added = sums, append(added, after[i])
 		}
 	}
 	m.mu.Lock()

@@ -24,6 +24,7 @@ type partition struct {
 	writer mirrorlog.Writer
 	router *router // nil unless it is being copied
 	ended  atomic.Bool
+	totals *totals
 
 	// These belong to the goroutine that has the partition.
 	retry      fetchclient.Backoff
@@ -34,6 +35,9 @@ type partition struct {
 	mu sync.Mutex
 	status
 }
+
+// totals are shared by the partitions of a topic, so that metrics do not fall when one of them moves away.
+type totals struct{ bytes, skipped atomic.Int64 }
 
 // status is what reports say about a partition.
 type status struct {
@@ -75,7 +79,21 @@ func (p *partition) setReason(err error) { p.update(func(s *status) { s.reason =
 // confirm notes that the state was current after this broker had become the leader.
 func (p *partition) confirm() {
 	p.ConfirmMirror(p.epoch)
-	p.update(func(s *status) { s.confirmed, s.reason = true, "" })
+	last := p.readLastTimestamp()
+	p.update(func(s *status) {
+		s.confirmed, s.reason = true, ""
+		s.lastTimestamp = max(s.lastTimestamp, last)
+	})
+}
+
+// readLastTimestamp gives a new leader a lag even if it never reaches the source. It returns 0 if there is no batch.
+func (p *partition) readLastTimestamp() int64 {
+	slice, _ := p.Log.Read(p.Log.EndOffset()-1, 0, log.ToLogEnd, true) // empty after an error
+	defer slice.Release()
+	for header := range slice.Headers() {
+		return header.MaxTimestamp
+	}
+	return 0
 }
 
 // stop appends the markers that end the mirror. Reports tell when they are committed.

@@ -11,7 +11,7 @@ const freshFor = 2 * time.Second
 // progress tells how far a copy is behind its source. Times are Unix milliseconds, and 0 if they are not known.
 type progress struct {
 	sourceStart, sourceEnd int64
-	skipped, bytes         int64
+	skipped                int64
 
 	lastTimestamp int64 // of the last batch that was copied
 	completeAt    int64 // the copy has all that the source had at this time

@@ -84,8 +84,7 @@ func (m *Manager) Stats() (all []Stats) {
 		sum, s := &all[len(all)-1], p.currentStatus()
 		sum.LagRecords += max(s.sourceEnd-max(p.Log.HighWatermark(), s.sourceStart), 0)
 		sum.Lag = max(sum.Lag, time.Duration(s.lagMs(now))*time.Millisecond)
-		sum.Bytes += s.bytes
-		sum.Skipped += s.skipped
+		sum.Bytes, sum.Skipped = p.totals.bytes.Load(), p.totals.skipped.Load()
 		if s.failure != "" || p.state.State == mirrorapi.Failed {
 			sum.Failed++
 		} else if s.reason != "" {
