@@ -65,6 +65,7 @@ func (b *Broker) startSteps() []step {
 		// All routes and observers are in place, so the broker can be given partitions and requests.
 		b.listen,
 		b.joinCluster,
+		b.startMirrorControl,
 		b.serve,
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/storage/handover"
 	"gregor/broker/kraft"
 	"gregor/broker/meta"
@@ -155,6 +156,9 @@ func (l *Leave) look(ctx context.Context) ([]*logdir.Survey, logdir.Identity, er
 		}
 		id = s.Identity
 		surveys = append(surveys, s)
+	}
+	if err := link.CheckNone(ctx, l.Tree); err != nil {
+		return nil, id, err
 	}
 	return surveys, id, l.checkPartitions(ctx, surveys, id.BrokerID)
 }

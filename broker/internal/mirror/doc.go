@@ -5,4 +5,5 @@
 //	fetcher  copies the partitions that this broker leads, and ends them at a stop
 //	rules    the controller's decisions, without I/O
 //	remote   reads topics, settings, group offsets and ACLs from a source
+//	control  the controller's loop for each link, and the answers to the commands
 package mirror

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/quorum/export"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/server/dynconfig"
@@ -80,7 +81,7 @@ func (t Tools) withExport(ctx context.Context, n *node, create bool, do func(*ex
 func (n *node) export(ctx context.Context, e *export.Export, carryOut bool) (Moved, error) {
 	r, err := e.Plan(ctx)
 	if err == nil && r.Plan != nil {
-		err = dynconfig.CheckEncrypted(ctx, e.Log.Tree)
+		err = checkExportable(ctx, e.Log.Tree)
 	}
 	if err == nil && carryOut {
 		if r, err = e.Run(ctx); err == nil && r.Needed == 0 {
@@ -95,6 +96,10 @@ func (n *node) export(ctx context.Context, e *export.Export, carryOut bool) (Mov
 		done.Plan = &metamove.Plan{ClusterID: e.Log.Quorum.Cluster, Done: true}
 	}
 	return done, nil
+}
+
+func checkExportable(ctx context.Context, tree meta.Tree) error {
+	return errors.Join(dynconfig.CheckEncrypted(ctx, tree), link.CheckNone(ctx, tree))
 }
 
 func nextExportStep(r export.Result) string {
@@ -127,7 +132,7 @@ func (t Tools) exportEmbedded(ctx context.Context, conf *config.Server, carryOut
 				return err
 			})
 		}
-		if err := dynconfig.CheckEncrypted(ctx, local); err != nil {
+		if err := checkExportable(ctx, local); err != nil {
 			return err
 		}
 		return t.withZooKeeper(ctx, conf, carryOut, func(shared meta.Tree) error {

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/storage/metadatadir"
@@ -111,7 +112,8 @@ func (d *lockedDirs) viewLocal(ctx context.Context, view func(local meta.Tree, n
 	}
 	// The metadata of a single broker may become that of the cluster, so it must pass the checks of both.
 	if !d.hasQuorum && metadatadir.CheckSingle(ctx, embedded, d.metadata.File()) == nil {
-		err = cmp.Or(d.metadata.CheckCurrent(ctx, d.fs, embedded), dynconfig.CheckEncrypted(ctx, embedded))
+		err = cmp.Or(d.metadata.CheckCurrent(ctx, d.fs, embedded), dynconfig.CheckEncrypted(ctx, embedded),
+			link.CheckEncrypted(ctx, embedded))
 	}
 	if err == nil {
 		err = view(embedded, nodeID)

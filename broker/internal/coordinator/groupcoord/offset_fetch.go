@@ -175,7 +175,7 @@ func noOffset(n int32) fetchedOffset {
 }
 
 func fetched(n int32, o group.Offset) fetchedOffset {
-	return fetchedOffset{Partition: n, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: &o.Metadata}
+	return fetchedOffset{Partition: n, Offset: o.Offset, LeaderEpoch: max(o.LeaderEpoch, -1), Metadata: &o.Metadata}
 }
 
 // unbatchedTopic converts offsets to the types of versions 0 to 7.

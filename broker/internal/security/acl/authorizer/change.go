@@ -48,7 +48,7 @@ func (a *Authorizer) create(ctx context.Context, req api.Request, rules []acl.Ru
 	defer a.changing.Unlock()
 	err := a.syncWithLeader(ctx) // a rule that another broker has just deleted must not count as existing
 	if err == nil {
-		a.commit(ctx, req, "ACL added", b.edits)
+		a.commit(ctx, req.Sender(), "ACL added", b.edits)
 	}
 	for i, r := range rules {
 		if errs[i] == nil {
@@ -106,7 +106,7 @@ func (a *Authorizer) remove(ctx context.Context, req api.Request, filters []acl.
 			}
 		}
 	}
-	a.commit(ctx, req, "ACL deleted", b.edits)
+	a.commit(ctx, req.Sender(), "ACL deleted", b.edits)
 	return deletions, nil
 }
 
@@ -127,7 +127,7 @@ func (a *Authorizer) syncWithLeader(ctx context.Context) error {
 }
 
 // commit stores edits, puts them into force and logs them. The caller holds a.changing.
-func (a *Authorizer) commit(ctx context.Context, req api.Request, what string, edits []*aclstore.Edit) {
+func (a *Authorizer) commit(ctx context.Context, by slog.Attr, what string, edits []*aclstore.Edit) {
 	// A client that hangs up must not leave the tree with changes that are not in force.
 	ctx = context.WithoutCancel(ctx)
 	aclstore.Writer{Tree: a.config.Tree, Notify: a.session != nil}.Apply(ctx, edits)
@@ -138,7 +138,6 @@ func (a *Authorizer) commit(ctx context.Context, req api.Request, what string, e
 		}
 	}
 	a.publish(a.rules.Load(), nodes)
-	by := req.Sender()
 	for _, e := range edits {
 		a.logEdit(what, by, e)
 		e.Err = explainFailure(e)

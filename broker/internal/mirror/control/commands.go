@@ -1,0 +1,69 @@
+package control
+
+import (
+	"context"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/mirrorapi"
+)
+
+func (m *Manager) pause(ctx context.Context, req api.Request, s mirrorapi.Selection) (mirrorapi.Result, error) {
+	return m.setState(ctx, req, s, "mirror paused", mirrorapi.Paused)
+}
+
+func (m *Manager) resume(ctx context.Context, req api.Request, s mirrorapi.Selection) (mirrorapi.Result, error) {
+	return m.setState(ctx, req, s, "mirror resumed", mirrorapi.Mirroring)
+}
+
+func (m *Manager) failover(ctx context.Context, req api.Request, r mirrorapi.StopRequest) (mirrorapi.Result, error) {
+	return m.setState(ctx, req, r.Selection, "mirror failed over", mirrorapi.Stopping)
+}
+
+// setState does not contact the source. Its result has the selected topics that are in the new state afterwards.
+func (m *Manager) setState(
+	ctx context.Context, req api.Request, s mirrorapi.Selection, event string, to mirrorapi.State,
+) (result mirrorapi.Result, err error) {
+	w, err := m.find(ctx, s)
+	if err != nil {
+		return result, err
+	}
+	result.Link = w.name
+	err = w.change(ctx, func(ctx context.Context) error {
+		topics, err := w.selected(s.Topics)
+		if err != nil {
+			return err
+		}
+		result.Topics = []string{}
+		for _, t := range topics {
+			if _, ok := rules.Next(t.Topic, to); ok || t.State == to || to == mirrorapi.Stopping {
+				result.Topics = append(result.Topics, t.name)
+			} else if len(s.Topics) > 0 {
+				return refuse("topic %s is %s, and cannot become %s; see gregor mirror status", t.name, t.State, to)
+			}
+		}
+		return w.command(ctx, req, event, topics, len(s.Topics) == 0, to)
+	})
+	return result, err
+}
+
+// command moves topics for a user. For the whole link it first stores that, so that no topic is added behind the
+// user's back. The caller holds changing.
+func (w *worker) command(
+	ctx context.Context, req api.Request, event string, topics []topic, whole bool, to mirrorapi.State,
+) (err error) {
+	if whole {
+		err = w.storeLink(ctx, func(l *link.Link) {
+			l.Paused, l.Stopped = to == mirrorapi.Paused, l.Stopped || to == mirrorapi.Stopping
+		})
+	}
+	if err == nil {
+		err = w.move(ctx, topics, to)
+	}
+	w.manager.audit(req, event, err, "link", w.name, "whole_link", whole, "topics", listed(namesOf(topics)))
+	if to == mirrorapi.Mirroring {
+		w.sourceDue.send()
+	}
+	return err
+}

@@ -1,0 +1,145 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/mirror/remote"
+)
+
+// offsetBytesPerRequest keeps a request within the size of a question, and a commit within that of a batch.
+const offsetBytesPerRequest = 256 << 10
+
+// copyOffsets copies what the matching groups have committed for the topics. With exact, anything less is an error.
+func (r *round) copyOffsets(ctx context.Context, topics []topic, exact bool) error {
+	if r.stored().Groups == "" || len(topics) == 0 {
+		r.groups = nil
+		return r.note(aboutGroups, nil)
+	}
+	began := time.Now()
+	committed, readErr := r.readOffsets(ctx, topics, exact)
+	groups, complete := r.capOffsets(ctx, topics, committed)
+	refused, err := r.sendOffsets(ctx, groups)
+	if err = cmp.Or(readErr, err); err == nil && exact && !complete {
+		err = errors.New("a leader has changed")
+	}
+	if err != nil {
+		err = fmt.Errorf("not all group offsets are copied: %w", err)
+	}
+	r.mu.Lock()
+	if r.groupCount = len(r.groups); err == nil && complete {
+		r.copiedAt = began
+	}
+	r.mu.Unlock()
+	return r.note(aboutGroups, err, refused...)
+}
+
+// readOffsets returns the offsets by group, after an error as many as it could read.
+func (r *round) readOffsets(ctx context.Context, topics []topic, exact bool) (map[string][]remote.Offset, error) {
+	groups, listErr := r.client.Groups(ctx, r.stored().matchGroup, slices.Collect(maps.Keys(r.groups)))
+	names, committed := namesOf(topics), map[string][]remote.Offset{}
+	query := remote.OffsetQuery{Groups: groups, Stable: exact, Topic: func(name string) bool {
+		_, found := slices.BinarySearch(names, name)
+		return found
+	}}
+	err := cmp.Or(listErr, r.client.Offsets(ctx, query, func(id string, offsets []remote.Offset) { committed[id] = offsets }))
+	r.readers = remote.Groups{}
+	for id := range committed {
+		r.readers[id] = groups[id]
+	}
+	if r.groups == nil || err == nil && !exact {
+		r.groups = remote.Groups{}
+	}
+	maps.Copy(r.groups, r.readers)
+	return committed, err
+}
+
+// capOffsets limits offsets to what is committed here. A large group becomes several entries.
+func (r *round) capOffsets(
+	ctx context.Context, topics []topic, committed map[string][]remote.Offset,
+) (groups []groupOffsets, complete bool) {
+	if len(committed) == 0 {
+		return nil, true
+	}
+	reports, complete := r.gather(ctx, topics, false), true
+	for id, offsets := range committed {
+		g := groupOffsets{ID: []byte(id)}
+		for i, o := range offsets {
+			if capped, ok := reports[o.Topic].Cap(o.Partition, o.Offset); ok {
+				const overhead = 100
+				g.Offsets = append(g.Offsets, copiedOffset{o.Topic, o.Partition, capped, o.Offset, []byte(o.Metadata)})
+				g.size += overhead + len(id) + len(o.Topic) + len(o.Metadata)
+			} else if o.Partition >= 0 && int(o.Partition) < len(r.listing[o.Topic].Leaders) {
+				complete = false
+			}
+			if g.size >= offsetBytesPerRequest || i == len(offsets)-1 && g.size > 0 {
+				groups, g = append(groups, g), groupOffsets{ID: g.ID}
+			}
+		}
+	}
+	return groups, complete
+}
+
+// sendOffsets gives offsets to their coordinators. It returns warnings for the groups that do not take them.
+func (r *round) sendOffsets(ctx context.Context, groups []groupOffsets) (warnings []string, first error) {
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	if err := r.Groups.EnsureTopic(ctx); err != nil {
+		return nil, err
+	}
+	live, byBroker := r.Self().Cluster(), map[int32][]groupOffsets{}
+	for _, g := range groups {
+		broker, err := r.Groups.LeaderFor(string(g.ID), live)
+		if first = cmp.Or(first, err); err == nil {
+			byBroker[broker] = append(byBroker[broker], g)
+		}
+	}
+	brokers, at := slices.Collect(maps.Keys(byBroker)), stamp{r.epoch, r.manager.sequence.Add(1)}
+	refused, errs := make([][]string, len(brokers)), make([]error, len(brokers))
+	_ = controller.InParallel(len(brokers), func(i int) error {
+		refused[i], errs[i] = r.sendTo(ctx, brokers[i], at, byBroker[brokers[i]])
+		return nil // one broker's error must not stop the others
+	})
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(refused...)))), cmp.Or(first, cmp.Or(errs...))
+}
+
+func (r *round) sendTo(ctx context.Context, broker int32, at stamp, groups []groupOffsets) (warnings []string, first error) {
+	for self := r.Self(); len(groups) > 0; {
+		req := offsetsRequest{Link: r.name, Stamp: at}
+		for size := 0; len(groups) > 0 && size < offsetBytesPerRequest; groups = groups[1:] {
+			req.Groups, size = append(req.Groups, groups[0]), size+groups[0].size
+		}
+		var codes []int16
+		var err error
+		if broker == self.Cluster().Self {
+			codes, err = r.manager.commitOffsets(ctx, req)
+		} else {
+			codes, err = relay.Ask(ctx, self, broker, offsetsQuestion, req)
+		}
+		if err != nil {
+			return warnings, err
+		}
+		for i, code := range codes[:min(len(codes), len(req.Groups))] {
+			switch err := kerr.TypedErrorForCode(code); err {
+			case nil:
+			case kerr.UnknownMemberID:
+				warnings = append(warnings, "group "+prose.Quote(string(req.Groups[i].ID))+" has members here, so its "+
+					"newer offsets at the source are not copied; run it on one side only")
+			default:
+				first = cmp.Or(first, fmt.Errorf("group %s here: %w", prose.Quote(string(req.Groups[i].ID)), err))
+			}
+		}
+	}
+	return warnings, first
+}

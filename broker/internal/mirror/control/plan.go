@@ -1,0 +1,240 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/security/acl"
+	"gregor/internal/mirrorapi"
+)
+
+// plan is a new or changed link that is checked against both clusters before it is stored.
+type plan struct {
+	mirrorapi.Plan
+	manager *Manager
+	request mirrorapi.LinkRequest
+	next    *stored
+	source  *remote.Client
+	listing map[string]remote.Topic
+	room    int64
+
+	added   map[string]remote.Topic // includes adopted
+	adopted map[string]remote.Topic
+	acls    []acl.Rule
+}
+
+func (p *plan) warn(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+}
+
+// attrs describes the link for the audit log.
+func (p *plan) attrs() []any {
+	l := p.next.Link
+	return []any{
+		"link", l.Name, "servers", listed(l.Servers), "protocol", l.Protocol, "topics", l.Topics, "groups", l.Groups,
+		"acls", l.ACLs, "rate", l.Rate, "adopted", listed(slices.Sorted(maps.Keys(p.adopted))),
+	}
+}
+
+// plan changes nothing, and never returns nil.
+func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequest) (_ *plan, err error) {
+	p := &plan{manager: m, request: r, added: map[string]remote.Topic{}, adopted: map[string]remote.Topic{}}
+	p.SourceClusterID, p.Topics = before.ClusterID, []mirrorapi.PlannedTopic{}
+	if p.next, err = m.define(before, r); err != nil {
+		return p, err
+	}
+	// A change of the rate, or one that only copies less, must work while the source is down.
+	if r.Source == nil && r.Topics == nil && !r.Adopt && (r.Groups == nil || *r.Groups == "") && (r.ACLs == nil || !*r.ACLs) {
+		return p, nil
+	}
+	if p.source, err = m.connect(p.next.Link); err != nil {
+		return p, refuse("%v", err)
+	}
+	defer p.source.Close()
+	for _, check := range []func(context.Context) error{
+		m.checkCapable, p.checkSource, p.checkNames, p.checkTopics, p.checkSpace, p.checkGroups, p.checkACLs,
+	} {
+		if err := check(ctx); errors.Is(err, controller.ErrNotController) {
+			return p, noController()
+		} else if err != nil {
+			return p, refuse("%v", err)
+		}
+	}
+	return p, nil
+}
+
+func (p *plan) checkSource(ctx context.Context) (err error) {
+	if p.room, err = p.manager.checkFitness(ctx, p.next.Link); err != nil {
+		return err
+	}
+	switch p.listing, err = p.source.Topics(ctx, nil); {
+	case errors.Is(err, remote.ErrOtherCluster):
+		return fmt.Errorf("%w; correct bootstrap.servers, or create another link for that cluster", err)
+	case err != nil:
+		return fmt.Errorf("broker %d cannot read the source: %w", p.manager.Self().Cluster().Self, err)
+	case p.source.ClusterID() == p.manager.Controller.ClusterID():
+		return fmt.Errorf("the source is this cluster itself (cluster id %s); check bootstrap.servers in its file",
+			p.source.ClusterID())
+	}
+	p.SourceClusterID, p.next.ClusterID = p.source.ClusterID(), p.source.ClusterID()
+	if s := p.request.Source; s != nil && link.HasSecrets(*s) && !p.next.Encrypted() {
+		p.warn("the source's login is stored unencrypted in the data directory; to encrypt it, set " +
+			"password.encoder.secret and restart the broker")
+	}
+	return checkSize(p.next, p.listing)
+}
+
+func (p *plan) checkNames(context.Context) error {
+	if p.next.Stopped || p.next.Paused {
+		p.warn("the link is paused or stopped, so it adds no topics")
+		return nil
+	}
+	free, taken := p.manager.candidates(p.next, p.listing)
+	switch {
+	case p.request.Adopt:
+	case len(taken) > 0 && p.request.Topics != nil:
+		return fmt.Errorf("these topics already exist here: %s; delete them or leave them out of --topics; if the source "+
+			"was copied from them, --adopt continues them in place", listed(taken))
+	default:
+		taken = nil
+	}
+	for _, name := range taken {
+		if err := p.checkAdoptable(p.listing[name]); err != nil {
+			return fmt.Errorf("topic %s cannot be adopted: %w", name, err)
+		}
+		p.adopted[name] = p.listing[name]
+	}
+	for _, name := range append(free, taken...) {
+		p.added[name] = p.listing[name]
+	}
+	if len(p.added) == 0 && len(p.next.records) == 0 {
+		p.warn("no topic matches %.200q yet, of the %d that the link's user may describe at the source; the pattern is a "+
+			"regular expression for whole names", p.next.Topics, len(p.listing))
+	}
+	return nil
+}
+
+func (p *plan) checkAdoptable(source remote.Topic) error {
+	switch local := p.manager.Catalog.ByName(source.Name); {
+	case local == nil:
+		return errors.New("it has just been deleted; try again")
+	case local.Config().Mirror != "":
+		return errors.New("it is a mirror of another link; promote it first")
+	case local.Config().Restoring:
+		return errors.New("it is being restored from an archive; let that finish")
+	case len(local.Partitions()) > len(source.Leaders):
+		return fmt.Errorf("it has %d partitions here and %d at the source; delete it to copy it anew",
+			len(local.Partitions()), len(source.Leaders))
+	}
+	return nil
+}
+
+// checkTopics checks the rights on the link's old and new topics, and that the new ones can be created here.
+func (p *plan) checkTopics(ctx context.Context) error {
+	const deliveryKey = "gregor.deliver.to"
+	names := slices.Sorted(maps.Keys(p.added))
+	var old []string
+	for name := range p.next.records {
+		if p.request.Source != nil && p.manager.isMirroring(p.next.Name, name) {
+			old = append(old, name)
+		}
+	}
+	if err := p.source.CheckReadable(ctx, append(old, names...)); err != nil {
+		return err
+	}
+	if _, err := p.source.Ends(ctx, p.added); err != nil { // reaches each leader at its advertised address
+		return err
+	}
+	settings, err := p.source.Settings(ctx, names, append(topics.MirroredKeys(), link.TopicKey, deliveryKey))
+	if err != nil {
+		return err
+	}
+	var mirrors []controller.NewTopic
+	var delayed []string
+	for _, name := range names {
+		switch _, adopted := p.adopted[name]; {
+		case settings[name].Err != nil:
+			return fmt.Errorf("reading the settings of topic %s: %w", name, settings[name].Err)
+		case adopted && settings[name].Values[link.TopicKey] != "":
+			return fmt.Errorf("topic %s is still a mirror at the source, so neither side would take writes; promote it "+
+				"there first", name)
+		case !adopted:
+			mirrors = append(mirrors, p.manager.newMirror(p.next.Name, p.added[name], settings[name]))
+		}
+		if settings[name].Values[deliveryKey] != "" {
+			delayed = append(delayed, name)
+		}
+	}
+	if len(delayed) > 0 {
+		p.warn("%s is not copied, so these topics will not deliver here: %s", deliveryKey, listed(delayed))
+	}
+	for step := range creationSteps(mirrors) {
+		if err := p.manager.createMirrors(ctx, p.next.Name, step, true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *plan) checkSpace(ctx context.Context) error {
+	sizes, needed, unknown := p.source.Sizes(ctx, p.added), int64(0), false
+	replicas := min(int(p.manager.Settings().DefaultReplicationFactor), len(p.manager.Self().Cluster().Brokers))
+	for _, name := range slices.Sorted(maps.Keys(p.added)) {
+		_, adopted := p.adopted[name]
+		p.Topics = append(p.Topics,
+			mirrorapi.PlannedTopic{Name: name, Partitions: len(p.added[name].Leaders), Bytes: sizes[name], Adopted: adopted})
+		if !adopted {
+			needed, unknown = needed+max(sizes[name], 0)*int64(replicas), unknown || sizes[name] < 0
+		}
+	}
+	if unknown {
+		p.warn("the disk space was not checked, because the source does not tell its sizes without DESCRIBE on the cluster")
+	}
+	if p.room < 0 || needed <= p.room {
+		return nil
+	}
+	lack := fmt.Sprintf("the topics need %s of disk space with %s, and %s is free below the watermark",
+		prose.Bytes(needed), prose.Count(replicas, "replica"), prose.Bytes(p.room))
+	if !p.request.IgnoreSpace {
+		return errors.New(lack + "; add space, narrow --topics, or use --ignore-space")
+	}
+	p.warn("%s", lack)
+	return nil
+}
+
+func (p *plan) checkGroups(ctx context.Context) error {
+	if p.next.Groups == "" {
+		return nil
+	}
+	groups, err := p.source.Groups(ctx, p.next.matchGroup, nil)
+	if p.Groups = len(groups); err == nil {
+		// DESCRIBE on the cluster lists all groups, but does not allow reading their offsets.
+		err = p.source.Offsets(ctx, remote.OffsetQuery{Groups: groups, Topic: func(string) bool { return false }}, nil)
+	}
+	switch {
+	case errors.As(err, new(remote.Denial)):
+		return err
+	case err != nil:
+		p.warn("not all groups could be read: %v", err)
+	case len(groups) == 0:
+		p.warn("no group matches %.200q yet; the link sees only the groups that its user may describe", p.next.Groups)
+	}
+	return nil
+}
+
+func (p *plan) checkACLs(ctx context.Context) (err error) {
+	if p.next.ACLs {
+		var warnings []string
+		p.acls, warnings, err = p.manager.readACLs(ctx, p.source)
+		p.Warnings = append(p.Warnings, warnings...)
+	}
+	return err
+}

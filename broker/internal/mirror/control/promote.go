@@ -1,0 +1,137 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/mirrorapi"
+)
+
+const (
+	defaultQuiet = 5 * time.Second
+	maxQuiet     = 24 * time.Hour
+	// lookTimeout limits one look at the source's ends, so that the user hears why a promotion waits.
+	lookTimeout = 5 * time.Second
+)
+
+// promotion is one attempt to promote topics.
+type promotion struct {
+	*worker
+	req       api.Request
+	named     []string // empty for the whole link
+	mirroring []topic
+	quiet     time.Duration
+	result    mirrorapi.Result
+	committed bool // the attempt has begun to write
+}
+
+// promote stops the topics if that loses nothing, and otherwise says what it is waiting for.
+func (m *Manager) promote(ctx context.Context, req api.Request, r mirrorapi.StopRequest) (none mirrorapi.Result, err error) {
+	if r.QuietMs < 0 || r.QuietMs > maxQuiet.Milliseconds() {
+		return none, refuse("a quiet period of %d ms is not between 0 and 24 hours", r.QuietMs)
+	}
+	w, err := m.find(ctx, r.Selection)
+	if err != nil {
+		return none, err
+	}
+	topics, err := w.selected(r.Topics)
+	if err != nil {
+		return none, err
+	}
+	if idle := inState(topics, mirrorapi.Paused, mirrorapi.Failed); len(idle) > 0 {
+		return none, refuse("these topics are paused or have failed, so records may be missing: %s; run gregor mirror "+
+			"resume first, or accept the loss with gregor mirror failover", listed(namesOf(idle)))
+	}
+	if w.stored().Paused && len(r.Topics) == 0 {
+		return none, refuse("link %s is paused, so topics may be missing; run gregor mirror resume first", w.name)
+	}
+	p := &promotion{
+		worker: w, req: req, named: r.Topics, mirroring: inState(topics, mirrorapi.Mirroring),
+		quiet:  cmp.Or(time.Duration(r.QuietMs)*time.Millisecond, defaultQuiet),
+		result: mirrorapi.Result{Link: w.name, Topics: namesOf(topics)},
+	}
+	if len(p.mirroring) == 0 && (len(r.Topics) > 0 || w.stored().Stopped) {
+		return p.result, nil
+	}
+	if err = p.attempt(ctx); err != nil && !p.committed {
+		p.result.Waiting, err = []string{err.Error()}, nil
+	}
+	return p.result, err
+}
+
+func (p *promotion) attempt(ctx context.Context) error {
+	if ready, err := p.ready(ctx); !ready {
+		return err
+	}
+	return p.read(ctx, func(source *remote.Client) error {
+		r, err := p.beginRound(ctx, source)
+		if r == nil {
+			return cmp.Or(err, errors.New("the link has been paused"))
+		}
+		if err := r.copyFinally(ctx, p.mirroring, len(p.named) == 0); err != nil {
+			return err
+		}
+		warnings := p.warnings(aboutTopics)
+		if active := source.WithMembers(ctx, r.readers); len(active) > 0 {
+			warnings = append(warnings, "these groups still have members at the source, and what they commit there from "+
+				"now on is not copied: "+listed(active))
+		}
+		if ready, err := p.ready(ctx); !ready { // the copies have taken time
+			return err
+		}
+		p.result.Warnings = warnings
+		return p.change(ctx, p.commit)
+	})
+}
+
+// ready reports whether every record is here and the source is quiet. If not, it puts the reasons into the result.
+func (p *promotion) ready(ctx context.Context) (bool, error) {
+	source, err := p.source(ctx)
+	if err != nil {
+		return false, err
+	}
+	reports := p.gather(ctx, p.mirroring, false)
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	listing, err := source.Topics(ctx, namesOf(p.mirroring))
+	asked := time.Now()
+	var ends map[string][]int64
+	if err == nil {
+		ends, err = source.Ends(ctx, listing)
+	}
+	if err != nil {
+		return false, fmt.Errorf("the source cannot be read (%w); if it is lost, use gregor mirror failover", err)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var waiting []string
+	for _, t := range p.mirroring {
+		p.ends[t.name] = p.ends[t.name].Observe(ends[t.name], time.Now())
+		if why := rules.Obstacle(reports[t.name], p.ends[t.name], asked, p.quiet); why != "" {
+			waiting = append(waiting, t.name+": "+why)
+		}
+	}
+	p.result.Waiting = firstFew(waiting)
+	return len(waiting) == 0, nil
+}
+
+// commit is called with changing held.
+func (p *promotion) commit(ctx context.Context) error {
+	now, err := p.selected(p.named)
+	if err != nil {
+		return err
+	}
+	changed := func(t topic) bool { return !p.unchanged(t) }
+	if !slices.Equal(namesOf(now), p.result.Topics) || slices.ContainsFunc(p.mirroring, changed) {
+		return errors.New("the link's topics have just changed")
+	}
+	p.committed = true
+	return p.command(ctx, p.req, "mirror promoted", p.mirroring, len(p.named) == 0, mirrorapi.Stopping)
+}

@@ -1,0 +1,139 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/mirrorapi"
+)
+
+// followSource runs a round at every interval, and after a change of the link.
+func (w *worker) followSource() {
+	for w.life.Err() == nil {
+		began := time.Now()
+		_ = w.note(aboutSource, w.read(w.life, func(source *remote.Client) error {
+			r, err := w.beginRound(w.life, source)
+			if r != nil {
+				r.copyAll(w.life)
+				r.watchForks(w.life)
+			}
+			return err
+		}))
+		w.sourceDue.wait(w.life, max(w.Interval-time.Since(began), w.Interval/5))
+	}
+}
+
+// round is one comparison of a link with its source. Its caller holds worker.reading.
+type round struct {
+	*worker
+	client    *remote.Client
+	listing   map[string]remote.Topic
+	incapable error         // why no topic may be added
+	readers   remote.Groups // the groups whose offsets this round has read
+}
+
+// beginRound lists the source's topics, and fails the mirrors whose source is no longer the same. It returns nil after
+// an error, and for a link that is paused.
+func (w *worker) beginRound(ctx context.Context, source *remote.Client) (_ *round, err error) {
+	r := &round{worker: w, client: source, incapable: w.checkCapable(ctx)}
+	_ = w.note(aboutBrokers, cmp.Or(r.incapable, w.reseal(ctx)))
+	topics := inState(w.topics(), mirrorapi.Mirroring)
+	if w.stored().Paused && len(topics) == 0 {
+		return nil, nil
+	}
+	if r.listing, err = source.Topics(ctx, nil); errors.Is(err, remote.ErrOtherCluster) {
+		err = cmp.Or(w.fail(ctx, topics, func(topic) string {
+			return err.Error() + "; correct the address with gregor mirror update and resume, or run gregor mirror failover"
+		}), err)
+	}
+	if err == nil {
+		err = r.failReplaced(ctx, topics)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// recreated reports whether two topic ids are known and differ.
+func recreated(before, now [16]byte) bool {
+	return before != now && before != [16]byte{} && now != [16]byte{}
+}
+
+// failReplaced fails a topic for a deletion only in the second round that finds it.
+func (r *round) failReplaced(ctx context.Context, topics []topic) error {
+	const fix = "; keep this copy with gregor mirror failover, or delete it"
+	before := r.missing
+	r.missing = map[string]bool{}
+	unlisted := slices.DeleteFunc(namesOf(topics), func(name string) bool { return r.listing[name].Name != "" })
+	if len(unlisted) > 0 {
+		deleted, _ := r.client.Deleted(ctx, unlisted) // without every broker's word, nothing counts as deleted
+		for _, name := range deleted {
+			r.missing[name] = true
+		}
+	}
+	return r.fail(ctx, topics, func(t topic) string {
+		if id := r.listing[t.name].ID; recreated(t.SourceID, id) {
+			return fmt.Sprintf("the topic was deleted and created again at the source: its topic id is %s, not %s%s",
+				controller.FormatID(id), controller.FormatID(t.SourceID), fix)
+		}
+		if before[t.name] && r.missing[t.name] {
+			return "the topic was deleted at the source" + fix
+		}
+		return ""
+	})
+}
+
+// copyAll copies everything but records. Each step notes its own error.
+func (r *round) copyAll(ctx context.Context) {
+	_ = r.addTopics(ctx, cmp.Or(r.incapable, r.copyACLs(ctx))) // no record is readable before its ACLs are here
+	topics := inState(r.topics(), mirrorapi.Mirroring)
+	_ = r.copySettings(ctx, topics, r.dueForSettings(topics))
+	_ = r.copyOffsets(ctx, topics, false)
+}
+
+// copyFinally is the last copy for topics that are about to be promoted. For the whole link, no topic may be missing.
+func (r *round) copyFinally(ctx context.Context, topics []topic, whole bool) error {
+	err := r.copyACLs(ctx)
+	if err == nil && whole {
+		err = r.addTopics(ctx, r.incapable)
+	}
+	return cmp.Or(err, r.copySettings(ctx, topics, topics), r.copyOffsets(ctx, topics, true))
+}
+
+// watchForks warns of producers that still write to the source of a promoted topic.
+func (r *round) watchForks(ctx context.Context) {
+	promoted, watched := inState(r.topics(), mirrorapi.Promoted), map[string]remote.Topic{}
+	for _, t := range promoted {
+		id, _ := controller.ParseID(t.record.Stop.SourceID)
+		if there, ok := r.listing[t.name]; ok && !recreated(id, there.ID) {
+			watched[t.name] = there
+		}
+	}
+	ends, _ := r.client.Ends(ctx, watched) // what the other brokers tell still counts
+	leftBehind := func(t topic) int64 { return rules.LeftBehind(t.record.Stop.Forks, ends[t.name]) }
+	passed := slices.DeleteFunc(promoted, func(t topic) bool { return leftBehind(t) == 0 })
+	settings, _ := r.client.Settings(ctx, namesOf(passed), []string{link.TopicKey})
+	var warnings []string
+	for _, t := range passed {
+		if settings[t.name].Values[link.TopicKey] != "" { // on the way back, the old source copies from here
+			delete(ends, t.name)
+			continue
+		}
+		warnings = append(warnings, fmt.Sprintf("the source has %s of topic %s above the fork, missing here; move the "+
+			"producer that was left behind, and save them with gregor consume", prose.Count(leftBehind(t), "record"), t.name))
+	}
+	_ = r.note(aboutForks, nil, warnings...)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.afterStop = ends
+}

@@ -1,0 +1,152 @@
+package control
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/mirror/rules"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/mirrorapi"
+)
+
+// topic is a local topic of a link, as it was at one moment.
+type topic struct {
+	link.Topic
+	name   string
+	local  *replica.Topic
+	record link.Record
+}
+
+// topic reports false if the link has no local topic of that name.
+func (w *worker) topic(name string) (topic, bool) {
+	t := topic{name: name, local: w.Catalog.ByName(name)}
+	if t.local == nil {
+		return t, false
+	}
+	state, isMirror := link.ParseTopic(t.local.Config().Mirror)
+	t.Topic, t.record = state, w.stored().records[name] // in this order, because the record is written first
+	if stop := t.record.Stop; !isMirror && stop != nil && stop.TopicID == controller.FormatID(t.local.ID) {
+		t.Link, t.State = w.name, mirrorapi.Promoted
+	}
+	return t, t.Link == w.name
+}
+
+// topics returns the topics of the link by name.
+func (w *worker) topics() (all []topic) {
+	for _, name := range slices.Sorted(maps.Keys(w.stored().records)) {
+		if t, ok := w.topic(name); ok {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+// unchanged reports whether a topic is still as it was when something was decided about it.
+func (w *worker) unchanged(t topic) bool {
+	now, ok := w.topic(t.name)
+	return ok && now.local == t.local && now.Topic == t.Topic
+}
+
+func inState(topics []topic, states ...mirrorapi.State) []topic {
+	return slices.DeleteFunc(slices.Clone(topics), func(t topic) bool { return !slices.Contains(states, t.State) })
+}
+
+// unpromoted returns the topics that are still mirrors.
+func unpromoted(topics []topic) []topic {
+	return inState(topics, mirrorapi.Mirroring, mirrorapi.Paused, mirrorapi.Failed, mirrorapi.Stopping)
+}
+
+func namesOf(topics []topic) []string {
+	names := make([]string, len(topics))
+	for i, t := range topics {
+		names[i] = t.name
+	}
+	return names
+}
+
+// move gives another state to those topics that can take it and have not changed meanwhile. For a failure or a
+// promotion it stores their records too. The caller holds changing.
+func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) error {
+	moving, records := map[string]topic{}, map[string]*link.Record{}
+	for _, t := range topics {
+		if _, ok := rules.Next(t.Topic, to); ok && w.unchanged(t) {
+			if moving[t.name] = t; to == mirrorapi.Failed || to == mirrorapi.Promoted {
+				records[t.name] = &t.record
+			}
+		}
+	}
+	if err := w.storeRecords(ctx, records); err != nil || len(moving) == 0 {
+		return err
+	}
+	names := slices.Sorted(maps.Keys(moving))
+	if err := w.wrote(w.Topics.ConfigureMirrors(ctx, names, func(name string, keys map[string]string) {
+		if state, _ := link.ParseTopic(keys[link.TopicKey]); state == moving[name].Topic {
+			next, _ := rules.Next(state, to)
+			next.Store(keys)
+		}
+	})); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if to == mirrorapi.Failed {
+			w.logger.Error("mirror topic failed, and keeps its records", "topic", name, "reason", records[name].Failure)
+		} else {
+			w.logger.Info("mirror topic changed its state", "topic", name, "state", to)
+		}
+	}
+	w.leadersDue.send()
+	return nil
+}
+
+// fail stores as failed the topics for which why returns a reason.
+func (w *worker) fail(ctx context.Context, topics []topic, why func(topic) string) error {
+	var failed []topic
+	for _, t := range inState(topics, mirrorapi.Mirroring) {
+		if t.record.Failure = why(t); t.record.Failure != "" {
+			failed = append(failed, t)
+		}
+	}
+	if len(failed) == 0 {
+		return nil
+	}
+	return w.change(ctx, func(ctx context.Context) error { return w.move(ctx, failed, mirrorapi.Failed) })
+}
+
+// followLeaders stores failures and finishes stops. It never waits for the source. Producers wait for a stop, so the
+// leaders are asked often just after a change.
+func (w *worker) followLeaders() {
+	const firstPause = 10 * time.Millisecond
+	for pause := firstPause; w.life.Err() == nil; pause = min(pause+pause/4, w.Interval/5) {
+		if w.leadersDue.wait(w.life, pause) {
+			pause = firstPause
+		}
+		_ = w.note(aboutStates, w.applyReports(w.life))
+	}
+}
+
+func (w *worker) applyReports(ctx context.Context) error {
+	if err := w.refresh(ctx); err != nil {
+		return err
+	}
+	topics := inState(w.topics(), mirrorapi.Mirroring, mirrorapi.Stopping)
+	reports := w.gather(ctx, topics, true)
+	var stopped []topic
+	for _, t := range inState(topics, mirrorapi.Stopping) {
+		if stop := reports[t.name].Stop(); stop != nil {
+			stop.TopicID, stop.SourceID = controller.FormatID(t.local.ID), controller.FormatID(t.SourceID)
+			t.record = link.Record{Stop: stop}
+			stopped = append(stopped, t)
+		}
+	}
+	if len(stopped) > 0 {
+		err := w.change(ctx, func(ctx context.Context) error { return w.move(ctx, stopped, mirrorapi.Promoted) })
+		if err != nil {
+			return err
+		}
+	}
+	return w.fail(ctx, topics, func(t topic) string { return reports[t.name].Failure() })
+}

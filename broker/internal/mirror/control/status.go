@@ -1,0 +1,172 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/mirror/rules"
+	"gregor/internal/mirrorapi"
+)
+
+// status does not contact the source.
+func (m *Manager) status(ctx context.Context, req api.Request, r mirrorapi.StatusRequest) (mirrorapi.Report, error) {
+	report := mirrorapi.Report{Links: []mirrorapi.Link{}}
+	for _, name := range r.Topics {
+		if err := req.Check(api.Describe, api.Topic(name)); err != nil {
+			return report, err
+		}
+	}
+	workers, err := m.links(ctx)
+	if err == nil && (r.Link != "" || len(r.Topics) > 0) {
+		workers = make([]*worker, 1)
+		workers[0], err = m.find(ctx, r.Selection)
+	}
+	if err != nil {
+		return report, err
+	}
+	for _, w := range workers {
+		unreadable := w.refresh(ctx)
+		if errors.Is(unreadable, kerr.NotController) {
+			return report, unreadable
+		}
+		topics, err := w.selected(r.Topics)
+		if err != nil {
+			return report, err
+		}
+		l := w.describe(req)
+		if unreadable != nil {
+			l.Reason = unreadable.Error()
+		}
+		topics = slices.DeleteFunc(topics, func(t topic) bool { return !req.May(api.Describe, api.Topic(t.name)) })
+		reports := w.gather(ctx, unpromoted(topics), false)
+		for _, t := range topics {
+			described := w.describeTopic(t, reports[t.name])
+			if !r.Partitions {
+				described.Partitions = nil
+			}
+			l.Topics = append(l.Topics, described)
+		}
+		report.Links = append(report.Links, l)
+	}
+	return report, nil
+}
+
+func (w *worker) describe(req api.Request) mirrorapi.Link {
+	s := w.stored()
+	l := mirrorapi.Link{
+		Name: w.name, Servers: append([]string{}, s.Servers...), Protocol: s.Protocol, Mechanism: s.Mechanism,
+		SourceClusterID: s.ClusterID, TopicPattern: s.Topics, GroupPattern: s.Groups, ACLs: s.ACLs, Rate: s.Rate,
+		Paused: s.Paused, Stopped: s.Stopped, OffsetsAgeMs: -1, Warnings: w.warnings(aboutStates), Topics: []mirrorapi.Topic{},
+	}
+	if n := len(l.Warnings); n > 0 && !req.May(api.Alter, api.Cluster()) { // they name topics and groups
+		l.Warnings = []string{"a user with ALTER on the cluster can see " + prose.Count(n, "warning")}
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l.Reason, l.Groups = strings.Join(w.notes[aboutSource], ""), w.groupCount
+	if !w.copiedAt.IsZero() {
+		l.OffsetsAgeMs = time.Since(w.copiedAt).Milliseconds()
+	}
+	return l
+}
+
+// addLag adds two lags, of which -1 is unknown.
+func addLag(a, b int64) int64 {
+	if a < 0 || b < 0 {
+		return -1
+	}
+	return a + b
+}
+
+func (w *worker) describeTopic(t topic, reports rules.Reports) mirrorapi.Topic {
+	if t.State == mirrorapi.Promoted {
+		return w.describePromoted(t)
+	}
+	out := mirrorapi.Topic{Name: t.name, State: t.State, PartitionCount: len(reports)}
+	if t.State == mirrorapi.Failed {
+		out.Reason = t.record.Failure
+	}
+	for n, r := range reports {
+		p := mirrorapi.Partition{
+			Partition: int32(n), SourceStart: -1, SourceEnd: -1, End: -1, LagMs: -1, Fork: -1, Reason: "its leader has not reported",
+		}
+		if r != nil {
+			p.SourceStart, p.SourceEnd, p.End, p.LagMs = r.SourceStart, r.SourceEnd, r.HighWatermark, r.LagMs
+			p.Reason, out.Skipped = cmp.Or(r.Failure, r.Reason), out.Skipped+r.Skipped
+		}
+		lag := int64(-1)
+		if p.SourceEnd >= 0 {
+			lag = max(p.SourceEnd-max(p.End, p.SourceStart, 0), 0)
+			out.Records += max(p.SourceEnd-max(p.SourceStart, 0), 0)
+		}
+		if out.Reason == "" && p.Reason != "" {
+			out.Reason = fmt.Sprintf("partition %d: %s", n, p.Reason)
+		}
+		out.Lag, out.LagMs, out.Partitions = addLag(out.Lag, lag), max(out.LagMs, p.LagMs), append(out.Partitions, p)
+	}
+	if out.Lag < 0 && out.LagMs == 0 {
+		out.LagMs = -1
+	}
+	return out
+}
+
+func (w *worker) describePromoted(t topic) mirrorapi.Topic {
+	w.mu.Lock()
+	stop, ends := t.record.Stop, w.afterStop[t.name]
+	w.mu.Unlock()
+	out := mirrorapi.Topic{
+		Name: t.name, State: t.State, PartitionCount: len(stop.Forks), Records: stop.Records, LagMs: stop.LagMs,
+		Skipped: stop.Skipped, LeftBehind: rules.LeftBehind(stop.Forks, ends),
+	}
+	for n, fork := range stop.Forks {
+		lag := int64(-1)
+		if n < len(stop.Lags) {
+			lag = stop.Lags[n]
+		}
+		p := mirrorapi.Partition{
+			Partition: int32(n), SourceStart: -1, SourceEnd: addLag(fork, lag), End: fork, LagMs: -1, Fork: fork,
+			Aborted: stop.Aborted[int32(n)],
+		}
+		if n < len(ends) {
+			p.SourceEnd = max(p.SourceEnd, ends[n])
+		}
+		out.Lag, out.Partitions = addLag(out.Lag, lag), append(out.Partitions, p)
+	}
+	return out
+}
+
+// Problems returns the controller's warnings for health checks. Anyone may read those, so they name no topic.
+func (m *Manager) Problems() (problems []health.Problem) {
+	for _, w := range m.current() {
+		add := func(kind, text string) {
+			text = fmt.Sprintf("the mirror link %s %s; see gregor mirror status", w.name, text)
+			problems = append(problems, health.Problem{Kind: kind, Text: text})
+		}
+		topics := w.topics()
+		if n := len(inState(topics, mirrorapi.Failed)); n > 0 {
+			add("mirror_failed", "has "+prose.Count(n, "failed topic"))
+		}
+		w.mu.Lock()
+		if len(w.notes[aboutSource]) > 0 && len(inState(topics, mirrorapi.Mirroring)) > 0 {
+			add("mirror_source", "cannot read its source")
+		}
+		if len(w.notes[aboutBrokers]) > 0 {
+			add("mirror_broker", "does not work on every broker")
+		}
+		if len(w.notes[aboutForks]) > 0 {
+			add("mirror_left_behind", "has promoted topics with later records at the source")
+		}
+		w.mu.Unlock()
+	}
+	return problems
+}

@@ -1,0 +1,192 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/mirror/remote"
+	"gregor/broker/internal/mirror/rules"
+)
+
+// worker runs one link under one controller epoch.
+type worker struct {
+	*Config
+	manager *Manager
+	name    string
+	epoch   int32
+	logger  *slog.Logger
+	life    context.Context
+	end     context.CancelFunc
+	running sync.WaitGroup
+
+	sourceDue, leadersDue signal
+
+	reading       chan struct{}   // a lock that can be given up on; it guards this block
+	missing       map[string]bool // the topics that the source called unknown in the last round
+	nextSettings  int             // the topic from which the next round compares settings
+	settingsNotes map[string]string
+	sealChecked   string        // the Link.Source that needs no new encryption
+	groups        remote.Groups // those that had offsets to copy
+
+	changing sync.Mutex
+
+	mu         sync.Mutex
+	state      *stored // replaced as a whole, under changing too
+	outdated   bool    // state must be read again, because a write has failed or none was read yet
+	client     *remote.Client
+	ends       map[string]rules.Ends // of the topics that promote was asked for
+	notes      map[subject][]string
+	afterStop  map[string][]int64 // the source's ends of promoted topics
+	groupCount int
+	copiedAt   time.Time // of the last complete copy of group offsets
+}
+
+// signal wakes a loop.
+type signal chan struct{}
+
+func (s signal) send() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
+}
+
+// wait reports whether the signal came before d had passed or ctx had ended.
+func (s signal) wait(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-s:
+		return true
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return false
+}
+
+func startWorker(m *Manager, name string) *worker {
+	w := &worker{
+		Config: &m.Config, manager: m, name: name, epoch: m.epoch, logger: m.Logger.With("link", name),
+		sourceDue: make(signal, 1), leadersDue: make(signal, 1), reading: make(chan struct{}, 1),
+		state: &stored{Link: link.Link{Name: name}}, outdated: true,
+		settingsNotes: map[string]string{}, ends: map[string]rules.Ends{}, notes: map[subject][]string{},
+	}
+	w.life, w.end = context.WithCancel(m.life)
+	w.running.Go(w.followSource)
+	w.running.Go(w.followLeaders)
+	return w
+}
+
+// stop also waits for a change that a request is making, since the next worker would not see it.
+func (w *worker) stop() {
+	w.end()
+	w.running.Wait()
+	w.changing.Lock()
+	defer w.changing.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.client != nil {
+		w.client.Close()
+	}
+}
+
+// read runs f with the source while no other round does.
+func (w *worker) read(ctx context.Context, f func(*remote.Client) error) error {
+	select {
+	case w.reading <- struct{}{}:
+		defer func() { <-w.reading }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	source, err := w.source(ctx)
+	if err != nil {
+		return err
+	}
+	return f(source)
+}
+
+// source returns the client for the link as it is stored now.
+func (w *worker) source(ctx context.Context) (*remote.Client, error) {
+	if err := w.refresh(ctx); err != nil {
+		return nil, err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.life.Err() != nil {
+		return nil, noController()
+	}
+	if w.client != nil && w.client.Source.Serves(w.state.Link) {
+		return w.client, nil
+	}
+	client, err := w.connect(w.state.Link)
+	if err != nil {
+		return nil, err
+	}
+	if w.client != nil {
+		w.client.Close()
+	}
+	w.client = client
+	return client, nil
+}
+
+func (c *Config) connect(l link.Link) (*remote.Client, error) {
+	settings, _, err := l.Unseal(c.Settings())
+	if err != nil {
+		return nil, err
+	}
+	source, err := link.NewSource(l, settings)
+	if err != nil {
+		return nil, err
+	}
+	return remote.New(source), nil
+}
+
+// subject is the part of a link's work that a warning is about.
+type subject int
+
+const (
+	aboutSource subject = iota
+	aboutStates
+	aboutBrokers
+	aboutForks
+	aboutTopics
+	aboutSettings
+	aboutGroups
+	aboutACLs
+	subjects
+)
+
+// note replaces the warnings about a subject, and logs them when the subject begins to have some, or has more. Their
+// texts may differ in every round. It returns err.
+func (w *worker) note(about subject, err error, warnings ...string) error {
+	if w.life.Err() != nil || errors.Is(err, context.Canceled) {
+		return err
+	}
+	if err != nil {
+		warnings = append([]string{err.Error()}, warnings...)
+	}
+	warnings = firstFew(warnings)
+	w.mu.Lock()
+	before := w.notes[about]
+	w.notes[about] = warnings
+	w.mu.Unlock()
+	for _, text := range warnings {
+		if len(warnings) > len(before) && !slices.Contains(before, text) {
+			w.logger.Warn("mirror link needs attention", "problem", text)
+		}
+	}
+	return err
+}
+
+// warnings returns the notes about the subjects from first on.
+func (w *worker) warnings(first subject) (all []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for about := first; about < subjects; about++ {
+		all = append(all, w.notes[about]...)
+	}
+	return all
+}

@@ -1,0 +1,13 @@
+package diskspace
+
+// Room returns the bytes that the file systems take before they reach the stop watermark, or -1 if one does not tell.
+func (g *Guard) Room() (room int64) {
+	for _, d := range g.disks {
+		usage := d.usage()
+		if usage.Total <= 0 {
+			return -1
+		}
+		room += max(usage.Free-marksOf(g.Settings().Disk, usage.Total).stop, 0)
+	}
+	return room
+}

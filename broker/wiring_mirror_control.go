@@ -1,0 +1,40 @@
+package broker
+
+import (
+	"context"
+	"net/netip"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/mirror/control"
+)
+
+// startMirrorControl answers the questions about links, and runs the links while this broker is the controller.
+func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
+	asking := b.newRelay() // with its own connections, so that no search in the console delays a stop
+	c := control.Config{
+		Tree:       b.store.Tree,
+		Controller: b.store.Controller,
+		Topics:     s.controlPlane.topics,
+		Catalog:    b.replicas.Catalog(),
+		Groups:     s.coordinators.groups,
+		ACLs:       s.acls,
+		Questions:  s.inspection.questions,
+		Report:     s.mirror.report,
+		Settings:   b.settings.Current,
+		Self:       func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) },
+		Members:    b.knownBrokers,
+		Room:       s.storage.disks.Room,
+		MayLogIn:   b.listeners.SASL().MayLogIn,
+		Interval:   control.DefaultInterval,
+		Now:        b.clock.Now,
+		Audit:      b.audit,
+		Logger:     b.logger,
+	}
+	testhook.Visit(ctx, &c)
+	manager := control.New(c)
+	b.onStop(manager.Stop)
+	b.checks.Add(manager.Problems)
+	return manager.Start()
+}
