@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/tombstone"
+	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/offline"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/replica"
@@ -103,7 +104,9 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	if !s.config.Initial.InCluster() {
 		maxReplication = 1
 	}
-	capabilities := []string{features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability}
+	capabilities := []string{
+		features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability, link.Capability,
+	}
 	if s.config.Initial.Registry.Address != "" {
 		capabilities = append(capabilities, topics.RegistryCapability)
 	}
