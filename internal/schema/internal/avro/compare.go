@@ -1,0 +1,115 @@
+package avro
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/avro"
+
+	"gregor/internal/schema/internal/limit"
+)
+
+// CanRead returns the first reason why s cannot read the data of writer.
+func (s *Schema) CanRead(writer *Schema) ([]string, error) {
+	if err := checkCost(s, writer); err != nil {
+		return nil, err
+	}
+	err := avro.CheckCompatibility(writer.codec, s.codec)
+	problem, ok := errors.AsType[*avro.CompatibilityError](err)
+	if ok && strings.HasPrefix(problem.ReaderType, "decimal(") {
+		problem, ok = errors.AsType[*avro.CompatibilityError](
+			avro.CheckCompatibility(writer.withoutPrecision(), s.withoutPrecision()))
+		err = nil
+	}
+	if !ok {
+		return nil, err
+	}
+	place := "field " + strings.TrimPrefix(problem.Path, ".")
+	if problem.Path == "(root)" {
+		place = "the top-level type"
+	}
+	return []string{place + ": " + rule(problem)}, nil
+}
+
+func rule(p *avro.CompatibilityError) string {
+	switch {
+	case p.WriterType == "":
+		return "the reader has no default for it, and the writer lacks it; give the field a default"
+	case strings.HasPrefix(p.ReaderType, "decimal("):
+		return "the reader's decimal has another scale than the writer's, which would change every value"
+	}
+	return fmt.Sprintf("%s (the reader has %s, and the writer has %s)", p.Detail, p.ReaderType, p.WriterType)
+}
+
+// withoutPrecision returns a schema in which the precision of each decimal follows from its scale. The library refuses
+// a change of precision, but that changes no value, and happens whenever a captured database column is widened.
+func (s *Schema) withoutPrecision() *avro.Schema {
+	var walk func(t *avro.SchemaNode)
+	walk = func(t *avro.SchemaNode) {
+		if t.LogicalType == "decimal" {
+			t.Precision = max(t.Scale, 1)
+			delete(t.Props, "precision")
+		}
+		for _, part := range parts(t) {
+			walk(part)
+		}
+	}
+	tree := s.codec.Root()
+	walk(tree)
+	if codec, err := tree.Schema(avro.WithLaxNames(nil)); err == nil {
+		return codec
+	}
+	return s.codec
+}
+
+// checkCost estimates the library's check from above, because it cannot be interrupted. The check visits each pair of
+// types with matching names at most once, and copies the path from the root at every step.
+func checkCost(reader, writer *Schema) error {
+	const bytesPerStep = 1024
+	written := map[string][]extent{}
+	for name, n := range writer.named {
+		written[shortName(name)] = append(written[shortName(name)], measure(n))
+	}
+	var budget limit.Budget
+	steps, path := 0, 0
+	for name, n := range reader.named {
+		r := measure(n)
+		for _, name := range append([]string{name}, n.aliases...) {
+			for _, w := range written[shortName(name)] {
+				cost := r.size + w.size + r.fieldAliases*w.widestField
+				if !budget.Spend(cost) {
+					return budget.Err("the comparison")
+				}
+				steps, path = steps+cost, path+r.longestPath
+			}
+		}
+	}
+	budget.Spend(steps * path / bytesPerStep)
+	return budget.Err("the comparison")
+}
+
+// extent describes a type without the named types inside it.
+type extent struct{ size, widestField, fieldAliases, longestPath int }
+
+func measure(n *node) extent {
+	e := extent{size: 1 + len(n.symbols) + len(n.aliases)}
+	add := func(child *node, step string) {
+		inner := extent{size: 1 + len(child.aliases)}
+		if !isNamed(child.kind) {
+			inner = measure(child)
+		}
+		e.size += inner.size
+		e.widestField = max(e.widestField, inner.size)
+		e.longestPath = max(e.longestPath, 1+len(step)+inner.longestPath)
+	}
+	for _, child := range n.children {
+		add(child, "values")
+	}
+	for _, f := range n.fields {
+		add(f.typ, f.name)
+		e.fieldAliases += f.aliases
+	}
+	e.size += e.fieldAliases
+	return e
+}

@@ -1,0 +1,113 @@
+package avro
+
+import (
+	"strings"
+
+	"github.com/twmb/avro"
+)
+
+// node is a type whose references are resolved. The nodes of a recursive schema form a cycle.
+type node struct {
+	kind     string
+	name     string // the full name of a named type, and otherwise the kind
+	aliases  []string
+	fields   []field
+	children []*node // the branches of a union, or the element of an array or a map
+	symbols  []string
+	size     int
+
+	logical          string
+	precision, scale int
+}
+
+type field struct {
+	name    string
+	typ     *node
+	aliases int
+}
+
+func isNamed(kind string) bool {
+	return kind == "record" || kind == "error" || kind == "enum" || kind == "fixed"
+}
+
+func shortName(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
+
+func qualify(namespace, name string) string {
+	if namespace == "" || strings.Contains(name, ".") {
+		return strings.TrimPrefix(name, ".")
+	}
+	return namespace + "." + name
+}
+
+// parts returns the types directly inside t.
+func parts(t *avro.SchemaNode) (types []*avro.SchemaNode) {
+	switch {
+	case t.Type == "array" && t.Items != nil:
+		types = append(types, t.Items)
+	case t.Type == "map" && t.Values != nil:
+		types = append(types, t.Values)
+	case t.Type == "union":
+		for i := range t.Branches {
+			types = append(types, &t.Branches[i])
+		}
+	case t.Type == "record" || t.Type == "error":
+		for i := range t.Fields {
+			types = append(types, &t.Fields[i].Type)
+		}
+	}
+	return types
+}
+
+func isDefinition(t *avro.SchemaNode) bool { return isNamed(t.Type) && t.Name != "" }
+
+// declare creates the named types first, because a name may be used before its definition.
+func (s *Schema) declare(t *avro.SchemaNode) {
+	if isDefinition(t) {
+		name := qualify(t.Namespace, t.Name)
+		s.named[name] = &node{name: name}
+	}
+	for _, part := range parts(t) {
+		s.declare(part)
+	}
+}
+
+// referent returns the type that t names, or nil if t is not a reference.
+func (s *Schema) referent(t *avro.SchemaNode, namespace string) *node {
+	switch t.Type {
+	case "null", "boolean", "int", "long", "float", "double", "bytes", "string":
+		return nil
+	}
+	if isDefinition(t) || t.Branches != nil || len(parts(t)) > 0 {
+		return nil
+	}
+	if n := s.named[qualify(namespace, t.Type)]; n != nil {
+		return n
+	}
+	return s.named[t.Type]
+}
+
+func (s *Schema) link(t *avro.SchemaNode, namespace string) *node {
+	if n := s.referent(t, namespace); n != nil {
+		return n
+	}
+	n := &node{name: t.Type}
+	if isDefinition(t) {
+		n, namespace = s.named[qualify(t.Namespace, t.Name)], t.Namespace
+	}
+	n.kind, n.aliases, n.symbols, n.size = t.Type, t.Aliases, t.Symbols, t.Size
+	if n.kind == "error" {
+		n.kind = "record"
+	}
+	if t.OkLogicalType() {
+		n.logical, n.precision, n.scale = t.LogicalType, t.Precision, t.Scale
+	}
+	for i, part := range parts(t) {
+		child := s.link(part, namespace)
+		if n.kind == "record" {
+			n.fields = append(n.fields, field{t.Fields[i].Name, child, len(t.Fields[i].Aliases)})
+		} else {
+			n.children = append(n.children, child)
+		}
+	}
+	return n
+}

@@ -1,0 +1,2 @@
+// Package jsondoc reads JSON documents from untrusted sources.
+package jsondoc

@@ -1,0 +1,39 @@
+package jsonschema
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"gregor/internal/schema/internal/limit"
+)
+
+// Decode returns payload without white space. It does not validate it, so that a record that is wrong can be seen.
+func (s *Schema) Decode(_ []int, payload []byte, maxSize int) ([]byte, error) {
+	if len(payload) > maxSize {
+		return nil, limit.RecordTooLarge(maxSize)
+	}
+	value := jsontext.Value(bytes.Clone(payload))
+	if err := value.Compact(jsontext.AllowInvalidUTF8(false)); err != nil {
+		return nil, fmt.Errorf("the payload is not JSON: %w", err)
+	}
+	return value, nil
+}
+
+// Encode validates a value, and appends it without white space.
+func (s *Schema) Encode(dst []byte, _ []int, text []byte) ([]byte, error) {
+	compact := jsontext.Value(bytes.Clone(text))
+	if err := compact.Compact(jsontext.AllowInvalidUTF8(false), jsontext.AllowDuplicateNames(false)); err != nil {
+		return nil, fmt.Errorf("invalid JSON: %w", err)
+	}
+	var value any
+	if err := json.Unmarshal(compact, &value); err != nil {
+		return nil, err
+	}
+	if err := s.validate(value); err != nil {
+		return nil, err
+	}
+	return append(dst, compact...), nil
+}

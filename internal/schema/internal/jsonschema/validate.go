@@ -1,0 +1,128 @@
+package jsonschema
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"gregor/internal/schema/internal/limit"
+)
+
+func (s *Schema) validate(value any) error {
+	v, err := s.validator()
+	if err != nil {
+		return err
+	}
+	r := rehearsal{patterns: v.patterns}
+	r.visit(s.root, measure(value), 0)
+	if err := r.budget.Err("validating the record"); err != nil {
+		return err
+	}
+	if err := v.resolved.Validate(value); err != nil {
+		return v.explain(err)
+	}
+	return nil
+}
+
+// explain keeps the innermost of the library's errors, and names its place in the user's schema.
+func (v *validator) explain(err error) error {
+	at := "#"
+	for ; errors.Unwrap(err) != nil; err = errors.Unwrap(err) {
+		number, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "validating "+defsPath), ":")
+		if i, err := strconv.Atoi(number); err == nil && i >= 0 && i < len(v.nodes) {
+			at = v.nodes[i].at
+		}
+	}
+	reason := err.Error()
+	switch keyword, _, _ := strings.Cut(reason, ":"); keyword {
+	case "anyOf":
+		reason = "it must match one of the alternatives"
+	case "oneOf":
+		reason = "it must match exactly one of the alternatives"
+	case "not":
+		reason = "the schema excludes it"
+	}
+	return fmt.Errorf("the value does not match the schema at %s: %s", at, reason)
+}
+
+// instance is a JSON value with the size of each of its parts.
+type instance struct {
+	size       int
+	text       int // the length of a string
+	items      []instance
+	properties map[string]instance
+}
+
+func measure(value any) instance {
+	in := instance{size: 8}
+	switch value := value.(type) {
+	case string:
+		in.size, in.text = in.size+len(value), len(value)
+	case []any:
+		in.items = make([]instance, len(value))
+		for i, item := range value {
+			in.items[i] = measure(item)
+			in.size += in.items[i].size
+		}
+	case map[string]any:
+		for name, property := range value {
+			put(&in.properties, name, measure(property))
+			in.size += len(name) + in.properties[name].size
+		}
+	}
+	return in
+}
+
+// rehearsal counts the most work that a validation can take. The library cannot be interrupted, and its work can double
+// with each $ref.
+type rehearsal struct {
+	patterns patterns
+	budget   limit.Budget
+}
+
+func (r *rehearsal) visit(n *node, in instance, depth int) {
+	// An error quotes the value, and is copied at each level on its way up.
+	if n == nil || !r.budget.Descend(depth) || !r.budget.Spend(2+depth/4+in.size/128) {
+		return
+	}
+	if n.isFalse() {
+		return
+	}
+	for _, part := range n.inPlace() {
+		r.visit(part, in, depth+1)
+	}
+	if n.rules == nil {
+		return
+	}
+	r.budget.Spend(len(n.properties) + len(n.required) + len(in.properties) + len(in.items) + n.quoted/64)
+	if n.pattern != "" {
+		r.budget.Spend(r.patterns[n.pattern].size * in.text / 64)
+	}
+	for i, item := range in.items {
+		r.visit(n.item(i), item, depth+1)
+		r.visit(n.contains, item, depth+1)
+	}
+	for name, property := range in.properties {
+		r.visit(n.names, measure(name), depth+1)
+		r.property(n, name, property, depth+1)
+	}
+}
+
+func (r *rehearsal) property(n *node, name string, value instance, depth int) {
+	own, declared := n.properties[name]
+	r.visit(own, value, depth)
+	for pattern, schema := range n.patterns {
+		matches, known := r.patterns.match(pattern, name, &r.budget)
+		if !known {
+			return // the budget is spent
+		}
+		if matches {
+			declared = true
+			r.visit(schema, value, depth)
+		}
+	}
+	if !declared {
+		r.visit(n.additional, value, depth)
+	}
+}

@@ -1,0 +1,145 @@
+package jsonschema
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"strconv"
+
+	"github.com/google/jsonschema-go/jsonschema"
+
+	"gregor/internal/schema/internal/limit"
+)
+
+// validator is the library's form of a schema. It is built from the nodes rather than the text, so that it serves the
+// drafts that the library lacks, and does exactly the work that rehearsal has counted. Each node is one entry of $defs.
+type validator struct {
+	resolved *jsonschema.Resolved
+	nodes    []*node
+	numbers  map[*node]int
+	patterns patterns
+}
+
+const defsPath = "/$defs/"
+
+func newValidator(root *node) (*validator, error) {
+	v := &validator{numbers: map[*node]int{}, patterns: patterns{}}
+	top := v.ref(root)
+	top.Defs = map[string]*jsonschema.Schema{}
+	var budget limit.Budget
+	for i := 0; i < len(v.nodes); i++ {
+		n := v.nodes[i]
+		top.Defs[strconv.Itoa(i)] = v.translate(n)
+		if n.rules == nil {
+			continue
+		}
+		for _, pattern := range append(sortedKeys(n.patterns), n.pattern) {
+			compiled := v.patterns.compile(pattern, &budget)
+			if !budget.Spend(4*compiled.size + len(pattern)) { // the library compiles every occurrence
+				return nil, budget.Err("compiling the patterns")
+			}
+			if compiled.expression == nil {
+				return nil, fmt.Errorf("%s: cannot check the pattern %q, which is not in RE2 syntax", n.at, pattern)
+			}
+		}
+	}
+	var err error
+	v.resolved, err = top.Resolve(nil)
+	return v, err
+}
+
+func (v *validator) ref(n *node) *jsonschema.Schema {
+	if n == nil {
+		return nil
+	}
+	if n.isFalse() {
+		return &jsonschema.Schema{Not: &jsonschema.Schema{}} // the library has better messages for this form
+	}
+	if _, ok := v.numbers[n]; !ok {
+		v.numbers[n] = len(v.nodes)
+		v.nodes = append(v.nodes, n)
+	}
+	return &jsonschema.Schema{Ref: "#" + defsPath + strconv.Itoa(v.numbers[n])}
+}
+
+func (v *validator) member(n *node) *jsonschema.Schema {
+	if n == nil {
+		return &jsonschema.Schema{}
+	}
+	return v.ref(n)
+}
+
+func (v *validator) list(nodes []*node) (schemas []*jsonschema.Schema) {
+	for _, n := range nodes {
+		schemas = append(schemas, v.member(n))
+	}
+	return schemas
+}
+
+func (v *validator) byName(nodes map[string]*node) (schemas map[string]*jsonschema.Schema) {
+	for name, n := range nodes {
+		put(&schemas, name, v.member(n))
+	}
+	return schemas
+}
+
+func (v *validator) translate(n *node) *jsonschema.Schema {
+	if n.exactlyOne {
+		return &jsonschema.Schema{OneOf: v.list(n.alternatives)}
+	}
+	if n.rules == nil {
+		return &jsonschema.Schema{AllOf: v.list(n.all), AnyOf: v.list(n.alternatives)}
+	}
+	s := &jsonschema.Schema{
+		Pattern: n.pattern, UniqueItems: n.unique, Required: sortedKeys(n.required),
+		PrefixItems: v.list(n.prefix), Items: v.ref(n.items), Contains: v.ref(n.contains),
+		Properties: v.byName(n.properties), PatternProperties: v.byName(n.patterns),
+		AdditionalProperties: v.ref(n.additional), PropertyNames: v.ref(n.names), DependentSchemas: v.byName(n.dependent),
+		Not: v.ref(n.not), If: v.ref(n.condition), Then: v.ref(n.then), Else: v.ref(n.otherwise),
+	}
+	for i, name := range typeNames() {
+		if n.types&(1<<i) != 0 {
+			s.Types = append(s.Types, name)
+		}
+	}
+	for _, text := range sortedKeys(n.enum) {
+		var value any
+		if json.Unmarshal([]byte(text), &value) != nil {
+			value = math.Inf(1) // it has a number that no record can have
+		}
+		s.Enum = append(s.Enum, value)
+	}
+	if n.multipleOf != nil {
+		step, _ := n.multipleOf.Float64()
+		s.MultipleOf = &step
+	}
+	for i, field := range []**int{&s.MinContains, &s.MaxContains} {
+		if count, err := strconv.Atoi(n.containsRange[i]); err == nil {
+			*field = &count
+		}
+	}
+	for _, b := range n.bounds {
+		setBound(s, b)
+	}
+	return s
+}
+
+func setBound(s *jsonschema.Schema, b bound) {
+	value, _ := b.value.Float64()
+	switch {
+	case b.keyword == "minimum" && b.exclusive:
+		s.ExclusiveMinimum = &value
+	case b.keyword == "minimum":
+		s.Minimum = &value
+	case b.keyword == "maximum" && b.exclusive:
+		s.ExclusiveMaximum = &value
+	case b.keyword == "maximum":
+		s.Maximum = &value
+	default:
+		counts := map[string]**int{
+			"minLength": &s.MinLength, "minItems": &s.MinItems, "minProperties": &s.MinProperties,
+			"maxLength": &s.MaxLength, "maxItems": &s.MaxItems, "maxProperties": &s.MaxProperties,
+		}
+		*counts[b.keyword] = new(int(max(-1, min(value, math.MaxInt32))))
+	}
+}

@@ -1,0 +1,86 @@
+package protobuf
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+)
+
+// Message returns the indexes of a message of the file. The empty name stands for the first one.
+func (s *Schema) Message(name string) (indexes []int, err error) {
+	messages := s.file.Messages()
+	if messages.Len() == 0 {
+		return nil, errors.New("the schema declares no message")
+	}
+	if name == "" {
+		return []int{0}, nil
+	}
+	local := strings.TrimPrefix(strings.TrimPrefix(name, "."), string(s.file.Package())+".")
+	for part := range strings.SplitSeq(local, ".") {
+		m := messages.ByName(protoreflect.Name(part))
+		if m == nil || m.IsMapEntry() {
+			return nil, fmt.Errorf("the schema has no message %.200q; its first is %s", name, s.file.Messages().Get(0).FullName())
+		}
+		indexes, messages = append(indexes, m.Index()), m.Messages()
+	}
+	return indexes, nil
+}
+
+func (s *Schema) messageAt(indexes []int) (m protoreflect.MessageDescriptor, err error) {
+	if len(indexes) == 0 {
+		indexes = []int{0}
+	}
+	messages := s.file.Messages()
+	for _, i := range indexes {
+		if i < 0 || i >= messages.Len() || messages.Get(i).IsMapEntry() {
+			return nil, fmt.Errorf("the schema has no message at the indexes %v", indexes)
+		}
+		m = messages.Get(i)
+		messages = m.Messages()
+	}
+	return m, nil
+}
+
+// Decode returns a message in Protobuf's JSON form, with the field names of the schema.
+func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) ([]byte, error) {
+	descriptor, err := s.messageAt(indexes)
+	if err != nil {
+		return nil, err
+	}
+	check := inspection{types: s.types, maxSize: maxSize}
+	if err := check.message(descriptor, payload, 0); err != nil {
+		return nil, err
+	}
+	message := dynamicpb.NewMessage(descriptor)
+	if err := (proto.UnmarshalOptions{Resolver: s.types}).Unmarshal(payload, message); err != nil {
+		return nil, err
+	}
+	text, err := protojson.MarshalOptions{Resolver: s.types, UseProtoNames: true}.Marshal(message)
+	if err != nil {
+		return nil, err
+	}
+	var compact bytes.Buffer // protojson varies its white space on purpose
+	err = json.Compact(&compact, text)
+	return compact.Bytes(), err
+}
+
+// Encode appends the binary form of a message in Protobuf's JSON form.
+func (s *Schema) Encode(dst []byte, indexes []int, text []byte) ([]byte, error) {
+	descriptor, err := s.messageAt(indexes)
+	if err != nil {
+		return nil, err
+	}
+	message := dynamicpb.NewMessage(descriptor)
+	if err := (protojson.UnmarshalOptions{Resolver: s.types}).Unmarshal(text, message); err != nil {
+		return nil, err
+	}
+	// Equal keys must have equal bytes, for partitioning and compaction.
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, message)
+}
