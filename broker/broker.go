@@ -81,9 +81,10 @@ type Broker struct {
 	monitor     *monitoring.Server // nil without a metrics listener
 
 	// Built by Start, and closed by closeAll.
-	server  *wire.Server
-	quorum  *quorum.Node    // nil unless gregor.cluster is set
-	console *console.Server // nil without an HTTP listener
+	server   *wire.Server
+	quorum   *quorum.Node    // nil unless gregor.cluster is set
+	console  *console.Server // nil without an HTTP listener
+	registry *console.Server // nil while the schema registry is off
 }
 
 // New checks the configuration and returns a broker. It opens no file or socket: Start does that.
@@ -169,6 +170,15 @@ func (b *Broker) HTTPAddr() string {
 		return ""
 	}
 	return b.console.Addr()
+}
+
+// RegistryAddr returns the host:port of the schema registry, once Start has returned. It is empty unless
+// gregor.registry.listener is set.
+func (b *Broker) RegistryAddr() string {
+	if b.registry == nil {
+		return ""
+	}
+	return b.registry.Addr()
 }
 
 // MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless

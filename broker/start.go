@@ -56,6 +56,7 @@ func (b *Broker) startSteps() []step {
 		b.startSecurity,
 		b.startStorage,
 		b.startCoordinators,
+		b.startRegistry,
 		b.startRecords,
 		b.startQuorumAdmin,
 		b.startReplication,
@@ -77,6 +78,7 @@ type services struct {
 	acls         *authorizer.Authorizer // nil unless the settings ask for an authorizer
 	storage      storageParts
 	coordinators coordinatorParts
+	registry     registryParts
 	records      recordParts
 	replication  replicationParts
 	mirror       mirrorParts
@@ -91,7 +93,7 @@ func (b *Broker) listen(ctx context.Context, s *services) error {
 	if err := s.acls.CheckSuperUsers(b.listeners.SASL().MayLogIn); err != nil {
 		return err
 	}
-	return b.openConsole(s)
+	return b.openHTTP(s)
 }
 
 // serve lets requests in, and starts the background work that must wait until the broker has joined its cluster.
@@ -103,6 +105,9 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 	b.server.Serve()
 	if b.console != nil {
 		b.console.Serve()
+	}
+	if b.registry != nil {
+		b.registry.Serve()
 	}
 	b.maintenance.Start(b.store.Dirs)
 	s.mirror.fetchers.Start()

@@ -80,6 +80,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		b.onStop(recorder.Stop)
 	}
 	s.controlPlane.moves.Register(questions)
+	s.registry.service.Register(questions)
 	if b.conf.InCluster() { // delayed delivery asks other brokers too
 		s.records.deliveryState.Register(questions)
 		s.records.delivery.Register(questions)
@@ -92,13 +93,30 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	return nil
 }
 
-// openConsole binds the HTTP listener, if there is one. The Kafka listeners must be open, since they read its
-// certificate with their own.
-func (b *Broker) openConsole(s *services) (err error) {
-	if b.conf.HTTP.Address == "" {
-		return nil
+// openHTTP binds the listeners of the console and the schema registry, if they have any. The Kafka listeners must be
+// open, since they read these certificates with their own.
+func (b *Broker) openHTTP(s *services) error {
+	err := b.openRegistry(s)
+	if err == nil && b.conf.HTTP.Address != "" {
+		b.console, err = console.Listen(b.httpConfig(s))
 	}
-	b.console, err = console.Listen(console.Config{
+	if err != nil {
+		return err
+	}
+	b.settings.Subscribe(func(current *config.Server) {
+		if err := current.CheckHTTP(); err != nil {
+			closed := "the console"
+			if current.HTTP.LoginReason == "" || current.HTTP.TLS {
+				closed = "the schema registry"
+			}
+			b.logger.Warn(closed+" is closed, and the broker will not start again with these settings", "error", err)
+		}
+	})
+	return nil
+}
+
+func (b *Broker) httpConfig(s *services) console.Config {
+	return console.Config{
 		Settings:     b.settings.Current,
 		Certificates: b.listeners.TLS(),
 		Users:        b.listeners.SASL().Users(),
@@ -107,17 +125,7 @@ func (b *Broker) openConsole(s *services) (err error) {
 		Audit:        b.audit,
 		Logger:       b.logger,
 		Now:          b.now,
-	})
-	if err != nil {
-		return err
 	}
-	b.settings.Subscribe(func(current *config.Server) {
-		if err := current.CheckHTTP(); err != nil {
-			b.logger.Warn("the console is closed, and the broker will not start again with these settings",
-				"error", err)
-		}
-	})
-	return nil
 }
 
 // attachMonitor gives the metrics their sources, and reports the broker as started.
@@ -142,6 +150,8 @@ func (b *Broker) attachMonitor(s *services) {
 		Scrub:         s.storage.scrubber.Stats,
 		Archive:       s.storage.archiver.Stats,
 		KeyIndexes:    s.storage.keyIndexes.Stats,
+		Registry:      s.registry.service,
+		Validation:    s.registry.validator,
 		SearchedBytes: s.inspection.searchedBytes.Load,
 		Conversions:   b.conversions.Stats,
 		DeadLetters:   s.records.deadLetters.Stats,

@@ -17,7 +17,7 @@ func (a *advice) aim(address string, layers []config.Layer) {
 	if address = localAddress(address); address != "127.0.0.1:9092" && address != "localhost:9092" {
 		flags = " -b " + terminal.ShellWord(address)
 	}
-	if secured, _ := protection(layers); secured {
+	if secured, _, _ := protection(layers); secured {
 		flags += " -F CLIENT.properties"
 	}
 	a.connection.Store(&flags)

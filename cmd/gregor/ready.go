@@ -23,8 +23,12 @@ import (
 // announceReady tells the user and the supervisor that the broker takes connections.
 func announceReady(b *broker.Broker, layers []config.Layer, addressFile string, out io.Writer, logger *slog.Logger) {
 	addrs := b.Addrs()
-	secured, consoleTLS := protection(layers)
-	line := readyLine(addrs, strings.Join(b.LogDirs(), ","), b.Metadata(), consoleURL(b.HTTPAddr(), consoleTLS))
+	secured, consoleTLS, registryTLS := protection(layers)
+	places := b.Metadata()
+	if addr := b.RegistryAddr(); addr != "" {
+		places += ", schema registry at " + consoleURL(addr, registryTLS)
+	}
+	line := readyLine(addrs, strings.Join(b.LogDirs(), ","), places, consoleURL(b.HTTPAddr(), consoleTLS))
 	if secured {
 		line += " -F CLIENT.properties"
 	}
@@ -72,13 +76,14 @@ func (s *systemdStatus) clear() {
 	}
 }
 
-// protection reports whether the first listener of valid settings uses TLS or SASL, and whether the console uses TLS.
-func protection(layers []config.Layer) (secured, consoleTLS bool) {
+// protection reports whether the first listener of valid settings uses TLS or SASL, and whether the console and the
+// schema registry use TLS.
+func protection(layers []config.Layer) (secured, consoleTLS, registryTLS bool) {
 	conf, _, err := config.NewServer(layers...)
 	if err != nil {
-		return false, false
+		return false, false, false
 	}
-	return conf.Protocol(conf.Listeners[0].Name) != config.ProtocolPlaintext, conf.HTTP.TLS
+	return conf.Protocol(conf.Listeners[0].Name) != config.ProtocolPlaintext, conf.HTTP.TLS, conf.Registry.TLS
 }
 
 // consoleURL is where a browser on this machine finds the console. It is empty if addr is.

@@ -33,6 +33,9 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 		if _, set := t.Config[mirrorKey]; set && err == nil {
 			err = notByHand()
 		}
+		if err == nil {
+			err = a.checkNewSchemaSettings(ctx, req, t)
+		}
 		if err != nil {
 			resp.Topics = append(resp.Topics, failedCreation(name, err))
 			continue

@@ -19,6 +19,7 @@ const (
 
 // connections limits the open connections, so that the console cannot use up the broker's file descriptors.
 type connections struct {
+	name    string // of the site
 	logger  *slog.Logger
 	warning loglimit.Limiter
 
@@ -36,7 +37,7 @@ func (c *connections) track(conn net.Conn, state http.ConnState) {
 	}
 	_ = conn.Close() // it is being refused in any case
 	if c.warning.Allow() {
-		c.logger.Warn("the console has too many connections and refuses new ones", "from", from,
+		c.logger.Warn("the "+c.name+" has too many connections and refuses new ones", "from", from,
 			"limit", maxConnections, "limit_per_address", maxConnectionsPerAddress)
 	}
 }

@@ -33,8 +33,8 @@ func (h *handler) checkHost(r *http.Request) error {
 		return nil
 	}
 	return web.Errorf(http.StatusMisdirectedRequest,
-		"the console does not answer to the host name %.255q; use its IP address, or add the name to "+
-			"gregor.http.allowed.hosts", host)
+		"the %s does not answer to the host name %.255q; use its IP address, or add the name to "+
+			"gregor.http.allowed.hosts", h.site.name, host)
 }
 
 // checkOrigin lets other sites link to the console, and nothing more. They could not read a response, but they could

@@ -26,36 +26,47 @@ const recheckInterval = time.Second
 // handler is the part of a Server that is made at the first request.
 type handler struct {
 	*Server
-	mux      *http.ServeMux
+	routes   http.Handler
+	mux      *http.ServeMux // nil for the registry
 	origins  *http.CrossOriginProtection
 	logins   *login.Manager
-	shell    *ui.Shell
+	shell    *ui.Shell // likewise
 	failures loglimit.Limiter
 }
 
 func newHandler(s *Server) *handler {
-	h := &handler{Server: s, mux: http.NewServeMux(), origins: http.NewCrossOriginProtection(), shell: ui.NewShell()}
+	h := &handler{Server: s, origins: http.NewCrossOriginProtection()}
 	h.logins = login.New(login.Config{
 		Users: s.config.Users, Audit: s.config.Audit, Now: s.config.Now,
 		Listener: s.settings.Listener.Name, Port: netip.MustParseAddrPort(s.Addr()).Port(),
 		Offered: func() bool { return s.encrypted() && s.loginRequired() },
 	})
-	unrouted := web.Route{Path: "/", Handle: h.unrouted}
-	for _, route := range slices.Concat(s.config.Routes(), h.shell.Routes(), h.logins.Routes(), []web.Route{unrouted}) {
-		h.mux.HandleFunc(route.Method+" "+route.Path, func(w http.ResponseWriter, r *http.Request) {
-			h.respond(w, r, func(w http.ResponseWriter, r *web.Request) error { return h.serve(route, w, r) })
-		})
-	}
+	h.routes = s.site.route(h)
 	return h
+}
+
+func (h *handler) routeConsole() http.Handler {
+	h.mux, h.shell = http.NewServeMux(), ui.NewShell()
+	unrouted := web.Route{Path: "/", Handle: h.unrouted}
+	for _, route := range slices.Concat(h.config.Routes(), h.shell.Routes(), h.logins.Routes(), []web.Route{unrouted}) {
+		h.mux.Handle(route.Method+" "+route.Path, h.handlerOf(route))
+	}
+	return h.mux
+}
+
+func (h *handler) handlerOf(route web.Route) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		h.respond(w, r, func(w http.ResponseWriter, r *web.Request) error { return h.serve(route, w, r) })
+	}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header())
 	if err := cmp.Or(h.checkHost(r), h.checkOrigin(r), h.checkProxy(r)); err != nil {
-		writeProblem(w, web.ProblemOf(err)) // not a page, whose style sheet would be refused too
+		h.site.writeProblem(w, web.ProblemOf(err)) // not a page, whose style sheet would be refused too
 		return
 	}
-	h.mux.ServeHTTP(w, r)
+	h.routes.ServeHTTP(w, r)
 }
 
 func (h *handler) serve(route web.Route, w http.ResponseWriter, r *web.Request) error {
@@ -96,8 +107,8 @@ func (h *handler) identify(r *web.Request) (valid func() bool, err error) {
 		return func() bool { return !h.loginRequired() }, nil
 	}
 	if !h.encrypted() { // the Kafka listeners were restricted at run time
-		return nil, web.Errorf(http.StatusForbidden, "the console is closed: the broker now restricts who can "+
-			"connect, and a login needs TLS; restart it with gregor.http.listener=https://%s", h.settings.Address)
+		return nil, web.Errorf(http.StatusForbidden, "the %s is closed: the broker now restricts who can "+
+			"connect, and a login needs TLS; restart it with %s=https://%s", h.site.name, h.site.key, h.settings.Address)
 	}
 	user, err := h.logins.Authenticate(r)
 	if err != nil {

@@ -42,14 +42,14 @@ func (h *handler) respond(writer http.ResponseWriter, request *http.Request, han
 	}
 	p := web.ProblemOf(err)
 	if p.Status == http.StatusInternalServerError && request.Context().Err() == nil && h.failures.Allow() {
-		h.config.Logger.Error("console request failed", "route", r.Pattern, "error", err)
+		h.config.Logger.Error(h.site.name+" request failed", "route", r.Pattern, "error", err)
 	}
 	switch {
 	case w.begun && w.Header().Get("Content-Type") == "text/event-stream": // it may end after any event
 	case w.begun:
 		panic(http.ErrAbortHandler) // closes the connection, so that the client does not take a part for the whole
-	case !wantsPage(request):
-		writeProblem(w, p)
+	case h.shell == nil || !wantsPage(request):
+		h.site.writeProblem(w, p)
 	case p.Status == http.StatusUnauthorized:
 		login.Redirect(w, r)
 	default:
@@ -61,7 +61,7 @@ func (h *handler) respond(writer http.ResponseWriter, request *http.Request, han
 func (h *handler) contain(w http.ResponseWriter, r *web.Request, handle web.Handler) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			h.config.Logger.Error("console request panicked", "route", r.Pattern, "panic", cause,
+			h.config.Logger.Error(h.site.name+" request panicked", "route", r.Pattern, "panic", cause,
 				"stack", string(debug.Stack()))
 			err = web.Errorf(http.StatusInternalServerError, "the request failed; the broker's log has the details")
 		}

@@ -49,8 +49,18 @@ type Config struct {
 	Now          func() time.Time
 }
 
-// Server serves the console.
+// site is what differs between the listeners of the console and of the schema registry.
+type site struct {
+	name, serves string // for messages
+	key          string // the setting with the address
+	in           func(*config.Server) config.HTTP
+	route        func(*handler) http.Handler // called at the first request
+	writeProblem func(http.ResponseWriter, *web.Problem)
+}
+
+// Server serves the console or the schema registry.
 type Server struct {
+	site        site
 	config      Config
 	settings    config.HTTP         // as they were at the start
 	certificate *tlsconfig.Listener // nil without TLS
@@ -69,20 +79,28 @@ type Server struct {
 
 // Listen binds gregor.http.listener. Connections wait until Serve.
 func Listen(c Config) (*Server, error) {
+	return listen(c, site{
+		name: "console", serves: "the console and the HTTP API", key: "gregor.http.listener",
+		in:    func(s *config.Server) config.HTTP { return s.HTTP },
+		route: (*handler).routeConsole, writeProblem: writeProblem,
+	})
+}
+
+func listen(c Config, site site) (*Server, error) {
 	conf := c.Settings()
 	if err := conf.CheckHTTP(); err != nil {
 		return nil, err
 	}
-	l, err := bind(conf)
+	l, err := site.bind(conf)
 	if err != nil {
 		return nil, err
 	}
 	l = headerlimit.Listener(l)
 	s := &Server{
-		config: c, settings: conf.HTTP, listener: l,
+		site: site, config: c, settings: site.in(conf), listener: l,
 		requests: make(slots, maxRequests), streams: make(slots, maxStreams),
 	}
-	s.connections.logger = c.Logger
+	s.connections.logger, s.connections.name = c.Logger, site.name
 	s.proxied = conf.Lookup("", "", "gregor.http.behind.tls.proxy").Bool()
 	s.memory.Limit, _ = strconv.ParseInt(conf.Lookup("", "", "gregor.http.memory.bytes").Value, 10, 64) // it is checked
 	if s.settings.TLS {
@@ -110,15 +128,15 @@ func Listen(c Config) (*Server, error) {
 	return s, nil
 }
 
-func bind(conf *config.Server) (net.Listener, error) {
-	setting := conf.Lookup("", "", "gregor.http.listener")
-	l, err := net.Listen("tcp", conf.HTTP.Address)
+func (s site) bind(conf *config.Server) (net.Listener, error) {
+	setting := conf.Lookup("", "", s.key)
+	l, err := net.Listen("tcp", s.in(conf).Address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, setting.Errorf("the port is in use; stop the process that has it, or choose another port")
 	case err != nil:
 		return nil, setting.Errorf("%v; choose an address of this machine and a port above 1023", err)
-	case conf.HTTP.Listener.IsLoopback() && !l.Addr().(*net.TCPAddr).IP.IsLoopback():
+	case s.in(conf).Listener.IsLoopback() && !l.Addr().(*net.TCPAddr).IP.IsLoopback():
 		_ = l.Close() // nothing has been accepted
 		return nil, setting.Errorf("resolves to %s, which other machines can reach; write 127.0.0.1", l.Addr())
 	}
@@ -133,23 +151,23 @@ func (s *Server) Serve() {
 	logger, login := s.config.Logger, s.loginRequired()
 	s.serving.Go(func() {
 		if err := s.http.Serve(s.listener); !errors.Is(err, http.ErrServerClosed) {
-			logger.Error("the console is no longer served", "address", s.Addr(), "error", err)
+			logger.Error("the "+s.site.name+" is no longer served", "address", s.Addr(), "error", err)
 		}
 	})
-	logger.Info("serving the console and the HTTP API", "address", s.Addr(), "tls", s.settings.TLS, "login", login,
+	logger.Info("serving "+s.site.serves, "address", s.Addr(), "tls", s.settings.TLS, "login", login,
 		"read_only", s.settings.ReadOnly)
 	if !login && (s.proxied || !s.settings.Listener.IsLoopback()) {
-		logger.Warn("other machines can use the console without a login, because gregor.http.allow.anonymous is true",
-			"address", s.Addr())
+		logger.Warn("other machines can use the "+s.site.name+" without a login, because "+
+			"gregor.http.allow.anonymous is true", "address", s.Addr())
 	}
 	if login && s.config.Users.Empty() {
-		logger.Warn("nobody can log in to the console, because there are no SCRAM users",
+		logger.Warn("nobody can log in to the "+s.site.name+", because there are no SCRAM users",
 			"fix", "add one with gregor user add")
 	}
 }
 
 // loginRequired follows the listeners in effect. The console's own keys keep their values until a restart.
-func (s *Server) loginRequired() bool { return s.config.Settings().HTTP.LoginReason != "" }
+func (s *Server) loginRequired() bool { return s.site.in(s.config.Settings()).LoginReason != "" }
 
 // encrypted reports whether passwords leave the browser under TLS.
 func (s *Server) encrypted() bool { return s.settings.TLS || s.proxied }

@@ -41,6 +41,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeCleaner(p, src.Cleaner())
 	writeArchive(p, src.Archive())
 	writeKeyIndexes(p, src)
+	writeRegistry(p, src)
 	writeScrub(p, src.Scrub())
 	writeConversions(p, src.Conversions())
 	writeShareFetches(p, src.ShareFetches())

@@ -4,19 +4,24 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/security/tlsconfig"
 )
 
-// checkConsole describes gregor.http.listener. stores is nil if they could not be read.
+// checkConsole describes gregor.http.listener and gregor.registry.listener. stores is nil if they could not be read.
 func (c *checker) checkConsole(stores *tlsconfig.Update) {
-	h := c.conf.HTTP
+	c.fail(c.conf.CheckHTTP())
+	c.checkHTTP("the console", c.conf.HTTP, stores)
+	c.checkHTTP("the schema registry", c.conf.Registry, stores)
+}
+
+func (c *checker) checkHTTP(name string, h config.HTTP, stores *tlsconfig.Update) {
 	if h.Address == "" {
 		return
 	}
-	c.fail(c.conf.CheckHTTP())
-	l := Listener{Address: h.Address, Protocol: "HTTP for the console", Protection: "not encrypted"}
+	l := Listener{Address: h.Address, Protocol: "HTTP for " + name, Protection: "not encrypted"}
 	if h.TLS {
-		l.Protocol, l.Protection = "HTTPS for the console", "encrypted"
+		l.Protocol, l.Protection = "HTTPS for "+name, "encrypted"
 	}
 	if !h.TLS && c.conf.Lookup("", "", "gregor.http.behind.tls.proxy").Bool() {
 		l.Protection = "encrypted only as far as the proxy"
@@ -28,7 +33,7 @@ func (c *checker) checkConsole(stores *tlsconfig.Update) {
 		l.Protection += ", no authentication"
 	} else {
 		l.Protection += ", users must log in"
-		l.Mechanisms = []Mechanism{c.consoleUsers()}
+		l.Mechanisms = []Mechanism{c.consoleUsers(name)}
 	}
 	if h.ReadOnly {
 		l.Protection += ", read-only"
@@ -37,13 +42,13 @@ func (c *checker) checkConsole(stores *tlsconfig.Update) {
 	c.Listeners = append(c.Listeners, l)
 }
 
-func (c *checker) consoleUsers() Mechanism {
+func (c *checker) consoleUsers(name string) Mechanism {
 	m := Mechanism{Name: "password", Users: slices.AppendSeq([]string{}, maps.Keys(c.users))}
 	slices.Sort(m.Users)
 	if c.users == nil {
 		m.Note = "users not checked"
 	} else if len(m.Users) == 0 {
-		c.warnf("nobody can log in to the console, because there are no SCRAM users; add one with gregor user add")
+		c.warnf("nobody can log in to %s, because there are no SCRAM users; add one with gregor user add", name)
 	}
 	return m
 }

@@ -3,30 +3,13 @@ package model
 import (
 	"crypto/md5"
 	"encoding/binary"
-	"encoding/hex"
-	"fmt"
 	"strings"
+
+	"gregor/internal/schema/schemaid"
 )
 
 // GUID names a schema in all contexts.
-type GUID [md5.Size]byte
-
-func (g GUID) String() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
-}
-
-// MarshalText writes g as a UUID.
-func (g GUID) MarshalText() ([]byte, error) { return []byte(g.String()), nil }
-
-// UnmarshalText reads a UUID.
-func (g *GUID) UnmarshalText(text []byte) error {
-	b, err := hex.DecodeString(strings.ReplaceAll(string(text), "-", ""))
-	if err != nil || len(b) != len(g) {
-		return fmt.Errorf("%.50q is not a UUID", text)
-	}
-	*g = GUID(b)
-	return nil
-}
+type GUID = schemaid.GUID
 
 // digest returns the GUID that Confluent's registry gives a schema.
 func (c *Content) digest() GUID {

@@ -1,18 +1,14 @@
 package validation
 
 import (
-	"encoding/binary"
 	"fmt"
 
-	"gregor/broker/internal/registry/model"
 	"gregor/internal/recordhook"
+	"gregor/internal/schema/schemaid"
 )
 
-// The byte that announces an id or a GUID, and the size of both together.
-const (
-	numberMagic, numberSize = 0, 5
-	guidMagic, guidSize     = 1, 17
-)
+// prefix is the start of a key or value that names its schema by number.
+type prefix [5]byte
 
 // check judges the records of one batch.
 type check struct {
@@ -27,18 +23,18 @@ type part struct {
 	required bool
 	ids      idSet
 
-	passed bool // number is an id that has passed; most batches have only one
-	number int32
+	passed bool   // whether last is set
+	last   prefix // has passed; most batches have only one id
 
-	failed, unknown bool // whether any record was rejected, and any for an id that is not in ids
-	head            [guidSize]byte
-	headSize        int
+	failed, unknown bool        // whether any record was rejected, and any for an id that is not in ids
+	id              schemaid.ID // of the current record
+	hasID           bool
 }
 
 func newCheck() *check {
 	c := new(check)
 	c.inspector.Inspect = c.inspect
-	c.inspector.Headers[0].Key, c.inspector.Headers[1].Key = "__key_schema_id", "__value_schema_id"
+	c.inspector.Headers[0].Key, c.inspector.Headers[1].Key = schemaid.KeyHeader, schemaid.ValueHeader
 	return c
 }
 
@@ -61,32 +57,26 @@ func (c *check) inspect(key, value []byte) (err error) {
 	return err
 }
 
-func hasNumber(b []byte) bool { return len(b) >= numberSize && b[0] == numberMagic }
-func numberOf(b []byte) int32 { return int32(binary.BigEndian.Uint32(b[1:])) }
-func hasGUID(b []byte) bool   { return len(b) >= guidSize && b[0] == guidMagic }
-
-func (p *part) repeats(b []byte) bool { return p.passed && hasNumber(b) && numberOf(b) == p.number }
+func (p *part) repeats(b []byte) bool {
+	return p.passed && len(b) >= len(p.last) && prefix(b) == p.last
+}
 
 func (p *part) accepts(b []byte) bool {
-	switch {
-	case b == nil, hasGUID(b) && p.ids.guids[model.GUID(b[1:])]:
-		return true
-	case hasNumber(b) && p.ids.numbers[numberOf(b)]:
-		p.passed, p.number = true, numberOf(b)
+	if b == nil {
 		return true
 	}
-	p.failed, p.unknown = true, p.unknown || hasNumber(b) || hasGUID(b)
-	p.headSize = copy(p.head[:], b)
+	if p.id, _, p.hasID = schemaid.Cut(b); p.hasID && p.ids.has[p.id] {
+		p.passed, p.last = !p.id.IsGUID, prefix(b)
+		return true
+	}
+	p.failed, p.unknown = true, p.unknown || p.hasID
 	return false
 }
 
 func (p *part) Error() string {
-	const notRegistered = "the %s names schema %v, which subject %s does not have: register it there"
-	switch b := p.head[:p.headSize]; {
-	case hasNumber(b):
-		return fmt.Sprintf(notRegistered, p.subject.part, numberOf(b), p.subject)
-	case hasGUID(b):
-		return fmt.Sprintf(notRegistered, p.subject.part, model.GUID(b[1:]), p.subject)
+	if p.hasID {
+		return fmt.Sprintf("the %s names schema %s, which subject %s does not have: register it there",
+			p.subject.part, p.id, p.subject)
 	}
 	return fmt.Sprintf("the %s has no schema id, which gregor.%[1]s.schema.validation requires: "+
 		"serialize it with a schema of subject %s", p.subject.part, p.subject)

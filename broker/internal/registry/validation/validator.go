@@ -11,9 +11,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/registry/model"
 	"gregor/internal/lru"
 	"gregor/internal/recordhook"
+	"gregor/internal/schema/schemaid"
 )
 
 const (
@@ -35,8 +35,8 @@ type Query struct {
 
 // ID has both names of a schema.
 type ID struct {
-	Number int32      `json:"id"`
-	GUID   model.GUID `json:"guid"`
+	Number int32         `json:"id"`
+	GUID   schemaid.GUID `json:"guid"`
 }
 
 // Source answers a Query.
@@ -56,11 +56,10 @@ type subject struct{ topic, part string }
 
 func (s subject) String() string { return s.topic + "-" + s.part }
 
-// idSet holds the schemas of a subject. Its maps never change.
+// idSet holds the schemas of a subject. Its map never changes.
 type idSet struct {
-	numbers map[int32]bool
-	guids   map[model.GUID]bool
-	at      time.Time
+	has map[schemaid.ID]bool
+	at  time.Time
 }
 
 type outage struct {
@@ -148,16 +147,16 @@ func (v *Validator) ask(s subject, confirm bool, unlocked func(func())) (set idS
 		v.outage.Store(&outage{err, time.Now().Add(pause)})
 		return set, err
 	}
-	set = idSet{map[int32]bool{}, map[model.GUID]bool{}, v.now()}
+	set = idSet{map[schemaid.ID]bool{}, v.now()}
 	for _, id := range ids {
-		set.numbers[id.Number], set.guids[id.GUID] = true, true
+		set.has[schemaid.ID{Number: id.Number}], set.has[schemaid.ID{GUID: id.GUID, IsGUID: true}] = true, true
 	}
 	v.keep(s, set)
 	return set, nil
 }
 
 func (v *Validator) keep(s subject, set idSet) {
-	v.sets.Put(s, set, int64(setOverhead+idOverhead*len(set.numbers)))
+	v.sets.Put(s, set, int64(setOverhead+idOverhead*len(set.has)))
 }
 
 // retriable returns the error on which every client retries, and knows that nothing was written.

@@ -1,0 +1,139 @@
+package compare
+
+import (
+	"context"
+	"slices"
+
+	"gregor/broker/internal/registry/model"
+	"gregor/internal/schema"
+)
+
+// maxExtras limits the metadata, the rules and the list of references of a schema together.
+const maxExtras = 256 << 10
+
+// Input is a schema as a request has it.
+type Input struct {
+	model.Content
+	Context   string
+	Normalize bool
+	// MayImport returns why the sender may not reference a subject.
+	MayImport func(subject string) error
+}
+
+// Candidate is a schema that is compared with stored ones during one request.
+type Candidate struct {
+	Input
+	ctx      context.Context
+	comparer *Comparer
+	state    *model.State
+
+	// These are set by Parse.
+	parsed      *schema.Schema
+	fingerprint [32]byte
+	imports     []*model.Version
+}
+
+// NewCandidate makes the checks that need no parser, and gives a number to each reference to a latest version.
+func (c *Comparer) NewCandidate(ctx context.Context, state *model.State, in Input) (*Candidate, error) {
+	in.FillDefaults()
+	switch extras := in.Size() - len(in.Text); {
+	case in.Text == "":
+		return nil, model.InvalidSchema.Errorf(`the schema is empty; send it as a string in the field "schema"`)
+	case len(in.References) > schema.MaxReferences:
+		return nil, tooManyReferences()
+	case extras > maxExtras:
+		return nil, model.TooLarge.Errorf("metadata, ruleSet and references have %d bytes; the limit is %d", extras, maxExtras)
+	}
+	for i, ref := range in.References {
+		target := ref.Target(in.Context)
+		if ref.Name == "" || ref.Subject == "" {
+			return nil, model.InvalidSchema.Errorf("reference %d needs a name, a subject and a version", i+1)
+		}
+		if err := in.MayImport(target.Subject); err != nil {
+			return nil, err
+		}
+		if ref.Version == model.Latest {
+			v, err := state.Version(target, model.Live)
+			if err != nil {
+				return nil, missingReference(target)
+			}
+			in.References[i].Version = v.Number
+		}
+	}
+	return &Candidate{Input: in, ctx: ctx, comparer: c, state: state}, in.CheckContract()
+}
+
+// Parse checks the schema, unless that is done. It turns a Protobuf descriptor into text.
+func (c *Candidate) Parse() error {
+	if c.parsed != nil {
+		return nil
+	}
+	return c.comparer.inTurn(c.ctx, func() (err error) {
+		if c.parsed, c.imports, err = parse(c.state, c.Context, &c.Content, c.MayImport); err == nil {
+			c.Text, c.fingerprint = c.parsed.Text(), c.parsed.Fingerprint(c.Normalize)
+		}
+		return err
+	})
+}
+
+// Close lets go of the parsed schema, which a change that waits for its commit does not need.
+func (c *Candidate) Close() { c.parsed = nil }
+
+// Find returns the index of the first schema with the same text, else of the first with the same meaning, else -1.
+// With inherit, a candidate without metadata or rules matches any.
+func (c *Candidate) Find(schemas []*model.Schema, inherit bool) (int, error) {
+	fits := func(s *model.Schema) bool {
+		content := c.Content
+		if inherit {
+			content.Inherit(&s.Content)
+		}
+		return c.ctx.Err() == nil && content.EqualButForText(&s.Content)
+	}
+	sameText := func(s *model.Schema) bool { return s.Text == c.Text && fits(s) }
+	if i := slices.IndexFunc(schemas, sameText); i >= 0 {
+		return i, nil
+	}
+	if err := c.Parse(); err != nil {
+		return -1, err
+	}
+	if i := slices.IndexFunc(schemas, sameText); i >= 0 {
+		return i, nil
+	}
+	if i := slices.IndexFunc(schemas, func(s *model.Schema) bool { return fits(s) && c.means(s) }); i >= 0 {
+		return i, nil
+	}
+	return -1, c.ctx.Err()
+}
+
+// means reports whether the texts mean the same. A stored schema that does not parse equals only its own text.
+func (c *Candidate) means(s *model.Schema) bool {
+	if s.Fingerprints.Load() == nil && c.comparer.inTurn(c.ctx, func() error {
+		parsed, err := c.comparer.parseStored(c.state, s)
+		if err == nil {
+			s.Fingerprints.Store(&model.Fingerprints{Plain: parsed.Fingerprint(false), Normalized: parsed.Fingerprint(true)})
+		}
+		return err
+	}) != nil {
+		return false
+	}
+	if c.Normalize {
+		return s.Fingerprints.Load().Normalized == c.fingerprint
+	}
+	return s.Fingerprints.Load().Plain == c.fingerprint
+}
+
+// ImportsUnchanged reports whether the referenced versions are as Parse has found them.
+func (c *Candidate) ImportsUnchanged() bool {
+	return !slices.ContainsFunc(c.imports, func(v *model.Version) bool {
+		current, _ := c.state.Version(v.VersionKey, model.All)
+		return current != v
+	})
+}
+
+// CheckImportsLive refuses a reference to a version that is soft-deleted.
+func (c *Candidate) CheckImportsLive() error {
+	if i := slices.IndexFunc(c.imports, model.OnlyDeleted.Passes); i >= 0 {
+		return missingReference(c.imports[i].VersionKey)
+	}
+	return nil
+}

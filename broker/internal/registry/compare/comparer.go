@@ -1,0 +1,131 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"strings"
+	"weak"
+
+	"gregor/broker/internal/registry/model"
+	"gregor/internal/lru"
+	"gregor/internal/schema"
+)
+
+// Comparer holds the parsed schemas. It is safe for concurrent use.
+type Comparer struct {
+	turns chan struct{}
+	// The keys are weak, so that they keep nothing of a state whose leadership has ended.
+	parsed *lru.Cache[weak.Pointer[model.Schema], *schema.Schema]
+}
+
+// New returns a Comparer that keeps parsed schemas in so many bytes.
+func New(memory int64) *Comparer {
+	return &Comparer{
+		turns:  make(chan struct{}, runtime.GOMAXPROCS(0)),
+		parsed: lru.New[weak.Pointer[model.Schema], *schema.Schema](memory),
+	}
+}
+
+// inTurn runs one step of work. Between its steps, a long check lets others have their turn.
+func (c *Comparer) inTurn(ctx context.Context, work func() error) error {
+	select {
+	case c.turns <- struct{}{}:
+		defer func() { <-c.turns }()
+	case <-ctx.Done():
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return work()
+}
+
+// Format returns the text of a schema, or for the format "serialized" the descriptor of a Protobuf schema.
+func (c *Comparer) Format(ctx context.Context, state *model.State, s *model.Schema, format string) (string, error) {
+	text := s.Text
+	if schema.Type(s.Type) != schema.Protobuf || !strings.EqualFold(format, "serialized") {
+		return text, nil
+	}
+	err := c.inTurn(ctx, func() error {
+		parsed, err := c.parseStored(state, s)
+		if err == nil {
+			text = parsed.Serialized()
+		}
+		return err
+	})
+	return text, err
+}
+
+// parseStored must run in a turn.
+func (c *Comparer) parseStored(state *model.State, s *model.Schema) (*schema.Schema, error) {
+	key := weak.Make(s)
+	if parsed, ok := c.parsed.Get(key); ok {
+		return parsed, nil
+	}
+	parsed, _, err := parse(state, s.Context, &s.Content, func(string) error { return nil })
+	if err == nil {
+		c.parsed.Put(key, parsed, int64(parsed.Size()))
+	}
+	return parsed, err
+}
+
+// parse also returns the versions that a schema imports, directly or not.
+func parse(
+	state *model.State, schemaContext string, c *model.Content, mayImport func(subject string) error,
+) (*schema.Schema, []*model.Version, error) {
+	r := resolver{state: state, mayImport: mayImport, seen: map[model.Reference]bool{}}
+	if err := r.add(schemaContext, c); err != nil {
+		return nil, nil, err
+	}
+	parsed, err := schema.Parse(schema.Type(c.Type), c.Text, r.texts)
+	switch {
+	case errors.Is(err, schema.ErrTooLarge):
+		return nil, nil, model.TooLarge.Errorf("%v", err)
+	case err != nil:
+		return nil, nil, model.InvalidSchema.Errorf("%.2000v", err)
+	}
+	return parsed, r.versions, nil
+}
+
+// resolver collects references, each after those that it needs.
+type resolver struct {
+	state     *model.State
+	mayImport func(subject string) error
+	seen      map[model.Reference]bool
+	versions  []*model.Version
+	texts     []schema.Reference
+}
+
+func (r *resolver) add(schemaContext string, c *model.Content) error {
+	for _, ref := range c.References {
+		target := ref.Target(schemaContext)
+		if ref.Subject = target.Subject; r.seen[ref] {
+			continue
+		}
+		if r.seen[ref] = true; len(r.seen) > schema.MaxReferences {
+			return tooManyReferences()
+		}
+		if err := r.mayImport(target.Subject); err != nil {
+			return err
+		}
+		v, err := r.state.Version(target, model.All)
+		if err != nil {
+			return missingReference(target)
+		}
+		if err := r.add(v.Schema.Context, &v.Schema.Content); err != nil {
+			return err
+		}
+		r.versions, r.texts = append(r.versions, v), append(r.texts, schema.Reference{Name: ref.Name, Text: v.Schema.Text})
+	}
+	return nil
+}
+
+func tooManyReferences() error {
+	return model.TooLarge.Errorf("the schema has more than %d references, with the indirect ones; merge some",
+		schema.MaxReferences)
+}
+
+func missingReference(k model.VersionKey) error {
+	return model.InvalidSchema.Errorf("the schema references version %d of subject %.300q, which is deleted or does "+
+		"not exist; register that first", k.Number, k.Subject)
+}

@@ -1,0 +1,75 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/internal/core/ctxtime"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/registry/model"
+	"gregor/broker/internal/registry/store"
+)
+
+const (
+	// leaderTimeout limits one attempt on the leader, so that its reason arrives before the request times out.
+	leaderTimeout = 10 * time.Second
+
+	firstBackoff, maxBackoff = 2 * time.Millisecond, 200 * time.Millisecond
+)
+
+// reply is the answer of a broker that was taken for the leader.
+type reply[T any] struct {
+	Value T `json:"value"`
+	// Retry says why there is no value. Unless Uncertain is set, nothing was changed.
+	Retry     string `json:"retry,omitempty"`
+	Uncertain bool   `json:"uncertain,omitempty"`
+}
+
+// withView runs f on this broker's state. Any error of f asks for another attempt.
+func withView[T any](
+	ctx context.Context, s *Service, f func(context.Context, store.View) (T, error),
+) (r reply[T], err error) {
+	if s == nil {
+		return r, kafkaerr.New(kerr.InvalidConfig, "its registry is off; set gregor.registry.listener on every broker")
+	}
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	view, err := s.config.Store.View(ctx)
+	if err == nil {
+		r.Value, err = f(ctx, view)
+	}
+	if err != nil {
+		return reply[T]{Retry: err.Error(), Uncertain: errors.Is(err, store.ErrUncertain)}, nil
+	}
+	return r, nil
+}
+
+// atLeader asks the leader until it has an answer or ctx ends, since many clients do not retry. A request that is not
+// repeatable is sent again only if it is known to have changed nothing.
+func atLeader[T any](
+	ctx context.Context, s *store.Store, repeatable bool, ask func(leader int32) (reply[T], error),
+) (none T, failure error) {
+	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
+		again := true
+		if leader, err := s.Leader(); err != nil {
+			failure = model.NoLeader.Errorf("%v", err)
+		} else if r, err := ask(leader); err != nil {
+			if failure == nil || ctx.Err() == nil || !repeatable { // otherwise the earlier reason says more
+				failure = model.ForwardingFailed.Errorf("broker %d leads the schema registry, but %v", leader, err)
+			}
+			_, silent := errors.AsType[relay.Unreachable](err)
+			again = silent && repeatable
+		} else if r.Retry != "" {
+			failure, again = model.NoLeader.Errorf("%s", r.Retry), repeatable || !r.Uncertain
+		} else {
+			return r.Value, nil
+		}
+		if !again || ctxtime.Sleep(ctx, backoff) != nil {
+			return none, failure
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/registry/compare"
+	"gregor/broker/internal/registry/model"
+	"gregor/broker/internal/registry/store"
+	"gregor/broker/internal/security/audit"
+	"gregor/internal/registryapi"
+)
+
+const (
+	// MaxBody has room for the largest schema with its quotes and line ends escaped.
+	MaxBody = 3 << 20
+	// MaxList is the size of the longest list in a response.
+	MaxList = 16 << 20
+	maxPath = 8 << 10
+)
+
+// API is safe for concurrent use.
+type API struct {
+	routes   []route
+	comparer *compare.Comparer
+	memory   int64
+	audit    *audit.Log
+}
+
+// New returns an API that lets the state grow to so many bytes.
+func New(memory int64, audit *audit.Log) *API {
+	return &API{routes: routes(), comparer: compare.New(memory / 8), memory: memory, audit: audit}
+}
+
+// Result is a response, and whether it may be cached.
+type Result struct {
+	registryapi.Response
+	// GrantedBy is set for a lookup by id or GUID. Whoever may read that subject may get the same response.
+	GrantedBy string `json:"granted_by,omitempty"`
+}
+
+// rawText is a body that is not encoded.
+type rawText []byte
+
+// ServeStatic answers a request that needs no state, and reports false for any other.
+func (a *API) ServeStatic(in registryapi.Request) (Result, bool) {
+	t, err := a.find(in)
+	if err != nil {
+		return Failure(err), true
+	}
+	return success([]byte(t.route.fixed)), t.route.handle == nil
+}
+
+// Serve answers a request of req's sender. [Failure] turns its error into a response.
+func (a *API) Serve(ctx context.Context, view store.View, req api.Request, in registryapi.Request) (Result, error) {
+	t, err := a.find(in)
+	if err != nil {
+		return Result{}, err
+	}
+	if t.route.handle == nil {
+		return success([]byte(t.route.fixed)), nil
+	}
+	c := &call{API: a, target: t, ctx: ctx, view: view, state: view.State(), req: req, body: in.Body}
+	value, err := t.route.handle(c)
+	body, raw := value.(rawText)
+	if err == nil && !raw {
+		body, err = encode(value)
+	}
+	result := success(body)
+	result.GrantedBy = c.grantedBy
+	return result, err
+}
+
+func success(body []byte) Result {
+	return Result{Response: registryapi.Response{Status: http.StatusOK, Body: body}}
+}
+
+func encode(value any) ([]byte, error) {
+	return json.Marshal(value, json.Deterministic(true), jsontext.AllowInvalidUTF8(true),
+		jsontext.AllowDuplicateNames(true))
+}
+
+// Failure returns the response for an error.
+func Failure(err error) Result {
+	e, ok := errors.AsType[*model.Error](err)
+	if !ok {
+		e = &model.Error{Code: model.StoreFailed, Message: err.Error()}
+	}
+	if _, denied := errors.AsType[*api.Denial](err); denied {
+		e.Code = model.Forbidden
+	} else if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		e.Code, e.Message = model.TimedOut, "the request has timed out, and nothing was changed; try again"
+	}
+	body, _ := encode(e) // a number and a string
+	return Result{Response: registryapi.Response{Status: e.Code.Status(), Body: body}}
+}

@@ -1,0 +1,144 @@
+package rest
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/registry/model"
+	"gregor/broker/internal/registry/store"
+)
+
+// errOutdated means that something has changed on which the check of a schema has relied.
+var errOutdated = errors.New("the subject has changed")
+
+// registration is a proposal that has passed its checks.
+type registration struct {
+	*proposal
+	similar []*model.Schema // those that were searched for same
+	same    *model.Schema   // has the id that the new version gets, or is nil
+}
+
+func (c *call) register() (any, error) {
+	if err := cmp.Or(c.check(api.Write, c.subject), model.CheckSubject(c.subject)); err != nil {
+		return nil, err
+	}
+	for {
+		// The checks may take long, so other changes go on meanwhile.
+		v, r, err := c.prepare()
+		if v == nil && err == nil {
+			err = c.change(func(ids store.IDs) (records []model.Record, err error) {
+				if v, records, err = c.plan(r, ids); err == nil {
+					c.details = []any{"version", v.Number, "id", v.Schema.ID}
+				}
+				return records, err
+			})
+		}
+		if !errors.Is(err, errOutdated) {
+			return c.show(v, err)
+		}
+	}
+}
+
+// prepare returns either the version that has the schema already, or what is needed to add one.
+func (c *call) prepare() (_ *model.Version, r registration, err error) {
+	if r.proposal, err = c.propose(); err != nil {
+		return nil, r, err
+	}
+	defer r.Close()
+	known, err := r.find(slices.DeleteFunc(slices.Clone(r.versions), func(v *model.Version) bool {
+		return v.Deleted || r.id != 0 && v.Schema.ID != r.id || r.number != 0 && v.Number != r.number
+	}))
+	if known != nil || err != nil {
+		return known, r, err
+	}
+	if err := c.state.CheckWritable(c.subject); err != nil {
+		return nil, r, err
+	}
+	if r.rules.Mode == model.Import {
+		err = c.checkImport(&r)
+	} else {
+		err = c.checkNew(&r)
+	}
+	return nil, r, err
+}
+
+func (c *call) checkImport(r *registration) error {
+	if r.id == 0 {
+		return model.NotPermitted.Errorf("subject %q is in import mode; send an id, or set its mode to READWRITE", c.subject)
+	}
+	// All subjects share the ids. Whoever chooses one could use them up, or give old records another meaning.
+	if err := cmp.Or(c.req.Check(api.AlterConfigs, api.Cluster()), r.Parse()); err != nil {
+		return err
+	}
+	if r.same = c.state.ByID(r.Context, r.id); r.same != nil {
+		if i, err := r.Find([]*model.Schema{r.same}, false); i < 0 {
+			return cmp.Or(err, model.NotPermitted.Errorf("id %d names another schema; import into another context", r.id))
+		}
+	}
+	return nil
+}
+
+func (c *call) checkNew(r *registration) error {
+	live := model.Live.Select(r.versions)
+	switch {
+	case r.id != 0:
+		if v, _ := r.find(live); v != nil && v.Schema.ID != r.id {
+			return model.IDMismatch.Errorf("the schema has id %d and not %d; leave the id out", v.Schema.ID, r.id)
+		}
+		return model.NotPermitted.Errorf("subject %q is not in import mode; leave the id out, or set that mode", c.subject)
+	case r.rules.AddsRules:
+		return model.NotPermitted.Errorf("the configuration for subject %q has a defaultRuleSet or overrideRuleSet, "+
+			"which gregor does not apply; delete that configuration, and send the rules with the schema", c.subject)
+	case len(live) > 0:
+		r.Inherit(&live[len(live)-1].Schema.Content)
+	}
+	problems, err := r.Problems(r.rules.Level.Among(live), r.rules)
+	if err != nil {
+		return err
+	}
+	if len(problems) > 0 {
+		return model.Incompatible.Errorf("the schema is incompatible with an earlier schema of subject %q at level %s: %s",
+			c.subject, r.rules.Level, strings.Join(problems, "; "))
+	}
+	r.similar = c.state.Similar(r.Context, r.Text)
+	schemas := slices.Clone(r.similar)
+	for _, v := range model.OnlyDeleted.Select(r.versions) {
+		schemas = append(schemas, v.Schema)
+	}
+	i, err := r.Find(schemas, false)
+	if i >= 0 {
+		r.same = schemas[i]
+	}
+	return err
+}
+
+// plan runs while nothing else changes.
+func (c *call) plan(r registration, ids store.IDs) (v *model.Version, records []model.Record, err error) {
+	importing := r.rules.Mode == model.Import
+	if r.rules != c.state.Rules(c.subject) || !slices.Equal(r.versions, c.state.Versions(c.subject, model.All)) ||
+		!r.ImportsUnchanged() || importing && r.same != c.state.ByID(r.Context, r.id) ||
+		!importing && !slices.Equal(r.similar, c.state.Similar(r.Context, r.Text)) {
+		return nil, nil, errOutdated
+	}
+	k, id := model.VersionKey{Subject: c.subject}, r.id
+	switch {
+	case importing:
+		k.Number = r.number
+	case r.same != nil:
+		id, err = r.same.ID, r.CheckImportsLive()
+	default:
+		id, err = ids.Next(c.ctx, r.Context)
+		err = cmp.Or(err, r.CheckImportsLive())
+	}
+	if err = cmp.Or(err, c.checkRoom(r.Size())); err != nil {
+		return nil, nil, err
+	}
+	v, records, err = c.state.PlanVersion(k, id, r.Content)
+	if err == nil && r.number != 0 && r.number != v.Number {
+		err = model.InvalidSchema.Errorf("the next version is %d and not %d; leave the version out", v.Number, r.number)
+	}
+	return v, records, err
+}

@@ -1,0 +1,46 @@
+package registry
+
+import (
+	"context"
+	"net/netip"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/registry/model"
+	"gregor/broker/internal/registry/store"
+	"gregor/broker/internal/registry/validation"
+)
+
+const subjectQuestion = relay.Question[validation.Query, reply[[]validation.ID]]("registry.leader.subject")
+
+// SubjectIDs implements validation.Source with the rights of this broker.
+func (s *Service) SubjectIDs(ctx context.Context, q validation.Query) ([]validation.ID, error) {
+	self := s.config.Validation.NewCaller(api.Principal{}, netip.AddrPort{})
+	return atLeader(ctx, s.config.Store, true, func(leader int32) (reply[[]validation.ID], error) {
+		if leader == self.Cluster().Self {
+			return s.listSubject(ctx, q)
+		}
+		return relay.Ask(ctx, self, leader, subjectQuestion, q)
+	})
+}
+
+func (s *Service) answerSubject(
+	ctx context.Context, req api.Request, q validation.Query,
+) (reply[[]validation.ID], error) {
+	if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+		return reply[[]validation.ID]{}, err
+	}
+	return s.listSubject(ctx, q)
+}
+
+func (s *Service) listSubject(ctx context.Context, q validation.Query) (reply[[]validation.ID], error) {
+	return withView(ctx, s, func(ctx context.Context, view store.View) (ids []validation.ID, err error) {
+		for _, v := range view.State().Versions(q.Subject, model.Live) {
+			ids = append(ids, validation.ID{Number: v.Schema.ID, GUID: v.Schema.GUID})
+		}
+		if q.Confirm {
+			err = view.Confirm(ctx)
+		}
+		return ids, err
+	})
+}
