@@ -24,7 +24,7 @@ const (
 
 func readSource(t *testing.T, settings string) (*mirrorapi.Source, error) {
 	c, err := Read(clitest.WriteFile(t, settings), environment(map[string]string{
-		"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "SECRET", "AWS_SESSION_TOKEN": "token",
+		"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "HIDDEN", "AWS_SESSION_TOKEN": "token",
 	}))
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ basic.auth.user.info=a:b`: password,
 			"scram.ScramLoginModule required \\\n  username=\"a\" \\\n  password=\"b\" tokenauth=true;": {
 			Mechanism: "SCRAM-SHA-256", User: "a", Password: "b", TokenAuth: true,
 		},
-		withIAM + ";": {Mechanism: iamMechanism, AWS: &mirrorapi.AWS{AccessKey: "id", SecretKey: "SECRET", SessionToken: "token"}},
+		withIAM + ";": {Mechanism: iamMechanism, AWS: &mirrorapi.AWS{AccessKey: "id", SecretKey: "HIDDEN", SessionToken: "token"}},
 		withIAM + ` awsAccessKeyId="a" awsSecretAccessKey="b";`: {
 			Mechanism: iamMechanism, AWS: &mirrorapi.AWS{AccessKey: "a", SecretKey: "b"},
 		},
@@ -79,12 +79,12 @@ func TestMirrorRefusals(t *testing.T) {
 		{withProvider + handlerKey + "=" + iamPackage + "IAMOAuthBearerLoginCallbackHandler", "set sasl.mechanism=AWS_MSK_IAM"},
 		{withProvider + bearerLogin + ";\n" + endpointKey + "=file:token", "cannot read this file"},
 		{withProvider + bearerLogin + ";\n" + assertionFileKey + "=jwt", "cannot read this file"},
-		{login + "username=a password=b;\nsasl.username=a\nsasl.password=SECRET", "cannot be combined"},
+		{login + "username=a password=b;\nsasl.username=a\nsasl.password=HIDDEN", "cannot be combined"},
 		{"ssl.ca.location=ca.pem", "no effect with security.protocol=SASL_PLAINTEXT"},
-		{"ssl.key.location=-----BEGIN SECRET", "must be the path"},
+		{"ssl.key.location=-----BEGIN HIDDEN", "must be the path"},
 	} {
 		_, err := readSource(t, withSASL+tc[0])
-		if got := fmt.Sprint(err); !strings.Contains(got, tc[1]) || strings.Contains(got, "SECR") {
+		if got := fmt.Sprint(err); !strings.Contains(got, tc[1]) || strings.Contains(got, "HIDDEN") {
 			t.Errorf("%q: got %q, want %q and no secret", tc[0], got, tc[1])
 		}
 	}
