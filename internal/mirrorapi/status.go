@@ -35,7 +35,7 @@ type Link struct {
 	Groups       int      `json:"groups"`           // whose offsets are being copied
 	OffsetsAgeMs int64    `json:"offsets_age_ms"`   // since they were last copied
 	Warnings     []string `json:"warnings,omitempty"`
-	Topics       []Topic  `json:"topics"`
+	Topics       []Topic  `json:"topics,omitzero"`
 }
 
 // Topic sums up the partitions of a topic. The lag of a promoted topic is the last that was known at its stop.

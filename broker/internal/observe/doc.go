@@ -14,6 +14,7 @@
 //	inspect/txnview       transactions
 //	inspect/configview    settings of topics, groups and brokers
 //	inspect/moveview      moves of replicas
+//	inspect/mirrorview    mirror links and their topics
 //	inspect/clientview    connected clients
 //	inspect/accessview    users, ACLs, denials and quotas
 //	inspect/history       the recent past, for charts
@@ -30,5 +31,5 @@
 //	headerlimit      bounds the memory of HTTP headers, also on the metrics listener
 //
 // The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
-// settingsweb, moveweb, clientweb and accessweb.
+// settingsweb, moveweb, mirrorweb, clientweb and accessweb.
 package observe

@@ -37,6 +37,7 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 	s.useTransactions()
 	s.useAdministration()
 	s.useCluster()
+	s.useMirrors()
 	s.useAccess()
 
 	// Each operation is tried again without rights, without a login, with a misspelled parameter if it changes

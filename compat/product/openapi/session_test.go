@@ -28,6 +28,8 @@ type session struct {
 
 	broker *harness.Broker
 	data   string // its directory
+	// adminFile is the client.properties of the super user.
+	adminFile string
 
 	dial  func(...kgo.Opt) *kgo.Client
 	kafka *kgo.Client
@@ -50,6 +52,7 @@ func start(t *testing.T) (s session) {
 			"transaction.state.log.num.partitions=1",
 		},
 	})
+	s.adminFile = filepath.Join(dir, "admin.properties")
 	read := func(name string) string {
 		content, err := os.ReadFile(filepath.Join(dir, name))
 		must(t, err)

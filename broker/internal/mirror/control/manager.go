@@ -63,6 +63,7 @@ type Manager struct {
 	life     context.Context
 	end      context.CancelFunc
 	running  sync.WaitGroup
+	hasLinks atomic.Bool
 	sequence atomic.Int64 // numbers the copies of group offsets
 
 	starting sync.Mutex
@@ -106,6 +107,9 @@ func (m *Manager) Stop() {
 func (m *Manager) run(events <-chan meta.Event) {
 	for open := true; open; {
 		names, err := link.Names(m.life, m.Tree)
+		if err == nil {
+			m.hasLinks.Store(len(names) > 0)
+		}
 		if len(names) == 0 && err == nil && len(m.current()) == 0 {
 			_, open = <-events
 			continue

@@ -115,6 +115,9 @@ func (p *plan) checkNames(context.Context) error {
 	for _, name := range append(free, taken...) {
 		p.added[name] = p.listing[name]
 	}
+	if p.request.Adopt && len(p.adopted) == 0 {
+		p.warn("no topic is adopted; one that this link has promoted needs a new link")
+	}
 	if len(p.added) == 0 && len(p.next.records) == 0 {
 		p.warn("no topic matches %.200q yet, of the %d that the link's user may describe at the source; the pattern is a "+
 			"regular expression for whole names", p.next.Topics, len(p.listing))

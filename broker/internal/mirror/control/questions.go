@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,12 +21,21 @@ const (
 	requestTimeout = 2 * time.Minute
 	// electionWait is how long a question waits for the cluster to have a controller.
 	electionWait = 5 * time.Second
+	// maxAtOnce is how many questions of one kind the controller works on. Each may hold a report of every partition.
+	maxAtOnce = 4
 )
 
-// StatusQuestion is mirrorapi.Status for the console.
-const StatusQuestion = relay.Question[mirrorapi.StatusRequest, mirrorapi.Report](mirrorapi.Status)
+// The questions of the console.
+const (
+	StatusQuestion = relay.Question[mirrorapi.StatusRequest, mirrorapi.Report](mirrorapi.Status)
+	// VisibleQuestion tells from this broker's memory whether there are links, and the user may ask for their status.
+	VisibleQuestion = relay.Question[struct{}, bool]("mirror.visible")
+)
 
 func (m *Manager) answerUsers() {
+	relay.AnswerLocally(m.Questions, VisibleQuestion, func(_ context.Context, req api.Request, _ struct{}) (bool, error) {
+		return m.hasLinks.Load() && req.May(api.Describe, api.Cluster()), nil
+	})
 	onController(m, mirrorapi.Create, api.Alter, m.create)
 	onController(m, mirrorapi.Update, api.Alter, m.update)
 	onController(m, mirrorapi.Delete, api.Alter, m.delete)
@@ -52,21 +62,50 @@ func onController[In, Out any](
 		})
 	}
 	forwarded := relay.Question[In, Out](name + ".controller")
-	answer(forwarded, f)
+	turns := make(chan struct{}, maxAtOnce)
+	answer(forwarded, func(ctx context.Context, req api.Request, in In) (out Out, err error) {
+		select {
+		case turns <- struct{}{}:
+			defer func() { <-turns }()
+			return f(ctx, req, in)
+		case <-ctx.Done():
+			return out, ctx.Err()
+		}
+	})
 	// A creation or deletion whose answer was lost would fail the second time.
 	repeatable := name != mirrorapi.Create && name != mirrorapi.Delete
 	answer(relay.Question[In, Out](name), func(ctx context.Context, req api.Request, in In) (out Out, err error) {
-		for user, began := m.Questions.Caller(req), time.Now(); ; {
-			err = noController()
-			if controller := user.Cluster().Controller; controller >= 0 {
-				out, err = relay.Ask(ctx, user, controller, forwarded, in)
-			}
+		for waited := time.Duration(0); ; waited += roleInterval {
+			out, err = askController(ctx, m.Questions.Caller(req), forwarded, in)
 			again := errors.Is(err, kerr.NotController) || repeatable && errors.Is(err, kerr.BrokerNotAvailable)
-			if !again || time.Since(began) > electionWait || ctxtime.Sleep(ctx, roleInterval) != nil {
+			if !again || waited >= electionWait || ctxtime.Sleep(ctx, roleInterval) != nil {
 				return out, err
 			}
 		}
 	})
+}
+
+// askController gives up on a controller that is replaced, since one that hangs does not close its connections.
+func askController[In, Out any](ctx context.Context, user relay.Caller, q relay.Question[In, Out], in In) (out Out, err error) {
+	controller := user.Cluster().Controller
+	if controller < 0 {
+		return out, noController()
+	}
+	asking, cancel := context.WithCancel(ctx)
+	var watch sync.WaitGroup
+	defer watch.Wait()
+	defer cancel()
+	watch.Go(func() {
+		for ctxtime.Sleep(asking, roleInterval) == nil {
+			if user.Cluster().Controller != controller {
+				cancel()
+			}
+		}
+	})
+	if out, err = relay.Ask(asking, user, controller, q, in); err != nil && asking.Err() != nil && ctx.Err() == nil {
+		err = relay.Unreachable{Broker: controller, Reason: "it is no longer the controller; see gregor mirror status"}
+	}
+	return out, err
 }
 
 // find returns the worker of the link that a selection means.

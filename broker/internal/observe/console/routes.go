@@ -6,6 +6,7 @@ import (
 	"gregor/broker/internal/observe/console/accessweb"
 	"gregor/broker/internal/observe/console/clientweb"
 	"gregor/broker/internal/observe/console/groupweb"
+	"gregor/broker/internal/observe/console/mirrorweb"
 	"gregor/broker/internal/observe/console/moveweb"
 	"gregor/broker/internal/observe/console/openapi"
 	"gregor/broker/internal/observe/console/overviewweb"
@@ -22,6 +23,7 @@ func Routes() []web.Route {
 		accessweb.Routes(),
 		clientweb.Routes(),
 		groupweb.Routes(),
+		mirrorweb.Routes(),
 		moveweb.Routes(),
 		openapi.Routes(),
 		overviewweb.Routes(),

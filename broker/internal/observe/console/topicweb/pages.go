@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/observe/console/ui"
 	"gregor/broker/internal/observe/console/web"
 	"gregor/broker/internal/observe/inspect/history"
+	"gregor/broker/internal/observe/inspect/mirrorview"
 	"gregor/broker/internal/observe/inspect/topicview"
 )
 
@@ -29,6 +30,7 @@ type listData struct {
 	topicview.Topics
 	Internal bool
 	Creating bool
+	Mirrors  bool // there are mirror links
 	Form     url.Values
 }
 
@@ -40,6 +42,7 @@ func (h *handlers) listPage(w http.ResponseWriter, r *web.Request, refused *web.
 	if d.Topics, err = topics(r, !d.Internal); err != nil {
 		return err
 	}
+	d.Mirrors = mirrorview.Visible(r.Context(), r.Caller)
 	p := ui.Page{Title: "Topics", Section: ui.Topics, Silent: d.Silent, Refresh: true, Data: d}
 	return h.render(w, r, "list.html", p, refused)
 }
@@ -64,6 +67,7 @@ type partitionsData struct {
 	topicview.Partitions
 	Topic  topicview.Detail
 	Charts []ui.Chart
+	Mirror []string // what a mirror link does with the topic
 	// Clustered is set if there is another broker to move replicas to.
 	Clustered bool
 }
@@ -76,6 +80,7 @@ func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused
 	err := relay.Together(
 		func() (err error) { d.Topic, err = topicview.Get(r.Context(), r.Caller, name); return err },
 		func() (err error) { d.Partitions, err = partitions(r); return err },
+		func() error { d.Mirror = mirrorview.Explain(r.Context(), r.Caller, name); return nil },
 		func() (err error) {
 			traffic, silent, err = history.TopicTraffic(r.Context(), r.Caller, name, history.Hour)
 			return err

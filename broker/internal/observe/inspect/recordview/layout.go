@@ -64,7 +64,9 @@ func (s *server) layout(_ context.Context, req api.Request, in layoutRequest) (l
 	case toProduce:
 		out.Closed = make(map[int32]string)
 		for _, p := range partitions {
-			if err := p.CheckOpen(config.Writable, "gregor.write.enabled"); err != nil {
+			if err := t.CheckNotMirror(kerr.NotLeaderForPartition); err != nil {
+				out.Closed[p.Index] = whyClosed(err)
+			} else if err := p.CheckOpen(config.Writable, "gregor.write.enabled"); err != nil {
 				out.Closed[p.Index] = whyClosed(err)
 			}
 		}

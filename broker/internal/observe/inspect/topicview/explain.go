@@ -9,6 +9,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/observe/inspect/mirrorview"
 	"gregor/broker/internal/observe/inspect/txnview"
 	"gregor/broker/internal/replication/replica"
 )
@@ -28,16 +29,19 @@ func Explain(ctx context.Context, c relay.Caller, q Query) (Explanation, error) 
 	}
 
 	var held txnview.Report
+	var mirror []string
 	e, scope := Explanation{Topic: q.Name}, txnview.Scope{Topics: []string{q.Name}, Partition: q.Partition}
 	if err := relay.Together(
 		func() error { return e.addPlans(ctx, c, partitions) },
 		func() (err error) { held, err = txnview.Holding(ctx, c, scope); return err },
+		func() error { mirror = mirrorview.Explain(ctx, c, q.Name); return nil },
 	); err != nil {
 		return Explanation{}, err
 	}
 	e.Transactions = held.Transactions
 	e.Silent = relay.JoinUnreachable(e.Silent, held.Silent)
 	e.summarize(held)
+	e.Summary = slices.Insert(e.Summary, 0, mirror...)
 	return e, nil
 }
 

@@ -1,0 +1,37 @@
+package link
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"gregor/broker/peers"
+	"gregor/internal/mirrorapi"
+)
+
+func FuzzParseTopic(f *testing.F) {
+	f.Add("old/stopping/AAAAAAAAAAAAAAAAAAAAAQ/7/1")
+	f.Add("old/promoted/AAAAAAAAAAAAAAAAAAAAAQ/7/1/later")
+	f.Add("/")
+	f.Fuzz(func(t *testing.T, value string) {
+		state, isMirror := ParseTopic(value)
+		again, _ := ParseTopic(state.String())
+		if isMirror != (value != "") || state.State == mirrorapi.Promoted || isMirror && again != state {
+			t.Errorf("%q is read as %+v, and then as %+v", value, state, again)
+		}
+	})
+}
+
+func TestASourceThatQuotesTheLoginDoesNotRevealIt(t *testing.T) {
+	const password = `hunter"2`
+	source, err := NewSource(Link{}, mirrorapi.Source{
+		Servers: []string{"localhost:1"}, Protocol: "SASL_PLAINTEXT", Mechanism: mirrorapi.Plain, User: "copy", Password: password,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := source.explain(fmt.Errorf("%w: the broker says %q; advice for brokers", peers.ErrAuthentication, "bad "+password)).Error()
+	if strings.Contains(got, "hunter") || strings.Contains(got, "brokers") || !strings.Contains(got, "bad [hidden]") {
+		t.Error(got)
+	}
+}

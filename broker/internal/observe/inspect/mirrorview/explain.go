@@ -1,0 +1,55 @@
+package mirrorview
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/mirror/control"
+	"gregor/internal/mirrorapi"
+)
+
+// Explain says what a link does with a topic. It returns nothing for an ordinary topic, and while the controller does
+// not answer, since the rest of a topic's explanation does not need one.
+func Explain(ctx context.Context, c relay.Caller, topic string) []string {
+	if !Visible(ctx, c) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, relay.GatherTimeout*3/2)
+	defer cancel()
+	report, err := relay.Ask(ctx, c, c.Cluster().Self, control.StatusQuestion,
+		mirrorapi.StatusRequest{Selection: mirrorapi.Selection{Topics: []string{topic}}})
+	if err != nil || len(report.Links) == 0 || len(report.Links[0].Topics) == 0 {
+		return nil
+	}
+	l, t := report.Links[0], report.Links[0].Topics[0]
+	switch {
+	case t.State != mirrorapi.Promoted:
+		return []string{fmt.Sprintf("This topic is a mirror of the link %s, so it takes no writes, and its retention and "+
+			"log start follow the source.", l.Name), progress(l, t)}
+	case t.LeftBehind > 0:
+		return []string{fmt.Sprintf("This topic was promoted from the link %s, and lacks %s that the source has.",
+			l.Name, prose.Count(t.LeftBehind, "later record"))}
+	}
+	return nil
+}
+
+func progress(l mirrorapi.Link, t mirrorapi.Topic) string {
+	switch reason := cmp.Or(t.Reason, l.Reason); {
+	case t.State == mirrorapi.Failed:
+		return "The copy has failed: " + reason + "."
+	case t.State == mirrorapi.Paused:
+		return "The copy is paused; gregor mirror resume continues it."
+	case t.State == mirrorapi.Stopping:
+		return "The copy is stopping, which needs a leader and enough in-sync replicas for every partition."
+	case reason != "":
+		return "The copy is waiting: " + reason + "."
+	case t.Lag < 0:
+		return "Its lag is not known yet."
+	case t.Lag == 0:
+		return "It has all records of the source."
+	}
+	return fmt.Sprintf("It is %s and %s behind the source.", prose.Count(t.Lag, "record"), prose.Millis(t.LagMs))
+}
