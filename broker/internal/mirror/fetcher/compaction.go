@@ -11,9 +11,10 @@ import (
 const (
 	// minTombstoneLife stands in for a lower delete.retention.ms, with which no first copy could ever finish.
 	minTombstoneLife = time.Minute
-	// Offsets count as empty after emptyProbes fetches, probeInterval apart, have found nothing in them.
-	emptyProbes   = 3
-	probeInterval = 500 * time.Millisecond
+	// Offsets count as empty after probesToSkip fetches, probeInterval apart, have found nothing in them.
+	probesToSkip   = 20
+	probesToNotice = 3
+	probeInterval  = 500 * time.Millisecond
 )
 
 // checkTombstones is called before a gap is copied. It fails if the gap may have held a tombstone or a transaction
@@ -45,7 +46,7 @@ func (f *fetcher) expectMore(c *cursor, now time.Time) {
 // probeUnserved fetches by itself each partition that gets no records although responses have room. Either its next
 // batch is so large that it is served only as the first of a response, or compaction has emptied the end of its log.
 func (f *fetcher) probeUnserved(ctx context.Context, req kmsg.FetchRequest, now time.Time) error {
-	req.SessionID, req.SessionEpoch, req.MaxWaitMillis, req.ForgottenTopics = 0, -1, 0, nil
+	req.SessionID, req.SessionEpoch, req.MaxWaitMillis, req.Topics, req.ForgottenTopics = 0, -1, 0, nil, nil
 	for c := range f.unserved {
 		if now.Before(c.probeAt) {
 			continue
@@ -53,26 +54,38 @@ func (f *fetcher) probeUnserved(ctx context.Context, req kmsg.FetchRequest, now 
 		if time.Since(now) > maxWait/4 || time.Until(f.notBefore) > time.Millisecond || f.window.bytes > maxUncommitted {
 			break
 		}
-		c.probeAt, req.Topics = now.Add(probeInterval), nil
-		c.AddTo(&req, req.MaxBytes)
-		resp, err := f.fetch(ctx, &req)
-		if err != nil {
+		if err := f.probe(ctx, req, c, now); err != nil {
 			return err
 		}
-		if resp.ThrottleMillis > 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			break
-		}
-		switch r := &resp.Topics[0].Partitions[0]; {
-		case r.ErrorCode != 0 || f.session.Find(&resp.Topics[0], r.Partition) != c: // the session will have the error too
-		case len(r.RecordBatches) > 0:
-			c.probes = 0
+	}
+	return nil
+}
+
+// probe returns only errors of the connection.
+func (f *fetcher) probe(ctx context.Context, req kmsg.FetchRequest, c *cursor, now time.Time) error {
+	c.probeAt = now.Add(probeInterval)
+	c.AddTo(&req, req.MaxBytes)
+	// Tiered storage can respond without records while it loads a segment, but it has the end of the log at hand.
+	last := c.probes == probesToSkip-1 && c.probeEnd > c.At.Offset
+	if last {
+		req.Topics[0].Partitions[0].FetchOffset, req.MaxWaitMillis = c.probeEnd-1, int32(maxWait.Milliseconds())
+	}
+	resp, err := f.fetch(ctx, &req)
+	if err != nil || resp.ThrottleMillis > 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return err
+	}
+	switch r := &resp.Topics[0].Partitions[0]; {
+	case r.ErrorCode != 0 || r.PreferredReadReplica >= 0 || f.session.Find(&resp.Topics[0], r.Partition) != c:
+		c.probes = 0 // the session will get the same
+	case len(r.RecordBatches) == 0:
+		err = f.probedEmpty(c, r.HighWatermark, now)
+	default:
+		if c.probes = 0; !last {
 			err = f.apply(c, r, now)
-		default:
-			err = f.probedEmpty(c, r.HighWatermark, now)
 		}
-		if err != nil {
-			f.release(c, err)
-		}
+	}
+	if err != nil {
+		f.release(c, err)
 	}
 	return nil
 }
@@ -83,13 +96,13 @@ func (f *fetcher) probedEmpty(c *cursor, sourceEnd int64, now time.Time) error {
 		c.probeEnd = sourceEnd
 	}
 	switch {
-	case c.probes < emptyProbes || c.probeEnd <= c.At.Offset:
+	case c.probes < probesToNotice || c.probeEnd <= c.At.Offset:
 		return nil
-	case !c.Topic.Config().CleanupPolicy.Compact:
-		// Tiered storage can respond like this while it loads a segment.
+	case c.probeEnd == c.Log.EndOffset(): // only the batch to compare with is gone
+	case c.probes != probesToSkip || !c.Topic.Config().CleanupPolicy.Compact:
 		c.setReason(errors.New("the source sends no records although its high watermark is higher"))
 		return nil
-	case c.probeEnd > c.Log.EndOffset():
+	default:
 		if err := c.checkTombstones(now); err != nil {
 			return err
 		}

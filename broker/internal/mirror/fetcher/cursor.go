@@ -64,6 +64,9 @@ func (f *fetcher) apply(c *cursor, r *kmsg.FetchResponseTopicPartition, now time
 	if r.HighWatermark < 0 || r.HighWatermark > maxOffset || r.LogStartOffset > r.HighWatermark {
 		return fmt.Errorf("the source reports the impossible offsets %d to %d", r.LogStartOffset, r.HighWatermark)
 	}
+	if r.PreferredReadReplica >= 0 && len(r.RecordBatches) == 0 {
+		return errors.New("the source's replica.selector.class sends the link to a follower; let it read from leaders")
+	}
 	c.update(func(s *status) {
 		s.detach()
 		s.sourceStart, s.sourceEnd = r.LogStartOffset, r.HighWatermark

@@ -28,6 +28,7 @@ func TestCopiesGapsAndLogStarts(t *testing.T) {
 		w.logs[3].write("a")
 		w.logs[3].end += 10 // compaction has emptied the end
 		w.start()
+		time.Sleep(20 * time.Second)
 		for range 3 {
 			for i := range w.logs {
 				w.wantCopied(i)
@@ -46,6 +47,34 @@ func TestCopiesGapsAndLogStarts(t *testing.T) {
 			w.t.Fatalf("got %+v", w.manager.Report("old"))
 		}
 	})
+}
+
+func TestSlowTieredStorageIsNoGap(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		w.keys["cleanup.policy"], w.logs[0].remoteBelow = "compact", 1
+		w.logs[0].write("remote")
+		w.logs[0].write("local")
+		w.start()
+		time.Sleep(time.Minute)
+		w.wantHeld(0, "sends no records")
+		w.then(func() { w.logs[0].remoteBelow = 0 })
+		w.wantCopied(0)
+	})
+}
+
+func TestLagStandsStillDuringAStop(t *testing.T) {
+	for _, outage := range []time.Duration{0, time.Minute} {
+		inWorld(t, 1, func(w *world) {
+			w.start()
+			w.locked(func() { w.garble = func([]byte) []byte { return nil } })
+			time.Sleep(outage)
+			w.setState(mirrorapi.Stopping)
+			w.then(func() {})
+			if r := w.report(0); !r.Stopped || r.LagMs/1000 != int64(outage.Seconds()) {
+				w.t.Fatalf("after %v without the source: %+v", outage, r)
+			}
+		})
+	}
 }
 
 func TestChangedSourceFailsAndChangesNothing(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/mirrorapi"
 	"gregor/internal/mirrorlog"
 	"gregor/log"
 )
@@ -63,8 +64,11 @@ func openPartition(local *replica.Partition, state link.Topic, previous *partiti
 	p.sourceStart, p.sourceEnd = -1, -1
 	if previous != nil {
 		previous.update(func(s *status) { p.progress = s.progress })
-		p.detach()
 	}
+	if state.State == mirrorapi.Stopping {
+		p.progress.stop(time.Now().UnixMilli())
+	}
+	p.detach()
 	return p
 }
 

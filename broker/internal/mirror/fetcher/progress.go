@@ -1,6 +1,7 @@
 package fetcher
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 )
@@ -16,6 +17,7 @@ type progress struct {
 	lastTimestamp int64 // of the last batch that was copied
 	completeAt    int64 // the copy has all that the source had at this time
 	emptyAt       int64 // the copy has nothing that was fetched before this time
+	stoppedAt     int64 // the lag does not grow after this time
 	// The source ended at goalEnd at the time goalAt. So completeAt also advances in a copy that never catches up.
 	goalEnd, goalAt int64
 	// lastResponse is that of the fetcher, while the copy has everything. A session does not mention such a partition.
@@ -40,8 +42,17 @@ func (p *progress) detach() {
 	}
 }
 
+// stop keeps the lag as it is now, which is what a failover may lose.
+func (p *progress) stop(now int64) {
+	if p.stoppedAt == 0 && p.lagMs(now) == 0 {
+		p.completeAt = now
+	}
+	p.stoppedAt = cmp.Or(p.stoppedAt, now)
+}
+
 // lagMs returns for how long the source may have had records that the copy lacks, or -1.
 func (p progress) lagMs(now int64) int64 {
+	now = cmp.Or(p.stoppedAt, now)
 	complete := p.lastResponse != nil
 	p.detach()
 	since := p.completeAt

@@ -40,6 +40,7 @@ type sourceLog struct {
 	start, end  int64
 	uncommitted int64
 	code        int16
+	remoteBelow int64 // fetches below it get no records
 }
 
 type sessionPartition struct {
@@ -172,6 +173,9 @@ func (s *mockSource) read(session []*sessionPartition, maxBytes int) (news []kms
 			r.ErrorCode = kerr.OffsetOutOfRange.Code
 		}
 		for _, b := range l.batches {
+			if p.FetchOffset < l.remoteBelow {
+				break
+			}
 			if e, _ := batch.ReadEntry(b); r.ErrorCode == 0 && e.LastOffset >= p.FetchOffset && e.LastOffset < r.HighWatermark {
 				if sent > 0 {
 					b = b[:max(0, min(len(b), maxBytes-sent, int(p.PartitionMaxBytes)-len(r.RecordBatches)))]
