@@ -222,6 +222,11 @@ func TestNextLeaderFinishesTheStop(t *testing.T) {
 	mustMirror(t, w, sourceProducers()...)
 	mustStop(t, w, 1)
 	batches := readAll(t, first, 0, ToLogEnd)
+	const note = "\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" +
+		"\x00\x00\x00\x00\x00\x00\x00\x04" + "\x00\x00\x00\x00\x00\x00\x00\x02"
+	if !bytes.HasSuffix(batches[4], []byte("gregor.mirror.stop\x40"+note)) {
+		t.Fatalf("the stored form of a marker has changed: %x", batches[4])
+	}
 	for n := 4; n <= len(batches); n++ {
 		l, _ := replicaOf(t, slices.Concat(batches[:n]...))
 		wantStopped(t, mustStop(t, leadMirror(t, l, 2), 1))
