@@ -1,0 +1,175 @@
+package integration_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestRegistersAndFinds(t *testing.T) {
+	play(start(t), `
+		GET / -> 200 {}
+		GET /subjects/ -> 200 []
+		GET /associations/resources/-/t?resourceType=topic -> 200 []
+		GET /login -> 404
+		PUT /subjects -> 405 GET
+		POST /subjects/s/versions {$A,"unknown":1,"id":null} -> 200 "version":1,"id":1,"guid"
+		POST /subjects/s/versions {$SPACED} -> 200 "version":1,"id":1
+		POST /subjects/a%2Fb/versions {$SPACED} -> 200 "subject":"a/b","version":1,"id":1
+		POST /subjects/s/versions {$AB} -> 200 "version":2,"id":2
+		POST /subjects/s {$SPACED} -> 200 "version":1 & $A
+		POST /subjects/s {$B} -> 40403
+		POST /subjects/none {$A} -> 40401
+		GET /subjects -> 200 ["a/b","s"]
+		GET /subjects?offset=1&limit=1 -> 200 ["s"]
+		GET /subjects?subjectPrefix=a -> 200 ["a/b"]
+		GET /subjects/s/versions -> 200 [1,2]
+		GET /subjects/s/versions/latest -> 200 $AB
+		GET /subjects/s/versions/-1/schema -> 200 {"type":"record"
+		GET /subjects/s/versions/3 -> 40402
+		GET /subjects/s/versions/0 -> 42202
+		GET /schemas/ids/1?subject=other -> 200 $A
+		GET /schemas/ids/1/subjects -> 200 ["a/b","s"]
+		GET /schemas/ids/2/versions -> 200 [{"subject":"s","version":2}]
+		GET /schemas/ids/3 -> 40403
+		GET /schemas?latestOnly=True&subjectPrefix=s -> 200 [{"subject":"s","version":2
+		POST /subjects/j/versions {"schemaType":"JSON","schema":"{}"} -> 200 99914b93-2bd3-7a50-b983-c5e7c90ae93b
+		GET /schemas/guids/99914b93-2bd3-7a50-b983-c5e7c90ae93b -> 200 "schemaType":"JSON"
+		GET /schemas/guids/99914b93-2bd3-7a50-b983-c5e7c90ae93b/ids -> 200 [{"context":".","id":3}]
+		GET /schemas/guids/x -> 40403
+		POST /subjects/s/versions {"schema":"{"} -> 42201
+		POST /subjects/s/versions {"schemaType":"XML","schema":"{}"} -> 42201 XML
+		POST /subjects/s/versions {} -> 42201
+		POST /subjects/s/versions {"schema":{}} -> 400 /schema
+		POST /subjects/a%0Ab/versions {$A} -> 42208`)
+}
+
+func TestLevels(t *testing.T) {
+	play(start(t), `
+		GET /config -> 200 {"compatibilityLevel":"BACKWARD"}
+		GET /config/s -> 40408
+		GET /config/s?defaultToGlobal=true -> 200 BACKWARD
+		POST /compatibility/subjects/s/versions/latest {$A} -> 200 true
+		POST /subjects/s/versions {$A} -> 200
+		POST /subjects/s/versions {$B} -> 409 version 1 & default
+		POST /subjects/s/versions {"schemaType":"JSON","schema":"{}"} -> 409 type AVRO
+		POST /subjects/s/versions {$AB} -> 200
+		POST /compatibility/subjects/s/versions?verbose=true {$B} -> 200 {"is_compatible":true,"messages":[]}
+		POST /compatibility/subjects/s/versions/1?verbose=true {$B} -> 200 false & version 1
+		POST /compatibility/subjects/s/versions/5 {$B} -> 40402
+		PUT /config {"compatibility":"backward_transitive"} -> 200 {"compatibility":"BACKWARD_TRANSITIVE"}
+		POST /subjects/s/versions {$B} -> 409 version 1 (writer)
+		PUT /config/s {"compatibility":"FORWARD"} -> 200
+		POST /subjects/s/versions {$B} -> 409 version 2 (reader)
+		PUT /config/s {"compatibility":"FULL"} -> 200
+		POST /subjects/s/versions {$B} -> 409 version 2 (reader)
+		PUT /config/s {"compatibility":"NONE"} -> 200
+		POST /subjects/s/versions {$B} -> 200
+		PUT /config/s {"normalize":true} -> 200
+		GET /config/s -> 200 {"compatibilityLevel":"NONE","normalize":true}
+		POST /subjects/s/versions {"schemaType":"JSON","schema":"{\"x\":1,\"y\":2}"} -> 200 "version":4
+		POST /subjects/s/versions {"schemaType":"JSON","schema":"{\"y\":2,\"x\":1}"} -> 200 "version":4
+		PUT /config/s {"compatibility":"SOME"} -> 42203
+		PUT /config/s {"defaultRuleSet":{"domainRules":[{"name":"encrypt"}]}} -> 42205
+		DELETE /config/s -> 200 NONE
+		DELETE /config/s -> 40401
+		DELETE /config -> 200 BACKWARD_TRANSITIVE`)
+}
+
+func TestDeletionAndReferences(t *testing.T) {
+	play(start(t), `
+		POST /subjects/u/versions {$USER,"references":[{"name":"R","subject":"s","version":1}]} -> 42201 register that first
+		POST /subjects/s/versions {$A} -> 200
+		POST /subjects/u/versions {$USER,"references":[{"name":"R","subject":"s","version":-1}]} -> 200 "subject":"s","version":1}]
+		GET /subjects/s/versions/1/referencedby -> 200 [2]
+		DELETE /subjects/s -> 42206
+		DELETE /subjects/u?permanent=true -> 40405
+		DELETE /subjects/u/versions/1?permanent=true -> 40407
+		DELETE /subjects/u/versions/latest -> 200 1
+		DELETE /subjects/u/versions/1 -> 40406
+		DELETE /subjects/u -> 40404
+		GET /subjects?deletedOnly=true -> 200 ["u"]
+		GET /subjects/u/versions -> 40401
+		GET /subjects/u/versions/1?deleted=true -> 200 "deleted":true
+		GET /schemas/ids/2 -> 200 $USER
+		DELETE /subjects/s -> 200 [1]
+		POST /subjects/v/versions {$USER,"references":[{"name":"R","subject":"s","version":1}]} -> 42201
+		DELETE /subjects/s?permanent=true -> 42206
+		DELETE /subjects/u?permanent=true -> 200 [1]
+		GET /schemas/ids/2 -> 40403
+		POST /subjects/s/versions {$A} -> 200 "version":2,"id":1
+		POST /subjects/s/versions {$AB} -> 200 "version":3,"id":3`)
+}
+
+func TestModesAndContexts(t *testing.T) {
+	play(start(t), `
+		GET /mode -> 200 READWRITE
+		GET /mode/s -> 40409
+		POST /subjects/s/versions {$A} -> 200
+		POST /subjects/s/versions {$A,"id":5} -> 42207
+		POST /subjects/s/versions {$AB,"id":5} -> 42205
+		PUT /mode {"mode":"OFF"} -> 42204
+		PUT /mode {"mode":"READONLY"} -> 200
+		POST /subjects/s/versions {$A} -> 200
+		POST /subjects/s/versions {$AB} -> 42205
+		DELETE /subjects/s -> 42205
+		PUT /config/s {"compatibility":"NONE"} -> 42205
+		PUT /mode {"mode":"IMPORT"} -> 42205 force
+		PUT /mode?force=true {"mode":"IMPORT"} -> 200
+		POST /subjects/s/versions {$B} -> 42205 send an id
+		POST /subjects/s/versions {$B,"id":1,"version":7} -> 42205 another schema
+		POST /subjects/s/versions {$B,"id":50,"version":1} -> 42205 version 1
+		POST /subjects/s/versions {$B,"id":50,"version":7} -> 200 "version":7,"id":50
+		POST /subjects/s/versions {$B,"id":50,"version":7} -> 200 "version":7,"id":50
+		DELETE /mode -> 200 IMPORT
+		POST /subjects/t/versions {$AB} -> 200 "id":51
+		POST /subjects/:.x:c/versions {$B} -> 200 "id":1
+		POST /contexts/.x/subjects/u/versions {$USER,"references":[{"name":"R","subject":"c","version":1}]} -> 200 ":.x:u"
+		GET /contexts -> 200 [".",".x"]
+		GET /contexts/.x/subjects -> 200 [":.x:c",":.x:u"]
+		GET /schemas/ids/1 -> 200 $A
+		GET /schemas/ids/1?subject=c -> 200 $B
+		GET /schemas/ids/1?subject=:.x: -> 200 $B
+		GET /contexts/.x/schemas/ids/50 -> 40403
+		PUT /contexts/.x/mode {"mode":"READONLY"} -> 200
+		DELETE /subjects/:.x:u -> 42205
+		DELETE /subjects/:.:t -> 200`)
+}
+
+func TestMetadataAndRulesAreKeptAndInherited(t *testing.T) {
+	play(start(t), `
+		POST /subjects/s/versions {$A,"metadata":{"properties":{"o":"me"}},"ruleSet":{"domainRules":[{"name":"r"}]}} -> 200
+		POST /subjects/s/versions {$A,"metadata":{"tags":null,"properties":{"o":"me"}}} -> 200 "id":1
+		POST /subjects/s {$A} -> 200 "id":1
+		POST /subjects/s/versions {$A,"metadata":{"properties":{"o":"you"}}} -> 200 "id":2
+		POST /subjects/s/versions {$AB} -> 200
+		GET /schemas/ids/3 -> 200 "you" & domainRules
+		POST /subjects/t/versions {$A} -> 200 "id":4
+		POST /subjects/t/versions {$A,"metadata":[]} -> 42201
+		POST /subjects/t/versions {$A,"metadata":{"sensitive":["o"]}} -> 42205`)
+}
+
+func TestProtobufAsTextAndAsDescriptor(t *testing.T) {
+	c := start(t)
+	body := func(text string) string { return `{"schemaType":"PROTOBUF",` + field(text) + `}` }
+	c.Post("/subjects/p/versions", body(`syntax = "proto3"; message M { int32 a = 1; }`)).Want(200)
+	descriptor := c.Get("/schemas/ids/1/schema?format=serialized").Want(200).Without("message").Body
+	c.Post("/subjects/p/versions", body(descriptor)).Want(200, `"version":1,"id":1`)
+	c.Post("/subjects/:.x:p/versions", body(descriptor)).Want(200, "message M")
+}
+
+func TestLimitsAndGuards(t *testing.T) {
+	c := start(t, "gregor.registry.memory.bytes", "2097152")
+	documented := func(size int) string {
+		return "{" + field(`{"type":"int","doc":"`+strings.Repeat("x", size)+`"}`) + "}"
+	}
+	c.Post("/subjects/s/versions", documented(1<<20)).Want(422, "42209")
+	c.With("Expect", "100-continue").Post("/subjects/s/versions", documented(3<<20)).Want(422, "42209")
+	c.Post("/subjects/s/versions", "{"+field(strings.Repeat("[", 50000))+"}").Want(422)
+	c.Post("/subjects/:.a:s/versions", "\uFEFF"+documented(900_000)+"\r\n").Want(200)
+	c.Post("/subjects/:.b:s/versions", documented(900_000)).Want(200)
+	c.Post("/subjects/:.c:s/versions", documented(900_000)).Want(422, "gregor.registry.memory.bytes")
+	play(c, "DELETE /subjects/:.a:s -> 200\nDELETE /subjects/:.a:s?permanent=true -> 200")
+	c.Post("/subjects/:.c:s/versions", documented(900_000)).Want(200)
+	play(c.With("Host", "other.example"), "GET /subjects -> 421 gregor.http.allowed.hosts")
+	play(c.With("Sec-Fetch-Site", "cross-site"), "POST /subjects/s/versions {$A} -> 403")
+}
