@@ -72,7 +72,7 @@ func (v view) outnumbered() bool {
 // Neither holds against the successor, so the role does not move back and forth.
 func (v view) succeedsController() bool {
 	controller, silent := v.peer(v.controller), v.silent()
-	if controller.silent {
+	if controller.silent || controller.down {
 		agreeing := 1
 		for _, p := range v.peers {
 			if !p.silent && p.reach != nil && slices.Contains(p.reach.Silent, v.controller) {

@@ -31,7 +31,9 @@ func (s scene) viewOf(self int32) view {
 	for _, id := range s.ids() {
 		p := peer{id: id, silent: s.apart(self, id), down: slices.Contains(s.dead, id)}
 		if !p.silent && !p.down {
-			silent := slices.DeleteFunc(s.ids(), func(other int32) bool { return !s.apart(id, other) })
+			silent := slices.DeleteFunc(s.ids(), func(other int32) bool {
+				return !s.apart(id, other) && (other != v.controller || !slices.Contains(s.dead, other))
+			})
 			p.reach = &liveness.Reach{Registered: s.ids(), Silent: silent}
 		}
 		if id != self {
@@ -57,6 +59,7 @@ func TestRules(t *testing.T) {
 		"link of the controller": {scene{3, "12", nil}, nil, nil, []int32{3}},
 		"link of two others":     {scene: scene{3, "23", nil}},
 		"all apart":              {scene{3, "12 13 23", nil}, []int32{1, 2, 3}, []int32{1, 2, 3}, nil},
+		"controller refuses":     {scene{3, "", []int32{1}}, nil, nil, []int32{2}},
 		"majority dead":          {scene: scene{3, "", []int32{1, 2}}},
 		"one dead and a cut":     {scene{3, "23", []int32{1}}, nil, []int32{2, 3}, nil},
 		"two brokers":            {scene{2, "12", nil}, nil, []int32{1, 2}, nil},

@@ -14,7 +14,7 @@ func (c Conditions) suspectCutLeader(p controller.Partition) Conditions {
 	}
 	next := c.status(p, p.Leader)
 	switch {
-	case next == Silent && c.majorityMisses(p.Leader):
+	case next == Silent && (c.majorityMisses(p.Leader) || c.missesMajority(p.Leader)):
 		next = Down // the fault is not in the controller's own network
 	case next == Healthy && c.lostItsFollowers(p):
 		next = Silent
@@ -35,6 +35,11 @@ func (c Conditions) majorityMisses(id int32) bool {
 		}
 	}
 	return witnesses > len(c.Brokers)/2
+}
+
+// missesMajority reports whether a broker says itself that it cannot reach most of the brokers, though they are healthy.
+func (c Conditions) missesMajority(id int32) bool {
+	return len(filter(c.Unreached[id], func(other int32) bool { return c.Brokers[other] == Healthy })) > len(c.Brokers)/2
 }
 
 // lostItsFollowers reports whether the leader reaches too few followers to remove the others quickly, while these are

@@ -47,3 +47,17 @@ func TestSilentLeaderWithOneFollowerIsReplacedIfAMajorityMissesIt(t *testing.T) 
 		}
 	}
 }
+
+// Its followers still fetch from it, but as a coordinator it can complete no transaction.
+func TestSilentLeaderWithOneFollowerIsReplacedIfItMissesAMajority(t *testing.T) {
+	p := controller.Partition{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, Leader: 1}
+	for want, missed := range map[int32][]int32{2: {2, 3}, 1: {3, 4}} {
+		c := Conditions{
+			Brokers:   map[int32]Status{1: Silent, 2: Healthy, 3: Healthy},
+			Unreached: map[int32][]int32{1: missed}, MinISR: 2,
+		}
+		if next, reason := Failover(p, c); next.Leader != want {
+			t.Errorf("it misses %v: leader is %d (%s), want %d", missed, next.Leader, reason, want)
+		}
+	}
+}

@@ -19,17 +19,20 @@ const (
 
 // Reach is what a broker reports of its contact with the others. It is immutable.
 type Reach struct {
-	// Registered are the brokers that it counts as alive, and Silent those of them that miss its heartbeats.
+	// Registered are the brokers that it counts as alive, and Silent those of them that miss its heartbeats. A
+	// controller that is Down counts as silent: behind a firewall that rejects connections, it keeps its session and
+	// does not know that it should give way.
 	Registered, Silent []int32
 }
 
 // tellReach adds this broker's Reach to the response for another gregor.
 func (m *Monitor) tellReach(resp *kmsg.ApiVersionsResponse) {
 	var value []byte
-	for _, id := range m.conf.Cluster.Snapshot().IDs() {
+	live := m.conf.Cluster.Snapshot()
+	for _, id := range live.IDs() {
 		value = append(binary.BigEndian.AppendUint32(value, uint32(id)), 0)
 		// Not State: two brokers would keep each other silent with their reports.
-		if w := m.current(id); w != nil && w.state() == Silent {
+		if w := m.current(id); w != nil && (w.state() == Silent || w.state() == Down && id == live.Controller) {
 			value[len(value)-1] = 1
 		}
 	}
