@@ -35,8 +35,7 @@ func TestLogCompactionTester(t *testing.T) {
 		t.Run(codec, func(t *testing.T) {
 			args := []string{"--bootstrap-server", b.Addr(), "--messages", "60000", "--duplicates", "20", "--topics", "2", "--percent-deletes", "20",
 				"--sleep", "3", "--compression-type", codec}
-			cmd := jars.Java(t.Context(), lib+"/*", "org.apache.kafka.tools.LogCompactionTester", args...)
-			out, err := cmd.CombinedOutput()
+			out, err := runTester(t, lib, args)
 			text := string(out)
 			if err != nil || !strings.Contains(text, "Data verification is completed") {
 				t.Fatalf("%v\n%.6000s", err, text)
@@ -53,6 +52,21 @@ func TestLogCompactionTester(t *testing.T) {
 	}
 	b.Stop(t)
 	dump(t, b.Dir())
+}
+
+// runTester repeats a run that has not read to the end. The tool stops at the first empty poll, which should be one
+// that has timed out. But a poll also returns nothing, at once, if it only passes offsets that compaction has removed.
+func runTester(t *testing.T, lib string, args []string) (out []byte, err error) {
+	const pollTimeout = 20 * time.Second
+	for range 3 {
+		began := time.Now()
+		out, err = jars.Java(t.Context(), lib+"/*", "org.apache.kafka.tools.LogCompactionTester", args...).CombinedOutput()
+		if err == nil || time.Since(began) >= pollTimeout {
+			break
+		}
+		t.Logf("the tool stopped before a poll had timed out:\n%s", lastLines(string(out), 4))
+	}
+	return out, err
 }
 
 func lastLines(text string, n int) string {
