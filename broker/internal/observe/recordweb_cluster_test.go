@@ -40,6 +40,16 @@ func TestALeaderOnAnotherBroker(t *testing.T) {
 	}
 }
 
+// With one replica and no reader, only the forwarded request itself can start the sync.
+func TestAForwardedRecordIsSynced(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 2, webtest.Settings()...)
+	c.CreateTopic("t", []int32{1})
+	console := webtest.For(c.Brokers[0])
+	kafkatest.WaitFor(t, func() bool { return console.Get(topicPath+"/0/records").Status == 200 })
+	console.Post(topicPath, "v").Want(200)
+}
+
 func TestABrokerThatDoesNotAnswer(t *testing.T) {
 	f := startRecordPages(t, 3)
 	f.write(0, at(1, "a", "here"))

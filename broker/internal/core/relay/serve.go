@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/peers"
+	"gregor/internal/deferred"
 	"gregor/wire"
 )
 
@@ -35,7 +36,8 @@ func (r *Registry) handle(ctx context.Context, req api.Request) wire.Reply {
 	if err != nil {
 		return wire.Reply{Body: wire.Message(response(nil, err))}
 	}
-	ctx, cancel := context.WithCancel(ctx)
+	// The slot belongs to the goroutine of the connection, which would not commit a forwarded Produce.
+	ctx, cancel := context.WithCancel(deferred.WithSlot(ctx, nil))
 	p, wake := &pendingAnswer{cancel: cancel, done: make(chan struct{})}, req.Wake
 	go func() {
 		defer wake()
