@@ -9,6 +9,9 @@ import (
 
 var errNoValue = errors.New(`"value" is missing (it may be null, which is a tombstone)`)
 
+// ErrDecoded is the error for a decoded key or value that would be written as text.
+var ErrDecoded = errors.New("it was printed with --decode; copy records without that flag")
+
 // pair is the key and the value of a record or a header.
 type pair struct {
 	key, value []byte
@@ -19,11 +22,13 @@ type pair struct {
 type field struct {
 	plain, base64 []byte // as they are written
 	encoding      []byte
+	schema        []byte // with which gregor consume has decoded it
+	wantsJSON     bool
 }
 
 // readPair reads a record or a header. It calls other for each field that is not about the key or the value.
-func (p *Parser) readPair(what string, other func(name []byte) error) (out pair, err error) {
-	var key, value field
+func (p *Parser) readPair(what string, isRecord bool, other func(name []byte) error) (out pair, err error) {
+	key, value := field{wantsJSON: isRecord && p.JSONKeys}, field{wantsJSON: isRecord && p.JSONValues}
 	isLine := p.limits == nil
 	err = p.readObject(what, func(name []byte) (err error) {
 		switch {
@@ -35,6 +40,10 @@ func (p *Parser) readPair(what string, other func(name []byte) error) (out pair,
 			key.base64, err = p.readValue()
 		case isLine && string(name) == "value_base64":
 			value.base64, err = p.readValue()
+		case isLine && isRecord && string(name) == "key_schema":
+			key.schema, err = p.readValue()
+		case isLine && isRecord && string(name) == "value_schema":
+			value.schema, err = p.readValue()
 		case !isLine && string(name) == "key_encoding":
 			key.encoding, err = p.readText()
 		case !isLine && string(name) == "value_encoding":
@@ -56,9 +65,25 @@ func (p *Parser) readPair(what string, other func(name []byte) error) (out pair,
 
 func isNull(raw []byte) bool { return raw == nil || raw[0] == 'n' }
 
+// forSchema returns a key or a value as JSON. Null is a tombstone, unless it is said to be JSON: a schema can encode it.
+func (f field) forSchema(name string) ([]byte, error) {
+	switch encoding := string(f.encoding); {
+	case !f.wantsJSON:
+		return nil, fmt.Errorf("%w, or name a schema to encode the %s with", ErrDecoded, name)
+	case !isNull(f.base64) || encoding != "" && encoding != "json":
+		return nil, fmt.Errorf("the %s must be JSON, because a schema encodes it", name)
+	case isNull(f.plain) && f.schema == nil && encoding == "":
+		return nil, nil
+	}
+	return f.plain, nil
+}
+
 // decode returns the bytes of a key or a value, and nil for null. Without an encoding, a string is text and anything
 // else is JSON.
 func (p *Parser) decode(name string, f field) (data []byte, err error) {
+	if f.wantsJSON || f.schema != nil {
+		return f.forSchema(name)
+	}
 	raw, isBase64 := f.plain, string(f.encoding) == "base64"
 	switch string(f.encoding) {
 	case "json":

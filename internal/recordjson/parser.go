@@ -40,6 +40,9 @@ type Limits struct {
 
 // Parser reads records, and allocates only for their headers. The zero value is ready to use.
 type Parser struct {
+	// JSONKeys and JSONValues keep the quotes of a record's key or value that is a string, for a schema to encode.
+	JSONKeys, JSONValues bool
+
 	decoder jsontext.Decoder
 	input   []byte
 	source  bytes.Buffer // of input, which the decoder then reads in place
@@ -106,7 +109,7 @@ func (p *Parser) finish(err error) error {
 
 func (p *Parser) readRecord(what string) (Record, error) {
 	r := Record{Partition: -1}
-	pair, err := p.readPair(what, func(name []byte) error { return p.readRecordField(name, &r) })
+	pair, err := p.readPair(what, true, func(name []byte) error { return p.readRecordField(name, &r) })
 	if err == nil && !pair.hasValue {
 		err = errNoValue
 	}
@@ -167,7 +170,7 @@ func (p *Parser) readHeaders(name []byte, r *Record) error {
 		limit = p.limits.Headers
 	}
 	return p.readArray(name, limit, func(i int) error {
-		pair, err := p.readPair("it", unknownField)
+		pair, err := p.readPair("it", false, unknownField)
 		switch isLine := p.limits == nil; {
 		case isLine && err != nil:
 			return fmt.Errorf("header %d: %w", i+1, err)

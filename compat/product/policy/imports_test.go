@@ -14,6 +14,8 @@ func mayImport() map[string][]string {
 		"wire":     {"wire", "internal/budget", "internal/deferred"},
 		"log":      {"log", "internal/recordhook", "internal/syserr"},
 
+		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
+
 		"broker":                 {"broker", "wire", "log"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest"},
