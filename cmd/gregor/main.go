@@ -33,6 +33,7 @@ import (
 	"gregor/cmd/gregor/internal/command/profile"
 	"gregor/cmd/gregor/internal/command/queue"
 	"gregor/cmd/gregor/internal/command/quota"
+	"gregor/cmd/gregor/internal/command/schemas"
 	"gregor/cmd/gregor/internal/command/scrub"
 	"gregor/cmd/gregor/internal/command/security"
 	"gregor/cmd/gregor/internal/command/stats"
@@ -100,7 +101,7 @@ func rootCommand(s streams) *cobra.Command {
 	addGroup(root, "Run a broker:", serveCommand(s), reloadCommand(s), explain.Command(t), partitions.Command(t),
 		scrub.Command(t), mirror.Command(t), security.Command(t, &brokerSettings{streams: s}))
 	addGroup(root, "Write and read records (any Kafka):",
-		produce.Command(t), consume.Command(t), find.Command(t), queue.Command(t), perf.Command(t))
+		produce.Command(t), consume.Command(t), find.Command(t), schemas.Command(t), queue.Command(t), perf.Command(t))
 	addGroup(root, "Manage a cluster (any Kafka):",
 		topic.Command(t), group.Command(t), txn.Command(t), configCommand, health.Command(t), stats.Command(t),
 		clusterCommand, cluster.ReplicasCommand(t), user.Command(t, &brokerSettings{streams: s}), acl.Command(t),

@@ -12,6 +12,7 @@
 //	inventory  lists topics
 //	position   resolves positions such as 10m to offsets
 //	question   the private request for what only gregor can answer
+//	registry   the connection to a schema registry
 //	rejection  the reasons for which brokers reject records
 //
 // Replicas are moved by the plans of gregor/internal/placement, which the controller uses too:

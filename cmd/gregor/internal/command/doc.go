@@ -10,6 +10,7 @@
 //	queue     creates job queues and replays their dead letters
 //	explain   asks the broker why something is as it is
 //	find      looks up records by key
+//	schemas   gregor schema, for any schema registry
 //	profile   saves connections under a name
 //	scrub     has brokers check their segments for damage
 //	mirror    manages links to other clusters; mirror/records compares and returns their records

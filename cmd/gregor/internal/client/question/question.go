@@ -26,9 +26,7 @@ var ErrNotGregor = errors.New("the cluster runs Apache Kafka or an older gregor,
 // Run is like s.Run, and connects with a client that can ask questions.
 func Run(s *admin.Session, run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
-		// The request has no timeout of its own for the library to add. These are the bounds that it accepts.
-		timeout := kgo.RequestTimeoutOverhead(min(max(s.Connection.Timeout, time.Second), 15*time.Minute))
-		s.ClientOptions = append(ClientOptions(), timeout)
+		s.ClientOptions = ClientOptionsWithin(s.Connection.Timeout)
 		return s.Run(run)(c, args)
 	}
 }
@@ -41,6 +39,12 @@ func ClientOptions() []kgo.Opt {
 		kgo.MaxVersions(versions),
 		kgo.SoftwareNameAndVersion(peers.SoftwareName, "cli"), // brokers hide the request from other software
 	}
+}
+
+// ClientOptionsWithin is ClientOptions for a client that waits so long for an answer.
+func ClientOptionsWithin(timeout time.Duration) []kgo.Opt {
+	// The request has no timeout of its own for the library to add. These are the bounds that it accepts.
+	return append(ClientOptions(), kgo.RequestTimeoutOverhead(min(max(timeout, time.Second), 15*time.Minute)))
 }
 
 // Ask puts the named question to one broker, and decodes the answer into answer. It also returns the answer as the

@@ -17,6 +17,7 @@ import (
 
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/position"
+	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/cmd/gregor/internal/term/interrupt"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
@@ -33,6 +34,7 @@ type options struct {
 	separator recordio.Separator
 	protocol  string
 	template  recordio.Template
+	decoding  registry.DecodeOptions
 
 	topics, patterns []string
 	exit             bool
@@ -46,6 +48,7 @@ func Command(s terminal.Streams) *cobra.Command {
 		Short: "Print the records of topics",
 		Long: `Prints the value of each record from the start of the topics, then waits for more.
 --format json adds the key, headers, topic, partition, offset and timestamp.
+--decode prints Avro, Protobuf and JSON Schema records as JSON.
 -f prints a format string for each record, with the fields of kcat:
 ` + recordio.TemplateHelp + `
 
@@ -58,6 +61,7 @@ A share group is a queue: each record goes to one of the group's members, and is
 acknowledged once it has been printed. A new share group starts at the end.`,
 		Example: `  gregor consume test
   gregor consume orders --from 10m --to end --format json
+  gregor consume orders --decode
   gregor consume orders payments -f '%t %k: %s\n'
   gregor consume --pattern 'logs\..*' --from end
   gregor consume orders --partition 2 --from 1500 --count 1
@@ -80,6 +84,7 @@ acknowledged once it has been printed. A new share group starts at the end.`,
 	}
 	o.cluster.AddFlags(c)
 	o.format.AddFlag(c)
+	o.decoding.AddFlags(c)
 	o.selection.From.AddFlag(c, "from", "o", "where to begin (default start)")
 	o.selection.To.AddFlag(c, "to", "", "stop before this position, at the latest at the present end")
 	f := c.Flags()
@@ -192,6 +197,13 @@ func (o *options) run(ctx context.Context, s terminal.Streams) error {
 func (o *options) print(ctx context.Context, s terminal.Streams) (finished bool, err error) {
 	ctx, stop := interrupt.OnClosedPipe(ctx, s.Out)
 	defer stop()
+	writer := recordio.NewWriter(s, o.format, o.separator)
+	writer.SetTemplate(o.template)
+	disconnect, err := o.decoding.Apply(ctx, &o.cluster, writer, s.Err)
+	if err != nil {
+		return false, err
+	}
+	defer disconnect()
 	reader, err := NewReader(ctx, &o.cluster, o.selection, s.Err)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -199,8 +211,6 @@ func (o *options) print(ctx context.Context, s terminal.Streams) (finished bool,
 		}
 		return false, err
 	}
-	writer := recordio.NewWriter(s, o.format, o.separator)
-	writer.SetTemplate(o.template)
 	err = reader.Run(ctx, func(records []*kgo.Record) error {
 		err := write(ctx, writer, records)
 		if errors.Is(err, syscall.EPIPE) {

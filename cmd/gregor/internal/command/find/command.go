@@ -17,6 +17,7 @@ import (
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/position"
 	"gregor/cmd/gregor/internal/client/question"
+	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -43,6 +44,7 @@ type options struct {
 	partition              int32
 	count                  int64
 	separator              recordio.Separator
+	decoding               registry.DecodeOptions
 }
 
 // Command returns "gregor find".
@@ -74,6 +76,7 @@ the search failed or is incomplete.`,
 	}
 	s := admin.NewSession(c, streams)
 	c.ValidArgsFunction = connect.FirstArg(s.Connection.CompleteTopics, cobra.ShellCompDirectiveNoFileComp)
+	o.decoding.AddFlags(c)
 	f := c.Flags()
 	f.StringVarP(&o.key, "key", "k", "", "the whole `KEY`, as text")
 	f.StringVar(&o.keyHex, "key-hex", "", "a binary key in `HEX`")
@@ -166,7 +169,12 @@ func (o *options) run(s *admin.Session, q query) error {
 		})
 	}
 	out := &printer{session: s, writer: recordio.NewWriter(s.Streams, s.Format, o.separator), topic: q.Topic}
-	err := (&search{session: s, ask: ask, out: out, count: o.count}).run(ctx, q)
+	disconnect, err := o.decoding.Apply(ctx, &s.Connection, out.writer, s.Err)
+	if err != nil {
+		return err
+	}
+	defer disconnect()
+	err = (&search{session: s, ask: ask, out: out, count: o.count}).run(ctx, q)
 	switch {
 	case errors.Is(err, syscall.EPIPE):
 		return nil

@@ -21,6 +21,7 @@ import (
 type options struct {
 	cluster  connect.Options
 	settings Settings
+	schemas  schemas
 	format   terminal.Format
 
 	key                            string
@@ -48,10 +49,13 @@ The exit code is 0 only if the broker acknowledged every record.
 
 With --format json a line describes a whole record, as consume prints it:
   {"key":"k","value":"v","headers":[{"key":"h","value":"x"}]}
-The output of kcat -J is accepted too.`,
+The output of kcat -J is accepted too.
+
+With --schema each value is JSON, and is encoded with a registered schema.`,
 		Example: `  echo hello | gregor produce test
   gregor produce logs app.log --compression zstd
   echo 'order-1:paid' | gregor produce orders -K : -H source=shop
+  echo '{"id":1}' | gregor produce orders --schema orders-value
   gregor produce images --whole-file a.png b.png
   kcat -b old:9092 -C -e -J -t orders | gregor produce -J -t orders
   gregor consume orders --to end --format json | gregor produce copy --format json`,
@@ -71,6 +75,7 @@ The output of kcat -J is accepted too.`,
 	o.cluster.AddFlags(c)
 	o.settings.AddFlags(c)
 	o.format.AddFlag(c)
+	o.schemas.addFlags(c)
 	f := c.Flags()
 	f.StringVarP(&o.key, "key", "k", "", "key for records that have none")
 	f.VarP(&o.separator, "key-separator", "K", `split each line into key and value at this text, such as : or '\t'`)
@@ -136,10 +141,14 @@ func (o *options) readFlags(c *cobra.Command) error {
 		}
 		o.template.Headers = append(o.template.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 	}
-	return nil
+	o.parser.KeepJSON(o.schemas.Key != "", o.schemas.Value != "")
+	return o.schemas.checkFlags(c)
 }
 
 func (o *options) run(ctx context.Context, s terminal.Streams, files []string) error {
+	if err := o.schemas.load(ctx, &o.cluster); err != nil {
+		return err
+	}
 	sender, err := NewSender(ctx, &o.cluster, o.settings)
 	if err != nil {
 		return err

@@ -13,6 +13,8 @@ import (
 
 	"gregor/cmd/gregor/internal/term/recordio"
 	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/recordjson"
+	"gregor/internal/textfile"
 )
 
 const (
@@ -89,12 +91,17 @@ func (o *options) sendWhole(sender *Sender, name string, in *input) error {
 	if err == nil && len(content) > limit {
 		err = fmt.Errorf("the record has over %d bytes; %s", limit, sender.sizeAdvice())
 	}
+	if err == nil && o.schemas.Value != "" {
+		var text string
+		text, err = textfile.Decode(content)
+		content = []byte(text)
+	}
 	if err == nil {
 		record := o.template
 		if record.Value = content; o.tombstones && len(content) == 0 {
 			record.Value = nil
 		}
-		err = sender.Send(&record, nil)
+		err = o.send(sender, &record)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
@@ -106,6 +113,8 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 	limit, parse, isJSON := sender.topic.batchBytes, o.parseText, o.format == terminal.JSON
 	if isJSON {
 		limit, parse = limit*jsonExpansion, o.parseJSON
+	} else if !o.schemas.Empty() {
+		limit *= jsonExpansion
 	}
 	lines := recordio.NewLineReader(in, limit, o.raw || o.delimiter != nil)
 	if o.delimiter != nil {
@@ -133,7 +142,7 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 			if isJSON && !o.warnedExpiry && sender.topic.hasExpired(record.Timestamp, in.readAt) {
 				o.warnOfExpiry(name, number, record.Timestamp)
 			}
-			err = sender.Send(&record, nil)
+			err = o.send(sender, &record)
 		}
 		if err != nil {
 			return fmt.Errorf("%s, line %d: %w", name, number, err)
@@ -141,9 +150,17 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 	}
 }
 
+func (o *options) send(sender *Sender, r *kgo.Record) error {
+	if err := o.schemas.encode(r); err != nil {
+		return err
+	}
+	return sender.Send(r, nil)
+}
+
 // isFiller reports a blank line in a format in which it cannot be a record.
 func (o *options) isFiller(line []byte) bool {
-	if o.format != terminal.JSON && o.separator == nil || len(bytes.TrimSpace(line)) > 0 {
+	takesEmpty := o.schemas.Value == "" || o.tombstones
+	if o.format != terminal.JSON && o.separator == nil && takesEmpty || len(bytes.TrimSpace(line)) > 0 {
 		return false
 	}
 	return o.separator == nil || !bytes.Contains(line, o.separator)
@@ -158,7 +175,7 @@ func (o *options) warnOfMisreading(name string, number int, line []byte, splitsA
 	case number > 1 || o.raw || o.delimiter != nil:
 	case bytes.IndexByte(line, '\r') >= 0:
 		problem = `line 1 has a CR, which stays in the record; if CR ends your lines, use --delimiter '\r'`
-	case recordio.IsKcatJSON(line):
+	case o.schemas.Value == "" && recordio.IsKcatJSON(line):
 		problem = "it looks like the output of kcat -J, but each line becomes a value; " +
 			"to write the records that the lines describe, use --format json"
 	}
@@ -200,7 +217,7 @@ func (o *options) parseText(line []byte, r *kgo.Record) error {
 // parseJSON is parseText for --format json.
 func (o *options) parseJSON(line []byte, r *kgo.Record) error {
 	parsed, err := o.parser.Parse(line)
-	if errors.Is(err, recordio.ErrKcat) {
+	if errors.Is(err, recordio.ErrKcat) || errors.Is(err, recordjson.ErrDecoded) {
 		return err
 	}
 	if err != nil {

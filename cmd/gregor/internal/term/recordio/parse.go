@@ -15,6 +15,11 @@ type JSONParser struct {
 	wasKcat bool // the last line was kcat's
 }
 
+// KeepJSON makes Parse return keys or values as JSON, for a schema to encode.
+func (p *JSONParser) KeepJSON(keys, values bool) {
+	p.parser.JSONKeys, p.parser.JSONValues = keys, values
+}
+
 // Parse reads one record, whose key and value are valid until the next call, and while line is unchanged. It ignores
 // the topic and offset, and returns partition -1 if the line has none. A line with the field "payload" is kcat's.
 func (p *JSONParser) Parse(line []byte) (r kgo.Record, err error) {

@@ -39,6 +39,7 @@ type Writer struct {
 	format    terminal.Format
 	separator Separator
 	template  Template
+	decode    Decoder
 	escape    bool
 	encoder   *json.Encoder
 	scratch   JSON
@@ -65,6 +66,9 @@ func (w *Writer) Write(records []*kgo.Record) error {
 	} else if len(w.template.parts) > 0 {
 		write = w.writeTemplate
 	}
+	if plain := write; w.decode != nil {
+		write = func(r *kgo.Record) error { return w.writeDecoded(r, plain) }
+	}
 	for _, r := range records {
 		if err := write(r); err != nil {
 			return err
@@ -75,10 +79,14 @@ func (w *Writer) Write(records []*kgo.Record) error {
 
 func (w *Writer) writeJSON(r *kgo.Record) error {
 	w.scratch.Set(r)
+	return w.encode(&w.scratch)
+}
+
+func (w *Writer) encode(record any) error {
 	if w.escape {
-		return terminal.WriteJSON(w.out, &w.scratch)
+		return terminal.WriteJSON(w.out, record)
 	}
-	return w.encoder.Encode(&w.scratch)
+	return w.encoder.Encode(record)
 }
 
 func (w *Writer) writeText(r *kgo.Record) error {

@@ -40,7 +40,7 @@ func readFile(path string, getenv func(string) string) (file, error) {
 		return file{}, fmt.Errorf("%s has no settings; for no TLS, write security.protocol=PLAINTEXT", path)
 	}
 	f := file{path, properties, maps.Clone(properties.Values), getenv("KAFKA_OPTS"), getenv}
-	if err := f.resolveReferences(); err != nil {
+	if err := f.resolveReferences(isOfConnection); err != nil {
 		return f, err
 	}
 	return f, f.translateLibrdkafka()
@@ -65,8 +65,8 @@ func (f file) errorf(key, format string, args ...any) error {
 	return fmt.Errorf("%s: %w", f.place(key), fmt.Errorf(format, args...))
 }
 
-// resolveReferences replaces references to config providers in the settings of the connection.
-func (f file) resolveReferences() error {
+// resolveReferences replaces references to config providers in the settings whose keys are wanted.
+func (f file) resolveReferences(wanted func(key string) bool) error {
 	if f.get("config.providers") == "" {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (f file) resolveReferences() error {
 	settings := maps.Clone(f.Values)
 	maps.DeleteFunc(settings, func(key, _ string) bool { return !strings.HasPrefix(key, "config.providers") })
 	for _, key := range slices.Sorted(maps.Keys(f.Values)) {
-		if !isOfConnection(key) || !strings.Contains(f.Values[key], "${") {
+		if !wanted(key) || !strings.Contains(f.Values[key], "${") {
 			continue
 		}
 		settings[carrier] = f.Values[key]

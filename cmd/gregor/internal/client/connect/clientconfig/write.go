@@ -88,7 +88,7 @@ func withAbsolutePath(key, value string) string {
 	case slices.Contains([]string{
 		trustStoreKey, "ssl.keystore.location", assertionFileKey, signingKeyFileKey, templateFileKey,
 		authorityFileKey, certificateFileKey, keyFileKey,
-	}, key):
+	}, strings.TrimPrefix(key, registryPrefix)):
 		return absolute(path)
 	}
 	return value
