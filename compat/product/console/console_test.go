@@ -14,9 +14,9 @@ import (
 // TestConsole visits a broker without login: first empty, then with a workload. Later steps see what earlier ones did.
 func TestConsole(t *testing.T) {
 	t.Parallel()
-	address := harness.FreeAddr(t)
+	address, registry := harness.FreeAddr(t), harness.FreeAddr(t)
 	broker := harness.Start(t, harness.Config{
-		Flags: []string{"--http", address},
+		Flags: []string{"--http", address, "--registry", registry},
 		Set:   []string{"group.initial.rebalance.delay.ms=0"},
 	})
 	b := startBrowser(t, "http://"+address)
@@ -41,6 +41,8 @@ func TestConsole(t *testing.T) {
 	b.step("delete a group", deleteGroup)
 	b.step("transactions", transactions)
 	b.step("administration", administration)
+	b.step("schemas", func(t *testing.T, b *browser) { schemas(t, b, registry) })
+	b.step("decoded records", func(t *testing.T, b *browser) { decodedRecords(t, b, broker) })
 	b.step("clients", clients)
 	b.step("brokers", brokers)
 	b.step("missing page", missingPage)
@@ -55,7 +57,7 @@ func firstSteps(b *browser, kafkaAddress string) {
 	b.audit("first-steps")
 	b.click("Copy")
 	b.see("Copied")
-	for _, section := range []string{"Topics", "Groups", "Transactions", "Clients"} {
+	for _, section := range []string{"Topics", "Schemas", "Groups", "Transactions", "Clients"} {
 		b.follow(section)
 		b.waitFor(`document.querySelector(".empty")`)
 	}

@@ -33,6 +33,7 @@ func TestDescriptionMatchesTheBroker(t *testing.T) {
 	s.addOfflinePartition()
 	s.useTopics()
 	s.useRecords()
+	s.useSchemas()
 	s.useGroups()
 	s.useTransactions()
 	s.useAdministration()

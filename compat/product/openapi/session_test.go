@@ -25,6 +25,7 @@ type session struct {
 	client
 	checker           *checker
 	anonymous, nobody client // without a login, and without rights
+	registry          client // of the administrator, and not checked
 
 	broker *harness.Broker
 	data   string // its directory
@@ -45,8 +46,9 @@ func start(t *testing.T) (s session) {
 	if code, output := harness.RunArgs(t, harness.Binary(t), args, patience); code != 0 {
 		t.Fatalf("gregor %q: %s", args, output)
 	}
+	registry := "https://" + harness.FreeAddr(t)
 	s.broker = harness.Start(t, harness.Config{
-		File: filepath.Join(dir, "server.properties"), Flags: []string{"--http", "https://" + console},
+		File: filepath.Join(dir, "server.properties"), Flags: []string{"--http", "https://" + console, "--registry", registry},
 		Set: []string{
 			"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=4",
 			"transaction.state.log.num.partitions=1",
@@ -60,6 +62,7 @@ func start(t *testing.T) (s session) {
 	}
 	trust, password := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}, read("admin.password")
 	trust.RootCAs.AppendCertsFromPEM([]byte(read("ca.pem")))
+	s.registry = newClient(t, registry, trust).as("admin", password).with("Content-Type", "application/json")
 
 	s.dial = func(more ...kgo.Opt) *kgo.Client {
 		login := scram.Auth{User: "admin", Pass: password}.AsSha512Mechanism()

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/observe/console/openapi"
 	"gregor/broker/internal/observe/console/overviewweb"
 	"gregor/broker/internal/observe/console/recordweb"
+	"gregor/broker/internal/observe/console/schemaweb"
 	"gregor/broker/internal/observe/console/settingsweb"
 	"gregor/broker/internal/observe/console/topicweb"
 	"gregor/broker/internal/observe/console/txnweb"
@@ -28,6 +29,7 @@ func Routes() []web.Route {
 		openapi.Routes(),
 		overviewweb.Routes(),
 		recordweb.Routes(),
+		schemaweb.Routes(),
 		settingsweb.Routes(),
 		topicweb.Routes(),
 		txnweb.Routes(),

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/observe/inspect/groupview"
 	"gregor/broker/internal/observe/inspect/history"
 	"gregor/broker/internal/observe/inspect/recordview"
+	"gregor/broker/internal/observe/inspect/schemaview"
 	"gregor/broker/internal/observe/inspect/topicview"
 	"gregor/broker/internal/observe/inspect/txnview"
 	"gregor/broker/internal/quorum/roster"
@@ -102,6 +103,9 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 		Catalog: p.Catalog, Cluster: p.Cluster, Quotas: p.Quotas, Audit: p.Audit,
 		KeyIndexes: p.KeyIndexes, SearchedBytes: p.SearchedBytes,
 	})
+	if conf.Registry.Address != "" {
+		schemaview.Register(r)
+	}
 	txnview.Register(r, txnview.Config{Catalog: p.Catalog, Coordinator: p.Transactions, Now: p.Now})
 	clientview.Register(r, clientview.Config{NodeID: p.NodeID, Connections: p.Connections})
 	return recorder

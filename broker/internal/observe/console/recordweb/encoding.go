@@ -34,6 +34,9 @@ type recordJSON struct {
 	Headers     []pairJSON        `json:"headers"`
 	Transaction committed.Outcome `json:"transaction,omitempty"`
 	Truncated   []string          `json:"truncated,omitempty"` // of key, value and headers
+
+	KeyDecoded   *decodedJSON `json:"key_decoded,omitempty"`
+	ValueDecoded *decodedJSON `json:"value_decoded,omitempty"`
 }
 
 func encodeRecords(records []recordview.Record) []recordJSON {
@@ -48,7 +51,7 @@ func encodeRecord(r *recordview.Record) recordJSON {
 	out := recordJSON{
 		Partition: r.Partition, Offset: r.Offset, Timestamp: timeOf(r.Timestamp), Millis: r.Timestamp,
 		pairJSON: encodePair(r.Key, r.Value), ValueSize: r.Value.Size, Headers: make([]pairJSON, len(r.Headers)),
-		Transaction: r.Transaction,
+		Transaction: r.Transaction, KeyDecoded: encodeDecoded(r.DecodedKey), ValueDecoded: encodeDecoded(r.DecodedValue),
 	}
 	for i, h := range r.Headers {
 		out.Headers[i] = encodePair(h.Key, h.Value)

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/internal/observe/console/ui"
 	"gregor/broker/internal/observe/console/web"
 	"gregor/broker/internal/observe/inspect/recordview"
+	"gregor/internal/schemaclient"
 	"gregor/log/batch"
 )
 
@@ -19,6 +20,7 @@ const maxFormBytes = 4 << 20
 type produceForm struct {
 	Submitted                                bool
 	Key, Value, Headers, Partition, Encoding string
+	Schemas                                  schemaclient.Choice
 }
 
 // nullValue is the Encoding of a tombstone.
@@ -32,7 +34,7 @@ func (p pages) produce(w http.ResponseWriter, r *web.Request) error {
 	lines := func(name string) string { return strings.ReplaceAll(r.Param(name), "\r\n", "\n") }
 	form := produceForm{
 		Submitted: true, Key: r.Param("record_key"), Value: lines("record_value"), Headers: lines("record_headers"),
-		Partition: r.Param("record_partition"), Encoding: r.Param("record_encoding"),
+		Partition: r.Param("record_partition"), Encoding: r.Param("record_encoding"), Schemas: schemasOf(r),
 	}
 	result, err := form.submit(r)
 	if err != nil {
@@ -47,11 +49,15 @@ func (f produceForm) submit(r *web.Request) (recordview.Result, error) {
 	if err != nil {
 		return recordview.Result{}, err
 	}
+	records := []recordview.NewRecord{record}
 	target, timeout, err := beginProduce(r)
+	if err == nil {
+		err = applySchemas(r, target, records)
+	}
 	if err != nil {
 		return recordview.Result{}, err
 	}
-	results := target.Produce(r.Context(), []recordview.NewRecord{record}, timeout)
+	results := target.Produce(r.Context(), records, timeout)
 	if problem := problemOf(results); problem != nil {
 		return recordview.Result{}, problem
 	}

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/observe/console/ui"
 	"gregor/broker/internal/observe/console/web"
 	"gregor/broker/internal/observe/inspect/recordview"
+	"gregor/broker/internal/observe/inspect/schemaview"
 )
 
 const (
@@ -33,6 +34,9 @@ func newPages() pages {
 		"oneLine":     oneLine,
 		"preview":     func(f recordview.Field) string { return oneLine(previewBytes, f) },
 		"formatValue": formatValue,
+		"shownField":  shownField,
+		"subjectURL":  ui.SubjectURL,
+		"schemaType":  ui.SchemaType,
 	})}
 }
 
@@ -54,6 +58,7 @@ type screen struct {
 	TailURL       string
 	TailFrom      string // the position after Rows, if new records belong on top of them
 	Form          produceForm
+	HasRegistry   bool
 }
 
 // row is a record with what the template needs to show it.
@@ -63,6 +68,7 @@ type row struct {
 	Format        string
 	Alone         bool
 	URL, Download string
+	SameKey       string // the search for a decoded key, which cannot be typed
 }
 
 // partitionField is the argument of the template "partition field".
@@ -117,6 +123,10 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, form produceForm, r
 	if outside, ok := errors.AsType[*recordview.OutOfRange](err); ok {
 		s.Nearest = strconv.FormatInt(outside.Nearest, 10)
 	}
+	s.HasRegistry = schemaview.Enabled(r.Context(), r.Caller)
+	if s.HasRegistry && !form.Submitted && r.Param("produce") != "" {
+		s.Form.Schemas = schemaview.UsualSchemas(r.Context(), r.Caller, s.Topic)
+	}
 	page := ui.TopicPage(s.Topic, ui.RecordsTab)
 	page.Script, page.Silent, page.Data = assets+"records.js", s.Gaps.Silent, s
 	if refused != nil {
@@ -134,6 +144,7 @@ func (s *screen) load(r *web.Request) (err error) {
 		return err
 	}
 	d := defaults{limit: 50, cut: listCut, pageBytes: pageBytes, orders: []string{"newest", "oldest"}}
+	d.decode = s.Format == autoFormat
 	if r.Param("limit") == "1" {
 		d.cut = singleCut
 	}
@@ -185,6 +196,7 @@ func (s *screen) read(r *web.Request, q recordview.Query) (err error) {
 
 	query := keptParams(r, "partition", "isolation")
 	query.Set("max_field_bytes", strconv.Itoa(previewBytes))
+	query.Set("decode", strconv.FormatBool(q.Decode))
 	s.TailURL = apiURL(s.Topic) + "/tail?" + query.Encode()
 	if newestOnTop && !page.HasNewer {
 		s.TailFrom = page.Newer.String()
@@ -208,9 +220,13 @@ func (s *screen) setRows(q recordview.Query, records []recordview.Record) {
 		if q.Uncommitted {
 			link += "&isolation=read_uncommitted"
 		}
+		var sameKey string
+		if record.DecodedKey != nil && record.Key.Size > 0 && !record.Key.Cut() {
+			sameKey = fmt.Sprintf("%s?key_encoding=hex&key=%x", ui.TopicURL(s.Topic), record.Key.Data)
+		}
 		s.Rows = append(s.Rows, row{
 			Record: record, Time: timeOf(record.Timestamp), Format: s.Format, Alone: q.Limit == 1, URL: link,
-			Download: valueURL(q.Source, record.Partition, strconv.FormatInt(record.Offset, 10)),
+			Download: valueURL(q.Source, record.Partition, strconv.FormatInt(record.Offset, 10)), SameKey: sameKey,
 		})
 	}
 }

@@ -63,6 +63,9 @@ func sourceOf(r *web.Request, cut int64) (s recordview.Source, err error) {
 	if err != nil {
 		return s, err
 	}
+	if s.Decode, err = r.Bool("decode"); err != nil {
+		return s, err
+	}
 	cut, err = r.Int("max_field_bytes", cut, 1, maxCut)
 	s.Topic, s.Uncommitted, s.Cut = r.Name("topic"), isolation == "read_uncommitted", int(cut)
 	return s, err
@@ -73,6 +76,7 @@ type defaults struct {
 	limit, cut int64
 	pageBytes  int
 	orders     []string // the default first
+	decode     bool
 }
 
 // queryOf reads the parameters of a page, apart from its cursor.
@@ -88,6 +92,7 @@ func queryOf(r *web.Request, d defaults) (q recordview.Query, err error) {
 	if err != nil {
 		return q, err
 	}
+	q.Decode = q.Decode || d.decode
 	q.NewestFirst, q.Limit, q.PageBytes = order == "newest", int(limit), d.pageBytes
 	if q.Offset, err = offsetParam(r); err != nil {
 		return q, err

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/observe/console/web"
 	"gregor/broker/internal/observe/inspect/recordview"
 	"gregor/internal/recordjson"
+	"gregor/internal/schemaclient"
 	"gregor/log/batch"
 )
 
@@ -64,7 +65,7 @@ func beginProduce(r *web.Request) (target recordview.Target, timeout time.Durati
 
 // produceValue writes one record, whose value is the body.
 func produceValue(w http.ResponseWriter, r *web.Request) error {
-	if err := r.OnlyParams("key", "partition", "timestamp", "timeout_ms"); err != nil {
+	if err := r.OnlyParams(withSchemaParams("key", "partition", "timestamp", "timeout_ms")...); err != nil {
 		return err
 	}
 	target, timeout, err := beginProduce(r)
@@ -94,7 +95,11 @@ func produceValue(w http.ResponseWriter, r *web.Request) error {
 	if err := r.Reserve(target.ProduceMemory(len(record.Value))); err != nil {
 		return err
 	}
-	results := target.Produce(r.Context(), []recordview.NewRecord{record}, timeout)
+	records := []recordview.NewRecord{record}
+	if err := applySchemas(r, target, records); err != nil {
+		return err
+	}
+	results := target.Produce(r.Context(), records, timeout)
 	if problem := problemOf(results); problem != nil {
 		return problem
 	}
@@ -115,7 +120,7 @@ func recordHeaders(from http.Header) (headers []batch.RecordHeader) {
 
 // produceBatch writes the records of a JSON body. If one of them is malformed, it writes none.
 func produceBatch(w http.ResponseWriter, r *web.Request) error {
-	if err := r.OnlyParams("timeout_ms"); err != nil {
+	if err := r.OnlyParams(withSchemaParams("timeout_ms")...); err != nil {
 		return err
 	}
 	target, timeout, err := beginProduce(r)
@@ -129,8 +134,11 @@ func produceBatch(w http.ResponseWriter, r *web.Request) error {
 	if err := r.Reserve(parsedMemory(body) + target.ProduceMemory(len(body))); err != nil {
 		return err
 	}
-	records, err := parseRecords(body)
+	records, err := parseRecords(body, schemasOf(r))
 	if err != nil {
+		return err
+	}
+	if err := applySchemas(r, target, records); err != nil {
 		return err
 	}
 	results := target.Produce(r.Context(), records, timeout)
@@ -151,13 +159,14 @@ func parsedMemory(body []byte) int {
 	return n
 }
 
-func parseRecords(body []byte) (records []recordview.NewRecord, err error) {
+func parseRecords(body []byte, schemas schemaclient.Choice) (records []recordview.NewRecord, err error) {
 	now := time.Now()
 	limits := recordjson.Limits{
 		Records: maxProduceRecords, Headers: maxProduceHeaders,
 		Time: func(text string) (time.Time, error) { return web.ParseRecordTime(text, now) },
 	}
-	err = new(recordjson.Parser).Request(bytes.TrimPrefix(body, []byte("\uFEFF")), limits, func(in recordjson.Record) {
+	parser := recordjson.Parser{JSONKeys: schemas.Key != "", JSONValues: schemas.Value != ""}
+	err = parser.Request(bytes.TrimPrefix(body, []byte("\uFEFF")), limits, func(in recordjson.Record) {
 		r := recordview.NewRecord{Key: in.Key, Value: in.Value, Timestamp: in.Timestamp}
 		if in.Partition >= 0 {
 			r.Partition = new(in.Partition)

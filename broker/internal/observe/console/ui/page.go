@@ -11,6 +11,7 @@ type Section string
 const (
 	Overview     Section = "Overview"
 	Topics       Section = "Topics"
+	Schemas      Section = "Schemas"
 	Groups       Section = "Groups"
 	Transactions Section = "Transactions"
 	Clients      Section = "Clients"
@@ -67,6 +68,7 @@ func (p Page) Navigation() []Link {
 	links := []Link{
 		{Text: string(Overview), URL: "/"},
 		{Text: string(Topics), URL: "/topics"},
+		{Text: string(Schemas), URL: "/schemas"},
 		{Text: string(Groups), URL: "/groups"},
 		{Text: string(Transactions), URL: "/transactions"},
 		{Text: string(Clients), URL: "/clients"},

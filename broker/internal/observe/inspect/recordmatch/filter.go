@@ -29,6 +29,9 @@ func (f Filter) Empty() bool { return len(f.Texts)+len(f.Fields)+len(f.Headers) 
 
 // Matcher applies a Filter. It is for one goroutine at a time, and the zero value matches every record.
 type Matcher struct {
+	// Decode, if set, returns the JSON of a value that has a schema, or nil. Clones call it concurrently.
+	Decode func(batch.Record) []byte
+
 	texts      [][]byte // folded if ignoreCase is set
 	ignoreCase bool
 	fields     []field
@@ -83,7 +86,7 @@ func parseEach[T any](kind string, conditions [][]byte, parse func([]byte) (T, e
 
 // Clone returns a Matcher with the same conditions for another goroutine. It may be called while m is matching.
 func (m *Matcher) Clone() Matcher {
-	return Matcher{texts: m.texts, ignoreCase: m.ignoreCase, fields: m.fields, headers: m.headers}
+	return Matcher{Decode: m.Decode, texts: m.texts, ignoreCase: m.ignoreCase, fields: m.fields, headers: m.headers}
 }
 
 // Match reports whether a record meets all conditions.
@@ -93,21 +96,29 @@ func (m *Matcher) Match(r *batch.Record) bool {
 			return false
 		}
 	}
+	var decoded []byte
+	if m.Decode != nil && len(m.texts)+len(m.fields) > 0 {
+		decoded = m.Decode(*r)
+	}
 	for _, text := range m.texts {
-		if !m.contains(r.Value, text) {
+		if !m.contains(r.Value, text) && (decoded == nil || !m.contains(decoded, text)) {
 			return false
 		}
 	}
 	if len(m.fields) == 0 {
 		return true
 	}
-	if len(r.Value) == 0 {
+	value := r.Value
+	if decoded != nil {
+		value = decoded
+	}
+	if len(value) == 0 {
 		return false
 	}
 	if m.walker == nil {
 		m.walker = &walker{fields: m.fields}
 	}
-	all, isJSON := m.walker.match(r.Value)
+	all, isJSON := m.walker.match(value)
 	m.notJSON = m.notJSON || !isJSON
 	return all
 }

@@ -144,7 +144,7 @@ func (s *server) step(ctx context.Context, req api.Request, in stepRequest) (ste
 		in.ScanBytes = int64(min(float64(in.ScanBytes), window))
 	}
 
-	out := s.runStep(ctx, t, in, matcher)
+	out := s.runStep(ctx, t, in, matcher, s.newDecoder(ctx, req, in))
 	if in.isSearch() {
 		s.SearchedBytes.Add(out.Bytes)
 	}

@@ -25,6 +25,8 @@ type Source struct {
 	Cut int `json:"cut"`
 	// PageBytes limits what is kept of all records of a page or a step of a search; 0 is MaxPageBytes.
 	PageBytes int `json:"page_bytes"`
+	// Decode adds the JSON of keys and values that have a schema.
+	Decode bool `json:"decode"`
 }
 
 func (s Source) isolation() committed.Isolation {
@@ -125,7 +127,7 @@ func (q Query) request(l layout) (stepRequest, error) {
 		return stepRequest{}, err
 	}
 	in := stepRequest{
-		Backward: q.NewestFirst, Isolation: q.isolation(),
+		Backward: q.NewestFirst, Isolation: q.isolation(), Decode: q.Decode,
 		Records: q.Limit, Bytes: cmp.Or(q.PageBytes, MaxPageBytes), Cut: q.Cut, ScanBytes: pageScanBytes,
 	}
 	var start int64
@@ -184,7 +186,7 @@ func Value(ctx context.Context, c relay.Caller, s Source, offset int64) (value [
 	if err != nil {
 		return nil, false, err
 	}
-	s.Cut = MaxValueBytes
+	s.Cut, s.Decode = MaxValueBytes, false
 	in, err := Query{Source: s, Limit: 1, Offset: &offset}.request(l)
 	if err != nil {
 		return nil, false, err

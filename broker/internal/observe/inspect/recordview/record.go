@@ -24,6 +24,9 @@ type Record struct {
 	Headers     []Header          `json:"headers,omitempty"`
 	HeaderCount int               `json:"header_count,omitempty"` // more than len(Headers) if some are left out
 	Transaction committed.Outcome `json:"transaction,omitempty"`
+	// DecodedKey and DecodedValue are set if Source.Decode asks for them, and the field names a schema.
+	DecodedKey   *Decoded `json:"decoded_key,omitempty"`
+	DecodedValue *Decoded `json:"decoded_value,omitempty"`
 }
 
 // Field is the beginning of a key or a value.
@@ -74,7 +77,7 @@ func copyField(data []byte, cut int) Field {
 
 // size is what the record counts in a page's bytes.
 func (r *Record) size() int {
-	n := overhead + len(r.Key.Data) + len(r.Value.Data)
+	n := overhead + len(r.Key.Data) + len(r.Value.Data) + r.DecodedKey.size() + r.DecodedValue.size()
 	for _, h := range r.Headers {
 		n += overhead + len(h.Key.Data) + len(h.Value.Data)
 	}

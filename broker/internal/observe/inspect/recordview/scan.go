@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/observe/inspect/recordmatch"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/schemaclient"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -23,7 +24,8 @@ type scan struct {
 	reader    *committed.Reader
 	server    *server
 	matcher   recordmatch.Matcher
-	notJSON   bool // as a helper has found
+	decoder   *decoder // may be nil
+	notJSON   bool     // as a helper has found
 	selected  selection
 	scanned   int64 // bytes
 	exhausted bool  // a batch was left unread for lack of time or bytes
@@ -38,14 +40,19 @@ type scan struct {
 // match is a record that has not been copied yet.
 type match struct{ offset, timestamp int64 }
 
-func (server *server) runStep(ctx context.Context, t *replica.Topic, in stepRequest, m recordmatch.Matcher) stepResult {
+func (server *server) runStep(
+	ctx context.Context, t *replica.Topic, in stepRequest, m recordmatch.Matcher, d *decoder,
+) stepResult {
+	if d != nil {
+		m.Decode = d.valueAsJSON
+	}
 	reader := server.readers.Get().(*committed.Reader)
 	defer server.readers.Put(reader)
 	defer reader.Release()
 	began := time.Now()
 	s := scan{
 		stepRequest: in, ctx: ctx, deadline: began.Add(stepTime), reader: reader, server: server,
-		matcher: m, selected: newSelection(in),
+		matcher: m, decoder: d, selected: newSelection(in),
 	}
 	partitions := make([]progress, len(in.Partitions))
 	for i, from := range in.Partitions {
@@ -151,6 +158,15 @@ func (s *scan) partitionFull() bool {
 	return len(s.found) >= s.Records || len(s.found) > 0 && s.foundSize >= s.Bytes
 }
 
+func (s *scan) copy(from *batch.Record) Record {
+	r := copyRecord(s.at.Partition, from, s.reader.Outcome(), s.Cut)
+	if s.Decode && s.decoder != nil {
+		r.DecodedValue = s.decoder.copyDecoded(from, schemaclient.Value, s.Cut)
+		r.DecodedKey = s.decoder.copyDecoded(from, schemaclient.Key, s.Cut)
+	}
+	return r
+}
+
 func (s *scan) keep(record Record, rank int64) {
 	s.found = append(s.found, ranked{record, rank})
 	s.foundSize += record.size()
@@ -171,7 +187,7 @@ func (s *scan) readForward(l *log.Log) error {
 				s.at.Next = record.Offset
 				return nil
 			}
-			s.keep(copyRecord(s.at.Partition, &record, s.reader.Outcome(), s.Cut), rank)
+			s.keep(s.copy(&record), rank)
 			s.at.Next = record.Offset + 1
 		}
 		if err := s.reader.Err(); errors.Is(err, log.ErrOffsetOutOfRange) {
@@ -246,15 +262,8 @@ func (s *scan) keepMatches() (more bool) {
 			break
 		}
 	}
-	var copies []Record
-	if first < len(s.matches) {
-		var record batch.Record
-		for s.reader.Rewind(); s.reader.NextRecord(&record); {
-			if record.Offset >= s.matches[first].offset && s.wants(&s.matcher, &record) {
-				copies = append(copies, copyRecord(s.at.Partition, &record, s.reader.Outcome(), s.Cut))
-			}
-		}
-	}
+	copies := s.copyMatches(s.matches[first:])
+	first = len(s.matches) - len(copies)
 	for _, record := range slices.Backward(copies) {
 		s.keep(record, s.selected.rank(record.Timestamp, s.found))
 		s.at.Next = record.Offset
@@ -268,6 +277,27 @@ func (s *scan) keepMatches() (more bool) {
 		s.at.Next = s.matches[first-1].offset + 1
 	}
 	return first == 0
+}
+
+// copyMatches copies matches of the current batch. It drops the oldest while the others overfill a page, because
+// decoded records can be far larger than their batch.
+func (s *scan) copyMatches(matches []match) (copies []Record) {
+	if len(matches) == 0 {
+		return nil
+	}
+	var record batch.Record
+	size := 0
+	for s.reader.Rewind(); s.reader.NextRecord(&record); {
+		if len(matches) == 0 || record.Offset != matches[0].offset {
+			continue
+		}
+		copies, matches = append(copies, s.copy(&record)), matches[1:]
+		for size += copies[len(copies)-1].size(); len(copies) > 1 && size-copies[0].size() > s.Bytes; {
+			size -= copies[0].size()
+			copies = slices.Delete(copies, 0, 1)
+		}
+	}
+	return copies
 }
 
 // after returns the next timestamp, unless there is none.

@@ -98,7 +98,7 @@ func Search(ctx context.Context, c relay.Caller, q SearchQuery) (Found, error) {
 
 func (q SearchQuery) request(l layout) (stepRequest, error) {
 	in := stepRequest{
-		Backward: true, Isolation: q.isolation(), Key: q.Key, Filter: q.Filter, Latest: q.Latest,
+		Backward: true, Isolation: q.isolation(), Key: q.Key, Filter: q.Filter, Latest: q.Latest, Decode: q.Decode,
 		Records: q.Limit, Bytes: cmp.Or(q.PageBytes, MaxPageBytes), Cut: q.Cut, ScanBytes: maxScanBytes,
 	}
 	if _, err := compile(q.Filter); err != nil {

@@ -45,6 +45,7 @@ type stepRequest struct {
 	Backward   bool
 	Isolation  committed.Isolation
 	Live       bool // do not wait for syncs
+	Decode     bool // see Source
 
 	Filter recordmatch.Filter `json:",omitzero"` // only records that meet it; needs Backward
 

@@ -122,7 +122,7 @@ func (t *Tail) step(ctx context.Context) (TailStep, error) {
 	rand.Shuffle(len(partitions), func(i, j int) { partitions[i], partitions[j] = partitions[j], partitions[i] })
 	from := t.cursor.positions(partitions, 0)
 	g, err := gather(ctx, t.caller, l, stepRequest{
-		Partitions: from, Isolation: t.source.isolation(), Live: true,
+		Partitions: from, Isolation: t.source.isolation(), Live: true, Decode: t.source.Decode,
 		Records: tailRecords, Bytes: tailBytes, Cut: t.source.Cut, ScanBytes: tailScanBytes,
 	})
 	if err != nil {

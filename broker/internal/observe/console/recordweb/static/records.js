@@ -17,6 +17,16 @@ const rows = document.getElementById("rows");
  * @property {string} value_encoding
  * @property {string} [transaction]
  * @property {string[]} [truncated]
+ * @property {Decoded} [key_decoded]
+ * @property {Decoded} [value_decoded]
+ */
+
+/**
+ * A key or a value that names a schema.
+ * @typedef {object} Decoded
+ * @property {string} [json]
+ * @property {boolean} [truncated]
+ * @property {string} [error]
  */
 
 /**
@@ -111,16 +121,18 @@ async function search(panel) {
  * @returns {HTMLElement}
  */
 function preview(record, field) {
-  const data = record[field];
+  const { json, truncated } = record[`${field}_decoded`] ?? {};
+  const data = json ?? record[field];
+  const cut = json ? truncated : record.truncated?.includes(field);
   if (!data) return element("span", { className: "muted" }, data === null ? "null" : "(empty)");
   /** @type {(c: string, digits: number) => string} */
   const hex = (c, digits) => c.codePointAt(0).toString(16).padStart(digits, "0");
   const escape = (/** @type {string} */ c) => ({ "\n": "\\n", "\r": "\\r", "\t": "\\t" })[c] ?? `\\u${hex(c, 4)}`;
   const text =
-    record[`${field}_encoding`] === "base64"
+    !json && record[`${field}_encoding`] === "base64"
       ? [...atob(data)].map((c) => hex(c, 2)).join(" ")
       : data.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, escape);
-  return element("bdi", {}, record.truncated?.includes(field) ? `${text}…` : text);
+  return element("bdi", {}, cut ? `${text}…` : text);
 }
 
 /**
@@ -138,6 +150,7 @@ function rowOf(record) {
   const time = record.timestamp ? element("time", { dateTime: record.timestamp }, record.timestamp) : "–";
   if (record.timestamp) time.dataset.local = "millisecond";
   const summary = element("summary", { className: "mono" }, preview(record, "value"));
+  if (record.value_decoded?.error) summary.prepend(element("span", { className: "badge warn" }, "Not decoded"), " ");
   const [kind, label] = { aborted: ["bad", "Aborted"], pending: ["warn", "Pending"] }[record.transaction] ?? [];
   if (label) summary.prepend(element("span", { className: `badge ${kind}` }, label), " ");
   const details = element("details", {}, summary);
