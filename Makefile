@@ -13,6 +13,7 @@ BROKER_PORTS ?= 9092,9093,9094
 # With a port, such as 2181, the cluster runs on ZooKeeper instead of the built-in quorum. That needs Java.
 ZOOKEEPER_PORT ?=
 CONSOLE_PORT ?= 9308
+REGISTRY_PORT ?= 8081
 CLUSTER_DIR ?= gregor-cluster
 
 # The compiler, the analyzers and the tests spend much of their time collecting garbage.
@@ -24,13 +25,13 @@ check policy unit simulation e2e race race-build: export GOFLAGS := $(shell go e
 # Many tests wait for the disk, so run more packages at once than there are cores. check has run vet already.
 TESTFLAGS = -vet=off -timeout 10m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
-run: build ## Run the broker on 127.0.0.1:9092, with its console on port 9308 and its data in ./gregor-data
-	./bin/gregor serve --http 127.0.0.1:9308
+run: build ## Run the broker on 127.0.0.1:9092, with its console on 9308, its registry on 8081 and its data in ./gregor-data
+	./bin/gregor serve --http 127.0.0.1:9308 --registry 127.0.0.1:$(REGISTRY_PORT)
 
 cluster: build ## Run a cluster of three brokers on 127.0.0.1:9092 to 9094, with consoles on ports 9308 to 9310
 	@go -C compat build -ldflags -s -o ../bin/localcluster ./cmd/localcluster
 	@exec bin/localcluster -dir "$(CLUSTER_DIR)" -broker-ports "$(BROKER_PORTS)" -zookeeper-port "$(ZOOKEEPER_PORT)" \
-		-console-port "$(CONSOLE_PORT)"
+		-console-port "$(CONSOLE_PORT)" -registry-port "$(REGISTRY_PORT)"
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)

@@ -56,7 +56,8 @@ func makeCluster(t *testing.T, c cluster) (output func() string, ctrlC func()) {
 	check(t, err)
 	defer out.Close()
 	cmd := exec.Command("make", "-C", filepath.Dir(harness.CompatDir(t)), "cluster", "CLUSTER_DIR="+c.dir,
-		"CONSOLE_PORT=0", "ZOOKEEPER_PORT="+c.zooKeeperPort, "BROKER_PORTS="+strings.Join(c.brokerPorts, ","))
+		"CONSOLE_PORT=0", "REGISTRY_PORT=0", "ZOOKEEPER_PORT="+c.zooKeeperPort,
+		"BROKER_PORTS="+strings.Join(c.brokerPorts, ","))
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, &syscall.SysProcAttr{Setpgid: true}
 	check(t, cmd.Start())
 	ctrlC = func() {
@@ -104,6 +105,7 @@ func TestMakeCluster(t *testing.T) {
 		body, _ := io.ReadAll(resp.Body)
 		return string(body)
 	})
+	prints("SUBJECT", "schema list --registry "+eventually(t, `schema registry is (\S+)\.`, output)[1])
 	gregor(strings.Repeat("record\n", 100), "produce orders")
 	eventually(t, `(up 2 6 .*){3}survives the loss of 1 .*The cluster is healthy`, status)
 	prints("gregor replicas 2 -b '"+c.bootstrap()+"' orders", "cluster drain 3")

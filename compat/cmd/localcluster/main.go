@@ -23,6 +23,7 @@ func main() {
 	flag.StringVar(&c.zooKeeperPort, "zookeeper-port", "", "run ZooKeeper on this port, instead of the built-in quorum")
 	ports := flag.String("broker-ports", "9092,9093,9094", "one port for each broker")
 	flag.IntVar(&c.consolePort, "console-port", 9308, "the port of the first console; 0 chooses free ones")
+	flag.IntVar(&c.registryPort, "registry-port", 8081, "the first port of the schema registry; 0 chooses free ones")
 	flag.Parse()
 	c.brokerPorts = strings.Split(*ports, ",")
 
@@ -42,6 +43,7 @@ type cluster struct {
 	zooKeeperPort string // empty for the built-in quorum
 	brokerPorts   []string
 	consolePort   int // of the first broker
+	registryPort  int // of the first broker
 }
 
 func address(port string) string { return net.JoinHostPort("127.0.0.1", port) }
@@ -122,11 +124,11 @@ func (c *cluster) checkPorts() error {
 	return nil
 }
 
-// consoleAddress chooses where a broker's console listens. A port that is taken is no reason to do without a cluster,
-// so another stands in for it.
-func (c *cluster) consoleAddress(id int) (string, error) {
-	port := strconv.Itoa(c.consolePort + id - 1)
-	if c.consolePort == 0 || slices.Contains(c.brokerPorts, port) {
+// httpAddress chooses where a broker's console or registry listens. A port that is taken is no reason to do without a
+// cluster, so another stands in for it.
+func (c *cluster) httpAddress(firstPort, id int) (string, error) {
+	port := strconv.Itoa(firstPort + id - 1)
+	if firstPort == 0 || slices.Contains(c.brokerPorts, port) {
 		port = "0"
 	}
 	listener, err := net.Listen("tcp", address(port))
@@ -169,6 +171,10 @@ func (c *cluster) welcome(zooKeeper *server, brokers []*server, victim *server) 
 			fmt.Println()
 		}
 	}
+	var registries []string
+	for _, s := range brokers {
+		registries = append(registries, "http://"+s.registry)
+	}
 	bootstrap := ""
 	if c.brokerPorts[0] != "9092" {
 		bootstrap = " -b " + brokers[0].address
@@ -185,10 +191,11 @@ Try this in another terminal:
   %[1]s cluster status%[2]s
 
 Applications connect to %[6]s.
+Their schema registry is %[9]s.
 Open http://%[8]s for the console. That of any broker shows the whole cluster.
 Ctrl-C stops everything. The data stays in %[7]s; remove it to start afresh.
 `, c.gregor, bootstrap, victim.cmd.Process.Pid, replicationFactor, minISR, c.bootstrap(), c.dir,
-		brokers[0].console)
+		brokers[0].console, strings.Join(registries, ","))
 }
 
 // supervise reports brokers that end, and leaves them down: seeing the cluster cope is the point of killing one.

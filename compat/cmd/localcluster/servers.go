@@ -33,7 +33,7 @@ const (
 // server is a running ZooKeeper or broker.
 type server struct {
 	name, address, log string
-	console            string // the address of a broker's console
+	console, registry  string // the HTTP addresses of a broker
 	cmd                *exec.Cmd
 	done               chan struct{} // closed when the process has ended
 }
@@ -72,11 +72,18 @@ func zooKeeperClassPath(ctx context.Context) (string, error) {
 
 func (c *cluster) startBroker(id int, port string) (*server, error) {
 	name := fmt.Sprint("broker-", id)
-	console, err := c.consoleAddress(id)
+	console, err := c.httpAddress(c.consolePort, id)
 	if err != nil {
 		return nil, err
 	}
-	lines := []string{fmt.Sprint("broker.id=", id), "listeners=PLAINTEXT://" + address(port), "gregor.http.listener=" + console}
+	registry, err := c.httpAddress(c.registryPort, id)
+	if err != nil {
+		return nil, err
+	}
+	lines := []string{
+		fmt.Sprint("broker.id=", id), "listeners=PLAINTEXT://" + address(port),
+		"gregor.http.listener=" + console, "gregor.registry.listener=" + registry,
+	}
 	if c.usesZooKeeper() {
 		lines = append(lines, "zookeeper.connect="+address(c.zooKeeperPort),
 			fmt.Sprint("default.replication.factor=", replicationFactor), fmt.Sprint("min.insync.replicas=", minISR))
@@ -90,7 +97,7 @@ func (c *cluster) startBroker(id int, port string) (*server, error) {
 	cmd := exec.Command(c.gregor, "serve", "--config", settings)
 	s, err := start(fmt.Sprint("broker ", id), port, filepath.Join(c.dir, name+".log"), cmd)
 	if err == nil {
-		s.console = console
+		s.console, s.registry = console, registry
 	}
 	return s, err
 }

@@ -19,7 +19,7 @@ func TestComposeCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	sh := newShell(t, "BINARY="+harness.Binary(t))
-	text := strings.ReplaceAll(string(file), "0.0.0.0:9308", "127.0.0.1:0")
+	text := strings.NewReplacer("0.0.0.0:9308", "127.0.0.1:0", "0.0.0.0:8081", "127.0.0.1:0").Replace(string(file))
 	for node := 1; node <= 3; node++ {
 		published := harness.FreeAddr(t)
 		sh.env = append(sh.env, fmt.Sprintf("PUBLISHED%d=%s", node, published))
@@ -56,23 +56,27 @@ func TestComposeCluster(t *testing.T) {
 
 		ADDRESS=$PUBLISHED1
 		produce
+		echo '"string"' | gregor schema register greetings-value - -b "$ADDRESS" --timeout 1m
 		ADDRESS=$PUBLISHED3
 		consume
+		gregor schema get greetings-value -b "$ADDRESS" --timeout 1m | grep string
 		until test -d data-1/greetings-0 -a -d data-2/greetings-0 -a -d data-3/greetings-0; do sleep 0.1; done
 		until gregor cluster status -b "$ADDRESS" | grep 'survives the loss of 1 voter'; do sleep 0.1; done
 		kill $pids
 		for pid in $pids; do wait $pid; done`)
 }
 
-// TestComposeConsole checks that the files' settings open the console on the addresses of a container.
+// TestComposeConsole checks that the files' settings open the console and the registry in a container.
 func TestComposeConsole(t *testing.T) {
 	newShell(t, "BINARY="+harness.Binary(t)).run(t, `
 		for file in compose.yaml compose.cluster.yaml; do
 			grep -F -e '- 127.0.0.1:9308:9308' "$CHECKOUT/$file"
+			grep -F -e '- 127.0.0.1:8081:8081' "$CHECKOUT/$file"
 			echo listeners=PLAINTEXT://:9092 >server.properties
-			sed -n 's/^ *GREGOR_\(HTTP_.*\): "*\([^"]*\)"*/gregor.\1=\2/p' "$CHECKOUT/$file" | tr A-Z_ a-z. >>server.properties
+			sed -n 's/^ *GREGOR_\([HR].*\): "*\([^"]*\)"*/gregor.\1=\2/p' "$CHECKOUT/$file" | tr A-Z_ a-z. >>server.properties
 			"$BINARY" security check --config server.properties >report
 			grep 'HTTP for the console' report
+			grep 8081 report
 		done`)
 }
 

@@ -88,6 +88,7 @@ func TestWrongValuesNameTheFix(t *testing.T) {
 		"replica: 3":                               "replica",
 		"storage: {size: 10GB}":                    "size",
 		"auth: {secretName: a}":                    "set tls.secretName",
+		"registry: {enabled: true}":                "the registry needs TLS and a login",
 		"console: {enabled: true}":                 "needs TLS and a login",
 		"external: {enabled: true, host: 'k{n}'}":  "external.allowUnauthenticated",
 		"config: {log.dirs: /tmp}":                 "which the chart decides",
@@ -128,6 +129,29 @@ func TestConsoleWithoutTLS(t *testing.T) {
 		want := `gregor.http.listener=http://:9308\s+gregor.http.` + key + `=true\s+gregor.http.read`
 		if out := mustRender(t, values); !regexp.MustCompile(want).MatchString(out) || strings.Contains(out, "appProtocol: https") {
 			t.Errorf("%q: want HTTP with gregor.http.%s alone", values, key)
+		}
+	}
+}
+
+func TestRegistryFollowsTheConsole(t *testing.T) {
+	t.Parallel()
+	for values, want := range map[string]string{
+		secure:                              "",
+		secure + "console: {enabled: true}": "https",
+		secure + "console: {enabled: true, readOnly: true}":             "",
+		secure + "console: {enabled: true}\nregistry: {enabled: false}": "",
+		secure + "console: {enabled: true}\nregistry: null":             "",
+		secure + "registry: {enabled: true}":                            "https",
+		"console: {enabled: true, allowUnauthenticated: true}":          "http",
+	} {
+		out := mustRender(t, values)
+		for _, text := range []string{"gregor.registry.listener=" + want, "name: gregor-registry", "containerPort: 8081"} {
+			if strings.Contains(out, text) != (want != "") {
+				t.Errorf("%q: the registry's scheme should be %q, but %q says otherwise", values, want, text)
+			}
+		}
+		if strings.Contains(out, "allow.anonymous") != (want == "http") {
+			t.Errorf("%q: anonymous access does not follow allowUnauthenticated", values)
 		}
 	}
 }

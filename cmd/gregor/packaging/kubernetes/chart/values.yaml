@@ -44,6 +44,11 @@ console:
   readOnly: false
   allowedHosts: [] # names that are not in the certificate, such as that of an Ingress
 
+# The schema registry, on port 8081. The console's allowUnauthenticated, behindTLSProxy and allowedHosts apply to it too.
+registry:
+  # true, false, or auto: on if the console is on and not read-only. Use false if another registry writes to _schemas.
+  enabled: auto
+
 # A Service for each pod, for clients outside Kubernetes. In host and annotations, {n} stands for the pod's number.
 external:
   enabled: false

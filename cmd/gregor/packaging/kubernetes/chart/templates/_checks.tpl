@@ -14,6 +14,9 @@
 {{- if and .Values.console.enabled (not .Values.auth.secretName) (not .Values.console.allowUnauthenticated) }}
   {{- fail "console.enabled is set, and the console needs TLS and a login: set tls.secretName and auth.secretName, or console.allowUnauthenticated" }}
 {{- end }}
+{{- if and (include "gregor.hasRegistry" .) (not .Values.auth.secretName) (not .Values.console.allowUnauthenticated) }}
+  {{- fail "registry.enabled is set, and the registry needs TLS and a login: set tls.secretName and auth.secretName, or console.allowUnauthenticated" }}
+{{- end }}
 
 {{- with .Values.external }}{{ if .enabled }}
   {{- if not (or $.Values.auth.secretName .allowUnauthenticated) }}
@@ -30,7 +33,7 @@
   {{- end }}
 {{- end }}{{ end }}
 
-{{- $own := list "node.id" "broker.id" "log.dir" "log.dirs" "listeners" "advertised.listeners" "listener.security.protocol.map" "inter.broker.listener.name" "security.inter.broker.protocol" "gregor.cluster" "gregor.cluster.address" "zookeeper.connect" "gregor.metrics.listener" "gregor.http.listener" "config.providers" }}
+{{- $own := list "node.id" "broker.id" "log.dir" "log.dirs" "listeners" "advertised.listeners" "listener.security.protocol.map" "inter.broker.listener.name" "security.inter.broker.protocol" "gregor.cluster" "gregor.cluster.address" "zookeeper.connect" "gregor.metrics.listener" "gregor.http.listener" "gregor.registry.listener" "config.providers" }}
 {{- range $key, $value := .Values.config }}
   {{- if has $key $own }}
     {{- fail (printf "config has %s, which the chart decides: remove it" $key) }}

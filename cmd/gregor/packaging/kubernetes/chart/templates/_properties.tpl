@@ -45,8 +45,17 @@ listener.name.internal.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.se
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users={{ join ";" (compact (list "User:admin;User:broker" (get .Values.config "super.users"))) }}
 {{- end }}
-{{- with .Values.console }}{{ if .enabled }}
-gregor.http.listener={{ include "gregor.consoleScheme" $ }}://:9308
+{{- $hosts := .Values.console.allowedHosts }}
+{{- $suffix := print "${env:POD_NAMESPACE}.svc." .Values.clusterDomain }}
+{{- if include "gregor.hasRegistry" . }}
+  {{- $hosts = concat (list (print $name "-registry") (print $name "-registry." $suffix)) $hosts }}
+gregor.registry.listener={{ include "gregor.consoleScheme" . }}://:8081
+{{- end }}
+{{- if .Values.console.enabled }}
+  {{- $hosts = prepend $hosts (print $name "-console." $suffix) }}
+gregor.http.listener={{ include "gregor.consoleScheme" . }}://:9308
+{{- end }}
+{{- with .Values.console }}{{ if or .enabled (include "gregor.hasRegistry" $) }}
 {{- if not $.Values.auth.secretName }}
 gregor.http.allow.anonymous=true
 {{- end }}
@@ -54,7 +63,7 @@ gregor.http.allow.anonymous=true
 gregor.http.behind.tls.proxy=true
 {{- end }}
 gregor.http.read.only={{ .readOnly }}
-gregor.http.allowed.hosts={{ join "," (prepend .allowedHosts (printf "%s-console.${env:POD_NAMESPACE}.svc.%s" $name $.Values.clusterDomain)) }}
+gregor.http.allowed.hosts={{ join "," $hosts }}
 {{- end }}{{ end }}
 {{- range $key, $value := .Values.config }}
 {{- if not (or (kindIs "invalid" $value) (and $.Values.auth.secretName (eq $key "super.users"))) }}
@@ -68,6 +77,12 @@ gregor.http.allowed.hosts={{ join "," (prepend .allowedHosts (printf "%s-console
 {{ $key }}={{ toString $value | replace "\\" "\\\\" }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* Not empty if the registry is on. Values that are reused from an older chart do not mention it. */}}
+{{- define "gregor.hasRegistry" -}}
+{{- $enabled := toString (.Values.registry).enabled }}
+{{- if or (eq $enabled "true") (and (eq $enabled "auto") .Values.console.enabled (not .Values.console.readOnly)) }}true{{ end }}
 {{- end }}
 
 {{/* The console has TLS of its own if it takes passwords and no proxy ends TLS. */}}

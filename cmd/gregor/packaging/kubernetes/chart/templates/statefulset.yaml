@@ -96,6 +96,9 @@ spec:
             {{- if .Values.console.enabled }}
             - {name: console, containerPort: 9308}
             {{- end }}
+            {{- if include "gregor.hasRegistry" . }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
             - {name: metrics, containerPort: 9404}
           # A node is live while it recovers its logs, waits for the others or has a hung disk: a restart cures none.
           startupProbe:
