@@ -81,10 +81,9 @@ type Broker struct {
 	monitor     *monitoring.Server // nil without a metrics listener
 
 	// Built by Start, and closed by closeAll.
-	server   *wire.Server
-	quorum   *quorum.Node    // nil unless gregor.cluster is set
-	console  *console.Server // nil without an HTTP listener
-	registry *console.Server // nil while the schema registry is off
+	server *wire.Server
+	quorum *quorum.Node // nil unless gregor.cluster is set
+	http   console.Set
 }
 
 // New checks the configuration and returns a broker. It opens no file or socket: Start does that.
@@ -165,21 +164,11 @@ func (b *Broker) Addrs() (addrs []string) {
 
 // HTTPAddr returns the host:port of the web console and the HTTP API, once Start has returned. It is empty unless
 // gregor.http.listener is set.
-func (b *Broker) HTTPAddr() string {
-	if b.console == nil {
-		return ""
-	}
-	return b.console.Addr()
-}
+func (b *Broker) HTTPAddr() string { return b.http.Console.Addr() }
 
 // RegistryAddr returns the host:port of the schema registry, once Start has returned. It is empty unless
 // gregor.registry.listener is set.
-func (b *Broker) RegistryAddr() string {
-	if b.registry == nil {
-		return ""
-	}
-	return b.registry.Addr()
-}
+func (b *Broker) RegistryAddr() string { return b.http.Registry.Addr() }
 
 // MetricsAddr returns the host:port that serves metrics and health checks, once Start has returned. It is empty unless
 // gregor.metrics.listener is set.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"gregor/broker/internal/controlplane/membership"
+	"gregor/broker/internal/registry"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/log/logdir"
 )
@@ -78,7 +79,7 @@ type services struct {
 	acls         *authorizer.Authorizer // nil unless the settings ask for an authorizer
 	storage      storageParts
 	coordinators coordinatorParts
-	registry     registryParts
+	registry     *registry.Service // nil while it is off
 	records      recordParts
 	replication  replicationParts
 	mirror       mirrorParts
@@ -103,12 +104,7 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 	b.onStop(s.storage.scrubber.Start(s.inspection.questions))
 	b.attachMonitor(s)
 	b.server.Serve()
-	if b.console != nil {
-		b.console.Serve()
-	}
-	if b.registry != nil {
-		b.registry.Serve()
-	}
+	b.http.Serve()
 	b.maintenance.Start(b.store.Dirs)
 	s.mirror.fetchers.Start()
 	if b.quorum != nil {

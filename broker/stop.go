@@ -140,12 +140,7 @@ func (b *Broker) closeAll(ctx context.Context, closeLogs func(*logdir.Set) error
 	if b.monitor != nil {
 		b.monitor.Detach()
 	}
-	if b.console != nil {
-		b.console.Shutdown(ctx)
-	}
-	if b.registry != nil {
-		b.registry.Shutdown(ctx)
-	}
+	b.http.Shutdown(ctx)
 	if b.quorum != nil && b.server != nil { // the node needs its listener until it has left
 		keep("closing connections", b.server.Restrict(ctx))
 		b.stopServices()

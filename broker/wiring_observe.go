@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/observe/console"
@@ -80,7 +79,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		b.onStop(recorder.Stop)
 	}
 	s.controlPlane.moves.Register(questions)
-	s.registry.service.Register(questions)
+	s.registry.Register(questions)
 	if b.conf.InCluster() { // delayed delivery asks other brokers too
 		s.records.deliveryState.Register(questions)
 		s.records.delivery.Register(questions)
@@ -96,27 +95,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 // openHTTP binds the listeners of the console and the schema registry, if they have any. The Kafka listeners must be
 // open, since they read these certificates with their own.
 func (b *Broker) openHTTP(s *services) error {
-	err := b.openRegistry(s)
-	if err == nil && b.conf.HTTP.Address != "" {
-		b.console, err = console.Listen(b.httpConfig(s))
-	}
-	if err != nil {
-		return err
-	}
-	b.settings.Subscribe(func(current *config.Server) {
-		if err := current.CheckHTTP(); err != nil {
-			closed := "the console"
-			if current.HTTP.LoginReason == "" || current.HTTP.TLS {
-				closed = "the schema registry"
-			}
-			b.logger.Warn(closed+" is closed, and the broker will not start again with these settings", "error", err)
-		}
-	})
-	return nil
-}
-
-func (b *Broker) httpConfig(s *services) console.Config {
-	return console.Config{
+	err := b.http.Open(console.Config{
 		Settings:     b.settings.Current,
 		Certificates: b.listeners.TLS(),
 		Users:        b.listeners.SASL().Users(),
@@ -125,7 +104,9 @@ func (b *Broker) httpConfig(s *services) console.Config {
 		Audit:        b.audit,
 		Logger:       b.logger,
 		Now:          b.now,
-	}
+	})
+	b.settings.Subscribe(b.http.WarnIfClosed)
+	return err
 }
 
 // attachMonitor gives the metrics their sources, and reports the broker as started.
@@ -150,8 +131,7 @@ func (b *Broker) attachMonitor(s *services) {
 		Scrub:         s.storage.scrubber.Stats,
 		Archive:       s.storage.archiver.Stats,
 		KeyIndexes:    s.storage.keyIndexes.Stats,
-		Registry:      s.registry.service,
-		Validation:    s.registry.validator,
+		Registry:      s.registry,
 		SearchedBytes: s.inspection.searchedBytes.Load,
 		Conversions:   b.conversions.Stats,
 		DeadLetters:   s.records.deadLetters.Stats,

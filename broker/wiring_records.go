@@ -52,7 +52,7 @@ func (b *Broker) serveProduce(s *services) *produce.Handler {
 		Disks:        s.storage.disks,
 		Now:          b.clock.Stamp,
 		Workspace:    workspace.For(b.conf),
-		Schemas:      s.registry.validator,
+		Schemas:      s.registry.Validator(),
 	})
 	b.router.Add(handler.Routes()...)
 	return handler

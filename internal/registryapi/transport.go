@@ -3,6 +3,7 @@ package registryapi
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +19,16 @@ const ContentType = "application/vnd.schemaregistry.v1+json"
 // CodeOff is the error_code of a broker whose registry is switched off. Its status is 501.
 const CodeOff = 50101
 
+// CodeTooLarge is the error_code for a request or a response that exceeds a limit.
+const CodeTooLarge = 42209
+
+const (
+	// MaxBody has room for the largest schema with its quotes and line ends escaped.
+	MaxBody = 3 << 20
+	// MaxList is the size of the longest list in a response.
+	MaxList = 16 << 20
+)
+
 // Request is a REST request.
 type Request struct {
 	Method string `json:"method"`
@@ -30,6 +41,15 @@ type Request struct {
 type Response struct {
 	Status int    `json:"status"`
 	Body   []byte `json:"body,omitempty"`
+}
+
+// Failure returns the response with an error_code, whose first three digits are the status.
+func Failure(code int, message string) Response {
+	body, _ := json.Marshal(map[string]any{"error_code": code, "message": message}) // cannot fail
+	if code > 999 {
+		code /= 100
+	}
+	return Response{code, body}
 }
 
 // Transport is an http.RoundTripper that calls a function. It ignores the scheme, the host and the headers.

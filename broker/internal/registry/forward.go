@@ -18,7 +18,7 @@ const (
 	// leaderTimeout limits one attempt on the leader, so that its reason arrives before the request times out.
 	leaderTimeout = 10 * time.Second
 
-	firstBackoff, maxBackoff = 2 * time.Millisecond, 200 * time.Millisecond
+	firstBackoff, maxBackoff = 2 * time.Millisecond, 100 * time.Millisecond
 )
 
 // reply is the answer of a broker that was taken for the leader.

@@ -8,11 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/rest"
 	"gregor/broker/internal/registry/store"
+	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/security/audit"
 	"gregor/internal/lru"
 	"gregor/internal/registryapi"
@@ -34,16 +36,18 @@ type Config struct {
 	// Requests and Validation reach the leader on connections of their own, so that changes which wait for a commit
 	// hold up neither the console nor producers.
 	Requests, Validation *relay.Registry
-	// Memory is gregor.registry.memory.bytes.
-	Memory int64
-	Audit  *audit.Log
-	Now    func() time.Time
+
+	Settings *config.Server
+	Audit    *audit.Log
+	Now      func() time.Time
 }
 
 // Service answers requests. A nil Service answers that the registry is off.
 type Service struct {
 	config    Config
+	memory    int64
 	api       *rest.API
+	validator *validation.Validator
 	cache     *lru.Cache[string, cached] // by path
 	responses [6]atomic.Int64            // by the first digit of the status
 }
@@ -56,7 +60,18 @@ type cached struct {
 
 // New returns a Service.
 func New(c Config) *Service {
-	return &Service{config: c, api: rest.New(c.Memory, c.Audit), cache: lru.New[string, cached](c.Memory / 16)}
+	memory, _ := strconv.ParseInt(c.Settings.Lookup("", "", "gregor.registry.memory.bytes").Value, 10, 64) // it is checked
+	s := &Service{config: c, memory: memory, api: rest.New(memory, c.Audit), cache: lru.New[string, cached](memory / 16)}
+	s.validator = validation.New(s.subjectIDs, memory/16, c.Now)
+	return s
+}
+
+// Validator returns what checks produced records, or nil if the registry is off.
+func (s *Service) Validator() *validation.Validator {
+	if s == nil {
+		return nil
+	}
+	return s.validator
 }
 
 // Register answers the questions of users and of other brokers.
@@ -68,8 +83,8 @@ func (s *Service) Register(r *relay.Registry) {
 
 func (s *Service) answer(ctx context.Context, req api.Request, in registryapi.Request) (registryapi.Response, error) {
 	if s == nil {
-		return rest.Failure(model.Code(registryapi.CodeOff).Errorf("the schema registry is off on this broker; " +
-			"start it with --registry 8081, or set gregor.registry.listener")).Response, nil
+		return registryapi.Failure(registryapi.CodeOff, "the schema registry is off on this broker; "+
+			"start it with --registry 8081, or set gregor.registry.listener"), nil
 	}
 	result := s.serve(ctx, req, in)
 	s.responses[min(uint(result.Status/100), 5)].Add(1)
@@ -151,7 +166,7 @@ func (s *Service) Stats() *Stats {
 	if s == nil {
 		return nil
 	}
-	stats := &Stats{MemoryLimit: s.config.Memory, Responses: map[string]int64{}}
+	stats := &Stats{MemoryLimit: s.memory, Responses: map[string]int64{}}
 	stats.Stats, stats.Leader = s.config.Store.Stats()
 	for _, class := range []int{2, 4, 5} {
 		stats.Responses[strconv.Itoa(class)+"xx"] = s.responses[class].Load()

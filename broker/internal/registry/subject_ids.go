@@ -13,8 +13,8 @@ import (
 
 const subjectQuestion = relay.Question[validation.Query, reply[[]validation.ID]]("registry.leader.subject")
 
-// SubjectIDs implements validation.Source with the rights of this broker.
-func (s *Service) SubjectIDs(ctx context.Context, q validation.Query) ([]validation.ID, error) {
+// subjectIDs implements validation.Source with the rights of this broker.
+func (s *Service) subjectIDs(ctx context.Context, q validation.Query) ([]validation.ID, error) {
 	self := s.config.Validation.NewCaller(api.Principal{}, netip.AddrPort{})
 	return atLeader(ctx, s.config.Store, true, func(leader int32) (reply[[]validation.ID], error) {
 		if leader == self.Cluster().Self {

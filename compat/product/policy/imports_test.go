@@ -49,7 +49,7 @@ func socketUsers() []string {
 // httpUsers are the folders below broker that may import net/http. The views in observe/inspect are not among them.
 func httpUsers() []string {
 	return below(brokerAreas,
-		"security/sasl/oauth", "observe/monitoring", "observe/console", "observe/headerlimit", "testkit")
+		"security/sasl/oauth", "registry", "observe/monitoring", "observe/console", "observe/headerlimit", "testkit")
 }
 
 // stateMachines hold rules and do no I/O, so that tests can drive them with a script and a fake clock.
@@ -57,6 +57,7 @@ func stateMachines() []string {
 	return slices.Concat(
 		[]string{"broker/group", "broker/txn", "broker/fetchsession", "internal/placement"},
 		below(brokerAreas, "core/sessioncache", "security/acl", "replication/isr", "replication/election", "quorum/state",
+			"registry/model",
 			"coordinator/sharecoord/sharestate", "records/sharefetch/sharepartition", "records/delivery/timetable"),
 		below(brokerAreas+"/coordinator/groupcoord", "assignor", "consumergroup", "sharegroup", "grouprecord", "grouphistory"),
 	)

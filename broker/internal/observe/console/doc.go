@@ -1,5 +1,5 @@
 // Package console is the HTTP listener of the web console and the HTTP API. It decides who gets in; the routes that it
-// is given do the rest. [ListenRegistry] puts the schema registry behind the same checks, on a listener of its own.
+// is given do the rest. A [Set] also puts the schema registry behind the same checks, on a listener of its own.
 //
 // Each request passes these checks in order: the Host header, the origin, the login, the read-only mode, the user's
 // quotas, and the limit on requests or streams. Whether a login is needed follows the settings in effect, so a listener

@@ -3,22 +3,21 @@ package console
 import (
 	"maps"
 	"net/http"
+	"path"
 	"strconv"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/console/web"
-	"gregor/broker/internal/registry"
-	"gregor/broker/internal/registry/model"
-	"gregor/broker/internal/registry/rest"
 	"gregor/internal/registryapi"
 )
 
 // parseCost is how many times its size a request takes while its schema is parsed and stored.
 const parseCost = 32
 
-// ListenRegistry binds gregor.registry.listener, which has the guards, logins and limits of the console, but no pages
+// listenRegistry binds gregor.registry.listener, which has the guards, logins and limits of the console, but no pages
 // or sessions. It does not use Config.Routes.
-func ListenRegistry(c Config) (*Server, error) {
+func listenRegistry(c Config) (*Server, error) {
 	return listen(c, site{
 		name: "schema registry", serves: "the schema registry", key: "gregor.registry.listener",
 		in:    func(s *config.Server) config.HTTP { return s.Registry },
@@ -29,13 +28,13 @@ func ListenRegistry(c Config) (*Server, error) {
 func (h *handler) routeRegistry() http.Handler { return h.handlerOf(web.Route{Handle: serveRegistry}) }
 
 func serveRegistry(w http.ResponseWriter, r *web.Request) error {
-	body, err := r.ReadBody(rest.MaxBody)
+	body, err := r.ReadBody(registryapi.MaxBody)
 	if err != nil {
 		return err
 	}
 	reserved := parseCost * len(body)
-	if rest.IsLongList(r.URL.EscapedPath()) {
-		reserved += rest.MaxList
+	if last := path.Base(r.URL.Path); last == "schemas" || last == "subjects" {
+		reserved += registryapi.MaxList
 	}
 	if err := r.Reserve(reserved); err != nil {
 		return err
@@ -44,7 +43,8 @@ func serveRegistry(w http.ResponseWriter, r *web.Request) error {
 	if r.Method == http.MethodHead {
 		in.Method = http.MethodGet
 	}
-	out, err := registry.Transport(r.Caller)(r.Context(), in)
+	const question = relay.Question[registryapi.Request, registryapi.Response](registryapi.Question)
+	out, err := relay.Ask(r.Context(), r.Caller, r.Caller.Cluster().Self, question, in)
 	if err == nil && in.Method == http.MethodGet { // a change that is made must be reported
 		err = r.Reserve(max(0, len(out.Body)-reserved))
 	}
@@ -56,12 +56,12 @@ func serveRegistry(w http.ResponseWriter, r *web.Request) error {
 
 // writeRegistryProblem gives a refusal of the listener the body that the registry's clients expect.
 func writeRegistryProblem(w http.ResponseWriter, p *web.Problem) {
-	code := model.Code(p.Status)
+	code := p.Status
 	if p.Status == http.StatusRequestEntityTooLarge {
-		code = model.TooLarge
+		code = registryapi.CodeTooLarge
 	}
 	maps.Copy(w.Header(), p.Header)
-	writeRegistryResponse(w, rest.Failure(code.Errorf("%s", p.Detail)).Response)
+	writeRegistryResponse(w, registryapi.Failure(code, p.Detail))
 }
 
 func writeRegistryResponse(w http.ResponseWriter, r registryapi.Response) {

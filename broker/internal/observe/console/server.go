@@ -143,8 +143,13 @@ func (s site) bind(conf *config.Server) (net.Listener, error) {
 	return l, nil
 }
 
-// Addr returns the address of the listener as host:port.
-func (s *Server) Addr() string { return s.listener.Addr().String() }
+// Addr returns the address of the listener as host:port, or "" if s is nil.
+func (s *Server) Addr() string {
+	if s == nil {
+		return ""
+	}
+	return s.listener.Addr().String()
+}
 
 // Serve begins to answer requests.
 func (s *Server) Serve() {

@@ -12,7 +12,7 @@ func writeRegistry(p *page, src *Sources) {
 	addEach(p.counter("gregor_registry_requests_total", "Requests that clients of the schema registry sent here."),
 		classes, func(n int64) int64 { return n })
 	p.counter("gregor_registry_rejected_batches_total", "Produced batches that failed schema validation.").
-		set(src.Validation.Rejected())
+		set(src.Registry.Validator().Rejected())
 	if !stats.Leader {
 		return
 	}

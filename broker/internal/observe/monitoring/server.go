@@ -31,7 +31,6 @@ import (
 	"gregor/broker/internal/records/sharefetch"
 	"gregor/broker/internal/records/sharefetch/deadletter"
 	"gregor/broker/internal/registry"
-	"gregor/broker/internal/registry/validation"
 	"gregor/broker/internal/replication/follower"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
@@ -94,7 +93,6 @@ type Sources struct {
 	ScheduledRuns func() int64
 	KeyIndexes    func() keyindex.Stats
 	Registry      *registry.Service // nil while it is off
-	Validation    *validation.Validator
 	// SearchedBytes counts what lookups by key have read.
 	SearchedBytes func() int64
 	// Groups visits the groups that this broker coordinates, each under its lock.

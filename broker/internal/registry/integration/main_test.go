@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/goleak"
 
-	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/webtest"
 	"gregor/internal/registryapi"
@@ -57,11 +56,11 @@ func play(c *webtest.Client, script string) {
 		request, want, _ := strings.Cut(strings.TrimSpace(line), " -> ")
 		words := append(strings.SplitN(request, " ", 3), "")
 		number, texts, _ := strings.Cut(want, " ")
-		code, _ := strconv.Atoi(number)
-		if code != 200 {
+		status, _ := strconv.Atoi(number[:3])
+		if status != 200 {
 			texts += ` & {"error_code":` + number + `,"message":"`
 		}
-		resp := c.Do(words[0], words[1], words[2]).Want(model.Code(code).Status(), strings.Split(texts, " & ")...)
+		resp := c.Do(words[0], words[1], words[2]).Want(status, strings.Split(texts, " & ")...)
 		if got := resp.Header.Get("Content-Type"); got != registryapi.ContentType {
 			c.T.Fatalf("%s: the content type is %s", request, got)
 		}

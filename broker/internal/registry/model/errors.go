@@ -36,23 +36,15 @@ const (
 	NoLeader              Code = 50004
 )
 
-// Status returns the HTTP status.
-func (c Code) Status() int {
-	if c > 999 {
-		return int(c / 100)
-	}
-	return int(c)
-}
-
 // Errorf returns an *Error.
 func (c Code) Errorf(format string, args ...any) error {
 	return &Error{Code: c, Message: fmt.Sprintf(format, args...)}
 }
 
-// Error is the body of a response that is not a success.
+// Error is a refusal with its code.
 type Error struct {
-	Code    Code   `json:"error_code"`
-	Message string `json:"message"`
+	Code    Code
+	Message string
 }
 
 func (e *Error) Error() string { return e.Message }

@@ -16,13 +16,7 @@ import (
 	"gregor/internal/registryapi"
 )
 
-const (
-	// MaxBody has room for the largest schema with its quotes and line ends escaped.
-	MaxBody = 3 << 20
-	// MaxList is the size of the longest list in a response.
-	MaxList = 16 << 20
-	maxPath = 8 << 10
-)
+const maxPath = 8 << 10
 
 // API is safe for concurrent use.
 type API struct {
@@ -96,6 +90,5 @@ func Failure(err error) Result {
 	} else if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
 		e.Code, e.Message = model.TimedOut, "the request has timed out, and nothing was changed; try again"
 	}
-	body, _ := encode(e) // a number and a string
-	return Result{Response: registryapi.Response{Status: e.Code.Status(), Body: body}}
+	return Result{Response: registryapi.Failure(int(e.Code), e.Message)}
 }

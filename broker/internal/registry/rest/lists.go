@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/registry/model"
+	"gregor/internal/registryapi"
 )
 
 // page encodes the items that offset and limit select.
@@ -22,9 +23,9 @@ func page[T any](c *call, items []T, show func(T) any) (any, error) {
 		switch {
 		case err != nil:
 			return nil, err
-		case i > 0 && len(body)+len(b) > MaxList:
+		case i > 0 && len(body)+len(b) > registryapi.MaxList:
 			return nil, model.TooLarge.Errorf("the list is larger than %d bytes; ask for pages with limit=%d and offset",
-				MaxList, i)
+				registryapi.MaxList, i)
 		case i > 0:
 			body = append(body, ',')
 		}

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"net/url"
-	"slices"
 	"strings"
 
 	"gregor/broker/internal/registry/model"
@@ -89,8 +88,9 @@ func split(path string) (context string, segments []string, err error) {
 }
 
 func (a *API) find(in registryapi.Request) (t target, err error) {
-	if len(in.Path) > maxPath || len(in.Body) > MaxBody {
-		return t, model.TooLarge.Errorf("a request may have %d bytes in its path, and %d in its body", maxPath, MaxBody)
+	if len(in.Path) > maxPath || len(in.Body) > registryapi.MaxBody {
+		return t, model.TooLarge.Errorf("a request may have %d bytes in its path, and %d in its body",
+			maxPath, registryapi.MaxBody)
 	}
 	path, query, _ := strings.Cut(in.Path, "?")
 	context, segments, err := split(path)
@@ -133,10 +133,4 @@ func (t *target) match(segments []string) bool {
 		segments = segments[1:]
 	}
 	return len(segments) == 0
-}
-
-// IsLongList reports whether the response to an escaped path may take up to MaxList bytes.
-func IsLongList(path string) bool {
-	_, segments, _ := split(path[:min(len(path), maxPath)])
-	return slices.Equal(segments, []string{"schemas"}) || slices.Equal(segments, []string{"subjects"})
 }
