@@ -90,7 +90,7 @@ type Removal struct {
 // Offset is a committed offset.
 type Offset struct {
 	Offset      int64
-	LeaderEpoch int32 // -1: none
+	LeaderEpoch int32 // -1: none; -2: none, because it was copied from another cluster
 	Metadata    string
 	Committed   int64 // milliseconds since 1970
 	Expires     int64 // the commit's own expiry in milliseconds since 1970, -1: none

@@ -23,6 +23,13 @@ const (
 	newestReadableOfKeys = groupKeyVersion
 )
 
+// An offset that a mirror link has copied is marked by its leader epoch in memory, and by its version in the log. That
+// version has no leader epoch, so Kafka and earlier releases read -1.
+const (
+	copiedEpoch   = -2
+	copiedVersion = 2
+)
+
 // ErrFormat is a record of __consumer_offsets that does not parse.
 var ErrFormat = errors.New("record of __consumer_offsets is not valid")
 
@@ -82,6 +89,8 @@ func offsetValue(o *Offset) []byte {
 		CommitTimestamp: o.Committed, ExpireTimestamp: o.Expires}
 	if o.Expires >= 0 {
 		v.Version = expiringVersion
+	} else if o.LeaderEpoch == copiedEpoch {
+		v.Version = copiedVersion
 	}
 	return v.AppendTo(make([]byte, 0, 32+len(o.Metadata)))
 }
@@ -95,7 +104,9 @@ func parseOffset(b []byte) (Offset, error) {
 		return Offset{}, fmt.Errorf("%w: offset: %w", ErrFormat, err)
 	}
 	o := Offset{Offset: v.Offset, LeaderEpoch: v.LeaderEpoch, Metadata: v.Metadata, Committed: v.CommitTimestamp, Expires: -1}
-	if v.Version < 3 {
+	if v.Version == copiedVersion {
+		o.LeaderEpoch = copiedEpoch
+	} else if v.Version < 3 {
 		o.LeaderEpoch = -1
 	}
 	if v.Version == expiringVersion {

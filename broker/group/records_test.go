@@ -58,6 +58,12 @@ func TestOldFormats(t *testing.T) {
 		if version >= 3 {
 			want.LeaderEpoch = 7
 		}
+		if version == 2 { // what a mirror has copied keeps this version, so that no other reader sees its mark
+			want.LeaderEpoch = -2
+			if again := offsetValue(&o); string(again) != string(v.AppendTo(nil)) {
+				t.Errorf("a copied offset is written as %x", again)
+			}
+		}
 		if version == 1 {
 			want.Expires = 10
 		}

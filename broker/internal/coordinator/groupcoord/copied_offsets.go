@@ -9,7 +9,7 @@ import (
 	"gregor/broker/group"
 )
 
-// copiedEpoch is stored as the leader epoch of an offset that a mirror link has copied, and so tells it from one that a
+// copiedEpoch is the group.Offset.LeaderEpoch of an offset that a mirror link has copied, and tells it from one that a
 // client has committed. Clients are told -1, because the source's epochs mean nothing here.
 const copiedEpoch = -2
 

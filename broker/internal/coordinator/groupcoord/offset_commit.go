@@ -101,7 +101,7 @@ func (c *Coordinator) commitOffsets(req api.Request, w *pendingCommit, denied *k
 }
 
 func commitOffset(r *kmsg.OffsetCommitRequest, p *kmsg.OffsetCommitRequestTopicPartition, now int64) group.Offset {
-	o := group.Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Committed: now, Expires: -1}
+	o := group.Offset{Offset: p.Offset, LeaderEpoch: max(p.LeaderEpoch, -1), Committed: now, Expires: -1}
 	if p.Metadata != nil {
 		o.Metadata = *p.Metadata
 	}

@@ -85,7 +85,7 @@ func (c *Coordinator) collectTxnOffsets(req api.Request, w *pendingTxnCommit, de
 				res.ErrorCode = rejected.Code
 				continue
 			}
-			o := group.Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Committed: now, Expires: -1}
+			o := group.Offset{Offset: p.Offset, LeaderEpoch: max(p.LeaderEpoch, -1), Committed: now, Expires: -1}
 			if p.Metadata != nil {
 				o.Metadata = *p.Metadata
 			}
