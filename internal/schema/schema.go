@@ -118,8 +118,11 @@ func (s *Schema) Serialized() string {
 // Size estimates the bytes of memory that s holds.
 func (s *Schema) Size() int {
 	size := 8<<10 + 48*s.size
-	if j, ok := s.parsed.(*jsonschema.Schema); ok {
-		size = max(size, j.Size())
+	switch parsed := s.parsed.(type) {
+	case *avro.Schema:
+		size += 32 * s.size
+	case *jsonschema.Schema:
+		size = max(size, parsed.Size())
 	}
 	return size
 }

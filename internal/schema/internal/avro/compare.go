@@ -57,7 +57,7 @@ func (s *Schema) withoutPrecision() *avro.Schema {
 	}
 	tree := s.codec.Root()
 	walk(tree)
-	if codec, err := tree.Schema(avro.WithLaxNames(nil)); err == nil {
+	if codec, err := tree.Schema(anyNames()); err == nil {
 		return codec
 	}
 	return s.codec
@@ -108,7 +108,7 @@ func measure(n *node) extent {
 	}
 	for _, f := range n.fields {
 		add(f.typ, f.name)
-		e.fieldAliases += f.aliases
+		e.fieldAliases += len(f.aliases)
 	}
 	e.size += e.fieldAliases
 	return e

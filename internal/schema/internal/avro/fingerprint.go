@@ -39,7 +39,7 @@ func (s *Schema) fingerprint(tree *avro.SchemaNode, normalize bool) [32]byte {
 		if n := s.referent(t, namespace); n != nil {
 			kind = n.name
 		} else if isDefinition(t) {
-			name, namespace = qualify(t.Namespace, t.Name), t.Namespace
+			name, namespace = qualify(t.Namespace, t.Name), scope(t)
 		}
 		fmt.Fprintf(digest, "(%q%q%q%q%d", kind, name, t.Symbols, t.EnumDefault, t.Size)
 		attributes(t.Doc, namespace, t.Aliases, t.Props)

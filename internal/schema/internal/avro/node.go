@@ -16,14 +16,15 @@ type node struct {
 	symbols  []string
 	size     int
 
-	logical          string
-	precision, scale int
+	logical string
+	scale   int
 }
 
 type field struct {
-	name    string
-	typ     *node
-	aliases int
+	name     string
+	typ      *node
+	aliases  []string
+	fallback any // the default
 }
 
 func isNamed(kind string) bool {
@@ -60,6 +61,20 @@ func parts(t *avro.SchemaNode) (types []*avro.SchemaNode) {
 
 func isDefinition(t *avro.SchemaNode) bool { return isNamed(t.Type) && t.Name != "" }
 
+// scope returns the namespace of a definition. A name with dots overrides the attribute.
+func scope(t *avro.SchemaNode) string {
+	name := qualify(t.Namespace, t.Name)
+	return name[:max(strings.LastIndexByte(name, '.'), 0)]
+}
+
+// linked returns a schema that has only its nodes.
+func linked(tree *avro.SchemaNode) *Schema {
+	s := &Schema{named: map[string]*node{}}
+	s.declare(tree)
+	s.root = s.link(tree, "")
+	return s
+}
+
 // declare creates the named types first, because a name may be used before its definition.
 func (s *Schema) declare(t *avro.SchemaNode) {
 	if isDefinition(t) {
@@ -77,7 +92,7 @@ func (s *Schema) referent(t *avro.SchemaNode, namespace string) *node {
 	case "null", "boolean", "int", "long", "float", "double", "bytes", "string":
 		return nil
 	}
-	if isDefinition(t) || t.Branches != nil || len(parts(t)) > 0 {
+	if isDefinition(t) || t.Type == "union" && t.Branches != nil || len(parts(t)) > 0 {
 		return nil
 	}
 	if n := s.named[qualify(namespace, t.Type)]; n != nil {
@@ -92,19 +107,23 @@ func (s *Schema) link(t *avro.SchemaNode, namespace string) *node {
 	}
 	n := &node{name: t.Type}
 	if isDefinition(t) {
-		n, namespace = s.named[qualify(t.Namespace, t.Name)], t.Namespace
+		n, namespace = s.named[qualify(t.Namespace, t.Name)], scope(t)
 	}
 	n.kind, n.aliases, n.symbols, n.size = t.Type, t.Aliases, t.Symbols, t.Size
 	if n.kind == "error" {
 		n.kind = "record"
 	}
 	if t.OkLogicalType() {
-		n.logical, n.precision, n.scale = t.LogicalType, t.Precision, t.Scale
+		n.logical, n.scale = t.LogicalType, t.Scale
 	}
 	for i, part := range parts(t) {
 		child := s.link(part, namespace)
 		if n.kind == "record" {
-			n.fields = append(n.fields, field{t.Fields[i].Name, child, len(t.Fields[i].Aliases)})
+			f := t.Fields[i]
+			if !f.HasDefault {
+				f.Default = f.Props[hiddenDefault]
+			}
+			n.fields = append(n.fields, field{f.Name, child, f.Aliases, f.Default})
 		} else {
 			n.children = append(n.children, child)
 		}

@@ -2,9 +2,7 @@ package avro
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/twmb/avro"
@@ -40,14 +38,17 @@ func Parse(text string, names []string, refs map[string]string) (*Schema, error)
 	if err != nil {
 		return nil, err
 	}
-	codec, err := compile(append(documents, document))
+	documents = append(documents, document)
+	if err := checkDefaults(documents); err != nil {
+		return nil, err
+	}
+	codec, err := compile(documents)
 	if err != nil {
 		return nil, err
 	}
 	tree := codec.Root()
-	s := &Schema{codec: codec, named: map[string]*node{}}
-	s.declare(tree)
-	s.root = s.link(tree, "")
+	s := linked(tree)
+	s.codec = codec
 	s.plain, s.normalized = s.fingerprint(tree, false), s.fingerprint(tree, true)
 	return s, nil
 }
@@ -76,8 +77,7 @@ func read(text string) (any, error) {
 			// Confluent accepts such defaults, and null for a string is common. No reader can use one, so it becomes
 			// an extra property, which counts only for the fingerprint.
 			if value, ok := field["default"]; ok && !mayHold(field["type"], value) {
-				field["unusable default"] = value
-				delete(field, "default")
+				rename(field, "default", "unusable default")
 			}
 		}
 	})
@@ -106,55 +106,27 @@ func eachObject(value any, visit func(map[string]any)) {
 	}
 }
 
-// mayHold reports whether value is of a JSON type that suits the Avro type. The library checks the rest.
-func mayHold(typ, value any) bool {
-	switch typ := typ.(type) {
-	case []any:
-		return slices.ContainsFunc(typ, func(branch any) bool { return mayHold(branch, value) })
-	case map[string]any:
-		return mayHold(typ["type"], value)
-	}
-	switch typ {
-	case "null":
-		return value == nil
-	case "boolean":
-		return is[bool](value)
-	case "int", "long":
-		return is[json.Number](value)
-	case "float", "double":
-		text, _ := value.(string)
-		_, err := strconv.ParseFloat(text, 64)
-		return is[json.Number](value) || err == nil
-	case "string", "bytes", "enum", "fixed":
-		return is[string](value)
-	case "array":
-		return is[[]any](value)
-	case "map", "record":
-		return is[map[string]any](value)
-	}
-	return is[string](value) || is[map[string]any](value)
-}
-
-func is[T any](value any) bool {
-	_, ok := value.(T)
-	return ok
-}
-
-// compile compiles the last document, which may use the types of the others. They are parsed together as the fields of
-// one record, because the library's SchemaCache parses a reference again for each schema that depends on it.
+// compile compiles the last document, which may use the types of the others.
 func compile(documents []any) (*avro.Schema, error) {
-	// read has checked all names but namespaces, which older versions of Java's library let have hyphens.
-	names := avro.WithLaxNames(nil)
+	all, err := compileTogether(documents)
+	if err != nil || len(documents) == 1 {
+		return all, err
+	}
+	return all.Root().Fields[len(documents)-1].Type.Schema(anyNames())
+}
+
+// compileTogether compiles several documents as the fields of one record. The library's SchemaCache would parse a
+// reference again for each schema that depends on it.
+func compileTogether(documents []any) (*avro.Schema, error) {
 	if len(documents) == 1 {
-		return avro.Parse(jsondoc.Print(documents[0]), names)
+		return avro.Parse(jsondoc.Print(documents[0]), anyNames())
 	}
 	var fields []any
 	for i, document := range documents {
 		fields = append(fields, map[string]any{"name": "schema" + strconv.Itoa(i+1), "type": document})
 	}
-	all, err := avro.Parse(jsondoc.Print(map[string]any{"type": "record", "name": "(references)", "fields": fields}), names)
-	if err != nil {
-		return nil, err
-	}
-	return all.Root().Fields[len(fields)-1].Type.Schema(names)
+	return avro.Parse(jsondoc.Print(map[string]any{"type": "record", "name": "(references)", "fields": fields}), anyNames())
 }
+
+// anyNames leaves the names to read, which does not check namespaces: older versions of Java's library allow hyphens there.
+func anyNames() avro.SchemaOpt { return avro.WithLaxNames(nil) }

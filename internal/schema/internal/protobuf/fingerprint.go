@@ -25,6 +25,13 @@ func (s *Schema) Fingerprint(normalize bool) [32]byte {
 
 func (s *Schema) serialize(linked linker.File) error {
 	file := proto.CloneOf(protoutil.ProtoFromFileDescriptor(linked))
+	for _, service := range file.Service {
+		for _, method := range service.Method {
+			if proto.Size(method.Options) == 0 {
+				method.Options = nil // a method may end in {} or in a semicolon
+			}
+		}
+	}
 	options := proto.MarshalOptions{Deterministic: true}
 	raw, err := options.Marshal(file)
 	if err != nil {

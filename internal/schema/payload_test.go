@@ -1,0 +1,162 @@
+package schema
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+)
+
+type sample struct {
+	typ         Type
+	text, value string
+}
+
+func samples() []sample {
+	return []sample{
+		{Avro, `"long"`, `-9223372036854775808`},
+		{Avro, `{"type":"array","items":"float"}`, `[0.1,1e+30,"NaN","-Infinity",0]`},
+		{Avro, `"bytes"`, `"a\u0000\u00ff\u0022"`},
+		{Avro, `{"type":"bytes","logicalType":"decimal","precision":30,"scale":2}`, `-12345678901234567890.50`},
+		{Avro, `["null",{"type":"fixed","name":"D","size":4,"logicalType":"decimal","precision":6,"scale":1}]`, `1.5`},
+		{Avro, `{"type":"fixed","name":"U","size":16,"logicalType":"uuid"}`, `"0123456789abcdef"`},
+		{Avro, `["null",{"type":"long","logicalType":"timestamp-micros"}]`, `1700000000000001`},
+		{Avro, `["int","long"]`, `{"long":1}`},
+		{Avro, `["null",{"type":"map","values":"int"}]`, `{"map":{"map":1}}`},
+		{Avro, `{"type":"map","values":"int"}`, `{"a":1}`},
+		{Avro, `{"type":"enum","name":"E","namespace":"my-db","symbols":["A","B"]}`, `"B"`},
+		{Avro, withField(`{"type":"map","values":"R"},"default":{"k":{"a":{}}}`), `{"a":{}}`},
+		{Avro, withField(`["null","R"]`), `{"a":{"a":null}}`},
+		{Avro, withField(`"string","default":null`), `{"a":"é\n<"}`},
+		{Protobuf, message(`int64 big_one = 1; repeated E e = 2; map<string, M> m = 3; enum E { A = 0; B = 1; }`),
+			`{"big_one":"7","e":["B","A"],"m":{"k":{}}}`},
+		{Protobuf, message(`google.protobuf.Timestamp t = 1; google.protobuf.Any a = 2;`) +
+			`import "google/protobuf/timestamp.proto"; import "google/protobuf/any.proto";`,
+			`{"a":{"@type":"x/M","t":"2020-01-02T03:04:05Z"}}`},
+		{Protobuf, `message M { optional group G = 1 { required float f = 2; } extensions 9; } extend M { optional int32 e = 9; }`,
+			`{"G":{"f":1.5},"[e]":3}`},
+		{JSON, `{"properties":{"a":{"type":"integer"},"b":{"$ref":"#"}}}`, `{"b":{},"a":9007199254740993}`},
+		{JSON, `{"$schema":"http://json-schema.org/draft-04/schema#","minimum":1,"exclusiveMinimum":true}`, `2`},
+		{JSON, `{"multipleOf":0.25}`, `19.75`},
+	}
+}
+
+func roundTrip(t *testing.T, s *Schema, value string) []byte {
+	t.Helper()
+	payload, err := s.Encode([]byte("id"), nil, []byte(" "+value))
+	if err != nil || string(payload[:2]) != "id" {
+		t.Errorf("%s with %s: %q, %v", value, s.Text(), payload, err)
+		return nil
+	}
+	if got, err := s.Decode(nil, payload[2:], len(value)); string(got) != value {
+		t.Errorf("%s became %s with %s: %v", value, got, s.Text(), err)
+	}
+	return payload[2:]
+}
+
+func TestRoundTrips(t *testing.T) {
+	for _, c := range samples() {
+		s := parse(t, c.typ, c.text)
+		payload := roundTrip(t, s, c.value)
+		if _, err := s.Decode(nil, payload, len(c.value)-1); len(c.value) > 1 && !errors.Is(err, ErrTooLarge) {
+			t.Errorf("%s exceeds the limit, but got %v", c.value, err)
+		}
+		for _, damaged := range [][]byte{payload[:max(len(payload)-1, 0)], append(payload, 0x78, 1)} {
+			if got, err := s.Decode(nil, damaged, 0); err == nil && !json.Valid(damaged) {
+				t.Errorf("the damaged payload %q of %s decodes as %s", damaged, c.value, got)
+			}
+		}
+	}
+}
+
+func TestEncodeNamesWhatIsWrong(t *testing.T) {
+	for want, c := range map[string]sample{
+		`typo`:           {Avro, withField(`"int","default":1`), `{"typo":1}`},
+		`amount`:         {Avro, record(`{"name":"amount","type":"int"}`), `{}`},
+		`scale`:          {Avro, `{"type":"bytes","logicalType":"decimal","precision":5,"scale":1}`, `1.25`},
+		`"other"`:        {Protobuf, message(`int32 a = 1;`), `{"other":1}`},
+		`#/properties/a`: {JSON, `{"properties":{"a":{"type":"string"}}}`, `{"a":1}`},
+		`"extra"`:        {JSON, `{"additionalProperties":false}`, `{"extra":1}`},
+		`exactly one`:    {JSON, `{"oneOf":[{},{}]}`, `1`},
+		`RE2`:            {JSON, `{"pattern":"(?=a)"}`, `"a"`},
+		`duplicate`:      {JSON, `{}`, `{"a":1,"a":2}`},
+	} {
+		if _, err := parse(t, c.typ, c.text).Encode(nil, nil, []byte(c.value)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s with %s: got %v, want %s", c.value, c.text, err, want)
+		}
+	}
+}
+
+func TestMessages(t *testing.T) {
+	s := parse(t, Protobuf, proto3+`package p; message A {} message B { map<int32, A> m = 1; message C { int32 c = 1; } }`)
+	for name, want := range map[string][]int{"": {0}, "B": {1}, "p.B.C": {1, 1}, ".p.A": {0}, "C": nil, "B.MEntry": nil} {
+		if got, err := s.Message(name); !slices.Equal(got, want) || (err != nil) != (want == nil) {
+			t.Errorf("%q has the indexes %v, want %v: %v", name, got, want, err)
+		}
+	}
+	if got, err := s.Decode([]int{1, 1}, []byte{8, 5}, 0); string(got) != `{"c":5}` {
+		t.Errorf("got %s, %v", got, err)
+	}
+	if _, err := s.Decode([]int{2}, nil, 0); err == nil {
+		t.Error("a message that does not exist was decoded")
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	var schemas []*Schema
+	for i, c := range samples() {
+		schemas = append(schemas, parse(f, c.typ, c.text))
+		payload, _ := schemas[i].Encode(nil, nil, []byte(c.value))
+		f.Add(uint8(i), payload)
+	}
+	f.Fuzz(func(t *testing.T, i uint8, payload []byte) {
+		text, err := schemas[int(i)%len(schemas)].Decode(nil, payload, 4096)
+		if errors.Is(err, errPanic) || err == nil && (!json.Valid(text) || slices.Contains(text, '\n')) {
+			t.Errorf("got %q, %v", text, err)
+		}
+	})
+}
+
+func FuzzParse(f *testing.F) {
+	types := []Type{Avro, Protobuf, JSON}
+	for _, c := range samples() {
+		f.Add(uint8(slices.Index(types, c.typ)), c.text, c.value)
+		f.Add(uint8(slices.Index(types, c.typ)), parse(f, c.typ, c.text).Serialized(), c.value)
+	}
+	for _, c := range changes() {
+		f.Add(uint8(slices.Index(types, c.typ)), c.reader, `{"a":[1]}`)
+	}
+	f.Fuzz(func(t *testing.T, i uint8, text, value string) {
+		typ := types[int(i)%len(types)]
+		s, err := Parse(typ, text, nil)
+		if err == nil {
+			stored := parse(t, typ, s.Text())
+			problems, compareErr := s.CanRead(stored, Options{})
+			if len(problems) > 0 || stored.Fingerprint(false) != s.Fingerprint(false) {
+				t.Errorf("the schema differs from itself: %v", problems)
+			}
+			_, err = s.Encode(nil, nil, []byte(value))
+			err = errors.Join(err, compareErr)
+		}
+		if errors.Is(err, errPanic) && typ != Protobuf {
+			t.Error(err)
+		}
+	})
+}
+
+func BenchmarkDecode(b *testing.B) {
+	for typ, text := range map[Type]string{Avro: withField(`"string"`), Protobuf: message(`string a = 1;`), JSON: `{}`} {
+		b.Run(string(typ), func(b *testing.B) {
+			s := parse(b, typ, text)
+			payload, err := s.Encode(nil, nil, []byte(`{"a":"`+strings.Repeat("x", 100)+`"}`))
+			b.ReportAllocs()
+			for err == nil && b.Loop() {
+				_, err = s.Decode(nil, payload, 0)
+			}
+			if err != nil {
+				b.Fatal(err)
+			}
+		})
+	}
+}

@@ -1,0 +1,2 @@
+// Package schematest makes seeded random pairs of similar schemas for tests.
+package schematest
