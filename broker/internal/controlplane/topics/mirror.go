@@ -40,7 +40,12 @@ func checkMirrorKeys(topic string, before, after map[string]string) error {
 		}
 		return nil
 	}
-	for _, key := range append(MirroredKeys(), mirrorKey, "gregor.write.enabled", "gregor.restoring") {
+	fixed := []string{mirrorKey, "gregor.write.enabled", "gregor.restoring"}
+	// A copy that stands still may be the last one, so its retention can be raised. It follows again when it resumes.
+	if state := before[mirrorKey]; !strings.Contains(state, "/paused/") && !strings.Contains(state, "/failed/") {
+		fixed = append(MirroredKeys(), fixed...)
+	}
+	for _, key := range fixed {
 		old, had := before[key]
 		if value, has := after[key]; value != old || has != had {
 			return followsSource(topic, before[mirrorKey], key)

@@ -153,7 +153,7 @@ func (w *worker) create(ctx context.Context, chosenBy *stored, mirrors []control
 		return context.Canceled
 	}
 	for _, t := range mirrors {
-		if _, exists := s.records[t.Name]; !exists {
+		if old, exists := s.records[t.Name]; !exists || old != (link.Record{}) {
 			records[t.Name] = &link.Record{}
 		}
 	}

@@ -49,13 +49,13 @@ func askAll[In, Out any](
 
 type reportRequest struct {
 	Link string `json:"link"`
-	// Final leaves out the partitions that have neither failed nor stopped, which are usually all.
+	// Final leaves out the partitions that have not failed, stopped or skipped offsets, which are usually all.
 	Final bool `json:"final,omitempty"`
 }
 
 func (m *Manager) report(_ context.Context, r reportRequest) ([]link.PartitionReport, error) {
 	return slices.DeleteFunc(m.Report(r.Link), func(p link.PartitionReport) bool {
-		return r.Final && p.Failure == "" && !p.Stopped
+		return r.Final && p.Failure == "" && !p.Stopped && p.Skipped == 0
 	}), nil
 }
 

@@ -43,6 +43,9 @@ func (m *Manager) setState(
 				return refuse("topic %s is %s, and cannot become %s; see gregor mirror status", t.name, t.State, to)
 			}
 		}
+		if to == mirrorapi.Stopping {
+			result.Warnings = w.skipWarnings(topics)
+		}
 		return w.command(ctx, req, event, topics, len(s.Topics) == 0, to)
 	})
 	return result, err

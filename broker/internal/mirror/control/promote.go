@@ -86,7 +86,7 @@ func (p *promotion) attempt(ctx context.Context) error {
 		if ready, err := p.ready(ctx); !ready { // the copies have taken time
 			return err
 		}
-		p.result.Warnings = warnings
+		p.result.Warnings = append(warnings, p.skipWarnings(p.mirroring)...)
 		return p.change(ctx, p.commit)
 	})
 }
@@ -98,6 +98,9 @@ func (p *promotion) ready(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	reports := p.gather(ctx, p.mirroring, false)
+	if err := p.storeSkipped(ctx, p.mirroring, reports); err != nil {
+		return false, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	listing, err := source.Topics(ctx, namesOf(p.mirroring))

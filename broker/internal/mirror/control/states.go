@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/broker/controller"
+	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/mirror/rules"
 	"gregor/broker/internal/replication/replica"
@@ -75,6 +76,7 @@ func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) e
 	for _, t := range topics {
 		if _, ok := rules.Next(t.Topic, to); ok && w.unchanged(t) {
 			if moving[t.name] = t; to == mirrorapi.Failed || to == mirrorapi.Promoted {
+				t.record.Skipped = w.stored().records[t.name].Skipped
 				records[t.name] = &t.record
 			}
 		}
@@ -93,7 +95,7 @@ func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) e
 	}
 	for _, name := range names {
 		if to == mirrorapi.Failed {
-			w.logger.Error("mirror topic failed, and keeps its records", "topic", name, "reason", records[name].Failure)
+			w.logger.Error("mirror topic failed", "topic", name, "reason", records[name].Failure)
 		} else {
 			w.logger.Info("mirror topic changed its state", "topic", name, "state", to)
 		}
@@ -134,6 +136,9 @@ func (w *worker) applyReports(ctx context.Context) error {
 	}
 	topics := inState(w.topics(), mirrorapi.Mirroring, mirrorapi.Stopping)
 	reports := w.gather(ctx, topics, true)
+	if err := w.storeSkipped(ctx, topics, reports); err != nil {
+		return err
+	}
 	var stopped []topic
 	for _, t := range inState(topics, mirrorapi.Stopping) {
 		if stop := reports[t.name].Stop(); stop != nil {
@@ -149,4 +154,32 @@ func (w *worker) applyReports(ctx context.Context) error {
 		}
 	}
 	return w.fail(ctx, topics, func(t topic) string { return reports[t.name].Failure() })
+}
+
+// storeSkipped keeps a loss known after the leaders that have seen it are gone.
+func (w *worker) storeSkipped(ctx context.Context, topics []topic, reports map[string]rules.Reports) error {
+	grown := func(t topic) bool { return reports[t.name].Skipped() > w.stored().records[t.name].Skipped }
+	if !slices.ContainsFunc(topics, grown) {
+		return nil
+	}
+	return w.change(ctx, func(ctx context.Context) error {
+		records := map[string]*link.Record{}
+		for _, t := range topics {
+			if record := w.stored().records[t.name]; grown(t) && w.unchanged(t) {
+				record.Skipped, records[t.name] = reports[t.name].Skipped(), &record
+			}
+		}
+		return w.storeRecords(ctx, records)
+	})
+}
+
+// skipWarnings names the topics that lack records below their end.
+func (w *worker) skipWarnings(topics []topic) (warnings []string) {
+	for _, t := range topics {
+		if n := w.stored().records[t.name].Skipped; n > 0 {
+			warnings = append(warnings, "topic "+t.name+" lacks at least "+prose.Count(n, "offset")+
+				" that the source deleted before the copy reached them")
+		}
+	}
+	return firstFew(warnings)
 }

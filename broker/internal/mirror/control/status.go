@@ -93,8 +93,12 @@ func (w *worker) describeTopic(t topic, reports rules.Reports) mirrorapi.Topic {
 		return w.describePromoted(t)
 	}
 	out := mirrorapi.Topic{Name: t.name, State: t.State, PartitionCount: len(reports)}
+	out.Skipped = max(t.record.Skipped, reports.Skipped())
 	if t.State == mirrorapi.Failed {
 		out.Reason = t.record.Failure
+		if c := t.local.Config(); c.CleanupPolicy.Delete && c.RetentionMs >= 0 {
+			out.Reason += "; its records still expire, unless you set retention.ms=-1 on it"
+		}
 	}
 	for n, r := range reports {
 		p := mirrorapi.Partition{
@@ -102,7 +106,7 @@ func (w *worker) describeTopic(t topic, reports rules.Reports) mirrorapi.Topic {
 		}
 		if r != nil {
 			p.SourceStart, p.SourceEnd, p.End, p.LagMs = r.SourceStart, r.SourceEnd, r.HighWatermark, r.LagMs
-			p.Reason, out.Skipped = cmp.Or(r.Failure, r.Reason), out.Skipped+r.Skipped
+			p.Reason = cmp.Or(r.Failure, r.Reason)
 		}
 		lag := int64(-1)
 		if p.SourceEnd >= 0 {
@@ -126,7 +130,7 @@ func (w *worker) describePromoted(t topic) mirrorapi.Topic {
 	w.mu.Unlock()
 	out := mirrorapi.Topic{
 		Name: t.name, State: t.State, PartitionCount: len(stop.Forks), Records: stop.Records, LagMs: stop.LagMs,
-		Skipped: stop.Skipped, LeftBehind: rules.LeftBehind(stop.Forks, ends),
+		Skipped: t.record.Skipped, LeftBehind: rules.LeftBehind(stop.Forks, ends),
 	}
 	for n, fork := range stop.Forks {
 		lag := int64(-1)

@@ -119,18 +119,38 @@ func TestPauseSurvivesARestart(t *testing.T) {
 func TestADeletedSourceTopicFailsAndKeepsItsRecords(t *testing.T) {
 	source, mirror := linked(t)
 	source.broker.DeleteTopic("t")
-	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "deleted")
+	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "deleted", "still expire")
+	mirror.MustAlter(kmsg.ConfigResourceTypeTopic, "t", kafkatest.Set("retention.ms", "-1"))
 	wantText(t, mirror.must("brokers.problems", struct{}{}), "1 failed topic")
 	source.fill("t", "retention.ms", "60000")
 	source.write("t", "d")
 	mirror.must(mirrorapi.Resume, named("t"))
 	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "id")
-	if mirror.broker.Topic("t").Config().RetentionMs == 60000 {
+	if mirror.broker.Topic("t").Config().RetentionMs != -1 {
 		t.Error("the retention of another topic was copied")
 	}
 	mirror.must(mirrorapi.Failover, named("t"))
 	mirror.write("t", "e")
 	mirror.awaitValues("t", "a", "b", "c", "e")
+}
+
+func TestSkippedOffsetsAreRememberedUntilThePromotion(t *testing.T) {
+	source, mirror := linked(t)
+	mirror.broker.Stop()
+	source.write("t", "d", "e", "f")
+	kafkatest.Do[*kmsg.DeleteRecordsResponse](source.Client, 2, kafkatest.DeleteRecordsRequest("t", 0, 5))
+	mirror = startIn(t, mirror.broker.DataDir())
+	kafkatest.WaitFor(t, func() bool {
+		var record link.Record
+		_, err := link.ReadNode(t.Context(), mirror.broker.Tree(), link.RecordPath("old", "t"), &record)
+		return err == nil && record.Skipped > 0
+	})
+	mirror.broker.Stop()
+	mirror = startIn(t, mirror.broker.DataDir())
+	wantText(t, fmt.Sprint(mirror.promoteUntil("").Warnings), "lacks at least 2 offsets")
+	if got := mirror.awaitState("t", mirrorapi.Promoted); got.Skipped != 2 {
+		t.Errorf("promoted as %+v", got)
+	}
 }
 
 func TestGroupOffsets(t *testing.T) {

@@ -15,7 +15,10 @@ func ACLsPath(link string) string { return Path(link) + "/acls" }
 // belongs to, and means nothing until that has followed. So every mirror topic has one.
 type Record struct {
 	Failure string `json:"failure,omitempty"`
-	Stop    *Stop  `json:"stop,omitempty"`
+	// Skipped is the most offsets that the leaders have reported as deleted at the source before they were copied. They
+	// count in memory, so it may be too low.
+	Skipped int64 `json:"skipped,omitempty"`
+	Stop    *Stop `json:"stop,omitempty"`
 }
 
 // Stop is how the copy of a topic has ended.
@@ -28,6 +31,5 @@ type Stop struct {
 	Lags    []int64                           `json:"lags"`
 	LagMs   int64                             `json:"lag_ms,omitempty"`
 	Records int64                             `json:"records,omitempty"`
-	Skipped int64                             `json:"skipped,omitempty"`
 	Aborted map[int32][]mirrorapi.Transaction `json:"aborted,omitempty"`
 }

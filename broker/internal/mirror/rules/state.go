@@ -45,6 +45,16 @@ func (reports Reports) Failure() string {
 	return ""
 }
 
+// Skipped returns the offsets that the source has deleted before the current leaders could copy them.
+func (reports Reports) Skipped() (n int64) {
+	for _, r := range reports {
+		if r != nil {
+			n += r.Skipped
+		}
+	}
+	return n
+}
+
 // Verified reports whether every partition is known to continue the source's log.
 func (reports Reports) Verified() bool {
 	for _, r := range reports {
@@ -73,7 +83,7 @@ func (reports Reports) Stop() *link.Stop {
 		}
 		stop.Forks, stop.Lags = append(stop.Forks, r.Fork), append(stop.Lags, lag)
 		stop.Records += max(r.Fork, r.SourceEnd) - max(r.SourceStart, 0)
-		stop.LagMs, stop.Skipped = max(stop.LagMs, r.LagMs), stop.Skipped+r.Skipped
+		stop.LagMs = max(stop.LagMs, r.LagMs)
 		if n := min(len(r.Aborted), maxAborted-aborted); n > 0 {
 			stop.Aborted[r.Partition], aborted = r.Aborted[:n], aborted+n
 		}
