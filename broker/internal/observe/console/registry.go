@@ -12,8 +12,8 @@ import (
 	"gregor/internal/registryapi"
 )
 
-// parseCost is how many times its size a request takes while its schema is parsed and stored.
-const parseCost = 32
+// forwardCost is how many times its size a body takes on its way to the leader and back.
+const forwardCost = 8
 
 // listenRegistry binds gregor.registry.listener, which has the guards, logins and limits of the console, but no pages
 // or sessions. It does not use Config.Routes.
@@ -32,7 +32,7 @@ func serveRegistry(w http.ResponseWriter, r *web.Request) error {
 	if err != nil {
 		return err
 	}
-	reserved := parseCost * len(body)
+	reserved := forwardCost * len(body)
 	if last := path.Base(r.URL.Path); last == "schemas" || last == "subjects" {
 		reserved += registryapi.MaxList
 	}

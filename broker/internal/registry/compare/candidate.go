@@ -28,9 +28,9 @@ type Candidate struct {
 	state    *model.State
 
 	// These are set by Parse.
-	parsed      *schema.Schema
-	fingerprint [32]byte
-	imports     []*model.Version
+	parsed       *schema.Schema
+	fingerprints *model.Fingerprints
+	imports      []*model.Version
 }
 
 // NewCandidate makes the checks that need no parser, and gives a number to each reference to a latest version.
@@ -70,7 +70,7 @@ func (c *Candidate) Parse() error {
 	}
 	return c.comparer.inTurn(c.ctx, func() (err error) {
 		if c.parsed, c.imports, err = parse(c.state, c.Context, &c.Content, c.MayImport); err == nil {
-			c.Text, c.fingerprint = c.parsed.Text(), c.parsed.Fingerprint(c.Normalize)
+			c.Text, c.fingerprints = c.parsed.Text(), fingerprintsOf(c.parsed)
 		}
 		return err
 	})
@@ -110,16 +110,20 @@ func (c *Candidate) means(s *model.Schema) bool {
 	if s.Fingerprints.Load() == nil && c.comparer.inTurn(c.ctx, func() error {
 		parsed, err := c.comparer.parseStored(c.state, s)
 		if err == nil {
-			s.Fingerprints.Store(&model.Fingerprints{Plain: parsed.Fingerprint(false), Normalized: parsed.Fingerprint(true)})
+			s.Fingerprints.Store(fingerprintsOf(parsed))
 		}
 		return err
 	}) != nil {
 		return false
 	}
 	if c.Normalize {
-		return s.Fingerprints.Load().Normalized == c.fingerprint
+		return s.Fingerprints.Load().Normalized == c.fingerprints.Normalized
 	}
-	return s.Fingerprints.Load().Plain == c.fingerprint
+	return s.Fingerprints.Load().Plain == c.fingerprints.Plain
+}
+
+func fingerprintsOf(s *schema.Schema) *model.Fingerprints {
+	return &model.Fingerprints{Plain: s.Fingerprint(false), Normalized: s.Fingerprint(true)}
 }
 
 // ImportsUnchanged reports whether the referenced versions are as Parse has found them.

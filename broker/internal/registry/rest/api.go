@@ -13,10 +13,17 @@ import (
 	"gregor/broker/internal/registry/model"
 	"gregor/broker/internal/registry/store"
 	"gregor/broker/internal/security/audit"
+	"gregor/internal/budget"
 	"gregor/internal/registryapi"
 )
 
-const maxPath = 8 << 10
+const (
+	maxPath = 8 << 10
+	// parseCost is how many times its size a body takes while its schema is parsed and stored.
+	parseCost = 32
+	// freeBytes is what a request may take without the budget, so that small ones never wait.
+	freeBytes = 128 << 10
+)
 
 // API is safe for concurrent use.
 type API struct {
@@ -24,11 +31,15 @@ type API struct {
 	comparer *compare.Comparer
 	memory   int64
 	audit    *audit.Log
+	// working bounds the requests in progress, wherever they have come in.
+	working budget.Budget
 }
 
 // New returns an API that lets the state grow to so many bytes.
 func New(memory int64, audit *audit.Log) *API {
-	return &API{routes: routes(), comparer: compare.New(memory / 8), memory: memory, audit: audit}
+	a := &API{routes: routes(), comparer: compare.New(memory / 8), memory: memory, audit: audit}
+	a.working.Limit = memory / 4
+	return a
 }
 
 // Result is a response, and whether it may be cached.
@@ -58,6 +69,11 @@ func (a *API) Serve(ctx context.Context, view store.View, req api.Request, in re
 	}
 	if t.route.handle == nil {
 		return success([]byte(t.route.fixed)), nil
+	}
+	lease := a.working.Lease()
+	defer lease.Release()
+	if need := t.route.memory + parseCost*len(in.Body); need > freeBytes && !lease.Grow(ctx, int64(need)) {
+		return Result{}, ctx.Err()
 	}
 	c := &call{API: a, target: t, ctx: ctx, view: view, state: view.State(), req: req, body: in.Body}
 	value, err := t.route.handle(c)

@@ -52,9 +52,7 @@ func (p *proposal) find(versions []*model.Version) (*model.Version, error) {
 	return versions[len(versions)-1-i], nil
 }
 
-func (c *call) lookUp() (any, error) {
-	return c.show(c.findVersion())
-}
+func (c *call) lookUp() (any, error) { return c.show(c.findVersion()) }
 
 func (c *call) findVersion() (*model.Version, error) {
 	if err := c.check(api.Describe, c.subject); err != nil {
@@ -70,6 +68,10 @@ func (c *call) findVersion() (*model.Version, error) {
 		return nil, model.NoSubject(c.subject)
 	}
 	v, err := p.find(versions)
+	if v == nil && err == nil && !p.Normalize { // whoever registered it may have asked for normalization
+		p.Normalize = true
+		v, err = p.find(versions)
+	}
 	if v == nil && err == nil {
 		err = model.SchemaNotFound.Errorf("Schema not found")
 	}

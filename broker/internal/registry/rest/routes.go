@@ -16,6 +16,7 @@ type route struct {
 	handle func(*call) (any, error)
 	fixed  string // the body, for a route that needs no state
 	change string // what the audit log calls it
+	memory int    // what the response may take, if that is much
 }
 
 func routes() []route {
@@ -26,9 +27,9 @@ func routes() []route {
 		{method: "GET", path: "schemas/ids/N/versions", handle: (*call).listVersionsOfID},
 		{method: "GET", path: "schemas/guids/N", handle: (*call).getByGUID},
 		{method: "GET", path: "schemas/guids/N/ids", handle: (*call).listIDsOfGUID},
-		{method: "GET", path: "schemas", handle: (*call).listSchemas},
+		{method: "GET", path: "schemas", handle: (*call).listSchemas, memory: registryapi.MaxList},
 		{method: "GET", path: "contexts", handle: (*call).listContexts},
-		{method: "GET", path: "subjects", handle: (*call).listSubjects},
+		{method: "GET", path: "subjects", handle: (*call).listSubjects, memory: registryapi.MaxList},
 
 		{method: "POST", path: "subjects/S", handle: (*call).lookUp},
 		{method: "DELETE", path: "subjects/S", handle: (*call).deleteSubject, change: "delete subject"},

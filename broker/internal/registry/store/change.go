@@ -64,6 +64,8 @@ func (s *Shard) checkTopic() error {
 		return model.NotPermitted.Errorf("%s is being restored; finish that with the registry switched off", topic)
 	case conf.CleanupPolicy.Delete:
 		return model.NotPermitted.Errorf("retention would delete schemas; set cleanup.policy=compact on %s", topic)
+	case conf.FlushMessages > 1:
+		return model.NotPermitted.Errorf("after a power cut an id could be given out twice; set flush.messages=1 on %s", topic)
 	case s.Partition.CheckOpen(conf.Writable, "gregor.write.enabled") != nil:
 		return model.NotPermitted.Errorf("%s is closed for writes; remove its gregor.write.enabled", topic)
 	}
