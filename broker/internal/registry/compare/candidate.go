@@ -69,7 +69,7 @@ func (c *Candidate) Parse() error {
 		return nil
 	}
 	return c.comparer.inTurn(c.ctx, func() (err error) {
-		if c.parsed, c.imports, err = parse(c.state, c.Context, &c.Content, c.MayImport); err == nil {
+		if c.parsed, c.imports, err = c.comparer.parse(c.ctx, c.state, c.Context, &c.Content, c.MayImport); err == nil {
 			c.Text, c.fingerprints = c.parsed.Text(), fingerprintsOf(c.parsed)
 		}
 		return err
@@ -108,7 +108,7 @@ func (c *Candidate) Find(schemas []*model.Schema, inherit bool) (int, error) {
 // means reports whether the texts mean the same. A stored schema that does not parse equals only its own text.
 func (c *Candidate) means(s *model.Schema) bool {
 	if s.Fingerprints.Load() == nil && c.comparer.inTurn(c.ctx, func() error {
-		parsed, err := c.comparer.parseStored(c.state, s)
+		parsed, err := c.comparer.parseStored(c.ctx, c.state, s)
 		if err == nil {
 			s.Fingerprints.Store(fingerprintsOf(parsed))
 		}

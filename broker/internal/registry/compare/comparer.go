@@ -8,22 +8,32 @@ import (
 	"weak"
 
 	"gregor/broker/internal/registry/model"
+	"gregor/internal/budget"
 	"gregor/internal/lru"
 	"gregor/internal/schema"
 )
 
+const (
+	// parserCost is how many times the size of its texts a parser may allocate.
+	parserCost = 200
+	// freeText is how much text is parsed without the budget, so that small schemas do not wait for large ones.
+	freeText = 8 << 10
+)
+
 // Comparer holds the parsed schemas. It is safe for concurrent use.
 type Comparer struct {
-	turns chan struct{}
+	turns   chan struct{}
+	parsing budget.Budget
 	// The keys are weak, so that they keep nothing of a state whose leadership has ended.
 	parsed *lru.Cache[weak.Pointer[model.Schema], *schema.Schema]
 }
 
-// New returns a Comparer that keeps parsed schemas in so many bytes.
+// New returns a Comparer that keeps parsed schemas in so many bytes, and gives running parsers as many again.
 func New(memory int64) *Comparer {
 	return &Comparer{
-		turns:  make(chan struct{}, runtime.GOMAXPROCS(0)),
-		parsed: lru.New[weak.Pointer[model.Schema], *schema.Schema](memory),
+		turns:   make(chan struct{}, runtime.GOMAXPROCS(0)),
+		parsing: budget.Budget{Limit: memory},
+		parsed:  lru.New[weak.Pointer[model.Schema], *schema.Schema](memory),
 	}
 }
 
@@ -47,7 +57,7 @@ func (c *Comparer) Format(ctx context.Context, state *model.State, s *model.Sche
 		return text, nil
 	}
 	err := c.inTurn(ctx, func() error {
-		parsed, err := c.parseStored(state, s)
+		parsed, err := c.parseStored(ctx, state, s)
 		if err == nil {
 			text = parsed.Serialized()
 		}
@@ -57,12 +67,12 @@ func (c *Comparer) Format(ctx context.Context, state *model.State, s *model.Sche
 }
 
 // parseStored must run in a turn.
-func (c *Comparer) parseStored(state *model.State, s *model.Schema) (*schema.Schema, error) {
+func (c *Comparer) parseStored(ctx context.Context, state *model.State, s *model.Schema) (*schema.Schema, error) {
 	key := weak.Make(s)
 	if parsed, ok := c.parsed.Get(key); ok {
 		return parsed, nil
 	}
-	parsed, _, err := parse(state, s.Context, &s.Content, func(string) error { return nil })
+	parsed, _, err := c.parse(ctx, state, s.Context, &s.Content, func(string) error { return nil })
 	if err == nil {
 		c.parsed.Put(key, parsed, int64(parsed.Size()))
 	}
@@ -70,14 +80,24 @@ func (c *Comparer) parseStored(state *model.State, s *model.Schema) (*schema.Sch
 }
 
 // parse also returns the versions that a schema imports, directly or not.
-func parse(
-	state *model.State, schemaContext string, c *model.Content, mayImport func(subject string) error,
+func (c *Comparer) parse(
+	ctx context.Context, state *model.State, schemaContext string, content *model.Content,
+	mayImport func(subject string) error,
 ) (*schema.Schema, []*model.Version, error) {
 	r := resolver{state: state, mayImport: mayImport, seen: map[model.Reference]bool{}}
-	if err := r.add(schemaContext, c); err != nil {
+	if err := r.add(schemaContext, content); err != nil {
 		return nil, nil, err
 	}
-	parsed, err := schema.Parse(schema.Type(c.Type), c.Text, r.texts)
+	size := len(content.Text)
+	for _, imported := range r.texts {
+		size += len(imported.Text)
+	}
+	lease := c.parsing.Lease()
+	defer lease.Release()
+	if size > freeText && !lease.Grow(ctx, parserCost*int64(size)) {
+		return nil, nil, ctx.Err()
+	}
+	parsed, err := schema.Parse(schema.Type(content.Type), content.Text, r.texts)
 	switch {
 	case errors.Is(err, schema.ErrTooLarge):
 		return nil, nil, model.TooLarge.Errorf("%v", err)

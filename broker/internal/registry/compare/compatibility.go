@@ -29,10 +29,10 @@ func (c *Candidate) problemsWith(v *model.Version, rules model.Rules) (problems 
 	if v.Schema.Type != c.Type {
 		return []string{fmt.Sprintf("version %d has the type %s, and the new schema %s", v.Number, v.Schema.Type, c.Type)}, nil
 	}
-	old, err := c.comparer.parseStored(c.state, v.Schema)
+	old, err := c.comparer.parseStored(c.ctx, c.state, v.Schema)
 	if err != nil {
 		return []string{fmt.Sprintf("version %d cannot be parsed, so only the level NONE lets another follow it: %v",
-			v.Number, err)}, nil
+			v.Number, err)}, c.ctx.Err()
 	}
 	for _, direction := range []struct {
 		checked        bool

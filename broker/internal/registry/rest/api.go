@@ -19,7 +19,7 @@ import (
 
 const (
 	maxPath = 8 << 10
-	// parseCost is how many times its size a body takes while its schema is parsed and stored.
+	// parseCost is how many times its size a body takes while its schema is compared and stored.
 	parseCost = 32
 	// freeBytes is what a request may take without the budget, so that small ones never wait.
 	freeBytes = 128 << 10
