@@ -14,10 +14,10 @@ import (
 )
 
 // Over returns a client of the registry that a transport reaches without a URL.
-func Over(transport registryapi.Transport) *sr.Client {
+func Over(transport registryapi.Transport) Client {
 	// These options cannot be refused.
 	client, _ := sr.NewClient(sr.URLs("http://registry.invalid"), sr.HTTPClient(&http.Client{Transport: transport}))
-	return client
+	return Client{client}
 }
 
 // Refusal is an error response of a registry.

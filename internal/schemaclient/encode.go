@@ -63,7 +63,7 @@ func (r *Resolver) partEncoder(ctx context.Context, part Part, target, message s
 	}
 	v.Version = found.Version
 	e := &partEncoder{part: part, version: v, id: schemaid.ID{Number: int32(found.ID)}}
-	if e.schema, err = r.parse(ctx, v.Subject, found.Schema); err == nil {
+	if e.schema, err = r.parse(ctx, v.Subject, found); err == nil {
 		e.indexes, err = e.schema.Message(message)
 	}
 	if err != nil {

@@ -14,8 +14,8 @@ const maxIndentBytes = 4 << 20
 
 // Readable returns the text of a schema for people, without a final line break. Serializers register JSON on one line,
 // so JSON is indented. That also hides differences in layout between two versions.
-func Readable(s sr.Schema) string {
-	text := strings.TrimSpace(strings.ReplaceAll(s.Schema, "\r\n", "\n"))
+func Readable(s Schema) string {
+	text := strings.TrimSpace(strings.ReplaceAll(s.Text, "\r\n", "\n"))
 	var out bytes.Buffer
 	if s.Type == sr.TypeProtobuf || indentBytes(text) > maxIndentBytes || json.Indent(&out, []byte(text), "", "  ") != nil {
 		return text

@@ -10,18 +10,18 @@ import (
 )
 
 // parse fetches the references of a subject's schema, and parses it.
-func (r *Resolver) parse(ctx context.Context, subject string, text sr.Schema) (*schema.Schema, error) {
+func (r *Resolver) parse(ctx context.Context, subject string, text Schema) (*schema.Schema, error) {
 	all := references{client: r.client, seen: map[sr.SchemaReference]bool{}}
 	if err := all.add(sr.WithParams(ctx, sr.ShowDeleted), subject, text.References); err != nil {
 		return nil, err
 	}
-	p := r.cache.parse(schema.Type(text.Type.String()), text.Schema, all.texts)
+	p := r.cache.parse(schema.Type(text.Type.String()), text.Text, all.texts)
 	return p.schema, p.err
 }
 
 // references collects the schemas that one depends on. Another registry may hold any graph, so it has its own limits.
 type references struct {
-	client *sr.Client
+	client Client
 	seen   map[sr.SchemaReference]bool
 	texts  []schema.Reference // dependencies first
 	bytes  int
@@ -37,14 +37,14 @@ func (r *references) add(ctx context.Context, from string, direct []sr.SchemaRef
 		if err != nil {
 			return fmt.Errorf("its reference %.200q: %w", reference.Name, verdictOf(err))
 		}
-		if r.bytes += len(found.Schema.Schema); len(r.seen) > schema.MaxReferences || r.bytes > schema.MaxTotalSize {
+		if r.bytes += len(found.Text); len(r.seen) > schema.MaxReferences || r.bytes > schema.MaxTotalSize {
 			return fmt.Errorf("it exceeds the limit of %d references with %d bytes in all",
 				schema.MaxReferences, schema.MaxTotalSize)
 		}
 		if err := r.add(ctx, reference.Subject, found.References); err != nil {
 			return err
 		}
-		r.texts = append(r.texts, schema.Reference{Name: reference.Name, Text: found.Schema.Schema})
+		r.texts = append(r.texts, schema.Reference{Name: reference.Name, Text: found.Text})
 	}
 	return nil
 }

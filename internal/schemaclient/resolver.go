@@ -34,16 +34,16 @@ type Identity struct {
 type Resolver struct {
 	// Timeout limits the requests for one schema, unless it is 0.
 	Timeout time.Duration
-	// MaxMisses is the number of failed lookups after which there are no more, unless it is 0.
+	// MaxMisses is the number of failed lookups of keys, or of values, after which there are no more, unless it is 0.
 	MaxMisses int
 
-	client *sr.Client
+	client Client
 	cache  *Cache
 
 	mu     sync.Mutex
 	known  *lru.Cache[lookup, *resolved]
-	misses int
-	outage *resolved // stands in for new lookups until it expires, so that each does not wait in turn
+	misses map[Part]int // apart, so that binary keys do not keep values from being decoded
+	outage *resolved    // stands in for new lookups until it expires, so that each does not wait in turn
 }
 
 // lookup includes the topic, because one id can name different schemas in different contexts.
@@ -62,8 +62,8 @@ type resolved struct {
 func (r *resolved) valid() bool { return r != nil && (r.err == nil || time.Since(r.at) < failureTime) }
 
 // NewResolver returns a Resolver with the rights of client's user.
-func NewResolver(client *sr.Client, cache *Cache) *Resolver {
-	return &Resolver{client: client, cache: cache, known: lru.New[lookup, *resolved](cacheBytes)}
+func NewResolver(client Client, cache *Cache) *Resolver {
+	return &Resolver{client: client, cache: cache, misses: map[Part]int{}, known: lru.New[lookup, *resolved](cacheBytes)}
 }
 
 func (r *Resolver) resolve(ctx context.Context, l lookup) *resolved {
@@ -74,7 +74,7 @@ func (r *Resolver) resolve(ctx context.Context, l lookup) *resolved {
 		return known
 	case r.outage.valid():
 		return r.outage
-	case r.MaxMisses > 0 && r.misses >= r.MaxMisses:
+	case r.MaxMisses > 0 && r.misses[l.part] >= r.MaxMisses:
 		return &resolved{parsed: parsed{err: errTooManyMisses}}
 	}
 	if r.Timeout > 0 {
@@ -92,7 +92,9 @@ func (r *Resolver) resolve(ctx context.Context, l lookup) *resolved {
 		return found
 	}
 	if err != nil {
-		r.misses++
+		r.misses[l.part]++
+	}
+	if err != nil && Code(err) != sr.ErrSchemaNotFound.Code { // whose message has the id
 		found.err = fmt.Errorf("schema %s: %w", nameOf(l.id), err)
 	}
 	r.known.Put(l, found, found.size())
@@ -115,7 +117,7 @@ func verdictOf(err error) error {
 }
 
 // fetch returns the text of a schema, and fills in its identity.
-func (r *Resolver) fetch(ctx context.Context, l lookup, identity *Identity) (text sr.Schema, err error) {
+func (r *Resolver) fetch(ctx context.Context, l lookup, identity *Identity) (text Schema, err error) {
 	usual := l.part.Subject(l.topic)
 	scope := usual // lets the registry find the context
 	if l.id.IsGUID {
@@ -144,7 +146,7 @@ func (r *Resolver) fetch(ctx context.Context, l lookup, identity *Identity) (tex
 }
 
 // fetchByGUID also returns the context of the schema's id, if the registry tells one.
-func (r *Resolver) fetchByGUID(ctx context.Context, identity *Identity) (text sr.Schema, scope string, err error) {
+func (r *Resolver) fetchByGUID(ctx context.Context, identity *Identity) (text Schema, scope string, err error) {
 	found, err := r.client.SchemaByGUID(ctx, identity.GUID)
 	if err != nil {
 		return text, "", err
@@ -158,5 +160,5 @@ func (r *Resolver) fetchByGUID(ctx context.Context, identity *Identity) (text sr
 	if Missing(err) {
 		err = nil
 	}
-	return found.Schema, scope, err
+	return found, scope, err
 }

@@ -10,8 +10,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/sr"
-
 	"gregor/internal/registryapi"
 )
 
@@ -65,14 +63,14 @@ func TestASharedCacheSharesNoRightsAndNoIDs(t *testing.T) {
 	if allowed.requests != 2 {
 		t.Errorf("three records took %d requests, want 2", allowed.requests)
 	}
-	wantDecoded(t, new(script).resolver(cache), one(1), "schema 1: not found")
+	wantDecoded(t, new(script).resolver(cache), one(1), "not found")
 	other := &script{responses: map[string]string{"/schemas/ids/1": `{"schema":"\"double\""}`}}
 	wantDecoded(t, other.resolver(cache), one(1), "schema 1 cannot read it")
 }
 
 func TestDataWithoutASchemaNeedsNoRegistry(t *testing.T) {
 	for _, f := range []Field{{}, {Data: []byte("text")}, {Data: []byte{0, 0}}, one(0), {Header: one(1).Data[:5]}} {
-		wantDecoded(t, NewResolver(nil, nil), f, " <nil> <nil>")
+		wantDecoded(t, NewResolver(Client{}, nil), f, " <nil> <nil>")
 	}
 }
 
@@ -101,6 +99,7 @@ func TestFailuresAreRememberedForAWhile(t *testing.T) {
 		time.Sleep(failureTime)
 		wantDecoded(t, r, one(2), "not found")
 		wantDecoded(t, r, one(3), "too many")
+		wantDecoded(t, r, Field{Part: Key, Data: one(1).Data}, "1 &")
 	})
 }
 
@@ -132,7 +131,7 @@ func TestParseVersion(t *testing.T) {
 func TestReadableLeavesDeepTextAlone(t *testing.T) {
 	deep := strings.Repeat("[", 5000) + strings.Repeat("]", 5000)
 	for text, want := range map[string]string{`{"a":1.0}`: "{\n  \"a\": 1.0\n}", "{broken\r\n": "{broken", deep: deep} {
-		if got := Readable(sr.Schema{Schema: text}); got != want {
+		if got := Readable(Schema{Text: text}); got != want {
 			t.Errorf("%.20q: got %.40q", text, got)
 		}
 	}

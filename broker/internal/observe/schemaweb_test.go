@@ -29,7 +29,7 @@ func startWithRegistry(t *testing.T) recordPages {
 	return f
 }
 
-func (f recordPages) registry() *sr.Client {
+func (f recordPages) registry() schemaclient.Client {
 	admin, from := api.Principal{Type: "User", Name: "admin"}, netip.MustParseAddrPort("127.0.0.1:1")
 	return schemaclient.Over(registry.Transport(brokertest.Part[*relay.Registry](f.Broker).NewCaller(admin, from)))
 }
@@ -38,7 +38,7 @@ func (f recordPages) registry() *sr.Client {
 func (f recordPages) register(subject, field, fieldType string) {
 	f.T.Helper()
 	text := fmt.Sprintf(`{"type":"record","name":"R","doc":"<b>","fields":[{"name":%q,"type":%q}]}`, field, fieldType)
-	_, err := f.registry().RegisterSchema(f.T.Context(), subject, sr.Schema{Schema: text}, -1, -1)
+	_, _, err := f.registry().Register(f.T.Context(), subject, schemaclient.Schema{Text: text})
 	brokertest.Must(f.T, err)
 }
 
@@ -65,6 +65,20 @@ func TestSubjectPages(t *testing.T) {
 	brokertest.Must(t, err)
 	f.Get(path).Want(404)
 	f.Get(path+"?version=1").Want(200, "Version 1 is deleted").Without("<b>")
+}
+
+func TestOddSubjectsBreakNoPage(t *testing.T) {
+	f := startWithRegistry(t)
+	odd := schemaclient.Schema{Text: `"int"`, RuleSet: []byte(`{"domainRules":[{"name":"r","kind":"FUTURE"}]}`)}
+	for _, subject := range []string{"..", "t-key"} {
+		_, _, err := f.registry().Register(t.Context(), subject, odd)
+		brokertest.Must(t, err)
+	}
+	f.Get("/schemas").Want(200, "/schemas/~..")
+	f.Get("/schemas/~..").Want(200, "Version 1")
+	f.Post(topicPath+"?key_schema=..&key=7", "v").Want(200)
+	f.Get("/topics/t").Want(200, "<bdi>7</bdi>")
+	f.Get("/topics/t?key=7").Want(200, "compares the stored bytes")
 }
 
 func TestProducingWithASchema(t *testing.T) {

@@ -75,7 +75,7 @@ func decodedRecords(t *testing.T, b *browser, broker *harness.Broker) {
 	b.follow("Produce a record")
 	b.expand(0)
 	b.expand(1)
-	b.see(`"cents": 1250`, "invoices-value, version 2", "Not decoded: schema 99")
+	b.see(`"cents": 1250`, "invoices-value, version 2", "Not decoded: Schema 99")
 	b.audit("decoded")
 	b.follow("Find this key")
 	b.topRow(`"a-7"`)

@@ -158,7 +158,7 @@ func TestDecodeTakesAnyRecord(t *testing.T) {
 	out, warnings, err := c.Run("t", "-e", "--decode", "--format=json")
 	for _, want := range []string{
 		`"value":"\u009b","value_schema":{"id":1,"guid":"` + registered.GUID + `","type":"AVRO","subject":"t-value"`,
-		`"value":"plain"}`, `"value_base64":"AAAAAAn/"`, `"value_error":"schema 9`, "offset 3 of t-0 is not decoded",
+		`"value":"plain"}`, `"value_base64":"AAAAAAn/"`, `"value_error":"Schema 9`, "offset 3 of t-0 is not decoded",
 	} {
 		if err != nil || !strings.Contains(out+warnings, want) {
 			t.Errorf("the output lacks %s: %v\n%s%s", want, err, out, warnings)

@@ -15,7 +15,6 @@ import (
 	"gregor/broker/internal/observe/console/ui"
 	"gregor/broker/internal/observe/console/web"
 	"gregor/broker/internal/observe/inspect/recordview"
-	"gregor/broker/internal/observe/inspect/schemaview"
 )
 
 const (
@@ -58,6 +57,7 @@ type screen struct {
 	TailURL       string
 	TailFrom      string // the position after Rows, if new records belong on top of them
 	Form          produceForm
+	KeyHasSchema  bool // explains why a search for a typed key has found nothing
 	HasRegistry   bool
 }
 
@@ -123,10 +123,7 @@ func (p pages) render(w http.ResponseWriter, r *web.Request, form produceForm, r
 	if outside, ok := errors.AsType[*recordview.OutOfRange](err); ok {
 		s.Nearest = strconv.FormatInt(outside.Nearest, 10)
 	}
-	s.HasRegistry = schemaview.Enabled(r.Context(), r.Caller)
-	if s.HasRegistry && !form.Submitted && r.Param("produce") != "" {
-		s.Form.Schemas = schemaview.UsualSchemas(r.Context(), r.Caller, s.Topic)
-	}
+	s.suggestSchemas(r)
 	page := ui.TopicPage(s.Topic, ui.RecordsTab)
 	page.Script, page.Silent, page.Data = assets+"records.js", s.Gaps.Silent, s
 	if refused != nil {

@@ -44,6 +44,19 @@ func shownField(stored recordview.Field, d *recordview.Decoded) recordview.Field
 	return d.JSON
 }
 
+// suggestSchemas looks up the topic's subjects, if the page has a new form or has not found a key.
+func (s *screen) suggestSchemas(r *web.Request) {
+	newForm := !s.Form.Submitted && r.Param("produce") != ""
+	keyMissed := s.Conditions.Has("key") && r.Param("key_encoding") == "" && len(s.Rows) == 0
+	if s.HasRegistry = schemaview.Enabled(r.Context(), r.Caller); !s.HasRegistry || !newForm && !keyMissed {
+		return
+	}
+	usual := schemaview.UsualSchemas(r.Context(), r.Caller, s.Topic)
+	if s.KeyHasSchema = keyMissed && usual.Key != ""; newForm {
+		s.Form.Schemas = usual
+	}
+}
+
 // withSchemaParams adds the parameters that schemasOf reads.
 func withSchemaParams(names ...string) []string {
 	return append(names, "schema", "message", "key_schema", "key_message")

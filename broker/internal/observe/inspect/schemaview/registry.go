@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/sr"
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
@@ -35,7 +34,7 @@ func cacheOf(ctx context.Context, c relay.Caller) *schemaclient.Cache {
 	return cache
 }
 
-func clientOf(c relay.Caller) *sr.Client { return schemaclient.Over(registry.Transport(c)) }
+func clientOf(c relay.Caller) schemaclient.Client { return schemaclient.Over(registry.Transport(c)) }
 
 // NewResolver returns a resolver with the user's rights, or nil if the registry is off. It remembers what the user may
 // read, so it must not outlive the request.

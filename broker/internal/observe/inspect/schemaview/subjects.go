@@ -2,7 +2,6 @@ package schemaview
 
 import (
 	"context"
-	"net/url"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -19,7 +18,7 @@ type Summary struct {
 	Type    sr.SchemaType `json:"type"`
 }
 
-func summaryOf(subject string, s sr.SubjectSchema) Summary {
+func summaryOf(subject string, s schemaclient.Schema) Summary {
 	return Summary{subject, s.Version, s.ID, s.Type}
 }
 
@@ -66,7 +65,7 @@ type Subject struct {
 
 // Readable returns the schema's text with line breaks.
 func (s Subject) Readable() string {
-	return schemaclient.Readable(sr.Schema{Schema: s.Schema, Type: s.Type})
+	return schemaclient.Readable(schemaclient.Schema{Text: s.Schema, Type: s.Type})
 }
 
 // Describe returns a version, which may be schemaclient.Latest. A number also finds a soft-deleted version, because
@@ -81,19 +80,14 @@ func Describe(ctx context.Context, c relay.Caller, subject string, version int) 
 		return Subject{}, kafkaError(err)
 	}
 	out := Subject{
-		Summary: summaryOf(subject, found), GUID: found.GUID, Schema: found.Schema.Schema,
+		Summary: summaryOf(subject, found), GUID: found.GUID, Schema: found.Text,
 		References: append([]sr.SchemaReference{}, found.References...),
 	}
 	if out.Versions, err = client.SubjectVersions(ctx, subject); schemaclient.Missing(err) {
 		out.Versions, err = []int{}, nil
 	}
-	// The library's own calls for these start goroutines, on which a panic would end the broker.
-	var settings struct{ CompatibilityLevel, Mode string }
-	for _, path := range []string{"/config/", "/mode/"} {
-		if err == nil {
-			err = client.Do(sr.WithParams(ctx, sr.DefaultToGlobal), "GET", path+url.PathEscape(subject), nil, &settings)
-		}
+	if err == nil {
+		out.Compatibility, out.Mode, err = client.Settings(ctx, subject)
 	}
-	out.Compatibility, out.Mode = settings.CompatibilityLevel, settings.Mode
 	return out, kafkaError(err)
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/sr"
 
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
@@ -40,7 +39,7 @@ func (o *Options) Given() bool { return o.urls != nil }
 
 // Connection is a client of a registry. Each of its requests ends after --timeout.
 type Connection struct {
-	*sr.Client
+	schemaclient.Client
 	// Name says where the registry is, without any password.
 	Name  string
 	Close func()

@@ -12,8 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/twmb/franz-go/pkg/sr"
-
+	"gregor/internal/schemaclient"
 	"gregor/internal/textfile"
 )
 
@@ -21,7 +20,7 @@ import (
 const maxFileBytes = 8 << 20
 
 // readSchema reads a schema, or a registry's JSON around one. Kind is the value of --type.
-func readSchema(name, kind string, stdin io.Reader) (s sr.Schema, err error) {
+func readSchema(name, kind string, stdin io.Reader) (s schemaclient.Schema, err error) {
 	var text string
 	if name == "-" {
 		name = "standard input"
@@ -38,7 +37,7 @@ func readSchema(name, kind string, stdin io.Reader) (s sr.Schema, err error) {
 	return s, nil
 }
 
-func parseFile(text, kind string) (s sr.Schema, err error) {
+func parseFile(text, kind string) (s schemaclient.Schema, err error) {
 	if text == "" {
 		return s, errors.New("it is empty")
 	}
@@ -54,14 +53,14 @@ func parseFile(text, kind string) (s sr.Schema, err error) {
 		if members["schemaType"] != nil || kind == "" {
 			return s, nil
 		}
-		text = s.Schema
+		text = s.Text
 	}
 	if kind == "" {
 		if kind, err = typeOfContent(text, members); err != nil {
 			return s, err
 		}
 	}
-	if s.Schema = text; s.Type.UnmarshalText([]byte(kind)) != nil {
+	if s.Text = text; s.Type.UnmarshalText([]byte(kind)) != nil {
 		return s, fmt.Errorf("--type %q must be avro, protobuf or json", kind)
 	}
 	return s, nil

@@ -40,17 +40,14 @@ func getCommand(s *session) *cobra.Command {
 			return err
 		}
 		if s.Format == terminal.JSON {
-			return terminal.WriteJSON(s.Out, struct {
-				sr.SubjectSchema
-				Type sr.SchemaType `json:"schemaType"` // also if it is Avro
-			}{found, found.Type})
+			return terminal.WriteJSON(s.Out, found)
 		}
 		if !s.OutIsTerminal {
-			_, err = fmt.Fprintln(s.Out, strings.TrimSuffix(found.Schema.Schema, "\n"))
+			_, err = fmt.Fprintln(s.Out, strings.TrimSuffix(found.Text, "\n"))
 			return err
 		}
 		return terminal.WritePage(s.Out, func(p *terminal.Page) {
-			for line := range strings.SplitSeq(schemaclient.Readable(found.Schema), "\n") {
+			for line := range strings.SplitSeq(schemaclient.Readable(found), "\n") {
 				p.Linef("%s", strings.ReplaceAll(line, "\t", "  "))
 			}
 		})
@@ -58,7 +55,7 @@ func getCommand(s *session) *cobra.Command {
 	return c
 }
 
-func (s *session) find(ctx context.Context, args []string, id string) (found sr.SubjectSchema, err error) {
+func (s *session) find(ctx context.Context, args []string, id string) (found schemaclient.Schema, err error) {
 	if (len(args) == 0) == (id == "") {
 		return found, errors.New("name either a subject, such as orders-value, or an id with --id")
 	}
@@ -69,9 +66,8 @@ func (s *session) find(ctx context.Context, args []string, id string) (found sr.
 		}
 		return s.registry.SchemaByVersion(ctx, v.Subject, cmp.Or(v.Version, schemaclient.Latest))
 	}
-	if found.ID, err = strconv.Atoi(id); err != nil {
-		return s.registry.SchemaByGUID(ctx, id)
+	if number, err := strconv.Atoi(id); err == nil {
+		return s.registry.SchemaByID(ctx, number)
 	}
-	found.Schema, err = s.registry.SchemaByID(ctx, found.ID)
-	return found, err
+	return s.registry.SchemaByGUID(ctx, id)
 }

@@ -1,7 +1,6 @@
 package schemas
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,13 +14,6 @@ import (
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
 	"gregor/internal/schemaclient"
-)
-
-const (
-	// chosenByRegistry is the library's id or version for a new schema.
-	chosenByRegistry = -1
-	// versionsOfLevel is its version for a check against those that the subject's compatibility level names.
-	versionsOfLevel = -2
 )
 
 func registerCommand(s *session) *cobra.Command {
@@ -48,7 +40,7 @@ The exit code is 0 only if it is compatible.`,
 }
 
 // withSchema completes a command whose arguments are a subject and a file.
-func (s *session) withSchema(c *cobra.Command, run func(context.Context, string, sr.Schema) error) *cobra.Command {
+func (s *session) withSchema(c *cobra.Command, run func(context.Context, string, schemaclient.Schema) error) *cobra.Command {
 	f := c.Flags()
 	kind := f.String("type", "", "the `TYPE` of the schema, if the file does not show it: avro, protobuf or json")
 	references := f.StringArray("reference", nil,
@@ -92,7 +84,7 @@ func (s *session) reference(ctx context.Context, from, text string) (r sr.Schema
 	return r, err
 }
 
-func (s *session) register(ctx context.Context, target string, schema sr.Schema) error {
+func (s *session) register(ctx context.Context, target string, schema schemaclient.Schema) error {
 	v, err := schemaclient.ParseVersion(target)
 	if err != nil {
 		return err
@@ -101,20 +93,16 @@ func (s *session) register(ctx context.Context, target string, schema sr.Schema)
 		return fmt.Errorf("the registry chooses the version; write %q, or add :latest if %q is the subject's name",
 			v.Subject, target)
 	}
-	id, err := s.registry.RegisterSchema(ctx, v.Subject, schema, chosenByRegistry, chosenByRegistry)
+	id, version, err := s.registry.Register(ctx, v.Subject, schema)
 	if err != nil {
 		return err
 	}
-	found, err := s.registry.LookupSchema(ctx, v.Subject, schema) // older registries respond with the id alone
-	if err != nil {
-		return fmt.Errorf("the schema is registered with id %d, but its version is unknown: %w", id, schemaclient.Plain(err))
-	}
-	return s.Print(row{Subject: v.Subject, Version: found.Version, ID: id, Type: schema.Type}, func(p *terminal.Page) {
-		p.Linef("The schema is version %d of %s, with id %d.", found.Version, v.Subject, id)
+	return s.Print(row{Subject: v.Subject, Version: version, ID: id, Type: schema.Type}, func(p *terminal.Page) {
+		p.Linef("The schema is version %d of %s, with id %d.", version, v.Subject, id)
 	})
 }
 
-func (s *session) check(ctx context.Context, target string, schema sr.Schema) error {
+func (s *session) check(ctx context.Context, target string, schema schemaclient.Schema) error {
 	v, err := schemaclient.ParseVersion(target)
 	if err != nil {
 		return err
@@ -122,8 +110,7 @@ func (s *session) check(ctx context.Context, target string, schema sr.Schema) er
 	if _, err := s.registry.SubjectVersions(ctx, v.Subject); schemaclient.Code(err) == sr.ErrSubjectNotFound.Code {
 		s.Warnf("the subject %q has no versions to compare with", v.Subject)
 	}
-	ctx = sr.WithParams(ctx, sr.Verbose)
-	result, err := s.registry.CheckCompatibility(ctx, v.Subject, cmp.Or(v.Version, versionsOfLevel), schema)
+	result, err := s.registry.Check(ctx, v, schema)
 	if err != nil {
 		return err
 	}

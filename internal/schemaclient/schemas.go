@@ -1,0 +1,112 @@
+package schemaclient
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// Client is the library's client, with its own calls for whole schemas. Those of the library fail on a rule that it
+// does not know and on the subject "..", so one odd subject would break a list for every user.
+type Client struct{ *sr.Client }
+
+// Schema is a schema as the REST API has it. Metadata and rules are passed on unread.
+type Schema struct {
+	Subject    string               `json:"subject,omitempty"`
+	Version    int                  `json:"version,omitempty"`
+	ID         int                  `json:"id,omitempty"`
+	GUID       string               `json:"guid,omitempty"`
+	Type       sr.SchemaType        `json:"schemaType"`
+	Text       string               `json:"schema"`
+	References []sr.SchemaReference `json:"references,omitempty"`
+	Metadata   json.RawMessage      `json:"metadata,omitempty"`
+	RuleSet    json.RawMessage      `json:"ruleSet,omitempty"`
+}
+
+// content leaves out where the schema is registered.
+func (s Schema) content() Schema {
+	s.Subject, s.Version, s.ID, s.GUID = "", 0, 0, ""
+	return s
+}
+
+func segment(name string) string {
+	if name == "." || name == ".." {
+		return strings.ReplaceAll(name, ".", "%2E")
+	}
+	return url.PathEscape(name)
+}
+
+// versionPath returns the path of one version, or of all for the version 0.
+func versionPath(subject string, version int) string {
+	path := "/subjects/" + segment(subject) + "/versions"
+	switch version {
+	case 0:
+		return path
+	case Latest:
+		return path + "/latest"
+	}
+	return path + "/" + strconv.Itoa(version)
+}
+
+func call[T any](ctx context.Context, c Client, method, path string, body any) (result T, err error) {
+	err = c.Do(ctx, method, path, body, &result)
+	return result, err
+}
+
+// SubjectVersions returns the numbers of a subject's versions.
+func (c Client) SubjectVersions(ctx context.Context, subject string) ([]int, error) {
+	return call[[]int](ctx, c, http.MethodGet, versionPath(subject, 0), nil)
+}
+
+// SchemaByVersion returns a version, which may be Latest.
+func (c Client) SchemaByVersion(ctx context.Context, subject string, version int) (Schema, error) {
+	return call[Schema](ctx, c, http.MethodGet, versionPath(subject, version), nil)
+}
+
+// SchemaByID returns the schema that has an id.
+func (c Client) SchemaByID(ctx context.Context, id int) (Schema, error) {
+	s, err := call[Schema](ctx, c, http.MethodGet, "/schemas/ids/"+strconv.Itoa(id), nil)
+	s.ID = id
+	return s, err
+}
+
+// SchemaByGUID returns the schema that has a GUID.
+func (c Client) SchemaByGUID(ctx context.Context, guid string) (Schema, error) {
+	return call[Schema](ctx, c, http.MethodGet, "/schemas/guids/"+segment(guid), nil)
+}
+
+// Register adds a schema to a subject unless it is there, and returns its id and version.
+func (c Client) Register(ctx context.Context, subject string, s Schema) (id, version int, err error) {
+	added, err := call[Schema](ctx, c, http.MethodPost, versionPath(subject, 0), s.content())
+	if err != nil || added.Version > 0 {
+		return added.ID, added.Version, err
+	}
+	// Older registries respond with the id alone.
+	found, err := call[Schema](ctx, c, http.MethodPost, "/subjects/"+segment(subject), s.content())
+	if err != nil {
+		err = fmt.Errorf("the schema is registered with id %d, but its version is unknown: %w", added.ID, Plain(err))
+	}
+	return added.ID, found.Version, err
+}
+
+// Check compares a schema with one version or, for the version 0, with those that the subject's level names.
+func (c Client) Check(ctx context.Context, v sr.SubjectVersion, s Schema) (sr.CheckCompatibilityResult, error) {
+	path := "/compatibility" + versionPath(v.Subject, v.Version)
+	return call[sr.CheckCompatibilityResult](sr.WithParams(ctx, sr.Verbose), c, http.MethodPost, path, s.content())
+}
+
+// Settings returns the compatibility level and the mode that apply to a subject.
+func (c Client) Settings(ctx context.Context, subject string) (level, mode string, err error) {
+	var both struct{ CompatibilityLevel, Mode string }
+	ctx = sr.WithParams(ctx, sr.DefaultToGlobal)
+	if err = c.Do(ctx, http.MethodGet, "/config/"+segment(subject), nil, &both); err == nil {
+		err = c.Do(ctx, http.MethodGet, "/mode/"+segment(subject), nil, &both)
+	}
+	return both.CompatibilityLevel, both.Mode, err
+}
