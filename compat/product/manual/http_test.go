@@ -8,6 +8,9 @@ import (
 	"gregor/compat/harness"
 )
 
+// curlPrelude keeps the settings of whoever runs the tests from curl.
+const curlPrelude = "curl() { command curl -q --noproxy '*' \"$@\"; }\n"
+
 func TestHTTPTranscript(t *testing.T) { replayHTTP(t, "docs/reference/http-api.md") }
 
 func TestAccessTranscript(t *testing.T) { replayHTTP(t, "docs/guides/console-access.md") }
@@ -19,7 +22,7 @@ func replayHTTP(t *testing.T, page string) {
 	t.Parallel()
 	const shown = "127.0.0.1:9308"
 	sh, addr := newShell(t), harness.FreeAddr(t)
-	sh.prelude += "curl() { command curl -q --noproxy '*' \"$@\"; }\n"
+	sh.prelude += curlPrelude
 	replay(t, page, func(command string) (string, bool) {
 		output, ran := sh.runAsShown(strings.ReplaceAll(command, shown, addr))
 		return strings.ReplaceAll(output, addr, shown), ran
