@@ -61,10 +61,7 @@ func (w mirrorWriter) SkipTo(end int64) error {
 
 func (w mirrorWriter) MoveStart(start int64) (bool, error) { return w.follower.MoveStart(start) }
 
-func (w mirrorWriter) LastBatch() ([]byte, error) { return w.batchAt(w.log.EndOffset() - 1) }
-
-// batchAt returns the batch that holds offset or follows it, or nil if the offset has been deleted.
-func (w mirrorWriter) batchAt(offset int64) ([]byte, error) {
+func (w mirrorWriter) BatchAt(offset int64) ([]byte, error) {
 	slice, err := w.log.Read(offset, 0, ToLogEnd, true)
 	if err != nil && offset >= w.log.StartOffset() {
 		return nil, err

@@ -49,14 +49,14 @@ func (w mirrorWriter) Stop(id [16]byte) (mirrorlog.Stopped, error) {
 func (w mirrorWriter) earlierStop(id [16]byte) (stopped mirrorlog.Stopped, complete bool, err error) {
 	end := w.log.EndOffset()
 	stopped = mirrorlog.Stopped{Fork: end, End: end}
-	b, err := w.LastBatch()
+	b, err := w.BatchAt(end - 1)
 	_, last, ok := readStopMarker(b)
 	if !ok || last.ID != id {
 		return stopped, false, err
 	}
 	stopped.Fork = last.Fork
 	for offset := max(last.Fork, w.log.StartOffset()); offset < end; offset++ {
-		if b, err = w.batchAt(offset); err != nil {
+		if b, err = w.BatchAt(offset); err != nil {
 			return stopped, false, err
 		}
 		h, note, ok := readStopMarker(b)

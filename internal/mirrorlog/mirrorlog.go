@@ -21,8 +21,8 @@ type Writer interface {
 	SkipTo(end int64) error
 	// MoveStart is log.Follower.MoveStart.
 	MoveStart(start int64) (moved bool, err error)
-	// LastBatch returns the last batch, or nil if retention has left none.
-	LastBatch() ([]byte, error)
+	// BatchAt returns the batch that holds offset or follows it. It returns nil below the log start and at the end.
+	BatchAt(offset int64) ([]byte, error)
 	// Stop aborts the open transactions and appends the reset marker. It continues where an earlier call with the same
 	// id ended, on this replica or another. The id tells these markers from those that were copied from another mirror.
 	Stop(id [16]byte) (Stopped, error)

@@ -1,11 +1,9 @@
 package fetcher
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 
 	"gregor/log/batch"
 )
@@ -59,57 +57,4 @@ func readRun(records []byte, from int64) (r run, err error) {
 
 func damaged(offset int64, err error) error {
 	return fmt.Errorf("the source's batch at offset %d is damaged: %w", offset, err)
-}
-
-func diverged(offset int64) error {
-	return failf("the source has other records than this copy at offset %d, so it was truncated or created again; %s",
-		offset, keepOrCopyAgain)
-}
-
-// compare checks the last local batch against the first that the source has from its last offset on.
-func (c *cursor) compare(fetched run) error {
-	theirs := fetched.batches[:fetched.first.Size]
-	if err := batch.Verify(theirs); err != nil {
-		return damaged(c.At.Offset, err)
-	}
-	ours, err := c.writer.LastBatch()
-	if ours == nil {
-		return err
-	}
-	last, _ := batch.ReadEntry(ours) // the log has verified it
-	if last.BaseOffset == fetched.first.BaseOffset && bytes.Equal(ours[batch.MagicPos:], theirs[batch.MagicPos:]) {
-		return nil
-	}
-	return compareRecords(ours, theirs)
-}
-
-// compareRecords compares the offsets that two batches have in common. Compaction on either side may have removed any
-// record, so one that is missing proves nothing.
-func compareRecords(ours, theirs []byte) error {
-	var a, b batch.Reader
-	defer a.Release()
-	defer b.Release()
-	_, _ = a.Reset(ours, 0), b.Reset(theirs, 0) // Err has their errors
-	var x, y batch.Record
-	for more := a.Next(&x) && b.Next(&y); more; {
-		switch {
-		case x.Offset > y.Offset:
-			more = b.Next(&y)
-		case x.Offset == y.Offset && !sameRecord(&x, &y):
-			return diverged(x.Offset)
-		default:
-			more = a.Next(&x)
-		}
-	}
-	if err := cmp.Or(a.Err(), b.Err()); err != nil {
-		return fmt.Errorf("cannot compare the last batch with the source's: %w", err)
-	}
-	return nil
-}
-
-func sameRecord(x, y *batch.Record) bool {
-	sameHeader := func(a, b batch.RecordHeader) bool { return a.Key == b.Key && bytes.Equal(a.Value, b.Value) }
-	return x.Timestamp == y.Timestamp && bytes.Equal(x.Key, y.Key) && bytes.Equal(x.Value, y.Value) &&
-		(x.Value == nil) == (y.Value == nil) && x.Headers.Len() == y.Headers.Len() &&
-		slices.EqualFunc(slices.Collect(x.Headers.All()), slices.Collect(y.Headers.All()), sameHeader)
 }

@@ -95,11 +95,13 @@ func (f *fetcher) probedEmpty(c *cursor, sourceEnd int64, now time.Time) error {
 	if c.probes++; c.probes == 1 {
 		c.probeEnd = sourceEnd
 	}
-	switch {
+	switch compacted := c.Topic.Config().CleanupPolicy.Compact; {
 	case c.probes < probesToNotice || c.probeEnd <= c.At.Offset:
 		return nil
-	case c.probeEnd == c.Log.EndOffset(): // only the batch to compare with is gone
-	case c.probes != probesToSkip || !c.Topic.Config().CleanupPolicy.Compact:
+	case c.phase == comparing && (compacted || c.probeEnd == c.Log.EndOffset()):
+		f.endRange(c)
+		return nil
+	case c.probes != probesToSkip || !compacted:
 		c.setReason(errors.New("the source sends no records although its high watermark is higher"))
 		return nil
 	default:

@@ -17,7 +17,7 @@ import (
 type phase int8
 
 const (
-	// comparing fetches the last local batch again.
+	// comparing fetches the last local batches again.
 	comparing phase = iota
 	// ahead fetches at the log end, above the source's high watermark. A new leader there will soon raise it, while one
 	// that has lost records responds that the offset is out of range.
@@ -33,11 +33,12 @@ type cursor struct {
 
 	// The rest belongs to the fetcher.
 	fetchclient.Entry
-	phase    phase
-	start    int64     // of the source's log
-	probeAt  time.Time // see probeUnserved
-	probes   int       // that found nothing below probeEnd
-	probeEnd int64
+	phase      phase
+	comparison comparison
+	start      int64     // of the source's log
+	probeAt    time.Time // see probeUnserved
+	probes     int       // that found nothing below probeEnd
+	probeEnd   int64
 }
 
 func newCursor(p *partition, topicID [16]byte, l leader) *cursor {
@@ -83,13 +84,13 @@ func (f *fetcher) apply(c *cursor, r *kmsg.FetchResponseTopicPartition, now time
 		}
 		return nil
 	case c.phase == ahead:
-		f.seek(c, comparing, end-1)
+		f.compareRange(c, end-1, end)
 		return nil
 	case run.empty():
 		f.expectMore(c, now)
 		return nil
 	default:
-		if err := c.compare(run); err != nil {
+		if done, err := f.compare(c, run.batches); !done {
 			return err
 		}
 		if run, err = readRun(run.batches, end); err != nil {

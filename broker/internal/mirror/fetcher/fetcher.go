@@ -99,7 +99,7 @@ func (f *fetcher) updatePartitions() {
 		case c.withdrawn():
 			f.release(c, context.Canceled)
 		case c.Log.StartOffset() < end:
-			f.seek(c, comparing, end-1)
+			f.compareRange(c, end-1, end)
 		default:
 			f.seek(c, copying, end)
 		}

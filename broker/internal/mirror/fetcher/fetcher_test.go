@@ -13,6 +13,7 @@ import (
 
 	"gregor/broker/internal/replication/isr"
 	"gregor/internal/mirrorapi"
+	"gregor/internal/mirrorlog"
 	"gregor/log/batch"
 )
 
@@ -28,13 +29,13 @@ func TestCopiesGapsAndLogStarts(t *testing.T) {
 		w.logs[3].write("a")
 		w.logs[3].end += 10 // compaction has emptied the end
 		w.start()
-		time.Sleep(20 * time.Second)
+		elapse(20 * time.Second)
 		for range 3 {
 			for i := range w.logs {
 				w.wantCopied(i)
 			}
 			w.cutPower(rand.New(rand.NewPCG(1, 1)))
-			w.then(func() {})
+			elapse(20 * time.Second)
 			w.wantCopied(3)
 			w.then(func() {
 				for _, l := range w.logs {
@@ -55,7 +56,7 @@ func TestSlowTieredStorageIsNoGap(t *testing.T) {
 		w.logs[0].write("remote")
 		w.logs[0].write("local")
 		w.start()
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		w.wantHeld(0, "sends no records")
 		w.then(func() { w.logs[0].remoteBelow = 0 })
 		w.wantCopied(0)
@@ -67,7 +68,7 @@ func TestLagStandsStillDuringAStop(t *testing.T) {
 		inWorld(t, 1, func(w *world) {
 			w.start()
 			w.locked(func() { w.garble = func([]byte) []byte { return nil } })
-			time.Sleep(outage)
+			elapse(outage)
 			w.setState(mirrorapi.Stopping)
 			w.then(func() {})
 			if r := w.report(0); !r.Stopped || r.LagMs/1000 != int64(outage.Seconds()) {
@@ -100,7 +101,7 @@ func TestChangedSourceFailsAndChangesNothing(t *testing.T) {
 				w.start()
 				before := w.stored(0)
 				w.then(func() { w.down = true; w.hangUp() })
-				time.Sleep(minTombstoneLife)
+				elapse(minTombstoneLife)
 				w.then(func() { c.change(w, w.logs[0]); w.down = false })
 				r := w.report(0)
 				if !strings.Contains(r.Failure, c.want) || r.Verified || !bytes.Equal(w.stored(0), before) {
@@ -138,10 +139,11 @@ func TestCompactionAndElectionsAtTheSourceAreNoFailure(t *testing.T) {
 			func() { l.batches = nil },
 		} {
 			w.then(func() { w.epoch += int32(i); change() })
+			elapse(10 * time.Second)
 			if r := w.report(0); !r.Verified || r.End != l.end || r.Reason != "" {
 				w.t.Fatalf("after change %d: %+v", i, r)
 			}
-			time.Sleep(2 * minTombstoneLife)
+			elapse(2 * minTombstoneLife)
 		}
 	})
 }
@@ -169,7 +171,7 @@ func TestFaultsHoldTheCopyUntilTheyEnd(t *testing.T) {
 				w.start()
 				var intact sourceLog
 				w.then(func() { l.write("second"); w.logs[1].write("other"); intact = *l; c.begin(w) })
-				time.Sleep(transferTimeout)
+				elapse(transferTimeout)
 				if w.wantHeld(1, c.reason); c.othersGo {
 					w.wantCopied(1)
 				}
@@ -182,7 +184,7 @@ func TestFaultsHoldTheCopyUntilTheyEnd(t *testing.T) {
 					}
 					*l, w.garble, w.diskFull, w.fetchVersion = intact, nil, nil, 17
 				})
-				time.Sleep(transferTimeout)
+				elapse(transferTimeout)
 				w.wantCopied(0)
 			})
 		})
@@ -284,7 +286,7 @@ func (w *world) disturb(random *rand.Rand) {
 	case 5:
 		w.setState(w.state.State)
 	}
-	time.Sleep(time.Duration(random.IntN(1<<random.IntN(10))) * time.Millisecond)
+	elapse(time.Duration(random.IntN(1<<random.IntN(10))) * time.Millisecond)
 }
 
 func TestSeededCopyAndStop(t *testing.T) {
@@ -347,9 +349,39 @@ func FuzzReadRun(f *testing.F) {
 		if r.first.LastOffset < from || !bytes.Contains(records, r.batches) {
 			t.Fatalf("got %+v", r)
 		}
-		_ = compareRecords(l.batches[0], r.batches[:r.first.Size]) // must not panic
+		_, _ = compareRecords(l.batches[0], r.batches[:r.first.Size]) // must not panic
 		if converted, err := new(Manager).upConvert(r, from); err == nil && converted.oldFormat {
 			t.Fatalf("got %+v", converted)
 		}
 	})
+}
+
+func TestComparisonStepsBackToACommonRecord(t *testing.T) {
+	resetMarker := batch.AppendMarker(nil, batch.Producer{ID: mirrorlog.ResetProducerID}, 1, 0, false)
+	batch.Stamp(resetMarker, 30, 0)
+	for name, diverge := range map[string]func(*sourceLog){
+		"":       func(*sourceLog) {},
+		"record": func(l *sourceLog) { l.end = 31; l.write("other") },
+		"marker": func(l *sourceLog) { l.batches = append(l.batches, resetMarker) },
+	} {
+		inWorld(t, 1, func(w *world) {
+			w.keys["cleanup.policy"], w.rate = "compact", 16_000 // several responses for one range
+			l := w.logs[0]
+			for l.end < 60 {
+				if l.write(strings.Repeat("v", 500)); l.end == 30 {
+					l.end++
+				}
+			}
+			w.start()
+			w.then(func() {
+				l.batches = l.batches[:30]
+				diverge(l)
+				l.end, w.epoch = 70, 1
+				l.write("hot")
+			})
+			if r := w.report(0); (r.Failure == "") != (name == "") || (r.End == 71) != (name == "") {
+				w.t.Errorf("with the difference %q: %+v", name, r)
+			}
+		})
+	}
 }

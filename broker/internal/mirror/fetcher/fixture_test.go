@@ -51,7 +51,7 @@ func inWorld(t *testing.T, partitions int, test func(*world)) {
 		for range partitions {
 			w.logs = append(w.logs, new(sourceLog))
 		}
-		defer time.Sleep(time.Second) // for fetches that the source has parked
+		defer elapse(time.Second) // for fetches that the source has parked
 		defer w.kill()
 		test(w)
 	})
@@ -73,7 +73,7 @@ func (w *world) locked(change func()) {
 // then makes a change, and gives the mirror time to react.
 func (w *world) then(change func()) {
 	w.locked(change)
-	time.Sleep(5 * time.Second)
+	elapse(5 * time.Second)
 }
 
 func (w *world) readConfig(context.Context, string) (keys map[string]string, _ error) {
@@ -204,3 +204,6 @@ func (w *world) wantHeld(end int64, reason string) {
 		w.t.Fatalf("got %+v, want the end %d and the reason %q", r, end, reason)
 	}
 }
+
+// elapse lets time pass on the fake clock of a world.
+func elapse(d time.Duration) { time.Sleep(d) }

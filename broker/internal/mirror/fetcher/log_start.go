@@ -79,6 +79,9 @@ func (f *fetcher) continueAt(c *cursor, start int64) error {
 	case start <= c.At.Offset:
 		return failf("the source ends before offset %d, where this copy ends, so it was truncated or created again; %s",
 			end, keepOrCopyAgain)
+	case start < end: // it has moved into the range that is being compared
+		f.compareRange(c, start, end)
+		return nil
 	case start > end && c.hasOpenTransaction():
 		return failf("the source deleted offsets %d to %d before they were copied, so the outcome of an open "+
 			"transaction is not known; %s", end, start-1, keepOrCopyAgain)

@@ -42,7 +42,7 @@ func TestOldFormatsGetEpochsOnlyWithFollowers(t *testing.T) {
 					w.must(err)
 					w.down, w.epoch = false, w.epoch+1
 				})
-				time.Sleep(5 * time.Second)
+				elapse(5 * time.Second)
 				slice, err := w.partition(0).Log.Read(from, 0, log.ToLogEnd, true)
 				w.must(err)
 				stored, err := slice.Detach()

@@ -98,7 +98,7 @@ func (s *mockSource) serve(conn net.Conn) {
 			out = s.garble(out)
 		}
 		s.mu.Unlock()
-		time.Sleep(time.Millisecond)
+		elapse(time.Millisecond)
 		conn.Write(out)
 	}
 }
@@ -155,7 +155,7 @@ func (s *mockSource) fetch(req *kmsg.FetchRequest, session *[]*sessionPartition)
 			break
 		}
 		s.mu.Unlock()
-		time.Sleep(50 * time.Millisecond)
+		elapse(50 * time.Millisecond)
 		s.mu.Lock()
 	}
 	return &kmsg.FetchResponse{SessionID: 1, ThrottleMillis: s.throttleMs, Topics: []kmsg.FetchResponseTopic{t}}
