@@ -9,8 +9,9 @@ import (
 )
 
 const (
-	// minTombstoneLife stands in for a lower delete.retention.ms, with which no first copy could ever finish.
-	minTombstoneLife = time.Minute
+	// These stand in for a lower delete.retention.ms, with which no copy could finish or keep up.
+	firstCopyTime    = time.Minute
+	minTombstoneLife = time.Second
 	// Offsets count as empty after probesToSkip fetches, probeInterval apart, have found nothing in them.
 	probesToSkip   = 20
 	probesToNotice = 3
@@ -26,6 +27,9 @@ func (c *cursor) checkTombstones(now time.Time) error {
 	}
 	s := c.currentStatus()
 	behind := now.UnixMilli() - max(c.state.Since, s.emptyAt)
+	if s.completeAt == 0 && behind <= firstCopyTime.Milliseconds() {
+		return nil
+	}
 	if lag := s.lagMs(now.UnixMilli()); lag >= 0 {
 		behind = min(behind, lag)
 	}
@@ -33,7 +37,8 @@ func (c *cursor) checkTombstones(now time.Time) error {
 		return nil
 	}
 	return failf("the copy has been behind for longer than delete.retention.ms=%d, and the source has compacted what "+
-		"follows offset %d, so deletions may be missing; %s", conf.DeleteRetentionMs, end-1, keepOrCopyAgain)
+		"follows offset %d, so deletions may be missing; raise that setting at the source, and then delete the topic "+
+		"here to copy it again, or resume it if deleted keys may stay", conf.DeleteRetentionMs, end-1)
 }
 
 // expectMore notes that the source's high watermark is above the cursor.

@@ -101,7 +101,6 @@ func TestChangedSourceFailsAndChangesNothing(t *testing.T) {
 				w.start()
 				before := w.stored(0)
 				w.then(func() { w.down = true; w.hangUp() })
-				elapse(minTombstoneLife)
 				w.then(func() { c.change(w, w.logs[0]); w.down = false })
 				r := w.report(0)
 				if !strings.Contains(r.Failure, c.want) || r.Verified || !bytes.Equal(w.stored(0), before) {
@@ -143,7 +142,7 @@ func TestCompactionAndElectionsAtTheSourceAreNoFailure(t *testing.T) {
 			if r := w.report(0); !r.Verified || r.End != l.end || r.Reason != "" {
 				w.t.Fatalf("after change %d: %+v", i, r)
 			}
-			elapse(2 * minTombstoneLife)
+			elapse(2 * firstCopyTime)
 		}
 	})
 }
