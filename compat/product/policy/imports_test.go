@@ -12,7 +12,7 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal": {"internal/textfile", "internal/certtest"},
 		"wire":     {"wire", "internal/budget", "internal/deferred"},
-		"log":      {"log", "internal/recordhook", "internal/syserr"},
+		"log":      {"log", "internal/mirrorlog", "internal/recordhook", "internal/syserr"},
 
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 
@@ -22,7 +22,7 @@ func mayImport() map[string][]string {
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/":      {"broker/", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"},
-		"broker/adopt": {"broker/", "log", "internal/textfile"},
+		"broker/adopt": {"broker/", "log", "internal/mirrorlog", "internal/textfile"},
 
 		"cmd":        {"broker", "internal/units", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
