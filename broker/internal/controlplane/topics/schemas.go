@@ -74,6 +74,10 @@ func (a *Admin) checkSchemaSettings(ctx context.Context, req api.Request, name s
 	switch {
 	case a.holdsRegistry(name) && next.CleanupPolicy.Delete && !before.CleanupPolicy.Delete:
 		return refuse("retention on %s would delete the registry's schemas: set cleanup.policy=compact", name)
+	case a.holdsRegistry(name) && next.UncleanElection && !before.UncleanElection:
+		return refuse("an unclean election on %s could give an id out twice: set unclean.leader.election.enable=false", name)
+	case a.holdsRegistry(name) && next.AcceptsDeadLetters:
+		return refuse("only the schema registry writes to %s: remove errors.deadletterqueue.group.enable", name)
 	case a.holdsRegistry(next.Delivery.To):
 		return refuse("only the schema registry writes to %s: choose another gregor.deliver.to", next.Delivery.To)
 	case validatesSchemas(next) && next.AcceptsDeadLetters:

@@ -40,6 +40,7 @@ func TestRegistersAndFinds(t *testing.T) {
 		POST /subjects/s/versions {"schemaType":"XML","schema":"{}"} -> 42201 XML
 		POST /subjects/s/versions {} -> 42201
 		POST /subjects/s/versions {"schema":{}} -> 400 /schema
+		POST /subjects/../versions {$A} -> 42208
 		POST /subjects/a%0Ab/versions {$A} -> 42208`)
 }
 

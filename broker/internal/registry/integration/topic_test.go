@@ -46,6 +46,8 @@ func TestOnlyAChangeCreatesTheTopicAndThenItIsProtected(t *testing.T) {
 	wantCode(t, kafkatest.Do[*kmsg.CreatePartitionsResponse](k, 2, kafkatest.CreatePartitionsRequest("_schemas", 2)).Topics[0].ErrorCode, kerr.InvalidPartitions)
 	wantCode(t, create(kafkatest.NewTopic("t", 1, 1, "gregor.deliver.to", "_schemas")), kerr.InvalidConfig)
 	wantText(t, setTopic(k, "_schemas", "cleanup.policy", "delete"), "would delete")
+	wantText(t, setTopic(k, "_schemas", "unclean.leader.election.enable", "true"), "twice")
+	wantText(t, setTopic(k, "_schemas", "errors.deadletterqueue.group.enable", "true"), "only the schema registry")
 	if end := c.Broker.Partition("_schemas", 0).Log.EndOffset(); end != 1 {
 		t.Errorf("the topic has %d records", end)
 	}

@@ -61,6 +61,8 @@ func (s *State) apply(offset int64, r Record) error {
 		return applySetting(s, s.contexts, stored.Context, r.Value, func([]byte) (bool, error) { return true, nil })
 	case deleteRecord:
 		return s.applyDeletion(k.subject, r.Value)
+	case noopRecord:
+		s.retireIDOf(k, r.Value)
 	case clearRecord:
 		if r.Value != nil {
 			s.clear(k.subject)
@@ -69,12 +71,13 @@ func (s *State) apply(offset int64, r Record) error {
 	return nil
 }
 
-// retireIDOf keeps the id of a skipped record from being given to another schema, since data may carry it.
+// retireIDOf keeps the id in a record from being given to another schema, since data may carry it.
 func (s *State) retireIDOf(k key, value []byte) {
 	var v struct {
 		ID int32 `json:"id"`
 	}
-	if k.kind == schemaRecord && json.Unmarshal(value, &v, tolerant()) == nil {
+	_, name := Split(k.subject)
+	if (k.kind == schemaRecord || name == retiredSubject) && json.Unmarshal(value, &v, tolerant()) == nil {
 		s.retire(schemaKey{ContextOf(k.subject), v.ID})
 	}
 }

@@ -57,6 +57,10 @@ func TestCompactionLeavesTheSameState(t *testing.T) {
 			if after.String() != j.String() {
 				t.Fatalf("seed %d after %s, step %d:\nbefore %v\n after %v\n%s", seed, start.name, step, j, after, j.log)
 			}
+			// In the default context, the other registries have deleted ids without a trace.
+			if before, _ := j.NextID(".x", 0); before != after.highest[".x"]+1 {
+				t.Fatalf("seed %d, step %d: ids below %d would be given out again", seed, step, before)
+			}
 			if random.IntN(5) == 0 { // a new leader
 				j = after
 			}

@@ -124,6 +124,7 @@ func (s *State) planDeletion(versions []*Version, permanent, whole bool) ([]*Ver
 		}
 	}
 	if permanent {
+		records = append(records, s.retirement(versions))
 		for _, v := range slices.Backward(versions) {
 			records = append(records, s.tombstones(v.key())...)
 		}
@@ -136,6 +137,16 @@ func (s *State) planDeletion(versions []*Version, permanent, whole bool) ([]*Ver
 		records = append(append(records, s.removeConfig(subject)...), s.removeMode(subject)...)
 	}
 	return versions, records, nil
+}
+
+// retirement returns the record that keeps the ids of some versions taken, in every copy of the topic. s.mu is held.
+func (s *State) retirement(versions []*Version) Record {
+	context := versions[0].Schema.Context
+	highest := s.retired[context]
+	for _, v := range versions {
+		highest = max(highest, v.Schema.ID)
+	}
+	return key{kind: noopRecord, subject: Qualify(context, retiredSubject)}.record(map[string]int32{"id": highest})
 }
 
 // checkUnreferenced keeps what other versions need. The id of a soft-deleted version still resolves, so that version

@@ -20,7 +20,11 @@ const (
 	deleteRecord  = "DELETE_SUBJECT"
 	clearRecord   = "CLEAR_SUBJECT"
 	contextRecord = "CONTEXT"
+	noopRecord    = "NOOP"
 )
+
+// retiredSubject marks the NOOP record with the highest id that was deleted in a context. Other registries skip it.
+const retiredSubject = "__gregor_retired_id"
 
 // key is what the key of a record means, however it is spelled.
 type key struct {

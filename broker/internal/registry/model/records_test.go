@@ -119,6 +119,7 @@ func TestWritesConfluentsFormat(t *testing.T) {
 		{"keytype":"SCHEMA","subject":":.x:b","version":1,"magic":1} => {"subject":":.x:b","version":1,"id":1,"schemaType":"JSON","references":[{"name":"n","subject":"c","version":2}],"schema":"{}","deleted":false}
 		{"keytype":"CONFIG","subject":null,"magic":0} => {"compatibilityLevel":"FULL"}
 		{"keytype":"DELETE_SUBJECT","subject":"a<é","magic":0} => {"subject":"a<é","version":1}
+		{"keytype":"NOOP","subject":"__gregor_retired_id","magic":0} => {"id":1}
 		{"keytype":"SCHEMA","subject":"a<é","version":1,"magic":1}
 		{"keytype":"MODE","subject":"m","magic":0} => {"mode":"IMPORT"}`)
 	if fmt.Sprintf("%s", j.log) != fmt.Sprintf("%s", want) {

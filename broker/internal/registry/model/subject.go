@@ -70,7 +70,7 @@ func CheckScope(scope string) error {
 			scope, maxSubject, maxContext)
 	case !utf8.ValidString(scope) || strings.ContainsFunc(scope, unicode.IsControl):
 		return InvalidSubject.Errorf("subject %q has control characters or is not UTF-8; choose another name", scope)
-	case name == "__GLOBAL" || name == "__EMPTY" || name == "*" ||
+	case name == "__GLOBAL" || name == "__EMPTY" || name == "*" || name == "." || name == ".." ||
 		strings.HasPrefix(name, ":.") || strings.HasPrefix(name, ":*:"):
 		return InvalidSubject.Errorf("subject %q is reserved; choose another name", scope)
 	}

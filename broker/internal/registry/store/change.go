@@ -66,6 +66,9 @@ func (s *Shard) checkTopic() error {
 		return model.NotPermitted.Errorf("retention would delete schemas; set cleanup.policy=compact on %s", topic)
 	case conf.FlushMessages > 1:
 		return model.NotPermitted.Errorf("after a power cut an id could be given out twice; set flush.messages=1 on %s", topic)
+	case conf.UncleanElection:
+		return model.NotPermitted.Errorf("after an unclean election an id could be given out twice; set "+
+			"unclean.leader.election.enable=false on %s", topic)
 	case s.Partition.CheckOpen(conf.Writable, "gregor.write.enabled") != nil:
 		return model.NotPermitted.Errorf("%s is closed for writes; remove its gregor.write.enabled", topic)
 	}

@@ -11,8 +11,8 @@ import (
 	"gregor/broker/meta"
 )
 
-// retiredPath has a node for each context, with the highest id that was deleted permanently. Compaction removes every
-// trace of that id from the log, but records in other topics may still carry it.
+// retiredPath has a node for each context, with the highest id that was deleted permanently. Records in other topics
+// may still carry it, although the log has no trace of it if another registry has deleted it, or the topic is new.
 const retiredPath = "/gregor/retired-schema-ids"
 
 // IDs gives out ids. It may be used only while a change is planned.
