@@ -17,10 +17,11 @@ type LinkRequest struct {
 	Link   string  `json:"link"`
 	Source *Source `json:"source,omitempty"` // replaced as a whole, so a new address needs the secrets again
 	// Topics and Groups are regular expressions that must match a whole name. An empty Groups copies no offsets.
-	Topics *string `json:"topics,omitempty"`
-	Groups *string `json:"groups,omitempty"`
-	ACLs   *bool   `json:"acls,omitempty"`
-	Rate   *int64  `json:"rate,omitempty"` // bytes a second for each broker; 0 is no limit
+	Topics  *string `json:"topics,omitempty"`
+	Groups  *string `json:"groups,omitempty"`
+	Exclude *string `json:"exclude,omitempty"` // the topics to leave out, although they match
+	ACLs    *bool   `json:"acls,omitempty"`
+	Rate    *int64  `json:"rate,omitempty"` // bytes a second for each broker; 0 is no limit
 	// Adopt turns the matching topics that exist here into mirrors, for the way back. Without it, they are an error.
 	Adopt bool `json:"adopt,omitempty"`
 	// IgnoreSpace turns a lack of disk space into a warning.

@@ -25,6 +25,7 @@ type Link struct {
 	Mechanism       string   `json:"mechanism,omitempty"`
 	SourceClusterID string   `json:"source_cluster_id"`
 	TopicPattern    string   `json:"topic_pattern"`
+	ExcludePattern  string   `json:"exclude_pattern,omitempty"`
 	GroupPattern    string   `json:"group_pattern"`
 	ACLs            bool     `json:"acls"`
 	Rate            int64    `json:"rate"`

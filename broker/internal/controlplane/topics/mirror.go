@@ -40,8 +40,8 @@ func checkMirrorKeys(topic string, before, after map[string]string) error {
 		}
 		return nil
 	}
-	fixed := []string{mirrorKey, "gregor.write.enabled", "gregor.restoring"}
-	// A copy that stands still may be the last one, so its retention can be raised. It follows again when it resumes.
+	fixed := []string{mirrorKey, "gregor.write.enabled", "gregor.restoring", "gregor.archive"}
+	// A copy that stands still may be the last one, so its retention can be raised before a failover.
 	if state := before[mirrorKey]; !strings.Contains(state, "/paused/") && !strings.Contains(state, "/failed/") {
 		fixed = append(MirroredKeys(), fixed...)
 	}

@@ -21,7 +21,7 @@ func (c copyResult) receive(r group.Reply) { c <- r.Err }
 // CommitCopied commits offsets from another cluster. Where the group has an offset, replaces decides under the group's
 // lock. The result is UNKNOWN_MEMBER_ID if there was something to commit and the group has members.
 func (c *Coordinator) CommitCopied(
-	id string, offsets []group.PartitionOffset, replaces func(i int, local int64, copied bool) bool,
+	id string, offsets []group.PartitionOffset, replaces func(i int, local group.Offset, copied bool) bool,
 ) <-chan *kerr.Error {
 	result := make(copyResult, 1)
 	p, err := c.findForCommit(id)
@@ -36,7 +36,7 @@ func (c *Coordinator) CommitCopied(
 		for i, o := range offsets {
 			old, has := m.Committed(o.Partition)
 			same := old.Offset == o.Offset.Offset && old.Metadata == o.Offset.Metadata && (!empty || now-old.Committed < renewAfter)
-			if has && (same || !replaces(i, old.Offset, old.LeaderEpoch == copiedEpoch)) {
+			if has && (same || !replaces(i, old, old.LeaderEpoch == copiedEpoch)) {
 				continue
 			}
 			if len(o.Offset.Metadata) > math.MaxInt16 {
@@ -53,4 +53,21 @@ func (c *Coordinator) CommitCopied(
 		return m.Commit(at, result, commit)
 	})
 	return result
+}
+
+// CountCopied returns how many copied offsets the loaded groups have, by group and topic.
+func (c *Coordinator) CountCopied() map[string]map[string]int {
+	counts := map[string]map[string]int{}
+	c.ForEach(func(g Summary, offsets Offsets) {
+		for p, o := range offsets {
+			if o.LeaderEpoch != copiedEpoch {
+				continue
+			}
+			if counts[g.ID] == nil {
+				counts[g.ID] = map[string]int{}
+			}
+			counts[g.ID][p.Topic]++
+		}
+	})
+	return counts
 }

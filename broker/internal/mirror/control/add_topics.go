@@ -54,7 +54,7 @@ func checkSize(s *stored, listing map[string]remote.Topic) error {
 			continue
 		}
 		if total += len(t.Leaders); len(t.Leaders) > maxTopicPartitions {
-			return fmt.Errorf("topic %s has %d partitions, and a mirror at most %d; leave it out of --topics",
+			return fmt.Errorf("topic %s has %d partitions, and a mirror at most %d; name it in --exclude",
 				name, len(t.Leaders), maxTopicPartitions)
 		}
 	}
@@ -91,8 +91,9 @@ func (r *round) addTopics(ctx context.Context, obstacle error) error {
 	free, taken := r.candidates(s, r.listing)
 	var warnings []string
 	if len(taken) > 0 {
-		warnings = append(warnings, "these topics are not copied, because they exist here: "+listed(taken)+
-			"; delete them here, or leave them out of --topics")
+		r.clash = refuse("these topics of the source are not copied, because they exist here: %s; delete them here, or "+
+			"name them in gregor mirror update --exclude", listed(taken))
+		warnings = append(warnings, r.clash.Error())
 	}
 	if len(free) == 0 {
 		return r.note(aboutTopics, r.forgetDeleted(ctx), warnings...)
@@ -178,7 +179,7 @@ func (c *Config) createMirrors(ctx context.Context, linkName string, mirrors []c
 func (w *worker) adopt(ctx context.Context, sources map[string]remote.Topic) error {
 	records := map[string]*link.Record{}
 	for name := range sources {
-		records[name] = &link.Record{}
+		records[name] = &link.Record{AdoptedAt: w.Now().UnixMilli()}
 	}
 	if err := w.storeRecords(ctx, records); err != nil {
 		return err

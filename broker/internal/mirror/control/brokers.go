@@ -18,13 +18,17 @@ import (
 const (
 	reportQuestion  = relay.Question[reportRequest, []link.PartitionReport]("mirror.report")
 	fitnessQuestion = relay.Question[link.Link, fitness]("mirror.fitness")
-	offsetsQuestion = relay.Question[offsetsRequest, []int16]("mirror.offsets")
+	offsetsQuestion = relay.Question[offsetsRequest, []groupResult]("mirror.offsets")
+	copiesQuestion  = relay.Question[struct{}, copyCounts]("mirror.copies")
+	extentsQuestion = relay.Question[[]string, extents]("mirror.extents")
 )
 
 func (m *Manager) answerController() {
 	answerBrokers(m, reportQuestion, m.report)
 	answerBrokers(m, fitnessQuestion, m.fitness)
 	answerBrokers(m, offsetsQuestion, m.commitOffsets)
+	answerBrokers(m, copiesQuestion, m.countCopies)
+	answerBrokers(m, extentsQuestion, m.extents)
 }
 
 func answerBrokers[In, Out any](m *Manager, q relay.Question[In, Out], f func(context.Context, In) (Out, error)) {

@@ -21,7 +21,7 @@ func (m *Manager) failover(ctx context.Context, req api.Request, r mirrorapi.Sto
 	return m.setState(ctx, req, r.Selection, "mirror failed over", mirrorapi.Stopping)
 }
 
-// setState does not contact the source. Its result has the selected topics that are in the new state afterwards.
+// setState contacts the source only to resume a failed topic. Its result has the topics that are in the new state.
 func (m *Manager) setState(
 	ctx context.Context, req api.Request, s mirrorapi.Selection, event string, to mirrorapi.State,
 ) (result mirrorapi.Result, err error) {
@@ -30,10 +30,20 @@ func (m *Manager) setState(
 		return result, err
 	}
 	result.Link = w.name
-	err = w.change(ctx, func(ctx context.Context) error {
-		topics, err := w.selected(s.Topics)
-		if err != nil {
-			return err
+	topics, err := w.selected(s.Topics)
+	if err != nil {
+		return result, err
+	}
+	if to == mirrorapi.Mirroring {
+		if topics, result.Warnings = w.resumable(ctx, topics); len(s.Topics) > 0 && len(result.Warnings) > 0 {
+			return result, refuse("%s", result.Warnings[0])
+		}
+	}
+	err = w.change(ctx, func(ctx context.Context) (err error) {
+		if to != mirrorapi.Mirroring { // no topic may be missed that was added or has failed since
+			if topics, err = w.selected(s.Topics); err != nil {
+				return err
+			}
 		}
 		result.Topics = []string{}
 		for _, t := range topics {

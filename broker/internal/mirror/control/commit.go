@@ -12,7 +12,7 @@ import (
 	"gregor/internal/mirrorapi"
 )
 
-// offsetsRequest asks a group coordinator to commit copied offsets. The answer has an error code for each group.
+// offsetsRequest asks a group coordinator to commit copied offsets. The answer has a result for each group.
 type offsetsRequest struct {
 	Link   string         `json:"link"`
 	Stamp  stamp          `json:"stamp"`
@@ -42,31 +42,45 @@ type copiedOffset struct {
 	Capped    int64  `json:"capped"`
 	Source    int64  `json:"source"`
 	Metadata  []byte `json:"metadata,omitempty"`
+	// AdoptedAt is that of the topic's record. What clients committed here before it is from before they left.
+	AdoptedAt int64 `json:"adopted_at,omitempty"`
 }
 
-func (m *Manager) commitOffsets(ctx context.Context, req offsetsRequest) ([]int16, error) {
+type groupResult struct {
+	Code  int16 `json:"code,omitempty"`
+	Ahead bool  `json:"ahead,omitempty"` // a client has committed more here than the source has
+	done  <-chan *kerr.Error
+}
+
+// copyCounts has the number of copied offsets by group and topic.
+type copyCounts map[string]map[string]int
+
+func (m *Manager) countCopies(context.Context, struct{}) (copyCounts, error) {
+	return m.Groups.CountCopied(), nil
+}
+
+func (m *Manager) commitOffsets(ctx context.Context, req offsetsRequest) ([]groupResult, error) {
 	results, err := m.beginCommits(req)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.Settings().OffsetsCommitTimeout)
 	defer cancel()
-	codes := make([]int16, len(results))
 	for i, result := range results {
 		select {
-		case err := <-result:
+		case err := <-result.done:
 			if err != nil {
-				codes[i] = err.Code
+				results[i].Code = err.Code
 			}
 		case <-ctx.Done():
-			codes[i] = kerr.CoordinatorNotAvailable.Code
+			results[i].Code = kerr.CoordinatorNotAvailable.Code
 		}
 	}
-	return codes, nil
+	return results, nil
 }
 
 // beginCommits starts all commits before any is waited for, so that they share their syncs.
-func (m *Manager) beginCommits(req offsetsRequest) (results []<-chan *kerr.Error, err error) {
+func (m *Manager) beginCommits(req offsetsRequest) (results []groupResult, err error) {
 	m.committing.Lock()
 	defer m.committing.Unlock()
 	if req.Stamp.before(m.lastCopy[req.Link]) {
@@ -83,9 +97,14 @@ func (m *Manager) beginCommits(req offsetsRequest) (results []<-chan *kerr.Error
 			offsets[i].Partition = group.Partition{Topic: o.Topic, Number: o.Partition}
 			offsets[i].Offset = group.Offset{Offset: o.Capped, Metadata: string(o.Metadata)}
 		}
-		results = append(results, m.Groups.CommitCopied(string(g.ID), offsets, func(i int, local int64, copied bool) bool {
-			return rules.Replaces(local, copied, g.Offsets[i].Capped, g.Offsets[i].Source)
-		}))
+		var result groupResult
+		result.done = m.Groups.CommitCopied(string(g.ID), offsets, func(i int, local group.Offset, copied bool) bool {
+			o := g.Offsets[i]
+			replaces := rules.Replaces(local.Offset, copied || local.Committed < o.AdoptedAt, o.Capped, o.Source)
+			result.Ahead = result.Ahead || !replaces && local.Offset > o.Source
+			return replaces
+		})
+		results = append(results, result)
 	}
 	return results, nil
 }

@@ -87,7 +87,7 @@ func (m *Manager) update(ctx context.Context, req api.Request, r mirrorapi.LinkR
 	if err != nil {
 		return none, err
 	}
-	if left := slices.DeleteFunc(namesOf(unpromoted(w.topics())), p.next.matchTopic); len(left) > 0 && r.Topics != nil {
+	if left := slices.DeleteFunc(namesOf(unpromoted(w.topics())), p.next.matchTopic); len(left) > 0 {
 		p.warn("these topics no longer match, and stay mirrors until you promote or delete them: %s", listed(left))
 	}
 	if r.ValidateOnly {
@@ -112,6 +112,7 @@ func (m *Manager) update(ctx context.Context, req api.Request, r mirrorapi.LinkR
 func (m *Manager) define(s *stored, r mirrorapi.LinkRequest) (_ *stored, err error) {
 	l := s.Link
 	l.Topics, l.Groups = *cmp.Or(r.Topics, &l.Topics), *cmp.Or(r.Groups, &l.Groups)
+	l.Exclude = *cmp.Or(r.Exclude, &l.Exclude)
 	l.ACLs, l.Rate, l.Stopped = *cmp.Or(r.ACLs, &l.ACLs), *cmp.Or(r.Rate, &l.Rate), l.Stopped && r.Topics == nil
 	if source := r.Source; source != nil {
 		l.Servers, l.Protocol, l.Mechanism = source.Servers, cmp.Or(source.Protocol, "PLAINTEXT"), source.Mechanism

@@ -29,6 +29,14 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic, exact bool) err
 	began := time.Now()
 	committed, readErr := r.readOffsets(ctx, topics, exact)
 	groups, complete := r.capOffsets(ctx, topics, committed)
+	var warnings []string
+	if len(r.shareGroups) > 0 {
+		warnings = append(warnings, "share groups are not copied; let these finish at the source, or set their start "+
+			"here: "+listed(r.shareGroups))
+	}
+	if readErr == nil {
+		warnings = append(warnings, r.warnOfOrphans(ctx, topics, committed)...)
+	}
 	refused, err := r.sendOffsets(ctx, groups)
 	if err = cmp.Or(readErr, err); err == nil && exact && !complete {
 		err = errors.New("a leader has changed")
@@ -41,19 +49,19 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic, exact bool) err
 		r.copiedAt = began
 	}
 	r.mu.Unlock()
-	return r.note(aboutGroups, err, refused...)
+	return r.note(aboutGroups, err, append(warnings, refused...)...)
 }
 
 // readOffsets returns the offsets by group, after an error as many as it could read.
 func (r *round) readOffsets(ctx context.Context, topics []topic, exact bool) (map[string][]remote.Offset, error) {
-	groups, listErr := r.client.Groups(ctx, r.stored().matchGroup, slices.Collect(maps.Keys(r.groups)))
+	groups, share, listErr := r.client.Groups(ctx, r.stored().matchGroup, slices.Collect(maps.Keys(r.groups)))
 	names, committed := namesOf(topics), map[string][]remote.Offset{}
 	query := remote.OffsetQuery{Groups: groups, Stable: exact, Topic: func(name string) bool {
 		_, found := slices.BinarySearch(names, name)
 		return found
 	}}
 	err := cmp.Or(listErr, r.client.Offsets(ctx, query, func(id string, offsets []remote.Offset) { committed[id] = offsets }))
-	r.readers = remote.Groups{}
+	r.readers, r.shareGroups = remote.Groups{}, share
 	for id := range committed {
 		r.readers[id] = groups[id]
 	}
@@ -64,6 +72,31 @@ func (r *round) readOffsets(ctx context.Context, topics []topic, exact bool) (ma
 	return committed, err
 }
 
+// warnOfOrphans names the groups with more copied offsets than the source has. They are not removed, because a lost
+// right or a topic that is being deleted looks the same.
+func (r *round) warnOfOrphans(ctx context.Context, topics []topic, committed map[string][]remote.Offset) []string {
+	replies, _ := askAll(ctx, r.Self(), copiesQuestion, struct{}{}, r.manager.countCopies)
+	names, orphans := namesOf(topics), map[string]bool{}
+	for _, reply := range replies {
+		for id, counts := range reply.Value {
+			atSource := map[string]int{}
+			for _, o := range committed[id] {
+				atSource[o.Topic]++
+			}
+			for name, n := range counts {
+				if _, ours := slices.BinarySearch(names, name); ours && n > atSource[name] && r.stored().matchGroup(id) {
+					orphans[id] = true
+				}
+			}
+		}
+	}
+	if len(orphans) == 0 {
+		return nil
+	}
+	return []string{"these groups have copied offsets that the source no longer shows: " +
+		listed(slices.Sorted(maps.Keys(orphans))) + "; if they are to start anew, delete them here too"}
+}
+
 // capOffsets limits offsets to what is committed here. A large group becomes several entries.
 func (r *round) capOffsets(
 	ctx context.Context, topics []topic, committed map[string][]remote.Offset,
@@ -71,13 +104,15 @@ func (r *round) capOffsets(
 	if len(committed) == 0 {
 		return nil, true
 	}
-	reports, complete := r.gather(ctx, topics, false), true
+	reports, records, complete := r.gather(ctx, topics, false), r.stored().records, true
 	for id, offsets := range committed {
 		g := groupOffsets{ID: []byte(id)}
 		for i, o := range offsets {
 			if capped, ok := reports[o.Topic].Cap(o.Partition, o.Offset); ok {
 				const overhead = 100
-				g.Offsets = append(g.Offsets, copiedOffset{o.Topic, o.Partition, capped, o.Offset, []byte(o.Metadata)})
+				g.Offsets = append(g.Offsets, copiedOffset{
+					o.Topic, o.Partition, capped, o.Offset, []byte(o.Metadata), records[o.Topic].AdoptedAt,
+				})
 				g.size += overhead + len(id) + len(o.Topic) + len(o.Metadata)
 			} else if o.Partition >= 0 && int(o.Partition) < len(r.listing[o.Topic].Leaders) {
 				complete = false
@@ -120,19 +155,23 @@ func (r *round) sendTo(ctx context.Context, broker int32, at stamp, groups []gro
 		for size := 0; len(groups) > 0 && size < offsetBytesPerRequest; groups = groups[1:] {
 			req.Groups, size = append(req.Groups, groups[0]), size+groups[0].size
 		}
-		var codes []int16
+		var results []groupResult
 		var err error
 		if broker == self.Cluster().Self {
-			codes, err = r.manager.commitOffsets(ctx, req)
+			results, err = r.manager.commitOffsets(ctx, req)
 		} else {
-			codes, err = relay.Ask(ctx, self, broker, offsetsQuestion, req)
+			results, err = relay.Ask(ctx, self, broker, offsetsQuestion, req)
 		}
 		if err != nil {
 			return warnings, err
 		}
-		for i, code := range codes[:min(len(codes), len(req.Groups))] {
-			switch err := kerr.TypedErrorForCode(code); err {
+		for i, result := range results[:min(len(results), len(req.Groups))] {
+			switch err := kerr.TypedErrorForCode(result.Code); err {
 			case nil:
+				if result.Ahead {
+					warnings = append(warnings, "group "+prose.Quote(string(req.Groups[i].ID))+" is further here than at the "+
+						"source; unless it has moved already, it would skip records, so reset it here")
+				}
 			case kerr.UnknownMemberID:
 				warnings = append(warnings, "group "+prose.Quote(string(req.Groups[i].ID))+" has members here, so its "+
 					"newer offsets at the source are not copied; run it on one side only")

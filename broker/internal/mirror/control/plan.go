@@ -40,7 +40,7 @@ func (p *plan) attrs() []any {
 	l := p.next.Link
 	return []any{
 		"link", l.Name, "servers", listed(l.Servers), "protocol", l.Protocol, "topics", l.Topics, "groups", l.Groups,
-		"acls", l.ACLs, "rate", l.Rate, "adopted", listed(slices.Sorted(maps.Keys(p.adopted))),
+		"exclude", l.Exclude, "acls", l.ACLs, "rate", l.Rate, "adopted", listed(slices.Sorted(maps.Keys(p.adopted))),
 	}
 }
 
@@ -52,7 +52,8 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 		return p, err
 	}
 	// A change of the rate, or one that only copies less, must work while the source is down.
-	if r.Source == nil && r.Topics == nil && !r.Adopt && (r.Groups == nil || *r.Groups == "") && (r.ACLs == nil || !*r.ACLs) {
+	if r.Source == nil && r.Topics == nil && r.Exclude == nil && !r.Adopt &&
+		(r.Groups == nil || *r.Groups == "") && (r.ACLs == nil || !*r.ACLs) {
 		return p, nil
 	}
 	if p.source, err = m.connect(p.next.Link); err != nil {
@@ -60,7 +61,8 @@ func (m *Manager) plan(ctx context.Context, before *stored, r mirrorapi.LinkRequ
 	}
 	defer p.source.Close()
 	for _, check := range []func(context.Context) error{
-		m.checkCapable, p.checkSource, p.checkNames, p.checkTopics, p.checkSpace, p.checkGroups, p.checkACLs,
+		m.checkCapable, p.checkSource, p.checkNames, p.checkTopics, p.checkOverlap, p.checkSpace,
+		p.checkGroups, p.checkACLs,
 	} {
 		if err := check(ctx); errors.Is(err, controller.ErrNotController) {
 			return p, noController()
@@ -101,7 +103,7 @@ func (p *plan) checkNames(context.Context) error {
 	switch {
 	case p.request.Adopt:
 	case len(taken) > 0 && p.request.Topics != nil:
-		return fmt.Errorf("these topics already exist here: %s; delete them or leave them out of --topics; if the source "+
+		return fmt.Errorf("these topics already exist here: %s; delete them or name them in --exclude; if the source "+
 			"was copied from them, --adopt continues them in place", listed(taken))
 	default:
 		taken = nil
@@ -131,6 +133,8 @@ func (p *plan) checkAdoptable(source remote.Topic) error {
 		return errors.New("it has just been deleted; try again")
 	case local.Config().Mirror != "":
 		return errors.New("it is a mirror of another link; promote it first")
+	case local.Config().Archive:
+		return errors.New("a mirror is not archived; remove gregor.archive until the promotion")
 	case local.Config().Restoring:
 		return errors.New("it is being restored from an archive; let that finish")
 	case len(local.Partitions()) > len(source.Leaders):
@@ -187,6 +191,20 @@ func (p *plan) checkTopics(ctx context.Context) error {
 	return nil
 }
 
+func (p *plan) checkOverlap(ctx context.Context) error {
+	if len(p.adopted) == 0 {
+		return nil
+	}
+	names := slices.Sorted(maps.Keys(p.adopted))
+	reasons, err := p.manager.withoutOverlap(ctx, p.source, names)
+	for _, name := range names {
+		if err == nil && reasons[name] != "" {
+			return fmt.Errorf("topic %s cannot be adopted: %s", name, reasons[name])
+		}
+	}
+	return err
+}
+
 func (p *plan) checkSpace(ctx context.Context) error {
 	sizes, needed, unknown := p.source.Sizes(ctx, p.added), int64(0), false
 	replicas := min(int(p.manager.Settings().DefaultReplicationFactor), len(p.manager.Self().Cluster().Brokers))
@@ -217,7 +235,7 @@ func (p *plan) checkGroups(ctx context.Context) error {
 	if p.next.Groups == "" {
 		return nil
 	}
-	groups, err := p.source.Groups(ctx, p.next.matchGroup, nil)
+	groups, _, err := p.source.Groups(ctx, p.next.matchGroup, nil)
 	if p.Groups = len(groups); err == nil {
 		// DESCRIBE on the cluster lists all groups, but does not allow reading their offsets.
 		err = p.source.Offsets(ctx, remote.OffsetQuery{Groups: groups, Topic: func(string) bool { return false }}, nil)

@@ -29,7 +29,7 @@ type promotion struct {
 	mirroring []topic
 	quiet     time.Duration
 	result    mirrorapi.Result
-	committed bool // the attempt has begun to write
+	decided   bool // an error from here on is no reason to wait
 }
 
 // promote stops the topics if that loses nothing, and otherwise says what it is waiting for.
@@ -60,7 +60,7 @@ func (m *Manager) promote(ctx context.Context, req api.Request, r mirrorapi.Stop
 	if len(p.mirroring) == 0 && (len(r.Topics) > 0 || w.stored().Stopped) {
 		return p.result, nil
 	}
-	if err = p.attempt(ctx); err != nil && !p.committed {
+	if err = p.attempt(ctx); err != nil && !p.decided {
 		p.result.Waiting, err = []string{err.Error()}, nil
 	}
 	return p.result, err
@@ -77,6 +77,9 @@ func (p *promotion) attempt(ctx context.Context) error {
 		}
 		if err := r.copyFinally(ctx, p.mirroring, len(p.named) == 0); err != nil {
 			return err
+		}
+		if p.decided = r.clash != nil; p.decided {
+			return r.clash
 		}
 		warnings := p.warnings(aboutTopics)
 		if active := source.WithMembers(ctx, r.readers); len(active) > 0 {
@@ -135,6 +138,6 @@ func (p *promotion) commit(ctx context.Context) error {
 	if !slices.Equal(namesOf(now), p.result.Topics) || slices.ContainsFunc(p.mirroring, changed) {
 		return errors.New("the link's topics have just changed")
 	}
-	p.committed = true
+	p.decided = true
 	return p.command(ctx, p.req, "mirror promoted", p.mirroring, len(p.named) == 0, mirrorapi.Stopping)
 }

@@ -35,10 +35,12 @@ func (w *worker) followSource() {
 // round is one comparison of a link with its source. Its caller holds worker.reading.
 type round struct {
 	*worker
-	client    *remote.Client
-	listing   map[string]remote.Topic
-	incapable error         // why no topic may be added
-	readers   remote.Groups // the groups whose offsets this round has read
+	client      *remote.Client
+	listing     map[string]remote.Topic
+	incapable   error         // why no topic may be added
+	clash       error         // names the matching topics whose names are taken here
+	readers     remote.Groups // the groups whose offsets this round has read
+	shareGroups []string      // that match, and are not copied
 }
 
 // beginRound lists the source's topics, and fails the mirrors whose source is no longer the same. It returns nil after
@@ -115,7 +117,7 @@ func (r *round) watchForks(ctx context.Context) {
 	promoted, watched := inState(r.topics(), mirrorapi.Promoted), map[string]remote.Topic{}
 	for _, t := range promoted {
 		id, _ := controller.ParseID(t.record.Stop.SourceID)
-		if there, ok := r.listing[t.name]; ok && !recreated(id, there.ID) {
+		if there, ok := r.listing[t.name]; ok && !t.record.Reversed && !recreated(id, there.ID) {
 			watched[t.name] = there
 		}
 	}
@@ -124,13 +126,18 @@ func (r *round) watchForks(ctx context.Context) {
 	passed := slices.DeleteFunc(promoted, func(t topic) bool { return leftBehind(t) == 0 })
 	settings, _ := r.client.Settings(ctx, namesOf(passed), []string{link.TopicKey})
 	var warnings []string
+	reversed := map[string]*link.Record{}
 	for _, t := range passed {
 		if settings[t.name].Values[link.TopicKey] != "" { // on the way back, the old source copies from here
 			delete(ends, t.name)
+			t.record.Reversed, reversed[t.name] = true, &t.record
 			continue
 		}
 		warnings = append(warnings, fmt.Sprintf("the source has %s of topic %s above the fork, missing here; move the "+
-			"producer that was left behind, and save them with gregor consume", prose.Count(leftBehind(t), "record"), t.name))
+			"producer that was left behind, and produce them here again", prose.Count(leftBehind(t), "record"), t.name))
+	}
+	if len(reversed) > 0 { // after an error, the next round tries again
+		_ = r.change(ctx, func(ctx context.Context) error { return r.storeRecords(ctx, reversed) })
 	}
 	_ = r.note(aboutForks, nil, warnings...)
 	r.mu.Lock()

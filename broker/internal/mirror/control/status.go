@@ -66,7 +66,8 @@ func (w *worker) describe(req api.Request) mirrorapi.Link {
 	l := mirrorapi.Link{
 		Name: w.name, Servers: append([]string{}, s.Servers...), Protocol: s.Protocol, Mechanism: s.Mechanism,
 		SourceClusterID: s.ClusterID, TopicPattern: s.Topics, GroupPattern: s.Groups, ACLs: s.ACLs, Rate: s.Rate,
-		Paused: s.Paused, Stopped: s.Stopped, OffsetsAgeMs: -1, Warnings: w.warnings(aboutStates), Topics: []mirrorapi.Topic{},
+		ExcludePattern: s.Exclude, Paused: s.Paused, Stopped: s.Stopped, OffsetsAgeMs: -1,
+		Warnings: w.warnings(aboutStates), Topics: []mirrorapi.Topic{},
 	}
 	if n := len(l.Warnings); n > 0 && !req.May(api.Alter, api.Cluster()) { // they name topics and groups
 		l.Warnings = []string{"a user with ALTER on the cluster can see " + prose.Count(n, "warning")}
@@ -96,9 +97,6 @@ func (w *worker) describeTopic(t topic, reports rules.Reports) mirrorapi.Topic {
 	out.Skipped = max(t.record.Skipped, reports.Skipped())
 	if t.State == mirrorapi.Failed {
 		out.Reason = t.record.Failure
-		if c := t.local.Config(); c.CleanupPolicy.Delete && c.RetentionMs >= 0 {
-			out.Reason += "; its records still expire, unless you set retention.ms=-1 on it"
-		}
 	}
 	for n, r := range reports {
 		p := mirrorapi.Partition{

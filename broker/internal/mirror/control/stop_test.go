@@ -77,9 +77,11 @@ func TestTheWayBack(t *testing.T) {
 	back.Adopt = true
 	source.refuses(mirrorapi.Create, back, "still a mirror at the source")
 	source.commit("g", 2)
+	source.commit("g-rewound", 3)
 	mirror.promoteUntil("")
 	mirror.write("t", "d")
 	mirror.commit("g", 5)
+	mirror.commit("g-rewound", 1)
 	// These two topics have nothing in common but their name.
 	source.fill("t2")
 	mirror.CreateTopic("t2", 1, "retention.ms", "60000")
@@ -92,6 +94,7 @@ func TestTheWayBack(t *testing.T) {
 	source.write("t", "e")
 	source.awaitValues("t", "a", "b", "c", "d", "e")
 	source.awaitOffset("g", 5)
+	source.awaitOffset("g-rewound", 1)
 	source.awaitValues("t2", "a", "b", "c")
 	if source.broker.Topic("t2").Config().RetentionMs == 60000 {
 		t.Error("the retention of an unrelated topic was copied")

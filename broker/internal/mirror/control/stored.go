@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"regexp"
@@ -21,12 +22,13 @@ type stored struct {
 }
 
 // with returns s with another definition of the link.
-func (s stored) with(l link.Link) (_ *stored, err error) {
-	s.Link = l
-	if s.matchTopic, err = compile("--topics", l.Topics); err == nil {
-		s.matchGroup, err = compile("--groups", l.Groups)
-	}
-	return &s, err
+func (s stored) with(l link.Link) (*stored, error) {
+	included, topicsErr := compile("--topics", l.Topics)
+	excluded, excludeErr := compile("--exclude", l.Exclude)
+	groups, groupsErr := compile("--groups", l.Groups)
+	s.Link, s.matchGroup = l, groups
+	s.matchTopic = func(name string) bool { return included(name) && !excluded(name) }
+	return &s, cmp.Or(topicsErr, excludeErr, groupsErr)
 }
 
 // compile returns a function that matches whole names. An empty pattern matches none.

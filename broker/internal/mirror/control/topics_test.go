@@ -119,7 +119,7 @@ func TestPauseSurvivesARestart(t *testing.T) {
 func TestADeletedSourceTopicFailsAndKeepsItsRecords(t *testing.T) {
 	source, mirror := linked(t)
 	source.broker.DeleteTopic("t")
-	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "deleted", "still expire")
+	wantText(t, mirror.awaitState("t", mirrorapi.Failed).Reason, "deleted")
 	mirror.MustAlter(kmsg.ConfigResourceTypeTopic, "t", kafkatest.Set("retention.ms", "-1"))
 	wantText(t, mirror.must("brokers.problems", struct{}{}), "1 failed topic")
 	source.fill("t", "retention.ms", "60000")

@@ -31,6 +31,7 @@ type Link struct {
 	Mechanism string   `json:"mechanism,omitempty"`
 
 	Topics  string `json:"topics"`
+	Exclude string `json:"exclude,omitempty"`
 	Groups  string `json:"groups,omitempty"`
 	ACLs    bool   `json:"acls,omitempty"`
 	Rate    int64  `json:"rate,omitempty"` // bytes a second for each broker; 0 is no limit

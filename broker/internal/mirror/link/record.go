@@ -14,11 +14,14 @@ func ACLsPath(link string) string { return Path(link) + "/acls" }
 // Record is what only the controller needs to know of a topic. It is written before the change of TopicKey that it
 // belongs to, and means nothing until that has followed. So every mirror topic has one.
 type Record struct {
-	Failure string `json:"failure,omitempty"`
+	AdoptedAt int64  `json:"adopted_at,omitempty"` // in Unix milliseconds
+	Failure   string `json:"failure,omitempty"`
 	// Skipped is the most offsets that the leaders have reported as deleted at the source before they were copied. They
 	// count in memory, so it may be too low.
 	Skipped int64 `json:"skipped,omitempty"`
 	Stop    *Stop `json:"stop,omitempty"`
+	// Reversed says that the source has adopted the promoted topic, so its records above the fork are no loss.
+	Reversed bool `json:"reversed,omitempty"`
 }
 
 // Stop is how the copy of a topic has ended.

@@ -3,6 +3,7 @@ package link
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -81,6 +82,9 @@ func (s *Source) Dial(ctx context.Context, address string) (*peers.Conn, error) 
 }
 
 func endpointOf(address string) (meta.Endpoint, error) {
+	if strings.Contains(address, "@") {
+		return meta.Endpoint{}, errors.New("the address of a broker has an @; give HOST:PORT, and the login in sasl.jaas.config")
+	}
 	host, portText, err := net.SplitHostPort(address)
 	port, portErr := strconv.ParseUint(portText, 10, 16)
 	if err != nil || portErr != nil || host == "" || len(host) > 255 || port == 0 {

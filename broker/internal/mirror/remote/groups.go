@@ -30,18 +30,24 @@ func (g Groups) on(broker int32) (ids []string) {
 	return ids
 }
 
-// Groups returns the groups that match, after an error those of the other brokers. No broker lists a group whose
-// coordinator is moving or down, so it looks up each of expected that is missing.
-func (c *Client) Groups(ctx context.Context, match func(string) bool, expected []string) (Groups, error) {
-	groups := Groups{}
-	err := c.eachBroker(func(broker int32, merge func(func())) error {
+// Groups returns the groups that match, with the share groups apart, and after an error those of the other brokers. No
+// broker lists a group whose coordinator is moving or down, so it looks up each of expected that is missing.
+func (c *Client) Groups(
+	ctx context.Context, match func(string) bool, expected []string,
+) (groups Groups, share []string, err error) {
+	groups = Groups{}
+	err = c.eachBroker(func(broker int32, merge func(func())) error {
 		resp, err := request[*kmsg.ListGroupsResponse](ctx, c, broker, kmsg.NewPtrListGroupsRequest(), 4)
 		if err != nil {
 			return err
 		}
 		merge(func() {
 			for _, g := range resp.Groups {
-				if g.ProtocolType != "share" && match(g.Group) {
+				switch {
+				case !match(g.Group):
+				case g.ProtocolType == "share":
+					share = append(share, g.Group)
+				default:
 					groups[g.Group] = broker
 				}
 			}
@@ -61,7 +67,8 @@ func (c *Client) Groups(ctx context.Context, match func(string) bool, expected [
 			groups[id] = resp.NodeID
 		}
 	}
-	return groups, err
+	slices.Sort(share)
+	return groups, share, err
 }
 
 func groupError(id string, code int16) error {

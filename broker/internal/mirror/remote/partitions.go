@@ -38,6 +38,17 @@ func (c *Client) askLeaders(
 
 // Ends returns the high watermark of each partition, or -1. After an error it returns those of the other brokers.
 func (c *Client) Ends(ctx context.Context, topics map[string]Topic) (map[string][]int64, error) {
+	const latest = -1
+	return c.listOffsets(ctx, topics, latest)
+}
+
+// Starts is Ends for the log start offsets.
+func (c *Client) Starts(ctx context.Context, topics map[string]Topic) (map[string][]int64, error) {
+	const earliest = -2
+	return c.listOffsets(ctx, topics, earliest)
+}
+
+func (c *Client) listOffsets(ctx context.Context, topics map[string]Topic, at int64) (perPartition, error) {
 	return c.askLeaders(topics, func(broker int32, led map[string][]int32, set func(string, int32, int64)) error {
 		req := kmsg.NewPtrListOffsetsRequest()
 		req.ReplicaID = -1
@@ -45,7 +56,7 @@ func (c *Client) Ends(ctx context.Context, topics map[string]Topic) (map[string]
 			t := kmsg.ListOffsetsRequestTopic{Topic: name}
 			for _, n := range partitions {
 				t.Partitions = append(t.Partitions,
-					kmsg.ListOffsetsRequestTopicPartition{Partition: n, CurrentLeaderEpoch: -1, Timestamp: -1})
+					kmsg.ListOffsetsRequestTopicPartition{Partition: n, CurrentLeaderEpoch: -1, Timestamp: at})
 			}
 			req.Topics = append(req.Topics, t)
 		}

@@ -11,6 +11,10 @@ import (
 // KeepUndelivered is the verdict on a segment that is kept for delayed delivery.
 const KeepUndelivered log.Verdict = "undelivered"
 
+// KeepForSource is the verdict on a segment of a mirror topic. Only the source's log start deletes there: the source may
+// have raised its retention while it could not be reached, and what is deleted here is never copied again.
+const KeepForSource log.Verdict = "mirrored"
+
 // A Keeper saves segments of p from deletion by returning r.Keeping, and otherwise returns r. It is asked on leaders
 // and followers, for every deletion except that by DeleteRecords, and for forecasts. It must not block.
 type Keeper func(p *replica.Partition, conf *config.Topic, r log.Retention) log.Retention
@@ -20,6 +24,9 @@ func (m *Manager) AddKeeper(k Keeper) { m.keepers = append(m.keepers, k) }
 
 // protect limits r to the segments that no other part of the broker needs.
 func (m *Manager) protect(p *replica.Partition, conf *config.Topic, r log.Retention) log.Retention {
+	if conf.Mirror != "" {
+		return r.Keeping(0, KeepForSource)
+	}
 	if from := p.FirstUndelivered(); from < math.MaxInt64 {
 		r = r.Keeping(from, KeepUndelivered)
 	}

@@ -27,8 +27,8 @@ func Explain(ctx context.Context, c relay.Caller, topic string) []string {
 	l, t := report.Links[0], report.Links[0].Topics[0]
 	switch {
 	case t.State != mirrorapi.Promoted:
-		return []string{fmt.Sprintf("This topic is a mirror of the link %s, so it takes no writes, and its retention and "+
-			"log start follow the source.", l.Name), progress(l, t)}
+		return []string{fmt.Sprintf("This topic is a mirror of the link %s, so it takes no writes, and keeps its records "+
+			"for as long as the source does.", l.Name), progress(l, t)}
 	case t.LeftBehind > 0:
 		return []string{fmt.Sprintf("This topic was promoted from the link %s, and lacks %s that the source has.",
 			l.Name, prose.Count(t.LeftBehind, "later record"))}

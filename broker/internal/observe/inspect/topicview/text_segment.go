@@ -56,6 +56,8 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 		return "It is beyond the retention, and waits for the next scheduled run" + n.nextRun() + "."
 	case maintenance.KeepForLeader:
 		return "It is beyond the retention, and is kept until the leader has deleted its records."
+	case maintenance.KeepForSource:
+		return "It is beyond the retention, and is kept until the source has deleted it or the topic is promoted."
 	case archiver.NotArchived:
 		return "It is beyond the retention, and is kept until it has been archived."
 	case maintenance.KeepUndelivered:

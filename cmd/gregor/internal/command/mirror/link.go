@@ -52,6 +52,7 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 	f := c.Flags()
 	s.addSourceFlag(c)
 	f.Func("topics", "copy the topics that match this `PATTERN`", addPattern(&request.Topics))
+	f.Func("exclude", "leave out the topics that match this `PATTERN`", addPattern(&request.Exclude))
 	f.Func("groups", "copy the offsets of the groups that match this `PATTERN`", addPattern(&request.Groups))
 	f.Func("rate", "the `BYTES` that each broker may copy in a second; 0 is no limit", func(text string) error {
 		rate, err := humanize.ParseBytes(strings.TrimSuffix(text, "/s"))
@@ -71,7 +72,7 @@ func (s *session) linkCommand(name, done string, c *cobra.Command) *cobra.Comman
 		switch {
 		case name == mirrorapi.Create && (s.sourceFile == "" || request.Topics == nil):
 			return errors.New("a flag is missing; a link needs --source FILE and --topics PATTERN, where '.*' is every topic")
-		case !slices.ContainsFunc([]string{"source", "topics", "groups", "rate", "acls", "adopt"}, f.Changed):
+		case !slices.ContainsFunc([]string{"source", "topics", "exclude", "groups", "rate", "acls", "adopt"}, f.Changed):
 			return errors.New("a flag is missing; give --source, --topics, --groups, --acls or --rate")
 		case f.Changed("source"):
 			request.Source, err = s.readSource()

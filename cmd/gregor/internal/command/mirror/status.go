@@ -138,6 +138,9 @@ func printReport(p *terminal.Page, report mirrorapi.Report) {
 
 func printHeading(p *terminal.Page, l mirrorapi.Link) {
 	details := "topics " + terminal.ShellWord(l.TopicPattern)
+	if l.ExcludePattern != "" {
+		details += " without " + terminal.ShellWord(l.ExcludePattern)
+	}
 	if l.GroupPattern != "" {
 		details += ", groups " + terminal.ShellWord(l.GroupPattern)
 	}

@@ -1,0 +1,99 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/broker/internal/core/api"
+	"gregor/broker/internal/mirror/remote"
+	"gregor/internal/mirrorapi"
+)
+
+// A leader follows the source's log start even past its own end, where it has no record left to compare. That is right
+// for a copy that has fallen behind. For a topic that is adopted or has failed, it might delete the only copy.
+
+// extent is the offsets that a local leader has.
+type extent struct {
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+}
+
+// extents is indexed by topic and partition.
+type extents map[string]map[int32]extent
+
+func (m *Manager) extents(_ context.Context, names []string) (extents, error) {
+	found := extents{}
+	for _, name := range api.Distinct(names) {
+		t := m.Catalog.ByName(name)
+		if t == nil {
+			continue
+		}
+		found[name] = map[int32]extent{}
+		for _, p := range t.Partitions() {
+			if p.Log != nil && p.Leadership().IsLeader {
+				found[name][p.Index] = extent{p.Log.StartOffset(), p.Log.EndOffset()}
+			}
+		}
+	}
+	return found, nil
+}
+
+// withoutOverlap returns a reason for each of the topics that has records which cannot be compared with the source.
+func (m *Manager) withoutOverlap(ctx context.Context, source *remote.Client, names []string) (map[string]string, error) {
+	listing, err := source.Topics(ctx, names)
+	if err != nil {
+		return nil, err
+	}
+	starts, sourceErr := source.Starts(ctx, listing)
+	replies, err := askAll(ctx, m.Self(), extentsQuestion, names, m.extents)
+	reasons := map[string]string{}
+	for _, name := range names {
+		local := map[int32]extent{}
+		for _, r := range replies {
+			maps.Copy(local, r.Value[name])
+		}
+		if t := m.Catalog.ByName(name); t == nil || len(local) < len(t.Partitions()) {
+			reasons[name] = "a partition has no leader here; try again"
+		}
+		for n, e := range local {
+			switch {
+			case e.Start == e.End:
+			case n < 0 || int(n) >= len(starts[name]) || starts[name][n] < 0:
+				reasons[name] = fmt.Sprintf("the source does not serve partition %d", n)
+			case starts[name][n] >= e.End:
+				reasons[name] = fmt.Sprintf("partition %d ends at %d here and starts at %d at the source, so all its records "+
+					"would be deleted unchecked; delete the topic to copy it anew", n, e.End, starts[name][n])
+			}
+		}
+	}
+	return reasons, cmp.Or(sourceErr, err)
+}
+
+// resumable leaves out the failed topics that must stay so, and says why.
+func (w *worker) resumable(ctx context.Context, topics []topic) (_ []topic, kept []string) {
+	failed := namesOf(inState(topics, mirrorapi.Failed))
+	if len(failed) == 0 {
+		return topics, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	var reasons map[string]string
+	source, err := w.source(ctx)
+	if err == nil {
+		reasons, err = w.manager.withoutOverlap(ctx, source, failed)
+	}
+	topics = slices.DeleteFunc(topics, func(t topic) bool {
+		why := reasons[t.name]
+		if err != nil && t.State == mirrorapi.Failed {
+			why = err.Error()
+		}
+		if why != "" {
+			kept = append(kept, "topic "+t.name+" stays failed: "+why)
+		}
+		return why != ""
+	})
+	return topics, firstFew(kept)
+}

@@ -1,0 +1,80 @@
+package control_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker"
+	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/internal/mirrorapi"
+)
+
+func TestRecordsThatCannotBeComparedAreNotGivenUp(t *testing.T) {
+	source, mirror := start(t), start(t)
+	mirror.fill("t")
+	mirror.fill("t2")
+	for _, topic := range []string{"t", "t2"} {
+		source.CreateTopic(topic, 1)
+		source.write(topic, "w", "x", "y", "z")
+	}
+	trim := func(topic string) {
+		kafkatest.Do[*kmsg.DeleteRecordsResponse](source.Client, 2, kafkatest.DeleteRecordsRequest(topic, 0, 3))
+	}
+	trim("t2")
+	r := linkTo(source.broker.Addr())
+	r.Adopt = true
+	mirror.refuses(mirrorapi.Create, r, "t2 cannot be adopted: partition 0 ends at 3 here")
+	r.Exclude = new("t2")
+	mirror.must(mirrorapi.Create, r)
+	mirror.awaitState("t", mirrorapi.Failed)
+	trim("t")
+	mirror.refuses(mirrorapi.Resume, named("t"), "stays failed")
+	wantText(t, mirror.must(mirrorapi.Resume, named()), "stays failed", `"topics":[]`)
+	mirror.awaitValues("t", "a", "b", "c")
+}
+
+func TestRetentionBeginsWithThePromotion(t *testing.T) {
+	source := start(t, "log.initial.task.delay.ms", "3600000")
+	mirror := start(t, "log.initial.task.delay.ms", "0", "log.retention.check.interval.ms", "5")
+	source.fill("t")
+	mirror.must(mirrorapi.Create, linkTo(source.broker.Addr()))
+	mirror.awaitValues("t", "a", "b", "c")
+	mirror.must(mirrorapi.Pause, named())
+	mirror.MustAlter(kmsg.ConfigResourceTypeTopic, "t", kafkatest.Set("retention.ms", "1"))
+	mirror.fill("witness", "retention.ms", "1")
+	awaitExpiry := func(topic string) {
+		kafkatest.WaitFor(t, func() bool { return mirror.broker.Partition(topic, 0).Log.StartOffset() >= 3 })
+	}
+	awaitExpiry("witness")
+	mirror.awaitValues("t", "a", "b", "c")
+	wantText(t, mirror.must("explain.topic", map[string]string{"name": "t"}), "until the source has deleted")
+	mirror.must(mirrorapi.Failover, named())
+	awaitExpiry("t")
+}
+
+func TestPromoteNamesWhatDiffersFromTheSource(t *testing.T) {
+	source, mirror := linked(t)
+	source.commit("g-deleted", 2)
+	source.commit("g-rehearsed", 1)
+	mirror.awaitOffset("g-deleted", 2)
+	mirror.commit("g-rehearsed", 3)
+	kafkatest.Do[*kmsg.DeleteGroupsResponse](source.Client, 2, &kmsg.DeleteGroupsRequest{Groups: []string{"g-deleted"}})
+	mirror.CreateTopic("taken", 1)
+	source.fill("taken")
+	kafkatest.WaitFor(t, func() bool {
+		_, err := ask[any](mirror, mirrorapi.Promote, mirrorapi.StopRequest{QuietMs: 1})
+		return err != nil
+	})
+	mirror.refuses(mirrorapi.Promote, mirrorapi.StopRequest{QuietMs: 1}, `exist here: "taken"`)
+	mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Exclude: new("taken")})
+	wantText(t, fmt.Sprint(mirror.promoteUntil("").Warnings), `no longer shows: "g-deleted"`, `"g-rehearsed" is further here`)
+}
+
+func TestAMirrorIsNotExported(t *testing.T) {
+	_, mirror := linked(t)
+	mirror.broker.Stop()
+	_, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: mirror.broker.LogDirs()})
+	wantText(t, fmt.Sprint(err), "gregor mirror delete old")
+}
