@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
+	"time"
 
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
@@ -165,7 +168,7 @@ func (p *plan) checkTopics(ctx context.Context) error {
 		return err
 	}
 	var mirrors []controller.NewTopic
-	var delayed []string
+	var delayed, forgetful []string
 	for _, name := range names {
 		switch _, adopted := p.adopted[name]; {
 		case settings[name].Err != nil:
@@ -179,6 +182,13 @@ func (p *plan) checkTopics(ctx context.Context) error {
 		if settings[name].Values[deliveryKey] != "" {
 			delayed = append(delayed, name)
 		}
+		if dropsTombstonesEarly(settings[name].Values) {
+			forgetful = append(forgetful, name)
+		}
+	}
+	if len(forgetful) > 0 {
+		p.warn("these compacted topics keep tombstones for less than an hour, and fail if the copy is behind for longer "+
+			"than they do: %s; raise their delete.retention.ms at the source", listed(forgetful))
 	}
 	if len(delayed) > 0 {
 		p.warn("%s is not copied, so these topics will not deliver here: %s", deliveryKey, listed(delayed))
@@ -189,6 +199,11 @@ func (p *plan) checkTopics(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func dropsTombstonesEarly(settings map[string]string) bool {
+	ms, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64)
+	return err == nil && ms >= 0 && ms < time.Hour.Milliseconds() && strings.Contains(settings["cleanup.policy"], "compact")
 }
 
 func (p *plan) checkOverlap(ctx context.Context) error {

@@ -64,7 +64,7 @@ func TestUsersCannotChangeWhatALinkDecides(t *testing.T) {
 func TestCreateChecksBeforeItStores(t *testing.T) {
 	source := start(t)
 	mirror := startWith(t, t.TempDir(), func(c *control.Config) { c.Room = func() int64 { return 10 } })
-	source.fill("t")
+	source.fill("t", "cleanup.policy", "compact", "delete.retention.ms", "100")
 	source.fill("both")
 	mirror.CreateTopic("both", 2)
 	type request = mirrorapi.LinkRequest
@@ -88,7 +88,7 @@ func TestCreateChecksBeforeItStores(t *testing.T) {
 	}
 	r := linkTo(source.broker.Addr())
 	r.IgnoreSpace, r.ValidateOnly = true, true
-	wantText(t, mirror.must(mirrorapi.Create, r), "10 B is free", "no group matches")
+	wantText(t, mirror.must(mirrorapi.Create, r), "10 B is free", "no group matches", "raise their delete.retention.ms")
 	if mirror.broker.Exists(link.Root) || mirror.broker.Topic("t") != nil {
 		t.Fatal("something was stored")
 	}
