@@ -1,10 +1,13 @@
 package schemaclient
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -38,15 +41,17 @@ type partEncoder struct {
 	indexes []int
 }
 
-// Encoder fetches the chosen schemas. It registers nothing.
-func (r *Resolver) Encoder(ctx context.Context, c Choice) (e Encoder, err error) {
-	if e.key, err = r.partEncoder(ctx, Key, c.Key, c.KeyMessage); err == nil {
-		e.value, err = r.partEncoder(ctx, Value, c.Value, c.ValueMessage)
+// Encoder fetches the chosen schemas for the records of a topic. It registers nothing.
+func (r *Resolver) Encoder(ctx context.Context, topic string, c Choice) (e Encoder, err error) {
+	if e.key, err = r.partEncoder(ctx, topic, Key, c.Key, c.KeyMessage); err == nil {
+		e.value, err = r.partEncoder(ctx, topic, Value, c.Value, c.ValueMessage)
 	}
 	return e, err
 }
 
-func (r *Resolver) partEncoder(ctx context.Context, part Part, target, message string) (*partEncoder, error) {
+func (r *Resolver) partEncoder(
+	ctx context.Context, topic string, part Part, target, message string,
+) (*partEncoder, error) {
 	if target == "" {
 		if message != "" {
 			return nil, fmt.Errorf("the %s has the message %.200q but no schema; name its subject", part, message)
@@ -66,10 +71,46 @@ func (r *Resolver) partEncoder(ctx context.Context, part Part, target, message s
 	if e.schema, err = r.parse(ctx, v.Subject, found); err == nil {
 		e.indexes, err = e.schema.Message(message)
 	}
+	if err == nil {
+		err = cmp.Or(checkRules(found), r.checkReaders(ctx, lookup{e.id, topic, part}, found))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("version %d of %s: %w", v.Version, v.Subject, err)
 	}
 	return e, nil
+}
+
+// checkRules refuses a schema whose rules a serializer would run. One of them may encrypt a field.
+func checkRules(s Schema) error {
+	type rule struct {
+		Name, Mode string
+		Disabled   bool
+	}
+	var set struct{ DomainRules, EncodingRules []rule }
+	if s.RuleSet == nil {
+		return nil
+	}
+	if err := json.Unmarshal(s.RuleSet, &set); err != nil {
+		return fmt.Errorf("cannot read its rules: %w", err)
+	}
+	for _, r := range slices.Concat(set.DomainRules, set.EncodingRules) {
+		if !r.Disabled && r.Mode != "READ" {
+			return fmt.Errorf("gregor cannot run its rule %.100q; write such records with a serializer that can", r.Name)
+		}
+	}
+	return nil
+}
+
+// checkReaders refuses a schema whose id would lead the topic's readers to another one, since each context has its own
+// ids.
+func (r *Resolver) checkReaders(ctx context.Context, l lookup, chosen Schema) error {
+	found, err := r.fetch(ctx, l, new(Identity))
+	if errors.Is(err, ErrUnavailable) || found.Text == chosen.Text && slices.Equal(found.References, chosen.References) {
+		return err
+	}
+	context, _ := splitContext(chosen.Subject)
+	return fmt.Errorf("readers of %s would look for its id %d in another context; register it under %s too",
+		l.topic, chosen.ID, context+l.part.Subject(l.topic))
 }
 
 // Encode returns the key and the value of a record. Nil stays nil.
@@ -92,8 +133,11 @@ func (e *partEncoder) encode(text []byte) ([]byte, error) {
 		return out, nil
 	}
 	if syntax := json.Unmarshal(text, new(json.RawMessage)); syntax != nil {
-		return nil, fmt.Errorf("the %s %.40q is not JSON (%w); write one whole value, with quotes around a string",
-			e.part, text, syntax)
+		fix := ""
+		if !bytes.ContainsAny(text, `{["`) {
+			fix = "; write quotes around a string"
+		}
+		return nil, fmt.Errorf("the %s %.40q is not JSON: %w%s", e.part, text, syntax, fix)
 	}
 	return nil, fmt.Errorf("the %s does not fit version %d of %s: %w", e.part, e.version.Version, e.version.Subject, err)
 }

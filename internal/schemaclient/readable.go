@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
-	"github.com/twmb/franz-go/pkg/sr"
+
+	"gregor/internal/schema"
 )
 
 // maxIndentBytes limits what indentation may add to a text, since that grows with the square of its depth.
@@ -17,7 +18,7 @@ const maxIndentBytes = 4 << 20
 func Readable(s Schema) string {
 	text := strings.TrimSpace(strings.ReplaceAll(s.Text, "\r\n", "\n"))
 	var out bytes.Buffer
-	if s.Type == sr.TypeProtobuf || indentBytes(text) > maxIndentBytes || json.Indent(&out, []byte(text), "", "  ") != nil {
+	if s.Type == schema.Protobuf || indentBytes(text) > maxIndentBytes || json.Indent(&out, []byte(text), "", "  ") != nil {
 		return text
 	}
 	return out.String()

@@ -15,7 +15,7 @@ func (r *Resolver) parse(ctx context.Context, subject string, text Schema) (*sch
 	if err := all.add(sr.WithParams(ctx, sr.ShowDeleted), subject, text.References); err != nil {
 		return nil, err
 	}
-	p := r.cache.parse(schema.Type(text.Type.String()), text.Text, all.texts)
+	p := r.cache.parse(text.Type, text.Text, all.texts)
 	return p.schema, p.err
 }
 

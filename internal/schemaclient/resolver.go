@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"gregor/internal/lru"
+	"gregor/internal/schema"
 	"gregor/internal/schema/schemaid"
 )
 
@@ -23,11 +24,11 @@ var errTooManyMisses = errors.New("too many records around it name unknown schem
 
 // Identity names a schema. It lacks a subject and a version if the registry does not tell them.
 type Identity struct {
-	ID      int           `json:"id,omitempty"`
-	GUID    string        `json:"guid,omitempty"` // only if the record names it
-	Type    sr.SchemaType `json:"type"`
-	Subject string        `json:"subject,omitempty"`
-	Version int           `json:"version,omitempty"`
+	ID      int         `json:"id,omitempty"`
+	GUID    string      `json:"guid,omitempty"` // only if the record names it
+	Type    schema.Type `json:"type"`
+	Subject string      `json:"subject,omitempty"`
+	Version int         `json:"version,omitempty"`
 }
 
 // Resolver finds the schemas that records name. It is safe for concurrent use once its limits are set.

@@ -68,6 +68,22 @@ func TestASharedCacheSharesNoRightsAndNoIDs(t *testing.T) {
 	wantDecoded(t, other.resolver(cache), one(1), "schema 1 cannot read it")
 }
 
+func TestAnUnknownTypeIsNoOutage(t *testing.T) {
+	s := &script{responses: map[string]string{
+		"/schemas/ids/1": `{"schemaType":"XML","schema":"<a/>"}`, "/schemas/ids/2": intSchema,
+	}}
+	r := s.resolver(NewCache())
+	wantDecoded(t, r, one(1), "XML")
+	wantDecoded(t, r, one(2), "1 &")
+}
+
+func TestTheSubjectDotDotKeepsItsPath(t *testing.T) {
+	s := &script{responses: map[string]string{"/subjects/%2E%2E/versions/latest": intSchema}}
+	if _, err := s.resolver(nil).client.SchemaByVersion(t.Context(), "..", Latest); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestDataWithoutASchemaNeedsNoRegistry(t *testing.T) {
 	for _, f := range []Field{{}, {Data: []byte("text")}, {Data: []byte{0, 0}}, one(0), {Header: one(1).Data[:5]}} {
 		wantDecoded(t, NewResolver(Client{}, nil), f, " <nil> <nil>")

@@ -1,6 +1,7 @@
 package schemaclient
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,10 +11,12 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"gregor/internal/schema"
 )
 
-// Client is the library's client, with its own calls for whole schemas. Those of the library fail on a rule that it
-// does not know and on the subject "..", so one odd subject would break a list for every user.
+// Client is the library's client, with its own calls for whole schemas. Those of the library fail on a type or a rule
+// that it does not know, and on the subject "..", so one odd subject would break a list for every user.
 type Client struct{ *sr.Client }
 
 // Schema is a schema as the REST API has it. Metadata and rules are passed on unread.
@@ -22,7 +25,7 @@ type Schema struct {
 	Version    int                  `json:"version,omitempty"`
 	ID         int                  `json:"id,omitempty"`
 	GUID       string               `json:"guid,omitempty"`
-	Type       sr.SchemaType        `json:"schemaType"`
+	Type       schema.Type          `json:"schemaType,omitempty"`
 	Text       string               `json:"schema"`
 	References []sr.SchemaReference `json:"references,omitempty"`
 	Metadata   json.RawMessage      `json:"metadata,omitempty"`
@@ -55,8 +58,17 @@ func versionPath(subject string, version int) string {
 }
 
 func call[T any](ctx context.Context, c Client, method, path string, body any) (result T, err error) {
+	if strings.Contains(path, "//") { // which the library would shorten to another route
+		return result, &Refusal{http.StatusNotFound, sr.ErrSubjectNotFound.Code, "the name of the subject is empty"}
+	}
 	err = c.Do(ctx, method, path, body, &result)
 	return result, err
+}
+
+func (c Client) get(ctx context.Context, path string) (Schema, error) {
+	s, err := call[Schema](ctx, c, http.MethodGet, path, nil)
+	s.Type = cmp.Or(s.Type, schema.Avro)
+	return s, err
 }
 
 // SubjectVersions returns the numbers of a subject's versions.
@@ -66,19 +78,19 @@ func (c Client) SubjectVersions(ctx context.Context, subject string) ([]int, err
 
 // SchemaByVersion returns a version, which may be Latest.
 func (c Client) SchemaByVersion(ctx context.Context, subject string, version int) (Schema, error) {
-	return call[Schema](ctx, c, http.MethodGet, versionPath(subject, version), nil)
+	return c.get(ctx, versionPath(subject, version))
 }
 
 // SchemaByID returns the schema that has an id.
 func (c Client) SchemaByID(ctx context.Context, id int) (Schema, error) {
-	s, err := call[Schema](ctx, c, http.MethodGet, "/schemas/ids/"+strconv.Itoa(id), nil)
+	s, err := c.get(ctx, "/schemas/ids/"+strconv.Itoa(id))
 	s.ID = id
 	return s, err
 }
 
 // SchemaByGUID returns the schema that has a GUID.
 func (c Client) SchemaByGUID(ctx context.Context, guid string) (Schema, error) {
-	return call[Schema](ctx, c, http.MethodGet, "/schemas/guids/"+segment(guid), nil)
+	return c.get(ctx, "/schemas/guids/"+segment(guid))
 }
 
 // Register adds a schema to a subject unless it is there, and returns its id and version.

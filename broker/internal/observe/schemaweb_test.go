@@ -67,16 +67,14 @@ func TestSubjectPages(t *testing.T) {
 	f.Get(path+"?version=1").Want(200, "Version 1 is deleted").Without("<b>")
 }
 
-func TestOddSubjectsBreakNoPage(t *testing.T) {
+func TestAKeySchemaWithUnknownRules(t *testing.T) {
 	f := startWithRegistry(t)
 	odd := schemaclient.Schema{Text: `"int"`, RuleSet: []byte(`{"domainRules":[{"name":"r","kind":"FUTURE"}]}`)}
-	for _, subject := range []string{"..", "t-key"} {
-		_, _, err := f.registry().Register(t.Context(), subject, odd)
-		brokertest.Must(t, err)
-	}
-	f.Get("/schemas").Want(200, "/schemas/~..")
-	f.Get("/schemas/~..").Want(200, "Version 1")
-	f.Post(topicPath+"?key_schema=..&key=7", "v").Want(200)
+	_, _, err := f.registry().Register(t.Context(), "t-key", odd)
+	brokertest.Must(t, err)
+	f.Get("/schemas").Want(200, "t-key")
+	f.Post(topicPath+"?key_schema=t-key&key=7", "v").Want(400, "cannot run its rule")
+	f.write(0, at(1, "\x00\x00\x00\x00\x01\x0e", "v"))
 	f.Get("/topics/t").Want(200, "<bdi>7</bdi>")
 	f.Get("/topics/t?key=7").Want(200, "compares the stored bytes")
 }

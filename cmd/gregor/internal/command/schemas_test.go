@@ -59,6 +59,7 @@ func TestTheLifeOfASubject(t *testing.T) {
 
 		c.Previews("delete", subject)
 		c.Fails("must be latest", "delete", subject+":")
+		c.Fails("is empty", "delete", ":all")
 		c.Fails("no version 3", "delete", subject+":3")
 		c.Prints("Deleted 1 version.", "delete", subject+":latest")
 		c.Prints("1 1 AVRO\nshop/o?% 2 2 AVRO (deleted)", "list", subject, "--deleted")
@@ -134,6 +135,9 @@ func TestDecodedJSONCanBeProducedAgain(t *testing.T) {
 		t.Errorf("%q became %q", from, to)
 	}
 	piped(b, "a=null").Fails("quotes around a string", append(flags, "to", "-K", "=")...)
+	register(b, ":.other:n", `"int"`)
+	piped(b, "1").Fails("register it under :.other:to-value too", "to", "--schema=:.other:n")
+	piped(b, "{\n}").Fails("--whole-file", "to", "--schema=v")
 	piped(b, "1").Fails("registered first", "to", "--schema=absent")
 	piped(b, "1").Fails("is empty", "to", "--schema=")
 	piped(b, "1").Fails("needs --schema", "to", "--message=M")

@@ -75,7 +75,7 @@ func applySchemas(r *web.Request, target recordview.Target, records []recordview
 	if choice.Empty() {
 		return nil
 	}
-	encoder, err := schemaview.NewEncoder(r.Context(), r.Caller, choice)
+	encoder, err := schemaview.NewEncoder(r.Context(), r.Caller, r.Name("topic"), choice)
 	if err != nil {
 		return err
 	}

@@ -1,15 +1,17 @@
 package ui
 
 import (
-	"github.com/twmb/franz-go/pkg/sr"
+	"cmp"
 
 	"gregor/broker/internal/observe/console/web"
+	"gregor/internal/schema"
 )
 
 // SubjectURL returns the path of a subject's page.
 func SubjectURL(subject string) string { return "/schemas/" + web.Segment(subject) }
 
 // SchemaType returns the usual name of a type of schema.
-func SchemaType(t sr.SchemaType) string {
-	return map[sr.SchemaType]string{sr.TypeAvro: "Avro", sr.TypeProtobuf: "Protobuf", sr.TypeJSON: "JSON Schema"}[t]
+func SchemaType(t schema.Type) string {
+	names := map[schema.Type]string{schema.Avro: "Avro", schema.Protobuf: "Protobuf", schema.JSON: "JSON Schema"}
+	return cmp.Or(names[t], Text(string(t)))
 }

@@ -46,13 +46,15 @@ func NewResolver(ctx context.Context, c relay.Caller) *schemaclient.Resolver {
 }
 
 // NewEncoder returns an encoder for the schemas that a user has chosen.
-func NewEncoder(ctx context.Context, c relay.Caller, choice schemaclient.Choice) (schemaclient.Encoder, error) {
+func NewEncoder(
+	ctx context.Context, c relay.Caller, topic string, choice schemaclient.Choice,
+) (schemaclient.Encoder, error) {
 	resolver := NewResolver(ctx, c)
 	if resolver == nil {
 		return schemaclient.Encoder{}, kafkaerr.New(kerr.InvalidRequest,
 			"the schema registry is off; set gregor.registry.listener, or name no schema")
 	}
-	encoder, err := resolver.Encoder(ctx, choice)
+	encoder, err := resolver.Encoder(ctx, topic, choice)
 	return encoder, kafkaError(err)
 }
 

@@ -7,15 +7,16 @@ import (
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/listing"
+	"gregor/internal/schema"
 	"gregor/internal/schemaclient"
 )
 
 // Summary names one version of a subject.
 type Summary struct {
-	Subject string        `json:"subject"`
-	Version int           `json:"version"`
-	ID      int           `json:"id"`
-	Type    sr.SchemaType `json:"type"`
+	Subject string      `json:"subject"`
+	Version int         `json:"version"`
+	ID      int         `json:"id"`
+	Type    schema.Type `json:"type"`
 }
 
 func summaryOf(subject string, s schemaclient.Schema) Summary {

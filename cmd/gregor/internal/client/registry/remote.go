@@ -115,5 +115,8 @@ func adviceFor(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "; check the URL, or raise --timeout"
 	}
+	if errors.Is(err, io.EOF) {
+		return "; check the port, and whether it needs https://"
+	}
 	return ""
 }

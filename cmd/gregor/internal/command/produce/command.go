@@ -146,7 +146,7 @@ func (o *options) readFlags(c *cobra.Command) error {
 }
 
 func (o *options) run(ctx context.Context, s terminal.Streams, files []string) error {
-	if err := o.schemas.load(ctx, &o.cluster); err != nil {
+	if err := o.schemas.load(ctx, &o.cluster, o.settings.Topic); err != nil {
 		return err
 	}
 	sender, err := NewSender(ctx, &o.cluster, o.settings)

@@ -3,6 +3,7 @@ package produce
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,8 @@ const (
 	stdinName = "-"
 	// jsonExpansion is the most that JSON makes of one byte: \u0000.
 	jsonExpansion = 6
+	// jsonCutShort is the message of an error that encoding/json does not export.
+	jsonCutShort = "unexpected end of JSON input"
 )
 
 // input is a file or the standard input. It reads the clock once for each read, instead of once for each record.
@@ -152,6 +155,9 @@ func (o *options) sendLines(sender *Sender, name string, in *input) error {
 
 func (o *options) send(sender *Sender, r *kgo.Record) error {
 	if err := o.schemas.encode(r); err != nil {
+		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok && !o.wholeFile && syntax.Error() == jsonCutShort {
+			return fmt.Errorf("%w; write each value on one line, or send a single one with --whole-file", err)
+		}
 		return err
 	}
 	return sender.Send(r, nil)

@@ -46,7 +46,7 @@ func (s *schemas) checkFlags(c *cobra.Command) error {
 }
 
 // load fetches the schemas. The registry is not needed afterwards.
-func (s *schemas) load(ctx context.Context, cluster *connect.Options) error {
+func (s *schemas) load(ctx context.Context, cluster *connect.Options, topic string) error {
 	if s.Empty() {
 		return nil
 	}
@@ -55,7 +55,7 @@ func (s *schemas) load(ctx context.Context, cluster *connect.Options) error {
 		return err
 	}
 	defer connection.Close()
-	s.encoder, err = schemaclient.NewResolver(connection.Client, schemaclient.NewCache()).Encoder(ctx, s.Choice)
+	s.encoder, err = schemaclient.NewResolver(connection.Client, schemaclient.NewCache()).Encoder(ctx, topic, s.Choice)
 	if schemaclient.Code(err) == sr.ErrSubjectNotFound.Code {
 		return fmt.Errorf("%w; a schema must be registered first, with gregor schema register", err)
 	}

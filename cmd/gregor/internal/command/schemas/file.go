@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"gregor/internal/schema"
 	"gregor/internal/schemaclient"
 	"gregor/internal/textfile"
 )
@@ -50,18 +51,16 @@ func parseFile(text, kind string) (s schemaclient.Schema, err error) {
 		if err := json.Unmarshal([]byte(text), &s); err != nil {
 			return s, fmt.Errorf(`it has a field "schema", but is not what a registry returns: %w`, err)
 		}
-		if members["schemaType"] != nil || kind == "" {
-			return s, nil
-		}
-		text = s.Text
+		text, kind = s.Text, cmp.Or(string(s.Type), kind, "avro")
 	}
 	if kind == "" {
 		if kind, err = typeOfContent(text, members); err != nil {
 			return s, err
 		}
 	}
-	if s.Text = text; s.Type.UnmarshalText([]byte(kind)) != nil {
-		return s, fmt.Errorf("--type %q must be avro, protobuf or json", kind)
+	s.Text, s.Type = text, schema.Type(strings.ToUpper(kind))
+	if !slices.Contains([]schema.Type{schema.Avro, schema.Protobuf, schema.JSON}, s.Type) {
+		return s, fmt.Errorf("the type %q must be avro, protobuf or json", kind)
 	}
 	return s, nil
 }

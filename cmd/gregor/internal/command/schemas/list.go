@@ -13,23 +13,24 @@ import (
 	"gregor/cmd/gregor/internal/client/registry"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
+	"gregor/internal/schema"
 	"gregor/internal/schemaclient"
 )
 
 // row is one version of a subject.
 type row struct {
-	Subject string        `json:"subject"`
-	Version int           `json:"version"`
-	ID      int           `json:"id"`
-	Type    sr.SchemaType `json:"type"`
-	Deleted bool          `json:"deleted,omitempty"`
+	Subject string      `json:"subject"`
+	Version int         `json:"version"`
+	ID      int         `json:"id"`
+	Type    schema.Type `json:"type"`
+	Deleted bool        `json:"deleted,omitempty"`
 }
 
 func table(rows []row) func(*terminal.Page) {
 	return func(p *terminal.Page) {
 		p.Row("SUBJECT", "VERSION", "ID", "TYPE")
 		for _, r := range rows {
-			kind := r.Type.String()
+			kind := r.Type
 			if r.Deleted {
 				kind += " (deleted)"
 			}
