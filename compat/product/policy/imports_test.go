@@ -42,7 +42,7 @@ func socketUsers() []string {
 		below(brokerAreas, "core/network", "core/relay", "security/audit", "security/tlsconfig", "replication/liveness",
 			"server/listeners", "server/clientmetrics", "coordinator/groupcoord", "coordinator/txncoord",
 			"records/conversion", "quorum", "quorum/admin", "quorum/formation", "quorum/link", "offline/securitycheck",
-			"mirror/link", "mirror/remote", "observe/inspect/brokerview"),
+			"mirror/fetcher", "mirror/link", "mirror/remote", "observe/inspect/brokerview"),
 		"broker/meta/zk", "broker/peers")
 }
 
