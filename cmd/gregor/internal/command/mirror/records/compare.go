@@ -91,7 +91,15 @@ func sameContent(a, b *kgo.Record) bool {
 // sameBytes tells null from empty.
 func sameBytes(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
 
+// timestamp returns -1 for a record of the oldest format, which is what it has after a conversion.
+func timestamp(r *kgo.Record) int64 {
+	if r.Timestamp.IsZero() {
+		return -1
+	}
+	return r.Timestamp.UnixMilli()
+}
+
 func sameOrigin(a, b *kgo.Record) bool {
-	return a.Timestamp.Equal(b.Timestamp) && a.ProducerID == b.ProducerID && a.ProducerEpoch == b.ProducerEpoch &&
+	return timestamp(a) == timestamp(b) && a.ProducerID == b.ProducerID && a.ProducerEpoch == b.ProducerEpoch &&
 		a.Attrs.IsControl() == b.Attrs.IsControl() && a.Attrs.IsTransactional() == b.Attrs.IsTransactional()
 }

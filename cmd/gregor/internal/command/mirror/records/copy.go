@@ -136,7 +136,7 @@ func isCopy(local, source *kgo.Record, producerID int64) bool {
 	if source.Attrs.TimestampType() == logAppendTime {
 		return sameContent(local, source) && source.ProducerID == producerID
 	}
-	return sameContent(local, source) && local.Timestamp.Equal(source.Timestamp) && !source.Attrs.IsTransactional()
+	return sameContent(local, source) && timestamp(local) == timestamp(source) && !source.Attrs.IsTransactional()
 }
 
 func (c *Copy) diverged() error {

@@ -73,11 +73,7 @@ func encode(records []*kgo.Record, from batch.Producer) ([]byte, error) {
 		for _, h := range r.Headers {
 			headers = append(headers, batch.RecordHeader(h))
 		}
-		timestamp := r.Timestamp.UnixMilli()
-		if r.Timestamp.IsZero() { // the oldest format has none
-			timestamp = -1
-		}
-		builder.Append(timestamp, r.Key, r.Value, headers...)
+		builder.Append(timestamp(r), r.Key, r.Value, headers...)
 	}
 	return builder.Finish(nil)
 }

@@ -1,0 +1,75 @@
+package command_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/mirror"
+)
+
+func sourceFlag(t *testing.T, lines ...string) string {
+	return "--source=" + clitest.WriteFile(t, strings.Join(lines, "\n"))
+}
+
+func TestMirrorMistakes(t *testing.T) {
+	c, down := clitest.StartBroker(t).Command(mirror.Command), clitest.Listen(t)
+	down.Close()
+	file := sourceFlag(t, "bootstrap.servers="+down.Addr().String())
+	c.Fails("needs --source FILE and --topics", "create", "old", file)
+	c.Fails("use '.*'", "create", "old", file, "--topics", "*")
+	c.Fails("must be a size", "update", "old", "--rate", "fast")
+	c.Fails("a flag is missing", "update", "old")
+	c.Fails("add a line bootstrap.servers", "create", "old", sourceFlag(t, "acks=all"), "--topics", ".*")
+	c.Fails(down.Addr().String(), "create", "old", file, "--topics", ".*")
+	c.Fails("--source", "verify")
+	c.Fails("has no link", "failover")
+	c.Fails("must be the name", "failover", "--link=")
+	c.Prints(`{"links":[]}`, "status", "--format", "json")
+}
+
+func TestMirrorThereAndBack(t *testing.T) {
+	source, local := startWithOrders(t, "a", "b"), clitest.StartBroker(t)
+	c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())
+	c.Flags = append(c.Flags, "--timeout=1m")
+	create := []string{"create", "old", file, "--topics", "orders", "--topics", "other", "--groups", ".*"}
+	c.Prints("Dry run", append(create, "--dry-run")...)
+	c.Prints("has no link", "status")
+	c.Prints("orders 1", create...)
+	c.Prints("orders mirroring 1 [##########]100% 0", "status", "--wait", "1m")
+	c.Prints("orders 2 0 0 0", "verify", file)
+	c.Prints("orders 1 0 0 0", "verify", file, "--last", "1")
+	c.Fails("give that cluster's file", "verify", sourceFlag(t, "bootstrap.servers="+local.Addr()))
+	c.Fails("no promoted topic", "copy-back", file)
+	c.Fails("promote", "delete", "old")
+	c.Prints("Paused 1 topic", "pause")
+	c.Output("update", "old", "--rate", "1MiB/s")
+	c.Prints("topics 'orders|other', groups '.*', at most 1.0 MiB/s (paused)", "status")
+	c.Prints("Resumed 1 topic", "resume")
+	c.Previews("promote")
+	c.Previews("failover")
+
+	open := source.Client(kgo.TransactionalID("open"))
+	clitest.Check(t, open.BeginTransaction())
+	clitest.Check(t, open.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("c")}).FirstErr())
+	c.Fails("nothing was changed", "promote", "--quiet-period", "1ms", "--wait", "500ms")
+	clitest.Check(t, open.EndTransaction(t.Context(), kgo.TryCommit))
+	c.Prints("orders promoted", "promote", "--quiet-period", "1ms")
+
+	position := kadm.OffsetsList{{Topic: "orders", At: writeOrders(t, local, "d", "e")[1].Offset, Metadata: "note"}}
+	clitest.Check(t, local.Admin.CommitAllOffsets(t.Context(), "billing", position.Offsets()))
+	c.Previews("copy-back", file)
+	c.Prints("orders 4 0 0 0", "verify", file)
+	c.Prints("orders 0 2 0", "copy-back", file)
+	c.Prints("orders 2 0 0", "copy-back", file)
+	committed, err := source.Admin.FetchOffsets(t.Context(), "billing")
+	if got := committed["orders"][0]; got.At != 5 || got.Metadata != "note" || strings.Join(readOrders(source), "") != "abcde" {
+		t.Errorf("the source has %q, and the group is at %+v (%v)", readOrders(source), got, err)
+	}
+	c.Fails("differ in 1 place", "verify", file)
+	c.Previews("delete", "old")
+	c.Prints("Deleted", "delete", "old")
+}

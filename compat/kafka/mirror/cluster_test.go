@@ -1,0 +1,190 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
+	"gregor/compat/peer"
+	"gregor/internal/mirrorapi"
+)
+
+const (
+	newestKafka = "4.4.0"
+	// patience catches a hang; it measures nothing.
+	patience = 90 * time.Second
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func eventually(t *testing.T, check func() error) {
+	t.Helper()
+	deadline := time.Now().Add(patience)
+	for err := check(); err != nil; err = check() {
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+func expectf(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
+	}
+	return fmt.Errorf(format, args...)
+}
+
+func writeFile(t *testing.T, lines ...string) string {
+	path := filepath.Join(t.TempDir(), "file.properties")
+	must(t, os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600))
+	return path
+}
+
+// quickSettings only save time, on either kind of broker.
+func quickSettings() []string {
+	return []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+		"group.initial.rebalance.delay.ms=0", "log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=8388608"}
+}
+
+// cluster is a Kafka or a gregor, as its clients see it.
+type cluster struct {
+	t     *testing.T
+	addrs []string
+	raw   *kgo.Client
+	admin *kadm.Client
+}
+
+func connectTo(t *testing.T, addrs ...string) *cluster {
+	c := &cluster{t: t, addrs: addrs}
+	c.raw = c.client()
+	c.admin = kadm.NewClient(c.raw)
+	return c
+}
+
+func (c *cluster) bootstrap() string { return strings.Join(c.addrs, ",") }
+
+func (c *cluster) file() string { return writeFile(c.t, "bootstrap.servers="+c.bootstrap()) }
+
+func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
+	return harness.At(c.addrs[0]).Client(c.t, append(opts, kgo.SeedBrokers(c.addrs...), kgo.UnknownTopicRetries(-1),
+		kgo.RecordDeliveryTimeout(patience), kgo.DisableClientMetrics())...)
+}
+
+// command prepares a command of gregor for this cluster.
+func (c *cluster) command(args ...string) *exec.Cmd {
+	binary := harness.Binary(c.t)
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	c.t.Cleanup(cancel)
+	return exec.CommandContext(ctx, binary, append(args, "-b", c.bootstrap(), "--timeout", "1m")...)
+}
+
+func (c *cluster) run(args ...string) string {
+	c.t.Helper()
+	out, err := c.command(args...).CombinedOutput()
+	if err != nil {
+		c.t.Fatalf("gregor %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+	return string(out)
+}
+
+// create makes a topic with a replica on every broker.
+func (c *cluster) create(topic string, partitions int32, settings ...string) {
+	c.t.Helper()
+	configs := map[string]*string{}
+	for _, setting := range settings {
+		key, value, _ := strings.Cut(setting, "=")
+		configs[key] = &value
+	}
+	eventually(c.t, func() error { // Kafka listens before all its brokers have registered
+		_, err := c.admin.CreateTopic(c.t.Context(), partitions, int16(len(c.addrs)), configs, topic)
+		return err
+	})
+	c.bounds(topic, 0)
+}
+
+// link mirrors every topic and group of source, and waits for the copy.
+func (c *cluster) link(source *cluster) {
+	c.t.Helper()
+	c.run("mirror", "create", "old", "--source", source.file(), "--topics", ".*", "--groups", ".*")
+	c.run("mirror", "status", "--wait", "1m")
+}
+
+func (c *cluster) promote() {
+	c.t.Helper()
+	c.run("mirror", "promote", "--quiet-period", "500ms", "--wait", "1m")
+}
+
+func (c *cluster) awaitState(topic string, states ...mirrorapi.State) (found mirrorapi.Topic) {
+	c.t.Helper()
+	eventually(c.t, func() error {
+		var report mirrorapi.Report
+		out, err := c.command("mirror", "status", topic, "--partitions", "--format", "json").Output()
+		if json.Unmarshal(out, &report) == nil && len(report.Links) == 1 && len(report.Links[0].Topics) == 1 {
+			found = report.Links[0].Topics[0]
+		}
+		return expectf(slices.Contains(states, found.State), "%s is not %s: %v\n%s", topic, states, err, out)
+	})
+	return found
+}
+
+func startGregors(t *testing.T, count int, settings ...string) (*cluster, []*harness.Broker) {
+	addrs, nodes := make([]string, count), make([]*harness.Broker, count)
+	for i := range addrs {
+		addrs[i] = harness.FreeAddr(t)
+	}
+	for i, addr := range addrs {
+		config := harness.Config{Listen: addr, Set: append(quickSettings(), settings...)}
+		if count > 1 {
+			config.Flags = []string{"--cluster", strings.Join(addrs, ",")}
+		}
+		nodes[i] = harness.Launch(t, config)
+		t.Cleanup(func() { nodes[i].Kill(t) }) // a clean stop of the last nodes would wait for a majority
+	}
+	for _, node := range nodes {
+		node.AwaitReady(t)
+	}
+	return connectTo(t, addrs...), nodes
+}
+
+// kafkaNode is a node of the newest Kafka that can be started again.
+type kafkaNode struct{ *peer.Kafka }
+
+func (n *kafkaNode) up(t *testing.T) {
+	n.Kafka = peer.StartWithFile(t, newestKafka, n.File, n.Addr(), n.Dir)
+}
+
+// startKafkas starts three brokers in KRaft mode. The first is also the controller.
+func startKafkas(t *testing.T) (*cluster, []*kafkaNode) {
+	var addrs []string
+	var nodes []*kafkaNode
+	controller := harness.FreeAddr(t)
+	for id := 1; id <= 3; id++ {
+		addr, dir := harness.FreeAddr(t), t.TempDir()
+		roles, listeners := "broker", "PLAINTEXT://"+addr
+		if id == 1 {
+			roles, listeners = "broker,controller", listeners+",CONTROLLER://"+controller
+		}
+		file := writeFile(t, append(quickSettings(), fmt.Sprint("node.id=", id), "process.roles="+roles, "log.dirs="+dir,
+			"listeners="+listeners, "controller.listener.names=CONTROLLER", "controller.quorum.voters=1@"+controller,
+			"unclean.leader.election.interval.ms=500", "broker.heartbeat.interval.ms=500")...)
+		addrs, nodes = append(addrs, addr), append(nodes, &kafkaNode{peer.StartWithFile(t, newestKafka, file, addr, dir)})
+	}
+	return connectTo(t, addrs...), nodes
+}
