@@ -27,6 +27,9 @@ func Tools(version string) Set {
 	if hasPrefix(version, "2.8.", "3.", "4.") {
 		artifacts = append(artifacts, "org.apache.kafka:kafka-tools:"+version)
 	}
+	if hasPrefix(version, "2.1.") { // its own client of ZooKeeper cannot connect on Java 17
+		artifacts = append(artifacts, "org.apache.zookeeper:zookeeper:3.4.14")
+	}
 	return Set{"kafka-tools-" + version, artifacts}
 }
 

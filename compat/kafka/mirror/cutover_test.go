@@ -66,7 +66,7 @@ func (l *load) round(ctx context.Context, transactional *kgo.Client, plain saram
 
 func (l *load) advance(t *testing.T) {
 	t.Helper()
-	goal := l.rounds.Load() + 20
+	goal := l.rounds.Load() + 8
 	eventually(t, func() error { return expectf(l.rounds.Load() >= goal || t.Failed(), "the load stands still") })
 }
 

@@ -110,22 +110,34 @@ func TestKillDuringStop(t *testing.T) {
 				if round%2 == 1 {
 					victims = nodes[round%count:][:1]
 				}
-				killDuringStop(t, local, fmt.Sprint("topic", round), victims, rand.N(time.Millisecond<<round))
+				killDuringStop(t, local, fmt.Sprint("topic", round), victims, rand.N(100*time.Microsecond<<round))
 			}
 			local.run("mirror", "verify", "--source", source.file())
 		})
 	}
 }
 
+func segmentBytes(node *harness.Broker, topic string) (sum int64) {
+	for p := range partitions {
+		if info, err := os.Stat(fmt.Sprintf("%s/%s-%d/%020d.log", node.Dir(), topic, p, 0)); err == nil {
+			sum += info.Size()
+		}
+	}
+	return sum
+}
+
 func killDuringStop(t *testing.T, local *cluster, topic string, victims []*harness.Broker, delay time.Duration) {
 	failover := local.command("mirror", "failover", topic)
+	before := segmentBytes(victims[0], topic)
 	must(t, failover.Start())
-	seen := local.awaitState(topic, mirrorapi.Stopping, mirrorapi.Promoted)
-	t.Logf("killing %d nodes %v after %s was seen as %s", len(victims), delay, topic, seen.State)
+	// A stop takes milliseconds, so the status would show it too late.
+	for began := time.Now(); segmentBytes(victims[0], topic) == before; time.Sleep(50 * time.Microsecond) {
+		must(t, expectf(time.Since(began) < patience, "%s gets no marker", topic))
+	}
 	time.Sleep(delay)
 	_ = failover.Process.Kill() // it may have ended
 	killAndRestart(t, victims...)
-	_ = failover.Wait()
+	t.Logf("killed %d nodes %v after the first marker; the command: %v", len(victims), delay, failover.Wait())
 	for _, p := range local.awaitState(topic, mirrorapi.Promoted).Partitions {
 		if p.Fork != 3 {
 			t.Errorf("%s-%d has the fork %d, want 3", topic, p.Partition, p.Fork)

@@ -21,6 +21,8 @@ func TestMirrorMistakes(t *testing.T) {
 	file := sourceFlag(t, "bootstrap.servers="+down.Addr().String())
 	c.Fails("needs --source FILE and --topics", "create", "old", file)
 	c.Fails("use '.*'", "create", "old", file, "--topics", "*")
+	c.Fails("separate names with |", "create", "old", file, "--topics", "a{1,2}", "--topics", "a,b")
+	c.Fails("must not contain a login", "create", "old", sourceFlag(t, "bootstrap.servers=a:b@127.0.0.1:0"), "--topics", ".*")
 	c.Fails("must be a size", "update", "old", "--rate", "fast")
 	c.Fails("a flag is missing", "update", "old")
 	c.Fails("add a line bootstrap.servers", "create", "old", sourceFlag(t, "acks=all"), "--topics", ".*")
@@ -29,6 +31,16 @@ func TestMirrorMistakes(t *testing.T) {
 	c.Fails("has no link", "failover")
 	c.Fails("must be the name", "failover", "--link=")
 	c.Prints(`{"links":[]}`, "status", "--format", "json")
+}
+
+func TestMirrorVerifyComparesStarts(t *testing.T) {
+	source, local := startWithOrders(t, "a", "b"), startWithOrders(t, "a", "b")
+	trimOrders(t, local, 1)
+	c, file := local.Command(mirror.Command), sourceFlag(t, "bootstrap.servers="+source.Addr())
+	c.Output("create", "old", file, "--topics", "orders", "--adopt", "--timeout=1m")
+	if out, _, err := c.Run("verify", file); err == nil || !strings.Contains(out, "the copy starts at offset 1") {
+		t.Errorf("got %v\n%s", err, out)
+	}
 }
 
 func TestMirrorThereAndBack(t *testing.T) {

@@ -185,6 +185,9 @@ func (o *Options) findTarget() (t Target, err error) {
 func (t Target) seeds() ([]string, error) {
 	var seeds []string
 	for _, server := range t.Servers {
+		if strings.Contains(server, "@") { // later errors would show the password
+			return nil, errors.New("a bootstrap server must not contain a login; give HOST:PORT, and set sasl.jaas.config")
+		}
 		protocol, address, found := strings.Cut(server, "://")
 		if !found {
 			protocol, address = "", server

@@ -105,6 +105,10 @@ func addPattern(pattern **string) func(string) error {
 		if _, err := regexp.Compile(text); err != nil {
 			return fmt.Errorf("%w; use '.*' for every name, or one such as 'orders.*|payments'", err)
 		}
+		// MirrorMaker takes lists with commas, which would match nothing here.
+		if strings.Contains(regexp.MustCompile(`\\.|\{[\d,]*\}|\[.*?\]`).ReplaceAllString(text, ""), ",") {
+			return errors.New(`separate names with |, as in 'orders|payments'; a comma within a name is \,`)
+		}
 		if *pattern != nil {
 			text = **pattern + "|" + text
 		}

@@ -126,8 +126,12 @@ func printReport(p *terminal.Page, report mirrorapi.Report) {
 		if l.Reason != "" {
 			p.Linef("The source cannot be read: %s", l.Reason)
 		}
-		if l.GroupPattern != "" && l.OffsetsAgeMs >= 0 && !l.Stopped {
-			p.Linef("The offsets of %s were copied %s ago.", terminal.Count(l.Groups, "group"), age(l.OffsetsAgeMs))
+		switch {
+		case l.GroupPattern == "" || l.Stopped:
+		case l.OffsetsAgeMs < 0:
+			p.Linef("Group offsets: not copied yet")
+		default:
+			p.Linef("Group offsets: %s, copied %s ago", terminal.Count(l.Groups, "group"), age(l.OffsetsAgeMs))
 		}
 		printTopics(p, l.Topics)
 		for _, t := range l.Topics {

@@ -105,6 +105,9 @@ func (p *pair) planComparisons(t mirrorapi.Topic, last int64) (_ *verifiedTopic,
 		if there.End < end || there.End > end && forks != nil {
 			v.differsf("%s: the copy ends at offset %d, and the source at %d", here, end, there.End)
 		}
+		if forks == nil && here.Start > there.Start { // after a promotion, each side has its own retention
+			v.differsf("%s: the copy starts at offset %d, and the source at %d", here, here.Start, there.Start)
+		}
 		v.Lag += max(there.End-end, 0)
 		c := &records.Comparison{Local: here, Source: there, From: max(here.Start, there.Start), To: min(end, there.End)}
 		if last > 0 {

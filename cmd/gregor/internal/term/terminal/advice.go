@@ -8,7 +8,7 @@ import (
 )
 
 // suggestion matches a command that connects to a cluster, up to a place where flags can stand. It also matches quoted
-// text, which comes from users and is passed over.
+// text, which comes from users, and usage lines. Both are passed over.
 var suggestion = sync.OnceValue(func() *regexp.Regexp {
 	commands := []string{
 		`cluster (?:status|drain|remove|elect|wait|cancel|pause|resume|maintenance|balance)(?: \d+)*`,
@@ -18,7 +18,7 @@ var suggestion = sync.OnceValue(func() *regexp.Regexp {
 		`(?:topic|group|txn|acl|user|quota) (?:list|describe|create|add|alter|delete|trim|reset|abort|remove)`,
 		`explain (?:topic|group|txn)`, `partitions open`, `perf produce`, `health`, `scrub`, `consume`,
 	}
-	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'|` +
+	return regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'|usage: gregor|` +
 		`\bgregor (?:` + strings.Join(commands, "|") + `)\b(?: --(?:end|all|hanging|deny|replace|help)\b)*`)
 })
 

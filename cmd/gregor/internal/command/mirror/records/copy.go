@@ -141,7 +141,7 @@ func isCopy(local, source *kgo.Record, producerID int64) bool {
 
 func (c *Copy) diverged() error {
 	return fmt.Errorf("%s: from offset %d on, the source has records that do not match this cluster's above the fork "+
-		"at %d; merge the two with gregor consume and gregor produce, and name the other topics", c.Local, c.sourceEnd(), c.fork)
+		"at %d; merge this topic by hand, and name the others to copy only those", c.Local, c.sourceEnd(), c.fork)
 }
 
 // Run writes the remaining records.
