@@ -236,7 +236,8 @@ func (in *inspection) readMetadata() error {
 		in.planSecurity(st.Image.Security())
 	}
 	if in.image == nil && slices.ContainsFunc(in.surveys, isKRaft) {
-		p.block("this is a broker of Kafka in KRaft mode, but " + kraft.DirName + " is in none of the directories; name the one of metadata.log.dir too")
+		p.block("this is a broker of Kafka in KRaft mode, but " + kraft.DirName + " is in none of the directories; name the one of metadata.log.dir too, " +
+			"or copy from the running cluster with gregor mirror create")
 	}
 	in.noteSecurity()
 	return nil

@@ -175,7 +175,8 @@ func (in *inspection) locate(t *Topic, parts map[int32]place, of *kraft.Topic) {
 	case in.AllowMissing:
 		in.plan.Lost = append(in.plan.Lost, fmt.Sprintf("topic %s: partitions %s of %d are not here and will be made empty", t.Name, strings.Join(missing, ", "), len(t.Partitions)))
 	default:
-		in.plan.block(fmt.Sprintf("topic %s: partitions %s of %d are not in these directories; name all log.dirs of the broker, copy them from the broker that has them, or import with --allow-missing to begin them empty",
+		in.plan.block(fmt.Sprintf("topic %s: partitions %s of %d are not in these directories; name all log.dirs of the broker, copy them from the broker that has them, or import with --allow-missing to begin them empty"+
+			"; to move a whole cluster, leave it running and use gregor mirror create",
 			t.Name, strings.Join(missing, ", "), len(t.Partitions)))
 	}
 }

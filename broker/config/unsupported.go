@@ -72,7 +72,11 @@ func (b *builder) unsupported() {
 			b.warn(name, "is ignored because "+allowUnsupported+"=true: "+g.result)
 		case g.kraft && !b.server.InCluster():
 			b.fail(name, "is not supported: gregor cannot join a KRaft cluster; for a cluster of gregor nodes, "+
-				b.server.clusterAdvice()+"; for a single broker, remove the key or set "+allowUnsupported+"=true")
+				b.server.clusterAdvice()+"; for a single broker, remove the key or set "+allowUnsupported+"=true"+
+				"; then copy the topics with gregor mirror create")
+		case g.kraft:
+			b.fail(name, "is not supported: "+g.result+"; remove the key, or set "+allowUnsupported+"=true to accept that"+
+				"; then copy the topics with gregor mirror create")
 		default:
 			b.fail(name, "is not supported: "+g.result+"; remove the key, or set "+allowUnsupported+"=true to accept that")
 		}
