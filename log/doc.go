@@ -49,10 +49,10 @@
 //   - flush
 //   - waiters.mu, HandleCache.mu and the lock of the commit log
 //
-// Only rare steps sync under Log.mu: truncation, the end of a move and the roll of a mirror. Readers take
-// none of these locks. They work on an immutable snapshot of the segment list and on atomic offsets, and wait for the
-// writer only when a read failed that a truncation may have crossed. segment.loadMu is held over reads, and only flush
-// and HandleCache.mu are taken under it.
+// Only rare steps sync under Log.mu: truncation, the end of a move, the roll of a mirror, and that of a follower which
+// has synced nothing yet. Readers take none of these locks. They work on an immutable snapshot of the segment list and
+// on atomic offsets, and wait for the writer only when a read failed that a truncation may have crossed. segment.loadMu
+// is held over reads, and only flush and HandleCache.mu are taken under it.
 //
 // # Goroutines
 //

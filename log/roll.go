@@ -69,6 +69,12 @@ func (l *Log) rollAt(old *segment, base int64) (*segment, error) {
 	if err := l.syncMirrorForRoll(old); err != nil {
 		return nil, err
 	}
+	if list := *l.list.Load(); l.role.follower != nil && len(list) == 1 && l.RecoveryPoint() <= old.base {
+		// If a power cut kept only the second segment, recovery would take the loss of the first for retention.
+		if err := l.fs.SyncDir(l.Dir()); err != nil {
+			return nil, l.storageFailed(err)
+		}
+	}
 	s, err := l.createSegment(base)
 	if err != nil {
 		return nil, l.storageFailed(fmt.Errorf("rolling the log: %w", err))
