@@ -138,7 +138,7 @@ func Exporter(ctx context.Context, name string) (string, error) {
 func ConfluentGo(ctx context.Context, dir string) (string, error) {
 	var path string
 	err := harness.Once("confluent-go", func(cache string) error {
-		path = filepath.Join(cache, "bin", "confluent-go")
+		path = filepath.Join(cache, "bin", "confluent-go-"+filepath.Base(filepath.Dir(dir)))
 		cmd := exec.CommandContext(ctx, "go", "build", "-o", path, ".")
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=1")
 		if out, err := cmd.CombinedOutput(); err != nil {

@@ -42,6 +42,9 @@ func StreamsTest() Set {
 // JAXB has the base64 codec that SCRAM in the clients before 1.0 takes from the JDK, which lost it in Java 11.
 func JAXB() Set { return Set{"jaxb-api-2.3.1", []string{"javax.xml.bind:jaxb-api:2.3.1"}} }
 
+// Avro is Apache Avro's library.
+func Avro() Set { return Set{"avro-1.12.2", []string{"org.apache.avro:avro:1.12.2"}} }
+
 // SystemTests is what Kafka's own system tests run of one version before 2.8: VerifiableProducer and VerifiableConsumer.
 func SystemTests(version string) Set {
 	return Set{"kafka-system-tests-" + version, []string{"org.apache.kafka:kafka-tools:" + version}}
@@ -70,7 +73,7 @@ func Versions() []string {
 
 // All lists every set the tests use.
 func All() []Set {
-	sets := []Set{JAXB()}
+	sets := []Set{JAXB(), Avro()}
 	for _, version := range slices.Compact(slices.Sorted(slices.Values(append(GroupVersions(), TxnVersions()...)))) {
 		sets = append(sets, Clients(version))
 	}

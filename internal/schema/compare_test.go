@@ -27,6 +27,8 @@ func changes() []change {
 		{Avro, withField(`"long"`), withField(`"int"`), "field a: incompatible types (the reader has int, and the writer has long)"},
 		{Avro, enum + `["A","B"]}`, enum + `["A"]}`, `"B"`},
 		{Avro, enum + `["A","B"]}`, enum + `["A"],"default":"A"}`, ""},
+		{Avro, record(``), `{"type":"record","name":"S","aliases":["R"],"fields":[]}`, ""},
+		{Avro, record(``), `{"type":"record","name":"n.S","aliases":["R"],"fields":[]}`, "names do not match"},
 		{Avro, decimal(`"precision":5,"scale":2`), decimal(`"precision":9,"scale":2`), ""},
 		{Avro, decimal(`"precision":5,"scale":2`), decimal(`"precision":5,"scale":3`), "scale"},
 

@@ -95,8 +95,10 @@ func TestMessages(t *testing.T) {
 			t.Errorf("%q has the indexes %v, want %v: %v", name, got, want, err)
 		}
 	}
-	if got, err := s.Decode([]int{1, 1}, []byte{8, 5}, 0); string(got) != `{"c":5}` {
-		t.Errorf("got %s, %v", got, err)
+	for _, indexes := range [][]int{{1, 1}, {1, 0}} { // counted with and without the entry of the map
+		if got, err := s.Decode(indexes, []byte{8, 5}, 0); string(got) != `{"c":5}` {
+			t.Errorf("%v: got %s, %v", indexes, got, err)
+		}
 	}
 	if _, err := s.Decode([]int{2}, nil, 0); err == nil {
 		t.Error("a message that does not exist was decoded")

@@ -65,6 +65,8 @@ func packages() []dependency {
 			_, modules, err := deps.Node(ctx)
 			return modules, err
 		}},
+		{name: "Python serializers", ensure: deps.PythonSerializers},
+		{name: "JavaScript serializers", ensure: deps.NodeSerializers},
 		{name: "Chromium", ensure: deps.Chromium},
 		{name: "axe-core", ensure: deps.Axe},
 		{name: "PostgreSQL", ensure: postgres.Ensure},
@@ -79,6 +81,8 @@ func packages() []dependency {
 func goPrograms() []dependency {
 	list := []dependency{{name: "confluent-kafka-go", ensure: func(ctx context.Context) (string, error) {
 		return deps.ConfluentGo(ctx, filepath.Join("clients", "admin", "confluent"))
+	}}, {name: "Go serializers", ensure: func(ctx context.Context) (string, error) {
+		return deps.ConfluentGo(ctx, filepath.Join("clients", "registry", "confluent"))
 	}}}
 	for name := range deps.Exporters() {
 		list = append(list, dependency{name: name, optional: true, ensure: func(ctx context.Context) (string, error) {

@@ -32,6 +32,8 @@ func mayImport() map[string][]string {
 		"compat/kafka/zookeeper":  {"compat", "broker/peers", "broker/meta"}, // acts as the controller of a real Kafka
 		"compat/faults/disk":      {"compat", "log/vfs"},                     // calls syncfs before a power cut
 		"compat/product/promises": {"compat", "broker/meta"},                 // reads stored SCRAM keys
+
+		"compat/clients/registry": {"compat", "internal/schema/schematest"}, // only generates its input
 	}
 }
 

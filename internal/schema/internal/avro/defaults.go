@@ -15,7 +15,7 @@ const hiddenDefault = "hidden default"
 // of its omitted fields, so its size can double with each type.
 func checkDefaults(documents []any) error {
 	var hidden []map[string]any
-	eachObject(documents, func(object map[string]any) {
+	eachObject(documents, "", func(object map[string]any, _ string) {
 		if list, _ := object["default"].([]any); len(list) > 0 || is[map[string]any](object["default"]) {
 			rename(object, "default", hiddenDefault)
 			hidden = append(hidden, object)

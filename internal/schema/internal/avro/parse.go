@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/avro"
 
@@ -59,12 +60,15 @@ func read(text string) (any, error) {
 		return nil, err
 	}
 	longest := 0
-	eachObject(document, func(object map[string]any) {
+	var budget limit.Budget
+	eachObject(document, "", func(object map[string]any, namespace string) {
 		name, _ := object["name"].(string)
-		namespace, _ := object["namespace"].(string)
-		longest = max(longest, len(name)+len(namespace))
+		if longest = max(longest, len(name), len(namespace)); longest > limit.Name {
+			return
+		}
 		if kind, _ := object["type"].(string); isNamed(kind) {
 			err = cmp.Or(err, checkName(shortName(name)))
+			qualifyAliases(object, namespace, &budget)
 		}
 		symbols, _ := object["symbols"].([]any)
 		for _, symbol := range symbols {
@@ -81,7 +85,18 @@ func read(text string) (any, error) {
 			}
 		}
 	})
-	return document, cmp.Or(limit.Check(longest, limit.Name, "bytes in a name"), err)
+	return document, cmp.Or(limit.Check(longest, limit.Name, "bytes in a name"), budget.Err("parsing"), err)
+}
+
+// qualifyAliases gives each alias of a type its namespace. The library would let an alias without one match in every
+// namespace, which the specification and Java's readers do not.
+func qualifyAliases(object map[string]any, namespace string, budget *limit.Budget) {
+	aliases, _ := object["aliases"].([]any)
+	for i, alias := range aliases {
+		if name, ok := alias.(string); ok && !strings.Contains(name, ".") && budget.Spend(len(namespace)) {
+			aliases[i] = namespace + "." + name
+		}
+	}
 }
 
 func checkName(value any) error {
@@ -91,17 +106,25 @@ func checkName(value any) error {
 	return nil
 }
 
-// eachObject visits the types and fields of a schema's JSON.
-func eachObject(value any, visit func(map[string]any)) {
+// eachObject visits the types and fields of a schema's JSON, each with its namespace.
+func eachObject(value any, namespace string, visit func(map[string]any, string)) {
 	switch value := value.(type) {
 	case []any:
 		for _, element := range value {
-			eachObject(element, visit)
+			eachObject(element, namespace, visit)
 		}
 	case map[string]any:
-		visit(value)
+		if kind, _ := value["type"].(string); isNamed(kind) {
+			name, _ := value["name"].(string)
+			if dot := strings.LastIndexByte(name, '.'); dot >= 0 {
+				namespace = name[:dot]
+			} else if own, ok := value["namespace"].(string); ok {
+				namespace = own
+			}
+		}
+		visit(value, namespace)
 		for _, key := range []string{"type", "fields", "items", "values"} {
-			eachObject(value[key], visit)
+			eachObject(value[key], namespace, visit)
 		}
 	}
 }

@@ -33,19 +33,34 @@ func (s *Schema) Message(name string) (indexes []int, err error) {
 	return indexes, nil
 }
 
-func (s *Schema) messageAt(indexes []int) (m protoreflect.MessageDescriptor, err error) {
+// messageAt counts the entries of maps among the nested messages, as the descriptor and Python's serializer do. If that
+// leads to no message, it counts without them, as JavaScript's does.
+func (s *Schema) messageAt(indexes []int) (protoreflect.MessageDescriptor, error) {
 	if len(indexes) == 0 {
 		indexes = []int{0}
 	}
-	messages := s.file.Messages()
-	for _, i := range indexes {
-		if i < 0 || i >= messages.Len() || messages.Get(i).IsMapEntry() {
-			return nil, fmt.Errorf("the schema has no message at the indexes %v", indexes)
+	for _, skipEntries := range []bool{false, true} {
+		if m := follow(s.file.Messages(), indexes, skipEntries); m != nil {
+			return m, nil
 		}
-		m = messages.Get(i)
+	}
+	return nil, fmt.Errorf("the schema has no message at the indexes %v", indexes)
+}
+
+func follow(messages protoreflect.MessageDescriptors, indexes []int, skipEntries bool) (m protoreflect.MessageDescriptor) {
+	for _, index := range indexes {
+		for i := 0; skipEntries && i <= index && i < messages.Len(); i++ {
+			if messages.Get(i).IsMapEntry() {
+				index++
+			}
+		}
+		if index < 0 || index >= messages.Len() || messages.Get(index).IsMapEntry() {
+			return nil
+		}
+		m = messages.Get(index)
 		messages = m.Messages()
 	}
-	return m, nil
+	return m
 }
 
 // Decode returns a message in Protobuf's JSON form, with the field names of the schema.
