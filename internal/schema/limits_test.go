@@ -28,7 +28,7 @@ func doubling(levels int, attributes string) string {
 			attributes+`},{"name":"b","type":"T{i-1}"`+attributes+`}]}`+attributes+`}`, ","))
 }
 
-// use parses a schema, compares it with itself, and converts the payload and the value that are given.
+// use parses a schema, and then decodes the payload, encodes the value or compares the schema with itself.
 type use struct {
 	typ                  Type
 	text, payload, value string
@@ -64,13 +64,13 @@ func TestCostlyInputIsRefused(t *testing.T) {
 		"deep reference": {text: `"int"`, refs: []Reference{{"a", nest(201, "[", "", "]")}}},
 		"deep value":     {typ: JSON, text: `{}`, value: nest(201, "[", "", "]")},
 
-		"Avro name":             {text: `{"type":"fixed","size":1,"name":"F","namespace":"` + long + `"}`},
-		"Avro equal names":      {text: `[` + series(2000, `{"type":"fixed","size":1,"name":"n{i}.F"}`, ",") + `]`},
-		"Avro nulls":            {text: `{"type":"array","items":"null"}`, payload: "\xfe\xff\xff\xff\xff\x7f\x00"},
-		"Avro endless":          {text: withField(`"R"`), payload: "x"},
-		"Avro doubling":         {text: doubling(50, ``), payload: "x"},
-		"Avro defaults":         {text: doubling(24, `,"default":{}`)},
-		"Avro unused reference": {text: `"int"`, refs: []Reference{{"R", doubling(24, `,"default":{}`)}}},
+		"Avro name":        {text: `{"type":"fixed","size":1,"name":"F","namespace":"` + long + `"}`},
+		"Avro equal names": {text: `[` + series(2000, `{"type":"fixed","size":1,"name":"n{i}.F"}`, ",") + `]`},
+		"Avro nulls":       {text: `{"type":"array","items":"null"}`, payload: "\xfe\xff\xff\xff\xff\x7f\x00"},
+		"Avro endless":     {text: withField(`"R"`), payload: "x"},
+		"Avro doubling":    {text: doubling(50, ``), payload: "x"},
+		"Avro defaults":    {text: doubling(24, `,"default":{}`)},
+		"Avro reference":   {text: `"R"`, refs: []Reference{{"R", doubling(24, `,"default":{}`)}}},
 		"Avro many omitted": {text: `{"type":"array","items":` + withField(`"string","default":"`+long+`"`) + `}`,
 			value: `[` + series(2000, `{}`, ",") + `]`},
 		"Avro backtracking": {text: withField(`["null","R",{"type":"record","name":"S","fields":[{"name":"a","type":["R","S"]}]}]`),
@@ -78,6 +78,7 @@ func TestCostlyInputIsRefused(t *testing.T) {
 
 		"Protobuf depth":    {typ: Protobuf, text: `option a = ` + nest(5000, `{ /* } */ b: "}" a `, "{}", "}") + `;`},
 		"Protobuf dots":     {typ: Protobuf, text: `option ` + series(5000, `(a)`, ".") + ` = 1;`},
+		"Protobuf fields":   {typ: Protobuf, text: message(series(15_000, `optional M f{i} = {i};`, ""))},
 		"Protobuf name":     {typ: Protobuf, text: `message ` + long + ` {}`},
 		"Protobuf imports":  {typ: Protobuf, text: `import "39";`, refs: public},
 		"Protobuf messages": {typ: Protobuf, text: message(`repeated M a = 1;`), payload: strings.Repeat("\x0a\x00", 1<<20)},

@@ -1,7 +1,10 @@
 package schema
 
 import (
+	"bytes"
 	"fmt"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"gregor/internal/schema/internal/jsondoc"
 	"gregor/internal/schema/internal/limit"
@@ -44,5 +47,10 @@ func (s *Schema) Encode(dst []byte, indexes []int, json []byte) (_ []byte, err e
 	if err := jsondoc.CheckShape(json); err != nil {
 		return nil, err
 	}
-	return s.parsed.Encode(dst, indexes, json)
+	// This also refuses duplicate keys and broken characters, which other parsers drop or replace.
+	compact := jsontext.Value(bytes.Clone(json))
+	if err := compact.Format(jsontext.PreserveRawStrings(true)); err != nil {
+		return nil, fmt.Errorf("invalid JSON: %w", err)
+	}
+	return s.parsed.Encode(dst, indexes, compact)
 }

@@ -24,21 +24,22 @@ func samples() []sample {
 		{Avro, `["null",{"type":"long","logicalType":"timestamp-micros"}]`, `1700000000000001`},
 		{Avro, `["int","long"]`, `{"long":1}`},
 		{Avro, `["null",{"type":"map","values":"int"}]`, `{"map":{"map":1}}`},
-		{Avro, `{"type":"map","values":"int"}`, `{"a":1}`},
+		{Avro, `{"type":"map","values":"int"}`, `{"a":1,"b":2,"c":3,"d":4}`},
 		{Avro, `{"type":"enum","name":"E","namespace":"my-db","symbols":["A","B"]}`, `"B"`},
 		{Avro, withField(`{"type":"map","values":"R"},"default":{"k":{"a":{}}}`), `{"a":{}}`},
 		{Avro, withField(`["null","R"]`), `{"a":{"a":null}}`},
 		{Avro, withField(`"string","default":null`), `{"a":"é\n<"}`},
 		{Protobuf, message(`int64 big_one = 1; repeated E e = 2; map<string, M> m = 3; enum E { A = 0; B = 1; }`),
-			`{"big_one":"7","e":["B","A"],"m":{"k":{}}}`},
+			`{"big_one":"7","e":["B","A"],"m":{"k":{"big_one":"0","e":[],"m":{}}}}`},
 		{Protobuf, message(`google.protobuf.Timestamp t = 1; google.protobuf.Any a = 2;`) +
 			`import "google/protobuf/timestamp.proto"; import "google/protobuf/any.proto";`,
-			`{"a":{"@type":"x/M","t":"2020-01-02T03:04:05Z"}}`},
+			`{"a":{"@type":"x/M","t":"2020-01-02T03:04:05Z","a":{"@type":"x/Unknown","value":"CAE="}}}`},
 		{Protobuf, `message M { optional group G = 1 { required float f = 2; } extensions 9; } extend M { optional int32 e = 9; }`,
 			`{"G":{"f":1.5},"[e]":3}`},
 		{JSON, `{"properties":{"a":{"type":"integer"},"b":{"$ref":"#"}}}`, `{"b":{},"a":9007199254740993}`},
 		{JSON, `{"$schema":"http://json-schema.org/draft-04/schema#","minimum":1,"exclusiveMinimum":true}`, `2`},
-		{JSON, `{"multipleOf":0.25}`, `19.75`},
+		{JSON, `{"multipleOf":0.01}`, `19.99`},
+		{JSON, `{"pattern":"^\\u0061$"}`, `"a"`},
 	}
 }
 
@@ -72,18 +73,43 @@ func TestRoundTrips(t *testing.T) {
 
 func TestEncodeNamesWhatIsWrong(t *testing.T) {
 	for want, c := range map[string]sample{
-		`typo`:           {Avro, withField(`"int","default":1`), `{"typo":1}`},
-		`amount`:         {Avro, record(`{"name":"amount","type":"int"}`), `{}`},
-		`scale`:          {Avro, `{"type":"bytes","logicalType":"decimal","precision":5,"scale":1}`, `1.25`},
-		`"other"`:        {Protobuf, message(`int32 a = 1;`), `{"other":1}`},
-		`#/properties/a`: {JSON, `{"properties":{"a":{"type":"string"}}}`, `{"a":1}`},
-		`"extra"`:        {JSON, `{"additionalProperties":false}`, `{"extra":1}`},
-		`exactly one`:    {JSON, `{"oneOf":[{},{}]}`, `1`},
-		`RE2`:            {JSON, `{"pattern":"(?=a)"}`, `"a"`},
-		`duplicate`:      {JSON, `{}`, `{"a":1,"a":2}`},
+		`typo`:              {Avro, withField(`"int","default":1`), `{"typo":1}`},
+		`amount`:            {Avro, record(`{"name":"amount","type":"int"}`), `{}`},
+		`scale`:             {Avro, `{"type":"bytes","logicalType":"decimal","precision":5,"scale":1}`, `1.25`},
+		`null does not fit`: {Avro, `"double"`, `null`},
+		`type float`:        {Avro, `"float"`, `1e39`},
+		`type int`:          {Avro, `["null","int"]`, `2147483648`},
+		`invalid JSON`:      {Avro, `"string"`, `"\ud800"`},
+		`multiple of`:       {JSON, `{"multipleOf":0.01}`, `19.995`},
+		`"other"`:           {Protobuf, message(`int32 a = 1;`), `{"other":1}`},
+		`#/properties/a`:    {JSON, `{"properties":{"a":{"type":"string"}}}`, `{"a":1}`},
+		`"extra"`:           {JSON, `{"additionalProperties":false}`, `{"extra":1}`},
+		`exactly one`:       {JSON, `{"oneOf":[{},{}]}`, `1`},
+		`RE2`:               {JSON, `{"pattern":"(?=a)"}`, `"a"`},
+		`duplicate`:         {JSON, `{}`, `{"a":1,"a":2}`},
 	} {
 		if _, err := parse(t, c.typ, c.text).Encode(nil, nil, []byte(c.value)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s with %s: got %v, want %s", c.value, c.text, err, want)
+		}
+	}
+}
+
+func TestAvroInputKeepsItsMeaning(t *testing.T) {
+	const decimal = `{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}`
+	for _, c := range [][3]string{
+		{`{"type":"array","items":` + decimal + `}`, `["12.34",-1.28,1.28,-1.29,0,1e1]`, `[12.34,-1.28,1.28,-1.29,0.00,10.00]`},
+		{withField(decimal + `,"default":"1"`), `{}`, `{"a":0.49}`},
+		{`{"type":"bytes","logicalType":"decimal","precision":64,"scale":127}`, `"a"`, `"a"`},
+		{`["float","long"]`, `9007199254740993`, `{"long":9007199254740993}`},
+		{`["double","string"]`, `"NaN"`, `{"string":"NaN"}`},
+		{`[{"type":"record","name":"E","namespace":null,"fields":[]},` + withField(`"int"`) + `]`, `{"a":1.0}`, `{"R":{"a":1}}`},
+		{withField(`["null","int"]`), `{}`, `{"a":null}`},
+		{"\ufeff/* \" */" + withField(`"string","default":"//"`) + "// end", `{}`, `{"a":"//"}`},
+	} {
+		s := parse(t, Avro, c[0])
+		payload, err := s.Encode(nil, nil, []byte(c[1]))
+		if got, _ := s.Decode(nil, payload, 0); string(got) != c[2] || !json.Valid([]byte(s.Text())) {
+			t.Errorf("%s with %s became %s, want %s: %v", c[1], s.Text(), got, c[2], err)
 		}
 	}
 }
@@ -135,11 +161,11 @@ func FuzzParse(f *testing.F) {
 		if err == nil {
 			stored := parse(t, typ, s.Text())
 			problems, compareErr := s.CanRead(stored, Options{})
-			if len(problems) > 0 || stored.Fingerprint(false) != s.Fingerprint(false) {
-				t.Errorf("the schema differs from itself: %v", problems)
+			if len(problems) > 0 || compareErr != nil && !errors.Is(compareErr, ErrTooComplex) ||
+				stored.Fingerprint(false) != s.Fingerprint(false) {
+				t.Errorf("the schema differs from itself: %v, %v", problems, compareErr)
 			}
 			_, err = s.Encode(nil, nil, []byte(value))
-			err = errors.Join(err, compareErr)
 		}
 		if errors.Is(err, errPanic) && typ != Protobuf {
 			t.Error(err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 	"unicode/utf8"
 
 	"gregor/internal/schema/internal/avro"
@@ -38,6 +39,8 @@ var (
 	ErrTooComplex = limit.ErrTooComplex
 )
 
+const byteOrderMark = "\ufeff"
+
 // Reference is the text of a schema that another one refers to by Name.
 type Reference struct{ Name, Text string }
 
@@ -59,13 +62,14 @@ type format interface {
 // more than once, the last text counts. A Protobuf schema is the text of a .proto file or a FileDescriptorProto in base64.
 func Parse(t Type, text string, refs []Reference) (_ *Schema, err error) {
 	defer contain(&err)
+	text = strings.TrimPrefix(text, byteOrderMark)
 	var names []string
 	texts := map[string]string{}
 	for _, ref := range refs {
 		if _, seen := texts[ref.Name]; !seen {
 			names = append(names, ref.Name)
 		}
-		texts[ref.Name] = ref.Text
+		texts[ref.Name] = strings.TrimPrefix(ref.Text, byteOrderMark)
 	}
 	s := &Schema{typ: cmp.Or(t, Avro), text: text}
 	if s.size, err = totalSize(text, texts); err != nil {
@@ -76,6 +80,7 @@ func Parse(t Type, text string, refs []Reference) (_ *Schema, err error) {
 	}
 	switch s.typ {
 	case Avro:
+		s.text = avro.StripComments(text)
 		s.parsed, err = avro.Parse(text, names, texts)
 	case Protobuf:
 		s.parsed, s.text, err = protobuf.Parse(text, texts)
@@ -104,7 +109,8 @@ func totalSize(text string, refs map[string]string) (int, error) {
 // Type returns the format, which is never empty.
 func (s *Schema) Type() Type { return s.typ }
 
-// Text returns the schema as it was given, except that a Protobuf descriptor is printed as a .proto file.
+// Text returns the schema as it was given, but without a byte order mark or the comments of an Avro schema. A Protobuf
+// descriptor is printed as a .proto file.
 func (s *Schema) Text() string { return s.text }
 
 // Serialized returns a Protobuf schema as a FileDescriptorProto in base64, and the text of any other.

@@ -32,6 +32,8 @@ func TestInvalidSchemas(t *testing.T) {
 		{Avro, "\"\xff\"", "UTF-8"},
 		{Avro, withField(`"Missing"`), "Missing"},
 		{Avro, record(`{"name":"a-b","type":"int"}`), `"a-b"`},
+		{Avro, withField(`"array","items":"int"`), "must be an object"},
+		{Avro, `{"type":"fixed","name":"F","size":"4"}`, "without quotes"},
 		{Protobuf, ``, "empty"},
 		{Protobuf, `abcd`, "neither"},
 		{Protobuf, message(`int32 a = 1; int32 b = 1;`), "same tag"},
@@ -70,7 +72,8 @@ func TestFingerprints(t *testing.T) {
 		{Protobuf, message(`optional int32 a = 1; optional M b = 2;`), message(`optional M b = 2; optional int32 a = 1;`), false, true},
 		{Protobuf, message(`message A {} message B {}`), message(`message B {} message A {}`), false, false},
 		{Protobuf, message(`map<string, M> a = 1;`),
-			message(`repeated .M.AEntry a = 1; message AEntry { option map_entry = true; string key = 1; M value = 2; }`), true, true},
+			message(`repeated .M.AEntry a = 1; message AEntry { option map_entry = true; optional string key = 1; M value = 2; }`), true, true},
+		{JSON, `{"minimum":0.00}`, `{"minimum":0}`, true, true},
 		{JSON, `{"title":"a"}`, `{ "title": "\u0061" }`, true, true},
 		{JSON, `{"minimum":1,"maximum":2}`, `{"maximum":2,"minimum":1}`, false, true},
 		{JSON, `{"const":9007199254740992}`, `{"const":9007199254740993}`, false, false},
@@ -99,7 +102,8 @@ func TestDescriptorAndTextAreOneSchema(t *testing.T) {
 		proto3 + `import "confluent/meta.proto"; message M {
 			int32 a = 1 [(confluent.field_meta) = { tags: ["x", "y"], params: [{key: "k", value: "v"}] }]; }`,
 		`message M { message N {} optional group G = 1 { required bytes b = 2 [default = "\x01{"]; } extensions 9 to max; }
-			extend M { optional int32 e = 9; }`,
+			extend M { optional int32 e = 9; } message O { extensions 1; }
+			extend O { optional int32 f = 1; } extend M { optional int32 h = 10; }`,
 		`edition = "2023"; message M { int32 a = 1 [features.field_presence = IMPLICIT]; }`,
 	} {
 		original := parse(t, Protobuf, text)

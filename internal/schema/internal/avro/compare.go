@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,13 +16,13 @@ func (s *Schema) CanRead(writer *Schema) ([]string, error) {
 	if err := checkCost(s, writer); err != nil {
 		return nil, err
 	}
-	err := avro.CheckCompatibility(writer.codec, s.codec)
-	problem, ok := errors.AsType[*avro.CompatibilityError](err)
-	if ok && strings.HasPrefix(problem.ReaderType, "decimal(") {
-		problem, ok = errors.AsType[*avro.CompatibilityError](
-			avro.CheckCompatibility(writer.withoutPrecision(), s.withoutPrecision()))
-		err = nil
+	r, readerErr := s.compiled()
+	w, writerErr := writer.compiled()
+	if err := cmp.Or(readerErr, writerErr); err != nil {
+		return nil, err
 	}
+	err := avro.CheckCompatibility(w, r)
+	problem, ok := errors.AsType[*avro.CompatibilityError](err)
 	if !ok {
 		return nil, err
 	}
@@ -40,27 +41,6 @@ func rule(p *avro.CompatibilityError) string {
 		return "the reader's decimal has another scale than the writer's, which would change every value"
 	}
 	return fmt.Sprintf("%s (the reader has %s, and the writer has %s)", p.Detail, p.ReaderType, p.WriterType)
-}
-
-// withoutPrecision returns a schema in which the precision of each decimal follows from its scale. The library refuses
-// a change of precision, but that changes no value, and happens whenever a captured database column is widened.
-func (s *Schema) withoutPrecision() *avro.Schema {
-	var walk func(t *avro.SchemaNode)
-	walk = func(t *avro.SchemaNode) {
-		if t.LogicalType == "decimal" {
-			t.Precision = max(t.Scale, 1)
-			delete(t.Props, "precision")
-		}
-		for _, part := range parts(t) {
-			walk(part)
-		}
-	}
-	tree := s.codec.Root()
-	walk(tree)
-	if codec, err := tree.Schema(anyNames()); err == nil {
-		return codec
-	}
-	return s.codec
 }
 
 // checkCost estimates the library's check from above, because it cannot be interrupted. The check visits each pair of

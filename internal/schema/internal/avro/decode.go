@@ -15,9 +15,6 @@ import (
 	"gregor/internal/schema/internal/limit"
 )
 
-// maxDigits is the largest decimal that is printed as a number, which takes more than linear time.
-const maxDigits = 1000
-
 var errShort = errors.New("the payload ends in the middle of an Avro value")
 
 // Decode returns payload as JSON. It does not use the library's decoder, which first builds the whole value in memory:
@@ -164,8 +161,10 @@ func (d *decoder) text() {
 
 // bytes writes a decimal as a number, and anything else with one code point for each byte, as Avro's JSON form does.
 func (d *decoder) bytes(n *node, data []byte) {
-	if n.logical == "decimal" && n.scale <= maxDigits && len(data) <= maxDigits/2 {
-		d.out = append(d.out, avro.RatFromBytes(data, n.scale).FloatString(n.scale)...)
+	if n.precision > 0 {
+		if d.fail(limit.Check(len(data), maxDigits/2, "bytes in a decimal")); d.err == nil {
+			d.out = append(d.out, avro.RatFromBytes(data, n.scale).FloatString(n.scale)...)
+		}
 		return
 	}
 	const hex = "0123456789abcdef"
@@ -206,8 +205,7 @@ func (d *decoder) union(n *node, depth int) {
 		return
 	}
 	branch, start := n.children[i], len(d.out)
-	optional := len(n.children) == 1 || len(n.children) == 2 && n.children[1-i].kind == "null"
-	if !optional && branch.kind != "null" {
+	if !isOptional(n, int(i)) && branch.kind != "null" {
 		d.out = appendTag(d.out, branch)
 		d.value(branch, depth+1)
 		d.out = append(d.out, '}')
@@ -216,7 +214,7 @@ func (d *decoder) union(n *node, depth int) {
 	d.value(branch, depth)
 	if rest, isObject := bytes.CutPrefix(d.out[start:], []byte(`{"`)); isObject && d.err == nil {
 		key, _, _ := bytes.Cut(rest, []byte{'"'})
-		if string(key) == "null" || string(key) == branch.name || string(key) == shortName(branch.name) {
+		if branchNamed(n, string(key)) >= 0 {
 			d.out = append(slices.Insert(d.out, start, appendTag(nil, branch)...), '}')
 		}
 	}

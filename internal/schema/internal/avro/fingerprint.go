@@ -44,7 +44,7 @@ func (s *Schema) fingerprint(tree *avro.SchemaNode, normalize bool) [32]byte {
 		fmt.Fprintf(digest, "(%q%q%q%q%d", kind, name, t.Symbols, t.EnumDefault, t.Size)
 		attributes(t.Doc, namespace, t.Aliases, t.Props)
 		for _, f := range t.Fields {
-			fmt.Fprintf(digest, "%q%q%t%#v", f.Name, cmp.Or(f.Order, "ascending"), f.HasDefault, f.Default)
+			fmt.Fprintf(digest, "%q%q", f.Name, cmp.Or(f.Order, "ascending"))
 			attributes(f.Doc, "", f.Aliases, f.Props)
 		}
 		for _, part := range parts(t) {

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"github.com/twmb/avro"
+
+	"gregor/internal/schema/internal/jsondoc"
 )
 
 // node is a type whose references are resolved. The nodes of a recursive schema form a cycle.
@@ -16,15 +18,16 @@ type node struct {
 	symbols  []string
 	size     int
 
-	logical string
-	scale   int
+	fieldNames       map[string]bool
+	precision, scale int // of a decimal; other types have no precision
 }
 
 type field struct {
-	name     string
-	typ      *node
-	aliases  []string
-	fallback any // the default
+	name       string
+	typ        *node
+	aliases    []string
+	fallback   any // the default
+	hasDefault bool
 }
 
 func isNamed(kind string) bool {
@@ -67,14 +70,6 @@ func scope(t *avro.SchemaNode) string {
 	return name[:max(strings.LastIndexByte(name, '.'), 0)]
 }
 
-// linked returns a schema that has only its nodes.
-func linked(tree *avro.SchemaNode) *Schema {
-	s := &Schema{named: map[string]*node{}}
-	s.declare(tree)
-	s.root = s.link(tree, "")
-	return s
-}
-
 // declare creates the named types first, because a name may be used before its definition.
 func (s *Schema) declare(t *avro.SchemaNode) {
 	if isDefinition(t) {
@@ -109,23 +104,26 @@ func (s *Schema) link(t *avro.SchemaNode, namespace string) *node {
 	if isDefinition(t) {
 		n, namespace = s.named[qualify(t.Namespace, t.Name)], scope(t)
 	}
-	n.kind, n.aliases, n.symbols, n.size = t.Type, t.Aliases, t.Symbols, t.Size
-	if n.kind == "error" {
-		n.kind = "record"
-	}
-	if t.OkLogicalType() {
-		n.logical, n.scale = t.LogicalType, t.Scale
-	}
-	for i, part := range parts(t) {
-		child := s.link(part, namespace)
-		if n.kind == "record" {
-			f := t.Fields[i]
-			if !f.HasDefault {
-				f.Default = f.Props[hiddenDefault]
+	n.kind, n.aliases = t.Type, t.Aliases
+	n.precision, n.scale = decimalOf(t)
+	switch t.Type {
+	case "enum":
+		n.symbols = t.Symbols
+	case "fixed":
+		n.size = t.Size
+	case "record", "error":
+		n.kind, n.fieldNames = "record", map[string]bool{}
+		for _, f := range t.Fields {
+			linked := field{name: f.Name, typ: s.link(&f.Type, namespace), aliases: f.Aliases}
+			if text, ok := f.Props[hiddenDefault].(string); ok {
+				linked.fallback, _ = jsondoc.Parse(text) // hide has printed it
+				linked.hasDefault = true
 			}
-			n.fields = append(n.fields, field{f.Name, child, f.Aliases, f.Default})
-		} else {
-			n.children = append(n.children, child)
+			n.fields, n.fieldNames[f.Name] = append(n.fields, linked), true
+		}
+	default:
+		for _, part := range parts(t) {
+			n.children = append(n.children, s.link(part, namespace))
 		}
 	}
 	return n

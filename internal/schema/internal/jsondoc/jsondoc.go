@@ -34,7 +34,7 @@ func CheckShape[T string | []byte](text T) error {
 	return cmp.Or(limit.CheckDepth(deepest), limit.Check(values, limit.Values, "JSON values"))
 }
 
-// Parse returns the single value in text. Its numbers are of type json.Number.
+// Parse returns the single value in text. Its numbers are of type json.Number, in their canonical spelling.
 func Parse(text string) (value any, err error) {
 	if err := CheckShape(text); err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func Parse(text string) (value any, err error) {
 	if rest := strings.Trim(text[decoder.InputOffset():], " \t\r\n"); rest != "" {
 		return nil, fmt.Errorf("invalid JSON: %.20q follows the value", rest)
 	}
-	return value, nil
+	return canonicalNumbers(value), nil
 }
 
 // Print returns a value from Parse as compact JSON with sorted keys.

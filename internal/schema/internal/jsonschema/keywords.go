@@ -180,10 +180,6 @@ func (r *rules) restrict(values []any) {
 	enum, types := map[string]typeSet{}, typeSet(0)
 	for _, value := range values {
 		text := jsondoc.Print(value)
-		if number := rational(value); number != nil {
-			digits, _ := number.FloatPrec()
-			text = number.FloatString(digits) // 1.0 and 1 are one value
-		}
 		if r.enum == nil || r.enum[text] != 0 {
 			enum[text] = typeOf(value)
 			types |= enum[text]

@@ -73,21 +73,30 @@ func Parse(text string, refs map[string]string) (*Schema, error) {
 	if err := cmp.Or(p.budget.Err("parsing"), p.err); err != nil {
 		return nil, err
 	}
-	compact := jsontext.Value(text)
-	if err := compact.Format(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)); err != nil {
-		return nil, err
-	}
 	top := p.nodes[root.at] // the closure must not keep the parser
 	return &Schema{
 		root:       top,
 		size:       p.size,
-		plain:      sha256.Sum256(compact),
+		plain:      hashTokens(text),
 		normalized: sha256.Sum256([]byte(jsondoc.Print(root.value))),
 		validator:  sync.OnceValues(func() (*validator, error) { return newValidator(top) }),
 	}, nil
 }
 
-// Fingerprint ignores white space and, with normalize, the order of keys.
+func hashTokens(text string) [32]byte {
+	digest := sha256.New()
+	decoder := jsontext.NewDecoder(strings.NewReader(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	for token, err := decoder.ReadToken(); err == nil; token, err = decoder.ReadToken() {
+		spelling := token.String()
+		if token.Kind() == '0' {
+			spelling = jsondoc.Canonical(spelling)
+		}
+		fmt.Fprintf(digest, "%c%q", token.Kind(), spelling)
+	}
+	return [32]byte(digest.Sum(nil))
+}
+
+// Fingerprint ignores white space, the spelling of strings and numbers and, with normalize, the order of keys.
 func (s *Schema) Fingerprint(normalize bool) [32]byte {
 	if normalize {
 		return s.normalized

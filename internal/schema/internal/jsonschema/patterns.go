@@ -3,6 +3,7 @@ package jsonschema
 import (
 	"regexp"
 	"regexp/syntax"
+	"strings"
 
 	"gregor/internal/schema/internal/limit"
 )
@@ -20,9 +21,9 @@ func (ps patterns) compile(pattern string, budget *limit.Budget) compiledPattern
 	if ok || !budget.Spend(20*len(pattern)) {
 		return compiled
 	}
-	if tree, err := syntax.Parse(pattern, syntax.Perl); err == nil {
+	if tree, err := syntax.Parse(goSyntax(pattern), syntax.Perl); err == nil {
 		if compiled.size = programSize(tree); budget.Spend(4 * compiled.size) {
-			compiled.expression, _ = regexp.Compile(pattern)
+			compiled.expression, _ = regexp.Compile(goSyntax(pattern))
 		}
 	}
 	ps[pattern] = compiled
@@ -35,6 +36,24 @@ func (ps patterns) match(pattern, text string, budget *limit.Budget) (matches, k
 		return false, false
 	}
 	return compiled.expression.MatchString(text), true
+}
+
+// goSyntax rewrites JavaScript's escape \uXXXX.
+func goSyntax(pattern string) string {
+	var result strings.Builder
+	for i := 0; i < len(pattern); i++ {
+		switch rest := pattern[i:]; {
+		case strings.HasPrefix(rest, `\u`) && len(rest) >= 6:
+			result.WriteString(`\x{` + rest[2:6] + `}`)
+			i += 5
+		case strings.HasPrefix(rest, `\\`):
+			result.WriteString(`\\`)
+			i++
+		default:
+			result.WriteByte(rest[0])
+		}
+	}
+	return result.String()
 }
 
 // programSize estimates the instructions of an expression, in which every counted repetition is written out.

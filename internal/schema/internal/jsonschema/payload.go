@@ -22,18 +22,14 @@ func (s *Schema) Decode(_ []int, payload []byte, maxSize int) ([]byte, error) {
 	return value, nil
 }
 
-// Encode validates a value, and appends it without white space.
+// Encode validates a value and appends it.
 func (s *Schema) Encode(dst []byte, _ []int, text []byte) ([]byte, error) {
-	compact := jsontext.Value(bytes.Clone(text))
-	if err := compact.Compact(jsontext.AllowInvalidUTF8(false), jsontext.AllowDuplicateNames(false)); err != nil {
-		return nil, fmt.Errorf("invalid JSON: %w", err)
-	}
 	var value any
-	if err := json.Unmarshal(compact, &value); err != nil {
+	if err := json.Unmarshal(text, &value); err != nil {
 		return nil, err
 	}
 	if err := s.validate(value); err != nil {
 		return nil, err
 	}
-	return append(dst, compact...), nil
+	return append(dst, text...), nil
 }

@@ -3,6 +3,7 @@ package jsonschema
 import (
 	"errors"
 	"fmt"
+	"math/big"
 	"strconv"
 	"strings"
 
@@ -14,10 +15,18 @@ func (s *Schema) validate(value any) error {
 	if err != nil {
 		return err
 	}
-	r := rehearsal{patterns: v.patterns}
+	r := rehearsal{patterns: v.patterns, offStep: map[*node][]any{}}
 	r.visit(s.root, measure(value), 0)
+	for _, numbers := range r.offStep {
+		r.budget.Spend(len(numbers) * r.divisions)
+	}
 	if err := r.budget.Err("validating the record"); err != nil {
 		return err
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for n, forbidden := range v.offStep {
+		forbidden.Enum = append([]any{}, r.offStep[n]...)
 	}
 	if err := v.resolved.Validate(value); err != nil {
 		return v.explain(err)
@@ -27,11 +36,11 @@ func (s *Schema) validate(value any) error {
 
 // explain keeps the innermost of the library's errors, and names its place in the user's schema.
 func (v *validator) explain(err error) error {
-	at := "#"
+	at := &node{at: "#"}
 	for ; errors.Unwrap(err) != nil; err = errors.Unwrap(err) {
 		number, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "validating "+defsPath), ":")
 		if i, err := strconv.Atoi(number); err == nil && i >= 0 && i < len(v.nodes) {
-			at = v.nodes[i].at
+			at = v.nodes[i]
 		}
 	}
 	reason := err.Error()
@@ -42,14 +51,18 @@ func (v *validator) explain(err error) error {
 		reason = "it must match exactly one of the alternatives"
 	case "not":
 		reason = "the schema excludes it"
+		if at.rules != nil && at.multipleOf != nil && at.not == nil {
+			reason = "it must be a multiple of " + at.multipleOf.RatString()
+		}
 	}
-	return fmt.Errorf("the value does not match the schema at %s: %s", at, reason)
+	return fmt.Errorf("the value does not match the schema at %s: %s", at.at, reason)
 }
 
 // instance is a JSON value with the size of each of its parts.
 type instance struct {
 	size       int
 	text       int // the length of a string
+	number     float64
 	items      []instance
 	properties map[string]instance
 }
@@ -57,6 +70,8 @@ type instance struct {
 func measure(value any) instance {
 	in := instance{size: 8}
 	switch value := value.(type) {
+	case float64:
+		in.number = value
 	case string:
 		in.size, in.text = in.size+len(value), len(value)
 	case []any:
@@ -79,6 +94,9 @@ func measure(value any) instance {
 type rehearsal struct {
 	patterns patterns
 	budget   limit.Budget
+
+	offStep   map[*node][]any // the numbers that violate each multipleOf
+	divisions int
 }
 
 func (r *rehearsal) visit(n *node, in instance, depth int) {
@@ -96,6 +114,13 @@ func (r *rehearsal) visit(n *node, in instance, depth int) {
 		return
 	}
 	r.budget.Spend(len(n.properties) + len(n.required) + len(in.properties) + len(in.items) + n.quoted/64)
+	if n.multipleOf != nil && r.budget.Spend(16) {
+		r.divisions++
+		exact, _ := new(big.Rat).SetString(strconv.FormatFloat(in.number, 'g', -1, 64))
+		if !exact.Quo(exact, n.multipleOf).IsInt() {
+			r.offStep[n] = append(r.offStep[n], in.number)
+		}
+	}
 	if n.pattern != "" {
 		r.budget.Spend(r.patterns[n.pattern].size * in.text / 64)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"sync"
 
 	"github.com/google/jsonschema-go/jsonschema"
 
@@ -18,12 +19,17 @@ type validator struct {
 	nodes    []*node
 	numbers  map[*node]int
 	patterns patterns
+
+	// The library divides floats, and finds that 19.99 is no multiple of 0.01. So each multipleOf becomes a list of
+	// forbidden numbers, which is filled from the record under mu.
+	mu      sync.Mutex
+	offStep map[*node]*jsonschema.Schema
 }
 
 const defsPath = "/$defs/"
 
 func newValidator(root *node) (*validator, error) {
-	v := &validator{numbers: map[*node]int{}, patterns: patterns{}}
+	v := &validator{numbers: map[*node]int{}, patterns: patterns{}, offStep: map[*node]*jsonschema.Schema{}}
 	top := v.ref(root)
 	top.Defs = map[string]*jsonschema.Schema{}
 	var budget limit.Budget
@@ -91,11 +97,14 @@ func (v *validator) translate(n *node) *jsonschema.Schema {
 		return &jsonschema.Schema{AllOf: v.list(n.all), AnyOf: v.list(n.alternatives)}
 	}
 	s := &jsonschema.Schema{
-		Pattern: n.pattern, UniqueItems: n.unique, Required: sortedKeys(n.required),
+		Pattern: goSyntax(n.pattern), UniqueItems: n.unique, Required: sortedKeys(n.required),
 		PrefixItems: v.list(n.prefix), Items: v.ref(n.items), Contains: v.ref(n.contains),
-		Properties: v.byName(n.properties), PatternProperties: v.byName(n.patterns),
+		Properties:           v.byName(n.properties),
 		AdditionalProperties: v.ref(n.additional), PropertyNames: v.ref(n.names), DependentSchemas: v.byName(n.dependent),
 		Not: v.ref(n.not), If: v.ref(n.condition), Then: v.ref(n.then), Else: v.ref(n.otherwise),
+	}
+	for pattern, schema := range n.patterns {
+		put(&s.PatternProperties, goSyntax(pattern), v.member(schema))
 	}
 	for i, name := range typeNames() {
 		if n.types&(1<<i) != 0 {
@@ -110,8 +119,8 @@ func (v *validator) translate(n *node) *jsonschema.Schema {
 		s.Enum = append(s.Enum, value)
 	}
 	if n.multipleOf != nil {
-		step, _ := n.multipleOf.Float64()
-		s.MultipleOf = &step
+		v.offStep[n] = &jsonschema.Schema{}
+		s.AllOf = []*jsonschema.Schema{{Not: v.offStep[n]}}
 	}
 	for i, field := range []**int{&s.MinContains, &s.MaxContains} {
 		if count, err := strconv.Atoi(n.containsRange[i]); err == nil {

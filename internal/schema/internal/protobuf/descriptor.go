@@ -35,7 +35,10 @@ func parseDescriptor(name string, raw []byte) (*descriptorpb.FileDescriptorProto
 	file.Name, file.SourceCodeInfo = nil, nil
 	longest, count := measureDescriptor(file.ProtoReflect())
 	err := cmp.Or(limit.Check(len(file.GetPackage())+longest, limit.Name, "bytes in a name"),
-		limit.Check(count, limit.Size/10, "declarations"))
+		limit.Check(count, maxDeclarations, "declarations"))
+	eachMessage(file.MessageType, func(m *descriptorpb.DescriptorProto) {
+		err = cmp.Or(err, limit.Check(len(m.Field), maxMembers, "fields in one message"))
+	})
 	if err != nil {
 		return nil, err
 	}

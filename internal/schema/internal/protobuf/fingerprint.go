@@ -32,6 +32,12 @@ func (s *Schema) serialize(linked linker.File) error {
 			}
 		}
 	}
+	// The printer gathers the extensions of one message into one block.
+	byExtendee := func(a, b *descriptorpb.FieldDescriptorProto) int {
+		return cmp.Compare(a.GetExtendee(), b.GetExtendee())
+	}
+	slices.SortStableFunc(file.Extension, byExtendee)
+	eachMessage(file.MessageType, func(m *descriptorpb.DescriptorProto) { slices.SortStableFunc(m.Extension, byExtendee) })
 	options := proto.MarshalOptions{Deterministic: true}
 	raw, err := options.Marshal(file)
 	if err != nil {

@@ -1,11 +1,11 @@
 package protobuf
 
 import (
+	"cmp"
 	"fmt"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/dynamicpb"
 
 	"gregor/internal/schema/internal/limit"
 )
@@ -19,7 +19,7 @@ const (
 // inspection walks a payload before the library decodes it. It refuses fields that the JSON would silently omit, and
 // payloads that would take much more memory than the JSON may.
 type inspection struct {
-	types   *dynamicpb.Types
+	types   resolver
 	maxSize int
 	cost    int
 }
@@ -35,7 +35,10 @@ func (in *inspection) message(m protoreflect.MessageDescriptor, data []byte, dep
 	if err := limit.CheckDepth(depth); err != nil {
 		return err
 	}
-	in.cost += messageCost + m.Fields().Len()
+	in.cost += messageCost
+	for i := range m.Fields().Len() {
+		in.cost += absentCost(m.Fields().Get(i))
+	}
 	var firstTwo [2][]byte
 	for len(data) > 0 {
 		number, wireType, n := protowire.ConsumeField(data)
@@ -63,11 +66,22 @@ func (in *inspection) message(m protoreflect.MessageDescriptor, data []byte, dep
 		}
 	}
 	if m.FullName() == "google.protobuf.Any" {
-		if packed, err := in.types.FindMessageByURL(string(firstTwo[0])); err == nil {
+		if packed := in.types.known(string(firstTwo[0])); packed != nil {
 			return in.message(packed.Descriptor(), firstTwo[1], depth+1)
 		}
 	}
 	return in.spend(0)
+}
+
+// absentCost is the size in JSON of a field that the payload omits.
+func absentCost(field protoreflect.FieldDescriptor) int {
+	switch {
+	case field.HasPresence():
+		return 1
+	case field.Enum() != nil:
+		return 8 + len(field.Name()) + len(field.Enum().Values().Get(0).Name())
+	}
+	return 8 + len(field.Name())
 }
 
 func (in *inspection) find(m protoreflect.MessageDescriptor, number protowire.Number) protoreflect.FieldDescriptor {
@@ -86,6 +100,8 @@ func (in *inspection) field(field protoreflect.FieldDescriptor, value []byte, de
 		in.cost += oneof.Fields().Len() // setting one field clears each of the others
 	}
 	switch wireType := wireTypeOf(field); {
+	case field.IsMap() && field.MapValue().Message() != nil: // an entry without a value stands for an empty message
+		return cmp.Or(in.message(field.MapValue().Message(), nil, depth), in.message(field.Message(), value, depth+1))
 	case field.Message() != nil:
 		return in.message(field.Message(), value, depth+1)
 	case wireType == protowire.BytesType:

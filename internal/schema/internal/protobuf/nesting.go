@@ -7,11 +7,18 @@ import (
 	"gregor/internal/schema/internal/limit"
 )
 
-// checkNesting limits the depth of brackets and the length of qualified names without parsing the file. The longest
-// word before a bracket stands for the name of what it opens.
+// The compiler's time grows with the square of a message's fields, and it needs kilobytes for each declaration.
+const (
+	maxMembers      = 10_000
+	maxDeclarations = 30_000
+)
+
+// checkNesting limits the depth of brackets, the declarations and their qualified names without parsing the file. The
+// longest word before a bracket stands for the name of what it opens.
 func checkNesting(text string) error {
-	scopes := []int{0} // the length of the qualified name at each open bracket
-	word, longest, dots := 0, 0, 0
+	scopes := []int{0}  // the length of the qualified name at each open bracket
+	members := []int{0} // the declarations so far in each open brace
+	word, longest, dots, declarations := 0, 0, 0, 0
 	for i := 0; i < len(text); i++ {
 		c := text[i]
 		if c == '_' || c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' {
@@ -41,7 +48,18 @@ func checkNesting(text string) error {
 		case ';':
 			longest, dots = 0, 0
 		}
-		err := cmp.Or(limit.CheckDepth(max(len(scopes)-1, dots)), limit.Check(name, limit.Name, "bytes in a name"))
+		if c == ';' || c == '{' {
+			declarations++
+			members[len(members)-1]++
+		}
+		if c == '{' {
+			members = append(members, 0)
+		} else if c == '}' {
+			members = members[:max(len(members)-1, 1)]
+		}
+		err := cmp.Or(limit.Check(declarations, maxDeclarations, "or more declarations"),
+			limit.Check(members[len(members)-1], maxMembers, "or more declarations in one block"),
+			limit.CheckDepth(max(len(scopes)-1, dots)), limit.Check(name, limit.Name, "bytes in a name"))
 		if err != nil {
 			return err
 		}

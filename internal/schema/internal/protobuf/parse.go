@@ -34,7 +34,7 @@ const (
 // Schema is a parsed .proto file.
 type Schema struct {
 	file              protoreflect.FileDescriptor
-	types             *dynamicpb.Types
+	types             resolver
 	serialized        string
 	plain, normalized [32]byte
 }
@@ -58,7 +58,7 @@ func Parse(text string, refs map[string]string) (*Schema, string, error) {
 	if s.file, err = register(&files, file); err != nil {
 		return nil, "", err
 	}
-	s.types = dynamicpb.NewTypes(&files)
+	s.types = resolver{dynamicpb.NewTypes(&files)}
 	return s, text, s.serialize(file)
 }
 
@@ -199,10 +199,17 @@ func markMapEntry(m *descriptorpb.DescriptorProto) bool {
 		if len(option.Name) == 1 && !option.Name[0].GetIsExtension() && option.Name[0].GetNamePart() == "map_entry" {
 			m.Options.MapEntry = proto.Bool(option.GetIdentifierValue() == "true")
 			m.Options.UninterpretedOption = slices.Delete(m.Options.UninterpretedOption, i, i+1)
-			return m.Options.GetMapEntry()
+			break
 		}
 	}
-	return false
+	if !m.GetOptions().GetMapEntry() {
+		return false
+	}
+	m.OneofDecl = nil // the fields may be declared optional, which means nothing in a map
+	for _, field := range m.Field {
+		field.OneofIndex, field.Proto3Optional = nil, nil
+	}
+	return true
 }
 
 func eachMessage(messages []*descriptorpb.DescriptorProto, visit func(*descriptorpb.DescriptorProto)) {

@@ -63,7 +63,7 @@ func follow(messages protoreflect.MessageDescriptors, indexes []int, skipEntries
 	return m
 }
 
-// Decode returns a message in Protobuf's JSON form, with the field names of the schema.
+// Decode returns a message in Protobuf's JSON form, with the field names of the schema and with zero values.
 func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) ([]byte, error) {
 	descriptor, err := s.messageAt(indexes)
 	if err != nil {
@@ -77,7 +77,7 @@ func (s *Schema) Decode(indexes []int, payload []byte, maxSize int) ([]byte, err
 	if err := (proto.UnmarshalOptions{Resolver: s.types}).Unmarshal(payload, message); err != nil {
 		return nil, err
 	}
-	text, err := protojson.MarshalOptions{Resolver: s.types, UseProtoNames: true}.Marshal(message)
+	text, err := protojson.MarshalOptions{Resolver: s.types, UseProtoNames: true, EmitDefaultValues: true}.Marshal(message)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,141 @@
+package avro
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/avro"
+
+	"gregor/internal/schema/internal/jsondoc"
+	"gregor/internal/schema/internal/limit"
+)
+
+// The library gets defaults and logical types only as these extra properties. It would expand defaults without a limit,
+// and refuse invalid defaults and decimals, which Java's library ignores and real schemas have.
+const (
+	hiddenDefault = "hidden default" // as JSON text
+	hiddenLogical = "hidden logicalType"
+)
+
+// StripComments removes the comments that Java's parser allows in a schema, and the parsers of other clients do not.
+func StripComments(text string) string {
+	var kept strings.Builder
+	start, inString := 0, false
+	for i := 0; i < len(text)-1; i++ {
+		switch two := text[i : i+2]; {
+		case two[0] == '"':
+			inString = !inString
+		case inString && two[0] == '\\':
+			i++
+		case !inString && (two == "//" || two == "/*"):
+			end := "*/"
+			if two == "//" {
+				end = "\n"
+			}
+			_, rest, _ := strings.Cut(text[i+2:], end)
+			next := len(text) - len(rest)
+			kept.WriteString(text[start:i] + " " + strings.Repeat("\n", strings.Count(text[i:next], "\n")))
+			start, i = next, next-1
+		}
+	}
+	return kept.String() + text[start:]
+}
+
+// read parses the JSON of a schema and adapts it, so that the library accepts what Java's accepts.
+func read(text string) (any, error) {
+	document, err := jsondoc.Parse(StripComments(text))
+	if err != nil {
+		return nil, err
+	}
+	var a adapter
+	a.schema(document, "")
+	return document, cmp.Or(a.err, a.budget.Err("parsing"))
+}
+
+type adapter struct {
+	budget limit.Budget
+	err    error
+}
+
+func (a *adapter) schema(value any, namespace string) {
+	branches, _ := value.([]any)
+	for _, branch := range branches {
+		a.schema(branch, namespace)
+	}
+	object, ok := value.(map[string]any)
+	if !ok || a.err != nil {
+		return
+	}
+	hide(object, "logicalType", hiddenLogical)
+	if kind, _ := object["type"].(string); isNamed(kind) {
+		namespace = a.definition(object, namespace)
+	}
+	fields, _ := object["fields"].([]any)
+	for _, field := range fields {
+		field, _ := field.(map[string]any)
+		a.field(field, namespace)
+	}
+	for _, key := range []string{"type", "items", "values"} {
+		a.schema(object[key], namespace)
+	}
+}
+
+func hide(object map[string]any, key, property string) {
+	delete(object, property)
+	if value, ok := object[key]; ok {
+		object[property] = jsondoc.Print(value)
+		delete(object, key)
+	}
+}
+
+// definition checks a named type and returns its namespace.
+func (a *adapter) definition(object map[string]any, namespace string) string {
+	if own, ok := object["namespace"].(string); ok {
+		namespace = own
+	} else if object["namespace"] == nil {
+		delete(object, "namespace")
+	}
+	name, _ := object["name"].(string)
+	if dot := strings.LastIndexByte(name, '.'); dot >= 0 {
+		namespace, name = name[:dot], name[dot+1:]
+	}
+	a.err = cmp.Or(a.err, limit.Check(len(namespace), limit.Name, "bytes in a namespace"), checkName(name))
+	if size, quoted := object["size"].(string); quoted && object["type"] == "fixed" {
+		a.err = fmt.Errorf("the size %q of %s must be a number without quotes", size, name)
+	}
+	symbols, _ := object["symbols"].([]any)
+	for _, symbol := range symbols {
+		a.err = cmp.Or(a.err, checkName(symbol))
+	}
+	// The library would let an alias without a namespace match in every namespace.
+	aliases, _ := object["aliases"].([]any)
+	for i, alias := range aliases {
+		if alias, ok := alias.(string); ok && !strings.Contains(alias, ".") && a.budget.Spend(len(namespace)) {
+			aliases[i] = namespace + "." + alias
+		}
+	}
+	return namespace
+}
+
+func (a *adapter) field(field map[string]any, namespace string) {
+	a.err = cmp.Or(a.err, checkName(field["name"]))
+	hide(field, "default", hiddenDefault)
+	hide(field, "logicalType", hiddenLogical)
+	if kind, _ := field["type"].(string); isNamed(kind) || kind == "array" || kind == "map" {
+		for _, key := range []string{"fields", "symbols", "size", "items", "values"} {
+			if field[key] != nil {
+				a.err = fmt.Errorf(`field %v: the type must be an object: "type": {"type": %q, %q: ...}`, field["name"], kind, key)
+			}
+		}
+	}
+	a.schema(field["type"], namespace)
+}
+
+func checkName(value any) error {
+	name, _ := value.(string)
+	if avro.JavaNaming(name) != nil {
+		return fmt.Errorf("invalid name %.100q: use letters, digits and _, and do not begin with a digit", name)
+	}
+	return limit.Check(len(name), limit.Name, "bytes in a name")
+}
