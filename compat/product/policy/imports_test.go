@@ -16,6 +16,8 @@ func mayImport() map[string][]string {
 
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 
+		"internal/schema": {"internal/schema"},
+
 		"broker":                 {"broker", "wire", "log"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
 		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest"},
