@@ -29,13 +29,12 @@ func (c *Coordinator) CommitCopied(
 		result <- err
 		return result
 	}
-	// An offset that stands still is written again now and then, or it would expire while the source has it.
-	now, renewAfter := c.config.Now().UnixMilli(), min(c.config.Settings.OffsetsRetention/4, time.Hour).Milliseconds()
+	now := c.config.Now().UnixMilli()
 	p.Event(id, func(m *machine, at group.Instant) group.Effects {
 		commit, empty := &group.Commit{Generation: -1}, m.summary().State == group.Empty.String()
 		for i, o := range offsets {
 			old, has := m.Committed(o.Partition)
-			same := old.Offset == o.Offset.Offset && old.Metadata == o.Offset.Metadata && (!empty || now-old.Committed < renewAfter)
+			same := old.Offset == o.Offset.Offset && old.Metadata == o.Offset.Metadata && (!empty || !c.needsRenewal(old, now))
 			if has && (same || !replaces(i, old, old.LeaderEpoch == copiedEpoch)) {
 				continue
 			}
@@ -53,6 +52,39 @@ func (c *Coordinator) CommitCopied(
 		return m.Commit(at, result, commit)
 	})
 	return result
+}
+
+// needsRenewal reports whether a copied offset should be written again, so that it does not expire.
+func (c *Coordinator) needsRenewal(o group.Offset, now int64) bool {
+	return now-o.Committed >= min(c.config.Settings.OffsetsRetention/4, time.Hour).Milliseconds()
+}
+
+// RenewCopied keeps the copied offsets of some topics from expiring. It does not wait for its writes.
+func (c *Coordinator) RenewCopied(topics map[string]bool) {
+	now := c.config.Now().UnixMilli()
+	due := func(offsets Offsets) (renewed []group.PartitionOffset) {
+		const perCommit = 200 // fits into a batch even with the longest metadata; the next call renews more
+		for p, o := range offsets {
+			if topics[p.Topic] && o.LeaderEpoch == copiedEpoch && c.needsRenewal(o, now) && len(renewed) < perCommit {
+				o.Committed = now
+				renewed = append(renewed, group.PartitionOffset{Partition: p, Offset: o})
+			}
+		}
+		return renewed
+	}
+	var ids []string
+	c.ForEach(func(g Summary, offsets Offsets) {
+		if len(due(offsets)) > 0 {
+			ids = append(ids, g.ID)
+		}
+	})
+	for _, id := range ids {
+		if p, err := c.findForCommit(id); err == nil {
+			p.Event(id, func(m *machine, at group.Instant) group.Effects {
+				return m.Commit(at, make(copyResult, 1), &group.Commit{Generation: -1, Offsets: due(m.AllCommitted)})
+			})
+		}
+	}
 }
 
 // CountCopied returns how many copied offsets the loaded groups have, by group and topic.

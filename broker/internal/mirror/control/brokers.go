@@ -20,6 +20,7 @@ const (
 	fitnessQuestion = relay.Question[link.Link, fitness]("mirror.fitness")
 	offsetsQuestion = relay.Question[offsetsRequest, []groupResult]("mirror.offsets")
 	copiesQuestion  = relay.Question[struct{}, copyCounts]("mirror.copies")
+	renewQuestion   = relay.Question[map[string]bool, struct{}]("mirror.renew")
 	extentsQuestion = relay.Question[[]string, extents]("mirror.extents")
 )
 
@@ -28,6 +29,7 @@ func (m *Manager) answerController() {
 	answerBrokers(m, fitnessQuestion, m.fitness)
 	answerBrokers(m, offsetsQuestion, m.commitOffsets)
 	answerBrokers(m, copiesQuestion, m.countCopies)
+	answerBrokers(m, renewQuestion, m.renewCopies)
 	answerBrokers(m, extentsQuestion, m.extents)
 }
 

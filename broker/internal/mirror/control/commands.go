@@ -46,7 +46,8 @@ func (m *Manager) setState(
 			}
 		}
 		result.Topics = []string{}
-		for _, t := range topics {
+		for i, t := range topics {
+			topics[i].record.CaughtUp = false // an interrupted promotion may have set it
 			if _, ok := rules.Next(t.Topic, to); ok || t.State == to || to == mirrorapi.Stopping {
 				result.Topics = append(result.Topics, t.name)
 			} else if len(s.Topics) > 0 {

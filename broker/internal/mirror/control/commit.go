@@ -59,6 +59,11 @@ func (m *Manager) countCopies(context.Context, struct{}) (copyCounts, error) {
 	return m.Groups.CountCopied(), nil
 }
 
+func (m *Manager) renewCopies(_ context.Context, topics map[string]bool) (struct{}, error) {
+	m.Groups.RenewCopied(topics)
+	return struct{}{}, nil
+}
+
 func (m *Manager) commitOffsets(ctx context.Context, req offsetsRequest) ([]groupResult, error) {
 	results, err := m.beginCommits(req)
 	if err != nil {

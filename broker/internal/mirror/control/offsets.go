@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/remote"
+	"gregor/internal/mirrorapi"
 )
 
 // offsetBytesPerRequest keeps a request within the size of a question, and a commit within that of a batch.
@@ -50,6 +51,22 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic, exact bool) err
 	}
 	r.mu.Unlock()
 	return r.note(aboutGroups, err, append(warnings, refused...)...)
+}
+
+// keepOffsets renews the offsets that a round could not copy. A failover needs them however long the source is gone.
+func (w *worker) keepOffsets(ctx context.Context, roundBegan time.Time) {
+	w.mu.Lock()
+	copied := !w.copiedAt.Before(roundBegan)
+	w.mu.Unlock()
+	stalled := map[string]bool{}
+	for _, t := range unpromoted(w.topics()) {
+		if !copied || t.State != mirrorapi.Mirroring {
+			stalled[t.name] = true
+		}
+	}
+	if len(stalled) > 0 && w.stored().Groups != "" {
+		_, _ = askAll(ctx, w.Self(), renewQuestion, stalled, w.manager.renewCopies) // the next round asks again
+	}
 }
 
 // readOffsets returns the offsets by group, after an error as many as it could read.

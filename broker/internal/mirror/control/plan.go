@@ -94,6 +94,10 @@ func (p *plan) checkSource(ctx context.Context) (err error) {
 		p.warn("the source's login is stored unencrypted in the data directory; to encrypt it, set " +
 			"password.encoder.secret and restart the broker")
 	}
+	if n := len(p.source.Brokers()); p.request.Source != nil && n > 1 && len(p.next.Servers) == 1 {
+		p.warn("bootstrap.servers has one address for the source's %d brokers; unless it leads to all of them, list more, "+
+			"or a broker that restarts here copies nothing while that one is down", n)
+	}
 	return checkSize(p.next, p.listing)
 }
 

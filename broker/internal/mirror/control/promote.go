@@ -139,5 +139,8 @@ func (p *promotion) commit(ctx context.Context) error {
 		return errors.New("the link's topics have just changed")
 	}
 	p.decided = true
+	for i := range p.mirroring {
+		p.mirroring[i].record.CaughtUp = true
+	}
 	return p.command(ctx, p.req, "mirror promoted", p.mirroring, len(p.named) == 0, mirrorapi.Stopping)
 }

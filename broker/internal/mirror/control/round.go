@@ -28,6 +28,7 @@ func (w *worker) followSource() {
 			}
 			return err
 		}))
+		w.keepOffsets(w.life, began)
 		w.sourceDue.wait(w.life, max(w.Interval-time.Since(began), w.Interval/5))
 	}
 }

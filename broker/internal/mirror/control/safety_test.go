@@ -2,11 +2,16 @@ package control_test
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/coordinator/groupcoord"
+	"gregor/broker/internal/mirror/control"
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/internal/mirrorapi"
 )
@@ -70,6 +75,38 @@ func TestPromoteNamesWhatDiffersFromTheSource(t *testing.T) {
 	mirror.refuses(mirrorapi.Promote, mirrorapi.StopRequest{QuietMs: 1}, `exist here: "taken"`)
 	mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Exclude: new("taken")})
 	wantText(t, fmt.Sprint(mirror.promoteUntil("").Warnings), `no longer shows: "g-deleted"`, `"g-rehearsed" is further here`)
+}
+
+func TestCopiedOffsetsOutliveTheSource(t *testing.T) {
+	source, mirror := linked(t)
+	source.commit("g", 2)
+	mirror.awaitOffset("g", 2)
+	mirror.commit("own", 1)
+	source.broker.Kill()
+	mirror.broker.Stop()
+	var days atomic.Int64
+	now := func() time.Time { return time.Now().AddDate(0, 0, int(days.Load())) }
+	b := brokertest.New(t, broker.Config{Now: now}, mirror.broker.DataDir(), kafkatest.QuickGroups()...)
+	brokertest.Replace(b, func(c control.Config) control.Config {
+		c.Interval = 20 * time.Millisecond
+		return c
+	})
+	mirror = sideOf(b.MustStart())
+	days.Store(5)
+	kafkatest.WaitFor(t, func() (renewed bool) {
+		b.Groups().View("g", func(v groupcoord.View) {
+			for _, o := range v.Offsets {
+				renewed = o.Committed > time.Now().UnixMilli()
+			}
+		})
+		return renewed
+	})
+	days.Store(10)
+	kafkatest.WaitFor(t, func() bool {
+		b.Groups().Expire()
+		return mirror.FetchOffset("own", "t").Offset == -1
+	})
+	mirror.awaitOffset("g", 2)
 }
 
 func TestAMirrorIsNotExported(t *testing.T) {

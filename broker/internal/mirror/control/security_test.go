@@ -127,7 +127,7 @@ func TestQuestionsNeedRights(t *testing.T) {
 		user.refuses(question, named(), "ALTER")
 		user.refuses(question+".controller", named(), "ALTER")
 	}
-	for _, question := range []string{"mirror.report", "mirror.fitness", "mirror.offsets"} {
+	for _, question := range []string{"mirror.report", "mirror.fitness", "mirror.offsets", "mirror.copies", "mirror.renew"} {
 		user.refuses(question, named(), "CLUSTER_ACTION")
 	}
 }

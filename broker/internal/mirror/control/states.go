@@ -69,14 +69,15 @@ func namesOf(topics []topic) []string {
 	return names
 }
 
-// move gives another state to those topics that can take it and have not changed meanwhile. For a failure or a
-// promotion it stores their records too. The caller holds changing.
+// move gives another state to those topics that can take it and have not changed meanwhile. It first stores
+// the records that the caller has changed. The caller holds changing.
 func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) error {
 	moving, records := map[string]topic{}, map[string]*link.Record{}
 	for _, t := range topics {
 		if _, ok := rules.Next(t.Topic, to); ok && w.unchanged(t) {
-			if moving[t.name] = t; to == mirrorapi.Failed || to == mirrorapi.Promoted {
-				t.record.Skipped = w.stored().records[t.name].Skipped
+			before := w.stored().records[t.name]
+			moving[t.name], t.record.Skipped = t, before.Skipped
+			if t.record != before {
 				records[t.name] = &t.record
 			}
 		}
@@ -95,7 +96,7 @@ func (w *worker) move(ctx context.Context, topics []topic, to mirrorapi.State) e
 	}
 	for _, name := range names {
 		if to == mirrorapi.Failed {
-			w.logger.Error("mirror topic failed", "topic", name, "reason", records[name].Failure)
+			w.logger.Error("mirror topic failed", "topic", name, "reason", moving[name].record.Failure)
 		} else {
 			w.logger.Info("mirror topic changed its state", "topic", name, "state", to)
 		}
@@ -143,6 +144,12 @@ func (w *worker) applyReports(ctx context.Context) error {
 	for _, t := range inState(topics, mirrorapi.Stopping) {
 		if stop := reports[t.name].Stop(); stop != nil {
 			stop.TopicID, stop.SourceID = controller.FormatID(t.local.ID), controller.FormatID(t.SourceID)
+			if t.record.CaughtUp {
+				stop.LagMs = 0
+				for n, lag := range stop.Lags {
+					stop.Lags[n] = max(lag, 0)
+				}
+			}
 			t.record = link.Record{Stop: stop}
 			stopped = append(stopped, t)
 		}

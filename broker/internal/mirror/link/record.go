@@ -19,7 +19,9 @@ type Record struct {
 	// Skipped is the most offsets that the leaders have reported as deleted at the source before they were copied. They
 	// count in memory, so it may be too low.
 	Skipped int64 `json:"skipped,omitempty"`
-	Stop    *Stop `json:"stop,omitempty"`
+	// CaughtUp says that the topic is stopping for a promotion, which a leader that is elected later cannot know.
+	CaughtUp bool  `json:"caught_up,omitempty"`
+	Stop     *Stop `json:"stop,omitempty"`
 	// Reversed says that the source has adopted the promoted topic, so its records above the fork are no loss.
 	Reversed bool `json:"reversed,omitempty"`
 }

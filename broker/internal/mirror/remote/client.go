@@ -57,6 +57,13 @@ func (c *Client) ClusterID() string {
 	return c.clusterID
 }
 
+// Brokers returns the ids of the brokers that the source has last named.
+func (c *Client) Brokers() []int32 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.brokers))
+}
+
 // Close ends the connections, and the requests on them.
 func (c *Client) Close() {
 	c.mu.Lock()
@@ -220,9 +227,7 @@ func (c *Client) learn(resp *kmsg.MetadataResponse) error {
 // eachBroker calls f for all known brokers, several at a time, and returns the first error. f calls merge for whatever
 // changes shared results.
 func (c *Client) eachBroker(f func(broker int32, merge func(func())) error) error {
-	c.mu.Lock()
-	ids := slices.Sorted(maps.Keys(c.brokers))
-	c.mu.Unlock()
+	ids := c.Brokers()
 	var merging sync.Mutex
 	errs := make([]error, len(ids))
 	_ = controller.InParallel(len(ids), func(i int) error {
