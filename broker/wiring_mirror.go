@@ -45,6 +45,7 @@ func (b *Broker) newMirrorFetchers(s *services) *fetcher.Manager {
 			defer b.maintenance.CheckRetention()
 			return b.store.Dirs.CheckpointStarts()
 		},
+		Memory: 4 * int64(b.conf.Replication.FetchResponseMaxBytes), // which follows the memory limit
 		Logger: b.logger,
 	})
 	b.replicas.Observe(fetchers.Observer())

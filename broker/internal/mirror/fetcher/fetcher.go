@@ -20,6 +20,8 @@ const (
 	// The source exceeds these limits only for a single batch that is larger.
 	maxResponseBytes  = 8 << 20
 	maxPartitionBytes = 4 << 20
+	// minResponseBytes is the least share of Config.Memory.
+	minResponseBytes = 64 << 10
 	// maxWait is how long the source may park a fetch, and so how long a new partition may have to wait.
 	maxWait = 250 * time.Millisecond
 	// A response must begin within responseTimeout, and be complete within transferTimeout.
@@ -139,6 +141,7 @@ func (f *fetcher) disconnect() {
 	if f.conn != nil {
 		_ = f.conn.Close() // nothing of it is needed any more
 		f.conn = nil
+		f.manager.connected.Add(-1)
 	}
 	f.session.Restart()
 }
@@ -147,6 +150,7 @@ func (f *fetcher) disconnect() {
 func (f *fetcher) round(ctx context.Context) (err error) {
 	if f.conn == nil {
 		if f.conn, err = f.manager.config.Dial(f.source, ctx, f.address); err == nil {
+			f.manager.connected.Add(1)
 			_, err = askMetadata(ctx, f.conn, f.source, nil)
 		}
 		return err
@@ -187,12 +191,18 @@ func (f *fetcher) round(ctx context.Context) (err error) {
 func (f *fetcher) newRequest() *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, _ = f.conn.Version(req) // askMetadata has checked it
-	req.ReplicaID, req.MinBytes, req.MaxBytes = -1, 1, maxResponseBytes
+	req.ReplicaID, req.MinBytes, req.MaxBytes = -1, 1, f.manager.responseBytes(f.source.Rate)
 	req.MaxWaitMillis = int32(maxWait.Milliseconds())
-	if rate := f.source.Rate; rate > 0 {
-		req.MaxBytes = int32(min(max(rate/4, 4<<10), maxResponseBytes))
-	}
 	return req
+}
+
+// responseBytes is how much a connection of a link with the given rate asks for.
+func (m *Manager) responseBytes(rate int64) int32 {
+	size := min(max(m.config.Memory/m.connected.Load(), minResponseBytes), maxResponseBytes)
+	if rate > 0 {
+		size = min(size, max(rate/4, 4<<10))
+	}
+	return int32(size)
 }
 
 // fetch sends a request, and sets the time before which the next must not be sent.

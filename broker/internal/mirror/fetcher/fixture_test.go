@@ -98,6 +98,7 @@ func (w *world) boot() {
 	w.replicas.Connect(replica.Peers{Health: func(int32) isr.Health { return isr.Healthy }, Propose: func(*replica.Partition) {}})
 	w.must(w.replicas.Open(w.t.Context(), 1, w.dirs, w.readConfig, nil))
 	w.manager = New(Config{
+		Memory:  40 << 20,
 		Catalog: w.replicas.Catalog(), Dial: w.dial, ReadConfig: w.readConfig, Logger: logger,
 		Sync: context.Context.Err, NoteAppend: func(error) {}, StartsMoved: w.dirs.CheckpointStarts,
 		Source: func(context.Context, string) (s *link.Source, _ error) {

@@ -41,7 +41,9 @@ type Config struct {
 	NoteAppend func(error)
 	// StartsMoved stores the log start offsets and deletes the segments below them.
 	StartsMoved func() error
-	Logger      *slog.Logger
+	// Memory is what all connections together ask for in one fetch each.
+	Memory int64
+	Logger *slog.Logger
 }
 
 // Manager keeps the fetchers in step with the catalog.
@@ -52,7 +54,8 @@ type Manager struct {
 	goroutines sync.WaitGroup
 	wake       log.Signal
 	startMoved atomic.Bool
-	converting sync.Mutex // see upConvert
+	connected  atomic.Int64 // fetchers that have a connection
+	converting sync.Mutex   // see upConvert
 	warnings   loglimit.Limiter
 	routers    map[string]*router // by link; belongs to run
 
