@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/mirrorlog"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/producer"
@@ -16,6 +17,7 @@ import (
 
 // Log is the log of one partition. All methods may be called concurrently.
 type Log struct {
+	mirrorSlot
 	fs        vfs.FS
 	handles   *HandleCache
 	logger    *slog.Logger
@@ -94,6 +96,7 @@ func (e *offlineError) Is(target error) bool { return target == ErrOffline }
 
 func newLog(o Options) *Log {
 	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, onOffline: o.Offline, role: newRole()}
+	l.mirrorSlot = mirrorlog.NewSlot(mirrorRole{l})
 	l.earliest, l.opened = o.Earliest, time.Now()
 	if l.handles == nil {
 		l.handles = NewHandleCache(o.FS, ownHandles)

@@ -7,9 +7,8 @@ import (
 	"gregor/log/batch"
 )
 
-// MirrorRole is for gregor's broker, whose leaders can copy their records from another cluster. Its result has an
-// internal type, which is not part of this package's API.
-func (l *Log) MirrorRole() mirrorlog.Role { return mirrorRole{l} }
+// mirrorSlot has an unexported name, so that embedding it exports nothing.
+type mirrorSlot = mirrorlog.Slot
 
 type mirrorRole struct{ log *Log }
 

@@ -22,9 +22,9 @@ const sourceEpoch = 99
 
 func leadMirror(t *testing.T, l *Log, epoch int32) mirrorlog.Writer {
 	t.Helper()
-	l.MirrorRole().Set(true)
+	mirrorlog.RoleOf(l).Set(true)
 	must(t, l.Lead(epoch, NoLimit))
-	w, err := l.MirrorRole().Open(epoch)
+	w, err := mirrorlog.RoleOf(l).Open(epoch)
 	must(t, err)
 	return w
 }
@@ -78,7 +78,7 @@ func TestMirrorHasOneWriter(t *testing.T) {
 		"open":      func(l *Log, _ mirrorlog.Writer) { leadMirror(t, l, 1) },
 		"epoch":     func(l *Log, _ mirrorlog.Writer) { must(t, l.Lead(2, NoLimit)) },
 		"follow":    func(l *Log, _ mirrorlog.Writer) { l.Follow(1); must(t, l.Lead(1, NoLimit)) },
-		"promotion": func(l *Log, _ mirrorlog.Writer) { l.MirrorRole().Set(false); l.MirrorRole().Set(true) },
+		"promotion": func(l *Log, _ mirrorlog.Writer) { mirrorlog.RoleOf(l).Set(false); mirrorlog.RoleOf(l).Set(true) },
 	} {
 		l := mustOpen(t, options(newFS(t)))
 		w := leadMirror(t, l, 1)
@@ -125,7 +125,7 @@ func wantStopped(t *testing.T, got mirrorlog.Stopped) {
 // collide writes as local producers that have the ids of sourceProducers.
 func collide(t *testing.T, l *Log) {
 	t.Helper()
-	l.MirrorRole().Set(false)
+	mirrorlog.RoleOf(l).Set(false)
 	must(t, errors.Join(l.Lead(50, NoLimit), l.Flush()))
 	if known := l.Producers(); len(known) > 0 || l.LastStable() != l.EndOffset() {
 		t.Fatalf("the log knows %+v, and is stable up to %d of %d", known, l.LastStable(), l.EndOffset())
@@ -168,7 +168,7 @@ func TestResetMarkerPreventsCollisions(t *testing.T) {
 			w := leadMirror(t, l, 1)
 			mustMirror(t, w, sourceProducers()...)
 			wantStopped(t, mustStop(t, w, 1))
-			l.MirrorRole().Set(false)
+			mirrorlog.RoleOf(l).Set(false)
 			for range 4 {
 				mustAppend(t, l, atSource(100, nil, false))
 			}
@@ -208,7 +208,7 @@ func TestSearchForRetriesEndsAtTheResetMarker(t *testing.T) {
 	w := leadMirror(t, l, 1)
 	mustMirror(t, w, sourceProducers()...)
 	mustStop(t, w, 1)
-	l.MirrorRole().Set(false)
+	mirrorlog.RoleOf(l).Set(false)
 	mustAppend(t, l, atSource(0, &batch.Producer{ID: 1, Sequence: 1}, false))
 	l = reopenWithout(t, o, l, batchesExt)
 	if a, err := appendTo(l, atSource(0, &batch.Producer{ID: 1}, false), 1); !errors.Is(err, producer.ErrOutOfOrder) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"gregor/internal/mirrorlog"
 	"gregor/log"
 	"gregor/log/batch"
 	"gregor/log/vfs/crashfs"
@@ -19,9 +20,9 @@ func TestSearchIgnoresWhatAMirrorHasCopied(t *testing.T) {
 	l, err := log.Open(log.Options{FS: crashfs.New(), Dir: "/t-0", LogStart: -1})
 	must(err)
 	defer l.Abandon()
-	l.MirrorRole().Set(true)
+	mirrorlog.RoleOf(l).Set(true)
 	must(l.Lead(0, log.NoLimit))
-	mirror, err := l.MirrorRole().Open(0)
+	mirror, err := mirrorlog.RoleOf(l).Open(0)
 	must(err)
 	for _, promoted := range []bool{false, true} {
 		var b batch.Builder

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/internal/mirrorlog"
 	"gregor/log"
 )
 
@@ -77,7 +78,7 @@ func (m *Manager) configureLogs(partitions []*Partition) {
 	for _, p := range partitions {
 		if p.Log != nil {
 			p.Log.SetConfig(LogConfig(*p.Topic.Config(), m.producerExpiryMs()))
-			p.Log.MirrorRole().Set(p.Topic.Config().Mirror != "")
+			mirrorlog.RoleOf(p.Log).Set(p.Topic.Config().Mirror != "")
 		}
 	}
 }
