@@ -38,7 +38,7 @@ func (c *cursor) checkTombstones(now time.Time) error {
 	}
 	return failf("the copy has been behind for longer than delete.retention.ms=%d, and the source has compacted what "+
 		"follows offset %d, so deletions may be missing; raise that setting at the source, and then delete the topic "+
-		"here to copy it again, or resume it if deleted keys may stay", conf.DeleteRetentionMs, end-1)
+		"here to copy it again; if deleted keys may stay, raise it here too and resume", conf.DeleteRetentionMs, end-1)
 }
 
 // expectMore notes that the source's high watermark is above the cursor.

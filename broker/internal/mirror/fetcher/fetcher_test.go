@@ -92,6 +92,7 @@ func TestChangedSourceFailsAndChangesNothing(t *testing.T) {
 		"other cluster":  {func(w *world, l *sourceLog) { w.clusterID = "other"; l.write("x") }, `"other"`},
 		"marker lost":    {func(_ *world, l *sourceLog) { l.start, l.end = 9, 9 }, "open transaction"},
 		"tombstone lost": {func(_ *world, l *sourceLog) { l.write("", "x") }, "delete.retention.ms=1000"},
+		"how to go on":   {func(_ *world, l *sourceLog) { l.write("", "x") }, "raise it here too and resume"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, 1, func(w *world) {
