@@ -95,7 +95,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 // openHTTP binds the listeners of the console and the schema registry, if they have any. The Kafka listeners must be
 // open, since they read these certificates with their own.
 func (b *Broker) openHTTP(s *services) error {
-	err := b.http.Open(console.Config{
+	return b.http.Open(b.settings.Subscribe, console.Config{
 		Settings:     b.settings.Current,
 		Certificates: b.listeners.TLS(),
 		Users:        b.listeners.SASL().Users(),
@@ -105,8 +105,6 @@ func (b *Broker) openHTTP(s *services) error {
 		Logger:       b.logger,
 		Now:          b.now,
 	})
-	b.settings.Subscribe(b.http.WarnIfClosed)
-	return err
 }
 
 // attachMonitor gives the metrics their sources, and reports the broker as started.

@@ -11,8 +11,9 @@ type Set struct {
 	Console, Registry *Server
 }
 
-// Open binds the listeners that the settings ask for. Shutdown must be called after an error too.
-func (s *Set) Open(c Config) (err error) {
+// Open binds the listeners that the settings ask for, and subscribes to later settings. Shutdown must be called after
+// an error too.
+func (s *Set) Open(subscribe func(func(*config.Server)), c Config) (err error) {
 	conf := c.Settings()
 	if conf.HTTP.Address != "" {
 		s.Console, err = Listen(c)
@@ -20,6 +21,7 @@ func (s *Set) Open(c Config) (err error) {
 	if conf.Registry.Address != "" && err == nil {
 		s.Registry, err = listenRegistry(c)
 	}
+	subscribe(s.warnIfClosed)
 	return err
 }
 
@@ -37,8 +39,8 @@ func (s *Set) Serve() { s.each((*Server).Serve) }
 // Shutdown is Server.Shutdown for each listener.
 func (s *Set) Shutdown(ctx context.Context) { s.each(func(server *Server) { server.Shutdown(ctx) }) }
 
-// WarnIfClosed logs the listeners that new settings close, because they now need a login and have no TLS.
-func (s *Set) WarnIfClosed(current *config.Server) {
+// warnIfClosed logs the listeners that new settings close, because they now need a login and have no TLS.
+func (s *Set) warnIfClosed(current *config.Server) {
 	s.each(func(server *Server) {
 		if server.site.in(current).LoginReason != "" && !server.encrypted() {
 			server.config.Logger.Warn("the "+server.site.name+" is closed, and the broker will not start again with "+

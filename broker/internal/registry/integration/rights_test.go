@@ -82,6 +82,11 @@ func TestTopicACLsApply(t *testing.T) {
 		PUT /mode/t-key {"mode":"IMPORT"} -> 200
 		POST /subjects/t-key/versions {$B,"id":2147483647} -> 40301 cluster
 		DELETE /subjects/t-value -> 200`)
+	play(c.As("writer"), "POST /subjects/:.new:t/versions {$A} -> 40301 cluster")
+	play(c.As("admin"), `PUT /config/:.new: {"compatibility":"FULL"} -> 200
+		POST /subjects/t/versions {$USER,"references":[{"name":"R","subject":"secret-value","version":1}]} -> 200`)
+	play(c.As("writer"), `POST /subjects/:.new:t/versions {$A} -> 200
+		POST /compatibility/subjects/t/versions?verbose=true {$B} -> 200 false & need DESCRIBE`)
 	wantText(t, log.String(), `change="delete subject" subject=t-value versions=[1]`)
 }
 

@@ -154,6 +154,14 @@ func (s *State) Referrers(k VersionKey, f Filter) (versions []*Version) {
 	return versions
 }
 
+// HasContext reports whether a context has defaults of its own, or has had a schema.
+func (s *State) HasContext(context string) bool {
+	config, mode := s.Own(Qualify(context, ""))
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return context == DefaultContext || config != nil || mode != "" || s.highest[context] > 0
+}
+
 // Retired returns, by context, the highest id that compaction may remove from the log.
 func (s *State) Retired() map[string]int32 {
 	s.mu.RLock()

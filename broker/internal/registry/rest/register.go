@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -24,6 +25,12 @@ type registration struct {
 func (c *call) register() (any, error) {
 	if err := cmp.Or(c.check(api.Write, c.subject), model.CheckSubject(c.subject)); err != nil {
 		return nil, err
+	}
+	// A new context starts with ids that records carry already, and lookups by id search all contexts.
+	if context := model.ContextOf(c.subject); !c.state.HasContext(context) {
+		if err := c.req.Check(api.AlterConfigs, api.Cluster()); err != nil {
+			return nil, fmt.Errorf("to create the context %q, %w", context, err)
+		}
 	}
 	for {
 		// The checks may take long, so other changes go on meanwhile.
