@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"gregor/broker/internal/controlplane/membership"
+	"gregor/broker/internal/mirror/fetcher"
 	"gregor/broker/internal/registry"
 	"gregor/broker/internal/security/acl/authorizer"
 	"gregor/log/logdir"
@@ -82,7 +83,7 @@ type services struct {
 	registry     *registry.Service // nil while it is off
 	records      recordParts
 	replication  replicationParts
-	mirror       mirrorParts
+	mirror       *fetcher.Manager
 	inspection   inspectionParts
 }
 
@@ -106,7 +107,7 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 	b.server.Serve()
 	b.http.Serve()
 	b.maintenance.Start(b.store.Dirs)
-	s.mirror.fetchers.Start()
+	s.mirror.Start()
 	if b.quorum != nil {
 		go b.stopWithQuorum()
 	}

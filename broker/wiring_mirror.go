@@ -10,27 +10,13 @@ import (
 	"gregor/broker/internal/replication/replica"
 )
 
-// mirrorParts holds what copies topics from other clusters.
-type mirrorParts struct {
-	sources  *link.Sources
-	report   link.Reporter
-	fetchers *fetcher.Manager // which serve starts
-}
-
-// startMirror builds the parts of a mirror. They do nothing until a link exists.
+// startMirror builds what copies topics from other clusters. It does nothing until a link exists.
 func (b *Broker) startMirror(ctx context.Context, s *services) error {
-	s.mirror.sources = link.NewSources(b.store.Tree, b.settings.Current)
-	b.onStop(s.mirror.sources.Close)
-	s.mirror.fetchers = b.newMirrorFetchers(s)
-	s.mirror.report = s.mirror.fetchers.Report
-	testhook.Visit(ctx, &s.mirror.fetchers)
-	return nil
-}
-
-func (b *Broker) newMirrorFetchers(s *services) *fetcher.Manager {
-	fetchers := fetcher.New(fetcher.Config{
+	sources := link.NewSources(b.store.Tree, b.settings.Current)
+	b.onStop(sources.Close)
+	s.mirror = fetcher.New(fetcher.Config{
 		Catalog:    b.replicas.Catalog(),
-		Source:     s.mirror.sources.Get,
+		Source:     sources.Get,
 		Dial:       (*link.Source).Dial,
 		Sync:       func(ctx context.Context) error { return metatree.Sync(ctx, b.store.Tree) },
 		ReadConfig: b.store.Controller.TopicConfig,
@@ -48,7 +34,8 @@ func (b *Broker) newMirrorFetchers(s *services) *fetcher.Manager {
 		Memory: 4 * int64(b.conf.Replication.FetchResponseMaxBytes), // which follows the memory limit
 		Logger: b.logger,
 	})
-	b.replicas.Observe(fetchers.Observer())
-	b.onStop(fetchers.Stop)
-	return fetchers
+	b.replicas.Observe(s.mirror.Observer())
+	b.onStop(s.mirror.Stop)
+	testhook.Visit(ctx, &s.mirror)
+	return nil
 }

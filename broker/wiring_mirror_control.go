@@ -21,7 +21,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Groups:     s.coordinators.groups,
 		ACLs:       s.acls,
 		Questions:  s.inspection.questions,
-		Report:     s.mirror.report,
+		Report:     s.mirror.Report,
 		Settings:   b.settings.Current,
 		Self:       func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) },
 		Members:    b.knownBrokers,

@@ -134,7 +134,7 @@ func (b *Broker) attachMonitor(s *services) {
 		Conversions:   b.conversions.Stats,
 		DeadLetters:   s.records.deadLetters.Stats,
 		Delivery:      s.records.delivery.Stats,
-		Mirror:        s.mirror.fetchers.Stats,
+		Mirror:        s.mirror.Stats,
 		ShareFetches:  s.records.shareFetches.Stats,
 		IsController:  b.store.Controller.Seated,
 		Controller:    s.controlPlane.member.ControllerStats,
