@@ -9,6 +9,7 @@
 //	inspect/topicview     topics and partitions
 //	inspect/recordview    reading, searching and producing records
 //	inspect/recordmatch   the conditions of a search: text, JSON fields and headers
+//	inspect/schemaview    subjects of the schema registry, and the schemas of records
 //	inspect/groupview     groups and their offsets
 //	inspect/groupexplain  why a group rebalanced, and whether its consumers are slow, stuck or gone
 //	inspect/txnview       transactions
@@ -31,5 +32,5 @@
 //	headerlimit      bounds the memory of HTTP headers, also on the metrics listener
 //
 // The pages and JSON routes of each subject are below console: overviewweb, topicweb, recordweb, groupweb, txnweb,
-// settingsweb, moveweb, mirrorweb, clientweb and accessweb.
+// schemaweb, settingsweb, moveweb, mirrorweb, clientweb and accessweb.
 package observe
