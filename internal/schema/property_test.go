@@ -113,12 +113,16 @@ func avroPayload(dst []byte, t, root *avro.SchemaNode, random *schematest.Source
 	return avroPayload(dst, root, root, random)
 }
 
+func descriptorOf(s *Schema) *descriptorpb.FileDescriptorProto {
+	var file descriptorpb.FileDescriptorProto
+	must(0, proto.Unmarshal(must(base64.StdEncoding.DecodeString(s.Serialized())), &file))
+	return &file
+}
+
 // Protobuf reads almost anything without an error, so this demands that each field that both schemas have arrives.
 func TestCompatibleProtobufIsReadable(t *testing.T) {
 	empty := func(s *Schema) *dynamicpb.Message {
-		var file descriptorpb.FileDescriptorProto
-		must(0, proto.Unmarshal(must(base64.StdEncoding.DecodeString(s.Serialized())), &file))
-		return dynamicpb.NewMessage(must(protodesc.NewFile(&file, nil)).Messages().ByName("M"))
+		return dynamicpb.NewMessage(must(protodesc.NewFile(descriptorOf(s), nil)).Messages().ByName("M"))
 	}
 	eachCompatiblePair(t, Protobuf, schematest.Protobuf, func(reader, writer *Schema, random *schematest.Source) error {
 		for range 5 {

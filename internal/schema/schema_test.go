@@ -1,8 +1,11 @@
 package schema
 
 import (
+	"encoding/base64"
 	"strings"
 	"testing"
+
+	"google.golang.org/protobuf/proto"
 )
 
 const proto3 = `syntax = "proto3"; `
@@ -112,6 +115,18 @@ func TestDescriptorAndTextAreOneSchema(t *testing.T) {
 			printed.Fingerprint(false) != original.Fingerprint(false) {
 			t.Errorf("%s\nbecame\n%s", text, printed.Text())
 		}
+	}
+}
+
+func TestDescriptorWithoutJSONNames(t *testing.T) {
+	original := parse(t, Protobuf, message(`int32 order_id = 1; int32 _a__b_1c_ = 2;`))
+	file := descriptorOf(original)
+	for _, field := range file.MessageType[0].Field {
+		field.JsonName = nil
+	}
+	generated := parse(t, Protobuf, base64.StdEncoding.EncodeToString(must(proto.Marshal(file))))
+	if generated.Fingerprint(false) != original.Fingerprint(false) {
+		t.Errorf("%s\nbecame\n%s", original.Text(), generated.Text())
 	}
 }
 

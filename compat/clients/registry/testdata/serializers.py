@@ -16,6 +16,11 @@ from google.protobuf import descriptor_pb2, json_format, message_factory
 job = json.loads(sys.argv[1])
 registry = SchemaRegistryClient({"url": job["Registry"]})
 files = descriptor_pb2.FileDescriptorSet.FromString(base64.b64decode(job["Descriptors"]))
+messages = [message for file in files.file for message in file.message_type]
+for message in messages:
+    messages.extend(message.nested_type)
+    for field in message.field:
+        field.ClearField("json_name")  # as in the code that protoc generates for Python
 events = message_factory.GetMessages(files.file)["shop.Events"]
 Order = message_factory.GetMessageClass(events.DESCRIPTOR.nested_types_by_name["Order"])
 

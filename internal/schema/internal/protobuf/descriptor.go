@@ -42,12 +42,30 @@ func parseDescriptor(name string, raw []byte) (*descriptorpb.FileDescriptorProto
 	if err != nil {
 		return nil, err
 	}
+	addJSONNames(file.Extension)
+	eachMessage(file.MessageType, func(m *descriptorpb.DescriptorProto) { addJSONNames(slices.Concat(m.Field, m.Extension)) })
 	var order layout
 	for i, m := range file.MessageType {
 		order.message(m, order.place(nil, fileMessages, i))
 	}
 	file.Name, file.SourceCodeInfo = &name, &descriptorpb.SourceCodeInfo{Location: order}
 	return file, nil
+}
+
+// addJSONNames fills in the default names, which the linker expects and Python's generated code omits.
+func addJSONNames(fields []*descriptorpb.FieldDescriptorProto) {
+	for _, field := range fields {
+		if field.JsonName != nil {
+			continue
+		}
+		words := strings.Split(field.GetName(), "_")
+		for i, word := range words {
+			if i > 0 && word != "" {
+				words[i] = strings.ToUpper(word[:1]) + word[1:]
+			}
+		}
+		field.JsonName = proto.String(strings.Join(words, ""))
+	}
 }
 
 // measureDescriptor returns the length of the longest qualified name in a declaration, and the number of its parts.
