@@ -1,4 +1,4 @@
-package control_test
+package mirror_test
 
 import (
 	"flag"

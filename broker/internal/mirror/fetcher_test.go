@@ -1,4 +1,4 @@
-package fetcher_test
+package mirror_test
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ import (
 	"gregor/log/batch"
 )
 
-func ask[Out, In any](t *testing.T, controller *brokertest.Broker, question string, in In) (out Out) {
+func askUntilAnswered[Out, In any](t *testing.T, controller *brokertest.Broker, question string, in In) (out Out) {
 	t.Helper()
 	caller := brokertest.Part[*relay.Registry](controller).NewCaller(api.Principal{}, netip.AddrPort{})
 	var err error
@@ -34,12 +34,12 @@ func ask[Out, In any](t *testing.T, controller *brokertest.Broker, question stri
 }
 
 func createLink(t *testing.T, controller *brokertest.Broker, servers ...string) {
-	ask[mirrorapi.Plan](t, controller, mirrorapi.Create,
+	askUntilAnswered[mirrorapi.Plan](t, controller, mirrorapi.Create,
 		mirrorapi.LinkRequest{Link: "old", Source: &mirrorapi.Source{Servers: servers}, Topics: new("t"), IgnoreSpace: true})
 }
 
-// await waits until partition t-0 of a broker has committed an offset.
-func await(t *testing.T, b *brokertest.Broker, end int64) *log.Log {
+// awaitEnd waits until partition t-0 of a broker has committed an offset.
+func awaitEnd(t *testing.T, b *brokertest.Broker, end int64) *log.Log {
 	t.Helper()
 	kafkatest.WaitFor(t, func() bool {
 		p := b.Partition("t", 0)
@@ -78,7 +78,7 @@ func TestReadOnlyUntilFailover(t *testing.T) {
 	theirs.CreateTopic("t", 1, "message.timestamp.type", "LogAppendTime")
 	wantCodes(t, 0, theirs.AddPartitions("t", 0), theirs.Write(9, "t", 0, "open"))
 	createLink(t, b, theirs.Conn.RemoteAddr().String())
-	l := await(t, b, 1)
+	l := awaitEnd(t, b, 1)
 
 	refused := ours.Produce("t", 0, kafkatest.Batch(t, batch.None, kafkatest.NewRecord("k", "v", 1)))
 	if wantCodes(t, kerr.NotLeaderForPartition.Code, refused.ErrorCode); !strings.Contains(*refused.ErrorMessage, "link old") {
@@ -102,7 +102,7 @@ func TestReadOnlyUntilFailover(t *testing.T) {
 	}
 
 	source.Kill()
-	ask[mirrorapi.Result](t, b, mirrorapi.Failover, mirrorapi.StopRequest{})
+	askUntilAnswered[mirrorapi.Result](t, b, mirrorapi.Failover, mirrorapi.StopRequest{})
 	kafkatest.WaitFor(t, func() bool { return len(engine.Stats()) > 0 })
 	wantCodes(t, 0, ours.Write(9, "t", 0, "local"), ours.End(true))
 	kafkatest.WaitFor(t, func() bool { return l.LastStable() == 5 })
@@ -154,29 +154,29 @@ func TestLeadersFailOnBothSides(t *testing.T) {
 	const start = 3 // inside the second batch
 	kafkatest.Do[*kmsg.DeleteRecordsResponse](source.Leader("t", 0).Dial(), 2, kafkatest.DeleteRecordsRequest("t", 0, start))
 	createLink(t, target.Controller(), source.Addrs[0])
-	await(t, target.Leader("t", 0), end)
+	awaitEnd(t, target.Leader("t", 0), end)
 	for _, q := range []*brokertest.Quorum{source, target, target} {
 		write()
 		withoutLeader(q, func() {
 			write()
-			await(t, target.Leader("t", 0), end)
+			awaitEnd(t, target.Leader("t", 0), end)
 		})
 	}
 
 	fork := end
 	target.WaitForISR("t", 0, 0, 1, 2)
-	ask[mirrorapi.Result](t, target.Controller(), mirrorapi.Failover, mirrorapi.StopRequest{})
+	askUntilAnswered[mirrorapi.Result](t, target.Controller(), mirrorapi.Failover, mirrorapi.StopRequest{})
 	withoutLeader(target, func() { awaitPromotion(t, target.Leader("t", 0)) })
 	if produce(target, 2); end != fork+3 { // the source's second batch has the same producer and sequences
 		t.Fatalf("the fork is %d, and the first local batch ends at %d", fork, end)
 	}
 	want := batches(t, source.Leader("t", 0).Partition("t", 0).Log, start, fork)
 	for _, b := range target.Running() {
-		if l := await(t, b, end); !bytes.Equal(batches(t, l, start, fork), want) || len(l.Producers()) != 1 {
+		if l := awaitEnd(t, b, end); !bytes.Equal(batches(t, l, start, fork), want) || len(l.Producers()) != 1 {
 			t.Errorf("broker %d has other records, or knows the source's producers: %+v", b.NodeID(), l.Producers())
 		}
 	}
-	status := ask[mirrorapi.Report](t, target.Controller(), mirrorapi.Status, mirrorapi.StatusRequest{Partitions: true})
+	status := askUntilAnswered[mirrorapi.Report](t, target.Controller(), mirrorapi.Status, mirrorapi.StatusRequest{Partitions: true})
 	if got := status.Links[0].Topics[0].Partitions[0].Fork; got != fork {
 		t.Errorf("the stored fork is %d, want %d", got, fork)
 	}
