@@ -28,7 +28,7 @@ func Tools(version string) Set {
 		artifacts = append(artifacts, "org.apache.kafka:kafka-tools:"+version)
 	}
 	if hasPrefix(version, "2.1.") { // its own client of ZooKeeper cannot connect on Java 17
-		artifacts = append(artifacts, "org.apache.zookeeper:zookeeper:3.4.14")
+		artifacts = append(artifacts, "org.apache.zookeeper:zookeeper:3.5.7")
 	}
 	return Set{"kafka-tools-" + version, artifacts}
 }

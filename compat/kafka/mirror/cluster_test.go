@@ -17,7 +17,6 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/peer"
-	"gregor/internal/mirrorapi"
 )
 
 const (
@@ -83,6 +82,7 @@ func (c *cluster) bootstrap() string { return strings.Join(c.addrs, ",") }
 func (c *cluster) file() string { return writeFile(c.t, "bootstrap.servers="+c.bootstrap()) }
 
 func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
+	opts = slices.Insert(opts, 0, kgo.Opt(kgo.ProducerBatchCompression(kgo.NoCompression()))) // kafkajs has no snappy
 	return harness.At(c.addrs[0]).Client(c.t, append(opts, kgo.SeedBrokers(c.addrs...), kgo.UnknownTopicRetries(-1),
 		kgo.RecordDeliveryTimeout(patience), kgo.DisableClientMetrics())...)
 }
@@ -131,15 +131,23 @@ func (c *cluster) promote() {
 	c.run("mirror", "promote", "--quiet-period", "500ms", "--wait", "1m")
 }
 
-func (c *cluster) awaitState(topic string, states ...mirrorapi.State) (found mirrorapi.Topic) {
+// topicStatus is a topic in the JSON of gregor mirror status.
+type topicStatus struct {
+	State, Reason string
+	Partitions    []struct{ Partition, Fork int64 }
+}
+
+func (c *cluster) awaitState(topic, state string) (found topicStatus) {
 	c.t.Helper()
 	eventually(c.t, func() error {
-		var report mirrorapi.Report
+		var report struct {
+			Links []struct{ Topics []topicStatus }
+		}
 		out, err := c.command("mirror", "status", topic, "--partitions", "--format", "json").Output()
 		if json.Unmarshal(out, &report) == nil && len(report.Links) == 1 && len(report.Links[0].Topics) == 1 {
 			found = report.Links[0].Topics[0]
 		}
-		return expectf(slices.Contains(states, found.State), "%s is not %s: %v\n%s", topic, states, err, out)
+		return expectf(found.State == state, "%s is not %s: %v\n%s", topic, state, err, out)
 	})
 	return found
 }

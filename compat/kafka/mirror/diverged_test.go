@@ -11,7 +11,6 @@ import (
 
 	"gregor/compat/harness"
 	"gregor/compat/internal/long"
-	"gregor/internal/mirrorapi"
 )
 
 func reassign(c *cluster, topic string, replicas ...int32) {
@@ -33,7 +32,7 @@ func expectFailure(t *testing.T, local *cluster, topics []string, words string, 
 	}
 	change()
 	for _, topic := range topics {
-		reason := local.awaitState(topic, mirrorapi.Failed).Reason
+		reason := local.awaitState(topic, "failed").Reason
 		t.Logf("%s: %s", topic, reason)
 		if !slices.ContainsFunc(strings.Fields(words), func(word string) bool { return strings.Contains(reason, word) }) {
 			t.Errorf("the reason has none of the words: %s", words)

@@ -16,7 +16,6 @@ import (
 	"gregor/compat/internal/long"
 	"gregor/compat/jars"
 	"gregor/compat/peer"
-	"gregor/internal/mirrorapi"
 )
 
 func killAndRestart(t *testing.T, nodes ...*harness.Broker) {
@@ -66,7 +65,7 @@ func TestResetMarker(t *testing.T) {
 	expectSame(t, "Kafka", inKafka.read(ordersTopic, 1, true), want)
 	inKafka.write(numbered(ordersTopic, "kafka", 5, 1))
 	kafka.Stop(t)
-	offline(t, "import", "--data-dir", node.Dir())
+	offline(t, "import", node.Dir())
 	node.Up(t)
 	local.write(numbered(ordersTopic, "again", 5, 1))
 	if got := local.read(ordersTopic, 1, true); len(got) != 25 {
@@ -138,7 +137,7 @@ func killDuringStop(t *testing.T, local *cluster, topic string, victims []*harne
 	_ = failover.Process.Kill() // it may have ended
 	killAndRestart(t, victims...)
 	t.Logf("killed %d nodes %v after the first marker; the command: %v", len(victims), delay, failover.Wait())
-	for _, p := range local.awaitState(topic, mirrorapi.Promoted).Partitions {
+	for _, p := range local.awaitState(topic, "promoted").Partitions {
 		if p.Fork != 3 {
 			t.Errorf("%s-%d has the fork %d, want 3", topic, p.Partition, p.Fork)
 		}
