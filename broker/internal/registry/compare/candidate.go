@@ -116,10 +116,12 @@ func (c *Candidate) means(s *model.Schema) bool {
 	}) != nil {
 		return false
 	}
-	if c.Normalize {
-		return s.Fingerprints.Load().Normalized == c.fingerprints.Normalized
+	// Karapace sorts the keys of a JSON schema before it stores it, and its clients go on sending their own order.
+	stored := s.Fingerprints.Load()
+	if c.Normalize || c.Type == string(schema.JSON) && stored.Plain == stored.Normalized {
+		return stored.Normalized == c.fingerprints.Normalized
 	}
-	return s.Fingerprints.Load().Plain == c.fingerprints.Plain
+	return stored.Plain == c.fingerprints.Plain
 }
 
 func fingerprintsOf(s *schema.Schema) *model.Fingerprints {

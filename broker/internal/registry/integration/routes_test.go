@@ -71,6 +71,7 @@ func TestLevels(t *testing.T) {
 		POST /subjects/s/versions {"schemaType":"JSON","schema":"{\"y\":2,\"x\":1}"} -> 200 "version":4
 		PUT /config/s {"normalize":false} -> 200
 		POST /subjects/s {"schemaType":"JSON","schema":"{\"y\":2,\"x\":1}"} -> 200 "version":4
+		POST /subjects/s/versions {"schemaType":"JSON","schema":"{\"y\":2,\"x\":1}"} -> 200 "version":4
 		PUT /config/s {"compatibility":"SOME"} -> 42203
 		PUT /config/s {"defaultRuleSet":{"domainRules":[{"name":"encrypt"}]}} -> 42205
 		DELETE /config/s -> 200 NONE

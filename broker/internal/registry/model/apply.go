@@ -32,6 +32,9 @@ func (s *State) Apply(offset int64, r Record) error {
 }
 
 func (s *State) apply(offset int64, r Record) error {
+	if len(r.Value) == 0 {
+		r.Value = nil // Karapace writes an empty value in place of a tombstone
+	}
 	var stored storedKey
 	if err := json.Unmarshal(r.Key, &stored, tolerant()); err != nil {
 		return fmt.Errorf("its key cannot be read: %w", err)

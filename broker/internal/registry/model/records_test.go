@@ -11,9 +11,9 @@ import (
 // parseLog reads one record a line: the key, and unless it is a tombstone " => " and the value.
 func parseLog(text string) (log []Record) {
 	for line := range strings.Lines(strings.TrimSpace(text)) {
-		key, value, ok := strings.Cut(strings.TrimSpace(line), " => ")
+		key, value, ok := strings.Cut(strings.TrimSpace(line), " =>")
 		if log = append(log, Record{Key: []byte(key)}); ok {
-			log[len(log)-1].Value = []byte(value)
+			log[len(log)-1].Value = []byte(strings.TrimSpace(value))
 		}
 	}
 	return log
@@ -74,6 +74,10 @@ func foreignLogs() []struct{ name, log, want string } {
 	}, {"Karapace", `
 		{"subject":"a","version":1,"magic":1,"keytype":"SCHEMA"} => {"deleted":false,"id":4,"schema":"x","subject":"a","version":1,"references":null}
 		{"keytype": "SCHEMA", "magic": 1, "subject": "a", "version": 1} => {"deleted":true,"id":4,"schema":"x","subject":"a","version":1}
+		{"keytype":"SCHEMA","subject":"b","version":1,"magic":1} => {"subject":"b","version":1,"id":3,"schema":"y"}
+		{"keytype":"SCHEMA","subject":"b","version":1,"magic":1} =>
+		{"keytype":"CONFIG","subject":"a","magic":0} => {"compatibilityLevel":"NONE"}
+		{"keytype":"CONFIG","subject":"a","magic":0} =>
 		{"subject":null,"magic":0,"keytype":"CONFIG"} => {"compatibilityLevel":"FULL"}`,
 		`a/1=4:x(deleted) map[:map[compatibilityLevel:"FULL"]] map[], skipped 0, next 5`,
 	}, {"Redpanda", `

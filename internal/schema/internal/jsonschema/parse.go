@@ -78,7 +78,7 @@ func Parse(text string, refs map[string]string) (*Schema, error) {
 		root:       top,
 		size:       p.size,
 		plain:      hashTokens(text),
-		normalized: sha256.Sum256([]byte(jsondoc.Print(root.value))),
+		normalized: hashTokens(jsondoc.Print(root.value)),
 		validator:  sync.OnceValues(func() (*validator, error) { return newValidator(top) }),
 	}, nil
 }
