@@ -31,7 +31,7 @@ type benchmark struct {
 func main() {
 	cache, _ := os.UserCacheDir() // without one, the folder is below the working directory
 	b := benchmark{partitions: []int{6, 1000, 10000}}
-	flag.IntVar(&b.megabytes, "mb", 2000, "size of the backlog in MB")
+	flag.IntVar(&b.megabytes, "mb", 1000, "size of the backlog in MB")
 	flag.Float64Var(&b.load, "load", 0, "MB/s at which the lag is measured (default: half of each copier's top rate)")
 	flag.DurationVar(&b.limit, "limit", 2*time.Minute, "longest wait for a copy")
 	flag.DurationVar(&b.window, "window", 4*time.Second, "how long the lag is measured")

@@ -65,7 +65,10 @@ func TestResetMarker(t *testing.T) {
 	expectSame(t, "Kafka", inKafka.read(ordersTopic, 1, true), want)
 	inKafka.write(numbered(ordersTopic, "kafka", 5, 1))
 	kafka.Stop(t)
-	offline(t, "import", node.Dir())
+	for _, outdated := range []string{"gregor-meta.db", "gregor-meta.location"} {
+		must(t, os.RemoveAll(filepath.Join(node.Dir(), outdated)))
+	}
+	offline(t, "import", "--from", node.Dir())
 	node.Up(t)
 	local.write(numbered(ordersTopic, "again", 5, 1))
 	if got := local.read(ordersTopic, 1, true); len(got) != 25 {
