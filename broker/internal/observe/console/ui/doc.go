@@ -26,7 +26,7 @@
 //	        <tr><th scope="row">{{topicLink .Name}}</th><td class="num">{{bytes .Size}}</td></tr>
 //	      {{end}}</tbody>
 //	    </table></div>
-//	    {{template "pager" $.Pager (len .Data.Items) .Data.Total .Data.Next}}
+//	    {{template "pager" $.Pager .Data}}
 //	  </div>
 //	</section>
 //
@@ -54,6 +54,8 @@
 //	{{template "command" $.Command ...}}  a [View.Command] or [View.Connected], with a button that copies it
 //	{{template "confirm" .Name}}          a field named "confirm" into which the name must be typed
 //	{{template "warnings" .Warnings}}     sentences that a user should read before a change
+//	{{template "keep" .Params "q"}}       hidden fields that carry parameters of the URL through a form
+//	{{template "preview" .Plan}}          the button that asks for a preview; it is the main one until there is a plan
 //	{{template "apply" $.Apply ...}}      the form that ends a preview; see [View.Apply]
 //	{{template "chart" .Chart}}           a [Chart], in a card of its own
 //	{{sparkline "Lag" .Values}}           a small line for a table cell

@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/console/web"
+	"gregor/broker/internal/observe/inspect/listing"
 )
 
 func request(target string) *web.Request {
@@ -66,7 +67,8 @@ func TestErrorPage(t *testing.T) {
 func TestListKeepsItsStateInTheURL(t *testing.T) {
 	wantPage(t, request("/topics?q=a%26b&sort=-size&after=x"),
 		`{{template "search" $.Search "Filter"}}{{template "column" $.Column "Name" "name"}}
-		{{template "column" $.NumberColumn "Size" "size"}}{{template "pager" $.Pager 100 12345 "y"}}`, Page{},
+		{{template "column" $.NumberColumn "Size" "size"}}{{template "pager" $.Pager .Data}}`,
+		Page{Data: listing.Page[int]{Items: make([]int, 100), Total: 12345, Next: "y"}},
 		`name="q" value="a&amp;b"`, `name="sort" value="-size"`, `"/topics?q=a%26b&amp;sort=name"`,
 		`aria-sort="descending"`, `"/topics?q=a%26b&amp;sort=size"`, "100 of 12,345",
 		`"/topics?after=y&amp;q=a%26b&amp;sort=-size"`, `"/topics?q=a%26b&amp;sort=-size">First`)

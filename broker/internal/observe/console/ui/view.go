@@ -24,6 +24,17 @@ type View struct {
 // Param returns a parameter of the page's URL.
 func (v View) Param(name string) string { return v.query.Get(name) }
 
+// Params returns those of the named parameters that are set, for the "keep" component to carry through a form.
+func (v View) Params(names ...string) url.Values {
+	set := url.Values{}
+	for _, name := range names {
+		if value := v.Param(name); value != "" {
+			set.Set(name, value)
+		}
+	}
+	return set
+}
+
 // With returns the page's URL with parameters replaced, given as pairs of name and value. An empty value removes the
 // parameter. The position in a list, "after", is kept only if it is given.
 func (v View) With(pairs ...any) string {
@@ -95,8 +106,14 @@ type Pager struct {
 	First, Next  string // URLs, empty where there is no such page
 }
 
-// Pager returns the footer of a list that shows some of its items and continues at the cursor next.
-func (v View) Pager(shown, total int, next string) Pager {
+// List is one page of a list, which continues at the cursor next.
+type List interface {
+	Extent() (shown, total int, next string)
+}
+
+// Pager returns the footer of a list.
+func (v View) Pager(list List) Pager {
+	shown, total, next := list.Extent()
 	pager := Pager{Shown: shown, Total: total}
 	if v.Param("after") != "" {
 		pager.First = v.With()

@@ -35,6 +35,9 @@ type Page[T any] struct {
 	Next  string `json:"next,omitempty"` // empty on the last page
 }
 
+// Extent describes the page to callers that do not know the type of its rows.
+func (p Page[T]) Extent() (shown, total int, next string) { return len(p.Items), p.Total, p.Next }
+
 // Value is what a row is sorted by: first the number, then the text.
 type Value struct {
 	Number float64
