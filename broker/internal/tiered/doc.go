@@ -1,0 +1,6 @@
+// Package tiered is the area that keeps closed segments in an object store, where consumers can still read them. See
+// docs/design/tiered-storage.md.
+//
+//	objectstore  the interface of a store
+//	layout       the names and formats of a segment's objects
+package tiered

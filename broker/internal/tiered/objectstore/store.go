@@ -1,0 +1,75 @@
+// Package objectstore says what tiered storage needs from a folder or an S3 bucket.
+package objectstore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"strings"
+	"time"
+)
+
+// Errors that callers tell apart. Every other error is an outage, and the call may or may not have taken effect.
+var (
+	ErrNotFound = errors.New("no such object")
+	ErrExists   = errors.New("the object exists")
+	// ErrRejected means that waiting does not help, because the bucket, the credentials or their rights are wrong.
+	ErrRejected = errors.New("the store cannot be used")
+)
+
+// Store holds objects by key. A key is a relative path with slashes. The methods are safe for concurrent use, and
+// return when the context ends or when the store makes no progress.
+type Store interface {
+	// Put stores size bytes of body, replacing any object with that key. Readers never see a part of an object. After
+	// a nil error the object is durable and its checksum has been verified. Put does not use body after it returns.
+	Put(ctx context.Context, key string, body io.Reader, size int64) error
+	// Create stores a small object unless the key is taken, in which case it returns ErrExists.
+	Create(ctx context.Context, key string, data []byte) error
+	// Get reads n bytes starting at from, or up to the end if n is negative. If the object has fewer, Get or Read fails.
+	Get(ctx context.Context, key string, from, n int64) (io.ReadCloser, error)
+	// Delete removes an object and whatever an interrupted Put of it left behind. A missing object is no error.
+	Delete(ctx context.Context, key string) error
+	// List yields the objects whose keys start with prefix, in no particular order. An error ends it.
+	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
+}
+
+// Object is an entry of a listing.
+type Object struct {
+	Key      string
+	Size     int64
+	Modified time.Time
+}
+
+// CheckKey rejects keys that could name something outside the store.
+func CheckKey(key string) error {
+	if key == "." || !fs.ValidPath(key) || strings.ContainsAny(key, "\\\x00") {
+		return fmt.Errorf("%q is not a valid object key", key)
+	}
+	return nil
+}
+
+// PutBytes stores an object that is in memory.
+func PutBytes(ctx context.Context, s Store, key string, data []byte) error {
+	return s.Put(ctx, key, bytes.NewReader(data), int64(len(data)))
+}
+
+// ReadAll returns a whole object, or an error if it has more than limit bytes.
+func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, error) {
+	body, err := s.Get(ctx, key, 0, -1)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	data, err := io.ReadAll(io.LimitReader(body, limit+1))
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", key, err)
+	}
+	if int64(len(data)) > limit {
+		return nil, fmt.Errorf("%s has more than %d bytes", key, limit)
+	}
+	return data, nil
+}
