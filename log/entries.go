@@ -100,9 +100,8 @@ func (s *Slice) path() string {
 
 // NewerThan reports if any whole entry of the slice has a magic above magic.
 func (s *Slice) NewerThan(magic int8) (bool, error) {
-	blocks := &s.handles.blocks
-	buf := blocks.get()
-	defer blocks.put(buf)
+	buf := s.getBlock()
+	defer s.putBlock(buf)
 	scan := scanner{file: s.File, pos: s.Pos, end: s.Pos + int64(s.Size), buf: buf.b}
 	for {
 		// An entry that is cut off at the end may be so small that not even its head is whole.

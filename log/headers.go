@@ -25,8 +25,8 @@ func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 		if s.Size == 0 {
 			return
 		}
-		block := s.handles.blocks.get()
-		defer s.handles.blocks.put(block)
+		block := s.getBlock()
+		defer s.putBlock(block)
 		scan := scanner{file: s.File, pos: s.Pos, end: s.Pos + int64(s.Size)}
 		for size := s.FirstBatch; ; size = scan.entry.Size {
 			// A block pays only if it holds further headers. Entries tend to be as large as their predecessor.
@@ -38,7 +38,10 @@ func (s *Slice) Headers() iter.Seq2[EntryHeader, error] {
 				return
 			}
 			if err != nil {
-				yield(EntryHeader{}, s.seg.damaged(&scan, err))
+				if s.seg != nil {
+					err = s.seg.damaged(&scan, err)
+				}
+				yield(EntryHeader{}, err)
 				return
 			}
 			if !yield(h, nil) {

@@ -28,20 +28,47 @@ type Slice struct {
 
 // Release lets the file go. The slice must not be used afterwards.
 func (s *Slice) Release() {
+	if s.releaseFile() {
+		*s = Slice{}
+	}
+}
+
+// lentFile is the File of a slice that was not read from a log, such as a cached part of a remote segment.
+type lentFile interface{ ReleaseSlice() }
+
+func (s *Slice) releaseFile() (held bool) {
 	if s.file != nil {
 		s.handles.release(s.file)
-		*s = Slice{}
+		return true
+	}
+	lent, held := s.File.(lentFile)
+	if held {
+		lent.ReleaseSlice()
+	}
+	return held
+}
+
+func (s *Slice) getBlock() *buffer {
+	if s.handles == nil {
+		return &buffer{b: make([]byte, blockBytes)}
+	}
+	return s.handles.blocks.get()
+}
+
+func (s *Slice) putBlock(b *buffer) {
+	if s.handles != nil {
+		s.handles.blocks.put(b)
 	}
 }
 
 // Detach returns the bytes of the slice and lets its file go, also after an error. File is nil afterwards; the slice
 // still serves for Log.AbortedFor, and needs no Release.
 func (s *Slice) Detach() ([]byte, error) {
-	if s.file == nil {
+	if s.File == nil {
 		return nil, nil
 	}
 	b, err := readAt(s.File, s.Pos, s.Size)
-	s.handles.release(s.file)
+	s.releaseFile()
 	s.File, s.file = nil, nil
 	return b, err
 }
