@@ -3,7 +3,7 @@ package config
 const (
 	oneCheckpoint = "all checkpoints are written at log.flush.offset.checkpoint.interval.ms"
 	noTxns        = "the transaction coordinator does not need it"
-	notTiered     = "tiered storage is not supported"
+	notTiered     = "gregor's tiered storage has no such setting"
 	defaultDir    = "./gregor-data"
 	defaultAddr   = "PLAINTEXT://127.0.0.1:9092"
 )
@@ -241,9 +241,5 @@ func transactionKeys() []key {
 func idleKeys() []key {
 	return []key{
 		{name: "inter.broker.protocol.version", typ: String, def: "3.9-IV0", idle: noProtocolPin, doc: "Version of the requests between brokers."},
-		{name: "log.local.retention.ms", typ: Long, def: "-2", rule: atLeast(-2), dynamic: true, idle: notTiered, doc: "Default of local.retention.ms."},
-		{name: "log.local.retention.bytes", typ: Long, def: "-2", rule: atLeast(-2), dynamic: true, idle: notTiered, doc: "Default of local.retention.bytes."},
-		{name: "log.remote.copy.lag.ms", typ: Long, def: "0", rule: atLeast(-1), dynamic: true, idle: notTiered, doc: "Default of remote.copy.lag.ms."},
-		{name: "log.remote.copy.lag.bytes", typ: Long, def: "-1", rule: atLeast(-1), dynamic: true, idle: notTiered, doc: "Default of remote.copy.lag.bytes."},
 	}
 }

@@ -134,6 +134,7 @@ func NewServer(layers ...Layer) (*Server, Report, error) {
 	b.disk()
 	b.scrub()
 	b.archive()
+	b.remote()
 	sort.SliceStable(b.notes, func(i, j int) bool { return b.notes[i].Key < b.notes[j].Key })
 	return b.server, Report{Notes: b.notes, Warnings: b.warnings}, errors.Join(b.errs...)
 }
@@ -216,7 +217,7 @@ func (k *key) explain(problem string) string {
 }
 
 func (b *builder) unused(name string) {
-	if isProviderKey(name) {
+	if isProviderKey(name) || isPluginKey(name) {
 		return
 	}
 	if text, ok := acceptedPrefix(name); ok {

@@ -20,6 +20,9 @@ func IsFixed(name string) bool {
 // not wait if its dynamic synonym changes too: otherwise, replacing log.retention.ms with log.retention.hours would
 // put the default retention into force.
 func NeedsRestart(name string, changed []string) bool {
+	if isPluginKey(name) {
+		return true
+	}
 	if !IsFixed(name) || name == allowUnsupported { // it arrives together with the keys that it allows
 		return false
 	}
@@ -75,7 +78,7 @@ func IsSecret(name string) bool {
 			return true
 		}
 	}
-	return false
+	return isPluginSecret(strings.ToLower(name))
 }
 
 // WithoutEffect says why a broker key has no effect, "" if it has one.
@@ -83,7 +86,7 @@ func WithoutEffect(name string) string {
 	if k := cmp.Or(brokerCatalog().byName[name], securityKeyOf(name)); k != nil {
 		return k.idle
 	}
-	if _, _, ok := isListenerLimit(name); ok || isProviderKey(name) {
+	if _, _, ok := isListenerLimit(name); ok || isProviderKey(name) || isPluginKey(name) {
 		return ""
 	}
 	if text, ok := acceptedPrefix(name); ok {

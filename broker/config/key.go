@@ -72,7 +72,7 @@ var (
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
 			authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
 			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), memoryKeys(), diskKeys(), archiveKeys(),
-			scrubKeys(), clusterKeys(), automaticMoveKeys(), registryKeys(), acceptedKeys())
+			scrubKeys(), clusterKeys(), automaticMoveKeys(), registryKeys(), remoteKeys(), acceptedKeys())
 	})
 	clientMetricsCatalog = sync.OnceValue(func() catalog { return newCatalog(clientMetricsKeys()) })
 	groupCatalog         = sync.OnceValue(func() catalog { return newCatalog(groupOwnKeys()) })

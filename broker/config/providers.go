@@ -52,7 +52,7 @@ func (b *builder) resolveReferences() {
 		switch {
 		case err == nil:
 			b.static.Values[name], b.server.static.Values[name] = value, value
-		case WithoutEffect(name) == "" || guardOf(name) != nil:
+		case WithoutEffect(name) == "" && !isPluginKey(name) || guardOf(name) != nil:
 			b.fail(name, err.Error())
 			delete(b.static.Values, name) // one error is enough
 		}

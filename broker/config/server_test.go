@@ -21,6 +21,7 @@ func TestDefaults(t *testing.T) {
 		t.Errorf("got %+v", s)
 	}
 	want := Topic{
+		LocalRetentionMs: 604800000, LocalRetentionBytes: -1, Remote: TopicRemote{CopyLagBytes: -1},
 		SegmentBytes: 1 << 30, SegmentMs: 604800000, SegmentIndexBytes: 10485760, IndexIntervalBytes: 4096, FlushMessages: 1, FlushMs: math.MaxInt64,
 		CleanupPolicy: CleanupPolicy{Delete: true}, RetentionMs: 604800000, RetentionBytes: -1, FileDeleteDelayMs: 60000, DeleteRetentionMs: 86400000,
 		MaxCompactionLagMs: math.MaxInt64, MinCleanableDirtyRatio: 0.5, MaxMessageBytes: 1048588, MaxDecompressedBytes: 2147483639,
@@ -250,6 +251,9 @@ func TestTopicErrorsAsKafka(t *testing.T) {
 			want = ""
 		}
 		got := ""
+		if key == "remote.storage.enable" && value == "true" {
+			continue // a broker without a store refuses the request, but understands the setting
+		}
 		if err := ValidateTopic(map[string]string{key: value}); err != nil {
 			got = err.Error()
 		}

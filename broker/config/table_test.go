@@ -97,7 +97,8 @@ Their levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL. A level that is set 
 | 'listener.name.NAME.MECHANISM.sasl.*' | Sets that key for one SASL mechanism of a listener. |
 | Any other 'listener.name.NAME.KEY' | No effect, or refused if 'KEY' is. |
 | 'config.providers.NAME.KEY' | Configures a config provider. |
-| 'rsm.config.KEY', 'rlmm.config.KEY' | No effect. |
+| 'rsm.config.KEY' | Those that name a folder, a bucket or credentials apply. Encryption is refused. |
+| 'rlmm.config.KEY' | No effect. |
 `
 
 func table() []byte {
@@ -134,8 +135,6 @@ func description(k *key) string {
 	switch g := guardOf(k.name); {
 	case k.refused != "":
 		return refusedPrefix + "it " + k.refused + "."
-	case k.name == "remote.storage.enable":
-		return noEffectPrefix + k.idle + ", so true is rejected."
 	case k.idle != "" && g != nil:
 		return refusedPrefix + g.when + ", unless `" + allowUnsupported + "=true`; " + g.result + "."
 	case k.idle != "":

@@ -22,7 +22,7 @@ type Topic struct {
 	FlushMs       int64
 
 	CleanupPolicy CleanupPolicy
-	// RetentionMs and RetentionBytes are -1 for no limit.
+	// The retention limits are -1 for none. The local ones apply only with Remote.Enabled.
 	RetentionMs            int64
 	RetentionBytes         int64
 	LocalRetentionMs       int64
@@ -73,6 +73,7 @@ type Topic struct {
 	// KeyIndex is gregor.key.index: segments get an index for lookup by key.
 	KeyIndex bool
 	Delivery Delivery
+	Remote   TopicRemote
 }
 
 // CleanupPolicy is cleanup.policy. Neither means that everything is kept (KIP-1161).
@@ -135,15 +136,12 @@ func ValidateTopic(overrides map[string]string) error {
 }
 
 func validateTopicKey(name, text string) error {
-	v, shown, problem := topicCatalog().byName[name].parse(text)
+	_, shown, problem := topicCatalog().byName[name].parse(text)
 	if l := splitList(text); name == "cleanup.policy" && len(l) > 1 && slices.Contains(l, "") {
 		return &TopicError{Key: name, text: "Configuration '" + name + "' values must not be empty."}
 	}
-	switch {
-	case problem != "":
+	if problem != "" {
 		return &TopicError{Key: name, text: fmt.Sprintf("Invalid value %s for configuration %s: %s", shown, name, problem)}
-	case name == "remote.storage.enable" && v == true:
-		return &TopicError{Key: name, text: "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage."}
 	}
 	return nil
 }
@@ -166,7 +164,7 @@ func (s *Server) ValidateTopic(overrides map[string]string) error {
 		return &TopicError{Key: "min.compaction.lag.ms", text: fmt.Sprintf(
 			"conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", t.MinCompactionLagMs, t.MaxCompactionLagMs)}
 	}
-	return cmp.Or(s.checkArchive(&t), checkDelivery(&t))
+	return cmp.Or(s.checkArchive(&t), checkDelivery(&t), checkRemote(&t))
 }
 
 // topicValue returns the effective value of a topic's key: its own, else what the broker's keys give, else the key's default.
@@ -280,6 +278,7 @@ func (s *Server) typed(overrides map[string]string) Topic {
 	t.Archive, t.RetentionSchedule = r.boolean("gregor.archive"), r.text("gregor.retention.schedule")
 	t.Restoring, t.Mirror = r.boolean("gregor.restoring"), r.text("gregor.mirror")
 	t.KeyIndex, t.Delivery = r.boolean("gregor.key.index"), r.delivery()
+	r.remote(&t)
 	return t
 }
 

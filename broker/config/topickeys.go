@@ -101,23 +101,6 @@ func topicReplicaKeys() []key {
 	}
 }
 
-func topicRemoteKeys() []key {
-	const idle = " No effect: tiered storage is not supported."
-	return allIdle(notTiered, []key{
-		{name: "remote.storage.enable", typ: Boolean, def: "false", doc: "Whether old segments move to a remote store." + idle},
-		{name: "remote.log.copy.disable", typ: Boolean, def: "false", doc: "Whether copying to the remote store stops." + idle},
-		{name: "remote.log.delete.on.disable", typ: Boolean, def: "false", doc: "Whether disabling the remote store deletes from it." + idle},
-		{name: "local.retention.ms", typ: Long, rule: atLeast(-2), from: same("log.local.retention.ms"),
-			doc: "Milliseconds that segments stay on the local disk; -2 is retention.ms." + idle},
-		{name: "local.retention.bytes", typ: Long, rule: atLeast(-2), from: same("log.local.retention.bytes"),
-			doc: "Bytes that stay on the local disk; -2 is retention.bytes." + idle},
-		{name: "remote.copy.lag.ms", typ: Long, rule: atLeast(-1), from: same("log.remote.copy.lag.ms"),
-			doc: "Milliseconds before a segment is copied." + idle},
-		{name: "remote.copy.lag.bytes", typ: Long, rule: atLeast(-1), from: same("log.remote.copy.lag.bytes"),
-			doc: "Bytes before a segment is copied." + idle},
-	})
-}
-
 // topicOwnKeys are those that Kafka does not have.
 func topicOwnKeys() []key {
 	return []key{

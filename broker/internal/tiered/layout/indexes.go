@@ -1,15 +1,25 @@
 package layout
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
-	"io"
+	"hash/crc32"
 	"slices"
 
 	"gregor/broker/internal/tiered/objectstore"
 )
 
 const maxIndexesBytes = 256 << 20
+
+// trailer follows the last index, where the plugin does not look. Batches have checksums of their own, but without
+// this one a flipped bit in an index could show aborted records.
+func trailer(indexes []byte) []byte {
+	return binary.BigEndian.AppendUint32([]byte("CRC1"), crc32.Checksum(indexes, crc32.MakeTable(crc32.Castagnoli)))
+}
+
+const trailerBytes = 8
 
 // Indexes are the files that go with a segment, in Kafka's formats. Transaction is empty if nothing was aborted.
 type Indexes struct {
@@ -41,7 +51,8 @@ func (x Indexes) join() ([]byte, IndexRanges) {
 	if len(x.Transaction) > 0 {
 		ranges.Transaction = new(next(x.Transaction))
 	}
-	return slices.Concat(x.Offset, x.Timestamp, x.ProducerSnapshot, x.LeaderEpoch, x.Transaction), ranges
+	joined := slices.Concat(x.Offset, x.Timestamp, x.ProducerSnapshot, x.LeaderEpoch, x.Transaction)
+	return append(joined, trailer(joined)...), ranges
 }
 
 func (x IndexRanges) all() [5]Range {
@@ -52,7 +63,7 @@ func (x IndexRanges) all() [5]Range {
 	return all
 }
 
-// Size is that of the indexes object.
+// Size is that of all indexes together.
 func (x IndexRanges) Size() (size int64) {
 	for _, r := range x.all() {
 		size = max(size, r.Position+r.Size)
@@ -70,28 +81,15 @@ func (x IndexRanges) check() error {
 	return nil
 }
 
-// ReadIndex reads one of m.Indexes.
-func (m *Manifest) ReadIndex(ctx context.Context, store objectstore.Store, r Range) ([]byte, error) {
-	if r.Size == 0 {
-		return nil, nil
-	}
-	body, err := store.Get(ctx, m.Segment.Indexes(), r.Position, r.Size)
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	data := make([]byte, r.Size)
-	if _, err := io.ReadFull(body, data); err != nil {
-		return nil, fmt.Errorf("reading %s: %w", m.Segment.Indexes(), err)
-	}
-	return data, nil
-}
-
-// ReadIndexes reads all indexes with one request.
+// ReadIndexes reads all indexes with one request, and verifies their checksum unless the plugin wrote them.
 func (m *Manifest) ReadIndexes(ctx context.Context, store objectstore.Store) (Indexes, error) {
-	data, err := m.ReadIndex(ctx, store, Range{Size: m.Indexes.Size()})
+	key, size := m.Segment.Indexes(), m.Indexes.Size()
+	data, err := objectstore.ReadAll(ctx, store, key, size+trailerBytes)
 	if err != nil {
 		return Indexes{}, err
+	}
+	if n := int64(len(data)); n < size || n > size && !bytes.Equal(data[size:], trailer(data[:size])) {
+		return Indexes{}, fmt.Errorf("%s is damaged: its size or its checksum is wrong", key)
 	}
 	var parts [5][]byte
 	for i, r := range m.Indexes.all() {
