@@ -71,6 +71,7 @@ func packages() []dependency {
 		{name: "axe-core", ensure: deps.Axe},
 		{name: "PostgreSQL", ensure: postgres.Ensure},
 		{name: "Helm", ensure: deps.Helm},
+		{name: "SeaweedFS", ensure: deps.SeaweedFS},
 	}
 	if long.Enabled() {
 		list = append(list, dependency{name: "Kubernetes", ensure: deps.Kubernetes})
