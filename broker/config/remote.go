@@ -6,9 +6,10 @@ import (
 )
 
 const (
-	remoteEnable = "remote.log.storage.system.enable"
-	remoteURL    = "gregor.remote.url"
-	remoteBackup = "gregor.remote.backup"
+	remoteEnable     = "remote.log.storage.system.enable"
+	remoteURL        = "gregor.remote.url"
+	remotePartitions = "rlmm.config.remote.log.metadata.topic.num.partitions"
+	remoteBackup     = "gregor.remote.backup"
 )
 
 func remoteKeys() []key {
@@ -24,6 +25,8 @@ func remoteKeys() []key {
 				"Defaults to true with gregor.remote.url."},
 		{name: "gregor.remote.backup.interval.ms", typ: Long, def: "60000", rule: atLeast(100),
 			doc: "Milliseconds between backups to the store."},
+		{name: remotePartitions, typ: Int, def: "50", rule: atLeast(1), hidden: true,
+			doc: "Partitions of __remote_log_metadata, when it is created."},
 		{name: "gregor.remote.cache.bytes", typ: Long, def: "-1", rule: memorySize{},
 			doc: "Disk space for records that were read from the store. -1 is a tenth of the disk, and at most 1 GiB."},
 		{name: "remote.log.storage.manager.impl.prefix", typ: String, def: pluginPrefix,
@@ -67,6 +70,9 @@ type Remote struct {
 	Enabled bool
 	Store   RemoteStore
 
+	// MetadataPartitions is for a new __remote_log_metadata.
+	MetadataPartitions int32
+
 	Backup         bool
 	BackupInterval time.Duration
 
@@ -96,6 +102,7 @@ func (b *builder) remote() {
 	s.Remote = Remote{
 		Enabled:             enabled,
 		Store:               store,
+		MetadataPartitions:  int32(s.integer(remotePartitions)),
 		Backup:              enabled && s.boolean(remoteBackup),
 		BackupInterval:      s.duration("gregor.remote.backup.interval.ms"),
 		TaskInterval:        s.duration(manager + "task.interval.ms"),

@@ -98,7 +98,7 @@ Their levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL. A level that is set 
 | Any other 'listener.name.NAME.KEY' | No effect, or refused if 'KEY' is. |
 | 'config.providers.NAME.KEY' | Configures a config provider. |
 | 'rsm.config.KEY' | Those that name a folder, a bucket or credentials apply. Encryption is refused. |
-| 'rlmm.config.KEY' | No effect. |
+| Any other 'rlmm.config.KEY' | No effect. |
 `
 
 func table() []byte {

@@ -2,5 +2,7 @@
 // docs/design/tiered-storage.md.
 //
 //	objectstore  the interface of a store
+//	bucket       the stores: a folder, and S3
+//	owner        keeps two clusters from sharing a store
 //	layout       the names and formats of a segment's objects
 package tiered

@@ -208,7 +208,7 @@ func (s *Store) Get(ctx context.Context, key string, from, n int64) (io.ReadClos
 		n = size - from
 	}
 	if from < 0 || from > size || n > size-from {
-		return nil, fmt.Errorf("%s has only %d bytes: %w", key, size, io.ErrUnexpectedEOF)
+		return nil, fmt.Errorf("%s has only %d bytes: %w", key, size, objectstore.ErrDamaged)
 	}
 	if fault == LoseReply {
 		return io.NopCloser(io.MultiReader(bytes.NewReader(o.data[from:from+n/2]), iotest.ErrReader(ErrInjected))), nil

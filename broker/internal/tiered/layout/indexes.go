@@ -2,10 +2,12 @@ package layout
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"slices"
 
 	"gregor/broker/internal/tiered/objectstore"
@@ -15,8 +17,12 @@ const maxIndexesBytes = 256 << 20
 
 // trailer follows the last index, where the plugin does not look. Batches have checksums of their own, but without
 // this one a flipped bit in an index could show aborted records.
-func trailer(indexes []byte) []byte {
-	return binary.BigEndian.AppendUint32([]byte("CRC1"), crc32.Checksum(indexes, crc32.MakeTable(crc32.Castagnoli)))
+func trailer(sum uint32) []byte {
+	return binary.BigEndian.AppendUint32([]byte("CRC1"), sum)
+}
+
+func updateSum(sum uint32, data []byte) uint32 {
+	return crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), data)
 }
 
 const trailerBytes = 8
@@ -52,7 +58,7 @@ func (x Indexes) join() ([]byte, IndexRanges) {
 		ranges.Transaction = new(next(x.Transaction))
 	}
 	joined := slices.Concat(x.Offset, x.Timestamp, x.ProducerSnapshot, x.LeaderEpoch, x.Transaction)
-	return append(joined, trailer(joined)...), ranges
+	return append(joined, trailer(updateSum(0, joined))...), ranges
 }
 
 func (x IndexRanges) all() [5]Range {
@@ -81,15 +87,59 @@ func (x IndexRanges) check() error {
 	return nil
 }
 
-// ReadIndexes reads all indexes with one request, and verifies their checksum unless the plugin wrote them.
+// OpenIndexes streams the m.Indexes.Size() bytes of all indexes. If their checksum is wrong, the stream ends with
+// objectstore.ErrDamaged instead of io.EOF. Those that the plugin wrote have no checksum.
+func (m *Manifest) OpenIndexes(ctx context.Context, store objectstore.Store) (io.ReadCloser, error) {
+	body, err := store.Get(ctx, m.Segment.Indexes(), 0, -1)
+	if err != nil {
+		return nil, err
+	}
+	return &checkedIndexes{ReadCloser: body, key: m.Segment.Indexes(), left: m.Indexes.Size()}, nil
+}
+
+type checkedIndexes struct {
+	io.ReadCloser
+	key  string
+	left int64
+	sum  uint32
+	end  error
+}
+
+func (c *checkedIndexes) Read(p []byte) (int, error) {
+	if c.left == 0 {
+		if c.end == nil {
+			c.end = c.readTrailer()
+		}
+		return 0, c.end
+	}
+	n, err := c.ReadCloser.Read(p[:min(int64(len(p)), c.left)])
+	c.left, c.sum = c.left-int64(n), updateSum(c.sum, p[:n])
+	if err != io.EOF {
+		return n, err
+	} else if c.left > 0 {
+		return n, fmt.Errorf("%s is too short: %w", c.key, objectstore.ErrDamaged)
+	}
+	return n, nil
+}
+
+func (c *checkedIndexes) readTrailer() error {
+	rest, err := io.ReadAll(io.LimitReader(c.ReadCloser, trailerBytes+1))
+	if err == nil && len(rest) > 0 && !bytes.Equal(rest, trailer(c.sum)) {
+		return fmt.Errorf("%s has a wrong checksum: %w", c.key, objectstore.ErrDamaged)
+	}
+	return cmp.Or(err, io.EOF)
+}
+
+// ReadIndexes reads and verifies all indexes with one request.
 func (m *Manifest) ReadIndexes(ctx context.Context, store objectstore.Store) (Indexes, error) {
-	key, size := m.Segment.Indexes(), m.Indexes.Size()
-	data, err := objectstore.ReadAll(ctx, store, key, size+trailerBytes)
+	body, err := m.OpenIndexes(ctx, store)
 	if err != nil {
 		return Indexes{}, err
 	}
-	if n := int64(len(data)); n < size || n > size && !bytes.Equal(data[size:], trailer(data[:size])) {
-		return Indexes{}, fmt.Errorf("%s is damaged: its size or its checksum is wrong", key)
+	defer body.Close()
+	data, err := io.ReadAll(body)
+	if err != nil {
+		return Indexes{}, err
 	}
 	var parts [5][]byte
 	for i, r := range m.Indexes.all() {

@@ -88,10 +88,10 @@ func ReadManifest(ctx context.Context, store objectstore.Store, name Name) (*Man
 	}
 	m, err := parseManifest(data)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name.Manifest(), err)
+		return nil, fmt.Errorf("%s: %w: %w", name.Manifest(), objectstore.ErrDamaged, err)
 	}
 	if m.Segment.Name != name {
-		return nil, fmt.Errorf("%s describes another segment, %q", name.Manifest(), m.Segment.Name)
+		return nil, fmt.Errorf("%s: %w: it describes the segment %q", name.Manifest(), objectstore.ErrDamaged, m.Segment.Name)
 	}
 	return m, nil
 }

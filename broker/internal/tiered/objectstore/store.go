@@ -17,6 +17,8 @@ import (
 var (
 	ErrNotFound = errors.New("no such object")
 	ErrExists   = errors.New("the object exists")
+	// ErrDamaged means that an object is too short, or that its content is wrong.
+	ErrDamaged = errors.New("the object is unreadable")
 	// ErrRejected means that waiting does not help, because the bucket, the credentials or their rights are wrong.
 	ErrRejected = errors.New("the store cannot be used")
 )
@@ -29,7 +31,7 @@ type Store interface {
 	Put(ctx context.Context, key string, body io.Reader, size int64) error
 	// Create stores a small object unless the key is taken, in which case it returns ErrExists.
 	Create(ctx context.Context, key string, data []byte) error
-	// Get reads n bytes starting at from, or up to the end if n is negative. If the object has fewer, Get or Read fails.
+	// Get reads n bytes starting at from, or up to the end if n is negative. If the object has fewer, it is ErrDamaged.
 	Get(ctx context.Context, key string, from, n int64) (io.ReadCloser, error)
 	// Delete removes an object and whatever an interrupted Put of it left behind. A missing object is no error.
 	Delete(ctx context.Context, key string) error
@@ -69,7 +71,7 @@ func ReadAll(ctx context.Context, s Store, key string, limit int64) ([]byte, err
 		return nil, fmt.Errorf("reading %s: %w", key, err)
 	}
 	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("%s has more than %d bytes", key, limit)
+		return nil, fmt.Errorf("%s has more than %d bytes: %w", key, limit, ErrDamaged)
 	}
 	return data, nil
 }

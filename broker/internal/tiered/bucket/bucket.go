@@ -1,0 +1,79 @@
+// Package bucket implements objectstore.Store for a folder and for S3.
+//
+// Every call fails after 30 seconds without progress. Time spent waiting for the caller does not count. A call to a
+// folder runs in a goroutine of its own, which stays behind if the mount hangs.
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/log/vfs"
+)
+
+const stallTime = 30 * time.Second
+
+// Bucket is an open folder or S3 prefix.
+type Bucket struct {
+	objectstore.Store
+	// above are the stores that contain this one, by name.
+	above map[string]objectstore.Store
+	close func()
+}
+
+// Open reads the files that the settings name. It does not contact the store.
+func Open(_ context.Context, c config.RemoteStore) (*Bucket, error) {
+	if c.Dir != "" {
+		return OpenFolder(vfs.OS(), c.Dir), nil
+	}
+	s, err := openS3(c)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", c, err)
+	}
+	b := &Bucket{Store: s, above: map[string]objectstore.Store{}, close: s.transport.CloseIdleConnections}
+	for c.Prefix != "" {
+		c.Prefix = c.Prefix[:strings.LastIndexByte(c.Prefix[:len(c.Prefix)-1], '/')+1]
+		outer := *s
+		outer.prefix = c.Prefix
+		b.above[c.String()] = &outer
+	}
+	return b, nil
+}
+
+// OpenFolder returns the store in dir. It never creates dir, which may be a mount that is absent.
+func OpenFolder(fsys vfs.FS, dir string) *Bucket {
+	b := &Bucket{Store: &folder{fs: fsys, root: dir}, above: map[string]objectstore.Store{}, close: func() {}}
+	for dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		b.above["file://"+dir] = &folder{fs: fsys, root: dir}
+	}
+	return b
+}
+
+// Close closes idle connections.
+func (b *Bucket) Close() { b.close() }
+
+// FindAbove names an enclosing prefix or folder that has an object with this key, or returns "". It skips those that
+// the credentials may not read.
+func (b *Bucket) FindAbove(ctx context.Context, key string) (string, error) {
+	for name, outer := range b.above {
+		body, err := outer.Get(ctx, key, 0, -1)
+		if err == nil {
+			return name, body.Close()
+		}
+		if !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrRejected) {
+			return "", err
+		}
+	}
+	return "", nil
+}
+
+func rejected(format string, args ...any) error {
+	return fmt.Errorf("%w: %w", objectstore.ErrRejected, fmt.Errorf(format, args...))
+}

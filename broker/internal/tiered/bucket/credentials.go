@@ -1,0 +1,95 @@
+package bucket
+
+import (
+	"cmp"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"gregor/broker/config"
+	"gregor/internal/textfile"
+)
+
+// rereadTime is how long the content of a credentials file is used.
+const rereadTime = time.Second
+
+// credentialsOf uses exactly one source. A chain would hide a mistake by falling back to the machine's role.
+func credentialsOf(c config.RemoteStore) (*credentials.Credentials, error) {
+	switch {
+	case c.AccessKeyID != "":
+		return credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, c.SessionToken), nil
+	case c.CredentialsFile != "":
+		file := &credentialsFile{path: c.CredentialsFile, profile: cmp.Or(os.Getenv("AWS_PROFILE"), "default")}
+		_, err := file.Retrieve()
+		return credentials.New(file), err
+	case c.Credentials == "instance":
+		return credentials.New(instanceRole(c.Region)), nil
+	}
+	v := credentialsFrom(os.Getenv)
+	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
+		return nil, rejected("there are no credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
+			"or add credentials.file=PATH or credentials=instance to gregor.remote.url")
+	}
+	return credentials.New(&credentials.Static{Value: v}), nil
+}
+
+func credentialsFrom(variable func(string) string) credentials.Value {
+	get := func(name string) string { return strings.TrimSpace(variable(name)) }
+	return credentials.Value{AccessKeyID: get("AWS_ACCESS_KEY_ID"), SecretAccessKey: get("AWS_SECRET_ACCESS_KEY"),
+		SessionToken: get("AWS_SESSION_TOKEN"), SignerType: credentials.SignatureV4}
+}
+
+// instanceRole gets the role of a pod, a container or a virtual machine, and renews it before it expires.
+func instanceRole(region string) *credentials.IAM {
+	transport := &http.Transport{DisableKeepAlives: true}
+	role := &credentials.IAM{Region: region, Client: &http.Client{Transport: transport, Timeout: 5 * time.Second}}
+	switch {
+	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
+		// Only STS is beyond this machine. The other services respond in plain text, which a proxy must not see.
+		role.Endpoint, transport.Proxy = os.Getenv("AWS_ENDPOINT_URL_STS"), http.ProxyFromEnvironment
+	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") == "":
+		role.Endpoint = strings.TrimSuffix(os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"), "/")
+	}
+	return role
+}
+
+// credentialsFile reads AWS's credentials file, a file of variables, or the properties of Aiven's plugin. minio-go's
+// reader knows only the first, and runs a program if the file names one. credentials.Credentials serialises the calls.
+type credentialsFile struct {
+	path, profile string
+	read          time.Time
+}
+
+func (f *credentialsFile) IsExpired() bool { return time.Since(f.read) > rereadTime }
+
+func (f *credentialsFile) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	return f.Retrieve()
+}
+
+func (f *credentialsFile) Retrieve() (credentials.Value, error) {
+	text, err := textfile.ReadFile(f.path, 1<<20)
+	if err != nil {
+		return credentials.Value{}, rejected("cannot read the credentials: %w", err)
+	}
+	values, section := map[string]string{}, f.profile
+	for line := range strings.Lines(text) {
+		line, _, _ = strings.Cut(line, " #")
+		line = strings.TrimPrefix(strings.TrimSpace(line), "export ")
+		if strings.HasPrefix(line, "[") {
+			section = strings.TrimPrefix(strings.Trim(line, "[] "), "profile ")
+		} else if name, value, ok := strings.Cut(line, "="); ok && section == f.profile {
+			name = strings.TrimPrefix(strings.TrimSpace(name), "rsm.config.storage.")
+			values[strings.ToUpper(strings.ReplaceAll(name, ".", "_"))] = strings.Trim(value, " \t\"'")
+		}
+	}
+	v := credentialsFrom(func(name string) string { return values[name] })
+	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
+		return credentials.Value{}, rejected("%s needs aws_access_key_id and aws_secret_access_key for the profile %s",
+			f.path, f.profile)
+	}
+	f.read = time.Now()
+	return v, nil
+}

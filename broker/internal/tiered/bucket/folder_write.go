@@ -1,0 +1,167 @@
+package bucket
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+	"path"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/log/vfs"
+)
+
+const (
+	// uploadPrefix starts the names of unfinished files. They are in the root, where Delete finds them without listing
+	// all segments of a partition. No topic's name can start like this.
+	uploadPrefix = ".upload+"
+	// syncBytes keeps each sync short enough to count as progress.
+	syncBytes = 16 << 20
+)
+
+func uploadName(key string) string {
+	return fmt.Sprintf("%s%.16x", uploadPrefix, sha256.Sum256([]byte(key)))
+}
+
+func (f *folder) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	r, pipe := io.Pipe()
+	done := make(chan error, 1)
+	go func() {
+		done <- f.run(ctx, key, func(w *watchdog) error {
+			return f.store(w, key, uploadName(key)+rand.Text(), func(file vfs.File) error { return f.fill(w, file, r, size) })
+		})
+		r.Close()
+	}()
+	block := f.block()
+	defer f.blocks.Put(block)
+	_, err := io.CopyBuffer(pipe, io.LimitReader(body, size), block[:])
+	pipe.CloseWithError(cmp.Or(err, io.ErrUnexpectedEOF))
+	return <-done
+}
+
+// Create uses its unfinished file as a lock, because not every network file system has locks or hard links.
+func (f *folder) Create(ctx context.Context, key string, data []byte) error {
+	body, lock := bytes.NewReader(bytes.Clone(data)), uploadName(key)
+	return f.run(ctx, key, func(w *watchdog) error {
+		for w.err() == nil {
+			err := f.store(w, key, lock, func(file vfs.File) error {
+				if _, err := f.fs.Stat(f.path(key)); !errors.Is(err, fs.ErrNotExist) {
+					return cmp.Or(err, objectstore.ErrExists)
+				}
+				return f.fill(w, file, body, body.Size())
+			})
+			if !errors.Is(err, fs.ErrExist) {
+				return err
+			}
+			f.removeIfOlder(lock, 2*stallTime)
+			time.Sleep(20 * time.Millisecond)
+		}
+		return w.err()
+	})
+}
+
+// removeIfOlder clears away what a crash has left. If that fails, a later call tries again.
+func (f *folder) removeIfOlder(name string, age time.Duration) {
+	if info, err := f.fs.Stat(f.path(name)); err == nil && time.Since(info.ModTime()) > age {
+		_ = f.fs.Remove(f.path(name))
+	}
+}
+
+func (f *folder) store(w *watchdog, key, upload string, fill func(vfs.File) error) error {
+	file, err := f.fs.Create(f.path(upload))
+	if err != nil {
+		return err
+	}
+	if err = cmp.Or(fill(file), file.Close(), w.err()); err == nil {
+		err = f.rename(upload, key)
+	}
+	if err != nil {
+		_ = f.fs.Remove(f.path(upload)) // otherwise Delete does
+		return err
+	}
+	// Another call may have created the directories and not yet synced them.
+	for dir := key; dir != "." && err == nil; w.progress() {
+		dir = path.Dir(dir)
+		err = f.fs.SyncDir(f.path(dir))
+	}
+	return err
+}
+
+// rename tries again if a Delete removes the empty directory in between.
+func (f *folder) rename(upload, key string) (err error) {
+	for range 10 {
+		if err := f.checkRoot(); err != nil {
+			return err
+		}
+		if err = f.fs.MkdirAll(f.path(path.Dir(key))); err == nil {
+			err = f.fs.Rename(f.path(upload), f.path(key))
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return err
+}
+
+// fill writes and syncs a file, and reads it back.
+func (f *folder) fill(w *watchdog, file vfs.File, body io.Reader, size int64) error {
+	block := f.block()
+	defer f.blocks.Put(block)
+	written, read := crc32.NewIEEE(), crc32.NewIEEE()
+	for at := int64(0); at < size; at += blockBytes {
+		data := block[:min(blockBytes, size-at)]
+		w.pause()
+		_, err := io.ReadFull(body, data)
+		if w.progress(); err == nil {
+			_, err = file.WriteAt(data, at)
+		}
+		if err == nil && (at+blockBytes)%syncBytes == 0 {
+			err = file.Sync()
+		}
+		if err != nil {
+			return err
+		}
+		written.Write(data)
+	}
+	if err := file.Sync(); err != nil {
+		return err
+	}
+	if err := f.send(w, read, file, 0, size); err != nil || read.Sum32() == written.Sum32() {
+		return err
+	}
+	return fmt.Errorf("%s returned other bytes than were written; check its disk", f.root)
+}
+
+func (f *folder) Delete(ctx context.Context, key string) error {
+	return f.run(ctx, key, func(*watchdog) error {
+		if err := cmp.Or(f.removeUploads(key), ignoreMissing(f.fs.Remove(f.path(key)))); err != nil {
+			return err
+		}
+		dir := path.Dir(key)
+		for dir != "." && ignoreMissing(f.fs.Remove(f.path(dir))) == nil { // fails unless it is empty
+			dir = path.Dir(dir)
+		}
+		return ignoreMissing(f.fs.SyncDir(f.path(dir)))
+	})
+}
+
+func (f *folder) removeUploads(key string) error {
+	own := uploadName(key)
+	entries, err := f.fs.List(f.root)
+	for _, entry := range entries {
+		if name := entry.Name(); strings.HasPrefix(name, own) {
+			err = cmp.Or(err, ignoreMissing(f.fs.Remove(f.path(name))), f.fs.SyncDir(f.root))
+		} else if strings.HasPrefix(name, uploadPrefix) {
+			f.removeIfOlder(name, 24*time.Hour)
+		}
+	}
+	return err
+}

@@ -1,0 +1,176 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/internal/textfile"
+)
+
+// s3 uses minio-go's single requests. Its own uploader chooses its buffers, and cannot abort an upload whose context
+// has ended.
+type s3 struct {
+	client         *minio.Core
+	transport      *http.Transport
+	bucket, prefix string
+	options        minio.PutObjectOptions
+	encryption     string
+	parts          *sync.Pool
+}
+
+func openS3(c config.RemoteStore) (*s3, error) {
+	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
+		return nil, rejected("%w", err)
+	}
+	// For AWS, minio-go replaces this host with that of the region.
+	endpoint, err := url.Parse(cmp.Or(c.Endpoint, "https://s3.amazonaws.com"))
+	if err != nil {
+		return nil, err
+	}
+	s := &s3{bucket: c.Bucket, prefix: c.Prefix, encryption: c.Encryption,
+		parts: &sync.Pool{New: func() any { return new([partBytes]byte) }},
+		// The signature covers Content-MD5, so a second hash of the body would add little.
+		options: minio.PutObjectOptions{StorageClass: c.StorageClass, DisableContentSha256: true}}
+	switch c.Encryption {
+	case "AES256":
+		s.options.ServerSideEncryption = encrypt.NewSSE()
+	case "aws:kms":
+		if s.options.ServerSideEncryption, err = encrypt.NewSSEKMS(c.KMSKeyID, nil); err != nil {
+			return nil, err
+		}
+	}
+	if s.transport, err = newTransport(c.CAFile); err != nil {
+		return nil, rejected("ca.file: %w", err)
+	}
+	credentials, err := credentialsOf(c)
+	if err != nil {
+		return nil, err
+	}
+	styles := map[string]minio.BucketLookupType{"true": minio.BucketLookupPath, "false": minio.BucketLookupDNS}
+	s.client, err = minio.NewCore(endpoint.Host, &minio.Options{
+		Creds: credentials, Secure: endpoint.Scheme == "https", Transport: s.transport, MaxRetries: 3,
+		Region: cmp.Or(c.Region, s3utils.GetRegionFromURL(*endpoint), "us-east-1"), BucketLookup: styles[c.PathStyle],
+	})
+	return s, err
+}
+
+func newTransport(caFile string) (*http.Transport, error) {
+	t := &http.Transport{
+		Proxy:               http.ProxyFromEnvironment,
+		DialContext:         (&net.Dialer{Timeout: stallTime}).DialContext,
+		TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12},
+		TLSHandshakeTimeout: stallTime,
+		MaxIdleConnsPerHost: 64,
+		IdleConnTimeout:     time.Minute,
+		DisableCompression:  true,
+	}
+	if caFile == "" {
+		return t, nil
+	}
+	text, err := textfile.ReadFile(caFile, 4<<20)
+	t.TLSClientConfig.RootCAs = x509.NewCertPool()
+	if err == nil && !t.TLSClientConfig.RootCAs.AppendCertsFromPEM([]byte(text)) {
+		err = fmt.Errorf("%s has no PEM certificate", caFile)
+	}
+	return t, err
+}
+
+// request runs one request, with its retries.
+func (s *s3) request(ctx context.Context, key string, send func(w *watchdog, object string) error) error {
+	if err := objectstore.CheckKey(key); err != nil {
+		return err
+	}
+	w := watch(ctx)
+	defer w.stop()
+	return explain(w, key, send(w, s.prefix+key))
+}
+
+func (s *s3) Get(ctx context.Context, key string, from, n int64) (io.ReadCloser, error) {
+	if err := objectstore.CheckKey(key); err != nil {
+		return nil, err
+	}
+	if n == 0 { // HTTP has no empty range
+		return http.NoBody, nil
+	}
+	var options minio.GetObjectOptions
+	if n > 0 {
+		options.Set("Range", fmt.Sprintf("bytes=%d-%d", from, from+n-1))
+	} else if from != 0 {
+		options.Set("Range", fmt.Sprintf("bytes=%d-", from))
+	}
+	w := watch(ctx)
+	body, info, header, err := s.client.GetObject(w.ctx, s.bucket, s.prefix+key, options)
+	if w.pause(); err != nil {
+		defer w.stop()
+		return nil, explain(w, key, err)
+	}
+	d := &download{body, w}
+	switch {
+	case n > 0 && (info.Size < 0 || info.Size > n),
+		from != 0 && !strings.HasPrefix(header.Get("Content-Range"), fmt.Sprintf("bytes %d-", from)):
+		err = fmt.Errorf("%s: the server did not send the range that starts at %d", key, from)
+	case n > 0 && info.Size < n:
+		err = fmt.Errorf("%s: it has only %d bytes: %w", key, from+info.Size, objectstore.ErrDamaged)
+	default:
+		return d, nil
+	}
+	return nil, errors.Join(err, d.Close())
+}
+
+// download is the body of a response. net/http reports it if the body is shorter than announced.
+type download struct {
+	body  io.ReadCloser
+	watch *watchdog
+}
+
+func (d *download) Read(p []byte) (int, error) {
+	d.watch.progress()
+	defer d.watch.pause()
+	return d.body.Read(p)
+}
+
+func (d *download) Close() error {
+	defer d.watch.stop()
+	return d.body.Close()
+}
+
+func (s *s3) List(ctx context.Context, prefix string) iter.Seq2[objectstore.Object, error] {
+	return func(yield func(objectstore.Object, error) bool) {
+		options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, FetchOwner: new(false)}
+		err := s.request(ctx, prefix+"*", func(w *watchdog, _ string) error {
+			for o := range s.client.ListObjectsIter(w.ctx, s.bucket, options) {
+				if w.pause(); o.Err != nil {
+					return o.Err
+				}
+				key := strings.TrimPrefix(o.Key, s.prefix)
+				isFolder := strings.HasSuffix(o.Key, "/")
+				if !isFolder && !yield(objectstore.Object{Key: key, Size: o.Size, Modified: o.LastModified}, nil) {
+					return nil
+				}
+				w.progress()
+			}
+			return w.err() // minio-go ends a cancelled listing as if it were complete
+		})
+		if err != nil {
+			yield(objectstore.Object{}, err)
+		}
+	}
+}

@@ -1,0 +1,188 @@
+package bucket
+
+import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"gregor/broker/internal/tiered/objectstore"
+)
+
+const (
+	// partBytes is the smallest part that S3 accepts, and all the memory that an upload takes.
+	partBytes = 5 << 20
+	maxParts  = 10000
+	abortTime = 2 * time.Second
+)
+
+func (s *s3) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	if size > partBytes {
+		return s.putParts(ctx, key, body, size)
+	}
+	data := make([]byte, size)
+	if _, err := io.ReadFull(body, data); err != nil {
+		return fmt.Errorf("reading the content of %s: %w", key, err)
+	}
+	err := s.request(ctx, key, func(w *watchdog, object string) error { return s.putWhole(w, object, data, s.options) })
+	if err != nil || s.encryption == "" {
+		return err
+	}
+	return s.verify(ctx, key, size)
+}
+
+// Create is only atomic on servers that have conditional writes.
+func (s *s3) Create(ctx context.Context, key string, data []byte) error {
+	if body, err := s.Get(ctx, key, 0, -1); err == nil {
+		return errors.Join(objectstore.ErrExists, body.Close())
+	} else if !errors.Is(err, objectstore.ErrNotFound) {
+		return err
+	}
+	return s.request(ctx, key, func(w *watchdog, object string) error {
+		conditional := s.options
+		conditional.SetMatchETagExcept("*")
+		err := s.putWhole(w, object, data, conditional)
+		if minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented {
+			return s.putWhole(w, object, data, s.options)
+		}
+		return err
+	})
+}
+
+func (s *s3) putWhole(w *watchdog, object string, data []byte, options minio.PutObjectOptions) error {
+	body := &payload{data: bytes.NewReader(data), watch: w}
+	defer body.release()
+	_, err := s.client.PutObject(w.ctx, s.bucket, object, body, int64(len(data)), checksum(data), "", options)
+	return err
+}
+
+// checksum is the Content-MD5, which unlike the newer checksums is part of every version of the S3 API.
+func checksum(data []byte) string {
+	sum := md5.Sum(data)
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+func (s *s3) putParts(ctx context.Context, key string, body io.Reader, size int64) error {
+	if size > maxParts*partBytes {
+		return fmt.Errorf("%s has %d bytes, and the limit is %d", key, size, int64(maxParts*partBytes))
+	}
+	var upload string
+	err := s.request(ctx, key, func(w *watchdog, object string) (err error) {
+		upload, err = s.client.NewMultipartUpload(w.ctx, s.bucket, object, s.options)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := s.sendParts(ctx, key, upload, body, size); err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
+		defer cancel()
+		_ = s.client.AbortMultipartUpload(ctx, s.bucket, s.prefix+key, upload) // otherwise Delete does
+		return err
+	}
+	return s.verify(ctx, key, size)
+}
+
+func (s *s3) sendParts(ctx context.Context, key, upload string, body io.Reader, size int64) error {
+	buffer := s.parts.Get().(*[partBytes]byte)
+	defer s.parts.Put(buffer)
+	var parts []minio.CompletePart
+	for ; size > 0; size -= partBytes {
+		data := buffer[:min(size, partBytes)]
+		if _, err := io.ReadFull(body, data); err != nil {
+			return fmt.Errorf("reading the content of %s: %w", key, err)
+		}
+		err := s.request(ctx, key, func(w *watchdog, object string) error {
+			p, number := &payload{data: bytes.NewReader(data), watch: w}, len(parts)+1
+			defer p.release()
+			part, err := s.client.PutObjectPart(w.ctx, s.bucket, object, upload, number, p, int64(len(data)),
+				minio.PutObjectPartOptions{Md5Base64: checksum(data), DisableContentSha256: true})
+			parts = append(parts, minio.CompletePart{PartNumber: number, ETag: part.ETag})
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return s.request(ctx, key, func(w *watchdog, object string) error {
+		w.timer.Reset(10 * stallTime) // some servers copy all parts into one file before they respond
+		_, err := s.client.CompleteMultipartUpload(w.ctx, s.bucket, object, upload, parts, minio.PutObjectOptions{})
+		return err
+	})
+}
+
+// verify finds a server that dropped a part, or ignored the request to encrypt.
+func (s *s3) verify(ctx context.Context, key string, size int64) error {
+	return s.request(ctx, key, func(w *watchdog, object string) error {
+		info, err := s.client.StatObject(w.ctx, s.bucket, object, minio.StatObjectOptions{})
+		switch {
+		case err != nil:
+			return err
+		case s.encryption != "" && info.Metadata.Get("X-Amz-Server-Side-Encryption") != s.encryption:
+			_ = s.client.RemoveObject(w.ctx, s.bucket, object, minio.RemoveObjectOptions{}) // otherwise Delete does
+			return rejected("the server ignores sse=%s; turn its encryption on, or remove the option", s.encryption)
+		case info.Size != size:
+			return fmt.Errorf("%s has %d bytes after an upload of %d", key, info.Size, size)
+		}
+		return nil
+	})
+}
+
+// Delete aborts uploads first, so that none of them can complete afterwards.
+func (s *s3) Delete(ctx context.Context, key string) error {
+	return s.request(ctx, key, func(w *watchdog, object string) error {
+		found, err := s.client.ListMultipartUploads(w.ctx, s.bucket, object, "", "", "", 1000)
+		for _, u := range found.Uploads {
+			if w.progress(); u.Key == object && ignoreGone(err) == nil {
+				err = s.client.AbortMultipartUpload(w.ctx, s.bucket, object, u.UploadID)
+			}
+		}
+		if ignoreGone(err) != nil && minio.ToErrorResponse(err).StatusCode != http.StatusNotImplemented {
+			return err
+		}
+		w.progress()
+		return ignoreGone(s.client.RemoveObject(w.ctx, s.bucket, object, minio.RemoveObjectOptions{}))
+	})
+}
+
+func ignoreGone(err error) error {
+	if code := minio.ToErrorResponse(err).Code; code == "NoSuchUpload" || code == "NoSuchKey" {
+		return nil
+	}
+	return err
+}
+
+// payload is the body of a request. It has a lock because net/http may go on reading after an early response, while
+// the request is being retried or the buffer is being refilled.
+type payload struct {
+	mu    sync.Mutex
+	data  *bytes.Reader
+	watch *watchdog
+}
+
+func (p *payload) Read(b []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.watch.progress()
+	return p.data.Read(b)
+}
+
+func (p *payload) Seek(offset int64, whence int) (int64, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.data.Seek(offset, whence)
+}
+
+func (p *payload) release() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.data.Reset(nil)
+}
