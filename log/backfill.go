@@ -24,7 +24,15 @@ const firstSearchStep = 1024
 
 // writeBatches writes the .batches file of the snapshot at offset, if it would have any content. Log.mu must be held.
 func (l *Log) writeBatches(offset int64) error {
-	list := l.producers.Batches()
+	content := l.encodeBatches(l.producers, offset)
+	if content == nil {
+		return nil
+	}
+	return writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), content)
+}
+
+func (l *Log) encodeBatches(state *producer.State, offset int64) []byte {
+	list := state.Batches()
 	if len(list) == 0 {
 		return nil
 	}
@@ -32,11 +40,11 @@ func (l *Log) writeBatches(offset int64) error {
 	for i := range list {
 		list[i].CoordinatorEpoch = epoch // the format has no field for a leader epoch, and this one is free
 	}
-	return writeFile(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), producer.EncodeEntries(nil, list))
+	return producer.EncodeEntries(nil, list)
 }
 
 // restoreBatches completes the state that was just restored from the snapshot at offset. The file is a hint.
-func (l *Log) restoreBatches(offset int64) {
+func (l *Log) restoreBatches(state *producer.State, offset int64) {
 	path := filepath.Join(l.Dir(), fileName(offset, batchesExt))
 	b, err := vfs.ReadFile(l.fs, path, maxSnapshotFile)
 	var list []producer.Entry
@@ -52,7 +60,7 @@ func (l *Log) restoreBatches(offset int64) {
 	if epoch := l.epochBefore(offset); len(list) > 0 && epoch >= 0 && list[0].CoordinatorEpoch != epoch {
 		return
 	}
-	l.producers.RestoreBatches(list)
+	state.RestoreBatches(list)
 }
 
 // epochBefore returns the leader epoch of the last record below offset, or -1 if it is not known, as after retention

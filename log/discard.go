@@ -182,16 +182,38 @@ func (l *Log) DeleteBelowStart() error {
 	if err := l.settle(); err != nil {
 		return err
 	}
-	gone, snapshots, err := l.dropBelowStart()
+	start := l.StartOffset()
+	if l.tierMark.Load() != nil {
+		// The first segment will not show that these records are gone, should the checkpoint be lost.
+		if err := l.markBelow(start); err != nil {
+			return err
+		}
+	}
+	_, err := l.deleteBelow(start)
+	return err
+}
+
+// deleteBelow deletes and returns the segments that lie wholly below offset. Log.files is held, and the log settled.
+func (l *Log) deleteBelow(offset int64) (segments, error) {
+	gone, snapshots, err := l.dropBelow(offset)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// The epochs below stay until the next open: they are needed should the new start be forgotten.
 	err = l.discard(gone)
+	if l.hasRemoteOnly() {
+		// A segment that stays or comes back needs its snapshot, for the transactions that began in the remote store.
+		if err == nil {
+			err = l.offlineIf(l.fs.SyncDir(l.Dir()))
+		}
+		if err != nil {
+			return gone, err
+		}
+	}
 	for _, offset := range snapshots {
 		l.removeSnapshot(offset, nil)
 	}
-	return err
+	return gone, err
 }
 
 // awaited is the place of the first segment of list that a sync waits for, which cannot be deleted yet: with flush.messages above 1 the log start may pass
@@ -209,15 +231,15 @@ func (l *Log) awaited(list segments) int {
 	return len(list)
 }
 
-// dropBelowStart publishes the log without the segments below its start, and returns those and the snapshots that go with them.
-func (l *Log) dropBelowStart() (gone segments, snapshots []int64, err error) {
+// dropBelow publishes the log without the segments below an offset, and returns those and the snapshots that go with them.
+func (l *Log) dropBelow(below int64) (gone segments, snapshots []int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.writable(); err != nil {
 		return nil, nil, err
 	}
 	list := *l.list.Load()
-	i := min(list.find(l.start.Load()), l.awaited(list))
+	i := min(list.find(below), l.awaited(list))
 	if i <= 0 {
 		return nil, nil, nil
 	}

@@ -23,6 +23,9 @@
 // there are gaps between batches and at the ends of segments. Purged tells a replica whether it has missed a tombstone
 // or a marker, and a Rebuild replaces its log if so. purges.mu is a leaf.
 //
+// Tiered storage (tier*.go, reached through internal/tierlog). A log with a tier mark may start below its first
+// segment. Its leader epochs reach back to the log start, and it keeps the producer snapshot at its first segment.
+//
 // # Files
 //
 // All files share the private state of [Log]. Start with api.go, options.go, log.go and segment.go.
@@ -35,6 +38,7 @@
 //	recover    recover*, inventory, replay, survey
 //	verify     damage, scrub, scrubindex, patch
 //	retain     retention, verdict, forecast, discard
+//	tier       tier, tiermark, tierseed
 //	compact    clean*
 //	move       move, movepace
 //

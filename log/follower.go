@@ -5,6 +5,7 @@ import "fmt"
 // Follower changes a log as its leader dictates, under one leader epoch. Once Lead or Follow has been called again,
 // every method fails with ErrNotFollower, so a late response of an earlier leader changes nothing.
 type Follower struct {
+	tierSlot
 	log      *Log
 	epoch    int32
 	ofMirror bool // see mirrorWriter
@@ -68,8 +69,9 @@ func (f *Follower) Truncate(offset int64, prepare func(floor int64) error) error
 		return err
 	}
 	return l.change(f.check, func() error {
-		if offset < l.StartOffset() {
-			return f.startOver(offset, prepare)
+		if offset < l.localStart() {
+			// The log start must not rise: should this replica lead, the remote records below it would be deleted.
+			return f.startOver(min(offset, l.StartOffset()), prepare)
 		}
 		cut, err := l.cutPoint(offset)
 		if err != nil {
@@ -116,7 +118,7 @@ func (f *Follower) startOver(offset int64, prepare func(floor int64) error) erro
 		return err
 	}
 	// Records below offset are those that the leader has deleted too.
-	if from := max(offset, l.StartOffset()); from < l.HighWatermark() {
+	if from := max(offset, l.localStart()); from < l.HighWatermark() {
 		if cut, err := l.cutPoint(from); err == nil {
 			l.saveCommitted(cut)
 		}

@@ -58,6 +58,9 @@ func (l *Log) takeInventory() (*inventory, error) {
 func (inv *inventory) add(l *Log, e fs.DirEntry) error {
 	name := e.Name()
 	path := filepath.Join(l.Dir(), name)
+	if name == tierDir {
+		return l.readTierMark()
+	}
 	switch filepath.Ext(name) {
 	case deletedExt, cleanedExt, ".tmp":
 		l.logger.Info("removing a file that an earlier process left", "file", path)

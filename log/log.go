@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/mirrorlog"
+	"gregor/internal/tierlog"
 	"gregor/log/batch"
 	"gregor/log/commit"
 	"gregor/log/producer"
@@ -18,6 +19,7 @@ import (
 // Log is the log of one partition. All methods may be called concurrently.
 type Log struct {
 	mirrorSlot
+	tierSlot
 	fs        vfs.FS
 	handles   *HandleCache
 	logger    *slog.Logger
@@ -43,6 +45,8 @@ type Log struct {
 	end   markBox // log end offset; stored under mu
 	high  markBox // high watermark; stored under flush.Mutex
 	start atomic.Int64
+	// tierMark is set while start may lie below the first segment. Stored under files.
+	tierMark atomic.Pointer[tierMark]
 	// durableEnd and limited publish flush.durable and whether flush.limit is set.
 	durableEnd atomic.Int64
 	limited    atomic.Bool
@@ -97,6 +101,7 @@ func (e *offlineError) Is(target error) bool { return target == ErrOffline }
 func newLog(o Options) *Log {
 	l := &Log{fs: o.FS, handles: o.Handles, logger: o.Logger, now: o.Now, onOffline: o.Offline, role: newRole()}
 	l.mirrorSlot = mirrorlog.NewSlot(mirrorRole{l})
+	l.tierSlot = tierlog.NewSlot(tier{l})
 	l.earliest, l.opened = o.Earliest, time.Now()
 	if l.handles == nil {
 		l.handles = NewHandleCache(o.FS, ownHandles)
@@ -127,7 +132,8 @@ func newLog(o Options) *Log {
 // ownHandles is the number of idle handles of a log that shares no cache.
 const ownHandles = 8
 
-// StartOffset is the first offset that can be read.
+// StartOffset is the first offset that can be read. In the log of a tiered topic, Read fails for the offsets from
+// there to the first segment, which are only in the remote store.
 func (l *Log) StartOffset() int64 { return l.start.Load() }
 
 // EndOffset is the offset that the next record gets.

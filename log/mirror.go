@@ -62,7 +62,7 @@ func (w mirrorWriter) MoveStart(start int64) (bool, error) { return w.follower.M
 
 func (w mirrorWriter) BatchAt(offset int64) ([]byte, error) {
 	slice, err := w.log.Read(offset, 0, ToLogEnd, true)
-	if err != nil && offset >= w.log.StartOffset() {
+	if err != nil && offset >= w.log.localStart() {
 		return nil, err
 	}
 	b, err := slice.Detach()

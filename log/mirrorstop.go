@@ -55,7 +55,7 @@ func (w mirrorWriter) earlierStop(id [16]byte) (stopped mirrorlog.Stopped, compl
 		return stopped, false, err
 	}
 	stopped.Fork = last.Fork
-	for offset := max(last.Fork, w.log.StartOffset()); offset < end; offset++ {
+	for offset := max(last.Fork, w.log.localStart()); offset < end; offset++ {
 		if b, err = w.BatchAt(offset); err != nil {
 			return stopped, false, err
 		}

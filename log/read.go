@@ -116,7 +116,7 @@ func (l *Log) read(list segments, offset int64, limit ReadLimit) (Slice, error) 
 		return Slice{}, ErrClosed
 	}
 	bound := l.bound(limit)
-	if start, end := l.StartOffset(), l.EndOffset(); offset < start || offset > end {
+	if start, end := l.startIn(list), l.EndOffset(); offset < start || offset > end {
 		return Slice{}, fmt.Errorf("%w: %d is not in [%d, %d]", ErrOffsetOutOfRange, offset, start, end)
 	}
 	if offset >= bound.offset {

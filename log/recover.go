@@ -105,7 +105,7 @@ func (r *recovery) run(logStart int64) error {
 		return &CorruptError{File: r.list.active().path(logExt), Pos: r.list.active().size.Load(),
 			Err: fmt.Errorf("the log ends at offset %d, but everything up to %d was durable; %s", r.end, r.point, missingAdvice)}
 	}
-	r.publish(max(logStart, r.list[0].base))
+	r.publish(max(logStart, r.lowestStart()))
 	if err := r.loadEpochs(); err != nil {
 		return err
 	}
@@ -148,31 +148,6 @@ const missingAdvice = "restore the missing data, or accept the loss: stop the br
 
 // errNotClean is damage after a stop that claims to have been clean.
 var errNotClean = errors.New("unexpected end of the log")
-
-// startEmpty makes the first segment of a new log.
-func (r *recovery) startEmpty(base int64) error {
-	if base < r.point && !r.fast {
-		return &CorruptError{File: r.Dir(),
-			Err: fmt.Errorf("there is no segment, but everything up to offset %d was durable; %s", r.point, missingAdvice)}
-	}
-	s, err := r.createSegment(base)
-	if err != nil {
-		return err
-	}
-	r.flush.parent = r.inv.made
-	r.list, r.end, r.high = segments{s}, base, mark{offset: base, segment: base}
-	return nil
-}
-
-// startOver goes on at the log start when all segments lie below it: nothing in them may be read.
-func (r *recovery) startOver(logStart int64) error {
-	r.logger.Warn("all segments lie below the log start offset and are removed", "dir", r.Dir(), "end", r.end, "start", logStart)
-	if err := r.removeSynced(r.list); err != nil {
-		return err
-	}
-	r.epoch = nil
-	return r.startEmpty(logStart)
-}
 
 // loadSegments fills list: segments below the recovery point as they are, the others read.
 func (r *recovery) loadSegments() error {

@@ -25,7 +25,7 @@ func (r *recovery) publish(start int64) {
 
 // publishWatermarks sets the durable end and the high watermark of a log that ends at end.
 func (r *recovery) publishWatermarks(end mark) {
-	durable, start := r.high, r.StartOffset()
+	durable, start := r.high, r.localStart()
 	switch {
 	case r.clean || r.cfg.Load().FlushMessages > 1:
 		durable = end

@@ -32,7 +32,7 @@ func (r *recovery) loadEpochs() error {
 			return err
 		}
 	}
-	list = list.truncateEnd(r.end).truncateStart(r.start.Load())
+	list = r.withRemoteEpochs(list).truncateEnd(r.end).truncateStart(r.start.Load())
 	r.epochsNow.Store(&list)
 	if slices.Equal(r.stored, list) && (r.stored != nil || empty) {
 		return nil
@@ -48,7 +48,7 @@ func (r *recovery) loadEpochs() error {
 // lacksFirstEpoch reports whether a replica's first batch is older than its epochs. Those below the log start are
 // dropped, and a crash during a truncation can lower the start again.
 func (r *recovery) lacksFirstEpoch() (lacks bool) {
-	start, known := r.start.Load(), int64(math.MaxInt64)
+	start, known := r.localStart(), int64(math.MaxInt64)
 	if len(r.epoch) > 0 {
 		known = r.epoch[0].Start
 	}
@@ -151,7 +151,7 @@ func (r *recovery) restore(offset, now int64) (bool, error) {
 	}
 	r.producers.Restore(entries, offset, r.idleSince(entries, offset, now))
 	if len(entries) > 0 {
-		r.restoreBatches(offset)
+		r.restoreBatches(r.producers, offset)
 	}
 	return true, nil
 }

@@ -14,7 +14,7 @@ import (
 // like a loss. A replica uses Follower.Truncate instead.
 func (l *Log) TruncateTo(offset int64) error {
 	return l.change(l.writable, func() error {
-		if start := l.StartOffset(); offset < start {
+		if start := l.localStart(); offset < start {
 			return fmt.Errorf("%w: truncating to %d, the log starts at %d", ErrOffsetOutOfRange, offset, start)
 		}
 		if offset >= l.EndOffset() {
@@ -52,6 +52,9 @@ func (l *Log) startOver(offset int64) (err error) {
 		return err
 	}
 	l.discards.segments = nil
+	if err := l.removeTierMark(); err != nil {
+		return err
+	}
 	s, err := l.createSegment(offset)
 	if err != nil {
 		return err
@@ -194,7 +197,7 @@ func (l *Log) install(list segments, end mark) {
 	l.synced.Store(end.offset)
 	l.setDurable(end)
 	f.ends = nil
-	if high := l.HighWatermark(); high >= end.offset || high < l.StartOffset() {
+	if high := l.HighWatermark(); high >= end.offset || high < l.localStart() {
 		l.high.store(end)
 	}
 	f.Unlock()

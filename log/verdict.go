@@ -36,6 +36,7 @@ type retaining struct {
 	high   int64
 	below  int     // the number of segments below the log start offset
 	newer  []int64 // for each segment, the bytes in those after it; nil without a limit on bytes
+	local  bool    // the limits are those of the local tier
 	gone   int     // the number of segments that go; set by findGone
 }
 
@@ -89,6 +90,12 @@ func (q *retaining) judge(i int) (SegmentForecast, error) {
 func (q *retaining) judgeAge(s *segment, f SegmentForecast) (_ SegmentForecast, err error) {
 	if f.NewestMs, err = s.newestTime(); err != nil {
 		return f, err
+	}
+	if q.local && f.NewestMs > q.now {
+		// A timestamp in the future keeps the records, but need not keep them on this disk.
+		if f.NewestMs, err = s.writtenMs(); err != nil {
+			return f, err
+		}
 	}
 	f.DueMs = later(f.NewestMs, q.limits.Ms)
 	switch {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/syserr"
+	"gregor/internal/tierlog"
 	"gregor/log"
 )
 
@@ -139,7 +140,7 @@ func (d *Dir) reopen(old *Partition) bool {
 			p.err = fmt.Errorf("log %s has lost %d records that were acknowledged without a sync; restart the broker",
 				p.dir, retry.keep-l.EndOffset())
 		} else if retry.cut {
-			p.err = l.TruncateTo(max(retry.keep, l.StartOffset()))
+			p.err = l.TruncateTo(max(retry.keep, tierlog.Of(l).LocalStart()))
 		}
 		if p.err != nil {
 			l.Abandon()
@@ -169,6 +170,7 @@ func (d *Dir) closeOffline(p *Partition) *reopening {
 	o.Replicated, o.HighWatermark, o.Link = d.opts.Replicated != nil, l.HighWatermark(), checkLink
 	keep := max(l.DurableEnd(), l.RecoveryPoint())
 	return &reopening{
-		options: o, keep: keep, cut: l.EndOffset() > keep, rewrite: keep > max(l.RecoveryPoint(), l.StartOffset()),
+		options: o, keep: keep, cut: l.EndOffset() > keep,
+		rewrite: keep > max(l.RecoveryPoint(), tierlog.Of(l).LocalStart()),
 	}
 }

@@ -1,0 +1,56 @@
+package tierlog
+
+import "context"
+
+// Tier is the part of a log that tiered storage uses. All methods may be called concurrently.
+type Tier interface {
+	// LocalStart is the first offset that Log.Read serves. It is never below Log.StartOffset.
+	LocalStart() int64
+	// Epochs returns the leader epochs in ascending order. The first ones may end below the log start.
+	Epochs() []Epoch
+
+	// Mark durably notes that the log may start below its first segment. DeleteCopied does so too, but the disk may
+	// be full by then. It writes only if the log start or the leader epochs have changed.
+	Mark() error
+	// Unmark makes the log an ordinary one again. It does nothing while there are records below the local start.
+	Unmark() error
+
+	// Expired returns the offset below which the closed segments exceed the given local retention; -1 is no limit.
+	// If the active segment exceeds it too, it is closed, so that it can be copied.
+	Expired(ctx context.Context, ms, bytes int64) (below int64, err error)
+	// DeleteCopied deletes the closed, committed segments that end at or below the result of copied, and leaves the
+	// log start where it is. copied is called while the log cannot be truncated, and must not block.
+	DeleteCopied(copied func() int64) (segments int, bytes int64, err error)
+
+	// LocalSeed returns what another replica needs in order to begin at the first local segment.
+	LocalSeed() (Seed, error)
+	// Seed makes an empty log, which ends at or below s.Start, continue at s.Next. A crash leaves it either empty or
+	// seeded. The log must have no checkpoint above 0, as is the case when it is new or has just started over.
+	Seed(s Seed) error
+}
+
+// Epoch is a leader epoch with its first offset.
+type Epoch struct {
+	Epoch int32
+	Start int64
+}
+
+// Seed describes a log whose records are all in the remote store.
+type Seed struct {
+	Start, Next int64 // the log start, and the first offset that will be local
+	// Snapshot is the producer snapshot at Next. It may list a producer's recent batches before its actual entry.
+	Snapshot []byte
+	// Epochs is a leader-epoch-checkpoint that covers the offsets from Start to Next.
+	Epochs []byte
+}
+
+// Slot is embedded in a log.Log and in a log.Follower.
+type Slot struct{ heldTier Tier }
+
+// NewSlot returns a Slot for which Of gives t.
+func NewSlot(t Tier) Slot { return Slot{t} }
+
+func (s *Slot) tier() Tier { return s.heldTier }
+
+// Of returns the Tier of a *log.Log, or of a *log.Follower. Seed on the latter fails once its leader epoch has ended.
+func Of(log interface{ tier() Tier }) Tier { return log.tier() }

@@ -1,0 +1,83 @@
+package log
+
+import (
+	"context"
+	"fmt"
+
+	"gregor/internal/tierlog"
+)
+
+// tierSlot has an unexported name, so that embedding it exports nothing.
+type tierSlot = tierlog.Slot
+
+// tier implements tierlog.Tier.
+type tier struct{ log *Log }
+
+func (t tier) LocalStart() int64 { return t.log.localStart() }
+
+func (l *Log) localStart() int64 { return l.startIn(*l.list.Load()) }
+
+// startIn returns the first offset that can be read from list.
+func (l *Log) startIn(list segments) int64 {
+	if l.tierMark.Load() == nil {
+		return l.StartOffset()
+	}
+	return max(l.StartOffset(), list[0].base)
+}
+
+// hasRemoteOnly reports whether the log has records that are not on this disk.
+func (l *Log) hasRemoteOnly() bool { return l.localStart() > l.StartOffset() }
+
+func (t tier) Epochs() []tierlog.Epoch {
+	list := t.log.epochs()
+	epochs := make([]tierlog.Epoch, len(list))
+	for i, e := range list {
+		epochs[i] = tierlog.Epoch(e)
+	}
+	return epochs
+}
+
+func (t tier) Expired(ctx context.Context, ms, bytes int64) (int64, error) {
+	l := t.log
+	if err := l.writable(); err != nil {
+		return 0, err
+	}
+	q := l.retaining(Retention{Ms: ms, Bytes: bytes})
+	q.local = true
+	if err := q.findGone(ctx); err != nil {
+		return 0, fmt.Errorf("local retention of %s: %w", l.Dir(), err)
+	}
+	closed := q.list.active().base
+	below, err := q.start()
+	if err != nil {
+		return closed, err // a disk that is too full for a roll needs the others deleted all the more
+	}
+	return below, nil
+}
+
+func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err error) {
+	l := t.log
+	l.files.Lock()
+	defer l.files.Unlock()
+	list := *l.list.Load()
+	first := list.find(min(copied(), l.HighWatermark()))
+	if first <= 0 {
+		return 0, 0, l.writable()
+	}
+	base := list[first].base
+	if err := l.settle(); err != nil {
+		return 0, 0, err
+	}
+	// The epochs and the producers below base cannot be read from the batches afterwards.
+	if err := l.markBelow(base); err != nil {
+		return 0, 0, err
+	}
+	if err := l.keepStateAt(list, base); err != nil {
+		return 0, 0, err
+	}
+	gone, err := l.deleteBelow(base)
+	for _, s := range gone {
+		bytes += s.size.Load()
+	}
+	return len(gone), bytes, err
+}

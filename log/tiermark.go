@@ -1,0 +1,194 @@
+package log
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"gregor/internal/syserr"
+	"gregor/log/internal/plaintext"
+	"gregor/log/vfs"
+)
+
+// The mark of a tiered log is a file in a subdirectory, which Apache Kafka ignores. Frozen: this is on disk.
+//
+// Releases without tiered storage would take the first local segment for the log start, and the other brokers would
+// then delete the remote records. Those releases fail to remove a directory with this suffix, and so leave the
+// partition offline and unchanged.
+const (
+	tierDir      = "tiered-needs-newer-gregor" + cleanedExt
+	tierMarkFile = "start-and-epochs"
+)
+
+// tierMark says that the log may start below its first segment. It repeats two things that are otherwise only hints,
+// because the local segments no longer show them. It is immutable.
+type tierMark struct {
+	start  int64 // the log start is not lower
+	epochs epochList
+}
+
+// encode returns the log start in a line, followed by a leader epoch checkpoint.
+func (m *tierMark) encode() []byte { return fmt.Appendf(nil, "%d\n%s", m.start, m.epochs.encode()) }
+
+func decodeTierMark(b []byte) (*tierMark, error) {
+	line, rest, _ := bytes.Cut(plaintext.Normalize(b), []byte("\n"))
+	start, err := strconv.ParseUint(string(line), 10, 63)
+	if err != nil {
+		return nil, fmt.Errorf("%.30q is not a log start offset", line)
+	}
+	epochs, err := decodeEpochs(rest)
+	if err != nil {
+		return nil, err
+	}
+	return &tierMark{int64(start), epochs}, nil
+}
+
+// readTierMark is called by Open for a log that has tierDir.
+func (l *Log) readTierMark() error {
+	path := filepath.Join(l.Dir(), tierDir, tierMarkFile)
+	b, err := vfs.ReadFile(l.fs, path, maxEpochFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return l.fs.RemoveAll(filepath.Dir(path)) // a crash interrupted its creation or removal
+	}
+	if err != nil {
+		return err
+	}
+	m, err := decodeTierMark(b)
+	if err != nil {
+		l.logger.Warn("the mark of a tiered log is damaged, the checkpoints are used instead", "file", path, "error", err)
+		m = new(tierMark)
+	}
+	l.tierMark.Store(m)
+	return nil
+}
+
+func (t tier) Mark() error {
+	t.log.files.Lock()
+	defer t.log.files.Unlock()
+	return t.log.updateTierMark()
+}
+
+// updateTierMark writes the mark unless it is up to date. Log.files must be held.
+func (l *Log) updateTierMark() error {
+	if err := l.writable(); err != nil {
+		return err
+	}
+	start, end := l.StartOffset(), l.EndOffset()
+	m := &tierMark{start: start, epochs: l.epochs().between(start, end)}
+	if old := l.tierMark.Load(); old != nil && old.start == m.start && slices.Equal(old.epochs, m.epochs) {
+		return nil
+	}
+	if err := m.write(l.fs, l.Dir()); err != nil {
+		return l.storageFailed(fmt.Errorf("marking %s as tiered: %w", l.Dir(), err))
+	}
+	l.tierMark.Store(m)
+	return nil
+}
+
+// markBelow makes sure that a durable mark has the epochs below base. Log.files must be held.
+func (l *Log) markBelow(base int64) error {
+	err := l.updateTierMark()
+	start, m := l.StartOffset(), l.tierMark.Load()
+	if syserr.NoSpace(err) && m != nil && slices.Equal(m.epochs.between(start, base), l.epochs().between(start, base)) {
+		err = nil // only deleting frees space
+	}
+	if err != nil {
+		return err
+	}
+	// A mark that Open found may have been written just before a kill.
+	if err := syncTierDir(l.fs, l.Dir()); err != nil {
+		return l.storageFailed(err)
+	}
+	return nil
+}
+
+// write durably replaces the mark of the log in dir.
+func (m *tierMark) write(fsys vfs.FS, dir string) error {
+	if err := fsys.MkdirAll(filepath.Join(dir, tierDir)); err != nil {
+		return err
+	}
+	if err := replaceSynced(fsys, filepath.Join(dir, tierDir, tierMarkFile), m.encode()); err != nil {
+		return err
+	}
+	return syncTierDir(fsys, dir)
+}
+
+func syncTierDir(fsys vfs.FS, dir string) error {
+	return errors.Join(fsys.SyncDir(filepath.Join(dir, tierDir)), fsys.SyncDir(dir))
+}
+
+// replaceSynced replaces a file so that a crash leaves the old or the new content. The caller syncs the directory.
+func replaceSynced(fsys vfs.FS, path string, content []byte) error {
+	if err := writeFile(fsys, path+".tmp", content); err != nil {
+		return err
+	}
+	f, err := fsys.Open(path + ".tmp")
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return fsys.Rename(path+".tmp", path)
+}
+
+func (t tier) Unmark() error {
+	l := t.log
+	if l.tierMark.Load() == nil {
+		return nil
+	}
+	l.files.Lock()
+	defer l.files.Unlock()
+	if err := l.writable(); err != nil || l.hasRemoteOnly() {
+		return err
+	}
+	return l.removeTierMark()
+}
+
+// removeTierMark durably removes the mark, if there is one. Log.files must be held.
+func (l *Log) removeTierMark() error {
+	if l.tierMark.Swap(nil) == nil {
+		return nil
+	}
+	return errors.Join(l.fs.RemoveAll(filepath.Join(l.Dir(), tierDir)), l.fs.SyncDir(l.Dir()))
+}
+
+// lowestStart returns the log start of a log that has no checkpoint.
+func (r *recovery) lowestStart() int64 {
+	if m := r.tierMark.Load(); m != nil {
+		return min(m.start, r.list[0].base)
+	}
+	return r.list[0].base
+}
+
+// withRemoteEpochs puts the epochs of the mark before a list that does not reach back as far.
+func (r *recovery) withRemoteEpochs(list epochList) epochList {
+	if !r.hasRemoteOnly() {
+		return list
+	}
+	all := r.tierMark.Load().epochs.between(r.StartOffset(), r.localStart())
+	if len(all) == 0 || len(list) > 0 && list[0].Start <= all[0].Start {
+		return list
+	}
+	for _, e := range list {
+		all, _ = all.assign(e.Epoch, e.Start)
+	}
+	return all
+}
+
+// between returns the epochs of the offsets in [from, to).
+func (list epochList) between(from, to int64) epochList {
+	return list.truncateStart(from).truncateEnd(to)
+}
+
+// writeTierMark gives the copy the mark of the log, or removes the one that an earlier attempt wrote.
+func (m *Move) writeTierMark() error {
+	if mark := m.log.tierMark.Load(); mark != nil {
+		return mark.write(m.log.fs, m.dir)
+	}
+	return m.log.fs.RemoveAll(filepath.Join(m.dir, tierDir))
+}

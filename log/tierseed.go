@@ -1,0 +1,175 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/tierlog"
+	"gregor/log/producer"
+	"gregor/log/vfs"
+)
+
+func (t tier) LocalSeed() (tierlog.Seed, error) {
+	l := t.log
+	l.files.Lock()
+	defer l.files.Unlock()
+	if err := l.writable(); err != nil {
+		return tierlog.Seed{}, err
+	}
+	list := *l.list.Load()
+	start, next := l.StartOffset(), list[0].base
+	if start >= next {
+		return tierlog.Seed{}, fmt.Errorf("%w: all records from offset %d on are local", ErrOffsetOutOfRange, start)
+	}
+	snapshot, err := l.stateAt(list, next)
+	return tierlog.Seed{Start: start, Next: next, Snapshot: snapshot, Epochs: l.epochs().between(start, next).encode()}, err
+}
+
+// stateAt returns the producer snapshot at the base of a segment of list, for a replica that will not have the batches
+// before it. So that it recognizes retries, the producers' recent batches come first. Kafka keeps only the last entry
+// of each producer.
+func (l *Log) stateAt(list segments, base int64) ([]byte, error) {
+	state, err := l.producersAt(list, base)
+	if err != nil {
+		return nil, err
+	}
+	return producer.EncodeEntries(nil, append(state.Batches(), state.Entries()...)), nil
+}
+
+// decodeState reverses stateAt, and also reads a plain snapshot.
+func decodeState(snapshot []byte, offset int64) (*producer.State, error) {
+	entries, err := producer.DecodeSnapshot(snapshot)
+	if err != nil {
+		return nil, err
+	}
+	lastFirst := slices.Clone(entries)
+	slices.Reverse(lastFirst)
+	state := producer.New(math.MaxInt64)
+	state.Restore(lastFirst, offset, 0)
+	state.RestoreBatches(entries[:len(entries)-state.Len()])
+	return state, nil
+}
+
+// producersAt returns the producer state at the base of a segment of list. It reads batches only if the snapshot there
+// is not usable.
+func (l *Log) producersAt(list segments, base int64) (*producer.State, error) {
+	list = list[:list.find(base)+1]
+	state, now := producer.New(math.MaxInt64), l.now().UnixMilli()
+	at, err := l.stateBefore(state, list, now)
+	if err != nil {
+		return nil, err
+	}
+	l.restoreBatches(state, at)
+	if at == base {
+		return state, nil
+	}
+	r := &recovery{Log: l, list: list[:len(list)-1]}
+	return state, r.entries(at, func(scan *scanner, file vfs.File) (bool, error) {
+		if scan.entry.Magic < 2 || scan.entry.BaseOffset < at {
+			return true, nil
+		}
+		_, err := l.replay(state, scan, file, now)
+		state.SetHighWatermark(base)
+		return err == nil, err
+	})
+}
+
+// keepStateAt makes sure that there is a durable snapshot at the base of a segment of list. Without it, a marker could
+// not tell that it aborts records in the remote store. Log.files must be held.
+func (l *Log) keepStateAt(list segments, base int64) error {
+	entries, err := l.readSnapshot(base)
+	if err != nil {
+		return err
+	}
+	if entries != nil { // Open does not sync the snapshots that a killed process wrote
+		err = errors.Join((&fileSync{l, fileName(base, snapshotExt)}).Sync(), (&fileSync{l, fileName(base, batchesExt)}).Sync())
+	} else {
+		var state *producer.State
+		if state, err = l.producersAt(list, base); err != nil {
+			return err
+		}
+		err = l.writeState(state, base)
+	}
+	if err != nil {
+		return l.storageFailed(fmt.Errorf("keeping the producer snapshot at offset %d of %s: %w", base, l.Dir(), err))
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if i, found := slices.BinarySearch(l.snapshots.offsets, base); !found {
+		l.snapshots.offsets = slices.Insert(l.snapshots.offsets, i, base)
+	}
+	return nil
+}
+
+// writeState durably writes the snapshot at offset and its .batches file.
+func (l *Log) writeState(state *producer.State, offset int64) error {
+	if batches := l.encodeBatches(state, offset); batches != nil {
+		if err := replaceSynced(l.fs, filepath.Join(l.Dir(), fileName(offset, batchesExt)), batches); err != nil {
+			return err
+		}
+	}
+	err := replaceSynced(l.fs, filepath.Join(l.Dir(), fileName(offset, snapshotExt)), state.EncodeSnapshot(nil))
+	if err != nil {
+		return err
+	}
+	return l.fs.SyncDir(l.Dir())
+}
+
+func (t tier) Seed(s tierlog.Seed) error { return t.log.seed(s, t.log.writable) }
+
+// followerTier is the tierlog.Tier of a Follower.
+type followerTier struct {
+	tier
+	follower *Follower
+}
+
+func (t followerTier) Seed(s tierlog.Seed) error { return t.log.seed(s, t.follower.check) }
+
+func (l *Log) seed(s tierlog.Seed, allowed func() error) error {
+	state, snapshotErr := decodeState(s.Snapshot, s.Next)
+	epochs, epochsErr := decodeEpochs(s.Epochs)
+	if err := errors.Join(snapshotErr, epochsErr); err != nil {
+		return fmt.Errorf("continuing %s at offset %d: %w", l.Dir(), s.Next, err)
+	}
+	return l.change(allowed, func() error {
+		if l.Size() > 0 || s.Start < l.EndOffset() || s.Next < s.Start {
+			return fmt.Errorf("%w: %s has %d bytes and ends at %d, so the offsets %d to %d cannot be remote",
+				ErrOffsetOutOfRange, l.Dir(), l.Size(), l.EndOffset(), s.Start, s.Next-1)
+		}
+		return l.offlineIf(l.continueAt(s.Next, &tierMark{s.Start, epochs.between(s.Start, s.Next)}, state))
+	})
+}
+
+// continueAt replaces the segment of an empty log. The new one comes last, because Open discards the other files of a
+// log that has no segment. It runs inside change.
+func (l *Log) continueAt(next int64, m *tierMark, state *producer.State) error {
+	l.lower(mark{})
+	if err := l.removeSynced(*l.list.Load()); err != nil {
+		return err
+	}
+	if err := replaceSynced(l.fs, filepath.Join(l.Dir(), epochFile), m.epochs.encode()); err != nil {
+		return err
+	}
+	l.setEpochsInMemory(m.epochs)
+	if err := errors.Join(l.writeState(state, next), m.write(l.fs, l.Dir())); err != nil {
+		return err
+	}
+	s, err := l.createSegment(next)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(l.fs.SyncDir(l.Dir()), l.fs.SyncDir(l.parentDir())); err != nil {
+		s.retire()
+		return err
+	}
+	s.firstOpen.Store(unknownOpen)
+	l.firstOpen.Store(m.start) // until the open transactions are loaded, none of the records count as stable
+	l.tierMark.Store(m)
+	l.start.Store(m.start)
+	l.install(segments{s}, mark{offset: next, segment: next})
+	l.snapshots = snapshotList{offsets: []int64{next}}
+	return l.reloadProducers()
+}
