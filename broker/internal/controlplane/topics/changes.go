@@ -138,6 +138,9 @@ func (a *Admin) AlterConfig(
 		if err := a.checkSchemaSettings(ctx, req, name, t.Config(), &validated); err != nil {
 			return err
 		}
+		if err := a.checkTiering(ctx, name, stored, &validated); err != nil {
+			return err
+		}
 		if err := checkFormatChange(t, &validated); err != nil || validateOnly {
 			return err
 		}

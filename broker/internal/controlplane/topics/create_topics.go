@@ -36,6 +36,9 @@ func (a *Admin) handleCreateTopics(ctx context.Context, req api.Request, r *kmsg
 		if err == nil {
 			err = a.checkNewSchemaSettings(ctx, req, t)
 		}
+		if err == nil {
+			err = a.checkNewTiering(ctx, t)
+		}
 		if err != nil {
 			resp.Topics = append(resp.Topics, failedCreation(name, err))
 			continue
@@ -125,4 +128,15 @@ func (a *Admin) createdTopic(req api.Request, name string, res *controller.Creat
 		out.Configs = append(out.Configs, c)
 	}
 	return out
+}
+
+// givenKeys returns the keys of a new topic that have a value.
+func givenKeys(t controller.NewTopic) map[string]string {
+	keys := map[string]string{}
+	for key, value := range t.Config {
+		if value != nil {
+			keys[key] = *value
+		}
+	}
+	return keys
 }

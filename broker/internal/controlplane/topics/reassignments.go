@@ -73,6 +73,9 @@ func (a *Admin) reassign(ctx context.Context, r *kmsg.AlterPartitionAssignmentsR
 	if a.assigner != nil {
 		ctx, cancel := withTimeout(ctx, r.TimeoutMillis)
 		defer cancel()
+		if err := a.checkTieredMoves(ctx, wanted); err != nil {
+			return nil, err
+		}
 		return a.assigner.Reassign(ctx, wanted, r.Version >= 1 && !r.AllowReplicationFactorChange)
 	}
 	errs := make([]error, len(wanted))

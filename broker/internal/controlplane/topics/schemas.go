@@ -48,13 +48,7 @@ func (a *Admin) checkNewSchemaSettings(ctx context.Context, req api.Request, t c
 	if !a.holdsRegistry(t.Name) && len(t.Config) == 0 {
 		return nil
 	}
-	keys := map[string]string{}
-	for key, value := range t.Config {
-		if value != nil {
-			keys[key] = *value
-		}
-	}
-	conf, err := a.settings().Topic(keys)
+	conf, err := a.settings().Topic(givenKeys(t))
 	if err != nil {
 		return nil // the creation reports it
 	}

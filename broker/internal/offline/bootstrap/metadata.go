@@ -110,6 +110,9 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	if s.config.Initial.Registry.Address != "" {
 		capabilities = append(capabilities, topics.RegistryCapability)
 	}
+	if s.config.Initial.Remote.Enabled {
+		capabilities = append(capabilities, topics.TieredCapability)
+	}
 	return controller.Config{
 		BrokerID:        s.NodeID,
 		ClusterID:       d.ClusterID(),

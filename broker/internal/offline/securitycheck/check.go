@@ -63,6 +63,7 @@ func Run(ctx context.Context, in Input) Report {
 	defer c.logins.Close()
 	if onlyFiles {
 		c.checkOnlyFiles()
+		c.checkRemoteStore(ctx)
 		return c.Report
 	}
 	c.loadListeners()
@@ -73,6 +74,7 @@ func Run(ctx context.Context, in Input) Report {
 	}
 	c.checkListeners()
 	c.checkMetrics()
+	c.checkRemoteEndpoint()
 	c.checkSecretFiles(in.Layers)
 	return c.Report
 }

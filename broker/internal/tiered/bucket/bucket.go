@@ -34,7 +34,7 @@ func Open(_ context.Context, c config.RemoteStore) (*Bucket, error) {
 	}
 	s, err := openS3(c)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", c, err)
+		return nil, fmt.Errorf("gregor.remote.url=%s: %w", c, err)
 	}
 	b := &Bucket{Store: s, above: map[string]objectstore.Store{}, close: s.transport.CloseIdleConnections}
 	for c.Prefix != "" {

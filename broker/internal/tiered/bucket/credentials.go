@@ -21,19 +21,44 @@ func credentialsOf(c config.RemoteStore) (*credentials.Credentials, error) {
 	switch {
 	case c.AccessKeyID != "":
 		return credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, c.SessionToken), nil
-	case c.CredentialsFile != "":
-		file := &credentialsFile{path: c.CredentialsFile, profile: cmp.Or(os.Getenv("AWS_PROFILE"), "default")}
-		_, err := file.Retrieve()
-		return credentials.New(file), err
 	case c.Credentials == "instance":
 		return credentials.New(instanceRole(c.Region)), nil
 	}
+	keys := &accessKeys{load: keysFromEnvironment}
+	if c.CredentialsFile != "" {
+		keys.load = func() (credentials.Value, error) { return keysFromFile(c.CredentialsFile) }
+	}
+	_, err := keys.load()
+	return credentials.New(keys), err
+}
+
+// accessKeys loads keys again and again, so that they can be rotated. credentials.Credentials serialises the calls.
+type accessKeys struct {
+	load   func() (credentials.Value, error)
+	loaded time.Time
+}
+
+func (k *accessKeys) IsExpired() bool { return time.Since(k.loaded) > rereadTime }
+
+func (k *accessKeys) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	return k.Retrieve()
+}
+
+func (k *accessKeys) Retrieve() (credentials.Value, error) {
+	v, err := k.load()
+	if err == nil {
+		k.loaded = time.Now()
+	}
+	return v, err
+}
+
+func keysFromEnvironment() (credentials.Value, error) {
 	v := credentialsFrom(os.Getenv)
 	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
-		return nil, rejected("there are no credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
+		return v, rejected("there are no credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, " +
 			"or add credentials.file=PATH or credentials=instance to gregor.remote.url")
 	}
-	return credentials.New(&credentials.Static{Value: v}), nil
+	return v, nil
 }
 
 func credentialsFrom(variable func(string) string) credentials.Value {
@@ -56,31 +81,21 @@ func instanceRole(region string) *credentials.IAM {
 	return role
 }
 
-// credentialsFile reads AWS's credentials file, a file of variables, or the properties of Aiven's plugin. minio-go's
-// reader knows only the first, and runs a program if the file names one. credentials.Credentials serialises the calls.
-type credentialsFile struct {
-	path, profile string
-	read          time.Time
-}
-
-func (f *credentialsFile) IsExpired() bool { return time.Since(f.read) > rereadTime }
-
-func (f *credentialsFile) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	return f.Retrieve()
-}
-
-func (f *credentialsFile) Retrieve() (credentials.Value, error) {
-	text, err := textfile.ReadFile(f.path, 1<<20)
+// keysFromFile reads AWS's credentials file, a file of variables, or the properties of Aiven's plugin. minio-go's
+// reader knows only the first, and runs a program if the file names one.
+func keysFromFile(path string) (credentials.Value, error) {
+	profile := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
+	text, err := textfile.ReadFile(path, 1<<20)
 	if err != nil {
 		return credentials.Value{}, rejected("cannot read the credentials: %w", err)
 	}
-	values, section := map[string]string{}, f.profile
+	values, section := map[string]string{}, profile
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, " #")
 		line = strings.TrimPrefix(strings.TrimSpace(line), "export ")
 		if strings.HasPrefix(line, "[") {
 			section = strings.TrimPrefix(strings.Trim(line, "[] "), "profile ")
-		} else if name, value, ok := strings.Cut(line, "="); ok && section == f.profile {
+		} else if name, value, ok := strings.Cut(line, "="); ok && section == profile {
 			name = strings.TrimPrefix(strings.TrimSpace(name), "rsm.config.storage.")
 			values[strings.ToUpper(strings.ReplaceAll(name, ".", "_"))] = strings.Trim(value, " \t\"'")
 		}
@@ -88,8 +103,7 @@ func (f *credentialsFile) Retrieve() (credentials.Value, error) {
 	v := credentialsFrom(func(name string) string { return values[name] })
 	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
 		return credentials.Value{}, rejected("%s needs aws_access_key_id and aws_secret_access_key for the profile %s",
-			f.path, f.profile)
+			path, profile)
 	}
-	f.read = time.Now()
 	return v, nil
 }

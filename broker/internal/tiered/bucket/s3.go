@@ -36,8 +36,9 @@ type s3 struct {
 	parts          *sync.Pool
 }
 
+// openS3 leaves mistakes in the plugin's keys to each request, because earlier releases started with those keys.
 func openS3(c config.RemoteStore) (*s3, error) {
-	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
+	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil && !c.FromPlugin {
 		return nil, rejected("%w", err)
 	}
 	// For AWS, minio-go replaces this host with that of the region.
@@ -61,7 +62,7 @@ func openS3(c config.RemoteStore) (*s3, error) {
 		return nil, rejected("ca.file: %w", err)
 	}
 	credentials, err := credentialsOf(c)
-	if err != nil {
+	if err != nil && !c.FromPlugin {
 		return nil, err
 	}
 	styles := map[string]minio.BucketLookupType{"true": minio.BucketLookupPath, "false": minio.BucketLookupDNS}

@@ -38,8 +38,9 @@ func Command(streams terminal.Streams, settings Settings) *cobra.Command {
 		Short:      "Check a server.properties without starting a broker",
 		Long: `Reads a file, the environment, and the key stores and JAAS file that they name, as
 gregor serve does. It exits with 1 if the broker would refuse them. It opens no
-connection and no data directory; for users, ACLs and the keys of an identity
-provider, run gregor security check.`,
+data directory; for users, ACLs and the keys of an identity provider, run gregor
+security check. It connects only to the store of tiered storage, if there is one,
+where it writes, reads and deletes a small object.`,
 		Example: `  gregor config check server.properties
   gregor config check server.properties --strict`,
 		Args: usage.Args,

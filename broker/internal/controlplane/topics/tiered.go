@@ -1,0 +1,171 @@
+package topics
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+)
+
+// This file has the rules for requests that configure tiered storage. Those that Kafka has too use its messages.
+
+// TieredCapability is what a broker with a remote store registers; see meta.BrokerNode.
+const TieredCapability = "tiered"
+
+func invalidTiering(format string, args ...any) error {
+	return kafkaerr.New(kerr.InvalidConfig, format, args...)
+}
+
+// checkNewTiering is checkTiering for a topic that a client creates.
+func (a *Admin) checkNewTiering(ctx context.Context, t controller.NewTopic) error {
+	if t.Config["remote.storage.enable"] == nil {
+		return nil
+	}
+	conf, err := a.settings().Topic(givenKeys(t))
+	if err != nil {
+		return nil // the creation reports it
+	}
+	return a.checkTiering(ctx, t.Name, nil, &conf)
+}
+
+// checkTiering checks the next configuration of a topic against its stored keys, which may be ahead of the catalog.
+func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string]string, next *config.Topic) error {
+	before, err := replica.EffectiveConfig(a.settings(), stored)
+	switch {
+	case err != nil:
+		return err
+	case before.Remote.Enabled && !next.Remote.Enabled && !next.Remote.DeleteOnDisable:
+		return invalidTiering("It is invalid to disable remote storage without deleting remote data. If you want to " +
+			"keep the remote data and turn to read only, please set `remote.storage.enable=true," +
+			"remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, " +
+			"please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
+	case !next.Remote.Enabled:
+		return nil
+	case !before.Remote.Enabled && !a.settings().Remote.Enabled:
+		return invalidTiering("Tiered Storage functionality is disabled in the broker. " +
+			"Topic cannot be configured with remote log storage.")
+	}
+	if why := whyNotTiered(name, next); why != "" {
+		return invalidTiering("topic %s cannot have remote.storage.enable=true, because %s", name, why)
+	}
+	if err := checkLocalRetention(next); err != nil || before.Remote.Enabled {
+		return err
+	}
+	return a.checkClusterTiers(ctx, name)
+}
+
+func whyNotTiered(name string, c *config.Topic) string {
+	switch {
+	case controller.IsInternal(name) || name == replica.SchemasTopic:
+		return "it is internal, and has to be readable without the store"
+	case c.Archive:
+		return "the archive takes only local segments: remove gregor.archive, and raise retention.ms instead"
+	case c.Restoring:
+		return "it is being restored from the archive: turn tiering on afterwards"
+	case c.Mirror != "":
+		return "it is a mirror: turn tiering on after gregor mirror promote"
+	case c.Delivery.To != "":
+		return "delayed delivery reads only local segments: remove gregor.deliver.to"
+	case c.KeyIndex:
+		return "the key index covers only local segments: remove gregor.key.index"
+	case c.Magic < 2:
+		return "its message format has no leader epochs: remove message.format.version"
+	}
+	return ""
+}
+
+func checkLocalRetention(c *config.Topic) error {
+	for _, limit := range []struct {
+		unit              string
+		total, local, lag int64
+	}{
+		{"bytes", c.RetentionBytes, c.LocalRetentionBytes, c.Remote.CopyLagBytes},
+		{"ms", c.RetentionMs, c.LocalRetentionMs, c.Remote.CopyLagMs},
+	} {
+		const invalid = "Invalid value %d for configuration %s: Value must not be "
+		total, local := "retention."+limit.unit, "local.retention."+limit.unit
+		switch {
+		case limit.total >= 0 && limit.local < 0:
+			return invalidTiering(invalid+"-1 as %s value is set as %d.", limit.local, local, total, limit.total)
+		case limit.total >= 0 && limit.local > limit.total:
+			return invalidTiering(invalid+"more than %s property value: %d", limit.local, local, total, limit.total)
+		case limit.local >= 0 && limit.lag > limit.local:
+			return invalidTiering(invalid+"more than %s property value: %d",
+				limit.lag, "remote.copy.lag."+limit.unit, local, limit.local)
+		case c.Remote.CopyDisabled && limit.local != limit.total:
+			return invalidTiering("When `remote.log.copy.disable` is set to true, the `%s` and `%s` must be set to "+
+				"the identical value because there will be no more logs copied to the remote storage.", local, total)
+		}
+	}
+	return nil
+}
+
+// checkClusterTiers also counts the brokers that are down, if they are members of the quorum or replicas of the topic.
+func (a *Admin) checkClusterTiers(ctx context.Context, topic string) error {
+	if !a.settings().InCluster() {
+		return nil
+	}
+	ids, err := knownbrokers.Members(ctx, a.tree)
+	if err != nil {
+		return err
+	}
+	if t := a.catalog.ByName(topic); t != nil {
+		for _, p := range t.Partitions() {
+			ids = append(ids, p.Leadership().Replicas...)
+		}
+	}
+	live, err := a.control.Brokers(ctx)
+	if err != nil {
+		return err
+	}
+	known, err := knownbrokers.Read(ctx, a.tree)
+	if err != nil {
+		return err
+	}
+	for id, node := range live {
+		known[id] = knownbrokers.Registration{Capabilities: node.Capabilities}
+	}
+	for _, id := range slices.AppendSeq(ids, maps.Keys(live)) {
+		if !slices.Contains(known[id].Capabilities, TieredCapability) {
+			return cannotTier(kerr.InvalidConfig, id, topic)
+		}
+	}
+	return nil
+}
+
+// checkTieredMoves refuses new replicas of tiered topics on a broker that has joined without a store.
+func (a *Admin) checkTieredMoves(ctx context.Context, moves []meta.Reassignment) (err error) {
+	var live map[int32]meta.BrokerNode
+	for _, move := range moves {
+		t := a.catalog.ByName(move.Topic)
+		if t == nil || !t.Config().Remote.Enabled || t.Partition(move.Partition) == nil {
+			continue
+		}
+		if live == nil {
+			if live, err = a.control.Brokers(ctx); err != nil {
+				return err
+			}
+		}
+		current := t.Partition(move.Partition).Leadership().Replicas
+		for _, id := range move.Replicas {
+			node, isLive := live[id]
+			if isLive && !slices.Contains(current, id) && !slices.Contains(node.Capabilities, TieredCapability) {
+				return cannotTier(kerr.InvalidReplicaAssignment, id, t.Name)
+			}
+		}
+	}
+	return nil
+}
+
+func cannotTier(code *kerr.Error, broker int32, topic string) error {
+	return kafkaerr.New(code, "broker %d cannot hold the tiered topic %s, because it has no remote store, or runs "+
+		"Apache Kafka or an older gregor: start it with this version and gregor.remote.url", broker, topic)
+}

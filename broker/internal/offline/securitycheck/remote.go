@@ -1,0 +1,52 @@
+package securitycheck
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/tiered/bucket"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/internal/tiered/owner"
+)
+
+// checkRemoteStore tries the store of tiered storage. An outage is only a warning, as it does not prevent a start.
+func (c *checker) checkRemoteStore(ctx context.Context) {
+	if !c.conf.Remote.Enabled {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	location := c.conf.Remote.Store
+	store, err := bucket.Open(ctx, location)
+	if err != nil {
+		c.fail(err)
+		return
+	}
+	defer store.Close()
+	var o owner.Owner
+	if err = objectstore.Probe(ctx, store, rand.Text()); err == nil {
+		o, err = owner.Read(ctx, store)
+	}
+	switch {
+	case err == nil:
+		add(&c.Notes, fmt.Sprintf("%s works, and belongs to cluster %.64q", location, o.ClusterID))
+	case errors.Is(err, objectstore.ErrNotFound):
+		add(&c.Notes, fmt.Sprintf("%s works, and no cluster uses it yet", location))
+	case errors.Is(err, objectstore.ErrRejected) && !location.FromPlugin:
+		c.fail(fmt.Errorf("gregor.remote.url=%s: %w", location, err))
+	default:
+		c.warnf("%s is unavailable, so the broker would start and keep all segments on its disk: %v", location, err)
+	}
+}
+
+func (c *checker) checkRemoteEndpoint() {
+	u, err := url.Parse(c.conf.Remote.Store.Endpoint)
+	if err == nil && u.Scheme == "http" && !(config.Listener{Host: u.Hostname()}).IsLoopback() {
+		c.warnf("records and backups travel to %s without encryption; use an endpoint with https://", u)
+	}
+}
