@@ -106,8 +106,12 @@ func (l *Log) Sweep() (next time.Time) {
 }
 
 // sweep does it with Log.files held.
-func (l *Log) sweep() (next time.Time) {
-	now := l.now()
+func (l *Log) sweep() (next time.Time) { return l.sweepAt(l.now()) }
+
+// sweepAll does not wait for file.delete.delay.ms.
+func (l *Log) sweepAll() { l.sweepAt(l.now().Add(milliseconds(l.cfg.Load().FileDeleteDelayMs))) }
+
+func (l *Log) sweepAt(now time.Time) (next time.Time) {
 	l.discards.files = slices.DeleteFunc(l.discards.files, func(d discarded) bool {
 		if d.due.After(now) {
 			if next.IsZero() || d.due.Before(next) {

@@ -5,7 +5,6 @@ import "fmt"
 // Follower changes a log as its leader dictates, under one leader epoch. Once Lead or Follow has been called again,
 // every method fails with ErrNotFollower, so a late response of an earlier leader changes nothing.
 type Follower struct {
-	tierSlot
 	log      *Log
 	epoch    int32
 	ofMirror bool // see mirrorWriter

@@ -28,6 +28,8 @@ type Config struct {
 	// FileDeleteDelayMs (file.delete.delay.ms) is how long the files of a deleted segment stay on the disk, as .deleted; 0: not at all.
 	FileDeleteDelayMs int64
 	ProducerExpiryMs  int64 // producer.id.expiration.ms; default 1 day
+
+	tierSetting
 }
 
 // Defaults of Config, as in Kafka but for FlushMessages.

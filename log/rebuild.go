@@ -127,8 +127,10 @@ func (l *Log) adopt(from *Log) error {
 	if err := l.reopenCut(active, active.size.Load()); err != nil {
 		return err
 	}
+	l.firstOpen.Store(min(l.firstOpen.Load(), from.firstOpen.Load())) // before the high watermark passes it
 	l.flush.Lock()
 	l.start.Store(from.StartOffset())
+	l.tierMark.Store(from.tierMark.Load())
 	l.flush.limit = high
 	l.high.store(list.unplaced(high))
 	l.flush.Unlock()
@@ -199,6 +201,9 @@ func (l *Log) replaceFiles(stage string) error {
 func (l *Log) removeLogFiles() error {
 	entries, err := l.fs.List(l.Dir())
 	if err != nil {
+		return err
+	}
+	if err := l.fs.RemoveAll(filepath.Join(l.Dir(), tierDir)); err != nil {
 		return err
 	}
 	exts := []string{logExt, indexExt, timeExt, txnExt, snapshotExt, batchesExt}

@@ -105,6 +105,9 @@ func (r *recovery) run(logStart int64) error {
 		return &CorruptError{File: r.list.active().path(logExt), Pos: r.list.active().size.Load(),
 			Err: fmt.Errorf("the log ends at offset %d, but everything up to %d was durable; %s", r.end, r.point, missingAdvice)}
 	}
+	if err := r.markKafkasTier(logStart); err != nil {
+		return err
+	}
 	r.publish(max(logStart, r.lowestStart()))
 	if err := r.loadEpochs(); err != nil {
 		return err

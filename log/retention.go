@@ -51,6 +51,9 @@ func (l *Log) Retain(ctx context.Context, r Retention) (due bool, err error) {
 		return false, err
 	}
 	q := l.retaining(r)
+	if l.startIn(*q.list) > l.StartOffset() {
+		return l.undeleted(), nil // the older records in the remote store have to expire first
+	}
 	below := q.below
 	if err := q.findGone(ctx); err != nil {
 		return below > 0, fmt.Errorf("retention of %s: %w", l.Dir(), err)

@@ -3,8 +3,6 @@ package log
 import (
 	"math"
 	"sync/atomic"
-
-	"gregor/internal/tierlog"
 )
 
 // role says who may write to a log. Guarded by Log.mu.
@@ -65,7 +63,6 @@ func (l *Log) Lead(epoch int32, limit int64) error {
 // fail with ErrNotLeader. The high watermark stays where it is until the Follower moves it, and all waiters are woken.
 func (l *Log) Follow(epoch int32) *Follower {
 	f := &Follower{log: l, epoch: epoch}
-	f.tierSlot = tierlog.NewSlot(followerTier{tier{l}, f})
 	l.mu.Lock()
 	l.flush.Lock()
 	l.flush.leading = false

@@ -7,8 +7,11 @@ import (
 	"gregor/internal/tierlog"
 )
 
-// tierSlot has an unexported name, so that embedding it exports nothing.
-type tierSlot = tierlog.Slot
+// These have unexported names, so that embedding them exports nothing.
+type (
+	tierSlot    = tierlog.Slot
+	tierSetting = tierlog.Setting
+)
 
 // tier implements tierlog.Tier.
 type tier struct{ log *Log }
@@ -37,7 +40,7 @@ func (t tier) Epochs() []tierlog.Epoch {
 	return epochs
 }
 
-func (t tier) Expired(ctx context.Context, ms, bytes int64) (int64, error) {
+func (t tier) Expired(ctx context.Context, ms, bytes int64, roll bool) (int64, error) {
 	l := t.log
 	if err := l.writable(); err != nil {
 		return 0, err
@@ -46,6 +49,9 @@ func (t tier) Expired(ctx context.Context, ms, bytes int64) (int64, error) {
 	q.local = true
 	if err := q.findGone(ctx); err != nil {
 		return 0, fmt.Errorf("local retention of %s: %w", l.Dir(), err)
+	}
+	if !roll {
+		q.gone = min(q.gone, len(*q.list)-1)
 	}
 	closed := q.list.active().base
 	below, err := q.start()
@@ -79,5 +85,6 @@ func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err err
 	for _, s := range gone {
 		bytes += s.size.Load()
 	}
+	l.sweepAll() // a delay saves nothing that the store does not have, and a small disk cannot afford it
 	return len(gone), bytes, err
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"gregor/internal/syserr"
+	"gregor/internal/tierlog"
 	"gregor/log/internal/plaintext"
 	"gregor/log/vfs"
 )
@@ -155,6 +156,21 @@ func (l *Log) removeTierMark() error {
 		return nil
 	}
 	return errors.Join(l.fs.RemoveAll(filepath.Join(l.Dir(), tierDir)), l.fs.SyncDir(l.Dir()))
+}
+
+// markKafkasTier marks a log of which Apache Kafka has deleted copied segments. Kafka goes by the topic's setting, and
+// keeps the leader epochs of the remote records.
+func (r *recovery) markKafkasTier(logStart int64) error {
+	if r.tierMark.Load() != nil || !tierlog.Enabled(r.cfg.Load()) || len(r.stored) == 0 {
+		return nil
+	}
+	start, base := max(logStart, r.stored[0].Start), r.list[0].base
+	if start >= base {
+		return nil
+	}
+	m := &tierMark{start, r.stored.between(start, base)}
+	r.tierMark.Store(m)
+	return m.write(r.fs, r.Dir())
 }
 
 // lowestStart returns the log start of a log that has no checkpoint.

@@ -118,23 +118,14 @@ func (l *Log) writeState(state *producer.State, offset int64) error {
 	return l.fs.SyncDir(l.Dir())
 }
 
-func (t tier) Seed(s tierlog.Seed) error { return t.log.seed(s, t.log.writable) }
-
-// followerTier is the tierlog.Tier of a Follower.
-type followerTier struct {
-	tier
-	follower *Follower
-}
-
-func (t followerTier) Seed(s tierlog.Seed) error { return t.log.seed(s, t.follower.check) }
-
-func (l *Log) seed(s tierlog.Seed, allowed func() error) error {
+func (t tier) Seed(s tierlog.Seed) error {
+	l := t.log
 	state, snapshotErr := decodeState(s.Snapshot, s.Next)
 	epochs, epochsErr := decodeEpochs(s.Epochs)
 	if err := errors.Join(snapshotErr, epochsErr); err != nil {
 		return fmt.Errorf("continuing %s at offset %d: %w", l.Dir(), s.Next, err)
 	}
-	return l.change(allowed, func() error {
+	return l.change(l.writable, func() error {
 		if l.Size() > 0 || s.Start < l.EndOffset() || s.Next < s.Start {
 			return fmt.Errorf("%w: %s has %d bytes and ends at %d, so the offsets %d to %d cannot be remote",
 				ErrOffsetOutOfRange, l.Dir(), l.Size(), l.EndOffset(), s.Start, s.Next-1)

@@ -16,8 +16,8 @@ type Tier interface {
 	Unmark() error
 
 	// Expired returns the offset below which the closed segments exceed the given local retention; -1 is no limit.
-	// If the active segment exceeds it too, it is closed, so that it can be copied.
-	Expired(ctx context.Context, ms, bytes int64) (below int64, err error)
+	// With roll, an active segment that exceeds it too is closed, so that it can be copied.
+	Expired(ctx context.Context, ms, bytes int64, roll bool) (below int64, err error)
 	// DeleteCopied deletes the closed, committed segments that end at or below the result of copied, and leaves the
 	// log start where it is. copied is called while the log cannot be truncated, and must not block.
 	DeleteCopied(copied func() int64) (segments int, bytes int64, err error)
@@ -25,7 +25,7 @@ type Tier interface {
 	// LocalSeed returns what another replica needs in order to begin at the first local segment.
 	LocalSeed() (Seed, error)
 	// Seed makes an empty log, which ends at or below s.Start, continue at s.Next. A crash leaves it either empty or
-	// seeded. The log must have no checkpoint above 0, as is the case when it is new or has just started over.
+	// seeded. The log must have no checkpoint above 0, as is the case when it is new.
 	Seed(s Seed) error
 }
 
@@ -44,7 +44,7 @@ type Seed struct {
 	Epochs []byte
 }
 
-// Slot is embedded in a log.Log and in a log.Follower.
+// Slot is embedded in a log.Log.
 type Slot struct{ heldTier Tier }
 
 // NewSlot returns a Slot for which Of gives t.
@@ -52,5 +52,17 @@ func NewSlot(t Tier) Slot { return Slot{t} }
 
 func (s *Slot) tier() Tier { return s.heldTier }
 
-// Of returns the Tier of a *log.Log, or of a *log.Follower. Seed on the latter fails once its leader epoch has ended.
+// Of returns the Tier of a *log.Log.
 func Of(log interface{ tier() Tier }) Tier { return log.tier() }
+
+// Setting is embedded in a log.Config, and is the topic's remote.storage.enable. Only a log that Apache Kafka has
+// written depends on it, when it is first opened.
+type Setting struct{ tiered bool }
+
+func (s *Setting) setting() *Setting { return s }
+
+// Enable sets the Setting of a *log.Config.
+func Enable(config interface{ setting() *Setting }, tiered bool) { config.setting().tiered = tiered }
+
+// Enabled returns the Setting of a *log.Config.
+func Enabled(config interface{ setting() *Setting }) bool { return config.setting().tiered }

@@ -39,6 +39,10 @@ func (h *Handler) handleOffsetForLeaderEpoch(
 				if fromBroker {
 					leader.ServePurgeQuery(r.ReplicaID, &p.UnknownTags, &one.UnknownTags)
 				}
+				if fromBroker && len(r.Topics) == 1 && len(in.Partitions) == 1 { // a seed can be large
+					err := leader.ServeSeed(r.ReplicaID, p.CurrentLeaderEpoch, &p.UnknownTags, &one.UnknownTags)
+					one.ErrorCode = kafkaerr.Code(err)
+				}
 			}
 			out.Partitions = append(out.Partitions, one)
 		}

@@ -8,8 +8,11 @@ import (
 	"math"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/replication/fetchclient"
+	"gregor/internal/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -18,6 +21,9 @@ import (
 // the fetcher never appends across one. It hands the partition to a copier, which asks the leader after every response
 // whether anything that it needs was purged. If so, or if the leader cannot tell, the copier rebuilds the replica
 // beside the old log, and replaces that only when the new one has all committed records.
+//
+// A copier also takes a partition past the records that the leader has only in the remote store. The new log then
+// begins at the leader's first local segment, with the producers and leader epochs of a seed.
 
 // copiersPerLeader bounds the copiers of one fetcher, each of which has a connection and a buffer.
 const copiersPerLeader = 8
@@ -29,7 +35,8 @@ type copier struct {
 	original *partition
 
 	begun      bool
-	start, end int64            // of the leader's log when the copy began
+	start, end int64            // of the leader's local log when the copy began
+	seed       *tierlog.Seed    // nil if the leader's whole log is local
 	epochs     []log.EpochStart // of the leader, those that are still ahead
 	since      int64            // the generation of purges that the records so far are consistent with
 	committed  int64            // no fetch offset below it gets the replica into the ISR
@@ -119,7 +126,7 @@ func (c *copier) run(ctx context.Context) error {
 		case errors.As(err, &lost):
 			c.original.failed.Store(true)
 			c.connectionFailed(ctx, lost.error)
-		case err != nil && c.rebuilding:
+		case err != nil && c.rebuilding && !errors.Is(err, kerr.OffsetMovedToTieredStorage):
 			return fmt.Errorf("rebuilding the replica beside its old log; if the disk cannot hold both, "+
 				"stop this broker and delete %s: %w", c.p.Log.Dir(), err)
 		case err != nil || done:
@@ -137,6 +144,9 @@ func (c *copier) step(ctx context.Context) (done bool, err error) {
 	}
 	if !c.begun {
 		return false, c.begin(ctx)
+	}
+	if c.rebuilding && c.seed != nil && c.p.Log.EndOffset() < c.start {
+		return true, c.install() // the remote store has all records of the old log, so the disk need not hold both
 	}
 	offset := c.position()
 	if c.rebuilding && offset >= max(c.committed, c.p.Log.EndOffset()) {
@@ -174,6 +184,12 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	if c.start, c.end, err = c.leaderRange(ctx); err != nil {
 		return err
 	}
+	if c.seed, err = c.askSeed(ctx); err != nil {
+		return err
+	}
+	if c.seed != nil {
+		c.start = c.seed.Next
+	}
 	purged, known, err := c.askPurged(ctx, c.start, 0)
 	if err != nil {
 		return err
@@ -188,7 +204,7 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	if c.epochs, err = c.leaderEpochs(ctx, c.position()); err != nil {
 		return err
 	}
-	if c.rebuilding {
+	if c.rebuilding && (c.seed == nil || end >= c.start) {
 		c.logger.Info("rebuilding a replica, because it may differ from its compacted or rewritten leader; "+
 			"the old log stays until the new one is complete", "partition", c.p.ID(), "end", end,
 			"leader_start", c.start, "leader_end", c.end)
@@ -271,8 +287,14 @@ func (c *copier) append(records []byte, base, end int64, epochs []log.EpochStart
 
 // open creates the new log, unless it exists.
 func (c *copier) open(start int64) (err error) {
-	if c.rebuild == nil {
+	switch {
+	case c.rebuild != nil:
+	case c.seed == nil:
 		c.rebuild, err = c.p.follower.Rebuild(start)
+	default:
+		if c.rebuild, err = c.p.follower.Rebuild(c.seed.Start); err == nil {
+			err = tierlog.Of(c.rebuild.Log).Seed(*c.seed)
+		}
 	}
 	return err
 }
@@ -285,6 +307,7 @@ func (c *copier) install() error {
 	if err := c.Dirs.Checkpoint(); err != nil { // the old cleaner checkpoint must not apply to the new log
 		return err
 	}
+	isNew := c.seed != nil && c.p.Log.StartOffset() == c.p.Log.EndOffset()
 	if err := c.rebuild.Install(); err != nil {
 		return err
 	}
@@ -294,6 +317,11 @@ func (c *copier) install() error {
 	}
 	if err := c.p.follower.SetNeedsRebuild(false); err != nil {
 		return err
+	}
+	if isNew {
+		c.logger.Info("a new replica skips the records that are in the remote store", "partition", c.p.ID(),
+			"start", c.seed.Start, "local_start", c.seed.Next)
+		return nil
 	}
 	c.truncations.Add(1)
 	c.logger.Info("replaced a replica with a new copy of the leader's log", "partition", c.p.ID(),

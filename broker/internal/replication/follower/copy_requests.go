@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/replication/fetchclient"
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/tierlog"
 	"gregor/log"
 )
 
@@ -76,6 +77,17 @@ func (c *copier) askPurged(ctx context.Context, position, since int64) (_ replic
 	}
 	reply, known := replica.ReadPurgeReply(&r.UnknownTags)
 	return reply, known, nil
+}
+
+// askSeed asks what the leader's local segments build on. It returns nil if they are its whole log.
+func (c *copier) askSeed(ctx context.Context) (*tierlog.Seed, error) {
+	var tags kmsg.Tags
+	replica.AskForSeed(&tags)
+	r, err := c.askEpoch(ctx, c.p.epoch, tags)
+	if err != nil {
+		return nil, err
+	}
+	return replica.ReadSeed(&r.UnknownTags)
 }
 
 // leaderEpochs returns the leader's epochs that have offsets at or above from, the oldest first. Without them, a copy

@@ -17,6 +17,7 @@
 //   - Records after a gap are appended only if no tombstone or marker that the log needs was in it. Otherwise the log
 //     is rebuilt, and stays until its replacement is complete. An internal topic also keeps the records below the
 //     leader's log start until it has all that is committed.
+//   - Records that the leader has only in the remote store are not fetched. The log keeps the leader's log start.
 //   - No error stops another partition, or stops a partition for good. It leaves the session and returns after a
 //     backoff, which grows from 10 ms to replica.fetch.backoff.ms.
 //   - A partition whose disk takes more than 100 ms leaves the session until the disk is done.

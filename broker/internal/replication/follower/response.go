@@ -26,6 +26,8 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 				outOfRange = append(outOfRange, p)
 			case errors.Is(err, kerr.UnknownTopicID):
 				unknownID = append(unknownID, p)
+			case errors.Is(err, kerr.OffsetMovedToTieredStorage):
+				f.startCopier(ctx, p)
 			case err != nil:
 				f.fail(p, err)
 			case r.DivergingEpoch.EndOffset >= 0:

@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/internal/mirrorlog"
+	"gregor/internal/tierlog"
 	"gregor/log"
 )
 
@@ -131,7 +132,7 @@ func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
 		// A segment that is not full must not keep its records from compaction for longer.
 		t.SegmentMs = min(t.SegmentMs, t.MaxCompactionLagMs)
 	}
-	return log.Config{
+	c := log.Config{
 		SegmentBytes:       int64(t.SegmentBytes),
 		SegmentMs:          t.SegmentMs,
 		SegmentJitterMs:    t.SegmentJitterMs,
@@ -144,4 +145,6 @@ func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
 		Compacted:          t.CleanupPolicy.Compact,
 		FileDeleteDelayMs:  t.FileDeleteDelayMs,
 	}
+	tierlog.Enable(&c, t.Remote.Enabled)
+	return c
 }

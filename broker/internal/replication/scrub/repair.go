@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/internal/tierlog"
 	"gregor/log"
 	"gregor/log/logdir"
 )
@@ -255,7 +256,7 @@ func (s *Scrubber) retry(ctx context.Context, id log.SegmentID, d *damagedSegmen
 		})
 		if err == nil && (intact || p.Log.SegmentAt(first) != id) {
 			s.forget(id, intact)
-			if intact && d.rebuild && p.Log.StartOffset() < next {
+			if intact && d.rebuild && tierlog.Of(p.Log).LocalStart() < next {
 				s.noteRepair(p, d.damage[0], p.Leadership().Leader)
 			}
 			if intact {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/log"
 	"gregor/log/vfs"
 )
 
@@ -83,11 +84,16 @@ type candidate struct {
 func (d *disk) candidates(ctx context.Context, partitions []*replica.Partition, keepMs int64) (all []candidate) {
 	for _, p := range partitions {
 		segments, _ := d.guard.Maintenance.Expendable(ctx, p, keepMs) // retention reports a log that cannot be read
-		newest := int64(-1)
-		for _, s := range segments {
-			newest = max(newest, s.NewestMs)
-			all = append(all, candidate{p, s.Next, s.Bytes, newest})
-		}
+		all = appendCandidates(all, p, segments)
+	}
+	return all
+}
+
+func appendCandidates(all []candidate, p *replica.Partition, segments []log.SegmentForecast) []candidate {
+	newest := int64(-1)
+	for _, s := range segments {
+		newest = max(newest, s.NewestMs)
+		all = append(all, candidate{p, s.Next, s.Bytes, newest})
 	}
 	return all
 }

@@ -56,7 +56,7 @@ func (d *disk) admit(size int, stopsAt level) *Stop {
 		stale = d.budget.Add(-int64(size)) < 0
 	}
 	if stale {
-		if usage, m := d.measureLocked(); usage.Free < m.delete {
+		if usage, m := d.measureLocked(); usage.Free < max(m.delete, m.offload) {
 			d.guard.Wake()
 		}
 		d.budget.Add(-int64(size))
@@ -83,6 +83,9 @@ func (d *disk) measureLocked() (usage vfs.Usage, m marks) {
 		usage = d.usage()
 	}
 	m = marksOf(conf, usage.Total)
+	if d.guard.Settings().Remote.Enabled {
+		m.offload = max(2*m.resume, m.deleteUntil)
+	}
 	was := d.level
 	d.conf, d.level, d.measured = conf, m.levelAt(usage.Free, current), time.Now()
 	d.budget.Store(m.step)

@@ -5,6 +5,8 @@
 // the oldest segments are deleted. Free space is measured by the clock, and again whenever a fraction of the reserve
 // has been written. In between, admitting a batch costs one atomic addition.
 //
+// Before either watermark is reached, tiered topics give up the local segments that the remote store has.
+//
 // The watermarks are a precaution. A disk that fills all the same is handled by package log.
 //
 // Locks:

@@ -154,8 +154,12 @@ func (g *Guard) run(ctx context.Context) {
 		began, interval := time.Now(), calmInterval
 		for _, d := range g.disks {
 			usage, m := d.measure()
+			if usage.Free < m.offload {
+				d.offload(ctx, m.offload-usage.Free)
+				usage, m = d.measure()
+			}
 			d.makeRoom(ctx, usage, m)
-			if d.stopped.Load() || usage.Free < m.delete {
+			if d.stopped.Load() || usage.Free < max(m.delete, m.offload) {
 				interval = alertInterval
 			}
 		}

@@ -17,6 +17,7 @@ const (
 type marks struct {
 	stop, resume        int64
 	delete, deleteUntil int64
+	offload             int64 // below it, segments that the remote store has are deleted
 	step                int64 // the bytes that may be written without another measurement
 }
 

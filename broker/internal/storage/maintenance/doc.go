@@ -10,6 +10,6 @@
 //
 // Goroutines, all ended by [Manager.Stop]:
 //   - one for ticks
-//   - one for retention
+//   - one for retention, and for the local retention of tiered topics
 //   - one that supervises the cleaner, and its log.cleaner.threads workers
 package maintenance

@@ -10,15 +10,17 @@ import (
 
 // expendable reports whether segments of a topic may be deleted to free disk space. A compacted topic is somebody's
 // state, even if it also has a retention. A topic that is being restored has the oldest records of all, and its restore
-// would report success without them.
+// would report success without them. A tiered topic gives up only its copied segments: a log has no holes, so
+// deleting another would also delete all that is in the remote store.
 func expendable(t *replica.Topic, conf *config.Topic) bool {
-	return !t.Internal && conf.CleanupPolicy.Delete && !conf.CleanupPolicy.Compact && !conf.Restoring
+	return !t.Internal && conf.CleanupPolicy.Delete && !conf.CleanupPolicy.Compact && !conf.Restoring &&
+		!conf.Remote.Enabled
 }
 
 // earlyLimits returns the retention that deletes all of p that may go to free disk space. It ignores the schedule.
 func (m *Manager) earlyLimits(p *replica.Partition, keepMs int64) (_ log.Retention, ok bool) {
 	conf := m.policies.of(p.Topic)
-	if !expendable(p.Topic, conf) {
+	if !expendable(p.Topic, conf) || hasRemoteOnly(p) {
 		return log.Forever(), false
 	}
 	return m.protect(p, conf, log.Retention{Ms: keepMs, Bytes: -1}), true

@@ -78,6 +78,9 @@ func (m *Manager) Forecast(ctx context.Context, p *replica.Partition) (f Forecas
 		f.Disk = m.settings().Disk
 	}
 	limits := latest.limit(m.protect(p, f.Config, Limits(f.Config)))
+	if hasRemoteOnly(p) {
+		limits = limits.Keeping(0, KeepBehindRemote)
+	}
 	if limits.Bytes < 0 { // a limit on bytes does not wait for the leader
 		limits = behindLeader(p, limits)
 	}

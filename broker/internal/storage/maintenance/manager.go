@@ -24,11 +24,13 @@ type Manager struct {
 
 	policies       *policies
 	keepers        []Keeper
+	copied         func(*replica.Partition) int64 // nil without a remote store
 	cleaner        *cleaner
 	checks         checks
 	schedules      schedules
 	topicsChanged  signal
 	retentionDue   signal
+	localDue       signal           // segments were copied to the remote store
 	sweepDue       signal           // segments were deleted outside a check
 	retentionAlarm loglimit.Limiter // segments cannot be deleted
 
@@ -44,6 +46,7 @@ func New(catalog *replica.Catalog, settings func() *config.Server, logger *slog.
 		catalog: catalog, settings: settings, logger: logger, now: now, policies: shared,
 		topicsChanged: newSignal(),
 		retentionDue:  newSignal(),
+		localDue:      newSignal(),
 		sweepDue:      newSignal(),
 		started:       make(chan struct{}),
 		cleaner: &cleaner{

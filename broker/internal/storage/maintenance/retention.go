@@ -48,6 +48,8 @@ func (m *Manager) runRetention(ctx context.Context) {
 			return
 		case <-m.retentionDue:
 			check = time.Now()
+		case <-m.localDue:
+			m.retainLocal(ctx, false, map[*replica.Partition]error{})
 		case <-m.sweepDue:
 		case <-timer.C:
 		}
@@ -75,6 +77,7 @@ func (m *Manager) retain(ctx context.Context) {
 		}
 	})
 	m.deleteAll(ctx, due, failures)
+	m.retainLocal(ctx, true, failures)
 }
 
 // limitsNow returns the retention that a check applies to p, after running its schedule if that is due. During a pause

@@ -1,0 +1,61 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tierlog"
+	"gregor/log"
+)
+
+// seedTag asks for a tierlog.Seed in a partition of an OffsetForLeaderEpoch request, and carries it in that of the
+// response. Kafka's followers read the same from the remote store. The leader's own is sure to fit its log, also after
+// an unclean election, and is there while the store is not.
+const seedTag = 0x6774
+
+// AskForSeed adds the query to the tagged fields of a request's partition.
+func AskForSeed(tags *kmsg.Tags) { tags.Set(seedTag, []byte{}) }
+
+// ServeSeed replies to a follower's query, if the request has one and some records of p are only in the remote store.
+// p must lead under the given epoch.
+func (p *Partition) ServeSeed(follower, epoch int32, request, response *kmsg.Tags) error {
+	if _, asked := findSeedTag(request); !asked || !slices.Contains(p.Leadership().Replicas, follower) {
+		return nil
+	}
+	seed, err := tierlog.Of(p.Log).LocalSeed()
+	if errors.Is(err, log.ErrOffsetOutOfRange) {
+		return nil
+	}
+	if err == nil {
+		err = p.CheckEpoch(epoch) // another leader may have replaced the log meanwhile
+	}
+	if err != nil {
+		return err
+	}
+	b := kbin.AppendInt64(kbin.AppendInt64(nil, seed.Start), seed.Next)
+	response.Set(seedTag, kbin.AppendBytes(kbin.AppendBytes(b, seed.Snapshot), seed.Epochs))
+	return nil
+}
+
+// ReadSeed reads the tagged fields of a response's partition. It returns nil if the leader's whole log is local.
+func ReadSeed(tags *kmsg.Tags) (*tierlog.Seed, error) {
+	b, found := findSeedTag(tags)
+	if !found {
+		return nil, nil
+	}
+	r := kbin.Reader{Src: slices.Clone(b)}
+	seed := &tierlog.Seed{Start: r.Int64(), Next: r.Int64(), Snapshot: r.Bytes(), Epochs: r.Bytes()}
+	return seed, r.Complete()
+}
+
+func findSeedTag(tags *kmsg.Tags) (value []byte, found bool) {
+	tags.Each(func(tag uint32, b []byte) {
+		if tag == seedTag {
+			value, found = b, true
+		}
+	})
+	return value, found
+}

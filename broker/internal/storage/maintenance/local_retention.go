@@ -1,0 +1,106 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replication/replica"
+	"gregor/internal/tierlog"
+	"gregor/log"
+)
+
+// Local retention deletes the segments of a tiered topic from this disk, once the remote store has their records. It
+// leaves the log start alone, so every replica does it by itself.
+
+// KeepBehindRemote is the verdict on an expired segment that waits for older records in the remote store to expire.
+const KeepBehindRemote log.Verdict = "remote_segment"
+
+// SetCopied enables local retention. copied returns the offset up to which the remote store is known to have the
+// records of a replica, without a gap from its local start; it must not block. SetCopied must be called before Start.
+func (m *Manager) SetCopied(copied func(*replica.Partition) int64) { m.copied = copied }
+
+// CheckLocalRetention deletes the local segments that were only waiting for their copy.
+func (m *Manager) CheckLocalRetention() { m.localDue.notify() }
+
+func hasRemoteOnly(p *replica.Partition) bool {
+	return tierlog.Of(p.Log).LocalStart() > p.Log.StartOffset()
+}
+
+// offloads reports whether copied segments of a topic may leave the disk.
+func (m *Manager) offloads(conf *config.Topic) bool { return m.copied != nil && conf.Remote.Enabled }
+
+// retainLocal applies local retention to all partitions. With roll it also closes the active segments that are due,
+// which must not follow every copy: each of those segments would lead to the next, ever smaller one.
+func (m *Manager) retainLocal(ctx context.Context, roll bool, failures map[*replica.Partition]error) {
+	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
+		switch conf, paused := m.policies.state(p.Topic); {
+		case paused:
+		case !conf.Remote.Enabled:
+			m.retentionFailed(failures, p, tierlog.Of(p.Log).Unmark())
+		case m.offloads(conf):
+			m.retentionFailed(failures, p, m.expireLocal(ctx, p, conf, roll && !conf.Remote.CopyDisabled))
+		}
+	})
+}
+
+func (m *Manager) expireLocal(ctx context.Context, p *replica.Partition, conf *config.Topic, roll bool) error {
+	began, tier := time.Now(), tierlog.Of(p.Log)
+	markErr := tier.Mark()
+	below, expiryErr := tier.Expired(ctx, conf.LocalRetentionMs, conf.LocalRetentionBytes, roll)
+	deleted, err := m.deleteCopied(p, below, "local.retention")
+	if deleted.Segments > 0 {
+		pause(ctx, time.Since(began))
+	}
+	return errors.Join(markErr, expiryErr, err)
+}
+
+func (m *Manager) deleteCopied(p *replica.Partition, below int64, reason string) (d Deletion, err error) {
+	tier := tierlog.Of(p.Log)
+	if below <= tier.LocalStart() {
+		return d, nil
+	}
+	d.Segments, d.Bytes, err = tier.DeleteCopied(func() int64 { return min(below, m.copied(p)) })
+	if d.Segments > 0 {
+		m.logger.Info("local segments deleted, their records are in the remote store", "topic", p.Topic.Name,
+			"partition", p.Index, "reason", reason, "segments", d.Segments, "bytes", d.Bytes,
+			"local_log_start_offset", tier.LocalStart())
+	}
+	return d, err
+}
+
+// Copied returns the oldest segments of p, as far as the remote store has their records.
+func (m *Manager) Copied(ctx context.Context, p *replica.Partition) ([]log.SegmentForecast, error) {
+	if !m.offloads(m.policies.of(p.Topic)) {
+		return nil, nil
+	}
+	f, err := p.Log.Forecast(ctx, log.Forever())
+	if err != nil {
+		return nil, err
+	}
+	below := min(m.copied(p), p.Log.HighWatermark())
+	closed := f.Segments[:len(f.Segments)-1]
+	return slices.DeleteFunc(closed, func(s log.SegmentForecast) bool { return s.Next > below }), nil
+}
+
+// DeleteCopied deletes the copied segments of p below an offset before their local retention ends.
+func (m *Manager) DeleteCopied(p *replica.Partition, below int64) {
+	if m.offloads(m.policies.of(p.Topic)) {
+		_, err := m.deleteCopied(p, below, "disk space")
+		m.logRetentionError(p, err)
+	}
+}
+
+// minEarlyRoll keeps a follower that still copies into the disk's reserve from making many tiny segments.
+const minEarlyRoll = 256 << 10
+
+// RollForCopy closes the active segment of a tiered partition, since only closed ones can leave the disk.
+func (m *Manager) RollForCopy(ctx context.Context, p *replica.Partition) {
+	conf := m.policies.of(p.Topic)
+	if m.offloads(conf) && !conf.Remote.CopyDisabled && p.Log.SegmentAt(p.Log.EndOffset()).Size() >= minEarlyRoll {
+		_, err := tierlog.Of(p.Log).Expired(ctx, -1, 0, true)
+		m.logRetentionError(p, err)
+	}
+}
