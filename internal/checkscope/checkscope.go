@@ -4,8 +4,8 @@ import "context"
 
 type key struct{}
 
-// OnlyFiles returns a context for a check that reads the settings and the files that they name. It opens no connection
-// and no data directory, and reports only what a start would refuse or log.
+// OnlyFiles returns a context for a check that reads the settings and the files that they name. It opens no data
+// directory, connects only to the remote store, and reports only what a start would refuse or log.
 func OnlyFiles(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, true) }
 
 // IsOnlyFiles reports whether ctx comes from OnlyFiles.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/vfs"
@@ -61,8 +62,8 @@ func (f *folder) run(ctx context.Context, key string, work func(*watchdog) error
 	}()
 	select {
 	case err := <-done:
-		if errors.Is(err, fs.ErrPermission) {
-			return rejected("%w; let the broker's user write to %s", err, f.root)
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+			return rejected("%w; let the broker's user write to %s (under systemd, with ReadWritePaths=)", err, f.root)
 		}
 		return err
 	case <-w.ctx.Done():

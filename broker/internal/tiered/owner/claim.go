@@ -91,7 +91,11 @@ func (g *Guard) claim(ctx context.Context, r *record) error {
 		return fmt.Errorf("%w: it belongs to another cluster, with the id %.64q; choose another prefix, or continue "+
 			"that cluster with gregor restore", objectstore.ErrRejected, o.ClusterID)
 	}
-	if err := objectstore.Probe(ctx, g.c.Store, strconv.Itoa(int(g.c.NodeID))); err != nil || r.Marker != "" {
+	err = objectstore.Probe(ctx, g.c.Store, strconv.Itoa(int(g.c.NodeID)))
+	if g.seen.Load() && !errors.Is(err, objectstore.ErrRejected) {
+		return nil // a store that is full must still allow deletions
+	}
+	if err != nil || r.Marker != "" {
 		return err
 	}
 	if o.Token != "" { // a second look, for a cluster that has claimed a nested prefix at the same time

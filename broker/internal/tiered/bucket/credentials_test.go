@@ -1,0 +1,95 @@
+package bucket
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/tiered/objectstore"
+)
+
+// clearEnvironment keeps the tests away from the credentials and the metadata services of the machine.
+func clearEnvironment(t *testing.T) {
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+}
+
+func wantCredentials(t *testing.T, source *credentials.Credentials, id any) {
+	t.Helper()
+	if v, err := source.GetWithContext(nil); v.AccessKeyID != fmt.Sprint(id) || v.SecretAccessKey != "s/e+c=" {
+		t.Errorf("got %+v, %v; want the id %v", v, err, id)
+	}
+}
+
+func TestCredentialsFromEnvironment(t *testing.T) {
+	clearEnvironment(t)
+	_, err := credentialsOf(config.RemoteStore{})
+	wantError(t, err, objectstore.ErrRejected)
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "s/e+c=\n")
+	source, err := credentialsOf(config.RemoteStore{})
+	must(t, err)
+	wantCredentials(t, source, "id")
+}
+
+func TestCredentialsFileRotates(t *testing.T) {
+	clearEnvironment(t)
+	path := filepath.Join(t.TempDir(), "credentials")
+	synctest.Test(t, func(t *testing.T) {
+		source, err := credentialsOf(config.RemoteStore{CredentialsFile: path})
+		wantError(t, err, objectstore.ErrRejected)
+		for id, text := range []string{
+			"[default]\naws_access_key_id = 0\naws_secret_access_key = s/e+c=\n[other]\naws_access_key_id = wrong\n",
+			"\ufeff[default] # note\r\naws_access_key_id=1\r\n#aws_access_key_id=old\r\naws_secret_access_key=s/e+c=",
+			"export AWS_ACCESS_KEY_ID=2\nexport AWS_SECRET_ACCESS_KEY='s/e+c='\n",
+			"rsm.config.storage.aws.access.key.id=3\naws.secret.access.key=s/e+c=\n",
+		} {
+			must(t, os.WriteFile(path, []byte(text), 0o600))
+			time.Sleep(2 * rereadTime)
+			wantCredentials(t, source, id)
+		}
+	})
+}
+
+func TestInstanceCredentialsAreRenewed(t *testing.T) {
+	clearEnvironment(t)
+	var issued atomic.Int64
+	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method == http.MethodPut:
+			fmt.Fprint(w, "session")
+		case r.Header.Get(credentials.TokenRequestHeader) != "session":
+			w.WriteHeader(http.StatusUnauthorized)
+		case strings.HasSuffix(r.URL.Path, "/"):
+			fmt.Fprint(w, "role")
+		default:
+			n := issued.Add(1)
+			expires := time.Now().Add(time.Duration(n-1)*time.Hour - time.Minute) // the first have expired already
+			fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":"%d","SecretAccessKey":"s/e+c=","Expiration":%q}`,
+				n, expires.Format(time.RFC3339))
+		}
+	}))
+	defer mock.Close()
+	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", mock.URL)
+	role := instanceRole("")
+	if role.Endpoint != mock.URL {
+		t.Fatalf("the endpoint is %q, not the mock", role.Endpoint)
+	}
+	source := credentials.New(role)
+	for _, id := range []int{1, 2, 2} {
+		wantCredentials(t, source, id)
+	}
+}

@@ -1,0 +1,193 @@
+package owner
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/testkit/memstore"
+	"gregor/broker/internal/tiered/bucket"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/meta"
+	"gregor/log/vfs"
+)
+
+// newCluster returns the first node of a cluster. All clusters have the same id, as if it had been copied.
+func newCluster(t *testing.T, store objectstore.Store) Config {
+	tree, err := meta.OpenLocal(filepath.Join(t.TempDir(), "meta.db"))
+	must(t, err)
+	t.Cleanup(func() { tree.Close() })
+	return Config{Store: store, Tree: tree, ClusterID: "copied", Location: config.RemoteStore{Dir: "/tier"},
+		Logger: slog.New(slog.DiscardHandler)}
+}
+
+func (c Config) node(id int32, store objectstore.Store) Config {
+	c.NodeID, c.Store = id, store
+	return c
+}
+
+func start(t *testing.T, c Config) *Guard {
+	t.Helper()
+	g, err := Start(t.Context(), c)
+	must(t, err)
+	return g
+}
+
+func put(t *testing.T, s objectstore.Store, key string) error {
+	return objectstore.PutBytes(t.Context(), s, key, nil)
+}
+
+func wantRefusal(t *testing.T, c Config, text string) string {
+	t.Helper()
+	_, err := Start(t.Context(), c)
+	if !strings.Contains(fmt.Sprint(err), text) {
+		t.Fatalf("the start returned %v, want %q", err, text)
+	}
+	return err.Error()
+}
+
+// TestRaces starts two nodes at once on stores with faults, and counts those that can write in the end.
+func TestRaces(t *testing.T) {
+	for seed := range uint64(45) {
+		synctest.Test(t, func(t *testing.T) {
+			stores := []*memstore.Store{memstore.New(), memstore.New()}
+			first := newCluster(t, stores[0])
+			second, want := first.node(1, stores[0]), 2
+			switch seed % 3 {
+			case 1:
+				second, want = first.node(1, stores[1]), 1
+			case 2:
+				second, want = newCluster(t, stores[0]), 1
+			}
+			faults := memstore.Random(seed, float64(seed%5)/20)
+			for _, s := range stores {
+				s.SetFaults(func(op memstore.Op, key string) memstore.Fault {
+					time.Sleep(time.Millisecond) // the nodes take each step together
+					return faults(op, key)
+				})
+			}
+			var group sync.WaitGroup
+			group.Go(func() { Start(t.Context(), first) })
+			group.Go(func() { Start(t.Context(), second) })
+			group.Wait()
+			for _, s := range stores {
+				s.SetFaults(nil)
+				s.Repeat()
+			}
+			writers := 0
+			for _, c := range []Config{second, first} {
+				if g, err := Start(t.Context(), c); err == nil && put(t, g, "segment") == nil {
+					writers++
+				}
+			}
+			if writers != want {
+				t.Errorf("seed %d: %d nodes can write, want %d", seed, writers, want)
+			}
+		})
+	}
+}
+
+func TestOtherClusters(t *testing.T) {
+	root := t.TempDir()
+	at := func(dir string) Config {
+		must(t, os.MkdirAll(filepath.Join(root, dir), 0o700))
+		return newCluster(t, bucket.OpenFolder(vfs.OS(), filepath.Join(root, dir)))
+	}
+	must(t, put(t, start(t, at("a/b")), "segment"))
+	wantRefusal(t, at("a/b"), "belongs to another cluster")
+	wantRefusal(t, at("a/b/c/d"), "lies inside")
+	wantRefusal(t, at("a"), `contains "b/"`)
+	must(t, put(t, start(t, at("a/bb")), "segment"))
+}
+
+func TestEmptyMountPoint(t *testing.T) {
+	full, empty := memstore.New(), memstore.New()
+	mount := &struct{ objectstore.Store }{full}
+	c := newCluster(t, mount)
+	running := start(t, c)
+	mount.Store = empty
+	for _, g := range []*Guard{running, start(t, c)} {
+		var listErr error
+		for _, listErr = range g.List(t.Context(), "") {
+		}
+		_, getErr := g.Get(t.Context(), "segment", 0, -1)
+		for i, err := range []error{listErr, getErr, put(t, g, "segment"), g.Delete(t.Context(), "segment")} {
+			if err == nil || errors.Is(err, objectstore.ErrNotFound) || len(empty.Keys()) > 0 {
+				t.Errorf("call %d: %v, and the mount point has %q", i, err, empty.Keys())
+			}
+		}
+	}
+	mount.Store = full
+	must(t, put(t, running, "segment"))
+
+	advice := wantRefusal(t, c.node(1, empty), "create that object")
+	must(t, put(t, empty, regexp.MustCompile(markerPrefix+`\w+`).FindString(advice)))
+	must(t, put(t, start(t, c.node(1, empty)), "segment"))
+}
+
+func TestOutageAtTheStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, began := memstore.New(), time.Now()
+		store.SetFaults(func(memstore.Op, string) memstore.Fault { return memstore.Stall })
+		g := start(t, newCluster(t, store))
+		go g.Run(t.Context())
+		time.Sleep(time.Hour)
+		if since, err := g.Outage(); err == nil || since.Sub(began) != startTime {
+			t.Errorf("the outage began after %v, with %v", since.Sub(began), err)
+		}
+		store.SetFaults(nil)
+		time.Sleep(time.Minute)
+		_, err := g.Outage()
+		must(t, err)
+	})
+}
+
+func TestTakeOverDuringPut(t *testing.T) {
+	store := memstore.New()
+	old, restored := newCluster(t, store), newCluster(t, store)
+	restored.ClusterID = "restored"
+	running := start(t, old)
+	store.SetFaults(func(_ memstore.Op, key string) memstore.Fault {
+		if key == "in-flight" {
+			must(t, TakeOver(t.Context(), store, restored.ClusterID))
+		}
+		return memstore.None
+	})
+	inFlight := put(t, running, "in-flight")
+	must(t, put(t, start(t, restored), "segment"))
+	deletes := store.Calls(memstore.Delete)
+	for _, err := range []error{inFlight, running.Delete(t.Context(), "segment"), start(t, old).Delete(t.Context(), "segment")} {
+		if !errors.Is(err, ErrTakenOver) || store.Calls(memstore.Delete) != deletes {
+			t.Errorf("the old cluster is not fenced: %v", err)
+		}
+	}
+}
+
+func TestStoredFormat(t *testing.T) {
+	c := newCluster(t, memstore.New())
+	must(t, errors.Join(
+		c.Tree.Multi(t.Context(), meta.CreateOp("/gregor", nil, meta.Persistent), meta.CreateOp("/gregor/remote-store",
+			[]byte(`{"token":"T","marker":"gregor-store-M","seen":{"0":"file:///tier"}}`), meta.Persistent)),
+		c.Store.Create(t.Context(), "gregor-owner.json", []byte(`{"version":1,"cluster_id":"c","token":"T"}`))))
+	g := start(t, c)
+	must(t, errors.Join(put(t, c.Store, "gregor-store-M"), g.Check(t.Context())))
+}
+
+func TestFullStoreAllowsDeletionsAfterRestart(t *testing.T) {
+	store := memstore.New()
+	c := newCluster(t, store)
+	must(t, put(t, start(t, c), "segment"))
+	store.SetFaults(func(op memstore.Op, _ string) memstore.Fault {
+		return map[memstore.Op]memstore.Fault{memstore.Put: memstore.Fail}[op]
+	})
+	must(t, start(t, c).Delete(t.Context(), "segment"))
+}
