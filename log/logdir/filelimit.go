@@ -1,13 +1,8 @@
 package logdir
 
 import (
-	"math"
-
 	"gregor/log"
 )
-
-// noFileLimit stands for a limit of open files that is absent or unknown.
-const noFileLimit = math.MaxInt32
 
 // newHandleCache gives a quarter of the file limit to segments that are written and a quarter to files that are read.
 // The rest is for connections, and for files that are open for a moment.

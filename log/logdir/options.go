@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"time"
 
+	"gregor/internal/filelimit"
 	"gregor/log"
 	"gregor/log/commit"
 	"gregor/log/vfs"
@@ -121,7 +122,7 @@ func (o Options) withDefaults() Options {
 		o.Parallel = 2 * runtime.GOMAXPROCS(0)
 	}
 	if o.FileLimit <= 0 {
-		o.FileLimit = processFileLimit()
+		o.FileLimit = filelimit.Current()
 	}
 	if o.Config == nil {
 		o.Config = func(string) log.Config { return log.Config{} }

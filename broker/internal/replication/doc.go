@@ -13,6 +13,7 @@
 //	follower     the fetchers that copy partitions from their leaders
 //	isrchange    stores the ISR changes that leaders propose
 //	syncbarrier  holds a read back until the records acknowledged before it are synced
+//	wholelog     reads a partition through tiered storage and its local log
 //
 // The rest is for changes of leader and for failures:
 //

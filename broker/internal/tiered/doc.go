@@ -5,4 +5,5 @@
 //	bucket       the stores: a folder, and S3
 //	owner        keeps two clusters from sharing a store
 //	layout       the names and formats of a segment's objects
+//	reader       serves remote segments to consumers from a cache
 package tiered

@@ -51,6 +51,8 @@ type Manager struct {
 	peers     *Peers                      // nil without a cluster
 	catchUp   func(context.Context) error // nil without a cluster
 
+	remoteReader atomic.Pointer[RemoteReader]
+
 	isrShrinks, isrExpands atomic.Int64
 
 	// Set by Open.

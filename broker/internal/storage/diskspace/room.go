@@ -1,5 +1,7 @@
 package diskspace
 
+import "gregor/log/vfs"
+
 // Room returns the bytes that the file systems take before they reach the stop watermark, or -1 if one does not tell.
 func (g *Guard) Room() (room int64) {
 	for _, d := range g.disks {
@@ -7,7 +9,12 @@ func (g *Guard) Room() (room int64) {
 		if usage.Total <= 0 {
 			return -1
 		}
-		room += max(usage.Free-marksOf(g.Settings().Disk, usage.Total).stop, 0)
+		room += g.RoomOn(usage)
 	}
 	return room
+}
+
+// RoomOn is Room for one file system.
+func (g *Guard) RoomOn(usage vfs.Usage) int64 {
+	return max(usage.Free-marksOf(g.Settings().Disk, usage.Total).stop, 0)
 }

@@ -1,5 +1,0 @@
-//go:build !unix
-
-package logdir
-
-func processFileLimit() int { return noFileLimit }
