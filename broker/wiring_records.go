@@ -76,7 +76,7 @@ func (b *Broker) serveFetch(s *services) {
 func (b *Broker) serveLogOffsets() {
 	catalog := b.replicas.Catalog()
 	handler := logoffsets.New(catalog, b.store.Dirs, b.maintenance.CheckRetention, b.logger)
-	handler.Workspace = workspace.For(b.conf)
+	handler.Workspace, handler.Settings = workspace.For(b.conf), b.settings.Current
 	b.router.Add(logend.Serve(catalog, transfer.Serve(catalog, handler.Routes()))...)
 }
 

@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/mirrorlog"
 	"gregor/log"
@@ -93,7 +94,7 @@ func (e *Engine) hasCommitted(ctx context.Context, q batchQuery) (bool, error) {
 		return false, err
 	}
 	if !found {
-		if found, err = search(ctx, p.Log, q); err != nil {
+		if found, err = search(ctx, wholelog.Waiting(ctx, p), q); err != nil {
 			return false, err
 		}
 	}
@@ -117,7 +118,7 @@ func awaitCommitted(ctx context.Context, l *log.Log, end int64) error {
 
 // search looks through the headers of a log's batches. It goes on after a match, which does not count if a mirror has
 // copied it from a producer with the same id.
-func search(ctx context.Context, l *log.Log, q batchQuery) (found bool, err error) {
+func search(ctx context.Context, l committed.Log, q batchQuery) (found bool, err error) {
 	end := l.HighWatermark()
 	from, err := committed.Since(l, q.Since, committed.ReadUncommitted)
 	for err == nil && from < end {
@@ -127,7 +128,7 @@ func search(ctx context.Context, l *log.Log, q batchQuery) (found bool, err erro
 }
 
 func searchSegment(
-	ctx context.Context, l *log.Log, from int64, q batchQuery, found bool,
+	ctx context.Context, l committed.Log, from int64, q batchQuery, found bool,
 ) (next int64, _ bool, err error) {
 	slice, err := l.Read(from, math.MaxInt, log.ToHighWatermark, true)
 	if err != nil {

@@ -10,6 +10,8 @@
 //     watermark. A claim counts once per request, and only if the follower's log agrees with the leader's.
 //   - With too few bytes, the request watches its partitions until min_bytes are available, an error occurs, a
 //     partition reaches its own limit or the end of an older segment, or max_wait passes.
+//   - Below the local log start, a consumer gets cached parts of remote segments, and a follower gets
+//     OFFSET_MOVED_TO_TIERED_STORAGE (KIP-405).
 //   - A new log start ends a follower's wait too. From version 18 it can ask the same for a new high watermark.
 //   - A fetch that reaches the end of a partition with one replica first waits for the sync of acknowledged records
 //     (package syncbarrier).

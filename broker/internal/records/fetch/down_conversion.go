@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/records/conversion"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -45,7 +46,7 @@ func readableMagic(version int16) int8 {
 }
 
 // legacySlice is slice for versions 0 to 3. Records that need conversion are put in p.converted, not returned.
-func (f *fetch) legacySlice(p *partitionFetch, l *log.Log, left int) (log.Slice, error) {
+func (f *fetch) legacySlice(p *partitionFetch, l wholelog.Log, left int) (log.Slice, error) {
 	first, hard := f.bytesRead == 0, f.client.Version < 3
 	slice, err := l.Read(max(p.FetchOffset, p.resume), left, f.limit, first || hard && left > 0)
 	if err != nil || left == 0 && hard || slice.Size < max(slice.FirstBatch, 1) {
@@ -72,7 +73,7 @@ func (f *fetch) legacySlice(p *partitionFetch, l *log.Log, left int) (log.Slice,
 }
 
 // convert sets p.converted from a slice with newer batches. If none of them has a record for the client, it reads on.
-func (f *fetch) convert(p *partitionFetch, l *log.Log, slice log.Slice, left int) error {
+func (f *fetch) convert(p *partitionFetch, l wholelog.Log, slice log.Slice, left int) error {
 	c := &downConversion{
 		handler: f.handler,
 		by:      f.client,

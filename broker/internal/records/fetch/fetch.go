@@ -4,11 +4,15 @@ import (
 	"errors"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/sessioncache"
 	"gregor/broker/internal/records/conversion"
 	"gregor/broker/internal/records/leaderhint"
+	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/quota"
 	"gregor/log"
 	"gregor/wire"
@@ -42,6 +46,9 @@ type fetch struct {
 	// reserving is the conversion that holds the memory for all in the response, unless it has been released.
 	reserving *downConversion
 
+	// onlyLoading is set if the last read has found no records, but some that are being loaded from tiered storage.
+	onlyLoading bool
+
 	bytesCopied int  // into memory, to free their files
 	outOfFiles  bool // the response takes no more records while files are short
 }
@@ -49,22 +56,26 @@ type fetch struct {
 // read reads every partition that is not current, in order, within the limits.
 func (f *fetch) read() {
 	f.bytesRead, f.bytesOver, f.bytesKept, f.urgent = 0, 0, 0, false
-	f.bytesCopied, f.outOfFiles = 0, false
+	f.bytesCopied, f.outOfFiles, f.onlyLoading = 0, false, false
 	for i := range f.parts {
 		p := f.parts[i]
 		if p.partition != nil && !p.current {
 			f.readPart(i)
 		}
 		f.bytesRead += p.size()
-		if p.errorCode != 0 || p.diverging || p.redirected || p.size() >= int(p.MaxBytes) || p.inOlderSegment() {
+		failed, full := p.errorCode != 0 && !p.failedInStore(), p.size() >= int(p.MaxBytes) && p.remote.loading == nil
+		if failed || full || p.diverging || p.redirected || p.inOlderSegment() {
 			f.urgent = true
 		}
 	}
+	f.onlyLoading = f.onlyLoading && f.bytesRead == 0
 }
 
 func (f *fetch) readPart(i int) {
 	p := f.parts[i]
 	p.errorCode, p.diverging, p.redirected = 0, false, false
+	p.remote.unwatch()
+	p.remote, p.aborted = remoteState{}, nil
 	p.leadership, p.config, p.limit = p.partition.Leadership(), p.topic.Config(), f.limit
 	var err error
 	if f.sender.follows(p.leadership) {
@@ -77,19 +88,29 @@ func (f *fetch) readPart(i int) {
 		p.release()
 		p.fail(f.readError(p, err))
 	}
+	if p.errorCode == kerr.OffsetMovedToTieredStorage.Code {
+		p.readWatermarks() // the follower needs the log start to begin anew
+	}
 }
 
 // readRecords reads at most maxBytes of a partition, up to p.limit.
 func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
-	l := p.partition.Log
+	l := wholelog.ForConsumer(p.partition)
 	// This is read before the slice, so that a watch from this offset misses no record.
 	p.readable = l.Readable(p.limit)
-	short := f.bytesRead > 0 && l.ShortOfFiles() && l.StartOffset() <= p.FetchOffset && p.FetchOffset < p.readable
+	short := f.bytesRead > 0 && l.ShortOfFiles() && l.LocalStart() <= p.FetchOffset && p.FetchOffset < p.readable
 	if short && f.outOfFiles {
+		return nil
+	}
+	if f.bytesRead > 0 && l.Crowded(p.FetchOffset) {
+		f.urgent = true
 		return nil
 	}
 	slice, err := f.slice(p, l, max(min(f.maxBytes-f.bytesRead, maxBytes), 0))
 	p.slice = slice
+	if p.FetchOffset < l.LocalStart() {
+		return f.settleRemote(p, l, err)
+	}
 	if short && err == nil {
 		f.giveUpFile(p)
 	}
@@ -111,7 +132,7 @@ func (f *fetch) readError(p *partitionFetch, err error) error {
 }
 
 // slice reads at most left bytes. Only the first partition with data may exceed that.
-func (f *fetch) slice(p *partitionFetch, l *log.Log, left int) (log.Slice, error) {
+func (f *fetch) slice(p *partitionFetch, l wholelog.Log, left int) (log.Slice, error) {
 	if f.client.Version < batchVersion {
 		return f.legacySlice(p, l, left)
 	}
@@ -127,7 +148,7 @@ func (f *fetch) slice(p *partitionFetch, l *log.Log, left int) (log.Slice, error
 
 // satisfied reports whether the response can be sent without waiting.
 func (f *fetch) satisfied() bool {
-	return f.urgent || f.bytesRead+f.bytesOver >= f.minBytes || f.session.Size() == 0
+	return f.urgent || f.bytesRead+f.bytesOver >= f.minBytes && !f.onlyLoading || f.session.Size() == 0
 }
 
 // finish builds the response from the last read: all partitions, or in a session those that changed. The response takes
@@ -141,7 +162,7 @@ func (f *fetch) finish() *response {
 	hints := leaderhint.Hints{Brokers: f.handler.brokers, Conn: f.req.Conn}
 	for i := range f.parts {
 		p := f.parts[i]
-		if body.committed && !p.forFollower() {
+		if body.committed && !p.forFollower() && !p.remote.read {
 			f.findAborted(p)
 		}
 		if p.errorCode != 0 && f.client.Version >= leaderHintVersion {
@@ -178,8 +199,11 @@ func (f *fetch) findAborted(p *partitionFetch) {
 		return
 	}
 	var err error
-	if p.aborted, err = p.partition.Log.AbortedFor(p.FetchOffset, &p.slice); err != nil {
-		p.release()
+	if p.aborted, err = wholelog.ForConsumer(p.partition).AbortedFor(p.FetchOffset, &p.slice); err == nil {
+		return
+	}
+	p.release()
+	if _, moved := errors.AsType[*replica.NotLoadedError](err); !moved {
 		p.fail(f.readError(p, err))
 	}
 }

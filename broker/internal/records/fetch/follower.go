@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/replication/isr"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 )
 
@@ -96,6 +97,9 @@ func (f *fetch) replicate(p *partitionFetch, state *followerState) error {
 	end := l.EndOffset()
 	if p.FetchOffset < state.seenStart || p.FetchOffset > end {
 		return kerr.OffsetOutOfRange
+	}
+	if wholelog.ForConsumer(p.partition).IsRemote(p.FetchOffset) {
+		return kerr.OffsetMovedToTieredStorage
 	}
 	// A request that waits is no sign of life, so only its first read counts.
 	if !state.claimed {

@@ -44,7 +44,8 @@ type Config struct {
 	Brokers     leaderhint.Brokers
 	Quotas      *quota.Manager
 	Conversions *conversion.Counter
-	// Settings returns the settings in effect. Only leader.replication.throttled.rate is read again after New.
+	// Settings returns the settings in effect. Only leader.replication.throttled.rate and remote.fetch.max.wait.ms are
+	// read again after New.
 	Settings func() *config.Server
 	// CountTraffic turns on the counters in replica.Topic.Traffic.
 	CountTraffic bool
@@ -59,6 +60,7 @@ type Handler struct {
 	brokers      leaderhint.Brokers
 	quotas       *quota.Manager
 	conversions  *conversion.Counter
+	settings     func() *config.Server
 	sessions     *sessioncache.Cache
 	throttle     *throttle.Throttle // of what is sent to followers
 	repeats      repeats
@@ -84,6 +86,7 @@ func New(c Config) *Handler {
 		brokers:      c.Brokers,
 		quotas:       c.Quotas,
 		conversions:  c.Conversions,
+		settings:     c.Settings,
 		sessions:     sessioncache.New(int(s.FetchSessionSlots)),
 		throttle:     throttle.New(rate, int(s.Replication.QuotaWindows), s.Replication.QuotaWindow),
 		maxBytes:     s.FetchMaxBytes,
@@ -121,7 +124,7 @@ func (f *fetch) start(ctx context.Context) wire.Reply {
 		f.barrier = syncbarrier.New(ctx, f.req, waits, syncbarrier.MaxWait)
 	} else {
 		f.read()
-		if f.satisfied() || !time.Now().Before(f.deadline) {
+		if f.satisfied() || !time.Now().Before(f.waitEnd()) {
 			return f.reply()
 		}
 		f.releaseAll()

@@ -50,6 +50,7 @@ type partitionFetch struct {
 	readable int64
 	watch    logWatch
 	followed followerState
+	remote   remoteState
 }
 
 // fail sets the partition's error.

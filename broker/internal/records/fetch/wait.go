@@ -15,7 +15,7 @@ func (f *fetch) Deadline() time.Time {
 	if f.barrier != nil {
 		return f.barrier.Deadline()
 	}
-	return f.deadline
+	return f.waitEnd()
 }
 
 // Poll implements wire.Pending. Each partition is watched from the end that its last read could see, so no record is
@@ -38,7 +38,7 @@ func (f *fetch) Poll(now time.Time) (wire.Reply, bool) {
 		}
 		f.authorize()
 		f.read()
-		if f.satisfied() || late {
+		if late = f.expired(now); f.satisfied() || late {
 			f.unwatch()
 			return f.reply(), true
 		}
@@ -52,7 +52,7 @@ func (f *fetch) expired(now time.Time) bool {
 	case <-f.done:
 		return true
 	default:
-		return !now.Before(f.deadline)
+		return !now.Before(f.waitEnd())
 	}
 }
 
@@ -66,7 +66,7 @@ func (f *fetch) changed() bool {
 		}
 		// The watches come first, so that a change other than of offsets is either seen here or wakes them.
 		news := p.watch.fires(p.partition.Log, p.readable+1, p.limit) || p.forFollower() && f.changedForFollower(i) ||
-			p.partition.Leadership() != p.leadership
+			p.partition.Leadership() != p.leadership || p.remote.fires(f.wake)
 		p.current = !news && p.idleForFollower()
 		changed = changed || news
 	}
@@ -94,6 +94,7 @@ func (f *fetch) unwatchPart(i int) {
 	if p.partition == nil {
 		return
 	}
+	p.remote.unwatch()
 	p.watch.cancel(p.partition.Log)
 	p.followed.highWatch.cancel(p.partition.Log)
 }

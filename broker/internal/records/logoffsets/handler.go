@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/config"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
@@ -19,6 +20,8 @@ type Handler struct {
 	logger      *slog.Logger
 	// Workspace, if set, bounds the memory of searches by time, each of which reads and decompresses a batch.
 	Workspace *workspace.Pool
+	// Settings returns the settings in effect. It is needed only for tiered topics.
+	Settings func() *config.Server
 }
 
 // New returns a handler for the partitions of catalog. It calls startsMoved, which must not block, when DeleteRecords

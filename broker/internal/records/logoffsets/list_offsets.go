@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/records/workspace"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 	"gregor/wire"
 )
@@ -27,7 +28,7 @@ import (
 //   - With several, a new leader may have a lower high watermark than its predecessor showed. Until it reaches the
 //     start of the leader's epoch, a lookup that depends on the end is OFFSET_NOT_AVAILABLE (KIP-207).
 //   - If nothing is found, offset, timestamp and epoch are -1 and there is no error.
-//   - There is no tiered storage: the earliest local offset is the log start, and the tiered offsets are -1.
+//   - A lookup that may need tiered storage runs on another goroutine, and is REQUEST_TIMED_OUT if the store is away.
 
 // Special timestamps.
 const (
@@ -61,6 +62,7 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 	debugger := r.ReplicaID == debuggerID
 	seen := api.SeenPartitions{}
 	var waits []syncbarrier.Wait
+	var remote []func(context.Context)
 	for i := range r.Topics {
 		in := &r.Topics[i]
 		out := kmsg.NewListOffsetsResponseTopic()
@@ -82,22 +84,35 @@ func (h *Handler) handleListOffsets(ctx context.Context, req api.Request) wire.R
 			}
 			lookup := offsetLookup{topic: t, in: p, version: r.Version, limit: limit, debugger: debugger, workspace: h.Workspace}
 			var one offsetResult
-			if w, unsynced := lookup.syncWait(); unsynced {
-				topic, at := i, len(out.Partitions)
-				w.Done = func(err error) { resp.Topics[topic].Partitions[at] = lookup.result(err) }
+			at := len(out.Partitions)
+			w, unsynced := lookup.syncWait()
+			switch {
+			case lookup.mayNeedStore():
+				var synced error
+				w.Done = func(err error) { synced = err }
+				remote = append(remote, func(ctx context.Context) { resp.Topics[i].Partitions[at] = lookup.result(ctx, synced) })
+			case unsynced:
+				w.Done = func(err error) { resp.Topics[i].Partitions[at] = lookup.result(ctx, err) }
+			default:
+				one = lookup.result(ctx, nil)
+			}
+			if unsynced {
 				waits = append(waits, w)
-			} else {
-				one = lookup.result(nil)
 			}
 			out.Partitions = append(out.Partitions, one)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	if len(waits) == 0 {
+	if len(waits) == 0 && len(remote) == 0 {
 		return wire.Reply{Body: wire.Message(resp)}
 	}
-	timeout := min(syncbarrier.Timeout(r.TimeoutMillis), syncbarrier.MaxWait)
-	return syncbarrier.New(ctx, req, waits, timeout).Then(func() kmsg.Response { return resp })
+	barrier := syncbarrier.New(ctx, req, waits, min(syncbarrier.Timeout(r.TimeoutMillis), syncbarrier.MaxWait))
+	if len(remote) == 0 {
+		return barrier.Then(func() kmsg.Response { return resp })
+	}
+	pending := &pendingLookups{wake: req.Wake, barrier: barrier, response: resp, lookups: remote}
+	pending.ctx, pending.cancel = context.WithTimeout(ctx, h.remoteTimeout(r))
+	return api.Await(pending)
 }
 
 // offsetLookup is one partition of a ListOffsets request.
@@ -133,16 +148,16 @@ func (l offsetLookup) syncWait() (w syncbarrier.Wait, unsynced bool) {
 }
 
 // result looks the offset up, unless the wait for the sync ended with err.
-func (l offsetLookup) result(err error) offsetResult {
+func (l offsetLookup) result(ctx context.Context, err error) offsetResult {
 	switch {
 	case errors.Is(err, kerr.RequestTimedOut):
 		return l.notAvailable()
 	case err != nil:
 		return emptyResult(l.in, err)
 	case l.version == 0:
-		return l.segmentOffsets()
+		return l.segmentOffsets(ctx)
 	}
-	return l.offset()
+	return l.offset(ctx)
 }
 
 // notAvailable is the result while the high watermark is behind what clients may have seen. They retry.
@@ -169,7 +184,7 @@ func repeatedPartitions(r *kmsg.ListOffsetsRequest) map[topicPartition]bool {
 }
 
 // offset is the result for version 1 and later.
-func (l offsetLookup) offset() offsetResult {
+func (l offsetLookup) offset(ctx context.Context) offsetResult {
 	at := l.in.Timestamp
 	if !knownTimestamp(at, l.version) {
 		return emptyResult(l.in, kerr.UnsupportedVersion)
@@ -187,14 +202,7 @@ func (l offsetLookup) offset() offsetResult {
 	if behind && (at == timeLatest || at == timeMax) {
 		return l.notAvailable()
 	}
-	if at >= 0 || at == timeMax {
-		lease, err := l.workspace.Reserve(workspace.ToSearch)
-		if err != nil {
-			return emptyResult(l.in, err)
-		}
-		defer lease.Release()
-	}
-	found, ok, err := offsetAt(p, at, l.limit)
+	found, ok, err := l.find(p, wholelog.Waiting(ctx, p))
 	if behind && at >= 0 && !ok && err == nil {
 		return l.notAvailable()
 	}
@@ -230,20 +238,55 @@ func emptyResult(in *offsetQuery, err error) offsetResult {
 	return out
 }
 
-// offsetAt finds the offset that a timestamp of ListOffsets stands for. It reports false if there is none.
-func offsetAt(p *replica.Partition, timestamp int64, limit log.ReadLimit) (log.TimestampOffset, bool, error) {
-	switch timestamp {
+// find returns the offset that the timestamp stands for. It reports false if there is none.
+func (l offsetLookup) find(p *replica.Partition, whole wholelog.Log) (log.TimestampOffset, bool, error) {
+	offset := whole.StartOffset()
+	switch at := l.in.Timestamp; at {
 	case timeLatest:
-		return log.TimestampOffset{Timestamp: -1, Offset: endFor(p, limit), LeaderEpoch: p.LeaderEpoch()}, true, nil
-	case timeEarliest, timeEarliestLocal:
-		start := p.Log.StartOffset()
-		return log.TimestampOffset{Timestamp: -1, Offset: start, LeaderEpoch: epochAt(p, start)}, true, nil
+		return log.TimestampOffset{Timestamp: -1, Offset: endFor(p, l.limit), LeaderEpoch: p.LeaderEpoch()}, true, nil
+	case timeEarliest:
+	case timeEarliestLocal:
+		offset = whole.LocalStart()
 	case timeLatestTiered, timePendingUpload:
-		return log.TimestampOffset{}, false, nil
-	case timeMax:
-		return p.Log.MaxTimestamp(limit)
+		end, err := whole.CopiedEnd()
+		if err != nil || end == 0 || at == timeLatestTiered && end <= offset {
+			return log.TimestampOffset{}, false, err
+		}
+		if offset = max(offset, end); at == timeLatestTiered {
+			offset--
+		}
+	default:
+		return l.search(whole)
 	}
-	return p.Log.SearchTimestamp(timestamp, limit)
+	return log.TimestampOffset{Timestamp: -1, Offset: offset, LeaderEpoch: epochAt(p, offset)}, true, nil
+}
+
+// search looks for a record by its time. The local log comes first, so that a segment that leaves it is not missed.
+func (l offsetLookup) search(whole wholelog.Log) (log.TimestampOffset, bool, error) {
+	local, ok, err := l.searchLocal(whole.Log)
+	if err != nil {
+		return local, false, err
+	}
+	searchRemote, at := whole.SearchRemote, l.in.Timestamp
+	if at == timeMax {
+		searchRemote, at = whole.MaxRemote, max(local.Timestamp, 0)
+	}
+	if remote, exists, err := searchRemote(at, l.limit); exists || err != nil {
+		return remote, exists, err
+	}
+	return local, ok, nil
+}
+
+func (l offsetLookup) searchLocal(local *log.Log) (log.TimestampOffset, bool, error) {
+	lease, err := l.workspace.Reserve(workspace.ToSearch)
+	if err != nil {
+		return log.TimestampOffset{}, false, err
+	}
+	defer lease.Release()
+	if l.in.Timestamp == timeMax {
+		return local.MaxTimestamp(l.limit)
+	}
+	return local.SearchTimestamp(l.in.Timestamp, l.limit)
 }
 
 // endFor is the offset that a reader with this limit can reach.

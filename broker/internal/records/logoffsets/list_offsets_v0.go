@@ -1,12 +1,13 @@
 package logoffsets
 
 import (
+	"context"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/kafkaerr"
-	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 )
 
@@ -15,14 +16,14 @@ import (
 // segment's last write.
 
 // segmentOffsets is the result for version 0.
-func (l offsetLookup) segmentOffsets() offsetResult {
+func (l offsetLookup) segmentOffsets(ctx context.Context) offsetResult {
 	out := kmsg.NewListOffsetsResponseTopicPartition()
 	out.Partition = l.in.Partition
 	out.OldStyleOffsets = []int64{}
 	p, err := l.partition()
 	var offsets []int64
 	if err == nil {
-		offsets, err = offsetsBefore(p, l.in.Timestamp, int(l.in.MaxNumOffsets), l.limit)
+		offsets, err = offsetsBefore(wholelog.Waiting(ctx, p), l.in.Timestamp, int(l.in.MaxNumOffsets), l.limit)
 	}
 	if err != nil {
 		out.ErrorCode = kafkaerr.Code(err)
@@ -33,23 +34,23 @@ func (l offsetLookup) segmentOffsets() offsetResult {
 }
 
 // offsetsBefore returns the offsets for a timestamp. For consumers, the high watermark replaces those above it.
-func offsetsBefore(p *replica.Partition, timestamp int64, most int, limit log.ReadLimit) ([]int64, error) {
+func offsetsBefore(l wholelog.Log, timestamp int64, most int, limit log.ReadLimit) ([]int64, error) {
 	var offsets []int64
 	var err error
 	switch timestamp {
 	case timeLatest:
-		offsets = p.Log.LatestOffsets(most)
+		offsets, err = l.SegmentStarts(most)
 	case timeEarliest:
 		if most > 0 {
-			offsets = []int64{p.Log.StartOffset()}
+			offsets = []int64{l.StartOffset()}
 		}
 	default:
-		offsets, err = p.Log.OffsetsBefore(timestamp, most)
+		offsets, err = l.OffsetsBefore(timestamp, most)
 	}
 	if limit == log.ToLogEnd || err != nil {
 		return offsets, err
 	}
-	end := endFor(p, limit)
+	end := l.Readable(limit)
 	above := slices.IndexFunc(offsets, func(o int64) bool { return o <= end })
 	switch {
 	case above < 0 && len(offsets) > 0:

@@ -1,6 +1,7 @@
 package sharefetch
 
 import (
+	"context"
 	"errors"
 	"math"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 )
 
@@ -88,14 +91,21 @@ func (s *sharePartition) use(p *partitionRequest) error {
 
 // acquireNext reads the log at the first available record and offers the batches to the machine.
 func (s *sharePartition) acquireNext(p *partitionRequest) error {
-	limits := p.request.limits
+	limits, l := p.request.limits, wholelog.ForConsumer(s.partition)
 	want := int64(min(limits.records, int(s.settings.MaxRecordLocks)))
 	for range maxReads {
 		offset, ok := s.machine.NextOffset()
-		if !ok {
+		if !ok || p.request.bytes > 0 && l.Crowded(offset) {
 			return nil
 		}
-		slice, err := s.reader.read(s.partition.Log, offset, s.readLimit(), want, limits.bytes)
+		slice, err := s.reader.read(l, offset, s.readLimit(), want, limits.bytes)
+		if err != nil {
+			slice.Release()
+		}
+		if pending, ok := errors.AsType[*replica.NotLoadedError](err); ok {
+			s.awaitLoad(offset, pending.Retry)
+			return nil
+		}
 		if errors.Is(err, log.ErrOffsetOutOfRange) { // retention has just moved the log start
 			s.apply(s.machine.MoveLogStart(s.partition.Log.StartOffset()))
 			continue
@@ -125,6 +135,24 @@ func (s *sharePartition) acquireNext(p *partitionRequest) error {
 	return nil
 }
 
+// remoteLoad is a load from tiered storage that the records at an offset wait for.
+type remoteLoad struct {
+	offset int64
+	ended  context.Context
+}
+
+func (l remoteLoad) holdsUp(offset int64) bool {
+	return l.ended != nil && l.ended.Err() == nil && l.offset == offset
+}
+
+// awaitLoad gives the turn to the first waiting request when a load ends, and not before.
+func (s *sharePartition) awaitLoad(offset int64, ended context.Context) {
+	if ended != s.loading.ended {
+		context.AfterFunc(ended, s.waiting.Wake)
+	}
+	s.loading = remoteLoad{offset, ended}
+}
+
 // available returns how many bytes of records p could be given, and has it woken when that may have grown.
 func (s *sharePartition) available(p *partitionRequest) (int, error) {
 	s.mu.Lock()
@@ -143,7 +171,7 @@ func (s *sharePartition) available(p *partitionRequest) (int, error) {
 		return 0, nil
 	}
 	// The request stays out of the queue, where it would hold up those that are content with fewer bytes.
-	l, limit := s.partition.Log, s.readLimit()
+	l, limit := wholelog.ForConsumer(s.partition), s.readLimit()
 	if p.watching = true; l.Watch(p, l.Readable(limit)+1, limit) {
 		p.Wake()
 	}

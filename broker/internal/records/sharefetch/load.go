@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/replication/syncbarrier"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 )
 
@@ -107,7 +108,7 @@ func (s *sharePartition) await(done <-chan result) (sharestate.State, error) {
 
 // resetOffset returns where share.auto.offset.reset lets the group start.
 func (s *sharePartition) resetOffset(reset config.OffsetReset) (int64, error) {
-	l := s.partition.Log
+	l := wholelog.Waiting(s.ctx, s.partition)
 	if reset.Strategy == config.ResetEarliest {
 		return l.StartOffset(), nil
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/broker/internal/records/sharefetch/sharepartition"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 )
 
@@ -37,7 +38,7 @@ type extent struct {
 
 // read lists the batches from offset on, until they have the wanted number of records or exceed maxBytes. The first is
 // listed whatever its size. The caller must release the slice, also after an error.
-func (r *reader) read(l *log.Log, offset int64, limit log.ReadLimit, want int64, maxBytes int) (log.Slice, error) {
+func (r *reader) read(l wholelog.Log, offset int64, limit log.ReadLimit, want int64, maxBytes int) (log.Slice, error) {
 	r.batches, r.places = r.batches[:0], r.places[:0]
 	end := l.Readable(limit)
 	slice, err := sliceFrom(l, offset, limit)
@@ -71,7 +72,7 @@ func (r *reader) read(l *log.Log, offset int64, limit log.ReadLimit, want int64,
 
 // sliceFrom returns the readable batches of the segment that holds offset. An empty slice without an error means that
 // waiting for more is of use.
-func sliceFrom(l *log.Log, offset int64, limit log.ReadLimit) (log.Slice, error) {
+func sliceFrom(l wholelog.Log, offset int64, limit log.ReadLimit) (log.Slice, error) {
 	slice, err := l.Read(offset, math.MaxInt, limit, true)
 	// An administrator can set the start offset of a group beyond the end of the log.
 	if slice.Size == 0 && (err == nil || errors.Is(err, log.ErrOffsetOutOfRange) && offset >= l.StartOffset()) {
@@ -94,7 +95,7 @@ func batchOf(h log.EntryHeader, next int64) sharepartition.Batch {
 }
 
 // skipAborted marks the batches of aborted transactions.
-func (r *reader) skipAborted(l *log.Log) error {
+func (r *reader) skipAborted(l wholelog.Log) error {
 	aborted, err := l.AbortedIn(r.batches[0].First, r.batches[len(r.batches)-1].Last+1)
 	if err != nil {
 		return err

@@ -47,6 +47,7 @@ type sharePartition struct {
 	timer       *time.Timer
 	timerDue    time.Duration // zero if the timer is not running
 	reader      reader
+	loading     remoteLoad
 	deadLetters *deadletter.Queue
 }
 
@@ -147,7 +148,7 @@ func (s *sharePartition) dispatch() {
 	}
 	if offset, ok := s.machine.NextOffset(); !ok {
 		s.waiting.wakeHolders() // see enqueue
-	} else if s.partition.Log.Watch(&s.waiting, offset+1, s.readLimit()) {
+	} else if !s.loading.holdsUp(offset) && s.partition.Log.Watch(&s.waiting, offset+1, s.readLimit()) {
 		s.waiting.Wake()
 	}
 }

@@ -1,4 +1,4 @@
-// Package committed reads the records of a local log as a consumer would see them, without a Fetch.
+// Package committed reads the records of a log as a consumer would see them, without a Fetch.
 //
 // A [Reader] takes every message format and codec, and verifies checksums. It never passes the high watermark and
 // yields no transaction markers. Unless [ReadUncommitted] is asked for, it also stops at the last stable offset and

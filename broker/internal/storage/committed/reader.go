@@ -3,7 +3,6 @@ package committed
 import (
 	"fmt"
 
-	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -29,7 +28,7 @@ const (
 //
 // The zero value is ready and can be reused. It is for one goroutine at a time.
 type Reader struct {
-	log       *log.Log
+	log       Log
 	isolation Isolation
 	backward  bool
 	key       []byte // see SkipOtherKeys
@@ -48,13 +47,13 @@ type Reader struct {
 
 // Forward starts on the readable part of a span, with its oldest batch. If the log start is or moves above the next
 // offset, the error is log.ErrOffsetOutOfRange.
-func (r *Reader) Forward(l *log.Log, s Span, i Isolation) { r.reset(l, s, i, false) }
+func (r *Reader) Forward(l Log, s Span, i Isolation) { r.reset(l, s, i, false) }
 
 // Backward starts on the readable part of a segment, with its newest batch. The records of each batch still come in
 // the order of their offsets. It ends early if the log start moves into the segment.
-func (r *Reader) Backward(l *log.Log, s Segment, i Isolation) { r.reset(l, s.Span, i, true) }
+func (r *Reader) Backward(l Log, s Segment, i Isolation) { r.reset(l, s.Span, i, true) }
 
-func (r *Reader) reset(l *log.Log, s Span, i Isolation, backward bool) {
+func (r *Reader) reset(l Log, s Span, i Isolation, backward bool) {
 	s.To = max(s.From, min(s.To, l.Readable(i.limit())))
 	r.log, r.isolation, r.backward, r.rest = l, i, backward, s
 	r.wanted, r.key, r.bytes, r.err = Span{}, nil, 0, nil

@@ -7,6 +7,17 @@ import (
 	"gregor/log"
 )
 
+// Log is a *log.Log, or a wholelog.Log for a reader that is to see remote segments too.
+type Log interface {
+	StartOffset() int64
+	HighWatermark() int64
+	LastStable() int64
+	Readable(log.ReadLimit) int64
+	Read(offset int64, maxBytes int, limit log.ReadLimit, minOne bool) (log.Slice, error)
+	AbortedIn(from, to int64) ([]log.AbortedTxn, error)
+	SearchTimestamp(millis int64, limit log.ReadLimit) (log.TimestampOffset, bool, error)
+}
+
 // Isolation is a consumer's isolation.level.
 type Isolation int8
 
@@ -30,13 +41,13 @@ type Span struct{ From, To int64 }
 func (s Span) Len() int64 { return max(0, s.To-s.From) }
 
 // Readable returns the offsets of l that a consumer may read now.
-func Readable(l *log.Log, i Isolation) Span {
+func Readable(l Log, i Isolation) Span {
 	start := l.StartOffset() // first, because it never passes the end
 	return Span{start, max(start, l.Readable(i.limit()))}
 }
 
 // Since returns the first readable offset whose timestamp is at least millis, or else the end of what is readable.
-func Since(l *log.Log, millis int64, i Isolation) (int64, error) {
+func Since(l Log, millis int64, i Isolation) (int64, error) {
 	end := l.Readable(i.limit()) // first, or a record that arrives during the search would be passed over
 	found, ok, err := l.SearchTimestamp(millis, i.limit())
 	if !ok {
@@ -47,7 +58,7 @@ func Since(l *log.Log, millis int64, i Isolation) (int64, error) {
 
 // BatchTime returns the largest timestamp of the batch that holds offset, or else of the next one. It reads only the
 // header, and reports false if it finds none.
-func BatchTime(l *log.Log, offset int64) (millis int64, ok bool) {
+func BatchTime(l Log, offset int64) (millis int64, ok bool) {
 	slice, err := l.Read(offset, 0, log.ToHighWatermark, true)
 	if err != nil {
 		return 0, false
@@ -59,13 +70,14 @@ func BatchTime(l *log.Log, offset int64) (millis int64, ok bool) {
 	return 0, false
 }
 
-// Segment is a Span that lies within one segment of a log.
+// Segment is a Span that lies within one segment of a log, or below all of its local segments.
 type Segment struct{ Span }
 
 // Segments divides a span among the segments of l, the newest first. It leaves out what is below the log start.
+// All that is only in tiered storage counts as one segment.
 func Segments(l *log.Log, s Span) []Segment {
 	var segments []Segment
-	for _, base := range l.LatestOffsets(math.MaxInt) {
+	for _, base := range append(l.LatestOffsets(math.MaxInt), l.StartOffset()) {
 		if from := max(base, s.From); from < s.To {
 			segments = append(segments, Segment{Span{from, s.To}})
 			s.To = from

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -61,7 +62,7 @@ func (w *window) take(last bool) (e entry) {
 }
 
 // loadFirst loads the first batches of rest. If there are none, it empties rest.
-func (w *window) loadFirst(l *log.Log, rest *Span) error {
+func (w *window) loadFirst(l Log, rest *Span) error {
 	w.reach = min(max(w.reach*growth, firstWindow), maxWindow)
 	slice, err := l.Read(rest.From, int(w.reach), log.ToHighWatermark, true)
 	if err != nil {
@@ -77,26 +78,27 @@ func (w *window) loadFirst(l *log.Log, rest *Span) error {
 
 // loadLast loads the last batches of rest, which lies in one segment, or else shortens rest by offsets that have none.
 // A log can only be searched by offset, so it estimates from the previous window how many offsets fit.
-func (w *window) loadLast(l *log.Log, rest *Span) error {
+func (w *window) loadLast(l Log, rest *Span) error {
 	for {
 		if rest.From = min(max(rest.From, l.StartOffset()), rest.To); rest.Len() == 0 {
 			return nil
 		}
 		offsets := min(max(w.reach, 1), rest.Len())
-		slice, err := between(l, rest.To-offsets, rest.To)
+		slice, floor, err := between(l, rest.To-offsets, rest.To)
 		if errors.Is(err, log.ErrOffsetOutOfRange) && l.StartOffset() > rest.From {
 			continue
 		}
 		if err != nil {
 			return err
 		}
+		offsets = rest.To - floor
 		// Aiming below the limit leaves room for batches that differ in size.
 		scale := min(growth, 0.75*maxWindow/float64(max(slice.Size, 1)))
 		if w.reach = int64(min(scale*float64(offsets), math.MaxInt32)); slice.Size > max(maxWindow, slice.FirstBatch) {
 			slice.Release()
 			continue
 		}
-		w.floor = rest.To - offsets
+		w.floor = floor
 		if slice.Size == 0 {
 			rest.To = w.floor
 			return nil
@@ -106,19 +108,41 @@ func (w *window) loadLast(l *log.Log, rest *Span) error {
 	}
 }
 
-// between returns the batches of one segment from the one that holds from to the one that holds to-1.
-func between(l *log.Log, from, to int64) (log.Slice, error) {
+// between returns the batches from the one that holds floor to the one that holds to-1. floor is from, or higher if
+// the batches would not be in one file, as those of a remote segment need not be.
+func between(l Log, from, to int64) (_ log.Slice, floor int64, _ error) {
 	last, err := l.Read(to-1, 0, log.ToHighWatermark, true)
 	if err != nil || from == to-1 {
-		return last, err
+		return last, from, err
+	}
+	if _, remote := last.File.(wholelog.Chunk); remote {
+		return withinChunk(l, last, from, to)
 	}
 	defer last.Release()
 	slice, err := l.Read(from, math.MaxInt, log.ToHighWatermark, true)
+	if _, remote := slice.File.(wholelog.Chunk); remote { // the segment has just left the disk, or ends with a gap
+		slice.Release()
+		return between(l, to-1, to)
+	}
 	// After a gap that compaction has left at the end of a segment, last is in a later file.
 	if err == nil && slice.Size > 0 && slice.File == last.File {
 		slice.Size = int(last.Pos-slice.Pos) + last.Size
 	}
-	return slice, err
+	return slice, from, err
+}
+
+// withinChunk is between for a last batch that is remote. It takes over that slice.
+func withinChunk(l Log, last log.Slice, from, to int64) (_ log.Slice, floor int64, _ error) {
+	first, _ := last.File.(wholelog.Chunk).OffsetAfter(0)
+	floor = min(max(from, first), to-1)
+	slice, err := l.Read(floor, math.MaxInt, log.ToHighWatermark, true)
+	if err != nil || slice.File != last.File {
+		slice.Release()
+		return last, to - 1, nil
+	}
+	slice.Size = int(last.Pos-slice.Pos) + last.Size
+	last.Release()
+	return slice, floor, nil
 }
 
 // fill reads the whole batches of a slice.
@@ -166,7 +190,7 @@ func parse(stored []byte) (entry, error) {
 }
 
 // outcome returns what became of the transaction of one of the window's batches.
-func (w *window) outcome(l *log.Log, e entry) (Outcome, error) {
+func (w *window) outcome(l Log, e entry) (Outcome, error) {
 	if e.producer < 0 {
 		return NoTransaction, nil
 	}

@@ -2,11 +2,16 @@ package lag
 
 import (
 	"context"
+	"time"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 	"gregor/log/batch"
 )
+
+// loadTime is how long a header from tiered storage is waited for. If it takes longer, the next measurement finds it.
+const loadTime = 200 * time.Millisecond
 
 // local is this broker as a leader.
 type local struct{}
@@ -21,8 +26,10 @@ func (local) bounds(_ context.Context, partitions []*replica.Partition) map[*rep
 	return all
 }
 
-func (local) header(_ context.Context, at Position) ([]byte, error) {
-	slice, err := at.Partition.Log.Read(at.Offset, batch.HeaderSize, log.ToHighWatermark, false)
+func (local) header(ctx context.Context, at Position) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, loadTime)
+	defer cancel()
+	slice, err := wholelog.Waiting(ctx, at.Partition).Read(at.Offset, batch.HeaderSize, log.ToHighWatermark, false)
 	defer slice.Release()
 	if err != nil || slice.Size == 0 {
 		return nil, err

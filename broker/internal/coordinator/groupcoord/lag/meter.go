@@ -2,9 +2,13 @@ package lag
 
 import (
 	"context"
+	"errors"
 	"math"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/replication/replica"
@@ -43,6 +47,7 @@ type search struct {
 	found         bool  // the record is at offset
 	timestamp     int64 // of its batch, or -1
 	transactional bool  // its batch is part of a transaction
+	failed        bool  // the last read has waited in vain, as for tiered storage
 }
 
 // Reading is a Position with the result of its measurement.
@@ -145,7 +150,7 @@ type job struct {
 
 func (j *job) run(ctx context.Context, patience time.Duration) {
 	readable := j.leader.bounds(ctx, j.partitions)
-	var unmoved, moved []*Reading
+	var unmoved, moved, failed []*Reading
 	for _, r := range j.readings {
 		b, ok := readable[r.Partition]
 		if r.Known, r.Start, r.End = ok, b.start, b.end; !ok || r.Offset < 0 {
@@ -158,6 +163,8 @@ func (j *job) run(ctx context.Context, patience time.Duration) {
 		s, known := j.memory.recall(r.Position, b.start)
 		switch r.take(s, j.now); {
 		case s.found || s.offset >= b.end:
+		case s.failed:
+			failed = append(failed, r)
 		case known:
 			unmoved = append(unmoved, r)
 		default:
@@ -166,7 +173,7 @@ func (j *job) run(ctx context.Context, patience time.Duration) {
 	}
 	// Offsets that have not moved come first, so that a stuck consumer is measured even if time runs out.
 	began := time.Now()
-	for _, r := range append(unmoved, moved...) {
+	for _, r := range slices.Concat(unmoved, moved, failed) {
 		if time.Since(began) > patience || ctx.Err() != nil {
 			return
 		}
@@ -181,7 +188,7 @@ func (j *job) run(ctx context.Context, patience time.Duration) {
 func (s *search) advance(ctx context.Context, from leader, p *replica.Partition, end int64) {
 	for !s.found && s.offset < end && ctx.Err() == nil {
 		raw, err := from.header(ctx, Position{p, s.offset})
-		if err != nil {
+		if s.failed = err == nil && len(raw) == 0 || errors.Is(err, kerr.RequestTimedOut); err != nil {
 			return
 		}
 		entry, err := batch.ReadEntry(raw)

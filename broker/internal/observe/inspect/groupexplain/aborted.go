@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -13,6 +14,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/observe/inspect/groupview"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -90,18 +92,20 @@ func (c Config) answerNextRecords(ctx context.Context, req api.Request, position
 		return nil, kafkaerr.New(kerr.InvalidRequest, "%d partitions are too many; ask for at most %d",
 			len(positions), maxLookups)
 	}
+	loading, cancel := context.WithTimeout(ctx, time.Second) // for tiered storage
+	defer cancel()
 	answers, budget := make([]nextRecord, len(positions)), maxSkipped
 	for i, at := range positions {
 		p := c.partition(at.Partition)
 		if p != nil && p.Log != nil && p.Leadership().IsLeader && req.May(api.Describe, api.Topic(at.Topic)) {
-			answers[i] = findNextRecord(ctx, p.Log, at.Offset, &budget)
+			answers[i] = findNextRecord(ctx, wholelog.Waiting(loading, p), at.Offset, &budget)
 		}
 	}
 	return answers, nil
 }
 
 // findNextRecord reads batch headers from an offset on, and takes each from the budget.
-func findNextRecord(ctx context.Context, l *log.Log, offset int64, budget *int) nextRecord {
+func findNextRecord(ctx context.Context, l wholelog.Log, offset int64, budget *int) nextRecord {
 	for offset = max(offset, l.StartOffset()); *budget > 0 && ctx.Err() == nil; *budget-- {
 		if offset >= l.LastStable() {
 			return nextRecord{Known: true}
@@ -119,7 +123,7 @@ func findNextRecord(ctx context.Context, l *log.Log, offset int64, budget *int) 
 }
 
 // readHeader returns the header of the first batch at or after an offset, and whether the batch is aborted.
-func readHeader(l *log.Log, offset int64) (h batch.Header, aborted bool, err error) {
+func readHeader(l wholelog.Log, offset int64) (h batch.Header, aborted bool, err error) {
 	slice, err := l.Read(offset, batch.HeaderSize, log.ToLastStable, false)
 	if err != nil {
 		return h, false, err
@@ -129,7 +133,7 @@ func readHeader(l *log.Log, offset int64) (h batch.Header, aborted bool, err err
 	if err = errors.Join(err, invalid); err != nil || !h.Transactional() || h.Control() {
 		return h, false, err
 	}
-	overlapping, err := l.AbortedFor(offset, &slice)
+	overlapping, err := l.AbortedIn(offset, h.LastOffset()+1)
 	return h, slices.ContainsFunc(overlapping, func(t log.AbortedTxn) bool {
 		return t.ProducerID == h.ProducerID && t.FirstOffset <= h.BaseOffset && h.BaseOffset <= t.LastOffset
 	}), err

@@ -5,9 +5,9 @@ import (
 	"iter"
 	"sync"
 
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
 	"gregor/broker/internal/storage/keyindex"
-	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -25,17 +25,23 @@ type piece struct {
 }
 
 // pieces returns what a search has to read of the segments, the newest first.
-func (s *scan) pieces(l *log.Log, segments []committed.Segment) iter.Seq[piece] {
+func (s *scan) pieces(l wholelog.Log, segments []committed.Segment) iter.Seq[piece] {
 	return func(yield func(piece) bool) {
 		indexes := s.server.KeyIndexes
 		if s.Key == nil {
 			indexes = nil // which offers each segment as a whole
 		}
 		for _, segment := range segments {
+			if l.IsRemote(segment.From) { // it has no key index, and helpers would only wait for the store
+				if !yield(piece{Candidate: keyindex.Candidate{Segment: segment}}) {
+					return
+				}
+				continue
+			}
 			id := l.SegmentAt(segment.From)
 			perOffset := float64(max(id.Size(), 1)) / float64(max(segment.To-id.Base(), 1))
 			offsets := int64(min(pieceBytes/perOffset, float64(segment.Len()))) + 1
-			for c := range indexes.Candidates(l, segment, s.Key) {
+			for c := range indexes.Candidates(l.Log, segment, s.Key) {
 				for more := true; more; c.IndexBytes = 0 {
 					p := piece{Candidate: c}
 					p.From = max(c.From, c.To-offsets)
@@ -51,7 +57,7 @@ func (s *scan) pieces(l *log.Log, segments []committed.Segment) iter.Seq[piece] 
 }
 
 // search is readBackward for a search and all segments.
-func (s *scan) search(l *log.Log, segments []committed.Segment) (more bool, err error) {
+func (s *scan) search(l wholelog.Log, segments []committed.Segment) (more bool, err error) {
 	if len(segments) > 0 && !s.mayGoOn() {
 		return false, nil
 	}
@@ -80,7 +86,7 @@ type helper struct {
 
 // readGroup reads pieces in their order. While it is at the first, helpers read the others, if the broker has turns to
 // spare that no other search is waiting for.
-func (s *scan) readGroup(l *log.Log, group []piece) (more bool, err error) {
+func (s *scan) readGroup(l wholelog.Log, group []piece) (more bool, err error) {
 	helpers := make([]helper, len(group))
 	ctx, cancel := context.WithDeadline(s.ctx, s.deadline)
 	defer func() {
@@ -126,7 +132,7 @@ func (s *scan) await(h *helper) {
 
 // help runs beside the scan, and so uses only those of its fields that do not change. It leaves a batch that cannot be
 // read to the scan, which reports it.
-func (s *scan) help(ctx context.Context, h *helper, l *log.Log, segment committed.Segment, maxBytes int64) {
+func (s *scan) help(ctx context.Context, h *helper, l wholelog.Log, segment committed.Segment, maxBytes int64) {
 	defer func() { _ = recover() }() // the scan meets the same batch, on a goroutine whose panics are reported
 	reader := s.server.readers.Get().(*committed.Reader)
 	defer s.server.readers.Put(reader)

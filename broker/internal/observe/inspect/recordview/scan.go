@@ -9,17 +9,22 @@ import (
 
 	"gregor/broker/internal/observe/inspect/recordmatch"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/schemaclient"
 	"gregor/log"
 	"gregor/log/batch"
 )
 
+// loadTime is how long a step waits for tiered storage.
+const loadTime = 1500 * time.Millisecond
+
 // scan is a step in progress. It reads one partition after the other, so that it needs one buffer for any number of
 // them, and leaves a partition as soon as its records cannot be among those that are selected.
 type scan struct {
 	stepRequest
 	ctx       context.Context
+	loading   context.Context // ends the wait for tiered storage
 	deadline  time.Time
 	reader    *committed.Reader
 	server    *server
@@ -50,9 +55,11 @@ func (server *server) runStep(
 	defer server.readers.Put(reader)
 	defer reader.Release()
 	began := time.Now()
+	loading, cancel := context.WithTimeout(ctx, loadTime)
+	defer cancel()
 	s := scan{
 		stepRequest: in, ctx: ctx, deadline: began.Add(stepTime), reader: reader, server: server,
-		matcher: m, decoder: d, selected: newSelection(in),
+		loading: loading, matcher: m, decoder: d, selected: newSelection(in),
 	}
 	partitions := make([]progress, len(in.Partitions))
 	for i, from := range in.Partitions {
@@ -75,13 +82,14 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 	if err != nil {
 		return err
 	}
-	if err := s.open(p.Log, from.Offset); err != nil {
+	l := wholelog.Waiting(s.loading, p)
+	if err := s.open(l, from.Offset); err != nil {
 		return err
 	}
 	if !s.Backward {
-		return s.readForward(p.Log)
+		return s.readForward(l)
 	}
-	if s.tooOld(p.Log) {
+	if s.tooOld(l) {
 		return nil
 	}
 	read := s.readSegments
@@ -89,7 +97,7 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 		read = s.search
 	}
 	segments := committed.Segments(p.Log, committed.Span{From: s.at.Readable.From, To: s.at.Next})
-	if all, err := read(p.Log, segments); !all || err != nil {
+	if all, err := read(l, segments); !all || err != nil {
 		return err
 	}
 	s.at.Next = min(s.at.Next, s.at.Readable.From)
@@ -98,7 +106,7 @@ func (s *scan) readPartition(t *replica.Topic, from position) error {
 
 // tooOld reports whether a page is full of records that are newer than the partition's next batch. That spares a page
 // of a thousand partitions from reading a batch of each.
-func (s *scan) tooOld(l *log.Log) bool {
+func (s *scan) tooOld(l wholelog.Log) bool {
 	if s.isSearch() || !s.selected.full() || s.at.Next <= s.at.Readable.From {
 		return false
 	}
@@ -107,7 +115,7 @@ func (s *scan) tooOld(l *log.Log) bool {
 }
 
 // open finds the bounds of the current partition and the position within them.
-func (s *scan) open(l *log.Log, offset int64) (err error) {
+func (s *scan) open(l wholelog.Log, offset int64) (err error) {
 	if s.At != nil {
 		if offset, err = committed.Since(l, *s.At, s.Isolation); err != nil {
 			return err
@@ -172,7 +180,7 @@ func (s *scan) keep(record Record, rank int64) {
 	s.foundSize += record.size()
 }
 
-func (s *scan) readForward(l *log.Log) error {
+func (s *scan) readForward(l wholelog.Log) error {
 	span := committed.Span{From: s.at.Next, To: s.at.Readable.To}
 	if s.Until != nil {
 		span.To = min(span.To, *s.Until)
@@ -201,7 +209,7 @@ func (s *scan) readForward(l *log.Log) error {
 }
 
 // readSegments is readBackward for all segments.
-func (s *scan) readSegments(l *log.Log, segments []committed.Segment) (more bool, err error) {
+func (s *scan) readSegments(l wholelog.Log, segments []committed.Segment) (more bool, err error) {
 	for _, segment := range segments {
 		if more, err := s.readBackward(l, segment); !more || err != nil {
 			return false, err
@@ -211,7 +219,7 @@ func (s *scan) readSegments(l *log.Log, segments []committed.Segment) (more bool
 }
 
 // readBackward reads one segment, and reports whether the next older one is to be read too.
-func (s *scan) readBackward(l *log.Log, segment committed.Segment) (more bool, err error) {
+func (s *scan) readBackward(l wholelog.Log, segment committed.Segment) (more bool, err error) {
 	s.reader.Backward(l, segment, s.Isolation)
 	s.reader.SkipOtherKeys(s.Key)
 	for s.reader.Rest().Len() > 0 {

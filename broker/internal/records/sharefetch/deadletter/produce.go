@@ -19,7 +19,7 @@ const commitTimeout = 30 * time.Second
 // because it may store the batch with another compression.
 func (w *Writer) produceFitting(ctx context.Context, target *replica.Partition, plan batchPlan) (built, error) {
 	for {
-		b, err := plan.build()
+		b, err := plan.build(ctx)
 		if err != nil {
 			return built{}, err
 		}

@@ -1,12 +1,14 @@
 package deadletter
 
 import (
+	"context"
 	"encoding/base64"
 	"strconv"
 
 	"gregor/broker/internal/records/delivery/duetime"
 	"gregor/broker/internal/records/sharefetch/sharepartition"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log/batch"
 )
 
@@ -67,10 +69,12 @@ type built struct {
 	whyUncopied   string
 }
 
-func (p *batchPlan) build() (b built, err error) {
+func (p *batchPlan) build(ctx context.Context) (b built, err error) {
 	var builder batch.Builder
 	builder.Reset(batch.Options{})
-	source := cursor{partition: p.source}
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	source := cursor{partition: p.source, log: wholelog.Waiting(ctx, p.source)}
 	var offsetText []byte
 	id := p.source.Topic.ID
 	topicID := batch.RecordHeader{Key: headerTopicID, Value: base64.RawURLEncoding.AppendEncode(nil, id[:])}

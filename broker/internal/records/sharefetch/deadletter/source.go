@@ -4,13 +4,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/log"
 	"gregor/log/batch"
 )
 
 const recordGone = "the record was removed by retention or compaction"
+
+// loadTimeout is how long one attempt waits for records from tiered storage. Other queues may be waiting for their turn.
+const loadTimeout = 2 * time.Second
 
 // original is what a dead letter copies from its record.
 type original struct {
@@ -24,6 +29,7 @@ type original struct {
 // cursor reads the records of a partition at ascending offsets, and decodes each batch only once.
 type cursor struct {
 	partition *replica.Partition
+	log       wholelog.Log
 	end       int64 // the offset after the current batch
 	codec     batch.Codec
 	// unusable says why the rest of the batch cannot be copied.
@@ -56,7 +62,7 @@ func (c *cursor) load(offset int64) error {
 	}
 	c.end, c.more, c.unusable = offset+1, false, ""
 	// A new leader's high watermark can be below records that were committed and delivered.
-	slice, err := c.partition.Log.Read(offset, 1, log.ToLogEnd, true)
+	slice, err := c.log.Read(offset, 1, log.ToLogEnd, true)
 	if errors.Is(err, log.ErrOffsetOutOfRange) || err == nil && slice.Size == 0 {
 		return nil
 	}
