@@ -82,6 +82,7 @@ func (r *recovery) loadProducers() error {
 	now := r.producerTime(r.now().UnixMilli())
 	from := r.list[0].base
 	r.producers.Reset()
+	restored := false
 	for i := len(r.inv.snapshots) - 1; i >= 0; i-- {
 		offset := r.inv.snapshots[i]
 		if offset < from {
@@ -97,7 +98,7 @@ func (r *recovery) loadProducers() error {
 			return err
 		}
 		if ok {
-			from = offset
+			from, restored = offset, true
 			if offset > r.HighWatermark() && (!r.limited.Load() || r.producers.Transactional()) {
 				// The snapshot does not say which transactions have their marker between, where it is not committed yet.
 				r.producers.Hold(r.start.Load(), offset-1)
@@ -105,6 +106,11 @@ func (r *recovery) loadProducers() error {
 			break
 		}
 		r.inv.snapshots = slices.Delete(r.inv.snapshots, i, i+1)
+	}
+	if !restored {
+		if err := r.restoreRemoteAborts(r.producers, now); err != nil {
+			return err
+		}
 	}
 	if err := r.beginAborted(from); err != nil {
 		return err

@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"path/filepath"
 	"slices"
@@ -101,6 +102,30 @@ func (l *Log) keepStateAt(list segments, base int64) error {
 	if i, found := slices.BinarySearch(l.snapshots.offsets, base); !found {
 		l.snapshots.offsets = slices.Insert(l.snapshots.offsets, i, base)
 	}
+	return nil
+}
+
+// restoreRemoteAborts stands in for a lost snapshot at the first segment. It opens the transactions that began in the
+// remote store and that the transaction indexes know as aborted, which a replay would otherwise drop from them.
+func (l *Log) restoreRemoteAborts(state *producer.State, now int64) error {
+	if !l.hasRemoteOnly() {
+		return nil
+	}
+	list := *l.list.Load()
+	var open []producer.Entry
+	for _, s := range list {
+		index, err := vfs.ReadFile(l.fs, s.path(txnExt), math.MaxInt32)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		for b := range slices.Chunk(index, txnEntrySize) {
+			if a, err := decodeAborted(b); err == nil && a.FirstOffset < list[0].base {
+				open = append(open, producer.Entry{ProducerID: a.ProducerID, LastSequence: -1, LastOffset: -1,
+					CoordinatorEpoch: -1, TxnFirstOffset: a.FirstOffset})
+			}
+		}
+	}
+	state.Restore(open, list[0].base, now)
 	return nil
 }
 

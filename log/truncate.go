@@ -47,6 +47,13 @@ func (l *Log) startOver(offset int64) (err error) {
 	old := *l.list.Load()
 	at := mark{offset: offset, segment: offset}
 	l.lower(at)
+	if l.tierMark.Load() != nil {
+		// The first segment goes last. If a crash left only later ones, its records would be taken for remote.
+		if err := l.removeSynced(old[1:]); err != nil {
+			return err
+		}
+		old = old[:1]
+	}
 	// A segment that could not be deleted may have the name of the new one.
 	if err := l.removeSynced(slices.Concat(l.discards.segments, old)); err != nil {
 		return err
