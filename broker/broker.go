@@ -23,6 +23,7 @@ import (
 	"gregor/broker/internal/security/audit"
 	"gregor/broker/internal/server/dynconfig"
 	"gregor/broker/internal/server/listeners"
+	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/loglevel"
 	"gregor/broker/quota"
@@ -122,7 +123,7 @@ func New(c Config) (*Broker, error) {
 		Now:      b.now,
 	})
 	b.settings = dynconfig.New(conf, b.listeners, b.logger)
-	b.quotas = newQuotas(conf)
+	b.quotas = quotaapi.NewManager(conf)
 	b.router = api.NewRouter(b.quotas)
 	b.replicas = replica.NewManager(replica.NewCatalog(), b.settings.Current, b.logger)
 	b.store = b.newStore()

@@ -2,10 +2,7 @@ package broker
 
 import (
 	"context"
-	"net/netip"
 
-	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/mirror/control"
 )
@@ -23,7 +20,7 @@ func (b *Broker) startMirrorControl(ctx context.Context, s *services) error {
 		Questions:  s.inspection.questions,
 		Report:     s.mirror.Report,
 		Settings:   b.settings.Current,
-		Self:       func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) },
+		Self:       asking.Self,
 		Members:    b.knownBrokers,
 		Room:       s.storage.disks.Room,
 		MayLogIn:   b.listeners.SASL().MayLogIn,

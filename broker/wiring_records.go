@@ -2,10 +2,7 @@ package broker
 
 import (
 	"context"
-	"net/netip"
 
-	"gregor/broker/internal/core/api"
-	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/records/delivery"
 	"gregor/broker/internal/records/delivery/deliverystate"
@@ -119,9 +116,8 @@ func (b *Broker) serveShareFetch(s *services) *sharefetch.Handler {
 // newDelivery returns the engine of delayed delivery, which serve starts, and the store of its progress.
 func (b *Broker) newDelivery(ctx context.Context, s *services) (*delivery.Engine, *deliverystate.Store) {
 	// Progress and records each have their own connections, so that a slow target does not hold up the other topics'
-	// progress. A question without a principal is from the user that this broker logs in as.
-	asking, peers := b.newRelay(), b.newPeerPool()
-	self := func() relay.Caller { return asking.NewCaller(api.Principal{}, netip.AddrPort{}) }
+	// progress.
+	self, peers := b.newRelay().Self, b.newPeerPool()
 	state := deliverystate.New(deliverystate.Config{
 		Config:   s.coordinators.runtime,
 		Settings: b.conf,

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"math"
 	"net"
 	"net/netip"
 	"time"
@@ -23,9 +22,6 @@ import (
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/server/quotaapi"
 	"gregor/broker/internal/server/turnaway"
-	"gregor/broker/peers"
-	"gregor/broker/quota"
-	"gregor/broker/twophase"
 	"gregor/wire"
 )
 
@@ -48,7 +44,7 @@ func (b *Broker) createServer(context.Context, *services) (err error) {
 		Handler:         b.router,
 		Logger:          b.logLevels.Logger(logOfWire),
 		Supports:        b.router.Supports,
-		NewBody:         newBody,
+		NewBody:         listeners.NewBody,
 		Delay:           func(peer netip.Addr) time.Duration { return b.quotas.Connect(peer.String(), time.Now()) },
 		Pace:            func(listener string) time.Duration { return b.quotas.Accept(listener, time.Now()) },
 		MaxFrame:        b.conf.SocketRequestMaxBytes,
@@ -56,7 +52,7 @@ func (b *Broker) createServer(context.Context, *services) (err error) {
 		QueuedBytes:     b.conf.QueuedMaxRequestBytes,
 		SendBuffer:      int(b.conf.SocketSendBuffer),
 		ReceiveBuffer:   int(b.conf.SocketReceiveBuffer),
-		IdleTimeout:     idleTimeout(b.conf.ConnectionsMaxIdle),
+		IdleTimeout:     listeners.IdleTimeout(b.conf.ConnectionsMaxIdle),
 	}
 	if b.monitor != nil {
 		c.Observe = b.monitor.ObserveRequest
@@ -189,18 +185,6 @@ func (b *Broker) serveDiscovery(s *services) {
 	}
 }
 
-func newQuotas(s *config.Server) *quota.Manager {
-	m := quota.New(int(s.QuotaWindows), s.QuotaWindow)
-	m.SetMutationBurst(s.MutationQuotaBurst)
-	defaults := map[quota.Kind]int64{quota.Produce: s.DefaultProducerQuota, quota.Consume: s.DefaultConsumerQuota}
-	for kind, rate := range defaults {
-		if rate != math.MaxInt64 {
-			m.SetFallback(kind, float64(rate))
-		}
-	}
-	return m
-}
-
 // listenerLayer makes the address of Config.Listener, which may be nil, the default of listeners.
 func listenerLayer(l net.Listener) config.Layer {
 	if l == nil {
@@ -216,21 +200,4 @@ func (b *Broker) bind(address string) (net.Listener, error) {
 		return b.listener, nil
 	}
 	return b.listeners.Hosts().Listen(context.Background(), "tcp", address)
-}
-
-// newBody returns an empty request for the versions that kmsg lacks or encodes differently from Kafka, and else nil.
-func newBody(key, version int16) kmsg.Request {
-	if body := peers.NewBody(key, version); body != nil {
-		return body
-	}
-	return twophase.NewBody(key, version)
-}
-
-// idleTimeout is connections.max.idle.ms, where 0 and less mean never.
-func idleTimeout(d time.Duration) time.Duration {
-	const never = 100 * 365 * 24 * time.Hour
-	if d <= 0 {
-		return never
-	}
-	return d
 }

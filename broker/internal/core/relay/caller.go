@@ -27,6 +27,9 @@ func (r *Registry) NewCaller(principal api.Principal, from netip.AddrPort) Calle
 	return r.newCaller(principal, net.TCPAddrFromAddrPort(from), ConsoleClientID)
 }
 
+// Self returns the Caller for this broker. A question without a principal is from the user that it logs in as.
+func (r *Registry) Self() Caller { return r.NewCaller(api.Principal{}, netip.AddrPort{}) }
+
 // Caller returns the Caller for the sender of a question, so that the answer can ask other brokers in turn.
 func (r *Registry) Caller(req api.Request) Caller {
 	return r.newCaller(req.Principal, req.Conn.Remote, req.ClientID)
