@@ -22,6 +22,11 @@ type Tier interface {
 	// log start where it is. copied is called while the log cannot be truncated, and must not block.
 	DeleteCopied(copied func() int64) (segments int, bytes int64, err error)
 
+	// Export syncs and opens the rest of a closed segment, beginning with the batch that holds from.
+	Export(from int64) (Export, error)
+	// BatchCRC returns the stored checksum of the batch that holds a local offset.
+	BatchCRC(offset int64) (uint32, error)
+
 	// LocalSeed returns what another replica needs in order to begin at the first local segment.
 	LocalSeed() (Seed, error)
 	// Seed makes an empty log, which ends at or below s.Start, continue at s.Next. A crash leaves it either empty or

@@ -1,0 +1,206 @@
+package log
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+
+	"gregor/internal/tierlog"
+	"gregor/log/batch"
+	"gregor/log/internal/uncached"
+)
+
+const (
+	// exportBuffer holds a batch of the default size limit. A larger one is read twice.
+	exportBuffer = 1<<20 + 64<<10
+	// exportIndexInterval does not follow index.interval.bytes, which could make the indexes as large as the segment.
+	exportIndexInterval = 4096
+	// exportCached is how much may have been written after a segment for it to be in the page cache still. Older ones
+	// are read around the cache, so that a backlog does not evict what consumers read.
+	exportCached = 256 << 20
+)
+
+// export implements tierlog.Export. It builds the indexes from the batches, since those on the disk are only hints.
+type export struct {
+	segmentCheck
+	extent tierlog.Extent
+	result tierlog.Exported
+	err    error
+
+	first, sent, indexed     int64 // positions of the first batch, of the next byte to return and of the last index entry
+	maxTimeOffset, timeEntry int64 // where the largest timestamp is, and the timestamp of the last entry
+}
+
+func (t tier) Export(from int64) (tierlog.Export, error) {
+	l := t.log
+	slice, err := l.Read(from, math.MaxInt32, ToLastStable, true)
+	if err != nil {
+		return nil, err
+	}
+	defer slice.Release()
+	x := &export{first: slice.Pos, sent: slice.Pos, indexed: slice.Pos, timeEntry: noTime}
+	x.segment, x.next, x.result.MaxTimestamp = slice.seg, min(from, slice.Offset), noTime
+	if err := x.openFile(); err != nil {
+		return nil, fmt.Errorf("offset %d: %w", from, err)
+	}
+	if x.limit > l.RecoveryPoint() { // after a power cut the same offsets could hold other records
+		if err := l.Flush(); err != nil {
+			x.close()
+			return nil, err
+		}
+	}
+	x.extent = tierlog.Extent{Start: x.next, Next: x.limit, Bytes: x.scan.end - x.first}
+	return x, nil
+}
+
+// openFile opens a handle of its own. Under Log.files, the names are those of the segments in the list.
+func (x *export) openFile() error {
+	if x.segment == nil {
+		return tierlog.ErrNotClosed
+	}
+	s, l := x.segment, x.segment.log
+	l.files.Lock()
+	defer l.files.Unlock()
+	list := *l.list.Load()
+	i := slices.Index(list, s)
+	if i < 0 {
+		return ErrSegmentChanged
+	}
+	if i == len(list)-1 || list[i+1].base > l.LastStable() {
+		return tierlog.ErrNotClosed
+	}
+	file, err := l.openRead(s.name(logExt))
+	if err != nil {
+		return err
+	}
+	x.files, x.limit, x.epochs, x.patches = append(x.files, file), list[i+1].base, l.epochs(), s.patches.Load()
+	size := s.size.Load()
+	x.scan = scanner{file: file, pos: x.first, end: size, verify: true, buf: make([]byte, min(size, exportBuffer))}
+	newer := int64(0)
+	for _, later := range list[i+1 : len(list)-1] {
+		newer += later.size.Load()
+	}
+	if newer > exportCached {
+		x.scan.file = uncached.NewReader(file, int(min(size, scrubReadBytes)), func(int) error { return nil })
+	}
+	return nil
+}
+
+func (x *export) Extent() tierlog.Extent { return x.extent }
+
+func (x *export) Close() error {
+	x.close()
+	return nil
+}
+
+func (x *export) Read(p []byte) (n int, err error) {
+	for n < len(p) && x.err == nil {
+		if x.sent == x.scan.pos {
+			x.err = x.nextBatch()
+			continue
+		}
+		var b []byte
+		b, x.err = x.scan.bytes(x.sent, min(int(x.scan.pos-x.sent), len(p)-n, len(x.scan.buf)))
+		n += copy(p[n:], b)
+		x.sent += int64(len(b))
+	}
+	return n, x.err
+}
+
+// nextBatch verifies a batch, including the offsets and the leader epoch, which its checksum does not cover.
+func (x *export) nextBatch() error {
+	if err := x.scan.next(); err == io.EOF {
+		return err
+	} else if err != nil {
+		return x.segment.damaged(&x.scan, err)
+	}
+	b := checked{x.scan.entry, x.scan.at, x.next}
+	if b.BaseOffset < max(x.next, x.segment.base) || b.LastOffset >= x.limit {
+		return x.segment.corrupt(b.pos, fmt.Errorf("%w: offset %d cannot be here", batch.ErrCorrupt, b.BaseOffset))
+	}
+	x.checkEpoch(&b)
+	x.beforeLast, x.last, x.next = x.last, b, b.LastOffset+1
+	if x.scan.pos == x.scan.end {
+		x.checkEpoch(&checked{})
+	}
+	if len(x.found) > 0 {
+		return x.segment.corrupt(x.found[0].Pos, x.found[0].Err)
+	}
+	if b.MaxTimestamp > x.result.MaxTimestamp {
+		x.result.MaxTimestamp, x.maxTimeOffset = b.MaxTimestamp, b.LastOffset
+	}
+	if relative := b.LastOffset - x.extent.Start; b.pos-x.indexed > exportIndexInterval && relative <= math.MaxInt32 {
+		x.result.OffsetIndex = binary.BigEndian.AppendUint64(x.result.OffsetIndex, uint64(relative<<32|(b.pos-x.first)))
+		x.indexed = b.pos
+		x.indexTime()
+	}
+	return nil
+}
+
+func (x *export) indexTime() {
+	if r, relative := &x.result, x.maxTimeOffset-x.extent.Start; r.MaxTimestamp > x.timeEntry && relative <= math.MaxInt32 {
+		x.timeEntry = r.MaxTimestamp
+		r.TimeIndex = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(r.TimeIndex, uint64(x.timeEntry)),
+			uint32(relative))
+	}
+}
+
+func (x *export) Finish() (tierlog.Exported, error) {
+	if x.sent < x.scan.end {
+		return tierlog.Exported{}, io.ErrUnexpectedEOF
+	}
+	l, err := x.segment.log, ErrSegmentChanged
+	if list := *l.list.Load(); slices.Contains(list, x.segment) {
+		err = x.describe(list)
+	}
+	l.mu.Lock() // waits for a truncation, which replaces the segments that it changes
+	defer l.mu.Unlock()
+	if !slices.Contains(*l.list.Load(), x.segment) || x.segment.patches.Load() != x.patches {
+		err = ErrSegmentChanged
+	}
+	return x.result, err
+}
+
+func (x *export) describe(list segments) error {
+	l, r := x.segment.log, &x.result
+	x.indexTime()
+	r.Epochs = x.epochs.truncateEnd(x.limit).encode()
+	aborted, err := l.AbortedIn(x.extent.Start, x.limit)
+	for _, a := range aborted {
+		if a.LastOffset < x.limit { // as in Kafka, an entry belongs to the segment of its marker
+			r.TxnIndex = appendAborted(r.TxnIndex, a)
+		}
+	}
+	if err == nil {
+		r.Snapshot, err = l.stateAt(list, x.limit)
+	}
+	if err == nil && r.MaxTimestamp < 0 {
+		r.MaxTimestamp, err = x.segment.writtenMs()
+	}
+	if err == nil && x.next == x.limit {
+		r.LastBatchCRC, err = storedCRC(x.scan.file, x.last.pos)
+	}
+	return err
+}
+
+func (t tier) BatchCRC(offset int64) (uint32, error) {
+	slice, err := t.log.Read(offset, 1, ToLogEnd, true)
+	defer slice.Release()
+	if err != nil || slice.Size == 0 {
+		return 0, err
+	}
+	return storedCRC(slice.File, slice.Pos)
+}
+
+func storedCRC(file io.ReaderAt, pos int64) (uint32, error) {
+	var head [batch.CRCPos + 4]byte
+	if _, err := file.ReadAt(head[:], pos); err != nil {
+		return 0, noEOF(err)
+	}
+	if head[batch.MagicPos] < 2 {
+		return binary.BigEndian.Uint32(head[batch.OverheadSize:]), nil
+	}
+	return binary.BigEndian.Uint32(head[batch.CRCPos:]), nil
+}
