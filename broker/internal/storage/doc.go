@@ -11,6 +11,7 @@
 //
 //	committed         reads a local log as a consumer would see it
 //	keyindex          the index for lookup by key
+//	copier            schedules the copies of the archive and of tiered storage
 //	archive           the format of archived segments
 //	archive/archiver  copies expired segments to the archive, and tells retention what it must keep
 //

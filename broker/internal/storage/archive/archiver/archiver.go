@@ -1,7 +1,6 @@
 package archiver
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"sync"
@@ -11,15 +10,13 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive"
+	"gregor/broker/internal/storage/copier"
 	"gregor/log"
 	"gregor/log/vfs"
 )
 
 // NotArchived is the verdict on a segment that stays only because it is not in the archive yet.
 const NotArchived log.Verdict = "not_archived"
-
-// stopPatience is how long Stop waits for a file system that does not respond.
-const stopPatience = 3 * time.Second
 
 var errNoFolder = errors.New("this broker has no gregor.archive.dir; set it and restart, or set gregor.archive=false")
 
@@ -37,15 +34,14 @@ type Config struct {
 
 // Archiver archives the partitions that this broker leads.
 type Archiver struct {
-	config Config
-	folder *archive.Folder // nil without gregor.archive.dir
-	wake   chan struct{}
-	cancel context.CancelFunc
-	done   chan struct{}
-	alarm  loglimit.Limiter
+	config  Config
+	folder  *archive.Folder // nil without gregor.archive.dir
+	queue   *copier.Queue[*job]
+	alarm   loglimit.Limiter
+	expired time.Time // when the plan last deleted old archived segments
 
 	mu         sync.Mutex
-	partitions map[*replica.Partition]*progress
+	partitions map[*replica.Partition]*job
 	busySince  time.Time // of the copy or the expiry in progress; zero if there is none
 	totals     Totals
 }
@@ -60,7 +56,11 @@ type progress struct {
 
 // Start returns a running archiver.
 func Start(c Config) *Archiver {
-	a := &Archiver{config: c, wake: make(chan struct{}, 1)}
+	a := &Archiver{config: c}
+	a.queue = copier.New(copier.Config[*job]{
+		Prepare: a.create, Plan: a.plan, Step: a.step, Workers: func() int { return 1 }, Progress: c.CheckRetention,
+		First: c.Settings.FirstRetentionCheck, Interval: c.Settings.RetentionCheckInterval,
+	})
 	settings := c.Settings.Archive
 	if settings.Dir == "" {
 		return a
@@ -69,32 +69,19 @@ func Start(c Config) *Archiver {
 	if settings.Zstd {
 		a.folder.Compression = archive.Zstd
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	a.cancel, a.done = cancel, make(chan struct{})
-	go a.run(ctx)
+	a.queue.Start()
 	return a
 }
 
 // Stop ends the copy in progress, whose segment stays in the log.
 func (a *Archiver) Stop() {
-	if a.folder == nil {
-		return
-	}
-	a.cancel()
-	select {
-	case <-a.done:
-	case <-time.After(stopPatience):
+	if !a.queue.Stop() {
 		a.config.Logger.Warn("archive does not respond, stopping without waiting for it", "dir", a.folder.Root)
 	}
 }
 
 // Check makes the archiver look for expired segments now. It never blocks.
-func (a *Archiver) Check() {
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
-}
+func (a *Archiver) Check() { a.queue.Check() }
 
 // Keep limits retention to what is archived. It is a maintenance.Keeper.
 func (a *Archiver) Keep(p *replica.Partition, conf *config.Topic, r log.Retention) log.Retention {
@@ -111,8 +98,8 @@ func (a *Archiver) Keep(p *replica.Partition, conf *config.Topic, r log.Retentio
 func (a *Archiver) progressOf(p *replica.Partition) progress {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if s := a.partitions[p]; s != nil && leads(p, s.epoch) {
-		return *s
+	if j := a.partitions[p]; j != nil && leads(p, j.progress.epoch) {
+		return j.progress
 	}
 	return progress{}
 }

@@ -10,5 +10,5 @@
 //
 // Locks: Archiver.mu, a leaf that is never held over I/O.
 //
-// Goroutines: one if the broker has a folder, ended by [Archiver.Stop].
+// Goroutines: a copier.Queue with one worker if the broker has a folder, ended by [Archiver.Stop].
 package archiver

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive"
+	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/log"
 )
@@ -17,8 +18,6 @@ import (
 const (
 	// slowAfter is how long one copy may take before the archive is reported as slow.
 	slowAfter = time.Minute
-	// retentionEvery limits how often a long backlog wakes retention, which then looks at every partition.
-	retentionEvery = time.Second
 	// expireEvery is the longest time between two passes over the archive for gregor.archive.retention.ms.
 	expireEvery = time.Hour
 )
@@ -32,32 +31,8 @@ var (
 // job is the expired segments of one partition that are left to archive.
 type job struct {
 	partition *replica.Partition
-	progress  *progress
+	progress  progress
 	segments  []log.SegmentForecast
-}
-
-func (a *Archiver) run(ctx context.Context) {
-	defer close(a.done)
-	a.create()
-	settings := a.config.Settings
-	timer := time.NewTimer(settings.FirstRetentionCheck)
-	defer timer.Stop()
-	var expired time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-a.wake:
-		case <-timer.C:
-		}
-		// Expiry comes first, because it may make the room that the copies need.
-		if keep := settings.Archive.Retention; keep >= 0 && time.Since(expired) >= min(keep/10, expireEvery) {
-			a.expire(ctx, keep)
-			expired = time.Now()
-		}
-		a.work(ctx, a.plan(ctx))
-		timer.Reset(settings.RetentionCheckInterval)
-	}
 }
 
 func (a *Archiver) create() {
@@ -69,8 +44,13 @@ func (a *Archiver) create() {
 }
 
 // plan finds the expired segments, and forgets the partitions that this broker no longer archives.
-func (a *Archiver) plan(ctx context.Context) (jobs []job) {
-	current := map[*replica.Partition]*progress{}
+func (a *Archiver) plan(ctx context.Context) (jobs []*job) {
+	// Expiry comes first, because it may make the room that the copies need.
+	if keep := a.config.Settings.Archive.Retention; keep >= 0 && time.Since(a.expired) >= min(keep/10, expireEvery) {
+		a.expire(ctx, keep)
+		a.expired = time.Now()
+	}
+	current := map[*replica.Partition]*job{}
 	for _, t := range a.config.Catalog.All() {
 		conf := t.Config()
 		if !conf.Archive {
@@ -81,14 +61,14 @@ func (a *Archiver) plan(ctx context.Context) (jobs []job) {
 			if p.Log == nil || !leadership.IsLeader {
 				continue
 			}
-			j := job{partition: p, progress: a.partitions[p]} // only this goroutine changes the map and its values
-			if j.progress == nil || j.progress.epoch != leadership.Epoch {
-				j.progress = &progress{epoch: leadership.Epoch}
+			j := a.partitions[p] // only the queue's one worker changes the map and its values
+			if j == nil || j.progress.epoch != leadership.Epoch {
+				j = &job{partition: p, progress: progress{epoch: leadership.Epoch}}
 			}
-			current[p] = j.progress
+			current[p] = j
 			forecast, err := p.Log.Forecast(ctx, maintenance.Limits(conf))
 			j.segments = expiredFrom(forecast.Segments, max(j.progress.archived, p.Log.StartOffset()))
-			if a.planned(&j, err) {
+			if a.planned(j, err) {
 				jobs = append(jobs, j)
 			}
 		}
@@ -123,37 +103,18 @@ func expiredFrom(segments []log.SegmentForecast, offset int64) []log.SegmentFore
 	return slices.DeleteFunc(maintenance.Deletable(segments), func(s log.SegmentForecast) bool { return s.Next <= offset })
 }
 
-// work lets the partitions take turns, one segment each, so that the backlog of one does not hold up the others.
-func (a *Archiver) work(ctx context.Context, jobs []job) {
-	var woken time.Time
-	wakeOwed := false // a segment has been archived since retention was last woken
-	for ; len(jobs) > 0 && ctx.Err() == nil; jobs = jobs[1:] {
-		j := jobs[0]
-		if !a.step(ctx, &j) {
-			continue
-		}
-		if wakeOwed = time.Since(woken) < retentionEvery; !wakeOwed {
-			a.config.CheckRetention()
-			woken = time.Now()
-		}
-		if len(j.segments) > 0 {
-			jobs = append(jobs, j)
-		}
+// step archives the first segment of a job.
+func (a *Archiver) step(ctx context.Context, j *job) copier.Outcome {
+	if len(j.segments) == 0 {
+		return copier.Idle
 	}
-	if wakeOwed {
-		a.config.CheckRetention()
-	}
-}
-
-// step archives the first segment of a job, and reports whether it could.
-func (a *Archiver) step(ctx context.Context, j *job) bool {
 	p, segment := j.partition, j.segments[0]
 	r := archive.Range{From: max(j.progress.archived, p.Log.StartOffset()), Next: segment.Next}
 	if r.From < r.Next {
 		stored, err := a.store(ctx, j, r)
 		if err != nil {
 			a.failed(j, err)
-			return false
+			return copier.Failed
 		}
 		r.Next = stored.Next
 	}
@@ -164,7 +125,7 @@ func (a *Archiver) step(ctx context.Context, j *job) bool {
 		j.progress.pending -= segment.Bytes
 		j.segments = j.segments[1:]
 	}
-	return true
+	return copier.Advanced
 }
 
 func (a *Archiver) store(ctx context.Context, j *job, r archive.Range) (*archive.Segment, error) {
