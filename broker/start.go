@@ -59,6 +59,7 @@ func (b *Broker) startSteps() []step {
 		b.startStorage,
 		b.startCoordinators,
 		b.startRegistry,
+		b.startTiered,
 		b.startRecords,
 		b.startQuorumAdmin,
 		b.startReplication,
@@ -81,6 +82,7 @@ type services struct {
 	storage      storageParts
 	coordinators coordinatorParts
 	registry     *registry.Service // nil while it is off
+	tiered       tieredParts
 	records      recordParts
 	replication  replicationParts
 	mirror       *fetcher.Manager
@@ -107,6 +109,7 @@ func (b *Broker) serve(_ context.Context, s *services) error {
 	b.server.Serve()
 	b.http.Serve()
 	b.maintenance.Start(b.store.Dirs)
+	s.tiered.service.Start()
 	s.mirror.Start()
 	if b.quorum != nil {
 		go b.stopWithQuorum()

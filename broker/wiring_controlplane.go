@@ -26,6 +26,7 @@ import (
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/storage/logdirapi"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/broker/internal/tiered/metastore"
 )
 
 // controlPlaneParts holds what changes topics, and what makes the broker a member of its cluster.
@@ -58,6 +59,7 @@ func (b *Broker) startControlPlane(ctx context.Context, s *services) error {
 			Delete:     b.conf.DeleteTopics,
 			Internal: []controller.NewTopic{
 				groupcoord.Topic(b.conf), txncoord.Topic(b.conf), sharecoord.Topic(b.conf), deliverystate.Topic(b.conf),
+				metastore.Topic(b.conf),
 			},
 		},
 	})

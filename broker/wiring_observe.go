@@ -80,6 +80,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	}
 	s.controlPlane.moves.Register(questions)
 	s.registry.Register(questions)
+	s.tiered.service.Register(questions)
 	if b.conf.InCluster() { // delayed delivery asks other brokers too
 		s.records.deliveryState.Register(questions)
 		s.records.delivery.Register(questions)

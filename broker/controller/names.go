@@ -15,7 +15,7 @@ const clusterMetadata = "__cluster_metadata"
 // IsInternal reports if a topic is the broker's own.
 func IsInternal(name string) bool {
 	switch name {
-	case "__consumer_offsets", "__transaction_state", "__share_group_state", "__gregor_delivery":
+	case "__consumer_offsets", "__transaction_state", "__share_group_state", "__gregor_delivery", "__remote_log_metadata":
 		return true
 	}
 	return false

@@ -81,9 +81,14 @@ func (r *Runtime[S]) create(ctx context.Context) error {
 }
 
 // known reports whether the topic exists and its partition count is known.
-func (r *Runtime[S]) known() bool {
-	a := r.current.Load()
-	return a != nil && a.count > 0
+func (r *Runtime[S]) known() bool { return r.PartitionCount() > 0 }
+
+// PartitionCount returns the number of partitions that keys hash to, or 0 if that is not known yet.
+func (r *Runtime[S]) PartitionCount() int {
+	if a := r.current.Load(); a != nil {
+		return a.count
+	}
+	return 0
 }
 
 // PartitionFor returns the partition of a key, whoever leads it.
@@ -101,6 +106,11 @@ func (r *Runtime[S]) LeaderFor(key string, live *cluster.Snapshot) (int32, error
 	if err != nil {
 		return replica.NoLeader, err
 	}
+	return r.LeaderOf(n, live)
+}
+
+// LeaderOf returns the broker that leads a partition of the topic.
+func (r *Runtime[S]) LeaderOf(n int32, live *cluster.Snapshot) (int32, error) {
 	a := r.current.Load()
 	if a == nil {
 		return replica.NoLeader, kerr.CoordinatorNotAvailable

@@ -7,6 +7,7 @@
 //	webtest      runs a broker with its console, and is a client for it
 //	conformance  compares the broker's responses with those recorded from Apache Kafka
 //	memstore     is an object store in memory that fails, stalls and repeats
+//	tieredtest   runs a broker with tiered storage, and fills its topics
 //	simnet       is a network with cuts and a name server in memory, for virtual time
 //	simulation   runs a cluster through seeded faults on virtual time, and checks its records and availability
 //

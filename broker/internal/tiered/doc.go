@@ -5,5 +5,10 @@
 //	bucket       the stores: a folder, and S3
 //	owner        keeps two clusters from sharing a store
 //	layout       the names and formats of a segment's objects
+//	segments     the records of remote segments, and each replica's view of them
+//	metastore    keeps those records in __remote_log_metadata
+//	plan         decides what to copy, expire and delete
+//	leader       does that for one partition, in an order that survives crashes
+//	remotelog    the service, which schedules the work and answers for the views
 //	reader       serves remote segments to consumers from a cache
 package tiered

@@ -77,6 +77,9 @@ func (a *Admin) grow(
 	if err := a.checkRegistryPartitions(name, int(count)); err != nil {
 		return err
 	}
+	if err := a.checkRemoteMetadata(name, kerr.InvalidPartitions, "add partitions"); err != nil {
+		return err
+	}
 	if err := a.replicas.FinishGrow(t); err != nil {
 		return err
 	}

@@ -96,7 +96,9 @@ func (d *deleteRequest) add(in *kmsg.DeleteTopicsRequestTopic) {
 		d.respond(in, err)
 		return
 	}
-	if err := cmp.Or(d.req.CheckTopicOrCluster(api.Delete, t.Name), d.admin.checkRegistryDeletion(t)); err != nil {
+	err = cmp.Or(d.req.CheckTopicOrCluster(api.Delete, t.Name), d.admin.checkRegistryDeletion(t),
+		d.admin.checkRemoteMetadata(t.Name, kerr.PolicyViolation, "delete it"))
+	if err != nil {
 		d.respond(&kmsg.DeleteTopicsRequestTopic{Topic: &t.Name, TopicID: in.TopicID}, err)
 		return
 	}

@@ -26,7 +26,10 @@ func invalidTiering(format string, args ...any) error {
 
 // checkNewTiering is checkTiering for a topic that a client creates.
 func (a *Admin) checkNewTiering(ctx context.Context, t controller.NewTopic) error {
-	if t.Config["remote.storage.enable"] == nil {
+	if err := a.checkRemoteMetadata(t.Name, kerr.PolicyViolation, "create it"); err != nil {
+		return err
+	}
+	if t.Config["remote.storage.enable"] == nil && t.Name != replica.RemoteMetadataTopic {
 		return nil
 	}
 	conf, err := a.settings().Topic(givenKeys(t))
@@ -48,7 +51,7 @@ func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string
 			"remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, " +
 			"please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
 	case !next.Remote.Enabled:
-		return nil
+		return checkRemoteMetadataConfig(name, next)
 	case !before.Remote.Enabled && !a.settings().Remote.Enabled:
 		return invalidTiering("Tiered Storage functionality is disabled in the broker. " +
 			"Topic cannot be configured with remote log storage.")

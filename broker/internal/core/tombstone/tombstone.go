@@ -14,6 +14,9 @@ import (
 // Capability is what a broker that acts on its tombstones registers; see meta.BrokerNode.
 const Capability = "tombstones"
 
+// TieredStorage takes the place of a broker's id for the tombstones by which remote segments are deleted.
+const TieredStorage = -1
+
 // Tombstone names a deleted topic.
 type Tombstone struct {
 	Topic string

@@ -172,8 +172,9 @@ func (h *Handler) findTopic(req *request, in *kmsg.ProduceRequestTopic) (*replic
 	if t == nil {
 		return nil, unknown
 	}
-	// Kafka's tools may write to Kafka's internal topics. A write to the progress of delivery could drop records.
-	if t.Internal && (req.ClientID != "__admin_client" || t.Name == replica.DeliveryTopic) {
+	// Kafka's tools may write to Kafka's internal topics. A write to these two could drop records.
+	sealed := t.Name == replica.DeliveryTopic || t.Name == replica.RemoteMetadataTopic
+	if t.Internal && (req.ClientID != "__admin_client" || sealed) {
 		return nil, fmt.Errorf("topic %s is internal: %w", t.Name, kerr.InvalidTopicException)
 	}
 	return t, nil

@@ -23,6 +23,9 @@ const ShareStateTopic = "__share_group_state"
 // DeliveryTopic is where the progress of delayed delivery is stored.
 const DeliveryTopic = "__gregor_delivery"
 
+// RemoteMetadataTopic is where the segments in tiered storage are recorded.
+const RemoteMetadataTopic = "__remote_log_metadata"
+
 // SchemasTopic holds the schema registry while that is on. Otherwise it is an ordinary topic.
 const SchemasTopic = "_schemas"
 

@@ -58,6 +58,11 @@ func (p Partition) Claim(l Leader) Record {
 	return r
 }
 
+// Deleting returns the record of a step in the deletion of the whole partition.
+func (p Partition) Deleting(step Deletion) Record {
+	return Record{Kind: KindPartition, Partition: p, Deletion: step}
+}
+
 // History returns the records that take a new segment to the state of s.
 func (p Partition) History(s Segment) []Record {
 	records := []Record{p.Started(s)}

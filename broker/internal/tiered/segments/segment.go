@@ -53,7 +53,7 @@ type Segment struct {
 	Start, End   int64 // the first and the last offset
 	MaxTimestamp int64 // if the records have none, the time at which they were written
 	Size         int32
-	// LastBatchCRC is the CRC32C of the last batch, or 0. It tells a log that was lost and has begun again.
+	// LastBatchCRC is the checksum of the last batch, or 0. It tells a log that was lost and has begun again.
 	LastBatchCRC uint32
 	CopiedAt     uint32 // in Unix seconds
 
@@ -61,7 +61,9 @@ type Segment struct {
 	State         State
 	TxnIndexEmpty bool
 	Abandoned     bool // its deletion began before its copy had finished
-	rare          *rareFields
+	// Clipped says that a View has lowered End, because the object goes on with records of another history.
+	Clipped bool
+	rare    *rareFields
 }
 
 // rareFields holds what most segments do not have. It is immutable.

@@ -3,6 +3,7 @@ package segments
 import (
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/zeebo/xxh3"
 )
@@ -29,6 +30,13 @@ type Set struct {
 
 	digest uint64 // of the ids in Finished
 	widest int64  // no finished segment has a larger End-Start
+}
+
+// Known is what a replica has learnt from its coordinator.
+type Known struct {
+	Set *Set      // nil until it has been loaded
+	At  time.Time // when the coordinator last confirmed it
+	Err error     // of the last attempt
 }
 
 // Table is the changing state of a partition. It is not safe for concurrent use, but the Sets that it returns are.
@@ -75,7 +83,7 @@ func indexOf(all []Segment, id [16]byte) int {
 
 // add also replaces a copy in progress, whose checksum and largest timestamp are known only at its end.
 func (t *Table) add(s Segment) {
-	if _, finished := search(t.set.Finished, s.position()); finished {
+	if t.set.IsFinished(s) {
 		return
 	}
 	if i := indexOf(t.set.Unfinished, s.ID); i >= 0 {
@@ -155,6 +163,12 @@ func unshare(list *[]Segment, shared *bool) {
 // Len returns the number of segments in any state.
 func (s *Set) Len() int { return len(s.Finished) + len(s.Unfinished) }
 
+// IsFinished reports whether a segment is among the finished ones.
+func (s *Set) IsFinished(segment Segment) bool {
+	_, found := search(s.Finished, segment.position())
+	return found
+}
+
 // Copying reports whether the copy of a segment has started, and is neither finished nor abandoned.
 func (s *Set) Copying(id [16]byte) bool {
 	i := indexOf(s.Unfinished, id)
@@ -174,7 +188,7 @@ func (s *Set) Records() iter.Seq[Record] {
 			}
 		}
 		if yield(s.Partition.Claim(Leader{s.LeaderEpoch, s.LogStart})) && s.Deleted {
-			yield(Record{Kind: KindPartition, Partition: s.Partition, Deletion: DeletionStarted})
+			yield(s.Partition.Deleting(DeletionStarted))
 		}
 	}
 }

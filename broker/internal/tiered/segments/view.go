@@ -3,6 +3,7 @@ package segments
 import (
 	"errors"
 	"iter"
+	"slices"
 	"sort"
 
 	"gregor/log"
@@ -56,8 +57,23 @@ type View struct {
 	Lineage Lineage
 }
 
-// Find returns a segment that holds offset.
-func (v View) Find(offset int64) (Segment, bool) { return v.find(offset, v.Lineage.Has) }
+// Find returns a segment that holds offset. If no whole one does, it may return a clipped one: after an unclean
+// election, a segment that reaches into the lost history can be the only copy of the records before it.
+func (v View) Find(offset int64) (Segment, bool) {
+	if s, ok := v.find(offset, v.Lineage.Has); ok {
+		return s, true
+	}
+	epoch := v.Lineage.EpochAt(offset)
+	s, ok := v.FindInEpoch(epoch, offset)
+	if !ok || offset >= v.Lineage.End || epoch == NoEpoch {
+		return Segment{}, false
+	}
+	shared := sort.Search(int(min(s.End+1, v.Lineage.End)-offset), func(i int) bool {
+		return s.EpochAt(offset+int64(i)) != v.Lineage.EpochAt(offset+int64(i))
+	})
+	s.End, s.Clipped = offset+int64(shared)-1, true
+	return s, true
+}
 
 // FindInEpoch returns a finished segment that holds offset under a leader epoch, for a replica without a history.
 func (s *Set) FindInEpoch(epoch int32, offset int64) (Segment, bool) {
@@ -81,15 +97,24 @@ func (s *Set) endingFrom(offset int64) []Segment {
 	return s.Finished[i:]
 }
 
-// From yields the segments that end at or above offset, in the order of their ends.
+// From yields the segments from offset on, each of which continues where the one before ends. It skips missing offsets.
 func (v View) From(offset int64) iter.Seq[Segment] {
 	return func(yield func(Segment) bool) {
-		for _, s := range v.endingFrom(offset) {
-			if v.Lineage.Has(s) && !yield(s) {
-				return
-			}
+		for s, ok := v.next(offset); ok && yield(s); {
+			s, ok = v.next(s.End + 1)
 		}
 	}
+}
+
+func (v View) next(offset int64) (Segment, bool) {
+	if s, ok := v.Find(offset); ok {
+		return s, true
+	}
+	rest := v.endingFrom(offset)
+	if i := slices.IndexFunc(rest, v.Lineage.Has); i >= 0 {
+		return rest[i], true
+	}
+	return Segment{}, false
 }
 
 // Highest returns the highest offset that is copied, or -1.
@@ -102,9 +127,9 @@ func (v View) Highest() int64 {
 	return -1
 }
 
-// FirstMissing returns the first offset at or above from that no segment holds.
+// FirstMissing returns the first offset at or above from that no whole segment holds.
 func (v View) FirstMissing(from int64) int64 {
-	for s, ok := v.Find(from); ok; s, ok = v.Find(from) {
+	for s, ok := v.find(from, v.Lineage.Has); ok; s, ok = v.find(from, v.Lineage.Has) {
 		from = s.End + 1
 	}
 	return from

@@ -1,0 +1,42 @@
+package maintenance
+
+import (
+	"time"
+
+	"gregor/broker/internal/core/schedule"
+	"gregor/broker/internal/replication/replica"
+	"gregor/log"
+)
+
+// RemoteLimits is the retention that tiered storage applies to the segments that it has copied.
+type RemoteLimits struct {
+	log.Retention
+	// Apply is false while nothing may expire.
+	Apply bool
+	// AsOf is the time by which segments expire.
+	AsOf time.Time
+	// Schedule is gregor.retention.schedule. With one, the other fields are those of its latest run.
+	Schedule string
+}
+
+// RemoteLimits returns the limits of p when it is at least as late as earliest. The caller keeps last between calls.
+// As for local segments, the first call makes up for a missed run, and a new schedule waits for its next one.
+func (m *Manager) RemoteLimits(p *replica.Partition, earliest time.Time, last *RemoteLimits) RemoteLimits {
+	conf, paused := m.policies.state(p.Topic)
+	next := RemoteLimits{Retention: Limits(conf), Apply: true, AsOf: earliest, Schedule: conf.RetentionSchedule}
+	if paused || m.protect(p, conf, next.Retention) != next.Retention {
+		return RemoteLimits{}
+	}
+	if next.Schedule != "" {
+		runs, err := schedule.Parse(next.Schedule)
+		if err != nil {
+			return RemoteLimits{}
+		}
+		if next.AsOf = runs.Last(earliest); last.Schedule == next.Schedule && !next.AsOf.After(last.AsOf) {
+			return *last
+		}
+		next.Apply = !next.AsOf.IsZero() && (*last == RemoteLimits{} || last.Schedule == next.Schedule)
+	}
+	*last = next
+	return next
+}

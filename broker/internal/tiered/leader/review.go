@@ -1,0 +1,124 @@
+package leader
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/broker/internal/tiered/plan"
+	"gregor/broker/internal/tiered/segments"
+)
+
+// Work is what Review has found.
+type Work struct {
+	plan.Backlog
+	// Since is when this leader first saw the oldest segment of the backlog due, or zero.
+	Since time.Time
+	// Copy and Delete say which steps have something to do.
+	Copy, Delete bool
+	// Gap is set while offsets are in neither tier.
+	Gap error
+}
+
+// sighting says that the offsets below an offset were due for a copy at a time.
+type sighting struct {
+	below int64
+	at    time.Time
+}
+
+// Review claims the partition if that is still to do, applies retention, and looks for work. The backlog is also
+// valid after an error of the journal.
+func (s *Session) Review(ctx context.Context) (w Work, err error) {
+	var unclaimed error
+	if !s.Claimed() {
+		unclaimed = s.change(ctx, s.claim)
+		s.claimed.Store(unclaimed == nil)
+	}
+	remote := s.journal.Known().Set
+	if remote == nil {
+		remote = new(segments.Set)
+	}
+	state, err := s.state(ctx, remote)
+	if err != nil {
+		return w, err
+	}
+	if err = unclaimed; err == nil {
+		err = s.moveStart(&state, state.RetainedStart())
+	}
+	w.Backlog = state.Backlog()
+	w.Since = s.dueSince(w.Backlog, time.UnixMilli(state.Now))
+	if s.Claimed() {
+		w.Copy, w.Delete = w.Ready, len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0
+		w.Gap = s.findGap(&state)
+	}
+	return w, err
+}
+
+func (s *Session) claim(state *plan.State) ([]segments.Record, error) {
+	if err := s.checkSameLog(state); err != nil {
+		return nil, err
+	}
+	err := s.moveStart(state, state.InheritedStart())
+	s.diverged = state.Diverged()
+	return nil, err
+}
+
+// checkSameLog notices a directory that was lost or put back from a backup without an election. Its new records have
+// the offsets and the epoch of copied ones, and would count as copied.
+func (s *Session) checkSameLog(state *plan.State) error {
+	for _, remote := range slices.Backward(state.Remote.Finished) {
+		if state.Purge || remote.End < state.LocalStart {
+			break
+		}
+		same := remote.EpochAt(remote.End) != s.epoch
+		if state.Lineage.Has(remote) {
+			crc, err := s.log.BatchCRC(remote.End)
+			if same = remote.LastBatchCRC == 0 || crc == remote.LastBatchCRC; err != nil || same {
+				return err
+			}
+		}
+		if !same {
+			return fmt.Errorf("the store has a record at offset %d that this log does not have, so nothing is copied or "+
+				"deleted; put the partition's directory back, use gregor restore, or discard the stored records with "+
+				"remote.storage.enable=false and remote.log.delete.on.disable=true", remote.End)
+		}
+	}
+	return nil
+}
+
+func (s *Session) moveStart(state *plan.State, to int64) error {
+	if to <= state.Start {
+		return nil
+	}
+	if err := s.log.MoveStart(to); err != nil {
+		return err
+	}
+	state.Start, state.LocalStart = to, max(to, state.LocalStart)
+	return nil
+}
+
+// dueSince goes by observation, because the timestamps of records are the producers' choice.
+func (s *Session) dueSince(b plan.Backlog, now time.Time) time.Time {
+	s.seen = slices.DeleteFunc(s.seen, func(seen sighting) bool { return seen.below <= b.From || b.DueBelow == b.From })
+	if b.DueBelow == b.From {
+		return time.Time{}
+	}
+	if n := len(s.seen); n == 0 || s.seen[n-1].below < b.DueBelow {
+		s.seen = append(s.seen, sighting{b.DueBelow, now})
+	}
+	return s.seen[0].at
+}
+
+// findGap stops looking once there is none, since only another leader's history can have left one.
+func (s *Session) findGap(state *plan.State) error {
+	if s.intact {
+		return nil
+	}
+	from, next := state.Gap()
+	if s.intact = from >= next; s.intact {
+		return nil
+	}
+	return fmt.Errorf("offsets %d to %d are neither on this broker nor recorded in the store, so consumers wait there; "+
+		"to skip them, delete the records below %d", from, next-1, next)
+}

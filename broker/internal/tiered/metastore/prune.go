@@ -1,0 +1,83 @@
+package metastore
+
+import (
+	"context"
+
+	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/segments"
+)
+
+// Kafka's records have no keys, so the topic cannot be compacted. Instead, when most of a partition is about segments
+// that are gone, the records of the others are written again, and the log start moves up to them. A crash may cut that
+// short or lose the new log start, because repeated records change nothing.
+
+const (
+	// pruneMin is the least number of records that is worth pruning.
+	pruneMin = 4096
+	// pruneRatio is how many records a partition may have for each segment, which needs two.
+	pruneRatio = 6
+	// pruneBatch is the number of records in one batch.
+	pruneBatch = 256
+)
+
+// pruneIfDue follows an append. The caller holds mu.
+func (p *shard) pruneIfDue(end int64) {
+	if p.pruning || end < p.pruneAt {
+		return
+	}
+	p.pruneAt = end + pruneMin/4
+	live := len(p.entries)
+	for _, e := range p.entries {
+		live += e.latest.Len()
+	}
+	if end-p.Partition.Log.StartOffset() < max(pruneMin, pruneRatio*int64(live)) {
+		return
+	}
+	p.pruning = true
+	p.store.runtime.Go(func(ctx context.Context) {
+		if err := p.prune(ctx); err != nil && !coordinator.HasMoved(err) && !p.Resigned() && ctx.Err() == nil {
+			p.store.config.Logger.Warn("partition of "+replica.RemoteMetadataTopic+" was not pruned",
+				"partition", p.Partition.Index, "error", err)
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.pruning, p.pruneAt = false, p.Partition.Log.EndOffset()+pruneMin/4
+	})
+}
+
+func (p *shard) prune(ctx context.Context) error {
+	start, end, err := p.rewrite()
+	if err == nil {
+		err = p.await(ctx, end)
+	}
+	if err != nil {
+		return err
+	}
+	defer p.Partition.Log.WakeAll() // fetch sessions pass the new start on
+	return p.Partition.Log.AdvanceStart(start)
+}
+
+// rewrite appends the whole state, and returns where it is in the log.
+func (p *shard) rewrite() (start, end int64, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	start = p.Partition.Log.EndOffset()
+	var pending []segments.Record
+	for _, e := range p.entries {
+		for r := range e.latest.Records() {
+			if len(pending) == pruneBatch {
+				if _, err := p.write(pending); err != nil {
+					return 0, 0, err
+				}
+				pending = pending[:0]
+			}
+			pending = append(pending, p.store.stamp(r, p.Partition.Leadership().Leader))
+		}
+	}
+	if len(pending) == 0 {
+		return start, start, nil
+	}
+	end, err = p.write(pending)
+	return start, end, err
+}

@@ -1,0 +1,182 @@
+// Package plan decides what the leader of a tiered partition copies, expires and deletes. It does no I/O.
+package plan
+
+import (
+	"gregor/broker/internal/tiered/segments"
+	"gregor/log"
+)
+
+// Local is the leader's log and its topic's settings at one moment. Times are in Unix milliseconds.
+type Local struct {
+	Start, LocalStart int64
+	Stable            int64 // the last stable offset
+	Lineage           segments.Lineage
+	Segments          []log.SegmentForecast // the last is the active one
+
+	// Copy says that copying is on, and Purge that tiered storage was turned off with remote.log.delete.on.disable.
+	Copy, Purge bool
+	// A segment is copied when it reaches either lag; -1 is never reached.
+	LagMs, LagBytes int64
+	Retention       Retention
+	Now             int64
+}
+
+// Retention limits both tiers together.
+type Retention struct {
+	Ms, Bytes int64 // -1 is no limit
+	// AsOf is how late it is at least, or the time of a scheduled run.
+	AsOf int64
+	// Scheduled says that segments with records after AsOf do not count towards Bytes.
+	Scheduled bool
+}
+
+// Forever keeps everything.
+func Forever() Retention { return Retention{Ms: -1, Bytes: -1} }
+
+func (r Retention) expired(s segments.Segment) bool {
+	return r.Ms >= 0 && s.MaxTimestamp >= 0 && r.AsOf-s.MaxTimestamp > r.Ms
+}
+
+// State is both tiers of a partition.
+type State struct {
+	Local
+	Remote *segments.Set
+}
+
+func (s State) view() segments.View { return segments.View{Set: s.Remote, Lineage: s.Lineage} }
+
+// Backlog is the closed segments that are not copied.
+type Backlog struct {
+	From     int64 // the first offset
+	Segments int
+	Bytes    int64
+	// DueBelow is the offset up to which they have reached the copy lag. It is From if none has.
+	DueBelow int64
+	// Ready says that the first is due, committed, and free of open transactions.
+	Ready bool
+}
+
+// Backlog returns what is left to copy.
+func (s State) Backlog() Backlog {
+	from := s.view().FirstMissing(s.LocalStart)
+	b, newer := Backlog{From: from, DueBelow: from}, int64(0)
+	for i := len(s.Segments) - 2; i >= 0 && s.Segments[i].Next > from; i-- {
+		local := s.Segments[i]
+		newer += s.Segments[i+1].Bytes
+		b.Segments, b.Bytes = b.Segments+1, b.Bytes+local.Bytes
+		// A timestamp in the future must not keep a segment, and all after it, on the disk.
+		byAge := s.LagMs >= 0 && (local.NewestMs > s.Now || s.Now-local.NewestMs >= s.LagMs)
+		if s.Copy && (byAge || s.LagBytes >= 0 && newer >= s.LagBytes) {
+			b.DueBelow = max(b.DueBelow, local.Next)
+		}
+		b.Ready = b.DueBelow > from && local.Next <= s.Stable
+	}
+	return b
+}
+
+// InheritedStart returns the log start of a new leader. Its predecessor may have deleted segments before this replica
+// learnt of their expiry.
+func (s State) InheritedStart() int64 { return max(s.Start, min(s.Remote.LogStart, s.LocalStart)) }
+
+// RetainedStart returns the log start after retention has been applied to the copied segments.
+func (s State) RetainedStart() int64 {
+	if s.Purge {
+		return s.LocalStart
+	}
+	r, start, total := s.Retention, s.Start, int64(0)
+	if r.Bytes >= 0 {
+		total = s.bytes()
+	}
+	for remote := range s.view().From(start) {
+		total -= s.counted(remote)
+		over := r.Bytes >= 0 && total >= r.Bytes && !s.afterRun(remote.MaxTimestamp)
+		skipsLocal := remote.Start > max(start, s.LocalStart)
+		if !r.expired(remote) && !over || skipsLocal || remote.End >= s.Stable {
+			break
+		}
+		start = remote.End + 1
+	}
+	return start
+}
+
+// bytes returns the size of both tiers. A local segment that is partly copied counts only with that part.
+func (s State) bytes() (total int64) {
+	copied := s.Start
+	for remote := range s.view().From(s.Start) {
+		total, copied = total+s.counted(remote), remote.End+1
+	}
+	for _, local := range s.Segments {
+		if local.Base >= copied && !s.afterRun(local.NewestMs) {
+			total += local.Bytes
+		}
+	}
+	return total
+}
+
+func (s State) counted(remote segments.Segment) int64 {
+	if remote.Clipped || s.afterRun(remote.MaxTimestamp) {
+		return 0
+	}
+	return int64(remote.Size)
+}
+
+func (s State) afterRun(newest int64) bool { return s.Retention.Scheduled && newest > s.Retention.AsOf }
+
+// Diverged returns the finished segments of other histories, which unclean elections leave.
+func (s State) Diverged() (diverged []segments.Segment) {
+	for _, remote := range s.Remote.Finished {
+		if remote.End >= s.Start && !s.Lineage.Has(remote) {
+			diverged = append(diverged, remote)
+		}
+	}
+	return diverged
+}
+
+// Obsolete returns up to limit segments whose deletion is to start. copying is the leader's own copy in progress, and
+// diverged an earlier result of Diverged.
+//
+// A diverged segment goes only when retention would have taken it too. If an empty replica was elected, such segments
+// are all that is left of the partition.
+func (s State) Obsolete(copying [16]byte, diverged []segments.Segment, limit int) (all []segments.Segment) {
+	for _, remote := range s.Remote.Unfinished {
+		if remote.State == segments.CopyStarted && remote.ID != copying {
+			all = append(all, remote)
+		}
+	}
+	everything := s.Remote.Deleted || s.Purge && s.Start == s.LocalStart
+	for _, remote := range s.Remote.Finished {
+		if len(all) >= limit || remote.End >= s.Start && !everything {
+			break
+		}
+		all = append(all, remote)
+	}
+	for _, remote := range diverged {
+		if !everything && remote.End >= s.Start && s.Retention.expired(remote) &&
+			s.Remote.IsFinished(remote) && !s.needsHead(remote) {
+			all = append(all, remote)
+		}
+	}
+	return all[:min(len(all), limit)]
+}
+
+// needsHead reports whether a diverged segment begins with records of this history that no other segment has.
+func (s State) needsHead(diverged segments.Segment) bool {
+	first := max(diverged.Start, s.Start)
+	if diverged.EpochAt(first) != s.Lineage.EpochAt(first) {
+		return false
+	}
+	missing := s.view().FirstMissing(first)
+	return missing <= diverged.End && diverged.EpochAt(missing) == s.Lineage.EpochAt(missing)
+}
+
+// Gap returns the first offsets above the log start that neither tier has. There are none if from is not below next.
+func (s State) Gap() (from, next int64) {
+	from = s.Start
+	for remote := range s.view().From(from) {
+		if remote.Start > from || from >= s.LocalStart {
+			return from, min(remote.Start, s.LocalStart)
+		}
+		from = remote.End + 1
+	}
+	return from, s.LocalStart
+}

@@ -1,0 +1,165 @@
+package remotelog
+
+import (
+	"context"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/tiered/leader"
+	"gregor/broker/internal/tiered/metastore"
+	"gregor/broker/internal/tiered/plan"
+	"gregor/broker/internal/tiered/segments"
+	"gregor/internal/tierlog"
+	"gregor/log"
+)
+
+// partition is a tiered replica for as long as its role stays the same. It implements leader.Log.
+type partition struct {
+	tierlog.Tier
+	service *Service
+	id      segments.Partition
+	replica *replica.Partition // nil for a deleted topic
+	role    role
+	since   time.Time
+	journal *metastore.Journal
+	session *leader.Session // nil if the replica only reads
+	ended   atomic.Bool
+	wanted  atomic.Bool // a reader has missed a segment
+
+	mu         sync.Mutex
+	work       leader.Work
+	errs       [steps]error
+	reviewed   outline
+	reviewedAt time.Time
+	run        maintenance.RemoteLimits
+}
+
+type role struct {
+	epoch                  int32
+	leads, enabled, purges bool
+}
+
+func roleOf(p *replica.Partition) role {
+	l, conf := p.Leadership(), p.Topic.Config().Remote
+	return role{l.Epoch, l.IsLeader, conf.Enabled, !conf.Enabled && conf.DeleteOnDisable}
+}
+
+// track brings the partitions in line with the catalog. A topic that is merely not tiered keeps what it has in the
+// store, because its configuration may be wrong or not read yet.
+func (s *Service) track() {
+	before, now := *s.partitions.Load(), map[*replica.Partition]*partition{}
+	for _, t := range s.config.Catalog.Unsorted() {
+		conf := t.Config().Remote
+		for _, r := range t.Partitions() {
+			if p := before[r]; p != nil && p.Err() == nil {
+				now[r] = p
+			} else if r.Log != nil && (conf.Enabled || conf.DeleteOnDisable || hasRemoteOnly(r)) {
+				now[r] = s.newPartition(r, p)
+			}
+		}
+	}
+	for r, p := range before {
+		if now[r] != p {
+			p.ended.Store(true)
+		}
+	}
+	s.partitions.Store(&now)
+	s.polls.Check()
+}
+
+func hasRemoteOnly(r *replica.Partition) bool {
+	return tierlog.Of(r.Log).LocalStart() > r.Log.StartOffset()
+}
+
+// newPartition keeps the journal of the replica's previous role, if any, so that reads go on through an election.
+func (s *Service) newPartition(r *replica.Partition, previous *partition) *partition {
+	p := &partition{Tier: tierlog.Of(r.Log), service: s, replica: r, role: roleOf(r), since: time.Now()}
+	p.id = segments.Partition{Topic: r.Topic.Name, TopicID: r.Topic.ID, Index: r.Index}
+	if p.journal = s.metadata.Open(p.id); previous != nil {
+		p.journal = previous.journal
+	}
+	if p.role.leads && (p.role.enabled || p.role.purges) {
+		p.session = leader.New(&s.shared, p.journal, p, p.role.epoch)
+	}
+	return p
+}
+
+// Err implements leader.Log.
+func (p *partition) Err() error {
+	if p.ended.Load() || p.replica.Topic.Deleted() || roleOf(p.replica) != p.role {
+		return leader.ErrEnded
+	}
+	return nil
+}
+
+func (p *partition) lineage() segments.Lineage {
+	l := segments.Lineage{End: p.replica.Log.EndOffset()}
+	epochs := p.Epochs()
+	l.Epochs = make([]log.EpochStart, len(epochs))
+	for i, e := range epochs {
+		l.Epochs[i] = log.EpochStart(e)
+	}
+	return l
+}
+
+// Local implements leader.Log.
+func (p *partition) Local(ctx context.Context) (plan.Local, error) {
+	c, stored := &p.service.config, p.replica.Log
+	forecast, err := stored.Forecast(ctx, log.Forever())
+	p.mu.Lock()
+	limits := c.Maintenance.RemoteLimits(p.replica, c.Earliest(), &p.run)
+	p.mu.Unlock()
+	conf := p.replica.Topic.Config().Remote
+	l := plan.Local{
+		Segments: forecast.Segments, Stable: stored.LastStable(), Lineage: p.lineage(),
+		Start: stored.StartOffset(), LocalStart: p.LocalStart(), Now: c.Now().UnixMilli(),
+		Copy: p.role.enabled && !conf.CopyDisabled, LagMs: conf.CopyLagMs, LagBytes: conf.CopyLagBytes,
+		Purge: p.role.purges, Retention: plan.Forever(),
+	}
+	if limits.Apply {
+		l.Retention = plan.Retention{Ms: limits.Ms, Bytes: limits.Bytes, AsOf: limits.AsOf.UnixMilli(),
+			Scheduled: limits.Schedule != ""}
+	}
+	return l, err
+}
+
+// MoveStart implements leader.Log. The checkpoint only spares consumers from seeing expired records after a crash, and
+// may fail on a full disk. What protects them is the log start in the metadata, which precedes every deletion.
+func (p *partition) MoveStart(offset int64) error {
+	if err := p.replica.Log.MoveStart(offset); err != nil {
+		return err
+	}
+	p.replica.Log.WakeAll() // fetch sessions pass the new start on
+	p.service.startsMoved.Store(true)
+	return nil
+}
+
+// finishPurge moves the log start past records that an earlier leader has purged. That leader may have had them locally.
+func (p *partition) finishPurge() {
+	set := p.journal.Known().Set
+	purged := set != nil && set.Version > 0 && len(set.Finished) == 0
+	if purged && p.role.leads && !p.role.enabled && p.Err() == nil && hasRemoteOnly(p.replica) {
+		_ = p.MoveStart(p.LocalStart()) // the next poll tries again
+	}
+}
+
+// outline changes whenever a review could find something new, other than by the passing of time.
+type outline struct {
+	version, start, closed, stable int64
+	conf                           *config.Topic
+}
+
+func (p *partition) outline() outline {
+	stored := p.replica.Log
+	o := outline{start: stored.StartOffset(), closed: stored.SegmentAt(math.MaxInt64).Base()}
+	o.stable, o.conf = min(o.closed, stored.LastStable()), p.replica.Topic.Config()
+	if set := p.journal.Known().Set; set != nil {
+		o.version = set.Version
+	}
+	return o
+}

@@ -1,0 +1,145 @@
+package remotelog
+
+import (
+	"cmp"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/storage/copier"
+	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/tiered/leader"
+	"gregor/broker/internal/tiered/metastore"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/internal/tiered/segments"
+)
+
+const (
+	// maxTick is the longest time until a closed segment is noticed. A small disk cannot wait for the task interval.
+	maxTick = 500 * time.Millisecond
+	// defaultSettle is far above the time after which a store's client gives a request up.
+	defaultSettle = 10 * time.Minute
+	// reviewers is how many partitions are reviewed at once. After an election each waits for a commit.
+	reviewers = 8
+)
+
+// Store is the object store; see owner.Guard.
+type Store interface {
+	objectstore.Store
+	// Outage returns an error while the store cannot be used. It does not block.
+	Outage() (since time.Time, err error)
+}
+
+// Config is what a Service needs.
+type Config struct {
+	metastore.Config
+	Store       Store
+	Current     func() *config.Server // the settings in effect
+	Maintenance *maintenance.Manager
+	NodeID      int32
+	// CheckpointStarts makes the log start offsets durable.
+	CheckpointStarts func() error
+	// Settle is leader.Shared.Settle, or zero for the default.
+	Settle time.Duration
+}
+
+// Service copies and expires the segments of tiered topics.
+type Service struct {
+	config   Config
+	metadata *metastore.Store
+	shared   leader.Shared
+
+	// Each kind of work has its queue, so that neither the store nor a coordinator that hangs stops the others.
+	reviews, copies, deletions, polls, announcements *copier.Queue[*partition]
+
+	partitions    atomic.Pointer[map[*replica.Partition]*partition] // replaced by the plan of reviews
+	topicsChanged atomic.Bool
+	startsMoved   atomic.Bool
+	removers      map[segments.Partition]*partition // belongs to the plan of deletions
+	failures      [steps]atomic.Int64
+	alarm         loglimit.Limiter
+}
+
+// New returns a service whose coordinator runs. The work on partitions waits for Start.
+func New(c Config) *Service {
+	s := &Service{config: c, metadata: metastore.Start(c.Config)}
+	s.shared = leader.Shared{
+		Store: c.Store, Settle: cmp.Or(c.Settle, defaultSettle), Broker: c.NodeID, Now: c.Now, Logger: c.Logger,
+		Pace: newPacer(func() int64 { return c.Current().Remote.CopyBytesPerSecond }),
+	}
+	s.partitions.Store(new(map[*replica.Partition]*partition))
+	s.topicsChanged.Store(true)
+
+	type queue = copier.Config[*partition]
+	settings := c.Settings.Remote
+	build := func(q queue, workers func() int) *copier.Queue[*partition] {
+		q.Interval, q.Workers = cmp.Or(q.Interval, min(settings.TaskInterval, maxTick)), workers
+		q.Backoff, q.MaxBackoff = settings.RetryBackoff, cmp.Or(q.MaxBackoff, settings.RetryBackoffMax)
+		return copier.New(q)
+	}
+	one := func() int { return 1 }
+	s.reviews = build(queue{Plan: s.planReviews, Step: s.review, MaxBackoff: time.Second}, func() int { return reviewers })
+	s.copies = build(queue{Plan: s.planCopies, Step: s.copy, Progress: c.Maintenance.CheckLocalRetention},
+		func() int { return c.Current().Remote.CopierThreads })
+	s.deletions = build(queue{Plan: s.planDeletions, Step: s.delete},
+		func() int { return c.Current().Remote.ExpirationThreads })
+	s.polls = build(queue{Plan: s.poll}, one)
+	s.announcements = build(queue{Plan: s.announce, Interval: min(settings.TaskInterval, 10*maxTick)}, one)
+	return s
+}
+
+func (s *Service) queues() []*copier.Queue[*partition] {
+	return []*copier.Queue[*partition]{s.reviews, s.copies, s.deletions, s.polls, s.announcements}
+}
+
+// Start starts the work. Like Register, it does nothing for a nil Service.
+func (s *Service) Start() {
+	if s == nil {
+		return
+	}
+	for _, q := range s.queues() {
+		q.Start()
+	}
+}
+
+// Stop ends the work. It does not wait long for a store that hangs; the next leader cleans up after such a copy.
+func (s *Service) Stop() {
+	var stopping sync.WaitGroup
+	for _, q := range s.queues() {
+		stopping.Go(func() {
+			if !q.Stop() {
+				s.config.Logger.Warn("tiered storage does not respond, stopping without waiting for it")
+			}
+		})
+	}
+	stopping.Wait()
+	s.metadata.Stop()
+}
+
+// Register lets other brokers use this broker's coordinator.
+func (s *Service) Register(r *relay.Registry) {
+	if s != nil && s.config.Settings.InCluster() {
+		s.metadata.Register(r)
+	}
+}
+
+// Follow makes the service observe the replicas of this broker.
+func (s *Service) Follow(replicas *replica.Manager) {
+	changed := func() {
+		s.topicsChanged.Store(true)
+		s.reviews.Check()
+	}
+	replicas.Observe(s.metadata.Observer())
+	replicas.Observe(replica.Observer{
+		TopicAdded:        func(*replica.Topic, bool) { changed() },
+		TopicRemoved:      func(*replica.Topic, bool) { changed() },
+		PartitionsChanged: func(*replica.Topic) { changed() },
+		ConfigChanged:     func(*replica.Topic) { changed() },
+		LeadershipChanged: func(*replica.Partition) { changed() },
+		ReplicaChanged:    func(*replica.Partition) { changed() },
+	})
+}
