@@ -120,6 +120,19 @@ config: {log.retention.ms: 604800000, log.cleaner.min.cleanable.ratio: 0.25, del
 	}
 }
 
+func TestRemoteStore(t *testing.T) {
+	t.Parallel()
+	const url = "s3://tier/a?region=r&credentials.file=/etc/gregor/remote/credentials"
+	out := mustRender(t, "remote: {secretName: s3}\nserviceAccountName: kafka\nconfig: {gregor.remote.url: '"+url+"'}")
+	for _, want := range []string{
+		"gregor.remote.url=" + url, "mountPath: /etc/gregor/remote", `secretName: "s3"`, `serviceAccountName: "kafka"`,
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("the manifests lack %s", want)
+		}
+	}
+}
+
 func TestConsoleWithoutTLS(t *testing.T) {
 	t.Parallel()
 	for values, key := range map[string]string{

@@ -36,6 +36,11 @@ auth:
   # A Secret with admin-password and broker-password. Turns on SCRAM logins and ACLs. Needs tls.
   secretName: ""
 
+# For tiered storage, which gregor.remote.url in config turns on.
+remote:
+  # A Secret that appears in /etc/gregor/remote, for credentials.file and ca.file in that URL.
+  secretName: ""
+
 # The web console and the HTTP API. Needs auth, or else allowUnauthenticated.
 console:
   enabled: false
@@ -64,6 +69,7 @@ antiAffinity: required
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
+serviceAccountName: "" # an existing one, such as that with the role for a bucket
 podAnnotations: {}
 podLabels: {}
 

@@ -24,6 +24,9 @@ volumeMounts:
   {{- if .Values.tls.secretName }}
   - {name: tls, mountPath: /etc/gregor/tls, readOnly: true}
   {{- end }}
+  {{- if (.Values.remote).secretName }}
+  - {name: remote, mountPath: /etc/gregor/remote, readOnly: true}
+  {{- end }}
   {{- if .Values.auth.secretName }}
   - {name: auth, mountPath: /etc/gregor/auth, readOnly: true}
   {{- end }}

@@ -29,6 +29,9 @@ spec:
         {{- merge (dict "checksum/config" (sha256sum $settings)) (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       automountServiceAccountToken: false
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       # Otherwise each Service of the namespace adds variables, such as GREGOR_PORT, that look like settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
@@ -126,6 +129,10 @@ spec:
         {{- end }}
         {{- with .Values.auth.secretName }}
         - name: auth
+          secret: {secretName: {{ quote . }}, defaultMode: 288} # 0440
+        {{- end }}
+        {{- with (.Values.remote).secretName }}
+        - name: remote
           secret: {secretName: {{ quote . }}, defaultMode: 288} # 0440
         {{- end }}
         {{- if .Values.storage.ephemeral }}
