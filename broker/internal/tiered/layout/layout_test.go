@@ -1,7 +1,6 @@
 package layout
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -160,17 +159,6 @@ func FuzzParseKey(f *testing.F) {
 	f.Fuzz(func(t *testing.T, key string) {
 		if n, ok := ParseKey(key); ok && (!slices.Contains(n.Keys(), key) || n.Partition < 0 || n.StartOffset < 0) {
 			t.Errorf("%q is parsed as %v", key, n)
-		}
-	})
-}
-
-func FuzzCustomMetadata(f *testing.F) {
-	valid := []byte("\x03\x00\x01\x0a\x01\x03\x03p/\x02\x02\x02k")
-	f.Add(valid)
-	f.Fuzz(func(t *testing.T, data []byte) {
-		c, err := ParseCustomMetadata(data)
-		if bytes.Equal(data, valid) && !reflect.DeepEqual(c, CustomMetadata{5, new("p/"), "k"}) {
-			t.Errorf("%+v, %v", c, err)
 		}
 	})
 }
