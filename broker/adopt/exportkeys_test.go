@@ -21,6 +21,7 @@ func TestExportWarnsOfRecordsThatKafkaDoesNotKeep(t *testing.T) {
 		{Name: "archived", ID: [16]byte{1}, Partitions: one, Config: map[string]string{"gregor.archive": "TRUE"}},
 		{Name: "delayed", ID: [16]byte{2}, Partitions: one, Config: map[string]string{"gregor.deliver.to": "plain"}},
 		{Name: "plain", ID: [16]byte{3}, Partitions: one, Config: map[string]string{"gregor.archive": "false"}},
+		{Name: "old", ID: [16]byte{4}, Partitions: one, Config: map[string]string{"remote.storage.enable": "true"}},
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +37,8 @@ func TestExportWarnsOfRecordsThatKafkaDoesNotKeep(t *testing.T) {
 	}
 	for _, left := range []Left{toKRaft, toZooKeeper} {
 		got := strings.Join(left.Changed, "\n")
-		if len(left.Changed) != 2 || !strings.Contains(got, "topic archived: Kafka ignores gregor.archive") ||
+		if len(left.Changed) != 3 || !strings.Contains(got, "topic old is tiered") ||
+			!strings.Contains(got, "topic archived: Kafka ignores gregor.archive") ||
 			!strings.Contains(got, "topic delayed: Kafka ignores gregor.deliver.to") {
 			t.Errorf("the warnings are %q", left.Changed)
 		}
