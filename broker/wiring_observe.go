@@ -9,13 +9,15 @@ import (
 	"gregor/broker/internal/observe/console"
 	"gregor/broker/internal/observe/inspect"
 	"gregor/broker/internal/observe/monitoring"
+	"gregor/broker/internal/tiered/status"
 )
 
 // inspectionParts holds what the console and the commands get their answers from.
 type inspectionParts struct {
 	questions     *relay.Registry
 	replicas      *monitoring.Replicas // nil without a metrics listener or a cluster
-	searchedBytes atomic.Int64         // read by searches for records
+	tiered        *status.Reporter
+	searchedBytes atomic.Int64 // read by searches for records
 }
 
 // newMonitor returns nil if there is no metrics listener.
@@ -47,6 +49,9 @@ func (b *Broker) countsTraffic() bool { return b.monitor != nil || b.conf.HTTP.A
 func (b *Broker) startInspection(ctx context.Context, s *services) error {
 	questions := b.newRelay()
 	b.router.Add(questions.Routes()...)
+	s.inspection.tiered = &status.Reporter{NodeID: b.store.NodeID, Catalog: b.replicas.Catalog(),
+		Store: s.tiered.store, Service: s.tiered.service, Reader: s.tiered.reader}
+	b.checks.Add(s.inspection.tiered.Problems)
 	recorder := inspect.Register(questions, inspect.Parts{
 		NodeID:        b.store.NodeID,
 		ClusterID:     b.ClusterID(),
@@ -68,6 +73,7 @@ func (b *Broker) startInspection(ctx context.Context, s *services) error {
 		Dirs:          b.store.Dirs,
 		Disks:         s.storage.disks,
 		Maintenance:   b.maintenance,
+		Tiered:        s.inspection.tiered,
 		Archiver:      s.storage.archiver,
 		Delivery:      s.records.delivery,
 		KeyIndexes:    s.storage.keyIndexes,
@@ -128,6 +134,7 @@ func (b *Broker) attachMonitor(s *services) {
 		ScheduledRuns: b.maintenance.ScheduledRuns,
 		Disks:         s.storage.disks.Stats,
 		Scrub:         s.storage.scrubber.Stats,
+		Tiered:        s.inspection.tiered,
 		Archive:       s.storage.archiver.Stats,
 		KeyIndexes:    s.storage.keyIndexes.Stats,
 		Registry:      s.registry,

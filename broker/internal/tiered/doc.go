@@ -1,5 +1,5 @@
 // Package tiered is the area that keeps closed segments in an object store, where consumers can still read them. See
-// docs/design/tiered-storage.md.
+// docs/design/tiered.md.
 //
 //	objectstore  the interface of a store
 //	bucket       the stores: a folder, and S3
@@ -11,4 +11,5 @@
 //	leader       does that for one partition, in an order that survives crashes
 //	remotelog    the service, which schedules the work and answers for the views
 //	reader       serves remote segments to consumers from a cache
+//	status       sums all this up for health checks and metrics
 package tiered

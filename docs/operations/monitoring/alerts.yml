@@ -237,6 +237,14 @@ groups:
           summary: "{{ $labels.instance }} cannot archive expired segments."
           description: They stay in the log and fill its disk. gregor explain topic and the log give the cause.
 
+      - alert: GregorTieringBlocked
+        expr: gregor_remote_failing_partitions > 0 or gregor_remote_pending_seconds > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} fails to tier segments, or is behind."
+          description: They stay on its disk. gregor health and gregor explain topic say how much, and why.
+
       - alert: GregorMetricsIncomplete
         expr: gregor_metrics_dropped_series > 0
         for: 10m

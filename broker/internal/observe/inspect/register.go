@@ -30,6 +30,7 @@ import (
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/tiered/status"
 	"gregor/broker/quota"
 	"gregor/log/logdir"
 	"gregor/log/vfs"
@@ -61,6 +62,7 @@ type Parts struct {
 	Disks       *diskspace.Guard
 	Maintenance *maintenance.Manager
 	Archiver    *archiver.Archiver
+	Tiered      *status.Reporter
 	Delivery    *delivery.Engine
 	KeyIndexes  *keyindex.Indexer
 	// SearchedBytes counts what searches read.
@@ -97,7 +99,7 @@ func Register(r *relay.Registry, p Parts) (recorder *history.Recorder) {
 	})
 	topicview.Register(r, topicview.Config{
 		Catalog: p.Catalog, Cluster: p.Cluster, Settings: p.Settings, Maintenance: p.Maintenance,
-		Archiver: p.Archiver, Delivery: p.Delivery, History: recorder, Now: p.Now,
+		Archiver: p.Archiver, Tiered: p.Tiered, Delivery: p.Delivery, History: recorder, Now: p.Now,
 	})
 	recordview.Register(r, recordview.Config{
 		Catalog: p.Catalog, Cluster: p.Cluster, Quotas: p.Quotas, Audit: p.Audit,

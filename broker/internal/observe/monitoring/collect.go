@@ -66,6 +66,7 @@ func (s *Server) collectBroker(ctx context.Context, p *page, src *Sources) {
 	writeDeadLetters(p, src.DeadLetters())
 	writeDelivery(p, src.Delivery(), s.lateness)
 	writeMirror(p, src.Mirror())
+	writeTiered(p, src.Tiered)
 	writeTraffic(p, topics)
 	writeLogs(p, topics)
 	writeReplicaLags(p, followers)

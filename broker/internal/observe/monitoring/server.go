@@ -41,6 +41,7 @@ import (
 	"gregor/broker/internal/storage/diskspace"
 	"gregor/broker/internal/storage/keyindex"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/tiered/status"
 	"gregor/broker/telemetry"
 	"gregor/log/logdir"
 	"gregor/wire"
@@ -92,6 +93,7 @@ type Sources struct {
 	// ScheduledRuns counts the runs of gregor.retention.schedule.
 	ScheduledRuns func() int64
 	KeyIndexes    func() keyindex.Stats
+	Tiered        *status.Reporter
 	Registry      *registry.Service // nil while it is off
 	// SearchedBytes counts what lookups by key have read.
 	SearchedBytes func() int64

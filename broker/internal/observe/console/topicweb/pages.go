@@ -65,9 +65,10 @@ func changePage(title, topic string, data any) ui.Page {
 
 type partitionsData struct {
 	topicview.Partitions
-	Topic  topicview.Detail
-	Charts []ui.Chart
-	Mirror []string // what a mirror link does with the topic
+	Topic   topicview.Detail
+	Charts  []ui.Chart
+	Mirror  []string // what a mirror link does with the topic
+	Tiering *topicview.Tiering
 	// Clustered is set if there is another broker to move replicas to.
 	Clustered bool
 }
@@ -80,6 +81,7 @@ func (h *handlers) partitionsPage(w http.ResponseWriter, r *web.Request, refused
 	err := relay.Together(
 		func() (err error) { d.Topic, err = topicview.Get(r.Context(), r.Caller, name); return err },
 		func() (err error) { d.Partitions, err = partitions(r); return err },
+		func() (err error) { d.Tiering, err = topicview.GetTiering(r.Context(), r.Caller, name); return err },
 		func() error { d.Mirror = mirrorview.Explain(r.Context(), r.Caller, name); return nil },
 		func() (err error) {
 			traffic, silent, err = history.TopicTraffic(r.Context(), r.Caller, name, history.Hour)

@@ -17,6 +17,7 @@ import (
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/archive/archiver"
 	"gregor/broker/internal/storage/maintenance"
+	"gregor/broker/internal/tiered/status"
 )
 
 // Config is what the answers are made from. Only History may be nil.
@@ -26,6 +27,7 @@ type Config struct {
 	Settings    func() *config.Server
 	Maintenance *maintenance.Manager
 	Archiver    *archiver.Archiver
+	Tiered      *status.Reporter
 	Delivery    *delivery.Engine
 	History     *history.Recorder
 	Now         func() time.Time
@@ -44,6 +46,9 @@ func Register(registry *relay.Registry, c Config) {
 	relay.Answer(registry, partitionsQuestion, l.partitions)
 	relay.AnswerLocally(registry, settingsQuestion, l.settings)
 	relay.Answer(registry, segmentsQuestion, l.segments)
+	relay.AnswerWaiting(registry, tieringQuestion, func(ctx context.Context, req api.Request, q Query) (*Tiering, error) {
+		return GetTiering(ctx, registry.Caller(req), q.Name)
+	})
 	relay.AnswerWaiting(registry, Question, func(ctx context.Context, req api.Request, q Query) (Explanation, error) {
 		return Explain(ctx, registry.Caller(req), q)
 	})

@@ -50,6 +50,7 @@ type Log struct {
 	Records       int64     `json:"records"` // as in Usage
 	Bytes         int64     `json:"size_bytes"`
 	LastWrite     time.Time `json:"last_write,omitzero"`
+	Remote        *Remote   `json:"remote,omitempty"` // nil unless the topic is tiered
 }
 
 // figures returns the Log of p, or zeros.
@@ -167,6 +168,8 @@ type partitionSet struct {
 	Numbers []int32 `json:"partitions,omitempty"`
 	// IfKnown leaves out what the broker has not heard of yet, instead of failing.
 	IfKnown bool `json:"if_known,omitempty"`
+	// IfTiered leaves out all partitions unless the topic is tiered.
+	IfTiered bool `json:"if_tiered,omitempty"`
 }
 
 func onePartition(topic string, n int32) partitionSet {
@@ -179,7 +182,7 @@ func (l *local) findPartitions(req api.Request, s partitionSet) (partitions []*r
 	if s.IfKnown && errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, nil
 	}
-	if err != nil {
+	if err != nil || s.IfTiered && !t.Config().Remote.Enabled {
 		return nil, err
 	}
 	all := t.Announced()
@@ -210,6 +213,9 @@ func (l *local) partitions(_ context.Context, req api.Request, s partitionSet) (
 				Write: conf.Writable == nil || conf.Writable.Has(p.Index),
 				Read:  conf.Readable == nil || conf.Readable.Has(p.Index),
 			}
+		}
+		if log := rows[i].Log; log != nil && conf.Remote.Enabled {
+			log.Remote, _ = l.remote(p) // Explain gives the cause, to those who may see the settings
 		}
 	}
 	return rows, nil

@@ -74,6 +74,9 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings configv
 		n.addDelivery(&plan, status)
 	}
 	plan.Segments, plan.Deleted = n.listSegments(limit), n.listDeleted(limit)
+	if f.Config.Remote.Enabled {
+		l.addTiering(&plan, p, &n)
+	}
 	for _, s := range f.Segments {
 		plan.Bytes += s.Bytes
 	}

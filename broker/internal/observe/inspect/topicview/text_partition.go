@@ -122,6 +122,8 @@ func (n *narrator) nextDeletion() string {
 		}
 		return fmt.Sprintf("The next retention check %s, and deletes %s with %s.",
 			when, prose.Count(due, "segment"), prose.Bytes(bytes))
+	case n.Config.Remote.Enabled: // the oldest segment may not be a local one
+		return ""
 	case oldest.Verdict == log.KeepEmpty:
 		return "There are no records."
 	case oldest.Verdict == log.KeepUnlimited && n.Compaction != nil:

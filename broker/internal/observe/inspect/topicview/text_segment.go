@@ -58,6 +58,8 @@ func (n *narrator) verdict(s log.SegmentForecast) string {
 		return "It is beyond the retention, and is kept until the leader has deleted its records."
 	case maintenance.KeepForSource:
 		return "It is beyond the retention, and is kept until the source has deleted it or the topic is promoted."
+	case maintenance.KeepBehindRemote:
+		return "It is beyond the retention, and is kept until the older records in the remote store have expired."
 	case archiver.NotArchived:
 		return "It is beyond the retention, and is kept until it has been archived."
 	case maintenance.KeepUndelivered:

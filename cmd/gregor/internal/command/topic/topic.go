@@ -10,6 +10,7 @@ import (
 	"gregor/cmd/gregor/internal/client/admin"
 	"gregor/cmd/gregor/internal/client/connect"
 	"gregor/cmd/gregor/internal/client/inventory"
+	"gregor/cmd/gregor/internal/client/question"
 	"gregor/cmd/gregor/internal/command/configs"
 	"gregor/cmd/gregor/internal/term/terminal"
 	"gregor/cmd/gregor/internal/term/usage"
@@ -55,6 +56,7 @@ type description struct {
 	inventory.Topic
 	Partitions []inventory.Partition `json:"partitions"`
 	Settings   []configs.Setting     `json:"settings"`
+	tiering
 }
 
 func describeCommand(s *admin.Session) *cobra.Command {
@@ -67,7 +69,7 @@ func describeCommand(s *admin.Session) *cobra.Command {
 		ValidArgsFunction: completeOneTopic(s),
 	}
 	all := c.Flags().BoolP("all", "a", false, "include the settings that have their default value")
-	c.RunE = s.Run(func(ctx context.Context, args []string) error {
+	c.RunE = question.Run(s, func(ctx context.Context, args []string) error {
 		topic, err := kadm.FirstE(inventory.Load(ctx, s, args, true))
 		if err != nil {
 			return err
@@ -76,6 +78,7 @@ func describeCommand(s *admin.Session) *cobra.Command {
 		if d.Settings, err = configs.Topic(topic.Name).Describe(ctx, s); err != nil {
 			s.Warnf("the settings are unknown: %v", s.Connection.Explain(err))
 		}
+		d.tiering = loadTiering(ctx, s, topic.Name, d.Settings)
 		if !*all {
 			d.Settings = slices.DeleteFunc(d.Settings, configs.Setting.IsDefault)
 		}
@@ -90,6 +93,10 @@ func (d description) show(page *terminal.Page) {
 	page.Row("PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "SIZE")
 	for _, p := range d.Partitions {
 		page.Row(p.Partition, p.Leader, p.Replicas, p.ISR, p.Start, p.End, p.Bytes)
+	}
+	if d.tiering.text != "" {
+		page.Linef("")
+		page.Linef("%s", d.tiering.text)
 	}
 	if len(d.Settings) > 0 {
 		page.Linef("")

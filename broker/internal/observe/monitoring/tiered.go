@@ -1,0 +1,44 @@
+package monitoring
+
+import (
+	"slices"
+	"strings"
+
+	"gregor/broker/internal/tiered/status"
+)
+
+func writeTiered(p *page, r *status.Reporter) {
+	all, total := r.Topics()
+	p.gauge("gregor_remote_failing_partitions", "Tiered partitions led here whose copies or deletions fail.").
+		set(int64(total.Failing))
+	p.gauge("gregor_remote_pending_seconds", "For how long the oldest segment has been due to be copied.").
+		set(int64(total.Waiting().Seconds()))
+	if r.Service == nil {
+		return
+	}
+	_, outage := r.Store.Outage()
+	work, reads := r.Service.Totals(), r.Reader.Stats()
+	p.gauge("gregor_remote_store_up", "Whether the remote store responds and belongs to this cluster.").set(oneIf(outage == nil))
+	p.counter("gregor_remote_copied_segments_total", "Segments copied to the remote store.").set(work.CopiedSegments)
+	p.counter("gregor_remote_copied_bytes_total", "Bytes of those segments.").set(work.CopiedBytes)
+	p.counter("gregor_remote_copy_failures_total", "Failed attempts to copy a segment.").set(work.CopyFailures)
+	p.counter("gregor_remote_deleted_segments_total", "Segments deleted from the remote store.").set(work.DeletedSegments)
+	p.counter("gregor_remote_delete_failures_total", "Failed attempts to delete from it.").set(work.DeleteFailures)
+	p.counter("gregor_remote_reads_total", "Reads from the remote store.").set(reads.Loads)
+	p.counter("gregor_remote_read_bytes_total", "Bytes of those reads.").set(reads.LoadedBytes)
+	p.counter("gregor_remote_read_failures_total", "Failed reads from the remote store.").set(reads.FailedLoads)
+	p.gauge("gregor_remote_queued_reads", "Reads that wait for their turn.").set(reads.QueuedLoads)
+	p.gauge("gregor_remote_cache_bytes", "Disk space of the cache of remote records.").set(reads.CachedBytes)
+
+	slices.SortFunc(all, func(a, b status.Topic) int { return strings.Compare(a.Name, b.Name) })
+	var topics []labeled[status.Usage]
+	for _, t := range admit(p, all, 3) {
+		topics = append(topics, labeled[status.Usage]{labels("topic", t.Name), t.Usage})
+	}
+	addEach(p.gauge("gregor_remote_size_bytes", "Bytes in the remote store, of the partitions led here."),
+		topics, func(u status.Usage) int64 { return u.Bytes })
+	addEach(p.gauge("gregor_remote_segments", "Segments in the remote store, of the partitions led here."),
+		topics, func(u status.Usage) int64 { return int64(u.Segments) })
+	addEach(p.gauge("gregor_remote_pending_bytes", "Bytes of closed segments that are not copied."),
+		topics, func(u status.Usage) int64 { return u.PendingBytes })
+}

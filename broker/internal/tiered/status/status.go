@@ -1,0 +1,149 @@
+// Package status sums up tiered storage on one broker, for health checks, metrics and explanations. It never waits
+// for the store.
+package status
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/owner"
+	"gregor/broker/internal/tiered/reader"
+	"gregor/broker/internal/tiered/remotelog"
+)
+
+const (
+	// lateAfter is how long a segment may wait for its copy without a warning.
+	lateAfter = 15 * time.Minute
+	// damageShown is how long a damaged object is reported after a consumer last asked for it.
+	damageShown = time.Hour
+)
+
+var errNoStore = errors.New("this broker has no remote store; set gregor.remote.url and restart it")
+
+// Reporter reads the parts of tiered storage. Store, Service and Reader are nil while it is off.
+type Reporter struct {
+	NodeID  int32
+	Catalog *replica.Catalog
+	Store   *owner.Guard
+	Service *remotelog.Service
+	Reader  *reader.Reader
+}
+
+// Usage is the state of one or more partitions, as their leaders see it.
+type Usage struct {
+	Bytes    int64 `json:"size_bytes"`
+	Segments int   `json:"segments"`
+	// PendingBytes is the size of the closed segments that are not copied.
+	PendingBytes int64 `json:"pending_bytes"`
+	// PendingSince is zero unless one of them is due.
+	PendingSince time.Time `json:"pending_since,omitzero"`
+	Failing      int       `json:"failing_partitions"`
+}
+
+// Add includes more partitions.
+func (u *Usage) Add(more Usage) {
+	u.Bytes += more.Bytes
+	u.Segments += more.Segments
+	u.PendingBytes += more.PendingBytes
+	u.Failing += more.Failing
+	if more.Waiting() > u.Waiting() {
+		u.PendingSince = more.PendingSince
+	}
+}
+
+// Waiting is for how long the oldest segment has been due.
+func (u Usage) Waiting() time.Duration {
+	if u.PendingSince.IsZero() {
+		return 0
+	}
+	return max(time.Since(u.PendingSince), 1)
+}
+
+// Backlog is a clause that says how much is not copied, and since when.
+func (u Usage) Backlog() string {
+	switch {
+	case u.PendingBytes == 0:
+		return "no closed segment waits to be copied"
+	case u.PendingSince.IsZero():
+		return prose.Bytes(u.PendingBytes) + " of closed segments are not due to be copied"
+	}
+	return fmt.Sprintf("%s of closed segments are not copied, the oldest for %s",
+		prose.Bytes(u.PendingBytes), prose.Duration(u.Waiting()))
+}
+
+// Partition returns the state of a tiered partition that this broker leads, and why it is failing, if it is.
+func (r *Reporter) Partition(p *replica.Partition) (Usage, error) {
+	if r.Service == nil {
+		return Usage{Failing: 1}, errNoStore
+	}
+	s := r.Service.Status(p)
+	u := Usage{Bytes: s.RemoteBytes, Segments: s.RemoteSegments, PendingBytes: s.PendingBytes, PendingSince: s.PendingSince.UTC()}
+	_, err := r.Store.Outage()
+	if err = cmp.Or(err, s.Err); err != nil {
+		u.Failing = 1
+	}
+	return u, err
+}
+
+// Topic is the sum of the partitions of a topic that this broker leads.
+type Topic struct {
+	Name string
+	Usage
+}
+
+// Topics returns all tiered topics, and their sum.
+func (r *Reporter) Topics() (topics []Topic, total Usage) {
+	for _, t := range r.Catalog.Unsorted() {
+		if !t.Config().Remote.Enabled {
+			continue
+		}
+		sum := Topic{Name: t.Name}
+		for _, p := range t.Partitions() {
+			if p.Log != nil && p.Leadership().IsLeader {
+				u, _ := r.Partition(p)
+				sum.Add(u)
+			}
+		}
+		topics = append(topics, sum)
+		total.Add(sum.Usage)
+	}
+	return topics, total
+}
+
+// Problems are only warnings, or an outage of the store would make all brokers unready at once. They name no topic,
+// because health checks need no login.
+func (r *Reporter) Problems() (problems []health.Problem) {
+	warn := func(kind, format string, args ...any) {
+		text := fmt.Sprintf("broker %d %s", r.NodeID, fmt.Sprintf(format, args...))
+		problems = append(problems, health.Problem{Kind: kind, Text: text})
+	}
+	topics, total := r.Topics()
+	if r.Service == nil {
+		if len(topics) > 0 {
+			warn("remote_store_missing", "has no remote store for %s; set gregor.remote.url and restart it",
+				prose.Count(len(topics), "tiered topic"))
+		}
+		return problems
+	}
+	switch since, err := r.Store.Outage(); {
+	case err != nil:
+		warn("remote_store_unavailable", "has been without its remote store for %s, and %s: %v",
+			prose.Duration(time.Since(since)), total.Backlog(), err)
+	case total.Failing > 0:
+		warn("remote_copy_failing", "fails to tier %s, and %s; its log and gregor explain topic give the cause",
+			prose.Count(total.Failing, "partition"), total.Backlog())
+	case total.Waiting() > lateAfter:
+		warn("remote_copy_late", "is behind with tiering: %s; check the speed of the store, "+
+			"remote.log.manager.copy.max.bytes.per.second and gregor explain txn", total.Backlog())
+	}
+	if s := r.Reader.Stats(); s.Damage != nil && time.Since(s.DamagedAt) < damageShown {
+		warn("remote_object_damaged", "could not serve a consumer, because an object in the remote store is missing "+
+			"or damaged; its log names the object")
+	}
+	return problems
+}
