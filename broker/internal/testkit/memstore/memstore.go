@@ -1,4 +1,3 @@
-// Package memstore is an object store in memory that fails, stalls and repeats calls. It works on virtual time.
 package memstore
 
 import (
