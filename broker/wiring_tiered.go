@@ -47,10 +47,12 @@ func (b *Broker) startTiered(ctx context.Context, s *services) error {
 	s.tiered.service = remotelog.New(c)
 	s.tiered.service.Follow(b.replicas)
 	b.maintenance.SetCopied(s.tiered.service.CopiedBelow)
-	s.tiered.reader = reader.New(reader.Config{
+	reading := reader.Config{
 		Store: s.tiered.store, Segments: reader.SegmentsOf(s.tiered.service), FS: b.fs, Dir: b.conf.LogDirs[0],
 		Room: s.storage.disks.RoomOn, Settings: b.settings.Current, Logger: b.logger,
-	})
+	}
+	testhook.Visit(ctx, &reading)
+	s.tiered.reader = reader.New(reading)
 	b.replicas.SetRemoteReader(s.tiered.reader)
 	b.onStop(stopWatching, s.tiered.service.Stop, s.tiered.reader.Close)
 	return nil

@@ -92,5 +92,5 @@ func (x *index) olderBelow(timestamp int64) int64 {
 
 // memory estimates the size of the index once all its borders are known.
 func (x *index) memory() int64 {
-	return min(1024+96*(x.segment.Size/x.chunkBytes)+64*int64(len(x.pages)), indexMemory/2)
+	return min(1024+96*(x.segment.Size/x.chunkBytes)+64*int64(len(x.pages)), minMemoryBytes/2)
 }

@@ -56,7 +56,7 @@ type loads struct {
 	all     map[key]*load // queued, running and recently failed
 	queue   []*load
 	running [abortedKind + 1]int // by kind, so that chunks do not keep the next index waiting
-	outage  error // of the last load that has ended
+	outage  error                // of the last load that has ended
 	// tick ends with the next round of maintain.
 	tick    context.Context
 	endTick context.CancelFunc

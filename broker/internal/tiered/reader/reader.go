@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,11 +24,13 @@ import (
 	"gregor/log/vfs"
 )
 
-// The memory for what is kept of offset and time indexes, and for pages of transaction indexes.
-const (
-	indexMemory   = 16 << 20
-	abortedMemory = 16 << 20
-)
+// memoryBytes returns the memory for each of indexes, pages of aborted transactions, and chunks that the disk does not
+// take. Like the other budgets, it is lower in a small container.
+func memoryBytes(s *config.Server) int64 {
+	return min(max(cmp.Or(s.QueuedMaxRequestBytes, math.MaxInt64)/4, minMemoryBytes), 16<<20)
+}
+
+const minMemoryBytes = 4 << 20
 
 // maxFiles limits the chunks, each of which holds a file open. They also take at most an eighth of the process's limit.
 const maxFiles = 2048
@@ -88,8 +91,8 @@ func New(c Config) *Reader {
 	r := &Reader{
 		config:   c,
 		space:    newSpace(c),
-		indexes:  lru.New[key, *index](indexMemory),
-		aborted:  lru.New[key, []log.AbortedTxn](abortedMemory),
+		indexes:  lru.New[key, *index](memoryBytes(c.Settings())),
+		aborted:  lru.New[key, []log.AbortedTxn](memoryBytes(c.Settings())),
 		throttle: throttle.New(func() int64 { return c.Settings().Remote.FetchBytesPerSecond }, 2, time.Second),
 		buffers:  sync.Pool{New: func() any { return new([bufferBytes]byte) }},
 		searches: make(chan struct{}, maxSearches),

@@ -19,8 +19,6 @@ const (
 
 	maxDefaultBytes = 1 << 30
 	minCacheBytes   = 1 << 20
-	// memoryBytes is the size of the cache while the disk has no room for it.
-	memoryBytes = 16 << 20
 	// diskBackoff is how long the disk is left alone after an error.
 	diskBackoff = 10 * time.Second
 
@@ -69,7 +67,7 @@ func (s *space) measure() {
 	if failed := s.failed.Load(); failed != nil && time.Since(*failed) < diskBackoff {
 		onDisk = 0
 	}
-	least := min(setting, memoryBytes)
+	least := min(setting, memoryBytes(s.config.Settings()))
 	s.limit.Store(max(onDisk, least))
 	s.inMemory.Store(onDisk < least)
 }
