@@ -28,14 +28,15 @@ func (c *checker) checkRemoteStore(ctx context.Context) {
 		return
 	}
 	defer store.Close()
-	var o owner.Owner
-	if err = objectstore.Probe(ctx, store, rand.Text()); err == nil {
-		o, err = owner.Read(ctx, store)
+	o, err := owner.Read(ctx, store) // before any write, at which some servers create a mistyped bucket
+	isOwned := err == nil
+	if isOwned || errors.Is(err, objectstore.ErrNotFound) {
+		err = objectstore.Probe(ctx, store, rand.Text())
 	}
 	switch {
-	case err == nil:
+	case err == nil && isOwned:
 		add(&c.Notes, fmt.Sprintf("%s works, and belongs to cluster %.64q", location, o.ClusterID))
-	case errors.Is(err, objectstore.ErrNotFound):
+	case err == nil:
 		add(&c.Notes, fmt.Sprintf("%s works, and no cluster uses it yet", location))
 	case errors.Is(err, objectstore.ErrRejected) && !location.FromPlugin:
 		c.fail(fmt.Errorf("gregor.remote.url=%s: %w", location, err))

@@ -13,6 +13,9 @@ import (
 
 func TestRemoteStore(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			t.Error("the check wrote before it had found the bucket")
+		}
 		w.WriteHeader(http.StatusBadRequest)
 		fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", strings.Split(r.URL.Path, "/")[2]) // the prefix
 	}))

@@ -6,6 +6,8 @@ import (
 	"io"
 	"io/fs"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -60,6 +62,15 @@ func TestAbsentFolderIsNotEmpty(t *testing.T) {
 	wantError(t, store.Delete(t.Context(), "a/b"), objectstore.ErrRejected)
 	_, err := read(t, store, "a/b", 0, -1)
 	wantError(t, err, objectstore.ErrRejected)
+}
+
+func TestDeleteKeepsLinkedDirectory(t *testing.T) {
+	root := t.TempDir()
+	must(t, os.Symlink(t.TempDir(), filepath.Join(root, "topic")))
+	store := OpenFolder(vfs.OS(), root)
+	must(t, objectstore.PutBytes(t.Context(), store, "topic/0/a", nil))
+	must(t, store.Delete(t.Context(), "topic/1/a"))
+	wantKeys(t, store, "topic/", "topic/0/a")
 }
 
 func TestHungMount(t *testing.T) {

@@ -146,7 +146,8 @@ func (f *folder) Delete(ctx context.Context, key string) error {
 			return err
 		}
 		dir := path.Dir(key)
-		for dir != "." && ignoreMissing(f.fs.Remove(f.path(dir))) == nil { // fails unless it is empty
+		// Remove fails unless the directory is empty. With the slash, it also fails for a link to one.
+		for dir != "." && ignoreMissing(f.fs.Remove(f.path(dir)+"/")) == nil {
 			dir = path.Dir(dir)
 		}
 		return ignoreMissing(f.fs.SyncDir(f.path(dir)))
