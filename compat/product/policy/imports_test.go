@@ -52,8 +52,8 @@ func socketUsers() []string {
 
 // httpUsers are the folders below broker that may import net/http. The views in observe/inspect are not among them.
 func httpUsers() []string {
-	return below(brokerAreas,
-		"security/sasl/oauth", "registry", "observe/monitoring", "observe/console", "observe/headerlimit", "testkit")
+	return below(brokerAreas, "security/sasl/oauth", "registry", "tiered/bucket",
+		"observe/monitoring", "observe/console", "observe/headerlimit", "testkit")
 }
 
 // stateMachines hold rules and do no I/O, so that tests can drive them with a script and a fake clock.
