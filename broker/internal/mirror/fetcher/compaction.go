@@ -9,9 +9,6 @@ import (
 )
 
 const (
-	// These stand in for a lower delete.retention.ms, with which no copy could finish or keep up.
-	firstCopyTime    = time.Minute
-	minTombstoneLife = time.Second
 	// Offsets count as empty after probesToSkip fetches, probeInterval apart, have found nothing in them.
 	probesToSkip   = 20
 	probesToNotice = 3
@@ -27,13 +24,10 @@ func (c *cursor) checkTombstones(now time.Time) error {
 	}
 	s := c.currentStatus()
 	behind := now.UnixMilli() - max(c.state.Since, s.emptyAt)
-	if s.completeAt == 0 && behind <= firstCopyTime.Milliseconds() {
-		return nil
-	}
 	if lag := s.lagMs(now.UnixMilli()); lag >= 0 {
 		behind = min(behind, lag)
 	}
-	if behind <= max(conf.DeleteRetentionMs, minTombstoneLife.Milliseconds()) {
+	if behind <= conf.DeleteRetentionMs {
 		return nil
 	}
 	return failf("the copy has been behind for longer than delete.retention.ms=%d, and the source has compacted what "+

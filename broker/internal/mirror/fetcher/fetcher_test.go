@@ -143,7 +143,7 @@ func TestCompactionAndElectionsAtTheSourceAreNoFailure(t *testing.T) {
 			if r := w.report(0); !r.Verified || r.End != l.end || r.Reason != "" {
 				w.t.Fatalf("after change %d: %+v", i, r)
 			}
-			elapse(2 * firstCopyTime)
+			elapse(2 * time.Minute)
 		}
 	})
 }
