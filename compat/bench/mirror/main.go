@@ -26,16 +26,18 @@ type benchmark struct {
 	partitions         []int
 	copiers            []string
 	cache, dir, gregor string
+	sourceDir          string
 }
 
 func main() {
 	cache, _ := os.UserCacheDir() // without one, the folder is below the working directory
 	b := benchmark{partitions: []int{6, 1000, 10000}}
-	flag.IntVar(&b.megabytes, "mb", 1000, "size of the backlog in MB")
+	flag.IntVar(&b.megabytes, "mb", 3000, "size of the backlog in MB")
 	flag.Float64Var(&b.load, "load", 0, "MB/s at which the lag is measured (default: half of each copier's top rate)")
 	flag.DurationVar(&b.limit, "limit", 2*time.Minute, "longest wait for a copy")
 	flag.DurationVar(&b.window, "window", 4*time.Second, "how long the lag is measured")
 	flag.StringVar(&b.cache, "cache", filepath.Join(cache, "gregor-bench"), "folder on a disk for the jars and the data")
+	flag.StringVar(&b.sourceDir, "source-dir", "/dev/shm", "folder for the source, which should not share the disk")
 	flag.StringVar(&b.gregor, "gregor", "", "gregor binary (default: build it)")
 	copiers := flag.String("copiers", "gregor,mirrormaker", "what to measure")
 	flag.Func("partitions", "partition counts, with commas (default 6,1000,10000)", b.setPartitions)
@@ -70,6 +72,10 @@ func (b *benchmark) run() (err error) {
 		return err
 	}
 	defer os.RemoveAll(b.dir)
+	if b.sourceDir, err = os.MkdirTemp(b.sourceDir, "mirror-"); err != nil {
+		return fmt.Errorf("%w; name another folder with -source-dir", err)
+	}
+	defer os.RemoveAll(b.sourceDir)
 	if b.gregor == "" {
 		b.gregor = filepath.Join(b.dir, "gregor")
 		if err := target.Build(ctx, "../..", b.gregor); err != nil {

@@ -49,11 +49,12 @@ func (t *trial) run(ctx context.Context, copier string) (err error) {
 			err = errors.Join(err, p.Remove())
 		}
 	}()
-	// Like Kafka, the source does not sync. It would otherwise compete for the disk, which real clusters do not share.
-	if t.source, err = t.startBroker(ctx, "source", "log.flush.interval.messages=9223372036854775807"); err != nil {
+	// Like Kafka, the source does not sync.
+	const noSync = "log.flush.interval.messages=9223372036854775807"
+	if t.source, err = t.startBroker(ctx, t.sourceDir, "source", noSync); err != nil {
 		return err
 	}
-	if t.destination, err = t.startBroker(ctx, "destination"); err != nil {
+	if t.destination, err = t.startBroker(ctx, t.dir, "destination"); err != nil {
 		return err
 	}
 	if err := t.source.Do(t.createTopics); err != nil {
@@ -72,16 +73,16 @@ func (t *trial) run(ctx context.Context, copier string) (err error) {
 	return t.measureLag(ctx)
 }
 
-func (t *trial) prepare(ctx context.Context, kind *target.Kind) (*target.Broker, error) {
-	p, err := kind.Until(ctx).New(ctx, filepath.Join(t.dir, kind.Name), false)
+func (t *trial) prepare(ctx context.Context, dir string, kind *target.Kind) (*target.Broker, error) {
+	p, err := kind.Until(ctx).New(ctx, filepath.Join(dir, kind.Name), false)
 	if err == nil {
 		t.processes = append(t.processes, p)
 	}
 	return p, err
 }
 
-func (t *trial) startBroker(ctx context.Context, name string, settings ...string) (*target.Broker, error) {
-	b, err := t.prepare(ctx, target.Gregor(name, t.gregor, settings))
+func (t *trial) startBroker(ctx context.Context, dir, name string, settings ...string) (*target.Broker, error) {
+	b, err := t.prepare(ctx, dir, target.Gregor(name, t.gregor, settings))
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +157,7 @@ func (t *trial) startMirrorMaker(ctx context.Context) error {
 	} {
 		settings = append(settings, topic+".replication.factor=1")
 	}
-	p, err := t.prepare(ctx, target.MirrorMaker(lib, settings))
+	p, err := t.prepare(ctx, t.dir, target.MirrorMaker(lib, settings))
 	if err == nil {
 		_, err = p.Exec()
 	}
