@@ -60,6 +60,8 @@ type Selection struct {
 type StopRequest struct {
 	Selection
 	QuietMs int64 `json:"quiet_ms,omitempty"` // how long the source's end must stand still for Promote; 0 is 5 s
+	// KeepOffsets lets Promote go ahead although some groups have other offsets here than at the source.
+	KeepOffsets bool `json:"keep_offsets,omitempty"`
 }
 
 // Result says which topics a request has applied to.

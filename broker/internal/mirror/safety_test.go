@@ -2,13 +2,16 @@ package mirror_test
 
 import (
 	"fmt"
+	"io"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord"
 	"gregor/broker/internal/mirror/control"
 	"gregor/broker/internal/testkit/brokertest"
@@ -59,7 +62,7 @@ func TestRetentionBeginsWithThePromotion(t *testing.T) {
 	awaitExpiry("t")
 }
 
-func TestPromoteNamesWhatDiffersFromTheSource(t *testing.T) {
+func TestPromoteRefusesWhatDiffersFromTheSource(t *testing.T) {
 	source, mirror := linked(t)
 	source.commit("g-deleted", 2)
 	source.commit("g-rehearsed", 1)
@@ -68,13 +71,59 @@ func TestPromoteNamesWhatDiffersFromTheSource(t *testing.T) {
 	kafkatest.Do[*kmsg.DeleteGroupsResponse](source.Client, 2, &kmsg.DeleteGroupsRequest{Groups: []string{"g-deleted"}})
 	mirror.CreateTopic("taken", 1)
 	source.fill("taken")
-	kafkatest.WaitFor(t, func() bool {
-		_, err := ask[any](mirror, mirrorapi.Promote, mirrorapi.StopRequest{QuietMs: 1})
-		return err != nil
-	})
-	mirror.refuses(mirrorapi.Promote, mirrorapi.StopRequest{QuietMs: 1}, `exist here: "taken"`)
+	wantText(t, mirror.awaitRefusal(), `exist here: "taken"`)
 	mirror.must(mirrorapi.Update, mirrorapi.LinkRequest{Exclude: new("taken")})
-	wantText(t, fmt.Sprint(mirror.promoteUntil("").Warnings), `no longer shows: "g-deleted"`, `"g-rehearsed" is further here`)
+	wantText(t, mirror.awaitRefusal(), `no longer shows: "g-deleted"`, `"g-rehearsed" is further here`, "--keep-offsets")
+	mirror.wantClosed("t")
+
+	// Without its offsets here, a group gets those of the source, if any.
+	kafkatest.Do[*kmsg.DeleteGroupsResponse](mirror.Client, 2, &kmsg.DeleteGroupsRequest{
+		Groups: []string{"g-deleted", "g-rehearsed"},
+	})
+	mirror.promoteUntil("")
+	mirror.awaitOffset("g-deleted", -1)
+	mirror.awaitOffset("g-rehearsed", 1)
+}
+
+func (s *side) awaitRefusal() string {
+	s.T.Helper()
+	var err error
+	kafkatest.WaitFor(s.T, func() bool {
+		var r mirrorapi.Result
+		r, err = ask[mirrorapi.Result](s, mirrorapi.Promote, mirrorapi.StopRequest{QuietMs: 1})
+		return len(r.Waiting) == 0
+	})
+	return fmt.Sprint(err)
+}
+
+func TestAGroupThatMovedFirstKeepsItsOffsets(t *testing.T) {
+	for _, question := range []string{mirrorapi.Promote, mirrorapi.Failover} {
+		source, mirror := linked(t)
+		source.commit("g", 1)
+		mirror.commit("g", 3)
+		wantText(t, mirror.awaitRefusal(), `"g" is further here`)
+		wantText(t, mirror.must(question, mirrorapi.StopRequest{QuietMs: 1, KeepOffsets: true}), "is further here")
+		mirror.awaitState("t", mirrorapi.Promoted)
+		mirror.awaitOffset("g", 3)
+	}
+}
+
+func TestACopyDoesNotOverwriteACommitInFlight(t *testing.T) {
+	s := start(t)
+	s.fill("t")
+	s.commit("g", 0)
+	raise := func(to int64) <-chan *kerr.Error {
+		offsets := []group.PartitionOffset{{Partition: group.Partition{Topic: "t"}, Offset: group.Offset{Offset: to}}}
+		return s.broker.Groups().CommitCopied("g", offsets, func(_ int, local group.Offset, _ bool) bool {
+			return to > local.Offset
+		})
+	}
+	first, second := raise(3), raise(1)
+	<-first
+	<-second
+	if got := s.FetchOffset("g", "t").Offset; got != 3 {
+		t.Errorf("the group is at %d, want 3", got)
+	}
 }
 
 func TestCopiedOffsetsOutliveTheSource(t *testing.T) {
@@ -113,5 +162,7 @@ func TestAMirrorIsNotExported(t *testing.T) {
 	_, mirror := linked(t)
 	mirror.broker.Stop()
 	_, err := broker.ExportKRaft(t.Context(), broker.Export{Dirs: mirror.broker.LogDirs()})
+	wantText(t, fmt.Sprint(err), "gregor mirror delete old")
+	_, err = broker.ExportZooKeeper(t.Context(), broker.Export{Dirs: mirror.broker.LogDirs()}, io.Discard)
 	wantText(t, fmt.Sprint(err), "gregor mirror delete old")
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/internal/core/api"
@@ -37,10 +38,14 @@ func startWithACLs(t *testing.T) *side {
 }
 
 func (s *side) allow(user string, op kmsg.ACLOperation, on api.Resource) {
+	s.addACL(user, op, on, acl.Allow)
+}
+
+func (s *side) addACL(user string, op kmsg.ACLOperation, on api.Resource, permission kmsg.ACLPermissionType) {
 	resp := kafkatest.Do[*kmsg.CreateACLsResponse](s.Client, 3, &kmsg.CreateACLsRequest{
 		Creations: []kmsg.CreateACLsRequestCreation{{
 			ResourceType: on.Type, ResourceName: on.Name, ResourcePatternType: acl.Literal,
-			Principal: "User:" + user, Host: "*", Operation: op, PermissionType: acl.Allow,
+			Principal: "User:" + user, Host: "*", Operation: op, PermissionType: permission,
 		}},
 	})
 	kafkatest.WantCode(s.T, "adding an ACL", resp.Results[0].ErrorCode, nil)
@@ -109,6 +114,21 @@ func TestACLsAreCopiedAndOnlyThoseRemoved(t *testing.T) {
 	mirror.promoteUntil("", "t2")
 	source.revokeAll()
 	kafkatest.WaitFor(t, func() bool { return mirror.acls() == "g READ, t2 WRITE" })
+}
+
+func TestACopiedRuleDenies(t *testing.T) {
+	source, mirror := startWithACLs(t), startWithACLs(t)
+	source.fill("t")
+	source.fill("top-secret")
+	source.allow("copy", api.Read, api.Topic("*"))
+	source.addACL("copy", api.Read, api.Topic("top-secret"), acl.Deny)
+	r := loginAt(source, "admin")
+	r.ACLs = new(true)
+	mirror.must(mirrorapi.Create, r)
+	mirror.awaitValues("top-secret", "a", "b", "c")
+	user := &side{Client: mirror.broker.DialAs("copy")}
+	user.awaitValues("t", "a", "b", "c")
+	kafkatest.WantCode(t, "reading", user.Fetch("top-secret", 0, 0, 0).ErrorCode, kerr.TopicAuthorizationFailed)
 }
 
 func TestQuestionsNeedRights(t *testing.T) {

@@ -36,7 +36,9 @@ func TestResetMarker(t *testing.T) {
 	source.write(numbered(ordersTopic, "before", 5, 1))
 	source.begin("open", numbered(ordersTopic, "open", 5, 1))
 	local, nodes := startGregors(t, 1, "broker.id=1")
+	commit(source, "copied", ordersTopic, 3)
 	local.link(source)
+	awaitOffset(local, "copied", 3)
 	if out := local.run("mirror", "failover"); !strings.Contains(out, "aborted the transaction") {
 		t.Errorf("failover printed:\n%s", out)
 	}
@@ -63,6 +65,7 @@ func TestResetMarker(t *testing.T) {
 	kafka := peer.Start(t, newestKafka, node.Dir(), quickSettings()...)
 	inKafka := connectTo(t, kafka.Addr())
 	expectSame(t, "Kafka", inKafka.read(ordersTopic, 1, true), want)
+	awaitOffset(inKafka, "copied", 3)
 	inKafka.write(numbered(ordersTopic, "kafka", 5, 1))
 	kafka.Stop(t)
 	for _, outdated := range []string{"gregor-meta.db", "gregor-meta.location"} {
@@ -74,6 +77,13 @@ func TestResetMarker(t *testing.T) {
 	if got := local.read(ordersTopic, 1, true); len(got) != 25 {
 		t.Errorf("after the import, the committed records are %v", got)
 	}
+}
+
+func awaitOffset(c *cluster, group string, want int64) {
+	eventually(c.t, func() error {
+		got := c.committed(group, ordersTopic)
+		return expectf(got[0] == want, "group %s is at %v, want %d", group, got, want)
+	})
 }
 
 func offline(t *testing.T, args ...string) {

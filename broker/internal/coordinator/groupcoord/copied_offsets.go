@@ -49,6 +49,10 @@ func (c *Coordinator) CommitCopied(
 			result <- nil
 			return group.Effects{}
 		}
+		if empty && m.Writing() { // replaces has not seen that write, which may be a client's commit
+			result <- kerr.UnstableOffsetCommit
+			return group.Effects{}
+		}
 		return m.Commit(at, result, commit)
 	})
 	return result
@@ -81,6 +85,9 @@ func (c *Coordinator) RenewCopied(topics map[string]bool) {
 	for _, id := range ids {
 		if p, err := c.findForCommit(id); err == nil {
 			p.Event(id, func(m *machine, at group.Instant) group.Effects {
+				if m.Writing() { // a client may be replacing the copy
+					return group.Effects{}
+				}
 				return m.Commit(at, make(copyResult, 1), &group.Commit{Generation: -1, Offsets: due(m.AllCommitted)})
 			})
 		}

@@ -56,6 +56,9 @@ func (m *Manager) setState(
 		}
 		if to == mirrorapi.Stopping {
 			result.Warnings = w.skipWarnings(topics)
+			w.mu.Lock()
+			result.Warnings = append(result.Warnings, w.lastDifferences...)
+			w.mu.Unlock()
 		}
 		return w.command(ctx, req, event, topics, len(s.Topics) == 0, to)
 	})

@@ -36,9 +36,10 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic, exact bool) err
 			"here: "+listed(r.shareGroups))
 	}
 	if readErr == nil {
-		warnings = append(warnings, r.warnOfOrphans(ctx, topics, committed)...)
+		r.differences, readErr = r.findOrphans(ctx, topics, committed, exact)
 	}
 	refused, err := r.sendOffsets(ctx, groups)
+	r.differences = append(r.differences, refused...)
 	if err = cmp.Or(readErr, err); err == nil && exact && !complete {
 		err = errors.New("a leader has changed")
 	}
@@ -47,10 +48,10 @@ func (r *round) copyOffsets(ctx context.Context, topics []topic, exact bool) err
 	}
 	r.mu.Lock()
 	if r.groupCount = len(r.groups); err == nil && complete {
-		r.copiedAt = began
+		r.copiedAt, r.lastDifferences = began, firstFew(r.differences)
 	}
 	r.mu.Unlock()
-	return r.note(aboutGroups, err, append(warnings, refused...)...)
+	return r.note(aboutGroups, err, append(warnings, r.differences...)...)
 }
 
 // keepOffsets renews the offsets that a round could not copy. A failover needs them however long the source is gone.
@@ -89,10 +90,15 @@ func (r *round) readOffsets(ctx context.Context, topics []topic, exact bool) (ma
 	return committed, err
 }
 
-// warnOfOrphans names the groups with more copied offsets than the source has. They are not removed, because a lost
+// findOrphans names the groups with more copied offsets than the source has. They are not removed, because a lost
 // right or a topic that is being deleted looks the same.
-func (r *round) warnOfOrphans(ctx context.Context, topics []topic, committed map[string][]remote.Offset) []string {
-	replies, _ := askAll(ctx, r.Self(), copiesQuestion, struct{}{}, r.manager.countCopies)
+func (r *round) findOrphans(
+	ctx context.Context, topics []topic, committed map[string][]remote.Offset, exact bool,
+) (warnings []string, _ error) {
+	replies, err := askAll(ctx, r.Self(), copiesQuestion, struct{}{}, r.manager.countCopies)
+	if exact && (err != nil || len(replies) < len(r.Self().Cluster().IDs())) {
+		return nil, cmp.Or(err, errors.New("a broker here does not answer"))
+	}
 	names, orphans := namesOf(topics), map[string]bool{}
 	for _, reply := range replies {
 		for id, counts := range reply.Value {
@@ -108,10 +114,10 @@ func (r *round) warnOfOrphans(ctx context.Context, topics []topic, committed map
 		}
 	}
 	if len(orphans) == 0 {
-		return nil
+		return nil, nil
 	}
 	return []string{"these groups have copied offsets that the source no longer shows: " +
-		listed(slices.Sorted(maps.Keys(orphans))) + "; if they are to start anew, delete them here too"}
+		listed(slices.Sorted(maps.Keys(orphans))) + "; if they are to start anew, delete them here too"}, nil
 }
 
 // capOffsets limits offsets to what is committed here. A large group becomes several entries.
@@ -187,7 +193,7 @@ func (r *round) sendTo(ctx context.Context, broker int32, at stamp, groups []gro
 			case nil:
 				if result.Ahead {
 					warnings = append(warnings, "group "+prose.Quote(string(req.Groups[i].ID))+" is further here than at the "+
-						"source; unless it has moved already, it would skip records, so reset it here")
+						"source; unless it has moved already, it would skip records, so reset or delete it here")
 				}
 			case kerr.UnknownMemberID:
 				warnings = append(warnings, "group "+prose.Quote(string(req.Groups[i].ID))+" has members here, so its "+

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/broker/internal/core/api"
@@ -24,12 +25,13 @@ const (
 // promotion is one attempt to promote topics.
 type promotion struct {
 	*worker
-	req       api.Request
-	named     []string // empty for the whole link
-	mirroring []topic
-	quiet     time.Duration
-	result    mirrorapi.Result
-	decided   bool // an error from here on is no reason to wait
+	req            api.Request
+	named          []string // empty for the whole link
+	mirroring      []topic
+	quiet          time.Duration
+	acceptsOffsets bool // that differ from the source's
+	result         mirrorapi.Result
+	decided        bool // an error from here on is no reason to wait
 }
 
 // promote stops the topics if that loses nothing, and otherwise says what it is waiting for.
@@ -55,7 +57,7 @@ func (m *Manager) promote(ctx context.Context, req api.Request, r mirrorapi.Stop
 	p := &promotion{
 		worker: w, req: req, named: r.Topics, mirroring: inState(topics, mirrorapi.Mirroring),
 		quiet:  cmp.Or(time.Duration(r.QuietMs)*time.Millisecond, defaultQuiet),
-		result: mirrorapi.Result{Link: w.name, Topics: namesOf(topics)},
+		result: mirrorapi.Result{Link: w.name, Topics: namesOf(topics)}, acceptsOffsets: r.KeepOffsets,
 	}
 	if len(p.mirroring) == 0 && (len(r.Topics) > 0 || w.stored().Stopped) {
 		return p.result, nil
@@ -80,6 +82,10 @@ func (p *promotion) attempt(ctx context.Context) error {
 		}
 		if p.decided = r.clash != nil; p.decided {
 			return r.clash
+		}
+		if p.decided = len(r.differences) > 0 && !p.acceptsOffsets; p.decided {
+			return refuse("some groups would not go on where they are at the source: %s; if their offsets here are "+
+				"right, add --keep-offsets", strings.Join(firstFew(r.differences), "; "))
 		}
 		warnings := p.warnings(aboutTopics)
 		if active := source.WithMembers(ctx, r.readers); len(active) > 0 {

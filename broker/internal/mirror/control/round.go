@@ -42,6 +42,7 @@ type round struct {
 	clash       error         // names the matching topics whose names are taken here
 	readers     remote.Groups // the groups whose offsets this round has read
 	shareGroups []string      // that match, and are not copied
+	differences []string      // about the groups whose offsets here are not those of the source
 }
 
 // beginRound lists the source's topics, and fails the mirrors whose source is no longer the same. It returns nil after

@@ -35,15 +35,16 @@ type worker struct {
 
 	changing sync.Mutex
 
-	mu         sync.Mutex
-	state      *stored // replaced as a whole, under changing too
-	outdated   bool    // state must be read again, because a write has failed or none was read yet
-	client     *remote.Client
-	ends       map[string]rules.Ends // of the topics that promote was asked for
-	notes      map[subject][]string
-	afterStop  map[string][]int64 // the source's ends of promoted topics
-	groupCount int
-	copiedAt   time.Time // of the last complete copy of group offsets
+	mu              sync.Mutex
+	state           *stored // replaced as a whole, under changing too
+	outdated        bool    // state must be read again, because a write has failed or none was read yet
+	client          *remote.Client
+	ends            map[string]rules.Ends // of the topics that promote was asked for
+	notes           map[subject][]string
+	afterStop       map[string][]int64 // the source's ends of promoted topics
+	groupCount      int
+	copiedAt        time.Time // of the last complete copy of group offsets
+	lastDifferences []string  // round.differences at that time
 }
 
 // signal wakes a loop.

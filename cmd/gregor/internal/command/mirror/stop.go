@@ -29,6 +29,7 @@ type stopping struct {
 	*session
 	question    string // mirrorapi.Promote or mirrorapi.Failover
 	wait, quiet time.Duration
+	keepOffsets bool
 	link        mirrorapi.Link // the latest status
 }
 
@@ -45,6 +46,7 @@ ends before that, nothing changes. Without topics, it stops the whole link.`,
 		Example: "  gregor mirror promote\n  gregor mirror promote orders payments --wait 10m --yes",
 	})
 	c.Flags().DurationVar(&o.quiet, "quiet-period", 5*time.Second, "how long the source's end must stand still")
+	c.Flags().BoolVar(&o.keepOffsets, "keep-offsets", false, "accept groups whose offsets differ from the source's")
 	return c
 }
 
@@ -100,7 +102,7 @@ func (o *stopping) apply(ctx context.Context) error {
 
 // begin repeats the request until the controller takes it, and returns the topics that are stopping, sorted.
 func (o *stopping) begin(ctx context.Context) ([]string, error) {
-	request := mirrorapi.StopRequest{Selection: o.selection, QuietMs: o.quiet.Milliseconds()}
+	request := mirrorapi.StopRequest{Selection: o.selection, QuietMs: o.quiet.Milliseconds(), KeepOffsets: o.keepOffsets}
 	var result mirrorapi.Result
 	noticed := time.Now()
 	err := await(ctx, o.wait, func(ctx context.Context) (obstacle string, err error) {
