@@ -44,10 +44,11 @@ type absences struct {
 func TestReplicasReadAlikeAfterAbsences(t *testing.T) {
 	for seed := range *absenceSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			// Small responses make a copy take many rounds, during which the leader compacts. Without heartbeats, the
-			// leader changes only when the test stops it.
+			// Small responses make a copy take many rounds, during which the leader compacts. Without heartbeats and
+			// preferred elections, the leader changes only when the test stops it.
 			c := brokertest.StartCluster(t, 3, "replica.fetch.wait.max.ms", "20", "replica.fetch.max.bytes", "400",
-				"replica.fetch.backoff.ms", "20", "gregor.broker.heartbeat.timeout.ms", "0")
+				"replica.fetch.backoff.ms", "20", "gregor.broker.heartbeat.timeout.ms", "0",
+				"auto.leader.rebalance.enable", "false")
 			c.CreateTopic("a", []int32{0, 1, 2}, "cleanup.policy", "compact", "segment.bytes", "1024",
 				"min.cleanable.dirty.ratio", "1")
 			s := &absences{t: t, rng: rand.New(rand.NewPCG(seed, 1)), cluster: c, open: map[int64][]entry{},
