@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/compat/bench/raw"
+	"gregor/compat/bench/target"
+)
+
+// compareProducers writes to a tiered and to an ordinary topic in turn. No copy runs into the next turn.
+func (b *benchmark) compareProducers(ctx context.Context) error {
+	return b.withBroker(ctx, b.store.Addr, "write", func(broker *target.Broker, c *raw.Conn) (err error) {
+		topics := map[bool]*topic{}
+		for _, tiered := range []bool{false, true} {
+			if topics[tiered], err = newTopic(c, tiered); err != nil {
+				return err
+			}
+			// Each turn then closes a segment with its first batch.
+			if err := topics[tiered].write(segmentBatches); err != nil {
+				return err
+			}
+		}
+		return errors.Join(
+			b.compare(func(tiered bool) ([]float64, error) { return b.topRate(broker, topics[tiered]) },
+				"producing, MB/s", "  CPU s/GB, with the copy"),
+			b.compare(func(tiered bool) ([]float64, error) { return b.latency(topics[tiered]) },
+				fmt.Sprintf("producing %.0f MB/s, p50 ms", b.load), "  p99 ms"))
+	})
+}
+
+func (b *benchmark) topRate(broker *target.Broker, t *topic) ([]float64, error) {
+	batches := int64(b.megabytes) * 1e6 / 2 / segmentBytes * segmentBatches
+	var rate float64
+	cpu, err := cpuPerGB(broker.PID(), batches*batchBytes, func() error {
+		began := time.Now()
+		err := t.write(batches)
+		rate = megabytesPerSecond(batches*batchBytes, began)
+		return errors.Join(err, t.awaitDeletion())
+	})
+	return []float64{rate, cpu}, err
+}
+
+func (b *benchmark) latency(t *topic) ([]float64, error) {
+	loop := raw.OpenLoop{
+		Conn: t.conn, Cycle: t.requests, Count: 2 * segmentBatches, Patience: time.Minute, Check: checkProduce,
+		Interval: time.Duration(batchBytes / (b.load * 1e6) * float64(time.Second)),
+	}
+	result, err := loop.Run(time.Now())
+	if err != nil {
+		return nil, err
+	}
+	t.batches += int64(loop.Count)
+	millis := func(q float64) float64 { return result.Latency.Quantile(q).Seconds() * 1e3 }
+	return []float64{millis(0.5), millis(0.99)}, t.awaitDeletion()
+}
