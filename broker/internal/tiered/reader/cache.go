@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"gregor/internal/lru"
 )
 
 const (
@@ -13,6 +15,8 @@ const (
 	claimTime = 5 * time.Second
 	// idleTime is how long an unused chunk is kept.
 	idleTime = time.Minute
+	// maxPassed is how many chunks are kept for a second consumer that may be close behind the first.
+	maxPassed = 4
 )
 
 // state is why a chunk is in the cache. Chunks are evicted in this order, and within a state the least recently used
@@ -36,6 +40,11 @@ type cache struct {
 	bytes, pinnedBytes int64
 	files, pinnedFiles int
 	consumers          int // an estimate, from the last expire
+
+	passed []key // the last chunks that have entered that state
+	// finishedBytes adds up the chunks that consumers have finished, and finished has its value at the recent ones.
+	finishedBytes int64
+	finished      *lru.Cache[key, int64]
 }
 
 func (c *cache) pin(k *chunk) {
@@ -146,10 +155,21 @@ func (c *cache) expire(capacity int64, leaveDisk bool, now time.Time) {
 	}
 }
 
-// finish notes that a consumer has read a chunk to its end.
-func (k *chunk) finish() {
-	if k.state = passed; k.passes > 0 {
-		k.state = popular
+// finish notes that a consumer has read a chunk to its end. Only the last few that one consumer has finished are kept.
+// The others would push local segments out of the page cache and be written to the disk, mostly for nothing.
+func (c *cache) finish(k *chunk, capacity int64) {
+	c.finishedBytes += k.size
+	before, again := c.finished.Get(k.key)
+	c.finished.Put(k.key, c.finishedBytes, 1)
+	if again && (k.finished || c.finishedBytes-before < capacity) { // the cache is large enough to have kept it
+		k.state, k.finished = popular, true
+		return
 	}
-	k.passes++
+	k.state, k.finished = passed, true
+	if c.passed = append(c.passed, k.key); len(c.passed) > maxPassed {
+		if oldest := c.chunks[c.passed[0]]; oldest != nil && oldest.state == passed {
+			c.evict(oldest)
+		}
+		c.passed = slices.Delete(c.passed, 0, 1)
+	}
 }

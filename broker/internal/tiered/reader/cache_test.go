@@ -3,11 +3,13 @@ package reader
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"gregor/broker/internal/testkit/memstore"
 	"gregor/log/vfs/faultfs"
 )
 
@@ -18,11 +20,15 @@ func TestReadAheadHidesLatencyAcrossSegments(t *testing.T) {
 	run(t, func(f *fixture) {
 		const segments, chunks, delay = 20, 16, 30 * time.Millisecond
 		p := f.upload(segments, batches(chunks), nil)
-		f.delayGets(delay)
+		var requests atomic.Int64
+		f.store.SetFaults(func(memstore.Op, string) memstore.Fault {
+			time.Sleep(delay * time.Duration(1+requests.Add(1)%3) / 2) // the responses come out of order
+			return memstore.None
+		})
 		began := time.Now()
 		f.must(f.readAll(p))
 		bare := segments * chunks * delay / time.Duration(f.threads())
-		if took := time.Since(began); took > bare*5/4 {
+		if took := time.Since(began); took > bare*4/3 {
 			t.Errorf("reading took %v, and bare requests would take %v", took, bare)
 		}
 		if got, want := f.Stats().LoadedBytes, segments*p.segments[0].Size; got != want {
@@ -37,7 +43,9 @@ func TestScanLeavesTheChunksOfOthers(t *testing.T) {
 		f.must(f.readAll(shared))
 		f.must(f.readAll(shared))
 		f.must(f.read(slow, 0))
-		f.must(f.readAll(long))
+		if f.must(f.readAll(long)); f.Stats().CachedBytes > minCacheBytes/2 {
+			t.Errorf("the scan has filled the cache to %d bytes", f.Stats().CachedBytes)
+		}
 		for _, p := range []*partition{shared, slow} {
 			for offset := range p.end() {
 				f.must(f.try(p, offset))

@@ -24,7 +24,7 @@ type chunk struct {
 	size     int64 // as counted in the cache
 	pins     int
 	state    state
-	passes   int // how often a consumer has finished it
+	finished bool // by some consumer
 	loaded   time.Time
 	used     time.Time
 	previous key // the chunk from which a consumer is on its way here, if any

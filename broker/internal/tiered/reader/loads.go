@@ -53,8 +53,9 @@ type load struct {
 
 // loads is guarded by Reader.mu.
 type loads struct {
-	all     map[key]*load // queued, running and recently failed
-	queue   []*load
+	all     map[key]*load        // queued, running and recently failed
+	queue   []*load              // those that readers wait for
+	ahead   []*load              // those that nobody waits for yet, and that only lack a thread
 	running [abortedKind + 1]int // by kind, so that chunks do not keep the next index waiting
 	outage  error                // of the last load that has ended
 	// tick ends with the next round of maintain.
@@ -63,6 +64,8 @@ type loads struct {
 }
 
 func (r *Reader) threads() int { return r.config.Settings().Remote.ReaderThreads }
+
+func (r *Reader) hasThread(k kind) bool { return r.loads.running[k] < r.threads() }
 
 // retryLater returns the error for a reader that has no load to wait for.
 func (r *Reader) retryLater(cause error) error {
@@ -82,6 +85,9 @@ func (r *Reader) demand(l *load) error {
 		return same.err
 	case same != nil:
 		l = same
+		if i := slices.Index(r.loads.ahead, l); i >= 0 {
+			r.loads.ahead, r.loads.queue = slices.Delete(r.loads.ahead, i, i+1), append(r.loads.queue, l)
+		}
 	case len(r.loads.queue) >= r.config.Settings().Remote.ReaderMaxPending:
 		return r.retryLater(errQueueFull)
 	default:
@@ -110,14 +116,24 @@ func (r *Reader) dispatch() {
 	for len(r.loads.queue) > 0 && r.start(r.loads.queue[0], false) {
 		r.loads.queue = slices.Delete(r.loads.queue, 0, 1)
 	}
+	for len(r.loads.ahead) > 0 && r.hasThread(chunkKind) {
+		if l := r.loads.ahead[0]; len(r.loads.queue) > 0 || !r.start(l, true) {
+			r.forget(l)
+		}
+		r.loads.ahead = slices.Delete(r.loads.ahead, 0, 1)
+	}
 }
 
 // startAhead starts a load that nobody waits for, if that holds up no other, and reports whether it is under way.
 func (r *Reader) startAhead(l *load) bool {
-	if r.loads.all[l.key] != nil {
+	switch {
+	case r.loads.all[l.key] != nil:
 		return true
-	}
-	if len(r.loads.queue) > 0 || !r.start(l, true) {
+	case len(r.loads.queue) > 0:
+		return false
+	case l.key.kind == chunkKind && !r.hasThread(chunkKind) && len(r.loads.ahead) < r.threads():
+		r.loads.ahead = append(r.loads.ahead, l) // the consumer may be waiting for a slow chunk when a thread is free
+	case !r.start(l, true):
 		return false
 	}
 	r.register(l)
@@ -126,7 +142,7 @@ func (r *Reader) startAhead(l *load) bool {
 
 func (r *Reader) start(l *load, ahead bool) bool {
 	now := time.Now()
-	if r.ctx.Err() != nil || r.loads.running[l.key.kind] >= r.threads() ||
+	if r.ctx.Err() != nil || !r.hasThread(l.key.kind) ||
 		l.size > 0 && (r.throttle.Exceeded(now) || !r.cache.reserve(l.size, r.space.capacity(), ahead, now)) {
 		return false
 	}

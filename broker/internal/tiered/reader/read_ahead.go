@@ -35,10 +35,10 @@ func (r *Reader) browse(c *chunk) {
 func (r *Reader) consume(p *replica.Partition, s segment, c *chunk, localStart int64, finished bool) {
 	r.mu.Lock()
 	if before := r.cache.chunks[c.previous]; before != nil && before.state == inUse && c.state != inUse {
-		before.finish()
+		r.cache.finish(before, r.space.capacity())
 	}
 	if c.state = inUse; finished {
-		c.finish()
+		r.cache.finish(c, r.space.capacity())
 	}
 	// The consumers share half of the cache. One that has just arrived may want no more than a record.
 	share := 2 * max(r.cache.consumers, 1)

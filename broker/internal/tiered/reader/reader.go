@@ -97,8 +97,10 @@ func New(c Config) *Reader {
 		buffers:  sync.Pool{New: func() any { return new([bufferBytes]byte) }},
 		searches: make(chan struct{}, maxSearches),
 		busy:     make(log.Signal, 1),
-		cache:    cache{chunks: map[key]*chunk{}, maxFiles: min(maxFiles, filelimit.Current()/8)},
-		loads:    loads{all: map[key]*load{}},
+		cache: cache{
+			chunks: map[key]*chunk{}, finished: lru.New[key, int64](maxFiles), maxFiles: min(maxFiles, filelimit.Current()/8),
+		},
+		loads: loads{all: map[key]*load{}},
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.loads.tick, r.loads.endTick = context.WithCancel(r.ctx)
