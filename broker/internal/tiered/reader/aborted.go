@@ -58,27 +58,36 @@ func (r *Reader) AbortedIn(p *replica.Partition, from, to, local int64) (all []l
 		}
 		// Segments of different leaders can overlap each other and the local log, so each counts only for its part.
 		end := min(s.End, local)
-		for _, page := range x.pages {
-			if page.last >= next && page.first < to {
-				entries, err := r.pageOf(x, page)
-				if err != nil {
-					return nil, false, err
-				}
-				for _, t := range entries {
-					if t.FirstOffset < to && next <= t.LastOffset && t.LastOffset < end {
-						all = append(all, t)
-					}
-				}
-			}
-			if page.last < end && page.stable >= to {
-				return all, true, nil
-			}
+		own, complete, err := r.abortedInSegment(x, next, end, to)
+		if all = append(all, own...); complete || err != nil {
+			return all, complete, err
 		}
 		if end == x.segment.End && min(end, x.firstOpen) >= to {
 			return all, true, nil
 		}
 		if next, err = r.nextWithAborts(p, end, local, x.firstOpen > 0); err != nil {
 			return nil, false, err
+		}
+	}
+	return all, false, nil
+}
+
+// abortedInSegment lists the transactions that began below to and have their abort markers in [from, end).
+func (r *Reader) abortedInSegment(x *index, from, end, to int64) (all []log.AbortedTxn, complete bool, err error) {
+	for _, page := range x.pages {
+		var entries []log.AbortedTxn
+		if page.last >= from && page.first < to {
+			if entries, err = r.pageOf(x, page); err != nil {
+				return nil, false, err
+			}
+		}
+		for _, t := range entries {
+			if t.FirstOffset < to && from <= t.LastOffset && t.LastOffset < end {
+				all = append(all, t)
+			}
+		}
+		if page.last < end && page.stable >= to {
+			return all, true, nil
 		}
 	}
 	return all, false, nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -71,6 +72,7 @@ func TestBrokenObjectsAreNamed(t *testing.T) {
 				}
 				f.must(f.store.Put(f.t.Context(), name.Keys()[i], bytes.NewReader(good), int64(len(good))))
 				time.Sleep(2 * damageBackoff)
+				synctest.Wait()
 				f.must(f.readAll(p))
 			})
 		}

@@ -136,14 +136,17 @@ func (r *Reader) Crowded() bool {
 // Segment implements replica.RemoteReader.
 func (r *Reader) Segment(p *replica.Partition, offset int64) (replica.RemoteSegment, error) {
 	s, found, err := r.config.Segments.Find(p, offset)
-	if err == nil && !found {
-		// A follower can learn of a segment after it has learned that its leader no longer has it locally.
-		err = fmt.Errorf("this broker knows of no remote segment with offset %d of %s", offset, p.ID())
-		if r.outageWarnings.Allow() {
-			r.config.Logger.Warn("a reader waits for a remote segment", "error", err)
-		}
+	if err != nil || found {
+		return s, r.notKnownYet(err)
 	}
-	return s, r.notKnownYet(err)
+	err = fmt.Errorf("__remote_log_metadata has no segment with offset %d of %s", offset, p.ID())
+	if !p.Leadership().IsLeader { // the view of a follower may be behind
+		return s, r.notKnownYet(err)
+	}
+	if offset >= p.Log.StartOffset() {
+		r.warn(damageError{err})
+	}
+	return s, damageError{err}
 }
 
 // CopiedEnd implements replica.RemoteReader.
