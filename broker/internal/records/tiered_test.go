@@ -1,6 +1,7 @@
 package records_test
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -10,9 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/replication/wholelog"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/tieredtest"
 	"gregor/broker/quota"
+	"gregor/log"
 	"gregor/wire"
 )
 
@@ -155,5 +160,27 @@ func TestTieredFollower(t *testing.T) {
 	p := leader.Call(12, r).Response().(*kmsg.FetchResponse).Topics[0].Partitions[0]
 	if kafkatest.WantCode(t, "a follower's fetch", p.ErrorCode, kerr.OffsetMovedToTieredStorage); p.LogStartOffset != 0 {
 		t.Errorf("the error comes with the log start %d", p.LogStartOffset)
+	}
+}
+
+func TestTieredSegmentLeavesDuringACommittedRead(t *testing.T) {
+	t.Parallel()
+	b := startTiered(t)
+	b.c.CreateTopic(jobTopic, 1, tieredtest.TopicConfig()...)
+	p := b.Partition(jobTopic, 0)
+	b.c.FindTxnCoordinator("x")
+	txn := b.c.InitTxn("x", true)
+	kafkatest.WantCode(t, "produce", txn.Write(12, jobTopic, 0, "aborted"), nil)
+	kafkatest.WantCode(t, "abort", txn.End(false), nil)
+	kafkatest.WaitFor(t, func() bool { return p.Log.LastStable() == 2 })
+	l := wholelog.ForConsumer(p)
+	slice, err := l.Read(0, 1, log.ToLastStable, true)
+	brokertest.Must(t, err)
+	defer slice.Release()
+
+	tieredtest.Fill(b.Broker, jobTopic, 2)
+	tieredtest.AwaitLocalStart(b.Broker, jobTopic, 2)
+	if aborted, err := l.AbortedFor(0, &slice); len(aborted) == 0 && !errors.As(err, new(*replica.NotLoadedError)) {
+		t.Errorf("the aborted record is neither named nor read again: %v", err)
 	}
 }

@@ -166,3 +166,17 @@ func FuzzChecker(f *testing.F) {
 		}
 	})
 }
+
+// After an unclean election, only the first part of a segment may belong to the log.
+func TestRestOfAClippedSegmentIsNotServed(t *testing.T) {
+	run(t, func(f *fixture) {
+		p := f.upload(1, []int{10, 10, 10}, nil)
+		f.must(f.readAll(p))
+		p.segments[0].End = 4
+		slice, next, err := f.Read(p.Partition, replica.RemoteRead{Limit: p.end(), MaxBytes: 1 << 20})
+		defer slice.Release()
+		if f.must(err); next != 4 || slice.Size != 2*slice.FirstBatch {
+			t.Errorf("got %d batches, and is to continue at offset %d", slice.Size/slice.FirstBatch, next)
+		}
+	})
+}
