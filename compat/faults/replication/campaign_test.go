@@ -22,6 +22,7 @@ type campaignFlags struct {
 	seed     uint64
 	duration time.Duration
 	faults   string
+	tiered   string
 	nodes    int
 	keep     bool
 }
@@ -33,6 +34,7 @@ func TestMain(m *testing.M) {
 	flag.Uint64Var(&flags.seed, "seed", 0, "the seed of the campaign; 0 picks one for a long campaign, and is 1 otherwise")
 	flag.DurationVar(&flags.duration, "duration", 70*time.Second, "how long the campaign begins new faults")
 	flag.StringVar(&flags.faults, "faults", "", "use only the faults whose name matches this regular expression")
+	flag.StringVar(&flags.tiered, "tiered", "quorum", "the campaign that has tiered topics: quorum, zookeeper or none")
 	flag.IntVar(&flags.nodes, "nodes", 3, "the number of brokers in the campaign, 3 or 5")
 	flag.BoolVar(&flags.keep, "keep", false, "keep the logs and directories of the brokers also after a success")
 	m.Run()
@@ -95,6 +97,9 @@ func runCampaign(t *testing.T, store metadataStore) {
 	} else {
 		// The long campaign keeps the default lag, because a short one would hide a fault that nothing else notices.
 		config.settings = append(config.settings, "replica.lag.time.max.ms=5000", "gregor.scrub.interval.ms=2000")
+	}
+	if strings.HasSuffix(t.Name(), "/"+flags.tiered) {
+		must(t, config.newBucket(t.TempDir()))
 	}
 	cluster := startCluster(t, config)
 	defer cluster.close()

@@ -71,6 +71,7 @@ type clusterConfig struct {
 	xfs      bool               // give each broker an XFS of its own, or skip the test
 	size     int                // 0 means three
 	names    *nameserver.Server // if not nil, the brokers reach each other by names that it resolves
+	bucket   string             // the folder of the remote store, if there is one
 	settings []string
 }
 

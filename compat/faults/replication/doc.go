@@ -1,6 +1,7 @@
 // Package replication tests clusters of real brokers under load: a seeded campaign of faults, planned leader
 // moves, Kafka's reassignment tools, and the rolling migration from Apache Kafka and back. The campaign runs on the
-// built-in quorum and on ZooKeeper, the migration on ZooKeeper, and the others on the quorum.
+// built-in quorum and on ZooKeeper, the migration on ZooKeeper, and the others on the quorum. In the campaign on the
+// quorum, or the one that -tiered names, two topics are tiered to a folder.
 //
 // All tests share three parts. A cluster runs the brokers, each on a disk of its own and behind a proxy. A load runs
 // clients and writes down what they were told, in a history. The checks then compare that history with what the brokers

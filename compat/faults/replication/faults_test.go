@@ -28,7 +28,7 @@ type fault struct {
 
 func (c *campaign) faults() []fault {
 	return slices.Concat(c.networkFaults(), c.store.faults(c), c.restoreFaults(), c.clockFaults(), c.nameFaults(),
-		diskFaults(), c.damageFaults(), c.membershipFaults(), c.processFaults())
+		diskFaults(), c.damageFaults(), c.membershipFaults(), c.bucketFaults(), c.processFaults())
 }
 
 func (c *campaign) processFaults() []fault {

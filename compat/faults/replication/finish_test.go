@@ -22,6 +22,7 @@ func (l *load) finish() (lostAcksOne []record) {
 		c.t.Errorf("the clients did not finish their writes within %v", patience)
 	}
 	c.awaitEqualReplicas() // also the acks=1 records and the last markers are replicated now
+	c.awaitOffloaded()
 	f := c.readFinal()
 	c.await("the readers to reach the end", func(context.Context) (err error) {
 		must(c.t, l.verdict())

@@ -104,6 +104,9 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func startLoad(c *cluster) *load {
 	c.t.Helper()
 	for _, topic := range loadTopics() {
+		if c.tiered(topic.name) {
+			topic.settings = tieredSettings()
+		}
 		c.create(topic)
 	}
 	// A reader that is sent to a broker before that has heard of the topic soon gives up on UNKNOWN_TOPIC_ID.

@@ -145,6 +145,11 @@ func (c *cluster) awaitEqualReplicas() {
 			if name.topic == tombstoneTopic {
 				continue // each replica drops tombstones in its own time; see awaitHistoryOfKeys
 			}
+			for _, id := range p.Replicas {
+				if c.tiered(name.topic) {
+					starts[name] = max(starts[name], c.node(id).localStart(name))
+				}
+			}
 			var first replica
 			for i, id := range p.Replicas {
 				r, err := c.node(id).readReplica(name)
@@ -178,6 +183,9 @@ func (l *load) checkDisks() {
 		}
 	})
 	for _, p := range loadPartitions() {
+		if promised[p] = l.cluster.outsideBucket(p, promised[p]); len(promised[p]) == 0 {
+			continue
+		}
 		var holders []int32
 		for _, n := range l.cluster.nodes {
 			if n.holds(p, promised[p]) {
