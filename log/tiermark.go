@@ -15,13 +15,9 @@ import (
 	"gregor/log/vfs"
 )
 
-// The mark of a tiered log is a file in a subdirectory, which Apache Kafka ignores. Frozen: this is on disk.
-//
-// Releases without tiered storage would take the first local segment for the log start, and the other brokers would
-// then delete the remote records. Those releases fail to remove a directory with this suffix, and so leave the
-// partition offline and unchanged.
+// The mark of a tiered log is a file in a subdirectory. Frozen: this is on disk.
 const (
-	tierDir      = "tiered-needs-newer-gregor" + cleanedExt
+	tierDir      = tierlog.MarkDir
 	tierMarkFile = "start-and-epochs"
 )
 

@@ -21,7 +21,7 @@ func noteIgnoredKeys(t *controller.Topic, left *Left) {
 	if strings.EqualFold(strings.TrimSpace(t.Config["gregor.archive"]), "true") {
 		warn("gregor.archive", "expired records without archiving them")
 	}
-	if key := "remote.storage.enable"; enablesTiering(key, t.Config[key]) {
+	if enablesTiering(tieredKey, t.Config[tieredKey]) {
 		left.Changed = append(left.Changed, fmt.Sprintf("topic %s is tiered: Kafka needs a storage plugin for it, and "+
 			"none has been tested with gregor's store; to be sure of the older records, copy the topic instead", t.Name))
 	}

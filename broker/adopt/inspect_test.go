@@ -259,6 +259,15 @@ func TestFindings(t *testing.T) {
 	}
 }
 
+func TestATopicThatGregorHasTieredStaysTiered(t *testing.T) {
+	f := newFixture(t)
+	f.put("/a/t-1/tiered-needs-newer-gregor.cleaned/start-and-epochs", "0\n0\n0\n")
+	p := f.inspect(Options{Configs: Configs{Topics: map[string]map[string]string{"t": {tieredKey: "true"}}}})
+	if text := fmt.Sprint(p.Lost, p.Notes); p.Topics[0].Config[tieredKey] != "true" || strings.Contains(text, "tiered") {
+		t.Errorf("the settings are %v, and the plan says %s", p.Topics[0].Config, text)
+	}
+}
+
 func TestInUse(t *testing.T) {
 	f := newFixture(t)
 	lock, err := logdir.Lock(f.mem, "/a")

@@ -3,10 +3,12 @@ package adopt
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"gregor/broker/kraft"
+	"gregor/internal/tierlog"
 )
 
 // configure gives each topic its own settings.
@@ -117,8 +119,25 @@ func (in *inspection) wasCleaned(topic string) bool {
 	return false
 }
 
+const tieredKey = "remote.storage.enable"
+
 func enablesTiering(key, value string) bool {
-	return key == "remote.storage.enable" && strings.EqualFold(strings.TrimSpace(value), "true")
+	return key == tieredKey && strings.EqualFold(strings.TrimSpace(value), "true")
+}
+
+// tieredByGregor reports whether a topic comes back from an export, and so has its remote records in gregor's store.
+func (in *inspection) tieredByGregor(topic string) bool {
+	for _, s := range in.surveys {
+		for _, p := range s.Partitions {
+			if p.Topic != topic {
+				continue
+			}
+			if _, err := in.FS.Stat(filepath.Join(s.Path, p.TopicPartition.String(), tierlog.MarkDir)); err == nil {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // limitsDeletion reports whether a topic can lose records if the key falls back to its default.
@@ -136,7 +155,7 @@ func (in *inspection) checkConfig(t *Topic) {
 			err = in.CheckConfig(map[string]string{key: value})
 		}
 		switch {
-		case enablesTiering(key, value):
+		case enablesTiering(key, value) && !in.tieredByGregor(t.Name):
 			in.plan.Lost = append(in.plan.Lost, "topic "+t.Name+" is tiered: segments that are only in the remote storage are not served")
 		case err == nil:
 			continue

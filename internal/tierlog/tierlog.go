@@ -2,6 +2,13 @@ package tierlog
 
 import "context"
 
+// MarkDir is the subdirectory of a log that Tier.Mark makes. Frozen: this is on disk.
+//
+// Releases without tiered storage would take the first local segment for the log start, and the other brokers would
+// then delete the remote records. Those releases fail to remove a directory with this suffix, and so leave the
+// partition offline and unchanged.
+const MarkDir = "tiered-needs-newer-gregor.cleaned"
+
 // Tier is the part of a log that tiered storage uses. All methods may be called concurrently.
 type Tier interface {
 	// LocalStart is the first offset that Log.Read serves. It is never below Log.StartOffset.

@@ -12,7 +12,8 @@ func mayImport() map[string][]string {
 	return map[string][]string{
 		"internal": {"internal/textfile", "internal/certtest"},
 		"wire":     {"wire", "internal/budget", "internal/deferred"},
-		"log":      {"log", "internal/filelimit", "internal/mirrorlog", "internal/recordhook", "internal/syserr"},
+		"log": {"log", "internal/filelimit", "internal/mirrorlog", "internal/recordhook", "internal/syserr",
+			"internal/tierlog"},
 
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 
@@ -20,11 +21,11 @@ func mayImport() map[string][]string {
 
 		"broker":                 {"broker", "wire", "log"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
-		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest"},
+		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest", "internal/tierlog"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/":      {"broker/", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"},
-		"broker/adopt": {"broker/", "log", "internal/mirrorlog", "internal/textfile"},
+		"broker/adopt": {"broker/", "log", "internal/mirrorlog", "internal/textfile", "internal/tierlog"},
 
 		"cmd":        {"broker", "internal/units", commandAreas},
 		commandAreas: {"broker", "log", "internal", commandAreas},
