@@ -2,6 +2,7 @@ package log
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"gregor/internal/tierlog"
@@ -74,11 +75,11 @@ func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err err
 	if err := l.settle(); err != nil {
 		return 0, 0, err
 	}
-	// The epochs and the producers below base cannot be read from the batches afterwards.
-	if err := l.markBelow(base); err != nil {
-		return 0, 0, err
+	if err = l.keepHistory(list, base); errors.Is(err, ErrNoSpace) {
+		base = list[1].base // the oldest segment seldom needs a write, and makes room for those of the next call
+		err = l.keepHistory(list, base)
 	}
-	if err := l.keepStateAt(list, base); err != nil {
+	if err != nil {
 		return 0, 0, err
 	}
 	gone, err := l.deleteBelow(base)
@@ -87,4 +88,12 @@ func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err err
 	}
 	l.sweepAll() // a delay saves nothing that the store does not have, and a small disk cannot afford it
 	return len(gone), bytes, err
+}
+
+// keepHistory makes the epochs and the producers below base durable, which no batch will show afterwards.
+func (l *Log) keepHistory(list segments, base int64) error {
+	if err := l.markBelow(base); err != nil {
+		return err
+	}
+	return l.keepStateAt(list, base)
 }

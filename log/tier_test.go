@@ -240,9 +240,16 @@ func TestCopiedSegmentsLeaveAFullDisk(t *testing.T) {
 	}
 	free()
 	must(t, errors.Join(tier.Mark(), p.MoveStart(2)))
+	for range 2 {
+		_, err := appendTo(p.Log, batchOf(t, 1, 20, 1000, batch.Options{}), 4)
+		must(t, errors.Join(err, p.Flush()))
+	}
 	p.faults.Add(full)
 	if p.offload(tieredLocal); p.localStart() != tieredLocal {
 		t.Errorf("the local start is %d", p.localStart())
+	}
+	if p.offload(math.MaxInt64); p.localStart() != tieredLocal+1 {
+		t.Errorf("with an epoch that the mark lacks, the local start is %d", p.localStart())
 	}
 }
 

@@ -57,7 +57,7 @@ func (s *source) epochEnd(req *kmsg.OffsetForLeaderEpochRequest) kmsg.OffsetForL
 	asked := &req.Topics[0].Partitions[0]
 	r := kmsg.OffsetForLeaderEpochResponseTopicPartition{LeaderEpoch: asked.LeaderEpoch}
 	asked.UnknownTags.Each(func(tag uint32, value []byte) {
-		if s.purges == nil {
+		if s.purges == nil || len(value) == 0 { // the query for a seed is empty
 			return
 		}
 		query := kbin.Reader{Src: value}

@@ -206,7 +206,7 @@ func (n *node) usage() (u usage, err error) {
 	for _, target := range openFiles(n.pid()) {
 		if strings.HasPrefix(target, "socket:") {
 			u.sockets++
-		} else if strings.HasSuffix(target, " (deleted)") {
+		} else if strings.HasSuffix(target, " (deleted)") && !strings.Contains(target, cachedChunk) {
 			u.deleted = append(u.deleted, target)
 		}
 	}

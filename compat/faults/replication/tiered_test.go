@@ -9,6 +9,9 @@ import (
 	"strings"
 )
 
+// cachedChunk was the name of each file in the cache of remote reads, which keeps them open for a minute.
+const cachedChunk = ".remote-chunk.tmp"
+
 // newBucket gives the cluster a remote store, which makes movingTopic and transactionTopic tiered.
 func (config *clusterConfig) newBucket(parent string) error {
 	config.bucket = filepath.Join(parent, "bucket")

@@ -153,13 +153,7 @@ func (g *Guard) run(ctx context.Context) {
 	for {
 		began, interval := time.Now(), calmInterval
 		for _, d := range g.disks {
-			usage, m := d.measure()
-			if usage.Free < m.offload {
-				d.offload(ctx, m.offload-usage.Free)
-				usage, m = d.measure()
-			}
-			d.makeRoom(ctx, usage, m)
-			if d.stopped.Load() || usage.Free < max(m.delete, m.offload) {
+			if d.round(ctx) {
 				interval = alertInterval
 			}
 		}
@@ -180,6 +174,17 @@ func (g *Guard) run(ctx context.Context) {
 		case <-tick:
 		}
 	}
+}
+
+// round frees what space it may, and reports whether the disk was above a watermark.
+func (d *disk) round(ctx context.Context) (alert bool) {
+	usage, m := d.measure()
+	if alert = usage.Free < m.offload; alert {
+		d.offload(ctx, m.offload-usage.Free)
+		usage, m = d.measure()
+	}
+	d.makeRoom(ctx, usage, m)
+	return alert || d.stopped.Load() || usage.Free < m.delete
 }
 
 // After each round, the goroutine sleeps for restFactor times the round's duration.

@@ -3,6 +3,7 @@ package maintenance
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -32,12 +33,21 @@ func hasRemoteOnly(p *replica.Partition) bool {
 // offloads reports whether copied segments of a topic may leave the disk.
 func (m *Manager) offloads(conf *config.Topic) bool { return m.copied != nil && conf.Remote.Enabled }
 
+// expiresRemote reports whether tiered storage moves the log start of a topic past its remote records.
+func (m *Manager) expiresRemote(conf *config.Topic) bool {
+	return m.copied != nil && (conf.Remote.Enabled || conf.Remote.DeleteOnDisable)
+}
+
 // retainLocal applies local retention to all partitions. With roll it also closes the active segments that are due,
 // which must not follow every copy: each of those segments would lead to the next, ever smaller one.
 func (m *Manager) retainLocal(ctx context.Context, roll bool, failures map[*replica.Partition]error) {
 	forEachLog(ctx, m.catalog, func(p *replica.Partition) {
 		switch conf, paused := m.policies.state(p.Topic); {
 		case paused:
+		case hasRemoteOnly(p) && p.Leadership().IsLeader && !m.expiresRemote(conf):
+			m.retentionFailed(failures, p, fmt.Errorf("offsets %d to %d are only in a remote store and cannot expire; "+
+				"set gregor.remote.url and the topic's remote.storage.enable, or give them up with gregor topic trim",
+				p.Log.StartOffset(), tierlog.Of(p.Log).LocalStart()-1))
 		case !conf.Remote.Enabled:
 			m.retentionFailed(failures, p, tierlog.Of(p.Log).Unmark())
 		case m.offloads(conf):
