@@ -18,6 +18,10 @@ import (
 	"gregor/wire"
 )
 
+// maxMisfits is how many partitions may have a batch too large for the rest of a consumer's response before it counts as
+// full. Each try opens a file, and a consumer can be behind in thousands of partitions.
+const maxMisfits = 16
+
 // fetch is a request in progress. Only its connection's goroutine uses it; other goroutines wake its watches.
 type fetch struct {
 	handler  *Handler
@@ -42,6 +46,7 @@ type fetch struct {
 	urgent    bool
 	bytesRead int // by the last read
 	bytesOver int // available, but beyond the limits of the response
+	misfits   int // see maxMisfits
 	bytesKept int // converted and held in memory
 	// reserving is the conversion that holds the memory for all in the response, unless it has been released.
 	reserving *downConversion
@@ -56,7 +61,7 @@ type fetch struct {
 // read reads every partition that is not current, in order, within the limits.
 func (f *fetch) read() {
 	f.bytesRead, f.bytesOver, f.bytesKept, f.urgent = 0, 0, 0, false
-	f.bytesCopied, f.outOfFiles, f.onlyLoading = 0, false, false
+	f.bytesCopied, f.misfits, f.outOfFiles, f.onlyLoading = 0, 0, false, false
 	for i := range f.parts {
 		p := f.parts[i]
 		if p.partition != nil && !p.current {
@@ -98,8 +103,9 @@ func (f *fetch) readRecords(p *partitionFetch, maxBytes int) error {
 	l := wholelog.ForConsumer(p.partition)
 	// This is read before the slice, so that a watch from this offset misses no record.
 	p.readable = l.Readable(p.limit)
-	short := f.bytesRead > 0 && l.ShortOfFiles() && l.LocalStart() <= p.FetchOffset && p.FetchOffset < p.readable
-	if short && f.outOfFiles {
+	optional := f.bytesRead > 0 && l.LocalStart() <= p.FetchOffset && p.FetchOffset < p.readable
+	short := optional && l.ShortOfFiles()
+	if short && f.outOfFiles || optional && f.misfits >= maxMisfits && f.satisfied() {
 		return nil
 	}
 	if f.bytesRead > 0 && l.Crowded(p.FetchOffset) {
@@ -139,6 +145,9 @@ func (f *fetch) slice(p *partitionFetch, l wholelog.Log, left int) (log.Slice, e
 	first := f.bytesRead == 0
 	slice, err := l.Read(p.FetchOffset, left, p.limit, first)
 	if err == nil && !first && slice.Size < slice.FirstBatch {
+		if slice.FirstBatch > f.maxBytes-f.bytesRead && !p.forFollower() {
+			f.misfits++
+		}
 		f.bytesOver += slice.Size
 		slice.Release()
 		slice = log.Slice{}
