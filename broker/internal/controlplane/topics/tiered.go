@@ -26,9 +26,6 @@ func invalidTiering(format string, args ...any) error {
 
 // checkNewTiering is checkTiering for a topic that a client creates.
 func (a *Admin) checkNewTiering(ctx context.Context, t controller.NewTopic) error {
-	if err := a.checkRemoteMetadata(t.Name, kerr.PolicyViolation, "create it"); err != nil {
-		return err
-	}
 	if t.Config["remote.storage.enable"] == nil && t.Name != replica.RemoteMetadataTopic {
 		return nil
 	}

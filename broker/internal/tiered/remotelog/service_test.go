@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
@@ -38,19 +37,16 @@ func filled(t *testing.T, config ...string) (*brokertest.Broker, *memstore.Store
 func awaitObjects(t *testing.T, store objectstore.Store, starts ...int64) {
 	t.Helper()
 	want := slices.Sorted(slices.Values(slices.Repeat(starts, 3)))
-	for deadline := time.Now().Add(kafkatest.Timeout); ; time.Sleep(5 * time.Millisecond) {
+	kafkatest.WaitFor(t, func() bool {
 		var got []int64
 		for object := range store.List(t.Context(), "") {
 			if name, ok := layout.ParseKey(object.Key); ok {
 				got = append(got, name.StartOffset)
 			}
 		}
-		if slices.Sort(got); slices.Equal(got, want) {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatalf("objects start at %v, want %v", got, want)
-		}
-	}
+		slices.Sort(got)
+		return slices.Equal(got, want)
+	})
 }
 
 // checkCopies compares the objects with the records from the log start to an offset.
