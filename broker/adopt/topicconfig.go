@@ -100,6 +100,8 @@ func internal(name string) map[string]string {
 	case "__share_group_state":
 		return map[string]string{"cleanup.policy": "delete", "compression.type": "producer", "segment.bytes": "104857600",
 			"retention.ms": "-1", "retention.bytes": "-1"}
+	case "__remote_log_metadata":
+		return map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
 	case "__gregor_delivery": // an ordinary topic to Kafka
 		return map[string]string{"cleanup.policy": "compact", "compression.type": "producer", "segment.bytes": "16777216",
 			"flush.messages": "1", "unclean.leader.election.enable": "false"}

@@ -59,7 +59,7 @@ func (s *Session) claim(state *plan.State) ([]segments.Record, error) {
 	if err := s.checkSameLog(state); err != nil {
 		return nil, err
 	}
-	err := s.moveStart(state, state.InheritedStart())
+	err := s.moveStart(state, state.InheritedStart(s.epoch))
 	s.diverged = state.Diverged()
 	return nil, err
 }

@@ -57,7 +57,7 @@ type Session struct {
 	log     Log // nil for a deleted topic
 	epoch   int32
 
-	changing sync.Mutex
+	changing chan struct{} // a lock that a context can give up on
 	claimed  atomic.Bool
 	diverged []segments.Segment // set before claimed
 
@@ -72,7 +72,9 @@ type Session struct {
 
 // New returns the session of the leader of an epoch.
 func New(shared *Shared, j Journal, l Log, epoch int32) *Session {
-	return &Session{shared: shared, journal: j, log: l, epoch: epoch, swept: map[[16]byte]time.Time{}}
+	return &Session{
+		shared: shared, journal: j, log: l, epoch: epoch, changing: make(chan struct{}, 1), swept: map[[16]byte]time.Time{},
+	}
 }
 
 // NewRemover returns a session that removes what is left of a deleted topic. It has only the step Delete.
@@ -100,8 +102,12 @@ func (s *Session) state(ctx context.Context, remote *segments.Set) (state plan.S
 
 // change commits the records that decide derives from the latest state. When it succeeds, the journal shows them.
 func (s *Session) change(ctx context.Context, decide func(*plan.State) ([]segments.Record, error)) error {
-	s.changing.Lock()
-	defer s.changing.Unlock()
+	select {
+	case s.changing <- struct{}{}:
+		defer func() { <-s.changing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	remote, err := s.journal.Load(ctx)
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ const (
 	pruneMin = 4096
 	// pruneRatio is how many records a partition may have for each segment, which needs two.
 	pruneRatio = 6
-	// pruneBatch is the number of records in one batch.
+	// pruneBatch is about the number of records in one batch.
 	pruneBatch = 256
 )
 
@@ -65,14 +65,16 @@ func (p *shard) rewrite() (start, end int64, err error) {
 	start = p.Partition.Log.EndOffset()
 	var pending []segments.Record
 	for _, e := range p.entries {
-		for r := range e.latest.Records() {
-			if len(pending) == pruneBatch {
+		for group := range e.latest.Records() {
+			if len(pending) >= pruneBatch {
 				if _, err := p.write(pending); err != nil {
 					return 0, 0, err
 				}
 				pending = pending[:0]
 			}
-			pending = append(pending, p.store.stamp(r, p.Partition.Leadership().Leader))
+			for _, r := range group {
+				pending = append(pending, p.store.stamp(r, p.Partition.Leadership().Leader))
+			}
 		}
 	}
 	if len(pending) == 0 {

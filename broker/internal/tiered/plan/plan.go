@@ -74,9 +74,17 @@ func (s State) Backlog() Backlog {
 	return b
 }
 
-// InheritedStart returns the log start of a new leader. Its predecessor may have deleted segments before this replica
-// learnt of their expiry.
-func (s State) InheritedStart() int64 { return max(s.Start, min(s.Remote.LogStart, s.LocalStart)) }
+// InheritedStart returns the log start of the new leader of an epoch. Its predecessor may have deleted segments before
+// this replica learnt of their expiry. That does not extend to records which were written after the predecessor's time.
+func (s State) InheritedStart(epoch int32) int64 {
+	older := s.Lineage.End
+	for _, e := range s.Lineage.Epochs {
+		if e.Epoch > s.Remote.LeaderEpoch || e.Epoch == epoch {
+			older = min(older, e.Start)
+		}
+	}
+	return max(s.Start, min(s.Remote.LogStart, max(older, s.LocalStart)))
+}
 
 // RetainedStart returns the log start after retention has been applied to the copied segments.
 func (s State) RetainedStart() int64 {

@@ -47,7 +47,7 @@ func (s *Service) planReviews(context.Context) []*partition {
 		s.config.Maintenance.CheckRetention()
 	}
 	return s.leaders(func(p *partition) bool {
-		return p.errs[reviewing] != nil || p.reviewed != p.outline() ||
+		return !p.session.Claimed() || p.errs[reviewing] != nil || p.reviewed != p.outline() ||
 			time.Since(p.reviewedAt) >= s.config.Settings.Remote.TaskInterval
 	})
 }

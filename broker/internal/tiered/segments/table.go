@@ -175,20 +175,21 @@ func (s *Set) Copying(id [16]byte) bool {
 	return i >= 0 && s.Unfinished[i].State == CopyStarted
 }
 
-// Records yields records from which a Table arrives at the same state.
-func (s *Set) Records() iter.Seq[Record] {
-	return func(yield func(Record) bool) {
+// Records yields records from which a Table arrives at the same state. Each group must be stored whole or not at all:
+// the first half of a history would bring a deleted segment back.
+func (s *Set) Records() iter.Seq[[]Record] {
+	return func(yield func([]Record) bool) {
 		for _, list := range [][]Segment{s.Finished, s.Unfinished} {
 			for _, segment := range list {
-				for _, r := range s.Partition.History(segment) {
-					if !yield(r) {
-						return
-					}
+				if !yield(s.Partition.History(segment)) {
+					return
 				}
 			}
 		}
-		if yield(s.Partition.Claim(Leader{s.LeaderEpoch, s.LogStart})) && s.Deleted {
-			yield(s.Partition.Deleting(DeletionStarted))
+		header := []Record{s.Partition.Claim(Leader{s.LeaderEpoch, s.LogStart})}
+		if s.Deleted {
+			header = append(header, s.Partition.Deleting(DeletionStarted))
 		}
+		yield(header)
 	}
 }

@@ -1,0 +1,93 @@
+package log
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"testing"
+
+	"gregor/internal/tierlog"
+	"gregor/log/batch"
+	"gregor/log/vfs"
+)
+
+// closedSegment returns a log whose first segment has a batch of two records for each size.
+func closedSegment(t *testing.T, sizes ...int) (*Log, *segment) {
+	l := mustOpen(t, options(newFS(t)))
+	l.SetConfig(Config{SegmentBytes: 1 << 30, IndexIntervalBytes: exportIndexInterval})
+	for i, size := range sizes {
+		_, err := appendTo(l, batchOf(t, 2, size, int64(1000+i*7%10), batch.Options{}), 3)
+		must(t, err)
+	}
+	must(t, l.Flush())
+	_, err := tierlog.Of(l).Expired(t.Context(), -1, 0, true)
+	must(t, errors.Join(err, l.Flush()))
+	return l, (*l.list.Load())[0]
+}
+
+func exportAll(l *Log, from int64) (data []byte, e tierlog.Exported, err error) {
+	x, err := tierlog.Of(l).Export(from)
+	if err != nil {
+		return nil, e, err
+	}
+	defer x.Close()
+	data = make([]byte, x.Extent().Bytes)
+	if _, err = io.ReadFull(x, data); err == nil { // as a store does, without looking for the end
+		e, err = x.Finish()
+	}
+	return data, e, err
+}
+
+func TestExportEqualsTheFiles(t *testing.T) {
+	l, s := closedSegment(t, 900, 900, 900, 10, exportBuffer, 3000, 10, 3000, 10)
+	data, e, err := exportAll(l, 0)
+	must(t, err)
+	for ext, got := range map[string][]byte{logExt: data, s.offsets.ext: e.OffsetIndex, timeExt: e.TimeIndex} {
+		if want, err := vfs.ReadFile(l.fs, s.path(ext), 1<<30); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s has %d bytes that differ from the file's %d: %v", ext, len(got), len(want), err)
+		}
+	}
+	if crc, err := tierlog.Of(l).BatchCRC(17); err != nil || crc == 0 || crc != e.LastBatchCRC {
+		t.Errorf("the last batch has checksum %x, exported was %x: %v", crc, e.LastBatchCRC, err)
+	}
+
+	tail, e, err := exportAll(l, 11)
+	must(t, err)
+	relative, pos := offsetEntry(e.OffsetIndex)
+	if indexed, err := batch.ReadEntry(tail[pos:]); err != nil || !bytes.HasSuffix(data, tail) || indexed.LastOffset != 10+relative {
+		t.Errorf("from the middle, the index entry for offset %d leads to %+v: %v", 10+relative, indexed, err)
+	}
+	if _, _, err := exportAll(l, 18); !errors.Is(err, tierlog.ErrNotClosed) {
+		t.Errorf("exporting the active segment: %v", err)
+	}
+}
+
+func TestExportRefusesEveryDamagedByte(t *testing.T) {
+	l, s := closedSegment(t, 5, 5, 5)
+	data, _, err := exportAll(l, 0)
+	must(t, err)
+	file, err := l.fs.Open(s.path(logExt))
+	must(t, err)
+	defer file.Close()
+	for pos, b := range data {
+		for _, changed := range []byte{b ^ 1, b ^ 2, b ^ 0x80, b} {
+			_, err := file.WriteAt([]byte{changed}, int64(pos))
+			must(t, err)
+			if _, _, err := exportAll(l, 0); (err == nil) != (changed == b) {
+				t.Errorf("byte %d is %#x instead of %#x: %v", pos, changed, b, err)
+			}
+		}
+	}
+}
+
+func TestExportNoticesATruncation(t *testing.T) {
+	l, _ := closedSegment(t, 5, 5)
+	x, err := tierlog.Of(l).Export(0)
+	must(t, err)
+	defer x.Close()
+	_, err = io.ReadAll(x)
+	must(t, errors.Join(err, l.TruncateTo(2)))
+	if _, err := x.Finish(); !errors.Is(err, ErrSegmentChanged) {
+		t.Errorf("finishing: %v", err)
+	}
+}
