@@ -70,6 +70,7 @@ func (b *Broker) startSteps() []step {
 		b.listen,
 		b.joinCluster,
 		b.startMirrorControl,
+		b.startBackup,
 		b.serve,
 	}
 }

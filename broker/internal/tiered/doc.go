@@ -11,5 +11,6 @@
 //	leader       does that for one partition, in an order that survives crashes
 //	remotelog    the service, which schedules the work and answers for the views
 //	reader       serves remote segments to consumers from a cache
+//	backup       stores the metadata, group offsets and schemas, for offline/restore
 //	status       sums all this up for health checks and metrics
 package tiered

@@ -1,0 +1,171 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/meta"
+)
+
+// stateTopics are those whose records a backup has. Transactions do not outlast a restore, and it finds the segments by
+// listing the bucket.
+func stateTopics() []string {
+	return []string{replica.OffsetsTopic, replica.ShareStateTopic, replica.SchemasTopic}
+}
+
+// round is one attempt to make a backup.
+type round struct {
+	*Service
+	caller   relay.Caller
+	number   int64
+	previous index // without the parts that are missing
+	topics   map[string]meta.TopicNode
+}
+
+// backUp makes a backup. If nothing has changed, it only updates the time of the last one.
+func (s *Service) backUp(ctx context.Context) error {
+	began := s.config.Now()
+	found, err := s.objects.list(ctx)
+	if err != nil {
+		return err
+	}
+	last, version, err := readNumber(ctx, s.config.Tree)
+	if err != nil {
+		return fmt.Errorf("reading %s: %w", NumberNode, err)
+	}
+	if found.newest() > last {
+		return fmt.Errorf("the bucket has backup %d, which is newer than this cluster's metadata (backup %d); use it "+
+			"with gregor restore, or delete the folder %s from the bucket to back up this cluster instead",
+			found.newest(), last, Prefix)
+	}
+	r := &round{Service: s, caller: s.config.Asking.Self(), number: last + 1}
+	if err := r.readPrevious(ctx, found); err != nil {
+		return err
+	}
+	next, err := r.storeParts(ctx)
+	if err != nil {
+		return err
+	}
+	acls := s.config.Settings.Authorization
+	next.Summary = Summary{ClusterID: s.config.ClusterID, Time: began, Authorizer: acls.Enabled,
+		AllowIfNoACL: acls.AllowIfNoACL, AliveUntil: AliveUntil(s.config.Now(), s.config.Settings)}
+	if found.newest() == last && slices.Equal(next.parts(), r.previous.parts()) {
+		return s.objects.writeIndex(ctx, last, next)
+	}
+	// Of two brokers that both act as the controller, only one gets this number.
+	if err := s.config.Tree.Multi(ctx, meta.SetOp(NumberNode, encodeNumber(r.number), version)); err != nil {
+		return err
+	}
+	if err := s.objects.writeIndex(ctx, r.number, next); err != nil {
+		return err
+	}
+	if err := s.objects.prune(ctx); err != nil && ctx.Err() == nil {
+		s.config.Logger.Warn("cannot delete old backups; the next backup tries again", "error", err)
+	}
+	return nil
+}
+
+// readPrevious reads the last index. It also verifies one of its parts in turn, since backups may share one for years.
+func (r *round) readPrevious(ctx context.Context, found listing) error {
+	if found.newest() == 0 {
+		return nil
+	}
+	x := &r.previous
+	if err := r.objects.readJSON(ctx, indexKey(found.newest()), x); err != nil && !unusable(err) {
+		return err
+	}
+	parts := x.parts()
+	if key := parts[r.rounds%len(parts)]; key != "" {
+		if err := r.objects.read(ctx, key, func([]byte) error { return nil }); unusable(err) {
+			r.config.Logger.Warn("a part of the last backup is stored again", "error", err)
+			delete(found.keys, key)
+		}
+	}
+	r.rounds++
+	for _, key := range []*string{&x.Tree, &x.Tiered} {
+		if found.keys[*key] == 0 {
+			*key = ""
+		}
+	}
+	x.Logs = slices.DeleteFunc(x.Logs, func(l logPart) bool { return l.Key != "" && found.keys[l.Key] == 0 })
+	return nil
+}
+
+func (r *round) storeParts(ctx context.Context) (*index, error) {
+	tree, err := readTree(ctx, r.config.Tree, r.previous.Tree)
+	if err != nil {
+		return nil, err
+	}
+	if r.topics, err = tree.Topics(); err != nil {
+		return nil, err
+	}
+	tiered, err := r.gatherTiered(ctx)
+	if err != nil {
+		return nil, err
+	}
+	next := &index{Tree: r.previous.Tree, Tiered: r.previous.Tiered}
+	if next.Logs, err = r.storeLogs(ctx); err != nil {
+		return nil, err
+	}
+	return next, r.objects.writeMetadata(ctx, r.number, next, tree, tiered)
+}
+
+// gatherTiered asks the leaders. A partition that has none keeps what the last backup knew of it.
+func (r *round) gatherTiered(ctx context.Context) ([]Tiered, error) {
+	var all []Tiered
+	if key := r.previous.Tiered; key != "" {
+		if err := r.objects.readJSON(ctx, key, &all); unusable(err) {
+			r.previous.Tiered = ""
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	for _, b := range r.caller.Cluster().Brokers {
+		led, err := relay.Ask(ctx, r.caller, b.ID, tieredQuestion, struct{}{})
+		if err != nil {
+			return nil, fmt.Errorf("asking broker %d, which needs tiered storage turned on too: %w", b.ID, err)
+		}
+		all = append(all, led...)
+	}
+	latest := map[Partition]Tiered{}
+	for _, t := range all {
+		if topic, ok := r.topics[t.Topic]; ok && controller.FormatID(topic.ID) == t.TopicID {
+			latest[t.Partition] = t
+		}
+	}
+	return slices.SortedFunc(maps.Values(latest), func(a, b Tiered) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Index, b.Index))
+	}), nil
+}
+
+// storeLogs finds all leaders first, so that a partition that stays offline does not leave parts behind in every round.
+func (r *round) storeLogs(ctx context.Context) (parts []logPart, err error) {
+	var leaders []int32
+	for _, name := range stateTopics() {
+		node, topic := r.topics[name], r.config.Catalog.ByName(name)
+		for n := range int32(len(node.Replicas)) {
+			part := logPart{Partition: Partition{name, controller.FormatID(node.ID), n}, LeaderEpoch: -1}
+			if topic == nil || topic.Partition(n) == nil || topic.Partition(n).Leadership().Leader == replica.NoLeader {
+				return nil, fmt.Errorf("partition %s has no leader", part.Partition)
+			}
+			if i := slices.IndexFunc(r.previous.Logs, func(l logPart) bool { return l.Partition == part.Partition }); i >= 0 {
+				part = r.previous.Logs[i]
+			}
+			parts, leaders = append(parts, part), append(leaders, topic.Partition(n).Leadership().Leader)
+		}
+	}
+	for i, previous := range parts {
+		ctx, cancel := context.WithTimeout(ctx, partTimeout)
+		parts[i], err = relay.Ask(ctx, r.caller, leaders[i], storeLogQuestion, storeLogRequest{r.number, previous})
+		if cancel(); err != nil {
+			return nil, fmt.Errorf("partition %s on broker %d: %w", previous.Partition, leaders[i], err)
+		}
+	}
+	return parts, nil
+}

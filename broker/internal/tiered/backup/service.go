@@ -1,0 +1,111 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/internal/core/health"
+	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/meta"
+)
+
+const (
+	// pollInterval is how soon a broker makes a backup once it is the controller, and repeats one that has failed once.
+	pollInterval = 5 * time.Second
+	// partTimeout is how long a leader may take to store one partition.
+	partTimeout = 3 * time.Minute
+)
+
+// Config is what a Service needs. All fields are required.
+type Config struct {
+	Store     objectstore.Store
+	Tree      meta.Tree
+	Catalog   *replica.Catalog
+	Settings  *config.Server
+	ClusterID string
+	// Questions is where other brokers ask. Asking must be the service's own, because its questions are not checked.
+	Questions, Asking *relay.Registry
+	Now               func() time.Time
+	Logger            *slog.Logger
+}
+
+// Service makes backups while its broker is the controller, and stores parts for the controller otherwise.
+type Service struct {
+	config  Config
+	objects objects
+	storing sync.Mutex
+	rounds  int
+	problem atomic.Pointer[health.Problem]
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+// Start returns a running service. Without gregor.remote.backup, it only answers the controller.
+func Start(c Config) *Service {
+	ctx, cancel := context.WithCancel(context.Background())
+	s := &Service{config: c, objects: objects{c.Store}, cancel: cancel}
+	answer(c, storeLogQuestion, s.storeLog)
+	answer(c, tieredQuestion, s.describeTiered)
+	if c.Settings.Remote.Backup {
+		s.running.Go(func() { s.run(ctx) })
+	}
+	return s
+}
+
+// Stop abandons the backup that is being made.
+func (s *Service) Stop() {
+	s.cancel()
+	s.running.Wait()
+}
+
+// Problems reports backups that keep failing.
+func (s *Service) Problems() []health.Problem {
+	if p := s.problem.Load(); p != nil {
+		return []health.Problem{*p}
+	}
+	return nil
+}
+
+// AliveUntil returns Summary.AliveUntil for an index that is stored now.
+func AliveUntil(now time.Time, settings *config.Server) time.Time {
+	return now.Add(2*settings.Remote.BackupInterval + time.Minute)
+}
+
+func (s *Service) run(ctx context.Context) {
+	interval := s.config.Settings.Remote.BackupInterval
+	soon := min(interval, pollInterval)
+	var failingSince time.Time
+	for wait := soon; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+		var err error
+		wait = soon
+		live := s.config.Asking.Self().Cluster()
+		if live.Controller == live.Self {
+			wait, err = interval, s.backUp(ctx)
+		}
+		switch {
+		case err == nil || ctx.Err() != nil:
+			failingSince = time.Time{}
+			s.problem.Store(nil)
+		case failingSince.IsZero(): // any change of a leader can cause one failure
+			wait, failingSince = soon, s.config.Now()
+		default:
+			text := fmt.Sprintf("broker %d has stored no backup in the bucket since %s: %v",
+				live.Self, failingSince.UTC().Format(time.RFC3339), err)
+			if old := s.problem.Swap(&health.Problem{Kind: "remote_backup", Text: text}); old == nil || old.Text != text {
+				s.config.Logger.Warn("cannot store a backup in the bucket", "error", err)
+			}
+		}
+	}
+}
