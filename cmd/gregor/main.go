@@ -108,7 +108,7 @@ func rootCommand(s streams) *cobra.Command {
 		quota.Command(t), profile.Command(t))
 	addGroup(root, "Work with data directories:",
 		logfiles.Command(t), archives.Command(t), importCommand(s), exportKRaftCommand(s), exportZooKeeperCommand(s),
-		metaCommand(s))
+		metaCommand(s), restoreCommand(s))
 	return root
 }
 

@@ -1,15 +1,20 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"gregor/broker"
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/command/restore"
 )
 
 // recoverCommand returns "gregor cluster recover". Unlike its siblings, it takes a broker's settings and no connection.
 func recoverCommand(s streams) *cobra.Command {
-	var dryRun, yes bool
+	var consent recoveryConsent
 	settings := &brokerSettings{streams: s}
 	c := &cobra.Command{
 		Use:   "recover",
@@ -37,26 +42,57 @@ If the lost nodes can come back with their data, start them instead.`,
 		if err != nil {
 			return err
 		}
-		t, errDryRun := s.terminal(), errors.New("dry run")
-		err = tools.Recover(c.Context(), s.out, func() error {
-			switch {
-			case dryRun:
-				return errDryRun
-			case yes:
-				return nil
-			case t.InIsTerminal:
-				return t.Confirm("Recover the cluster from this node?")
-			}
-			return errors.New("nothing was changed; add --yes to accept these losses")
-		})
-		if errors.Is(err, errDryRun) {
-			_, err = fmt.Fprintln(s.out, "Dry run: nothing was changed.")
-		}
-		return err
+		return consent.recover(c.Context(), s, tools, "Recover the cluster from this node?")
 	}
 	settings.AddFlags(c)
 	c.Flag("zookeeper").Hidden = true
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "show this node's last entry and what may be lost, and change nothing")
-	c.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	consent.addFlags(c, "show this node's last entry and what may be lost, and change nothing")
 	return c
+}
+
+func restoreCommand(s streams) *cobra.Command {
+	var consent recoveryConsent
+	settings := &brokerSettings{streams: s}
+	c := restore.Command(s.terminal(), func(ctx context.Context, given config.Layer) error {
+		tools, err := settings.Tools()
+		if err != nil {
+			return err
+		}
+		tools.Layers = append([]config.Layer{given}, tools.Layers...)
+		return consent.recover(ctx, s, tools, "Take over the bucket and restore this?")
+	})
+	settings.AddFlags(c)
+	c.Flag("zookeeper").Hidden = true
+	consent.addFlags(c, "show what would be restored, and change nothing")
+	f := c.Flags()
+	f.StringArrayVar(&settings.cluster, "cluster", nil, "HOST:PORT,HOST:PORT,HOST:PORT of the nodes of the new cluster")
+	f.StringArrayVarP(&settings.listen, "listen", "l", nil, "this node's PORT, if several nodes run on this machine")
+	return c
+}
+
+// recoveryConsent has the flags that decide whether a recovery or a restore goes on after it has listed its losses.
+type recoveryConsent struct{ dryRun, yes bool }
+
+func (r *recoveryConsent) addFlags(c *cobra.Command, dryRunUsage string) {
+	c.Flags().BoolVar(&r.dryRun, "dry-run", false, dryRunUsage)
+	c.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask for confirmation")
+}
+
+func (r *recoveryConsent) recover(ctx context.Context, s streams, tools *broker.MetadataTools, question string) error {
+	t, errDryRun := s.terminal(), errors.New("dry run")
+	err := tools.Recover(ctx, s.out, func() error {
+		switch {
+		case r.dryRun:
+			return errDryRun
+		case r.yes:
+			return nil
+		case t.InIsTerminal:
+			return t.Confirm(question)
+		}
+		return errors.New("nothing was changed; add --yes to accept these losses")
+	})
+	if errors.Is(err, errDryRun) {
+		_, err = fmt.Fprintln(s.out, "Dry run: nothing was changed.")
+	}
+	return err
 }

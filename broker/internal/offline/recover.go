@@ -7,18 +7,23 @@ import (
 	"strings"
 
 	"gregor/broker/adopt"
+	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/quorum/recovery"
 	"gregor/broker/internal/quorum/store"
 	"gregor/broker/internal/storage/metadatadir"
+	"gregor/internal/restoreapi"
 	"gregor/log/vfs"
 )
 
 // Recover makes a stopped node the only voter of its cluster. It writes to out what may be lost, and goes on only if
-// confirm returns nil.
+// confirm returns nil. If ctx asks for a restore from a bucket, it does that instead.
 func (t Tools) Recover(ctx context.Context, out io.Writer, confirm func() error) error {
 	conf, err := t.settings()
 	if err != nil {
 		return err
+	}
+	if request, ok := restoreapi.From(ctx); ok {
+		return restore.Run(ctx, restore.Config{Request: request, Settings: conf, Logger: t.Logger, Out: out, Confirm: confirm})
 	}
 	fsys, dirs := vfs.OS(), metadatadir.SearchPath(conf)
 	dir, err := store.Find(dirs...)

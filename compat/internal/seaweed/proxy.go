@@ -1,8 +1,7 @@
 package seaweed
 
 import (
-	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
@@ -25,7 +24,7 @@ type Proxy struct {
 func (s *Server) StartProxy() *Proxy {
 	p := &Proxy{transport: http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true}}
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr}) // keeps the signed Host header
-	forward.Transport, forward.ErrorLog = &p.transport, log.New(io.Discard, "", 0)
+	forward.Transport, forward.ErrorLog = &p.transport, slog.NewLogLogger(slog.DiscardHandler, 0)
 	p.server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(time.Duration(p.delay.Load()))
 		if p.down.Load() {

@@ -124,8 +124,8 @@ func (s situation) blame(culprits []answer, refusal decision) decision {
 	return blockedf("%s", refusal.reason)
 }
 
-// position is the id that a node prefers: its place in the list, from 1.
-func position(list []string, address string) int32 { return int32(slices.Index(list, address)) + 1 }
+// Position is the id that a node prefers: its place in the list, from 1.
+func Position(list []string, address string) int32 { return int32(slices.Index(list, address)) + 1 }
 
 // reservedIDs returns the ids that the other listed nodes have or prefer.
 func (s situation) reservedIDs() (ids []int32) {
@@ -135,7 +135,7 @@ func (s situation) reservedIDs() (ids []int32) {
 		case a.err == nil && a.Node >= 0:
 			ids = append(ids, a.Node)
 		default:
-			ids = append(ids, position(s.self.List, a.asked))
+			ids = append(ids, Position(s.self.List, a.asked))
 		}
 	}
 	return ids
@@ -146,7 +146,7 @@ func (s situation) founderID() int32 {
 	if s.self.Node >= 0 {
 		return s.self.Node
 	}
-	id, reserved := position(s.self.List, s.self.Address), s.reservedIDs()
+	id, reserved := Position(s.self.List, s.self.Address), s.reservedIDs()
 	for slices.Contains(reserved, id) {
 		id++
 	}

@@ -90,6 +90,9 @@ func (c *Config) inspectEmbedded(ctx context.Context, tree meta.Tree, h *hello, 
 	if err != nil {
 		return err
 	}
+	if strings.HasPrefix(from, metadatadir.RestoreName) {
+		return metadatadir.CheckNotMoved(ctx, tree, c.metadataFile())
+	}
 	if from != "" {
 		return fmt.Errorf("%s has only a part of the metadata from %s: repeat gregor meta import", c.metadataFile(), from)
 	}

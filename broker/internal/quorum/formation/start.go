@@ -205,7 +205,7 @@ func (s *starter) apply(ctx context.Context, d decision, now situation) (rpc.Mem
 	defer cancel()
 	return s.leader(d).Apply(ctx, roster.Application{
 		Process: now.self.Process, Address: s.Address, Directory: s.directory, Node: now.self.Node,
-		Position: position(s.Nodes, s.Address), Reserved: now.reservedIDs(), Used: now.self.Cluster != "",
+		Position: Position(s.Nodes, s.Address), Reserved: now.reservedIDs(), Used: now.self.Cluster != "",
 	})
 }
 

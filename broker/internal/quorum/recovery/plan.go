@@ -88,7 +88,7 @@ func (p *Plan) rewrite(ctx context.Context, replicas []logdir.Found) error {
 	m.Advance(p.old.LastIndex + indexJump)
 	return errors.Join(
 		edit(ctx, m, meta.ControllerEpochPath, raiseControllerEpoch),
-		edit(ctx, m, meta.ProducerIDBlockPath, skipProducerIDs),
+		edit(ctx, m, meta.ProducerIDBlockPath, SkipProducerIDs),
 		p.rewritePartitions(ctx, replicas),
 		writeOrigin(ctx, m, p.old),
 	)
@@ -114,7 +114,8 @@ func edit(ctx context.Context, m *state.Machine, path string, change func([]byte
 	return m.Edit(meta.SetOp(path, data, version))
 }
 
-func raise(epoch int32) (int32, error) {
+// RaiseEpoch returns an epoch above all that lost metadata can have given out after the given one.
+func RaiseEpoch(epoch int32) (int32, error) {
 	if epoch > math.MaxInt32-2*epochJump {
 		return 0, fmt.Errorf("epoch %d is too large to be raised by %d", epoch, epochJump)
 	}
@@ -128,11 +129,12 @@ func raiseControllerEpoch(data []byte) (_ []byte, err error) {
 			return nil, err
 		}
 	}
-	epoch, err = raise(epoch)
+	epoch, err = RaiseEpoch(epoch)
 	return meta.EncodeEpoch(epoch), err
 }
 
-func skipProducerIDs(data []byte) (_ []byte, err error) {
+// SkipProducerIDs moves the data of meta.ProducerIDBlockPath, which may be empty, past all ids of lost metadata.
+func SkipProducerIDs(data []byte) (_ []byte, err error) {
 	var block meta.ProducerIDBlock
 	if len(data) > 0 {
 		if block, err = meta.DecodeProducerIDBlock(data); err != nil {
@@ -187,7 +189,7 @@ func (p *Plan) rewritePartitions(ctx context.Context, replicas []logdir.Found) e
 // record of clean elections, because the lost entries may have ended both.
 func (p *Plan) writeState(ctx context.Context, id logdir.TopicPartition, old controller.Partition, isr []int32) error {
 	return edit(ctx, p.old.Machine, meta.PartitionStatePath(id.Topic, id.Partition), func([]byte) ([]byte, error) {
-		epoch, err := raise(old.LeaderEpoch)
+		epoch, err := RaiseEpoch(old.LeaderEpoch)
 		next := meta.PartitionState{ControllerEpoch: old.ControllerEpoch, Leader: -1, LeaderEpoch: epoch, ISR: isr}
 		return next.Encode(), err
 	})

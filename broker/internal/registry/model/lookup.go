@@ -169,6 +169,13 @@ func (s *State) Retired() map[string]int32 {
 	return maps.Clone(s.retired)
 }
 
+// Highest returns the highest id that each context has seen.
+func (s *State) Highest() map[string]int32 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return maps.Clone(s.highest)
+}
+
 // Stats returns the sizes of the state.
 func (s *State) Stats() Stats {
 	s.mu.RLock()

@@ -15,6 +15,8 @@ const (
 	QuorumName = "the built-in quorum"
 	// SeedPath marks embedded metadata that was imported for a cluster, and holds the list of its nodes.
 	SeedPath = "/gregor/quorum/seed"
+	// RestoreName begins the mark of metadata that a restore has not finished. The id of the new cluster follows it.
+	RestoreName = "the restore of cluster "
 )
 
 // IsQuorum reports whether a mark names the built-in quorum.
@@ -28,6 +30,8 @@ func CheckNotMoved(ctx context.Context, tree meta.Tree, where string) error {
 	case IsQuorum(from):
 		return fmt.Errorf("the export from %s to %s is not complete: run gregor meta export on each node of the cluster",
 			from, where)
+	case strings.HasPrefix(from, RestoreName):
+		return fmt.Errorf("%s is from a restore that was interrupted: run gregor restore again", where)
 	case from != "":
 		return fmt.Errorf("the metadata in %s is only a part of what was to be moved there from %s: "+
 			"repeat the gregor meta export or import that was cut short", where, from)

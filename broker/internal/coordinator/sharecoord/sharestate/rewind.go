@@ -1,0 +1,20 @@
+package sharestate
+
+// Rewind returns a snapshot of each share-partition for logs that have lost their newest records. end returns where
+// such a log ends now, or false if it is gone. Only the start offsets are kept, so entries may lack all updates of a key
+// but the last.
+func Rewind(entries []*Entry, end func(Key) (int64, bool)) (snapshots []Record) {
+	values := map[Key]value{}
+	for _, e := range entries {
+		if v := values[e.Key]; v.exists || e.recordType == snapshotType { // an update outlasts the tombstone of its snapshot
+			values[e.Key] = v.after(e)
+		}
+	}
+	for key, v := range values {
+		if end, ok := end(key); ok && v.exists {
+			v.StartOffset, v.Batches, v.DeliveryCompleteCount = min(v.StartOffset, end), nil, 0
+			snapshots = append(snapshots, (&Entry{Key: key, recordType: snapshotType, value: v}).encode())
+		}
+	}
+	return snapshots
+}

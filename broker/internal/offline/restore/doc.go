@@ -1,0 +1,17 @@
+// Package restore fills empty data directories from the bucket of tiered storage. It is the logic of gregor restore.
+//
+// The metadata, group offsets and schemas come from the newest backup. The segments are found by listing the bucket, so
+// those that were copied or deleted after the backup count too. No records are downloaded: each log starts where its
+// copies end. For a cluster, this node leads every partition at first, and the others join it as empty followers.
+//
+// # Guarantees
+//
+//   - The result is a new cluster, which owns the bucket. The old one can neither change the bucket nor join.
+//   - No group is beyond the end of a partition, and no transaction is open.
+//   - Leader epochs, producer ids and schema ids jump past those that the old cluster can have used. The result is stored
+//     as a backup before any broker can start on it, so another restore jumps further.
+//   - The metadata is marked as unfinished until the last step. No broker starts on it, and the restore can be repeated.
+//   - Nothing is deleted from the bucket.
+//
+// No goroutine outlives a call.
+package restore

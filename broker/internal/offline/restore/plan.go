@@ -1,0 +1,187 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/broker/controller"
+	"gregor/broker/internal/mirror/link"
+	"gregor/broker/internal/quorum/recovery"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/layout"
+	"gregor/broker/internal/tiered/metastore"
+	"gregor/broker/meta"
+	"gregor/internal/mirrorapi"
+)
+
+// plan is a restore that has been worked out in memory.
+type plan struct {
+	*restorer
+	made      time.Time
+	backup    *backup.Backup // changed into the state of the new cluster, but for the assignments
+	topics    []*topic       // sorted
+	clusterID string
+
+	// For the report.
+	notes           []string
+	groups, rewound map[string]bool
+	subjects        int
+}
+
+type topic struct {
+	name       string
+	id         [16]byte
+	config     map[string]string
+	tiered     bool
+	partitions []*partition
+}
+
+type partition struct {
+	backup.Partition
+	replicas []int32 // in the old cluster
+	epoch    int32
+	// The segments have the records from start up to end, the oldest first.
+	start, end int64
+	segments   []*layout.Manifest
+	snapshot   []byte // of the producers at end
+}
+
+func (p *plan) notef(format string, args ...any) {
+	p.notes = append(p.notes, fmt.Sprintf(format, args...))
+}
+
+// plan only reads the bucket.
+func (r *restorer) plan(ctx context.Context) (*plan, error) {
+	p := &plan{restorer: r, made: time.Now(), groups: map[string]bool{}, rewound: map[string]bool{}}
+	b, skipped, err := backup.Load(ctx, r.store)
+	if errors.Is(err, backup.ErrNone) {
+		return nil, fmt.Errorf("%s has no backup; give the gregor.remote.url of the old cluster, which must have run "+
+			"with gregor.remote.backup=true", r.Settings.Remote.Store)
+	}
+	if p.backup = b; err != nil {
+		return nil, err
+	}
+	for _, err := range skipped {
+		p.notef("A newer backup is skipped: %v.", err)
+	}
+	for _, step := range []func() error{
+		p.checkAuthorizer, p.readTopics, p.keepRetention, func() error { return p.findSegments(ctx) },
+		p.rewriteTopics, p.rewindGroups, p.skipIDs,
+	} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+func (p *plan) readTopics() error {
+	nodes, err := p.backup.Tree.Topics()
+	if err != nil {
+		return err
+	}
+	// These describe work in progress, and are created again when they are needed.
+	delete(nodes, replica.TransactionsTopic)
+	delete(nodes, replica.DeliveryTopic)
+	p.addMetadataTopic(nodes)
+	var mirrors []string
+	for _, name := range slices.Sorted(maps.Keys(nodes)) {
+		t, err := readTopic(p.backup.Tree, name, nodes[name])
+		if err != nil {
+			return fmt.Errorf("topic %q of the backup: %w", name, err)
+		}
+		if p.topics = append(p.topics, t); t.config[link.TopicKey] != "" {
+			link.Topic{State: mirrorapi.Promoted}.Store(t.config)
+			mirrors = append(mirrors, name)
+		}
+	}
+	if mirrors != nil {
+		p.notef("Mirror links are not restored, so these become ordinary topics: %s.", listed(mirrors))
+	}
+	return nil
+}
+
+func readTopic(tree backup.Tree, name string, node meta.TopicNode) (t *topic, err error) {
+	if err := controller.CheckName(name); err != nil {
+		return nil, err
+	}
+	t = &topic{name: name, id: node.ID}
+	if t.config, err = tree.Config(meta.TopicConfigPath(name)); err != nil {
+		return nil, err
+	}
+	t.tiered = strings.EqualFold(strings.TrimSpace(t.config["remote.storage.enable"]), "true")
+	for n := range int32(len(node.Replicas)) {
+		var state meta.PartitionState
+		if data := tree[meta.PartitionStatePath(name, n)]; len(data) > 0 {
+			if state, err = meta.DecodePartitionState(data); err != nil {
+				return nil, err
+			}
+		}
+		t.partitions = append(t.partitions, &partition{
+			Partition: backup.Partition{Topic: name, TopicID: controller.FormatID(t.id), Index: n},
+			replicas:  slices.DeleteFunc(node.Replicas[n], func(id int32) bool { return slices.Contains(node.Removing[n], id) }),
+			epoch:     state.LeaderEpoch,
+		})
+	}
+	return t, nil
+}
+
+// topic returns nil if there is no such topic.
+func (p *plan) topic(name string) *topic {
+	i, ok := slices.BinarySearchFunc(p.topics, name, func(t *topic, name string) int { return strings.Compare(t.name, name) })
+	if !ok {
+		return nil
+	}
+	return p.topics[i]
+}
+
+// partition returns nil if there is no such partition, or t is nil.
+func (t *topic) partition(n int32) *partition {
+	if t == nil || n < 0 || int(n) >= len(t.partitions) {
+		return nil
+	}
+	return t.partitions[n]
+}
+
+// rewriteTopics replaces the topics in the backup's tree with those of the plan, under new leader epochs.
+func (p *plan) rewriteTopics() (err error) {
+	tree := p.backup.Tree
+	for _, root := range []string{meta.TopicsPath, meta.TopicConfigsPath, meta.DeleteTopicsPath} {
+		maps.DeleteFunc(tree, func(path string, _ []byte) bool { return strings.HasPrefix(path, root+"/") })
+	}
+	for _, t := range p.topics {
+		node := meta.TopicNode{ID: t.id, Replicas: meta.Replicas{}}
+		for _, part := range t.partitions {
+			if part.epoch, err = recovery.RaiseEpoch(part.epoch); err != nil {
+				return fmt.Errorf("partition %s: %w", part.Partition, err)
+			}
+			state := meta.PartitionState{Leader: replica.NoLeader, LeaderEpoch: part.epoch, ISR: []int32{p.nodes.self}}
+			node.Replicas[part.Index], tree[meta.PartitionStatePath(t.name, part.Index)] = part.replicas, state.Encode()
+		}
+		tree[meta.TopicPath(t.name)], tree[meta.TopicConfigPath(t.name)] = node.Encode(), meta.EncodeConfig(t.config)
+	}
+	return nil
+}
+
+// addMetadataTopic adds __remote_log_metadata to a backup that is older than the first copy.
+func (p *plan) addMetadataTopic(nodes map[string]meta.TopicNode) {
+	definition := metastore.Topic(p.Settings)
+	if _, exists := nodes[definition.Name]; exists {
+		return
+	}
+	node := meta.TopicNode{ID: controller.NewID(), Replicas: meta.Replicas{}}
+	for n := range definition.Partitions {
+		node.Replicas[n] = p.nodes.spread(int(definition.Replication), int(n))
+	}
+	keys := map[string]string{}
+	for key, value := range definition.Config {
+		keys[key] = *value
+	}
+	nodes[definition.Name], p.backup.Tree[meta.TopicConfigPath(definition.Name)] = node, meta.EncodeConfig(keys)
+}

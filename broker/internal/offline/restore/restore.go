@@ -1,0 +1,141 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"gregor/broker/config"
+	"gregor/broker/controller"
+	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/bucket"
+	"gregor/broker/internal/tiered/layout"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/internal/tiered/owner"
+	"gregor/internal/restoreapi"
+)
+
+// Config is what a restore needs. Only Logger may be nil.
+type Config struct {
+	restoreapi.Request
+	// Settings are those of the new broker.
+	Settings *config.Server
+	Logger   *slog.Logger
+	// Out is told what would be restored. Nothing changes unless Confirm then returns nil.
+	Out     io.Writer
+	Confirm func() error
+}
+
+// restorer is one run of a restore.
+type restorer struct {
+	Config
+	store     objectstore.Store
+	nodes     nodes
+	manifests map[layout.Name]*layout.Manifest // those that have been read
+}
+
+// Run restores from the bucket that the settings name.
+func Run(ctx context.Context, c Config) error {
+	switch {
+	case !c.Settings.Remote.Enabled:
+		return errors.New("the settings name no bucket; give its URL, or a --config file with gregor.remote.url")
+	case c.Settings.ZooKeeper.Connect != "":
+		return errors.New("zookeeper.connect is set, and a restore writes only to the data directory; restore a single " +
+			"broker without it, and then move the metadata with gregor meta export")
+	}
+	store, err := bucket.Open(ctx, c.Settings.Remote.Store)
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	return run(ctx, c, store)
+}
+
+func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
+	testhook.Visit(ctx, &store)
+	r := &restorer{Config: c, store: store, manifests: map[layout.Name]*layout.Manifest{}}
+	if r.nodes, err = findNodes(ctx, c.Settings, c.NodeIDs); err != nil {
+		return err
+	}
+	clusterID, err := checkTarget(ctx, c.Settings)
+	if err != nil {
+		return err
+	}
+	p, err := r.plan(ctx)
+	if err != nil {
+		return err
+	}
+	shown := p.describe()
+	if _, err := fmt.Fprintln(c.Out, shown); err != nil {
+		return err
+	}
+	if err := c.Confirm(); err != nil {
+		return err
+	}
+	// The time of the plan counts, because the question may have been open for long.
+	if old := p.backup; !c.Force && old.ClusterID != clusterID && p.made.Before(old.AliveUntil) {
+		return fmt.Errorf("cluster %s used this bucket at %s and may still run; stop it for good, and then add --force or "+
+			"wait until %s. Of a new cluster, only one node is restored", old.ClusterID, moment(old.Time), moment(old.AliveUntil))
+	}
+	if p, err = r.carryOut(ctx); err != nil {
+		return fmt.Errorf("%w; the restore is not complete, so run it again", err)
+	}
+	if now := p.describe(); now != shown {
+		fmt.Fprintf(c.Out, "The bucket has changed meanwhile.\n\n%s\n", now)
+	}
+	_, err = fmt.Fprintln(c.Out, p.nextStep())
+	return err
+}
+
+func (r *restorer) carryOut(ctx context.Context) (p *plan, err error) {
+	t, err := openTarget(ctx, r.Settings, r.nodes.self)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, t.tree.Close()) }()
+	if err := owner.TakeOver(ctx, r.store, t.clusterID); err != nil {
+		return nil, err
+	}
+	if p, err = r.plan(ctx); err != nil { // the old cluster could change the bucket until now
+		return nil, err
+	}
+	p.clusterID = t.clusterID
+	if err := p.writeLogs(ctx, t.location.Dir); err != nil {
+		return nil, err
+	}
+	// This backup keeps the old assignments, in case the restore is repeated for other nodes.
+	first := *p.backup
+	first.ClusterID, first.AliveUntil = t.clusterID, backup.AliveUntil(time.Now(), r.Settings)
+	number, err := backup.BeginSeries(ctx, r.store, &first)
+	if err != nil {
+		return nil, err
+	}
+	return p, t.finish(ctx, p.newTree(number))
+}
+
+// inParallel does a step of n independent tasks, and shows its progress.
+func (r *restorer) inParallel(ctx context.Context, step string, n int, task func(i int) error) error {
+	var mu sync.Mutex
+	done := 0
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	return controller.InParallel(n, func(i int) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err := task(i); err != nil {
+			cancel(err)
+			return err
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		done++
+		r.Progress(step, done, n)
+		return nil
+	})
+}

@@ -1,0 +1,146 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/tiered/layout"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/log/producer"
+)
+
+// findSegments gives each partition of a tiered topic its segments.
+func (p *plan) findSegments(ctx context.Context) error {
+	objects := map[layout.Name]int{}
+	for object, err := range p.store.List(ctx, "") {
+		if err != nil {
+			return err
+		}
+		if name, ok := layout.ParseKey(object.Key); ok {
+			objects[name]++
+		}
+	}
+	copies, err := p.readManifests(ctx, objects)
+	if err != nil {
+		return err
+	}
+	var all []*partition
+	for _, t := range p.topics {
+		all = append(all, t.partitions...)
+	}
+	notes := make([][]string, len(all))
+	err = p.inParallel(ctx, "Reading partitions", len(all), func(i int) (err error) {
+		notes[i], err = all[i].choose(ctx, p.store, copies[all[i]])
+		return err
+	})
+	p.notes = append(p.notes, slices.Concat(notes...)...)
+	for _, part := range all {
+		for _, m := range part.segments {
+			delete(objects, m.Segment.Name)
+		}
+	}
+	p.noteUnused(objects)
+	return err
+}
+
+// partitionOf returns nil for a segment that belongs to no tiered partition of the backup.
+func (p *plan) partitionOf(name layout.Name) *partition {
+	if t := p.topic(name.Topic); t != nil && t.id == name.TopicID && t.tiered {
+		return t.partition(name.Partition)
+	}
+	return nil
+}
+
+// readManifests returns the segments that have all their objects. The others were being copied or deleted.
+func (p *plan) readManifests(ctx context.Context, objects map[layout.Name]int) (map[*partition][]*layout.Manifest, error) {
+	var names []layout.Name
+	for name, n := range objects {
+		if n == len(name.Keys()) && p.partitionOf(name) != nil {
+			names = append(names, name)
+		}
+	}
+	found := make([]*layout.Manifest, len(names))
+	err := p.inParallel(ctx, "Reading segments", len(names), func(i int) (err error) {
+		if found[i] = p.manifests[names[i]]; found[i] == nil {
+			found[i], err = layout.ReadManifest(ctx, p.store, names[i])
+		}
+		if errors.Is(err, objectstore.ErrNotFound) {
+			return nil
+		}
+		return unreadable(err, names[i])
+	})
+	copies := map[*partition][]*layout.Manifest{}
+	for i, m := range found {
+		if part := p.partitionOf(names[i]); m != nil {
+			p.manifests[names[i]], copies[part] = m, append(copies[part], m)
+		}
+	}
+	return copies, err
+}
+
+func unreadable(err error, name layout.Name) error {
+	if err == nil || errors.Is(err, context.Canceled) {
+		return err
+	}
+	return fmt.Errorf("%w; if the segment is damaged, move %s out of the bucket and see with --dry-run what remains",
+		err, name.Manifest())
+}
+
+// choose sets the segments and offsets of a partition whose start is that of the backup, and returns notes for the user.
+func (part *partition) choose(
+	ctx context.Context, store objectstore.Store, copies []*layout.Manifest,
+) (notes []string, err error) {
+	part.end, part.snapshot = part.start, producer.EncodeEntries(nil, nil)
+	if len(copies) == 0 {
+		return nil, nil
+	}
+	last := newest(copies)
+	if part.epoch = max(part.epoch, lastEpoch(last)); last.Segment.EndOffset < part.start {
+		return nil, nil
+	}
+	indexes, err := last.ReadIndexes(ctx, store)
+	history, errEpochs := parseEpochs(indexes.LeaderEpoch)
+	producers, errProducers := producer.DecodeSnapshot(indexes.ProducerSnapshot)
+	if err := cmp.Or(err, errEpochs, errProducers); err != nil {
+		return nil, unreadable(err, last.Segment.Name)
+	}
+	part.segments, part.snapshot = lineage(last, copies, history), indexes.ProducerSnapshot
+	first := part.segments[0].Segment.StartOffset
+	if slices.ContainsFunc(copies, func(m *layout.Manifest) bool {
+		return part.start <= m.Segment.EndOffset && m.Segment.EndOffset < first
+	}) {
+		notes = append(notes, fmt.Sprintf("%s starts at offset %d, although the bucket has older records: the segment "+
+			"before that offset is missing.", part.Partition, first))
+	}
+	part.start, part.end = max(part.start, first), last.Segment.EndOffset+1
+	if open := slices.DeleteFunc(producers, func(e producer.Entry) bool { return e.TxnFirstOffset < 0 }); len(open) > 0 {
+		notes = append(notes, fmt.Sprintf("%s ends inside %s, which the restore aborts.",
+			part.Partition, prose.Count(len(open), "transaction")))
+	}
+	return notes, nil
+}
+
+func (p *plan) noteUnused(objects map[layout.Name]int) {
+	folders := map[string]bool{}
+	var segments []string
+	for name := range objects {
+		if p.partitionOf(name) != nil {
+			segments = append(segments, name.String())
+		} else {
+			folders[strings.TrimSuffix(name.PartitionPrefix(), "/")] = true
+		}
+	}
+	if len(folders) > 0 {
+		p.notef("These folders stay in the bucket unused, because the backup has no tiered partition for them: %s.",
+			listed(slices.Sorted(maps.Keys(folders))))
+	}
+	if slices.Sort(segments); segments != nil {
+		p.notef("These segments stay in the bucket unused: %s.", listed(segments))
+	}
+}

@@ -1,0 +1,52 @@
+package restore
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	"gregor/broker/meta"
+)
+
+// checkAuthorizer refuses settings under which the ACLs would protect less than they did.
+func (p *plan) checkAuthorizer() error {
+	old, now := p.backup, p.Settings.Authorization
+	switch {
+	case old.Authorizer && !now.Enabled:
+		return errors.New("the old cluster enforced ACLs, and with these settings every client could do everything; " +
+			"give --config a file with authorizer.class.name, super.users and the listeners' logins")
+	case old.Authorizer && now.AllowIfNoACL && !old.AllowIfNoACL:
+		return errors.New("allow.everyone.if.no.acl.found=true would open what the old cluster kept closed; remove it")
+	}
+	return nil
+}
+
+// keepRetention gives a tiered topic its old retention as its own, if the new broker's default is shorter. Otherwise a
+// lost configuration file would cost the records in the bucket.
+func (p *plan) keepRetention() error {
+	dynamic, err := p.backup.Tree.Config(meta.DefaultBrokerConfigPath)
+	if err != nil {
+		return err
+	}
+	var changed []string
+	for _, old := range p.backup.Tiered {
+		t := p.topic(old.Topic)
+		if t.partition(old.Index) == nil || !t.tiered {
+			continue
+		}
+		t.partitions[old.Index].start = old.LogStart
+		now := p.Settings.Defaults
+		for key, limits := range map[string][2]int64{
+			"retention.ms": {old.RetentionMs, now.RetentionMs}, "retention.bytes": {old.RetentionBytes, now.RetentionBytes},
+		} {
+			if t.config[key] == "" && dynamic["log."+key] == "" && uint64(limits[1]) < uint64(limits[0]) { // -1 is no limit
+				t.config[key], changed = strconv.FormatInt(limits[0], 10), append(changed, t.name)
+			}
+		}
+	}
+	if changed != nil {
+		p.notef("These settings have a shorter retention than the old cluster had, so the old one is set on: %s.",
+			listed(slices.Compact(changed)))
+	}
+	return nil
+}

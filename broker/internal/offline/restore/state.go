@@ -1,0 +1,109 @@
+package restore
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/coordinator/sharecoord/sharestate"
+	"gregor/broker/internal/quorum/recovery"
+	"gregor/broker/internal/registry/model"
+	"gregor/broker/internal/registry/store"
+	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/meta"
+)
+
+// offsetValueVersion is the one that the group coordinator writes.
+const offsetValueVersion = 3
+
+// rewindGroups moves every group back to the end of each restored partition at most. New records get the offsets of the
+// lost ones, and a group that stayed beyond the end would skip them.
+func (p *plan) rewindGroups() (err error) {
+	byID := map[[16]byte]*topic{}
+	for _, t := range p.topics {
+		byID[t.id] = t
+	}
+	for id, records := range p.backup.Logs {
+		switch id.Topic {
+		case replica.OffsetsTopic:
+			records, err = p.rewindOffsets(records)
+		case replica.ShareStateTopic:
+			records, err = p.rewindShareState(records, byID)
+		}
+		if p.backup.Logs[id] = records; err != nil {
+			return fmt.Errorf("%s of the backup: %w", id, err)
+		}
+	}
+	return nil
+}
+
+// rewindOffsets leaves out all members. One that outlived the old cluster could otherwise commit its old position.
+func (p *plan) rewindOffsets(records []backup.Record) (kept []backup.Record, err error) {
+	for _, r := range records {
+		key, err := group.ParseKey(r.Key)
+		if err != nil {
+			return nil, err
+		}
+		switch grouprecord.Type(binary.BigEndian.Uint16(r.Key)) {
+		case grouprecord.ShareGroupType, grouprecord.ShareTargetEpochType, grouprecord.SharePartitionsType:
+			kept = append(kept, r)
+		}
+		part := p.topic(key.Partition.Topic).partition(key.Partition.Number)
+		if key.Kind != group.OffsetKind || part == nil {
+			continue
+		}
+		var old kmsg.OffsetCommitValue
+		if err := old.ReadFrom(r.Value); err != nil {
+			return nil, fmt.Errorf("an offset of group %q: %w", key.Group, err)
+		}
+		if p.groups[key.Group] = true; old.Offset > part.end {
+			p.rewound[key.Group], old.Offset, old.Metadata = true, part.end, "" // which may describe lost records
+		}
+		// The offsets of a group without members expire by their timestamps.
+		value := kmsg.OffsetCommitValue{Version: offsetValueVersion, Offset: old.Offset, LeaderEpoch: replica.NoEpoch,
+			Metadata: old.Metadata, CommitTimestamp: p.made.UnixMilli()}
+		kept = append(kept, backup.Record{Timestamp: value.CommitTimestamp, Key: r.Key, Value: value.AppendTo(nil)})
+	}
+	return kept, nil
+}
+
+func (p *plan) rewindShareState(records []backup.Record, byID map[[16]byte]*topic) (kept []backup.Record, err error) {
+	entries := make([]*sharestate.Entry, len(records))
+	for i, r := range records {
+		if entries[i], err = sharestate.Decode(sharestate.Record{Key: r.Key, Value: r.Value}); err != nil {
+			return nil, err
+		}
+	}
+	end := func(k sharestate.Key) (int64, bool) {
+		part := byID[k.TopicID].partition(k.Partition)
+		if part == nil {
+			return 0, false
+		}
+		p.groups[k.Group] = true
+		return part.end, true
+	}
+	for _, r := range sharestate.Rewind(entries, end) {
+		kept = append(kept, backup.Record{Timestamp: p.made.UnixMilli(), Key: r.Key, Value: r.Value})
+	}
+	return kept, nil
+}
+
+// skipIDs passes over the producer ids and schema ids that segments from after the backup may have.
+func (p *plan) skipIDs() (err error) {
+	tree := p.backup.Tree
+	if tree[meta.ProducerIDBlockPath], err = recovery.SkipProducerIDs(tree[meta.ProducerIDBlockPath]); err != nil {
+		return err
+	}
+	schemas := model.NewState()
+	if part := p.topic(replica.SchemasTopic).partition(0); part != nil {
+		for i, r := range p.backup.Logs[part.Partition] {
+			_ = schemas.Apply(int64(i), model.Record{Key: r.Key, Value: r.Value}) // the registry reports it when it loads
+		}
+	}
+	p.subjects = schemas.Stats().Subjects
+	return store.SkipIDs(tree, schemas)
+}

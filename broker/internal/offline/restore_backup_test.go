@@ -1,0 +1,95 @@
+package offline_test
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/tiered/backup"
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/meta"
+)
+
+func (s *site) indexes() []string {
+	return slices.DeleteFunc(s.keys(backup.Prefix), func(key string) bool { return !strings.HasSuffix(key, ".index") })
+}
+
+func TestBackupsFollowChanges(t *testing.T) {
+	s := newSite(t)
+	old := s.startWith(t.TempDir(), "abcdefg")
+	s.commit(old, "c", "t", 3) // in the same partition as g and k
+	s.commit(old, "k", "t", 3)
+	for offset := range int64(6) {
+		s.commit(old, "g", "t", offset)
+		s.awaitBackup()
+	}
+	_, err := kadm.NewClient(s.client(old)).DeleteGroup(t.Context(), "k")
+	s.must(err)
+	s.awaitBackup()
+	s.awaitBackup()
+	keys := s.keys(backup.Prefix)
+	s.want("objects of three backups that differ in one part", len(keys), 3+3+2)
+	s.awaitBackup()
+	s.want("objects after no change", s.keys(backup.Prefix), keys)
+	old.Kill()
+	b := s.restore()
+	s.want("offsets", []int64{s.committed(b, "c", "t"), s.committed(b, "g", "t"), s.committed(b, "k", "t")}, "[3 5 -1]")
+}
+
+func TestDamagedBackup(t *testing.T) {
+	s := newSite(t)
+	damage := func(keys ...string) {
+		for _, key := range keys {
+			s.must(objectstore.PutBytes(t.Context(), s.store, key, []byte("garbage")))
+		}
+	}
+	old := s.startWith(t.TempDir(), "abc")
+	s.commit(old, "g", "t", 1)
+	s.awaitBackup()
+	damage(slices.DeleteFunc(s.keys(backup.Prefix), func(key string) bool { return strings.HasSuffix(key, ".index") })...)
+	s.awaitBackup() // the broker finds the damage by itself
+	s.commit(old, "g", "t", 2)
+	s.awaitBackup()
+	old.Kill()
+
+	damage(slices.Max(s.indexes()))
+	s.want("offset", s.committed(s.restore("gregor.remote.backup", "false"), "g", "t"), 1)
+	s.wantText(&s.report, "A newer backup is skipped")
+	damage(slices.Max(s.indexes()))
+	s.wantText(restore.Run(t.Context(), s.config(t.TempDir())), "no backup is intact")
+}
+
+func TestOldCopyOfABrokerReplacesNoBackup(t *testing.T) {
+	s, dir, copied := newSite(t), t.TempDir(), t.TempDir()
+	b := s.start(dir)
+	s.awaitBackup()
+	b.Stop()
+	s.must(os.CopyFS(copied, os.DirFS(dir)))
+	b = s.start(dir)
+	b.Dial().CreateTopic("newer", 1)
+	s.awaitBackup()
+	b.Stop()
+	keys := s.keys(backup.Prefix)
+	s.awaitProblem(s.start(copied), "newer than this cluster's metadata")
+	s.want("objects", s.keys(backup.Prefix), keys)
+}
+
+func TestBackupHasNoSecrets(t *testing.T) {
+	s := newSite(t)
+	b := s.start(t.TempDir())
+	data := meta.EncodeConfig(map[string]string{"listener.name.a.ssl.key.password": "hidden", "num.io.threads": "9"})
+	for _, path := range []string{meta.DefaultBrokerConfigPath, meta.BrokerConfigPath(7), "/gregor/mirrors/link",
+		"/delegation_token/tokens/id", "/gregor/scram-decoy-key"} {
+		s.must(metatree.Ensure(t.Context(), b.Tree(), path, data))
+	}
+	tree := fmt.Sprintf("%s", s.awaitBackup().Tree)
+	if s.wantText(tree, "num.io.threads"); strings.Contains(tree, "hidden") {
+		t.Errorf("the backup has a secret: %s", tree)
+	}
+}

@@ -1,0 +1,2 @@
+// Package restore implements "gregor restore".
+package restore

@@ -1,0 +1,84 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gregor/broker/config"
+	"gregor/cmd/gregor/internal/term/progress"
+	"gregor/cmd/gregor/internal/term/terminal"
+	"gregor/internal/restoreapi"
+)
+
+// Command returns the command without the flags for the broker's settings. run passes its context to
+// MetadataTools.Recover, with the given settings above the broker's.
+func Command(t terminal.Streams, run func(context.Context, config.Layer) error) *cobra.Command {
+	var request restoreapi.Request
+	c := &cobra.Command{
+		Use:   "restore [URL]",
+		Short: "Restore a lost broker or cluster from its bucket",
+		Long: `Fills an empty data directory from the bucket of tiered storage: with topics,
+settings, users, ACLs, schemas and group offsets. The records of tiered topics
+stay in the bucket, and other topics come back empty. The command says up to
+which moment it can restore, and asks before it changes anything.
+
+Give it the settings of the new broker. URL stands for gregor.remote.url.
+For a cluster, run it on one node only, and start the others empty.
+
+The new cluster takes over the bucket, and the old one can no longer write
+there. If the command is interrupted, run it again.`,
+		Example: `  gregor restore --config /etc/gregor/server.properties --dry-run
+  gregor restore file:///mnt/tier --data-dir /var/lib/gregor
+  gregor restore file:///mnt/tier --cluster a:9092,b:9092,c:9092`,
+		Args: cobra.MaximumNArgs(1),
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		given := config.Layer{Origin: "the command line"}
+		if len(args) > 0 {
+			if args[0] == "" {
+				return errors.New("the URL is empty; give one, or leave it out to use gregor.remote.url")
+			}
+			given.Values = map[string]string{"gregor.remote.url": args[0]}
+		}
+		steps := &stepProgress{streams: t, printed: time.Now()}
+		defer steps.close()
+		request.Progress = steps.set
+		return run(restoreapi.With(c.Context(), request), given)
+	}
+	f := c.Flags()
+	f.Int32SliceVar(&request.NodeIDs, "node-ids", nil, "the ids of all new nodes, if they set node.id")
+	f.BoolVar(&request.Force, "force", false, "take over the bucket although a cluster has used it in the last minutes")
+	return c
+}
+
+// stepProgress shows a bar for each step. Where there is no terminal, it prints a line now and then.
+type stepProgress struct {
+	streams terminal.Streams
+	bar     *progress.Bar
+	printed time.Time
+}
+
+func (p *stepProgress) set(step string, done, total int) {
+	if p.bar == nil {
+		p.bar = progress.New(p.streams, step, progress.Partitions)
+	}
+	p.bar.Set(int64(done), int64(total))
+	if !p.streams.ErrIsTerminal && time.Since(p.printed) > 5*time.Second {
+		p.printed = time.Now()
+		fmt.Fprintf(p.streams.Err, "%s: %d of %d\n", step, done, total)
+	}
+	if done == total {
+		p.close()
+	}
+}
+
+func (p *stepProgress) close() {
+	if p.bar != nil {
+		p.bar.Close()
+		p.bar = nil
+	}
+}
