@@ -46,6 +46,7 @@ func TestOutageOfTheRemoteStoreIsShown(t *testing.T) {
 	b.Stop()
 	web = webtest.For(brokertest.Start(t, data, webtest.Settings()...))
 	waitFor("/", "has no remote store for 1 tiered topic")
+	waitFor("/topics/events/why", "What the remote store holds is unknown.")
 }
 
 func TestRemoteStoreOfACluster(t *testing.T) {

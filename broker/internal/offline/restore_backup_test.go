@@ -76,7 +76,14 @@ func TestOldCopyOfABrokerReplacesNoBackup(t *testing.T) {
 	s.awaitBackup()
 	b.Stop()
 	keys := s.keys(backup.Prefix)
-	s.awaitProblem(s.start(copied), "newer than this cluster's metadata")
+	b = s.start(copied)
+	s.awaitProblem(b, "only reads it")
+	for _, key := range s.keys("gregor-store-") {
+		if strings.HasSuffix(key, ".generation") {
+			s.must(s.store.Delete(t.Context(), key))
+		}
+	}
+	s.awaitProblem(b, "newer than this cluster's metadata")
 	s.want("objects", s.keys(backup.Prefix), keys)
 }
 

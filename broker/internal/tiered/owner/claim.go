@@ -23,26 +23,31 @@ type record struct {
 	// Marker is empty until a node has claimed a store.
 	Marker string `json:"marker,omitempty"`
 	// Seen is where each node last found the marker.
-	Seen map[int32]string `json:"seen,omitempty"`
+	Seen       map[int32]string `json:"seen,omitempty"`
+	Generation int64            `json:"generation,omitempty"`
+}
+
+func (r *record) encode() []byte {
+	data, _ := json.Marshal(r) // strings and numbers cannot fail
+	return data
 }
 
 // connect claims the store, or checks that it is the cluster's. Each step can be repeated, also by several nodes.
-func (g *Guard) connect(ctx context.Context) (token string, err error) {
+func (g *Guard) connect(ctx context.Context) (*record, error) {
 	for {
 		r, version, err := g.readRecord(ctx)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		first := r.Marker == ""
 		g.seen.Store(r.Seen[g.c.NodeID] == g.c.Location.String())
 		if err := g.claim(ctx, &r); err != nil || g.seen.Load() {
-			return r.Token, err
+			return &r, err
 		}
 		r.Seen[g.c.NodeID] = g.c.Location.String()
-		data, _ := json.Marshal(r) // strings and numbers cannot fail
-		err = g.c.Tree.Multi(ctx, meta.SetOp(Node, data, version))
+		err = g.c.Tree.Multi(ctx, meta.SetOp(Node, r.encode(), version))
 		if !errors.Is(err, meta.ErrBadVersion) {
-			return r.Token, err
+			return &r, err
 		}
 		// A write that was sent twice conflicts with itself, so the marker may be the cluster's after all.
 		if now, _, err := g.readRecord(ctx); first && err == nil && now.Marker != "" && now.Marker != r.Marker {
@@ -90,6 +95,10 @@ func (g *Guard) claim(ctx context.Context, r *record) error {
 	case !g.owns(o, r.Token):
 		return fmt.Errorf("%w: it belongs to another cluster, with the id %.64q; choose another prefix, or continue "+
 			"that cluster with gregor restore", objectstore.ErrRejected, o.ClusterID)
+	case r.Marker != "":
+		if err := g.checkGeneration(ctx, r); err != nil {
+			return err
+		}
 	}
 	err = objectstore.Probe(ctx, g.c.Store, strconv.Itoa(int(g.c.NodeID)))
 	if g.seen.Load() && !errors.Is(err, objectstore.ErrRejected) {

@@ -5,7 +5,8 @@
 // node that does not find the marker is looking at another store, or at an empty mount point.
 //
 // A Guard reads the owner object around every change. After TakeOver, no Put of the former owner succeeds and it starts
-// no Delete. A request that was already on its way may still arrive.
+// no Delete. A request that was already on its way may still arrive. An outdated copy of the cluster's own data is
+// fenced in the same way; see generation.go.
 //
 // Guard.connecting is the only lock. It is held over calls to the store and the metadata, while a node connects.
 package owner

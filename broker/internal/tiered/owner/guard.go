@@ -37,8 +37,10 @@ type Guard struct {
 	c Config
 	// connecting is a lock that a context can give up on.
 	connecting chan struct{}
-	token      atomic.Pointer[string] // nil until connect succeeds
+	claimed    atomic.Pointer[record] // nil until connect succeeds
 	seen       atomic.Bool            // this node has used the store at this location before
+	generation atomic.Int64           // the metadata has at least this one
+	changed    atomic.Bool            // the store has changed since the generation was raised
 	outage     atomic.Pointer[outage]
 }
 
@@ -70,7 +72,8 @@ func (g *Guard) isMistake(err error) bool {
 	return errors.Is(err, objectstore.ErrRejected) || errors.Is(err, errNoMarker)
 }
 
-// Run checks the store until the context ends, so that Outage is current on a node that has nothing to copy.
+// Run checks the store until the context ends, so that Outage is current on a node that has nothing to copy. It
+// raises the generation after changes.
 func (g *Guard) Run(ctx context.Context) {
 	for {
 		wait := checkInterval
@@ -81,7 +84,9 @@ func (g *Guard) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-time.After(wait):
-			_ = g.Check(ctx) // Outage reports it
+			if g.Check(ctx) == nil && g.changed.Load() {
+				g.raiseGeneration(ctx)
+			}
 		}
 	}
 }
@@ -121,28 +126,32 @@ func (g *Guard) record(err error) {
 }
 
 func (g *Guard) verify(ctx context.Context) error {
-	token := g.token.Load()
-	if token == nil {
+	claimed := g.claimed.Load()
+	if claimed == nil {
 		select {
 		case g.connecting <- struct{}{}:
 			defer func() { <-g.connecting }()
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		token = g.token.Load()
+		claimed = g.claimed.Load()
 	}
-	if token == nil {
+	if claimed == nil {
 		found, err := g.connect(ctx)
 		if err == nil {
-			g.token.Store(&found)
+			g.raiseGeneration(ctx)
+			g.claimed.Store(found)
 		}
 		return err
 	}
 	o, err := Read(ctx, g.c.Store)
-	if errors.Is(err, objectstore.ErrNotFound) {
-		g.token.Store(nil) // the marker decides whether the owner object is written again
-	} else if err == nil && !g.owns(o, *token) {
+	switch {
+	case errors.Is(err, objectstore.ErrNotFound):
+		g.claimed.Store(nil) // the marker decides whether the owner object is written again
+	case err == nil && !g.owns(o, claimed.Token):
 		return takenOver(o)
+	case err == nil:
+		return g.checkGeneration(ctx, claimed)
 	}
 	return err
 }
@@ -152,6 +161,7 @@ func (g *Guard) change(ctx context.Context, apply func() error) error {
 	if err := g.Check(ctx); err != nil {
 		return err
 	}
+	defer g.changed.Store(true)
 	if err := apply(); err != nil {
 		return err
 	}

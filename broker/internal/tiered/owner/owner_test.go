@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/objectstore"
@@ -190,4 +191,43 @@ func TestFullStoreAllowsDeletionsAfterRestart(t *testing.T) {
 		return map[memstore.Op]memstore.Fault{memstore.Put: memstore.Fail}[op]
 	})
 	must(t, start(t, c).Delete(t.Context(), "segment"))
+}
+
+// backUp returns a cluster with a copy of the metadata of c.
+func backUp(t *testing.T, c Config) Config {
+	backup := newCluster(t, c.Store)
+	data, _, err := c.Tree.Get(t.Context(), Node)
+	must(t, errors.Join(err, metatree.Ensure(t.Context(), backup.Tree, Node, data)))
+	return backup
+}
+
+func TestOlderCopyOnlyReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		c := newCluster(t, store)
+		wantFenced := func(g *Guard) error {
+			t.Helper()
+			err := g.Delete(t.Context(), "segment")
+			if _, readErr := objectstore.ReadAll(t.Context(), g, "segment", 1); err == nil || readErr != nil {
+				t.Fatalf("deleting: %v; reading: %v", err, readErr)
+			}
+			return err
+		}
+		peer := start(t, c.node(1, store))
+		beforeStart, original := backUp(t, c), start(t, c)
+		go original.Run(t.Context())
+		beforeChange := backUp(t, c)
+		must(t, put(t, original, "segment"))
+		wantFenced(start(t, beforeStart))
+		time.Sleep(2 * checkInterval)
+		stale := start(t, beforeChange)
+		advice := wantFenced(stale).Error()
+		must(t, errors.Join(original.Check(t.Context()), peer.Check(t.Context())))
+
+		start(t, backUp(t, c)) // a current copy cannot be told from a restart, but only one of the two goes on
+		wantFenced(original)
+
+		must(t, store.Delete(t.Context(), regexp.MustCompile(markerPrefix+`[\w.]+`).FindString(advice)))
+		must(t, put(t, stale, "segment"))
+	})
 }

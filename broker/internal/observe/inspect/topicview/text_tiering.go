@@ -13,6 +13,9 @@ import (
 const smallSegment = 64 << 20
 
 func describeRemote(u status.Usage) string {
+	if u.Failing > 0 && u.Segments == 0 && u.PendingBytes == 0 { // as without a store, or without its metadata
+		return "What the remote store holds is unknown."
+	}
 	return fmt.Sprintf("The remote store holds %s in %s, and %s.",
 		prose.Bytes(u.Bytes), prose.Count(u.Segments, "segment"), u.Backlog())
 }

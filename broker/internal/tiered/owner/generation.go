@@ -1,0 +1,62 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+
+	"gregor/broker/internal/tiered/objectstore"
+	"gregor/broker/meta"
+)
+
+// A copy of a data directory has the cluster's token too. The generation tells that it is out of date. It is raised
+// first in the metadata and then in the store, so the store is never ahead of the cluster that uses it. It has an
+// object of its own, because rewriting the owner object could undo a TakeOver.
+
+func (r *record) generationKey() string { return r.Marker + ".generation" }
+
+func (g *Guard) checkGeneration(ctx context.Context, r *record) error {
+	data, err := objectstore.ReadAll(ctx, g.c.Store, r.generationKey(), 64)
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	stored, err := strconv.ParseInt(string(data), 10, 64)
+	if err != nil {
+		return fmt.Errorf("%s is damaged; delete it", r.generationKey())
+	}
+	if stored <= max(r.Generation, g.generation.Load()) {
+		return nil
+	}
+	current, _, err := g.readRecord(ctx) // another node may have raised it
+	if err != nil {
+		return err
+	}
+	if g.generation.Store(current.Generation); stored <= current.Generation {
+		return nil
+	}
+	return fmt.Errorf("another copy of this cluster's data has used the store since this one did, so this one only "+
+		"reads it; continue from the store with gregor restore, or, to give up what the other copy has stored, stop "+
+		"that for good and delete the object %s", r.generationKey())
+}
+
+// raiseGeneration must follow a successful check. If it fails, Run calls it again; the store stays usable meanwhile,
+// or a full disk or store could never be emptied.
+func (g *Guard) raiseGeneration(ctx context.Context) {
+	g.changed.Store(false)
+	r, version, err := g.readRecord(ctx)
+	if err == nil {
+		r.Generation += 1 + rand.Int64N(1<<20) // two copies that start together must not stay level
+		err = g.c.Tree.Multi(ctx, meta.SetOp(Node, r.encode(), version))
+	}
+	if err == nil {
+		g.generation.Store(r.Generation)
+		err = objectstore.PutBytes(ctx, g.c.Store, r.generationKey(), strconv.AppendInt(nil, r.Generation, 10))
+	}
+	if err != nil {
+		g.changed.Store(true)
+	}
+}
