@@ -157,7 +157,7 @@ func (l *Log) removeTierMark() error {
 // markKafkasTier marks a log of which Apache Kafka has deleted copied segments. Kafka goes by the topic's setting, and
 // keeps the leader epochs of the remote records.
 func (r *recovery) markKafkasTier(logStart int64) error {
-	if r.tierMark.Load() != nil || !tierlog.Enabled(r.cfg.Load()) || len(r.stored) == 0 {
+	if r.tierMark.Load() != nil || !tierlog.Enabled(&r.cfg.Load().tierSetting) || len(r.stored) == 0 {
 		return nil
 	}
 	start, base := max(logStart, r.stored[0].Start), r.list[0].base
