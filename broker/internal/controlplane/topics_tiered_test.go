@@ -1,6 +1,8 @@
 package controlplane_test
 
 import (
+	"bytes"
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +13,8 @@ import (
 	"gregor/broker"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/broker/meta"
 )
 
 const tieredKey = "remote.storage.enable"
@@ -74,4 +78,39 @@ func TestTieringNeedsEveryBroker(t *testing.T) {
 		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{7}}}}}
 	moved := kafkatest.Do[*kmsg.AlterPartitionAssignmentsResponse](c, 0, move)
 	kafkatest.WantCode(t, "reassignment", moved.ErrorCode, kerr.InvalidReplicaAssignment)
+}
+
+// olderRelease registers a broker as one from before tiered storage.
+type olderRelease struct{ *brokertest.Session }
+
+func (o olderRelease) Multi(ctx context.Context, ops ...meta.Op) error {
+	ops = slices.Clone(ops)
+	for i, op := range ops {
+		if strings.HasPrefix(op.Path(), "/brokers/ids/") && len(op.Data()) > 0 {
+			ops[i] = meta.CreateOp(op.Path(), bytes.ReplaceAll(op.Data(), []byte(`"tiered`), []byte(`"other`)), meta.Ephemeral)
+		}
+	}
+	return o.Session.Multi(ctx, ops...)
+}
+
+func TestOlderBrokerNeverLeadsTieredPartitions(t *testing.T) {
+	c := brokertest.StartCluster(t, 2, tieredtest.Settings(t.TempDir())...)
+	c.CreateTopic("alone", []int32{1}, tieredKey, "true", "unclean.leader.election.enable", "true")
+	c.CreateTopic("both", []int32{1, 0}, tieredKey, "true")
+	c.CreateTopic("plain", []int32{1, 0})
+	c.Brokers[1].Stop()
+	c.WaitForISR("plain", 0, 0)
+	c.Brokers[1] = brokertest.NewMember(t, olderRelease{c.ZooKeeper.Session()}, broker.Config{}, c.Dirs[1],
+		"broker.id", "1").MustStart()
+	c.WaitForISR("plain", 0, 0, 1)
+	if alone, both := c.State("alone", 0), c.State("both", 0); alone.Leader != -1 || !slices.Equal(both.ISR, []int32{0}) {
+		t.Errorf("the older broker leads or is in sync: %+v, %+v", alone, both)
+	}
+	grown := kafkatest.Do[*kmsg.CreatePartitionsResponse](c.Controller().Dial(), 3, kafkatest.CreatePartitionsRequest("both", 2))
+	kafkatest.WantCode(t, "more partitions", grown.Topics[0].ErrorCode, kerr.InvalidConfig)
+
+	c.Brokers[1].Stop()
+	c.Start(1, broker.Config{}, "remote.log.storage.system.enable", "false") // this release may, even without a store
+	c.WaitForISR("both", 0, 0, 1)
+	c.Leader("alone", 0)
 }

@@ -204,7 +204,7 @@ func (t *term) nextISR(
 		return nil, kerr.UnknownTopicOrPartition
 	}
 	current := topic.states[in.Partition]
-	next, eligible := t.proposedISR(r, in, t.offline(&topic.Topic, in.Partition), c.Brokers)
+	next, eligible := t.proposedISR(r, in, slices.Concat(c.Offline, t.offline(&topic.Topic, in.Partition)), c.Brokers)
 	stalled := c.Stalled(*current, next) // they would be removed again at once
 	recovering := in.LeaderRecoveryState != 0
 	switch {

@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/controller"
+	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
@@ -130,11 +131,25 @@ func (t *term) statuses() map[int32]election.Status {
 }
 
 func (t *term) conditions(brokers map[int32]election.Status, topic *config.Topic, offline []int32) election.Conditions {
+	if topic.Remote.Enabled {
+		offline = slices.Concat(offline, t.withoutTieredLogs())
+	}
 	return election.Conditions{
 		Brokers: brokers, Disks: t.health.Troubled(), Unreached: t.health.Unreached(),
 		Offline: offline, Legacy: *t.legacy.Load(),
 		MinISR: int(topic.MinInsyncReplicas), Unclean: topic.UncleanElection, OldFormat: topic.Magic < 2,
 	}
+}
+
+// withoutTieredLogs returns the live brokers that would take their first local segment for the log start. As leaders
+// they would pass it on, and all that is only in the remote store would be deleted.
+func (t *term) withoutTieredLogs() (ids []int32) {
+	for _, b := range t.live.Load().Brokers {
+		if !slices.Contains(b.Node.Capabilities, topics.TieredLogsCapability) {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
 }
 
 // cached is a partition as the catalog has it. That is enough to tell whether there is work to do, but what is written

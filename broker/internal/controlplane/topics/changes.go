@@ -80,6 +80,11 @@ func (a *Admin) grow(
 	if err := a.checkRemoteMetadata(name, kerr.InvalidPartitions, "add partitions"); err != nil {
 		return err
 	}
+	if t.Config().Remote.Enabled {
+		if err := a.checkClusterTiers(ctx, name); err != nil {
+			return err
+		}
+	}
 	if err := a.replicas.FinishGrow(t); err != nil {
 		return err
 	}

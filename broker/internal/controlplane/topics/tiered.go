@@ -20,6 +20,9 @@ import (
 // TieredCapability is what a broker with a remote store registers; see meta.BrokerNode.
 const TieredCapability = "tiered"
 
+// TieredLogsCapability is registered, with or without a store, by a broker that knows of records below its first segment.
+const TieredLogsCapability = "tiered-logs"
+
 func invalidTiering(format string, args ...any) error {
 	return kafkaerr.New(kerr.InvalidConfig, format, args...)
 }
