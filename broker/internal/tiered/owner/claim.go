@@ -170,6 +170,6 @@ func (g *Guard) owns(o Owner, token string) bool {
 }
 
 func takenOver(o Owner) error {
-	return fmt.Errorf("%w, so this one copies and deletes nothing; move the clients to cluster %.64q",
-		ErrTakenOver, o.ClusterID)
+	return fmt.Errorf("%w, so this one copies and deletes nothing; move the clients to cluster %.64q, or, to undo "+
+		"the restore, stop that cluster for good and delete the object %s", ErrTakenOver, o.ClusterID, Key)
 }

@@ -171,6 +171,12 @@ func TestTakeOverDuringPut(t *testing.T) {
 			t.Errorf("the old cluster is not fenced: %v", err)
 		}
 	}
+
+	must(t, store.Delete(t.Context(), Key)) // the way back
+	must(t, put(t, start(t, old), "segment"))
+	if err := put(t, start(t, restored), "segment"); !errors.Is(err, ErrTakenOver) {
+		t.Errorf("the restored cluster is not fenced: %v", err)
+	}
 }
 
 func TestStoredFormat(t *testing.T) {
