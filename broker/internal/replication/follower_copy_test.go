@@ -46,6 +46,10 @@ func (s *source) nextFetch(offset int64) *call {
 				{Topic: s.topic, Partitions: []kmsg.ListOffsetsResponseTopicPartition{r}},
 			}})
 		case *kmsg.OffsetForLeaderEpochRequest:
+			if len(req.Topics) == 0 {
+				c.send(new(kmsg.OffsetForLeaderEpochResponse))
+				continue
+			}
 			c.send(&kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{
 				{Topic: s.topic, Partitions: []kmsg.OffsetForLeaderEpochResponseTopicPartition{s.epochEnd(req)}},
 			}})

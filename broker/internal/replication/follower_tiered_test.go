@@ -5,8 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
@@ -164,4 +166,20 @@ func TestEveryReplicaLosesItsMarkWhenTieringIsTurnedOff(t *testing.T) {
 		})
 	}
 	c.wantServedBy(2, 8)
+}
+
+func TestATieredReplicaKeepsItsStartUnderALeaderWithoutTiering(t *testing.T) {
+	run(t, func(h *harness) {
+		s := newSource(h, "a", nil)
+		tiered := h.replicas.Catalog().ByName("a")
+		h.must(h.replicas.Configure(tiered, map[string]string{"remote.storage.enable": "true"}))
+		s.start, s.end = 10, 20
+		s.send(10, 10, 20)
+		s.start, s.end = 30, 40
+		s.nextFetch(20).reply(part{topic: "a", err: kerr.OffsetOutOfRange})
+		s.nextFetch(20)
+		if start := tiered.Partition(0).Log.StartOffset(); start != 0 || !strings.Contains(h.logged.String(), "topic is tiered") {
+			h.t.Errorf("the log starts at %d, or the reason is not logged", start)
+		}
+	})
 }

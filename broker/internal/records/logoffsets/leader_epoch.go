@@ -19,6 +19,7 @@ func (h *Handler) handleOffsetForLeaderEpoch(
 	_ context.Context, req api.Request, r *kmsg.OffsetForLeaderEpochRequest,
 ) kmsg.Response {
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()
+	replica.ConfirmSeeds(&r.UnknownTags, &resp.UnknownTags)
 	fromBroker := req.May(api.ClusterAction, api.Cluster())
 	for i := range r.Topics {
 		in := &r.Topics[i]

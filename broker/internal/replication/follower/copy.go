@@ -184,6 +184,9 @@ func (c *copier) begin(ctx context.Context) (err error) {
 	if c.start, c.end, err = c.leaderRange(ctx); err != nil {
 		return err
 	}
+	if err := c.checkLeaderStart(ctx, c.p, c.start); err != nil {
+		return err
+	}
 	if c.seed, err = c.askSeed(ctx); err != nil {
 		return err
 	}

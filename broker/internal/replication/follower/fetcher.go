@@ -48,6 +48,7 @@ type fetcher struct {
 
 	// The rest belongs to the goroutine of run.
 	conn        *peers.Conn // nil while there is none
+	leaderTiers *bool       // nil until the leader has been asked on conn
 	reconnect   fetchclient.Backoff
 	session     fetchclient.Session[*partition]
 	buffer      fetchclient.Buffer
@@ -246,7 +247,7 @@ func (f *fetcher) connect(ctx context.Context) (err error) {
 func (f *fetcher) disconnect() {
 	if f.conn != nil {
 		_ = f.conn.Close() // nothing of it is needed any more
-		f.conn = nil
+		f.conn, f.leaderTiers = nil, nil
 	}
 	f.session.Restart()
 	f.hurry = true

@@ -121,7 +121,13 @@ func (f *fetcher) returnToRange(ctx context.Context, partitions []*partition) er
 	}
 	for _, p := range partitions {
 		start, end := starts.of(p), ends.of(p)
-		switch err := errors.Join(start.err, end.err); {
+		err := errors.Join(start.err, end.err)
+		if err == nil && p.At.Offset < start.offset {
+			err = f.checkLeaderStart(ctx, p, start.offset)
+		}
+		switch {
+		case errors.As(err, new(connectionError)):
+			return err
 		case err != nil:
 			f.fail(p, err)
 		case p.At.Offset < start.offset && p.keepsOldState() && p.Log.StartOffset() < p.At.Offset:

@@ -39,7 +39,11 @@ func (f *fetcher) handleResponse(ctx context.Context, resp *kmsg.FetchResponse) 
 				p.leaderHigh.Store(r.HighWatermark)
 				f.startCopier(ctx, p)
 			default:
-				p.leaderStart = r.LogStartOffset
+				if err := f.checkLeaderStart(ctx, p, r.LogStartOffset); err == nil {
+					p.leaderStart = r.LogStartOffset
+				} else if !errors.Is(err, errLeaderCannotTier) {
+					return err
+				}
 				p.leaderHigh.Store(r.HighWatermark)
 				writes = append(writes, write{p, r.RecordBatches, r.HighWatermark, first})
 			}

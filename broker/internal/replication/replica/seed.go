@@ -16,8 +16,22 @@ import (
 // an unclean election, and is there while the store is not.
 const seedTag = 0x6774
 
-// AskForSeed adds the query to the tagged fields of a request's partition.
+// AskForSeed adds the query to the tagged fields of a request's partition. In those of the request itself, it only
+// asks whether the broker knows tiered storage.
 func AskForSeed(tags *kmsg.Tags) { tags.Set(seedTag, []byte{}) }
+
+// ConfirmSeeds replies to AskForSeed in the tagged fields of a request itself.
+func ConfirmSeeds(request, response *kmsg.Tags) {
+	if KnowsSeeds(request) {
+		response.Set(seedTag, []byte{})
+	}
+}
+
+// KnowsSeeds reports whether the tagged fields of a request or response show that its sender knows tiered storage.
+func KnowsSeeds(tags *kmsg.Tags) bool {
+	_, found := findSeedTag(tags)
+	return found
+}
 
 // ServeSeed replies to a follower's query, if the request has one and some records of p are only in the remote store.
 // p must lead under the given epoch.
