@@ -59,7 +59,11 @@ func (t tier) Expired(ctx context.Context, ms, bytes int64, roll bool) (int64, e
 	if err != nil {
 		return closed, err // a disk that is too full for a roll needs the others deleted all the more
 	}
-	return below, nil
+	if _, afterMs := l.rollLimits(); roll && q.end.pos > 0 && q.now > afterMs {
+		q.gone = len(*q.list)
+		_, err = q.start() // rolls; the records of a quiet partition would otherwise not reach the store
+	}
+	return below, err
 }
 
 func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err error) {

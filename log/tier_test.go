@@ -281,6 +281,18 @@ func TestLocalRetentionRollsAnIdleSegment(t *testing.T) {
 	}
 }
 
+func TestAQuietTieredLogRollsAfterSegmentMs(t *testing.T) {
+	p := newTestLog(t, func(o *Options) { o.Config.SegmentMs = 1500 })
+	p.run(1, 10, 0)
+	for second, want := range []int{1, 2, 2, 2} {
+		p.clock.advance(time.Second)
+		below, err := tierlog.Of(p.Log).Expired(t.Context(), -1, -1, true)
+		if got := len(p.SegmentIDs()); got != want || below != 0 || err != nil {
+			t.Errorf("after %d s: %d segments, expired below %d: %v", second+1, got, below, err)
+		}
+	}
+}
+
 func FuzzTierMark(f *testing.F) {
 	f.Add([]byte("1\n0\n2\n0 1\n4 9\n"))
 	f.Add([]byte("\ufeff1\r\n0\r\n0\r\n"))

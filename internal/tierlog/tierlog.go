@@ -23,7 +23,7 @@ type Tier interface {
 	Unmark() error
 
 	// Expired returns the offset below which the closed segments exceed the given local retention; -1 is no limit.
-	// With roll, an active segment that exceeds it too is closed, so that it can be copied.
+	// With roll, an active segment that exceeds it too, or segment.ms, is closed, so that it can be copied.
 	Expired(ctx context.Context, ms, bytes int64, roll bool) (below int64, err error)
 	// DeleteCopied deletes the closed, committed segments that end at or below the result of copied, and leaves the
 	// log start where it is. copied is called while the log cannot be truncated, and must not block.
