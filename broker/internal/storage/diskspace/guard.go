@@ -180,8 +180,10 @@ func (g *Guard) run(ctx context.Context) {
 func (d *disk) round(ctx context.Context) (alert bool) {
 	usage, m := d.measure()
 	if alert = usage.Free < m.offload; alert {
-		d.offload(ctx, m.offload-usage.Free)
-		usage, m = d.measure()
+		more := d.offload(ctx, m.offload-usage.Free)
+		if usage, m = d.measure(); more && usage.Free < m.delete {
+			return true // no record is given up for space that copies will free
+		}
 	}
 	d.makeRoom(ctx, usage, m)
 	return alert || d.stopped.Load() || usage.Free < m.delete

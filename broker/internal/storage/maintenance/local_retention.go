@@ -23,6 +23,14 @@ const KeepBehindRemote log.Verdict = "remote_segment"
 // records of a replica, without a gap from its local start; it must not block. SetCopied must be called before Start.
 func (m *Manager) SetCopied(copied func(*replica.Partition) int64) { m.copied = copied }
 
+// SetConfirming sets the function behind Confirming. It must be called before Start.
+func (m *Manager) SetConfirming(confirming func(*replica.Partition) bool) { m.confirming = confirming }
+
+// Confirming reports whether Copied is about to return a segment of p, once the store has confirmed its copy.
+func (m *Manager) Confirming(p *replica.Partition) bool {
+	return m.confirming != nil && m.confirming(p)
+}
+
 // CheckLocalRetention deletes the local segments that were only waiting for their copy.
 func (m *Manager) CheckLocalRetention() { m.localDue.notify() }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/broker/config"
@@ -25,13 +26,15 @@ type Manager struct {
 	policies       *policies
 	keepers        []Keeper
 	copied         func(*replica.Partition) int64 // nil without a remote store
+	confirming     func(*replica.Partition) bool
 	cleaner        *cleaner
 	checks         checks
 	schedules      schedules
 	topicsChanged  signal
 	retentionDue   signal
-	localDue       signal           // segments were copied to the remote store
-	sweepDue       signal           // segments were deleted outside a check
+	localDue       signal // segments were copied to the remote store
+	sweepDue       signal // segments were deleted outside a check
+	retentionBegun atomic.Bool
 	retentionAlarm loglimit.Limiter // segments cannot be deleted
 
 	started chan struct{}

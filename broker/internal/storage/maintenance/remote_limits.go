@@ -19,12 +19,15 @@ type RemoteLimits struct {
 	Schedule string
 }
 
+// RetentionBegun reports whether there has been a check, which log.initial.task.delay.ms postpones.
+func (m *Manager) RetentionBegun() bool { return m.retentionBegun.Load() }
+
 // RemoteLimits returns the limits of p when it is at least as late as earliest. The caller keeps last between calls.
 // As for local segments, the first call makes up for a missed run, and a new schedule waits for its next one.
 func (m *Manager) RemoteLimits(p *replica.Partition, earliest time.Time, last *RemoteLimits) RemoteLimits {
 	conf, paused := m.policies.state(p.Topic)
 	next := RemoteLimits{Retention: Limits(conf), Apply: true, AsOf: earliest, Schedule: conf.RetentionSchedule}
-	if paused || m.protect(p, conf, next.Retention) != next.Retention {
+	if paused || !m.RetentionBegun() || m.protect(p, conf, next.Retention) != next.Retention {
 		return RemoteLimits{}
 	}
 	if next.Schedule != "" {

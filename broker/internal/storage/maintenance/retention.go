@@ -62,6 +62,7 @@ func (m *Manager) runRetention(ctx context.Context) {
 
 // retain checks all partitions once.
 func (m *Manager) retain(ctx context.Context) {
+	m.retentionBegun.Store(true)
 	var due []expiry
 	failures := map[*replica.Partition]error{}
 	defer m.checks.finish(failures)

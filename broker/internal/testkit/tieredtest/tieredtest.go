@@ -27,6 +27,7 @@ func Settings(folder string, more ...string) []string {
 		"remote.log.manager.task.interval.ms", "20",
 		"remote.log.manager.task.retry.backoff.ms", "10",
 		"remote.log.manager.task.retry.backoff.max.ms", "50",
+		"log.initial.task.delay.ms", "0",
 		"log.segment.delete.delay.ms", "0",
 	}, more...)
 }

@@ -50,6 +50,23 @@ func (s *Session) Copy(ctx context.Context) (copied bool, err error) {
 	return true, nil
 }
 
+// CopyAgain gives up a finished segment that the store has lost, if this log still has all its records. It reports
+// whether the segment is no longer listed.
+func (s *Session) CopyAgain(ctx context.Context, lost segments.Segment, cause error) bool {
+	return s.Claimed() && s.change(ctx, func(state *plan.State) ([]segments.Record, error) {
+		p := state.Remote.Partition
+		if !state.Remote.IsFinished(lost) {
+			return nil, nil
+		}
+		if !state.Copy || max(lost.Start, state.Start) < state.LocalStart {
+			return nil, cause
+		}
+		s.shared.Logger.Error("the store has lost a segment, which is copied again; check its lifecycle rules",
+			"topic", p.Topic, "partition", p.Index, "first_offset", lost.Start, "error", cause)
+		return []segments.Record{p.Update(lost, segments.DeleteStarted)}, nil
+	}) == nil
+}
+
 // attempt is one copy of a segment. It is also the body of the upload.
 type attempt struct {
 	*Session

@@ -59,8 +59,13 @@ func (s *Session) claim(state *plan.State) ([]segments.Record, error) {
 	if err := s.checkSameLog(state); err != nil {
 		return nil, err
 	}
+	first := !s.sameLog.Swap(true)
 	err := s.moveStart(state, state.InheritedStart(s.epoch))
-	s.diverged = state.Diverged()
+	if s.diverged = state.Diverged(); first && len(s.diverged) > 0 && !state.Purge {
+		s.shared.Logger.Warn("the store has records that this log lost with its directory or in an unclean election; "+
+			"consumers do not see them, and they stay until retention passes them", "topic", state.Remote.Partition.Topic,
+			"partition", state.Remote.Partition.Index, "segments", len(s.diverged), "first_offset", s.diverged[0].Start)
+	}
 	return nil, err
 }
 
@@ -119,6 +124,7 @@ func (s *Session) findGap(state *plan.State) error {
 	if s.intact = from >= next; s.intact {
 		return nil
 	}
-	return fmt.Errorf("offsets %d to %d are neither on this broker nor recorded in the store, so consumers wait there; "+
-		"to skip them, delete the records below %d", from, next-1, next)
+	return fmt.Errorf("offsets %d to %d are neither on this broker nor listed in __remote_log_metadata, so consumers "+
+		"wait there; if that topic has lost records, gregor restore finds the segments in the store again; only to give "+
+		"them up for good, delete the records below %d", from, next-1, next)
 }

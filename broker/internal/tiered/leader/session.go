@@ -58,6 +58,7 @@ type Session struct {
 	epoch   int32
 
 	changing chan struct{} // a lock that a context can give up on
+	sameLog  atomic.Bool
 	claimed  atomic.Bool
 	diverged []segments.Segment // set before claimed
 
@@ -86,6 +87,9 @@ func NewRemover(shared *Shared, j Journal) *Session {
 
 // Claimed reports whether no earlier session can change the metadata any more, so that the journal is current.
 func (s *Session) Claimed() bool { return s.claimed.Load() }
+
+// SameLog reports whether the recorded segments are known to be copies of this log. That takes no write.
+func (s *Session) SameLog() bool { return s.sameLog.Load() }
 
 // state looks at the log after the metadata was read. A session that has ended therefore never acts on a version that
 // its successor has written.

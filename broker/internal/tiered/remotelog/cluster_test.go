@@ -38,6 +38,20 @@ func TestNextLeaderContinuesWithinItsOwnSegment(t *testing.T) {
 	awaitObjects(t, store, 0, 10, 20)
 }
 
+func TestFollowerOffloadsASegmentThatWasCopiedInManyPieces(t *testing.T) {
+	t.Parallel()
+	q, _ := startCluster(t)
+	q.CreateTopic(topic, []int32{0, 1}, tieredtest.TopicConfig()...)
+	leader, follower := q.WaitForISR(topic, 0, 0, 1), q.Brokers[1]
+	for range 70 {
+		tieredtest.Produce(leader, topic, 1)
+		tieredtest.Roll(leader, topic)
+	}
+	tieredtest.Roll(follower, topic)
+	tieredtest.Produce(leader, topic, 1)
+	tieredtest.AwaitLocalStart(follower, topic, 70)
+}
+
 func TestTopicIsDeletedWhileItsOnlyReplicaIsDown(t *testing.T) {
 	t.Parallel()
 	q, store := startCluster(t)

@@ -5,5 +5,5 @@
 //
 // Locks: partition.mu, a leaf.
 //
-// Goroutines: five copier.Queues with their workers, and those of metastore, all ended by [Service.Stop].
+// Goroutines: six copier.Queues with their workers, and those of metastore, all ended by [Service.Stop].
 package remotelog

@@ -30,6 +30,11 @@ type partition struct {
 	session *leader.Session // nil if the replica only reads
 	ended   atomic.Bool
 	wanted  atomic.Bool // a reader has missed a segment
+	// afterPurge says that an earlier role of the replica has purged.
+	afterPurge bool
+
+	confirmed   atomic.Pointer[confirmation]
+	unconfirmed atomic.Bool // local retention has asked for more
 
 	mu         sync.Mutex
 	work       leader.Work
@@ -81,7 +86,7 @@ func (s *Service) newPartition(r *replica.Partition, previous *partition) *parti
 	p := &partition{Tier: tierlog.Of(r.Log), service: s, replica: r, role: roleOf(r), since: time.Now()}
 	p.id = segments.Partition{Topic: r.Topic.Name, TopicID: r.Topic.ID, Index: r.Index}
 	if p.journal = s.metadata.Open(p.id); previous != nil {
-		p.journal = previous.journal
+		p.journal, p.afterPurge = previous.journal, previous.role.purges || previous.afterPurge
 	}
 	if p.role.leads && (p.role.enabled || p.role.purges) {
 		p.session = leader.New(&s.shared, p.journal, p, p.role.epoch)

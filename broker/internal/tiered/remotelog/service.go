@@ -54,12 +54,13 @@ type Service struct {
 	shared   leader.Shared
 
 	// Each kind of work has its queue, so that neither the store nor a coordinator that hangs stops the others.
-	reviews, copies, deletions, polls, announcements *copier.Queue[*partition]
+	reviews, copies, confirmations, deletions, polls, announcements *copier.Queue[*partition]
 
 	partitions    atomic.Pointer[map[*replica.Partition]*partition] // replaced by the plan of reviews
 	topicsChanged atomic.Bool
 	startsMoved   atomic.Bool
 	removers      map[segments.Partition]*partition // belongs to the plan of deletions
+	wasAway       bool                              // the store was, at the last plan of confirmations
 	failures      [steps]atomic.Int64
 	alarm         loglimit.Limiter
 }
@@ -85,6 +86,8 @@ func New(c Config) *Service {
 	s.reviews = build(queue{Plan: s.planReviews, Step: s.review, MaxBackoff: time.Second}, func() int { return reviewers })
 	s.copies = build(queue{Plan: s.planCopies, Step: s.copy, Progress: c.Maintenance.CheckLocalRetention},
 		func() int { return c.Current().Remote.CopierThreads })
+	s.confirmations = build(queue{Plan: s.planConfirmations, Step: s.confirm, Progress: c.Maintenance.CheckLocalRetention},
+		func() int { return c.Current().Remote.CopierThreads })
 	s.deletions = build(queue{Plan: s.planDeletions, Step: s.delete},
 		func() int { return c.Current().Remote.ExpirationThreads })
 	s.polls = build(queue{Plan: s.poll}, one)
@@ -93,7 +96,7 @@ func New(c Config) *Service {
 }
 
 func (s *Service) queues() []*copier.Queue[*partition] {
-	return []*copier.Queue[*partition]{s.reviews, s.copies, s.deletions, s.polls, s.announcements}
+	return []*copier.Queue[*partition]{s.reviews, s.copies, s.confirmations, s.deletions, s.polls, s.announcements}
 }
 
 // Start starts the work. Like Register, it does nothing for a nil Service.

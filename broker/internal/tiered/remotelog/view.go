@@ -38,21 +38,14 @@ func (s *Service) Refresh(r *replica.Partition) {
 	}
 }
 
-// CopiedBelow returns the offset below which the local segments of a replica may be deleted. It is 0 while this broker
-// cannot be sure of the metadata, or cannot reach the store.
-func (s *Service) CopiedBelow(r *replica.Partition) int64 {
-	p := s.find(r)
-	if _, outage := s.config.Store.Outage(); p == nil || outage != nil {
-		return 0
-	}
-	return p.copiedBelow()
-}
-
-func (p *partition) copiedBelow() int64 {
+// recordedBelow returns the first local offset that is not recorded as copied, or 0 unless the view is current.
+func (p *partition) recordedBelow() int64 {
 	known := p.journal.Known()
 	current := known.Err == nil && !known.At.Before(p.since)
 	if p.session != nil {
-		current = p.session.Claimed()
+		// A full disk must be able to make room before it can store the claim. Only a purge could be in flight, and
+		// take away a copy above the log start.
+		current = p.session.Claimed() || current && p.session.SameLog() && !p.afterPurge
 	}
 	v, err := p.view()
 	if !current || err != nil || v.Deleted || !p.role.enabled || p.Err() != nil {
@@ -93,7 +86,7 @@ func (s *Service) Status(r *replica.Partition) (status Status) {
 	if p.role.enabled {
 		status.PendingBytes, status.PendingSegments, status.PendingSince = p.work.Bytes, p.work.Segments, p.work.Since
 	}
-	status.Err = cmp.Or(p.errs[reviewing], p.errs[copying], p.errs[deleting], p.work.Gap, known.Err)
+	status.Err = cmp.Or(p.errs[reviewing], p.errs[copying], p.errs[confirming], p.errs[deleting], p.work.Gap, known.Err)
 	return status
 }
 

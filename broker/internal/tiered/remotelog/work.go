@@ -17,6 +17,7 @@ import (
 const (
 	reviewing = iota
 	copying
+	confirming
 	deleting
 	steps
 )
@@ -44,7 +45,9 @@ func (s *Service) planReviews(context.Context) []*partition {
 		if s.config.CheckpointStarts() != nil {
 			s.startsMoved.Store(true)
 		}
-		s.config.Maintenance.CheckRetention()
+		if s.config.Maintenance.RetentionBegun() {
+			s.config.Maintenance.CheckRetention()
+		}
 	}
 	return s.leaders(func(p *partition) bool {
 		return !p.session.Claimed() || p.errs[reviewing] != nil || p.reviewed != p.outline() ||
@@ -68,7 +71,7 @@ func (s *Service) review(ctx context.Context, p *partition) copier.Outcome {
 	if work.Copy && !before.Copy {
 		s.copies.Check()
 	}
-	if !claimed && p.session.Claimed() {
+	if !claimed && p.session.SameLog() {
 		s.config.Maintenance.CheckLocalRetention()
 	}
 	return s.outcome(ctx, p, reviewing, false, err)
@@ -123,9 +126,10 @@ func (s *Service) outcome(ctx context.Context, p *partition, step int, advanced 
 	s.failures[step].Add(1)
 	if (step != reviewing || time.Since(p.since) > startPatience) && s.alarm.Allow() {
 		s.config.Logger.Error([steps]string{
-			reviewing: "tiered storage cannot work on a partition, whose segments stay on the disk",
-			copying:   "segments cannot be copied to the store, and stay on the disk",
-			deleting:  "segments cannot be deleted from the store yet",
+			reviewing:  "tiered storage cannot work on a partition, whose segments stay on the disk",
+			copying:    "segments cannot be copied to the store, and stay on the disk",
+			confirming: "copies cannot be found in the store, so their segments stay on the disk",
+			deleting:   "segments cannot be deleted from the store yet",
 		}[step], "topic", p.id.Topic, "partition", p.id.Index, "error", err)
 	}
 	return copier.Failed
@@ -146,12 +150,12 @@ func (s *Service) poll(ctx context.Context) []*partition {
 		waits := p.session == nil && p.role.enabled && p.newest() < p.outline().closed-1
 		if p.wanted.Swap(false) || waits || known.Err != nil || known.At.Before(p.since) ||
 			time.Since(known.At) >= s.config.Settings.Remote.TaskInterval {
-			journals, copied[p] = append(journals, p.journal), p.copiedBelow()
+			journals, copied[p] = append(journals, p.journal), p.recordedBelow()
 		}
 	}
 	s.metadata.Refresh(ctx, journals)
 	for p, before := range copied {
-		if p.finishPurge(); p.copiedBelow() > before {
+		if p.finishPurge(); p.recordedBelow() > before {
 			s.config.Maintenance.CheckLocalRetention()
 		}
 	}
