@@ -44,7 +44,7 @@ func (b *Broker) startTiered(ctx context.Context, s *services) error {
 		CheckpointStarts: b.store.Dirs.CheckpointStarts,
 	}
 	testhook.Visit(ctx, &c, &s.tiered.service, &s.tiered.store, &s.tiered.reader)
-	s.tiered.service = remotelog.New(c)
+	s.tiered.service = remotelog.New(ctx, c)
 	s.tiered.service.Follow(b.replicas)
 	b.maintenance.SetCopied(s.tiered.service.CopiedBelow)
 	b.maintenance.SetConfirming(s.tiered.service.Confirming)

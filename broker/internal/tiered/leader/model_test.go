@@ -92,7 +92,7 @@ func (p *process) call(ctx context.Context, f func() error) error {
 
 func (p *process) travel(ctx context.Context) error {
 	random := randomOf(ctx)
-	time.Sleep(time.Duration(random.Int64N(int64(100 * time.Millisecond))))
+	pause(ctx, 100*time.Millisecond)
 	defer p.world.lock()()
 	p.crashed = p.crashed || !p.world.calm && random.IntN(400) == 0
 	if p.crashed || !p.world.calm && random.IntN(100) == 0 {

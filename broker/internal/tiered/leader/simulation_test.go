@@ -160,10 +160,15 @@ func (w *world) repeat(p *process, step func(context.Context) (bool, error)) {
 	ctx := context.WithValue(context.Background(), randomKey{}, rand.New(rand.NewPCG(w.random.Uint64(), 2)))
 	w.running.Go(func() {
 		for p.Err() == nil {
-			time.Sleep(time.Duration(randomOf(ctx).Int64N(int64(2 * time.Second))))
+			pause(ctx, 2*time.Second)
 			_, _ = step(ctx) // the checks judge the effects
 		}
 	})
+}
+
+// pause takes a random virtual time, which decides the order of the goroutines.
+func pause(ctx context.Context, most time.Duration) {
+	time.Sleep(time.Duration(randomOf(ctx).Int64N(int64(most))))
 }
 
 func (w *world) restart() {

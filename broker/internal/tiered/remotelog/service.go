@@ -2,6 +2,7 @@ package remotelog
 
 import (
 	"cmp"
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/testhook"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/storage/maintenance"
@@ -21,8 +23,8 @@ import (
 const (
 	// maxTick is the longest time until a closed segment is noticed. A small disk cannot wait for the task interval.
 	maxTick = 500 * time.Millisecond
-	// defaultSettle is far above the time after which a store's client gives a request up.
-	defaultSettle = 10 * time.Minute
+	// settle is far above the time after which a store's client gives a request up.
+	settle = 10 * time.Minute
 	// reviewers is how many partitions are reviewed at once. After an election each waits for a commit.
 	reviewers = 8
 )
@@ -43,8 +45,6 @@ type Config struct {
 	NodeID      int32
 	// CheckpointStarts makes the log start offsets durable.
 	CheckpointStarts func() error
-	// Settle is leader.Shared.Settle, or zero for the default.
-	Settle time.Duration
 }
 
 // Service copies and expires the segments of tiered topics.
@@ -66,10 +66,11 @@ type Service struct {
 }
 
 // New returns a service whose coordinator runs. The work on partitions waits for Start.
-func New(c Config) *Service {
+func New(ctx context.Context, c Config) *Service {
 	s := &Service{config: c, metadata: metastore.Start(c.Config)}
+	testhook.Visit(ctx, &s.metadata)
 	s.shared = leader.Shared{
-		Store: c.Store, Settle: cmp.Or(c.Settle, defaultSettle), Broker: c.NodeID, Now: c.Now, Logger: c.Logger,
+		Store: c.Store, Settle: settle, Broker: c.NodeID, Now: c.Now, Logger: c.Logger,
 		Pace: newPacer(func() int64 { return c.Current().Remote.CopyBytesPerSecond }),
 	}
 	s.partitions.Store(new(map[*replica.Partition]*partition))

@@ -1,4 +1,4 @@
-package remotelog_test
+package tiered_test
 
 import (
 	"fmt"

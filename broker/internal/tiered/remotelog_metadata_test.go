@@ -1,4 +1,4 @@
-package remotelog_test
+package tiered_test
 
 import (
 	"encoding/binary"
@@ -28,7 +28,7 @@ import (
 func load(b *brokertest.Broker) (j *metastore.Journal, set *segments.Set) {
 	b.T.Helper()
 	kafkatest.WaitFor(b.T, func() bool { return b.Topic(topic) != nil })
-	j = tieredtest.Service(b).Metadata().Open(segments.Partition{Topic: topic, TopicID: b.Topic(topic).ID})
+	j = brokertest.Part[*metastore.Store](b).Open(segments.Partition{Topic: topic, TopicID: b.Topic(topic).ID})
 	kafkatest.WaitFor(b.T, func() bool { _, err := j.Load(b.T.Context()); return err == nil })
 	return j, j.Known().Set
 }
