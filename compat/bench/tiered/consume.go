@@ -28,10 +28,9 @@ const (
 // compareReads compares a consumer that catches up with bare ranged reads of the same objects.
 func (b *benchmark) compareReads(ctx context.Context, delay time.Duration) error {
 	addr, prefix := b.store.Addr, "read-"+delay.String()
+	proxy := b.store.StartProxy()
+	defer proxy.Stop()
 	if delay > 0 {
-		proxy := b.store.StartProxy()
-		defer proxy.Stop()
-		proxy.SetDelay(delay)
 		addr = proxy.Addr
 	}
 	client, err := minio.NewCore(addr, &minio.Options{
@@ -50,6 +49,7 @@ func (b *benchmark) compareReads(ctx context.Context, delay time.Duration) error
 		if err := errors.Join(t.write(batches+1), t.awaitDeletion(), bare.list(ctx, prefix, batches)); err != nil {
 			return err
 		}
+		proxy.SetDelay(delay)
 		return b.compare(func(tiered bool) ([]float64, error) {
 			pid, read := os.Getpid(), func() error { return bare.read(ctx) }
 			if tiered {

@@ -23,6 +23,7 @@ import (
 type benchmark struct {
 	megabytes, rounds  int
 	load               float64
+	delay              time.Duration
 	only               string
 	cache, dir, gregor string
 	settings           []string
@@ -37,6 +38,7 @@ func main() {
 	flag.IntVar(&b.megabytes, "mb", 1000, "MB that a round reads; a round of the producer writes half as much")
 	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each comparison")
 	flag.Float64Var(&b.load, "load", 50, "MB/s at which the producer's latency is measured")
+	flag.DurationVar(&b.delay, "delay", 30*time.Millisecond, "added to each request in the second comparison of reads")
 	flag.StringVar(&b.only, "only", "", "consume or produce (default: both)")
 	flag.StringVar(&b.cache, "cache", filepath.Join(cache, "gregor-bench"), "folder on a disk for the data")
 	flag.StringVar(&b.gregor, "gregor", "", "gregor binary (default: build it)")
@@ -52,8 +54,8 @@ func main() {
 }
 
 func (b *benchmark) run() (err error) {
-	if b.megabytes < 400 || b.rounds < 1 || b.load < 1 {
-		return errors.New("-mb must be at least 400, to exceed the broker's cache, and -rounds and -load at least 1")
+	if b.megabytes < 400 || b.rounds < 1 || b.load < 1 || b.delay <= 0 {
+		return errors.New("-mb must be at least 400, to exceed the broker's cache, and -rounds, -load and -delay above 0")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -70,7 +72,7 @@ func (b *benchmark) run() (err error) {
 	defer b.store.Stop()
 	fmt.Fprintln(b.table, "figure\tbaseline\ttiered\tratio\t±")
 	if b.only != "produce" {
-		err = errors.Join(b.compareReads(ctx, 0), b.compareReads(ctx, 30*time.Millisecond))
+		err = errors.Join(b.compareReads(ctx, 0), b.compareReads(ctx, b.delay))
 	}
 	if b.only != "consume" {
 		err = errors.Join(err, b.compareProducers(ctx))
@@ -125,11 +127,11 @@ func (b *benchmark) withBroker(
 // compare measures both sides in each round, each first in turn, and prints the medians of the named figures.
 func (b *benchmark) compare(measure func(tiered bool) ([]float64, error), names ...string) error {
 	values := make([][2][]float64, len(names))
+	if err := target.Settle(b.dir); err != nil {
+		return err
+	}
 	for turn := range 2 * b.rounds {
 		side := (turn + turn/2) % 2
-		if err := target.Settle(b.dir); err != nil {
-			return err
-		}
 		figures, err := measure(side == 1)
 		if err != nil {
 			return fmt.Errorf("%s: %w", names[0], err)

@@ -40,7 +40,7 @@ func (b *benchmark) topRate(broker *target.Broker, t *topic) ([]float64, error) 
 		rate = megabytesPerSecond(batches*batchBytes, began)
 		return errors.Join(err, t.awaitDeletion())
 	})
-	return []float64{rate, cpu}, err
+	return []float64{rate, cpu}, errors.Join(err, target.Settle(b.dir))
 }
 
 func (b *benchmark) latency(t *topic) ([]float64, error) {
@@ -54,5 +54,5 @@ func (b *benchmark) latency(t *topic) ([]float64, error) {
 	}
 	t.batches += int64(loop.Count)
 	millis := func(q float64) float64 { return result.Latency.Quantile(q).Seconds() * 1e3 }
-	return []float64{millis(0.5), millis(0.99)}, t.awaitDeletion()
+	return []float64{millis(0.5), millis(0.99)}, errors.Join(t.awaitDeletion(), target.Settle(b.dir))
 }
