@@ -1,0 +1,96 @@
+package tiered
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/compat/harness"
+)
+
+// configs returns the settings of a single broker, or of the nodes of a cluster.
+func (s *site) configs(n int) (all []harness.Config) {
+	var addrs []string
+	for i := range n {
+		all = append(all, s.config("group.initial.rebalance.delay.ms=0"))
+		addrs = append(addrs, all[i].Listen)
+	}
+	for i := 0; n > 1 && i < n; i++ {
+		all[i].Flags = []string{"--cluster", strings.Join(addrs, ",")}
+	}
+	return all
+}
+
+func (s *site) start(configs []harness.Config) (nodes []*harness.Broker) {
+	for _, c := range configs {
+		nodes = append(nodes, harness.Launch(s, c))
+	}
+	for _, b := range nodes {
+		b.AwaitReady(s)
+	}
+	return nodes
+}
+
+func TestRestore(t *testing.T) {
+	for _, size := range []int{1, 3} {
+		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
+			s := newSite(t)
+			old := s.start(s.configs(size))
+			s.create(old[0], 1<<20)
+			s.must(s.produce(s.producer(old[0]), 0, 600))
+			s.awaitRemote(old[0], 300)
+			s.gregor("group", "reset", "g", "--topic", topic, "--to", "600", "-b", old[0].Addr())
+			s.await("a backup", func() bool {
+				out, _ := s.command("restore", s.url, "--dry-run").Output() // it fails while there is none
+				return strings.Contains(string(out), "1 group")
+			})
+			for _, b := range old {
+				b.Kill(t)
+			}
+
+			configs := s.configs(size)
+			end := s.restoreWithKill(configs[0])
+			nodes := s.start(configs)
+			if size > 1 { // the others must have all that the restored node had
+				s.await("full ISRs", func() bool { return s.command("health", "-b", nodes[0].Addr()).Run() == nil })
+				nodes[0].Kill(t)
+			}
+			b := nodes[size-1]
+			s.must(s.produce(s.producer(b), end, end+400))
+			s.awaitRemote(b, end+1)
+			s.verify(b, 0, end+400)
+			s.verify(b, end, end+400, kgo.ConsumerGroup("g"))
+		})
+	}
+}
+
+// restoreWithKill kills a restore that has begun to write, runs it again, and returns the number of restored records.
+func (s *site) restoreWithKill(c harness.Config) int {
+	args := append([]string{"restore", s.url, "--yes", "--force", "--data-dir", c.Dir, "--listen", c.Listen}, c.Flags...)
+	killed := s.command(args...)
+	s.proxy.SetDelay(50 * time.Millisecond)
+	s.must(killed.Start())
+	s.await("the first log", func() bool { _, err := os.Stat(filepath.Join(c.Dir, topic+"-0")); return err == nil })
+	_ = killed.Process.Kill() // Wait tells whether it came in time
+	s.proxy.SetDelay(0)
+	if killed.Wait() == nil {
+		s.must(os.RemoveAll(c.Dir))
+	}
+	report := s.gregor(args...)
+	row := regexp.MustCompile(topic + ` +1 +(\d+) `).FindStringSubmatch(report)
+	if s.Log(report); row == nil {
+		s.Fatal("the report lacks the topic")
+	}
+	records, _ := strconv.Atoi(row[1]) // it has only digits
+	if records < 300 {
+		s.Fatal("records that had left the disk are missing")
+	}
+	return records
+}
