@@ -6,6 +6,12 @@ import "context"
 type Request struct {
 	// Force takes the bucket from a cluster that may still run.
 	Force bool
+	// AcceptMissing goes on although segments are missing from the bucket.
+	AcceptMissing bool
+	// IgnoreLogStart also restores the records below the log starts of the backup.
+	IgnoreLogStart bool
+	// NoRetention turns off the retention of all tiered topics.
+	NoRetention bool
 	// NodeIDs are those of the new cluster. Without them, the nodes are numbered from 1.
 	NodeIDs []int32
 	// Progress is told how much of a step is done, one call at a time. A step that succeeds ends with done == total.

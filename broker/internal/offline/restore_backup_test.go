@@ -11,6 +11,8 @@ import (
 
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/offline/restore"
+	"gregor/broker/internal/testkit/brokertest"
+	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
@@ -99,4 +101,21 @@ func TestBackupHasNoSecrets(t *testing.T) {
 	if s.wantText(tree, "num.io.threads"); strings.Contains(tree, "hidden") {
 		t.Errorf("the backup has a secret: %s", tree)
 	}
+}
+
+func TestBackupFollowsATieredTopicAtOnce(t *testing.T) {
+	s := newSite(t)
+	q := brokertest.StartQuorum(t, 3, s.settings("gregor.remote.backup.interval.ms", "86400000")...)
+	kafkatest.WaitFor(t, func() bool { return len(s.indexes()) > 0 })
+	awaitConfig := func(text string) {
+		kafkatest.WaitFor(t, func() bool {
+			b, _, err := backup.Load(t.Context(), s.store)
+			return err == nil && strings.Contains(string(b.Tree[meta.TopicConfigPath("t")]), text)
+		})
+	}
+	other := (q.Controller().NodeID() + 1) % 3
+	q.CreateTopic("t", []int32{other}, tiered()...)
+	awaitConfig("remote.storage.enable")
+	q.Brokers[other].Dial().SetTopicConfig("t", "retention.ms", "123456789")
+	awaitConfig("123456789")
 }

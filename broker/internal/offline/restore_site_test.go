@@ -182,12 +182,16 @@ func (s *site) keys(prefix string) (keys []string) {
 }
 
 // lose deletes the batches of the segment that starts at an offset.
-func (s *site) lose(offset int64) {
+func (s *site) lose(offset int64) (bringBack func()) {
 	for _, key := range s.keys("") {
 		if name, ok := layout.ParseKey(key); ok && name.StartOffset == offset {
-			s.must(s.store.Delete(s.Context(), name.Log()))
+			data, err := objectstore.ReadAll(s.Context(), s.store, name.Log(), 1<<20)
+			s.must(err, s.store.Delete(s.Context(), name.Log()))
+			return func() { s.must(objectstore.PutBytes(s.Context(), s.store, name.Log(), data)) }
 		}
 	}
+	s.Fatalf("no segment starts at offset %d", offset)
+	return nil
 }
 
 func (s *site) awaitProblem(b *brokertest.Broker, text string) {

@@ -22,6 +22,8 @@ import (
 	"gregor/broker/internal/offline/restore"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
+	"gregor/broker/internal/testkit/tieredtest"
+	"gregor/broker/internal/tiered/backup"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/log/batch"
 )
@@ -76,10 +78,52 @@ func TestRestoreSegmentsChangedAfterTheBackup(t *testing.T) {
 	s.lose(0)
 	b := s.restore()
 	s.want("without the first segment", s.read(b), "bcdef")
+}
+
+func TestRestoreWithMissingSegments(t *testing.T) {
+	s, dir := newSite(t), t.TempDir()
+	old := s.startWith(t.TempDir(), "abcde", "log.local.retention.bytes", "1")
+	tieredtest.AwaitLocalStart(old, "t", 4)
+	s.awaitBackup()
+	old.Kill()
+	bringBack := s.lose(3)
+	s.wantText(restore.Run(t.Context(), s.config(dir)), "--accept-missing")
+	s.wantText(&s.report, "t-0 lacks the offsets from 3 to 3")
+	bringBack()
+
+	bringBack = s.lose(1)
+	c := s.config(dir)
+	s.wantText(restore.Run(t.Context(), c), "--accept-missing")
+	c.AcceptMissing = true
+	s.must(restore.Run(t.Context(), c))
+	b := s.start(dir)
+	s.want("with a gap", s.read(b), "cd")
+	s.awaitBackup()
 	b.Kill()
-	s.lose(3)
-	s.want("with a gap", s.read(s.restore()), "ef")
-	s.wantText(&s.report, "t-0 starts at offset 4, although the bucket has older records")
+
+	bringBack()
+	b = s.restore()
+	s.write(b, "xy")
+	b.Kill()
+	c = s.config(t.TempDir())
+	c.IgnoreLogStart = true
+	s.must(restore.Run(t.Context(), c))
+	s.want("once the gap is closed", s.read(s.start(c.Settings.LogDir)), "abcdx")
+}
+
+func TestRestoreOfExpiredRecords(t *testing.T) {
+	s := newSite(t)
+	old := s.startWith(t.TempDir(), "ab")
+	stored := s.awaitBackup()
+	old.Kill()
+	stored.Tiered[0].RetentionMs = 1
+	_, err := backup.BeginSeries(t.Context(), s.store, stored)
+	s.must(err, restore.Run(t.Context(), s.config(t.TempDir(), "log.retention.ms", "1")))
+	s.wantText(&s.report, `Retention will delete the oldest segments of "t"`)
+	c := s.config(t.TempDir(), "log.retention.ms", "1")
+	c.NoRetention = true
+	s.must(restore.Run(t.Context(), c))
+	s.want("retention", s.start(c.Settings.LogDir, "log.retention.ms", "1").Topic("t").Config().RetentionMs, -1)
 }
 
 func TestRestoreDeletedRecordsStayDeleted(t *testing.T) {
@@ -265,6 +309,7 @@ func TestRestoreClusterWithOtherNodes(t *testing.T) {
 	c.NodeIDs = []int32{0, 1, 2, 3}
 	s.must(restore.Run(t.Context(), c))
 	q.StartAll()
+	kafkatest.WaitFor(t, func() bool { return q.Brokers[3].Partition("t", 0).Log == nil }) // it is no replica of t
 	s.write(q.WaitForISR("t", 0, 0, 1, 2), "xy")
 	for _, group := range []string{"g", "h", "i", "j"} {
 		s.want("offset of "+group, s.committed(q.Brokers[0], group, "t"), 1)

@@ -40,6 +40,7 @@ func moveToBucket(t *testing.T, admin *kadm.Client, topics []*topic) {
 	for _, tp := range topics {
 		changed, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{
 			{Name: "remote.storage.enable", Value: new("true")}, {Name: "local.retention.ms", Value: new("1")},
+			{Name: "message.format.version", Op: kadm.DeleteConfig},
 		}, tp.name)
 		if err != nil || changed[0].Err != nil {
 			t.Fatal(err, changed)

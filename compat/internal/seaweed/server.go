@@ -50,12 +50,14 @@ func Start(ctx context.Context, weed, dir string) (*Server, error) {
 	s.cmd = exec.Command(weed, "-logtostderr", "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1",
 		"-master.telemetry=false", "-master.volumeSizeLimitMB=1024", "-volume.max=200", "-volume.minFreeSpace=100MiB",
 		"-filer", "-filer.localSocket=filer.sock", "-s3", "-s3.config=s3.json", "-s3.localSocket=s3.sock",
-		"-s3.port.iceberg=0", "-master.electionTimeout=1s", "-master.heartbeatInterval=100ms")
+		"-s3.port.iceberg=0", "-master.peers=none")
 	for i, part := range []string{"s3", "filer", "master", "volume"} {
 		s.cmd.Args = append(s.cmd.Args, "-"+part+".port="+ports[i], "-"+part+".port.grpc="+ports[4+i])
 		s.sockets = append(s.sockets, "/tmp/seaweedfs-"+part+"-grpc-"+ports[4+i]+".sock")
 	}
-	s.cmd.Dir, s.cmd.Env, s.cmd.Stdout, s.cmd.Stderr = dir, []string{"HOME=" + dir}, log, log
+	s.cmd.Dir, s.cmd.Stdout, s.cmd.Stderr = dir, log, log
+	// By default, the first write waits for seven volumes, which a new master takes 15 seconds to create.
+	s.cmd.Env = []string{"HOME=" + dir, "WEED_MASTER_VOLUME_GROWTH_COPY_1=1"}
 	if err := s.cmd.Start(); err != nil {
 		return nil, err
 	}

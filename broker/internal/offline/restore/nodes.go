@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/quorum/formation"
 	"gregor/broker/internal/storage/metadatadir"
 	"gregor/broker/internal/tiered/backup"
@@ -72,6 +73,11 @@ func (p *plan) newTree(backupNumber []byte) backup.Tree {
 	tree[meta.ControllerEpochPath] = meta.EncodeEpoch(0)
 	if p.Settings.InQuorum() {
 		tree[metadatadir.SeedPath] = []byte(strings.Join(p.Settings.Cluster.Nodes, ","))
+	}
+	if c := p.Settings.Cluster; len(p.NodeIDs) == 0 {
+		for _, address := range c.Nodes { // an empty node gets an id that has replicas only if it has that id's address
+			tree[fmt.Sprint(knownbrokers.MembersPath, "/", formation.Position(c.Nodes, address))] = []byte(address)
+		}
 	}
 	for _, t := range p.topics {
 		node := meta.TopicNode{ID: t.id, Replicas: meta.Replicas{}, Adding: meta.Replicas{}, Removing: meta.Replicas{}}

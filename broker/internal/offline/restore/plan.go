@@ -23,10 +23,11 @@ import (
 // plan is a restore that has been worked out in memory.
 type plan struct {
 	*restorer
-	made      time.Time
-	backup    *backup.Backup // changed into the state of the new cluster, but for the assignments
-	topics    []*topic       // sorted
-	clusterID string
+	made       time.Time
+	backup     *backup.Backup // changed into the state of the new cluster, but for the assignments
+	topics     []*topic       // sorted
+	clusterID  string
+	incomplete []string // the partitions that lack segments
 
 	// For the report.
 	notes           []string
@@ -50,6 +51,7 @@ type partition struct {
 	start, end int64
 	segments   []*layout.Manifest
 	snapshot   []byte // of the producers at end
+	old        backup.Tiered
 }
 
 func (p *plan) notef(format string, args ...any) {

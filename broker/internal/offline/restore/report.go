@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/replication/replica"
+	"gregor/broker/internal/tiered/layout"
 )
 
 // maxListed is how many names a note has.
@@ -43,15 +44,40 @@ func (p *plan) describe() string {
 		}
 	}
 	_ = table.Flush() // into memory
-	out.WriteString("\nLater records had not been copied to the bucket, and are lost.\n")
+	out.WriteString("\nLater records are not in the bucket, and are lost.\n")
 	if len(p.rewound) > 0 {
 		fmt.Fprintf(&out, "These groups had read further, and continue with the first new record: %s.\n",
 			listed(slices.Sorted(maps.Keys(p.rewound))))
+	}
+	if expiring := p.expiring(); expiring != nil && !p.NoRetention {
+		fmt.Fprintf(&out, "Retention will delete the oldest segments of %s soon after the start. To keep them, "+
+			"add --no-retention.\n", listed(expiring))
 	}
 	for _, note := range p.notes {
 		out.WriteString(note + "\n")
 	}
 	return out.String()
+}
+
+// expiring returns the topics that have a segment beyond the retention in the backup.
+func (p *plan) expiring() (names []string) {
+	for _, t := range p.topics {
+		if slices.ContainsFunc(t.partitions, func(part *partition) bool {
+			ms, bytes := part.old.RetentionMs, part.old.RetentionBytes
+			return len(part.segments) > 0 && (ms > 0 && p.made.UnixMilli()-part.segments[0].Segment.MaxTimestamp > ms ||
+				bytes > 0 && sizeOf(part.segments[1:]) >= bytes)
+		}) {
+			names = append(names, t.name)
+		}
+	}
+	return names
+}
+
+func sizeOf(segments []*layout.Manifest) (size int64) {
+	for _, m := range segments {
+		size += m.Size
+	}
+	return size
 }
 
 // describe returns the topic's row. Its moment is that of the partition whose copies end first.
@@ -60,9 +86,7 @@ func (t *topic) describe() string {
 	var ends []int64
 	for _, part := range t.partitions {
 		offsets += part.end - part.start
-		for _, m := range part.segments {
-			size += m.Size
-		}
+		size += sizeOf(part.segments)
 		if n := len(part.segments); n > 0 {
 			ends = append(ends, part.segments[n-1].Segment.MaxTimestamp)
 		}

@@ -77,6 +77,10 @@ func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
 	if err := c.Confirm(); err != nil {
 		return err
 	}
+	if len(p.incomplete) > 0 && !c.AcceptMissing {
+		return fmt.Errorf("the bucket lacks segments of %s; bring them back or let a copy of the bucket finish, or add "+
+			"--accept-missing to restore only what the report shows", listed(p.incomplete))
+	}
 	// The time of the plan counts, because the question may have been open for long.
 	if old := p.backup; !c.Force && old.ClusterID != clusterID && p.made.Before(old.AliveUntil) {
 		return fmt.Errorf("cluster %s used this bucket at %s and may still run; stop it for good, and then add --force or "+

@@ -41,6 +41,7 @@ func (p *plan) findSegments(ctx context.Context) error {
 	})
 	p.notes = append(p.notes, slices.Concat(notes...)...)
 	for _, part := range all {
+		p.noteMissing(part, copies[part])
 		for _, m := range part.segments {
 			delete(objects, m.Segment.Name)
 		}
@@ -111,14 +112,9 @@ func (part *partition) choose(
 		return nil, unreadable(err, last.Segment.Name)
 	}
 	part.segments, part.snapshot = lineage(last, copies, history), indexes.ProducerSnapshot
-	first := part.segments[0].Segment.StartOffset
-	if slices.ContainsFunc(copies, func(m *layout.Manifest) bool {
-		return part.start <= m.Segment.EndOffset && m.Segment.EndOffset < first
-	}) {
-		notes = append(notes, fmt.Sprintf("%s starts at offset %d, although the bucket has older records: the segment "+
-			"before that offset is missing.", part.Partition, first))
-	}
-	part.start, part.end = max(part.start, first), last.Segment.EndOffset+1
+	// The broker would delete those below the start, which may be all that an earlier restore has lacked.
+	part.segments = slices.DeleteFunc(part.segments, func(m *layout.Manifest) bool { return m.Segment.EndOffset < part.start })
+	part.start, part.end = max(part.start, part.segments[0].Segment.StartOffset), last.Segment.EndOffset+1
 	if open := slices.DeleteFunc(producers, func(e producer.Entry) bool { return e.TxnFirstOffset < 0 }); len(open) > 0 {
 		notes = append(notes, fmt.Sprintf("%s ends inside %s, which the restore aborts.",
 			part.Partition, prose.Count(len(open), "transaction")))
@@ -142,5 +138,27 @@ func (p *plan) noteUnused(objects map[layout.Name]int) {
 	}
 	if slices.Sort(segments); segments != nil {
 		p.notef("These segments stay in the bucket unused: %s.", listed(segments))
+	}
+}
+
+// noteMissing compares a partition with what the backup and the other copies show of it.
+func (p *plan) noteMissing(part *partition, copies []*layout.Manifest) {
+	gap := slices.ContainsFunc(copies, func(m *layout.Manifest) bool {
+		return part.old.LogStart <= m.Segment.EndOffset && m.Segment.EndOffset < part.start
+	})
+	if gap {
+		p.notef("%s starts at offset %d, although the bucket has older records: the segment with offset %d is missing.",
+			part.Partition, part.start, part.start-1)
+	} else if part.start > part.old.LogStart {
+		p.notef("%s starts at offset %d. Those from %d on have left the bucket since the backup, as by retention.",
+			part.Partition, part.start, part.old.LogStart)
+	}
+	short := max(part.end, part.old.LogStart) < part.old.LocalStart
+	if short {
+		p.notef("%s lacks the offsets from %d to %d, which were in the bucket at the time of the backup.",
+			part.Partition, part.end, part.old.LocalStart-1)
+	}
+	if gap || short {
+		p.incomplete = append(p.incomplete, part.Partition.String())
 	}
 }

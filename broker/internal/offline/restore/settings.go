@@ -28,13 +28,21 @@ func (p *plan) keepRetention() error {
 	if err != nil {
 		return err
 	}
+	for _, t := range p.topics {
+		if t.tiered && p.NoRetention {
+			t.config["retention.ms"], t.config["retention.bytes"] = "-1", "-1"
+		}
+	}
 	var changed []string
 	for _, old := range p.backup.Tiered {
 		t := p.topic(old.Topic)
 		if t.partition(old.Index) == nil || !t.tiered {
 			continue
 		}
-		t.partitions[old.Index].start = old.LogStart
+		part := t.partitions[old.Index]
+		if part.old = old; !p.IgnoreLogStart {
+			part.start = old.LogStart
+		}
 		now := p.Settings.Defaults
 		for key, limits := range map[string][2]int64{
 			"retention.ms": {old.RetentionMs, now.RetentionMs}, "retention.bytes": {old.RetentionBytes, now.RetentionBytes},

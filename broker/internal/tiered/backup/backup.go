@@ -49,6 +49,8 @@ func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Inde
 type Tiered struct {
 	Partition
 	LogStart int64 `json:"log_start"`
+	// The records below LocalStart were only in the bucket.
+	LocalStart int64 `json:"local_start"`
 	// The retention in effect, which may come from a configuration file that is lost with the broker.
 	RetentionMs    int64 `json:"retention_ms"`
 	RetentionBytes int64 `json:"retention_bytes"`

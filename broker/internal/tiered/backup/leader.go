@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
+	"gregor/internal/tierlog"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -49,13 +50,14 @@ func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, e
 		if !c.Remote.Enabled {
 			continue
 		}
-		one := Tiered{Partition{Topic: t.Name, TopicID: controller.FormatID(t.ID)}, 0, c.RetentionMs, c.RetentionBytes}
+		one := Tiered{RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes}
+		one.Topic, one.TopicID = t.Name, controller.FormatID(t.ID)
 		if !c.CleanupPolicy.Delete {
 			one.RetentionMs, one.RetentionBytes = -1, -1
 		}
 		for _, p := range t.Partitions() {
 			if p.Log != nil && p.CheckLeader() == nil {
-				one.Index, one.LogStart = p.Index, p.Log.StartOffset()
+				one.Index, one.LocalStart, one.LogStart = p.Index, tierlog.Of(p.Log).LocalStart(), p.Log.StartOffset()
 				led = append(led, one)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,8 +18,10 @@ import (
 )
 
 const (
-	// pollInterval is how soon a broker makes a backup once it is the controller, and repeats one that has failed once.
-	pollInterval = 5 * time.Second
+	// pollInterval is how soon a broker makes a backup once it is the controller, or a tiered topic has changed.
+	pollInterval = time.Second
+	// retryDelay follows the first failure.
+	retryDelay = 5 * time.Second
 	// partTimeout is how long a leader may take to store one partition.
 	partTimeout = 3 * time.Minute
 )
@@ -80,26 +83,30 @@ func AliveUntil(now time.Time, settings *config.Server) time.Time {
 
 func (s *Service) run(ctx context.Context) {
 	interval := s.config.Settings.Remote.BackupInterval
-	soon := min(interval, pollInterval)
-	var failingSince time.Time
-	for wait := soon; ; {
+	var due, failingSince time.Time
+	var known map[[16]byte]outline
+	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(wait):
+		case <-time.After(min(interval, pollInterval)):
 		}
 		var err error
-		wait = soon
 		live := s.config.Asking.Self().Cluster()
 		if live.Controller == live.Self {
-			wait, err = interval, s.backUp(ctx)
+			topics := s.outlines()
+			if time.Now().Before(due) && maps.Equal(topics, known) {
+				continue
+			}
+			err = s.backUp(ctx)
+			due, known = time.Now().Add(interval), topics
 		}
 		switch {
 		case err == nil || ctx.Err() != nil:
 			failingSince = time.Time{}
 			s.problem.Store(nil)
 		case failingSince.IsZero(): // any change of a leader can cause one failure
-			wait, failingSince = soon, s.config.Now()
+			due, failingSince = time.Now().Add(min(interval, retryDelay)), s.config.Now()
 		default:
 			text := fmt.Sprintf("broker %d has stored no backup in the bucket since %s: %v",
 				live.Self, failingSince.UTC().Format(time.RFC3339), err)
@@ -108,4 +115,21 @@ func (s *Service) run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// outline is what must not wait for the next interval, because a restore would lose copied records without it.
+type outline struct {
+	partitions                  int
+	retentionMs, retentionBytes int64
+}
+
+// outlines returns those of the tiered topics by id.
+func (s *Service) outlines() map[[16]byte]outline {
+	all := map[[16]byte]outline{}
+	for _, t := range s.config.Catalog.Unsorted() {
+		if c := t.Config(); c.Remote.Enabled {
+			all[t.ID] = outline{len(t.Partitions()), c.RetentionMs, c.RetentionBytes}
+		}
+	}
+	return all
 }

@@ -16,6 +16,7 @@
 //	mirror    manages links to other clusters; mirror/records compares and returns their records
 //	logfiles  gregor log, which reads segment files
 //	archives  gregor archive, which reads archived segments
+//	restore   fills a data directory from the bucket of tiered storage
 //	security  sets up a secured broker; security/pki is its certificate authority
 //
 // Package configcheck is gregor config check, which reads the files of a broker and needs no cluster.

@@ -52,6 +52,9 @@ there. If the command is interrupted, run it again.`,
 	f := c.Flags()
 	f.Int32SliceVar(&request.NodeIDs, "node-ids", nil, "the ids of all new nodes, if they set node.id")
 	f.BoolVar(&request.Force, "force", false, "take over the bucket although a cluster has used it in the last minutes")
+	f.BoolVar(&request.AcceptMissing, "accept-missing", false, "go on although segments are missing from the bucket")
+	f.BoolVar(&request.IgnoreLogStart, "ignore-log-start", false, "also restore records that the old cluster no longer served")
+	f.BoolVar(&request.NoRetention, "no-retention", false, "let tiered topics keep their records until you set a retention")
 	return c
 }
 
