@@ -241,7 +241,7 @@ func (l *Log) stateBefore(state *producer.State, list segments, now int64) (at i
 			return at, nil
 		}
 	}
-	return list[0].base, l.restoreRemoteAborts(state, now)
+	return list[0].base, l.restoreRemoteTransactions(state, now)
 }
 
 // setAborted makes want the entries for markers below upTo, which are the unproven ones. If the file has them nothing changes. Log.mu must be

@@ -108,7 +108,7 @@ func (r *recovery) loadProducers() error {
 		r.inv.snapshots = slices.Delete(r.inv.snapshots, i, i+1)
 	}
 	if !restored {
-		if err := r.restoreRemoteAborts(r.producers, now); err != nil {
+		if err := r.restoreRemoteTransactions(r.producers, now); err != nil {
 			return err
 		}
 	}

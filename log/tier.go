@@ -99,5 +99,8 @@ func (l *Log) keepHistory(list segments, base int64) error {
 	if err := l.markBelow(base); err != nil {
 		return err
 	}
-	return l.keepStateAt(list, base)
+	if err := l.keepStateAt(list, base); err != nil {
+		return err
+	}
+	return l.markOpenAt(base)
 }

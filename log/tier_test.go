@@ -129,6 +129,27 @@ func TestRemoteHistorySurvivesDamagedFiles(t *testing.T) {
 	}
 }
 
+func TestRemoteRecordsStayAbortedWithoutAnyHint(t *testing.T) {
+	leader := newTieredLog(t).offload(4).offload(tieredLocal)
+	seed, err := tierlog.Of(leader.Log).LocalSeed()
+	must(t, err)
+	follower := newTestLog(t, func(o *Options) { o.Replicated = true })
+	must(t, tierlog.Of(follower.Log).Seed(seed))
+	wantSeeded(t, follower.Log, leader)
+	for _, p := range []*testLog{leader, follower} {
+		must(t, tierlog.Of(p.Log).Mark())
+		disk := p.mem.CrashClone(rng(1), crashfs.KeepAll())
+		entries, err := disk.List(testDir)
+		must(t, err)
+		for _, e := range entries {
+			if !e.IsDir() && filepath.Ext(e.Name()) != ".log" {
+				must(t, disk.Remove(filepath.Join(testDir, e.Name())))
+			}
+		}
+		wantRemoteHistory(t, p.openCut(disk))
+	}
+}
+
 func TestADamagedTierMarkNeverRaisesTheLogStart(t *testing.T) {
 	p := newTieredLog(t).offload(tieredLocal)
 	must(t, writeFile(p.mem, filepath.Join(testDir, tierDir, tierMarkFile), nil))
@@ -295,6 +316,7 @@ func TestAQuietTieredLogRollsAfterSegmentMs(t *testing.T) {
 
 func FuzzTierMark(f *testing.F) {
 	f.Add([]byte("1\n0\n2\n0 1\n4 9\n"))
+	f.Add([]byte("1 8 7 2\n0\n1\n0 1\n"))
 	f.Add([]byte("\ufeff1\r\n0\r\n0\r\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if m, err := decodeTierMark(b); err == nil {

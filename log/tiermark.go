@@ -21,18 +21,22 @@ const (
 	tierMarkFile = "start-and-epochs"
 )
 
-// tierMark says that the log may start below its first segment. It repeats two things that are otherwise only hints,
+// tierMark says that the log may start below its first segment. It repeats some things that are otherwise only hints,
 // because the local segments no longer show them. It is immutable.
 type tierMark struct {
 	start  int64 // the log start is not lower
 	epochs epochList
+	open   openTransactions
 }
 
-// encode returns the log start in a line, followed by a leader epoch checkpoint.
-func (m *tierMark) encode() []byte { return fmt.Appendf(nil, "%d\n%s", m.start, m.epochs.encode()) }
+// encode returns the log start and the open transactions in a line, followed by a leader epoch checkpoint.
+func (m *tierMark) encode() []byte {
+	return fmt.Appendf(nil, "%d%s\n%s", m.start, m.open.encode(), m.epochs.encode())
+}
 
 func decodeTierMark(b []byte) (*tierMark, error) {
 	line, rest, _ := bytes.Cut(plaintext.Normalize(b), []byte("\n"))
+	line, transactions, _ := bytes.Cut(line, []byte(" "))
 	start, err := strconv.ParseUint(string(line), 10, 63)
 	if err != nil {
 		return nil, fmt.Errorf("%.30q is not a log start offset", line)
@@ -41,7 +45,8 @@ func decodeTierMark(b []byte) (*tierMark, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &tierMark{int64(start), epochs}, nil
+	open, err := decodeOpenTransactions(string(transactions))
+	return &tierMark{int64(start), epochs, open}, err
 }
 
 // readTierMark is called by Open for a log that has tierDir.
@@ -76,9 +81,16 @@ func (l *Log) updateTierMark() error {
 	}
 	start, end := l.StartOffset(), l.EndOffset()
 	m := &tierMark{start: start, epochs: l.epochs().between(start, end)}
-	if old := l.tierMark.Load(); old != nil && old.start == m.start && slices.Equal(old.epochs, m.epochs) {
-		return nil
+	if old := l.tierMark.Load(); old != nil {
+		if old.start == m.start && slices.Equal(old.epochs, m.epochs) {
+			return nil
+		}
+		m.open = old.open
 	}
+	return l.setTierMark(m)
+}
+
+func (l *Log) setTierMark(m *tierMark) error {
 	if err := m.write(l.fs, l.Dir()); err != nil {
 		return l.storageFailed(fmt.Errorf("marking %s as tiered: %w", l.Dir(), err))
 	}
@@ -164,7 +176,7 @@ func (r *recovery) markKafkasTier(logStart int64) error {
 	if start >= base {
 		return nil
 	}
-	m := &tierMark{start, r.stored.between(start, base)}
+	m := &tierMark{start: start, epochs: r.stored.between(start, base)}
 	r.tierMark.Store(m)
 	return m.write(r.fs, r.Dir())
 }

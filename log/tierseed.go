@@ -3,7 +3,6 @@ package log
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"math"
 	"path/filepath"
 	"slices"
@@ -105,30 +104,6 @@ func (l *Log) keepStateAt(list segments, base int64) error {
 	return nil
 }
 
-// restoreRemoteAborts stands in for a lost snapshot at the first segment. It opens the transactions that began in the
-// remote store and that the transaction indexes know as aborted, which a replay would otherwise drop from them.
-func (l *Log) restoreRemoteAborts(state *producer.State, now int64) error {
-	if !l.hasRemoteOnly() {
-		return nil
-	}
-	list := *l.list.Load()
-	var open []producer.Entry
-	for _, s := range list {
-		index, err := vfs.ReadFile(l.fs, s.path(txnExt), math.MaxInt32)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		for b := range slices.Chunk(index, txnEntrySize) {
-			if a, err := decodeAborted(b); err == nil && a.FirstOffset < list[0].base {
-				open = append(open, producer.Entry{ProducerID: a.ProducerID, LastSequence: -1, LastOffset: -1,
-					CoordinatorEpoch: -1, TxnFirstOffset: a.FirstOffset})
-			}
-		}
-	}
-	state.Restore(open, list[0].base, now)
-	return nil
-}
-
 // writeState durably writes the snapshot at offset and its .batches file.
 func (l *Log) writeState(state *producer.State, offset int64) error {
 	if batches := l.encodeBatches(state, offset); batches != nil {
@@ -155,7 +130,8 @@ func (t tier) Seed(s tierlog.Seed) error {
 			return fmt.Errorf("%w: %s has %d bytes and ends at %d, so the offsets %d to %d cannot be remote",
 				ErrOffsetOutOfRange, l.Dir(), l.Size(), l.EndOffset(), s.Start, s.Next-1)
 		}
-		return l.offlineIf(l.continueAt(s.Next, &tierMark{s.Start, epochs.between(s.Start, s.Next)}, state))
+		m := &tierMark{s.Start, epochs.between(s.Start, s.Next), openAmong(state.Entries(), s.Next)}
+		return l.offlineIf(l.continueAt(s.Next, m, state))
 	})
 }
 
