@@ -20,6 +20,8 @@ const (
 	// startTime is how long a store that does not respond delays the start.
 	startTime     = 5 * time.Second
 	checkInterval = 10 * time.Second
+	// quietRaiseInterval bounds how long a snapshot of a running cluster can pass for that cluster.
+	quietRaiseInterval = 30 * time.Second
 )
 
 // Config is what a Guard uses.
@@ -73,9 +75,9 @@ func (g *Guard) isMistake(err error) bool {
 }
 
 // Run checks the store until the context ends, so that Outage is current on a node that has nothing to copy. It
-// raises the generation after changes.
+// raises the generation after changes, and less often without any.
 func (g *Guard) Run(ctx context.Context) {
-	for {
+	for raised := time.Now(); ; {
 		wait := checkInterval
 		if g.outage.Load() != nil {
 			wait /= 5
@@ -84,8 +86,9 @@ func (g *Guard) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-time.After(wait):
-			if g.Check(ctx) == nil && g.changed.Load() {
+			if g.Check(ctx) == nil && (g.changed.Load() || time.Since(raised) >= quietRaiseInterval) {
 				g.raiseGeneration(ctx)
+				raised = time.Now()
 			}
 		}
 	}

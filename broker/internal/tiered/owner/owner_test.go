@@ -230,6 +230,10 @@ func TestOlderCopyOnlyReads(t *testing.T) {
 		advice := wantFenced(stale).Error()
 		must(t, errors.Join(original.Check(t.Context()), peer.Check(t.Context())))
 
+		whileQuiet := backUp(t, c)
+		time.Sleep(quietRaiseInterval + checkInterval)
+		wantFenced(start(t, whileQuiet))
+
 		start(t, backUp(t, c)) // a current copy cannot be told from a restart, but only one of the two goes on
 		wantFenced(original)
 
