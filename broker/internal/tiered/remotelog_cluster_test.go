@@ -68,3 +68,10 @@ func TestTopicIsDeletedWhileItsOnlyReplicaIsDown(t *testing.T) {
 		return err == nil && len(left) == 0
 	})
 }
+
+func TestMetadataWithTooFewReplicasIsReported(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, 2, tieredtest.Settings(t.TempDir(), "offsets.topic.replication.factor", "1")...)
+	c.CreateTopic(topic, []int32{0, 1}, tieredtest.TopicConfig()...)
+	awaitProblem(c.Leader(topic, 0), "gregor replicas 2 __remote_log_metadata")
+}

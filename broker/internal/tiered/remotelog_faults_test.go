@@ -236,3 +236,12 @@ func TestFullDiskOffloadsWithoutAClaim(t *testing.T) {
 	awaitProblem(b, "no space")
 	tieredtest.AwaitCopied(b, topic, 40)
 }
+
+func TestLossOfTheOnlyReplicaIsReported(t *testing.T) {
+	t.Parallel()
+	b, store := filled(t)
+	b.Kill() // so that the next start begins a leader epoch
+	b = restartWithout(b, store, topic+"-0/[^p]*", "*-checkpoint", ".kafka_cleanshutdown")
+	awaitProblem(b, "earlier records up to offset 39")
+	awaitObjects(t, store, 0, 10, 20, 30)
+}

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,8 +18,8 @@ type Work struct {
 	Since time.Time
 	// Copy and Delete say which steps have something to do.
 	Copy, Delete bool
-	// Gap is set while offsets are in neither tier.
-	Gap error
+	// Loss is set while offsets are in neither tier, or the log has begun again without the stored records.
+	Loss error
 }
 
 // sighting says that the offsets below an offset were due for a copy at a time.
@@ -50,7 +51,7 @@ func (s *Session) Review(ctx context.Context) (w Work, err error) {
 	w.Since = s.dueSince(w.Backlog, time.UnixMilli(state.Now))
 	if s.Claimed() {
 		w.Copy, w.Delete = w.Ready, len(s.obsolete(&state)) > 0 || len(s.toSweep(remote)) > 0
-		w.Gap = s.findGap(&state)
+		w.Loss = cmp.Or(s.findGap(&state), s.findRestart(&state))
 	}
 	return w, err
 }
@@ -113,6 +114,19 @@ func (s *Session) dueSince(b plan.Backlog, now time.Time) time.Time {
 		s.seen = append(s.seen, sighting{b.DueBelow, now})
 	}
 	return s.seen[0].at
+}
+
+// findRestart reports stored segments that are older than the log's whole history, as after the loss of an only replica.
+func (s *Session) findRestart(state *plan.State) error {
+	if len(s.diverged) == 0 || state.Purge {
+		return nil
+	}
+	last, epochs := s.diverged[len(s.diverged)-1], state.Lineage.Epochs
+	if !state.Remote.IsFinished(last) || len(epochs) > 0 && epochs[0].Epoch <= last.EpochAt(last.End) {
+		return nil
+	}
+	return fmt.Errorf("the log was lost and has begun again, so consumers do not see the earlier records up to offset %d "+
+		"in the store; to get them back, stop the producers and use gregor restore, or else retention deletes them", last.End)
 }
 
 // findGap stops looking once there is none, since only another leader's history can have left one.

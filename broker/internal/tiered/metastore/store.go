@@ -109,6 +109,21 @@ func (s *Store) indexOf(p segments.Partition) int32 {
 	return -1
 }
 
+// CheckReplicas returns an error if the records of p are less safe than p with its number of replicas. That happens when
+// a single broker grows into a cluster.
+func (s *Store) CheckReplicas(p segments.Partition, replicas int) error {
+	t := s.config.Catalog.ByName(replica.RemoteMetadataTopic)
+	if t == nil {
+		return nil
+	}
+	stored := t.Partition(s.indexOf(p))
+	if want := min(replicas, 3); stored != nil && len(stored.Leadership().Replicas) < want {
+		return fmt.Errorf("%s has fewer replicas than the topic, whose remote records cannot be read without it; "+
+			"run: gregor replicas %d %[1]s", t.Name, want)
+	}
+	return nil
+}
+
 // shardAt returns a partition of the internal topic if this broker leads it and has loaded it.
 func (s *Store) shardAt(index int32) (*shard, error) {
 	p, err := replica.Leader(s.config.Catalog.ByName(replica.RemoteMetadataTopic), index, -1)

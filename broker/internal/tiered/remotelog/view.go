@@ -64,7 +64,7 @@ type Status struct {
 	// PendingSince is when this leader first saw the oldest of them due. It is zero while copying is disabled, and
 	// until the copy lag is reached.
 	PendingSince time.Time
-	// Err says why the partition's work fails.
+	// Err says why the partition's work fails, or what has happened to its records or could.
 	Err error
 }
 
@@ -86,7 +86,10 @@ func (s *Service) Status(r *replica.Partition) (status Status) {
 	if p.role.enabled {
 		status.PendingBytes, status.PendingSegments, status.PendingSince = p.work.Bytes, p.work.Segments, p.work.Since
 	}
-	status.Err = cmp.Or(p.errs[reviewing], p.errs[copying], p.errs[confirming], p.errs[deleting], p.work.Gap, known.Err)
+	status.Err = cmp.Or(p.errs[reviewing], p.errs[copying], p.errs[confirming], p.errs[deleting], p.work.Loss, known.Err)
+	if status.Err == nil && p.role.enabled && p.role.leads {
+		status.Err = s.metadata.CheckReplicas(p.id, len(r.Leadership().Replicas))
+	}
 	return status
 }
 
