@@ -101,8 +101,18 @@ func (part *partition) choose(
 	if len(copies) == 0 {
 		return nil, nil
 	}
+	for _, m := range copies {
+		part.epoch = max(part.epoch, lastEpoch(m))
+	}
+	copies, note, err := dropAbandoned(ctx, store, copies)
+	if err != nil {
+		return nil, err
+	}
+	if note != "" {
+		notes = append(notes, note)
+	}
 	last := newest(copies)
-	if part.epoch = max(part.epoch, lastEpoch(last)); last.Segment.EndOffset < part.start {
+	if last.Segment.EndOffset < part.start {
 		return nil, nil
 	}
 	indexes, err := last.ReadIndexes(ctx, store)

@@ -1,0 +1,61 @@
+package restore
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+
+	"gregor/broker/internal/testkit/memstore"
+	"gregor/broker/internal/tiered/layout"
+	"gregor/log/batch"
+)
+
+func TestTwoHistoriesInOneEpoch(t *testing.T) {
+	type segment struct {
+		start  int64
+		values string
+	}
+	for name, c := range map[string]struct {
+		copied []segment // in this order
+		want   string
+	}{
+		"the longer was given up": {[]segment{{0, "ab"}, {2, "cX"}, {4, "YZ"}, {2, "cd"}}, "abcd"},
+		"other boundaries":        {[]segment{{0, "abX"}, {3, "YZ"}, {0, "ab"}, {2, "cde"}, {5, "f"}}, "abcdef"},
+		"given up twice":          {[]segment{{0, "X"}, {1, "X"}, {0, "Y"}, {1, "Y"}, {0, "a"}}, "a"},
+		"only copied again":       {[]segment{{0, "ab"}, {2, "cd"}, {0, "ab"}}, "abcd"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			store := memstore.New()
+			var copies []*layout.Manifest
+			for i, copied := range c.copied {
+				s := layout.Segment{Name: layout.Name{Topic: "t", StartOffset: copied.start, ID: [16]byte{byte(i)}},
+					EventTimestamp: int64(i), LeaderEpochs: map[int32]int64{0: copied.start}}
+				var data []byte
+				for n, v := range []byte(copied.values) {
+					var w batch.Builder
+					s.EndOffset = copied.start + int64(n)
+					w.Reset(batch.Options{BaseOffset: s.EndOffset})
+					w.Append(1, nil, []byte{v})
+					data, _ = w.Finish(data) // nothing is compressed
+				}
+				errUpload := layout.Upload(t.Context(), store, s, bytes.NewReader(data), int64(len(data)), layout.Indexes{})
+				m, err := layout.ReadManifest(t.Context(), store, s.Name)
+				if err := errors.Join(errUpload, err); err != nil {
+					t.Fatal(err)
+				}
+				copies = append(copies, m)
+			}
+			kept, _, err := dropAbandoned(t.Context(), store, copies)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var got string
+			for _, m := range lineage(newest(kept), kept, nil) {
+				got += c.copied[m.Segment.ID[0]].values
+			}
+			if got != c.want {
+				t.Errorf("got %s, want %s", got, c.want)
+			}
+		})
+	}
+}
