@@ -35,7 +35,7 @@ type benchmark struct {
 func main() {
 	cache, _ := os.UserCacheDir() // without one, the folder is below the working directory
 	b := benchmark{table: tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)}
-	flag.IntVar(&b.megabytes, "mb", 1000, "MB that a round reads; a round of the producer writes half as much")
+	flag.IntVar(&b.megabytes, "mb", 600, "MB that a round reads; a round of the producer writes half as much")
 	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each comparison")
 	flag.Float64Var(&b.load, "load", 50, "MB/s at which the producer's latency is measured")
 	flag.DurationVar(&b.delay, "delay", 30*time.Millisecond, "added to each request in the second comparison of reads")
