@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"gregor/internal/tierlog"
 )
@@ -51,7 +52,7 @@ func (t tier) Expired(ctx context.Context, ms, bytes int64, roll bool) (int64, e
 	if err := q.findGone(ctx); err != nil {
 		return 0, fmt.Errorf("local retention of %s: %w", l.Dir(), err)
 	}
-	if !roll {
+	if roll = roll && (bytes == 0 || l.oldEnoughToRoll(ms)); !roll {
 		q.gone = min(q.gone, len(*q.list)-1)
 	}
 	closed := q.list.active().base
@@ -64,6 +65,20 @@ func (t tier) Expired(ctx context.Context, ms, bytes int64, roll bool) (int64, e
 		_, err = q.start() // rolls; the records of a quiet partition would otherwise not reach the store
 	}
 	return below, err
+}
+
+// oldEnoughToRoll judges the active segment by the broker's clock. Records with old timestamps would otherwise make a
+// tiny remote segment at every check.
+func (l *Log) oldEnoughToRoll(localRetentionMs int64) bool {
+	const patience = 5 * time.Minute
+	least := min(patience.Milliseconds(), l.cfg.Load().SegmentMs)
+	if localRetentionMs >= 0 {
+		least = min(least, localRetentionMs)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	age := l.now().UnixMilli() - l.list.Load().active().writer.created
+	return age >= least || age < 0 // the clock has been set back
 }
 
 func (t tier) DeleteCopied(copied func() int64) (count int, bytes int64, err error) {

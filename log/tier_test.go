@@ -314,6 +314,19 @@ func TestAQuietTieredLogRollsAfterSegmentMs(t *testing.T) {
 	}
 }
 
+func TestOldTimestampsDoNotRollATieredLogAtEveryCheck(t *testing.T) {
+	p := newTestLog(t, func(o *Options) { o.Config.SegmentMs = time.Hour.Milliseconds() })
+	for range 8 {
+		mustAppend(t, p.Log, batchOf(t, 1, 20, 1000, batch.Options{}))
+		p.clock.advance(time.Minute)
+		_, err := tierlog.Of(p.Log).Expired(t.Context(), time.Hour.Milliseconds(), -1, true)
+		must(t, err)
+	}
+	if got := len(p.SegmentIDs()); got != 2 {
+		t.Errorf("%d segments after eight minutes, want 2", got)
+	}
+}
+
 func FuzzTierMark(f *testing.F) {
 	f.Add([]byte("1\n0\n2\n0 1\n4 9\n"))
 	f.Add([]byte("1 8 7 2\n0\n1\n0 1\n"))
