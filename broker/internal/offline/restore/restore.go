@@ -78,8 +78,9 @@ func run(ctx context.Context, c Config, store objectstore.Store) (err error) {
 		return err
 	}
 	if len(p.incomplete) > 0 && !c.AcceptMissing {
-		return fmt.Errorf("the bucket lacks segments of %s; bring them back or let a copy of the bucket finish, or add "+
-			"--accept-missing to restore only what the report shows", listed(p.incomplete))
+		return fmt.Errorf("the bucket lacks segments of %s; bring them back or let a copy of the bucket finish; if "+
+			"they have expired since the backup or are lost, add --accept-missing to restore what the report shows",
+			listed(p.incomplete))
 	}
 	// The time of the plan counts, because the question may have been open for long.
 	if old := p.backup; !c.Force && old.ClusterID != clusterID && p.made.Before(old.AliveUntil) {
