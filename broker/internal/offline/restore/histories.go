@@ -11,6 +11,7 @@ import (
 
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -43,6 +44,22 @@ func dropAbandoned(
 		note = fmt.Sprintf("%s-%d has two histories at offset %d, and gets the one that was copied from %s on.",
 			a.Topic, a.Partition, offset, moment(time.UnixMilli(since)))
 	}
+}
+
+// checkLatest fails if a history with lower leader epochs than that of last was copied after it. Elections never cause
+// that, but going on from old data directories does, and so does a wrong clock. Only the operator knows which it was.
+func checkLatest(last *layout.Manifest, copies []*layout.Manifest, history []log.EpochStart) error {
+	const skew = time.Minute
+	starts := startsByEpoch(history)
+	for _, m := range copies {
+		if m.Segment.EventTimestamp > last.Segment.EventTimestamp+skew.Milliseconds() &&
+			lastEpoch(m) < epochAt(starts, m.Segment.EndOffset) {
+			return fmt.Errorf("%s has the highest leader epoch, but %s of another history was copied later, at %s; move "+
+				"the manifests of the history that you do not want out of the bucket", last.Segment.Log(), m.Segment.Log(),
+				moment(time.UnixMilli(m.Segment.EventTimestamp)))
+		}
+	}
+	return nil
 }
 
 // findConflict returns the first two copies that have different records under one offset and epoch, or nil. It downloads

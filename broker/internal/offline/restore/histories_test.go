@@ -7,6 +7,7 @@ import (
 
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
+	"gregor/log"
 	"gregor/log/batch"
 )
 
@@ -57,5 +58,27 @@ func TestTwoHistoriesInOneEpoch(t *testing.T) {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
+	}
+}
+
+func TestALaterCopyUnderAnOlderEpoch(t *testing.T) {
+	copyOf := func(epoch int32, end, minute int64) *layout.Manifest {
+		return &layout.Manifest{Segment: layout.Segment{
+			EndOffset: end, EventTimestamp: minute * 60_000, LeaderEpochs: map[int32]int64{epoch: 0},
+		}}
+	}
+	last, history := copyOf(5, 19, 60), []log.EpochStart{{Epoch: 1}, {Epoch: 5, Start: 10}}
+	for name, c := range map[string]struct {
+		other   *layout.Manifest
+		refused bool
+	}{
+		"lost in an unclean election":   {copyOf(1, 15, 30), false},
+		"copied again":                  {copyOf(1, 9, 90), false},
+		"continued from an old backup":  {copyOf(2, 15, 90), true},
+		"continued beyond the last one": {copyOf(2, 25, 90), true},
+	} {
+		if err := checkLatest(last, []*layout.Manifest{last, c.other}, history); (err != nil) != c.refused {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }

@@ -23,6 +23,14 @@ func epochAt(starts map[int32]int64, offset int64) int32 {
 	return found
 }
 
+func startsByEpoch(history []log.EpochStart) map[int32]int64 {
+	starts := map[int32]int64{}
+	for _, e := range history {
+		starts[e.Epoch] = e.Start
+	}
+	return starts
+}
+
 func lastEpoch(m *layout.Manifest) int32 { return epochAt(m.Segment.LeaderEpochs, m.Segment.EndOffset) }
 
 // newest chooses as an election does: after an unclean election or a restore, a longer log may be a dead one.
@@ -37,10 +45,7 @@ func newest(copies []*layout.Manifest) *layout.Manifest {
 // replica has its own segment boundaries. history has the leader epochs of the log that last was copied from. Two logs
 // that have the same epoch at an offset are equal up to there.
 func lineage(last *layout.Manifest, copies []*layout.Manifest, history []log.EpochStart) []*layout.Manifest {
-	starts := map[int32]int64{}
-	for _, e := range history {
-		starts[e.Epoch] = e.Start
-	}
+	starts := startsByEpoch(history)
 	slices.SortFunc(copies, func(a, b *layout.Manifest) int {
 		return cmp.Or(cmp.Compare(b.Segment.StartOffset, a.Segment.StartOffset), cmp.Compare(lastEpoch(b), lastEpoch(a)),
 			slices.Compare(a.Segment.ID[:], b.Segment.ID[:]))

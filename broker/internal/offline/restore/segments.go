@@ -121,6 +121,9 @@ func (part *partition) choose(
 	if err := cmp.Or(err, errEpochs, errProducers); err != nil {
 		return nil, unreadable(err, last.Segment.Name)
 	}
+	if err := checkLatest(last, copies, history); err != nil {
+		return nil, err
+	}
 	part.segments, part.snapshot = lineage(last, copies, history), indexes.ProducerSnapshot
 	// The broker would delete those below the start, which may be all that an earlier restore has lacked.
 	part.segments = slices.DeleteFunc(part.segments, func(m *layout.Manifest) bool { return m.Segment.EndOffset < part.start })
