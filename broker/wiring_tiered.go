@@ -30,7 +30,7 @@ func (b *Broker) startTiered(ctx context.Context, s *services) error {
 	b.onStop(objects.Close)
 	own := owner.Config{
 		Store: objects, Location: b.conf.Remote.Store, Tree: b.store.Tree, ClusterID: b.ClusterID(),
-		NodeID: b.store.NodeID, Logger: b.logger,
+		NodeID: b.store.NodeID, Logger: b.logger, InitialDelay: b.conf.FirstRetentionCheck,
 	}
 	testhook.Visit(ctx, &own.Store)
 	if s.tiered.store, err = owner.Start(ctx, own); err != nil {

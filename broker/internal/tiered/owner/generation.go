@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strconv"
+	"time"
 
+	"gregor/broker/internal/core/ctxtime"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
 )
@@ -14,6 +17,24 @@ import (
 // A copy of a data directory has the cluster's token too. The generation tells that it is out of date. It is raised
 // first in the metadata and then in the store, so the store is never ahead of the cluster that uses it. It has an
 // object of its own, because rewriting the owner object could undo a TakeOver.
+//
+// A fresh copy passes for a restart, and overtakes the running original. That then objects by storing a generation
+// which stops both, and the copy has deleted no segment yet.
+
+const (
+	disputed      = math.MaxInt64
+	objectionTime = 3 * checkInterval
+)
+
+// awaitObjection gives an original that still runs the time to notice this node.
+func (g *Guard) awaitObjection(ctx context.Context) error {
+	if g.claimedAt.Load() == nil {
+		if err := g.Check(ctx); err != nil {
+			return err
+		}
+	}
+	return ctxtime.Sleep(ctx, min(objectionTime, g.c.InitialDelay)-time.Since(*g.claimedAt.Load()))
+}
 
 func (r *record) generationKey() string { return r.Marker + ".generation" }
 
@@ -37,6 +58,9 @@ func (g *Guard) checkGeneration(ctx context.Context, r *record) error {
 	}
 	if g.generation.Store(current.Generation); stored <= current.Generation {
 		return nil
+	}
+	if g.claimedAt.Load() != nil && stored != disputed { // after an error, the next check objects again
+		_ = objectstore.PutBytes(ctx, g.c.Store, r.generationKey(), strconv.AppendInt(nil, disputed, 10))
 	}
 	return fmt.Errorf("another copy of this cluster's data has used the store since this one did, so this one only "+
 		"reads it; continue from the store with gregor restore, or, to give up what the other copy has stored, stop "+

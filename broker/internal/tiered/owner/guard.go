@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
 )
@@ -32,6 +33,8 @@ type Config struct {
 	ClusterID string
 	NodeID    int32
 	Logger    *slog.Logger
+	// InitialDelay is log.initial.task.delay.ms. It can shorten objectionTime.
+	InitialDelay time.Duration
 }
 
 // Guard is a store that changes nothing unless this cluster owns it. It reports an object as missing only then, too.
@@ -40,9 +43,10 @@ type Guard struct {
 	// connecting is a lock that a context can give up on.
 	connecting chan struct{}
 	claimed    atomic.Pointer[record] // nil until connect succeeds
-	seen       atomic.Bool            // this node has used the store at this location before
-	generation atomic.Int64           // the metadata has at least this one
-	changed    atomic.Bool            // the store has changed since the generation was raised
+	claimedAt  atomic.Pointer[time.Time]
+	seen       atomic.Bool  // this node has used the store at this location before
+	generation atomic.Int64 // the metadata has at least this one
+	changed    atomic.Bool  // the store has changed since the generation was raised
 	outage     atomic.Pointer[outage]
 }
 
@@ -143,6 +147,7 @@ func (g *Guard) verify(ctx context.Context) error {
 		found, err := g.connect(ctx)
 		if err == nil {
 			g.raiseGeneration(ctx)
+			g.claimedAt.Store(new(time.Now()))
 			g.claimed.Store(found)
 		}
 		return err
@@ -183,6 +188,11 @@ func (g *Guard) Create(ctx context.Context, key string, data []byte) error {
 
 // Delete implements objectstore.Store.
 func (g *Guard) Delete(ctx context.Context, key string) error {
+	if _, ofSegment := layout.ParseKey(key); ofSegment {
+		if err := g.awaitObjection(ctx); err != nil {
+			return err
+		}
+	}
 	return g.change(ctx, func() error { return g.c.Store.Delete(ctx, key) })
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"gregor/broker/internal/core/metatree"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/bucket"
+	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
 	"gregor/log/vfs"
@@ -234,7 +236,13 @@ func TestOlderCopyOnlyReads(t *testing.T) {
 		time.Sleep(quietRaiseInterval + checkInterval)
 		wantFenced(start(t, whileQuiet))
 
-		start(t, backUp(t, c)) // a current copy cannot be told from a restart, but only one of the two goes on
+		// A current copy cannot be told from a restart, so it is the original that objects.
+		key, twin := layout.Name{Topic: "t"}.Log(), backUp(t, c)
+		must(t, objectstore.PutBytes(t.Context(), store, key, nil))
+		twin.InitialDelay = time.Hour
+		if err := start(t, twin).Delete(t.Context(), key); err == nil || !slices.Contains(store.Keys(), key) {
+			t.Fatalf("a copy has deleted a segment of the running original: %v", err)
+		}
 		wantFenced(original)
 
 		must(t, store.Delete(t.Context(), regexp.MustCompile(markerPrefix+`[\w.]+`).FindString(advice)))
