@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/metastore"
 	"gregor/broker/internal/tiered/owner"
@@ -20,16 +21,16 @@ type tieredParts struct {
 
 // startTiered opens the object store, and builds the service that serve starts.
 func (b *Broker) startTiered(ctx context.Context, s *services) error {
-	if !b.conf.Remote.Enabled {
+	if !tierconfig.Of(b.conf).Enabled {
 		return nil
 	}
-	objects, err := bucket.Open(ctx, b.conf.Remote.Store)
+	objects, err := bucket.Open(ctx, tierconfig.Of(b.conf).Store)
 	if err != nil {
 		return err
 	}
 	b.onStop(objects.Close)
 	own := owner.Config{
-		Store: objects, Location: b.conf.Remote.Store, Tree: b.store.Tree, ClusterID: b.ClusterID(),
+		Store: objects, Location: tierconfig.Of(b.conf).Store, Tree: b.store.Tree, ClusterID: b.ClusterID(),
 		NodeID: b.store.NodeID, Logger: b.logger, InitialDelay: b.conf.FirstRetentionCheck,
 	}
 	testhook.Visit(ctx, &own.Store)

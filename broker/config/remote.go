@@ -2,7 +2,8 @@ package config
 
 import (
 	"strings"
-	"time"
+
+	"gregor/broker/internal/core/tierconfig"
 )
 
 const (
@@ -10,6 +11,12 @@ const (
 	remoteURL        = "gregor.remote.url"
 	remotePartitions = "rlmm.config.remote.log.metadata.topic.num.partitions"
 	remoteBackup     = "gregor.remote.backup"
+)
+
+// These have unexported names, so that embedding them exports nothing.
+type (
+	serverTiering = tierconfig.Slot[tierconfig.Broker]
+	topicTiering  = tierconfig.Slot[tierconfig.Topic]
 )
 
 func remoteKeys() []key {
@@ -64,30 +71,6 @@ func remoteKeys() []key {
 	}
 }
 
-// Remote is the broker's configuration of tiered storage.
-type Remote struct {
-	// Enabled implies that Store names a folder or a bucket.
-	Enabled bool
-	Store   RemoteStore
-
-	// MetadataPartitions is for a new __remote_log_metadata.
-	MetadataPartitions int32
-
-	Backup         bool
-	BackupInterval time.Duration
-
-	TaskInterval                     time.Duration
-	RetryBackoff, RetryBackoffMax    time.Duration
-	CopierThreads, ExpirationThreads int
-	// CopyBytesPerSecond and FetchBytesPerSecond are math.MaxInt64 for no limit.
-	CopyBytesPerSecond, FetchBytesPerSecond int64
-
-	// CacheBytes is -1 if the broker is to choose.
-	CacheBytes                       int64
-	ReaderThreads, ReaderMaxPending  int
-	FetchMaxWait, ListOffsetsTimeout time.Duration
-}
-
 // remote needs the log directories and the archive.
 func (b *builder) remote() {
 	const manager = "remote.log.manager."
@@ -99,7 +82,7 @@ func (b *builder) remote() {
 		}
 	}
 	store, enabled := b.remoteStore(address)
-	s.Remote = Remote{
+	*tierconfig.Of(s) = tierconfig.Broker{
 		Enabled:             enabled,
 		Store:               store,
 		MetadataPartitions:  int32(s.integer(remotePartitions)),
@@ -125,7 +108,7 @@ func (b *builder) remote() {
 
 // remoteStore reports false if tiered storage is off. Without gregor.remote.url a problem only turns it off, because
 // such a file was written for Apache Kafka, and releases without tiered storage started with it.
-func (b *builder) remoteStore(address string) (store RemoteStore, enabled bool) {
+func (b *builder) remoteStore(address string) (store tierconfig.Store, enabled bool) {
 	var err error
 	plugin := pluginSettingsOf(b.server)
 	if address != "" {
@@ -137,13 +120,13 @@ func (b *builder) remoteStore(address string) (store RemoteStore, enabled bool) 
 				b.note(name, "has no effect: "+remoteEnable+" is false", false)
 			}
 		}
-		return RemoteStore{}, false
+		return tierconfig.Store{}, false
 	}
 	if err == nil {
 		err = plugin.complete(&store)
 	}
 	if err == nil {
-		err = store.check(b.server)
+		err = checkStore(store, b.server)
 	}
 	switch {
 	case err == nil:
@@ -157,5 +140,5 @@ func (b *builder) remoteStore(address string) (store RemoteStore, enabled bool) 
 		}
 		b.errs = append(b.errs, &ValueError{Key: remoteURL, Value: shown, Origin: b.origin[remoteURL], Problem: err.Error()})
 	}
-	return RemoteStore{}, false
+	return tierconfig.Store{}, false
 }

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"gregor/broker/internal/core/tierconfig"
 )
 
 // pluginPrefix starts the keys of Aiven's tiered storage plugin. They are not in the catalog, so that DescribeConfigs
@@ -29,7 +31,7 @@ func pluginSettingsOf(s *Server) pluginSettings {
 	return p
 }
 
-func (r *RemoteStore) pluginFields() map[string]*string {
+func pluginFields(r *tierconfig.Store) map[string]*string {
 	return map[string]*string{
 		"storage.root":                         &r.Dir,
 		"key.prefix":                           &r.Prefix,
@@ -48,7 +50,7 @@ func (r *RemoteStore) pluginFields() map[string]*string {
 // isPluginKey reports whether name is one of the plugin's keys that gregor follows.
 func isPluginKey(name string) bool {
 	rest, ok := strings.CutPrefix(name, pluginPrefix)
-	return ok && (new(RemoteStore).pluginFields()[rest] != nil || rest == "storage.backend.class" ||
+	return ok && (pluginFields(new(tierconfig.Store))[rest] != nil || rest == "storage.backend.class" ||
 		rest == "storage.aws.credentials.provider.class")
 }
 
@@ -59,9 +61,9 @@ func isPluginSecret(name string) bool {
 }
 
 // complete adds the plugin's settings to those of gregor.remote.url, if any.
-func (p pluginSettings) complete(r *RemoteStore) error {
-	r.FromPlugin = *r == RemoteStore{}
-	fields := r.pluginFields()
+func (p pluginSettings) complete(r *tierconfig.Store) error {
+	r.FromPlugin = *r == tierconfig.Store{}
+	fields := pluginFields(r)
 	for _, name := range slices.Sorted(maps.Keys(p)) {
 		value, field := p[name], fields[name]
 		isLocation := field == &r.Dir || field == &r.Bucket || field == &r.Prefix
@@ -92,7 +94,7 @@ func asksForProtection(name, value string) bool {
 		strings.HasPrefix(name, "storage.") && (strings.Contains(name, ".sse") || strings.Contains(name, "encrypt")))
 }
 
-func (p pluginSettings) backend(r *RemoteStore) error {
+func (p pluginSettings) backend(r *tierconfig.Store) error {
 	class := simpleClassName(p["storage.backend.class"])
 	switch {
 	case !strings.EqualFold(cmp.Or(p["segment.format"], "kafka"), "kafka"):
@@ -103,14 +105,14 @@ func (p pluginSettings) backend(r *RemoteStore) error {
 		if r.Prefix != "" && !strings.HasSuffix(r.Prefix, "/") {
 			return errors.New(pluginPrefix + "key.prefix must end with a slash for a folder")
 		}
-		*r = RemoteStore{Dir: absolute(filepath.Join(r.Dir, r.Prefix)), FromPlugin: true}
+		*r = tierconfig.Store{Dir: absolute(filepath.Join(r.Dir, r.Prefix)), FromPlugin: true}
 	default:
 		return errors.New("no folder or S3 bucket is configured; set " + remoteURL)
 	}
 	return nil
 }
 
-func (p pluginSettings) credentials(r *RemoteStore) error {
+func (p pluginSettings) credentials(r *tierconfig.Store) error {
 	if (r.AccessKeyID == "") != (r.SecretAccessKey == "") {
 		return errors.New(pluginPrefix + "storage.aws.access.key.id and .secret.access.key must be set together")
 	}

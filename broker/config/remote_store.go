@@ -9,42 +9,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"gregor/broker/internal/core/tierconfig"
 )
 
-// RemoteStore says where tiered storage keeps its objects: in Dir, or else in Bucket.
-type RemoteStore struct {
-	Dir    string
-	Bucket string
-	// Prefix goes before every key in the bucket.
-	Prefix string
-	// Endpoint is the URL of the S3 server, or empty for AWS.
-	Endpoint string
-	Region   string
-	// PathStyle is "true", "false", or empty to choose by the endpoint.
-	PathStyle    string
-	CAFile       string
-	StorageClass string
-	// Encryption is the server-side encryption that every upload asks for: empty, "AES256" or "aws:kms".
-	Encryption, KMSKeyID string
-
-	// Credentials come from the keys, else from the file, else from "instance" or the environment.
-	AccessKeyID, SecretAccessKey, SessionToken string
-	CredentialsFile                            string
-	Credentials                                string
-
-	// FromPlugin reports that the rsm.config keys name the store, and not gregor.remote.url.
-	FromPlugin bool
-}
-
-// String names the store without its options and secrets.
-func (r RemoteStore) String() string {
-	if r.Dir != "" {
-		return "file://" + r.Dir
-	}
-	return strings.TrimSuffix("s3://"+r.Bucket+"/"+r.Prefix, "/")
-}
-
-func parseRemoteURL(text string) (r RemoteStore, err error) {
+func parseRemoteURL(text string) (r tierconfig.Store, err error) {
 	u, err := url.Parse(text)
 	switch {
 	case err == nil && u.User != nil:
@@ -55,7 +24,7 @@ func parseRemoteURL(text string) (r RemoteStore, err error) {
 	case u.Scheme == "file" && (u.Host != "" || !filepath.IsAbs(u.Path) || u.RawQuery != ""):
 		return r, errors.New("needs three slashes, an absolute path and no options, as in file:///mnt/tier")
 	case u.Scheme == "file":
-		return RemoteStore{Dir: filepath.Clean(u.Path)}, nil
+		return tierconfig.Store{Dir: filepath.Clean(u.Path)}, nil
 	}
 	r.Bucket = u.Host
 	if prefix := strings.Trim(u.Path, "/"); prefix != "" {
@@ -83,7 +52,7 @@ func parseRemoteURL(text string) (r RemoteStore, err error) {
 	return r, nil
 }
 
-func (r RemoteStore) check(s *Server) error {
+func checkStore(r tierconfig.Store, s *Server) error {
 	if r.Dir != "" {
 		for _, other := range append([]string{s.Archive.Dir, s.MetadataLogDir}, s.LogDirs...) {
 			if other != "" && (isWithin(r.Dir, other) || isWithin(other, r.Dir)) {

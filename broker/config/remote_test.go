@@ -4,17 +4,19 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"gregor/broker/internal/core/tierconfig"
 )
 
 const pluginFile = "remote.log.storage.system.enable=true rsm.config.chunk.size=4194304 rsm.config.key.prefix=eu- " +
 	"rsm.config.storage.s3.bucket.name=tier rsm.config.storage.s3.region=r rsm.config.storage.aws.access.key.id=id " +
 	"rsm.config.storage.aws.secret.access.key=hush "
 
-func remoteOf(t *testing.T, settings string) (Remote, Report, error) {
+func remoteOf(t *testing.T, settings string) (tierconfig.Broker, Report, error) {
 	t.Helper()
 	layer, _ := Settings("test", strings.Fields("log.dirs=/data "+settings))
 	s, report, err := NewServer(layer)
-	shown := fmt.Sprintf("%v %v %+v", report, err, s.Remote)
+	shown := fmt.Sprintf("%v %v %+v", report, err, tierconfig.Of(s))
 	for _, e := range s.DescribeBroker(nil) {
 		if err == nil && e.Value != nil {
 			shown += *e.Value
@@ -23,18 +25,18 @@ func remoteOf(t *testing.T, settings string) (Remote, Report, error) {
 	if strings.Contains(shown, "hush") {
 		t.Errorf("%s shows its secret", settings)
 	}
-	return s.Remote, report, err
+	return *tierconfig.Of(s), report, err
 }
 
 func TestRemoteStores(t *testing.T) {
-	for settings, want := range map[string]RemoteStore{
+	for settings, want := range map[string]tierconfig.Store{
 		"gregor.remote.url=file:///mnt/my%20tier/":                             {Dir: "/mnt/my tier"},
 		"gregor.remote.url=file:///mnt remote.log.storage.system.enable=false": {},
 		"gregor.remote.url=s3://tier/a/b?endpoint=https://s3.test:9000&sse=AES256": {
 			Bucket: "tier", Prefix: "a/b/", Endpoint: "https://s3.test:9000", Encryption: "AES256"},
 		pluginFile: {Bucket: "tier", Prefix: "eu-", Region: "r", AccessKeyID: "id", SecretAccessKey: "hush", FromPlugin: true},
 	} {
-		if r, _, err := remoteOf(t, settings); err != nil || r.Store != want || r.Enabled == (want == RemoteStore{}) {
+		if r, _, err := remoteOf(t, settings); err != nil || r.Store != want || r.Enabled == (want == tierconfig.Store{}) {
 			t.Errorf("%s: %#v, %v", settings, r, err)
 		}
 	}

@@ -1,5 +1,7 @@
 package config
 
+import "gregor/broker/internal/core/tierconfig"
+
 func topicRemoteKeys() []key {
 	return []key{
 		{name: "remote.storage.enable", typ: Boolean, def: "false",
@@ -19,16 +21,6 @@ func topicRemoteKeys() []key {
 	}
 }
 
-// TopicRemote is a topic's configuration of tiered storage.
-type TopicRemote struct {
-	// Enabled is also true on a broker that has no store, which must not treat the local segments as the whole log.
-	Enabled         bool
-	CopyDisabled    bool
-	DeleteOnDisable bool
-	// A closed segment is copied when it reaches either lag. -1 is never reached.
-	CopyLagMs, CopyLagBytes int64
-}
-
 // remote needs the retention of t.
 func (r topicReader) remote(t *Topic) {
 	inherit := func(name string, marker, inherited int64) int64 {
@@ -39,7 +31,7 @@ func (r topicReader) remote(t *Topic) {
 	}
 	t.LocalRetentionMs = inherit("local.retention.ms", -2, t.RetentionMs)
 	t.LocalRetentionBytes = inherit("local.retention.bytes", -2, t.RetentionBytes)
-	t.Remote = TopicRemote{
+	*tierconfig.Of(t) = tierconfig.Topic{
 		Enabled:         r.boolean("remote.storage.enable"),
 		CopyDisabled:    r.boolean("remote.log.copy.disable"),
 		DeleteOnDisable: r.boolean("remote.log.delete.on.disable"),
@@ -50,7 +42,7 @@ func (r topicReader) remote(t *Topic) {
 
 // checkRemote has the one rule that must also hold when the broker's defaults change. The others apply to requests.
 func checkRemote(t *Topic) error {
-	if t.Remote.Enabled && t.CleanupPolicy.Compact {
+	if tierconfig.Of(t).Enabled && t.CleanupPolicy.Compact {
 		return &TopicError{Key: "remote.storage.enable", text: "Remote log storage only supports topics with " +
 			"cleanup.policy=delete or cleanup.policy being an empty list."}
 	}

@@ -117,7 +117,7 @@ type Server struct {
 	Disk    Disk
 	Scrub   Scrub
 	Archive Archive
-	Remote  Remote
+	serverTiering
 
 	// Authorization is how ACLs are enforced.
 	Authorization Authorization

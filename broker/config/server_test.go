@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"gregor/broker/internal/core/tierconfig"
 )
 
 func TestDefaults(t *testing.T) {
@@ -21,13 +23,14 @@ func TestDefaults(t *testing.T) {
 		t.Errorf("got %+v", s)
 	}
 	want := Topic{
-		LocalRetentionMs: 604800000, LocalRetentionBytes: -1, Remote: TopicRemote{CopyLagBytes: -1},
+		LocalRetentionMs: 604800000, LocalRetentionBytes: -1,
 		SegmentBytes: 1 << 30, SegmentMs: 604800000, SegmentIndexBytes: 10485760, IndexIntervalBytes: 4096, FlushMessages: 1, FlushMs: math.MaxInt64,
 		CleanupPolicy: CleanupPolicy{Delete: true}, RetentionMs: 604800000, RetentionBytes: -1, FileDeleteDelayMs: 60000, DeleteRetentionMs: 86400000,
 		MaxCompactionLagMs: math.MaxInt64, MinCleanableDirtyRatio: 0.5, MaxMessageBytes: 1048588, MaxDecompressedBytes: 2147483639,
 		Compression: Compression{Codec: CodecProducer}, TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: 3600000, MinInsyncReplicas: 1,
 		Magic: 2, DownConversion: true,
 	}
+	tierconfig.Of(&want).CopyLagBytes = -1
 	if s.Defaults != want {
 		t.Errorf("got  %+v\nwant %+v", s.Defaults, want)
 	}

@@ -22,7 +22,7 @@ type Topic struct {
 	FlushMs       int64
 
 	CleanupPolicy CleanupPolicy
-	// The retention limits are -1 for none. The local ones apply only with Remote.Enabled.
+	// The retention limits are -1 for none. The local ones apply only with remote.storage.enable.
 	RetentionMs            int64
 	RetentionBytes         int64
 	LocalRetentionMs       int64
@@ -73,7 +73,7 @@ type Topic struct {
 	// KeyIndex is gregor.key.index: segments get an index for lookup by key.
 	KeyIndex bool
 	Delivery Delivery
-	Remote   TopicRemote
+	topicTiering
 }
 
 // CleanupPolicy is cleanup.policy. Neither means that everything is kept (KIP-1161).

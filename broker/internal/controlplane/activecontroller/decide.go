@@ -9,6 +9,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/election"
 	"gregor/broker/internal/replication/liveness"
 	"gregor/broker/internal/replication/replica"
@@ -131,7 +132,7 @@ func (t *term) statuses() map[int32]election.Status {
 }
 
 func (t *term) conditions(brokers map[int32]election.Status, topic *config.Topic, offline []int32) election.Conditions {
-	if topic.Remote.Enabled {
+	if tierconfig.Of(topic).Enabled {
 		offline = slices.Concat(offline, t.withoutTieredLogs())
 	}
 	return election.Conditions{

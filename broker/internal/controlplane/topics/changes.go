@@ -12,6 +12,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/meta"
 )
 
@@ -80,7 +81,7 @@ func (a *Admin) grow(
 	if err := a.checkRemoteMetadata(name, kerr.InvalidPartitions, "add partitions"); err != nil {
 		return err
 	}
-	if t.Config().Remote.Enabled {
+	if tierconfig.Of(t.Config()).Enabled {
 		if err := a.checkClusterTiers(ctx, name); err != nil {
 			return err
 		}

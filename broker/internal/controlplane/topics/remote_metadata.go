@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/replication/replica"
 )
@@ -20,9 +21,9 @@ func (a *Admin) checkRemoteMetadata(name string, code *kerr.Error, change string
 	if name != replica.RemoteMetadataTopic {
 		return nil
 	}
-	needed := a.settings().Remote.Enabled
+	needed := tierconfig.Of(a.settings()).Enabled
 	for _, t := range a.catalog.Unsorted() {
-		needed = needed || t.Config().Remote.Enabled
+		needed = needed || tierconfig.Of(t.Config()).Enabled
 	}
 	if !needed {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/knownbrokers"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/meta"
 )
@@ -45,21 +46,21 @@ func (a *Admin) checkTiering(ctx context.Context, name string, stored map[string
 	switch {
 	case err != nil:
 		return err
-	case before.Remote.Enabled && !next.Remote.Enabled && !next.Remote.DeleteOnDisable:
+	case tierconfig.Of(&before).Enabled && !tierconfig.Of(next).Enabled && !tierconfig.Of(next).DeleteOnDisable:
 		return invalidTiering("It is invalid to disable remote storage without deleting remote data. If you want to " +
 			"keep the remote data and turn to read only, please set `remote.storage.enable=true," +
 			"remote.log.copy.disable=true`. If you want to disable remote storage and delete all remote data, " +
 			"please set `remote.storage.enable=false,remote.log.delete.on.disable=true`.")
-	case !next.Remote.Enabled:
+	case !tierconfig.Of(next).Enabled:
 		return checkRemoteMetadataConfig(name, next)
-	case !before.Remote.Enabled && !a.settings().Remote.Enabled:
+	case !tierconfig.Of(&before).Enabled && !tierconfig.Of(a.settings()).Enabled:
 		return invalidTiering("Tiered Storage functionality is disabled in the broker. " +
 			"Topic cannot be configured with remote log storage.")
 	}
 	if why := whyNotTiered(name, next); why != "" {
 		return invalidTiering("topic %s cannot have remote.storage.enable=true, because %s", name, why)
 	}
-	if err := checkLocalRetention(next); err != nil || before.Remote.Enabled {
+	if err := checkLocalRetention(next); err != nil || tierconfig.Of(&before).Enabled {
 		return err
 	}
 	return a.checkClusterTiers(ctx, name)
@@ -90,8 +91,8 @@ func checkLocalRetention(c *config.Topic) error {
 		unit              string
 		total, local, lag int64
 	}{
-		{"bytes", c.RetentionBytes, c.LocalRetentionBytes, c.Remote.CopyLagBytes},
-		{"ms", c.RetentionMs, c.LocalRetentionMs, c.Remote.CopyLagMs},
+		{"bytes", c.RetentionBytes, c.LocalRetentionBytes, tierconfig.Of(c).CopyLagBytes},
+		{"ms", c.RetentionMs, c.LocalRetentionMs, tierconfig.Of(c).CopyLagMs},
 	} {
 		const invalid = "Invalid value %d for configuration %s: Value must not be "
 		total, local := "retention."+limit.unit, "local.retention."+limit.unit
@@ -103,7 +104,7 @@ func checkLocalRetention(c *config.Topic) error {
 		case limit.local >= 0 && limit.lag > limit.local:
 			return invalidTiering(invalid+"more than %s property value: %d",
 				limit.lag, "remote.copy.lag."+limit.unit, local, limit.local)
-		case c.Remote.CopyDisabled && limit.local != limit.total:
+		case tierconfig.Of(c).CopyDisabled && limit.local != limit.total:
 			return invalidTiering("When `remote.log.copy.disable` is set to true, the `%s` and `%s` must be set to "+
 				"the identical value because there will be no more logs copied to the remote storage.", local, total)
 		}
@@ -149,7 +150,7 @@ func (a *Admin) checkTieredMoves(ctx context.Context, moves []meta.Reassignment)
 	var live map[int32]meta.BrokerNode
 	for _, move := range moves {
 		t := a.catalog.ByName(move.Topic)
-		if t == nil || !t.Config().Remote.Enabled || t.Partition(move.Partition) == nil {
+		if t == nil || !tierconfig.Of(t.Config()).Enabled || t.Partition(move.Partition) == nil {
 			continue
 		}
 		if live == nil {

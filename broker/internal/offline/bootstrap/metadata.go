@@ -8,6 +8,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/mirror/link"
 	"gregor/broker/internal/offline"
@@ -111,7 +112,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	if s.config.Initial.Registry.Address != "" {
 		capabilities = append(capabilities, topics.RegistryCapability)
 	}
-	if s.config.Initial.Remote.Enabled {
+	if tierconfig.Of(s.config.Initial).Enabled {
 		capabilities = append(capabilities, topics.TieredCapability)
 	}
 	return controller.Config{

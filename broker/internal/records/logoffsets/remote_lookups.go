@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/syncbarrier"
 	"gregor/broker/internal/replication/wholelog"
 	"gregor/wire"
@@ -23,7 +24,7 @@ func (l offsetLookup) mayNeedStore() bool {
 		return false
 	}
 	p, err := l.partition()
-	return err == nil && (l.topic.Config().Remote.Enabled || wholelog.ForConsumer(p).HasRemote())
+	return err == nil && (tierconfig.Of(l.topic.Config()).Enabled || wholelog.ForConsumer(p).HasRemote())
 }
 
 // remoteTimeout returns how long a request waits for tiered storage. From version 10 the client can say (KIP-1075).
@@ -31,7 +32,7 @@ func (h *Handler) remoteTimeout(r *kmsg.ListOffsetsRequest) time.Duration {
 	if r.Version >= 10 && r.TimeoutMillis > 0 {
 		return time.Duration(r.TimeoutMillis) * time.Millisecond
 	}
-	return h.Settings().Remote.ListOffsetsTimeout
+	return tierconfig.Of(h.Settings()).ListOffsetsTimeout
 }
 
 // pendingLookups is a ListOffsets response that waits for syncs, and then for tiered storage.

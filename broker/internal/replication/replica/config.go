@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/internal/mirrorlog"
 	"gregor/internal/tierlog"
 	"gregor/log"
@@ -145,6 +146,6 @@ func LogConfig(t config.Topic, producerExpiryMs int64) log.Config {
 		Compacted:          t.CleanupPolicy.Compact,
 		FileDeleteDelayMs:  t.FileDeleteDelayMs,
 	}
-	tierlog.Enable(&c, t.Remote.Enabled)
+	tierlog.Enable(&c, tierconfig.Of(&t).Enabled)
 	return c
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/internal/tierlog"
 	"gregor/log"
@@ -148,7 +149,7 @@ type Chunk interface {
 
 // CopiedEnd returns the offset after the last one that was copied to tiered storage, or 0.
 func (l Log) CopiedEnd() (end int64, err error) {
-	if l.partition.RemoteReader() == nil || !l.partition.Topic.Config().Remote.Enabled {
+	if l.partition.RemoteReader() == nil || !tierconfig.Of(l.partition.Topic.Config()).Enabled {
 		return 0, nil
 	}
 	err = l.askRemote(func(r replica.RemoteReader) (err error) {

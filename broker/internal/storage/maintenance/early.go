@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/log"
 )
@@ -14,7 +15,7 @@ import (
 // deleting another would also delete all that is in the remote store.
 func expendable(t *replica.Topic, conf *config.Topic) bool {
 	return !t.Internal && conf.CleanupPolicy.Delete && !conf.CleanupPolicy.Compact && !conf.Restoring &&
-		!conf.Remote.Enabled
+		!tierconfig.Of(conf).Enabled
 }
 
 // earlyLimits returns the retention that deletes all of p that may go to free disk space. It ignores the schedule.

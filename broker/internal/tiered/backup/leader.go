@@ -11,6 +11,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/committed"
 	"gregor/internal/tierlog"
@@ -47,7 +48,7 @@ func answer[In, Out any](c Config, q relay.Question[In, Out], f func(context.Con
 func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, err error) {
 	for _, t := range s.config.Catalog.Unsorted() {
 		c := t.Config()
-		if !c.Remote.Enabled {
+		if !tierconfig.Of(c).Enabled {
 			continue
 		}
 		one := Tiered{RetentionMs: c.RetentionMs, RetentionBytes: c.RetentionBytes}

@@ -12,6 +12,7 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
@@ -56,7 +57,7 @@ func Start(c Config) *Service {
 	s := &Service{config: c, objects: objects{c.Store}, cancel: cancel}
 	answer(c, storeLogQuestion, s.storeLog)
 	answer(c, tieredQuestion, s.describeTiered)
-	if c.Settings.Remote.Backup {
+	if tierconfig.Of(c.Settings).Backup {
 		s.running.Go(func() { s.run(ctx) })
 	}
 	return s
@@ -78,11 +79,11 @@ func (s *Service) Problems() []health.Problem {
 
 // AliveUntil returns Summary.AliveUntil for an index that is stored now.
 func AliveUntil(now time.Time, settings *config.Server) time.Time {
-	return now.Add(2*settings.Remote.BackupInterval + time.Minute)
+	return now.Add(2*tierconfig.Of(settings).BackupInterval + time.Minute)
 }
 
 func (s *Service) run(ctx context.Context) {
-	interval := s.config.Settings.Remote.BackupInterval
+	interval := tierconfig.Of(s.config.Settings).BackupInterval
 	var due, failingSince time.Time
 	var known map[[16]byte]outline
 	for {
@@ -127,7 +128,7 @@ type outline struct {
 func (s *Service) outlines() map[[16]byte]outline {
 	all := map[[16]byte]outline{}
 	for _, t := range s.config.Catalog.Unsorted() {
-		if c := t.Config(); c.Remote.Enabled {
+		if c := t.Config(); tierconfig.Of(c).Enabled {
 			all[t.ID] = outline{len(t.Partitions()), c.RetentionMs, c.RetentionBytes}
 		}
 	}

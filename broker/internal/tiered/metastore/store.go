@@ -13,6 +13,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/segments"
 	"gregor/broker/meta"
@@ -41,7 +42,7 @@ type Store struct {
 func Topic(s *config.Server) controller.NewTopic {
 	return controller.NewTopic{
 		Name:        replica.RemoteMetadataTopic,
-		Partitions:  s.Remote.MetadataPartitions,
+		Partitions:  tierconfig.Of(s).MetadataPartitions,
 		Replication: s.OffsetsTopicReplication,
 		Config: map[string]*string{
 			"cleanup.policy":                 new("delete"),

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/broker/config"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/tiered/layout"
 	"gregor/broker/internal/tiered/objectstore"
 	"gregor/broker/meta"
@@ -28,7 +28,7 @@ const (
 // Config is what a Guard uses.
 type Config struct {
 	Store     objectstore.Store
-	Location  config.RemoteStore
+	Location  tierconfig.Store
 	Tree      meta.Tree
 	ClusterID string
 	NodeID    int32

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/broker/config"
 	"gregor/broker/internal/core/metatree"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/bucket"
 	"gregor/broker/internal/tiered/layout"
@@ -29,7 +29,7 @@ func newCluster(t *testing.T, store objectstore.Store) Config {
 	tree, err := meta.OpenLocal(filepath.Join(t.TempDir(), "meta.db"))
 	must(t, err)
 	t.Cleanup(func() { tree.Close() })
-	return Config{Store: store, Tree: tree, ClusterID: "copied", Location: config.RemoteStore{Dir: "/tier"},
+	return Config{Store: store, Tree: tree, ClusterID: "copied", Location: tierconfig.Store{Dir: "/tier"},
 		Logger: slog.New(slog.DiscardHandler)}
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/log/vfs/faultfs"
 )
@@ -123,7 +124,7 @@ func TestReadsGoOnWhenTheDiskFails(t *testing.T) {
 
 func TestFetchRateLimit(t *testing.T) {
 	run(t, func(f *fixture) {
-		f.settings.Remote.FetchBytesPerSecond = 128 << 10
+		tierconfig.Of(&f.settings).FetchBytesPerSecond = 128 << 10
 		began := time.Now()
 		f.must(f.readAll(f.upload(4, batches(30), nil)))
 		if took := time.Since(began); took < 25*time.Second || took > 35*time.Second {

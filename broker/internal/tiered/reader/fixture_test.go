@@ -16,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/testkit/memstore"
 	"gregor/broker/internal/tiered/layout"
@@ -60,7 +61,7 @@ func run(t *testing.T, test func(*fixture)) {
 			t: t, store: memstore.New(), disk: faultfs.New(crashfs.New()), random: rand.New(rand.NewPCG(1, 2)),
 			stored: map[*replica.Partition]*partition{},
 		}
-		f.settings.Remote = config.Remote{ReaderThreads: 10, ReaderMaxPending: 100, FetchBytesPerSecond: math.MaxInt64}
+		*tierconfig.Of(&f.settings) = tierconfig.Broker{ReaderThreads: 10, ReaderMaxPending: 100, FetchBytesPerSecond: math.MaxInt64}
 		f.room.Store(400e6)
 		f.must(f.disk.MkdirAll("/data"))
 		f.restart()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/core/loglimit"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/log/vfs"
 )
 
@@ -53,7 +54,7 @@ func (s *space) chunkBytes() int64 { return min(s.capacity()/minChunks, maxChunk
 func (s *space) measure() {
 	usage, err := s.config.FS.Usage(s.config.Dir)
 	known := err == nil && usage.Total > 0
-	setting := s.config.Settings().Remote.CacheBytes
+	setting := tierconfig.Of(s.config.Settings()).CacheBytes
 	if setting < 0 {
 		if setting = maxDefaultBytes; known {
 			setting = min(setting, usage.Total/10)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
 	"gregor/broker/internal/tiered/leader"
@@ -50,7 +51,7 @@ type role struct {
 }
 
 func roleOf(p *replica.Partition) role {
-	l, conf := p.Leadership(), p.Topic.Config().Remote
+	l, conf := p.Leadership(), tierconfig.Of(p.Topic.Config())
 	return role{l.Epoch, l.IsLeader, conf.Enabled, !conf.Enabled && conf.DeleteOnDisable}
 }
 
@@ -59,7 +60,7 @@ func roleOf(p *replica.Partition) role {
 func (s *Service) track() {
 	before, now := *s.partitions.Load(), map[*replica.Partition]*partition{}
 	for _, t := range s.config.Catalog.Unsorted() {
-		conf := t.Config().Remote
+		conf := tierconfig.Of(t.Config())
 		for _, r := range t.Partitions() {
 			if p := before[r]; p != nil && p.Err() == nil {
 				now[r] = p
@@ -119,7 +120,7 @@ func (p *partition) Local(ctx context.Context) (plan.Local, error) {
 	p.mu.Lock()
 	limits := c.Maintenance.RemoteLimits(p.replica, c.Earliest(), &p.run)
 	p.mu.Unlock()
-	conf := p.replica.Topic.Config().Remote
+	conf := tierconfig.Of(p.replica.Topic.Config())
 	l := plan.Local{
 		Segments: forecast.Segments, Stable: stored.LastStable(), Lineage: p.lineage(),
 		Start: stored.StartOffset(), LocalStart: p.LocalStart(), Now: c.Now().UnixMilli(),

@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/core/loglimit"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/testhook"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/storage/maintenance"
@@ -71,13 +72,13 @@ func New(ctx context.Context, c Config) *Service {
 	testhook.Visit(ctx, &s.metadata)
 	s.shared = leader.Shared{
 		Store: c.Store, Settle: settle, Broker: c.NodeID, Now: c.Now, Logger: c.Logger,
-		Pace: newPacer(func() int64 { return c.Current().Remote.CopyBytesPerSecond }),
+		Pace: newPacer(func() int64 { return tierconfig.Of(c.Current()).CopyBytesPerSecond }),
 	}
 	s.partitions.Store(new(map[*replica.Partition]*partition))
 	s.topicsChanged.Store(true)
 
 	type queue = copier.Config[*partition]
-	settings := c.Settings.Remote
+	settings := tierconfig.Of(c.Settings)
 	build := func(q queue, workers func() int) *copier.Queue[*partition] {
 		q.Interval, q.Workers = cmp.Or(q.Interval, min(settings.TaskInterval, maxTick)), workers
 		q.Backoff, q.MaxBackoff = settings.RetryBackoff, cmp.Or(q.MaxBackoff, settings.RetryBackoffMax)
@@ -86,11 +87,11 @@ func New(ctx context.Context, c Config) *Service {
 	one := func() int { return 1 }
 	s.reviews = build(queue{Plan: s.planReviews, Step: s.review, MaxBackoff: time.Second}, func() int { return reviewers })
 	s.copies = build(queue{Plan: s.planCopies, Step: s.copy, Progress: c.Maintenance.CheckLocalRetention},
-		func() int { return c.Current().Remote.CopierThreads })
+		func() int { return tierconfig.Of(c.Current()).CopierThreads })
 	s.confirmations = build(queue{Plan: s.planConfirmations, Step: s.confirm, Progress: c.Maintenance.CheckLocalRetention},
-		func() int { return c.Current().Remote.CopierThreads })
+		func() int { return tierconfig.Of(c.Current()).CopierThreads })
 	s.deletions = build(queue{Plan: s.planDeletions, Step: s.delete},
-		func() int { return c.Current().Remote.ExpirationThreads })
+		func() int { return tierconfig.Of(c.Current()).ExpirationThreads })
 	s.polls = build(queue{Plan: s.poll}, one)
 	s.announcements = build(queue{Plan: s.announce, Interval: min(settings.TaskInterval, 10*maxTick)}, one)
 	return s

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/storage/copier"
 	"gregor/broker/internal/tiered/leader"
 	"gregor/broker/internal/tiered/metastore"
@@ -51,7 +52,7 @@ func (s *Service) planReviews(context.Context) []*partition {
 	}
 	return s.leaders(func(p *partition) bool {
 		return !p.session.Claimed() || p.errs[reviewing] != nil || p.reviewed != p.outline() ||
-			time.Since(p.reviewedAt) >= s.config.Settings.Remote.TaskInterval
+			time.Since(p.reviewedAt) >= tierconfig.Of(s.config.Settings).TaskInterval
 	})
 }
 
@@ -149,7 +150,7 @@ func (s *Service) poll(ctx context.Context) []*partition {
 		known := p.journal.Known()
 		waits := p.session == nil && p.role.enabled && p.newest() < p.outline().closed-1
 		if p.wanted.Swap(false) || waits || known.Err != nil || known.At.Before(p.since) ||
-			time.Since(known.At) >= s.config.Settings.Remote.TaskInterval {
+			time.Since(known.At) >= tierconfig.Of(s.config.Settings).TaskInterval {
 			journals, copied[p] = append(journals, p.journal), p.recordedBelow()
 		}
 	}

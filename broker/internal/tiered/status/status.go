@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/prose"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/tiered/owner"
 	"gregor/broker/internal/tiered/reader"
@@ -97,7 +98,7 @@ type Topic struct {
 // Topics returns all tiered topics, and their sum.
 func (r *Reporter) Topics() (topics []Topic, total Usage) {
 	for _, t := range r.Catalog.Unsorted() {
-		if !t.Config().Remote.Enabled {
+		if !tierconfig.Of(t.Config()).Enabled {
 			continue
 		}
 		sum := Topic{Name: t.Name}

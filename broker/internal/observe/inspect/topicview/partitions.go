@@ -16,6 +16,7 @@ import (
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/observe/inspect/listing"
 	"gregor/broker/internal/replication/replica"
 )
@@ -182,7 +183,7 @@ func (l *local) findPartitions(req api.Request, s partitionSet) (partitions []*r
 	if s.IfKnown && errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, nil
 	}
-	if err != nil || s.IfTiered && !t.Config().Remote.Enabled {
+	if err != nil || s.IfTiered && !tierconfig.Of(t.Config()).Enabled {
 		return nil, err
 	}
 	all := t.Announced()
@@ -214,7 +215,7 @@ func (l *local) partitions(_ context.Context, req api.Request, s partitionSet) (
 				Read:  conf.Readable == nil || conf.Readable.Has(p.Index),
 			}
 		}
-		if log := rows[i].Log; log != nil && conf.Remote.Enabled {
+		if log := rows[i].Log; log != nil && tierconfig.Of(conf).Enabled {
 			log.Remote, _ = l.remote(p) // Explain gives the cause, to those who may see the settings
 		}
 	}

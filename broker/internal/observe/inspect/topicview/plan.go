@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/prose"
 	"gregor/broker/internal/core/relay"
+	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/observe/inspect/configview"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/storage/maintenance"
@@ -74,7 +75,7 @@ func (l *local) plan(ctx context.Context, p *replica.Partition, settings configv
 		n.addDelivery(&plan, status)
 	}
 	plan.Segments, plan.Deleted = n.listSegments(limit), n.listDeleted(limit)
-	if f.Config.Remote.Enabled {
+	if tierconfig.Of(f.Config).Enabled {
 		l.addTiering(&plan, p, &n)
 	}
 	for _, s := range f.Segments {
