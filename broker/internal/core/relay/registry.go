@@ -101,6 +101,16 @@ func (r *Registry) get(name string) answer {
 	return r.answers[name]
 }
 
+// AnswerBrokers is AnswerWaiting for a question that needs CLUSTER_ACTION.
+func AnswerBrokers[In, Out any](r *Registry, q Question[In, Out], f func(context.Context, In) (Out, error)) {
+	AnswerWaiting(r, q, func(ctx context.Context, req api.Request, in In) (none Out, err error) {
+		if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
+			return none, err
+		}
+		return f(ctx, in)
+	})
+}
+
 // AnswerLocally is Answer for a question that only this broker puts to itself. To clients and to other brokers it is
 // unknown.
 func AnswerLocally[In, Out any](

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/mirror/link"
@@ -25,21 +24,12 @@ const (
 )
 
 func (m *Manager) answerController() {
-	answerBrokers(m, reportQuestion, m.report)
-	answerBrokers(m, fitnessQuestion, m.fitness)
-	answerBrokers(m, offsetsQuestion, m.commitOffsets)
-	answerBrokers(m, copiesQuestion, m.countCopies)
-	answerBrokers(m, renewQuestion, m.renewCopies)
-	answerBrokers(m, extentsQuestion, m.extents)
-}
-
-func answerBrokers[In, Out any](m *Manager, q relay.Question[In, Out], f func(context.Context, In) (Out, error)) {
-	relay.AnswerWaiting(m.Questions, q, func(ctx context.Context, req api.Request, in In) (out Out, err error) {
-		if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
-			return out, err
-		}
-		return f(ctx, in)
-	})
+	relay.AnswerBrokers(m.Questions, reportQuestion, m.report)
+	relay.AnswerBrokers(m.Questions, fitnessQuestion, m.fitness)
+	relay.AnswerBrokers(m.Questions, offsetsQuestion, m.commitOffsets)
+	relay.AnswerBrokers(m.Questions, copiesQuestion, m.countCopies)
+	relay.AnswerBrokers(m.Questions, renewQuestion, m.renewCopies)
+	relay.AnswerBrokers(m.Questions, extentsQuestion, m.extents)
 }
 
 // askAll returns the answers of the live brokers that give one. This broker answers with local, which needs no rights.

@@ -37,12 +37,7 @@ type storeLogRequest struct {
 // answer lets f answer this broker, and those that have CLUSTER_ACTION.
 func answer[In, Out any](c Config, q relay.Question[In, Out], f func(context.Context, In) (Out, error)) {
 	relay.AnswerLocally(c.Asking, q, func(ctx context.Context, _ api.Request, in In) (Out, error) { return f(ctx, in) })
-	relay.AnswerWaiting(c.Questions, q, func(ctx context.Context, req api.Request, in In) (none Out, err error) {
-		if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
-			return none, err
-		}
-		return f(ctx, in)
-	})
+	relay.AnswerBrokers(c.Questions, q, f)
 }
 
 func (s *Service) describeTiered(_ context.Context, _ struct{}) (led []Tiered, err error) {

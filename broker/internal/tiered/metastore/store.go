@@ -10,7 +10,6 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/controller"
 	"gregor/broker/internal/coordinator"
-	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/core/tierconfig"
@@ -80,10 +79,7 @@ func (s *Store) Register(r *relay.Registry) {
 }
 
 func answerBrokers[In, Out any](r *relay.Registry, q relay.Question[In, Out], f func(context.Context, In) (Out, error)) {
-	relay.AnswerWaiting(r, q, func(ctx context.Context, req api.Request, in In) (out Out, err error) {
-		if err := req.Check(api.ClusterAction, api.Cluster()); err != nil {
-			return out, err
-		}
+	relay.AnswerBrokers(r, q, func(ctx context.Context, in In) (Out, error) {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		return f(ctx, in)
