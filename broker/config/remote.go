@@ -82,7 +82,7 @@ func (b *builder) remote() {
 		}
 	}
 	store, enabled := b.remoteStore(address)
-	*tierconfig.Of(s) = tierconfig.Broker{
+	*tierconfig.Of(&s.serverTiering) = tierconfig.Broker{
 		Enabled:             enabled,
 		Store:               store,
 		MetadataPartitions:  int32(s.integer(remotePartitions)),

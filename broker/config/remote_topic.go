@@ -31,7 +31,7 @@ func (r topicReader) remote(t *Topic) {
 	}
 	t.LocalRetentionMs = inherit("local.retention.ms", -2, t.RetentionMs)
 	t.LocalRetentionBytes = inherit("local.retention.bytes", -2, t.RetentionBytes)
-	*tierconfig.Of(t) = tierconfig.Topic{
+	*tierconfig.Of(&t.topicTiering) = tierconfig.Topic{
 		Enabled:         r.boolean("remote.storage.enable"),
 		CopyDisabled:    r.boolean("remote.log.copy.disable"),
 		DeleteOnDisable: r.boolean("remote.log.delete.on.disable"),
