@@ -244,15 +244,21 @@ func TestAllowedProduceAndFetchAllocateNoMoreWithAnAuthorizer(t *testing.T) {
 		if authorizer != "" {
 			setRights(admin, "ANONYMOUS", "topic:READ", "topic:WRITE")
 		}
+		const runs = 200
+		fresh := oneRecord(t)
+		records := slices.Clone(fresh)
 		measure := func(version int16, r kmsg.Request) float64 {
 			r.SetVersion(version)
 			req := anonymous(r)
-			return testing.AllocsPerRun(200, func() { b.Handle(t.Context(), req) })
+			return testing.AllocsPerRun(runs, func() {
+				copy(records, fresh) // an append writes its offset into the batch, which would be refused the next time
+				b.Handle(t.Context(), req)
+			})
 		}
 		fetch = measure(12, kafkatest.FetchRequest("orders", 0, 0, 0))
-		produce = measure(9, kafkatest.ProduceRequest("orders", 0, 1, oneRecord(t)))
-		if b.Partition("orders", 0).Log.EndOffset() == 0 {
-			t.Fatal("nothing was written")
+		produce = measure(9, kafkatest.ProduceRequest("orders", 0, 1, records))
+		if written := b.Partition("orders", 0).Log.EndOffset(); written < runs {
+			t.Fatalf("%d of %d records were written", written, runs)
 		}
 		return produce, fetch
 	}
