@@ -7,7 +7,10 @@ import (
 	"strings"
 )
 
-const requireAuthentication = "gregor.require.authentication"
+const (
+	requireAuthentication = "gregor.require.authentication"
+	revocationListsKey    = "gregor.ssl.crl.location"
+)
 
 func loginKeys() []key {
 	return []key{
@@ -43,6 +46,7 @@ func (s *Server) CheckProtectionKept(before *Server) error {
 				continue
 			}
 			was, is := before.Protocol(old.Name), s.Protocol(now.Name)
+			hadLists, lists := before.Lookup(old.Name, "", revocationListsKey).Value, s.Lookup(now.Name, "", revocationListsKey)
 			switch {
 			case was.TLS() && !is.TLS(), was.SASL() && !is.SASL():
 				key := "listeners"
@@ -52,6 +56,8 @@ func (s *Server) CheckProtectionKept(before *Server) error {
 				return s.Lookup("", "", key).Errorf("would turn %s from %s into %s"+fix, old, was, is)
 			case before.requiresCertificate(old.Name) && !s.requiresCertificate(now.Name):
 				return s.Lookup(now.Name, "", "ssl.client.auth").Errorf("would let clients without a certificate into %s"+fix, old)
+			case was.TLS() && hadLists != "" && lists.Value != hadLists:
+				return lists.Errorf("would let the certificates that %s revokes into %s"+fix, hadLists, old)
 			}
 		}
 	}

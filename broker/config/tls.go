@@ -36,6 +36,9 @@ func tlsKeys() []key {
 				"clients. Defaults to javax.net.ssl.trustStore in KAFKA_OPTS, or else to those of the system."},
 		{name: "gregor.ssl.default.truststore.password", typ: Password, null: true, hidden: true,
 			doc: "Password of that store. Defaults to javax.net.ssl.trustStorePassword in KAFKA_OPTS."},
+		{name: revocationListsKey, typ: String, null: true, hidden: true,
+			doc: "PEM or DER file with the revocation lists for certificates of clients and other brokers. It is reloaded " +
+				"when it changes."},
 		{name: "ssl.client.auth", typ: String, def: "none", dynamic: true,
 			doc: "Whether clients present a certificate: none, requested or required. Needs a trust store, and for " +
 				"SASL_SSL the listener's prefix."},

@@ -66,7 +66,7 @@ func zookeeperKeys() []key {
 		{name: "zookeeper.ssl.enabled.protocols", typ: List, null: true, rule: oneOf{"TLSv1.2", "TLSv1.3"}, doc: "TLS versions that may be used."},
 		{name: "zookeeper.ssl.cipher.suites", typ: List, null: true, doc: "Cipher suites that may be used, by their IANA names."},
 		{name: "zookeeper.ssl.endpoint.identification.algorithm", typ: String, def: "HTTPS", doc: "HTTPS compares the host name with ZooKeeper's certificate, empty does not."},
-		{name: "zookeeper.ssl.crl.enable", typ: Boolean, def: "false", rule: notBuilt{}, doc: "Must be false: revocation lists are not supported."},
+		{name: "zookeeper.ssl.crl.enable", typ: Boolean, def: "false", rule: notBuilt{}, doc: "Must be false: ZooKeeper's certificate is not checked for revocation."},
 		{name: "zookeeper.ssl.ocsp.enable", typ: Boolean, def: "false", rule: notBuilt{}, doc: "Must be false: OCSP is not supported."},
 	}
 }

@@ -111,6 +111,9 @@ func (o *options) layers(environ []string, logger *slog.Logger) ([]config.Layer,
 	if trust, ok := kafkaenv.TrustStore(environ, config.Merge(layers...)); ok {
 		layers = slices.Insert(layers, 0, trust)
 	}
+	if err := kafkaenv.CheckRevocation(environ, config.Merge(layers...)); err != nil {
+		return nil, err
+	}
 	if !o.kafkaEnv {
 		return layers, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -65,6 +66,22 @@ func create(t testing.TB, template *x509.Certificate, issuer *Identity) *Identit
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
 	check(t, err)
 	return &Identity{certificate, key, PEM("CERTIFICATE", der), PEM("PRIVATE KEY", keyDER)}
+}
+
+// Revoke returns a revocation list in PEM, whose next update is due in a day.
+func (ca *Identity) Revoke(t testing.TB, revoked ...*Identity) string {
+	t.Helper()
+	now := time.Now()
+	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: now, NextUpdate: now.Add(24 * time.Hour)}
+	for _, id := range revoked {
+		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries,
+			x509.RevocationListEntry{SerialNumber: id.Certificate.SerialNumber, RevocationTime: now})
+	}
+	issuer := *ca.Certificate
+	issuer.KeyUsage = x509.KeyUsageCRLSign
+	der, err := x509.CreateRevocationList(rand.Reader, list, &issuer, ca.Key)
+	check(t, err)
+	return PEM("X509 CRL", der)
 }
 
 // KeyStore returns the key and the certificate as the content of a PEM key store.

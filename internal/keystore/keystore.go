@@ -46,18 +46,25 @@ func ReadFile(path, password string) (*Store, error) { return ReadFiles([]string
 func ReadFiles(paths []string, password string) (*Store, error) {
 	parts := make([][]byte, len(paths))
 	for i, path := range paths {
-		f, err := os.Open(path)
-		if err != nil {
-			return nil, err
-		}
-		parts[i], err = io.ReadAll(io.LimitReader(f, maxSize+1))
-		f.Close()
-		if err != nil {
+		var err error
+		if parts[i], err = readAtMost(path, maxSize+1); err != nil {
 			return nil, err
 		}
 	}
 	return Parse(bytes.Join(parts, []byte("\n")), password)
 }
+
+func readAtMost(path string, limit int64) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, limit))
+}
+
+// Certificates returns all certificates, trusted or not. They must not be modified.
+func (s *Store) Certificates() []*x509.Certificate { return s.certificates }
 
 // Parse is like ReadFile for a store in memory.
 func Parse(data []byte, password string) (store *Store, err error) {
@@ -70,7 +77,7 @@ func Parse(data []byte, password string) (store *Store, err error) {
 		err = errors.New("JCEKS is not supported; convert it with keytool -importkeystore -deststoretype PKCS12")
 	case isCertificate(data):
 		err = errors.New("this is a single certificate in DER; convert it to PEM with openssl x509 -inform DER")
-	case isPKCS12(data):
+	case isBinary(data):
 		store, err = parsePKCS12(data, password)
 	default:
 		store, err = parsePEM(data)
@@ -86,9 +93,9 @@ func isCertificate(der []byte) bool {
 	return err == nil
 }
 
-// isPKCS12 tells PKCS #12 from text that begins with "0". Text never goes on with a long length, so a PKCS #12 file
+// isBinary tells ASN.1 from text that begins with "0". Text never goes on with a long length, so a PKCS #12 file
 // that has PEM in one of its fields is not taken for PEM.
-func isPKCS12(data []byte) bool {
+func isBinary(data []byte) bool {
 	rest, isSequence := bytes.CutPrefix(data, []byte(asn1Sequence))
 	hasLongLength := len(rest) > 0 && rest[0] >= 0x80 && rest[0] <= 0x84
 	return isSequence && (hasLongLength || !bytes.Contains(data, []byte(pemBegin)))

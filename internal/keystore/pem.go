@@ -9,40 +9,62 @@ import (
 	"strings"
 )
 
-const pemBegin = "-----BEGIN"
+const (
+	pemBegin = "-----BEGIN"
+	pemEnd   = "-----END"
+)
 
-// parsePEM accepts any white space in place of line breaks, as Kafka does and encoding/pem does not: PEM inside a
-// properties file has lost its line breaks.
-func parsePEM(data []byte) (*Store, error) {
+type pemBlock struct {
+	label, body string
+	der         []byte
+	where       string // names the block in messages
+	complete    bool
+	damage      error
+}
+
+func pemText(data []byte) string {
 	text := strings.ReplaceAll(string(data), "\x00", "") // PEM is ASCII, so this decodes UTF-16
 	// An environment variable keeps the escapes that a properties file would have resolved.
-	text = strings.NewReplacer(`\n`, "\n", `\r`, "\n", "\r", "\n").Replace(text)
-	store := &Store{isPEM: true, rejected: map[rejection]bool{}}
-	blocks := strings.Split(text, pemBegin)[1:]
-	for i, block := range blocks {
-		label, rest, _ := strings.Cut(block, "-----")
-		body, end, _ := strings.Cut(rest, "-----END") // Kafka does not compare the two labels either
-		complete := strings.Contains(end, "-----")
-		label, where := strings.Join(strings.Fields(label), " "), fmt.Sprintf("PEM block %d", i+1)
+	return strings.NewReplacer(`\n`, "\n", `\r`, "\n", "\r", "\n").Replace(text)
+}
+
+// pemBlocks accepts any white space in place of line breaks, as Kafka does and encoding/pem does not: PEM inside a
+// properties file has lost its line breaks.
+func pemBlocks(text string) (blocks []pemBlock) {
+	for i, part := range strings.Split(text, pemBegin)[1:] {
+		label, rest, _ := strings.Cut(part, "-----")
+		body, end, _ := strings.Cut(rest, pemEnd) // Kafka does not compare the two labels either
 		der, err := decodeBody(body)
-		var damage error
-		if err != nil || !complete {
-			damage = errors.New(where + " is cut short or damaged; copy it again from BEGIN to END")
+		b := pemBlock{
+			label: strings.Join(strings.Fields(label), " "), body: body, der: der,
+			where: fmt.Sprintf("PEM block %d", i+1), complete: strings.Contains(end, "-----"),
 		}
+		if err != nil || !b.complete {
+			b.damage = errors.New(b.where + " is cut short or damaged; copy it again from BEGIN to END")
+		}
+		blocks = append(blocks, b)
+	}
+	return blocks
+}
+
+func parsePEM(data []byte) (*Store, error) {
+	store := &Store{isPEM: true, rejected: map[rejection]bool{}}
+	blocks := pemBlocks(pemText(data))
+	for i, b := range blocks {
 		switch {
-		case !complete && i == len(blocks)-1: // the file may be half written, and a renewal must wait for the rest
-			return nil, damage
-		case strings.HasSuffix(label, "PRIVATE KEY"):
-			store.keys = append(store.keys, pemKey(label, body, der, damage))
-		case label == "X509 CRL":
-			store.skipped = append(store.skipped, "the revocation list in "+where+" (Kafka does not check it either)")
-		case !strings.HasSuffix(label, "CERTIFICATE"):
-		case damage != nil && label == trustedLabel: // it may reject a certificate that another block lets in
-			return nil, damage
-		case damage != nil:
-			store.skipped = append(store.skipped, "the certificate in "+where+" (it is cut short or damaged)")
+		case !b.complete && i == len(blocks)-1: // the file may be half written, and a renewal must wait for the rest
+			return nil, b.damage
+		case strings.HasSuffix(b.label, "PRIVATE KEY"):
+			store.keys = append(store.keys, pemKey(b.label, b.body, b.der, b.damage))
+		case b.label == "X509 CRL":
+			store.skipped = append(store.skipped, "the revocation list in "+b.where+" (lists belong in gregor.ssl.crl.location)")
+		case !strings.HasSuffix(b.label, "CERTIFICATE"):
+		case b.damage != nil && b.label == trustedLabel: // it may reject a certificate that another block lets in
+			return nil, b.damage
+		case b.damage != nil:
+			store.skipped = append(store.skipped, "the certificate in "+b.where+" (it is cut short or damaged)")
 		default:
-			if err := store.addPEMCertificate(label, der, where); err != nil {
+			if err := store.addPEMCertificate(b.label, b.der, b.where); err != nil {
 				return nil, err
 			}
 		}

@@ -22,6 +22,7 @@ func Server(c *tls.Config, host string) {
 		if err != nil {
 			err = &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 		}
+		state.VerifiedChains = chains
 		return cmp.Or(err, checkProtocols(state))
 	}
 }

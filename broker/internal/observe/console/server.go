@@ -112,7 +112,7 @@ func listen(c Config, site site) (*Server, error) {
 	s.abort = abort
 	lazy := sync.OnceValue(func() *handler { return newHandler(s) })
 	s.http = &http.Server{
-		Handler:           http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { lazy().ServeHTTP(w, r) }),
+		Handler:           s.unlessRevoked(func(w http.ResponseWriter, r *http.Request) { lazy().ServeHTTP(w, r) }),
 		Protocols:         new(http.Protocols),
 		BaseContext:       func(net.Listener) context.Context { return running },
 		ConnState:         s.connections.track,
@@ -126,6 +126,21 @@ func listen(c Config, site site) (*Server, error) {
 	}
 	s.http.Protocols.SetHTTP1(true)
 	return s, nil
+}
+
+// unlessRevoked ends a connection whose certificate has been revoked since its handshake.
+func (s *Server) unlessRevoked(next http.HandlerFunc) http.HandlerFunc {
+	if s.certificate == nil {
+		return next
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		if check := s.certificate.RevocationCheck(*r.TLS); check != nil && check() != nil {
+			w.Header().Set("Connection", "close")
+			http.Error(w, "The client certificate has been revoked.", http.StatusForbidden)
+			return
+		}
+		next(w, r)
+	}
 }
 
 func (s site) bind(conf *config.Server) (net.Listener, error) {

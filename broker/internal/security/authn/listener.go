@@ -17,6 +17,8 @@ type Certificates interface {
 	ServerConfig() *tls.Config
 	// Principal returns the user that a client's certificate stands for.
 	Principal(tls.ConnectionState) (name string, err error)
+	// RevocationCheck returns nil, or a function that fails once the client's certificate is revoked.
+	RevocationCheck(tls.ConnectionState) func() error
 }
 
 // Mechanisms is the SASL of a listener. It is asked anew for each login.
@@ -81,6 +83,9 @@ func (l *Listener) handshakeFailed(conn *wire.ConnInfo, err error) {
 
 func (l *Listener) newSession(conn *wire.ConnInfo, handshake *tls.ConnectionState) (wire.Session, error) {
 	s := &session{listener: l, client: audit.Client{Listener: l.Name, Address: conn.Remote}, principal: api.Anonymous()}
+	if handshake != nil {
+		s.checkRevocation = l.Certificates.RevocationCheck(*handshake)
+	}
 	if l.Mechanisms != nil { // a certificate, if there is one, does not name the user
 		s.maxFrame = int32(l.Settings().Lookup(l.Name, "", "sasl.server.max.receive.size").Int())
 		return s, nil

@@ -34,6 +34,8 @@ type session struct {
 	client   audit.Client
 	maxFrame int32
 
+	checkRevocation func() error // nil without a certificate or a revocation list
+
 	state     state
 	mechanism string
 	exchange  sasl.Exchange // nil unless a login is in progress
@@ -65,6 +67,11 @@ func (s *session) Phase() wire.Phase {
 }
 
 func (s *session) Admit(key int16) error {
+	if s.checkRevocation != nil {
+		if err := s.checkRevocation(); err != nil {
+			return err
+		}
+	}
 	switch key := kmsg.Key(key); s.state {
 	case loggedIn:
 		if s.expires.IsZero() || key == kmsg.SASLHandshake || s.listener.Now().Before(s.expires) {

@@ -3,7 +3,7 @@
 // A Set has a Listener for each listener with TLS, including that of the console. Set.Prepare reads the stores that a
 // configuration names and changes nothing, so it also serves as a check; Update.Commit puts the result into effect.
 // From then on the Set watches the files, and new connections get renewed stores once they are complete. Open
-// connections are never affected.
+// connections are affected only by a revocation, through Listener.RevocationCheck.
 //
 // Client does the same once, without watching, for the commands and for the connection to ZooKeeper.
 //

@@ -23,7 +23,7 @@ const (
 type stamps []os.FileInfo
 
 func stampFiles(s settings) (all stamps) {
-	for _, store := range []string{keyStore, trustStore, DefaultTrustStore} {
+	for _, store := range []string{keyStore, trustStore, DefaultTrustStore, revocationLists} {
 		if path := s.get(store + ".location").Value; path != "" {
 			for _, file := range storeFiles(store, path) {
 				info, _ := os.Stat(file) // reading the file reports the error
@@ -81,6 +81,9 @@ func (l *Listener) reload(files stamps, logger *slog.Logger) {
 	if err == nil {
 		err = checkReplacement(old, next)
 	}
+	if err != nil && old.revoked.Load() != nil {
+		_ = old.readRevocations() // a bad store must not delay a revocation; load reports a bad list
+	}
 	switch {
 	case err == nil:
 		l.replace(next, logger)
@@ -102,6 +105,9 @@ func (l *Listener) replace(next *state, logger *slog.Logger) {
 		logger.Warn("the new TLS certificate has other names", "listener", next.listener, "what", change)
 	}
 	logWarnings(logger, next.listener, next.warnings)
+	if next.ownRevocation() != nil {
+		l.warned = time.Time{}
+	}
 	l.warnOfExpiry(logger)
 }
 
@@ -121,7 +127,7 @@ func (l *Listener) warnOfExpiry(logger *slog.Logger) {
 }
 
 func (st *state) expiryWarnings(now time.Time) []string {
-	return st.validityWarnings(now, expiryWarning)
+	return append(st.validityWarnings(now, expiryWarning), st.overdueLists(now)...)
 }
 
 // validityWarnings describes the certificates that are not valid now, or expire within the time given.
@@ -138,7 +144,7 @@ func (st *state) validityWarnings(now time.Time, within time.Duration) (warnings
 		}
 		warnings = append(warnings, fmt.Sprintf("the certificate %q %s at %s; %s", c.Subject, verb, utc(at), fix))
 	}
-	return warnings
+	return append(warnings, st.ownRevocation()...)
 }
 
 func utc(t time.Time) string { return t.UTC().Format(time.RFC3339) }
@@ -149,6 +155,9 @@ func checkReplacement(old, next *state) error {
 	if !leaf.Equal(old.chain[0]) && (now.Before(leaf.NotBefore) || now.After(leaf.NotAfter)) {
 		return source.Errorf("the new certificate is valid only from %s to %s; use one that is valid now",
 			utc(leaf.NotBefore), utc(leaf.NotAfter))
+	}
+	if revoked := next.ownRevocation(); revoked != nil && !leaf.Equal(old.chain[0]) {
+		return source.Errorf("%s", revoked[0])
 	}
 	if !next.interBroker || old.verifyAsPeer() != nil {
 		return nil

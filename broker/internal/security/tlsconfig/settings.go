@@ -26,7 +26,7 @@ func keys() []string {
 		keyStore + ".type", keyStore + ".location", keyStore + ".password", "ssl.key.password",
 		keyStore + ".key", keyStore + ".certificate.chain",
 		trustStore + ".type", trustStore + ".location", trustStore + ".password", trustStore + ".certificates",
-		DefaultTrustStore + ".location", DefaultTrustStore + ".password",
+		DefaultTrustStore + ".location", DefaultTrustStore + ".password", revocationLists + ".location",
 		clientAuthKey, rulesKey, hostCheckKey, "ssl.protocol", protocolsKey, suitesKey, allowDNKey, allowSANKey,
 		"ssl.provider", "ssl.keymanager.algorithm", "ssl.trustmanager.algorithm",
 	}

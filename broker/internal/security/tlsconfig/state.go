@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/tlsconfig/certname"
@@ -20,7 +21,7 @@ const (
 	allowSANKey   = "ssl.allow.san.changes"
 )
 
-// state is what a listener's settings and files gave at one time. It never changes.
+// state is what a listener's settings and files gave at one time. Only its revocation lists can change.
 type state struct {
 	settings
 	files     stamps              // from before the files were read
@@ -31,6 +32,9 @@ type state struct {
 	rules     certname.Rules
 	warnings  []string
 	wrongHost string // the warning that the certificate lacks the advertised host, if it does
+
+	revoked     atomic.Pointer[keystore.Revocations] // nil without a file
+	authorities []*x509.Certificate                  // verify the revocation lists
 }
 
 func load(s settings) (*state, error) {
@@ -75,6 +79,9 @@ func load(s settings) (*state, error) {
 			return nil, err
 		}
 		st.checkAsPeer()
+	}
+	if err := st.configureRevocation(); err != nil {
+		return nil, err
 	}
 	st.checkAdvertised()
 	return st, nil

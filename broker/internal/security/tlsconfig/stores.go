@@ -137,10 +137,15 @@ func readStore(prefix string, path, password config.Setting) (*keystore.Store, e
 		return nil, path.Errorf("is a directory, and must then have tls.key and tls.crt: %v", err)
 	case errors.Is(err, keystore.ErrStorePassword):
 		return nil, password.Errorf("cannot open %s: %v", path.Value, err)
-	case errors.As(err, new(*fs.PathError)):
-		return nil, path.Errorf("%v; name a file that this process may read", err)
 	case err != nil:
-		return nil, path.Errorf("%v", err)
+		return nil, fileError(path, err)
 	}
 	return store, nil
+}
+
+func fileError(path config.Setting, err error) error {
+	if errors.As(err, new(*fs.PathError)) {
+		return path.Errorf("%v; name a file that this process may read", err)
+	}
+	return path.Errorf("%v", err)
 }

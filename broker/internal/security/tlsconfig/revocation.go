@@ -1,0 +1,113 @@
+package tlsconfig
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"slices"
+	"time"
+	"weak"
+
+	"gregor/internal/keystore"
+)
+
+// revocationLists is the prefix of the key that names the file of revoked certificates.
+const revocationLists = "gregor.ssl.crl"
+
+// configureRevocation makes the handshakes of the listener, and those with other brokers, refuse revoked certificates.
+func (st *state) configureRevocation() error {
+	path := st.get(revocationLists + ".location")
+	if path.Value == "" {
+		return nil
+	}
+	store, err := Lookup(st.get).store(trustStore, trustStore+".certificates")
+	if err != nil {
+		return err
+	}
+	if st.authorities = st.chain[1:]; store != nil {
+		st.authorities = slices.Concat(store.Certificates(), st.authorities)
+	}
+	if err := st.readRevocations(); err != nil {
+		return err
+	}
+	for _, list := range st.revoked.Load().Lists {
+		if !list.Verified {
+			st.warn("the revocation list of %q applies, but is not verified, because no store has that authority; check "+
+				"that %s is the right file, and add the authority to the trust store", list.Issuer, path.Value)
+		}
+	}
+	if st.server.ClientAuth == tls.NoClientCert && !st.console && !st.interBroker {
+		st.warn("%s keeps nobody out of this listener, because it asks for no certificates; set %s=required",
+			path.Key, st.prefixed(clientAuthKey))
+	}
+	st.refuseRevoked(st.server)
+	if st.client != nil {
+		st.refuseRevoked(st.client)
+	}
+	return nil
+}
+
+// readRevocations keeps the lists in effect if it fails.
+func (st *state) readRevocations() error {
+	path := st.get(revocationLists + ".location")
+	lists, err := keystore.ReadRevocations(path.Value, st.authorities)
+	if err != nil {
+		return fileError(path, err)
+	}
+	st.revoked.Store(lists)
+	return nil
+}
+
+func (st *state) refuseRevoked(c *tls.Config) {
+	checkProtocols := c.VerifyConnection
+	c.VerifyConnection = func(conn tls.ConnectionState) error {
+		return cmp.Or(st.revoked.Load().Check(conn.VerifiedChains...), checkProtocols(conn))
+	}
+}
+
+// RevocationCheck returns a function that fails once the client's certificate is revoked, or nil if that cannot
+// happen. The function is cheap enough for every request, and is not safe for concurrent use.
+func (l *Listener) RevocationCheck(conn tls.ConnectionState) func() error {
+	chains := conn.VerifiedChains
+	if len(chains) == 0 || l.current.Load().revoked.Load() == nil {
+		return nil
+	}
+	var passed weak.Pointer[keystore.Revocations] // an idle connection must not keep old lists in memory
+	return func() error {
+		lists := l.current.Load().revoked.Load()
+		if lists == nil || lists == passed.Value() {
+			return nil
+		}
+		err := lists.Check(chains...)
+		if err == nil {
+			passed = weak.Make(lists)
+		}
+		return err
+	}
+}
+
+// ownRevocation describes it if the listener's own certificate is revoked.
+func (st *state) ownRevocation() []string {
+	if lists := st.revoked.Load(); lists != nil {
+		if err := lists.Check(st.chain); err != nil {
+			return []string{fmt.Sprintf("%v for %s", err, describe(Lookup(st.get).keySource()))}
+		}
+	}
+	return nil
+}
+
+// overdueLists describes the lists that should have been replaced. They stay in effect: to refuse everybody would turn
+// a late job or a wrong clock into an outage.
+func (st *state) overdueLists(now time.Time) (warnings []string) {
+	lists := st.revoked.Load()
+	if lists == nil {
+		return nil
+	}
+	for _, list := range lists.Lists {
+		if !list.NextUpdate.IsZero() && now.After(list.NextUpdate) {
+			warnings = append(warnings, fmt.Sprintf("the revocation list of %q was due for an update at %s and may lack "+
+				"later revocations; replace %s", list.Issuer, utc(list.NextUpdate), st.get(revocationLists+".location").Value))
+		}
+	}
+	return warnings
+}
