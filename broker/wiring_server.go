@@ -101,7 +101,8 @@ func (b *Broker) followSettings() {
 // startServer serves the requests for configurations, quotas and discovery.
 func (b *Broker) startServer(ctx context.Context, s *services) error {
 	if b.conf.InCluster() {
-		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.replicas.Catalog(), b.logger)
+		s.server.brokerFeatures = features.NewBrokers(b.store.Controller, b.store.Tree, b.replicas.Catalog(), b.logger)
+		s.server.featureLevels.SetBrokers(s.server.brokerFeatures)
 	}
 	s.server.groupConfig, s.server.turnAway = b.newGroupConfig(s), turnaway.New(b.server, b.replicas.Catalog(), b.logger)
 	if err := b.serveConfigs(ctx, s); err != nil {

@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
+	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
@@ -46,13 +48,16 @@ func wantFeatures(c *kafkatest.Client, version int16, want string) {
 		got += fmt.Sprintf("%s=%d ", f.Name, f.MaxVersionLevel)
 	}
 	got = strings.ReplaceAll(got, ".version", "") + fmt.Sprint("epoch ", resp.FinalizedFeaturesEpoch)
+	got = strings.ReplaceAll(got, "eligible.leader.replicas", "elr")
 	if got != want {
 		c.T.Errorf("ApiVersions v%d has %s, want %s", version, got, want)
 	}
 }
 
 func TestGroupFeatures(t *testing.T) {
-	const ranges = "group:0-1 share:0-2 transaction:1-2 "
+	const ranges = "elr:1-1 group:0-1 kraft:1-1 metadata:33-33 share:0-2 streams:0-1 transaction:1-2 "
+	const before = "elr=1 group=1 kraft=1 metadata=33 share=2 streams=1 transaction=1 epoch 1"
+	const after = "elr=1 kraft=1 metadata=33 share=1 streams=1 transaction=1 epoch 2"
 	dir := t.TempDir()
 	b := brokertest.Start(t, dir)
 	// This is what a version that had only transaction.version stored.
@@ -60,8 +65,8 @@ func TestGroupFeatures(t *testing.T) {
 	b.Stop()
 	b = brokertest.Start(t, dir)
 	c := b.Dial()
-	wantFeatures(c, 4, ranges+"group=1 share=2 transaction=1 epoch 1")
-	wantFeatures(c, 3, "transaction:1-2 group=1 share=2 transaction=1 epoch 1")
+	wantFeatures(c, 4, ranges+before)
+	wantFeatures(c, 3, "elr:1-1 kraft:1-1 metadata:33-33 transaction:1-2 "+before)
 
 	update := func(kind int8, group, share int16) int16 {
 		r := kmsg.NewPtrUpdateFeaturesRequest()
@@ -77,9 +82,9 @@ func TestGroupFeatures(t *testing.T) {
 	if code := update(kafkatest.Upgrade, 1, 3); code != kerr.InvalidUpdateVersion.Code {
 		t.Errorf("upgrade to an unknown level: error %d", code)
 	}
-	wantFeatures(c, 4, ranges+"share=1 transaction=1 epoch 2")
+	wantFeatures(c, 4, ranges+after)
 	b.Stop()
-	wantFeatures(brokertest.Start(t, dir).Dial(), 4, ranges+"share=1 transaction=1 epoch 2")
+	wantFeatures(brokertest.Start(t, dir).Dial(), 4, ranges+after)
 }
 
 // Clients see a new level at once, each change raises the epoch, and both survive a restart.
@@ -194,4 +199,67 @@ func TestFeatureOfAnotherBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	refresh(true, 1, 7)
+}
+
+func setLevel(c *kafkatest.Client, feature string, level int16, kind int8) int16 {
+	c.T.Helper()
+	r := kmsg.NewPtrUpdateFeaturesRequest()
+	r.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: feature, MaxVersionLevel: level, UpgradeType: kind},
+	}
+	return kafkatest.Do[*kmsg.UpdateFeaturesResponse](c, 2, r).ErrorCode
+}
+
+func TestFeaturesWithOneLevel(t *testing.T) {
+	c := brokertest.Start(t, t.TempDir()).Dial()
+	levels := map[string]int16{"metadata.version": 33, "kraft.version": 1, "eligible.leader.replicas.version": 1}
+	for name, level := range levels {
+		kafkatest.WantCode(t, name, setLevel(c, name, level+1, kafkatest.Upgrade), kerr.InvalidUpdateVersion)
+		kafkatest.WantCode(t, name, setLevel(c, name, level-1, kafkatest.UnsafeDowngrade), kerr.InvalidUpdateVersion)
+		if code := setLevel(c, name, level, kafkatest.Upgrade); code != 0 {
+			t.Errorf("upgrade of %s to its level: error %d", name, code)
+		}
+	}
+	if _, epoch := finalized(c, 4); epoch != 0 {
+		t.Errorf("%d changes were stored", epoch)
+	}
+}
+
+func TestStreamsFeatureWaitsForAnOlderGregor(t *testing.T) {
+	cluster := brokertest.StartCluster(t, 3)
+	cluster.CreateTopic("t", []int32{0, 1, 2})
+	b := cluster.Controller()
+	c := b.Dial()
+	isOn := func(c *kafkatest.Client) bool {
+		return slices.ContainsFunc(apiVersions(c, 4).FinalizedFeatures,
+			func(f kmsg.ApiVersionsResponseFinalizedFeature) bool { return f.Name == features.StreamsVersion })
+	}
+	isOnAfterRestart := func() bool {
+		cluster.Brokers[1].Stop()
+		return isOn(cluster.Start(1, broker.Config{}).Dial())
+	}
+	older, _, err := b.Tree().Get(t.Context(), meta.BrokerPath(2))
+	if err != nil {
+		t.Fatal(err)
+	}
+	older = []byte(strings.Replace(string(older), features.StreamsGroups, "other", 1))
+	cluster.Brokers[2].Stop()
+	if !isOnAfterRestart() {
+		t.Error("off while a broker of this version is down")
+	}
+
+	b.Change(meta.CreateOp(meta.BrokerPath(2), older, meta.Ephemeral))
+	kafkatest.WaitFor(t, func() bool {
+		known, _ := knownbrokers.Read(t.Context(), b.Tree())
+		return slices.Contains(known[2].Capabilities, "other") && !isOn(c)
+	})
+	wantFeatures(c, 4, "elr:1-1 group:0-1 share:0-2 streams:0-1 transaction:1-2 elr=1 group=1 share=2 transaction=1 epoch 0")
+	kafkatest.WantCode(t, "upgrade", setLevel(c, features.StreamsVersion, 1, kafkatest.Upgrade), kerr.InvalidUpdateVersion)
+	b.Change(meta.DeleteOp(meta.BrokerPath(2), meta.AnyVersion))
+	if isOnAfterRestart() {
+		t.Error("on while the older broker is down")
+	}
+
+	cluster.Start(2, broker.Config{})
+	kafkatest.WaitFor(t, func() bool { return isOn(c) })
 }

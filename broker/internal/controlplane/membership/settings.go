@@ -26,7 +26,8 @@ type Settings struct {
 
 // followSettings applies the current configurations and starts to follow their changes.
 func (m *Member) followSettings(ctx context.Context) error {
-	err := watchAll(m.configEvents, meta.ConfigChangesPath, m.settings.FeaturesPath, meta.BrokersPath, m.settings.CapablePath)
+	err := watchAll(m.configEvents, meta.ConfigChangesPath, m.settings.FeaturesPath, meta.BrokersPath,
+		m.settings.CapablePath, knownbrokers.Path)
 	if err != nil {
 		return err
 	}
@@ -50,7 +51,7 @@ func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
 			return err
 		}
 		return knownbrokers.Record(ctx, m.tree, m.control.Brokers)
-	case m.settings.CapablePath:
+	case m.settings.CapablePath, knownbrokers.Path:
 		return m.settings.RefreshBrokers(ctx)
 	}
 	// A notification can come before watchSession has woken, and may be the only one left of those that were missed.

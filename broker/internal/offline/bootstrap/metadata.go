@@ -107,7 +107,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	}
 	capabilities := []string{
 		features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability, link.Capability,
-		topics.TieredLogsCapability,
+		topics.TieredLogsCapability, features.StreamsGroups,
 	}
 	if s.config.Initial.Registry.Address != "" {
 		capabilities = append(capabilities, topics.RegistryCapability)

@@ -1,17 +1,43 @@
 package features
 
+import (
+	"fmt"
+	"slices"
+)
+
 // The names of the features.
 const (
 	GroupVersion       = "group.version"
 	ShareVersion       = "share.version"
+	StreamsVersion     = "streams.version"
 	TransactionVersion = "transaction.version"
+
+	elrVersion      = "eligible.leader.replicas.version"
+	kraftVersion    = "kraft.version"
+	metadataVersion = "metadata.version"
 )
+
+// kafkaRelease is the level of metadata.version that stands for 4.4-IV2, the release whose requests gregor serves.
+const kafkaRelease = 33
 
 // feature describes one feature and the levels that this broker supports.
 type feature struct {
 	name     string
 	min, max int16
 	initial  int16 // the level until one is stored
+}
+
+// fixed returns a feature with one level. It cannot change, so it is never stored.
+func fixed(name string, level int16) feature {
+	return feature{name: name, min: level, max: level, initial: level}
+}
+
+// span returns the supported levels as Kafka prints them.
+func (f feature) span() string {
+	if f.min == f.max {
+		return fmt.Sprint(f.min)
+	}
+	return fmt.Sprintf("%d-%d", f.min, f.max)
 }
 
 // supported returns the features, sorted by name.
@@ -24,9 +50,16 @@ func supported(onZooKeeper bool) []feature {
 	if onZooKeeper {
 		transactions.initial = 1
 	}
-	return []feature{
+	all := []feature{
+		fixed(elrVersion, 1),
 		{name: GroupVersion, max: 1, initial: 1},
+		fixed(kraftVersion, 1),
+		fixed(metadataVersion, kafkaRelease),
 		{name: ShareVersion, max: 2, initial: 2},
+		{name: StreamsVersion, max: 1, initial: 1},
 		transactions,
 	}
+	return slices.DeleteFunc(all, func(f feature) bool {
+		return onZooKeeper && (f.name == kraftVersion || f.name == metadataVersion)
+	})
 }

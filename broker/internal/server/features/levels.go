@@ -27,6 +27,7 @@ type Levels struct {
 	control  *controller.Controller
 	logger   *slog.Logger
 	features []feature
+	brokers  atomic.Pointer[Brokers] // nil for a single broker
 
 	mu      sync.Mutex // serializes changes of current; readers do not take it
 	current atomic.Pointer[finalized]
@@ -51,6 +52,17 @@ func Load(ctx context.Context, control *controller.Controller, onZooKeeper bool,
 
 // Level returns the finalized level of a feature.
 func (l *Levels) Level(feature string) int16 { return l.current.Load().levels[feature] }
+
+// SetBrokers makes the level of streams.version that clients see depend on the other brokers.
+func (l *Levels) SetBrokers(b *Brokers) { l.brokers.Store(b) }
+
+// heldBack returns why a feature is reported at level 0 whatever is stored, or nil.
+func (l *Levels) heldBack(feature string) error {
+	if b := l.brokers.Load(); b != nil && feature == StreamsVersion {
+		return b.CheckStreamsGroups()
+	}
+	return nil
+}
 
 // Refresh applies the levels that another broker has finalized. An unsupported level is an error and changes nothing.
 func (l *Levels) Refresh(ctx context.Context) error {
@@ -89,7 +101,7 @@ func (l *Levels) Describe(resp *kmsg.ApiVersionsResponse, version int16) {
 			s.Name, s.MinVersion, s.MaxVersion = f.name, f.min, f.max
 			resp.SupportedFeatures = append(resp.SupportedFeatures, s)
 		}
-		if level := now.levels[f.name]; level > 0 {
+		if level := now.levels[f.name]; level > 0 && l.heldBack(f.name) == nil {
 			out := kmsg.NewApiVersionsResponseFinalizedFeature()
 			out.Name, out.MinVersionLevel, out.MaxVersionLevel = f.name, level, level
 			resp.FinalizedFeatures = append(resp.FinalizedFeatures, out)

@@ -118,12 +118,15 @@ func (l *Levels) checkUpdate(u *kmsg.UpdateFeaturesRequestFeatureUpdate, version
 	case i < 0:
 		return updateError("This broker does not support this feature.")
 	case u.MaxVersionLevel < l.features[i].min || u.MaxVersionLevel > l.features[i].max:
-		return updateError(fmt.Sprintf("This broker only supports versions %d-%d", l.features[i].min, l.features[i].max))
+		return updateError("This broker only supports versions " + l.features[i].span())
 	case u.MaxVersionLevel < now && kind == upgrade:
 		return updateError("Can't downgrade the version of this feature without setting " +
 			"the upgrade type to either safe or unsafe downgrade.")
 	case u.MaxVersionLevel > now && kind != upgrade:
 		return updateError("Can't downgrade to a newer version.")
+	}
+	if err := l.heldBack(u.Feature); err != nil && u.MaxVersionLevel > 0 {
+		return updateError(*kafkaerr.Message(err))
 	}
 	return nil
 }
