@@ -27,6 +27,9 @@ type Config struct {
 	StandbyReplicas       int
 	WarmupReplicas        int // 0 moves every task at once
 	AcceptableRecoveryLag int64
+	// Processed returns the sum of a task's committed offsets. Clients report nothing about a task while they run it, so
+	// this stands for the length of its changelogs until a member with a copy reports that. It may be nil.
+	Processed func(ID) int64
 }
 
 // Assign returns the target of each member, in the order of members, which also breaks ties.

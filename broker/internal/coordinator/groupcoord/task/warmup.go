@@ -4,9 +4,8 @@ import "math"
 
 // Lag returns how many records the member's copy of a task is behind, if it has reported that.
 func (m *Member) Lag(id ID) (lag int64, known bool) {
-	offset, hasOffset := m.Offsets[id]
-	end, hasEnd := m.EndOffsets[id]
-	if !hasOffset || !hasEnd || !isPosition(offset) || !isPosition(end) {
+	offset, end := m.Offsets[id], m.reportedEnd(id) // a copy without a position has restored nothing
+	if end < 0 || !isPosition(offset) {
 		return 0, false
 	}
 	return max(end-offset, 0), true
@@ -51,31 +50,36 @@ func (p *plan) postponeMoves(config Config) {
 	}
 }
 
-// needsWarmup reports whether the task moves to a process that is known to be too far behind. A member that reports no
-// offsets could never say that it has caught up, so it gets its tasks at once.
+// needsWarmup reports whether the task moves to a process that is too far behind. A member that reports no offsets
+// could never say that it has caught up, so it gets its tasks at once.
 func (t *placement) needsWarmup(config Config) bool {
-	if !t.stateful || t.owner == nil || t.owner.process == t.active.process || t.active.Offsets == nil {
+	to := t.active
+	if !t.stateful || t.owner == nil || t.owner.process == to.process || to.Offsets == nil || to.isCaughtUp(t.id, config) {
 		return false
 	}
-	end, position := t.owner.knownEnd(t.id), int64(0)
+	end, position := t.owner.reportedEnd(t.id), int64(0)
 	for _, c := range t.copies {
-		end = max(end, c.holder.knownEnd(t.id))
-		if c.holder.process == t.active.process && isPosition(c.offset) {
+		end = max(end, c.holder.reportedEnd(t.id))
+		if c.holder.process != to.process {
+			continue
+		}
+		if lag, known := c.holder.Lag(t.id); known {
+			return lag > config.AcceptableRecoveryLag
+		}
+		if isPosition(c.offset) {
 			position = max(position, c.offset)
-			if c.holder.isCaughtUp(t.id, config) {
-				return false
-			}
 		}
 	}
-	return end-position > config.AcceptableRecoveryLag && !t.active.isCaughtUp(t.id, config)
+	if end < 0 && config.Processed != nil {
+		end = max(config.Processed(t.id), 0)
+	}
+	return end-position > config.AcceptableRecoveryLag
 }
 
-// knownEnd returns the furthest position in the task's changelogs that the member has reported.
-func (m *Member) knownEnd(id ID) (end int64) {
-	for _, sum := range [...]int64{m.Offsets[id], m.EndOffsets[id]} {
-		if isPosition(sum) {
-			end = max(end, sum)
-		}
+// reportedEnd returns the end of the task's changelogs, or -1 if the member does not know it.
+func (m *Member) reportedEnd(id ID) int64 {
+	if end, ok := m.EndOffsets[id]; ok && isPosition(end) {
+		return end
 	}
-	return end
+	return -1
 }
