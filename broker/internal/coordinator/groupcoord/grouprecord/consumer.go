@@ -62,13 +62,13 @@ func (v ConsumerMember) Encode() []byte {
 	b = kbin.AppendCompactNullableString(b, v.Assignor)
 	// Null must be written out: without the tag, Kafka would read an empty classic member.
 	if v.Classic == nil {
-		return appendTag(b, []byte{0})
+		return appendTags(b, []byte{0})
 	}
 	classic := kbin.AppendInt32([]byte{1}, v.Classic.SessionTimeoutMillis)
 	classic = appendArray(classic, v.Classic.Protocols, func(b []byte, p ClassicProtocol) []byte {
 		return appendNoTags(kbin.AppendCompactBytes(kbin.AppendCompactString(b, p.Name), p.Metadata))
 	})
-	return appendTag(b, appendNoTags(classic))
+	return appendTags(b, appendNoTags(classic))
 }
 
 // Decode reads the value.
@@ -140,7 +140,7 @@ func (v Current) Encode() []byte {
 		epochs = appendArray(epochs[:0], t.Partitions, func(b []byte, index int32) []byte {
 			return kbin.AppendInt32(b, v.AssignmentEpoch(assignor.Partition{Topic: t.Topic, Index: index}))
 		})
-		return appendTag(appendArray(kbin.AppendUuid(b, t.Topic), t.Partitions, kbin.AppendInt32), epochs)
+		return appendTags(appendArray(kbin.AppendUuid(b, t.Topic), t.Partitions, kbin.AppendInt32), epochs)
 	}
 	return appendNoTags(appendArray(appendArray(b, v.Assigned, appendTopic), v.Pending, appendTopic))
 }
@@ -152,14 +152,8 @@ func (v *Current) Decode(b []byte) error {
 		v.AssignedAt = make(map[assignor.Partition]int32)
 		readTopic := func() assignor.TopicPartitions {
 			t := assignor.TopicPartitions{Topic: r.Uuid(), Partitions: readArray(r, r.Int32)}
-			var epochs []int32
-			r.tags(func(r *reader) { epochs = readArray(r, r.Int32) })
-			for i, index := range t.Partitions {
-				epoch := max(v.Epoch, 0)
-				if len(epochs) == len(t.Partitions) {
-					epoch = epochs[i]
-				}
-				v.AssignedAt[assignor.Partition{Topic: t.Topic, Index: index}] = epoch
+			for i, epoch := range r.assignmentEpochs(len(t.Partitions), v.Epoch) {
+				v.AssignedAt[assignor.Partition{Topic: t.Topic, Index: t.Partitions[i]}] = epoch
 			}
 			return t
 		}

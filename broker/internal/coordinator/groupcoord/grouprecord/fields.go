@@ -2,6 +2,7 @@ package grouprecord
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 
@@ -17,18 +18,25 @@ func newValue() []byte { return kbin.AppendInt16(make([]byte, 0, 64), valueVersi
 // appendNoTags ends a structure that has no tagged fields.
 func appendNoTags(b []byte) []byte { return append(b, 0) }
 
-// appendTag ends a structure whose only tagged field has tag 0.
-func appendTag(b, field []byte) []byte {
-	b = kbin.AppendUvarint(append(b, 1, 0), uint32(len(field)))
-	return append(b, field...)
+// appendTags ends a structure with its tagged fields, starting at tag 0. It leaves out those that are nil.
+func appendTags(b []byte, fields ...[]byte) []byte {
+	count := len(b)
+	b = append(b, 0)
+	for tag, field := range fields {
+		if field != nil {
+			b[count]++
+			b = append(kbin.AppendUvarint(append(b, byte(tag)), uint32(len(field))), field...)
+		}
+	}
+	return b
 }
 
-// appendInt64Tag is appendTag for a number that is left out if it is 0, its default.
+// appendInt64Tag is appendTags for a number that is left out if it is 0, its default.
 func appendInt64Tag(b []byte, n int64) []byte {
 	if n == 0 {
 		return appendNoTags(b)
 	}
-	return appendTag(b, kbin.AppendInt64(nil, n))
+	return appendTags(b, kbin.AppendInt64(nil, n))
 }
 
 func appendArray[T any](b []byte, items []T, appendItem func([]byte, T) []byte) []byte {
@@ -63,18 +71,27 @@ func decode(b []byte, what string, read func(*reader)) error {
 // fail marks the value as not valid.
 func (r *reader) fail() { r.Span(-1) }
 
-// tags reads the tagged fields that end a structure. read, which may be nil, reads the one with tag 0.
-func (r *reader) tags(read func(*reader)) {
+// tags reads the tagged fields that end a structure. read has a function, or nil, for each tag from 0 on.
+func (r *reader) tags(read ...func(*reader)) {
 	for n := r.Uvarint(); n > 0 && r.Ok(); n-- {
 		tag := r.Uvarint()
 		field := &reader{kbin.Reader{Src: r.Span(int(r.Uvarint()))}}
-		if tag != 0 || read == nil {
+		if tag >= uint32(len(read)) || read[tag] == nil {
 			continue
 		}
-		if read(field); !field.Ok() {
+		if read[tag](field); !field.Ok() {
 			r.fail()
 		}
 	}
+}
+
+// assignmentEpochs reads the tags that follow n owned partitions, and returns the epoch at which each was assigned.
+func (r *reader) assignmentEpochs(n int, memberEpoch int32) (epochs []int32) {
+	r.tags(func(r *reader) { epochs = readArray(r, r.Int32) })
+	if len(epochs) != n {
+		return slices.Repeat([]int32{max(memberEpoch, 0)}, n)
+	}
+	return epochs
 }
 
 func readArray[T any](r *reader, readItem func() T) []T {

@@ -27,19 +27,12 @@ const (
 	ShareCurrentType        Type = 14 // ShareCurrent
 	SharePartitionsType     Type = 15 // SharePartitions
 	ConsumerRegexType       Type = 16 // Regex
-)
-
-// The range of the types that belong to streams groups (KIP-1071).
-const firstStreamsType, lastStreamsType Type = 17, 23
-
-// The types of the records of streams groups, whose values this package cannot read.
-const (
-	StreamsGroupType       Type = 17
-	StreamsMemberType      Type = 19
-	StreamsTargetEpochType Type = 20
-	StreamsTargetType      Type = 21
-	StreamsCurrentType     Type = 22
-	StreamsTopologyType    Type = 23
+	StreamsGroupType        Type = 17 // StreamsGroup
+	StreamsMemberType       Type = 19 // StreamsMember
+	StreamsTargetEpochType  Type = 20 // TargetEpoch
+	StreamsTargetType       Type = 21 // StreamsTarget
+	StreamsCurrentType      Type = 22 // StreamsCurrent
+	StreamsTopologyType     Type = 23 // StreamsTopology
 )
 
 // Consumer reports whether the record belongs to a consumer group.
@@ -50,8 +43,8 @@ func (t Type) Consumer() bool {
 // Share reports whether the record belongs to a share group.
 func (t Type) Share() bool { return t >= ShareMemberType && t <= SharePartitionsType }
 
-// Streams reports whether the record belongs to a streams group. Only the keys of those can be read.
-func (t Type) Streams() bool { return t >= firstStreamsType && t <= lastStreamsType }
+// Streams reports whether the record belongs to a streams group.
+func (t Type) Streams() bool { return t >= StreamsGroupType && t <= StreamsTopologyType }
 
 func (t Type) hasName() bool {
 	switch t {

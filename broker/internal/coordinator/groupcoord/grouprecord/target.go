@@ -8,7 +8,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 )
 
-// TargetEpoch says which group epoch the targets of a consumer or share group were computed for.
+// TargetEpoch says which group epoch the targets of a group were computed for.
 type TargetEpoch struct {
 	Epoch     int32
 	Timestamp int64 // of the computation, in Unix milliseconds; 0 lets the next one run at once
