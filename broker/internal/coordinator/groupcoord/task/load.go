@@ -18,17 +18,20 @@ type process struct {
 	threads queue[*thread]
 }
 
-// load is the tasks for each thread that a member or a process has been given so far.
+// load is what a member or a process has been given so far.
 type load struct {
-	tasks, capacity int
-	index           int // in the plan
-	position        int // in its queue
+	tasks    int
+	capacity int // in threads
+	least    int // of a process, the tasks of its least loaded thread
+	index    int // in the plan
+	position int // in its queue
 }
 
 func (l *load) currentLoad() *load { return l }
 
-func (l *load) compare(other *load) int {
-	return cmp.Compare(int64(l.tasks)*int64(other.capacity), int64(other.tasks)*int64(l.capacity))
+func (l *load) less(other *load) bool {
+	perThread := cmp.Compare(int64(l.tasks)*int64(other.capacity), int64(other.tasks)*int64(l.capacity))
+	return cmp.Or(l.least-other.least, perThread, l.index-other.index) < 0
 }
 
 func groupByProcess(members []Member) ([]thread, []*process) {
@@ -48,11 +51,12 @@ func groupByProcess(members []Member) ([]thread, []*process) {
 	return threads, processes
 }
 
-// addTask counts one more task for the member and its process.
-func (m *thread) addTask() {
-	m.tasks++
-	m.process.tasks++
+// addTasks changes the load of the member and of its process.
+func (m *thread) addTasks(n int) {
+	m.tasks += n
+	m.process.tasks += n
 	heap.Fix(&m.process.threads, m.position)
+	m.process.least = m.process.leastLoaded().tasks
 }
 
 func (p *process) leastLoaded() *thread { return p.threads[0] }
@@ -71,10 +75,7 @@ func processQueue(processes []*process) *queue[*process] {
 
 func (q queue[T]) Len() int { return len(q) }
 
-func (q queue[T]) Less(i, j int) bool {
-	a, b := q[i].currentLoad(), q[j].currentLoad()
-	return cmp.Or(a.compare(b), a.index-b.index) < 0
-}
+func (q queue[T]) Less(i, j int) bool { return q[i].currentLoad().less(q[j].currentLoad()) }
 
 func (q queue[T]) Swap(i, j int) {
 	q[i], q[j] = q[j], q[i]
@@ -95,16 +96,6 @@ func (q *queue[T]) Pop() any {
 // quota divides tasks evenly: every member has room for base, and the first extra members that ask for one more.
 type quota struct{ base, extra int }
 
-func newQuota(tasks int, members []thread) quota {
-	q := quota{tasks / len(members), tasks % len(members)}
-	for i := range members {
-		if members[i].tasks > q.base {
-			q.extra--
-		}
-	}
-	return q
-}
-
 // take counts one more task for the member, or reports that it has no room.
 func (q *quota) take(m *thread) bool {
 	if m.tasks > q.base || m.tasks == q.base && q.extra <= 0 {
@@ -113,7 +104,7 @@ func (q *quota) take(m *thread) bool {
 	if m.tasks == q.base {
 		q.extra--
 	}
-	m.addTask()
+	m.addTasks(1)
 	return true
 }
 
