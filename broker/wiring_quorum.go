@@ -39,6 +39,9 @@ func (b *Broker) joinQuorum(ctx context.Context) (*quorum.Node, error) {
 
 // startQuorumAdmin serves the requests that describe and change the built-in quorum, and adds its health check.
 func (b *Broker) startQuorumAdmin(context.Context, *services) error {
+	if !b.conf.InCluster() {
+		b.router.Add(admin.SingleBrokerRoute(b.store.NodeID, b.now))
+	}
 	if b.quorum == nil {
 		return nil
 	}

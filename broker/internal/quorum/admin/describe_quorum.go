@@ -28,6 +28,13 @@ type (
 // handleDescribeQuorum describes the raft log in KRaft's terms (KIP-595, KIP-836, KIP-853): the term is the leader
 // epoch, nonvoters are observers, and since raft counts entries from 1, an index is an end offset.
 func (h *Handlers) handleDescribeQuorum(ctx context.Context, req api.Request, r *kmsg.DescribeQuorumRequest) kmsg.Response {
+	return h.describeQuorum(ctx, req, r, h.Roster.Describe)
+}
+
+func (h *Handlers) describeQuorum(
+	ctx context.Context, req api.Request, r *kmsg.DescribeQuorumRequest,
+	readStatus func(context.Context) (roster.Status, error),
+) kmsg.Response {
 	if err := req.Check(api.Describe, api.Cluster()); err != nil {
 		return failure(err)
 	}
@@ -37,7 +44,7 @@ func (h *Handlers) handleDescribeQuorum(ctx context.Context, req api.Request, r 
 		resp.Topics = unknownPartitions(r)
 		return resp
 	}
-	status, err := h.Roster.Describe(ctx)
+	status, err := readStatus(ctx)
 	if err != nil {
 		return failure(err)
 	}

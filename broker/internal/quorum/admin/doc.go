@@ -1,5 +1,5 @@
 // Package admin serves Kafka's requests about the quorum: DescribeQuorum, and UnregisterBroker, which removes a node.
-// Only a node of the built-in quorum has these routes. Any node answers them, by asking the leader.
+// Any node of the built-in quorum answers them, by asking the leader. A single broker serves [SingleBrokerRoute].
 //
 // RemoveRaftVoter and AddRaftVoter are not served, because package roster chooses the voters and would undo them.
 //

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 )
 
@@ -24,6 +25,20 @@ func TestDescribeQuorumAtEveryVersion(t *testing.T) {
 		p := resp.Topics[0].Partitions[0]
 		if p.LeaderID < 0 || p.HighWatermark <= 0 || (len(resp.Nodes) == 3) != (version >= 2) {
 			t.Errorf("version %d: %+v", version, resp)
+		}
+	}
+}
+
+func TestDescribeQuorumOfASingleBroker(t *testing.T) {
+	c := brokertest.Start(t, t.TempDir(), "broker.id", "7").Dial()
+	req := &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
+		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	}}
+	for version := range int16(3) {
+		p := kafkatest.Do[*kmsg.DescribeQuorumResponse](c, version, req).Topics[0].Partitions[0]
+		if p.ErrorCode != 0 || p.LeaderID != 7 || p.LeaderEpoch != 0 || len(p.CurrentVoters) != 1 ||
+			p.CurrentVoters[0].ReplicaID != 7 || p.CurrentVoters[0].LogEndOffset != p.HighWatermark {
+			t.Errorf("v%d: %+v", version, p)
 		}
 	}
 }

@@ -79,6 +79,9 @@ func AskQuorum(ctx context.Context, broker kmsg.Requestor) (*Quorum, error) {
 	if p.ErrorCode != 0 && p.ErrorCode != kerr.NotLeaderForPartition.Code {
 		return nil, admin.BrokerError(kerr.ErrorForCode(p.ErrorCode), *cmp.Or(p.ErrorMessage, new("")))
 	}
+	if p.ErrorCode == 0 && p.LeaderEpoch == 0 { // a single gregor, which leads without an election
+		return nil, nil
+	}
 	return parseQuorum(p), nil
 }
 
