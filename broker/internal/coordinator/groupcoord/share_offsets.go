@@ -67,7 +67,7 @@ func (c *Coordinator) listShareOffsets(
 	}
 	var listed []sharegroup.Topic
 	err := c.readShareGroup(asked.GroupID, func(g *shareGroup) { listed = g.Topics() })
-	if err != nil && kafkaerr.Of(err) != kerr.GroupIDNotFound {
+	if err != nil && kafkaerr.Of(err) != kerr.GroupIDNotFound && asked.GroupID != "" {
 		return nil, err
 	}
 	initialized, wanted := make(map[[16]byte][]int32), asked.Topics

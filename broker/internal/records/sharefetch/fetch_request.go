@@ -25,7 +25,7 @@ func (h *Handler) handleFetch(ctx context.Context, req api.Request) wire.Reply {
 	if err != nil {
 		return refusal(req, err)
 	}
-	if body.MaxRecords <= 0 { // as in a renewal
+	if body.MaxRecords <= 0 || body.MaxBytes == 0 { // as in a renewal
 		turn = sharesession.Turn{Session: turn.Session}
 	}
 	r := h.newRequest(ctx, req, turn, acks)

@@ -75,6 +75,25 @@ func invalidSessionRequests(s *scriptRun, topic scriptTopic) {
 	}
 }
 
+func playShareFetchWithoutBytes(s *scriptRun) {
+	topic, group := s.topic("t", 1), s.group("g", fromEarliest)
+	s.write(topic, 0, 3, 3, 3, 3, 3, 3)
+	a := s.worker(group, "a", topic)
+	a.fetch("the first batch", atMost(1))
+	a.fetch("no bytes", atMost(1), expectingNothing, func(r *shareFetch) { r.MaxBytes = 0 })
+	a.fetch("no bytes, with a long wait", atMost(1), func(r *shareFetch) { r.MaxBytes = 0 })
+	a.fetch("no bytes and no minimum", atMost(1), expectingNothing, func(r *shareFetch) { r.MaxBytes, r.MinBytes = 0, 0 })
+	a.fetch("no bytes, with an acknowledgement", atMost(1), expectingNothing, func(r *shareFetch) {
+		r.MaxBytes = 0
+		r.Topics[0].Partitions[0].AcknowledgementBatches = []kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{
+			{LastOffset: 2, AcknowledgeTypes: []int8{ackAccept}},
+		}
+	})
+	s.shareMember(group, "b", topic).fetch("no bytes in a new session", expectingNothing,
+		func(r *shareFetch) { r.MaxBytes = 0 })
+	a.fetch("nothing was acquired", atMost(1))
+}
+
 func playShareFetch(s *scriptRun) {
 	topic, group := s.topic("t", 2), s.group("g", fromEarliest)
 	s.write(topic, 0, 3, 3, 3, 3, 3, 3, 3, 3, 3, 3)

@@ -17,6 +17,7 @@ func shareGroupScripts() []groupScript {
 		{"kinds", playOtherKindsOfGroups},
 		{"sessions", playShareSessions},
 		{"fetch", playShareFetch},
+		{"nobytes", playShareFetchWithoutBytes},
 		{"reset", playShareOffsetReset},
 		{"window", playRecordLockLimit},
 		{"isolation", playShareIsolation},
