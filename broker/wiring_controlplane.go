@@ -178,8 +178,10 @@ func (b *Broker) newMember(
 			FeaturesPath:    features.Path,
 			RefreshBrokers:  s.server.brokerFeatures.Refresh,
 			CapablePath:     features.CapablePath,
+			Cordoned:        b.settings.AllCordoned,
 		},
 	})
+	b.settings.OnChange(member.PublishCordon)
 	configChanges.Topics = configapi.TopicRefresher{Catalog: b.replicas.Catalog(), ByName: member.RefreshTopicConfigs}
 	return member
 }

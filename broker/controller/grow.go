@@ -106,8 +106,8 @@ func grow(cl *cluster, t *Topic, added int, assignment [][]int32) error {
 			return err
 		}
 		if n := len(ring.brokers) + len(cl.spares()); replication > n {
-			return tooFewBrokers(replication, n, "New partitions get as many replicas as the topic "+
-				"has, so start more brokers.")
+			return tooFewBrokers(replication, n, cl.withCordons("New partitions get as many replicas as the topic "+
+				"has, so start more brokers."))
 		}
 		if err := ring.checkRacks(t.Name, replication); err != nil {
 			return err

@@ -36,6 +36,7 @@ type cluster struct {
 	// unavailable are the other brokers of the cluster, sorted; see Config.Unavailable.
 	unavailable []int32
 	suspected   []int32 // those of them that are registered
+	cordoned    []int32 // the brokers, available or not, that take no new replicas
 	racks       map[int32]string
 	start       int // broker that the first leader is chosen from, as an index
 	conf        *Config
@@ -166,7 +167,7 @@ func planAutomatic(cl *cluster, n *NewTopic) ([][]int32, error) {
 	}
 	if replication > brokers {
 		fix := fmt.Sprintf("Use a replication factor of at most %d, or add brokers to the cluster.", brokers)
-		return nil, tooFewBrokers(replication, brokers, fix)
+		return nil, tooFewBrokers(replication, brokers, cl.withCordons(fix))
 	}
 	if err := ring.checkRacks(n.Name, replication); err != nil {
 		return nil, err

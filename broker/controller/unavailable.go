@@ -15,6 +15,9 @@ func (c *Controller) readCluster(ctx context.Context) (*cluster, error) {
 		return nil, err
 	}
 	cl := &cluster{racks: make(map[int32]string, len(registered)), conf: &c.conf}
+	if cl.cordoned, err = c.readCordoned(ctx, registered); err != nil {
+		return nil, err
+	}
 	var unavailable map[int32]string
 	if c.conf.Unavailable != nil {
 		if unavailable, err = c.conf.Unavailable(ctx, slices.Collect(maps.Keys(registered))); err != nil {
@@ -40,9 +43,7 @@ func (c *Controller) readCluster(ctx context.Context) (*cluster, error) {
 
 // spares returns the unavailable brokers that may get new replicas.
 func (cl *cluster) spares() []int32 {
-	return slices.DeleteFunc(slices.Clone(cl.unavailable), func(id int32) bool {
-		return id == cl.conf.BrokerID && cl.conf.cordoned()
-	})
+	return slices.DeleteFunc(slices.Clone(cl.unavailable), cl.isCordoned)
 }
 
 // filled returns r with as many spares as the replication factor needs, so every partition has a replica on a broker of
@@ -88,5 +89,5 @@ func (cl *cluster) checkChosen(replicas []int32, width int) error {
 		return refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment %v are "+
 			"down. Include one of the brokers %v.", replicas, cl.brokers)
 	}
-	return cl.conf.checkNotCordoned(replicas)
+	return cl.checkNotCordoned(replicas)
 }

@@ -22,7 +22,12 @@ type Settings struct {
 	// RefreshBrokers reads what the registered brokers can do, and records it at CapablePath.
 	RefreshBrokers func(context.Context) error
 	CapablePath    string
+	// Cordoned reports whether all log directories of this broker are cordoned.
+	Cordoned func() bool
 }
+
+// PublishCordon tells the controller, in the background, whether this broker takes new replicas.
+func (m *Member) PublishCordon() { m.configEvents.Notify(knownbrokers.CordonedPath) }
 
 // followSettings applies the current configurations and starts to follow their changes.
 func (m *Member) followSettings(ctx context.Context) error {
@@ -46,7 +51,13 @@ func (m *Member) handleConfigEvent(ctx context.Context, path string) error {
 	switch path {
 	case m.settings.FeaturesPath:
 		return m.settings.RefreshFeatures(ctx)
+	case knownbrokers.CordonedPath:
+		if err := m.control.SameCluster(ctx); err != nil {
+			return err
+		}
+		return knownbrokers.SetCordoned(ctx, m.tree, m.nodeID, m.settings.Cordoned())
 	case meta.BrokersPath:
+		m.PublishCordon() // at the start, and after another process has tried to use this broker's id
 		if err := m.settings.RefreshBrokers(ctx); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"gregor/broker/controller"
 	"gregor/broker/internal/controlplane/topics"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/knownbrokers"
 	"gregor/broker/internal/core/tierconfig"
 	"gregor/broker/internal/core/tombstone"
 	"gregor/broker/internal/mirror/link"
@@ -107,7 +108,7 @@ func (s *Store) controllerConfig(d *logdir.Set) controller.Config {
 	}
 	capabilities := []string{
 		features.GroupProtocols, topics.DeliveryCapability, election.Capability, tombstone.Capability, link.Capability,
-		topics.TieredLogsCapability, features.StreamsGroups,
+		topics.TieredLogsCapability, features.StreamsGroups, knownbrokers.CordonCapability,
 	}
 	if s.config.Initial.Registry.Address != "" {
 		capabilities = append(capabilities, topics.RegistryCapability)
