@@ -40,7 +40,7 @@ func (g *Group) join(s *step, c group.Caller, r *kmsg.JoinGroupRequest, resp *km
 	if settings := g.env.Settings(); !settings.Upgrade && !settings.Downgrade {
 		return kerr.InconsistentGroupProtocol
 	}
-	if err := g.checkRoom(id, instance); err != nil {
+	if err := g.members.CheckRoom(id, instance, g.maxSize()); err != nil {
 		return err
 	}
 	if r.ProtocolType != consumerProtocol || !slices.ContainsFunc(r.Protocols, g.supportedByAll) {
@@ -50,12 +50,12 @@ func (g *Group) join(s *step, c group.Caller, r *kmsg.JoinGroupRequest, resp *km
 		resp.MemberID = id
 		return kerr.MemberIDRequired
 	}
-	m := g.members[id]
+	m := g.members.ByID[id]
 	switch {
 	case instance != "" && r.MemberID == "":
-		m = g.static[instance]
+		m = g.members.Static[instance]
 	case instance != "":
-		if _, err := g.find(id, instance); err != nil {
+		if _, err := g.members.Find(id, instance); err != nil {
 			return err
 		}
 	}
@@ -112,7 +112,7 @@ func (m *member) infoAfterJoin(
 
 // findClassic returns the classic member that sent a SyncGroup or a Heartbeat.
 func (g *Group) findClassic(id string, instance *string, generation int32) (*member, error) {
-	m, err := g.find(id, text(instance))
+	m, err := g.members.Find(id, text(instance))
 	switch {
 	case err != nil:
 		return nil, err
@@ -139,7 +139,7 @@ func (g *Group) Sync(at group.Instant, w group.Waiter, r *kmsg.SyncGroupRequest)
 		// A member with partitions to revoke needs its assignment to learn which.
 		err = g.askToRejoin(&s, m)
 	default:
-		m.timer.rebalance = never
+		m.StopRebalanceTimer()
 		g.startSession(&s, m)
 		resp.ProtocolType, resp.Protocol = nullable(text(r.ProtocolType)), nullable(text(r.Protocol))
 		resp.MemberAssignment = g.encodeAssignment(m.current.Assigned, m.protocol().Metadata)
@@ -155,7 +155,7 @@ func (g *Group) ClassicHeartbeat(at group.Instant, w group.Waiter, r *kmsg.Heart
 	if err == nil {
 		// Kafka updates the target assignment on a join or a consumer heartbeat. With only classic members neither may
 		// arrive, so update it here.
-		if g.classic == len(g.members) {
+		if g.classic == g.members.Len() {
 			g.updateGroup(&s)
 		}
 		g.startSession(&s, m)
@@ -181,7 +181,7 @@ func (g *Group) mustRejoin(m *member) bool {
 }
 
 func (g *Group) askToRejoin(s *step, m *member) error {
-	if m.timer.rebalance == never {
+	if !m.HasRebalanceTimer() {
 		g.startRebalanceTimer(s, m)
 	}
 	return kerr.RebalanceInProgress
@@ -196,10 +196,10 @@ func (g *Group) Leave(at group.Instant, w group.Waiter, r *kmsg.LeaveGroupReques
 	named := make(map[*member]bool)
 	leave := func(id, instance string, reason *string) int16 {
 		why := grouphistory.Leave(id, reason)
-		if holder := g.static[instance]; id == "" && holder != nil {
+		if holder := g.members.Static[instance]; id == "" && holder != nil {
 			id = holder.id // an admin knows only the instance id
 		}
-		m, err := g.find(id, instance)
+		m, err := g.members.Find(id, instance)
 		if err == nil && !named[m] {
 			leaving, named[m] = append(leaving, departure{m, why}), true
 		}

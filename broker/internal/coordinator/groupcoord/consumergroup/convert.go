@@ -9,6 +9,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/core/kafkaerr"
 )
 
@@ -33,7 +34,7 @@ func FromClassic(
 	assigned, claimed := make([]assignor.Assignment, len(members)), make([]assignor.Assignment, len(members))
 	for i := range roster.Members {
 		in := &roster.Members[i]
-		if g.keyBytes+g.keySize(in.ID) > maxKeyBytes {
+		if g.members.KeyBytesWith(in.ID) > memberset.MaxKeyBytes {
 			return nil, nil, g.cannotUpgrade("the ids of the group and its members are too long. Use shorter ids.")
 		}
 		info, subscription, err := g.importInfo(in, roster.Protocol)
@@ -160,10 +161,10 @@ func (g *Group) divide(assigned, claimed []assignor.Assignment) (partitions []as
 // it and they fit in one record. rebalance says that the classic group must rebalance, because the members' partitions
 // are not final. The group itself does not change.
 func (g *Group) ToClassic() (roster group.Roster, rebalance, ok bool) {
-	if g.classic == 0 || g.classic < len(g.members) || !g.env.Settings().Downgrade || g.classicBytes() > maxValueBytes {
+	if g.classic == 0 || g.classic < g.members.Len() || !g.env.Settings().Downgrade || g.classicBytes() > maxValueBytes {
 		return roster, false, false
 	}
-	members := g.sortedMembers()
+	members := g.members.Sorted()
 	// The group epoch may be ahead of every member, which would cost them their partitions with ILLEGAL_GENERATION.
 	roster.Generation = g.target.Epoch
 	for _, p := range members[0].info.Classic.Protocols {
@@ -190,7 +191,7 @@ func (g *Group) ToClassic() (roster group.Roster, rebalance, ok bool) {
 
 // classicBytes estimates what the members, all of them classic, have sent for the record of a classic group.
 func (g *Group) classicBytes() (size int) {
-	for _, m := range g.members {
+	for _, m := range g.members.ByID {
 		size += len(m.instance()) + len(m.info.ClientID)
 		for _, p := range m.info.Classic.Protocols {
 			size += len(p.Metadata)

@@ -28,11 +28,11 @@ func (g *Group) State() State {
 	switch {
 	case !g.exists:
 		return Dead
-	case len(g.members) == 0:
+	case g.members.Len() == 0:
 		return Empty
 	case g.epoch.Epoch > g.target.Epoch:
 		return Assigning
-	case g.stable[g.target.Epoch] < len(g.members):
+	case g.stable[g.target.Epoch] < g.members.Len():
 		return Reconciling
 	}
 	return Stable
@@ -49,7 +49,7 @@ func (g *Group) Describe() kmsg.ConsumerGroupDescribeResponseGroup {
 	out := kmsg.NewConsumerGroupDescribeResponseGroup()
 	out.Group, out.State, out.AssignorName = g.id, g.State().String(), g.preferredAssignor()
 	out.Epoch, out.AssignmentEpoch = g.epoch.Epoch, g.target.Epoch
-	for _, m := range g.sortedMembers() {
+	for _, m := range g.members.Sorted() {
 		d := kmsg.ConsumerGroupDescribeResponseGroupMember{
 			MemberID:             m.id,
 			InstanceID:           m.info.InstanceID,

@@ -330,12 +330,12 @@ func (f *fixture) checkInvariants() {
 		}
 	}
 	same := g.exists == replayed.exists && g.epoch == replayed.epoch && g.target == replayed.target &&
-		g.classic == replayed.classic && g.keyBytes == replayed.keyBytes && len(g.timers) == len(g.members) &&
+		g.classic == replayed.classic && g.members.KeyBytesWith("") == replayed.members.KeyBytesWith("") &&
 		maps.Equal(g.stable, replayed.stable) &&
 		maps.Equal(g.owners, replayed.owners) && maps.Equal(g.topics, replayed.topics) &&
 		maps.Equal(g.regexes, replayed.regexes) && maps.Equal(g.assignors, replayed.assignors) &&
 		maps.Equal(g.protocols, replayed.protocols) && maps.EqualFunc(g.matches, replayed.matches, slices.Equal) &&
-		maps.EqualFunc(g.members, replayed.members, sameMember) && maps.EqualFunc(g.static, replayed.static, sameMember)
+		maps.EqualFunc(g.members.ByID, replayed.members.ByID, sameMember) && maps.EqualFunc(g.members.Static, replayed.members.Static, sameMember)
 	if !same {
 		f.Fatalf("memory:\n%+v\n%+v\nreplay:\n%+v\n%+v", g, g.Describe(), replayed, replayed.Describe())
 	}

@@ -1,8 +1,6 @@
 package consumergroup
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/memberset"
 )
 
 // Environment is what a group needs to know of the broker. Its methods must not block.
@@ -39,23 +38,20 @@ type Group struct {
 	exists  bool
 	epoch   grouprecord.ConsumerGroup
 	target  grouprecord.TargetEpoch
-	members map[string]*member
+	members *memberset.Set[*member]
 	matches map[string][]string // the sorted topics of each regular expression that has been resolved
 
 	// Indexes of the above.
-	static    map[string]*member         // by instance id
-	owners    counts[assignor.Partition] // assigned or pending revocation
-	topics    counts[string]             // named by members or matched by regular expressions
-	regexes   counts[string]             // subscribed to, resolved or not
-	assignors counts[string]             // requested by members
-	protocols counts[string]             // supported by classic members
-	stable    counts[int32]              // members with nothing to revoke or wait for, by their epoch
-	classic   int                        // members that use the classic protocol
-	keyBytes  int                        // see maxKeyBytes
+	owners    memberset.Counts[assignor.Partition] // assigned or pending revocation
+	topics    memberset.Counts[string]             // named by members or matched by regular expressions
+	regexes   memberset.Counts[string]             // subscribed to, resolved or not
+	assignors memberset.Counts[string]             // requested by members
+	protocols memberset.Counts[string]             // supported by classic members
+	stable    memberset.Counts[int32]              // members with nothing to revoke or wait for, by their epoch
+	classic   int                                  // members that use the classic protocol
 
 	metadata   metadata
 	resolution resolution
-	timers     timers
 	reason     string // why the group epoch was last raised, for the log
 	unbalanced bool   // the targets come from a classic group whose rebalance was not finished
 }
@@ -67,44 +63,22 @@ func New(id string, env Environment) *Group {
 		env:       env,
 		epoch:     grouprecord.ConsumerGroup{Epoch: initialEpoch},
 		target:    grouprecord.TargetEpoch{Epoch: initialEpoch},
-		members:   make(map[string]*member),
+		members:   memberset.New[*member]("consumer", id),
 		matches:   make(map[string][]string),
-		static:    make(map[string]*member),
-		owners:    make(counts[assignor.Partition]),
-		topics:    make(counts[string]),
-		regexes:   make(counts[string]),
-		assignors: make(counts[string]),
-		protocols: make(counts[string]),
-		stable:    make(counts[int32]),
+		owners:    make(memberset.Counts[assignor.Partition]),
+		topics:    make(memberset.Counts[string]),
+		regexes:   make(memberset.Counts[string]),
+		assignors: make(memberset.Counts[string]),
+		protocols: make(memberset.Counts[string]),
+		stable:    make(memberset.Counts[int32]),
 	}
 }
 
 // MemberCount returns the number of members, including static members that have left for a while.
-func (g *Group) MemberCount() int { return len(g.members) }
+func (g *Group) MemberCount() int { return g.members.Len() }
 
 // Subscribed reports whether a member subscribes to a topic, by name or by regular expression.
 func (g *Group) Subscribed(topic string) bool { return g.topics[topic] > 0 }
-
-// sortedMembers returns the members in the order of their ids.
-func (g *Group) sortedMembers() []*member {
-	members := slices.AppendSeq(make([]*member, 0, len(g.members)), maps.Values(g.members))
-	slices.SortFunc(members, func(a, b *member) int { return strings.Compare(a.id, b.id) })
-	return members
-}
-
-// counts is a multiset. It has no entries of zero.
-type counts[K comparable] map[K]int
-
-// add changes the count of a key by n. It reports whether the key has appeared or disappeared.
-func (c counts[K]) add(key K, n int) bool {
-	before := c[key]
-	if before+n == 0 {
-		delete(c, key)
-		return true
-	}
-	c[key] = before + n
-	return before == 0
-}
 
 // step is one event: its time and what it causes.
 type step struct {

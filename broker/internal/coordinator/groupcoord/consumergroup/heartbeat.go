@@ -12,6 +12,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/core/kafkaerr"
 )
 
@@ -23,7 +24,7 @@ func (g *Group) Heartbeat(
 	s := step{Instant: at}
 	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	var err error
-	if r.MemberEpoch < joinEpoch {
+	if r.MemberEpoch < memberset.JoinEpoch {
 		err = g.leave(&s, r, resp)
 	} else {
 		err = g.heartbeat(&s, c, r, resp)
@@ -73,31 +74,22 @@ func (g *Group) heartbeat(
 // sender returns the member that sent a heartbeat. For a join, that is the member to be continued or replaced, or nil.
 func (g *Group) sender(id string, r *kmsg.ConsumerGroupHeartbeatRequest) (*member, error) {
 	instance := text(r.InstanceID)
-	if !g.exists && r.MemberEpoch != joinEpoch {
+	if !g.exists && r.MemberEpoch != memberset.JoinEpoch {
 		return nil, kafkaerr.New(kerr.GroupIDNotFound, "Consumer group %s not found.", g.id)
 	}
-	if err := g.checkRoom(id, instance); err != nil {
+	if err := g.members.CheckRoom(id, instance, g.maxSize()); err != nil {
 		return nil, err
 	}
-	if r.MemberEpoch != joinEpoch {
-		m, err := g.find(id, instance)
+	if r.MemberEpoch != memberset.JoinEpoch {
+		m, err := g.members.Find(id, instance)
 		if err != nil {
 			return nil, err
 		}
-		return m, checkEpoch(m, r.MemberEpoch, r.Topics)
+		return m, g.checkEpoch(m, r.MemberEpoch, r.Topics)
 	}
-	switch holder := g.static[instance]; {
-	case holder == nil, holder.id == id: // Kafka rejects the holder itself, which retries if a response is lost
-		return g.members[id], nil
-	case !holder.isClassic() && holder.current.Epoch != staticLeaveEpoch:
-		return nil, kafkaerr.New(kerr.UnreleasedInstanceID, "Static member %s with instance id %s cannot join the "+
-			"group because the instance id is owned by %s member.", id, instance, holder.id)
-	case g.members[id] != nil:
-		return nil, kafkaerr.New(kerr.InvalidRequest, "MemberId %s belongs to another member than the one with "+
-			"instance id %s. Join with a new member id.", id, instance)
-	default:
-		return holder, nil
-	}
+	return g.members.FindForJoin(id, instance, func(holder *member) bool {
+		return holder.isClassic() || holder.current.Epoch == memberset.StaticLeaveEpoch
+	})
 }
 
 // admit returns the member with the given id. It is m itself, or takes the place of m, or is new if m is nil.
@@ -105,9 +97,9 @@ func (g *Group) admit(s *step, m *member, id string, c group.Caller) *member {
 	switch {
 	case m == nil:
 		return g.addMember(newMember(id))
-	case m.id != id || m.current.Epoch == staticLeaveEpoch:
+	case m.id != id || m.current.Epoch == memberset.StaticLeaveEpoch:
 		m = g.replaceStatic(s, m, id)
-		successor := m.identity()
+		successor := m.Identity()
 		successor.ClientID, successor.Host = strings.Clone(c.ClientID), c.Host
 		g.env.History().Incident(s.Instant, grouphistory.Event{Kind: grouphistory.Replaced, Member: successor})
 	}
@@ -135,7 +127,7 @@ func (m *member) infoAfter(
 	if info.ClientID != c.ClientID || info.ClientHost != c.Host {
 		info.ClientID, info.ClientHost, changed = strings.Clone(c.ClientID), c.Host, true
 	}
-	if timeout := r.RebalanceTimeoutMillis; timeout != unchangedTimeout && timeout != info.RebalanceTimeoutMillis {
+	if timeout := r.RebalanceTimeoutMillis; timeout != memberset.UnchangedTimeout && timeout != info.RebalanceTimeoutMillis {
 		info.RebalanceTimeoutMillis, changed = timeout, true
 	}
 	if names := r.SubscribedTopicNames; names != nil && !slices.Equal(names, info.Topics) {
@@ -153,7 +145,7 @@ func (g *Group) updateInfo(
 ) (causes []grouphistory.Event, resubscribed bool) {
 	old, joined, preferred := m.info, !m.stored.info, g.preferredAssignor()
 	if m.isClassic() && info.Classic == nil {
-		m.timer.rebalance = never // no JoinGroup or SyncGroup will come
+		m.StopRebalanceTimer() // no JoinGroup or SyncGroup will come
 	}
 	g.setInfo(s, m, info)
 	g.dropUnusedRegex(s, text(old.Regex))
@@ -162,7 +154,7 @@ func (g *Group) updateInfo(
 	_, resolved := g.matches[m.regex()]
 	// A new regular expression raises the epoch once it is resolved.
 	topicsKnown := !slices.Equal(old.Topics, info.Topics) || resubscribed && (resolved || m.regex() == "")
-	cause := grouphistory.ByClient(grouphistory.Joined, m.identity(), reason)
+	cause := grouphistory.ByClient(grouphistory.Joined, m.Identity(), reason)
 	switch {
 	case topicsKnown && joined:
 	case topicsKnown:
@@ -181,7 +173,7 @@ func (g *Group) updateInfo(
 // isFull reports whether a request has all its fields. Clients send such a request when they join and after an error,
 // when they may have missed an assignment.
 func isFull(r *kmsg.ConsumerGroupHeartbeatRequest) bool {
-	return r.RebalanceTimeoutMillis != unchangedTimeout && r.Topics != nil &&
+	return r.RebalanceTimeoutMillis != memberset.UnchangedTimeout && r.Topics != nil &&
 		(r.SubscribedTopicNames != nil || r.SubscribedTopicRegex != nil)
 }
 
@@ -198,20 +190,20 @@ func (g *Group) leave(s *step, r *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg
 	if !g.exists {
 		return kafkaerr.New(kerr.GroupIDNotFound, "Group %s not found.", g.id)
 	}
-	m, err := g.find(r.MemberID, text(r.InstanceID))
+	m, err := g.members.Find(r.MemberID, text(r.InstanceID))
 	if err != nil {
 		return err
 	}
 	resp.MemberID, resp.MemberEpoch = &m.id, r.MemberEpoch
-	if r.MemberEpoch == leaveEpoch {
+	if r.MemberEpoch == memberset.LeaveEpoch {
 		g.fence(s, []departure{{m, grouphistory.Event{Kind: grouphistory.Left}}})
 		return nil
 	}
 	// The partitions stay reserved until the session ends. Epoch 0 lets the next incarnation commit for all of them.
 	away := m.current
-	away.Epoch, away.Pending, away.AssignedAt = staticLeaveEpoch, nil, allAssignedAt(away.Assigned, 0)
+	away.Epoch, away.Pending, away.AssignedAt = memberset.StaticLeaveEpoch, nil, allAssignedAt(away.Assigned, 0)
 	g.setCurrent(s, m, away)
 	g.env.History().Incident(s.Instant, m.event(grouphistory.Away))
-	m.timer.rebalance = never
+	m.StopRebalanceTimer()
 	return nil
 }

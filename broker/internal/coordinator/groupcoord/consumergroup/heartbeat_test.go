@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/core/kafkaerr"
 )
 
@@ -84,7 +85,7 @@ func TestPartitionsMoveOnlyAfterRevocation(t *testing.T) {
 	f.expect(beat("B", -1), "-1")
 	f.wrote("-8 B, -7 B, -5 B, 3, 6")
 	f.equal("state", f.g.State(), Empty)
-	f.equal("next", f.g.Next(), never)
+	f.equal("next", f.g.Next(), memberset.Never)
 }
 
 func TestEpochs(t *testing.T) {
@@ -125,7 +126,7 @@ func TestUnknownGroup(t *testing.T) {
 
 func TestFullGroup(t *testing.T) {
 	f := newFixture(t)
-	f.equal("limit", f.g.maxSize(), MaxMembers)
+	f.equal("limit", f.g.maxSize(), memberset.MaxMembers)
 	f.settings.MaxSize = 1
 	f.expect(join("A", instance("i")), "2 [a0 a1 a2 a3]")
 	f.expect(join("B"), "GROUP_MAX_SIZE_REACHED")

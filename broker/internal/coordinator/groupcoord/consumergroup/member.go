@@ -3,11 +3,11 @@ package consumergroup
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/memberset"
 )
 
 // member is a member of either protocol. Whatever info, target and current refer to is replaced and never changed, so
@@ -18,19 +18,14 @@ type member struct {
 	target  assignor.Assignment
 	current grouprecord.Current
 	stored  struct{ info, target, current bool } // which of them have a record
-	timer   timer
-
-	renewed       time.Duration // when its session was last renewed
-	revokingSince time.Duration // since when it has owned partitions beyond its target, or never
+	memberset.Session
 }
 
 func newMember(id string) *member {
 	return &member{
-		id:    strings.Clone(id),
-		info:  grouprecord.ConsumerMember{Regex: new(""), RebalanceTimeoutMillis: -1},
-		timer: timer{session: never, rebalance: never, due: never},
-
-		revokingSince: never,
+		id:      strings.Clone(id),
+		info:    grouprecord.ConsumerMember{Regex: new(""), RebalanceTimeoutMillis: -1},
+		Session: memberset.NewSession(),
 	}
 }
 
@@ -52,23 +47,19 @@ func topicSet(names []string) []string {
 
 // addMember makes m a member. It writes nothing.
 func (g *Group) addMember(m *member) *member {
-	g.members[m.id] = m
-	g.keyBytes += g.keySize(m.id)
+	g.members.Add(m)
 	g.indexInfo(m, 1)
 	g.indexPartitions(m, 1)
 	g.indexState(m, 1)
-	g.timers.add(m)
 	return m
 }
 
 // removeMember takes m out of the group. Kafka fails to load tombstones in any other order.
 func (g *Group) removeMember(s *step, m *member) {
-	delete(g.members, m.id)
-	g.keyBytes -= g.keySize(m.id)
+	g.members.Remove(m)
 	g.indexInfo(m, -1)
 	g.indexPartitions(m, -1)
 	g.indexState(m, -1)
-	g.timers.remove(m)
 	g.writeTombstone(s, grouprecord.ConsumerCurrentType, m.id)
 	g.writeTombstone(s, grouprecord.ConsumerTargetType, m.id)
 	g.writeTombstone(s, grouprecord.ConsumerMemberType, m.id)
@@ -78,7 +69,7 @@ func (g *Group) removeMember(s *step, m *member) {
 func (g *Group) replaceStatic(s *step, old *member, id string) *member {
 	g.removeMember(s, old)
 	m := newMember(id)
-	m.info, m.target, m.current, m.revokingSince = old.info, old.target, old.current, old.revokingSince
+	m.info, m.target, m.current, m.RevokingSince = old.info, old.target, old.current, old.RevokingSince
 	m.current.Epoch, m.current.PreviousEpoch = 0, 0
 	g.addMember(m)
 	g.setInfo(s, m, m.info)
@@ -99,16 +90,16 @@ func (g *Group) fence(s *step, members []departure) {
 		return
 	}
 	for _, m := range members {
-		g.endRevocation(s, m.member)
+		memberset.EndRevocation(m.member, s.Timer, g.env.History())
 		g.removeMember(s, m.member)
 	}
 	causes := make([]grouphistory.Event, len(members))
 	for i, m := range members {
 		g.dropUnusedRegex(s, m.regex())
-		causes[i], causes[i].Member = m.why, m.identity()
+		causes[i], causes[i].Member = m.why, m.Identity()
 	}
 	g.updateEpoch(s, causes...)
-	if len(g.members) == 0 {
+	if g.members.Len() == 0 {
 		// There is nothing to assign, and the next member should not wait for the assignment interval.
 		g.setTargetEpoch(s, 0)
 	}
@@ -123,7 +114,7 @@ func (g *Group) setInfo(s *step, m *member, info grouprecord.ConsumerMember) {
 
 func (g *Group) setTarget(s *step, m *member, target assignor.Assignment) {
 	m.target, m.stored.target = target, true
-	m.watchRevocation(s)
+	m.WatchRevocation(s.Timer, m.beyondTarget())
 	g.write(s, grouprecord.ConsumerTargetType, m.id, grouprecord.Target{Partitions: target})
 }
 
@@ -135,8 +126,8 @@ func (g *Group) setCurrent(s *step, m *member, current grouprecord.Current) {
 		g.indexPartitions(m, -1)
 		m.current = current
 		g.indexPartitions(m, 1)
-		if m.revokingSince != never && !m.beyondTarget() {
-			g.endRevocation(s, m)
+		if m.RevokingSince != memberset.Never && !m.beyondTarget() {
+			memberset.EndRevocation(m, s.Timer, g.env.History())
 		}
 	}
 	g.indexState(m, 1)
@@ -152,27 +143,23 @@ func samePartitions(a, b *grouprecord.Current) bool {
 func (g *Group) indexInfo(m *member, n int) {
 	g.indexTopics(m.info.Topics, n)
 	if regex := m.regex(); regex != "" {
-		g.regexes.add(regex, n)
+		g.regexes.Add(regex, n)
 	}
 	if m.info.Assignor != nil {
-		g.assignors.add(*m.info.Assignor, n)
+		g.assignors.Add(*m.info.Assignor, n)
 	}
-	if instance := m.instance(); instance != "" && n > 0 {
-		g.static[instance] = m
-	} else if g.static[instance] == m {
-		delete(g.static, instance)
-	}
+	g.members.IndexInstance(m, n)
 	if m.isClassic() {
 		g.classic += n
 		for _, name := range protocolNames(m.info.Classic) {
-			g.protocols.add(name, n)
+			g.protocols.Add(name, n)
 		}
 	}
 }
 
 func (g *Group) indexTopics(names []string, n int) {
 	for _, name := range names {
-		if g.topics.add(name, n) {
+		if g.topics.Add(name, n) {
 			g.metadata.incomplete = true
 		}
 	}
@@ -180,15 +167,15 @@ func (g *Group) indexTopics(names []string, n int) {
 
 func (g *Group) indexState(m *member, n int) {
 	if m.current.State == grouprecord.Stable {
-		g.stable.add(m.current.Epoch, n)
+		g.stable.Add(m.current.Epoch, n)
 	}
 }
 
 func (g *Group) indexPartitions(m *member, n int) {
 	for p := range m.current.Assigned.All() {
-		g.owners.add(p, n)
+		g.owners.Add(p, n)
 	}
 	for p := range m.current.Pending.All() {
-		g.owners.add(p, n)
+		g.owners.Add(p, n)
 	}
 }

@@ -5,32 +5,24 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/assignor"
-)
-
-// The first versions of OffsetCommit and TxnOffsetCommit whose senders know STALE_MEMBER_EPOCH.
-const (
-	commitWithMemberEpoch    = 9
-	txnCommitWithMemberEpoch = 6
+	"gregor/broker/internal/coordinator/groupcoord/memberset"
 )
 
 // CheckCommit returns the error for all partitions of an OffsetCommit or, if transactional, a TxnOffsetCommit. It is
 // nil if the offsets may be stored. A commit does not count as a heartbeat.
 func (g *Group) CheckCommit(c *group.Commit, transactional bool) *kerr.Error {
-	if c.Generation < 0 && len(g.members) == 0 {
-		return nil // an admin, or a consumer that assigns its own partitions
+	if g.members.AdmitsOutsider(c, transactional) {
+		return nil
 	}
-	if transactional && c.Generation == -1 && c.MemberID == "" && c.InstanceID == nil {
-		return nil // a producer that does not know the consumer's group metadata
-	}
-	m := g.members[c.MemberID]
+	m := g.members.ByID[c.MemberID]
 	switch {
 	case m == nil:
 		return kerr.UnknownMemberID
-	case !transactional && !m.isClassic() && c.Version < commitWithMemberEpoch:
+	case !transactional && !m.isClassic() && c.Version < memberset.CommitWithMemberEpoch:
 		return kerr.UnsupportedVersion
 	case c.Generation == m.current.Epoch, c.Generation < m.current.Epoch && g.ownedSince(m, c):
 		return nil
-	case transactional && c.Version < txnCommitWithMemberEpoch:
+	case transactional && c.Version < memberset.TxnCommitWithMemberEpoch:
 		return kerr.IllegalGeneration
 	}
 	return m.wrongEpoch()
@@ -57,7 +49,7 @@ func (g *Group) CheckFetch(memberID *string, epoch int32) *kerr.Error {
 	if memberID == nil && epoch < 0 {
 		return nil
 	}
-	m := g.members[text(memberID)]
+	m := g.members.ByID[text(memberID)]
 	switch {
 	case m == nil:
 		return kerr.UnknownMemberID

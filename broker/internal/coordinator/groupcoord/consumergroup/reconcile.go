@@ -55,7 +55,7 @@ func (g *Group) reconcile(s *step, m *member, o owned, resubscribed bool) bool {
 	case next.State == grouprecord.UnrevokedPartitions:
 		g.startRebalanceTimer(s, m)
 	default:
-		m.timer.rebalance = never
+		m.StopRebalanceTimer()
 	}
 	return !next.Assigned.Equal(old.Assigned)
 }

@@ -173,7 +173,7 @@ func (g *Group) RegexesResolved(at group.Instant, matches map[string][]string) g
 // hasTargetsFor reports whether a subscriber of a new expression still has a target from its previous subscription.
 // Even if the expression matches nothing, those partitions must go to other members.
 func (g *Group) hasTargetsFor(expr string) bool {
-	for _, m := range g.members {
+	for _, m := range g.members.ByID {
 		if m.regex() == expr && !g.subscribedPart(m, m.target).Equal(m.target) {
 			return true
 		}

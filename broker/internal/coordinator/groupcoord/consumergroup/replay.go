@@ -4,6 +4,7 @@ import (
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
 	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/memberset"
 )
 
 // Replay applies a record of the group; a nil value is a tombstone. Records of different keys may come in any order, as
@@ -36,7 +37,7 @@ func (g *Group) Replay(k grouprecord.Key, value []byte) error {
 func (g *Group) replayMember(k grouprecord.Key, value []byte) error {
 	blank := newMember(k.Name)
 	m := blank
-	if known := g.members[k.Name]; known != nil {
+	if known := g.members.ByID[k.Name]; known != nil {
 		m = known
 	}
 	switch k.Type {
@@ -58,9 +59,9 @@ func (g *Group) replayMember(k grouprecord.Key, value []byte) error {
 		m.stored.current = value != nil
 	}
 	if m.stored.info || m.stored.target || m.stored.current {
-		g.members[m.id] = m
+		g.members.ByID[m.id] = m
 	} else {
-		delete(g.members, m.id)
+		delete(g.members.ByID, m.id)
 	}
 	return nil
 }
@@ -69,14 +70,14 @@ func (g *Group) replayMember(k grouprecord.Key, value []byte) error {
 func (g *Group) Loaded(at group.Instant) group.Effects {
 	s := step{Instant: at}
 	// The indexes are built only now, because a partition can seem to have two owners in the middle of a compacted log.
-	for _, m := range g.sortedMembers() {
+	for _, m := range g.members.Sorted() {
 		g.exists = true
 		if m.current.State < grouprecord.Stable || m.current.State > grouprecord.UnreleasedPartitions {
 			m.current.State = grouprecord.UnknownState
 		}
 		g.startSession(&s, g.addMember(m))
-		m.watchRevocation(&s)
-		if m.current.State == grouprecord.UnrevokedPartitions && m.current.Epoch != staticLeaveEpoch && !m.isClassic() {
+		m.WatchRevocation(s.Timer, m.beyondTarget())
+		if m.current.State == grouprecord.UnrevokedPartitions && m.current.Epoch != memberset.StaticLeaveEpoch && !m.isClassic() {
 			g.startRebalanceTimer(&s, m)
 		}
 	}

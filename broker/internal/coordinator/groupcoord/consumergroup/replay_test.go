@@ -49,7 +49,7 @@ func TestReplayOfTombstonesAndDamage(t *testing.T) {
 
 func TestMemberInUnknownState(t *testing.T) {
 	f := pair(t)
-	current := f.g.members["A"].current
+	current := f.g.members.ByID["A"].current
 	current.State = 9
 	f.log[key(grouprecord.ConsumerCurrentType, "A")] = current.Encode()
 	f.reload()

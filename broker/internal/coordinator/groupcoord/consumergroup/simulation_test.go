@@ -213,7 +213,7 @@ func (s *simulation) joinClassic(c *client, lost bool) string {
 	}
 	r := s.classicJoin(c.id, "")
 	r.InstanceID, r.Protocols = nullable(c.instance), s.subscription(c.topics, c.reads)
-	if c.instance != "" && s.g.members[c.id] == nil {
+	if c.instance != "" && s.g.members.ByID[c.id] == nil {
 		r.MemberID = ""
 	}
 	resp, ok := s.apply(s.g.Join(s.now, s, s.caller(), r)).(*kmsg.JoinGroupResponse)
@@ -229,7 +229,7 @@ func (s *simulation) joinClassic(c *client, lost bool) string {
 func (s *simulation) check() {
 	s.checkInvariants()
 	for _, c := range s.clients {
-		m := s.g.members[c.id]
+		m := s.g.members.ByID[c.id]
 		if m == nil {
 			c.assigned, c.reads = nil, nil // a client stops reading when its own timeouts pass
 			continue

@@ -57,7 +57,7 @@ func (g *Group) updateEpoch(s *step, causes ...grouphistory.Event) {
 		if g.metadata.hash == g.epoch.MetadataHash {
 			return
 		}
-		causes = append(causes, g.topicChange(before))
+		causes = append(causes, assignor.TopicChange(slices.Sorted(maps.Keys(g.topics)), before, g.metadata.byName))
 	}
 	for _, cause := range causes {
 		g.env.History().Cause(s.Instant, cause)
@@ -72,7 +72,7 @@ func (g *Group) updateTargets(s *step) {
 	if g.target.Epoch >= g.epoch.Epoch || g.target.Delay(s.Wall, g.env.Settings().AssignmentInterval) > 0 {
 		return
 	}
-	members := g.sortedMembers()
+	members := g.members.Sorted()
 	input, ids := make([]assignor.Member, len(members)), make([]string, len(members))
 	var topics []*assignor.Topic
 	for i, m := range members {
