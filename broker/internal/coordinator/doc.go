@@ -7,8 +7,12 @@
 //	groupcoord                membership, committed offsets and administration of all kinds of group
 //	groupcoord/consumergroup  the state machine of a consumer group; that of a classic group is broker/group
 //	groupcoord/sharegroup     the state machine of a share group's members
+//	groupcoord/streamsgroup   the state machine of a streams group
+//	groupcoord/memberset      member lookup, limits and timeouts of consumer and streams groups
+//	groupcoord/topology       checks the topology of a streams group, and derives its tasks and internal topics
+//	groupcoord/task           sets of tasks, and the sticky assignor with its standby and warm-up tasks
 //	groupcoord/assignor       sets of partitions, and the uniform, range and simple assignors
-//	groupcoord/grouprecord    the records of consumer and share groups in __consumer_offsets
+//	groupcoord/grouprecord    the records of consumer, share and streams groups in __consumer_offsets
 //	groupcoord/groupconfig    the settings of each group, and whether its kind is enabled
 //	groupcoord/grouphistory   recent rebalances and commits, for explanations; rebalancetest checks them in tests
 //	groupcoord/lag            consumer lag in records and seconds

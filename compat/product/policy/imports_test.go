@@ -64,7 +64,8 @@ func stateMachines() []string {
 		below(brokerAreas, "core/sessioncache", "security/acl", "replication/isr", "replication/election", "quorum/state",
 			"registry/model",
 			"coordinator/sharecoord/sharestate", "records/sharefetch/sharepartition", "records/delivery/timetable"),
-		below(brokerAreas+"/coordinator/groupcoord", "assignor", "consumergroup", "sharegroup", "grouprecord", "grouphistory"),
+		below(brokerAreas+"/coordinator/groupcoord", "assignor", "consumergroup", "sharegroup", "streamsgroup",
+			"memberset", "task", "topology", "grouprecord", "grouphistory"),
 	)
 }
 

@@ -54,6 +54,8 @@ const (
 	JoinTimeout     Kind = "join_timeout"
 	SyncTimeout     Kind = "sync_timeout"
 	RevokeTimeout   Kind = "revoke_timeout"
+	WarmedUp        Kind = "warmed_up" // a member of a streams group is ready to take over a task
+	Shutdown        Kind = "shutdown"  // it asked all instances of its application to stop
 )
 
 // What happened to the topics or to the group as a whole.
@@ -63,6 +65,7 @@ const (
 	TopicDeleted   Kind = "topic_deleted"
 	TopicsChanged  Kind = "topics_changed" // in any other way
 	NewMatches     Kind = "new_matches"
+	NewSettings    Kind = "new_settings"
 	Initialized    Kind = "partitions_initialized"
 	Reinitialized  Kind = "partitions_reinitialized"
 	OffsetsAltered Kind = "offsets_altered"
@@ -146,6 +149,8 @@ func (e Event) What() string {
 		return topic + " was deleted"
 	case TopicsChanged:
 		return "the subscribed topics changed"
+	case NewSettings:
+		return "the settings of the assignor changed"
 	case NewMatches:
 		return "the topics of a regular expression changed"
 	case Initialized:
@@ -190,6 +195,10 @@ func (k Kind) ofMember() string {
 		return "left for a restart"
 	case Replaced:
 		return "replaced the static member with the same instance id"
+	case WarmedUp:
+		return "finished warming up a task"
+	case Shutdown:
+		return "asked the whole application to shut down"
 	case Fenced:
 		return "was fenced"
 	case SessionTimeout:
