@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
+
+	"gregor/broker/internal/security/javaregexp"
 )
 
 // Rules is a value of ssl.principal.mapping.rules. The first rule that matches a subject decides.
@@ -80,11 +81,10 @@ func parseRule(text string) (r rule, rest string, err error) {
 		return rule{}, "", errSyntax
 	}
 	r.text = "RULE:" + pattern + "/" + replacement + "/" + r.fold
-	if r.pattern, r.whole, err = compile(pattern); err != nil {
-		return rule{}, "", fmt.Errorf("%w; gregor takes RE2 syntax, which has no lookaround, backreferences, "+
-			"possessive quantifiers or nested classes", err)
+	if r.pattern, r.whole, err = javaregexp.Compile(pattern); err != nil {
+		return rule{}, "", err
 	}
-	r.template, err = template(replacement, r.pattern)
+	r.template, err = javaregexp.Template(replacement, r.pattern)
 	return r, rest, err
 }
 
@@ -100,71 +100,3 @@ func cutAtSlash(text string) (before, after string, found bool) {
 	}
 	return text, "", false
 }
-
-func compile(text string) (pattern, whole *regexp.Regexp, err error) {
-	// Both languages accept these classes, but with different meanings.
-	for i, inClass := 0, false; i < len(text); i++ {
-		switch {
-		case text[i] == '\\':
-			i++
-		case inClass && (text[i] == '[' || strings.HasPrefix(text[i:], "&&")):
-			return nil, nil, fmt.Errorf("the pattern %q combines character classes", text)
-		case text[i] == '[' || text[i] == ']':
-			inClass = text[i] == '['
-		}
-	}
-	if pattern, err = regexp.Compile(text); err != nil {
-		return nil, nil, err
-	}
-	whole, err = regexp.Compile(`\A(?:` + text + `)\z`)
-	return pattern, whole, err
-}
-
-// template translates a replacement from Java's syntax to that of Regexp.Expand.
-func template(replacement string, pattern *regexp.Regexp) (string, error) {
-	var out strings.Builder
-	for rest := replacement; rest != ""; {
-		c := rest[0]
-		rest = rest[1:]
-		switch {
-		case c == '\\': // cutAtSlash leaves none at the end
-			c, rest = rest[0], rest[1:]
-		case c == '$':
-			if group, length := reference(rest, pattern); length > 0 {
-				out.WriteString("${" + strconv.Itoa(group) + "}")
-				rest = rest[length:]
-				continue
-			}
-			if rest == "" || !isDigit(rest[0]) { // Kafka keeps a number above the last group as text
-				return "", fmt.Errorf(`a $ in the replacement %q names no group; write \$ for the character`, replacement)
-			}
-		}
-		if c == '$' {
-			out.WriteByte('$')
-		}
-		out.WriteByte(c)
-	}
-	return out.String(), nil
-}
-
-// reference reads the group that follows a $: {name}, or as many digits as still give a group. Its length is 0 if
-// there is none.
-func reference(text string, pattern *regexp.Regexp) (group, length int) {
-	if rest, ok := strings.CutPrefix(text, "{"); ok {
-		name, _, closed := strings.Cut(rest, "}")
-		if group = pattern.SubexpIndex(name); group < 0 || !closed {
-			return 0, 0
-		}
-		return group, len("{" + name + "}")
-	}
-	for ; length < len(text) && isDigit(text[length]); length++ {
-		next := 10*group + int(text[length]-'0')
-		if next > pattern.NumSubexp() {
-			break
-		}
-		group = next
-	}
-	return group, length
-}
-
-func isDigit(c byte) bool { return '0' <= c && c <= '9' }
