@@ -121,6 +121,7 @@ func New(c Config) (*Broker, error) {
 		Audit:    b.audit,
 		Logger:   b.logger,
 		Now:      b.now,
+		FS:       b.fs,
 	})
 	b.settings = dynconfig.New(conf, b.listeners, b.logger)
 	b.quotas = quotaapi.NewManager(conf)

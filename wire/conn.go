@@ -203,7 +203,7 @@ func (c *conn) frameReady() bool {
 }
 
 // whole reports whether all of the frame at the front of in is there.
-func (c *conn) whole() bool { return c.frame.size > 0 && c.in.w-c.in.r >= 4+c.frame.size }
+func (c *conn) whole() bool { return (c.frame.size > 0 || c.frame.token) && c.in.w-c.in.r >= 4+c.frame.size }
 
 // mayHandle reports whether the answers that are outstanding allow the frame to be handled.
 func (c *conn) mayHandle() bool {
@@ -277,6 +277,10 @@ func (c *conn) frameSize(b []byte) *ending {
 
 // checkFrame judges key, version and their size limit.
 func (c *conn) checkFrame() *ending {
+	if c.first && c.beginsKerberos() {
+		c.first, c.frame.token = false, true
+		return nil
+	}
 	if e := c.admit(); e != nil {
 		return e
 	}

@@ -140,6 +140,9 @@ func (c *conn) loginFrameSize(size int32) *ending {
 	least, most := int32(minFrame), min(c.info.Session.MaxLoginFrame(), c.srv.cfg.MaxFrame)
 	if c.guard.phase == ExchangingTokens {
 		least, c.frame.token, c.frame.checked = 1, true, true
+		if c.usesKerberos() {
+			least = 0
+		}
 	}
 	if size < least || size > most {
 		return end(reasonBadFrame, fmt.Sprintf("length %d before the SASL login, allowed are %d to %d (sasl.server.max.receive.size)",
@@ -176,7 +179,7 @@ func (c *conn) handleInSession() {
 func (c *conn) handleToken() {
 	start := c.in.r + 4
 	response := c.info.Session.Token(c.in.buf.b[start : start+c.frame.size : start+c.frame.size])
-	if c.info.Session.Phase() != Rejected {
+	if c.info.Session.Phase() != Rejected && (len(response) > 0 || !c.usesKerberos()) {
 		c.startOut()
 		c.out.Buf = append(binary.BigEndian.AppendUint32(c.out.Buf, uint32(len(response))), response...)
 		c.unsent++

@@ -11,7 +11,7 @@ const (
 	noZooKeeper    = "gregor's ZooKeeper client has no such setting"
 	noQuorum       = "there is no KRaft quorum; a cluster uses gregor.cluster or zookeeper.connect"
 	noTLS          = "gregor uses Go's cryptography, not Java's"
-	noSASL         = "gregor's SASL has no such setting; it has no Kerberos, and renews its own token when a login needs one"
+	noSASL         = "gregor's SASL has no such setting; it renews its own token or ticket when a login needs one"
 	noQuotas       = "only client quotas and throttled replication are sampled"
 	byFeature      = "the features group.version and share.version turn these groups on and off"
 	noShareLimit   = "the number of share groups is not limited"

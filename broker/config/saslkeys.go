@@ -5,7 +5,7 @@ func saslKeys() []key {
 	const own = " Only Kafka's own classes are accepted."
 	return []key{
 		{name: "sasl.enabled.mechanisms", typ: List, def: "GSSAPI", dynamic: true,
-			doc: "Mechanisms of a SASL listener: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. GSSAPI is refused."},
+			doc: "Mechanisms of a SASL listener: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos)."},
 		{name: "sasl.mechanism.inter.broker.protocol", typ: String, def: "GSSAPI", dynamic: true,
 			doc: "Mechanism with which this broker logs in at the others, if the inter-broker listener uses SASL."},
 		{name: "sasl.jaas.config", typ: Password, null: true, dynamic: true,
@@ -14,6 +14,13 @@ func saslKeys() []key {
 		{name: "gregor.jaas.config.file", typ: String, null: true, hidden: true,
 			doc: "JAAS file for the mechanisms without sasl.jaas.config; a reload reads it again. Defaults to " +
 				"java.security.auth.login.config in KAFKA_OPTS."},
+		{name: "sasl.kerberos.service.name", typ: String, null: true, dynamic: true,
+			doc: "First component of the brokers' Kerberos principals, usually kafka. Defaults to the login module's serviceName."},
+		{name: "sasl.kerberos.principal.to.local.rules", typ: List, def: "DEFAULT", dynamic: true,
+			doc: "Rules that turn a Kerberos principal into a user name. DEFAULT takes the first component in the default realm."},
+		{name: "gregor.kerberos.config.file", typ: String, null: true, hidden: true,
+			doc: "The krb5.conf; a reload reads it again. Defaults to java.security.krb5.conf in KAFKA_OPTS, KRB5_CONFIG " +
+				"or /etc/krb5.conf."},
 		{name: "gregor.initial.scram.users", typ: Password, null: true, hidden: true,
 			doc: `SCRAM users that a new broker or cluster begins with, as NAME="PASSWORD" with spaces between them. ` +
 				"Has no effect after the first start."},

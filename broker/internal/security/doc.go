@@ -12,6 +12,8 @@
 //	sasl/jaas      JAAS lines and files
 //	sasl/scram     SCRAM credentials, and the cache of all users
 //	sasl/oauth     bearer tokens, checked against the keys of an identity provider
+//	sasl/gssapi    Kerberos tickets, checked against a keytab, and user names from principals
+//	sasl/replay    the Kerberos logins that must not be accepted again
 //	sasl/tokens    delegation tokens in the metadata tree
 //	credentialapi  the requests that change SCRAM credentials and delegation tokens
 //
@@ -22,5 +24,6 @@
 //	acl/authorizer  keeps the stored ACLs in force, and serves the ACL requests
 //	audit           the log of logins, denials and changes of access
 //
-// Beside these, passwordencoder encrypts the secrets that are set at run time.
+// Beside these, passwordencoder encrypts the secrets that are set at run time, and javaregexp reads the patterns in
+// the rules for user names.
 package security

@@ -6,6 +6,7 @@
 //	brokertest   runs a whole broker, also on a simulated ZooKeeper or as a cluster
 //	webtest      runs a broker with its console, and is a client for it
 //	conformance  compares the broker's responses with those recorded from Apache Kafka
+//	tickettest   writes keytabs and makes Kerberos tickets without a KDC
 //	memstore     is an object store in memory that fails, stalls and repeats
 //	tieredtest   runs a broker with tiered storage, and fills its topics
 //	simnet       is a network with cuts and a name server in memory, for virtual time

@@ -73,6 +73,7 @@ func Run(ctx context.Context, in Input) Report {
 		c.fail(c.checkAuthorizer(ctx, in.Empty))
 	}
 	c.checkListeners()
+	c.checkKDC(ctx)
 	c.checkMetrics()
 	c.checkRemoteEndpoint()
 	c.checkSecretFiles(in.Layers)

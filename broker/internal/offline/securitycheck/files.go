@@ -35,6 +35,9 @@ func (c *checker) checkSecretFiles(layers []config.Layer) {
 	files[c.conf.Lookup("", "", "gregor.jaas.config.file").Value] = "passwords"
 	files[c.conf.Lookup("", "", "zookeeper.ssl.keystore.location").Value] = "a private key"
 	for _, l := range c.conf.Listeners {
+		if k := c.kerberosOf(l.Name); k != nil {
+			files[k.Keys.Path()] = "Kerberos keys"
+		}
 		if c.conf.Protocol(l.Name).TLS() {
 			files[c.conf.Lookup(l.Name, "", "ssl.keystore.location").Value] = "a private key"
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/security/sasl"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/security/tlsconfig"
 )
@@ -98,6 +99,8 @@ func (c *checker) mechanisms(listener string) (all []Mechanism) {
 		switch variant, isSCRAM := scram.Named(name); {
 		case name == "PLAIN":
 			m.Users = append(m.Users, l.PlainUsers()...)
+		case name == sasl.GSSAPI:
+			m.Note = describeKerberos(l.Kerberos())
 		case !isSCRAM:
 			m.Note = "any user who has a token"
 		case c.users == nil:

@@ -17,7 +17,10 @@ import (
 const (
 	plainName  = "PLAIN"
 	bearerName = "OAUTHBEARER"
-	supported  = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
+	enabledKey = "sasl.enabled.mechanisms"
+
+	otherMechanisms = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
+	supported       = GSSAPI + ", " + otherMechanisms
 )
 
 // builder makes the listeners of one version of the settings.
@@ -60,10 +63,9 @@ func (b *builder) warn(key, text string) {
 }
 
 func (b *builder) listener(address config.Listener) (*Listener, error) {
-	l := &Listener{enabled: b.conf.Lookup(address.Name, "", "sasl.enabled.mechanisms"), mechanisms: map[string]mechanism{}}
-	if !l.enabled.Given() || len(l.enabled.List()) == 0 {
-		return nil, l.enabled.Errorf("listener %s uses SASL, and Kafka's default GSSAPI (Kerberos) is not supported; "+
-			"set this key to %s", address.Name, supported)
+	l := &Listener{enabled: b.conf.Lookup(address.Name, "", enabledKey), mechanisms: map[string]mechanism{}}
+	if len(l.enabled.List()) == 0 {
+		return nil, l.enabled.Errorf("listener %s uses SASL and has no mechanism; set this key to %s", address.Name, supported)
 	}
 	for _, name := range l.enabled.List() {
 		var build func(*site) (mechanism, error)
@@ -76,8 +78,8 @@ func (b *builder) listener(address config.Listener) (*Listener, error) {
 			build = b.plain
 		case name == bearerName:
 			build = b.bearer
-		case name == "GSSAPI":
-			return nil, l.enabled.Errorf("GSSAPI (Kerberos) is not supported; use %s", supported)
+		case name == GSSAPI:
+			build = b.gssapi
 		default:
 			return nil, l.enabled.Errorf("%s is not a SASL mechanism; use %s", name, supported)
 		}

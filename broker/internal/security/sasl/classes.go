@@ -42,10 +42,13 @@ func checkClasses(s *site) error {
 	}{
 		{serverHandlerKey, []string{
 			signedValidator, unsecuredValidator, "PlainServerCallbackHandler", "ScramServerCallbackHandler",
+			"SaslServerCallbackHandler",
 		}},
 		{loginHandlerKey, []string{endpointLogin, "OAuthBearerUnsecuredLoginCallbackHandler"}},
-		{"sasl.client.callback.handler.class", []string{"SaslClientCallbackHandler", "OAuthBearerSaslClientCallbackHandler"}},
-		{"sasl.login.class", []string{"DefaultLogin", "OAuthBearerRefreshingLogin"}},
+		{"sasl.client.callback.handler.class", []string{
+			"SaslClientCallbackHandler", "OAuthBearerSaslClientCallbackHandler", "KerberosClientCallbackHandler",
+		}},
+		{"sasl.login.class", []string{"DefaultLogin", "OAuthBearerRefreshingLogin", "KerberosLogin"}},
 		{validatorKey, []string{"DefaultJwtValidator", "BrokerJwtValidator"}},
 		{retrieverKey, []string{"DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "FileJwtRetriever"}},
 	} {

@@ -55,12 +55,13 @@ func (b *builder) checkModules(s *site) error {
 	for _, m := range s.modules {
 		switch {
 		case m.Class == jaas.PlainModule || m.Class == jaas.SCRAMModule || m.Class == jaas.OAuthBearerModule:
-		case strings.HasSuffix(m.Class, ".auth.module.Krb5LoginModule") || m.Class == jaas.DigestModule:
-			b.warn(s.source.Key, "the login module "+m.Class+" is skipped, because no supported mechanism uses it")
+		case m.IsKerberos() && slices.Contains(s.conf.Lookup(s.address.Name, "", enabledKey).List(), GSSAPI):
+		case m.IsKerberos() || m.Class == jaas.DigestModule:
+			b.warn(s.source.Key, "the login module "+m.Class+" is skipped, because no mechanism of listener "+s.address.Name+" uses it")
 			continue
 		case m.Err == nil:
-			return s.source.Errorf("the login module %s is not supported; use %s, %s or %s",
-				m.Class, jaas.PlainModule, jaas.SCRAMModule, jaas.OAuthBearerModule)
+			return s.source.Errorf("the login module %s is not supported; use %s, %s, %s or %s",
+				m.Class, jaas.PlainModule, jaas.SCRAMModule, jaas.OAuthBearerModule, jaas.KerberosModule)
 		}
 		if m.Err != nil {
 			return s.source.Errorf("%v", m.Err)

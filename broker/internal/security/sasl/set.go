@@ -15,7 +15,9 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/security/sasl/oauth"
+	"gregor/broker/internal/security/sasl/replay"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/log/vfs"
 )
 
 // Set has the listeners that use SASL, and what they share. It is safe for concurrent use.
@@ -26,6 +28,7 @@ type Set struct {
 	cancel context.CancelFunc
 	// offline is set for a check, whose listeners take no logins.
 	offline bool
+	replays *replay.Cache
 
 	users    scram.Users
 	interim  atomic.Pointer[scram.Users] // takes the place of users unless it is nil
@@ -45,12 +48,17 @@ type warning struct{ key, text string }
 
 // NewSet returns a set without listeners.
 func NewSet(logger *slog.Logger, now func() time.Time) *Set {
-	s := &Set{logger: logger, now: now}
+	s := &Set{logger: logger, now: now, replays: replay.New(nil, nil, logger, now)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.current.Store(new(generation))
 	s.SetTokens(nil)
 	s.SetDecoyKey([]byte(rand.Text()))
 	return s
+}
+
+// KeepReplaysIn has Kerberos logins remembered across restarts, in one of dirs. It must be called before Prepare.
+func (s *Set) KeepReplaysIn(fsys vfs.FS, dirs []string) {
+	s.replays = replay.New(fsys, dirs, s.logger, s.now)
 }
 
 // StayOffline keeps Prepare from asking identity providers for their keys. The set then serves only as a check.
@@ -104,7 +112,7 @@ func (s *Set) Prepare(conf *config.Server) (commit func(), err error) {
 // Listener returns the current state of a listener, or nil if it does not use SASL.
 func (s *Set) Listener(name string) *Listener { return s.current.Load().listeners[name] }
 
-// MayLogIn reports whether some listener has a password for a user. With OAUTHBEARER, any user may log in.
+// MayLogIn reports whether some listener has a password for a user. With OAUTHBEARER or GSSAPI, any user may log in.
 func (s *Set) MayLogIn(user string) bool {
 	for _, l := range s.current.Load().listeners {
 		for _, m := range l.mechanisms {
@@ -116,8 +124,11 @@ func (s *Set) MayLogIn(user string) bool {
 	return false
 }
 
-// Close ends the requests to identity providers that logins are waiting for.
-func (s *Set) Close() { s.cancel() }
+// Close ends the requests to identity providers that logins are waiting for, and closes the replay cache.
+func (s *Set) Close() {
+	s.cancel()
+	s.replays.Close()
+}
 
 // Listener has the mechanisms of one listener.
 type Listener struct {
@@ -135,6 +146,7 @@ type mechanism struct {
 	login  *Login // what client logs in with, if that is a SCRAM password
 	// noClient says why there is no client. That only matters if brokers use this listener and mechanism.
 	noClient error
+	kerberos *Kerberos
 }
 
 // Mechanisms returns the names of the enabled mechanisms, which must not be modified.

@@ -112,7 +112,7 @@ func TestRefusals(t *testing.T) {
 	const keys, bearer = keysURLKey + "=file:/nonexistent", enable + "OAUTHBEARER"
 	for text, settings := range map[string][]string{
 		"Kafka's default GSSAPI":                {},
-		"GSSAPI (Kerberos) is not supported":    {enable + "SCRAM-SHA-256,GSSAPI"},
+		"needs a login module for GSSAPI":       {enable + "SCRAM-SHA-256,GSSAPI"},
 		"plain is not a SASL mechanism":         {enable + "plain"},
 		"a.plain.sasl.jaas.config=: listener A": {enable + "PLAIN", "sasl.jaas.config=M required a=SECRET;"},
 		"=[hidden] (test): at character 79":     {enable + "PLAIN", plainLine + "user_a=SECRET"},

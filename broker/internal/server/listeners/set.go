@@ -24,6 +24,7 @@ import (
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/meta"
 	"gregor/broker/peers"
+	"gregor/log/vfs"
 	"gregor/wire"
 )
 
@@ -35,6 +36,7 @@ type Config struct {
 	Audit    *audit.Log
 	Logger   *slog.Logger
 	Now      func() time.Time
+	FS       vfs.FS // of the log directories
 }
 
 // Set is the listeners of one broker.
@@ -77,6 +79,7 @@ func New(c Config) *Set {
 		tls: tlsconfig.NewSet(c.Logger), sasl: sasl.NewSet(c.Logger, c.Now),
 		hosts: network.NewHosts(network.System{}, c.Logger),
 	}
+	s.sasl.KeepReplaysIn(c.FS, c.Initial.LogDirs)
 	s.peerSecurity = s.newPeerSecurity()
 	s.bound.Store(new([]listener))
 	return s

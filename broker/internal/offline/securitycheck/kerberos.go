@@ -1,0 +1,46 @@
+package securitycheck
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"gregor/broker/internal/security/sasl"
+)
+
+const kdcTimeout = 10 * time.Second
+
+// kerberosOf returns nil for a listener without GSSAPI.
+func (c *checker) kerberosOf(listener string) *sasl.Kerberos {
+	if l := c.logins.Listener(listener); l != nil {
+		return l.Kerberos()
+	}
+	return nil
+}
+
+func describeKerberos(k *sasl.Kerberos) string {
+	var services []string
+	for _, p := range k.Keys.Principals() {
+		services = append(services, fmt.Sprintf("%s (kvno %s)", p, strings.Trim(fmt.Sprint(k.Keys.Versions(p)), "[]")))
+	}
+	return "users with a ticket for " + strings.Join(services, " or ")
+}
+
+// checkKDC compares each keytab and this machine's clock with the KDC's. A start does not depend on the KDC.
+func (c *checker) checkKDC(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
+	defer cancel()
+	for _, address := range c.conf.Listeners {
+		switch k := c.kerberosOf(address.Name); {
+		case k == nil:
+		case k.Verify == nil:
+			add(&c.Notes, "the keytab "+k.Keys.Path()+" and the clock were not compared with the KDC's, because the broker "+
+				"has no principal to log in with; use kvno -k")
+		default:
+			if err := k.Verify(ctx); err != nil {
+				c.fail(fmt.Errorf("cannot log in at the KDC with the keytab %s: %w", k.Keys.Path(), err))
+			}
+		}
+	}
+}
