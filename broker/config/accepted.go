@@ -18,7 +18,7 @@ const (
 	oneAssignor    = "share groups always use the simple assignor"
 	noOffload      = "an assignment is computed by the heartbeat that needs it"
 	prunedBySize   = "__share_group_state is trimmed by its size, not periodically"
-	noStreams      = "streams groups are not supported"
+	stickyOnly     = "streams groups always use the sticky assignor"
 	noThreads      = "there are no thread pools or purgatories to size"
 	noSockets      = "the listen backlog and connection timeouts cannot be configured"
 	noMetrics      = "metrics are read from gregor.metrics.listener"
@@ -40,7 +40,7 @@ const (
 func reasonOf(section string) string {
 	return map[string]string{
 		"noZooKeeper": noZooKeeper, "noQuorum": noQuorum, "noTLS": noTLS, "noSASL": noSASL,
-		"noQuotas": noQuotas, "noStreams": noStreams, "noTxns": noTxns, "notTiered": notTiered,
+		"noQuotas": noQuotas, "stickyOnly": stickyOnly, "noTxns": noTxns, "notTiered": notTiered,
 		"noThreads": noThreads, "noSockets": noSockets, "noMetrics": noMetrics, "noThrottle": noThrottle,
 		"perTopic": perTopic, "noPlugins": noPlugins, "noUse": noUse, "noControlPlane": noControlPlane,
 		"noEligible": noEligible, "noLagCount": noLagCount, "noUncleanTimer": noUncleanTimer,

@@ -95,13 +95,27 @@ func (r groupReader) limited(name string) int64 {
 	if _, isOwn := r.own[name]; !isOwn {
 		return n
 	}
-	least, most := limitKeys(name)
-	return min(max(n, r.server.integer(least)), r.server.integer(most))
+	low, high := r.server.groupLimits(name)
+	return min(max(n, low), high)
 }
 
-// limitKeys returns the broker keys that limit a key of a group.
+// groupLimits returns the range in which a group may set a key. Some keys have a limit on only one side, or none.
+func (s *Server) groupLimits(name string) (low, high int64) {
+	low, high = math.MinInt64, math.MaxInt64
+	least, most := limitKeys(name)
+	if brokerCatalog().byName[least] != nil {
+		low = s.integer(least)
+	}
+	if brokerCatalog().byName[most] != nil {
+		high = s.integer(most)
+	}
+	return low, high
+}
+
+// limitKeys returns the names that the broker's limits for a key of a group have.
 func limitKeys(name string) (least, most string) {
 	kind, rest, _ := strings.Cut(name, ".")
+	rest = strings.TrimPrefix(rest, "num.")
 	return "group." + kind + ".min." + rest, "group." + kind + ".max." + rest
 }
 

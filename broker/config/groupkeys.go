@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,19 +11,19 @@ import (
 
 // groupOwnKeys are those of one group. The classic protocol has none.
 func groupOwnKeys() []key {
-	keys := slices.Concat(memberKeys("consumer"), memberKeys("share"), deliveryKeys(), backoffKeys())
-	return append(keys, allIdle(noStreams, streamsKeys())...)
+	return slices.Concat(
+		memberKeys("consumer"), memberKeys("share"), deliveryKeys(), backoffKeys(), memberKeys("streams"), taskKeys())
 }
 
 // inherited returns a group's key whose default is the broker's group.NAME.
 func inherited(name string, r rule, doc string) key {
 	k := brokerCatalog().byName["group."+name]
-	return key{name: name, typ: k.typ, rule: r, from: same(k.name), doc: doc}
+	return key{name: name, typ: k.typ, rule: r, from: same(k.name), hidden: k.hidden, doc: doc}
 }
 
 func memberKeys(kind string) []key {
 	offload := inherited(kind+".assignor.offload.enable", nil, "No effect: "+noOffload+".")
-	offload.idle, offload.hidden = noOffload, true
+	offload.idle = noOffload
 	return []key{
 		inherited(kind+".session.timeout.ms", atLeast(1),
 			"Milliseconds without a heartbeat after which a member of a "+kind+" group is removed."),
@@ -64,20 +65,6 @@ func backoffKeys() []key {
 			doc: "Milliseconds that a released record waits before it is delivered again."},
 		{name: "gregor.share.backoff.max.ms", typ: Long, def: "0", hidden: true, rule: upToAnHour,
 			doc: "If this is more than gregor.share.backoff.ms, the wait doubles with each delivery up to this value."},
-	}
-}
-
-func streamsKeys() []key {
-	const idle = " No effect: " + noStreams + "."
-	from := func(name string, r rule, doc string) key { return inherited(name, r, doc+idle) }
-	return []key{
-		from("streams.session.timeout.ms", atLeast(1), "Milliseconds without a heartbeat after which a member of a streams group is taken for dead."),
-		from("streams.heartbeat.interval.ms", atLeast(1), "Milliseconds between the heartbeats of a streams group's members."),
-		from("streams.assignment.interval.ms", atLeast(0), "Milliseconds between assignments of a streams group."),
-		from("streams.num.standby.replicas", atLeast(0), "Standby tasks of a streams group."),
-		from("streams.initial.rebalance.delay.ms", atLeast(0), "Milliseconds that an empty streams group waits for more members."),
-		from("streams.rack.aware.assignment.tags", nil, "Tags of clients that standby tasks are spread over."),
-		{name: "streams.assignor.name", typ: String, from: same("group.streams.assignors"), doc: "Assignor of a streams group." + idle},
 	}
 }
 
@@ -141,7 +128,7 @@ func (s *Server) ValidateGroup(own map[string]string) error {
 
 // groupNames checks the keys that name things.
 func (s *Server) groupNames(own map[string]string) error {
-	const assignor, tags, letters = "streams.assignor.name", "streams.rack.aware.assignment.tags", "errors.deadletterqueue.topic.name"
+	const assignor, tags, letters = "streams.assignor.name", rackAwareTags, "errors.deadletterqueue.topic.name"
 	known := s.list("group.streams.assignors")
 	if name, ok := own[assignor]; ok && !slices.Contains(known, strings.TrimSpace(name)) {
 		return &ResourceError{Key: assignor, text: fmt.Sprintf("%s '%s' is not a registered task assignor. Registered assignors are: [%s].",
@@ -149,6 +136,8 @@ func (s *Server) groupNames(own map[string]string) error {
 	}
 	if list := splitList(strings.TrimSpace(own[tags])); len(distinct(list)) < len(list) {
 		return &ResourceError{Key: tags, text: tags + " must not contain duplicate tag keys."}
+	} else if len(list) > 1 && slices.Contains(list, "") {
+		return &ResourceError{Key: tags, text: "Configuration '" + tags + "' values must not be empty."}
 	}
 	if strings.HasPrefix(strings.TrimSpace(own[letters]), "__") {
 		return &ResourceError{Key: letters, text: letters + ": DLQ topic name must not start with '__'"}
@@ -162,7 +151,8 @@ func groupLimited() []string {
 		"consumer.session.timeout.ms", "consumer.heartbeat.interval.ms", "consumer.assignment.interval.ms",
 		"share.session.timeout.ms", "share.heartbeat.interval.ms", "share.assignment.interval.ms", "share.record.lock.duration.ms",
 		"share.delivery.count.limit", "share.partition.max.record.locks",
-		"streams.session.timeout.ms", "streams.heartbeat.interval.ms", "streams.assignment.interval.ms", "streams.num.standby.replicas",
+		"streams.session.timeout.ms", "streams.heartbeat.interval.ms", "streams.assignment.interval.ms",
+		standbyReplicas, warmupReplicas, taskOffsetInterval,
 	}
 }
 
@@ -170,21 +160,16 @@ func groupLimited() []string {
 func (s *Server) groupLimit(name, text string) error {
 	v, _, _ := groupCatalog().byName[name].parse(text)
 	n, _ := v.(int64)
-	if name == "streams.num.standby.replicas" {
-		if most := s.integer("group.streams.max.standby.replicas"); n > most {
-			return &ResourceError{Key: name, text: fmt.Sprintf("%s must be less than or equal to %d", name, most)}
-		}
+	switch low, high := s.groupLimits(name); {
+	case low <= n && n <= high:
 		return nil
-	}
-	least, most := limitKeys(name)
-	return s.inRange(name, n, least, most)
-}
-
-func (s *Server) inRange(name string, n int64, least, most string) error {
-	if low, high := s.integer(least), s.integer(most); n < low || n > high {
+	case low == math.MinInt64:
+		return &ResourceError{Key: name, text: fmt.Sprintf("%s must be less than or equal to %d", name, high)}
+	case high == math.MaxInt64:
+		return &ResourceError{Key: name, text: fmt.Sprintf("%s must be greater than or equal to %d", name, low)}
+	default:
 		return &ResourceError{Key: name, text: fmt.Sprintf("%s must be in the range %d to %d inclusive.", name, low, high)}
 	}
-	return nil
 }
 
 // DescribeGroup returns the entries of a group with the given keys of its own, sorted by name: those named, or all for nil names.

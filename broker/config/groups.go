@@ -1,7 +1,6 @@
 package config
 
 import (
-	"slices"
 	"strings"
 	"time"
 )
@@ -50,9 +49,9 @@ type ShareCoordinator struct {
 
 func (s *Server) fillGroups() {
 	policy := strings.ToLower(s.text(migrationPolicy))
-	isConsumer := func(protocol string) bool { return strings.EqualFold(protocol, "consumer") }
+	s.fillStreams()
 	s.ConsumerGroups = ConsumerGroups{
-		Enabled:      slices.ContainsFunc(s.list(rebalanceProtocols), isConsumer),
+		Enabled:      s.hasProtocol("consumer"),
 		MaxSize:      int32(s.integer("group.consumer.max.size")),
 		Assignors:    s.consumerAssignors(),
 		Upgrade:      policy != "disabled" && policy != "downgrade",

@@ -32,14 +32,6 @@ type link struct {
 	unit int64
 }
 
-// allIdle gives keys of one table the same reason for having no effect.
-func allIdle(reason string, keys []key) []key {
-	for i := range keys {
-		keys[i].idle = reason
-	}
-	return keys
-}
-
 // catalog is a table of keys.
 type catalog struct {
 	byName map[string]*key
@@ -71,6 +63,7 @@ var (
 		return newCatalog(serverKeys(), topicDefaultKeys(), saslKeys(), oauthKeys(), tokenKeys(), passwordEncoderKeys(),
 			socketKeys(), logKeys(), rollKeys(), cleanerKeys(), cleanerWorkKeys(), messageKeys(), internalTopicKeys(), groupKeys(), transactionKeys(), idleKeys(), zookeeperKeys(), tlsKeys(),
 			authorizationKeys(), loginKeys(), consumerGroupKeys(), shareGroupKeys(), shareCoordinatorKeys(),
+			streamsGroupKeys(),
 			followerKeys(), throttleKeys(), leadershipKeys(), legacyAddressKeys(), httpKeys(), memoryKeys(), diskKeys(), archiveKeys(),
 			scrubKeys(), clusterKeys(), automaticMoveKeys(), registryKeys(), remoteKeys(), acceptedKeys())
 	})

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -14,13 +15,19 @@ const (
 	shareStateCodec    = "share.coordinator.state.topic.compression.codec"
 )
 
-// limitedKey returns group.NAME, the default of a group's key, and the two keys that limit what a group may set.
+// groupDefault completes k as group.NAME, the default of a group's key.
+func groupDefault(name string, typ Type, k key) key {
+	k.name, k.typ, k.doc = "group."+name, typ, "Default of the group key "+name+"."
+	return k
+}
+
+// limitedKey returns the default of a group's key, and the keys that limit what a group may set. Either limit may be
+// the zero key, for none.
 func limitedKey(name string, def, least, most key) []key {
-	def.name, def.doc = "group."+name, "Default of the group key "+name+"."
 	least.name, most.name = limitKeys(name)
 	least.doc, most.doc = "Smallest "+name+" that a group may set.", "Largest "+name+" that a group may set."
-	def.typ, least.typ, most.typ = Int, Int, Int
-	return []key{def, least, most}
+	least.typ, most.typ = Int, Int
+	return slices.DeleteFunc([]key{groupDefault(name, Int, def), least, most}, func(k key) bool { return k.def == "" })
 }
 
 func membershipKeys(kind string) []key {
@@ -36,8 +43,8 @@ func membershipKeys(kind string) []key {
 func consumerGroupKeys() []key {
 	return append(membershipKeys("consumer"), []key{
 		{name: rebalanceProtocols, typ: List, def: "classic,consumer,streams",
-			doc: "Without consumer, this broker refuses the consumer protocol; the feature group.version does that for " +
-				"a whole cluster. Other entries have no effect: classic is always on, and streams is not supported."},
+			doc: "Without consumer or streams, this broker refuses that protocol; the features group.version and " +
+				"streams.version do that for a whole cluster. Other entries have no effect: classic is always on."},
 		{name: "group.consumer.max.size", typ: Int, def: maxInt, rule: atLeast(1),
 			doc: "Maximum number of members in a group of the consumer protocol."},
 		{name: "group.consumer.assignors", typ: List, def: "uniform,range",
@@ -99,16 +106,20 @@ func shareCoordinatorKeys() []key {
 func (b *builder) groupProtocols() {
 	s := b.server
 	for _, name := range groupLimited() {
-		if strings.HasPrefix(name, "streams.") {
-			continue
-		}
 		least, most := limitKeys(name)
-		if n := s.integer("group." + name); n < s.integer(least) || n > s.integer(most) {
+		low, high := s.groupLimits(name)
+		switch n := s.integer("group." + name); {
+		case low <= n && n <= high:
+		case low == math.MinInt64:
+			b.warn("group."+name, fmt.Sprintf("is more than %s=%d, so %s; it applies, but raise that limit", most, high, kafkaRejects))
+		case high == math.MaxInt64:
+			b.warn("group."+name, fmt.Sprintf("is less than %s=%d, so %s; it applies, but lower that limit", least, low, kafkaRejects))
+		default:
 			b.warn("group."+name, fmt.Sprintf("is not between %s=%d and %s=%d, so %s; it applies, but groups can set only "+
-				"values between these", least, s.integer(least), most, s.integer(most), kafkaRejects))
+				"values between these", least, low, most, high, kafkaRejects))
 		}
 	}
-	for _, kind := range []string{"group.consumer.", "group.share."} {
+	for _, kind := range []string{"group.consumer.", "group.share.", "group.streams."} {
 		heartbeat, session := kind+"heartbeat.interval.ms", kind+"session.timeout.ms"
 		if s.integer(heartbeat) >= s.integer(session) {
 			b.warn(heartbeat, fmt.Sprintf("is not less than %s=%d, so a third of that is used; lower it",
@@ -150,14 +161,15 @@ func isCodec(n int64) bool { return 0 <= n && n <= 4 }
 // group.share.assignment.interval.ms, and its value is outside the limits for that key. NewServer only warns of that.
 func (s *Server) CheckGroupDefault(name string) error {
 	own, ok := strings.CutPrefix(name, "group.")
-	if !ok || !slices.Contains(groupLimited(), own) || strings.HasPrefix(own, "streams.") {
+	if !ok || !slices.Contains(groupLimited(), own) {
 		return nil
 	}
 	least, most := limitKeys(own)
+	low, high := s.groupLimits(own)
 	switch n := s.integer(name); {
-	case n < s.integer(least):
+	case n < low:
 		return &ResourceError{Key: name, text: name + " must be greater than or equal to " + least}
-	case n > s.integer(most):
+	case n > high:
 		return &ResourceError{Key: name, text: name + " must be less than or equal to " + most}
 	}
 	return nil

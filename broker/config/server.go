@@ -117,6 +117,7 @@ type Server struct {
 	Disk    Disk
 	Scrub   Scrub
 	Archive Archive
+	serverStreams
 	serverTiering
 
 	// Authorization is how ACLs are enforced.

@@ -28,6 +28,7 @@
 //	loglimit  a limit on repeated log lines
 //	schedule  the cron lines of retention schedules
 //	tierconfig  the settings of tiered storage
+//	streamsconfig  the settings of streams groups
 //	prose     numbers and names in sentences and in shell commands
 //	testhook  lets tests reach the parts of a running broker
 package core

@@ -110,6 +110,7 @@ func isForCoordinator(body kmsg.Request) bool {
 	switch kmsg.Key(body.Key()) {
 	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.OffsetCommit, kmsg.OffsetFetch,
 		kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe,
+		kmsg.StreamsGroupHeartbeat, kmsg.StreamsGroupDescribe,
 		kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.TxnOffsetCommit, kmsg.EndTxn:
 		return true
 	case kmsg.InitProducerID:

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/internal/core/kafkaerr"
+	"gregor/broker/internal/core/streamsconfig"
 	"gregor/broker/internal/server/features"
 )
 
@@ -37,6 +38,22 @@ func (s *Source) CheckShareGroups() error {
 			"Run kafka-features.sh upgrade --feature share.version=2.")
 	}
 	return s.cluster.checkBrokers()
+}
+
+// CheckStreamsGroups is like CheckConsumerGroups for streams groups.
+func (s *Source) CheckStreamsGroups() error {
+	const instead = ", or set group.protocol=classic in the application."
+	switch {
+	case !streamsconfig.Of(s.Server()).Enabled:
+		return kafkaerr.New(kerr.UnsupportedVersion, "Streams groups are off on this broker. "+
+			"Add streams to group.coordinator.rebalance.protocols"+instead)
+	case !s.cluster.hasLevel(features.StreamsVersion, 1):
+		return kafkaerr.New(kerr.UnsupportedVersion, "Streams groups are off because streams.version is 0. "+
+			"Run kafka-features.sh upgrade --feature streams.version=1"+instead)
+	case s.cluster.Brokers != nil:
+		return s.cluster.Brokers.CheckStreamsGroups()
+	}
+	return nil
 }
 
 // DeadLetters reports whether share groups may write to their dead-letter topics.

@@ -5,6 +5,7 @@ import (
 
 	"gregor/broker/config"
 	"gregor/broker/internal/core/groupnode"
+	"gregor/broker/internal/core/streamsconfig"
 )
 
 // Source holds the configuration of every group. It is safe for concurrent use.
@@ -22,11 +23,14 @@ type group struct {
 	own      map[string]string
 	consumer config.ConsumerGroup
 	share    config.ShareGroup
+	streams  streamsconfig.Group
 	backoff  Backoff
 }
 
 func newGroup(server *config.Server, own map[string]string) *group {
-	return &group{own, server.ConsumerGroup(own), server.ShareGroup(own), readBackoff(own)}
+	return &group{
+		own, server.ConsumerGroup(own), server.ShareGroup(own), streamsconfig.Of(server).Group(own), readBackoff(own),
+	}
 }
 
 // New returns a source in which no group has keys of its own.
@@ -42,6 +46,9 @@ func (s *Source) Consumer(groupID string) *config.ConsumerGroup { return &s.find
 
 // Share is like Consumer for a share group.
 func (s *Source) Share(groupID string) *config.ShareGroup { return &s.find(groupID).share }
+
+// Streams is like Consumer for a streams group.
+func (s *Source) Streams(groupID string) *streamsconfig.Group { return &s.find(groupID).streams }
 
 // ShareAndCopier is Share with the value of groupnode.CopierKey, which may be empty. It reads both at once, so that one
 // user's topic is never paired with another's rights.

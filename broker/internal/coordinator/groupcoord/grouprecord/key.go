@@ -44,7 +44,9 @@ func (t Type) Consumer() bool {
 func (t Type) Share() bool { return t >= ShareMemberType && t <= SharePartitionsType }
 
 // Streams reports whether the record belongs to a streams group.
-func (t Type) Streams() bool { return t >= StreamsGroupType && t <= StreamsTopologyType }
+func (t Type) Streams() bool {
+	return t == StreamsGroupType || t >= StreamsMemberType && t <= StreamsTopologyType
+}
 
 func (t Type) hasName() bool {
 	switch t {

@@ -46,7 +46,7 @@ type sample struct {
 // samples has the bytes that the message classes of Kafka 4.4.0 produce for each value.
 func samples() []sample {
 	a := []string{"a"}
-	return []sample{
+	return append([]sample{
 		{&grouprecord.ConsumerGroup{Epoch: 2, MetadataHash: 7}, "0000000000020100080000000000000007"},
 		{&grouprecord.ConsumerGroup{Epoch: 2}, "00000000000200"},
 		{&grouprecord.ConsumerMember{
@@ -79,7 +79,7 @@ func samples() []sample {
 			Initialized:  []grouprecord.ShareTopic{{ID: topicID(), Name: "a", Partitions: []int32{0}}},
 			Deleting:     []grouprecord.ShareTopic{{ID: topicID(), Name: "b"}},
 		}, "000002ID026102000000010002ID026102000000000002ID02620000"},
-	}
+	}, streamsSamples()...)
 }
 
 // zeroLike returns an empty value of the same type.
