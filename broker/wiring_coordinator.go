@@ -84,6 +84,7 @@ func (b *Broker) startGroupsAndTransactions(ctx context.Context, s *services) {
 		Cluster:      b.cluster,
 		Transactions: txns,
 		ShareState:   shareState,
+		Relay:        b.newRelay(),
 		Peers:        s.controlPlane.peers,
 		LoadTopics:   b.store.Controller.LoadTopics,
 	})

@@ -45,7 +45,7 @@ func (in *inspection) finish() error {
 		p.Notes = append(p.Notes, fmt.Sprintf("%d topics have segments of message format 0 or 1: they are served as they are; new records are stored in format 2 unless message.format.version says otherwise", old))
 	}
 	if p.Groups.Newer > 0 {
-		p.Lost = append(p.Lost, fmt.Sprintf("members and assignments of streams groups (%d records): "+
+		p.Lost = append(p.Lost, fmt.Sprintf("groups of an unknown kind (%d records): "+
 			"they stay in __consumer_offsets; committed offsets are carried", p.Groups.Newer))
 	}
 	if p.Transactions.Open > 0 {

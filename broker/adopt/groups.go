@@ -31,7 +31,9 @@ const groupsImportedPath = "/gregor/groups_imported"
 
 func groupSettingsPath() string { return path.Dir(controller.Groups.ConfigPath("any")) }
 
-func groupFeatures() []string { return []string{features.GroupVersion, features.ShareVersion} }
+func groupFeatures() []string {
+	return []string{features.GroupVersion, features.ShareVersion, features.StreamsVersion}
+}
 
 // planGroups takes over the settings of groups, and the feature levels that were kept below Kafka's defaults. A level
 // that is low only because that Kafka had no higher one is not a choice, and is left to this broker.
@@ -148,7 +150,7 @@ func (l *Leave) wantGroups(ctx context.Context, w *kraft.Wanted) error {
 // noteNewerGroups warns if __consumer_offsets has records of groups that a Kafka with these features does not serve.
 // levels is nil for a Kafka with ZooKeeper.
 func (l *Leave) noteNewerGroups(ctx context.Context, surveys []*logdir.Survey, levels map[string]int16, left *Left) {
-	if levels[features.ShareVersion] > 0 {
+	if levels[features.ShareVersion] > 0 && levels[features.StreamsVersion] > 0 {
 		return
 	}
 	in, found := &inspection{Options: Options{FS: l.FS}, ctx: ctx, plan: new(Plan)}, newOffsetsReplay(new(Groups))
@@ -166,11 +168,15 @@ func (l *Leave) noteNewerGroups(ctx context.Context, surveys []*logdir.Survey, l
 		left.Changed = append(left.Changed, "consumer groups have used group.protocol=consumer, which needs Kafka 4.0: "+
 			"switch their clients to group.protocol=classic; their committed offsets stay")
 	}
-	if found.sawShare {
+	if found.sawShare && levels[features.ShareVersion] == 0 {
 		left.Changed = append(left.Changed, "share groups have been used, which need Kafka 4.2: "+
 			"their progress stays in "+replica.ShareStateTopic+", but is not served")
 	}
-	if levels == nil && (found.sawConsumer || found.sawShare) {
+	if found.sawStreams && levels[features.StreamsVersion] == 0 {
+		left.Changed = append(left.Changed, "streams groups have been used, which need Kafka 4.2 with streams.version=1: "+
+			"switch their applications to group.protocol=classic; their committed offsets stay")
+	}
+	if levels == nil && (found.sawConsumer || found.sawShare || found.sawStreams) {
 		left.Changed = append(left.Changed, "use Kafka 3.4.1 or later: an older one does not load a partition of "+
 			replica.OffsetsTopic+" with records of such groups, and so loses the committed offsets of all groups in it")
 	}

@@ -95,27 +95,28 @@ func (f *fixture) putRecords(partition string, records ...group.Record) {
 }
 
 func withNewerGroups(t *testing.T) *fixture {
-	const streamsGroupType = 17
+	const unknownType = 99
 	f, value := newFixture(t), grouprecord.ConsumerGroup{Epoch: 1}
 	f.putRecords("__consumer_offsets-0",
 		grouprecord.Key{Type: grouprecord.ConsumerGroupType, Group: "consumer"}.Record(value),
 		grouprecord.Key{Type: grouprecord.ConsumerGroupType, Group: "deleted"}.Record(value),
 		grouprecord.Key{Type: grouprecord.ConsumerGroupType, Group: "deleted"}.Tombstone(),
 		grouprecord.Key{Type: grouprecord.ShareGroupType, Group: "share"}.Record(value),
-		grouprecord.Key{Type: streamsGroupType, Group: "streams"}.Record(value))
+		grouprecord.Key{Type: grouprecord.StreamsGroupType, Group: "streams"}.Record(value),
+		grouprecord.Key{Type: unknownType, Group: "unknown"}.Record(value))
 	return f
 }
 
 func TestKindsOfGroupsAreCounted(t *testing.T) {
 	p := withNewerGroups(t).inspect(Options{Full: true})
-	want := Groups{Groups: 2, Consumer: 1, Share: 1, Newer: 1}
-	if lost := strings.Join(p.Lost, "\n"); p.Groups != want || !strings.Contains(lost, "streams groups (1 records)") {
+	want := Groups{Groups: 3, Consumer: 1, Share: 1, Newer: 1}
+	if lost := strings.Join(p.Lost, "\n"); p.Groups != want || !strings.Contains(lost, "unknown kind (1 records)") {
 		t.Errorf("%+v, lost %q", p.Groups, lost)
 	}
 }
 
 func TestExportWarnsOfNewerGroups(t *testing.T) {
-	for release, want := range map[string]int{"4.4": 0, "4.2": 0, "4.0": 1, "3.9": 2, "with ZooKeeper": 3} {
+	for release, want := range map[string]int{"4.4": 0, "4.2": 0, "4.0": 2, "3.9": 3, "with ZooKeeper": 4} {
 		levels, _ := kraft.Release(release)
 		for f, want := range map[*fixture]int{withNewerGroups(t): want, newFixture(t): 0} {
 			survey, err := logdir.Look(f.mem, "/a")

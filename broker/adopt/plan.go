@@ -115,7 +115,7 @@ type Groups struct {
 	Groups  int // that have a committed offset or members
 	Offsets int // committed
 	Pending int // offsets in transactions without an end
-	Newer   int // records of streams groups and of unknown types, which are kept and not served
+	Newer   int // records of unknown types, which are kept and not served
 	Bad     int // records that do not parse
 
 	// Consumer and Share count those of Groups that use the consumer protocol, and those that are share groups.

@@ -117,8 +117,8 @@ type offsetsReplay struct {
 	members map[string]bool
 	open    map[int64][]pending // by producer id
 
-	epochs                map[grouprecord.Key]bool // the record that each consumer and share group has
-	sawConsumer, sawShare bool                     // any record of such a group, even a deleted one
+	epochs                            map[grouprecord.Key]bool // the record that each group of these kinds has
+	sawConsumer, sawShare, sawStreams bool                     // any record of such a group, even a deleted one
 }
 
 type pending struct {
@@ -142,11 +142,13 @@ func (r *offsetsReplay) record(h *batch.Header, rec *batch.Record) {
 		}
 		return
 	}
-	if key, err := grouprecord.ParseKey(rec.Key); err == nil && (key.Type.Consumer() || key.Type.Share()) {
+	if key, err := grouprecord.ParseKey(rec.Key); err == nil && (key.Type.Consumer() || key.Type.Share() || key.Type.Streams()) {
 		r.sawConsumer, r.sawShare = r.sawConsumer || key.Type.Consumer(), r.sawShare || key.Type.Share()
-		if rec.Value == nil {
+		r.sawStreams = r.sawStreams || key.Type.Streams()
+		switch t := key.Type; {
+		case rec.Value == nil:
 			delete(r.epochs, key)
-		} else if key.Type == grouprecord.ConsumerGroupType || key.Type == grouprecord.ShareGroupType {
+		case t == grouprecord.ConsumerGroupType, t == grouprecord.ShareGroupType, t == grouprecord.StreamsGroupType:
 			r.epochs[key] = true
 		}
 		return
@@ -194,7 +196,7 @@ func (r *offsetsReplay) count() {
 		r.members[key.Group] = true
 		if key.Type.Share() {
 			r.out.Share++
-		} else {
+		} else if key.Type.Consumer() {
 			r.out.Consumer++
 		}
 	}

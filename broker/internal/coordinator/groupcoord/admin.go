@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker/group"
+	"gregor/broker/internal/coordinator/groupcoord/streamsgroup"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/kafkaerr"
 )
@@ -91,13 +92,19 @@ func (c *Coordinator) handleList(_ context.Context, req api.Request, r *kmsg.Lis
 				g := m.summary()
 				one.Group, one.GroupType, one.ProtocolType, one.GroupState = g.ID, g.Type, g.ProtocolType, g.State
 			})
-			if ok && matchesFilter(r.StatesFilter, one.GroupState) && matchesFilter(r.TypesFilter, one.GroupType) {
+			if ok && matchesState(r.StatesFilter, one.GroupState) && matchesFilter(r.TypesFilter, one.GroupType) {
 				resp.Groups = append(resp.Groups, one)
 			}
 		}
 	}
 	sort.Slice(resp.Groups, func(i, j int) bool { return resp.Groups[i].Group < resp.Groups[j].Group })
 	return resp
+}
+
+// matchesState is matchesFilter for the state of a group. Kafka knows NotReady only as not_ready, although its admin
+// client asks for the former. Both match here.
+func matchesState(filter []string, state string) bool {
+	return matchesFilter(filter, state) || state == streamsgroup.NotReady.String() && matchesFilter(filter, "not_ready")
 }
 
 // matchesFilter reports whether filter is empty or contains value, ignoring case.

@@ -37,3 +37,21 @@ func (c *Coordinator) readableTopic(req api.Request, byID bool, name string, id 
 	}
 	return t, nil
 }
+
+// checkDescribeTopics checks that the sender may describe all of some topics.
+func checkDescribeTopics(req api.Request, topics []string) error {
+	for _, topic := range topics {
+		if err := req.Check(api.Describe, api.Topic(topic)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// groupOperations returns the AuthorizedOperations field of a group's description.
+func groupOperations(req api.Request, id string, wanted bool) int32 {
+	if !wanted {
+		return api.OperationsNotRequested
+	}
+	return req.AuthorizedOperations(api.Group(id))
+}

@@ -22,14 +22,14 @@ func (m *machine) join(at group.Instant, w group.Waiter, c group.Caller, r *kmsg
 		return failure(w, kerr.InvalidSessionTimeout)
 	case err != nil:
 		return failure(w, err)
-	case g == nil:
+	case m.share() != nil, g == nil && m.modern.MemberCount() > 0:
 		return failure(w, kerr.InconsistentGroupProtocol)
-	case g.MemberCount() > 0:
+	case m.modern.MemberCount() > 0:
 		return m.updateConsumer(at, g.Join(at, w, c, r))
 	case r.MemberID != "":
 		return failure(w, kerr.UnknownMemberID)
 	}
-	// An empty consumer group makes way, whatever the migration policy.
+	// An empty consumer or streams group makes way, whatever the migration policy.
 	e := m.downgrade(at, group.Roster{}, false, group.Effects{})
 	e.Add(m.classic.Join(at, w, c, r))
 	return e

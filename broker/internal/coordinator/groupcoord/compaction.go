@@ -15,7 +15,7 @@ import (
 // short even before the segments below are deleted. Followers copy the rewrite and adopt the leader's log start.
 //
 // Every suffix of the log that includes such a rewrite yields the same groups, so it does no harm if a crash loses the
-// new log start. A partition with records of streams groups, transactions or newer versions is left alone.
+// new log start. A partition with records of transactions or newer versions is left alone.
 
 const (
 	// compactMin is the least growth that is worth a rewrite, in bytes.

@@ -24,10 +24,7 @@ func (c *Coordinator) handleConsumerDescribe(
 			out = kmsg.NewConsumerGroupDescribeResponseGroup()
 			out.Group, out.ErrorCode, out.ErrorMessage = id, kafkaerr.Code(err), kafkaerr.Message(err)
 		}
-		out.AuthorizedOperations = api.OperationsNotRequested
-		if r.IncludeAuthorizedOperations && err == nil {
-			out.AuthorizedOperations = req.AuthorizedOperations(api.Group(id))
-		}
+		out.AuthorizedOperations = groupOperations(req, id, r.IncludeAuthorizedOperations && err == nil)
 		resp.Groups = append(resp.Groups, out)
 	}
 	return resp

@@ -21,11 +21,7 @@ func (c *Coordinator) handleConsumerHeartbeat(_ context.Context, req api.Request
 	if err := c.checkConsumerHeartbeat(req, r); err != nil {
 		return wire.Reply{Body: wire.Message(consumerHeartbeatError(err))}
 	}
-	find := c.findForMember
-	if r.MemberEpoch == 0 { // a join is stored, while most other heartbeats write nothing
-		find = c.findForChange
-	}
-	p, err := find(r.Group)
+	p, err := c.findForHeartbeat(r.Group, r.MemberEpoch)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(rejectConsumerHeartbeat(err))}
 	}
@@ -50,6 +46,14 @@ func (c *Coordinator) handleConsumerHeartbeat(_ context.Context, req api.Request
 	return api.Await(a)
 }
 
+// findForHeartbeat returns the shard for the heartbeat of a member of any modern group.
+func (c *Coordinator) findForHeartbeat(id string, epoch int32) (*shard, *kerr.Error) {
+	if epoch == 0 { // a join is stored, while most other heartbeats write nothing
+		return c.findForChange(id)
+	}
+	return c.findForMember(id)
+}
+
 // checkConsumerHeartbeat makes the checks that need no group, in Kafka's order.
 func (c *Coordinator) checkConsumerHeartbeat(req api.Request, r *kmsg.ConsumerGroupHeartbeatRequest) error {
 	if err := c.config.GroupConfig.CheckConsumerGroups(); err != nil {
@@ -58,10 +62,8 @@ func (c *Coordinator) checkConsumerHeartbeat(req api.Request, r *kmsg.ConsumerGr
 	if err := req.Check(api.Read, api.Group(r.Group)); err != nil {
 		return err
 	}
-	for _, topic := range r.SubscribedTopicNames {
-		if err := req.Check(api.Describe, api.Topic(topic)); err != nil {
-			return err
-		}
+	if err := checkDescribeTopics(req, r.SubscribedTopicNames); err != nil {
+		return err
 	}
 	return consumergroup.CheckHeartbeat(r, c.config.GroupConfig.Server().ConsumerGroups.Assignors)
 }

@@ -10,7 +10,7 @@ import (
 	"gregor/broker/internal/core/kafkaerr"
 )
 
-// A group moves between the classic and the consumer protocol in one write, which has the tombstones of the old kind
+// A group moves between the classic protocol and a newer one in one write, which has the tombstones of the old kind
 // and the records of the new one. Its offsets are not touched.
 
 // upgrade runs the first event of a consumer group that is to take the place of the classic group. The members of that
@@ -37,6 +37,16 @@ func (m *machine) upgrade(at group.Instant, join func(*consumerGroup) group.Effe
 	return m.become(g, records, e), nil
 }
 
+// becomeStreamsGroup runs the first event of a streams group that is to take the place of an empty classic group.
+func (m *machine) becomeStreamsGroup(join func(*streamsGroup) group.Effects) group.Effects {
+	g := m.newStreamsGroup()
+	e := join(g)
+	if len(e.Writes) > 0 && m.classic.ProtocolType() != "" {
+		e.Replies = append(e.Replies, m.logConversion(streamsKind, 0))
+	}
+	return m.become(g, nil, e)
+}
+
 // updateConsumer is update for a consumer group. If the event has left only classic members, the group goes back to the
 // classic protocol.
 func (m *machine) updateConsumer(at group.Instant, e group.Effects) group.Effects {
@@ -48,10 +58,10 @@ func (m *machine) updateConsumer(at group.Instant, e group.Effects) group.Effect
 	return m.update(e)
 }
 
-// downgrade replaces the consumer group with a classic group that has the members of r. The records of e, the consumer
+// downgrade replaces the modern group with a classic group that has the members of r. The records of e, the modern
 // group's last event, are superseded by the tombstones.
 func (m *machine) downgrade(at group.Instant, r group.Roster, rebalance bool, e group.Effects) group.Effects {
-	records := m.records.tombstones(m.ID(), consumerKind)
+	records := m.records.tombstones(m.ID(), m.modern.kind())
 	m.setClassic(m.NewClassic(at))
 	if len(r.Members) > 0 {
 		records = append(records, m.classic.Adopt(at, r, rebalance))

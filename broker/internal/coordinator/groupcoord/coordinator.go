@@ -15,6 +15,7 @@ import (
 	"gregor/broker/internal/coordinator/txncoord"
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/core/cluster"
+	"gregor/broker/internal/core/relay"
 	"gregor/broker/internal/replication/replica"
 )
 
@@ -30,6 +31,8 @@ type Config struct {
 	ShareState ShareState
 	// Peers reaches the leaders of partitions, for the lag of share groups.
 	Peers cluster.Client
+	// Relay creates the internal topics of streams groups with the rights of a member.
+	Relay *relay.Registry
 	// LoadTopics reads topics from the metadata, and leaves out those that do not exist.
 	LoadTopics func(ctx context.Context, names ...string) ([]controller.Topic, error)
 }
@@ -101,6 +104,8 @@ func (c *Coordinator) Routes() []api.Route {
 		{Key: kmsg.DescribeShareGroupOffsets, MaxVersion: 1, Handle: api.Respond(c.handleDescribeShareOffsets)},
 		{Key: kmsg.AlterShareGroupOffsets, MaxVersion: 0, Handle: c.handleAlterShareOffsets},
 		{Key: kmsg.DeleteShareGroupOffsets, MaxVersion: 0, Handle: c.handleDeleteShareOffsets},
+		{Key: kmsg.StreamsGroupHeartbeat, MaxVersion: 1, Handle: c.handleStreamsHeartbeat},
+		{Key: kmsg.StreamsGroupDescribe, MaxVersion: 1, Handle: api.Respond(c.handleStreamsDescribe)},
 		{Key: kmsg.OffsetCommit, MaxVersion: 10, Handle: c.handleOffsetCommit},
 		{Key: kmsg.TxnOffsetCommit, MaxVersion: 6, Handle: c.handleTxnOffsetCommit},
 		{Key: kmsg.OffsetFetch, MaxVersion: 10, Handle: api.Respond(c.handleOffsetFetch)},

@@ -1,12 +1,12 @@
 // Package groupcoord is the group coordinator. It runs the state machines of classic groups (package group), consumer
-// groups (consumergroup) and share groups (sharegroup) on the coordinator runtime, stores them in __consumer_offsets,
-// and serves the requests for membership, offsets and group administration.
+// groups (consumergroup), share groups (sharegroup) and streams groups (streamsgroup) on the coordinator runtime,
+// stores them in __consumer_offsets, and serves the requests for membership, offsets and group administration.
 //
 // The rules of the protocols are in those packages. This one finds the group, checks rights, topics and partitions, and
 // translates between request versions. A change is acknowledged only when it is committed.
 //
 // Each group id has a machine, which holds the offsets and one kind of membership, and converts between the kinds.
-// Consumer and share groups leave durability to it: see durability.go.
+// All but classic groups leave durability to it: see durability.go.
 //
 // # Locks
 //
@@ -20,5 +20,6 @@
 // # Goroutines
 //
 // Besides those of the runtime, one goroutine expires offsets. There is one more for each partition being compacted,
-// for each group whose regular expressions are being matched, and for each call to the share coordinator.
+// for each group whose regular expressions are being matched or whose internal topics are being created, and for each
+// call to the share coordinator.
 package groupcoord

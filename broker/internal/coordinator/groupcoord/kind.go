@@ -60,6 +60,12 @@ type offsetRules interface {
 	Abandoned() bool
 }
 
+// committingGroup is a modern group whose members commit offsets: a consumer group or a streams group.
+type committingGroup interface {
+	CheckFetch(memberID *string, epoch int32) *kerr.Error
+	Subscribed(topic string) bool
+}
+
 // newModern returns a group of kind k without any state.
 func (m *machine) newModern(k kind) modernGroup {
 	switch k {
@@ -68,7 +74,7 @@ func (m *machine) newModern(k kind) modernGroup {
 	case shareKind:
 		return m.newShareGroup()
 	}
-	return streamsGroup{}
+	return m.newStreamsGroup()
 }
 
 // modernMembership is a machine's modern group as the membership of its Store.

@@ -117,18 +117,15 @@ func (p *shard) skipUnreadable(id string, err error) {
 // loaded gives the machine the kind of group that its records describe.
 //
 // Records of two kinds are live only if an older version, which ignored modern groups, has used the id for a classic
-// group. That one is the real group, and the other is deleted unless it is a streams group.
+// group. That one is the real group, and the other is deleted.
 func (g *loadedGroup) loaded(at group.Instant) (e group.Effects) {
-	if len(g.byKind[streamsKind]) > 0 {
-		g.shard.foreign.Store(true)
-	}
 	classic := g.classic.Record()
 	for _, k := range []kind{consumerKind, shareKind, streamsKind} {
 		switch records := g.byKind[k]; {
 		case len(records) == 0:
 		case classic.Value == nil && g.records == nil:
 			g.records = records
-		case k != streamsKind:
+		default:
 			// Kafka fails on these tombstones while the id belongs to a classic group, so that one steps aside.
 			removal := records.tombstones(g.ID(), k)
 			if classic.Value != nil {

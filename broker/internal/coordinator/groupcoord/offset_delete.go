@@ -60,10 +60,8 @@ func (m *machine) checkOffsetDelete() (subscribed func(topic string) bool, err *
 	switch g := m.modern.(type) {
 	case nil:
 		return m.classic.Subscribed, m.classic.CheckOffsetDelete()
-	case *consumerGroup:
+	case committingGroup:
 		return g.Subscribed, m.Err()
-	case streamsGroup:
-		return func(string) bool { return false }, m.Err()
 	}
 	return nil, kerr.GroupIDNotFound
 }

@@ -90,10 +90,10 @@ func (c *Coordinator) fetchGroup(
 	return out
 }
 
-// checkFetch fences a member of a consumer group, which names itself from version 9 on.
+// checkFetch fences a member of a consumer or streams group, which names itself from version 9 on.
 func (p *shard) checkFetch(in *kmsg.OffsetFetchRequestGroup) (err *kerr.Error) {
 	p.Read(in.Group, func(m *machine) {
-		if g := m.consumer(); g != nil {
+		if g, ok := m.modern.(committingGroup); ok {
 			err = g.CheckFetch(in.MemberID, in.MemberEpoch)
 		}
 	})

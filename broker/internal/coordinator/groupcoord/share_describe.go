@@ -20,10 +20,7 @@ func (c *Coordinator) handleShareDescribe(
 		if err != nil {
 			out = shareDescription{GroupID: id, ErrorCode: kafkaerr.Code(err), ErrorMessage: kafkaerr.Message(err)}
 		}
-		out.AuthorizedOperations = api.OperationsNotRequested
-		if r.IncludeAuthorizedOperations && err == nil {
-			out.AuthorizedOperations = req.AuthorizedOperations(api.Group(id))
-		}
+		out.AuthorizedOperations = groupOperations(req, id, r.IncludeAuthorizedOperations && err == nil)
 		resp.Groups = append(resp.Groups, out)
 	}
 	return resp

@@ -18,18 +18,14 @@ func (c *Coordinator) handleShareHeartbeat(_ context.Context, req api.Request) w
 	if err := c.checkShareHeartbeat(req, r); err != nil {
 		return wire.Reply{Body: wire.Message(sharegroup.Rejection(err))}
 	}
-	joins, find := r.MemberEpoch == sharegroup.JoinEpoch, c.findForMember
-	if joins { // a join is stored, while most other heartbeats write nothing
-		find = c.findForChange
-	}
-	p, err := find(r.GroupID)
+	p, err := c.findForHeartbeat(r.GroupID, r.MemberEpoch)
 	if err != nil {
 		return wire.Reply{Body: wire.Message(rejectShareHeartbeat(err))}
 	}
 	caller := group.Caller{ClientID: req.ClientID, Host: callerHost(req.Conn)}
 	a := newPendingResponse(req, p, r.GroupID, rejectShareHeartbeat)
 	p.Event(r.GroupID, func(m *machine, at group.Instant) group.Effects {
-		e, err := m.shareEvent(joins, func(g *shareGroup) group.Effects {
+		e, err := m.shareEvent(r.MemberEpoch == sharegroup.JoinEpoch, func(g *shareGroup) group.Effects {
 			return g.effects(g.Heartbeat(at, a, caller, r), nil)
 		})
 		if kafkaerr.Of(err) == kerr.GroupIDNotFound && !m.Exists() && r.MemberEpoch > 0 {
@@ -48,10 +44,8 @@ func (c *Coordinator) checkShareHeartbeat(req api.Request, r *kmsg.ShareGroupHea
 	if err := c.checkShareRequest(req, api.Read, r.GroupID); err != nil {
 		return err
 	}
-	for _, topic := range r.SubscribedTopicNames {
-		if err := req.Check(api.Describe, api.Topic(topic)); err != nil {
-			return err
-		}
+	if err := checkDescribeTopics(req, r.SubscribedTopicNames); err != nil {
+		return err
 	}
 	return sharegroup.CheckHeartbeat(r)
 }

@@ -1,38 +1,56 @@
 package groupcoord
 
 import (
-	"math"
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/group"
-	"gregor/broker/internal/coordinator/groupcoord/grouphistory"
-	"gregor/broker/internal/coordinator/groupcoord/grouprecord"
+	"gregor/broker/internal/coordinator/groupcoord/streamsgroup"
+	"gregor/broker/internal/core/kafkaerr"
 )
 
-// streamsGroup is a streams group (KIP-1071) that Kafka has left in the log. This broker does not serve it, but keeps
-// its id from being used by another kind, and its records and offsets from expiring, so that it can go back to Kafka.
-// An administrator can change its offsets or delete it.
-type streamsGroup struct{}
-
-func (streamsGroup) kind() kind                           { return streamsKind }
-func (streamsGroup) state() string                        { return group.Empty.String() }
-func (streamsGroup) MemberCount() int                     { return 0 }
-func (streamsGroup) Replay(grouprecord.Key, []byte) error { return nil }
-func (streamsGroup) Loaded(group.Instant) group.Effects   { return group.Effects{} }
-func (streamsGroup) Next() time.Duration                  { return math.MaxInt64 }
-func (streamsGroup) Tick(group.Instant) group.Effects     { return group.Effects{} }
-func (streamsGroup) TopicsChanged()                       {}
-
-func (streamsGroup) RetentionStart(string, int64) (int64, bool) { return 0, false }
-func (streamsGroup) Abandoned() bool                            { return false }
-
-func (streamsGroup) AdmitCommit(_ group.Instant, c *group.Commit, _ bool) *kerr.Error {
-	if c.Generation >= 0 {
-		return kerr.UnknownMemberID
-	}
-	return nil
+// streamsGroup is a streams group (KIP-1071) as a modernGroup.
+type streamsGroup struct {
+	*streamsgroup.Group
+	creation topicCreation
 }
 
-func (streamsGroup) Status(group.Instant) grouphistory.Status { return grouphistory.Status{} }
+// streamsEnvironment implements streamsgroup.Environment.
+type streamsEnvironment struct{ consumerEnvironment }
+
+func (e streamsEnvironment) Settings() *streamsgroup.Settings {
+	return (*streamsgroup.Settings)(e.source.Streams(e.store.ID()))
+}
+
+func (e streamsEnvironment) Committed(topic string, partition int32) int64 {
+	o, _ := e.store.Committed(group.Partition{Topic: topic, Number: partition})
+	return max(o.Offset, 0)
+}
+
+func (m *machine) newStreamsGroup() *streamsGroup {
+	return &streamsGroup{Group: streamsgroup.New(m.ID(), streamsEnvironment{m.consumerEnvironment()})}
+}
+
+// streams returns the machine's streams group, or nil.
+func (m *machine) streams() *streamsGroup {
+	g, _ := m.modern.(*streamsGroup)
+	return g
+}
+
+func notStreamsGroup(id string) error {
+	return kafkaerr.New(kerr.GroupIDNotFound, "Group %s is not a streams group.", id)
+}
+
+func (*streamsGroup) kind() kind      { return streamsKind }
+func (g *streamsGroup) state() string { return g.State().String() }
+
+// Offsets are committed and expire as in a consumer group.
+
+func (g *streamsGroup) AdmitCommit(_ group.Instant, c *group.Commit, transactional bool) *kerr.Error {
+	return g.CheckCommit(c, transactional)
+}
+
+func (g *streamsGroup) Abandoned() bool { return g.MemberCount() == 0 }
+
+func (g *streamsGroup) RetentionStart(topic string, committed int64) (int64, bool) {
+	return committed, !g.Subscribed(topic)
+}

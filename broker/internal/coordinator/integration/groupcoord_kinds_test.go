@@ -47,28 +47,6 @@ func wantRecords(b *brokertest.Broker, from int64, want ...int) {
 	}
 }
 
-func TestStreamsGroupIsKept(t *testing.T) {
-	b, c := startConsumers(t)
-	for _, typ := range []grouprecord.Type{grouprecord.StreamsGroupType, grouprecord.StreamsMemberType} {
-		key := grouprecord.Key{Type: typ, Group: "g", Name: "m"}
-		storeRecords(b, group.Record{Key: key.Encode(), Value: []byte("not readable here")})
-	}
-
-	kafkatest.WantCode(t, "consumer join", newConsumer(c, "one").heartbeat(), kerr.GroupIDNotFound)
-	join := kafkatest.Do[*kmsg.JoinGroupResponse](c, 9, kafkatest.JoinRequest("g", ""))
-	kafkatest.WantCode(t, "classic join", join.ErrorCode, kerr.InconsistentGroupProtocol)
-	b.Groups().Expire()
-	brokertest.Must(t, b.Groups().Shards()[0].Compact(t.Context()))
-	wantGroups(c, "g streams Empty")
-	if wantRecords(b, 0, 17, 19); b.Partition(replica.OffsetsTopic, 0).Log.StartOffset() != 0 {
-		t.Error("the log start has moved")
-	}
-
-	kafkatest.WantCode(t, "delete", deleteGroupG(c), nil)
-	wantRecords(b, 2, -22, -21, -20, -19, -17, -23)
-	newConsumer(c, "one").await(4)
-}
-
 // Versions that did not know consumer groups let a classic group take the id of one that Kafka had left.
 func TestClassicGroupWinsOverLeftovers(t *testing.T) {
 	b, c := startConsumers(t)

@@ -10,6 +10,7 @@ import (
 	"gregor/broker/internal/coordinator/groupcoord/memberset"
 	"gregor/broker/internal/coordinator/groupcoord/task"
 	"gregor/broker/internal/coordinator/groupcoord/topology"
+	"gregor/broker/internal/core/streamsconfig"
 )
 
 // Environment is what a group needs to know of the broker. Its methods must not block.
@@ -25,16 +26,7 @@ type Environment interface {
 }
 
 // Settings is the configuration of one group.
-type Settings struct {
-	SessionTimeout, HeartbeatInterval time.Duration
-	AssignmentInterval                time.Duration // the least time between two runs of the assignor
-	InitialRebalanceDelay             time.Duration // how long the first member of an empty group waits for others
-	TaskOffsetInterval                time.Duration // how often members report the offsets of their tasks
-	MaxSize                           int32
-	StandbyReplicas, WarmupReplicas   int32
-	AcceptableRecoveryLag             int64
-	RackAwareTags                     []string // the client tags that members should have
-}
+type Settings streamsconfig.Group
 
 // initialEpoch is the group epoch and the assignment epoch of a group that has not stored them yet.
 const initialEpoch = 1
