@@ -161,7 +161,8 @@ func (g *Group) divide(assigned, claimed []assignor.Assignment) (partitions []as
 // it and they fit in one record. rebalance says that the classic group must rebalance, because the members' partitions
 // are not final. The group itself does not change.
 func (g *Group) ToClassic() (roster group.Roster, rebalance, ok bool) {
-	if g.classic == 0 || g.classic < g.members.Len() || !g.env.Settings().Downgrade || g.classicBytes() > maxValueBytes {
+	if g.classic == 0 || g.classic < g.members.Len() || !g.env.Settings().Downgrade ||
+		g.classicBytes() > maxValueBytes {
 		return roster, false, false
 	}
 	members := g.members.Sorted()

@@ -335,7 +335,8 @@ func (f *fixture) checkInvariants() {
 		maps.Equal(g.owners, replayed.owners) && maps.Equal(g.topics, replayed.topics) &&
 		maps.Equal(g.regexes, replayed.regexes) && maps.Equal(g.assignors, replayed.assignors) &&
 		maps.Equal(g.protocols, replayed.protocols) && maps.EqualFunc(g.matches, replayed.matches, slices.Equal) &&
-		maps.EqualFunc(g.members.ByID, replayed.members.ByID, sameMember) && maps.EqualFunc(g.members.Static, replayed.members.Static, sameMember)
+		maps.EqualFunc(g.members.ByID, replayed.members.ByID, sameMember) &&
+		maps.EqualFunc(g.members.Static, replayed.members.Static, sameMember)
 	if !same {
 		f.Fatalf("memory:\n%+v\n%+v\nreplay:\n%+v\n%+v", g, g.Describe(), replayed, replayed.Describe())
 	}

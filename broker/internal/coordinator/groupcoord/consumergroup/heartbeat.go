@@ -127,7 +127,8 @@ func (m *member) infoAfter(
 	if info.ClientID != c.ClientID || info.ClientHost != c.Host {
 		info.ClientID, info.ClientHost, changed = strings.Clone(c.ClientID), c.Host, true
 	}
-	if timeout := r.RebalanceTimeoutMillis; timeout != memberset.UnchangedTimeout && timeout != info.RebalanceTimeoutMillis {
+	timeout := r.RebalanceTimeoutMillis
+	if timeout != memberset.UnchangedTimeout && timeout != info.RebalanceTimeoutMillis {
 		info.RebalanceTimeoutMillis, changed = timeout, true
 	}
 	if names := r.SubscribedTopicNames; names != nil && !slices.Equal(names, info.Topics) {

@@ -77,7 +77,8 @@ func (g *Group) Loaded(at group.Instant) group.Effects {
 		}
 		g.startSession(&s, g.addMember(m))
 		m.WatchRevocation(s.Timer, m.beyondTarget())
-		if m.current.State == grouprecord.UnrevokedPartitions && m.current.Epoch != memberset.StaticLeaveEpoch && !m.isClassic() {
+		if m.current.State == grouprecord.UnrevokedPartitions && m.current.Epoch != memberset.StaticLeaveEpoch &&
+			!m.isClassic() {
 			g.startRebalanceTimer(&s, m)
 		}
 	}

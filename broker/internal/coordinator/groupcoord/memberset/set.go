@@ -100,7 +100,8 @@ func (set *Set[M]) CheckRoom(id, instance string, maxSize int) error {
 	}
 	if added > 0 && set.keyBytes+added > MaxKeyBytes {
 		return kafkaerr.New(kerr.GroupMaxSizeReached, "The %s group is full at %d members, because the group id and "+
-			"the member id of all members may have %d bytes together. Use shorter ids.", set.kind, set.Len(), MaxKeyBytes)
+			"the member id of all members may have %d bytes together. Use shorter ids.",
+			set.kind, set.Len(), MaxKeyBytes)
 	}
 	return nil
 }

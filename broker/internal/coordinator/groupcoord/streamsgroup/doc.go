@@ -1,5 +1,5 @@
-// Package streamsgroup is one streams group (KIP-1071) as a pure state machine. Events come in with the time, and return
-// responses and records for __consumer_offsets. See docs/design/streams-groups.md.
+// Package streamsgroup is one streams group (KIP-1071) as a pure state machine. Events come in with the time, and
+// return responses and records for __consumer_offsets. See docs/design/streams-groups.md.
 //
 // The first member brings the topology. Once its topics exist, the assignor computes a target for each member. A member
 // moves towards its target in its heartbeats: it first revokes what it must give up, and receives a task only after it

@@ -23,7 +23,9 @@ type simulation struct {
 
 func TestSimulation(t *testing.T) {
 	seen := rebalancetest.Checker{Seen: make(map[string]int)}
-	for seed := range uint64(200) {
+	const seeds = 200
+	ran := 0
+	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := &simulation{fixture: newFixture(t, 6), random: rand.New(rand.NewPCG(seed, 0)), checker: seen}
 			s.settings.AssignmentInterval = time.Duration(s.random.IntN(3)) * time.Second
@@ -34,10 +36,11 @@ func TestSimulation(t *testing.T) {
 				s.checkClients()
 			}
 			s.checkSettles()
+			ran++
 		})
 	}
 	missing := seen.Missing("warmed_up", "replaced", "fenced", "session_timeout", "revoke_timeout", "new_settings")
-	if len(missing) > 0 {
+	if len(missing) > 0 && ran == seeds {
 		t.Errorf("no run had %v", missing)
 	}
 }

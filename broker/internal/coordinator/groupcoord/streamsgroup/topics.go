@@ -101,7 +101,9 @@ func (g *Group) checkTopology(m *member, r *Request) error {
 
 func (g *Group) checkTasks(m *member, tasks kmsg.TaskIDs) error {
 	subs, id := g.metadata.configured.Subtopologies, tasks.SubtopologyID
-	i, found := slices.BinarySearchFunc(subs, id, func(s task.Subtopology, id string) int { return cmp.Compare(s.ID, id) })
+	i, found := slices.BinarySearchFunc(subs, id, func(s task.Subtopology, id string) int {
+		return cmp.Compare(s.ID, id)
+	})
 	if !found {
 		return kafkaerr.New(kerr.InvalidRequest, "Subtopology %.255s does not exist in the topology.", id)
 	}
