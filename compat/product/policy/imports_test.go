@@ -18,10 +18,12 @@ func mayImport() map[string][]string {
 		"internal/schemaclient": {"internal/schema", "internal/registryapi", "internal/lru"},
 
 		"internal/schema": {"internal/schema"},
+		// KAFKA_OPTS may name krb5.conf.
+		"internal/kerberos": {"internal/kerberos", "internal/javaopts", "internal/textfile"},
 
 		"broker":                 {"broker", "wire", "log"},
 		brokerAreas:              {"broker/", "wire", "log", "internal"},
-		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest", "internal/tierlog"},
+		brokerAreas + "/testkit": {"broker", "wire", "log", "internal/certtest", "internal/kerberos", "internal/tierlog"},
 		// The public packages see neither sockets nor files, except the two that read Kafka's directories.
 		"broker/":      {"broker/", "internal/syserr", "internal/textfile", "internal/units"},
 		"broker/kraft": {"broker/", "log/batch", "log/vfs"},

@@ -26,6 +26,7 @@ func TestRules(t *testing.T) {
 		{partner + "L,DEFAULT", "Ann@PARTNER", "ann", ""},
 		{partner + "/U,DEFAULT", "Ann@PARTNER", "ANN", ""},
 		{partner + "/U,DEFAULT", "Ann@HOME", "Ann", ""},
+		{"RULE:[2:$1@$0](etl@PARTNER)s/.*/loader/", "etl/host@PARTNER", "loader", ""},
 		{"RULE:[1:x],RULE:[2:$2-$1]/L", "a/B@R", "b-a", ""},
 		{"RULE:[1:$1]s/a/o/", "banana", "bonana", ""},
 		{"RULE:[1:$1]s/a/o/g", "banana", "bonono", ""},
