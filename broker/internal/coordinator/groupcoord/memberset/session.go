@@ -30,7 +30,9 @@ func NewSession() Session {
 	return Session{RevokingSince: Never, expires: Never, rebalance: Never, due: Never}
 }
 
-func (s *Session) session() *Session       { return s }
+// Times implements Member.
+func (s *Session) Times() *Session { return s }
+
 func (s *Session) deadline() time.Duration { return min(s.expires, s.rebalance) }
 
 // HasRebalanceTimer reports whether the rebalance timeout is running.
@@ -58,7 +60,7 @@ func (s *Session) WatchRevocation(now time.Duration, beyondTarget bool) {
 
 // EndRevocation records the wait for m, if there was one.
 func EndRevocation[M Member](m M, now time.Duration, history *grouphistory.Log) {
-	if s := m.session(); s.RevokingSince != Never {
+	if s := m.Times(); s.RevokingSince != Never {
 		history.Waited(grouphistory.Revocation, m.Identity(), now-s.RevokingSince)
 		s.RevokingSince = Never
 	}
@@ -81,7 +83,7 @@ func (set *Set[M]) Status(
 		status.Waits = []grouphistory.Wait{{Task: delay, Took: now - current.Began.Timer, Left: grouphistory.NoLimit}}
 	}
 	for _, m := range set.Sorted() {
-		s, p := m.session(), progress(m)
+		s, p := m.Times(), progress(m)
 		status.Members = append(status.Members, grouphistory.MemberStatus{
 			Member: m.Identity(), Silent: now - s.Renewed, Session: s.expires - s.Renewed,
 			Interval: p.Interval, Away: p.Awaited == grouphistory.Return,

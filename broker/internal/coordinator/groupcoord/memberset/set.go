@@ -22,7 +22,7 @@ const MaxKeyBytes = 8 << 20
 type Member interface {
 	comparable
 	Identity() grouphistory.Member
-	session() *Session
+	Times() *Session
 }
 
 // Set is the members of one group.
@@ -58,7 +58,7 @@ func (set *Set[M]) Remove(m M) {
 	id := m.Identity().ID
 	delete(set.ByID, id)
 	set.keyBytes -= set.keySize(id)
-	heap.Remove(&set.timers, m.session().index)
+	heap.Remove(&set.timers, m.Times().index)
 }
 
 // IndexInstance adds m's instance id to Static if n is 1, and removes it if n is -1.

@@ -7,15 +7,15 @@ import (
 
 // Renew starts m's session timeout again.
 func (set *Set[M]) Renew(m M, now, timeout time.Duration) {
-	s := m.session()
+	s := m.Times()
 	s.Renewed, s.expires = now, now+timeout
 	set.timers.update(s)
 }
 
 // StartRebalanceTimer gives m until deadline for its step in a rebalance.
 func (set *Set[M]) StartRebalanceTimer(m M, deadline time.Duration) {
-	m.session().rebalance = deadline
-	set.timers.update(m.session())
+	m.Times().rebalance = deadline
+	set.timers.update(m.Times())
 }
 
 // Next returns when to call Expired, or Never.
@@ -23,7 +23,7 @@ func (set *Set[M]) Next() time.Duration {
 	if len(set.timers) == 0 {
 		return Never
 	}
-	return set.timers[0].session().due
+	return set.timers[0].Times().due
 }
 
 // Expired returns the members that have missed a deadline. The caller must remove them.
@@ -31,11 +31,11 @@ func (set *Set[M]) Expired(now time.Duration) []M {
 	var expired []M
 	for set.Next() <= now {
 		m := set.timers[0]
-		due := m.session().deadline()
+		due := m.Times().deadline()
 		if due <= now {
 			expired, due = append(expired, m), Never
 		}
-		set.timers.move(m.session(), due)
+		set.timers.move(m.Times(), due)
 	}
 	return expired
 }
@@ -44,16 +44,16 @@ func (set *Set[M]) Expired(now time.Duration) []M {
 type timers[M Member] []M
 
 func (h timers[M]) Len() int           { return len(h) }
-func (h timers[M]) Less(i, j int) bool { return h[i].session().due < h[j].session().due }
+func (h timers[M]) Less(i, j int) bool { return h[i].Times().due < h[j].Times().due }
 
 func (h timers[M]) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
-	h[i].session().index, h[j].session().index = i, j
+	h[i].Times().index, h[j].Times().index = i, j
 }
 
 func (h *timers[M]) Push(x any) {
 	m := x.(M)
-	m.session().index = len(*h)
+	m.Times().index = len(*h)
 	*h = append(*h, m)
 }
 

@@ -51,9 +51,10 @@ func (g *Group) tellEndpoints(m *member, known int32, resp *kmsg.StreamsGroupHea
 		resp.PartitionsByUserEndpoint = g.endpointList()
 	}
 	m.loaded = false
-	if g.exists { // Kafka answers the join that creates a group with epoch 0
-		resp.EndpointInformationEpoch = e.epoch
+	if !g.exists { // in Kafka, the join that creates a group leaves the epoch at 0
+		e.epoch = 0
 	}
+	resp.EndpointInformationEpoch = e.epoch
 }
 
 func (g *Group) endpointList() []endpointPartitions {

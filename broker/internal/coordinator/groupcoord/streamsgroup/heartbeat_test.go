@@ -89,6 +89,7 @@ func TestWarmupEnds(t *testing.T) {
 func TestEndpointsAreSentAgainAfterALoad(t *testing.T) {
 	f, a := newFixture(t, 2), &client{id: "a", process: "p", serves: true}
 	f.beat(a)
+	f.equal("first epoch", f.beat(a).EndpointInformationEpoch, 0)
 	f.reload()
 	f.equal("partitions", f.beat(a).PartitionsByUserEndpoint[0].ActivePartitions[0].Partitions, "[0 1]")
 	f.equal("unchanged", f.beat(a).PartitionsByUserEndpoint == nil, true)
