@@ -19,7 +19,7 @@ func Command(streams terminal.Streams) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "group",
 		Aliases: []string{"groups"},
-		Short:   "Show consumer and share groups and their lag; reset or delete them",
+		Short:   "Show groups of all kinds and their lag; reset or delete them",
 	}
 	s := admin.NewSession(c, streams)
 	return usage.Parent(c, listCommand(s), describeCommand(s), resetCommand(s), deleteCommand(s))
@@ -69,7 +69,10 @@ func describeCommand(s *admin.Session) *cobra.Command {
 offset. LAG-TIME is the age of the next record that the group has to read.
 
 In a share group, START is the offset of the oldest unfinished record, and LAG
-is the number of unfinished records.`,
+is the number of unfinished records.
+
+A streams group also shows its topology, and the active, standby and warm-up
+tasks of each member.`,
 		Example:           "  gregor group describe billing",
 		Args:              usage.Args,
 		ValidArgsFunction: connect.FirstArg(s.Connection.CompleteGroups, cobra.ShellCompDirectiveNoFileComp),
@@ -92,6 +95,7 @@ func (g *group) show(page *terminal.Page) {
 		page.Row(g.Epoch, g.AssignmentEpoch, g.Assignor)
 		page.Linef("")
 	}
+	g.showTopology(page)
 	g.showPartitions(page)
 	if len(g.Members) > 0 {
 		page.Linef("")
@@ -119,6 +123,11 @@ func (g *group) showMembers(page *terminal.Page) {
 		page.Row("MEMBER", "CLIENT", "HOST", "EPOCH")
 		for _, m := range g.Members {
 			page.Row(m.ID, m.ClientID, m.Host, m.Epoch)
+		}
+	case streamsType:
+		page.Row("MEMBER", "INSTANCE", "PROCESS", "HOST", "EPOCH", "ACTIVE", "STANDBY", "WARM-UP")
+		for _, m := range g.Members {
+			page.Row(m.ID, m.InstanceID, m.ProcessID, m.Host, m.Epoch, m.Tasks.Active, m.Tasks.Standby, m.Tasks.Warmup)
 		}
 	case consumerType:
 		page.Row("MEMBER", "INSTANCE", "CLIENT", "HOST", "EPOCH", "PROTOCOL")

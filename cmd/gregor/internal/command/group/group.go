@@ -24,6 +24,7 @@ const (
 	classicType  = "classic"
 	consumerType = "consumer"
 	shareType    = "share"
+	streamsType  = "streams"
 )
 
 // summary is a group's row in a list. What is unknown is nil.
@@ -39,13 +40,15 @@ type summary struct {
 
 type group struct {
 	summary
-	// The epochs and the assignor are those of a consumer group or a share group.
+	// The epochs and the assignor are missing in a classic group.
 	Epoch           *int32 `json:"epoch,omitempty"`
 	AssignmentEpoch *int32 `json:"assignment_epoch,omitempty"`
 	Assignor        string `json:"assignor,omitempty"`
 
 	Members    []member     `json:"members"`
 	Partitions []*partition `json:"partitions"`
+	// Subtopologies is set in a streams group, once its source topics exist.
+	Subtopologies []subtopology `json:"subtopologies,omitempty"`
 
 	commits      kadm.OffsetResponses
 	shareOffsets kadm.ShareOffsets
@@ -60,6 +63,10 @@ type member struct {
 	Epoch      *int32  `json:"epoch,omitempty"`
 	// Protocol is classic or consumer. It is set in a consumer group, which can have members of both.
 	Protocol string `json:"protocol,omitempty"`
+	// These are set in a streams group.
+	ProcessID   string `json:"process_id,omitempty"`
+	Tasks       *tasks `json:"tasks,omitempty"`
+	TargetTasks *tasks `json:"target_tasks,omitempty"`
 
 	assigned kadm.TopicsSet
 }
@@ -105,6 +112,7 @@ func load(ctx context.Context, s *admin.Session, names []string) ([]*group, erro
 	}
 	describeClassic(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type == classicType }))
 	describeConsumer(ctx, s.Admin, filter(groups, func(g *group) bool { return g.Type == consumerType }))
+	describeStreams(ctx, s, filter(groups, func(g *group) bool { return g.Type == streamsType }))
 	shareGroups := filter(groups, func(g *group) bool { return g.Type == shareType })
 	describeShare(ctx, s.Admin, shareGroups)
 	fetchStartOffsets(ctx, s.Admin, shareGroups)

@@ -43,7 +43,8 @@ func resetCommand(s *admin.Session) *cobra.Command {
 		Short:      "Move a group's offsets, to read records again or skip them",
 		Long: "Moves the offsets of a group that has no members, in all partitions of the\n" +
 			"topics that it has read, or of those of --topic. A position is\n" + position.Forms + ".\n\n" +
-			"A share group forgets which of the records from there on it has finished.",
+			"A share group forgets which of the records from there on it has finished.\n" +
+			"A streams group keeps its state, and its offsets in repartition topics unless\n--topic names them.",
 		Example: `  gregor group reset billing --to start --dry-run
   gregor group reset billing --to 2h --topic orders
   gregor group reset billing --shift 1 --topic orders:2
@@ -85,6 +86,9 @@ func (o *reset) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	if g.hasState() {
+		o.Warnf("the application keeps its state, so records that it reads again count twice")
+	}
 	subject := fmt.Sprintf("%s of group %q", terminal.Count(len(moves), "offset"), g.Name)
 	return o.Execute(ctx, admin.Change{
 		Plan: moves,
@@ -103,7 +107,7 @@ func (o *reset) run(ctx context.Context, args []string) error {
 func (o *reset) plan(ctx context.Context, g *group) ([]move, error) {
 	selectors := o.topics
 	if len(selectors) == 0 {
-		selectors = g.Topics
+		selectors = g.withoutRepartitionTopics(g.Topics)
 	}
 	var selected kadm.TopicsSet
 	for _, selector := range selectors {
