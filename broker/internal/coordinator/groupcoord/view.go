@@ -85,6 +85,8 @@ func (v View) Members() (members []Member, assignor string) {
 		return consumerMembers(m.consumer().Describe())
 	case m.share() != nil:
 		return shareMembers(m.share().Describe())
+	case m.streams() != nil:
+		return streamsMembers(m.streams().Group)
 	}
 	return nil, ""
 }

@@ -5,9 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/cmd/gregor/internal/clitest"
+	"gregor/cmd/gregor/internal/command/group"
 )
 
 func describeGroup(t *testing.T, command clitest.Command, name string) (g struct {
@@ -77,4 +80,41 @@ func TestShareGroup(t *testing.T) {
 	command.Prints("workers share Empty 0 1 orders\n", "list")
 	command.Prints("Deleted 1 group.", "delete", "workers")
 	command.Fails("does not exist", "describe", "workers")
+}
+
+func TestStreamsGroup(t *testing.T) {
+	t.Parallel()
+	b := clitest.StartBroker(t, "group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0")
+	command, client := b.Command(group.Command), b.Client()
+	b.CreateTopic("orders", 2)
+	b.CreateTopic("keyed", 1)
+	b.CreateTopic("log", 2)
+	b.Produce(&kgo.Record{Topic: "orders"}, &kgo.Record{Topic: "keyed"})
+	command.Output("reset", "app", "--topic", "orders", "--topic", "keyed", "--to", "start")
+	heartbeat := func(req kmsg.StreamsGroupHeartbeatRequest) {
+		req.Group, req.MemberID = "app", "thread"
+		resp, err := req.RequestWith(t.Context(), client.SeedBrokers()[0])
+		clitest.Check(t, err)
+		clitest.Check(t, kerr.ErrorForCode(resp.ErrorCode))
+	}
+	none := []kmsg.TaskIDs{}
+	heartbeat(kmsg.StreamsGroupHeartbeatRequest{
+		ProcessID: new("process"), RebalanceTimeoutMillis: 60_000, ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
+			SubtopologyID: "0", SourceTopics: []string{"orders"}, StateChangelogTopics: []kmsg.TopicInfo{{Topic: "log"}},
+			RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "keyed", NumPartitions: 1}},
+		}}},
+	})
+	command.Prints("app streams Stable 1 2 keyed,orders\n", "list")
+	command.Prints("CHANGELOGS\n0 orders,keyed log\n", "describe", "app")
+	command.Prints(" 0_0,0_1 - -\n", "describe", "app")
+	if g := describeGroup(t, command, "app"); len(g.Partitions) != 3 || g.Partitions[0].Member != "thread" {
+		t.Errorf("got %+v", g)
+	}
+	command.Fails("stop its consumers", "delete", "app")
+
+	heartbeat(kmsg.StreamsGroupHeartbeatRequest{MemberEpoch: -1})
+	command.Prints("Reset 2 offsets", "reset", "app", "--to", "end")
+	command.Prints("app streams Empty 0 1 keyed,orders\n", "list")
+	command.Prints("Deleted 1 group.", "delete", "app")
 }

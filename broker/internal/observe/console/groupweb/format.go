@@ -7,11 +7,27 @@ import (
 
 	"gregor/broker/internal/observe/console/ui"
 	"gregor/broker/internal/observe/inspect/groupexplain"
+	"gregor/broker/internal/observe/inspect/groupview"
 )
 
 // isRebalancing reports whether a state is one that a group only passes through.
 func isRebalancing(state string) bool {
-	return state != "Stable" && state != "Empty" && state != "Dead"
+	return state != "Stable" && state != "Empty" && state != "Dead" && state != "NotReady"
+}
+
+// taskLines returns a line for each role in which a member of a streams group has tasks.
+func taskLines(t *groupview.Tasks) (lines []string) {
+	add := func(role string, names []string) {
+		if len(names) > 0 {
+			lines = append(lines, role+" tasks "+strings.Join(names, ", "))
+		}
+	}
+	if t != nil {
+		add("Active", t.Active)
+		add("Standby", t.Standby)
+		add("Warm-up", t.Warmup)
+	}
+	return lines
 }
 
 // recordURL returns the page of one record.

@@ -61,6 +61,14 @@ func (d groupData) Worst() *groupexplain.Consumer {
 	return &d.Why.Consumers[0]
 }
 
+// Notes returns what the head of the page says about the group as a whole.
+func (d groupData) Notes() []string {
+	if d.Why.Unsettled == "" {
+		return d.Why.Notes
+	}
+	return append([]string{d.Why.Unsettled}, d.Why.Notes...)
+}
+
 // Alike counts the other consumers that have the verdict of the worst.
 func (d groupData) Alike() (n int) {
 	for _, c := range d.Why.Consumers[1:] {

@@ -23,6 +23,7 @@ var files embed.FS
 func Routes() []web.Route {
 	p := pages{ui.NewTemplates(files, template.FuncMap{
 		"isRebalancing": isRebalancing, "verdictClass": verdictClass, "ranges": ranges, "recordURL": recordURL,
+		"tasks":   taskLines,
 		"verdict": func(name string) groupexplain.Verdict { return groupexplain.Verdict(name) },
 	})}
 	return []web.Route{

@@ -45,6 +45,9 @@ func groupWarnings(troubled []groupexplain.Trouble) (warnings []brokerview.Warni
 		case "stuck":
 			w.Problem = "A consumer has stopped making progress."
 			w.Fix = "Look in its log for a record that it cannot process. The group's page links to that record."
+		case "not_ready":
+			w.Problem = "A Kafka Streams application gets no tasks."
+			w.Fix = "Correct its topics. The group then goes on by itself."
 		case "slow":
 			w.Problem = "A consumer is slow."
 			w.Fix = "Unless it is catching up, make it faster or add consumers. A group can use one for each partition."

@@ -28,6 +28,8 @@ type Explanation struct {
 	RebalanceCount int         `json:"rebalance_count"`
 	// Unsettled is the sentence of Summary that warns of frequent rebalances, if there is one.
 	Unsettled string `json:"unsettled,omitempty"`
+	// Notes are the sentences of Summary about the topics, the shutdown and the warm-up tasks of a streams group.
+	Notes []string `json:"notes,omitempty"`
 	// Incidents are the latest events that needed no rebalance, such as the restart of a static member, newest first.
 	Incidents []Event `json:"incidents"`
 
@@ -141,7 +143,7 @@ type Wait struct {
 // Trouble is a group that needs attention.
 type Trouble struct {
 	Group string `json:"group"`
-	// Problem is "gone", "stuck", "slow" or "rebalancing".
+	// Problem is "gone", "stuck", "slow", "not_ready" or "rebalancing".
 	Problem string `json:"problem"`
 	Text    string `json:"text"`
 }

@@ -123,7 +123,9 @@ func (n narrator) hint(k grouphistory.Kind) string {
 	case grouphistory.Rejoined:
 		return " as the leader, which it does when the subscribed topics or their partitions change"
 	case grouphistory.NewMetadata:
-		return ", as a cooperative consumer does after it has given up partitions"
+		if n.view.Type != streamsType {
+			return ", as a cooperative consumer does after it has given up partitions"
+		}
 	case grouphistory.Fenced:
 		return " because its member epoch was out of date"
 	}
@@ -168,6 +170,9 @@ func (n narrator) wait(w grouphistory.Wait, current bool) Wait {
 func (n narrator) awaited(w grouphistory.Wait) string {
 	switch w.Task {
 	case grouphistory.InitialDelay:
+		if n.view.Type == streamsType {
+			return "more members (streams.initial.rebalance.delay.ms)"
+		}
 		return "more members (group.initial.rebalance.delay.ms)"
 	case grouphistory.AssignmentInterval:
 		return "a heartbeat in which the coordinator can compute the assignment"
@@ -176,6 +181,9 @@ func (n narrator) awaited(w grouphistory.Wait) string {
 	case grouphistory.Assignment:
 		return "the leader, " + n.name(w.Member) + ", to send the assignment"
 	case grouphistory.Revocation:
+		if n.view.Type == streamsType {
+			return n.name(w.Member) + " to give up tasks"
+		}
 		return n.name(w.Member) + " to give up partitions"
 	case grouphistory.Heartbeat:
 		return n.name(w.Member) + " to fetch its assignment with a heartbeat"

@@ -33,10 +33,11 @@ func (f *facts) explanation() Explanation {
 		Verdict:    consumers[0].Verdict,
 		Consumers:  consumers[:min(len(consumers), MaxConsumers)], ConsumerCount: len(consumers),
 		Rebalances: n.rebalances(), RebalanceCount: f.History.Count,
-		Incidents: n.events(f.History.Incidents), Silent: f.silent,
+		Incidents: n.events(f.History.Incidents), Notes: n.streamsNotes(), Silent: f.silent,
 	}
 	slices.Reverse(e.Incidents)
 
+	e.Summary = slices.Clone(e.Notes)
 	if f.History.Current() != nil {
 		e.Summary = append(e.Summary, ongoing(&e.Rebalances[0]))
 	}
@@ -104,7 +105,8 @@ func tally(consumers []Consumer) string {
 func frequency(a *groupcoord.Activity) string {
 	all, recent := a.History.Rebalances, 0
 	for i := range all {
-		if a.At.Timer-all[i].Began.Timer <= frequentWithin && !isSecondRound(all, i) {
+		planned := all[i].Causes.Kept[0].Kind == grouphistory.WarmedUp
+		if a.At.Timer-all[i].Began.Timer <= frequentWithin && !isSecondRound(all, i) && !planned {
 			recent++
 		}
 	}

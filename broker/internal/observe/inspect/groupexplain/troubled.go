@@ -97,7 +97,7 @@ func (c Config) watch(req api.Request) (suspects []suspect, offsets []watched) {
 		}
 		a := v.Activity()
 		s := suspect{id: v.ID(), members: len(a.Members)}
-		if isUnsettled(&a) || hasSilentMember(&a) {
+		if isUnsettled(&a) || hasSilentMember(&a) || v.Summary().State == notReady {
 			suspects = append(suspects, s)
 			return
 		}
@@ -143,6 +143,8 @@ func (f *facts) trouble() (Trouble, bool) {
 	// The members of a group may be restarting.
 	waiting := time.Duration(valueOf(worst.LagMillis))*time.Millisecond >= stuckAfter
 	switch often := frequency(&f.Activity); {
+	case f.isBlocked() && len(f.Members) > 0:
+		t.Problem, t.Text = "not_ready", f.whyNotReady()
 	case isRebalancingLong(&f.Activity):
 		t.Text = ongoing(new(n.rebalance(f.History.Current())))
 	case worst.Verdict == Stuck, worst.Verdict == Gone && (worst.Member != nil || waiting):

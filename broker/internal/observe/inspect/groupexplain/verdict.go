@@ -56,6 +56,10 @@ func (f *facts) judgeMember(m *grouphistory.MemberStatus, partitions []*groupvie
 	case isSilent(m):
 		return found(Gone, 0, "it has sent no heartbeat for %s. Unless one comes, it is removed in %s",
 			prose.Duration(m.Silent), left)
+	case f.isBlocked():
+		return found(Stuck, 0, "it gets no tasks until the application's topics are ready")
+	case f.view.State == notReady:
+		return found(Unknown, 0, "it is waiting for its tasks")
 	case m.Parked, len(partitions) == 0 && f.History.Current() != nil:
 		return found(Unknown, 0, "it is waiting for the rebalance to end")
 	case f.view.Type == "classic" && f.view.Protocol != "consumer":

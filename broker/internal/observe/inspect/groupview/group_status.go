@@ -20,6 +20,9 @@ type groupStatus struct {
 	Example     string // names one of the members
 	// Offsets has noOffset for a partition that a share group has yet to fetch from.
 	Offsets map[string]map[int32]int64
+	// Repartitions are the topics that a streams application fills from its sources. A reset moves them only by name.
+	Repartitions map[string]bool
+	Stateful     bool
 }
 
 func (g groupStatus) offset(topic string, partition int32) int64 {
@@ -33,9 +36,10 @@ func (s *Source) groupStatus(ctx context.Context, req api.Request, id rawID) (gr
 	v := s.newSurvey(req)
 	var g groupStatus
 	var members []groupcoord.Member
+	var streams *groupcoord.StreamsView
 	err := s.view(req, string(id), func(view groupcoord.View) {
 		v.add(view)
-		g.Type = view.Summary().Type
+		g.Type, streams = view.Summary().Type, view.Streams()
 		members, _ = view.Members()
 	})
 	if err != nil {
@@ -58,6 +62,7 @@ func (s *Source) groupStatus(ctx context.Context, req api.Request, id rawID) (gr
 		}
 		g.Offsets[topic][r.Partition.Index] = r.Offset
 	}
+	g.addTopology(streams)
 	return g, nil
 }
 

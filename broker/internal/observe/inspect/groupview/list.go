@@ -29,7 +29,7 @@ func Types() []string { return []string{"classic", "consumer", "share", "streams
 
 // States returns the states that a group of any type can be in.
 func States() []string {
-	return []string{"Stable", "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}
+	return []string{"Stable", "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady"}
 }
 
 func (q Query) check() error {

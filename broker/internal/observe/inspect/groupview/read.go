@@ -47,6 +47,8 @@ type Group struct {
 	Partitions []Partition `json:"partitions"`
 	// Silent are the leaders that have not told the ends of their partitions.
 	Silent []relay.Unreachable `json:"silent_brokers"`
+	// Streams is nil in other kinds of group. It may name hidden topics, and does not travel between brokers.
+	Streams *groupcoord.StreamsView `json:"-"`
 }
 
 // Member is a member of a group.
@@ -56,6 +58,9 @@ type Member struct {
 	ClientID   string       `json:"client_id"`
 	Host       string       `json:"host"`
 	Assignment []Assignment `json:"assignment"`
+	// These are set in a streams group, for a user who may describe all its topics.
+	ProcessID string `json:"process_id,omitempty"`
+	Tasks     *Tasks `json:"tasks,omitempty"`
 }
 
 // Assignment is the partitions of one topic that a member has, sorted.
@@ -129,7 +134,7 @@ type surveyed struct {
 func (v *survey) addGroup(req api.Request, id string, visit func(groupcoord.View)) (g surveyed, err error) {
 	var members []groupcoord.Member
 	err = v.source.view(req, id, func(view groupcoord.View) {
-		g.readings, g.Summary = v.add(view), v.source.summary(view.Summary())
+		g.readings, g.Summary, g.Streams = v.add(view), v.source.summary(view.Summary()), view.Streams()
 		if members, g.Assignor = view.Members(); visit != nil {
 			visit(view)
 		}
@@ -138,6 +143,7 @@ func (v *survey) addGroup(req api.Request, id string, visit func(groupcoord.View
 		return surveyed{}, err
 	}
 	g.Members = v.visibleMembers(members)
+	v.addTasks(g.Members, g.Streams)
 	g.owners = v.addAssigned(g.Members, g.readings)
 	g.readings.to = len(v.readings)
 	return g, nil
@@ -195,7 +201,7 @@ func hostOf(m groupcoord.Member) string { return strings.TrimPrefix(m.Host, "/")
 func (v *survey) visibleMembers(members []groupcoord.Member) []Member {
 	out := make([]Member, len(members))
 	for i, m := range members {
-		out[i] = Member{m.ID, m.InstanceID, m.ClientID, hostOf(m), []Assignment{}}
+		out[i] = Member{ID: m.ID, InstanceID: m.InstanceID, ClientID: m.ClientID, Host: hostOf(m), Assignment: []Assignment{}}
 		for _, a := range m.Assignment {
 			if len(a.Partitions) > 0 && v.topic(a.Topic) != nil {
 				sorted := slices.Compact(slices.Sorted(slices.Values(a.Partitions)))

@@ -91,7 +91,7 @@ func Preview(ctx context.Context, c relay.Caller, id string, r Reset) (Plan, err
 	}
 	selectors := r.Topics
 	if len(selectors) == 0 {
-		selectors = slices.Sorted(maps.Keys(g.Offsets))
+		selectors = slices.DeleteFunc(slices.Sorted(maps.Keys(g.Offsets)), func(t string) bool { return g.Repartitions[t] })
 	}
 	selected, err := selector.Select(ctx, c, api.Read, selectors) // as for a commit
 	if err != nil {
@@ -109,6 +109,9 @@ func Preview(ctx context.Context, c relay.Caller, id string, r Reset) (Plan, err
 	if !exists {
 		created := fmt.Sprintf("Group %s does not exist; the reset creates it.", prose.Quote(id))
 		plan.Warnings = slices.Insert(plan.Warnings, 0, created)
+	}
+	if g.Stateful {
+		plan.Warnings = append(plan.Warnings, "The application keeps its state, so records that it reads again count twice.")
 	}
 	plan.Token = encodePlan(id, r.Share || g.Type == shareType, moves)
 	return plan, nil

@@ -47,7 +47,7 @@ type group struct {
 
 	Members    []member     `json:"members"`
 	Partitions []*partition `json:"partitions"`
-	// Subtopologies is set in a streams group, once its source topics exist.
+	// Subtopologies is set in a streams group.
 	Subtopologies []subtopology `json:"subtopologies,omitempty"`
 
 	commits      kadm.OffsetResponses

@@ -48,6 +48,12 @@ func describeStreams(ctx context.Context, s *admin.Session, groups groupsByName)
 			}
 		}
 	}
+	for name, g := range groups {
+		if g.err != nil && g.State == "Empty" { // it can be reset and deleted even where streams groups are off
+			s.Warnf("the topology of group %q is unknown: %v", name, g.err)
+			g.err = nil
+		}
+	}
 	if len(inputs) > 0 {
 		topics, _ := s.Admin.ListTopics(ctx, admin.Unique(inputs)...) // addLag warns of a failure
 		for _, g := range groups {
