@@ -102,7 +102,8 @@ func rejectStreamsHeartbeat(err *kerr.Error) kmsg.Response {
 }
 
 func streamsHeartbeatError(err error) kmsg.Response {
-	return &kmsg.StreamsGroupHeartbeatResponse{
-		ErrorCode: kafkaerr.Code(err), ErrorMessage: kafkaerr.Message(err), Status: []kmsg.StreamsGroupHeartbeatResponseStatus{},
-	}
+	resp := kmsg.NewPtrStreamsGroupHeartbeatResponse()
+	resp.ErrorCode, resp.ErrorMessage = kafkaerr.Code(err), kafkaerr.Message(err)
+	resp.Status = []kmsg.StreamsGroupHeartbeatResponseStatus{}
+	return resp
 }

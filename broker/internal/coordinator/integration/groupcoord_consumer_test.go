@@ -261,6 +261,16 @@ func TestOffsetsAreFencedByMemberEpoch(t *testing.T) {
 	kafkatest.WantCode(t, "commit of a tool to an empty group", c.CommitOffset("g", "t", 6), nil)
 }
 
+func commitInTxn(c *kafkatest.Client, p *kafkatest.TxnClient, member string, epoch int32, offset int64) int16 {
+	r := kmsg.NewPtrTxnOffsetCommitRequest()
+	r.TransactionalID, r.ProducerID, r.ProducerEpoch = p.TransactionalID, p.Producer.ID, p.Producer.Epoch
+	r.Group, r.MemberID, r.Generation = "g", member, epoch
+	r.Topics = []kmsg.TxnOffsetCommitRequestTopic{
+		{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset}}},
+	}
+	return kafkatest.Do[*kmsg.TxnOffsetCommitResponse](c, 4, r).Topics[0].Partitions[0].ErrorCode
+}
+
 // A transaction that began in a consumer group ends in a classic one, after a restart.
 func TestTransactionOutlivesItsKindOfGroup(t *testing.T) {
 	b, c := brokertest.StartTxns(t, t.TempDir(), quickConsumers()...)
@@ -268,17 +278,8 @@ func TestTransactionOutlivesItsKindOfGroup(t *testing.T) {
 	one := newConsumer(c, "one").await(4)
 	p := c.InitTxn("t", false)
 	kafkatest.WantCode(t, "adding offsets", p.AddOffsets("g"), nil)
-	commit := func(epoch int32, offset int64) int16 {
-		r := kmsg.NewPtrTxnOffsetCommitRequest()
-		r.TransactionalID, r.ProducerID, r.ProducerEpoch = p.TransactionalID, p.Producer.ID, p.Producer.Epoch
-		r.Group, r.MemberID, r.Generation = "g", one.id, epoch
-		r.Topics = []kmsg.TxnOffsetCommitRequestTopic{
-			{Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: offset}}},
-		}
-		return kafkatest.Do[*kmsg.TxnOffsetCommitResponse](c, 4, r).Topics[0].Partitions[0].ErrorCode
-	}
-	kafkatest.WantCode(t, "commit", commit(one.epoch, 3), nil)
-	kafkatest.WantCode(t, "commit with another epoch", commit(one.epoch+1, 4), kerr.IllegalGeneration)
+	kafkatest.WantCode(t, "commit", commitInTxn(c, p, one.id, one.epoch, 3), nil)
+	kafkatest.WantCode(t, "commit with another epoch", commitInTxn(c, p, one.id, one.epoch+1, 4), kerr.IllegalGeneration)
 	one.leave()
 	reload(b)
 	c.Member("g")
@@ -307,17 +308,19 @@ func TestConsumerGroupAdministration(t *testing.T) {
 	wantGroups(c, "old classic Stable")
 }
 
-func TestConsumerGroupExpires(t *testing.T) {
-	b, c := startConsumers(t)
-	commitLongAgo := func(topic string) {
+func commitLongAgo(c *kafkatest.Client, topics ...string) {
+	for _, topic := range topics {
 		r := kafkatest.OffsetCommitRequest("g", topic, 0, 1)
 		r.Generation, r.Topics[0].Partitions[0].Timestamp = -1, 1
 		got := kafkatest.Do[*kmsg.OffsetCommitResponse](c, 1, r).Topics[0].Partitions[0].ErrorCode
-		kafkatest.WantCode(t, "commit", got, nil)
+		kafkatest.WantCode(c.T, "commit", got, nil)
 	}
+}
+
+func TestConsumerGroupExpires(t *testing.T) {
+	b, c := startConsumers(t)
 	c.CreateTopic("unused", 1)
-	commitLongAgo("t")
-	commitLongAgo("unused")
+	commitLongAgo(c, "t", "unused")
 	one := newConsumer(c, "one").await(4)
 	b.Groups().Expire()
 	kafkatest.WaitFor(t, func() bool { return c.FetchOffset("g", "unused").Offset == -1 })
@@ -330,6 +333,16 @@ func TestConsumerGroupExpires(t *testing.T) {
 	wantGroups(c, "")
 }
 
+func allowAlice(admin *kafkatest.Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) {
+	r := kmsg.NewPtrCreateACLsRequest()
+	r.Creations = []kmsg.CreateACLsRequestCreation{{
+		ResourceType: kind, ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:alice", Host: "*",
+		Operation: op, PermissionType: kmsg.ACLPermissionTypeAllow,
+	}}
+	kafkatest.WantCode(admin.T, "ACL", kafkatest.Do[*kmsg.CreateACLsResponse](admin, 3, r).Results[0].ErrorCode, nil)
+}
+
 func TestConsumerGroupRespectsTopicRights(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir(), quickConsumers(append(brokertest.WithUsers("admin", "alice"),
 		"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:admin")...)...)
@@ -337,21 +350,12 @@ func TestConsumerGroupRespectsTopicRights(t *testing.T) {
 	admin.FindCoordinator("g")
 	admin.CreateTopic("t-open", 1)
 	admin.CreateTopic("t-secret", 2)
-	allow := func(kind kmsg.ACLResourceType, name string) {
-		r := kmsg.NewPtrCreateACLsRequest()
-		r.Creations = []kmsg.CreateACLsRequestCreation{{
-			ResourceType: kind, ResourceName: name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
-			Principal: "User:alice", Host: "*",
-			Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow,
-		}}
-		kafkatest.WantCode(t, "ACL", kafkatest.Do[*kmsg.CreateACLsResponse](admin, 3, r).Results[0].ErrorCode, nil)
-	}
 	one := newConsumer(alice, "one")
 	one.topics = []string{"t-secret"}
 	kafkatest.WantCode(t, "join", one.heartbeat(), kerr.GroupAuthorizationFailed)
 	kafkatest.WantCode(t, "describe", describeConsumers(alice).ErrorCode, kerr.GroupAuthorizationFailed)
-	allow(kmsg.ACLResourceTypeGroup, "g")
-	allow(kmsg.ACLResourceTypeTopic, "t-open")
+	allowAlice(admin, kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, "g")
+	allowAlice(admin, kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, "t-open")
 	kafkatest.WantCode(t, "join", one.heartbeat(), kerr.TopicAuthorizationFailed)
 	wantGroups(admin, "")
 
