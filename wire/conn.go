@@ -203,7 +203,9 @@ func (c *conn) frameReady() bool {
 }
 
 // whole reports whether all of the frame at the front of in is there.
-func (c *conn) whole() bool { return (c.frame.size > 0 || c.frame.token) && c.in.w-c.in.r >= 4+c.frame.size }
+func (c *conn) whole() bool {
+	return (c.frame.size > 0 || c.frame.token) && c.in.w-c.in.r >= 4+c.frame.size
+}
 
 // mayHandle reports whether the answers that are outstanding allow the frame to be handled.
 func (c *conn) mayHandle() bool {

@@ -36,7 +36,7 @@ func (c *checker) checkKDC(ctx context.Context) {
 		case k == nil:
 		case k.Verify == nil:
 			add(&c.Notes, "the keytab "+k.Keys.Path()+" and the clock were not compared with the KDC's, because the broker "+
-				"has no principal to log in with; use kvno -k")
+				"does not log in there; use kvno -k")
 		default:
 			if err := k.Verify(ctx); err != nil {
 				c.fail(fmt.Errorf("cannot log in at the KDC with the keytab %s: %w", k.Keys.Path(), err))

@@ -26,8 +26,8 @@ const (
 // Kerberos is the GSSAPI of a listener.
 type Kerberos struct {
 	Keys *gssapi.Keys
-	// Verify logs in at the KDC with the keytab, which shows a stale key or a wrong clock. It is nil if the broker has no
-	// principal to log in with.
+	// Verify logs in at the KDC with the keytab, which shows a stale key or a wrong clock. It is nil if the broker does
+	// not log in there.
 	Verify func(context.Context) error
 }
 
