@@ -62,7 +62,7 @@ type plan struct {
 type placement struct {
 	id       ID
 	stateful bool
-	owner    *thread     // in the previous target
+	owner    *thread     // in the previous target, or its stand-in
 	copies   []stateCopy // the best first
 
 	active, warmup *thread

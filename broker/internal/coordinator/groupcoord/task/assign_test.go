@@ -236,6 +236,17 @@ func TestTasksWithoutOwnerGoToTheirState(t *testing.T) {
 	}
 }
 
+func TestStandbyWithoutRoomTakesOverLargeState(t *testing.T) {
+	orphan := ID{"0", 1}
+	targets := Assign([]Subtopology{{"0", 2, true}}, []Member{
+		{ProcessID: "a", Tasks: Assignment{Active: SetOf(ID{"0", 0}), Standby: SetOf(orphan)}},
+		{ProcessID: "b", Offsets: map[ID]int64{}},
+	}, Config{StandbyReplicas: 1, WarmupReplicas: 1, Processed: func(ID) int64 { return largeState }})
+	if !targets[0].Active.Has(orphan) || !targets[1].Warmup.Has(orphan) {
+		t.Errorf("got %+v", targets)
+	}
+}
+
 func BenchmarkAssign(b *testing.B) {
 	for _, instances := range []int32{100, 1000} {
 		b.Run(fmt.Sprint(instances, " instances"), func(b *testing.B) {

@@ -36,6 +36,11 @@ func (p *plan) postponeMoves(config Config) {
 	if free <= 0 {
 		return
 	}
+	for _, t := range p.byPartition {
+		if t.owner == nil {
+			t.owner = t.standIn()
+		}
+	}
 	for _, warming := range [...]bool{true, false} {
 		for _, t := range p.byPartition {
 			if t.wasWarming() != warming || !t.needsWarmup(config) {
@@ -48,6 +53,21 @@ func (p *plan) postponeMoves(config Config) {
 			t.active = t.owner
 		}
 	}
+}
+
+// standIn returns the standby that can run a task without an owner, beyond its share, while the destination warms up.
+// It returns nil if there is none, or if the destination has a standby itself.
+func (t *placement) standIn() (best *thread) {
+	for _, c := range t.copies {
+		switch {
+		case c.role != standbyCopy:
+		case c.holder.process == t.active.process:
+			return nil
+		case best == nil:
+			best = c.holder
+		}
+	}
+	return best
 }
 
 // needsWarmup reports whether the task moves to a process that is too far behind. A member that reports no offsets
