@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/broker/group"
 	"gregor/broker/internal/replication/replica"
 	"gregor/broker/internal/server/features"
 	"gregor/broker/internal/testkit/brokertest"
@@ -164,4 +165,17 @@ func TestStreamsGroupsCanBeOff(t *testing.T) {
 		},
 	})
 	wantOff(c, "--feature streams.version=1")
+}
+
+func TestMirrorLeavesARunningStreamsGroupAlone(t *testing.T) {
+	b, c, one := startStreams(t)
+	offsets := []group.PartitionOffset{{Partition: group.Partition{Topic: "t"}, Offset: group.Offset{Offset: 9}}}
+	if err := <-b.Groups().CommitCopied("g", offsets, nil); err != kerr.UnknownMemberID {
+		t.Errorf("copying into a running group: %v", err)
+	}
+	one.leave()
+	if err := <-b.Groups().CommitCopied("g", offsets, nil); err != nil {
+		t.Errorf("copying into an empty group: %v", err)
+	}
+	wantOffsetOfG(c, 9)
 }

@@ -83,7 +83,7 @@ func TestInternalTopicsCountAgainstTheQuota(t *testing.T) {
 	one := newThread(c, "one", "first", "second")
 	one.awaitStatus("missing: second; Creation failed: second (The throttling quota has been exceeded.).")
 
-	// The group waits for as long as it was told to, however often its members ask.
+	// The group pauses, however often its members ask.
 	c.SetQuota(quota.Default, quota.Mutation, 1e9)
 	for range 200 {
 		one.heartbeat()
