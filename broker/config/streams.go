@@ -57,7 +57,7 @@ func taskKeys() []key {
 }
 
 func (s *Server) fillStreams() {
-	*streamsconfig.Of(s) = streamsconfig.Broker{Enabled: s.hasProtocol("streams"), Resolver: streamsResolver{s}}
+	*streamsconfig.Of(&s.serverStreams) = streamsconfig.Broker{Enabled: s.hasProtocol("streams"), Resolver: streamsResolver{s}}
 }
 
 func (s *Server) hasProtocol(name string) bool {
