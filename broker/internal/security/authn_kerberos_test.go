@@ -3,6 +3,8 @@ package security_test
 import (
 	"encoding/binary"
 	"io"
+	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +16,9 @@ import (
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/internal/testkit/tickettest"
+	"gregor/internal/certtest"
+	"gregor/log/vfs"
+	"gregor/log/vfs/faultfs"
 )
 
 const (
@@ -108,4 +113,21 @@ func TestKerberosReplayAfterARestart(t *testing.T) {
 		kafkatest.WantCode(t, "a new login with a slow clock", kerberosLogin(b.Dial(), slow).ErrorCode, nil)
 		b.Stop()
 	}
+}
+
+func TestKerberosNeedsTLSWhileLoginsCannotBeSaved(t *testing.T) {
+	service, settings := withKerberos(t)
+	ca, disk := certtest.NewAuthority(t, "ca"), faultfs.New(vfs.OS())
+	disk.Add(faultfs.Rule{Kind: faultfs.Sync, Path: "gregor-kerberos.replay", Err: syscall.EIO})
+	dial := func(protocol string) *kafkatest.Client {
+		return brokertest.New(t, broker.Config{FS: disk}, t.TempDir(), slices.Concat(brokertest.WithUsers("alice"), settings,
+			stores(t, ca), []string{"listener.security.protocol.map", "SASL_PLAINTEXT:" + protocol})...).MustStart().Dial()
+	}
+	login := service.Login("alice"+inRealm, time.Now())
+	kafkatest.WantCode(t, "over TLS", kerberosLogin(dial("SASL_SSL").WithTLS(ca.Client(nil)), login).ErrorCode, nil)
+
+	c := dial("SASL_PLAINTEXT")
+	c.Handshake(1, "GSSAPI")
+	c.Send(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: login.Token(t)})
+	wantClosed(c)
 }

@@ -10,6 +10,7 @@ import (
 
 	"gregor/broker/internal/core/api"
 	"gregor/broker/internal/security/sasl"
+	"gregor/wire"
 )
 
 // minReauthenticationInterval keeps a client from spending the broker's CPU on logins. It is Kafka's.
@@ -20,7 +21,7 @@ const minReauthenticationInterval = time.Second
 func Routes() []api.Route {
 	return []api.Route{
 		{Key: kmsg.SASLHandshake, MaxVersion: 1, Handle: api.Respond(handleHandshake)},
-		{Key: kmsg.SASLAuthenticate, MaxVersion: 2, Handle: api.Respond(handleAuthenticate)},
+		{Key: kmsg.SASLAuthenticate, MaxVersion: 2, Handle: handleAuthenticate},
 	}
 }
 
@@ -68,23 +69,26 @@ func (c changedMechanism) Step([]byte) ([]byte, *sasl.Identity, error) {
 	return nil, nil, &sasl.Error{Message: text, User: c.user, Reason: text}
 }
 
-func handleAuthenticate(_ context.Context, req api.Request, r *kmsg.SASLAuthenticateRequest) kmsg.Response {
+func handleAuthenticate(_ context.Context, req api.Request) wire.Reply {
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
 	s, _ := req.Conn.Session.(*session)
 	if s == nil || s.state != awaitingAuthenticate {
 		resp.ErrorCode, resp.ErrorMessage = kerr.IllegalSaslState.Code, new(unexpected(s, req.Conn.Listener))
-		return resp
+		return wire.Reply{Body: wire.Message(resp)}
 	}
-	response, failure := s.step(r.SASLAuthBytes)
+	response, failure := s.step(req.Body.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes)
+	if failure != nil && failure.Temporary {
+		return wire.Reply{Close: failure.Reason}
+	}
 	if failure != nil {
 		resp.ErrorCode, resp.ErrorMessage = kerr.SaslAuthenticationFailed.Code, &failure.Message
-		return resp
+		return wire.Reply{Body: wire.Message(resp)}
 	}
 	resp.SASLAuthBytes = response
 	if s.state == loggedIn {
 		resp.SessionLifetimeMillis = s.lifetimeMillis()
 	}
-	return resp
+	return wire.Reply{Body: wire.Message(resp)}
 }
 
 // unexpected explains to a client why its SaslAuthenticate is out of place. The session may be nil.

@@ -61,6 +61,7 @@ func (b *builder) gssapi(s *site) (mechanism, error) {
 	b.checkServiceNames(s, login.ServiceName, keys.Principals())
 	acceptor := &gssapi.Acceptor{
 		Keys: keys, Rules: rules, Replays: b.set.replays, EncTypes: realm.EncTypes, Skew: realm.ClockSkew, Now: b.set.now,
+		Encrypted: s.conf.Protocol(s.address.Name).TLS(),
 	}
 	m := mechanism{
 		begin:    func() Exchange { return &gssapiExchange{acceptor: acceptor} },

@@ -28,6 +28,8 @@ type Error struct {
 	Message string
 	// User is the name that the client has claimed, if it got that far. User and Reason are for the broker's log.
 	User, Reason string
+	// Temporary asks for the connection to be closed without a response, because clients take a refusal as final.
+	Temporary bool
 }
 
 func (e *Error) Error() string { return e.Reason }

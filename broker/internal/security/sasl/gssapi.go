@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"gregor/broker/internal/security/sasl/gssapi"
+	"gregor/broker/internal/security/sasl/replay"
 	"gregor/internal/kerberos"
 )
 
@@ -20,7 +21,9 @@ func (e *gssapiExchange) Step(token []byte) ([]byte, *Identity, error) {
 	response, id, err := e.step(token)
 	if err != nil {
 		const message = "Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI"
-		return nil, nil, newError(message, e.client.String(), err.Error())
+		failure := newError(message, e.client.String(), err.Error())
+		failure.Temporary = errors.Is(err, replay.ErrNotSaved)
+		return nil, nil, failure
 	}
 	return response, id, nil
 }

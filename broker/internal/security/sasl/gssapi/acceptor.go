@@ -29,6 +29,8 @@ type Acceptor struct {
 	EncTypes []int32       // the permitted ones among kerberos.StrongEncTypes
 	Skew     time.Duration // by how much clocks may differ
 	Now      func() time.Time
+	// Encrypted is set if TLS keeps logins from being recorded. They then go on without a working disk.
+	Encrypted bool
 }
 
 // Accept checks a client's first token. Client is set as soon as the ticket is decrypted, even if there is an error.
@@ -98,7 +100,8 @@ func (a *Acceptor) verify(request *messages.APReq, ticket *messages.EncTicketPar
 		return nil, err
 	}
 	// Last, so that only clients that may log in take room in the cache.
-	if err := a.Replays.Add(client.String(), plain, made, a.Skew); err != nil {
+	err = a.Replays.Add(client.String(), plain, made, a.Skew)
+	if err != nil && !(a.Encrypted && errors.Is(err, replay.ErrNotSaved)) {
 		return nil, err
 	}
 	return c, nil

@@ -52,7 +52,7 @@ func newAcceptor(t testing.TB, services ...tickettest.Service) *Acceptor {
 	must(t, err)
 	rules, err := ParseRules([]string{"DEFAULT"}, tickettest.Realm)
 	must(t, err)
-	return &Acceptor{keys, rules, replay.New(nil, nil, logger, now), kerberos.StrongEncTypes(), 5 * time.Minute, now}
+	return &Acceptor{keys, rules, replay.New(nil, nil, logger, now), kerberos.StrongEncTypes(), 5 * time.Minute, now, false}
 }
 
 func outcome(t testing.TB, a *Acceptor, l *login) string {

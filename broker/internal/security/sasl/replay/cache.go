@@ -22,6 +22,9 @@ const (
 // ErrReplayed is the error for an authenticator that was accepted before.
 var ErrReplayed = errors.New("the login is a replay of an earlier one")
 
+// ErrNotSaved is the error for a new authenticator that the broker might accept again after a restart.
+var ErrNotSaved = errors.New("the login cannot be saved, so it could be replayed after a restart; check the disk, or use SASL_SSL")
+
 // entry stands for one authenticator.
 type entry struct {
 	digest [16]byte
@@ -53,6 +56,8 @@ type batch struct {
 	entries []entry // incomplete if it has reached the cache's limit
 	done    chan struct{}
 	late    sync.Once
+	// These are set before done is closed. After the journal is emptied, a start refuses all that is dated before it.
+	saved, emptied bool
 }
 
 // New returns a cache with its journal in one of dirs. It does no I/O before the first call of Add.
@@ -76,7 +81,16 @@ func (c *Cache) Add(client string, authenticator []byte, made time.Time, skew ti
 	case <-b.done:
 	case <-time.After(maxSyncWait):
 		b.late.Do(func() { c.warnUnsaved(fmt.Errorf("a sync takes more than %v", maxSyncWait)) })
+		return ErrNotSaved
 	}
+	if b.saved {
+		return nil
+	}
+	ahead := made.Sub(c.now())
+	if !b.emptied || ahead > maxSyncWait {
+		return ErrNotSaved
+	}
+	time.Sleep(ahead)
 	return nil
 }
 
@@ -161,6 +175,7 @@ func (c *Cache) write() {
 				c.warnUnsaved(err)
 			}
 		}
+		b.saved, b.emptied = c.journal.file != nil || len(c.journal.dirs) == 0, c.journal.emptied
 		close(b.done)
 	}
 }
@@ -177,7 +192,7 @@ func (c *Cache) snapshot() []byte {
 }
 
 func (c *Cache) warnUnsaved(err error) {
-	c.logger.Warn("Kerberos logins are not saved, so a replay might succeed right after a restart; check the disk", "error", err)
+	c.logger.Warn("Kerberos logins are not saved, so those without TLS may be turned away; check the disk", "error", err)
 }
 
 // Close releases the file. Logins that are still in progress are served, since clients take a refusal as final.

@@ -124,12 +124,28 @@ func TestFullDisks(t *testing.T) {
 	}
 }
 
-func TestStalledDiskDoesNotStopLogins(t *testing.T) {
+func TestLoginThatARestartWouldForgetIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := faultfs.New(newDisk(t))
+		disk.Add(faultfs.Rule{Kind: faultfs.Write, Err: syscall.ENOSPC})
+		c, ahead := start(disk), time.Now().Add(time.Second)
+		want(t, add(c, 1, ahead), "<nil>")
+		want(t, add(start(disk), 1, ahead), "may be a replay")
+		want(t, add(c, 2, time.Now().Add(time.Minute)), ErrNotSaved.Error())
+
+		disk.Add(faultfs.Rule{Kind: faultfs.Sync, Err: syscall.EIO})
+		time.Sleep(retryInterval)
+		want(t, add(c, 3, time.Now()), ErrNotSaved.Error())
+		want(t, add(c, 4, time.Now()), ErrNotSaved.Error())
+	})
+}
+
+func TestStalledDiskIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, resume := faultfs.New(newDisk(t)), make(chan struct{})
 		disk.Add(faultfs.Rule{Kind: faultfs.Sync, Block: resume})
 		c, made := start(disk), time.Now()
-		want(t, errors.Join(add(c, 1, made), add(c, 2, made)), "<nil>")
+		want(t, errors.Join(add(c, 1, made), add(c, 2, made)), ErrNotSaved.Error())
 		want(t, add(c, 2, made), "is a replay")
 		close(resume)
 		synctest.Wait()

@@ -53,11 +53,12 @@ func decode(content []byte, add func(entry)) (floor int64, complete bool) {
 
 // journal is the file of a Cache, in the first of dirs that can be written.
 type journal struct {
-	fs     vfs.FS
-	dirs   []string
-	file   vfs.File // nil before the first rewrite, and after an error
-	size   int64
-	failed time.Time // when no directory could be written
+	fs      vfs.FS
+	dirs    []string
+	file    vfs.File // nil before the first rewrite, and after an error
+	size    int64
+	failed  time.Time // when no directory could be written
+	emptied bool      // whether every journal was marked as incomplete then
 }
 
 // read merges the journals of all directories. After an error, entries may be missing.
@@ -112,11 +113,12 @@ func (j *journal) rewrite(now time.Time, snapshot func() []byte) (err error) {
 		j.close()
 		err = errors.Join(err, problem)
 	}
-	j.failed = now
+	var unmarked error
 	for _, dir := range j.dirs {
-		err = errors.Join(err, j.markIncomplete(dir))
+		unmarked = errors.Join(unmarked, j.markIncomplete(dir))
 	}
-	return err
+	j.failed, j.emptied = now, unmarked == nil
+	return errors.Join(err, unmarked)
 }
 
 func (j *journal) create(dir string, content []byte) error {
