@@ -64,6 +64,12 @@ func TestWarmupEnds(t *testing.T) {
 	for name, end := range map[string]func(f *fixture, b *client){
 		"caught up":    func(_ *fixture, b *client) { b.lag, b.report = 10, true },
 		"switched off": func(f *fixture, _ *client) { f.settings.WarmupReplicas = 0 },
+		"the end of a changelog is not known": func(f *fixture, b *client) {
+			r := b.request()
+			r.TaskEndOffsets = []kmsg.TaskOffset{}
+			f.send(r)
+			f.settings.TaskOffsetInterval = time.Second
+		},
 		"no report after a load": func(f *fixture, _ *client) {
 			f.reload()
 			f.settings.TaskOffsetInterval = time.Second

@@ -22,8 +22,10 @@ type member struct {
 
 	added               time.Duration // when it joined or was loaded
 	offsets, endOffsets *offsetReport
-	served              *endpointPartitions // its entry in the list of endpoints, or nil if that must be built
-	loaded              bool                // it has sent no heartbeat since the group was loaded
+	warmingSince        map[task.ID]time.Duration // of the warm-up tasks that it was given after it was added
+	unmeasured          task.Set                  // see task.Member
+	served              *endpointPartitions       // its entry in the list of endpoints, or nil if that must be built
+	loaded              bool                      // it has sent no heartbeat since the group was loaded
 }
 
 func newMember(id string) *member {
@@ -123,6 +125,7 @@ func (g *Group) setInfo(s *step, m *member, info grouprecord.StreamsMember) {
 }
 
 func (g *Group) setTarget(s *step, m *member, target task.Assignment) {
+	m.watchWarmups(s.Timer, target.Warmup)
 	m.target, m.stored.target = target, true
 	m.WatchRevocation(s.Timer, m.beyondTarget())
 	g.write(s, grouprecord.StreamsTargetType, m.id, grouprecord.StreamsTarget{Tasks: target})

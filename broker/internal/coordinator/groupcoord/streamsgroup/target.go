@@ -99,7 +99,7 @@ func (g *Group) processed(id task.ID) (sum int64) {
 
 func (m *member) assignorInput() task.Member {
 	return task.Member{
-		ID: m.id, ProcessID: m.info.ProcessID, Tasks: m.target,
+		ID: m.id, ProcessID: m.info.ProcessID, Tasks: m.target, Unmeasured: m.unmeasured,
 		Offsets: valueOf(m.offsets).sums, EndOffsets: valueOf(m.endOffsets).sums,
 	}
 }

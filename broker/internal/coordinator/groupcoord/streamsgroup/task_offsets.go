@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,7 +66,23 @@ func (g *Group) endsWarmup(s *step, m *member) bool {
 		return false
 	}
 	settings, input := g.env.Settings(), m.assignorInput()
-	// Offsets are not stored, and a client need not repeat those that have not changed.
-	silent := m.offsets == nil && s.Timer-m.added > 2*settings.TaskOffsetInterval
-	return silent || settings.WarmupReplicas == 0 || input.HasWarmedUp(settings.assignorConfig())
+	// A client learns the end of a changelog only from a record that it restores, so it never reports the lag of a task
+	// with an empty store. Nor need it repeat unchanged offsets to a new coordinator.
+	m.unmeasured = m.target.Warmup.Filter(func(id task.ID) bool {
+		_, known := input.Lag(id)
+		return !known && s.Timer-max(m.warmingSince[id], m.added) > 2*settings.TaskOffsetInterval
+	})
+	return len(m.unmeasured) > 0 || settings.WarmupReplicas == 0 || input.HasWarmedUp(settings.assignorConfig())
+}
+
+// watchWarmups notes when each warm-up task of m's next target began.
+func (m *member) watchWarmups(now time.Duration, next task.Set) {
+	m.unmeasured = m.unmeasured.Intersect(next)
+	maps.DeleteFunc(m.warmingSince, func(id task.ID, _ time.Duration) bool { return !next.Has(id) })
+	for id := range next.Subtract(m.target.Warmup).All() {
+		if m.warmingSince == nil {
+			m.warmingSince = make(map[task.ID]time.Duration)
+		}
+		m.warmingSince[id] = now
+	}
 }

@@ -20,6 +20,8 @@ type Member struct {
 	// Offsets and EndOffsets are what the member last reported: for each task, the sum of its positions in the
 	// changelogs, and the sum of their ends. They are nil if it has never reported them.
 	Offsets, EndOffsets map[ID]int64
+	// Unmeasured has the warm-up tasks whose lag has been unknown for so long that they count as caught up.
+	Unmeasured Set
 }
 
 // Config is the settings of a group that the assignment depends on.

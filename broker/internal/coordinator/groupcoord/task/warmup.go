@@ -26,7 +26,7 @@ func (m *Member) HasWarmedUp(config Config) bool {
 
 func (m *Member) isCaughtUp(id ID, config Config) bool {
 	lag, known := m.Lag(id)
-	return known && lag <= config.AcceptableRecoveryLag
+	return known && lag <= config.AcceptableRecoveryLag || m.Unmeasured.Has(id)
 }
 
 // postponeMoves leaves a task with its owner while its destination would have too much to restore, and makes the first
