@@ -22,9 +22,12 @@ type Config struct {
 	profile
 	DefaultRealm  string // may be empty
 	DefaultKeytab string
+	DefaultCache  string // the ticket cache of kinit, with its type unless that is FILE
 	ClockSkew     time.Duration
 	// EncTypes are the permitted ones among kerberos.StrongEncTypes.
 	EncTypes []int32
+
+	javaKDCs []string // of the default realm
 }
 
 // Load reads the file at path, or else the one in KAFKA_OPTS. Without either, it reads those of KRB5_CONFIG or
@@ -49,6 +52,8 @@ func Load(path string, getenv func(string) string) (*Config, error) {
 	}
 	c.DefaultRealm = cmp.Or(property("realm"), c.Default("default_realm"))
 	c.DefaultKeytab = kerberos.FilePath(cmp.Or(getenv("KRB5_KTNAME"), c.Default("default_keytab_name"), "/etc/krb5.keytab"))
+	c.DefaultCache = cacheName(cmp.Or(getenv("KRB5CCNAME"), c.Default("default_ccache_name"), "/tmp/krb5cc_%{uid}"), getenv)
+	c.javaKDCs = splitJavaKDCs(property("kdc"))
 	origin := strings.Join(paths, ", ")
 	skew := cmp.Or(c.Default("clockskew"), "300")
 	if c.ClockSkew = duration(skew); c.ClockSkew <= 0 {
@@ -58,6 +63,12 @@ func Load(path string, getenv func(string) string) (*Config, error) {
 		return nil, fmt.Errorf("%s: permitted_enctypes has no AES, and no other type is supported; add aes256-cts", origin)
 	}
 	return c, nil
+}
+
+func cacheName(pattern string, getenv func(string) string) string {
+	uid := fmt.Sprint(os.Getuid())
+	return kerberos.FilePath(strings.NewReplacer("%{uid}", uid, "%{USERID}", uid, "%{euid}", fmt.Sprint(os.Geteuid()),
+		"%{username}", getenv("USER"), "%{TEMP}", cmp.Or(getenv("TMPDIR"), "/tmp")).Replace(pattern))
 }
 
 // duration reads seconds, or a time such as 5m. It returns 0 for anything else.
