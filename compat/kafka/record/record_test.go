@@ -22,6 +22,7 @@ func recordings() []recording {
 		{"TestRecordGroups", all, quick},
 		{"TestRecordConsumerGroups", []string{"4.4.0"}, groupScripts()},
 		{"TestRecordShareGroups", []string{"4.4.0"}, groupScripts()},
+		{"TestRecordStreamsGroups", []string{"4.4.0"}, groupScripts()},
 		{"TestRecordTransactions", all, quick},
 		{"TestRecordCluster", all, nil},
 		{"TestRecordAdmin", all, nil},
@@ -32,7 +33,7 @@ func recordings() []recording {
 	}
 }
 
-// groupScripts returns the settings for the scripts of consumer groups and share groups.
+// groupScripts returns the settings for the scripts of consumer, share and streams groups.
 func groupScripts() []string {
 	return []string{
 		"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1",
@@ -42,6 +43,8 @@ func groupScripts() []string {
 		"group.consumer.assignment.interval.ms=0", "group.consumer.assignor.offload.enable=false",
 		"group.consumer.max.size=3",
 		"group.share.assignment.interval.ms=0", "group.share.assignor.offload.enable=false", "group.share.max.size=3",
+		"group.streams.assignment.interval.ms=0", "group.streams.assignor.offload.enable=false",
+		"group.streams.max.size=3", "group.streams.initial.rebalance.delay.ms=0",
 	}
 }
 
@@ -57,7 +60,7 @@ func secured(authorizer string) []string {
 		"authorizer.class.name=" + authorizer, "super.users=User:admin;User:ANONYMOUS", // the latter for KRaft's controller
 		"delegation.token.secret.key=secret", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 		"share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1",
-		"share.coordinator.state.topic.min.isr=1",
+		"share.coordinator.state.topic.min.isr=1", "group.streams.initial.rebalance.delay.ms=600000",
 	}
 }
 

@@ -34,7 +34,8 @@ func securedSettings() []string {
 		"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer", "super.users", "User:"+superUser,
 		"offsets.topic.num.partitions", "1", "offsets.topic.replication.factor", "1", "transaction.state.log.min.isr", "1",
 		"transaction.state.log.num.partitions", "1", "transaction.state.log.replication.factor", "1",
-		"share.coordinator.state.topic.num.partitions", "1", "share.coordinator.state.topic.replication.factor", "1")
+		"share.coordinator.state.topic.num.partitions", "1", "share.coordinator.state.topic.replication.factor", "1",
+		"group.streams.initial.rebalance.delay.ms", "600000")
 }
 
 // isOpen reports whether a request needs no right.

@@ -60,30 +60,42 @@ func playOffsetsByEpoch(s *scriptRun) {
 	s.describeConsumers("it is still a consumer group", group)
 }
 
+func (s *scriptRun) txnCommitRequest(producer *kafkatest.TxnClient, by committer, topic scriptTopic, offset int64,
+	partition int32) *kmsg.TxnOffsetCommitRequest {
+	r := kmsg.NewPtrTxnOffsetCommitRequest()
+	r.TransactionalID, r.ProducerID, r.ProducerEpoch = s.name, producer.Producer.ID, producer.Producer.Epoch
+	r.Group, r.MemberID, r.Generation = by.group, by.member, by.epoch
+	r.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
+		Topic: topic.name, TopicID: topic.id,
+		Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
+			{Partition: partition, Offset: offset, LeaderEpoch: -1},
+		},
+	}}
+	return r
+}
+
+// awaitStableOffsets is fetchOffsets after the marker of a transaction has arrived.
+func (s *scriptRun) awaitStableOffsets(name string, by committer, topic scriptTopic) {
+	stable := offsetFetchRequest(by, topic)
+	stable.RequireStable = true
+	askUntil(s, name, 9, stable, func(resp *kmsg.OffsetFetchResponse) bool {
+		partitions := resp.Groups[0].Topics[0].Partitions
+		return partitions[0].ErrorCode == 0 && partitions[1].ErrorCode == 0
+	})
+}
+
 func playTransactionalOffsets(s *scriptRun) {
 	topic, group := s.topic("t", 4), s.group("g")
 	a, b := s.pair(group, topic)
 	producer := s.c.InitTxn(s.name, false)
 	commit := func(name string, version int16, by committer, offset int64, partition int32) {
-		r := kmsg.NewPtrTxnOffsetCommitRequest()
-		r.TransactionalID, r.ProducerID, r.ProducerEpoch = s.name, producer.Producer.ID, producer.Producer.Epoch
-		r.Group, r.MemberID, r.Generation = by.group, by.member, by.epoch
-		r.Topics = []kmsg.TxnOffsetCommitRequestTopic{{
-			Topic: topic.name, TopicID: topic.id,
-			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{
-				{Partition: partition, Offset: offset, LeaderEpoch: -1},
-			},
-		}}
-		s.ask(name, version, r)
+		s.ask(name, version, s.txnCommitRequest(producer, by, topic, offset, partition))
 	}
 	stable := offsetFetchRequest(committer{group, "a", a.epoch}, topic)
 	stable.RequireStable = true
 	end := func(name string, isCommit bool) {
 		s.mustSucceed("ending the transaction", producer.End(isCommit))
-		askUntil(s, name, 9, stable, func(resp *kmsg.OffsetFetchResponse) bool {
-			partitions := resp.Groups[0].Topics[0].Partitions
-			return partitions[0].ErrorCode == 0 && partitions[1].ErrorCode == 0
-		})
+		s.awaitStableOffsets(name, committer{group, "a", a.epoch}, topic)
 	}
 
 	s.mustSucceed("adding the group", producer.AddOffsets(group))

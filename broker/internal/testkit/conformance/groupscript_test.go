@@ -18,8 +18,8 @@ import (
 	"gregor/log/batch"
 )
 
-// groupScript is a sequence of requests to consumer groups or share groups. The names of its groups and topics start
-// with its own name.
+// groupScript is a sequence of requests to consumer, share or streams groups. The names of its groups and topics
+// start with its own name.
 type groupScript struct {
 	name string
 	run  func(*scriptRun)
@@ -34,6 +34,8 @@ func groupScriptSettings() []string {
 		"group.consumer.assignment.interval.ms", "0", "group.consumer.max.size", "3",
 		"group.share.assignment.interval.ms", "0", "group.share.max.size", "3",
 		"group.share.min.record.lock.duration.ms", "1000",
+		"group.streams.assignment.interval.ms", "0", "group.streams.max.size", "3",
+		"group.streams.initial.rebalance.delay.ms", "0",
 	}
 }
 
