@@ -84,6 +84,7 @@ func All() []Workload {
 		{Name: "transactions", Stage: Stream, Run: transactions},
 		{Name: "share-workers", Stage: Stream, Run: shareWorkers},
 		{Name: "consumer-group-1000", Stage: Start, Run: consumerGroup1000},
+		{Name: "streams-group-100", Stage: Start, Run: streamsGroup100},
 		{Name: "partitions-1000", Stage: Partitions, Run: partitions1000},
 		{Name: "compact-10m", Stage: Start, Run: compact10m, Old: true},
 		{Name: "retention-1000", Stage: Partitions, Run: retention1000},
