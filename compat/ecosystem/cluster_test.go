@@ -33,8 +33,8 @@ func startCluster(t *testing.T) *cluster {
 		c.nodes[addr] = harness.Launch(t, harness.Config{
 			Listen: addr,
 			Flags:  []string{"--cluster", c.bootstrap()},
-			Set: []string{"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
-				"group.initial.rebalance.delay.ms=0", "gregor.cluster.session.timeout.ms=10000"},
+			Set: append(quickStreamsGroups(), "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3",
+				"group.initial.rebalance.delay.ms=0", "gregor.cluster.session.timeout.ms=10000"),
 		})
 	}
 	for _, node := range c.nodes {
@@ -74,6 +74,10 @@ func (c *cluster) create(t *testing.T, topic string, partitions int32, settings 
 	}
 }
 
+func (c *cluster) node(host string, port int32) *harness.Broker {
+	return c.nodes[net.JoinHostPort(host, fmt.Sprint(port))]
+}
+
 // leader returns the node that leads the first partition of a topic.
 func (c *cluster) leader(t *testing.T, topic string) *harness.Broker {
 	t.Helper()
@@ -81,7 +85,7 @@ func (c *cluster) leader(t *testing.T, topic string) *harness.Broker {
 	must(t, err)
 	for _, b := range metadata.Brokers {
 		if b.NodeID == metadata.Topics[topic].Partitions[0].Leader {
-			return c.nodes[net.JoinHostPort(b.Host, fmt.Sprint(b.Port))]
+			return c.node(b.Host, b.Port)
 		}
 	}
 	t.Fatalf("%s has no leader: %+v", topic, metadata)

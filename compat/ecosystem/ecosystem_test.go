@@ -20,6 +20,14 @@ func TestEcosystem(t *testing.T) {
 	})
 }
 
+// TestStreamsGroups has a cluster of its own, because it ends by killing a node.
+func TestStreamsGroups(t *testing.T) {
+	c := startCluster(t)
+	t.Run("Switch", func(t *testing.T) { testStreamsGroupSwitch(t, c) })
+	t.Run("Warmup", func(t *testing.T) { testStreamsGroupWarmup(t, c) })
+	t.Run("Kills", func(t *testing.T) { testStreamsGroupKills(t, c) })
+}
+
 // eventually repeats check until it succeeds.
 func eventually(t *testing.T, check func() error) {
 	t.Helper()

@@ -17,18 +17,20 @@ import (
 // testStreams counts words through a repartition topic and a RocksDB store. The second instance has an empty state
 // directory, so it can continue the counts only from the changelog topic. Package txn tests Streams under SIGKILL.
 func testStreams(t *testing.T, c *cluster) {
+	// The second instance takes over at once, and does not wait for the session of the first to expire.
+	const static = "group.instance.id=only"
 	w := newWordCount(t, c, "streams")
 	app := compile(t, maven.KafkaPrograms(), "StreamsWordCount")
 
 	w.write(t, kgo.TryCommit)
 	w.write(t, kgo.TryAbort)
-	app.start(t, c.bootstrap(), w.input, w.output, t.TempDir())
+	app.start(t, c.bootstrap(), w.input, w.output, t.TempDir(), static)
 	w.write(t, kgo.TryCommit)
 	w.expectCounts(t)
 
 	app.stop(syscall.SIGTERM)
 	w.write(t, kgo.TryCommit)
-	app.start(t, c.bootstrap(), w.input, w.output, t.TempDir())
+	app.start(t, c.bootstrap(), w.input, w.output, t.TempDir(), static)
 	w.expectCounts(t)
 }
 

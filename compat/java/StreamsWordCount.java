@@ -5,7 +5,7 @@ import org.apache.kafka.streams.StreamsBuilder;
 
 /**
  * Reads words with Kafka Streams, and writes each word with its count so far, exactly once. The arguments are the
- * bootstrap servers, the input topic, the output topic and the state directory.
+ * bootstrap servers, the input topic, the output topic, the state directory, and any settings as key=value.
  */
 public final class StreamsWordCount {
   public static void main(String[] args) {
@@ -18,8 +18,10 @@ public final class StreamsWordCount {
     settings.put("default.value.serde", Serdes.StringSerde.class);
     // Without a cache every count is written, and not only the last one before each commit.
     settings.put("statestore.cache.max.bytes", "0");
-    // The next instance takes over at once, and does not wait for the session of this one to expire.
-    settings.put("group.instance.id", "only");
+    for (int i = 4; i < args.length; i++) {
+      String[] setting = args[i].split("=", 2);
+      settings.put(setting[0], setting[1]);
+    }
 
     StreamsBuilder builder = new StreamsBuilder();
     builder.<String, String>stream(args[1])

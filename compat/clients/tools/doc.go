@@ -8,7 +8,7 @@
 //	$ topics --list | grep a          keeps the lines with that text
 //	$ produce a 0 5                   steps of our own: 5 records, one offset, a file in {tmp}
 //	$ commit group a 0 3
-//	$ join share group member a       a member of a consumer group or share group, until "leave share group member"
+//	$ join share group member a       a member of a consumer, share or streams group, until "leave share group member"
 //	$ write plan.json {"version":1}
 //	Created topic a.                  what must be printed, in any order
 //	[2.8 gregor] …                    only by tools of that version and of this broker

@@ -12,12 +12,14 @@ func memberSettings() []string {
 	return []string{
 		"group.consumer.max.session.timeout.ms=600000", "group.consumer.session.timeout.ms=600000",
 		"group.share.max.session.timeout.ms=600000", "group.share.session.timeout.ms=600000",
+		"group.streams.max.session.timeout.ms=600000", "group.streams.session.timeout.ms=600000",
+		"group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0",
 		"share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1",
 		"share.coordinator.state.topic.min.isr=1",
 	}
 }
 
-// join makes a member of a consumer group or a share group, and waits until it has partitions.
+// join makes a member of a consumer, share or streams group, and waits until it has partitions.
 func (s *stage) join(kind, group, member, topic string) {
 	s.Helper()
 	for epoch, assigned, deadline := int32(0), false, time.Now().Add(time.Minute); !assigned; {
@@ -32,6 +34,9 @@ func (s *stage) join(kind, group, member, topic string) {
 // heartbeat returns the member's next epoch, and whether it was assigned partitions.
 func (s *stage) heartbeat(kind, group, member string, epoch int32, topics []string) (next int32, assigned bool) {
 	s.Helper()
+	if kind == "streams" {
+		return s.streamsHeartbeat(group, member, epoch, topics)
+	}
 	if kind == "share" {
 		req := kmsg.ShareGroupHeartbeatRequest{
 			GroupID: group, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics,
@@ -49,6 +54,28 @@ func (s *stage) heartbeat(kind, group, member string, epoch int32, topics []stri
 	s.must(err)
 	s.must(kerr.ErrorForCode(resp.ErrorCode))
 	return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.Topics) > 0
+}
+
+// streamsHeartbeat is heartbeat for a topology that reads the topics into one store.
+func (s *stage) streamsHeartbeat(group, member string, epoch int32, topics []string) (next int32, assigned bool) {
+	s.Helper()
+	none := []kmsg.TaskIDs{}
+	req := kmsg.StreamsGroupHeartbeatRequest{
+		Group: group, MemberID: member, MemberEpoch: epoch, ProcessID: new("process"), RebalanceTimeoutMillis: 600_000,
+		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none,
+	}
+	if epoch == 0 {
+		req.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
+				SubtopologyID: "0", SourceTopics: topics,
+				StateChangelogTopics: []kmsg.TopicInfo{{Topic: group + "-store-changelog"}},
+			}},
+		}
+	}
+	resp, err := req.RequestWith(s.Context(), s.client.SeedBrokers()[0]) // franz-go does not route this request
+	s.must(err)
+	s.must(kerr.ErrorForCode(resp.ErrorCode))
+	return resp.MemberEpoch, len(resp.ActiveTasks) > 0
 }
 
 func (s *stage) must(err error) {

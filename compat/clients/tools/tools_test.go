@@ -40,6 +40,7 @@ func classes() map[string][2]string {
 		"configs":             {old + "ConfigCommand", now + "ConfigCommand"},
 		"consumer-groups":     {old + "ConsumerGroupCommand", now + "consumer.group.ConsumerGroupCommand"},
 		"share-groups":        {"", now + "consumer.group.ShareGroupCommand"},
+		"streams-groups":      {"", now + "streams.StreamsGroupCommand"},
 		"groups":              {"", now + "GroupsCommand"},
 		"log-dirs":            {old + "LogDirsCommand", now + "LogDirsCommand"},
 		"delete-records":      {old + "DeleteRecordsCommand", now + "DeleteRecordsCommand"},
@@ -222,9 +223,9 @@ func (s *stage) own(words []string) bool {
 		if err := kadm.NewClient(s.client).CommitAllOffsets(context.Background(), words[1], all); err != nil {
 			s.Fatal(err)
 		}
-	case "join": // consumer|share GROUP MEMBER TOPIC
+	case "join": // consumer|share|streams GROUP MEMBER TOPIC
 		s.join(words[1], words[2], words[3], words[4])
-	case "leave": // consumer|share GROUP MEMBER
+	case "leave": // consumer|share|streams GROUP MEMBER
 		s.heartbeat(words[1], words[2], words[3], -1, nil)
 	case "write": // FILE TEXT
 		if err := os.WriteFile(filepath.Join(s.tmp, words[1]), []byte(strings.Join(words[2:], " ")), 0o644); err != nil {

@@ -95,7 +95,7 @@ func goPrograms() []dependency {
 
 func jarSets() []dependency {
 	var list []dependency
-	for _, set := range []maven.Set{maven.KafkaPrograms(), maven.Debezium()} {
+	for _, set := range []maven.Set{maven.KafkaPrograms(), maven.Streams(), maven.Debezium()} {
 		list = append(list, dependency{name: set.Name, ensure: set.Ensure})
 	}
 	for _, set := range jars.All() {

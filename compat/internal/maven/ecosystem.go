@@ -16,6 +16,12 @@ func KafkaPrograms() Set {
 	}}
 }
 
+// Streams is the first version of Kafka Streams with static members and task offsets in streams groups.
+func Streams() Set {
+	const version = "4.4.0"
+	return Set{"kafka-streams-" + version, []string{"org.apache.kafka:kafka-streams:" + version, logger}}
+}
+
 // Debezium is Debezium's connector for PostgreSQL. Its folder is a plugin for Kafka Connect.
 func Debezium() Set {
 	const version = "3.7.1.Final"

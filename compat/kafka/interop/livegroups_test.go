@@ -16,12 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// liveGroups are a classic, a consumer and a share group with one member each. The members send plain requests, because
-// a client would hide that its membership was lost by joining again.
+// liveGroups are a classic, a consumer and a share group with one member each, and a streams group. The members send
+// plain requests, because a client would hide that its membership was lost by joining again.
 type liveGroups struct {
 	name  string // of their topic, and the beginning of their ids
 	topic [16]byte
 
+	streams                   *liveStreams
 	classicMember             string
 	generation                int32
 	consumerEpoch, shareEpoch int32
@@ -104,6 +105,7 @@ func startLiveGroups(t *testing.T, b *harness.Broker, name string) *liveGroups {
 		return true, code
 	})
 	s.until("joining the share group", func() (bool, int16) { return g.shareHeartbeat(s) })
+	g.joinStreams(s)
 	g.work(s)
 	return g
 }
@@ -273,6 +275,7 @@ func (g *liveGroups) resume(t *testing.T, b *harness.Broker) {
 		t.Errorf("%s: the consumer's epoch went from %d to %d, the share member's from %d to %d",
 			g.name, before.consumerEpoch, g.consumerEpoch, before.shareEpoch, g.shareEpoch)
 	}
+	g.streams.resume(s)
 	for id, want := range g.configs {
 		r := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
 			{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: id}}}
