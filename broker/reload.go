@@ -28,6 +28,9 @@ type Override struct {
 // applies those that can change without a restart. Dynamic settings, made through the Kafka protocol, still override
 // them. An invalid value is an error, and then nothing changes.
 func (b *Broker) Reload(ctx context.Context, layers ...config.Layer) (Reloaded, error) {
+	if err := b.listeners.TLS().ReloadRevocations(); err != nil {
+		return Reloaded{}, err
+	}
 	layers = append(slices.Clip(layers), listenerLayer(b.listener))
 	if b.quorum != nil {
 		layers = slices.Insert(layers, 0, b.quorum.Settings())

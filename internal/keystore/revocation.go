@@ -133,6 +133,14 @@ func (r *Revocations) add(list *pkix.CertificateList, authorities []*x509.Certif
 	return nil
 }
 
+// Count returns the number of revoked certificates.
+func (r *Revocations) Count() (n int) {
+	for _, serials := range r.revoked {
+		n += len(serials)
+	}
+	return n
+}
+
 // Check returns an error if a certificate in any of the chains is revoked. It does not depend on the clock.
 func (r *Revocations) Check(chains ...[]*x509.Certificate) error {
 	for _, c := range slices.Concat(chains...) {

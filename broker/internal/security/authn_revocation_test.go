@@ -3,6 +3,7 @@ package security_test
 import (
 	"net/http"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,6 +29,10 @@ func TestRevocationEndsOpenConnections(t *testing.T) {
 	browser.HTTP.Transport.(*http.Transport).TLSClientConfig = ca.Client(lost)
 	browser.Get("/login").Want(200)
 
+	brokertest.Must(t, os.WriteFile(path, nil, 0o600))
+	if _, err := b.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "no revocation list") {
+		t.Errorf("a reload with an empty file gives %v", err)
+	}
 	brokertest.Must(t, os.WriteFile(path, []byte(ca.Revoke(t, lost)), 0o600))
 	b.MustReload(settings...)
 	revoked.Send(kmsg.NewPtrMetadataRequest())

@@ -2,6 +2,7 @@ package securitycheck
 
 import (
 	"crypto/tls"
+	"fmt"
 	"maps"
 	"net"
 	"slices"
@@ -53,6 +54,9 @@ func (c *checker) protection(address config.Listener, secure *tlsconfig.Listener
 	}
 	if secure != nil && secure.ClientAuth() == tls.RequireAndVerifyClientCert {
 		parts = append(parts, "clients need a certificate")
+	}
+	if secure != nil && secure.Revocations() != nil {
+		parts = append(parts, fmt.Sprintf("revocation lists (%d revoked)", secure.Revocations().Count()))
 	}
 	if protocol.SASL() {
 		parts = append(parts, "clients must log in")

@@ -19,6 +19,8 @@ type Listener struct {
 	server   *tls.Config
 	reloads  atomic.Int64
 	failures atomic.Int64
+	// listError is why the file of revocation lists is not in effect, or nil.
+	listError atomic.Pointer[error]
 
 	// Guarded by Set.mu.
 	seen     stamps // the files at the last look

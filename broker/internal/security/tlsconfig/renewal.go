@@ -74,7 +74,7 @@ func (l *Listener) look(logger *slog.Logger) {
 // permissions or the time may change, but they are reported only once.
 func (l *Listener) reload(files stamps, logger *slog.Logger) {
 	old := l.current.Load()
-	if files.equal(old.files) {
+	if files.equal(old.files) && l.listError.Load() == nil {
 		return
 	}
 	next, err := load(old.settings)
@@ -82,7 +82,7 @@ func (l *Listener) reload(files stamps, logger *slog.Logger) {
 		err = checkReplacement(old, next)
 	}
 	if err != nil && old.revoked.Load() != nil {
-		_ = old.readRevocations() // a bad store must not delay a revocation; load reports a bad list
+		l.setListError(old.readRevocations()) // a bad store must not delay a revocation
 	}
 	switch {
 	case err == nil:
@@ -99,8 +99,12 @@ func (l *Listener) reload(files stamps, logger *slog.Logger) {
 func (l *Listener) replace(next *state, logger *slog.Logger) {
 	old, leaf := l.current.Swap(next), next.chain[0]
 	l.rejected = nil
+	l.setListError(nil)
 	logger.Info("TLS certificate loaded", "listener", next.listener, "subject", leaf.Subject.String(),
 		"hosts", hostNames(leaf), "expires", leaf.NotAfter)
+	if lists := l.Revocations(); lists != nil {
+		logger.Info("revocation lists loaded", "listener", next.listener, "certificates", lists.Count())
+	}
 	if change := nameChange(old, next); change != "" {
 		logger.Warn("the new TLS certificate has other names", "listener", next.listener, "what", change)
 	}

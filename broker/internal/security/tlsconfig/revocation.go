@@ -65,16 +65,50 @@ func (st *state) refuseRevoked(c *tls.Config) {
 	}
 }
 
+// Revocations returns the lists in effect, or nil.
+func (l *Listener) Revocations() *keystore.Revocations { return l.current.Load().revoked.Load() }
+
+func (l *Listener) setListError(err error) {
+	if err == nil {
+		l.listError.Store(nil)
+	} else {
+		l.listError.Store(&err)
+	}
+}
+
+// ReloadRevocations takes changed lists at once. It fails if a file is unusable, so that nobody takes a revocation for
+// done when it is not.
+func (s *Set) ReloadRevocations() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range *s.listeners.Load() {
+		if l.Revocations() != nil {
+			l.reload(stampFiles(l.current.Load().settings), s.logger)
+		}
+	}
+	return s.RevocationError()
+}
+
+// RevocationError returns why a listener keeps older lists than its file has, or nil. It does not wait.
+func (s *Set) RevocationError() error {
+	for _, l := range *s.listeners.Load() {
+		if err := l.listError.Load(); err != nil {
+			return *err
+		}
+	}
+	return nil
+}
+
 // RevocationCheck returns a function that fails once the client's certificate is revoked, or nil if that cannot
 // happen. The function is cheap enough for every request, and is not safe for concurrent use.
 func (l *Listener) RevocationCheck(conn tls.ConnectionState) func() error {
 	chains := conn.VerifiedChains
-	if len(chains) == 0 || l.current.Load().revoked.Load() == nil {
+	if len(chains) == 0 || l.Revocations() == nil {
 		return nil
 	}
 	var passed weak.Pointer[keystore.Revocations] // an idle connection must not keep old lists in memory
 	return func() error {
-		lists := l.current.Load().revoked.Load()
+		lists := l.Revocations()
 		if lists == nil || lists == passed.Value() {
 			return nil
 		}

@@ -32,6 +32,7 @@ func (s *Set) Hosts() *network.Hosts { return s.hosts }
 // cluster keeps the addresses of the others current from then on, and adds a check of DNS.
 func (s *Set) Attach(ctx context.Context, checks *health.Checks) context.Context {
 	ctx = s.hosts.Attach(ctx)
+	checks.Add(s.revocationProblems)
 	if s.initial.InCluster() {
 		s.hosts.Follow(s.peerHosts)
 		checks.Add(func() []health.Problem {

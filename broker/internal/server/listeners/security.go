@@ -1,12 +1,14 @@
 package listeners
 
 import (
+	"fmt"
 	"net"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/broker/config"
+	"gregor/broker/internal/core/health"
 	"gregor/broker/internal/core/kafkaerr"
 	"gregor/broker/internal/security/authn"
 	"gregor/broker/internal/security/sasl"
@@ -15,6 +17,15 @@ import (
 
 // TLS returns the certificates of the listeners. It is empty before Open.
 func (s *Set) TLS() *tlsconfig.Set { return s.tls }
+
+func (s *Set) revocationProblems() []health.Problem {
+	live, err := s.cluster.Snapshot(), s.tls.RevocationError()
+	if live == nil || err == nil {
+		return nil
+	}
+	text := fmt.Sprintf("broker %d keeps its previous revocation lists: %v", live.Self, err)
+	return []health.Problem{{Kind: "revocation_list", Text: text}}
+}
 
 // SASL returns the mechanisms of the listeners. It has no listeners before Open.
 func (s *Set) SASL() *sasl.Set { return s.sasl }
