@@ -114,7 +114,8 @@ func playInternalTopics(s *scriptRun) {
 		s.describeStreams("with "+topic, m.group)
 		noteTopic(topic)
 	}
-	derived, fixed := kmsg.TopicInfo{Topic: s.name + "-derived"}, kmsg.TopicInfo{Topic: s.name + "-fixed", NumPartitions: 2}
+	derived := kmsg.TopicInfo{Topic: s.name + "-derived"}
+	fixed := kmsg.TopicInfo{Topic: s.name + "-fixed", NumPartitions: 2}
 	changelog := kmsg.TopicInfo{
 		Topic: s.name + "-changelog", ReplicationFactor: 1,
 		Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}},
