@@ -22,7 +22,7 @@ import (
 )
 
 // ErrAuthentication says that a broker is running, but that the TLS handshake or the SASL login with it has failed.
-// Trying again does not help until a setting or a credential changes.
+// Trying again does not help until a setting or a credential changes, or a KDC or token server is back.
 var ErrAuthentication = errors.New("authentication between brokers failed")
 
 // renewalPercent is the part of a SASL session after which it is renewed. Kafka's client begins at the same point.
@@ -162,6 +162,9 @@ func (c *Conn) login(ctx context.Context) error {
 		return err
 	}
 	session, token, err := mechanism.Authenticate(ctx, c.address)
+	if err != nil && mechanism.Name() == "GSSAPI" { // its errors have their own fix, and the broker's log has nothing
+		return fmt.Errorf("%w: %v", ErrAuthentication, err)
+	}
 	for done := false; err == nil && (!done || len(token) > 0); {
 		var resp *kmsg.SASLAuthenticateResponse
 		if resp, err = c.authenticate(ctx, token); err != nil {

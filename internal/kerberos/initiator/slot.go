@@ -19,6 +19,13 @@ const (
 	refusedAfter = 2 * time.Second
 )
 
+type beforeKDCKey struct{}
+
+// BeforeKDC returns a context with which Authenticate calls f before it waits for a KDC, on the caller's goroutine.
+func BeforeKDC(ctx context.Context, f func()) context.Context {
+	return context.WithValue(ctx, beforeKDCKey{}, f)
+}
+
 type fetchFunc func(ctx context.Context, renewal bool) (*ticket, error)
 
 // slot keeps the ticket for one host, and decides when to ask for the next.
@@ -41,6 +48,9 @@ func (s *slot) get(ctx context.Context, fetch fetchFunc) (*ticket, error) {
 	if !due {
 		return valid, err
 	}
+	if f, ok := ctx.Value(beforeKDCKey{}).(func()); ok {
+		f()
+	}
 	timeout := fetchTimeout
 	if valid != nil {
 		timeout = renewTimeout
@@ -61,7 +71,8 @@ func (s *slot) get(ctx context.Context, fetch fetchFunc) (*ticket, error) {
 		return valid, err
 	}
 	t, err := fetch(ctx, valid != nil)
-	if err == nil || ctx.Err() != context.Canceled { // a caller that gives up says nothing about the KDC
+	// That one caller gives up must not fail the others. With a valid ticket, it only spares them the wait.
+	if err == nil || valid != nil || ctx.Err() != context.Canceled {
 		s.store(t, err)
 	}
 	if t = cmp.Or(t, valid); t != nil {

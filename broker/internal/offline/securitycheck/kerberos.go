@@ -2,11 +2,13 @@ package securitycheck
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"gregor/broker/internal/security/sasl"
+	"gregor/internal/kerberos/initiator"
 )
 
 const kdcTimeout = 10 * time.Second
@@ -27,7 +29,8 @@ func describeKerberos(k *sasl.Kerberos) string {
 	return "users with a ticket for " + strings.Join(services, " or ")
 }
 
-// checkKDC compares each keytab and this machine's clock with the KDC's. A start does not depend on the KDC.
+// checkKDC compares each keytab and this machine's clock with the KDC's. Only a broker that logs in at others with
+// GSSAPI has to reach the KDC.
 func (c *checker) checkKDC(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
 	defer cancel()
@@ -38,7 +41,13 @@ func (c *checker) checkKDC(ctx context.Context) {
 			add(&c.Notes, "the keytab "+k.Keys.Path()+" and the clock were not compared with the KDC's, because the broker "+
 				"does not log in there; use kvno -k")
 		default:
-			if err := k.Verify(ctx); err != nil {
+			needed := c.conf.InCluster() && address.Name == c.conf.InterBrokerListener && c.peerMechanism() == sasl.GSSAPI
+			switch err := k.Verify(ctx); {
+			case err == nil:
+				add(&c.Notes, "the KDC accepts the keytab "+k.Keys.Path()+", and the clocks agree")
+			case errors.Is(err, initiator.ErrNoKDC) && !needed:
+				add(&c.Warnings, fmt.Sprintf("the keytab %s and the clock were not compared with the KDC's: %v", k.Keys.Path(), err))
+			default:
 				c.fail(fmt.Errorf("cannot log in at the KDC with the keytab %s: %w", k.Keys.Path(), err))
 			}
 		}

@@ -17,6 +17,9 @@ func TestKeytabIsChecked(t *testing.T) {
 		r.Listeners[0].Mechanisms[0].Note != "users with a ticket for "+tickettest.Broker+" (kvno 3 2)" {
 		t.Errorf("got %+v", r)
 	}
+	if r := run(tickettest.Broker); len(r.Errors) > 0 || !has(r.Warnings, "no KDC has answered") {
+		t.Errorf("got %+v", r)
+	}
 	if r := run("kafka/other@R"); !has(r.Errors, "no key of kafka/other@R") {
 		t.Errorf("got %+v", r)
 	}

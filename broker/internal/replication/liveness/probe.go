@@ -16,6 +16,7 @@ import (
 
 	"gregor/broker/internal/core/diskwatch"
 	"gregor/broker/peers"
+	"gregor/internal/kerberos/initiator"
 )
 
 const (
@@ -106,6 +107,8 @@ func (m *Monitor) connect(ctx context.Context, w *watch) (responded bool, err er
 	if err != nil {
 		return false, err
 	}
+	// The broker has answered the SASL handshake by then, and a KDC that hangs must not make it look silent.
+	dialing = initiator.BeforeKDC(dialing, func() { m.heardFrom(w, limit) })
 	conn, renewAt, err := m.conf.Security.Secure(dialing, conn, w.address, clientID)
 	if err != nil {
 		return false, err

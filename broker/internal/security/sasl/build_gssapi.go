@@ -11,6 +11,7 @@ import (
 	"gregor/broker/internal/security/sasl/gssapi"
 	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/internal/kerberos"
+	"gregor/internal/kerberos/initiator"
 	"gregor/internal/kerberos/krb5conf"
 )
 
@@ -73,11 +74,28 @@ func (b *builder) gssapi(s *site) (mechanism, error) {
 			"name its principal, and remove isInitiator")
 		return m, nil
 	}
-	m.noClient = s.source.Errorf("brokers cannot log in at each other with GSSAPI; set sasl.mechanism.inter.broker.protocol")
+	login.ServiceName = cmp.Or(login.ServiceName, service.Principal.Components[0])
+	client, err := b.kerberosClient(s, login, realm)
+	if err != nil {
+		return mechanism{}, s.source.Errorf("%v", err)
+	}
+	m.client, m.kerberos.Verify = client, client.Verify
 	if m.user, err = rules.Apply(*service.Principal); err != nil {
 		m.noClient = ruleList.Errorf("this broker could not log in at the others: %v", err)
 	}
 	return m, nil
+}
+
+// kerberosClient keeps the tickets of the listener's earlier client, so that a change of settings does not need the KDC.
+func (b *builder) kerberosClient(s *site, login kerberos.Login, realm *krb5conf.Config) (*initiator.Mechanism, error) {
+	login.UseTicketCache = false // a broker always has its keytab, which does not expire
+	client, err := initiator.New(login, realm)
+	if l := b.set.Listener(s.address.Name); l != nil && err == nil {
+		if old, ok := l.mechanisms[GSSAPI].client.(*initiator.Mechanism); ok {
+			client.KeepTickets(old)
+		}
+	}
+	return client, err
 }
 
 // kerberosLogin returns the options of the first Krb5LoginModule, with the service name of the settings.
