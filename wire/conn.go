@@ -279,7 +279,7 @@ func (c *conn) frameSize(b []byte) *ending {
 
 // checkFrame judges key, version and their size limit.
 func (c *conn) checkFrame() *ending {
-	if c.first && c.beginsKerberos() {
+	if c.beginsKerberos() {
 		c.first, c.frame.token = false, true
 		return nil
 	}

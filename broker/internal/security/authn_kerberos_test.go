@@ -80,6 +80,17 @@ func TestRawKerberosTokens(t *testing.T) {
 	wantStats(b, authn.Stats{Logins: 4, FailedLogins: 1})
 }
 
+func TestRawKerberosTokensOverTLS(t *testing.T) {
+	service, settings := withKerberos(t)
+	ca := certtest.NewAuthority(t, "ca")
+	b, _ := start(t, slices.Concat(settings, stores(t, ca), []string{"listener.security.protocol.map", "SASL_PLAINTEXT:SASL_SSL"})...)
+	c, l := b.Dial().WithTLS(ca.Client(nil)), service.Login("alice"+inRealm, time.Now())
+	c.Conn.Write(rawToken(string(l.Answer(t, exchangeRaw(c, l.Token(t)), noLayer))))
+	c.Brokers()
+	c.Conn.Write(rawToken(string(service.Login("bob"+inRealm, time.Now()).Token(t))))
+	wantClosed(c)
+}
+
 func TestKerberosTokenWhereItIsNotEnabled(t *testing.T) {
 	b, _ := start(t)
 	c := b.Dial()

@@ -5,8 +5,8 @@ import (
 	"gregor/internal/kerberos"
 )
 
-// BeginKerberos starts a login without SaslHandshake, as clients of Kafka 0.9 expect, if the first byte of the
-// connection's first frame is that of a GSSAPI token. No request begins with it.
+// BeginKerberos starts a login without SaslHandshake, as clients of Kafka 0.9 expect, if the first byte of a
+// frame is that of a GSSAPI token. No request begins with it.
 func (s *session) BeginKerberos(first byte) bool {
 	if first != kerberos.FrameTag || s.state != awaitingHandshake {
 		return false
