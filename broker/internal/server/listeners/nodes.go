@@ -70,10 +70,29 @@ func (s *Set) advertised(conn *wire.ConnInfo) (host string, port int32) {
 	if host, port = splitAddr(conn.Local); l.ipv6 != nil {
 		host, port = splitAddr(l.addr)
 	}
+	name := s.kerberosHost(l)
 	if secure := s.tls.Listener(conn.Listener); secure != nil {
-		host = cmp.Or(conn.ServerName, certifiedHost(secure.Chain()[0], l.Host, host))
+		return cmp.Or(conn.ServerName, certifiedHost(secure.Chain()[0], cmp.Or(name, l.Host), cmp.Or(name, host))), port
 	}
-	return host, port
+	return cmp.Or(name, host), port
+}
+
+// kerberosHost returns the host name of a listener with GSSAPI, or else that of its principal. Clients ask the KDC for
+// the host that they are told, so an IP address would not do. It returns "" for other listeners.
+func (s *Set) kerberosHost(l listener) string {
+	mechanisms := s.sasl.Listener(l.Name)
+	if mechanisms == nil || mechanisms.Kerberos() == nil {
+		return ""
+	}
+	if l.Host != "" && net.ParseIP(l.Host) == nil {
+		return l.Host
+	}
+	for _, p := range mechanisms.Kerberos().Keys.Principals() {
+		if len(p.Components) == 2 {
+			return p.Components[1]
+		}
+	}
+	return ""
 }
 
 // certifiedHost returns a name of this broker that a client will find in its certificate, or else the local address.
