@@ -26,7 +26,7 @@ func keytabEntry(encType byte, version uint32) string {
 }
 
 func TestKeytabWithHolesAndVersions(t *testing.T) {
-	k, err := parseKeytab([]byte(keytabHeader + hole + keytabEntry(aes128, 255) + hole + keytabEntry(aes128, 256) +
+	k, err := ParseKeytab([]byte(keytabHeader + hole + keytabEntry(aes128, 255) + hole + keytabEntry(aes128, 256) +
 		keytabEntry(rc4, 257) + hole + "\x00\x00\x00\x00"))
 	if err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestUnusableKeytabs(t *testing.T) {
 		keytabHeader + keytabEntry(rc4, 1):  "no AES key",
 		strings.Replace(whole, "R", "S", 1): `only of "kafka/host@S"`,
 	} {
-		k, err := parseKeytab([]byte(content))
+		k, err := ParseKeytab([]byte(content))
 		if err == nil {
 			err = k.Require(Principal{[]string{"kafka", "host"}, "R"})
 		}
@@ -62,7 +62,7 @@ func TestUnusableKeytabs(t *testing.T) {
 func FuzzKeytab(f *testing.F) {
 	f.Add([]byte(keytabHeader + hole + keytabEntry(aes128, 1)))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if k, err := parseKeytab(raw); strings.Contains(fmt.Sprint(err), secret) || err == nil && len(k.Principals()) == 0 {
+		if k, err := ParseKeytab(raw); strings.Contains(fmt.Sprint(err), secret) || err == nil && len(k.Principals()) == 0 {
 			t.Errorf("got %v and %v", k, err)
 		}
 	})

@@ -46,14 +46,15 @@ func ReadKeytab(path string) (*Keytab, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the keytab: %w", err)
 	}
-	k, err := parseKeytab(raw)
+	k, err := ParseKeytab(raw)
 	if err != nil {
 		return nil, fmt.Errorf("the keytab %s %w", path, err)
 	}
 	return k, nil
 }
 
-func parseKeytab(raw []byte) (*Keytab, error) {
+// ParseKeytab reads the content of a keytab. Its errors continue a sentence that begins with the keytab's name.
+func ParseKeytab(raw []byte) (*Keytab, error) {
 	const export = "; export it again with ktadd or ktpass, and copy it as a binary file"
 	k := &Keytab{keys: map[string][]Key{}, library: keytab.New()}
 	switch {
@@ -99,6 +100,17 @@ func (k *Keytab) Keys(p Principal) []Key { return k.keys[p.String()] }
 
 // Library returns the keys in the library's form, whose String method prints them.
 func (k *Keytab) Library() *keytab.Keytab { return k.library }
+
+// Extract returns the content of a keytab that has only the keys of one principal.
+func (k *Keytab) Extract(p Principal) ([]byte, error) {
+	own := keytab.New()
+	for _, entry := range k.library.Entries {
+		if p.Equal(Principal{Components: entry.Principal.Components, Realm: entry.Principal.Realm}) {
+			own.Entries = append(own.Entries, entry)
+		}
+	}
+	return own.Marshal()
+}
 
 // Require explains why Keys has nothing for a principal, or returns nil.
 func (k *Keytab) Require(p Principal) error {

@@ -6,6 +6,7 @@ const (
 	SCRAM256    = "SCRAM-SHA-256"
 	SCRAM512    = "SCRAM-SHA-512"
 	OAuthBearer = "OAUTHBEARER"
+	GSSAPI      = "GSSAPI"
 	MSKIAM      = "AWS_MSK_IAM"
 )
 
@@ -23,6 +24,8 @@ type Source struct {
 	TokenAuth bool   `json:"token_auth,omitempty"` // User and Password are those of a delegation token
 	OAuth     *OAuth `json:"oauth,omitempty"`
 	AWS       *AWS   `json:"aws,omitempty"`
+
+	Kerberos *Kerberos `json:"kerberos,omitempty"`
 }
 
 // TLSKeys returns the keys that Source.TLS and OAuth.TLS may have.
@@ -51,4 +54,23 @@ type AWS struct {
 	AccessKey    string `json:"access_key"`
 	SecretKey    string `json:"secret_key"`
 	SessionToken string `json:"session_token,omitempty"`
+}
+
+// Kerberos is a login with a keytab. A broker adds nothing from its own keytab or krb5.conf.
+type Kerberos struct {
+	Principal   string         `json:"principal"` // with its realm
+	Keytab      []byte         `json:"keytab"`    // the content
+	ServiceName string         `json:"service_name"`
+	Config      KerberosConfig `json:"config"`
+}
+
+// KerberosConfig has the fields of krb5conf.Summary.
+type KerberosConfig struct {
+	DefaultRealm     string              `json:"default_realm,omitempty"`
+	KDCs             map[string][]string `json:"kdcs,omitempty"`
+	KDCsInDNS        bool                `json:"kdcs_in_dns,omitempty"`
+	Domains          map[string]string   `json:"domains,omitempty"`
+	Paths            map[string][]string `json:"paths,omitempty"`
+	EncTypes         []int32             `json:"enctypes"`
+	ClockSkewSeconds int32               `json:"clock_skew_seconds"`
 }

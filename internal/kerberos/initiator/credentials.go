@@ -37,6 +37,9 @@ func (m *Mechanism) credentials() (credentials, error) {
 }
 
 func (m *Mechanism) readKeytab() error {
+	if m.inline {
+		return nil
+	}
 	keytab, err := kerberos.ReadKeytab(m.login.Keytab)
 	if err != nil {
 		return err

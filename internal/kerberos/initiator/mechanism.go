@@ -20,6 +20,7 @@ import (
 // Mechanism is the client's side of GSSAPI. It is safe for concurrent use, and needs no closing.
 type Mechanism struct {
 	login  kerberos.Login
+	inline bool               // login.Keytab is no path, and only serves errors
 	client kerberos.Principal // empty if it is whoever owns the ticket cache
 	conf   *krb5conf.Config
 	kdcs   *kdcs

@@ -24,7 +24,11 @@ func (s *Source) explain(err error) error {
 	text := s.hideSecrets.Replace(err.Error())
 	switch {
 	case errors.Is(err, peers.ErrAuthentication):
-		text, _, _ = strings.Cut(strings.Replace(text, peers.ErrAuthentication.Error(), "authentication failed", 1), "; ")
+		text = strings.Replace(text, peers.ErrAuthentication.Error(), "authentication failed", 1)
+		if strings.Contains(text, "failed: no Kerberos ticket") { // its advice holds for a link too
+			break
+		}
+		text, _, _ = strings.Cut(text, "; ")
 		text += "; check the login, the certificates and security.protocol in the source's client.properties"
 	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, peers.ErrProtocol):
 		text += "; check that this port speaks " + s.dialer.Security.Protocol()

@@ -20,6 +20,8 @@ import (
 	"gregor/broker/config"
 	"gregor/broker/internal/security/tlsconfig"
 	"gregor/broker/peers"
+	"gregor/internal/kerberos/initiator"
+	"gregor/internal/kerberos/krb5conf"
 	"gregor/internal/mirrorapi"
 	"gregor/internal/oauthclient"
 	"gregor/internal/tlsverify"
@@ -47,7 +49,7 @@ func newSecurity(s mirrorapi.Source) (*peers.Security, error) {
 			return nil, err
 		}
 		security.SASL = func() (sasl.Mechanism, error) { return mechanism, nil }
-	} else if s.Mechanism != "" || s.Password != "" || s.OAuth != nil || s.AWS != nil {
+	} else if s.Mechanism != "" || s.Password != "" || s.OAuth != nil || s.AWS != nil || s.Kerberos != nil {
 		return nil, fmt.Errorf("the login has no effect with security.protocol=%s; use SASL_SSL", protocol)
 	}
 	return security, nil
@@ -70,6 +72,8 @@ func newMechanism(s mirrorapi.Source) (sasl.Mechanism, error) {
 	switch s.Mechanism {
 	case mirrorapi.OAuthBearer:
 		return newBearer(cmp.Or(s.OAuth, new(mirrorapi.OAuth)))
+	case mirrorapi.GSSAPI:
+		return newKerberos(cmp.Or(s.Kerberos, new(mirrorapi.Kerberos)))
 	case mirrorapi.MSKIAM:
 		if s.AWS == nil || s.AWS.AccessKey == "" || s.AWS.SecretKey == "" {
 			return nil, errors.New("AWS_MSK_IAM needs an access key and its secret key; a broker does not use its own role")
@@ -79,8 +83,8 @@ func newMechanism(s mirrorapi.Source) (sasl.Mechanism, error) {
 		}.AsManagedStreamingIAMMechanism(), nil
 	case mirrorapi.Plain, mirrorapi.SCRAM256, mirrorapi.SCRAM512:
 	default:
-		return nil, fmt.Errorf("sasl.mechanism=%.50q must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM",
-			s.Mechanism)
+		return nil, fmt.Errorf("sasl.mechanism=%.50q must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, "+
+			"GSSAPI or AWS_MSK_IAM", s.Mechanism)
 	}
 	switch auth := (scram.Auth{User: s.User, Pass: s.Password, IsToken: s.TokenAuth}); {
 	case s.User == "" || s.Password == "":
@@ -91,6 +95,12 @@ func newMechanism(s mirrorapi.Source) (sasl.Mechanism, error) {
 		return auth.AsSha512Mechanism(), nil
 	}
 	return plain.Auth{User: s.User, Pass: s.Password}.AsMechanism(), nil
+}
+
+func newKerberos(k *mirrorapi.Kerberos) (sasl.Mechanism, error) {
+	return initiator.NewInline(initiator.Inline{
+		Principal: k.Principal, Keytab: k.Keytab, ServiceName: k.ServiceName, Config: krb5conf.Summary(k.Config),
+	})
 }
 
 func newBearer(o *mirrorapi.OAuth) (sasl.Mechanism, error) {
