@@ -9,7 +9,6 @@
 //
 //	authn          the login of each connection, with re-authentication and expiry
 //	sasl           the steps of each mechanism, and the mechanisms of each listener
-//	sasl/jaas      JAAS lines and files
 //	sasl/scram     SCRAM credentials, and the cache of all users
 //	sasl/oauth     bearer tokens, checked against the keys of an identity provider
 //	sasl/gssapi    Kerberos tickets, checked against a keytab, and user names from principals

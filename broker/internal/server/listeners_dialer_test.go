@@ -14,13 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/broker"
-	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/internal/server/listeners"
 	"gregor/broker/internal/testkit/brokertest"
 	"gregor/broker/internal/testkit/kafkatest"
 	"gregor/broker/meta"
 	"gregor/internal/certtest"
+	"gregor/internal/jaas"
 	"gregor/log/batch"
 )
 

@@ -2,8 +2,8 @@ package zookeeper
 
 import (
 	"gregor/broker/config"
-	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/meta/zk"
+	"gregor/internal/jaas"
 )
 
 // loadLogin returns the user in the Client section of the JAAS file, or nil if there is no such section.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/internal/certtest"
+	"gregor/internal/jaas"
 )
 
 func TestClientSectionIsUsedOrRefused(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	scramclient "github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/sasl/scram"
+	"gregor/internal/jaas"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	bearerclient "github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/sasl/oauth"
+	"gregor/internal/jaas"
 	"gregor/internal/oauthclient"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"gregor/broker/internal/security/sasl/gssapi"
-	"gregor/broker/internal/security/sasl/jaas"
+	"gregor/internal/jaas"
 	"gregor/internal/kerberos"
 	"gregor/internal/kerberos/initiator"
 	"gregor/internal/kerberos/krb5conf"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"gregor/broker/internal/security/sasl/gssapi"
-	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/testkit/tickettest"
+	"gregor/internal/jaas"
 )
 
 func TestKerberosSettings(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/sasl/scram"
 	"gregor/broker/meta"
+	"gregor/internal/jaas"
 )
 
 const initialUsersKey = "gregor.initial.scram.users"

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/sasl/jaas"
+	"gregor/internal/jaas"
 )
 
 const (

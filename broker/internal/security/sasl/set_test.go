@@ -21,7 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/sasl/jaas"
+	"gregor/internal/jaas"
 )
 
 const (

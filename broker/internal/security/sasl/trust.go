@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"gregor/broker/config"
-	"gregor/broker/internal/security/sasl/jaas"
 	"gregor/broker/internal/security/tlsconfig"
+	"gregor/internal/jaas"
 	"gregor/internal/keystore"
 )
 

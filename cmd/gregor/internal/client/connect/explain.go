@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/cmd/gregor/internal/client/connect/clientconfig"
 )
 
 // ErrNoBroker marks a failure to connect that waiting may cure, unlike a wrong password or certificate.
@@ -26,9 +28,21 @@ const waitingNode = "a node that waits for the rest of its cluster serves no cli
 // explainConnect adds the likely fix to the error of the first request.
 func (o *Options) explainConnect(err error) error {
 	servers, login := fmt.Sprint(o.target.Servers)+o.target.originSuffix(), o.target.Config.SASL
+	if ticket, ok := errors.AsType[clientconfig.TicketError](err); ok {
+		return fmt.Errorf("cannot log in at %s: %w", servers, ticket)
+	}
+	if isTimeout(err) && o.target.Config.LacksTicket() {
+		return fmt.Errorf("cannot log in at %s: no KDC has answered in time; check that one can be reached over TCP, "+
+			"and the kdc lines of krb5.conf", servers)
+	}
 	if fix := securityFix(err); fix != "" {
-		if errors.Is(err, kerr.SaslAuthenticationFailed) && login != nil && login.Name() == "OAUTHBEARER" {
-			fix = "check the token's issuer, audience and expiry; the broker's log has the reason"
+		if errors.Is(err, kerr.SaslAuthenticationFailed) && login != nil {
+			switch login.Name() {
+			case "OAUTHBEARER":
+				fix = "check the token's issuer, audience and expiry; the broker's log has the reason"
+			case "GSSAPI":
+				fix = "check the clocks, and the broker's keytab and name rules; the broker's log has the reason"
+			}
 		}
 		if errors.As(err, new(x509.UnknownAuthorityError)) {
 			fix += "; in a PKCS12 or JKS store, an authority that is not marked as trusted is ignored, so add it with " +

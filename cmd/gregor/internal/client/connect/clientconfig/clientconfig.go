@@ -34,7 +34,7 @@ func (c Config) Protocol() string {
 }
 
 // Read reads a client.properties and the stores that it names. The environment fills in what the file lacks: KAFKA_OPTS
-// may name a JAAS file and a trust store, and AWS's variables have the keys for MSK.
+// may name a JAAS file and a trust store, and the variables of Kerberos and AWS say where their credentials are.
 func Read(path string, getenv func(string) string) (Config, error) {
 	f, err := readFile(path, getenv)
 	if err != nil {

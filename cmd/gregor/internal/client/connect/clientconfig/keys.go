@@ -25,7 +25,7 @@ func isOfConnection(key string) bool {
 // supportedKeys are the security settings that Read applies, besides those that begin with sasl.oauthbearer.
 func supportedKeys() []string {
 	return []string{
-		"security.protocol", "sasl.mechanism", jaasKey, handlerKey,
+		"security.protocol", "sasl.mechanism", jaasKey, handlerKey, keytabKey,
 		"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type", "ssl.truststore.certificates",
 		"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.key.password",
 		"ssl.keystore.key", "ssl.keystore.certificate.chain",
@@ -50,9 +50,11 @@ func isDefault(key, value string) bool {
 		"ssl.engine.factory.class":              {securityPackage + "ssl.DefaultSslEngineFactory"},
 		"sasl.login.class": {
 			securityPackage + "authenticator.DefaultLogin", bearerPackage + "internals.OAuthBearerRefreshingLogin",
+			securityPackage + "kerberos.KerberosLogin",
 		},
 		"sasl.client.callback.handler.class": {
 			securityPackage + "authenticator.SaslClientCallbackHandler",
+			securityPackage + "kerberos.KerberosClientCallbackHandler",
 			bearerPackage + "internals.OAuthBearerSaslClientCallbackHandler",
 		},
 	}
@@ -63,6 +65,9 @@ func isDefault(key, value string) bool {
 
 // isTuning reports whether a key only adjusts a login that other keys ask for.
 func isTuning(key string) bool {
+	if key == keytabKey {
+		return false
+	}
 	return hasAnyPrefix(key, "sasl.login.refresh.", "sasl.login.retry.", "sasl.login.connect.timeout.",
 		"sasl.login.read.timeout.", "sasl.kerberos.", bearerPrefix+"jwks.endpoint.re", bearerPrefix+"clock.skew.",
 		bearerPrefix+"scope.claim.", bearerPrefix+"sub.claim.", bearerPrefix+"header.")
@@ -100,7 +105,7 @@ func (f file) checkHonored(key, protocol string) error {
 	case !slices.Contains(supportedKeys(), key) && !strings.HasPrefix(key, bearerPrefix):
 		return f.errorf(key, "not supported, and security settings are never ignored%s",
 			cmp.Or(usage.Suggest(key, supportedKeys()),
-				"; remove it, or use the Java client's settings for TLS, PLAIN, SCRAM or OAUTHBEARER"))
+				"; remove it, or use the Java client's settings for TLS, PLAIN, SCRAM, OAUTHBEARER or GSSAPI"))
 	case !strings.Contains(protocol, family):
 		return f.errorf(key, "has no effect with security.protocol=%s; choose a protocol with %s or remove it",
 			protocol, family)

@@ -13,13 +13,15 @@ import (
 )
 
 // MirrorSource returns the connection in the form that brokers store for a link. They open none of the user's files, so
-// stores become inline PEM, and a login that depends on a file is refused.
+// stores become inline PEM, a keytab is sent along, and a login that depends on another file is refused.
 func (c Config) MirrorSource(servers []string) (_ *mirrorapi.Source, err error) {
 	f, s := c.source, &mirrorapi.Source{Servers: servers, Protocol: c.Protocol(), ClientID: c.ClientID}
 	if s.TLS, err = f.inlineTLS(f.Values, c.TLS); err != nil || c.SASL == nil {
 		return s, err
 	}
 	switch s.Mechanism = c.SASL.Name(); s.Mechanism {
+	case kerberosMechanism:
+		s.Kerberos, err = f.inlineKerberos(c.SASL.(*ticketMechanism))
 	case iamMechanism:
 		s.AWS = new(f.iamKeys(c.login))
 	case bearerMechanism:
@@ -73,6 +75,16 @@ func encodePEM(label string, blocks ...[]byte) string {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: label, Bytes: der})...)
 	}
 	return string(text)
+}
+
+func (f file) inlineKerberos(m *ticketMechanism) (*mirrorapi.Kerberos, error) {
+	in, err := m.Inline()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.path, err)
+	}
+	return &mirrorapi.Kerberos{
+		Principal: in.Principal, Keytab: in.Keytab, ServiceName: in.ServiceName, Config: mirrorapi.KerberosConfig(in.Config),
+	}, nil
 }
 
 func (f file) inlineOAuth(m loginModule) (*mirrorapi.OAuth, error) {

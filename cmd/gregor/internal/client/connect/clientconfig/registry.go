@@ -68,7 +68,7 @@ func (f file) registryLogin() (authorization string, err error) {
 	login, token := get(userInfoKey), get(bearerTokenKey)
 	switch source := strings.ToUpper(get(basicSourceKey)); {
 	case source == "SASL_INHERIT":
-		module, err := f.loginModule()
+		module, err := f.loginModule("PLAIN")
 		if err != nil {
 			return "", err
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"gregor/broker"
+	"gregor/internal/jaas"
 	"gregor/internal/javaopts"
 	"gregor/internal/textfile"
 )
@@ -17,6 +17,8 @@ import (
 const (
 	jaasKey    = "sasl.jaas.config"
 	handlerKey = "sasl.login.callback.handler.class"
+
+	mechanismNames = "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI or AWS_MSK_IAM"
 
 	// maxJAASSize is the broker's limit, because a broker and its tools often share one file.
 	maxJAASSize = 8 << 20
@@ -37,10 +39,14 @@ func (m loginModule) errorf(format string, args ...any) error {
 func (m loginModule) isToken() bool { return strings.EqualFold(m.options["tokenauth"], "true") }
 
 // loginModule reads sasl.jaas.config or, as Java does without it, the JAAS file of KAFKA_OPTS.
-func (f file) loginModule() (m loginModule, err error) {
+func (f file) loginModule(mechanism string) (m loginModule, err error) {
+	parse := func(text string) (class string, options map[string]string, err error) {
+		module, err := jaas.ParseClient(text, mechanism == kerberosMechanism)
+		return module.Class, module.Options, err
+	}
 	if line := f.get(jaasKey); line != "" {
 		m.place = f.place(jaasKey)
-		if m.class, m.options, err = broker.ParseJAAS(line); err != nil {
+		if m.class, m.options, err = parse(line); err != nil {
 			return m, m.errorf(`%w; it must have the form MODULE required username="..." `+
 				`password="..."; with a backslash at the end of each line that continues`, err)
 		}
@@ -56,7 +62,7 @@ func (f file) loginModule() (m loginModule, err error) {
 		return m, fmt.Errorf("cannot read the JAAS file that KAFKA_OPTS names: %w", err)
 	}
 	m.place = path + " (from KAFKA_OPTS)"
-	if m.class, m.options, err = broker.ParseJAAS(text); err != nil {
+	if m.class, m.options, err = parse(text); err != nil {
 		return m, m.errorf("%w", err)
 	}
 	return m, nil
@@ -64,11 +70,14 @@ func (f file) loginModule() (m loginModule, err error) {
 
 func (f file) mechanism() (sasl.Mechanism, loginModule, error) {
 	name := strings.ToUpper(f.get("sasl.mechanism"))
-	if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", bearerMechanism, iamMechanism}, name) {
-		return nil, loginModule{}, f.errorf("sasl.mechanism", "must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, "+
-			"OAUTHBEARER or AWS_MSK_IAM; GSSAPI (Kafka's default) is not supported")
+	if name == "" || name == kerberosMechanism {
+		mechanism, err := f.kerberos()
+		return mechanism, loginModule{}, err
 	}
-	module, err := f.loginModule()
+	if !slices.Contains([]string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", bearerMechanism, iamMechanism}, name) {
+		return nil, loginModule{}, f.errorf("sasl.mechanism", "must be %s", mechanismNames)
+	}
+	module, err := f.loginModule(name)
 	if err != nil {
 		return nil, module, err
 	}

@@ -5,10 +5,13 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf16"
 
+	"gregor/internal/jaas"
+	"gregor/internal/kerberos"
 	"gregor/internal/textfile"
 )
 
@@ -83,6 +86,10 @@ func withAbsolutePath(key, value string) string {
 	switch {
 	case path == "" || strings.Contains(path, "${"):
 		return value
+	case key == keytabKey:
+		return absolute(kerberos.FilePath(path))
+	case key == jaasKey && strings.Contains(value, jaas.KerberosModule):
+		return withAbsoluteKeytab(value)
 	case key == endpointKey:
 		return absoluteURL(path)
 	case slices.Contains([]string{
@@ -92,6 +99,15 @@ func withAbsolutePath(key, value string) string {
 		return absolute(path)
 	}
 	return value
+}
+
+// withAbsoluteKeytab completes the paths of the keytab and the ticket cache in the line of a Krb5LoginModule.
+func withAbsoluteKeytab(line string) string {
+	option := regexp.MustCompile(`(\s(?:keyTab|ticketCache)\s*=\s*)(?:"(?:FILE:)?([^":\\]+)"|([\w.-]+))`)
+	return option.ReplaceAllStringFunc(line, func(text string) string {
+		parts := option.FindStringSubmatch(text)
+		return parts[1] + QuoteJAAS(absolute(parts[2]+parts[3]))
+	})
 }
 
 func absolute(path string) string {
