@@ -50,7 +50,9 @@ func java(version string) func(*testing.T, []job) map[string]string {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 		defer cancel()
-		return results(t, jars.Java(ctx, classPath, "Logins", paths...))
+		cmd := jars.Java(ctx, classPath, "Logins", paths...)
+		cmd.Env = jobs[0].kerberos.environment()
+		return results(t, cmd)
 	}
 }
 
@@ -91,6 +93,7 @@ func runKcat(t *testing.T, jobs []job) map[string]string {
 	return runEach(t, jobs, func(ctx context.Context, j job) error {
 		run := func(input string, args ...string) (string, error) {
 			cmd := exec.CommandContext(ctx, kcat, append(kcatFlags(j), args...)...)
+			cmd.Env = j.kerberos.environment()
 			var stderr strings.Builder
 			cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
 			out, err := cmd.Output()
@@ -123,6 +126,8 @@ func kcatFlags(j job) []string {
 	case j.Mechanism == bearer:
 		settings = append(settings, "sasl.mechanism="+bearer, "enable.sasl.oauthbearer.unsecure.jwt=true",
 			fmt.Sprintf("sasl.oauthbearer.config=principal=%s scope=%s", j.User, j.Password))
+	case j.Mechanism == gssapi: // with the tickets of KRB5CCNAME, and without running kinit
+		settings = append(settings, "sasl.kerberos.min.time.before.relogin=0", "sasl.kerberos.kinit.cmd=true")
 	case j.Mechanism != "":
 		settings = append(settings, "sasl.mechanism="+j.Mechanism, "sasl.username="+j.User, "sasl.password="+j.Password)
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/xdg-go/scram"
+
+	"gregor/compat/internal/kdc"
 )
 
 // runEach does every job in a goroutine of its own.
@@ -107,6 +109,12 @@ func saramaConfig(j job, handshake int16) (config *sarama.Config, err error) {
 			return &saramaSCRAM{hash: scram.SHA256}
 		}
 		return &saramaSCRAM{hash: scram.SHA512}
+	}
+	if j.Mechanism == gssapi {
+		sasl.GSSAPI = sarama.GSSAPIConfig{
+			AuthType: sarama.KRB5_KEYTAB_AUTH, KeyTabPath: j.kerberos.keytab, KerberosConfigPath: j.kerberos.kdc.Config,
+			ServiceName: "kafka", Username: j.User, Realm: kdc.Realm,
+		}
 	}
 	if j.usesTLS() {
 		config.Net.TLS.Enable = true

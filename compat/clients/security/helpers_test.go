@@ -70,9 +70,10 @@ func output(t *testing.T, cmd *exec.Cmd) string {
 type folder struct {
 	t   *testing.T
 	dir string
+	env []string // of gregor's commands
 }
 
-func newFolder(t *testing.T) folder { return folder{t, t.TempDir()} }
+func newFolder(t *testing.T) folder { return folder{t: t, dir: t.TempDir()} }
 
 func (f folder) path(name string) string { return filepath.Join(f.dir, name) }
 

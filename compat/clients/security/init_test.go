@@ -17,7 +17,7 @@ import (
 // command prepares a gregor command that runs in the folder.
 func (f folder) command(ctx context.Context, line string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, harness.Binary(f.t), strings.Fields(line)...)
-	cmd.Dir, cmd.Env = f.dir, []string{} // gregor would take GREGOR_COMPAT_* for settings
+	cmd.Dir, cmd.Env = f.dir, append([]string{}, f.env...) // gregor would take GREGOR_COMPAT_* for settings
 	return cmd
 }
 

@@ -23,6 +23,7 @@ const (
 	scram256 = "SCRAM-SHA-256"
 	scram512 = "SCRAM-SHA-512"
 	bearer   = "OAUTHBEARER"
+	gssapi   = "GSSAPI"
 
 	plainModule  = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 	scramModule  = "org.apache.kafka.common.security.scram.ScramLoginModule required"
@@ -36,7 +37,8 @@ const (
 
 // login says how a client reaches a listener. The scripts in testdata read it as JSON.
 type login struct {
-	ca authority
+	ca       authority
+	kerberos credentials // with GSSAPI
 
 	Addr        string
 	Protocol    string // security.protocol
@@ -90,6 +92,12 @@ func (l login) newClient(more ...kgo.Opt) (*kgo.Client, error) {
 		opts = append(opts, kgo.SASL(salted.AsSha256Mechanism()))
 	case scram512:
 		opts = append(opts, kgo.SASL(salted.AsSha512Mechanism()))
+	case gssapi:
+		mechanism, err := l.kerberos.mechanism(l.User)
+		if err != nil {
+			return nil, err
+		}
+		opts = append(opts, kgo.SASL(mechanism))
 	case bearer:
 		opts = append(opts, kgo.SASL(oauth.Auth{Token: l.Token}.AsMechanism()))
 	}
@@ -166,6 +174,9 @@ func (l login) properties() []string {
 		return lines
 	case l.Mechanism == plain:
 		module = fmt.Sprintf("%s username=%q password=%q", plainModule, l.User, l.Password)
+	case l.Mechanism == gssapi:
+		module = l.kerberos.module(l.User)
+		lines = append(lines, "sasl.kerberos.service.name=kafka")
 	case l.Delegated:
 		module += ` tokenauth="true"`
 	case l.TokenURL != "":

@@ -70,6 +70,7 @@ func packages() []dependency {
 		{name: "Chromium", ensure: deps.Chromium},
 		{name: "axe-core", ensure: deps.Axe},
 		{name: "PostgreSQL", ensure: postgres.Ensure},
+		{name: "MIT Kerberos", ensure: deps.Kerberos},
 		{name: "Helm", ensure: deps.Helm},
 		{name: "SeaweedFS", ensure: deps.SeaweedFS},
 	}
