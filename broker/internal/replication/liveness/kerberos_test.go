@@ -14,7 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"gregor/broker/internal/core/cluster"
 	"gregor/broker/internal/testkit/tickettest"
+	"gregor/broker/meta"
 	"gregor/broker/peers"
 	"gregor/internal/kerberos"
 	"gregor/internal/kerberos/initiator"
@@ -60,9 +62,10 @@ func TestHungKDCSilencesNoBroker(t *testing.T) {
 			t.Fatal(err)
 		}
 		f := &fixture{t: t}
-		f.register(1)
+		node := meta.BrokerNode{Endpoints: []meta.Endpoint{{Listener: "A", Protocol: "SASL_PLAINTEXT", Host: "b", Port: 1}}}
+		f.cache.Set(&cluster.Snapshot{Self: 1, Brokers: []cluster.Broker{{ID: 1, Node: node}, {ID: other, Node: node}}})
 		f.Monitor = New(Config{
-			Cluster: &f.cache, Timeout: timeout, Needed: func() bool { return true }, Dial: dialUntilLogin,
+			Cluster: &f.cache, Listener: "A", Timeout: timeout, Needed: func() bool { return true }, Dial: dialUntilLogin,
 			Security: &peers.Security{SASL: func() (sasl.Mechanism, error) { return hungKDC{client}, nil }},
 			Logger:   slog.New(slog.DiscardHandler),
 		})
