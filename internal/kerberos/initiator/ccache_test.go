@@ -39,13 +39,13 @@ func TestTicketCache(t *testing.T) {
 		}
 		r.want(r.configure(kerberos.Login{UseTicketCache: true, TicketCache: path}), "")
 		r.accepted("h")
-		time.Sleep(time.Hour)
+		<-time.After(time.Hour)
 		_, err := r.begin("h")
 		r.want(err, "expired at")
 
 		r.want(os.WriteFile(path, cacheOf("kafka/h", r.sessionKey), 0o600), "")
 		r.down = true
-		time.Sleep(fetchPause)
+		<-time.After(fetchPause)
 		r.accepted("h")
 	})
 }
