@@ -63,7 +63,7 @@ e2e: ## Test the real binary with a Go client, kill -9 included, and the command
 SEQUENTIAL = broker/group broker/metamove broker/txn internal/placement log/batch \
 	$(addprefix broker/internal/,storage/archive replication/election replication/isr records/delivery/timetable \
 		records/sharefetch/sharepartition coordinator/sharecoord/sharestate \
-		$(addprefix coordinator/groupcoord/,assignor consumergroup grouprecord sharegroup))
+		$(addprefix coordinator/groupcoord/,assignor consumergroup grouprecord sharegroup streamsgroup task topology))
 RACE = $(filter-out $(addprefix gregor/,$(SEQUENTIAL)),$(shell go list ./...))
 # By default, each test binary sleeps for a second before it exits. -short runs fewer of the seeds that unit runs.
 race: export GORACE = atexit_sleep_ms=0

@@ -3,6 +3,7 @@ package ecosystem
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/compat/harness"
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/maven"
 )
@@ -88,8 +90,11 @@ func testStreamsGroupWarmup(t *testing.T, c *cluster) {
 
 	static := []string{"group.instance.id=second", "state.dir=" + t.TempDir()}
 	second := app.start(t, "streams", static...)
-	app.awaitGroup(t, "a warm-up task", func(g streamsGroup) bool { return g.warmup > 0 })
 	before := app.awaitStable(t, 2, 0)
+	explain := []string{"explain", "group", app.id, "-b", c.bootstrap(), "--format", "json"}
+	if _, history := harness.RunArgs(t, harness.Binary(t), explain, patience); !strings.Contains(history, "warmed_up") {
+		t.Errorf("no task was warmed up: %s", history)
+	}
 	app.expectProgress(t)
 
 	second.stop(syscall.SIGTERM)
