@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/messages"
@@ -24,7 +25,8 @@ func cacheOf(service string, key types.EncryptionKey) []byte {
 }
 
 func TestTicketCache(t *testing.T) {
-	inRealm(t, func(r *realm) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRealm(t)
 		path := r.file(append(cacheOf("krbtgt/A", r.sessionKey), "half an entry"...))
 		for want, login := range map[string]kerberos.Login{
 			`belongs to "alice@A"`: {TicketCache: path, Principal: "bob"},
@@ -39,13 +41,13 @@ func TestTicketCache(t *testing.T) {
 		}
 		r.want(r.configure(kerberos.Login{UseTicketCache: true, TicketCache: path}), "")
 		r.accepted("h")
-		<-time.After(time.Hour)
+		time.Sleep(time.Hour)
 		_, err := r.begin("h")
 		r.want(err, "expired at")
 
 		r.want(os.WriteFile(path, cacheOf("kafka/h", r.sessionKey), 0o600), "")
 		r.down = true
-		<-time.After(fetchPause)
+		time.Sleep(fetchPause)
 		r.accepted("h")
 	})
 }

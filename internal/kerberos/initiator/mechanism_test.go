@@ -43,14 +43,14 @@ func TestConcurrentLoginsShareATicketButNoTime(t *testing.T) {
 func TestTicketIsReplacedInTime(t *testing.T) {
 	inRealm(t, func(r *realm) {
 		first := r.accepted("h")
-		if <-time.After(47 * time.Minute); r.accepted("H.") != first {
+		if time.Sleep(47 * time.Minute); r.accepted("H.") != first {
 			r.Error("the ticket was not reused")
 		}
-		if <-time.After(2 * time.Minute); r.accepted("h") == first {
+		if time.Sleep(2 * time.Minute); r.accepted("h") == first {
 			r.Error("the ticket was not replaced")
 		}
 		refused := must(r.begin("h")).ticket
-		if <-time.After(renewPause); r.accepted("h") == refused {
+		if time.Sleep(renewPause); r.accepted("h") == refused {
 			r.Error("a ticket that the broker has not accepted was kept")
 		}
 	})
@@ -62,17 +62,18 @@ func TestValidTicketOutlastsTheKDC(t *testing.T) {
 		r.hung = old.conf.KDCs("A")
 		r.want(r.configure(old.login), "")
 		r.m.KeepTickets(old)
-		<-time.After(59 * time.Minute)
-		if start := time.Now(); r.accepted("h") != first || r.accepted("h") != first || time.Since(start) != time.Second/2 {
+		time.Sleep(59 * time.Minute)
+		start := time.Now()
+		if a, b := r.accepted("h"), r.accepted("h"); a != first || b != first || time.Since(start) != time.Second/2 {
 			r.Errorf("two logins took %v, or lost the ticket", time.Since(start))
 		}
-		<-time.After(time.Minute)
-		start := time.Now()
+		time.Sleep(time.Minute)
+		start = time.Now()
 		if _, err := r.begin("h"); !errors.Is(err, ErrNoKDC) || time.Since(start) != time.Second {
 			r.Errorf("got %v after %v", err, time.Since(start))
 		}
 		r.hung = nil
-		<-time.After(fetchPause)
+		time.Sleep(fetchPause)
 		r.accepted("h")
 	})
 }
