@@ -41,6 +41,7 @@ func TestDisasterRecovery(t *testing.T) {
 	sh.prelude = "set -eu\n" + `gregor() { GREGOR_BOOTSTRAP_SERVER=$ADDR "$BINARY" "$@"; }` + "\n"
 	replay(t, "docs/operations/disaster-recovery.md", func(command string) (string, bool) {
 		if strings.Contains(command, "failover") {
+			sh.run("until gregor group list | grep -q billing; do sleep 0.1; done") // offsets follow their records
 			primary.stop()
 			defer primary.run("gregor serve")
 		}
