@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"gregor/compat/deps"
+	"gregor/compat/internal/kdc"
 	"gregor/compat/internal/long"
 	"gregor/compat/internal/maven"
 	"gregor/compat/internal/postgres"
@@ -70,7 +71,7 @@ func packages() []dependency {
 		{name: "Chromium", ensure: deps.Chromium},
 		{name: "axe-core", ensure: deps.Axe},
 		{name: "PostgreSQL", ensure: postgres.Ensure},
-		{name: "MIT Kerberos", ensure: deps.Kerberos},
+		{name: "MIT Kerberos", ensure: kdc.Ensure},
 		{name: "Helm", ensure: deps.Helm},
 		{name: "SeaweedFS", ensure: deps.SeaweedFS},
 	}

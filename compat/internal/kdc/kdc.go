@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"gregor/compat/deps"
 	"gregor/compat/harness"
 )
 
@@ -59,7 +58,7 @@ type Server struct {
 // Start creates the realm and starts its KDC.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	root, err := deps.Kerberos(tb.Context())
+	root, err := Ensure(tb.Context())
 	if err != nil {
 		tb.Fatal(err)
 	}
