@@ -57,8 +57,8 @@ func TestKerberosRefusals(t *testing.T) {
 			t.Errorf("%q: got %v, want %q", settings, err, want)
 		}
 	}
-	if _, err := readWithOptions(clitest.WriteFile(t, keytabKey+"=keys"), ""); err == nil {
-		t.Error("a keytab was ignored on a connection without SASL")
+	if _, err := readWithOptions(clitest.WriteFile(t, keytabKey+"=keys"), ""); err != nil {
+		t.Errorf("a leftover keytab stops a connection without SASL: %v", err)
 	}
 }
 

@@ -25,7 +25,7 @@ func isOfConnection(key string) bool {
 // supportedKeys are the security settings that Read applies, besides those that begin with sasl.oauthbearer.
 func supportedKeys() []string {
 	return []string{
-		"security.protocol", "sasl.mechanism", jaasKey, handlerKey, keytabKey,
+		"security.protocol", "sasl.mechanism", jaasKey, handlerKey,
 		"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type", "ssl.truststore.certificates",
 		"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.key.password",
 		"ssl.keystore.key", "ssl.keystore.certificate.chain",
@@ -65,9 +65,6 @@ func isDefault(key, value string) bool {
 
 // isTuning reports whether a key only adjusts a login that other keys ask for.
 func isTuning(key string) bool {
-	if key == keytabKey {
-		return false
-	}
 	return hasAnyPrefix(key, "sasl.login.refresh.", "sasl.login.retry.", "sasl.login.connect.timeout.",
 		"sasl.login.read.timeout.", "sasl.kerberos.", bearerPrefix+"jwks.endpoint.re", bearerPrefix+"clock.skew.",
 		bearerPrefix+"scope.claim.", bearerPrefix+"sub.claim.", bearerPrefix+"header.")
