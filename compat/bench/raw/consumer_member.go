@@ -20,9 +20,6 @@ type ConsumerMember struct {
 	Owned int
 }
 
-// Share returns Epoch and Owned.
-func (m *ConsumerMember) Share() (epoch int32, owned int) { return m.Epoch, m.Owned }
-
 // Heartbeat joins the group or stays in it, and acknowledges any new assignment at once, as Kafka's clients do. It
 // returns the interval until the next one.
 func (m *ConsumerMember) Heartbeat() (time.Duration, error) {

@@ -32,6 +32,10 @@ type groupMember interface {
 	Leave() error
 }
 
+type consumerMember struct{ *raw.ConsumerMember }
+
+func (m consumerMember) Share() (epoch int32, owned int) { return m.Epoch, m.Owned }
+
 // consumerGroup1000 has 1,000 consumers share 10,000 partitions.
 func consumerGroup1000(e *Env) (Values, error) {
 	const topics, members = 10, 1000
@@ -40,7 +44,7 @@ func consumerGroup1000(e *Env) (Values, error) {
 		g.topics = append(g.topics, fmt.Sprint(e.topic(), "-", i))
 	}
 	g.newMember = func(c *raw.Conn, group, id string) groupMember {
-		return &raw.ConsumerMember{Conn: c, Group: group, ID: id, Topics: g.topics}
+		return consumerMember{&raw.ConsumerMember{Conn: c, Group: group, ID: id, Topics: g.topics}}
 	}
 	return e.onBroker(func(*target.Broker) (Values, error) { return e.largeGroup(g) })
 }
@@ -65,7 +69,7 @@ func streamsGroup100(e *Env) (Values, error) {
 		topology.Subtopologies = append(topology.Subtopologies, sub)
 	}
 	g.newMember = func(c *raw.Conn, group, id string) groupMember {
-		return &raw.StreamsMember{Conn: c, Group: group, ID: id, Topology: topology}
+		return &streamsMember{Conn: c, Group: group, ID: id, Topology: topology}
 	}
 	return e.onBroker(func(*target.Broker) (Values, error) { return e.largeGroup(g) })
 }

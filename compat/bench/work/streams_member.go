@@ -1,15 +1,18 @@
-package raw
+package work
 
 import (
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/compat/bench/raw"
 )
 
-// StreamsMember is an instance of a Streams application (KIP-1071) with one thread. It takes and gives up tasks
+// streamsMember is an instance of a Streams application (KIP-1071) with one thread. It takes and gives up tasks
 // without delay.
-type StreamsMember struct {
-	Conn      *Conn
+type streamsMember struct {
+	Conn      *raw.Conn
 	Group, ID string
 	Topology  *kmsg.StreamsGroupHeartbeatRequestTopology
 
@@ -18,10 +21,10 @@ type StreamsMember struct {
 }
 
 // Share returns the member's epoch and the number of its active tasks.
-func (m *StreamsMember) Share() (epoch int32, owned int) { return m.epoch, m.active }
+func (m *streamsMember) Share() (epoch int32, owned int) { return m.epoch, m.active }
 
-// Heartbeat is like that of a ConsumerMember.
-func (m *StreamsMember) Heartbeat() (time.Duration, error) {
+// Heartbeat is like that of a raw.ConsumerMember.
+func (m *streamsMember) Heartbeat() (time.Duration, error) {
 	req := m.request(m.epoch)
 	if m.epoch == 0 {
 		none := []kmsg.TaskIDs{}
@@ -46,23 +49,23 @@ func (m *StreamsMember) Heartbeat() (time.Duration, error) {
 }
 
 // Leave leaves the group.
-func (m *StreamsMember) Leave() error {
+func (m *streamsMember) Leave() error {
 	_, err := m.send(m.request(-1))
 	return err
 }
 
-func (m *StreamsMember) request(epoch int32) *kmsg.StreamsGroupHeartbeatRequest {
+func (m *streamsMember) request(epoch int32) *kmsg.StreamsGroupHeartbeatRequest {
 	req := kmsg.NewPtrStreamsGroupHeartbeatRequest()
 	req.Version, req.Group, req.MemberID = 1, m.Group, m.ID
 	req.MemberEpoch, req.EndpointInformationEpoch = epoch, m.endpointEpoch
 	return req
 }
 
-func (m *StreamsMember) send(req kmsg.Request) (*kmsg.StreamsGroupHeartbeatResponse, error) {
+func (m *streamsMember) send(req kmsg.Request) (*kmsg.StreamsGroupHeartbeatResponse, error) {
 	r, err := m.Conn.Do(req)
 	if err != nil {
 		return nil, err
 	}
 	resp := r.(*kmsg.StreamsGroupHeartbeatResponse)
-	return resp, refusal("heartbeat of "+m.ID, resp.ErrorCode, resp.ErrorMessage)
+	return resp, kerr.ErrorForCode(resp.ErrorCode)
 }
