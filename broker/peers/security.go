@@ -77,6 +77,11 @@ type tlsConn struct{ *tls.Conn }
 
 func (c tlsConn) Close() error { return c.NetConn().Close() }
 
+// certificateWatcher is a connection that ends when the other broker's certificate is revoked.
+type certificateWatcher interface {
+	HandshakeEnded(tls.ConnectionState) error
+}
+
 func (s *Security) handshake(ctx context.Context, plain net.Conn, address string) (net.Conn, error) {
 	if s == nil || s.TLS == nil {
 		return plain, nil
@@ -90,7 +95,11 @@ func (s *Security) handshake(ctx context.Context, plain net.Conn, address string
 		return nil, fmt.Errorf("%w: %w", ErrAuthentication, err)
 	}
 	conn := tls.Client(plain, conf)
-	switch err := conn.HandshakeContext(ctx); {
+	err = conn.HandshakeContext(ctx)
+	if watcher, ok := plain.(certificateWatcher); ok && err == nil {
+		err = watcher.HandshakeEnded(conn.ConnectionState())
+	}
+	switch {
 	case err == nil:
 		return tlsConn{conn}, nil
 	case isInterruption(err):
@@ -126,7 +135,7 @@ func explainTLS(err error) error {
 		fix = "that port does not speak TLS; check that broker's advertised.listeners"
 	case isAlert(err):
 		fix = "that broker's ssl.truststore.location must have the authority of this broker's certificate, which must " +
-			"allow clientAuth, and both need a TLS version and cipher suite in common"
+			"allow clientAuth and not be revoked, and both need a TLS version and cipher suite in common"
 	}
 	return fmt.Errorf("%w: %w; %s", ErrAuthentication, err, fix)
 }

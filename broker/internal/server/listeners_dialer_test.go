@@ -154,6 +154,28 @@ func TestFailedAuthenticationNamesTheFix(t *testing.T) {
 	}
 }
 
+func TestNothingIsSentToARevokedBroker(t *testing.T) {
+	t.Parallel()
+	c := newSecuredCluster(t, 2, "SSL", "controlled.shutdown.enable", "false")
+	stolen, lists := c.ca.Issue(t, "broker"), certtest.File(t, c.ca.Revoke(t))
+	c.Start(0, c.config(), "gregor.ssl.crl.location", lists)
+	c.Start(1, c.config(), "ssl.keystore.location", certtest.File(t, stolen.KeyStore()))
+	data, _, err := c.ZooKeeper.Get(t.Context(), "/brokers/ids/1")
+	brokertest.Must(t, err)
+	node, err := meta.DecodeBroker(data)
+	brokertest.Must(t, err)
+	dialer := listenersOf(c.Brokers[0]).Dialer("test")
+	conn, err := dialer.Dial(t.Context(), node.Endpoints)
+	brokertest.Must(t, err)
+	defer conn.Close()
+
+	brokertest.Must(t, os.WriteFile(lists, []byte(c.ca.Revoke(t, stolen)), 0o600))
+	brokertest.Must(t, listenersOf(c.Brokers[0]).TLS().ReloadRevocations())
+	if _, err := conn.Request(t.Context(), kmsg.NewPtrMetadataRequest()); !strings.Contains(fmt.Sprint(err), "revoked") {
+		t.Errorf("a request on the open connection gives %v", err)
+	}
+}
+
 func TestBrokerWithoutLoginDoesNotJoin(t *testing.T) {
 	session := brokertest.NewZooKeeper(t).Session()
 	settings := append(brokertest.WithUsers("broker"), "sasl.mechanism.inter.broker.protocol", "GSSAPI")

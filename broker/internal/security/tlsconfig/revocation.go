@@ -1,7 +1,6 @@
 package tlsconfig
 
 import (
-	"cmp"
 	"crypto/tls"
 	"fmt"
 	"slices"
@@ -61,7 +60,10 @@ func (st *state) readRevocations() error {
 func (st *state) refuseRevoked(c *tls.Config) {
 	checkProtocols := c.VerifyConnection
 	c.VerifyConnection = func(conn tls.ConnectionState) error {
-		return cmp.Or(st.revoked.Load().Check(conn.VerifiedChains...), checkProtocols(conn))
+		if err := st.revoked.Load().Check(conn.VerifiedChains...); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: conn.PeerCertificates, Err: err}
+		}
+		return checkProtocols(conn)
 	}
 }
 

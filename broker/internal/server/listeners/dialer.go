@@ -21,8 +21,16 @@ const interBrokerMechanismKey = "sasl.mechanism.inter.broker.protocol"
 func (s *Set) Dialer(clientID string) peers.Dialer {
 	return peers.Dialer{
 		Listener: s.initial.InterBrokerListener, ClientID: clientID, Security: s.peerSecurity,
-		DialContext: s.hosts.DialContext,
+		DialContext: s.dialPeer,
 	}
+}
+
+func (s *Set) dialPeer(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := s.hosts.DialContext(ctx, network, address)
+	if l := s.tls.Listener(s.initial.InterBrokerListener); l != nil && err == nil {
+		conn = l.Revocable(conn)
+	}
+	return conn, err
 }
 
 // Hosts returns the broker's network.
