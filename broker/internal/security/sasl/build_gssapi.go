@@ -149,8 +149,11 @@ func (b *builder) checkServiceNames(s *site, serviceName string, own []kerberos.
 			return i < len(p.Components) && strings.EqualFold(p.Components[i], component)
 		})
 	}
+	exact := func(p kerberos.Principal) bool { return p.Components[0] == serviceName }
 	if !has(0, serviceName) {
 		b.warn(serviceNameKey, fmt.Sprintf("is %s, but listener %s has the principal %s", serviceName, s.address.Name, own[0]))
+	} else if serviceName != "" && !slices.ContainsFunc(own, exact) {
+		b.warn(serviceNameKey, fmt.Sprintf("is %s, but the principal is %s; only Active Directory ignores case", serviceName, own[0]))
 	}
 	for _, advertised := range s.conf.Advertised {
 		if advertised.Name == s.address.Name && !has(1, advertised.Host) {
