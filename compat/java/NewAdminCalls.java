@@ -14,6 +14,8 @@ final class NewAdminCalls {
   static void run(AdminCalls c) {
     producers(c);
     listings(c);
+    c.call("describeMetadataQuorum", () ->
+        AdminCalls.check("one voter", c.admin.describeMetadataQuorum().quorumInfo().get().voters().size() == 1));
     refusals(c);
   }
 
@@ -114,7 +116,6 @@ final class NewAdminCalls {
   private static void refusals(AdminCalls c) {
     c.refused("describeClassicGroups of none", GroupIdNotFoundException.class, () ->
         c.admin.describeClassicGroups(Collections.singletonList(c.prefix + "-none")).all().get());
-    c.refused("describeMetadataQuorum", UnsupportedVersionException.class, () -> c.admin.describeMetadataQuorum().quorumInfo().get());
     c.refused("updateFeatures", InvalidUpdateVersionException.class, () -> c.admin.updateFeatures(
         Collections.singletonMap("no.such.feature", new FeatureUpdate((short) 1, FeatureUpdate.UpgradeType.UPGRADE)), new UpdateFeaturesOptions()).all().get());
   }
