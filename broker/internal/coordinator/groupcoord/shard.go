@@ -8,6 +8,7 @@ import (
 
 	"gregor/broker/group"
 	"gregor/broker/internal/coordinator"
+	"gregor/broker/internal/core/loglimit"
 	"gregor/log"
 	"gregor/log/batch"
 )
@@ -23,6 +24,8 @@ type shard struct {
 	grown      atomic.Int64 // bytes appended since the last compaction began
 	compactAt  atomic.Int64 // the value of grown that makes the next one worthwhile
 	compacting atomic.Bool
+
+	failureLog loglimit.Limiter // clients retry at once while the disk is full
 
 	openMu sync.Mutex
 	open   openTxns
@@ -71,7 +74,7 @@ func (p *shard) appendUnlessBlocked(m *machine, w group.Write) (log.Appended, er
 		return log.Appended{}, kerr.CoordinatorNotAvailable
 	}
 	appended, err := p.appendWrite(m.ID(), w)
-	if err != nil && !coordinator.HasMoved(err) {
+	if err != nil && !coordinator.HasMoved(err) && p.failureLog.Allow() {
 		p.c.config.Logger.Warn("group could not be stored",
 			"group", m.ID(), "partition", p.Partition.Index, "error", err)
 	}
