@@ -27,8 +27,14 @@ type streamThread struct {
 
 // startThread joins with a topology that reads source and the repartition topic "g-keyed", and has a store.
 func startThread(c *kafkatest.Client, id, source string) *streamThread {
+	m := newThread(c, id, source)
+	m.beat()
+	return m
+}
+
+func newThread(c *kafkatest.Client, id, source string) *streamThread {
 	none := []kmsg.TaskIDs{}
-	m := &streamThread{kafka: c, next: kmsg.StreamsGroupHeartbeatRequest{
+	return &streamThread{kafka: c, next: kmsg.StreamsGroupHeartbeatRequest{
 		Group: "g", MemberID: id, ProcessID: &id, RebalanceTimeoutMillis: 300_000,
 		ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, TaskOffsets: []kmsg.TaskOffset{},
 		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{
@@ -36,8 +42,6 @@ func startThread(c *kafkatest.Client, id, source string) *streamThread {
 			RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "g-keyed", NumPartitions: 1}},
 		}}},
 	}}
-	m.beat()
-	return m
 }
 
 func (m *streamThread) beat() {
@@ -68,6 +72,9 @@ func TestStreamsGroupWithWrongTopics(t *testing.T) {
 	f.kafka.CreateTopic("late", 3)
 	f.kafka.CreateTopic("g-log", 2)
 	await(f.Broker, "g", "g-log has different number of partitions: expected 3, found 2. ")
+
+	kafkatest.Do[*kmsg.StreamsGroupHeartbeatResponse](f.kafka, 1, &newThread(f.kafka, "b", "t").next)
+	await(f.Broker, "g", "refused for a changed topology", "group.protocol=classic")
 }
 
 func TestStreamsGroupFromWarmupToShutdown(t *testing.T) {

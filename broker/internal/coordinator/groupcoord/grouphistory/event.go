@@ -55,7 +55,8 @@ const (
 	SyncTimeout     Kind = "sync_timeout"
 	RevokeTimeout   Kind = "revoke_timeout"
 	WarmedUp        Kind = "warmed_up" // a member of a streams group is ready to take over a task
-	Shutdown        Kind = "shutdown"  // it asked all instances of its application to stop
+	OtherTopology   Kind = "other_topology"
+	Shutdown        Kind = "shutdown" // it asked all instances of its application to stop
 )
 
 // What happened to the topics or to the group as a whole.
@@ -197,6 +198,8 @@ func (k Kind) ofMember() string {
 		return "replaced the static member with the same instance id"
 	case WarmedUp:
 		return "finished warming up a task"
+	case OtherTopology:
+		return "was refused for a changed topology"
 	case Shutdown:
 		return "asked the whole application to shut down"
 	case Fenced:

@@ -41,6 +41,9 @@ func (g *Group) heartbeat(s *step, c group.Caller, r *Request, resp *kmsg.Stream
 		return err
 	}
 	if err := g.checkTopology(m, r); err != nil {
+		if r.Joining != nil {
+			g.env.History().Incident(s.Instant, newMember(r.MemberID).event(grouphistory.OtherTopology))
+		}
 		return err
 	}
 	settings := g.env.Settings()

@@ -34,6 +34,7 @@ func (n narrator) streamsNotes() (notes []string) {
 	if shutdown := n.shutdown(); shutdown != "" {
 		notes = append(notes, shutdown)
 	}
+	notes = append(notes, n.refusedTopology()...)
 	if groupview.MaySeeTopology(s, n.mayDescribe) {
 		notes = append(notes, n.warmups()...)
 	}
@@ -80,6 +81,18 @@ func (n narrator) shutdown() string {
 		return ""
 	}
 	return paragraph(who, advice, "Instances that start are told to stop too, until the group has been empty.")
+}
+
+// refusedTopology tells of an instance that could not join, until one has.
+func (n narrator) refusedTopology() []string {
+	for _, e := range slices.Backward(n.History.Incidents) {
+		if e.Kind == grouphistory.OtherTopology && !n.joinedAfter(e.At) {
+			return []string{paragraph(fmt.Sprintf("%s %s %s ago.", n.name(e.Member), e.What(), prose.Duration(n.since(e.At))),
+				"A group keeps its first topology, with the settings of its internal topics. To keep the offsets, stop all "+
+					"instances and run once with group.protocol=classic. To start over, delete the group.")}
+		}
+	}
+	return nil
 }
 
 func (f *facts) joinedAfter(millis int64) bool {
