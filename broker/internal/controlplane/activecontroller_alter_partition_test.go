@@ -39,10 +39,7 @@ func TestAlterPartition(t *testing.T) {
 			b.Change(brokertest.ToolTopic("a", `"0":[7,8,9]`))
 			b.Until("it is led", func() bool { return b.Cluster().Snapshot().IsLive(8) && b.Shows("a", "7:0:0")() })
 			id, c := b.Topic("a").ID, b.Dial()
-			ineligible := kerr.IneligibleReplica
-			if version < 2 {
-				ineligible = kerr.OperationNotAttempted
-			}
+			ineligible := []*kerr.Error{nil, kerr.OperationNotAttempted, kerr.IneligibleReplica}[min(version, 2)]
 			for _, step := range []struct {
 				epoch, partitionEpoch int32
 				isr                   []int32

@@ -21,8 +21,8 @@ import (
 // AlterPartition (key 56), versions 0 to 3: a leader changes the ISR of its partitions (KIP-497, KIP-841, KIP-903).
 // Kafka's brokers send it from 2.7 on; older ones write the state themselves and leave a notification.
 //
-// Each partition gets the result that Kafka 3.9 gives. If the write fails, the whole request does, and the leader
-// repeats it.
+// Each partition gets the result that Kafka 3.9 gives, except for an ineligible replica at version 0. If the write
+// fails, the whole request does, and the leader repeats it.
 
 func (c *Controller) handleAlterPartition(
 	ctx context.Context, req api.Request, r *kmsg.AlterPartitionRequest,
@@ -224,7 +224,12 @@ func (t *term) nextISR(
 	if slices.ContainsFunc(next, func(id int32) bool {
 		return !slices.Contains(current.ISR, id) && (!eligible(id) || slices.Contains(stalled, id))
 	}) {
-		if r.Version < 2 {
+		switch r.Version {
+		case 0:
+			// After an error, Kafka 2.8 waits for the replica and changes the ISR no more until the next leader epoch.
+			// It takes the ISR of a response without an error, even if that is not the one it has asked for.
+			return nil, nil
+		case 1:
 			return nil, kerr.OperationNotAttempted
 		}
 		return nil, kerr.IneligibleReplica
