@@ -34,6 +34,9 @@ func TestChecksFindUnsyncedRecords(t *testing.T) {
 			l.powerCut(nil)
 			c.note("power cut")
 			l.close()
+			if z, ok := store.(*zooKeeper); ok {
+				z.awaitNoBrokers(c)
+			}
 			c.start(software, c.nodes)
 			c.awaitHealthy()
 			var f final

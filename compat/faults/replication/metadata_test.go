@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,6 +58,16 @@ func (z *zooKeeper) settings(c *cluster, id int32) []string {
 		fmt.Sprint("zookeeper.session.timeout.ms=", z.session.Milliseconds()),
 		fmt.Sprint("zookeeper.connection.timeout.ms=", patience.Milliseconds()),
 	}
+}
+
+// awaitNoBrokers waits for the sessions of killed brokers to end, because Kafka exits if its id is still registered.
+func (z *zooKeeper) awaitNoBrokers(c *cluster) {
+	c.await("the brokers' sessions to expire", func(context.Context) error {
+		if ids := peer.ZooKeeperShell(z.t, z.server.Addr, "ls /kafka/brokers/ids\n"); !strings.Contains(ids, "[]") {
+			return fmt.Errorf("ZooKeeper says %q", ids)
+		}
+		return nil
+	})
 }
 
 func (z *zooKeeper) disconnect(id int32) func() { return z.proxies[id].Stall(proxy.Both, nil) }
