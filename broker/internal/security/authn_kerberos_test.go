@@ -120,8 +120,12 @@ func TestKerberosReplayAfterARestart(t *testing.T) {
 	for _, want := range []*kerr.Error{nil, kerr.SaslAuthenticationFailed} {
 		b := brokertest.New(t, broker.Config{}, dir, append(brokertest.WithUsers("alice"), settings...)...).MustStart()
 		kafkatest.WantCode(t, "the recorded login", kerberosLogin(b.Dial(), recorded).ErrorCode, want)
-		slow := service.Login("alice"+inRealm, time.Now().Add(-time.Minute))
-		kafkatest.WantCode(t, "a new login with a slow clock", kerberosLogin(b.Dial(), slow).ErrorCode, nil)
+		slow, c := service.Login("alice"+inRealm, time.Now().Add(-time.Minute)), b.Dial()
+		if want == nil { // the directory is new, and may replace one that had seen this login
+			wantTurnedAway(c, slow)
+		} else {
+			kafkatest.WantCode(t, "a new login with a slow clock", kerberosLogin(c, slow).ErrorCode, nil)
+		}
 		b.Stop()
 	}
 }
@@ -136,9 +140,14 @@ func TestKerberosNeedsTLSWhileLoginsCannotBeSaved(t *testing.T) {
 	}
 	login := service.Login("alice"+inRealm, time.Now())
 	kafkatest.WantCode(t, "over TLS", kerberosLogin(dial("SASL_SSL").WithTLS(ca.Client(nil)), login).ErrorCode, nil)
-
 	c := dial("SASL_PLAINTEXT")
+	wantTurnedAway(c, service.Login("alice"+inRealm, time.Now()))
+}
+
+// wantTurnedAway expects the end of the connection in place of a refusal, which clients would take as final.
+func wantTurnedAway(c *kafkatest.Client, login *tickettest.Login) {
+	c.T.Helper()
 	c.Handshake(1, "GSSAPI")
-	c.Send(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: login.Token(t)})
+	c.Send(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: login.Token(c.T)})
 	wantClosed(c)
 }

@@ -22,7 +22,7 @@ func (e *gssapiExchange) Step(token []byte) ([]byte, *Identity, error) {
 	if err != nil {
 		const message = "Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI"
 		failure := newError(message, e.client.String(), err.Error())
-		failure.Temporary = errors.Is(err, replay.ErrNotSaved)
+		failure.Temporary = errors.Is(err, replay.ErrNotSaved) || errors.Is(err, replay.ErrNoHistory)
 		return nil, nil, failure
 	}
 	return response, id, nil

@@ -99,6 +99,9 @@ func (a *Acceptor) verify(request *messages.APReq, ticket *messages.EncTicketPar
 	if c.User, err = a.Rules.Apply(client); err != nil {
 		return nil, err
 	}
+	if err := a.Replays.CheckHistory(made); err != nil && !a.Encrypted {
+		return nil, err
+	}
 	// Last, so that only clients that may log in take room in the cache.
 	err = a.Replays.Add(client.String(), plain, made, a.Skew)
 	if err != nil && !(a.Encrypted && errors.Is(err, replay.ErrNotSaved)) {

@@ -25,6 +25,10 @@ var ErrReplayed = errors.New("the login is a replay of an earlier one")
 // ErrNotSaved is the error for a new authenticator that the broker might accept again after a restart.
 var ErrNotSaved = errors.New("the login cannot be saved, so it could be replayed after a restart; check the disk, or use SASL_SSL")
 
+// ErrNoHistory is the error for an authenticator that a lost journal may have had.
+var ErrNoHistory = errors.New("the login is dated before this start, and the broker has no record of earlier logins; " +
+	"correct the client's clock, or use SASL_SSL")
+
 // entry stands for one authenticator.
 type entry struct {
 	digest [16]byte
@@ -91,6 +95,15 @@ func (c *Cache) Add(client string, authenticator []byte, made time.Time, skew ti
 		return ErrNotSaved
 	}
 	time.Sleep(ahead)
+	return nil
+}
+
+// CheckHistory returns ErrNoHistory for a time before a start that found no journal, as on a replaced disk.
+func (c *Cache) CheckHistory(made time.Time) error {
+	c.loaded.Do(c.load)
+	if len(c.journal.dirs) > 0 && !c.journal.found && made.Before(c.started) {
+		return ErrNoHistory
+	}
 	return nil
 }
 

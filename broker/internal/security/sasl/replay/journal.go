@@ -55,6 +55,7 @@ func decode(content []byte, add func(entry)) (floor int64, complete bool) {
 type journal struct {
 	fs      vfs.FS
 	dirs    []string
+	found   bool     // whether read found a file; like dirs, it does not change afterwards
 	file    vfs.File // nil before the first rewrite, and after an error
 	size    int64
 	failed  time.Time // when no directory could be written
@@ -69,6 +70,7 @@ func (j *journal) read(add func(entry)) (floor int64, err error) {
 		if errors.Is(problem, fs.ErrNotExist) {
 			continue
 		}
+		j.found = true
 		own, complete := decode(content, add)
 		if problem == nil && !complete {
 			problem = fmt.Errorf("%s is incomplete", path)
