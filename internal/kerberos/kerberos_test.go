@@ -32,9 +32,8 @@ func TestKeytabWithHolesAndVersions(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := k.Principals()[0]
-	_, newest, _ := k.Library().GetEncryptionKey(types.PrincipalName{NameString: p.Components}, p.Realm, 0, aes128)
-	if keys := k.Keys(p); len(keys) != 2 || keys[0].Version != 256 || newest != 256 || k.String() != `"kafka/host@R"` {
-		t.Errorf("got %v of %s, and the library takes version %d", keys, k, newest)
+	if keys := k.Keys(p); len(keys) != 2 || keys[0].Version != 256 || k.String() != `"kafka/host@R"` {
+		t.Errorf("got %v of %s", keys, k)
 	}
 }
 

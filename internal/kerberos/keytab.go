@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/types"
@@ -79,8 +78,6 @@ func ParseKeytab(raw []byte) (*Keytab, error) {
 		}
 		if IsStrong(entry.Key) {
 			keys = append(keys, Key{entry.Key, entry.KVNO})
-			// The library takes the key with the latest time for the newest, but ktpass writes no times.
-			entry.Timestamp = time.Unix(int64(entry.KVNO), 0)
 			strong = append(strong, entry)
 		}
 		k.keys[p.String()] = keys
@@ -97,9 +94,6 @@ func (k *Keytab) Principals() []Principal { return k.principals }
 
 // Keys returns the keys of a principal, the highest version first. The result must not be modified.
 func (k *Keytab) Keys(p Principal) []Key { return k.keys[p.String()] }
-
-// Library returns the keys in the library's form, whose String method prints them.
-func (k *Keytab) Library() *keytab.Keytab { return k.library }
 
 // Extract returns the content of a keytab that has only the keys of one principal.
 func (k *Keytab) Extract(p Principal) ([]byte, error) {
