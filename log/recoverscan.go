@@ -1,0 +1,189 @@
+package log
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"gregor/internal/syserr"
+	"gregor/log/batch"
+)
+
+// loadNewest reads segment i and makes it the active one, sealing the one that was. damage is why it ended before its file did.
+func (r *recovery) loadNewest(i int) (damage, err error) {
+	s := r.list[i]
+	if i > 0 && r.list[i-1].writer.pinned {
+		if err := r.sealRecovered(r.list[i-1]); err != nil {
+			return nil, err
+		}
+	}
+	f, err := r.fs.Open(s.path(logExt))
+	if err != nil {
+		return nil, err
+	}
+	s.pin(f)
+	if !r.clean {
+		s.recovered = r.now().UnixMilli()
+	}
+	if damage, err = r.load(s); err == nil && len(r.redo.Entries) > 0 {
+		var extended bool
+		if extended, err = r.replayCommitLog(s); extended {
+			damage, err = r.loadFrom(s, place{pos: s.size.Load(), offset: r.end})
+		}
+	}
+	if err == nil && r.trust && !r.fast {
+		switch {
+		case damage != nil:
+			err = fmt.Errorf("%w: %s at byte %d: %w", errNotClean, s.path(logExt), s.size.Load(), damage)
+		case r.point > 0 && r.end != r.point:
+			err = fmt.Errorf("%w: it is offset %d, the recovery point is %d", errNotClean, r.end, r.point)
+		}
+	}
+	return damage, err
+}
+
+// joins looks at how segment i ends. False: the log ends there, and what came after was cut off and removed.
+func (r *recovery) joins(i int, damage error) (bool, error) {
+	s := r.list[i]
+	if damage != nil && r.end < r.point && !r.fast {
+		return false, &CorruptError{File: s.path(logExt), Pos: s.size.Load(), Err: damage}
+	}
+	if i < len(r.list)-1 {
+		next := r.list[i+1]
+		if r.end > next.base {
+			return false, &CorruptError{File: next.path(logExt), Err: fmt.Errorf("it starts at offset %d, the segment before ends at %d", next.base, r.end)}
+		}
+		if damage == nil && (r.end == next.base || r.acceptsGap(next.base)) {
+			return true, nil
+		}
+		// What is missing here was not durable, so nothing that was written after it was: syncs go in order.
+		if err := r.removeAbove(i); err != nil {
+			return false, err
+		}
+	}
+	if damage != nil {
+		return false, r.cutTail(s, damage)
+	}
+	return false, nil
+}
+
+// acceptsGap reports whether the log continues with a segment at base, although the previous one ends below it.
+func (r *recovery) acceptsGap(base int64) bool {
+	compacted := r.cfg.Load().Compacted
+	if !r.replicated {
+		return r.keepGaps || compacted || base-r.end >= wideGap
+	}
+	// If a power cut left the gap, the leader has records in it, which this replica would never fetch. What is known to
+	// have been durable cannot have such a gap.
+	durable := base <= r.committed && r.cfg.Load().FlushMessages == 1
+	return r.keepGaps || compacted && durable || base-r.end >= wideGap
+}
+
+// sealRecovered seals a segment that turned out not to be the last. It is as unsynced as after a roll.
+func (r *recovery) sealRecovered(s *segment) error {
+	if err := s.seal(); syserr.NoSpace(err) {
+		r.logger.Warn("indexes cannot be written and stay in memory", "file", s.path(logExt), "error", err)
+	} else if err != nil {
+		return err
+	}
+	s.appendable.Store(false)
+	s.unpin()
+	for _, ext := range append(s.indexes(), logExt) {
+		r.needSync(&fileSync{r.Log, s.name(ext)})
+	}
+	return nil
+}
+
+// removeAbove removes the segments after i.
+func (r *recovery) removeAbove(i int) error {
+	gone := slices.Clone(r.list[i+1:])
+	if gone[0].base < r.point && !r.fast {
+		return &CorruptError{File: r.list[i].path(logExt), Pos: r.list[i].size.Load(),
+			Err: fmt.Errorf("it ends at offset %d and the next segment starts at %d, but everything up to %d was durable", r.end, gone[0].base, r.point)}
+	}
+	r.list = r.list[:i+1]
+	r.cut = true
+	for _, s := range slices.Backward(gone) {
+		if err := r.setAside(s); err != nil {
+			return err
+		}
+	}
+	return removeAll(gone)
+}
+
+// setAside keeps the records of a segment after the cut under another name. After a power cut they were never synced,
+// but a segment that was deleted or truncated by hand leaves the same gap.
+func (r *recovery) setAside(s *segment) error {
+	info, err := r.fs.Stat(s.path(logExt))
+	if err != nil || info.Size() == 0 {
+		return err
+	}
+	kept := fmt.Sprintf("%s.%d.cut", s.path(logExt), r.now().UnixMilli())
+	r.logger.Warn("removing a segment from the log: records before it are missing, after a power cut or because "+
+		"a segment was deleted or truncated; delete the renamed file if you do not need it",
+		"file", s.path(logExt), "renamed", kept, "bytes", info.Size(), "offset", r.end)
+	return r.fs.Rename(s.path(logExt), kept)
+}
+
+// load reads s from where its indexes are known to be good. damage is why it ended before the end of the file; err is a failure
+// to read, which proves nothing.
+func (r *recovery) load(s *segment) (damage, err error) {
+	size, err := s.data.file.Size()
+	if err != nil {
+		return nil, err
+	}
+	from, err := r.resume(s, size)
+	if err != nil {
+		return nil, err
+	}
+	return r.loadFrom(s, from)
+}
+
+func (r *recovery) loadFrom(s *segment, from place) (damage, err error) {
+	size, err := s.data.file.Size()
+	if err != nil {
+		return nil, err
+	}
+	chunks := &r.handles.chunks
+	buf := chunks.get()
+	defer chunks.put(buf)
+	scan := scanner{file: s.data.file, pos: from.pos, end: size, buf: buf.b, verify: !r.trust}
+	s.size.Store(from.pos)
+	r.end = max(from.offset, s.base)
+	for err = scan.next(); err == nil; err = scan.next() {
+		if damage := r.take(s, &scan); damage != nil {
+			return damage, nil
+		}
+	}
+	r.note(s)
+	switch {
+	case err == io.EOF:
+		return nil, nil
+	case isDamage(err):
+		return err, nil
+	}
+	return nil, fmt.Errorf("reading %s: %w", s.path(logExt), err)
+}
+
+// take adds the scanner's entry to s, or says why it cannot be there.
+func (r *recovery) take(s *segment, scan *scanner) error {
+	e := &scan.entry
+	follows := e.LastOffset >= r.end && (e.Magic < 2 || e.BaseOffset >= r.end) && s.fits(e.LastOffset)
+	// Offsets are outside the checksum. A batch began at the recovery point: one that comes after a gap around it has a wrong one.
+	if e.BaseOffset > r.point && r.end < r.point && (e.Magic >= 2 || e.Codec == batch.None) && !r.pointMayBeInGap() {
+		follows = false
+	}
+	if !follows {
+		return fmt.Errorf("offsets %d to %d do not follow %d", e.BaseOffset, e.LastOffset, r.end)
+	}
+	r.note(s)
+	s.account(scan.at, e)
+	s.size.Store(scan.pos)
+	r.end = e.LastOffset + 1
+	if r.replicated && e.LastOffset >= r.point {
+		r.epoch = r.epoch.follow(e) // the checkpoint may be from before a truncation
+	} else {
+		r.epoch, _ = r.epoch.assign(e.LeaderEpoch, e.BaseOffset)
+	}
+	return nil
+}
