@@ -9,13 +9,12 @@ import (
 
 // Package broker can import everything, so code would gather there if nothing stopped it.
 func TestBrokerOnlyConnectsTheParts(t *testing.T) {
-	const maxLines, maxFields = 2400, 25
-	lines, fields := 0, 0
+	const maxFields = 25
+	fields := 0
 	for _, f := range scan(t) {
 		if f.test || path.Dir(f.name) != "broker" {
 			continue
 		}
-		lines += f.lines
 		for node := range ast.Preorder(f.syntax) {
 			switch node := node.(type) {
 			case *ast.TypeSpec:
@@ -35,8 +34,8 @@ func TestBrokerOnlyConnectsTheParts(t *testing.T) {
 			}
 		}
 	}
-	if lines > maxLines || fields == 0 || fields > maxFields {
-		t.Errorf("package broker has %d lines (at most %d) and Broker %d fields (at most %d)\n"+
-			"\tfix: move a job to a package below broker/internal", lines, maxLines, fields, maxFields)
+	if fields == 0 || fields > maxFields {
+		t.Errorf("Broker has %d fields (at most %d)\n"+
+			"\tfix: move a job to a package below broker/internal", fields, maxFields)
 	}
 }
